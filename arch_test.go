@@ -34,7 +34,7 @@ var rules = map[string][]string{
 var layers = []string{
 	"platform/api",
 
-	"platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/again", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/memory", "platform/base/nearest", "platform/base/pieces", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/vitals",
+	"platform/base/otlp", "platform/base/trace", "platform/base/metrics", "platform/base/rpcretry", "platform/base/logbook", "platform/base/auth", "platform/base/failpoint", "platform/base/memory", "platform/base/nearest", "platform/base/chunkstream", "platform/base/problem", "platform/base/stopwatch", "platform/base/upgrade", "platform/base/procstats",
 
 	"platform/store/blob", "platform/store/objects", "platform/store/state", "platform/store/snapshot", "platform/store/state/lazy", "platform/store/modules", "platform/store/embednats",
 
@@ -42,13 +42,13 @@ var layers = []string{
 
 	"platform/engine/operator", "platform/engine/runtime", "platform/engine/worker",
 
-	"platform/control/cluster", "platform/control/controller", "platform/control/bell", "platform/control/agent",
+	"platform/control/cluster", "platform/control/controller", "platform/control/wakeup", "platform/control/agent",
 
-	"platform/plan/sql", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/front",
+	"platform/plan/sql", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/frontend",
 
-	"platform/service/why", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/trial", "platform/service/query", "platform/service/tables", "platform/service/savepoints", "platform/service/backup", "platform/service/statereader", "platform/service/gateway",
+	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/conntest", "platform/service/query", "platform/service/tables", "platform/service/savepoints", "platform/service/backup", "platform/service/statereader", "platform/service/gateway",
 
-	"platform/access/console", "platform/access/modulefile", "platform/access/signin", "platform/access/kubernetes", "platform/access/rpc", "platform/access/postgres", "platform/access/cli", "platform/access/local",
+	"platform/access/console", "platform/access/modulefile", "platform/access/signin", "platform/access/kubernetes", "platform/access/rpc", "platform/access/pgwire", "platform/access/cli", "platform/access/local",
 
 	"platform/server", "platform/access/demo", "platform/access/nexmark", // which start a server, as a person would
 	"platform/cmd",
@@ -57,7 +57,7 @@ var layers = []string{
 }
 
 // pure folders import nothing but the standard library and the named ones of ours.
-var pure = []string{"raftmeta/jobgraph", "raftmeta/catalog", "scheduler", "platform/engine/runtime/barrier", "platform/service/why", "wasmhost/rewrite"}
+var pure = []string{"raftmeta/jobgraph", "raftmeta/catalog", "scheduler", "platform/engine/runtime/barrier", "platform/service/diagnose", "wasmhost/rewrite"}
 
 // owners are packages of others that only one folder of ours may import.
 var owners = map[string]string{
@@ -72,7 +72,7 @@ var owners = map[string]string{
 	"github.com/minio/minio-go/v7":        "platform/store/blob/bucket",
 	"github.com/twmb/franz-go":            "platform/record/connector/kafka",
 	"github.com/parquet-go/parquet-go":    "platform/record/format/parquet",
-	"github.com/jackc/pgx/v5/pgtype":      "platform/access/postgres",
+	"github.com/jackc/pgx/v5/pgtype":      "platform/access/pgwire",
 	"github.com/jackc/pgx/v5/pgconn":      "platform/record/connector/postgres",
 	"github.com/go-sql-driver/mysql":      "platform/record/connector/mysql",
 	"github.com/ncruces/go-sqlite3":       "platform/record/connector/sqlite",

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/control/bell"
+	"github.com/weirstream/weir/platform/control/wakeup"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/service/conntest"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/service/trial"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -23,7 +23,7 @@ func (s *process) environment() connectors.Environment {
 }
 
 // outside finds who can be asked whether something has come to a source of a pipeline that sleeps.
-func (s *process) outside(ctx context.Context, uid, kind string, options []byte) (bell.Outside, error) {
+func (s *process) outside(ctx context.Context, uid, kind string, options []byte) (wakeup.Outside, error) {
 	namespace := ""
 	if p, ok := s.node.View().Pipeline(uid); ok {
 		namespace = p.Namespace
@@ -33,12 +33,12 @@ func (s *process) outside(ctx context.Context, uid, kind string, options []byte)
 	if o.Place != "" {
 		o.Place = namespace + " " + kind + " " + o.Place // each namespace has limits of its own
 	}
-	return bell.Outside(o), err
+	return wakeup.Outside(o), err
 }
 
 // trials connects to what a file names, and no more.
-func (s *process) trials() *trial.Service {
-	return trial.New(trial.Options{Plan: s.pipelines.PlanFile, Env: s.environment, Hide: s.hidden.Text})
+func (s *process) trials() *conntest.Service {
+	return conntest.New(conntest.Options{Plan: s.pipelines.PlanFile, Env: s.environment, Hide: s.hidden.Text})
 }
 
 // findTopic looks a topic up in the catalog.

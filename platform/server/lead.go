@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/logbook"
-	"github.com/weirstream/weir/platform/control/bell"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
+	"github.com/weirstream/weir/platform/control/wakeup"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -35,11 +35,11 @@ const handOverLimit = 3 * time.Second
 
 // lead brings up what a controller does: deciding, keeping house, the services.
 func (s *process) lead(ctx, running context.Context) error {
-	ring := bell.Options{Conn: s.conn, Blobs: s.blobs, Topic: s.findTopic, Outside: s.outside, Graph: s.graphHere, Log: s.log()}
+	ring := wakeup.Options{Conn: s.conn, Blobs: s.blobs, Topic: s.findTopic, Outside: s.outside, Graph: s.graphHere, Log: s.log()}
 	if s.nats != nil {
 		ring.Streams = s.nats.Streams
 	}
-	sleepers := bell.New(ring)
+	sleepers := wakeup.New(ring)
 	s.controller = controller.New(controller.Options{Bell: sleepers, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), Clock: s.options.Clock})
 	s.desk = cluster.NewDesk(cluster.DeskOptions{Node: s.node, Scheduler: s.controller, About: s.aboutCluster, Lines: s.takeLines, Closing: s.closing, Clock: s.options.Clock})
 	s.controller.SetWorkers(s.desk)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/reach"
+	"github.com/weirstream/weir/platform/record/connector/allowlist"
 )
 
 // reachKept is for how long a worker believes what controllers have said of a namespace's limits.
@@ -21,16 +21,16 @@ type reaches struct {
 }
 
 type known struct {
-	limits *reach.Limits
+	limits *allowlist.Limits
 	until  time.Time
 }
 
 // findReach gives what connectors may reach that are opened with a context.
-func (s *process) findReach(ctx context.Context) (*reach.Limits, error) {
+func (s *process) findReach(ctx context.Context) (*allowlist.Limits, error) {
 	who := connector.WhoOf(ctx)
 	if s.node != nil {
 		namespace, l := cluster.ReachOf(s.node.View(), who.Namespace, who.PipelineUID)
-		return reach.Parse(namespace, l.Hosts, l.Folders)
+		return allowlist.Parse(namespace, l.Hosts, l.Folders)
 	}
 	s.reaches.mu.Lock()
 	defer s.reaches.mu.Unlock()
@@ -43,7 +43,7 @@ func (s *process) findReach(ctx context.Context) (*reach.Limits, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ask what the namespace may reach: %w", err)
 	}
-	l, err := reach.Parse(r.GetNamespace(), r.GetHosts(), r.GetFolders())
+	l, err := allowlist.Parse(r.GetNamespace(), r.GetHosts(), r.GetFolders())
 	if err != nil {
 		return nil, err
 	}

@@ -10,13 +10,13 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/all"
-	asking "github.com/weirstream/weir/platform/engine/operator/ask"
-	"github.com/weirstream/weir/platform/engine/operator/group"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	asking "github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
-	"github.com/weirstream/weir/platform/engine/operator/sessions"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/backends"
 	"github.com/weirstream/weir/platform/store/state/pebble"
@@ -42,8 +42,8 @@ func (s *process) newOperator(kind string) (operator.Operator, error) {
 			table[kind] = n.New
 		}
 	}
-	table[group.Kind] = func() operator.Operator { return group.With(udf.NewFolders(functions)) }
-	table[sessions.Kind] = func() operator.Operator { return sessions.With(udf.NewFolders(functions)) }
+	table[groupagg.Kind] = func() operator.Operator { return groupagg.With(udf.NewFolders(functions)) }
+	table[sessionagg.Kind] = func() operator.Operator { return sessionagg.With(udf.NewFolders(functions)) }
 	table[asking.Kind] = func() operator.Operator { return asking.New(asking.Deps{Open: s.openLookup}) }
 	build, ok := table[kind]
 	if !ok {

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/weirstream/weir/platform/access/postgres"
+	"github.com/weirstream/weir/platform/access/pgwire"
 )
 
 // postgresProtocol is what its clients say they speak when TLS begins.
@@ -17,7 +17,7 @@ func (s *process) servePostgres() error {
 	if s.options.Postgres == "" {
 		return nil
 	}
-	o := postgres.Options{
+	o := pgwire.Options{
 		Queries: s.queries, Version: s.options.Version, Log: s.log().With("part", "postgres"),
 		Namespace: func(name string) bool { _, ok := s.node.View().Namespace(name); return ok },
 	}
@@ -34,7 +34,7 @@ func (s *process) servePostgres() error {
 	if err != nil {
 		return fmt.Errorf("listen on %s: %w; choose another --postgres", s.options.Postgres, err)
 	}
-	s.postgres = postgres.Serve(l, o)
+	s.postgres = pgwire.Serve(l, o)
 	s.log().Info("Postgres's clients are answered", "address", l.Addr().String())
 	return nil
 }

@@ -4,7 +4,7 @@ import (
 	"github.com/weirstream/weir/platform/base/metrics"
 	"github.com/weirstream/weir/platform/base/metrics/push"
 	"github.com/weirstream/weir/platform/base/trace"
-	asking "github.com/weirstream/weir/platform/engine/operator/ask"
+	asking "github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/udf"

@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/auth"
-	"github.com/weirstream/weir/platform/base/vitals"
+	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/platform/control/agent"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/runtime"
@@ -94,7 +94,7 @@ func (s *process) engage() {
 	}
 	s.agent = agent.New(o)
 	s.session = cluster.NewSession(cluster.SessionOptions{
-		Leader: s.leader(), Host: s.agent, Vitals: vitals.NewMeter().Read, Log: s.log(),
+		Leader: s.leader(), Host: s.agent, Vitals: procstats.NewMeter().Read, Log: s.log(),
 		Joining: cluster.Joining{ID: s.options.WorkerID, Address: s.advertised(), Node: machine(), Slots: s.options.Slots, Version: s.options.Version},
 	})
 	s.usage = s.meterUsage()

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/access/cli/building"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 )
 
 // modulePaths are the modules that a pipeline file names by paths, as they are found from
@@ -17,7 +17,7 @@ func modulePaths(file string, text []byte) []string {
 	if file == "-" {
 		return nil
 	}
-	paths := front.ModulePaths(text)
+	paths := frontend.ModulePaths(text)
 	for i, path := range paths {
 		if !filepath.IsAbs(path) {
 			paths[i] = filepath.Join(filepath.Dir(file), filepath.FromSlash(path))

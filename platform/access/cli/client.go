@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/base/again"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
+	"github.com/weirstream/weir/platform/base/rpcretry"
 )
 
 // dialTimeout bounds how long a silent address is waited for.
@@ -73,7 +73,7 @@ func (a *app) connect() (*clients, error) {
 		transport.TLSClientConfig = keeper.ClientConfig()
 	}
 	httpc := &http.Client{Transport: &bearer{token: orDefault(a.bearerToken(), a.sessionToken(base)), next: transport}}
-	opts := []connect.ClientOption{connect.WithHTTPGet(), connect.WithInterceptors(again.Calls())}
+	opts := []connect.ClientOption{connect.WithHTTPGet(), connect.WithInterceptors(rpcretry.Calls())}
 	return &clients{
 		url:        base,
 		http:       httpc,

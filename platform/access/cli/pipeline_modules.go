@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/access/cli/building"
 	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 )
 
@@ -29,7 +29,7 @@ func (a *app) readPipeline(ctx context.Context, path string) ([]byte, error) {
 	if err != nil || path == "-" {
 		return text, err
 	}
-	return front.Named(text, front.NameOf(path)), nil
+	return frontend.Named(text, frontend.NameOf(path)), nil
 }
 
 // pushNamed pushes the modules that a pipeline file names by paths which are

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/term"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 )
 
 // maxSQLBytes bounds a text of SQL, as pipeline files are bounded.
@@ -60,10 +60,10 @@ A query whose results are to be kept is a pipeline: weir pipeline apply FILE.sql
 			if err != nil {
 				return err
 			}
-			if !follow && front.Lasting("", text) {
+			if !follow && frontend.Lasting("", text) {
 				return a.defineTables(cmd.Context(), c, text)
 			}
-			for i, question := range front.Questions(text) {
+			for i, question := range frontend.Questions(text) {
 				if i > 0 && o == formatTable {
 					fmt.Fprintln(a.env.Stdout)
 				}

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/term"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 )
 
 // shellHelp is what \? says.
@@ -161,7 +161,7 @@ var lasting = map[string]bool{"CREATE": true, "SET": true, "DROP": true, "ALTER"
 // run asks one statement. What describes tables or sets an option is held against the
 // server with the next question, and kept at once.
 func (s *session) run(text string) {
-	if front.Lasting(s.kept, text) {
+	if frontend.Lasting(s.kept, text) {
 		s.define(text)
 		return
 	}

@@ -15,7 +15,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 )
 
 // What the chart's resource definition says, too.
@@ -209,7 +209,7 @@ func reason(err error) string {
 }
 
 func (k *Keeper) apply(ctx context.Context, r *resource, namespace, name string) (*weirv1.Pipeline, error) {
-	file := string(front.Named([]byte(r.Spec.File), name))
+	file := string(frontend.Named([]byte(r.Spec.File), name))
 	valid, err := k.Pipelines.ValidatePipeline(ctx, connect.NewRequest(&weirv1.ValidatePipelineRequest{Namespace: namespace, File: file}))
 	if err != nil {
 		return nil, err

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/ask"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -54,8 +54,8 @@ func (e *eitherSource) Close() error {
 }
 
 // lookups asks other systems for rows, as on a server.
-func lookups(log *slog.Logger) ask.Deps {
-	return ask.Deps{Open: func(c context.Context, kind string, options json.RawMessage, key []string, rows *schema.Schema) (connector.Lookup, error) {
+func lookups(log *slog.Logger) lookupjoin.Deps {
+	return lookupjoin.Deps{Open: func(c context.Context, kind string, options json.RawMessage, key []string, rows *schema.Schema) (connector.Lookup, error) {
 		return connectors.OpenLookup(c, connectors.Environment{Log: log}, kind, options, key, rows)
 	}}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -61,12 +61,12 @@ func open(ctx context.Context, path string, paths map[string]string) (*project, 
 	if err != nil {
 		return nil, fmt.Errorf("read pipeline: %w", err)
 	}
-	text = front.Named(text, front.NameOf(path))
-	f, problems := front.ParseOnce(text)
-	if len(problems) > 0 && !front.LeavesOut(text) {
+	text = frontend.Named(text, frontend.NameOf(path))
+	f, problems := frontend.ParseOnce(text)
+	if len(problems) > 0 && !frontend.LeavesOut(text) {
 		return nil, &ProblemsError{path, problems}
 	}
-	files := front.ModulePaths(text)
+	files := frontend.ModulePaths(text)
 	if f != nil {
 		files = f.ModulePaths()
 	}
@@ -78,8 +78,8 @@ func open(ctx context.Context, path string, paths map[string]string) (*project, 
 	if err := p.load(ctx, files, paths); err != nil {
 		return nil, errors.Join(err, p.close())
 	}
-	if front.LeavesOut(text) { // the modules know it
-		if p.file, problems = front.ParseOnce(front.Typed(text, p.Module)); len(problems) > 0 {
+	if frontend.LeavesOut(text) { // the modules know it
+		if p.file, problems = frontend.ParseOnce(frontend.Typed(text, p.Module)); len(problems) > 0 {
 			return nil, errors.Join(&ProblemsError{path, problems}, p.close())
 		}
 	}

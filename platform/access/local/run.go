@@ -13,13 +13,13 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/all"
-	"github.com/weirstream/weir/platform/engine/operator/ask"
-	"github.com/weirstream/weir/platform/engine/operator/group"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
-	"github.com/weirstream/weir/platform/engine/operator/sessions"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
@@ -96,16 +96,16 @@ func Run(ctx context.Context, o Options) (err error) {
 				return &eitherSource{lines: &lineSource{read: &in, open: func(name string) (io.ReadCloser, error) { return inputs[name]() }}, given: inputs}, nil
 			case sink.Kind:
 				return &lineSink{mu: &writing, written: &out, begun: begun, write: func(id string, line []byte) error { return o.Write(sinkName(id), line) }}, nil
-			case ask.Kind:
-				return ask.New(lookups(quiet(o.Log))), nil
+			case lookupjoin.Kind:
+				return lookupjoin.New(lookups(quiet(o.Log))), nil
 			case udf.Kind:
 				return udf.New(udf.Deps{Modules: p.modules}), nil
 			case udf.CalcKind:
 				return udf.NewCalc(udf.Deps{Modules: p.modules}), nil
-			case group.Kind:
-				return group.With(udf.NewFolders(udf.Deps{Modules: p.modules})), nil
-			case sessions.Kind:
-				return sessions.With(udf.NewFolders(udf.Deps{Modules: p.modules})), nil
+			case groupagg.Kind:
+				return groupagg.With(udf.NewFolders(udf.Deps{Modules: p.modules})), nil
+			case sessionagg.Kind:
+				return sessionagg.With(udf.NewFolders(udf.Deps{Modules: p.modules})), nil
 			case remote.Kind:
 				return remote.New(udf.Deps{Modules: p.modules}), nil
 			}

@@ -12,12 +12,12 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/all"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
-	"github.com/weirstream/weir/platform/engine/operator/group"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
-	"github.com/weirstream/weir/platform/engine/operator/sessions"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -130,10 +130,10 @@ func (t *test) services() runtime.Services {
 				return udf.New(udf.Deps{Modules: t.modules}), nil
 			case udf.CalcKind:
 				return udf.NewCalc(udf.Deps{Modules: t.modules}), nil
-			case group.Kind:
-				return group.With(udf.NewFolders(udf.Deps{Modules: t.modules})), nil
-			case sessions.Kind:
-				return sessions.With(udf.NewFolders(udf.Deps{Modules: t.modules})), nil
+			case groupagg.Kind:
+				return groupagg.With(udf.NewFolders(udf.Deps{Modules: t.modules})), nil
+			case sessionagg.Kind:
+				return sessionagg.With(udf.NewFolders(udf.Deps{Modules: t.modules})), nil
 			case remote.Kind:
 				return &remoteInTest{modules: udf.Deps{Modules: t.modules}}, nil
 			case fetch.Kind:

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 )
 
 func TestEveryQueryIsAPipeline(t *testing.T) {
@@ -19,7 +19,7 @@ func TestEveryQueryIsAPipeline(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		f, problems := front.Parse([]byte(text), nil)
+		f, problems := frontend.Parse([]byte(text), nil)
 		if len(problems) > 0 {
 			t.Errorf("%s: %v in\n%s", name, problems, text)
 			continue

@@ -11,10 +11,10 @@ import (
 	"github.com/nats-io/nats.go"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/again"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/base/rpcretry"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -146,7 +146,7 @@ func (i refusals) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		out := wire(err)
 		var refusal *connect.Error
 		if errors.Is(err, raftmeta.ErrNotLeader) && !trail.Changed() && errors.As(out, &refusal) {
-			refusal.Meta().Set(again.Header, "1")
+			refusal.Meta().Set(rpcretry.Header, "1")
 		}
 		return a, out
 	}

@@ -14,7 +14,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/record/connector/reach"
+	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -112,7 +112,7 @@ func (h *systemHandler) limitReach(c *catalog.SetLimits, l *weirv1.NamespaceLimi
 	if l.Folders != nil && l.GetFolders() != now.Folders {
 		c.Limits.Folders = l.Folders
 	}
-	if _, err := reach.Parse(c.Namespace, l.GetHosts(), l.GetFolders()); err != nil {
+	if _, err := allowlist.Parse(c.Namespace, l.GetHosts(), l.GetFolders()); err != nil {
 		return fmt.Errorf("limit namespace %s: %w: %w", c.Namespace, err, catalog.ErrInvalid)
 	}
 	return nil

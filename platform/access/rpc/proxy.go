@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/platform/api/grpc/health/v1/healthv1connect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/base/again"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/base/rpcretry"
 )
 
 // forwarded marks a call that came through another process, so that two of
@@ -55,17 +55,17 @@ var settles = map[string]bool{
 
 // Proxy passes calls of any of the API's protocols on, by a way whose transport speaks
 // HTTP/2. A call that a change of leader cuts off is repeated where that does nothing twice.
-func Proxy(way *again.Way) http.Handler {
+func Proxy(way *rpcretry.Way) http.Handler {
 	writer := connect.NewErrorWriter()
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) {
-		if errors.Is(err, again.ErrNowhere) || again.NotSent(err) {
-			w.Header().Set(again.Header, "1")
+		if errors.Is(err, rpcretry.ErrNowhere) || rpcretry.NotSent(err) {
+			w.Header().Set(rpcretry.Header, "1")
 		}
 		refusal := connect.NewError(connect.CodeUnavailable, err)
 		switch hint, ok := problem.HintOf(err); {
-		case errors.Is(err, again.ErrCut):
+		case errors.Is(err, rpcretry.ErrCut):
 			attach(refusal, &weirv1.Problem{Message: err.Error(), Hint: "see what there is (list, status), then repeat the command if it is still needed"})
-		case errors.Is(err, again.ErrNowhere):
+		case errors.Is(err, rpcretry.ErrNowhere):
 			attach(refusal, &weirv1.Problem{Message: err.Error(), Hint: "a majority of the controllers has to be up: weir doctor tells more; if it is lost for good: weir controller recover --help"})
 		case ok:
 			attach(refusal, &weirv1.Problem{Message: err.Error(), Hint: hint})
@@ -89,7 +89,7 @@ func Proxy(way *again.Way) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get(forwarded) != "" {
-			refuse(w, r, again.ErrNowhere) // whoever sent it here believed that this process leads
+			refuse(w, r, rpcretry.ErrNowhere) // whoever sent it here believed that this process leads
 			return
 		}
 		proxy.ServeHTTP(w, r)

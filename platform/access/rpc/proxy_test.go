@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/base/again"
+	"github.com/weirstream/weir/platform/base/rpcretry"
 )
 
 func TestOnlyCallsThatMayBeDoneTwiceAreRepeatedWhenALeaderDiesOverThem(t *testing.T) {
@@ -28,7 +28,7 @@ func TestOnlyCallsThatMayBeDoneTwiceAreRepeatedWhenALeaderDiesOverThem(t *testin
 			panic(http.ErrAbortHandler)
 		}))
 		leads.Store(&dies.URL)
-		proxy := Proxy(&again.Way{Next: http.DefaultTransport, Target: func() (string, error) { return *leads.Load(), nil }})
+		proxy := Proxy(&rpcretry.Way{Next: http.DefaultTransport, Target: func() (string, error) { return *leads.Load(), nil }})
 		answer := httptest.NewRecorder()
 		call := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader("{}"))
 		call.Header.Set("Content-Type", "application/json")

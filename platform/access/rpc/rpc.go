@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/service/backup"
+	"github.com/weirstream/weir/platform/service/conntest"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/query"
@@ -26,7 +27,6 @@ import (
 	"github.com/weirstream/weir/platform/service/statereader"
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
-	"github.com/weirstream/weir/platform/service/trial"
 	"github.com/weirstream/weir/platform/service/usage"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/raftmeta"
@@ -49,11 +49,11 @@ type Deps struct {
 	Pipelines  *pipelines.Service
 	Savepoints *savepoints.Service
 	State      *statereader.Service
-	Queries    *query.Service   // nil: nothing answers SQL
-	Tables     *tables.Service  // with Queries
-	Trials     *trial.Service   // nil: connectors cannot be tried
-	Functions  *gateway.Gateway // nil: nothing answers for functions
-	Usage      *usage.Service   // nil: nobody knows what pipelines use
+	Queries    *query.Service    // nil: nothing answers SQL
+	Tables     *tables.Service   // with Queries
+	Trials     *conntest.Service // nil: connectors cannot be tried
+	Functions  *gateway.Gateway  // nil: nothing answers for functions
+	Usage      *usage.Service    // nil: nobody knows what pipelines use
 	Modules    *modules.Store
 	Version    string
 	Gate       *Gate // nil: everybody may everything

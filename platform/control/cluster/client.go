@@ -15,7 +15,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/base/again"
+	"github.com/weirstream/weir/platform/base/rpcretry"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -114,7 +114,7 @@ func (c *Client) ask(ctx context.Context, call func(weirv1connect.ClusterService
 func (c *Client) insist(ctx context.Context, call func(weirv1connect.ClusterServiceClient) error) error {
 	for begun := time.Now(); ; {
 		err := c.ask(ctx, call)
-		if !errors.Is(err, ErrNotLeader) && connect.CodeOf(err) != connect.CodeUnavailable || time.Since(begun) > again.Limit {
+		if !errors.Is(err, ErrNotLeader) && connect.CodeOf(err) != connect.CodeUnavailable || time.Since(begun) > rpcretry.Limit {
 			return err
 		}
 		select {

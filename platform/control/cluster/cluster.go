@@ -13,7 +13,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/weirstream/weir/platform/base/vitals"
+	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
 )
@@ -97,8 +97,8 @@ type Report struct {
 	Events   []scheduler.Event
 	Measures []Measure
 	Lines    []Line
-	Jobs     []JobNumbers  // nil: none are due
-	Vitals   vitals.Vitals // with Jobs
+	Jobs     []JobNumbers     // nil: none are due
+	Vitals   procstats.Vitals // with Jobs
 }
 
 // Measure is how long a worker's tasks took for a checkpoint.

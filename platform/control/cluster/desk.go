@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/platform/base/vitals"
+	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
@@ -49,8 +49,8 @@ type Desk struct {
 
 	mu      sync.Mutex // guards what follows
 	lines   map[uint64]*line
-	numbers map[uint64][]JobNumbers  // by epoch, of those that are connected
-	vitals  map[uint64]vitals.Vitals // as numbers
+	numbers map[uint64][]JobNumbers     // by epoch, of those that are connected
+	vitals  map[uint64]procstats.Vitals // as numbers
 }
 
 // line is the open connection of a worker.
@@ -67,7 +67,7 @@ func NewDesk(o DeskOptions) *Desk {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
-	return &Desk{options: o, lines: map[uint64]*line{}, numbers: map[uint64][]JobNumbers{}, vitals: map[uint64]vitals.Vitals{}}
+	return &Desk{options: o, lines: map[uint64]*line{}, numbers: map[uint64][]JobNumbers{}, vitals: map[uint64]procstats.Vitals{}}
 }
 
 // Join enters a worker into the catalog.
@@ -370,7 +370,7 @@ func (d *Desk) Numbers(uid string, attempt, except uint64) []TaskNumbers {
 }
 
 // Vitals is what a worker's process takes of its machine; zero: it has not said.
-func (d *Desk) Vitals(epoch uint64) vitals.Vitals {
+func (d *Desk) Vitals(epoch uint64) procstats.Vitals {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.vitals[epoch]

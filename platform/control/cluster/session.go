@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/weirstream/weir/platform/base/vitals"
+	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
 )
@@ -54,7 +54,7 @@ type SessionOptions struct {
 	Leader  Leader
 	Joining Joining
 	Host    Host
-	Vitals  func() vitals.Vitals // nil: nobody knows them
+	Vitals  func() procstats.Vitals // nil: nobody knows them
 	Log     *slog.Logger
 }
 

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/vitals"
+	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
 )
@@ -120,7 +120,7 @@ func reportMessage(r Report) (*weirv1.ReportRequest, error) {
 	for _, j := range r.Jobs {
 		out.Jobs = append(out.Jobs, jobMessage(j))
 	}
-	if v := r.Vitals; v != (vitals.Vitals{}) {
+	if v := r.Vitals; v != (procstats.Vitals{}) {
 		out.Vitals = &weirv1.WorkerVitals{Used: v.Used, Processors: uint32(v.Processors), MemoryBytes: uint64(v.MemoryBytes), LimitBytes: uint64(v.LimitBytes)}
 	}
 	return out, nil
@@ -189,7 +189,7 @@ func ReportOf(m *weirv1.ReportRequest) (Report, error) {
 		}
 	}
 	if v := m.GetVitals(); v != nil {
-		r.Vitals = vitals.Vitals{Used: v.GetUsed(), Processors: int(v.GetProcessors()), MemoryBytes: int64(v.GetMemoryBytes()), LimitBytes: int64(v.GetLimitBytes())}
+		r.Vitals = procstats.Vitals{Used: v.GetUsed(), Processors: int(v.GetProcessors()), MemoryBytes: int64(v.GetMemoryBytes()), LimitBytes: int64(v.GetLimitBytes())}
 	}
 	return r, nil
 }

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/vitals"
+	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
 )
@@ -42,7 +42,7 @@ func everyReport() Report {
 
 func TestReportsArriveAsTheyWereSent(t *testing.T) {
 	sent := everyReport()
-	sent.Vitals = vitals.Vitals{Used: 1.5, Processors: 2, MemoryBytes: 3, LimitBytes: 4}
+	sent.Vitals = procstats.Vitals{Used: 1.5, Processors: 2, MemoryBytes: 3, LimitBytes: 4}
 	m, err := reportMessage(sent)
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/trace"
-	"github.com/weirstream/weir/platform/engine/operator/witness"
+	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
@@ -183,7 +183,7 @@ type Context struct {
 	Crowded func() bool
 	Meter   *Meter
 	// Witness sees the messages of stateful functions; nil: nobody looks at them.
-	Witness *witness.Witness
+	Witness *messagetap.Witness
 	// Tracer follows single records; nil: nobody does.
 	Tracer *trace.Tracer
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/witness"
+	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -65,7 +65,7 @@ type chain struct {
 
 	gatherers []*node
 	listeners []listener
-	witness   *witness.Witness // of messages of functions; nil in a Direct
+	witness   *messagetap.Witness // of messages of functions; nil in a Direct
 
 	tracer *trace.Tracer // nil: nobody follows records
 	spans  map[string]trace.Kind

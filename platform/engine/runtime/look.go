@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/witness"
+	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -36,7 +36,7 @@ type Question struct {
 	// Record asks for the calls that the operator makes, in place of what it holds.
 	Record *operator.Recording
 	// Watch asks for the messages of an address, in place of what it holds.
-	Watch *witness.Question
+	Watch *messagetap.Question
 }
 
 // Look is what an operator holds at one moment.
@@ -50,7 +50,7 @@ type Look struct {
 	// Recorded are calls.
 	Recorded *operator.Recorded
 	// Seen are messages.
-	Seen *witness.Seen
+	Seen *messagetap.Seen
 }
 
 // Unseen is what an answer did not show of a key.

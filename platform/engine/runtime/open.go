@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/witness"
+	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/engine/runtime/barrier"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/record/element"
@@ -18,7 +18,7 @@ import (
 // so that whoever emits while opening finds its consumers open.
 func (t *Task) prepare(ctx context.Context) error {
 	stage := t.spec.Stage
-	c := &chain{ctx: ctx, witness: witness.New(t.services.Clock), tracer: t.services.Tracer, spans: t.services.Spans}
+	c := &chain{ctx: ctx, witness: messagetap.New(t.services.Clock), tracer: t.services.Tracer, spans: t.services.Spans}
 	t.chain = c
 	for i, e := range t.spec.Edges {
 		edge, err := newOutEdge(e.Edge, e.Targets)

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/ask"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -171,7 +171,7 @@ func waysOut(spec connector.Spec, s *pipelinefile.Sink) string {
 
 // question checks what an operator tells the connector that it asks, and names its secrets in full.
 func (l *logical) question(n *node, config json.RawMessage) json.RawMessage {
-	var c ask.Config
+	var c lookupjoin.Config
 	if json.Unmarshal(config, &c) != nil {
 		return config // whose planning says so
 	}

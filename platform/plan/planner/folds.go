@@ -4,10 +4,10 @@ import (
 	"encoding/json"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/native"
-	"github.com/weirstream/weir/platform/engine/operator/sessions"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -17,8 +17,8 @@ import (
 func (l *logical) folds(n *node, config json.RawMessage, in native.Input) json.RawMessage {
 	var whole map[string]json.RawMessage
 	var c struct {
-		Calls   []accumulate.Call `json:"calls"`
-		Changes bool              `json:"changes"`
+		Calls   []aggfunc.Call `json:"calls"`
+		Changes bool           `json:"changes"`
 	}
 	if json.Unmarshal(config, &whole) != nil || json.Unmarshal(config, &c) != nil {
 		return config // planning it says what is wrong
@@ -56,7 +56,7 @@ func (l *logical) folds(n *node, config json.RawMessage, in native.Input) json.R
 			if c.Changes && !f.Aggregate.Removes {
 				l.problem(call.Function.Pos, "give it Remove, or a query whose rows stay", "function %s cannot take rows back, and these may be", f.Name)
 			}
-			if n.operator.Kind.Value == sessions.Kind && !f.Aggregate.Merges {
+			if n.operator.Kind.Value == sessionagg.Kind && !f.Aggregate.Merges {
 				l.problem(call.Function.Pos, "give it Merge, or group by another window", "function %s cannot merge parts of a group, which sessions are made of", f.Name)
 			}
 		}

@@ -8,15 +8,15 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
-	"github.com/weirstream/weir/platform/engine/operator/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
-	"github.com/weirstream/weir/platform/engine/operator/sessions"
 	"github.com/weirstream/weir/platform/engine/operator/union"
-	"github.com/weirstream/weir/platform/engine/operator/windowed"
-	"github.com/weirstream/weir/platform/engine/operator/windows"
+	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
+	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -70,7 +70,7 @@ type writtenAggregate struct {
 }
 
 // windowNames are the windows as people call them.
-var windowNames = map[string]string{"tumbling": windows.Tumble, "sliding": windows.Hop, "cumulating": windows.Cumulate, "session": "session"}
+var windowNames = map[string]string{"tumbling": assigner.Tumble, "sliding": assigner.Hop, "cumulating": assigner.Cumulate, "session": "session"}
 
 func windowKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {
 	var w writtenWindow
@@ -101,35 +101,35 @@ func windowKind(raw json.RawMessage, inputs []native.Input, key []string) (strin
 			return "", nil, native.Refuse("add time: COLUMN", "sessions go by a column of event time, and drop what is late")
 		}
 		as[2] = "window_time"
-		return sessions.Kind, sessions.Config{Time: w.Time, Gap: w.Gap.Microseconds(), Calls: calls, Zone: w.Zone, As: as}, nil
+		return sessionagg.Kind, sessionagg.Config{Time: w.Time, Gap: w.Gap.Microseconds(), Calls: calls, Zone: w.Zone, As: as}, nil
 	}
-	c := windowed.Config{
+	c := windowagg.Config{
 		Window: kind, Time: w.Time, Size: w.Size.Microseconds(), Slide: max(w.Slide.Duration, w.Step.Duration).Microseconds(), Offset: w.Offset.Microseconds(),
 		Zone: w.Zone, Calls: calls, As: as, Instants: true, Late: w.Late == "output",
 	}
 	if w.Time == processing {
 		c.Time, c.Clock = "", true
 	}
-	if !windowed.Fits(calls, in) {
+	if !windowagg.Fits(calls, in) {
 		return "", nil, native.Refuse("write the pipeline in SQL, which has them", "a window keeps count, sum, avg, and min and max of numbers and times")
 	}
-	return windowed.Kind, c, nil
+	return windowagg.Kind, c, nil
 }
 
 // processing in place of a column means the clock of the process.
 const processing = "processing"
 
 // aggregatesOf gives integers that are summed a BIGINT, and means a DOUBLE, as kind aggregate does.
-func aggregatesOf(list []writtenAggregate, in *schema.Schema) ([]accumulate.Call, error) {
+func aggregatesOf(list []writtenAggregate, in *schema.Schema) ([]aggfunc.Call, error) {
 	if len(list) == 0 {
 		return nil, native.Refuse("add aggregates: [{fn: count, as: n}]", "there is nothing to aggregate")
 	}
-	var out []accumulate.Call
+	var out []aggfunc.Call
 	for _, a := range list {
 		fn := strings.ToUpper(a.Fn)
-		if _, ok := accumulate.Functions[fn]; !ok {
+		if _, ok := aggfunc.Functions[fn]; !ok {
 			var names []string
-			for name := range accumulate.Functions {
+			for name := range aggfunc.Functions {
 				names = append(names, strings.ToLower(name))
 			}
 			slices.Sort(names)
@@ -151,7 +151,7 @@ func aggregatesOf(list []writtenAggregate, in *schema.Schema) ([]accumulate.Call
 		} else if fn != "COUNT" {
 			return nil, native.Refuse("add column: NAME", "%s wants a column", a.Fn)
 		}
-		t, err := accumulate.TypeOf(fn, arg, true)
+		t, err := aggfunc.TypeOf(fn, arg, true)
 		if err != nil {
 			return nil, native.Refuse("", "%v", err)
 		}
@@ -161,7 +161,7 @@ func aggregatesOf(list []writtenAggregate, in *schema.Schema) ([]accumulate.Call
 		case fn == "AVG" && t.Kind.Integer():
 			t.Kind = sqltype.Double
 		}
-		out = append(out, accumulate.Call{Fn: fn, Column: a.Column, Type: t, As: a.As})
+		out = append(out, aggfunc.Call{Fn: fn, Column: a.Column, Type: t, As: a.As})
 	}
 	return out, nil
 }

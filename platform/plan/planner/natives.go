@@ -6,8 +6,8 @@ import (
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/all"
-	"github.com/weirstream/weir/platform/engine/operator/ask"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/project"
 	"github.com/weirstream/weir/platform/engine/operator/view"
@@ -84,7 +84,7 @@ func (l *logical) native(n *node) {
 	if len(o.Calls) > 0 && len(inputs) == 1 {
 		config = l.folds(n, config, inputs[0])
 	}
-	if name == ask.Kind {
+	if name == lookupjoin.Kind {
 		config = l.question(n, config)
 	}
 	if name == project.Kind && len(key) == 0 {

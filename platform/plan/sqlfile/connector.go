@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/ask"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -297,7 +297,7 @@ func (t *table) place(spec connector.Spec, fields []query.Field) (kind, topic, p
 }
 
 // asked says how the table is asked for rows of some columns.
-func (t *table) asked(fields []query.Field, c *ask.Config) error {
+func (t *table) asked(fields []query.Field, c *lookupjoin.Config) error {
 	columns, err := columnsOf(fields)
 	if err != nil {
 		return err

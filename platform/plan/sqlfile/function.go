@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/sql/query"
@@ -119,7 +119,7 @@ func (l *lowering) calls(c calc.Config) []pipelinefile.Call {
 }
 
 // folds are the aggregates of modules that keep a state for groups.
-func (l *lowering) folds(calls []accumulate.Call) []pipelinefile.Call {
+func (l *lowering) folds(calls []aggfunc.Call) []pipelinefile.Call {
 	var out []pipelinefile.Call
 	for i := range calls {
 		fn := calls[i].Fn

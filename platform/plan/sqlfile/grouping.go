@@ -3,15 +3,15 @@ package sqlfile
 import (
 	"cmp"
 
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
-	"github.com/weirstream/weir/platform/engine/operator/group"
-	"github.com/weirstream/weir/platform/engine/operator/sessions"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-func calls(list []query.Call, r *query.Relation, in, out *place) []accumulate.Call {
-	var all []accumulate.Call
+func calls(list []query.Call, r *query.Relation, in, out *place) []aggfunc.Call {
+	var all []aggfunc.Call
 	named := func(id string) string {
 		if id == "" { // of rows, not of a column: a place may have one under that id for all of them
 			return ""
@@ -19,7 +19,7 @@ func calls(list []query.Call, r *query.Relation, in, out *place) []accumulate.Ca
 		return in.names[id]
 	}
 	for _, c := range list {
-		all = append(all, accumulate.Call{
+		all = append(all, aggfunc.Call{
 			Fn: c.Fn, Column: named(c.Column), Filter: named(c.Filter), Distinct: c.Distinct, Separator: c.Separator, Fractions: c.Fractions,
 			Type: r.Find(c.ID).Type, As: out.names[c.ID],
 		})
@@ -33,7 +33,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	}
 	in := l.relation(op.In)
 	keys, width := op.Keys, 0
-	var c group.Config
+	var c groupagg.Config
 	if len(keys) == 0 {
 		in = l.one(op.In, in, "all")
 		keys, width, c.Hidden, c.Always = []string{""}, 1, 1, l.once
@@ -53,13 +53,13 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	} else {
 		c.TTLMs = 0
 	}
-	out.from = l.add(group.Kind, c, []string{in.from}, in.all(keys), width)
+	out.from = l.add(groupagg.Kind, c, []string{in.from}, in.all(keys), width)
 	return out
 }
 
 func (l *lowering) sessions(r *query.Relation, op *query.Sessions) *place {
 	in := l.relation(op.In)
-	c := sessions.Config{Time: in.names[op.Time], Gap: op.Gap}
+	c := sessionagg.Config{Time: in.names[op.Time], Gap: op.Gap}
 	keys, width := op.Keys, 0
 	if len(keys) == 0 {
 		in = l.one(op.In, in, "all")
@@ -79,6 +79,6 @@ func (l *lowering) sessions(r *query.Relation, op *query.Sessions) *place {
 	}
 	c.Calls = calls(op.Calls, r, in, out)
 	copy(c.As[:], out.all(ids(rest[len(rest)-3:])))
-	out.from = l.add(sessions.Kind, c, []string{in.from}, in.all(keys), width)
+	out.from = l.add(sessionagg.Kind, c, []string{in.from}, in.all(keys), width)
 	return out
 }

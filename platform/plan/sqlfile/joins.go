@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"strconv"
 
-	"github.com/weirstream/weir/platform/engine/operator/ask"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/engine/operator/equijoin"
-	"github.com/weirstream/weir/platform/engine/operator/lookup"
-	"github.com/weirstream/weir/platform/engine/operator/versions"
+	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
+	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -93,7 +93,7 @@ func (l *lowering) asks(op *query.Versions) *place {
 	for id, name := range left.names {
 		out.names[id], taken[name] = name, true
 	}
-	c := ask.Config{Keep: op.Keep, Key: left.all(op.Keys[0])}
+	c := lookupjoin.Config{Keep: op.Keep, Key: left.all(op.Keys[0])}
 	var fields []query.Field
 	for i, as := range named(op.Right.Columns, taken) {
 		col := op.Right.Columns[i]
@@ -107,7 +107,7 @@ func (l *lowering) asks(op *query.Versions) *place {
 	if err := t.asked(fields, &c); err != nil {
 		panic(refuse(t.at(), "", "table %s: %v", t.Name, err))
 	}
-	out.from = l.add(ask.Kind, c, []string{left.from}, nil, 0)
+	out.from = l.add(lookupjoin.Kind, c, []string{left.from}, nil, 0)
 	return out
 }
 
@@ -124,11 +124,11 @@ func (l *lowering) versions(op *query.Versions) *place {
 		}
 	}
 	if op.Times[0] == "" {
-		c := lookup.Config{RightKey: right.all(op.Keys[1]), Keep: op.Keep, Condition: out.rename(op.Condition)}
-		out.from = l.add(lookup.Kind, c, []string{left.from, right.from}, left.all(op.Keys[0]), 0)
+		c := boundedtable.Config{RightKey: right.all(op.Keys[1]), Keep: op.Keep, Condition: out.rename(op.Condition)}
+		out.from = l.add(boundedtable.Kind, c, []string{left.from, right.from}, left.all(op.Keys[0]), 0)
 		return out
 	}
-	c := versions.Config{RightKey: right.all(op.Keys[1]), Times: [2]string{left.names[op.Times[0]], right.names[op.Times[1]]}, Keep: op.Keep, Condition: out.rename(op.Condition)}
-	out.from = l.add(versions.Kind, c, []string{left.from, right.from}, left.all(op.Keys[0]), 0)
+	c := temporal.Config{RightKey: right.all(op.Keys[1]), Times: [2]string{left.names[op.Times[0]], right.names[op.Times[1]]}, Keep: op.Keep, Condition: out.rename(op.Condition)}
+	out.from = l.add(temporal.Kind, c, []string{left.from, right.from}, left.all(op.Keys[0]), 0)
 	return out
 }

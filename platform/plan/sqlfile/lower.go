@@ -11,12 +11,12 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/engine/operator/group"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/repeat"
-	"github.com/weirstream/weir/platform/engine/operator/sessions"
 	"github.com/weirstream/weir/platform/engine/operator/union"
 	"github.com/weirstream/weir/platform/engine/operator/unnest"
-	"github.com/weirstream/weir/platform/engine/operator/windows"
+	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -120,9 +120,9 @@ func (l *lowering) add(kind string, config any, inputs []string, key []string, p
 	switch c := config.(type) {
 	case calc.Config:
 		o.Calls = l.calls(c)
-	case group.Config:
+	case groupagg.Config:
 		o.Calls = l.folds(c.Calls)
-	case sessions.Config:
+	case sessionagg.Config:
 		o.Calls = l.folds(c.Calls)
 	}
 	l.file.Operators = append(l.file.Operators, o)
@@ -142,13 +142,13 @@ func (l *lowering) relation(r *query.Relation) *place {
 		return l.calc(r, op)
 	case *query.Windows:
 		in := l.relation(op.In)
-		c := windows.Config{Window: op.Kind, Time: in.names[op.Time], Size: op.Size, Slide: op.Slide, Offset: op.Offset}
+		c := assigner.Config{Window: op.Kind, Time: in.names[op.Time], Size: op.Size, Slide: op.Slide, Offset: op.Offset}
 		if op.In.Find(op.Time).Type.Kind == sqltype.TimestampLTZ {
 			c.Zone = l.zone
 		}
 		out := in.with(r.Columns[len(r.Columns)-3:])
 		copy(c.As[:], out.all(ids(r.Columns[len(r.Columns)-3:])))
-		out.from = l.add(windows.Kind, c, []string{in.from}, nil, 0)
+		out.from = l.add(assigner.Kind, c, []string{in.from}, nil, 0)
 		return out
 	case *query.Group:
 		return l.group(r, op)

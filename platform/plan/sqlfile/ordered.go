@@ -1,11 +1,11 @@
 package sqlfile
 
 import (
+	"github.com/weirstream/weir/platform/engine/operator/externalsort"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
 	"github.com/weirstream/weir/platform/engine/operator/over"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
-	"github.com/weirstream/weir/platform/engine/operator/sorted"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 )
 
@@ -43,14 +43,14 @@ func (l *lowering) rank(r *query.Relation, op *query.Rank) *place {
 
 // sorted puts all rows in order, however many there are.
 func (l *lowering) sorted(r *query.Relation, op *query.Rank, in *place) *place {
-	c := sorted.Config{Order: l.orders(op.Order, in), First: op.First, Last: op.Last, LastWins: op.LastWins}
+	c := externalsort.Config{Order: l.orders(op.Order, in), First: op.First, Last: op.Last, LastWins: op.LastWins}
 	out := *in
 	if op.Number != "" {
 		number := r.Columns[len(r.Columns)-1:]
 		out = *in.with(number)
 		c.Number = out.names[number[0].ID]
 	}
-	out.from = l.add(sorted.Kind, c, []string{in.from}, in.all([]string{""}), 1)
+	out.from = l.add(externalsort.Kind, c, []string{in.from}, in.all([]string{""}), 1)
 	return &out
 }
 

@@ -1,7 +1,7 @@
 package sqlfile
 
 import (
-	"github.com/weirstream/weir/platform/engine/operator/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/windowed"
+	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -40,7 +40,7 @@ func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
 			keys = append(keys, k)
 		}
 	}
-	config := windowed.Config{Window: w.Kind, Time: from.names[w.Time], Size: w.Size, Slide: w.Slide, Offset: w.Offset}
+	config := windowagg.Config{Window: w.Kind, Time: from.names[w.Time], Size: w.Size, Slide: w.Slide, Offset: w.Offset}
 	if w.In.Find(w.Time).Type.Kind == sqltype.TimestampLTZ {
 		config.Zone = l.zone
 	}
@@ -67,10 +67,10 @@ func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
 		out.names[results[i].ID] = name
 	}
 	config.Calls = calls(op.Calls, r, from, out)
-	if s := schemaOf(rows, from); s == nil || !windowed.Fits(config.Calls, s) {
+	if s := schemaOf(rows, from); s == nil || !windowagg.Fits(config.Calls, s) {
 		return nil
 	}
-	out.from = l.add(windowed.Kind, config, []string{from.from}, from.all(keys), width)
+	out.from = l.add(windowagg.Kind, config, []string{from.from}, from.all(keys), width)
 	return out
 }
 

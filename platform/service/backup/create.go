@@ -9,7 +9,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/pieces"
+	"github.com/weirstream/weir/platform/base/chunkstream"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/service/backup/archive"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -111,7 +111,7 @@ func (s *Service) write(ctx context.Context, set *savepointSet, out *sender) (*a
 		Weir: s.options.Version, Cluster: set.view.Settings.ClusterID, Created: s.options.Clock().UTC().Truncate(time.Second),
 		Namespace: set.request.GetOnlyNamespace(), Warnings: set.warnings,
 	}
-	p := pieces.NewWriter(func(b []byte) error { return out.message(&weirv1.CreateBackupResponse{Data: b}) })
+	p := chunkstream.NewWriter(func(b []byte) error { return out.message(&weirv1.CreateBackupResponse{Data: b}) })
 	w, err := archive.NewWriter(p)
 	if err != nil {
 		return nil, err

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/pieces"
+	"github.com/weirstream/weir/platform/base/chunkstream"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/service/backup/archive"
 	"github.com/weirstream/weir/platform/service/savepoints"
@@ -55,7 +55,7 @@ func (s *Service) Restore(ctx context.Context, receive func() (*weirv1.RestoreBa
 		staged: map[int]*savepoints.Staged{}, entered: map[int]bool{}, out: &weirv1.RestoreBackupResponse{DryRun: first.GetDryRun()},
 	}
 	defer r.release()
-	if err := r.read(ctx, pieces.Reader(first, receive)); err != nil {
+	if err := r.read(ctx, chunkstream.Reader(first, receive)); err != nil {
 		return nil, fmt.Errorf("%s: nothing was changed: %w", what, err)
 	}
 	s.options.Pipelines.Typing().Lock()

@@ -18,9 +18,9 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/ingress"
+	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
-	"github.com/weirstream/weir/platform/engine/operator/witness"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -97,7 +97,7 @@ func addMail(out *weirv1.GetFunctionStateResponse, e *weirv1.StateEntry) {
 	}
 	shown := &weirv1.FunctionEvent{Number: m.Number, Kind: weirv1.FunctionEvent_KIND_RECEIVED, Type: m.Caller.Type, Id: m.Caller.ID, Typename: m.Typename, ValueBytes: uint64(len(m.Value))}
 	if m.Value != nil {
-		shown.Value = append([]byte{}, m.Value[:min(len(m.Value), witness.MaxValueBytes)]...)
+		shown.Value = append([]byte{}, m.Value[:min(len(m.Value), messagetap.MaxValueBytes)]...)
 	}
 	out.Mailbox = slices.Insert(out.GetMailbox(), at, shown)
 	out.Mailbox = out.GetMailbox()[:min(len(out.GetMailbox()), maxMailShown)]

@@ -9,16 +9,16 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/witness"
+	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // kinds are the words of the API.
-var kinds = map[witness.Kind]weirv1.FunctionEvent_Kind{
-	witness.Received: weirv1.FunctionEvent_KIND_RECEIVED, witness.Sent: weirv1.FunctionEvent_KIND_SENT, witness.Delayed: weirv1.FunctionEvent_KIND_DELAYED,
-	witness.Canceled: weirv1.FunctionEvent_KIND_CANCELED, witness.Given: weirv1.FunctionEvent_KIND_EGRESS, witness.Refused: weirv1.FunctionEvent_KIND_REFUSED,
+var kinds = map[messagetap.Kind]weirv1.FunctionEvent_Kind{
+	messagetap.Received: weirv1.FunctionEvent_KIND_RECEIVED, messagetap.Sent: weirv1.FunctionEvent_KIND_SENT, messagetap.Delayed: weirv1.FunctionEvent_KIND_DELAYED,
+	messagetap.Canceled: weirv1.FunctionEvent_KIND_CANCELED, messagetap.Given: weirv1.FunctionEvent_KIND_EGRESS, messagetap.Refused: weirv1.FunctionEvent_KIND_REFUSED,
 }
 
 // Watch gives the last messages of an address, and has more of them kept.
@@ -44,7 +44,7 @@ func (g *Gateway) Watch(ctx context.Context, r *weirv1.WatchFunctionRequest) (*w
 	if p.Job.State == catalog.JobDormant {
 		out.State = "asleep"
 	}
-	seen, err := g.options.State.Watch(ctx, p, graph, operator, witness.Question{Address: address, After: r.GetAfter()})
+	seen, err := g.options.State.Watch(ctx, p, graph, operator, messagetap.Question{Address: address, After: r.GetAfter()})
 	if err != nil || seen == nil {
 		return out, err
 	}
@@ -55,7 +55,7 @@ func (g *Gateway) Watch(ctx context.Context, r *weirv1.WatchFunctionRequest) (*w
 	return out, nil
 }
 
-func eventMessage(e *witness.Event) *weirv1.FunctionEvent {
+func eventMessage(e *messagetap.Event) *weirv1.FunctionEvent {
 	m := &weirv1.FunctionEvent{
 		Number: e.Number, Time: timestamppb.New(time.UnixMicro(e.Micros)), Kind: kinds[e.Kind], Type: e.Other.Type, Id: e.Other.ID,
 		Typename: e.Typename, DelayMs: uint64(max(e.DelayMs, 0)), Reason: e.Reason,

@@ -12,7 +12,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/deadletter"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -115,7 +115,7 @@ func (s *Service) letterTopic(ctx context.Context, p *catalog.Pipeline) (*catalo
 		return nil, fmt.Errorf("read its file: %w", err)
 	}
 	name := planner.DeadLetterTopic(p.Name)
-	if f, _ := front.Parse(text, nil); f != nil && f.DeadLetters.Value != "" {
+	if f, _ := frontend.Parse(text, nil); f != nil && f.DeadLetters.Value != "" {
 		name = f.DeadLetters.Value
 	}
 	t, ok := s.view().Topic(p.Namespace, name)

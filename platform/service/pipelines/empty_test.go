@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -20,7 +20,7 @@ INSERT INTO sums SELECT city, COUNT(*) FROM sales GROUP BY city;
 INSERT INTO large SELECT city, amount FROM sales WHERE amount > 100;`
 	graph := func(old, now string) *jobgraph.Graph {
 		t.Helper()
-		f, problems := front.Parse([]byte(strings.Replace(text, old, now, 1)), nil)
+		f, problems := frontend.Parse([]byte(strings.Replace(text, old, now, 1)), nil)
 		if len(problems) > 0 {
 			t.Fatal(problems)
 		}

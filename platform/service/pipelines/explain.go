@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/engine/operator/ask"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/element"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
-	"github.com/weirstream/weir/platform/service/why"
+	"github.com/weirstream/weir/platform/service/diagnose"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -32,7 +32,7 @@ func (s *Service) Explain(ctx context.Context, r *weirv1.ExplainPipelineRequest)
 		return nil, err
 	}
 	out := &weirv1.ExplainPipelineResponse{}
-	for _, c := range why.Explain(s.facts(ctx, p)) {
+	for _, c := range diagnose.Explain(s.facts(ctx, p)) {
 		m := &weirv1.Cause{Reason: string(c.Kind), Text: c.Text, Hint: c.Do, Operator: c.Operator, Partition: c.Partition, Key: c.Key}
 		if !c.Since.IsZero() {
 			m.Since = stamp(c.Since.UnixMicro())
@@ -55,20 +55,20 @@ func moment(micros int64) time.Time {
 }
 
 // facts gathers what catalog, leader and workers know.
-func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *why.Facts {
+func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Facts {
 	job := &p.Job
-	f := &why.Facts{
+	f := &diagnose.Facts{
 		Name: p.Name, Namespace: p.Namespace, Now: s.options.Clock(), Wanted: p.Desired == catalog.DesiredRunning,
-		State: why.State(job.State), Since: moment(job.Since), Failures: job.Failures, Again: moment(job.RetryAt), Log: s.options.LogTrouble(),
+		State: diagnose.State(job.State), Since: moment(job.Since), Failures: job.Failures, Again: moment(job.RetryAt), Log: s.options.LogTrouble(),
 	}
 	if l := p.Current.Load; l != nil {
 		f.Widens = l.Most
 	}
 	if failed, ok := s.view().TakenBack(p); ok {
-		f.TakenBack = why.TakenBack{Revision: failed.Number(), At: moment(failed.Failed.At), Reason: s.reason(ctx, failed.Failed), Canary: failed.Revision.Canary != 0}
+		f.TakenBack = diagnose.TakenBack{Revision: failed.Number(), At: moment(failed.Failed.At), Reason: s.reason(ctx, failed.Failed), Canary: failed.Revision.Canary != 0}
 	}
 	if r := &p.Current; r.Canary != 0 {
-		f.Canary = why.Canary{Share: shareText(r.Canary), Since: moment(r.Applied), Others: r.Before}
+		f.Canary = diagnose.Canary{Share: shareText(r.Canary), Since: moment(r.Applied), Others: r.Before}
 	}
 	if e := job.Error; e != nil {
 		if whole := s.failure(ctx, e); whole != nil {
@@ -92,7 +92,7 @@ func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *why.Facts {
 			f.Late = append(f.Late, w.ID)
 		}
 	}
-	f.Checkpoint = why.Checkpoint{ID: status.Checkpoint, Began: moment(status.Began), Waits: status.HeldBy, Stuck: s.options.Stuck(p.UID)}
+	f.Checkpoint = diagnose.Checkpoint{ID: status.Checkpoint, Began: moment(status.Began), Waits: status.HeldBy, Stuck: s.options.Stuck(p.UID)}
 	if g, err := s.Graph(ctx, p); err == nil {
 		s.running(p, g, f)
 	} else {
@@ -108,7 +108,7 @@ func firstLine(err error) string {
 
 // holders are the pipelines that have slots for which another one waits, those with most
 // first: of its own namespace, if that may have no more.
-func (s *Service) holders(waits *catalog.Pipeline) (out []why.Holder) {
+func (s *Service) holders(waits *catalog.Pipeline) (out []diagnose.Holder) {
 	state, namespace := s.view(), ""
 	if n, ok := state.Namespace(waits.Namespace); ok && n.Limits.Slots > 0 && state.Used(n.Name).Slots > n.Limits.Slots {
 		namespace = n.Name
@@ -121,14 +121,14 @@ func (s *Service) holders(waits *catalog.Pipeline) (out []why.Holder) {
 		if p.Namespace != waits.Namespace {
 			name = catalog.Key(p.Namespace, p.Name)
 		}
-		out = append(out, why.Holder{Name: name, Slots: p.Job.Slots.Len()})
+		out = append(out, diagnose.Holder{Name: name, Slots: p.Job.Slots.Len()})
 	}
-	slices.SortStableFunc(out, func(a, b why.Holder) int { return cmp.Compare(b.Slots, a.Slots) })
+	slices.SortStableFunc(out, func(a, b diagnose.Holder) int { return cmp.Compare(b.Slots, a.Slots) })
 	return out
 }
 
 // running adds what the tasks know.
-func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *why.Facts) {
+func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Facts) {
 	var tasks []cluster.TaskNumbers
 	if p.Job.State.HasTasks() {
 		tasks = s.options.Tasks.Tasks(p.UID, p.Job.Attempt)
@@ -141,7 +141,7 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *why.Facts) 
 		f.Awake = unnoticed(g)
 	}
 	for i := range g.Stages {
-		f.Stages = append(f.Stages, why.Stage{Name: stageName(&g.Stages[i])})
+		f.Stages = append(f.Stages, diagnose.Stage{Name: stageName(&g.Stages[i])})
 		for k := range g.Stages[i].Operators {
 			for _, state := range g.Stages[i].Operators[k].State {
 				f.ByEventTime = f.ByEventTime || state.Form == jobgraph.InPanes
@@ -160,13 +160,13 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *why.Facts) 
 			continue // of another revision
 		}
 		id := idOf(t)
-		out := why.Task{Busy: busy[id], Waited: waited[id], Owes: t.Owes != 0 && t.Owes == f.Checkpoint.ID}
+		out := diagnose.Task{Busy: busy[id], Waited: waited[id], Owes: t.Owes != 0 && t.Owes == f.Checkpoint.ID}
 		old, span := before.spent[id], f.Now.Sub(before.at)
 		out.Records = perSecond(now.spent[id].records, old.records, span)
 		for k := range t.Operators {
 			m := &t.Operators[k]
-			o := why.Operator{ID: m.ID, Messages: m.MessagesWaiting, Requests: m.RequestsInFlight, Quarantined: m.Quarantined, Lag: m.Lag,
-				Trouble: why.Trouble{Problem: m.Problem, At: moment(m.ProblemMicros), From: moment(m.ProblemSince)}}
+			o := diagnose.Operator{ID: m.ID, Messages: m.MessagesWaiting, Requests: m.RequestsInFlight, Quarantined: m.Quarantined, Lag: m.Lag,
+				Trouble: diagnose.Trouble{Problem: m.Problem, At: moment(m.ProblemMicros), From: moment(m.ProblemSince)}}
 			if k < len(old.calls) {
 				o.Calls, o.Held = perSecond(m.GuestNanos, old.calls[k], span)/1e9, perSecond(m.GuestHeldNanos, old.held[k], span)/1e9
 				o.Worked = perSecond(m.GuestProcessorNanos, old.worked[k], span) / 1e9
@@ -175,7 +175,7 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *why.Facts) 
 				o.Kind, o.Topic = kindOf(m.Kind), connected(p, &g.Stages[t.Stage].Operators[k])
 			}
 			if m.Splits != nil {
-				o.Splits = why.Splits{Reads: m.Splits.Reads, Slow: m.Splits.Slow, SlowAt: moment(m.Splits.SlowAt), Ahead: moment(m.Splits.Ahead),
+				o.Splits = diagnose.Splits{Reads: m.Splits.Reads, Slow: m.Splits.Slow, SlowAt: moment(m.Splits.SlowAt), Ahead: moment(m.Splits.Ahead),
 					Drained: moment(m.Splits.Drained), Behind: m.Splits.Behind, BehindLag: m.Splits.BehindLag}
 			}
 			out.Letters += m.DeadLetters
@@ -201,18 +201,18 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *why.Facts) 
 	}
 }
 
-func kindOf(kind string) why.Kind {
+func kindOf(kind string) diagnose.Kind {
 	switch kind {
 	case source.Kind:
-		return why.Source
+		return diagnose.Source
 	case sink.Kind:
-		return why.Sink
+		return diagnose.Sink
 	case remote.Kind, fetch.Kind:
-		return why.Server
-	case ask.Kind:
-		return why.Lookup
+		return diagnose.Server
+	case lookupjoin.Kind:
+		return diagnose.Lookup
 	}
-	return why.Other
+	return diagnose.Other
 }
 
 // maxStageNames is how many operators of a stage its name lists.
@@ -248,7 +248,7 @@ func connected(p *catalog.Pipeline, o *jobgraph.Operator) string {
 }
 
 // heavyKeys puts together what the tasks say that send to a stage.
-func heavyKeys(g *jobgraph.Graph, stage int, said []cluster.HeavyKey) (out []why.Key) {
+func heavyKeys(g *jobgraph.Graph, stage int, said []cluster.HeavyKey) (out []diagnose.Key) {
 	senders, shares := 0, map[string]float64{}
 	var columns *schema.Schema
 	for i := range g.Edges {
@@ -273,8 +273,8 @@ func heavyKeys(g *jobgraph.Graph, stage int, said []cluster.HeavyKey) (out []why
 			continue // of another side of a join, perhaps
 		}
 		task := runtime.TaskOf(int(key.Group(key.Hash([]byte(encoded)))), g.Stages[stage].Parallelism)
-		out = append(out, why.Key{Text: text, Share: share, Task: task})
+		out = append(out, diagnose.Key{Text: text, Share: share, Task: task})
 	}
-	slices.SortFunc(out, func(a, b why.Key) int { return cmp.Or(cmp.Compare(b.Share, a.Share), cmp.Compare(a.Text, b.Text)) })
+	slices.SortFunc(out, func(a, b diagnose.Key) int { return cmp.Or(cmp.Compare(b.Share, a.Share), cmp.Compare(a.Text, b.Text)) })
 	return out
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -46,25 +46,25 @@ type planned struct {
 // file is a *ProblemsError.
 func (s *Service) plan(ctx context.Context, namespace, text string) (*planned, error) {
 	known := s.worldOf(ctx, topics.Namespace(namespace))
-	typed := front.Typed([]byte(text), known.Module)
+	typed := frontend.Typed([]byte(text), known.Module)
 	if known.err != nil {
 		return nil, known.err
 	}
 	whole := typed
-	if front.IsSQL(typed) {
-		whole = front.Completed(typed, tablesOf(known.state, known.namespace))
+	if frontend.IsSQL(typed) {
+		whole = frontend.Completed(typed, tablesOf(known.state, known.namespace))
 	}
 	p, err := s.planText(ctx, namespace, string(whole))
 	var bad *ProblemsError
 	if errors.As(err, &bad) {
-		bad.Problems = front.Placed(typed, whole, bad.Problems)
+		bad.Problems = frontend.Placed(typed, whole, bad.Problems)
 	}
 	return p, err
 }
 
 // planText plans a text that says everything itself, as it is kept.
 func (s *Service) planText(ctx context.Context, namespace, text string) (*planned, error) {
-	file, problems := front.Parse([]byte(text), nil)
+	file, problems := frontend.Parse([]byte(text), nil)
 	if len(problems) > 0 {
 		return nil, &ProblemsError{Pipeline: nameOf(file), Problems: problems}
 	}

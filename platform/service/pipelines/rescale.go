@@ -8,7 +8,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -109,7 +109,7 @@ func (s *Service) again(ctx context.Context, old *catalog.Pipeline, rev *catalog
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("read its file: %w", err)
 	}
-	file, problems := front.Parse(text, nil)
+	file, problems := frontend.Parse(text, nil)
 	if len(problems) > 0 {
 		return nil, nil, nil, &ProblemsError{Pipeline: old.Name, Problems: problems}
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/platform/base/logbook"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/engine/operator/ask"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/outbox"
 	"github.com/weirstream/weir/platform/engine/operator/parked"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -187,7 +187,7 @@ func outside(m *cluster.OperatorNumbers) string {
 		return "sink " + m.ID + " cannot write"
 	case source.Kind:
 		return "source " + m.ID + " cannot read"
-	case ask.Kind:
+	case lookupjoin.Kind:
 		return m.ID + " cannot look rows up"
 	}
 	return ""

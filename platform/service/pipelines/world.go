@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregate"
 	"github.com/weirstream/weir/platform/engine/operator/join"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -135,7 +135,7 @@ func (s *Service) Tables(namespace string) (out []*catalog.Table) {
 	return out
 }
 
-func tablesOf(state *catalog.State, namespace string) front.Tables {
+func tablesOf(state *catalog.State, namespace string) frontend.Tables {
 	return func(name string) string {
 		if t, ok := state.Table(namespace, name); ok {
 			return t.Statement

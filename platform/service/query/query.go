@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/worker"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -151,10 +151,10 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	if r.GetFollow() {
 		parse = sqlfile.Parse
 	}
-	typed := front.Typed([]byte(r.GetSql()), tables.Module)
-	whole := front.Completed(typed, tables.lasting)
+	typed := frontend.Typed([]byte(r.GetSql()), tables.Module)
+	whole := frontend.Completed(typed, tables.lasting)
 	refused := func(problems []pipelinefile.Problem) error {
-		return &pipelines.ProblemsError{Problems: front.Placed(typed, whole, problems)}
+		return &pipelines.ProblemsError{Problems: frontend.Placed(typed, whole, problems)}
 	}
 	script, problems := parse("query", string(whole), tables)
 	if err := tables.views.failure; err != nil {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/base/pieces"
+	"github.com/weirstream/weir/platform/base/chunkstream"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -27,7 +27,7 @@ func (s *Service) Export(ctx context.Context, r *weirv1.ExportSavepointRequest, 
 	if err != nil {
 		return err
 	}
-	out := pieces.NewWriter(func(b []byte) error { return send(&weirv1.ExportSavepointResponse{Data: b}) })
+	out := chunkstream.NewWriter(func(b []byte) error { return send(&weirv1.ExportSavepointResponse{Data: b}) })
 	if err := s.Write(ctx, sp, out); err != nil {
 		return fmt.Errorf("export savepoint %s: %w", sp.ID, err)
 	}
@@ -93,7 +93,7 @@ func (s *Service) Import(ctx context.Context, receive func() (*weirv1.ImportSave
 	uid := catalog.ImportPrefix + nonce()
 	s.note(uid, true)
 	defer s.note(uid, false)
-	sp, size, err := s.take(ctx, uid, first, pieces.Reader(first, receive))
+	sp, size, err := s.take(ctx, uid, first, chunkstream.Reader(first, receive))
 	if err != nil {
 		if !errors.Is(err, raftmeta.ErrUnknownOutcome) { // else the catalog may name the files, and the sweeper finds out
 			s.discard(uid)

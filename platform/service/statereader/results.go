@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
-	"github.com/weirstream/weir/platform/engine/operator/group"
-	"github.com/weirstream/weir/platform/engine/operator/windowed"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/record/batch"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -15,19 +15,19 @@ import (
 
 // results reads what GROUP BY keeps of a group as the aggregates that it comes to.
 type results struct {
-	set *accumulate.Set
+	set *aggfunc.Set
 	out *schema.Schema
 }
 
 // resultsOf is nil for operators without such state, and for aggregates that need more
 // than stands in one entry.
 func resultsOf(op *jobgraph.Operator) (*results, error) {
-	if op.Kind != group.Kind && op.Kind != windowed.Kind {
+	if op.Kind != groupagg.Kind && op.Kind != windowagg.Kind {
 		return nil, nil
 	}
 	var c struct {
-		Calls   []accumulate.Call `json:"calls"`
-		Changes bool              `json:"changes"`
+		Calls   []aggfunc.Call `json:"calls"`
+		Changes bool           `json:"changes"`
 	}
 	if err := json.Unmarshal(op.Config, &c); err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func resultsOf(op *jobgraph.Operator) (*results, error) {
 	if err != nil {
 		return nil, err
 	}
-	set, err := accumulate.New(c.Calls, in, c.Changes)
+	set, err := aggfunc.New(c.Calls, in, c.Changes)
 	if err != nil || set.Shelved() {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/witness"
+	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -14,7 +14,7 @@ import (
 
 // Watch asks the task that has an address of stateful functions for its messages. The operator is one of the task's.
 // nil: no task runs now.
-func (s *Service) Watch(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, operator string, q witness.Question) (*witness.Seen, error) {
+func (s *Service) Watch(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, operator string, q messagetap.Question) (*messagetap.Seen, error) {
 	j := &p.Job
 	if !j.State.HasTasks() {
 		return nil, nil //nolint:nilnil // there is nobody to be asked, and nothing is wrong
@@ -29,7 +29,7 @@ func (s *Service) Watch(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Gr
 	case seen.Seen == nil:
 		return nil, fmt.Errorf("watch %s: the version of its worker tells nothing of messages, upgrade it: %w", q.Address, catalog.ErrStale)
 	case seen.Seen.Full:
-		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "watch %s: %d addresses of its task are watched already, the limit", q.Address, witness.MaxWatched), "one that nobody asks for is forgotten after %s", witness.Lasts)
+		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "watch %s: %d addresses of its task are watched already, the limit", q.Address, messagetap.MaxWatched), "one that nobody asks for is forgotten after %s", messagetap.Lasts)
 	}
 	return seen.Seen, nil
 }

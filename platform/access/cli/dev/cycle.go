@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/access/cli/building"
 	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/front"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 )
@@ -41,11 +41,11 @@ func (l *loop) try(ctx context.Context) (project, error) {
 	if err != nil {
 		return project{}, fmt.Errorf("read pipeline: %w", err)
 	}
-	whole, pushed, err := l.typed(ctx, front.Named(text, front.NameOf(l.options.Pipeline)))
+	whole, pushed, err := l.typed(ctx, frontend.Named(text, frontend.NameOf(l.options.Pipeline)))
 	if err != nil {
 		return project{}, err
 	}
-	file, problems := front.Parse(whole, nil)
+	file, problems := frontend.Parse(whole, nil)
 	if len(problems) > 0 {
 		lines := make([]string, len(problems))
 		for i, p := range problems {
@@ -82,16 +82,16 @@ func (l *loop) try(ctx context.Context) (project, error) {
 
 // typed is the text with what it leaves out of its functions. For that the modules have to be there.
 func (l *loop) typed(ctx context.Context, text []byte) (whole []byte, pushed []string, err error) {
-	if !front.LeavesOut(text) {
+	if !frontend.LeavesOut(text) {
 		return text, nil, nil
 	}
-	pushed = front.ModulePaths(text)
+	pushed = frontend.ModulePaths(text)
 	for _, path := range pushed {
 		if err := l.buildAndPush(ctx, cli.DefaultNamespace, path); err != nil {
 			return nil, nil, err
 		}
 	}
-	return front.Typed(text, func(name string) (planner.Module, bool) {
+	return frontend.Typed(text, func(name string) (planner.Module, bool) {
 		r, err := l.modules.GetModule(ctx, connect.NewRequest(&weirv1.GetModuleRequest{Namespace: cli.DefaultNamespace, Name: name}))
 		if err != nil {
 			return planner.Module{}, false

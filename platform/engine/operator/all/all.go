@@ -8,18 +8,20 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/aggregate"
-	"github.com/weirstream/weir/platform/engine/operator/ask"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
+	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
-	"github.com/weirstream/weir/platform/engine/operator/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/externalsort"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
-	"github.com/weirstream/weir/platform/engine/operator/group"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/ingress"
 	"github.com/weirstream/weir/platform/engine/operator/join"
-	"github.com/weirstream/weir/platform/engine/operator/lookup"
+	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
+	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/native"
-	"github.com/weirstream/weir/platform/engine/operator/newest"
 	"github.com/weirstream/weir/platform/engine/operator/outbox"
 	"github.com/weirstream/weir/platform/engine/operator/over"
 	"github.com/weirstream/weir/platform/engine/operator/parked"
@@ -27,15 +29,13 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/repeat"
-	"github.com/weirstream/weir/platform/engine/operator/sessions"
-	"github.com/weirstream/weir/platform/engine/operator/sorted"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/operator/union"
 	"github.com/weirstream/weir/platform/engine/operator/unnest"
-	"github.com/weirstream/weir/platform/engine/operator/versions"
 	"github.com/weirstream/weir/platform/engine/operator/view"
-	"github.com/weirstream/weir/platform/engine/operator/windowed"
-	"github.com/weirstream/weir/platform/engine/operator/windows"
+	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
+	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 )
 
 // Native is a native operator: how it is planned and how it is made.
@@ -53,25 +53,25 @@ var Natives = map[string]Native{
 
 // Relational has the operators that SQL is planned to, by their kinds. It must not be changed.
 var Relational = map[string]Native{
-	ask.Kind:              {ask.Plan, func() operator.Operator { return ask.New(ask.Deps{}) }}, // whoever runs it says whom it asks
-	calc.Kind:             {calc.Plan, func() operator.Operator { return calc.New() }},
-	equijoin.Kind:         {equijoin.Plan, func() operator.Operator { return equijoin.New() }},
-	equijoin.IntervalKind: {equijoin.PlanInterval, func() operator.Operator { return equijoin.NewInterval() }},
-	group.Kind:            {group.Plan, func() operator.Operator { return group.New() }},
-	rank.Kind:             {rank.Plan, func() operator.Operator { return rank.New() }},
-	sessions.Kind:         {sessions.Plan, func() operator.Operator { return sessions.New() }},
-	sorted.Kind:           {sorted.Plan, func() operator.Operator { return sorted.New() }},
-	match.Kind:            {match.Plan, func() operator.Operator { return match.New() }},
-	newest.Kind:           {newest.Plan, func() operator.Operator { return newest.New() }},
-	over.Kind:             {over.Plan, func() operator.Operator { return over.New() }},
-	repeat.Kind:           {repeat.Plan, func() operator.Operator { return repeat.New() }},
-	unnest.Kind:           {unnest.Plan, func() operator.Operator { return unnest.New() }},
-	lookup.Kind:           {lookup.Plan, func() operator.Operator { return lookup.New() }},
-	versions.Kind:         {versions.Plan, func() operator.Operator { return versions.New() }},
-	view.Kind:             {view.Plan, func() operator.Operator { return view.New() }},
-	union.Kind:            {union.Plan, func() operator.Operator { return union.New() }},
-	windowed.Kind:         {windowed.Plan, func() operator.Operator { return windowed.New() }},
-	windows.Kind:          {windows.Plan, func() operator.Operator { return windows.New() }},
+	lookupjoin.Kind:         {lookupjoin.Plan, func() operator.Operator { return lookupjoin.New(lookupjoin.Deps{}) }}, // whoever runs it says whom it asks
+	calc.Kind:               {calc.Plan, func() operator.Operator { return calc.New() }},
+	equijoin.Kind:           {equijoin.Plan, func() operator.Operator { return equijoin.New() }},
+	equijoin.IntervalKind:   {equijoin.PlanInterval, func() operator.Operator { return equijoin.NewInterval() }},
+	groupagg.Kind:           {groupagg.Plan, func() operator.Operator { return groupagg.New() }},
+	rank.Kind:               {rank.Plan, func() operator.Operator { return rank.New() }},
+	sessionagg.Kind:         {sessionagg.Plan, func() operator.Operator { return sessionagg.New() }},
+	externalsort.Kind:       {externalsort.Plan, func() operator.Operator { return externalsort.New() }},
+	match.Kind:              {match.Plan, func() operator.Operator { return match.New() }},
+	changelognormalize.Kind: {changelognormalize.Plan, func() operator.Operator { return changelognormalize.New() }},
+	over.Kind:               {over.Plan, func() operator.Operator { return over.New() }},
+	repeat.Kind:             {repeat.Plan, func() operator.Operator { return repeat.New() }},
+	unnest.Kind:             {unnest.Plan, func() operator.Operator { return unnest.New() }},
+	boundedtable.Kind:       {boundedtable.Plan, func() operator.Operator { return boundedtable.New() }},
+	temporal.Kind:           {temporal.Plan, func() operator.Operator { return temporal.New() }},
+	view.Kind:               {view.Plan, func() operator.Operator { return view.New() }},
+	union.Kind:              {union.Plan, func() operator.Operator { return union.New() }},
+	windowagg.Kind:          {windowagg.Plan, func() operator.Operator { return windowagg.New() }},
+	assigner.Kind:           {assigner.Plan, func() operator.Operator { return assigner.New() }},
 }
 
 // Later tells whether workers of commit a1daa13 do not know a kind.

@@ -9,8 +9,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
-	"github.com/weirstream/weir/platform/engine/operator/waiting"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/eventtimebuffer"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
@@ -29,14 +29,14 @@ type Operator struct {
 	*compiled
 	ctx      *operator.Context
 	config   Config
-	queue    *waiting.Queue
+	queue    *eventtimebuffer.Queue
 	read     *batch.Builder // rows of the input
 	refs     *batch.Builder
 	out      *batch.Builder
 	time     int
 	keys     []int
 	columns  []int // by reference
-	sets     []*accumulate.Set
+	sets     []*aggfunc.Set
 	cursor   state.Cursor
 	selected []int32
 }
@@ -51,7 +51,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	var err error
-	if o.queue, err = waiting.New(ctx, waiting.Options{Time: o.config.Time, Then: o.config.Order, Rows: rowsWaiting, Next: nextNumber}); err != nil {
+	if o.queue, err = eventtimebuffer.New(ctx, eventtimebuffer.Options{Time: o.config.Time, Then: o.config.Order, Rows: rowsWaiting, Next: nextNumber}); err != nil {
 		return err
 	}
 	in := ctx.Inputs[0]
@@ -67,9 +67,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		o.keys = append(o.keys, in.Index(k))
 	}
 	for _, r := range o.config.References {
-		var set *accumulate.Set
+		var set *aggfunc.Set
 		if r.Kind == Aggregate {
-			if set, err = accumulate.New([]accumulate.Call{*r.Call}, in, false); err != nil {
+			if set, err = aggfunc.New([]aggfunc.Call{*r.Call}, in, false); err != nil {
 				return err
 			}
 		}
@@ -93,8 +93,8 @@ func (o *Operator) release(slot state.Slot) error {
 	if err != nil {
 		return err
 	}
-	old := waiting.Read(s, &o.cursor, slot, rows, nil)
-	for _, list := range [][]waiting.Entry{old, fresh} {
+	old := eventtimebuffer.Read(s, &o.cursor, slot, rows, nil)
+	for _, list := range [][]eventtimebuffer.Entry{old, fresh} {
 		for i := range list {
 			if err := o.queue.Format.Read(list[i].Row, o.read.Rows, 0); err != nil {
 				return fmt.Errorf("read a row of a pattern: %w", err)
@@ -113,7 +113,7 @@ func (o *Operator) release(slot state.Slot) error {
 }
 
 // keep stores the runs, and the rows that they have.
-func (o *Operator) keep(slot state.Slot, old, fresh []waiting.Entry, live []run) error {
+func (o *Operator) keep(slot state.Slot, old, fresh []eventtimebuffer.Entry, live []run) error {
 	first := len(old) + len(fresh)
 	for _, r := range live {
 		first = min(first, r.start)
@@ -321,8 +321,8 @@ func (r *run) find(ref *Reference) (int, bool) {
 	return 0, false
 }
 
-func (o *Operator) aggregate(set *accumulate.Set, b *batch.Batch, r *run, ref *Reference, column int) {
-	in := accumulate.Rows{Columns: b.Columns, Accs: [][]byte{make([]byte, set.Width())}, Shelves: &accumulate.Held{}}
+func (o *Operator) aggregate(set *aggfunc.Set, b *batch.Batch, r *run, ref *Reference, column int) {
+	in := aggfunc.Rows{Columns: b.Columns, Accs: [][]byte{make([]byte, set.Width())}, Shelves: &aggfunc.Held{}}
 	for i, v := range r.taken {
 		if ref.Variable < 0 || int(v) == ref.Variable {
 			in.Rows, in.Groups = append(in.Rows, int32(r.start+i)), append(in.Groups, 0)

@@ -4,10 +4,10 @@ import (
 	"encoding/json"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/eventtimebuffer"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
-	"github.com/weirstream/weir/platform/engine/operator/waiting"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -45,7 +45,7 @@ type Reference struct {
 	Column   string `json:"column,omitempty"`
 	Offset   int    `json:"offset,omitempty"` // from the first on, or from the last back
 	// Call is the aggregate, over the columns of the input.
-	Call *accumulate.Call `json:"call,omitempty"`
+	Call *aggfunc.Call `json:"call,omitempty"`
 }
 
 // The ways on behind a match.
@@ -99,7 +99,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	}
 	shape, _ := json.Marshal([]any{c.Pattern, c.Defines}) // plain data
 	in := inputs[0].Schema.String()
-	return native.Plan{Config: c, Output: out, Key: [][]string{key}, State: append(waiting.States(in),
+	return native.Plan{Config: c, Output: out, Key: [][]string{key}, State: append(eventtimebuffer.States(in),
 		jobgraph.State{Name: "rows", Kind: "map", Form: "hosted", Codec: "sql rows", Value: in},
 		jobgraph.State{Name: "runs", Kind: "value", Form: "framed", Codec: "pattern runs", Value: string(shape)},
 	)}, nil

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/eventtimebuffer"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
-	"github.com/weirstream/weir/platform/engine/operator/waiting"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -24,8 +24,8 @@ type place struct {
 
 // compute gives the results of fresh rows, which follow those that are in the frame
 // already. It returns how many rows have left the frame.
-func (o *Operator) compute(slot state.Slot, old, fresh []waiting.Entry) (left int, err error) {
-	for _, list := range [][]waiting.Entry{old, fresh} {
+func (o *Operator) compute(slot state.Slot, old, fresh []eventtimebuffer.Entry) (left int, err error) {
+	for _, list := range [][]eventtimebuffer.Entry{old, fresh} {
 		for i := range list {
 			if err := o.queue.Format.Read(list[i].Row, o.rows.Rows, 0); err != nil {
 				return 0, fmt.Errorf("read a row of OVER: %w", err)
@@ -35,13 +35,13 @@ func (o *Operator) compute(slot state.Slot, old, fresh []waiting.Entry) (left in
 	}
 	b := o.rows.Finish("", 0)
 	defer b.Release()
-	all := append(append([]waiting.Entry(nil), old...), fresh...)
+	all := append(append([]eventtimebuffer.Entry(nil), old...), fresh...)
 	f := &window{
 		Operator: o, all: all, columns: b.Columns, entered: len(old),
-		rows: accumulate.Rows{Columns: b.Columns, Accs: [][]byte{o.ctx.State.Mutable(slot, accumulators, o.set.Width())}},
+		rows: aggfunc.Rows{Columns: b.Columns, Accs: [][]byte{o.ctx.State.Mutable(slot, accumulators, o.set.Width())}},
 	}
 	if o.set.Shelved() {
-		f.rows.Shelves = &accumulate.Kept{Backend: o.ctx.State, ID: shelves, Slots: []state.Slot{slot}}
+		f.rows.Shelves = &aggfunc.Kept{Backend: o.ctx.State, ID: shelves, Slots: []state.Slot{slot}}
 	}
 	f.ranks()
 	for i := len(old); i < len(all); i++ {
@@ -61,9 +61,9 @@ func (o *Operator) compute(slot state.Slot, old, fresh []waiting.Entry) (left in
 // window is the frame as it moves over the rows of a key.
 type window struct {
 	*Operator
-	all     []waiting.Entry
+	all     []eventtimebuffer.Entry
 	columns []frame.Column
-	rows    accumulate.Rows
+	rows    aggfunc.Rows
 	entered int // rows that are in the accumulator, or were
 	left    int // rows that are in it no more
 
@@ -240,7 +240,7 @@ func (w *window) write(p *place, i int, out *frame.ColumnBuilder) {
 			out.AppendNull()
 		}
 	case RowNumber:
-		out.AppendInt64(accumulate.Count(w.rows.Accs[0]))
+		out.AppendInt64(aggfunc.Count(w.rows.Accs[0]))
 	case Rank:
 		out.AppendInt64(w.rank[i])
 	case DenseRank:

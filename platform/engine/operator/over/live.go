@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/eventtimebuffer"
 	"github.com/weirstream/weir/platform/engine/operator/keytable"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
-	"github.com/weirstream/weir/platform/engine/operator/waiting"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/platform/store/state"
@@ -53,13 +53,13 @@ func (o *Operator) change(b *batch.Batch) error {
 	l.table.Fill(l.slots)
 	for g, rows := range l.table.Rows(b) {
 		slot := l.table.Slots[g]
-		before := waiting.Read(s, &o.cursor, slot, rowsWaiting, nil)
+		before := eventtimebuffer.Read(s, &o.cursor, slot, rowsWaiting, nil)
 		for _, row := range rows {
 			if err := o.keepRow(slot, b, int(row)); err != nil {
 				return err
 			}
 		}
-		if err := o.difference(before, waiting.Read(s, &o.cursor, slot, rowsWaiting, nil)); err != nil {
+		if err := o.difference(before, eventtimebuffer.Read(s, &o.cursor, slot, rowsWaiting, nil)); err != nil {
 			return err
 		}
 	}
@@ -72,7 +72,7 @@ func (o *Operator) keepRow(slot state.Slot, b *batch.Batch, row int) error {
 	l.row = l.rows.Append(l.row[:0], b.Columns, row)
 	if k := b.Kind(row); k == batch.UpdateBefore || k == batch.Delete {
 		var found []byte
-		for _, e := range waiting.Read(s, &o.cursor, slot, rowsWaiting, place) {
+		for _, e := range eventtimebuffer.Read(s, &o.cursor, slot, rowsWaiting, place) {
 			if found == nil && bytes.Equal(e.Place(), place) && bytes.Equal(e.Row, l.row) {
 				found = e.Key
 			}
@@ -100,7 +100,7 @@ func (o *Operator) keepRow(slot state.Slot, b *batch.Batch, row int) error {
 }
 
 // difference tells which results are others than before.
-func (o *Operator) difference(before, after []waiting.Entry) error {
+func (o *Operator) difference(before, after []eventtimebuffer.Entry) error {
 	was, err := o.results(before)
 	if err != nil {
 		return err
@@ -151,7 +151,7 @@ func (o *Operator) tell(row []byte, kind batch.Kind) error {
 }
 
 // results are the rows with what the functions give, packed.
-func (o *Operator) results(all []waiting.Entry) ([][]byte, error) {
+func (o *Operator) results(all []eventtimebuffer.Entry) ([][]byte, error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
@@ -163,9 +163,9 @@ func (o *Operator) results(all []waiting.Entry) ([][]byte, error) {
 	}
 	b := o.rows.Finish("", 0)
 	defer b.Release()
-	w := &window{Operator: o, all: all, columns: b.Columns, rows: accumulate.Rows{Columns: b.Columns, Accs: [][]byte{make([]byte, o.set.Width())}}}
+	w := &window{Operator: o, all: all, columns: b.Columns, rows: aggfunc.Rows{Columns: b.Columns, Accs: [][]byte{make([]byte, o.set.Width())}}}
 	if o.set.Shelved() {
-		w.rows.Shelves = &accumulate.Held{}
+		w.rows.Shelves = &aggfunc.Held{}
 	}
 	w.ranks()
 	for i := range all {

@@ -8,8 +8,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
-	"github.com/weirstream/weir/platform/engine/operator/waiting"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/eventtimebuffer"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
@@ -28,8 +28,8 @@ const (
 type Operator struct {
 	ctx    *operator.Context
 	config Config
-	set    *accumulate.Set
-	queue  *waiting.Queue
+	set    *aggfunc.Set
+	queue  *eventtimebuffer.Queue
 	rows   *batch.Builder // of the input's schema
 	out    *batch.Builder
 	places []place
@@ -52,7 +52,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return o.open()
 	}
 	var err error
-	o.queue, err = waiting.New(ctx, waiting.Options{
+	o.queue, err = eventtimebuffer.New(ctx, eventtimebuffer.Options{
 		Time: o.config.Time, Order: o.config.Order, Rows: rowsWaiting, Next: nextNumber,
 		Refuses: func(b *batch.Batch, row int) string { return o.set.Refuses(b.Columns, row) },
 	})
@@ -94,7 +94,7 @@ func (o *Operator) release(slot state.Slot) error {
 	if len(fresh) == 0 {
 		return nil
 	}
-	old := waiting.Read(o.ctx.State, &o.cursor, slot, inFrame, nil)
+	old := eventtimebuffer.Read(o.ctx.State, &o.cursor, slot, inFrame, nil)
 	left, err := o.compute(slot, old, fresh)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (o *Operator) release(slot state.Slot) error {
 }
 
 // keepFrame stores what the next rows need, when the first rows have left the frame.
-func (o *Operator) keepFrame(slot state.Slot, old, fresh []waiting.Entry, left int) error {
+func (o *Operator) keepFrame(slot state.Slot, old, fresh []eventtimebuffer.Entry, left int) error {
 	s := o.ctx.State
 	if o.queue.AtEnd() {
 		s.Clear(slot, accumulators)

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/eventtimebuffer"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
-	"github.com/weirstream/weir/platform/engine/operator/waiting"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -51,11 +51,11 @@ type Config struct {
 	Preceding int64 `json:"preceding"`
 	// Where all rows wait for the end, a frame may reach beyond the row (Following, or to
 	// the last), end before it (a negative Following), or begin behind it.
-	Following int64             `json:"following,omitempty"`
-	ToLast    bool              `json:"to_last,omitempty"`
-	Skips     int64             `json:"skips,omitempty"`
-	Calls     []accumulate.Call `json:"calls,omitempty"`
-	Places    []Call            `json:"places,omitempty"`
+	Following int64          `json:"following,omitempty"`
+	ToLast    bool           `json:"to_last,omitempty"`
+	Skips     int64          `json:"skips,omitempty"`
+	Calls     []aggfunc.Call `json:"calls,omitempty"`
+	Places    []Call         `json:"places,omitempty"`
 	// Live: results come at once, by Order, and are corrected as rows come and go.
 	Live  bool  `json:"live,omitempty"`
 	TTLMs int64 `json:"ttl_ms,omitempty"` // of live results
@@ -78,7 +78,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	in := inputs[0].Schema.String()
 	if c.Live {
 		order, _ := json.Marshal(c.Order) // plain data
-		p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: true, State: waiting.States(in + " by " + string(order))}
+		p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: true, State: eventtimebuffer.States(in + " by " + string(order))}
 		for i := range p.State {
 			if c.TTLMs > 0 {
 				p.State[i].TTLMs, p.State[i].TTLOn = c.TTLMs, "write"
@@ -87,7 +87,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return p, nil
 	}
 	shape, _ := json.Marshal(c) // plain data
-	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, State: append(waiting.States(in),
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, State: append(eventtimebuffer.States(in),
 		jobgraph.State{Name: "accumulators", Kind: "aggregating", Form: "framed", Codec: "sql accumulators", Value: string(shape)},
 		jobgraph.State{Name: "frame", Kind: "map", Form: "hosted", Codec: "sql rows", Value: in})}
 	if set.Shelved() {
@@ -96,14 +96,14 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	return p, nil
 }
 
-func (c *Config) build(in *schema.Schema) (*schema.Schema, *accumulate.Set, error) {
+func (c *Config) build(in *schema.Schema) (*schema.Schema, *aggfunc.Set, error) {
 	if c.Live && c.Time != "" {
 		return nil, nil, native.Refuse("", "results come as the watermark passes, or at once")
 	}
 	if c.Time != "" && (c.Following != 0 || c.ToLast || c.Skips != 0) {
 		return nil, nil, native.Refuse("", "a frame of rows without an end goes up to the row itself")
 	}
-	set, err := accumulate.New(c.Calls, in, c.Preceding >= 0)
+	set, err := aggfunc.New(c.Calls, in, c.Preceding >= 0)
 	if err != nil {
 		return nil, nil, native.Refuse("", "%v", err)
 	}

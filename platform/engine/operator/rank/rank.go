@@ -13,10 +13,10 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/closing"
 	"github.com/weirstream/weir/platform/engine/operator/keytable"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/packed"
@@ -112,7 +112,7 @@ type Operator struct {
 	keyer  *batch.Keyer
 	format *packed.Format
 	out    *batch.Builder
-	clock  *closing.Clock
+	clock  *trigger.Clock
 	last   int64
 
 	slots  []state.Slot
@@ -151,7 +151,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		o.last = math.MaxInt64
 	}
 	if o.config.Closes != "" {
-		o.clock, err = closing.New(ctx.Inputs, []string{o.config.Closes}, ctx.Restored)
+		o.clock, err = trigger.New(ctx.Inputs, []string{o.config.Closes}, ctx.Restored)
 	}
 	return err
 }

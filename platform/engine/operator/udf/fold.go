@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 )
 
 // A function that keeps a state for groups is called like one that gives values: a row of a
@@ -33,7 +33,7 @@ type Folders struct {
 func NewFolders(d Deps) *Folders { return &Folders{deps: d} }
 
 // Open implements accumulate.Folders.
-func (s *Folders) Open(ctx *operator.Context, c accumulate.Call) (accumulate.Folder, error) {
+func (s *Folders) Open(ctx *operator.Context, c aggfunc.Call) (aggfunc.Folder, error) {
 	if c.Module == "" {
 		return nil, fmt.Errorf("the aggregate %s has no module: apply the pipeline again", c.Fn)
 	}
@@ -66,7 +66,7 @@ type folder struct {
 	*value
 	all    *Folders
 	groups *frame.Builder
-	answer func(group int, next accumulate.Folded)
+	answer func(group int, next aggfunc.Folded)
 }
 
 // The columns of such a function, by abi/README.md.
@@ -78,7 +78,7 @@ const (
 )
 
 // Fold implements accumulate.Folder.
-func (f *folder) Fold(values *frame.Column, groups []accumulate.Fold, answer func(int, accumulate.Folded)) error {
+func (f *folder) Fold(values *frame.Column, groups []aggfunc.Fold, answer func(int, aggfunc.Folded)) error {
 	b := f.groups
 	b.Reset()
 	for i := range groups {
@@ -122,9 +122,9 @@ func (f *folder) take(e *frame.Effects) {
 		for at < len(out.Causes) && out.Causes[at] == cause {
 			at++
 		}
-		next := accumulate.Folded{Why: f.name + " gave no state, or several, for a group"}
+		next := aggfunc.Folded{Why: f.name + " gave no state, or several, for a group"}
 		if at == from+1 {
-			next = accumulate.Folded{State: out.Columns[0].BytesAt(from), Value: &out.Columns[1], Row: from}
+			next = aggfunc.Folded{State: out.Columns[0].BytesAt(from), Value: &out.Columns[1], Row: from}
 		}
 		f.answer(f.from+int(cause), next)
 	}
@@ -135,6 +135,6 @@ func (f *folder) refuse(i int, why *refusal) error {
 	if why.report != "" {
 		f.ctx.Log.Error("calls of a function died of a group's rows", "function", f.name, "report", why.report)
 	}
-	f.answer(i, accumulate.Folded{Why: f.name + ": " + why.reason})
+	f.answer(i, aggfunc.Folded{Why: f.name + ": " + why.reason})
 	return nil
 }

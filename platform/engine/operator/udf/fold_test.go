@@ -10,18 +10,18 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
-	"github.com/weirstream/weir/platform/engine/operator/group"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
-	"github.com/weirstream/weir/platform/engine/operator/sessions"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-func outside(module, function, column string, gives sqltype.Type) accumulate.Call {
-	return accumulate.Call{Fn: module + "#" + function, Module: module, Function: function, Column: column, Type: gives.Null(), As: function}
+func outside(module, function, column string, gives sqltype.Type) aggfunc.Call {
+	return aggfunc.Call{Fn: module + "#" + function, Module: module, Function: function, Column: column, Type: gives.Null(), As: function}
 }
 
 func jsonOf(t testing.TB, v any) string {
@@ -37,8 +37,8 @@ func jsonOf(t testing.TB, v any) string {
 // there, however they are cut and wherever the operator is restored.
 func TestAnAggregateOfAModuleFollowsChanges(t *testing.T) {
 	spec := operatortest.Spec{
-		Plan: group.Plan, New: func() operator.Operator { return group.With(NewFolders(Deps{Modules: &shared})) },
-		Config: jsonOf(t, group.Config{Changes: true, Calls: []accumulate.Call{
+		Plan: groupagg.Plan, New: func() operator.Operator { return groupagg.With(NewFolders(Deps{Modules: &shared})) },
+		Config: jsonOf(t, groupagg.Config{Changes: true, Calls: []aggfunc.Call{
 			outside(goModule, "mean", "x", double), {Fn: "COUNT", Type: bigint, As: "n"},
 		}}),
 		Inputs: []native.Input{{Schema: schema.MustParse("k:int64,x:float64?"), Changelog: true}}, Key: []string{"k"},
@@ -93,8 +93,8 @@ func TestAnAggregateOfAModuleFollowsChanges(t *testing.T) {
 
 func TestARowOfWhichAnAggregateDiesCostsItself(t *testing.T) {
 	r := operatortest.Open(t, operatortest.Spec{
-		Plan: group.Plan, New: func() operator.Operator { return group.With(NewFolders(Deps{Modules: &shared})) },
-		Config: jsonOf(t, group.Config{AtEnd: true, Calls: []accumulate.Call{outside(goModule, "mean", "x", double), {Fn: "COUNT", Type: bigint, As: "n"}}}),
+		Plan: groupagg.Plan, New: func() operator.Operator { return groupagg.With(NewFolders(Deps{Modules: &shared})) },
+		Config: jsonOf(t, groupagg.Config{AtEnd: true, Calls: []aggfunc.Call{outside(goModule, "mean", "x", double), {Fn: "COUNT", Type: bigint, As: "n"}}}),
 		Inputs: []native.Input{{Schema: schema.MustParse("x:float64,k:int64")}}, Key: []string{"k"}, DeadLetters: true,
 	}, operatortest.KeepRows)
 	defer r.Close()
@@ -124,8 +124,8 @@ func TestARowOfWhichAnAggregateDiesCostsItself(t *testing.T) {
 // Sessions that a late row joins are merged by the functions, in Go and in C.
 func TestPartsOfASessionAreMergedByTheModule(t *testing.T) {
 	r := operatortest.Open(t, operatortest.Spec{
-		Plan: sessions.Plan, New: func() operator.Operator { return sessions.With(NewFolders(Deps{Modules: &shared})) },
-		Config: jsonOf(t, sessions.Config{Time: "at", Gap: 6, As: [3]string{"start", "end", "time"}, Calls: []accumulate.Call{
+		Plan: sessionagg.Plan, New: func() operator.Operator { return sessionagg.With(NewFolders(Deps{Modules: &shared})) },
+		Config: jsonOf(t, sessionagg.Config{Time: "at", Gap: 6, As: [3]string{"start", "end", "time"}, Calls: []aggfunc.Call{
 			outside(goModule, "mean", "x", double), outside("range", "range", "x", double),
 		}}),
 		Inputs: []native.Input{{Schema: schema.MustParse("k:int64,at:timestamp,x:float64")}}, Key: []string{"k"},

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -14,10 +14,10 @@ import (
 // aggregateOf is the name of the aggregate that a call is; empty: it is none.
 func aggregateOf(c *syntax.Call) string {
 	name := c.Name.Text
-	if to := accumulate.Synonyms[name]; to != "" {
+	if to := aggfunc.Synonyms[name]; to != "" {
 		name = to
 	}
-	if _, ok := accumulate.Functions[name]; ok && c.Over == nil {
+	if _, ok := aggfunc.Functions[name]; ok && c.Over == nil {
 		return name
 	}
 	return ""
@@ -47,7 +47,7 @@ func refuseAggregates(e syntax.Expr, where, hint string) {
 }
 
 func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
-	call := Call{Fn: fn, Distinct: c.Distinct || c.Name.Text == accumulate.Approximate}
+	call := Call{Fn: fn, Distinct: c.Distinct || c.Name.Text == aggfunc.Approximate}
 	if c.Fold != nil {
 		call.Fn = c.Fold.As.Text
 	}
@@ -122,7 +122,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		}
 		return g.result(text, call, strings.ToLower(c.Fold.Name.Text), t.Null())
 	}
-	t, err := accumulate.TypeOf(fn, arg, len(g.keys) > 0 || fn == "LISTAGG" && !g.b.Options.Once) // a group that is there has a text
+	t, err := aggfunc.TypeOf(fn, arg, len(g.keys) > 0 || fn == "LISTAGG" && !g.b.Options.Once) // a group that is there has a text
 	if err != nil {
 		fail(c, "CAST it", "%v", err)
 	}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
@@ -217,7 +217,7 @@ func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 		fail(c, "", "%s(DISTINCT …) is not there over a pattern", c.Name.Text)
 	}
 	r := match.Reference{Kind: match.Aggregate, Variable: -1}
-	call := accumulate.Call{Fn: fn, Distinct: c.Distinct, Separator: ","}
+	call := aggfunc.Call{Fn: fn, Distinct: c.Distinct, Separator: ","}
 	arg := sqltype.Type{}
 	switch a := first(c.Args).(type) {
 	case nil, *syntax.Star:
@@ -231,7 +231,7 @@ func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 	default:
 		fail(a, "compute it in a query in brackets before MATCH_RECOGNIZE", "%s over a pattern takes a column", fn)
 	}
-	t, err := accumulate.TypeOf(fn, arg, false)
+	t, err := aggfunc.TypeOf(fn, arg, false)
 	if err != nil {
 		fail(c, "CAST it", "%v", err)
 	}

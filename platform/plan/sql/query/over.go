@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -44,7 +44,7 @@ type over struct {
 func (x *selection) over(c *syntax.Call) *expr.Node {
 	w := x.window(c.Over, nil)
 	o := over{at: c, fn: c.Name.Text, sorts: w.Order, rows: w.Rows, frame: Frame{Preceding: -1}}
-	if to := accumulate.Synonyms[o.fn]; to != "" {
+	if to := aggfunc.Synonyms[o.fn]; to != "" {
 		o.fn = to
 	}
 	for _, e := range w.Partition {
@@ -195,10 +195,10 @@ func (x *selection) arguments(o *over) {
 		}
 		return
 	}
-	if _, ok := accumulate.Functions[o.fn]; !ok {
+	if _, ok := aggfunc.Functions[o.fn]; !ok {
 		fail(o.at.Name, "", "%s does not go with OVER", o.at.Name.Text)
 	}
-	o.distinct = o.at.Distinct || o.at.Name.Text == accumulate.Approximate
+	o.distinct = o.at.Distinct || o.at.Name.Text == aggfunc.Approximate
 	arg := sqltype.Type{}
 	if _, star := first(args).(*syntax.Star); len(args) > 0 && !star {
 		o.arg = x.bind(args[0])
@@ -206,7 +206,7 @@ func (x *selection) arguments(o *over) {
 	} else if o.fn != "COUNT" {
 		fail(o.at, "", "%s wants a value", o.fn)
 	}
-	t, err := accumulate.TypeOf(o.fn, arg, true)
+	t, err := aggfunc.TypeOf(o.fn, arg, true)
 	if err != nil {
 		fail(o.at, "CAST it", "%v", err)
 	}

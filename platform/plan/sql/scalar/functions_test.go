@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/engine/operator/accumulate"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -62,8 +62,8 @@ func TestThePageOfFunctionsIsUpToDate(t *testing.T) {
 		fmt.Fprintf(&b, "| `%s` | %s | `%s` | `%s` |\n", cell(call), cell(f.Doc), cell(f.Example), cell(f.Answer))
 	}
 	b.WriteString("\n## Aggregates\n\nWith `DISTINCT` each value counts once; `FILTER (WHERE …)` leaves rows out.\n\n| function | |\n|---|---|\n")
-	for _, name := range slices.Sorted(maps.Keys(accumulate.Functions)) {
-		if f := accumulate.Functions[name]; name != "SINGLE_VALUE" {
+	for _, name := range slices.Sorted(maps.Keys(aggfunc.Functions)) {
+		if f := aggfunc.Functions[name]; name != "SINGLE_VALUE" {
 			fmt.Fprintf(&b, "| `%s` | %s |\n", name, cell(f.Doc))
 		}
 	}
@@ -87,7 +87,7 @@ func TestFunctionsOfOtherDialectsHaveTheirNameHere(t *testing.T) {
 	for _, f := range expr.Functions() {
 		known[f.Name] = true
 	}
-	for name := range accumulate.Functions {
+	for name := range aggfunc.Functions {
 		known[name] = true
 	}
 	for elsewhere, here := range otherDialects {

@@ -17,13 +17,13 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/blackhole"
 	"github.com/weirstream/weir/platform/record/connector/datagen"
 	"github.com/weirstream/weir/platform/record/connector/elastic"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/nexmark"
 	"github.com/weirstream/weir/platform/record/connector/printer"
-	"github.com/weirstream/weir/platform/record/connector/reach"
 	"github.com/weirstream/weir/platform/record/connector/redis"
 	"github.com/weirstream/weir/platform/record/connector/sqlite"
 	formats "github.com/weirstream/weir/platform/record/format/all"
@@ -82,7 +82,7 @@ type Environment struct {
 	// Secret gives the value of a secret that options refer to; nil: there are none.
 	Secret func(ctx context.Context, namespace, name string) (string, error)
 	// Reach says what may be reached by what is opened with a context; nil: everything.
-	Reach  func(ctx context.Context) (*reach.Limits, error)
+	Reach  func(ctx context.Context) (*allowlist.Limits, error)
 	Alone  bool      // see connector.Env
 	Stdin  io.Reader // nil: the process's
 	Stdout io.Writer // nil: the process's

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/file"
-	"github.com/weirstream/weir/platform/record/connector/history"
+	"github.com/weirstream/weir/platform/record/connector/hybrid"
 )
 
 // Options of the two sources of a history stand behind these.
@@ -161,5 +161,5 @@ func openHistory(ctx context.Context, env connector.Env, v connector.Values, row
 	if err != nil {
 		return nil, fmt.Errorf("what comes after the history: %w", err)
 	}
-	return history.New(history.Config{Past: before, Live: after, Column: h.column, Until: h.until, NATS: env.Ours.(Environment).NATS, Log: env.Log}), nil
+	return hybrid.New(hybrid.Config{Past: before, Live: after, Column: h.column, Until: h.until, NATS: env.Ours.(Environment).NATS, Log: env.Log}), nil
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/kafka"
-	"github.com/weirstream/weir/platform/record/connector/trust"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/raw"
@@ -145,7 +145,7 @@ func kafkaCluster(spec connector.Spec, v connector.Values) (c kafka.Cluster, err
 	}
 	security := v.Text("security")
 	if security == ssl || security == saslSSL {
-		if c.TLS, err = trust.Config(spec, v); err != nil {
+		if c.TLS, err = tlsoptions.Config(spec, v); err != nil {
 			return c, err
 		}
 	} else if v.Has("ca") || v.Has("certificate") {

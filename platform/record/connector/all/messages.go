@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/http"
 	"github.com/weirstream/weir/platform/record/connector/kinesis"
-	"github.com/weirstream/weir/platform/record/connector/message"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/connector/mqtt"
 	"github.com/weirstream/weir/platform/record/connector/nats"
 	"github.com/weirstream/weir/platform/record/connector/rabbitmq"
@@ -20,7 +20,7 @@ import (
 const routeBy = "route_by"
 
 // messages makes a connector of a kind of messages: its options and those of their formats.
-func messages(k message.Kind) connector.Connector {
+func messages(k messaging.Kind) connector.Connector {
 	c := connector.Connector{Name: k.Name, Doc: k.Doc, Also: k.Also, Example: k.Example}
 	if k.Source != nil {
 		c.Source = readMessages(k)
@@ -41,11 +41,11 @@ var (
 // httpConnector is the posting sink with a source of messages.
 var httpConnector = func() connector.Connector {
 	c := http.Connector
-	c.Source = readMessages(message.Kind{Name: c.Name, Source: &http.Reading})
+	c.Source = readMessages(messaging.Kind{Name: c.Name, Source: &http.Reading})
 	return c
 }()
 
-func readMessages(k message.Kind) *connector.SourceKind {
+func readMessages(k messaging.Kind) *connector.SourceKind {
 	spec := connector.Spec{Kind: k.Name + " source", Doc: k.Source.Doc, Fields: slices.Concat(k.Source.Fields, []connector.Field{
 		{Name: "format", Type: connector.Text, Doc: "How to decode messages; json, or raw where the columns are those of a plain byte stream.", Choices: slices.Concat(readFormats, bareFormats)},
 		schemaField, messageField}, readFields)}
@@ -67,16 +67,16 @@ func readMessages(k message.Kind) *connector.SourceKind {
 			if err != nil {
 				return nil, mistake{err}
 			}
-			cfg := message.SourceConfig{Name: name, Schema: rows, Log: env.Log, Connect: connect}
+			cfg := messaging.SourceConfig{Name: name, Schema: rows, Log: env.Log, Connect: connect}
 			if cfg.NewDecoder, err = decoders(messageFormat(v, rows), rows, formatOptions(v)); err != nil {
 				return nil, mistake{err}
 			}
-			return message.NewSource(cfg), nil
+			return messaging.NewSource(cfg), nil
 		},
 	}
 }
 
-func writeMessages(k message.Kind) *connector.SinkKind {
+func writeMessages(k messaging.Kind) *connector.SinkKind {
 	spec := connector.Spec{Kind: k.Name + " sink", Doc: k.Sink.Doc, Fields: slices.Concat(k.Sink.Fields, []connector.Field{
 		{Name: "format", Type: connector.Text, Doc: "How to write messages; json, or raw where the columns are those of a plain byte stream.", Choices: slices.Concat(writeFormats, bareFormats)},
 		schemaField, messageField}, writeFields)}
@@ -112,7 +112,7 @@ func writeMessages(k message.Kind) *connector.SinkKind {
 			if err != nil {
 				return nil, mistake{err}
 			}
-			cfg := message.SinkConfig{Name: name, Log: env.Log, Connect: connect}
+			cfg := messaging.SinkConfig{Name: name, Log: env.Log, Connect: connect}
 			if cfg.Key, err = column(v, rows); err != nil {
 				return nil, mistake{err}
 			}
@@ -121,7 +121,7 @@ func writeMessages(k message.Kind) *connector.SinkKind {
 			}); err != nil {
 				return nil, mistake{err}
 			}
-			return message.NewSink(cfg), nil
+			return messaging.NewSink(cfg), nil
 		},
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/kept"
+	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
@@ -123,7 +123,7 @@ func (w *writer) keep(b *batch.Batch) error {
 			}
 		}
 	}
-	w.open = kept.Append(w.open, b)
+	w.open = rowbuffer.Append(w.open, b)
 	return nil
 }
 
@@ -134,7 +134,7 @@ func (w *writer) table(rows []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := kept.Each(rows, w.sink.cfg.Schema, func(b *batch.Batch) error { return t.Write(b.Columns, b.Len()) }); err != nil {
+	if err := rowbuffer.Each(rows, w.sink.cfg.Schema, func(b *batch.Batch) error { return t.Write(b.Columns, b.Len()) }); err != nil {
 		return nil, err
 	}
 	if err := t.Close(); err != nil {

@@ -17,12 +17,12 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/message"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
 // Reading is the source, but for the options of formats.
-var Reading = message.Reading{
+var Reading = messaging.Reading{
 	Doc: "Follows server-sent events, or asks again and again. Events are read once, if the server goes on behind a Last-Event-ID. An answer that is a list gives a row for each of its members, and any other answer is one; " +
 		"what is the same as before gives none. With {after} in the url an answer need not have what was read: it stands for the value of a field in the last row.",
 	Fields: []connector.Field{
@@ -57,7 +57,7 @@ type asker struct {
 	items   []string
 }
 
-func openReading(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, message.From) (message.Inbox, error), error) {
+func openReading(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
 	a := &asker{url: v.Text("url"), header: http.Header{}, timeout: v.Duration("timeout"), every: v.Duration("every"), after: v.Text("after")}
 	u, err := url.Parse(strings.ReplaceAll(a.url, placeholder, "0"))
 	switch {
@@ -91,7 +91,7 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // another place would get the token
 		Transport:     &http.Transport{Proxy: env.Proxy, DialContext: env.Dial, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: a.timeout, ResponseHeaderTimeout: a.timeout},
 	}
-	return a.host, func(ctx context.Context, from message.From) (message.Inbox, error) {
+	return a.host, func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
 		if a.every > 0 {
 			p := &poller{asker: a, place: from.Place, asked: time.Now()}
 			if err := p.poll(ctx); err != nil { // only an answer says that there is a connection
@@ -147,7 +147,7 @@ type events struct {
 	data  []byte
 }
 
-func (a *asker) events(ctx context.Context, place string) (message.Inbox, error) {
+func (a *asker) events(ctx context.Context, place string) (messaging.Inbox, error) {
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer context.AfterFunc(ctx, end)()
 	answer, err := a.ask(life, a.url, "Accept", "text/event-stream", "Last-Event-ID", place)
@@ -164,7 +164,7 @@ func (a *asker) events(ctx context.Context, place string) (message.Inbox, error)
 }
 
 // Receive gives the next event.
-func (e *events) Receive(ctx context.Context) (message.Message, error) {
+func (e *events) Receive(ctx context.Context) (messaging.Message, error) {
 	defer context.AfterFunc(ctx, e.end)()
 	e.data = e.data[:0]
 	kind, some := "", false
@@ -174,13 +174,13 @@ func (e *events) Receive(ctx context.Context) (message.Message, error) {
 			if errors.Is(err, io.EOF) {
 				err = io.ErrUnexpectedEOF // servers end connections now and then
 			}
-			return message.Message{}, fmt.Errorf("%s: %w", e.host, err)
+			return messaging.Message{}, fmt.Errorf("%s: %w", e.host, err)
 		}
 		if len(line) == 0 {
 			if !some {
 				continue
 			}
-			m := message.Message{Record: format.Record{Value: e.data, TimeMicros: time.Now().UnixMicro()}, Place: e.place}
+			m := messaging.Message{Record: format.Record{Value: e.data, TimeMicros: time.Now().UnixMicro()}, Place: e.place}
 			if kind != "" {
 				m.Key = []byte(kind)
 			}
@@ -194,7 +194,7 @@ func (e *events) Receive(ctx context.Context) (message.Message, error) {
 				e.data = append(e.data, '\n')
 			}
 			if e.data, some = append(e.data, value...), true; len(e.data) > maxEvent {
-				return message.Message{}, database.Lasting(nil, "%s has sent an event of more than %d MiB", e.host, maxEvent>>20)
+				return messaging.Message{}, database.Lasting(nil, "%s has sent an event of more than %d MiB", e.host, maxEvent>>20)
 			}
 		case "id":
 			e.place = string(value)
@@ -245,21 +245,21 @@ type poller struct {
 }
 
 // Receive gives the next row of the last answer, or asks for another one.
-func (p *poller) Receive(ctx context.Context) (message.Message, error) {
+func (p *poller) Receive(ctx context.Context) (messaging.Message, error) {
 	for p.next == len(p.answer) {
 		select {
 		case <-time.After(time.Until(p.asked.Add(p.every))):
 		case <-ctx.Done():
-			return message.Message{}, ctx.Err()
+			return messaging.Message{}, ctx.Err()
 		}
 		p.asked = time.Now()
 		if err := p.poll(ctx); err != nil {
-			return message.Message{}, err
+			return messaging.Message{}, err
 		}
 	}
 	item := p.answer[p.next]
 	p.next++
-	m := message.Message{Record: format.Record{Value: item, TimeMicros: p.asked.UnixMicro()}}
+	m := messaging.Message{Record: format.Record{Value: item, TimeMicros: p.asked.UnixMicro()}}
 	if strings.Contains(p.url, placeholder) {
 		if value, ok := member(item, p.after); ok {
 			p.place = value

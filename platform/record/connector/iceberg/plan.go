@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/kept"
+	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 	"github.com/weirstream/weir/platform/record/format/parquet"
 )
 
@@ -126,7 +126,7 @@ func (p *plan) files(rows []byte) (files []made, contents [][]byte, err error) {
 func (p *plan) divide(rows []byte) (map[string][]byte, error) {
 	partitions, of := map[string][]byte{}, map[string][]int32{}
 	var key []byte
-	err := kept.Each(rows, p.rows, func(b *batch.Batch) error {
+	err := rowbuffer.Each(rows, p.rows, func(b *batch.Batch) error {
 		for i := range b.Len() {
 			key = p.key(key[:0], b.Columns, i)
 			if some, ok := of[string(key)]; ok {
@@ -141,7 +141,7 @@ func (p *plan) divide(rows []byte) (map[string][]byte, error) {
 			}
 			v := b.Retain().View()
 			copy(v.Select(len(some)), some)
-			partitions[key] = kept.Append(partitions[key], v)
+			partitions[key] = rowbuffer.Append(partitions[key], v)
 			v.Release()
 			of[key] = some[:0]
 		}
@@ -157,7 +157,7 @@ func (p *plan) divide(rows []byte) (map[string][]byte, error) {
 func (p *plan) file(rows []byte) (f made, content []byte, err error) {
 	var out bytes.Buffer
 	w := parquet.NewNumberedWriter(&out, p.columns, p.ids)
-	err = kept.Each(rows, p.rows, func(b *batch.Batch) error {
+	err = rowbuffer.Each(rows, p.rows, func(b *batch.Batch) error {
 		f.Rows += int64(b.Len())
 		return w.Write(b.Columns, b.Len())
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/kept"
+	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 )
 
 // MaxOpenBytes bounds the rows that a writer holds.
@@ -43,7 +43,7 @@ func (w *writer) Write(b *batch.Batch) error {
 	if len(w.open) == 0 {
 		w.since = time.Now()
 	}
-	if w.open = kept.Append(w.open, b); len(w.open) > MaxOpenBytes {
+	if w.open = rowbuffer.Append(w.open, b); len(w.open) > MaxOpenBytes {
 		return fmt.Errorf("write to %s: %w: %d MiB wait for a checkpoint: shorten its interval", w.sink.name, connector.ErrPermanent, MaxOpenBytes>>20)
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/message"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
@@ -383,7 +383,7 @@ func (b *inbox) Waits() bool {
 }
 
 // Receive waits for the next record.
-func (b *inbox) Receive(ctx context.Context) (message.Message, error) {
+func (b *inbox) Receive(ctx context.Context) (messaging.Message, error) {
 	for {
 		b.mu.Lock()
 		s, err, over := b.choose(), b.broken, b.cfg.bounded
@@ -403,20 +403,20 @@ func (b *inbox) Receive(ctx context.Context) (message.Message, error) {
 			err = b.changed(ctx)
 		}
 		if err != nil {
-			return message.Message{}, err
+			return messaging.Message{}, err
 		}
 	}
 }
 
 // give takes the next part of a shard's record. The lock is held.
-func (b *inbox) give(s *shard) message.Message {
+func (b *inbox) give(s *shard) messaging.Message {
 	r := &s.waiting[0]
 	if b.rest == nil {
 		b.rest = r.parts()
 		b.rest = b.rest[min(s.place.Parts, len(b.rest)-1):]
 	}
 	p := b.rest[0]
-	m := message.Message{Record: format.Record{Key: []byte(p.key), Value: p.data, TimeMicros: int64(r.ApproximateArrivalTimestamp * 1e6)}}
+	m := messaging.Message{Record: format.Record{Key: []byte(p.key), Value: p.data, TimeMicros: int64(r.ApproximateArrivalTimestamp * 1e6)}}
 	if b.rest = b.rest[1:]; len(b.rest) > 0 {
 		s.place.Parts++
 		return m

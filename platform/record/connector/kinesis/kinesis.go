@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/message"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
 // Kind is the connector.
-var Kind = message.Kind{
+var Kind = messaging.Kind{
 	Name: "kinesis",
 	Doc:  "Streams of Amazon Kinesis.",
 	Example: `
@@ -25,7 +25,7 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
   'connector' = 'kinesis', 'stream' = 'large', 'region' = 'eu-west-1', 'route_by' = 'country', 'format' = 'json'
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
-	Source: &message.Reading{
+	Source: &messaging.Reading{
 		Doc: "Reads all shards of a stream in one task, which begins a shard once those that it was split from or merged of are read to their end: records of a key keep their order. " +
 			"Checkpoints have the numbers of the last records, so each counts once. Rows have the times at which Kinesis took their records. " +
 			"Records that Amazon's producer library has put together come apart. The format raw has columns for a record's key, value and ts.",
@@ -38,7 +38,7 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 		}, access...),
 		Open: openSource,
 	},
-	Sink: &message.Writing{
+	Sink: &messaging.Writing{
 		Doc: "Writes a record for each row, in batches. What the stream refuses for the moment is sent again by itself, so a key's records keep their order but where the stream is too slow.",
 		Fields: append([]connector.Field{
 			{Name: "route_by", Also: []string{"partition_key"}, Type: connector.Text, Public: true, Doc: "The column whose value is the partition key, which chooses the shard; without one records are spread."},
@@ -95,7 +95,7 @@ func connect(env connector.Env, v connector.Values, t target) (*client, error) {
 	return &client{service: s, target: t}, nil
 }
 
-func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, message.From) (message.Inbox, error), error) {
+func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
 	t, err := targetOf(spec, v)
 	if err != nil {
 		return "", nil, err
@@ -114,7 +114,7 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 	if cfg.poll < leastPoll {
 		return "", nil, spec.Fault("poll", "a shard may be asked five times a second: write %s or more", leastPoll)
 	}
-	return "stream " + t.String(), func(ctx context.Context, from message.From) (message.Inbox, error) {
+	return "stream " + t.String(), func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
 		c, err := connect(env, v, t)
 		if err != nil {
 			return nil, err
@@ -123,12 +123,12 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 	}, nil
 }
 
-func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (message.Outbox, error), error) {
+func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (messaging.Outbox, error), error) {
 	t, err := targetOf(spec, v)
 	if err != nil {
 		return "", nil, err
 	}
-	return "stream " + t.String(), func(ctx context.Context) (message.Outbox, error) {
+	return "stream " + t.String(), func(ctx context.Context) (messaging.Outbox, error) {
 		c, err := connect(env, v, t)
 		if err != nil {
 			return nil, err

@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/kinesis/kinesistest"
-	"github.com/weirstream/weir/platform/record/connector/message"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/raw"
 )
@@ -217,7 +217,7 @@ func TestTheSuiteOfSourcesHolds(t *testing.T) {
 	c := stream(t, 3)
 	put(t, c, 0, 1000)
 	connectortest.Source(t, func(t *testing.T) connector.Source {
-		return message.NewSource(message.SourceConfig{
+		return messaging.NewSource(messaging.SourceConfig{
 			Name: "stream", Schema: schema.Raw(), Log: slog.New(slog.DiscardHandler),
 			NewDecoder: func() format.Decoder {
 				d, err := raw.NewDecoder(schema.Raw(), format.Options{})
@@ -226,7 +226,7 @@ func TestTheSuiteOfSourcesHolds(t *testing.T) {
 				}
 				return d
 			},
-			Connect: func(ctx context.Context, from message.From) (message.Inbox, error) {
+			Connect: func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
 				return openInbox(ctx, c, reading{start: startEarliest, bounded: true, poll: leastPoll, log: slog.New(slog.DiscardHandler)}, from.Place)
 			},
 		})

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/kinesis/kinesistest"
-	"github.com/weirstream/weir/platform/record/connector/message/messagetest"
+	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 )
 
 func TestAWayFromStreamToStreamSurvivesItsProcessesAndOutages(t *testing.T) {

@@ -23,13 +23,13 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/message"
-	"github.com/weirstream/weir/platform/record/connector/trust"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
 // Kind is the line of the table.
-var Kind = message.Kind{
+var Kind = messaging.Kind{
 	Name: "mqtt",
 	Doc:  "Topics of brokers that speak MQTT 5, such as Mosquitto, EMQX and HiveMQ.",
 	Example: `
@@ -40,7 +40,7 @@ CREATE TABLE alarms (device STRING, celsius DOUBLE) WITH (
   'connector' = 'mqtt', 'url' = 'mqtt://localhost:1883', 'topic' = 'alarms', 'route_by' = 'device'
 );
 INSERT INTO alarms SELECT device, celsius FROM readings WHERE celsius > 60;`,
-	Source: &message.Reading{
+	Source: &messaging.Reading{
 		Doc: "Subscribes to topics. What is sent with QoS 1 or 2 comes at least once: it is acknowledged when a checkpoint has it, and the broker keeps it for a pipeline that stands still, as long as keep_for says. The format raw has the topic as the key.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "topic", Type: connector.Text, Public: true, Required: true, Doc: "The topic, which may have + and # in it."},
@@ -48,7 +48,7 @@ INSERT INTO alarms SELECT device, celsius FROM readings WHERE celsius > 60;`,
 			{Name: "keep_for", Type: connector.Duration, Default: "24h", Doc: "How long the broker keeps messages while nobody takes them."}}),
 		Open: openSource,
 	},
-	Sink: &message.Writing{
+	Sink: &messaging.Writing{
 		Doc: "Sends rows with QoS 1 until the broker confirms them: at least once.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "topic", Type: connector.Text, Public: true, Required: true, Doc: "The topic."},
@@ -62,7 +62,7 @@ var serverFields = slices.Concat([]connector.Field{
 	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "Where the broker is: mqtt://broker.example.com:1883; mqtts://broker.example.com:8883 with TLS."},
 	{Name: "username", Type: connector.Text, Doc: "Who logs in."},
 	{Name: "password", Type: connector.Secret, Doc: "The password."},
-}, trust.Fields)
+}, tlsoptions.Fields)
 
 // Limits of a connection.
 const (
@@ -89,7 +89,7 @@ func serverOf(spec connector.Spec, env connector.Env, v connector.Values) (*serv
 		return nil, spec.Fault("url", "it has a password in it, which would show: set it by weir secret set NAME, and write password: ${secret:NAME}")
 	}
 	s, port := &server{user: v.Text("username"), password: v.Text("password"), dial: env.Dial}, "1883"
-	if s.tls, err = trust.Of(spec, v, u.Scheme, "mqtts"); err != nil {
+	if s.tls, err = tlsoptions.Of(spec, v, u.Scheme, "mqtts"); err != nil {
 		return nil, err
 	}
 	if s.tls != nil {
@@ -271,7 +271,7 @@ func (l *link) Close() {
 	<-l.ended
 }
 
-func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, message.From) (message.Inbox, error), error) {
+func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
 	s, err := serverOf(spec, env, v)
 	topic, client, keep := v.Text("topic"), v.Text("client_id"), v.Duration("keep_for")
 	levels := strings.Split(topic, "/")
@@ -280,7 +280,7 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 			err = spec.Fault("topic", "%q: + stands for a whole part between two /, and # for all that follows, at the end", topic)
 		}
 	}
-	return "mqtt:" + topic, func(ctx context.Context, from message.From) (message.Inbox, error) {
+	return "mqtt:" + topic, func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
 		id := client
 		if id == "" && from.Owner != "" {
 			sum := sha256.Sum256([]byte(from.Owner))
@@ -302,7 +302,7 @@ type inbox struct {
 	acked uint64     // how many messages stood before them
 }
 
-func (s *server) subscribe(ctx context.Context, topic, client string, keep time.Duration) (message.Inbox, error) {
+func (s *server) subscribe(ctx context.Context, topic, client string, keep time.Duration) (messaging.Inbox, error) {
 	l, err := s.connect(ctx, client, keep)
 	if err != nil {
 		return nil, err
@@ -327,7 +327,7 @@ func (s *server) subscribe(ctx context.Context, topic, client string, keep time.
 }
 
 // Receive gives the next message.
-func (in *inbox) Receive(ctx context.Context) (message.Message, error) {
+func (in *inbox) Receive(ctx context.Context) (messaging.Message, error) {
 	var p *packets.Publish
 	select {
 	case p = <-in.messages:
@@ -335,15 +335,15 @@ func (in *inbox) Receive(ctx context.Context) (message.Message, error) {
 		select {
 		case p = <-in.messages:
 		case <-in.ended:
-			return message.Message{}, in.explain(in.err)
+			return messaging.Message{}, in.explain(in.err)
 		case <-ctx.Done():
-			return message.Message{}, ctx.Err()
+			return messaging.Message{}, ctx.Err()
 		}
 	}
 	in.mu.Lock()
 	in.taken = append(in.taken, p.PacketID)
 	in.mu.Unlock()
-	return message.Message{Record: format.Record{Key: []byte(p.Topic), Value: p.Payload, TimeMicros: time.Now().UnixMicro()}}, nil
+	return messaging.Message{Record: format.Record{Key: []byte(p.Topic), Value: p.Payload, TimeMicros: time.Now().UnixMicro()}}, nil
 }
 
 // Waits tells whether another one is there.
@@ -368,13 +368,13 @@ func (in *inbox) Ack(n uint64) error {
 	return in.explain(in.out.Flush())
 }
 
-func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (message.Outbox, error), error) {
+func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (messaging.Outbox, error), error) {
 	s, err := serverOf(spec, env, v)
 	topic, retain := v.Text("topic"), v.Flag("retain")
 	if err == nil && strings.ContainsAny(topic, "+#") {
 		err = spec.Fault("topic", "%q stands for several, and rows go to one", topic)
 	}
-	return "mqtt:" + topic, func(ctx context.Context) (message.Outbox, error) {
+	return "mqtt:" + topic, func(ctx context.Context) (messaging.Outbox, error) {
 		l, err := s.connect(ctx, "weir"+rand.Text()[:16], 0)
 		if err != nil {
 			return nil, err

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/message"
-	"github.com/weirstream/weir/platform/record/connector/message/messagetest"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 	"github.com/weirstream/weir/platform/record/connector/mqtt/mqtttest"
 )
 
@@ -32,7 +32,7 @@ func with(t testing.TB, options string) string {
 	return options
 }
 
-func sourceOf(t *testing.T, options string) (*message.Source, error) {
+func sourceOf(t *testing.T, options string) (*messaging.Source, error) {
 	t.Helper()
 	s, err := messagetest.Source(t, Kind.Source, nil, with(t, options))
 	s.Own(t.Name())

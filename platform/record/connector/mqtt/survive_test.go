@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/message/messagetest"
+	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 )
 
 func TestAWayFromTopicToTopicSurvivesItsProcessesAndOutages(t *testing.T) {

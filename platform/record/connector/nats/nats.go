@@ -18,13 +18,13 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/message"
-	"github.com/weirstream/weir/platform/record/connector/trust"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
 // Kind is the line of the table.
-var Kind = message.Kind{
+var Kind = messaging.Kind{
 	Name: "nats",
 	Doc:  "Subjects and streams of other NATS servers. Those of Weir's own are topics.",
 	Example: `
@@ -35,7 +35,7 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
   'connector' = 'nats', 'url' = 'nats://localhost:4222', 'subject' = 'orders.large', 'route_by' = 'country'
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
-	Source: &message.Reading{
+	Source: &messaging.Reading{
 		Doc: "Reads a stream, each message once, or listens to a subject: what is sent there while the pipeline stands still or restarts is lost.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "stream", Type: connector.Text, Public: true, Doc: "The stream to read."},
@@ -43,7 +43,7 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 			{Name: "start", Type: connector.Text, Public: true, Default: earliest, Doc: "Where to begin in a stream without a checkpoint.", Choices: []connector.Choice{{Name: earliest}, {Name: latest, Doc: "behind what is there"}}}}),
 		Open: openSource,
 	},
-	Sink: &message.Writing{
+	Sink: &messaging.Writing{
 		Doc: "Sends rows to a subject. If a stream has it, each is sent until that has stored it, and again after a failure; else those get them who listen then.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "subject", Type: connector.Text, Public: true, Required: true, Doc: "Where rows go."},
@@ -64,7 +64,7 @@ var serverFields = slices.Concat([]connector.Field{
 	{Name: "password", Type: connector.Secret, Doc: "The password."},
 	{Name: "token", Type: connector.Secret, Doc: "A token to log in by instead."},
 	{Name: "credentials", Type: connector.Secret, Doc: "The text of a file of credentials (.creds) to log in by instead."},
-}, trust.Fields)
+}, tlsoptions.Fields)
 
 // server is where to connect, and who logs in.
 type server struct {
@@ -102,7 +102,7 @@ func serverOf(spec connector.Spec, env connector.Env, v connector.Values) (s ser
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { // such as messages that were dropped because nobody took them
 			env.Log.Warn("the server's connection has a trouble", "server", s.url, "error", err)
 		})}
-	secure, err := trust.Config(spec, v)
+	secure, err := tlsoptions.Config(spec, v)
 	if err != nil {
 		return s, err
 	}
@@ -145,16 +145,16 @@ func (s *server) explain(err error) error {
 	})
 }
 
-func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, message.From) (message.Inbox, error), error) {
+func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
 	s, err := serverOf(spec, env, v)
 	stream, subject := v.Text("stream"), v.Text("subject")
 	if err == nil && stream == "" && subject == "" {
 		err = spec.Fault("stream", "name a stream, or a subject to listen to")
 	}
 	if stream == "" {
-		return "nats:" + subject, func(context.Context, message.From) (message.Inbox, error) { return s.listen(subject) }, err
+		return "nats:" + subject, func(context.Context, messaging.From) (messaging.Inbox, error) { return s.listen(subject) }, err
 	}
-	return "nats:" + stream, func(ctx context.Context, from message.From) (message.Inbox, error) {
+	return "nats:" + stream, func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
 		return s.follow(ctx, stream, subject, v.Text("start"), from.Place)
 	}, err
 }
@@ -166,7 +166,7 @@ type listener struct {
 	sub *nats.Subscription
 }
 
-func (s *server) listen(subject string) (message.Inbox, error) {
+func (s *server) listen(subject string) (messaging.Inbox, error) {
 	nc, err := s.connect()
 	if err != nil {
 		return nil, err
@@ -197,12 +197,12 @@ func record(data []byte, headers nats.Header, at time.Time) format.Record {
 }
 
 // Receive gives the next message.
-func (l *listener) Receive(ctx context.Context) (message.Message, error) {
+func (l *listener) Receive(ctx context.Context) (messaging.Message, error) {
 	m, err := l.sub.NextMsgWithContext(ctx)
 	if err != nil {
-		return message.Message{}, l.explain(err)
+		return messaging.Message{}, l.explain(err)
 	}
-	return message.Message{Record: record(m.Data, m.Header, time.Now())}, nil
+	return messaging.Message{Record: record(m.Data, m.Header, time.Now())}, nil
 }
 
 // Waits tells whether there is one.
@@ -225,7 +225,7 @@ type follower struct {
 	pending  uint64
 }
 
-func (s *server) follow(ctx context.Context, stream, subject, start, place string) (message.Inbox, error) {
+func (s *server) follow(ctx context.Context, stream, subject, start, place string) (messaging.Inbox, error) {
 	nc, err := s.connect()
 	if err != nil {
 		return nil, err
@@ -279,17 +279,17 @@ func (f *follower) open(ctx context.Context, name, subject, start, place string)
 }
 
 // Receive gives the next message.
-func (f *follower) Receive(ctx context.Context) (message.Message, error) {
+func (f *follower) Receive(ctx context.Context) (messaging.Message, error) {
 	m, err := f.messages.Next(jetstream.NextContext(ctx))
 	if err != nil {
-		return message.Message{}, f.explain(err)
+		return messaging.Message{}, f.explain(err)
 	}
 	about, err := m.Metadata()
 	if err != nil {
-		return message.Message{}, err
+		return messaging.Message{}, err
 	}
 	f.pending = about.NumPending
-	return message.Message{Record: record(m.Data(), m.Headers(), about.Timestamp), Place: strconv.FormatUint(about.Sequence.Stream, 10), Sequence: about.Sequence.Stream}, nil
+	return messaging.Message{Record: record(m.Data(), m.Headers(), about.Timestamp), Place: strconv.FormatUint(about.Sequence.Stream, 10), Sequence: about.Sequence.Stream}, nil
 }
 
 // Waits tells whether there is one.
@@ -304,10 +304,10 @@ func (f *follower) Close() {
 	f.nc.Close()
 }
 
-func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (message.Outbox, error), error) {
+func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (messaging.Outbox, error), error) {
 	s, err := serverOf(spec, env, v)
 	subject := v.Text("subject")
-	return "nats:" + subject, func(ctx context.Context) (message.Outbox, error) {
+	return "nats:" + subject, func(ctx context.Context) (messaging.Outbox, error) {
 		nc, err := s.connect()
 		if err != nil {
 			return nil, err

@@ -19,13 +19,13 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/message"
-	"github.com/weirstream/weir/platform/record/connector/trust"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
 // Kind is the line of the table.
-var Kind = message.Kind{
+var Kind = messaging.Kind{
 	Name: "rabbitmq",
 	Doc:  "Queues and exchanges of RabbitMQ, and of what speaks AMQP 0.9.1.",
 	Example: `
@@ -38,14 +38,14 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
   'exchange' = 'large', 'route_by' = 'country'
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
-	Source: &message.Reading{
+	Source: &messaging.Reading{
 		Doc: "Takes messages from a queue, at least once: they are acknowledged when a checkpoint has them, and come again if the pipeline fails between both. Pipelines with one queue share its messages.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "queue", Type: connector.Text, Public: true, Required: true, Doc: "The queue, which is there."},
 			{Name: "unacknowledged", Type: connector.Number, Default: "20000", Doc: "How many messages may wait for a checkpoint, 65535 at most. No more are taken until then."}}),
 		Open: openSource,
 	},
-	Sink: &message.Writing{
+	Sink: &messaging.Writing{
 		Doc: "Sends rows to an exchange, or right to a queue, until the server confirms them: at least once. They outlive its restart. What no queue is bound for, the exchange drops.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "exchange", Type: connector.Text, Public: true, Doc: "The exchange, which is there."},
@@ -60,7 +60,7 @@ var serverFields = slices.Concat([]connector.Field{
 	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "Where the server is: amqp://rabbit.example.com:5672, with /name behind it for a virtual host; amqps:// with TLS."},
 	{Name: "username", Type: connector.Text, Default: "guest", Doc: "Who logs in."},
 	{Name: "password", Type: connector.Secret, Doc: "The password."},
-}, trust.Fields)
+}, tlsoptions.Fields)
 
 const (
 	connectFor = 10 * time.Second
@@ -83,7 +83,7 @@ func serverOf(spec connector.Spec, env connector.Env, v connector.Values) (*serv
 	if _, has := u.User.Password(); has {
 		return nil, spec.Fault("url", "it has a password in it, which would show: set it by weir secret set NAME, and write password: ${secret:NAME}")
 	}
-	secure, err := trust.Of(spec, v, u.Scheme, "amqps")
+	secure, err := tlsoptions.Of(spec, v, u.Scheme, "amqps")
 	return &server{url: u.String(), host: u.Host, user: v.Text("username"), password: v.Text("password"), tls: secure, dial: env.Dial}, err
 }
 
@@ -157,13 +157,13 @@ func (s *server) explain(err error) error {
 // Close ends the connection. What was not acknowledged goes back to the queue.
 func (l *link) Close() { _ = l.conn.Close() }
 
-func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, message.From) (message.Inbox, error), error) {
+func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
 	s, err := serverOf(spec, env, v)
 	queue, most := v.Text("queue"), v.Number("unacknowledged")
 	if err == nil && (most < 1 || most > 1<<16-1) {
 		err = spec.Fault("unacknowledged", "there are 1 to %d", 1<<16-1)
 	}
-	return "rabbitmq:" + queue, func(ctx context.Context, _ message.From) (message.Inbox, error) {
+	return "rabbitmq:" + queue, func(ctx context.Context, _ messaging.From) (messaging.Inbox, error) {
 		return s.consume(ctx, queue, int(most))
 	}, err
 }
@@ -178,7 +178,7 @@ type inbox struct {
 	acked uint64
 }
 
-func (s *server) consume(ctx context.Context, queue string, most int) (message.Inbox, error) {
+func (s *server) consume(ctx context.Context, queue string, most int) (messaging.Inbox, error) {
 	l, err := s.connect(ctx)
 	if err != nil {
 		return nil, err
@@ -200,21 +200,21 @@ func (s *server) consume(ctx context.Context, queue string, most int) (message.I
 var errClosed = errors.New("the server has ended the connection")
 
 // Receive gives the next message.
-func (in *inbox) Receive(ctx context.Context) (message.Message, error) {
+func (in *inbox) Receive(ctx context.Context) (messaging.Message, error) {
 	d := in.ahead
 	in.ahead = nil
 	if d == nil {
 		select {
 		case got, ok := <-in.deliveries:
 			if !ok {
-				return message.Message{}, in.why()
+				return messaging.Message{}, in.why()
 			}
 			d = &got
 		case <-ctx.Done():
-			return message.Message{}, ctx.Err()
+			return messaging.Message{}, ctx.Err()
 		}
 	}
-	m := message.Message{Record: format.Record{Key: []byte(d.RoutingKey), Value: d.Body, TimeMicros: time.Now().UnixMicro()}, Sequence: d.DeliveryTag}
+	m := messaging.Message{Record: format.Record{Key: []byte(d.RoutingKey), Value: d.Body, TimeMicros: time.Now().UnixMicro()}, Sequence: d.DeliveryTag}
 	if !d.Timestamp.IsZero() {
 		m.TimeMicros = d.Timestamp.UnixMicro()
 	}
@@ -269,7 +269,7 @@ func (in *inbox) Ack(n uint64) error {
 	return nil
 }
 
-func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (message.Outbox, error), error) {
+func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (messaging.Outbox, error), error) {
 	s, err := serverOf(spec, env, v)
 	exchange, queue := v.Text("exchange"), v.Text("queue")
 	switch {
@@ -280,7 +280,7 @@ func openSink(spec connector.Spec, env connector.Env, v connector.Values) (strin
 		err = spec.Fault("routing_key", "an exchange chooses by it, and rows go right to the queue")
 	}
 	key := v.Text("routing_key") + queue
-	return strings.TrimSuffix("rabbitmq:"+exchange+"/"+queue, "/"), func(ctx context.Context) (message.Outbox, error) { return s.publish(ctx, exchange, key, queue) }, err
+	return strings.TrimSuffix("rabbitmq:"+exchange+"/"+queue, "/"), func(ctx context.Context) (messaging.Outbox, error) { return s.publish(ctx, exchange, key, queue) }, err
 }
 
 // outbox sends to an exchange.
@@ -290,7 +290,7 @@ type outbox struct {
 	sent          []*amqp091.DeferredConfirmation
 }
 
-func (s *server) publish(ctx context.Context, exchange, key, queue string) (message.Outbox, error) {
+func (s *server) publish(ctx context.Context, exchange, key, queue string) (messaging.Outbox, error) {
 	l, err := s.connect(ctx)
 	if err != nil {
 		return nil, err

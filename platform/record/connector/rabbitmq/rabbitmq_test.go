@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
-	"github.com/weirstream/weir/platform/record/connector/message"
-	"github.com/weirstream/weir/platform/record/connector/message/messagetest"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 	"github.com/weirstream/weir/platform/record/connector/rabbitmq/rabbitmqtest"
 )
 
@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func sourceOf(t *testing.T, options string) (*message.Source, error) {
+func sourceOf(t *testing.T, options string) (*messaging.Source, error) {
 	t.Helper()
 	return messagetest.Source(t, Kind.Source, nil, `"password":"guest",`+options)
 }

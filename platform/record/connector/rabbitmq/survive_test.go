@@ -6,7 +6,7 @@ import (
 	"github.com/rabbitmq/amqp091-go"
 
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
-	"github.com/weirstream/weir/platform/record/connector/message/messagetest"
+	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 	"github.com/weirstream/weir/platform/record/connector/rabbitmq/rabbitmqtest"
 )
 

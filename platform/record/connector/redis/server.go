@@ -16,7 +16,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
-	"github.com/weirstream/weir/platform/record/connector/trust"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 
 const connectFor = 10 * time.Second
@@ -36,7 +36,7 @@ var serverFields = slices.Concat([]connector.Field{
 	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "Where the server is: redis://cache.example.com:6379, with /1 behind it for its database 1; rediss:// with TLS."},
 	{Name: "username", Type: connector.Text, Doc: "Who logs in, if the server has users."},
 	{Name: "password", Type: connector.Secret, Doc: "The password."},
-}, trust.Fields)
+}, tlsoptions.Fields)
 
 func serverOf(spec connector.Spec, v connector.Values) (s Server, err error) {
 	u, err := url.Parse(v.Text("url"))
@@ -54,7 +54,7 @@ func serverOf(spec connector.Spec, v connector.Values) (s Server, err error) {
 	if _, err := strconv.ParseUint(s.Database, 10, 16); err != nil && s.Database != "" {
 		return s, spec.Fault("url", "%q is no database: they have numbers", s.Database)
 	}
-	if s.TLS, err = trust.Of(spec, v, u.Scheme, "rediss"); s.TLS != nil {
+	if s.TLS, err = tlsoptions.Of(spec, v, u.Scheme, "rediss"); s.TLS != nil {
 		s.TLS.ServerName = u.Hostname()
 	}
 	return s, err

@@ -1,0 +1,159 @@
+package pgwire
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+)
+
+// answer is the rows of a query on their way to the client.
+type answer struct {
+	columns  []column
+	portions chan *weirv1.RunQueryResponse // closed at the end
+	failure  error                         // read after portions
+	stop     context.CancelCauseFunc
+	rows     []string // of the portion at hand
+	sent     int
+	copy     *copying // nil: rows are sent as such
+}
+
+var errSlow = errors.New("the client took no rows for too long")
+
+// ask runs a query; formats are those of its columns.
+func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
+	ctx, stop := c.running()
+	a := &answer{portions: make(chan *weirv1.RunQueryResponse, 1), stop: stop}
+	if m.ready != nil {
+		a.portions <- m.ready
+		close(a.portions)
+	} else {
+		go func() { // ends with ctx, which stop ends
+			defer close(a.portions)
+			a.failure = c.server.options.Queries.Run(ctx, &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}, func(r *weirv1.RunQueryResponse) error {
+				slow := time.NewTimer(slowLimit)
+				defer slow.Stop()
+				select {
+				case a.portions <- r:
+					return nil
+				case <-slow.C:
+					return errSlow
+				case <-ctx.Done():
+					return context.Cause(ctx)
+				}
+			})
+		}()
+	}
+	first, more := <-a.portions
+	if !more {
+		defer stop(nil)
+		if a.failure == nil {
+			return nil, errors.New("the query has no answer")
+		}
+		return nil, a.failure
+	}
+	columns, err := m.described(first.GetColumns(), formats)
+	if err != nil {
+		a.close()
+		return nil, err
+	}
+	a.columns = columns
+	c.told(first)
+	a.rows = first.GetRows()
+	return a, nil
+}
+
+// described gives columns the names and types that the client sees.
+func (m *meaning) described(from []*weirv1.QueryColumn, formats []int16) ([]column, error) {
+	if len(formats) > 1 && len(formats) != len(from) {
+		return nil, &refusal{code: protocolViolation, text: fmt.Sprintf("%d formats for %d columns", len(formats), len(from))}
+	}
+	names := make([]string, len(from))
+	for i, c := range from {
+		names[i] = c.GetName()
+	}
+	if m.labels != nil {
+		names = m.labels(names)
+	}
+	out := make([]column, len(from))
+	for i, c := range from {
+		out[i] = column{name: names[i], kind: c.GetType(), Type: dialect.TypeOf(c.GetType())}
+		if len(formats) > 0 {
+			out[i].format = formats[min(i, len(formats)-1)]
+		}
+	}
+	return out, nil
+}
+
+// told sends what an answer says beside its rows.
+func (c *session) told(r *weirv1.RunQueryResponse) {
+	if !c.settings.quiet() {
+		for _, note := range r.GetNotes() {
+			c.notice("NOTICE", "00000", note)
+		}
+	}
+	if n := r.GetRefused(); n > 0 {
+		c.notice("WARNING", warning, fmt.Sprintf("%d rows were left out; the first because %s", n, r.GetReason()))
+	}
+}
+
+func (a *answer) close() {
+	if a != nil {
+		a.stop(nil)
+		for range a.portions { // so that nobody waits to send more
+			continue
+		}
+	}
+}
+
+func rowDescription(columns []column) *pgproto3.RowDescription {
+	m := &pgproto3.RowDescription{}
+	for _, c := range columns {
+		m.Fields = append(m.Fields, pgproto3.FieldDescription{Name: []byte(c.name), DataTypeOID: c.OID, DataTypeSize: c.Size, TypeModifier: -1, Format: c.format})
+	}
+	return m
+}
+
+// send gives the client rows, at most so many; 0: all. It tells whether these were the last.
+func (c *session) send(a *answer, most int) (done bool, err error) {
+	rows := &rowWriter{columns: a.columns, zone: c.settings.zone(), types: c.types}
+	for n := 0; ; n++ {
+		for len(a.rows) == 0 {
+			portion, more := <-a.portions
+			if !more {
+				return true, a.failure
+			}
+			c.told(portion)
+			a.rows = portion.GetRows()
+		}
+		if most > 0 && n == most {
+			return false, nil
+		}
+		row, err := rows.row(a.rows[0])
+		if err != nil {
+			return true, err
+		}
+		if a.copy != nil {
+			c.backend.Send(a.copy.data(row.Values))
+		} else {
+			c.backend.Send(row)
+		}
+		c.unsent += len(a.rows[0])
+		a.rows, a.sent = a.rows[1:], a.sent+1
+		if c.unsent >= flushBytes {
+			if err := c.flush(); err != nil {
+				return true, &gone{err}
+			}
+		}
+	}
+}
+
+// gone is an error of the connection: there is nobody to tell it.
+type gone struct{ error }
+
+func (g *gone) Unwrap() error { return g.error }

@@ -1,0 +1,293 @@
+package pgwire
+
+import (
+	"fmt"
+	"hash/fnv"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+)
+
+// Limits of what the catalog tells in one answer: it stands in the query's text.
+const (
+	maxCatalogTables  = 2000
+	maxCatalogColumns = 5000
+)
+
+// about knows the tables of a statement's namespace, as far as the statement asks.
+type about struct {
+	*session
+	statement *dialect.Statement
+	types     map[string]string // of the columns of the statement's tables; nil: nobody asked
+	names     []string
+	listed    bool
+}
+
+func (a *about) world() *dialect.World {
+	return &dialect.World{User: a.user, Database: a.namespace, Zone: a.settings.zone(), Setting: a.settings.get, Type: a.typeOf, Table: func(name string) uint32 {
+		for _, known := range a.tables() {
+			if known == name {
+				return numberOf(name)
+			}
+		}
+		return 0
+	}}
+}
+
+func (a *about) tables() []string {
+	if !a.listed {
+		a.names, a.listed = a.server.options.Queries.Tables(a.ctx, a.namespace), true
+		a.names = a.names[:min(len(a.names), maxCatalogTables)]
+	}
+	return a.names
+}
+
+// numberOf gives a table its number, the same at any time: those below 16384 are the server's own.
+func numberOf(table string) uint32 {
+	h := fnv.New32a()
+	_, _ = h.Write([]byte(table)) // never fails
+	return 16384 + h.Sum32()%(1<<30)
+}
+
+// typeOf finds the type of a column by its name among the statement's tables. Where two
+// tables have it with different types, nothing is known.
+func (a *about) typeOf(column string) string {
+	if a.types == nil {
+		a.types = map[string]string{}
+		for _, t := range a.statement.Tables() {
+			if c := relationOf(t); c != nil {
+				for _, column := range c.columns {
+					a.note(column.name, column.kind)
+				}
+				continue
+			}
+			for _, column := range a.columnsOf(t.Name) {
+				a.note(column.GetName(), column.GetType())
+			}
+		}
+	}
+	return a.types[column]
+}
+
+func (a *about) note(column, kind string) {
+	if was, twice := a.types[column]; twice && was != kind {
+		kind = ""
+	}
+	a.types[column] = kind
+}
+
+// columnsOf are those of a table; none if it is not there, or nothing is known of it yet.
+func (a *about) columnsOf(table string) []*weirv1.QueryColumn {
+	columns, err := a.server.options.Queries.Columns(a.ctx, a.namespace, table)
+	if err != nil {
+		return nil
+	}
+	return columns
+}
+
+// catalogColumn is a column of a table of the server's catalog, with its type in Weir's SQL.
+type catalogColumn struct{ name, kind string }
+
+// relation is a table of pg_catalog or information_schema, as far as clients ask for it.
+type relation struct {
+	columns []catalogColumn
+	rows    func(a *about) [][]any
+}
+
+// columns reads "name TYPE, name TYPE".
+func columns(s string) (out []catalogColumn) {
+	for part := range strings.SplitSeq(s, ",") {
+		name, kind, _ := strings.Cut(strings.TrimSpace(part), " ")
+		out = append(out, catalogColumn{name, kind})
+	}
+	return out
+}
+
+// The schemas and the place of tables, by their numbers in Postgres.
+const (
+	systemSchema = 11
+	publicSchema = 2200
+	tablespace   = 1663
+)
+
+// relations are the tables by their names, those of information_schema behind that name.
+var relations = map[string]*relation{
+	"pg_namespace": {columns("oid BIGINT, nspname STRING, nspowner BIGINT, nspacl STRING"), func(*about) [][]any {
+		return [][]any{{publicSchema, "public", 10, nil}, {systemSchema, "pg_catalog", 10, nil}}
+	}},
+	"pg_class": {columns(`oid BIGINT, relname STRING, relnamespace BIGINT, relkind STRING, relowner BIGINT, relam BIGINT, relchecks INT, relnatts INT, relhasindex BOOLEAN, relhasrules BOOLEAN,
+		relhastriggers BOOLEAN, relrowsecurity BOOLEAN, relforcerowsecurity BOOLEAN, relispartition BOOLEAN, relispopulated BOOLEAN, reltablespace BIGINT, reloftype BIGINT, reltoastrelid BIGINT,
+		relpersistence STRING, relreplident STRING, reltuples DOUBLE, relpages INT, relacl STRING, reloptions STRING, relpartbound STRING`), func(a *about) (rows [][]any) {
+		for _, name := range a.tables() {
+			rows = append(rows, []any{numberOf(name), name, publicSchema, "r", 10, 2, 0, 0, false, false, false, false, false, false, true, 0, 0, 0, "p", "d", -1.0, 0, nil, nil, nil})
+		}
+		return rows
+	}},
+	"pg_attribute": {columns(`attrelid BIGINT, attname STRING, atttypid BIGINT, attlen INT, atttypmod INT, attnum INT, attndims INT, attnotnull BOOLEAN, atthasdef BOOLEAN, attisdropped BOOLEAN,
+		attislocal BOOLEAN, attcollation BIGINT, attidentity STRING, attgenerated STRING, attstorage STRING, attstattarget INT, attcompression STRING, attacl STRING, attoptions STRING, attfdwoptions STRING`), func(a *about) (rows [][]any) {
+		a.eachColumn(func(table string, at int, c *weirv1.QueryColumn, t dialect.Type) {
+			rows = append(rows, []any{numberOf(table), c.GetName(), t.OID, t.Size, -1, at, 0, false, false, false, true, 0, "", "", "p", -1, "", nil, nil, nil})
+		})
+		return rows
+	}},
+	"pg_type": {columns("oid BIGINT, typname STRING, typnamespace BIGINT, typtype STRING, typcategory STRING, typlen INT, typelem BIGINT, typarray BIGINT, typrelid BIGINT, typbasetype BIGINT, typtypmod INT, typcollation BIGINT, typnotnull BOOLEAN, typdelim STRING"), func(*about) (rows [][]any) {
+		for _, t := range dialect.Types {
+			rows = append(rows, []any{t.OID, t.Internal, systemSchema, "b", t.Category, t.Size, 0, 0, 0, 0, -1, 0, false, ","})
+		}
+		return rows
+	}},
+	"pg_am":   {columns("oid BIGINT, amname STRING, amtype STRING"), func(*about) [][]any { return [][]any{{2, "heap", "t"}} }},
+	"pg_user": {columns("usename STRING, usesysid BIGINT, usesuper BOOLEAN"), func(a *about) [][]any { return [][]any{{a.user, 10, false}} }},
+	"pg_roles": {columns("oid BIGINT, rolname STRING, rolsuper BOOLEAN, rolinherit BOOLEAN, rolcreaterole BOOLEAN, rolcreatedb BOOLEAN, rolcanlogin BOOLEAN, rolreplication BOOLEAN, rolbypassrls BOOLEAN, rolconnlimit INT, rolvaliduntil STRING"), func(a *about) [][]any {
+		return [][]any{{10, a.user, false, true, false, false, true, false, false, -1, nil}}
+	}},
+	"pg_database": {columns("oid BIGINT, datname STRING, datdba BIGINT, encoding INT, datlocprovider STRING, datcollate STRING, datctype STRING, daticulocale STRING, datacl STRING, datallowconn BOOLEAN, datistemplate BOOLEAN, dattablespace BIGINT"), func(a *about) [][]any {
+		return [][]any{{numberOf(a.namespace), a.namespace, 10, 6, "c", "C", "C", nil, nil, true, false, tablespace}}
+	}},
+	"pg_tablespace": {columns("oid BIGINT, spcname STRING, spcowner BIGINT, spcacl STRING, spcoptions STRING"), func(*about) [][]any {
+		return [][]any{{tablespace, "pg_default", 10, nil, nil}}
+	}},
+	"pg_tables": {columns("schemaname STRING, tablename STRING, tableowner STRING, hasindexes BOOLEAN"), func(a *about) (rows [][]any) {
+		for _, name := range a.tables() {
+			rows = append(rows, []any{"public", name, a.user, false})
+		}
+		return rows
+	}},
+	"pg_settings": {columns("name STRING, setting STRING"), func(a *about) (rows [][]any) {
+		for name, value := range a.settings {
+			rows = append(rows, []any{name, value})
+		}
+		return rows
+	}},
+	"information_schema.schemata": {columns("catalog_name STRING, schema_name STRING, schema_owner STRING"), func(a *about) [][]any {
+		return [][]any{{a.namespace, "public", a.user}}
+	}},
+	"information_schema.tables": {columns("table_catalog STRING, table_schema STRING, table_name STRING, table_type STRING, is_insertable_into STRING"), func(a *about) (rows [][]any) {
+		for _, name := range a.tables() {
+			rows = append(rows, []any{a.namespace, "public", name, "BASE TABLE", "NO"})
+		}
+		return rows
+	}},
+	"information_schema.columns": {columns("table_catalog STRING, table_schema STRING, table_name STRING, column_name STRING, ordinal_position INT, column_default STRING, is_nullable STRING, data_type STRING, udt_name STRING"), func(a *about) (rows [][]any) {
+		a.eachColumn(func(table string, at int, c *weirv1.QueryColumn, t dialect.Type) {
+			rows = append(rows, []any{a.namespace, "public", table, c.GetName(), at, nil, "YES", t.Name, t.Internal})
+		})
+		return rows
+	}},
+	// Those that have no rows, where others are joined to them.
+	"pg_description": {columns("objoid BIGINT, classoid BIGINT, objsubid INT, description STRING"), nothing},
+	"pg_attrdef":     {columns("oid BIGINT, adrelid BIGINT, adnum INT, adbin STRING"), nothing},
+	"pg_collation":   {columns("oid BIGINT, collname STRING, collnamespace BIGINT"), nothing},
+	"pg_index":       {columns("indexrelid BIGINT, indrelid BIGINT, indisprimary BOOLEAN, indisunique BOOLEAN, indisvalid BOOLEAN, indkey STRING, indnatts INT"), nothing},
+	"pg_constraint":  {columns("oid BIGINT, conname STRING, conrelid BIGINT, contype STRING, conindid BIGINT, confrelid BIGINT"), nothing},
+}
+
+func nothing(*about) [][]any { return nil }
+
+// relationOf finds a table of the catalog; nil if it is none, or one that nobody has asked for yet.
+func relationOf(t dialect.Table) *relation {
+	name := strings.ToLower(t.Name)
+	if strings.EqualFold(t.Schema, "information_schema") {
+		name = "information_schema." + name
+	}
+	return relations[name]
+}
+
+// eachColumn visits the columns of the tables that the statement names, or of all.
+func (a *about) eachColumn(visit func(table string, at int, c *weirv1.QueryColumn, t dialect.Type)) {
+	var wanted []string
+	for _, name := range a.tables() {
+		if a.statement.Mentions(name) || a.statement.Mentions(strconv.FormatUint(uint64(numberOf(name)), 10)) {
+			wanted = append(wanted, name)
+		}
+	}
+	if len(wanted) == 0 {
+		wanted = a.tables()
+	}
+	seen := 0
+	for _, name := range wanted {
+		for i, c := range a.columnsOf(name) {
+			if seen++; seen > maxCatalogColumns {
+				return
+			}
+			visit(name, i+1, c, dialect.TypeOf(c.GetType()))
+		}
+	}
+}
+
+// catalog describes the tables of the server's catalog that a statement reads, as views
+// before it: so whatever a client asks of them is answered by the same queries as all else.
+func (a *about) catalog() string {
+	var b strings.Builder
+	made := map[*relation]bool{}
+	for _, t := range a.statement.Tables() {
+		r := relationOf(t)
+		if r == nil || made[r] {
+			continue
+		}
+		made[r] = true
+		name := strings.ToLower(t.Name)
+		if strings.EqualFold(t.Schema, "information_schema") {
+			name = "information_schema." + name
+		}
+		r.write(&b, name, r.rows(a))
+	}
+	return b.String()
+}
+
+func (r *relation) write(b *strings.Builder, name string, rows [][]any) {
+	fmt.Fprintf(b, "CREATE VIEW `%s` (", name)
+	for i, c := range r.columns {
+		if i > 0 {
+			b.WriteString(", ")
+		}
+		b.WriteString("`" + c.name + "`")
+	}
+	b.WriteString(") AS SELECT ")
+	for i, c := range r.columns {
+		if i > 0 {
+			b.WriteString(", ")
+		}
+		fmt.Fprintf(b, "CAST(c%d AS %s)", i, c.kind)
+	}
+	b.WriteString(" FROM (VALUES ")
+	none := len(rows) == 0
+	if none {
+		rows = [][]any{make([]any, len(r.columns))}
+	}
+	for i, row := range rows {
+		if i > 0 {
+			b.WriteString(", ")
+		}
+		for k, v := range row {
+			if k == 0 {
+				b.WriteByte('(')
+			} else {
+				b.WriteString(", ")
+			}
+			switch v := v.(type) {
+			case nil:
+				fmt.Fprintf(b, "CAST(NULL AS %s)", r.columns[k].kind)
+			case string:
+				b.WriteString(dialect.Quote(v))
+			default:
+				fmt.Fprint(b, v)
+			}
+		}
+		b.WriteByte(')')
+	}
+	b.WriteString(") AS t (")
+	for i := range r.columns {
+		if i > 0 {
+			b.WriteString(", ")
+		}
+		fmt.Fprintf(b, "c%d", i)
+	}
+	b.WriteByte(')')
+	if none {
+		b.WriteString(" WHERE FALSE")
+	}
+	b.WriteString("; ")
+}

@@ -1,0 +1,105 @@
+package pgwire
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+)
+
+// fetching is FETCH: some rows of a cursor, which is a portal that has a statement of its own.
+type fetching struct {
+	cursor *portal
+	rows   int // 0: all
+}
+
+// declare makes a cursor. It ends with its transaction.
+func (c *session) declare(s *dialect.Statement, parameters []string) (*meaning, error) {
+	name, query := s.Cursor()
+	switch {
+	case query == nil:
+		return nil, &refusal{code: syntaxError, text: "a cursor is declared for a query", hint: "write DECLARE name CURSOR FOR SELECT …"}
+	case c.transaction != within:
+		return nil, &refusal{code: noTransaction, text: "a cursor lives in a transaction", hint: "BEGIN begins one"}
+	case len(c.portals) >= MaxPrepared:
+		return nil, &refusal{code: overLimit, text: fmt.Sprintf("the connection has %d portals and cursors, the limit", MaxPrepared)}
+	}
+	asked, err := c.understand(query, parameters)
+	if err != nil {
+		return nil, err
+	}
+	return &meaning{tag: "DECLARE CURSOR", command: func() error {
+		if old := c.portals[name]; old != nil {
+			old.close()
+		}
+		c.portals[name] = &portal{prepared: &prepared{}, meaning: asked}
+		return nil
+	}}, nil
+}
+
+// fetch reads FETCH [FORWARD] [number | ALL] [FROM] name.
+func (c *session) fetch(values []string) (*meaning, error) {
+	f := &fetching{rows: 1}
+	for i, v := range values {
+		n, err := strconv.Atoi(v)
+		switch word := strings.ToUpper(v); {
+		case i == len(values)-1:
+			if f.cursor = c.portals[v]; f.cursor == nil || f.cursor.meaning == nil {
+				return nil, &refusal{code: noPortal, text: fmt.Sprintf("there is no cursor %q", v)}
+			}
+		case err == nil && n > 0:
+			f.rows = n
+		case word == "ALL":
+			f.rows = 0
+		case word != "FORWARD" && word != "NEXT" && word != "FROM" && word != "IN":
+			return nil, &refusal{code: notSupported, text: "a cursor goes forward alone"}
+		}
+	}
+	if f.cursor == nil {
+		return nil, &refusal{code: syntaxError, text: "FETCH wants the name of a cursor"}
+	}
+	return &meaning{fetch: f}, nil
+}
+
+// begun gives the rows of a portal, which begins to run when it is first asked.
+func (c *session) begun(p *portal) (*answer, error) {
+	if p.answer == nil {
+		a, err := c.ask(p.meaning, p.formats)
+		if err != nil {
+			return nil, err
+		}
+		p.answer = a
+	}
+	return p.answer, nil
+}
+
+// fetched sends rows of a cursor.
+func (c *session) fetched(f *fetching) error {
+	a, err := c.begun(f.cursor)
+	if err != nil {
+		return err
+	}
+	before := a.sent
+	if !f.cursor.done {
+		if f.cursor.done, err = c.send(a, f.rows); err != nil {
+			return err
+		}
+	}
+	c.backend.Send(&pgproto3.CommandComplete{CommandTag: fmt.Appendf(nil, "FETCH %d", a.sent-before)})
+	return nil
+}
+
+func (c *session) closeCursor(names []string) error {
+	for _, name := range names {
+		if strings.EqualFold(name, "ALL") {
+			c.dropPortals()
+		} else if p := c.portals[name]; p != nil {
+			p.close()
+			delete(c.portals, name)
+		}
+	}
+	return nil
+}

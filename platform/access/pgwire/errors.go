@@ -1,0 +1,117 @@
+package pgwire
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/query"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// Codes by which clients tell errors, as Postgres has them (its manual, appendix A).
+const (
+	protocolViolation  = "08P01"
+	notSupported       = "0A000"
+	badValue           = "22023"
+	badText            = "22P02"
+	noTransaction      = "25P01"
+	abortedTransaction = "25P02"
+	readOnly           = "25006"
+	noStatement        = "26000"
+	badLogin           = "28000"
+	badPassword        = "28P01"
+	noPortal           = "34000"
+	noDatabase         = "3D000"
+	superseded         = "40001" // such a query may be sent again
+	syntaxError        = "42601"
+	noColumn           = "42703"
+	noSetting          = "42704"
+	noFunction         = "42883"
+	noTable            = "42P01"
+	denied             = "42501"
+	tooManyConnections = "53300"
+	overLimit          = "53400"
+	tooLarge           = "54000"
+	cancelled          = "57014"
+	internal           = "XX000"
+	warning            = "01000"
+)
+
+// refusal is an error of this package's own.
+type refusal struct {
+	code, text, hint string
+	at               int // byte of the client's text, from 1; 0: none
+}
+
+func (r *refusal) Error() string { return r.text }
+
+// Hint is what to do next.
+func (r *refusal) Hint() string { return r.hint }
+
+// codes are those of errors by what they wrap.
+var codes = []struct {
+	kind error
+	code string
+}{
+	{errCancelled, cancelled}, {errTimeout, cancelled}, {context.Canceled, cancelled}, {context.DeadlineExceeded, cancelled},
+	{auth.ErrUnauthenticated, badPassword}, {auth.ErrThrottled, badPassword}, {auth.ErrDenied, denied},
+	{query.ErrBusy, overLimit}, {catalog.ErrLimit, overLimit}, {catalog.ErrStale, superseded}, {catalog.ErrTooLarge, tooLarge}, {catalog.ErrInvalid, syntaxError}, {catalog.ErrNotFound, noTable},
+}
+
+// missing are codes by how a problem of a text begins.
+var missing = []struct{ begins, code string }{
+	{"there is no table ", noTable}, {"there is no column ", noColumn}, {"there is no function ", noFunction},
+}
+
+// errorOf makes an error a message. Asked is what was run, of the client's text.
+func (c *session) errorOf(err error, asked *meaning, text string) *pgproto3.ErrorResponse {
+	out := &pgproto3.ErrorResponse{Severity: "ERROR", SeverityUnlocalized: "ERROR", Code: internal, Message: err.Error()}
+	out.Hint, _ = problem.HintOf(err)
+	for _, known := range codes {
+		if errors.Is(err, known.kind) {
+			out.Code = known.code
+			break
+		}
+	}
+	if own := (*refusal)(nil); errors.As(err, &own) {
+		out.Code = own.code
+		if own.at > 0 {
+			out.Position = position(text, own.at-1)
+		}
+	}
+	if bad := (*pipelines.ProblemsError)(nil); errors.As(err, &bad) {
+		first := bad.Problems[0]
+		out.Code, out.Message, out.Hint = syntaxError, first.Message, first.Hint
+		for _, known := range missing {
+			if strings.HasPrefix(first.Message, known.begins) {
+				out.Code = known.code
+			}
+		}
+		for _, more := range bad.Problems[1:] {
+			out.Detail += fmt.Sprintln(more.Message)
+		}
+		if asked != nil && first.Pos.Line > 0 {
+			if at, ok := asked.place(first.Pos); ok {
+				out.Position = position(text, at)
+			}
+		}
+	}
+	return out
+}
+
+// position counts characters up to a byte, from 1.
+func position(text string, at int) int32 {
+	return int32(utf8.RuneCountInString(text[:min(max(at, 0), len(text))])) + 1
+}
+
+func (c *session) notice(severity, code, text string) {
+	c.backend.Send(&pgproto3.NoticeResponse{Severity: severity, SeverityUnlocalized: severity, Code: code, Message: text})
+}

@@ -1,0 +1,305 @@
+package pgwire
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+)
+
+// prepared is a statement that waits for its parameters.
+type prepared struct {
+	text      string
+	statement *dialect.Statement // nil: the text was empty
+	oids      []uint32           // types of the parameters, as the client has them
+	kinds     []string           // and in Weir's SQL; empty: a text
+}
+
+// portal is a statement with its parameters.
+type portal struct {
+	*prepared
+	meaning *meaning
+	formats []int16
+	answer  *answer // nil: it has not begun
+	done    bool
+}
+
+func (p *portal) close() { p.answer.close() }
+
+func (c *session) dropPortals() {
+	for name, p := range c.portals {
+		p.close()
+		delete(c.portals, name)
+	}
+}
+
+// extended handles a message of the extended protocol. After a refusal those up to the next
+// Sync are to be skipped.
+func (c *session) extended(m pgproto3.FrontendMessage) (refused bool, err error) {
+	var asked *meaning
+	text := ""
+	switch m := m.(type) {
+	case *pgproto3.Parse:
+		text = m.Query
+		err = c.parse(m)
+	case *pgproto3.Bind:
+		if p := c.prepared[m.PreparedStatement]; p != nil {
+			text = p.text
+		}
+		err = c.bind(m)
+	case *pgproto3.Describe:
+		asked, text, err = c.describe(m)
+	case *pgproto3.Execute:
+		if p := c.portals[m.Portal]; p != nil {
+			asked, text = p.meaning, p.text
+		}
+		err = c.execute(m)
+	case *pgproto3.Close:
+		if m.ObjectType == 'S' {
+			delete(c.prepared, m.Name)
+		} else if p := c.portals[m.Name]; p != nil {
+			p.close()
+			delete(c.portals, m.Name)
+		}
+		c.backend.Send(&pgproto3.CloseComplete{})
+	}
+	if left := (*gone)(nil); err == nil || errors.As(err, &left) {
+		return false, err
+	}
+	c.backend.Send(c.errorOf(err, asked, text))
+	return true, nil
+}
+
+func (c *session) parse(m *pgproto3.Parse) error {
+	statements, bad := dialect.Parse(m.Query)
+	switch {
+	case bad != nil:
+		return &refusal{code: syntaxError, text: bad.Message, at: bad.At + 1}
+	case len(statements) > 1:
+		return &refusal{code: syntaxError, text: "a prepared statement is one", hint: "send them one after the other"}
+	case len(c.prepared) >= MaxPrepared && c.prepared[m.Name] == nil:
+		return &refusal{code: overLimit, text: fmt.Sprintf("the connection has %d prepared statements, the limit", MaxPrepared), hint: "DEALLOCATE ALL drops them"}
+	}
+	p := &prepared{text: m.Query}
+	if len(statements) == 1 {
+		p.statement = statements[0]
+		p.kinds = p.statement.ParameterTypes((&about{session: c, statement: p.statement}).world())
+		for i, kind := range p.kinds {
+			element, list := strings.CutSuffix(kind, dialect.Array)
+			oid := dialect.TypeOf(element).OID
+			if list {
+				oid = c.arrayOf(oid)
+			}
+			if i < len(m.ParameterOIDs) && m.ParameterOIDs[i] != 0 {
+				oid = m.ParameterOIDs[i]
+			}
+			p.oids = append(p.oids, oid)
+			if kind == "" && oid != pgtype.TextOID && oid != pgtype.VarcharOID {
+				p.kinds[i] = kindOf(oid)
+			}
+		}
+	}
+	c.prepared[m.Name] = p
+	c.backend.Send(&pgproto3.ParseComplete{})
+	return nil
+}
+
+// arrayOf is the number of the type of lists of a type.
+func (c *session) arrayOf(element uint32) uint32 {
+	if t, ok := c.types.TypeForOID(element); ok {
+		if list, ok := c.types.TypeForName("_" + t.Name); ok {
+			return list.OID
+		}
+	}
+	return pgtype.TextArrayOID
+}
+
+// kindOf is the type in Weir's SQL of what a client calls by a number; empty: a text.
+func kindOf(oid uint32) string {
+	return map[uint32]string{
+		pgtype.BoolOID: "BOOLEAN", pgtype.ByteaOID: "BYTES", pgtype.Int2OID: "SMALLINT", pgtype.Int4OID: "INT", pgtype.Int8OID: "BIGINT", pgtype.Float4OID: "FLOAT", pgtype.Float8OID: "DOUBLE",
+		pgtype.NumericOID: "DECIMAL(38, 10)", pgtype.DateOID: "DATE", pgtype.TimeOID: "TIME(6)", pgtype.TimestampOID: "TIMESTAMP(6)", pgtype.TimestamptzOID: "TIMESTAMP_LTZ(6)",
+	}[oid]
+}
+
+func (c *session) bind(m *pgproto3.Bind) error {
+	p := c.prepared[m.PreparedStatement]
+	switch {
+	case p == nil:
+		return &refusal{code: noStatement, text: fmt.Sprintf("there is no prepared statement %q", m.PreparedStatement)}
+	case len(m.Parameters) != len(p.oids):
+		return &refusal{code: protocolViolation, text: fmt.Sprintf("%d parameters for the %d of the statement", len(m.Parameters), len(p.oids))}
+	case len(m.ParameterFormatCodes) > 1 && len(m.ParameterFormatCodes) != len(m.Parameters):
+		return &refusal{code: protocolViolation, text: fmt.Sprintf("%d formats for %d parameters", len(m.ParameterFormatCodes), len(m.Parameters))}
+	case len(c.portals) >= MaxPrepared && c.portals[m.DestinationPortal] == nil:
+		return &refusal{code: overLimit, text: fmt.Sprintf("the connection has %d portals, the limit", MaxPrepared)}
+	}
+	out := &portal{prepared: p, formats: append([]int16{}, m.ResultFormatCodes...)}
+	if p.statement != nil {
+		values := make([]string, len(m.Parameters))
+		for i, b := range m.Parameters {
+			var err error
+			if values[i], err = c.bound(p, i, b, m.ParameterFormatCodes); err != nil {
+				return fmt.Errorf("parameter $%d: %w", i+1, err)
+			}
+		}
+		var err error
+		if out.meaning, err = c.admitted(p.statement, values); err != nil {
+			return err
+		}
+	}
+	if old := c.portals[m.DestinationPortal]; old != nil {
+		old.close()
+	}
+	c.portals[m.DestinationPortal] = out
+	c.backend.Send(&pgproto3.BindComplete{})
+	return nil
+}
+
+// bound is a parameter as a literal of Weir's SQL.
+func (c *session) bound(p *prepared, i int, b []byte, formats []int16) (string, error) {
+	if b == nil {
+		kind := strings.TrimSuffix(p.kinds[i], dialect.Array)
+		if kind == "" {
+			kind = "STRING"
+		}
+		return "CAST(NULL AS " + kind + ")", nil
+	}
+	if len(formats) > 0 && formats[min(i, len(formats)-1)] == pgtype.BinaryFormatCode {
+		text, err := recode(c.types, p.oids[i], pgtype.BinaryFormatCode, pgtype.TextFormatCode, b)
+		if err != nil {
+			return "", err
+		}
+		b = text
+	}
+	element, list := strings.CutSuffix(p.kinds[i], dialect.Array)
+	if !list {
+		return literal(element, string(b), c.settings.zone())
+	}
+	var out []string
+	for _, value := range dialect.Elements(string(b)) {
+		one, err := literal(element, value, c.settings.zone())
+		if err != nil {
+			return "", err
+		}
+		out = append(out, one)
+	}
+	if len(out) == 0 {
+		return "CAST(NULL AS " + element + ")", nil
+	}
+	return strings.Join(out, ", "), nil
+}
+
+func (c *session) describe(m *pgproto3.Describe) (*meaning, string, error) {
+	if m.ObjectType == 'P' {
+		p := c.portals[m.Name]
+		if p == nil {
+			return nil, "", &refusal{code: noPortal, text: fmt.Sprintf("there is no portal %q", m.Name)}
+		}
+		return p.meaning, p.text, c.columns(p.meaning, p.formats)
+	}
+	p := c.prepared[m.Name]
+	if p == nil {
+		return nil, "", &refusal{code: noStatement, text: fmt.Sprintf("there is no prepared statement %q", m.Name)}
+	}
+	c.backend.Send(&pgproto3.ParameterDescription{ParameterOIDs: p.oids})
+	if p.statement == nil {
+		c.backend.Send(&pgproto3.NoData{})
+		return nil, "", nil
+	}
+	samples := make([]string, len(p.kinds))
+	for i, kind := range p.kinds {
+		samples[i] = sample(strings.TrimSuffix(kind, dialect.Array))
+	}
+	asked, err := c.admitted(p.statement, samples)
+	if err != nil {
+		return nil, p.text, err
+	}
+	return asked, p.text, c.columns(asked, nil)
+}
+
+// columns tells what a statement will give.
+func (c *session) columns(m *meaning, formats []int16) error {
+	if m == nil || m.command != nil || m.copy != nil {
+		c.backend.Send(&pgproto3.NoData{})
+		return nil
+	}
+	if m.fetch != nil {
+		a, err := c.begun(m.fetch.cursor)
+		if err == nil {
+			c.backend.Send(rowDescription(a.columns))
+		}
+		return err
+	}
+	from := m.ready.GetColumns()
+	if m.ready == nil {
+		ctx, done := c.running()
+		defer done(nil)
+		var err error
+		if from, err = c.server.options.Queries.Describe(ctx, &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}); err != nil {
+			return err
+		}
+	}
+	described, err := m.described(from, formats)
+	if err != nil {
+		return err
+	}
+	c.backend.Send(rowDescription(described))
+	return nil
+}
+
+func (c *session) execute(m *pgproto3.Execute) error {
+	p := c.portals[m.Portal]
+	switch {
+	case p == nil:
+		return &refusal{code: noPortal, text: fmt.Sprintf("there is no portal %q", m.Portal)}
+	case p.meaning == nil:
+		c.backend.Send(&pgproto3.EmptyQueryResponse{})
+		return nil
+	case p.meaning.command != nil:
+		if err := p.meaning.command(); err != nil {
+			return err
+		}
+		c.backend.Send(&pgproto3.CommandComplete{CommandTag: []byte(p.meaning.tag)})
+		return nil
+	}
+	if p.meaning.copy != nil {
+		return c.copied(p.meaning)
+	}
+	if p.meaning.fetch != nil {
+		return c.fetched(p.meaning.fetch)
+	}
+	if _, err := c.begun(p); err != nil {
+		return err
+	}
+	if !p.done {
+		done, err := c.send(p.answer, int(m.MaxRows))
+		if err != nil {
+			return err
+		}
+		if p.done = done; !done {
+			c.backend.Send(&pgproto3.PortalSuspended{})
+			return nil
+		}
+	}
+	c.complete(p.answer)
+	return nil
+}
+
+func (c *session) deallocate(names []string) error {
+	if len(names) > 0 && strings.EqualFold(names[0], "PREPARE") {
+		names = names[1:]
+	}
+	for _, name := range names {
+		if strings.EqualFold(name, "ALL") {
+			clear(c.prepared)
+		}
+		delete(c.prepared, name)
+	}
+	return nil
+}

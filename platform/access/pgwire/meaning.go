@@ -1,0 +1,196 @@
+package pgwire
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+)
+
+// meaning is what a statement comes to: a command, rows that are known, rows of a cursor, or
+// a query of Weir's.
+type meaning struct {
+	command func() error // nil: it has rows
+	tag     string
+
+	ready *weirv1.RunQueryResponse
+	fetch *fetching
+	copy  *copying // how rows are written; nil: as rows
+
+	sql    string
+	before int // bytes of sql that are none of the client's
+	text   *dialect.Text
+	labels func([]string) []string
+}
+
+// place finds in the client's text what has a place in sql.
+func (m *meaning) place(at problem.Pos) (int, bool) {
+	if m.text == nil {
+		return 0, false
+	}
+	rest, begin := m.sql, 0
+	for line := 1; line < at.Line; line++ {
+		next := strings.IndexByte(rest, '\n') + 1
+		rest, begin = rest[next:], begin+next
+	}
+	for range at.Column - 1 {
+		_, size := utf8.DecodeRuneInString(rest)
+		rest, begin = rest[size:], begin+size
+	}
+	return m.text.Place(begin - m.before), begin >= m.before
+}
+
+// nothings are commands that change nothing here, and what they answer.
+var nothings = map[string]string{
+	"BEGIN": "BEGIN", "START": "START TRANSACTION", "COMMIT": "COMMIT", "END": "COMMIT", "ROLLBACK": "ROLLBACK", "ABORT": "ROLLBACK", "SAVEPOINT": "SAVEPOINT", "RELEASE": "RELEASE",
+	"LISTEN": "LISTEN", "UNLISTEN": "UNLISTEN",
+}
+
+// writes are the words of statements that change something.
+var writes = []string{"INSERT", "UPDATE", "DELETE", "MERGE", "CREATE", "ALTER", "DROP", "TRUNCATE", "GRANT", "REVOKE", "COMMENT", "REFRESH", "CALL"}
+
+// understand finds out what a statement means. Parameters are literals in Weir's SQL.
+func (c *session) understand(s *dialect.Statement, parameters []string) (*meaning, error) {
+	first, second := "SELECT", ""
+	if len(s.Words) > 0 {
+		first = s.Words[0]
+	}
+	if len(s.Words) > 1 {
+		second = s.Words[1]
+	}
+	if c.transaction == failed && !slices.Contains([]string{"ROLLBACK", "ABORT", "COMMIT", "END"}, first) {
+		return nil, &refusal{code: abortedTransaction, text: "the transaction has failed: nothing is done before its end", hint: "ROLLBACK ends it"}
+	}
+	if tag := nothings[first]; tag != "" {
+		return &meaning{tag: tag, command: func() error {
+			switch {
+			case first == "BEGIN" || first == "START":
+				c.transaction = within
+			case first == "COMMIT" || first == "END" || tag == "ROLLBACK" && second != "TO":
+				c.transaction = idle
+				c.dropPortals()
+			case tag == "ROLLBACK":
+				c.transaction = within
+			}
+			return nil
+		}}, nil
+	}
+	switch {
+	case first == "SET":
+		return &meaning{tag: "SET", command: func() error { return c.set(s.Values()) }}, nil
+	case first == "RESET":
+		return &meaning{tag: "RESET", command: func() error { return c.reset(s.Values()) }}, nil
+	case first == "DISCARD":
+		return &meaning{tag: "DISCARD ALL", command: func() error {
+			clear(c.prepared)
+			c.dropPortals()
+			return c.reset([]string{"ALL"})
+		}}, nil
+	case first == "DEALLOCATE":
+		return &meaning{tag: "DEALLOCATE", command: func() error { return c.deallocate(s.Values()) }}, nil
+	case first == "SHOW" && !slices.Contains([]string{"TABLES", "VIEWS", "FUNCTIONS", "CREATE"}, second):
+		return c.show(s.Values())
+	case first == "DECLARE":
+		return c.declare(s, parameters)
+	case first == "FETCH":
+		return c.fetch(s.Values())
+	case first == "COPY":
+		return c.copies(s)
+	case first == "CLOSE":
+		return &meaning{tag: "CLOSE CURSOR", command: func() error { return c.closeCursor(s.Values()) }}, nil
+	case slices.Contains(writes, first):
+		return nil, &refusal{code: readOnly, text: first + " is not for this port, which only reads", hint: "weir sql makes tables, and weir pipeline apply FILE.sql views that are kept"}
+	case !slices.Contains([]string{"SELECT", "WITH", "VALUES", "EXPLAIN", "SHOW", "DESCRIBE", "DESC"}, first):
+		return nil, &refusal{code: notSupported, text: first + " is not there", hint: "this port answers queries"}
+	case s.Empty():
+		m := &meaning{ready: &weirv1.RunQueryResponse{}}
+		for _, label := range s.Labels(nil) {
+			m.ready.Columns = append(m.ready.Columns, &weirv1.QueryColumn{Name: label, Type: "STRING"})
+		}
+		return m, nil
+	}
+	about := &about{session: c, statement: s}
+	m := &meaning{labels: s.Labels, text: s.In(about.world(), parameters)}
+	if zone := c.settings["timezone"]; zone != "UTC" {
+		m.sql = "SET 'table.local-time-zone' = " + dialect.Quote(zone) + "; "
+	}
+	m.sql += about.catalog()
+	m.before = len(m.sql)
+	m.sql += m.text.SQL
+	return m, nil
+}
+
+// known is an answer of rows of texts.
+func known(columns []string, rows ...[]string) *meaning {
+	m := &meaning{ready: &weirv1.RunQueryResponse{}}
+	for _, name := range columns {
+		m.ready.Columns = append(m.ready.Columns, &weirv1.QueryColumn{Name: name, Type: "STRING"})
+	}
+	for _, row := range rows {
+		b, err := json.Marshal(row)
+		if err != nil {
+			panic("postgres: texts are no JSON: " + err.Error())
+		}
+		m.ready.Rows = append(m.ready.Rows, string(b))
+	}
+	return m
+}
+
+func (c *session) show(names []string) (*meaning, error) {
+	name := strings.ToLower(strings.Join(names, "_"))
+	switch name {
+	case "all":
+		var rows [][]string
+		for setting, value := range c.settings {
+			rows = append(rows, []string{setting, value})
+		}
+		slices.SortFunc(rows, slices.Compare)
+		return known([]string{"name", "setting"}, rows...), nil
+	case "time_zone":
+		name = "timezone"
+	case "transaction_isolation_level":
+		name = "transaction_isolation"
+	}
+	value, ok := c.settings[name]
+	if !ok {
+		return nil, &refusal{code: noSetting, text: fmt.Sprintf("there is no setting %q", name), hint: "SHOW ALL lists them"}
+	}
+	return known([]string{name}, []string{value}), nil
+}
+
+// set takes the words and values behind SET.
+func (c *session) set(values []string) error {
+	if len(values) > 0 && (strings.EqualFold(values[0], "SESSION") || strings.EqualFold(values[0], "LOCAL")) {
+		values = values[1:]
+	}
+	if len(values) == 0 || strings.EqualFold(values[0], "TRANSACTION") || strings.EqualFold(values[0], "CHARACTERISTICS") {
+		return nil // everything is read only, and as of one moment
+	}
+	name, values := values[0], values[1:]
+	if strings.EqualFold(name, "TIME") && len(values) > 0 && strings.EqualFold(values[0], "ZONE") {
+		name, values = "timezone", values[1:]
+	}
+	if len(values) > 0 && strings.EqualFold(values[0], "TO") {
+		values = values[1:]
+	}
+	if err := c.settings.set(name, strings.Join(values, ", ")); err != nil {
+		return err
+	}
+	c.report(name)
+	return nil
+}
+
+func (c *session) reset(values []string) error {
+	for name, value := range defaults(c.server.options.Version) {
+		if len(values) > 0 && (strings.EqualFold(values[0], "ALL") || strings.EqualFold(values[0], name)) && c.settings[name] != value {
+			c.settings[name] = value
+			c.report(name)
+		}
+	}
+	return nil
+}

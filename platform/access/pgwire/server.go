@@ -1,0 +1,181 @@
+// Package pgwire answers SQL by Postgres's protocol, so that its clients read views and
+// topics as if they were tables. It only reads. It must not know how queries are run, nor
+// where tokens are kept.
+package pgwire
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"time"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
+)
+
+// Limits.
+const (
+	// MaxConnections is how many clients a server has at a time.
+	MaxConnections = 100
+	// MaxMessageBytes bounds what a client sends at once.
+	MaxMessageBytes = 2 << 20
+	// MaxPrepared bounds the prepared statements of a connection, and its portals.
+	MaxPrepared = 1000
+
+	startLimit = 10 * time.Second // from the connection to the end of its login
+	slowLimit  = time.Minute      // a client that takes no more rows for so long is left
+	flushBytes = 64 << 10
+)
+
+// Queries answer SQL.
+type Queries interface {
+	Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error
+	Describe(ctx context.Context, r *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error)
+	Tables(ctx context.Context, namespace string) []string
+	Columns(ctx context.Context, namespace, table string) ([]*weirv1.QueryColumn, error)
+}
+
+// Gate knows tokens.
+type Gate interface {
+	// Enter tells who holds a token, if they may read by queries in a namespace.
+	Enter(token, address, namespace string) (auth.Principal, error)
+	// Still refuses one whose token is over since.
+	Still(auth.Principal) error
+}
+
+// Options is what a server needs.
+type Options struct {
+	// TLS is what tokens come by. Nil: there is none, since only this machine reaches the port
+	// or a proxy before it has it.
+	TLS     *tls.Config
+	Gate    Gate // nil: nobody is asked for a token
+	Queries Queries
+	// Namespace tells whether there is one of a name. Clients name it as their database.
+	Namespace func(name string) bool
+	Version   string
+	Log       *slog.Logger
+}
+
+// Server takes clients of a listener.
+type Server struct {
+	options  Options
+	listener net.Listener
+	ctx      context.Context //nolint:containedctx // ends with the server
+	stop     context.CancelFunc
+	tasks    sync.WaitGroup
+
+	mu       sync.Mutex // guards what follows
+	sessions map[uint32]*session
+	last     uint32
+}
+
+// Serve begins to take clients. Close ends the listener too.
+func Serve(l net.Listener, o Options) *Server {
+	s := &Server{options: o, listener: l, sessions: map[uint32]*session{}}
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	s.tasks.Go(s.accept)
+	return s
+}
+
+// Address is where it listens.
+func (s *Server) Address() net.Addr { return s.listener.Addr() }
+
+// Close ends all connections and waits for them.
+func (s *Server) Close() error {
+	s.stop()
+	err := s.listener.Close()
+	s.tasks.Wait()
+	return err
+}
+
+func (s *Server) accept() {
+	for {
+		conn, err := s.listener.Accept()
+		switch {
+		case err == nil:
+			s.tasks.Go(func() { s.handle(conn) })
+		case errors.Is(err, net.ErrClosed) || s.ctx.Err() != nil:
+			return
+		default: // such as too many open files: others may end
+			s.options.Log.Warn("a client could not be taken", "error", err)
+			select {
+			case <-time.After(100 * time.Millisecond):
+			case <-s.ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+func (s *Server) handle(conn net.Conn) {
+	defer func() { _ = conn.Close() }() // the client is gone if it fails
+	stop := context.AfterFunc(s.ctx, func() { _ = conn.Close() })
+	defer stop()
+	_ = conn.SetDeadline(time.Now().Add(startLimit)) // reading fails if this does
+	c, err := s.negotiate(conn)
+	if err != nil || c == nil {
+		s.ended(conn, err)
+		return
+	}
+	defer c.close()
+	if err := c.login(); err != nil {
+		s.ended(conn, err)
+		return
+	}
+	_ = conn.SetDeadline(time.Time{})
+	s.ended(conn, c.serve())
+}
+
+func (s *Server) ended(conn net.Conn, err error) {
+	if err != nil {
+		s.options.Log.Debug("a client's connection ended", "remote", conn.RemoteAddr().String(), "error", err)
+	}
+}
+
+// register gives a session the number and the secret by which its queries are cancelled.
+func (s *Server) register(c *session) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.sessions) >= MaxConnections {
+		return false
+	}
+	for taken := true; taken || s.last == 0; _, taken = s.sessions[s.last] {
+		s.last++
+	}
+	c.id, c.secret = s.last, make([]byte, 4)
+	rand.Read(c.secret) // never fails
+	s.sessions[c.id] = c
+	return true
+}
+
+func (s *Server) forget(c *session) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.sessions, c.id)
+}
+
+// cancel ends what a session runs, for one who knows its secret.
+func (s *Server) cancel(id uint32, secret []byte) {
+	s.mu.Lock()
+	c := s.sessions[id]
+	s.mu.Unlock()
+	if c != nil && subtle.ConstantTimeCompare(c.secret, secret) == 1 {
+		c.interrupt(errCancelled)
+	}
+}
+
+var errCancelled = errors.New("the query was cancelled, as its client asked")
+
+// What a connection may begin with instead of a startup message.
+const (
+	wantsTLS = 80877103
+	wantsGSS = 80877104
+)
+
+func beginsWith(head []byte) uint32 { return binary.BigEndian.Uint32(head[4:]) }

@@ -1,0 +1,308 @@
+package pgwire
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// session is a client's connection.
+type session struct {
+	server  *Server
+	conn    net.Conn
+	secure  bool // it speaks TLS
+	backend *pgproto3.Backend
+	ctx     context.Context //nolint:containedctx // ends with the connection
+	leave   context.CancelFunc
+	reading sync.WaitGroup
+
+	id              uint32
+	secret          []byte
+	user, namespace string
+	principal       auth.Principal
+	settings        settings
+	transaction     byte // as ReadyForQuery says it
+	types           *pgtype.Map
+	prepared        map[string]*prepared
+	portals         map[string]*portal
+	unsent          int // bytes that wait for a flush
+
+	mu      sync.Mutex // guards current
+	current context.CancelCauseFunc
+}
+
+// negotiate finds out whether the client wants TLS. There is no session if it only came to
+// cancel a query of another connection.
+func (s *Server) negotiate(conn net.Conn) (*session, error) {
+	c := &session{server: s, conn: conn, transaction: idle, settings: defaults(s.options.Version), types: pgtype.NewMap(), prepared: map[string]*prepared{}, portals: map[string]*portal{}}
+	head := make([]byte, 8)
+	for range 3 { // TLS, GSS, and then it begins
+		// Not a byte more is read: what a client sends before its TLS begins is not part of it.
+		if _, err := io.ReadFull(c.conn, head); err != nil {
+			return nil, err
+		}
+		switch begins := beginsWith(head); {
+		case begins == wantsTLS && s.options.TLS != nil && !c.secure:
+			if _, err := c.conn.Write([]byte{'S'}); err != nil {
+				return nil, err
+			}
+			secure := tls.Server(c.conn, s.options.TLS)
+			if err := secure.HandshakeContext(s.ctx); err != nil {
+				return nil, err
+			}
+			c.conn, c.secure = secure, true
+			continue
+		case begins == wantsTLS || begins == wantsGSS:
+			if _, err := c.conn.Write([]byte{'N'}); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		c.ctx, c.leave = context.WithCancel(s.ctx)
+		ahead := &ahead{chunks: make(chan []byte)}
+		c.reading.Go(func() { ahead.run(c.ctx, c.conn, c.leave) })
+		c.backend = pgproto3.NewBackend(io.MultiReader(bytes.NewReader(head), ahead), patient{c.conn})
+		c.backend.SetMaxBodyLen(MaxMessageBytes)
+		return c.begin()
+	}
+	return nil, errors.New("it asks for encryption again and again")
+}
+
+func (c *session) begin() (*session, error) {
+	m, err := c.backend.ReceiveStartupMessage()
+	if err != nil {
+		c.close()
+		return nil, err
+	}
+	switch m := m.(type) {
+	case *pgproto3.CancelRequest:
+		c.server.cancel(m.ProcessID, m.SecretKey)
+	case *pgproto3.StartupMessage:
+		c.user, c.namespace = m.Parameters["user"], m.Parameters["database"]
+		for _, option := range strings.Fields(m.Parameters["options"]) { // -c name=value
+			if name, value, ok := strings.Cut(strings.TrimPrefix(option, "--"), "="); ok {
+				m.Parameters[name] = value
+			}
+		}
+		for name, value := range m.Parameters {
+			if name != "user" && name != "database" && !strings.HasPrefix(name, "_pq_.") && name != "options" {
+				_ = c.settings.set(name, value) // one that means nothing here changes nothing
+			}
+		}
+		return c, nil
+	}
+	c.close()
+	return nil, nil
+}
+
+func (c *session) close() {
+	c.leave()
+	_ = c.conn.Close() // so that nobody waits for it any more
+	c.reading.Wait()
+	for _, p := range c.portals {
+		p.close()
+	}
+	c.server.forget(c)
+}
+
+// ahead reads what the client sends before it is asked for, so that one who leaves is
+// noticed while a query runs.
+type ahead struct {
+	chunks chan []byte // closed at the end
+	rest   []byte
+	err    error // read after chunks
+}
+
+func (a *ahead) run(ctx context.Context, from io.Reader, left func()) {
+	defer close(a.chunks)
+	for {
+		b := make([]byte, 4096)
+		n, err := from.Read(b)
+		if n > 0 {
+			select {
+			case a.chunks <- b[:n]:
+			case <-ctx.Done():
+				a.err = ctx.Err()
+				return
+			}
+		}
+		if err != nil {
+			a.err = err
+			left()
+			return
+		}
+	}
+}
+
+func (a *ahead) Read(p []byte) (int, error) {
+	if len(a.rest) == 0 {
+		chunk, more := <-a.chunks
+		if !more {
+			return 0, a.err
+		}
+		a.rest = chunk
+	}
+	n := copy(p, a.rest)
+	a.rest = a.rest[n:]
+	return n, nil
+}
+
+// patient writes to a client, who has some time to take it.
+type patient struct{ net.Conn }
+
+func (p patient) Write(b []byte) (int, error) {
+	if err := p.SetWriteDeadline(time.Now().Add(slowLimit)); err != nil {
+		return 0, err
+	}
+	return p.Conn.Write(b)
+}
+
+// login asks for a token, if there are any, and greets.
+func (c *session) login() error {
+	o := &c.server.options
+	implied := c.namespace == "" || c.namespace == c.user || c.namespace == "postgres" // what clients say if nobody told them
+	if !o.Namespace(c.namespace) {
+		if !implied {
+			return c.fatal(&refusal{code: noDatabase, text: fmt.Sprintf("there is no namespace %q", c.namespace), hint: "a client's database is a namespace; the first one is " + catalog.DefaultNamespace})
+		}
+		c.namespace = catalog.DefaultNamespace
+	}
+	c.principal = auth.Anyone
+	if o.Gate != nil {
+		if o.TLS != nil && !c.secure {
+			return c.fatal(&refusal{code: badLogin, text: "a token is not sent without TLS", hint: "connect with sslmode=require"})
+		}
+		c.backend.Send(&pgproto3.AuthenticationCleartextPassword{})
+		if err := c.flush(); err != nil {
+			return err
+		}
+		if err := c.backend.SetAuthType(pgproto3.AuthTypeCleartextPassword); err != nil {
+			return err
+		}
+		m, err := c.backend.Receive()
+		if err != nil {
+			return err
+		}
+		password, ok := m.(*pgproto3.PasswordMessage)
+		if !ok {
+			return c.fatal(&refusal{code: protocolViolation, text: "a password was to come"})
+		}
+		if c.principal, err = o.Gate.Enter(password.Password, c.conn.RemoteAddr().String(), c.namespace); err != nil {
+			return c.fatal(err)
+		}
+	}
+	if !c.server.register(c) {
+		return c.fatal(&refusal{code: tooManyConnections, text: fmt.Sprintf("%d clients are connected, the limit", MaxConnections), hint: "let a pool keep fewer connections"})
+	}
+	c.backend.Send(&pgproto3.AuthenticationOk{})
+	for _, name := range reported {
+		c.backend.Send(&pgproto3.ParameterStatus{Name: name, Value: c.settings.get(name)})
+	}
+	c.backend.Send(&pgproto3.BackendKeyData{ProcessID: c.id, SecretKey: c.secret})
+	return c.ready()
+}
+
+// States of a transaction. There is nothing to commit, but clients count on them.
+const (
+	idle   = 'I'
+	within = 'T'
+	failed = 'E'
+)
+
+func (c *session) ready() error {
+	c.backend.Send(&pgproto3.ReadyForQuery{TxStatus: c.transaction})
+	return c.flush()
+}
+
+func (c *session) flush() error {
+	c.unsent = 0
+	return c.backend.Flush()
+}
+
+// fatal tells why the connection ends.
+func (c *session) fatal(err error) error {
+	m := c.errorOf(err, nil, "")
+	m.Severity, m.SeverityUnlocalized = "FATAL", "FATAL"
+	c.backend.Send(m)
+	return errors.Join(err, c.flush())
+}
+
+// running gives the context of a statement, which a cancel request ends.
+func (c *session) running() (context.Context, context.CancelCauseFunc) {
+	ctx, cancel := context.WithCancelCause(auth.With(c.ctx, c.principal))
+	if limit := c.settings.timeout(); limit > 0 {
+		timer := time.AfterFunc(limit, func() { cancel(errTimeout) })
+		context.AfterFunc(ctx, func() { timer.Stop() })
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.current = cancel
+	return ctx, cancel
+}
+
+var errTimeout = errors.New("the query took longer than statement_timeout")
+
+func (c *session) interrupt(cause error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.current != nil {
+		c.current(cause)
+	}
+}
+
+// serve answers until the client leaves.
+func (c *session) serve() error {
+	skips := false // to the next Sync, behind an error of the extended protocol
+	for {
+		m, err := c.backend.Receive()
+		if err != nil {
+			if long := (*pgproto3.ExceededMaxBodyLenErr)(nil); errors.As(err, &long) {
+				return c.fatal(&refusal{code: tooLarge, text: fmt.Sprintf("a message has %d bytes, the limit is %d", long.ActualBodyLen, MaxMessageBytes)})
+			}
+			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) {
+				return nil
+			}
+			return err
+		}
+		switch m := m.(type) {
+		case *pgproto3.Terminate:
+			return nil
+		case *pgproto3.Query:
+			err = c.simple(m.String)
+		case *pgproto3.Sync:
+			skips = false
+			if c.transaction == idle {
+				c.dropPortals()
+			}
+			err = c.ready()
+		case *pgproto3.Flush:
+			err = c.flush()
+		case *pgproto3.Parse, *pgproto3.Bind, *pgproto3.Describe, *pgproto3.Execute, *pgproto3.Close:
+			if skips {
+				continue
+			}
+			if skips, err = c.extended(m); skips && c.transaction == within {
+				c.transaction = failed
+			}
+		case *pgproto3.FunctionCall:
+			c.backend.Send(c.errorOf(&refusal{code: notSupported, text: "functions are called in a query"}, nil, ""))
+			err = c.ready()
+		}
+		if err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package pgwire
+
+import (
+	"strconv"
+	"strings"
+	"time"
+)
+
+// settings are what SET changes and SHOW shows, by their names in small letters.
+type settings map[string]string
+
+// reported are those that a client is told of, as they are spelled.
+var reported = []string{
+	"server_version", "server_encoding", "client_encoding", "application_name", "DateStyle", "IntervalStyle", "TimeZone", "integer_datetimes",
+	"standard_conforming_strings", "default_transaction_read_only", "in_hot_standby", "is_superuser", "session_authorization",
+}
+
+// spoken is the version of Postgres whose clients' questions are answered.
+const spoken = "15.0"
+
+func defaults(version string) settings {
+	return settings{
+		"server_version": spoken + " (Weir " + version + ")", "server_version_num": "150000", "server_encoding": "UTF8", "client_encoding": "UTF8", "application_name": "",
+		"datestyle": "ISO, MDY", "intervalstyle": "postgres", "timezone": "UTC", "integer_datetimes": "on", "standard_conforming_strings": "on", "default_transaction_read_only": "on",
+		"transaction_read_only": "on", "in_hot_standby": "off", "is_superuser": "off", "session_authorization": "", "search_path": "public", "client_min_messages": "notice", "statement_timeout": "0",
+		"transaction_isolation": "repeatable read", "default_transaction_isolation": "repeatable read", "max_identifier_length": "63", "extra_float_digits": "1", "lc_collate": "C", "lc_ctype": "C", "bytea_output": "hex",
+	}
+}
+
+func (s settings) get(name string) string { return s[strings.ToLower(name)] }
+
+// set changes one; what it is cannot be for some.
+func (s settings) set(name, value string) error {
+	name = strings.ToLower(name)
+	wrong := func(hint string) error {
+		return &refusal{code: badValue, text: name + " cannot be " + strconv.Quote(value), hint: hint}
+	}
+	switch name {
+	case "timezone":
+		if strings.EqualFold(value, "default") || strings.EqualFold(value, "local") {
+			value = "UTC"
+		}
+		if _, err := time.LoadLocation(value); err != nil || value == "" {
+			return wrong("write a zone like Europe/Oslo or UTC")
+		}
+	case "client_encoding":
+		if plain := strings.ReplaceAll(strings.ToUpper(value), "-", ""); plain != "UTF8" && plain != "UNICODE" && plain != "SQL_ASCII" {
+			return wrong("texts are UTF-8")
+		}
+		value = "UTF8"
+	case "datestyle":
+		if !strings.HasPrefix(strings.ToUpper(value), "ISO") {
+			return wrong("times are written as ISO 8601 has them")
+		}
+	case "server_version", "server_version_num", "default_transaction_read_only", "transaction_read_only", "standard_conforming_strings", "bytea_output", "server_encoding", "integer_datetimes":
+		if !strings.EqualFold(value, s[name]) {
+			return wrong("it is " + s[name])
+		}
+	}
+	s[name] = value
+	return nil
+}
+
+func (s settings) zone() *time.Location {
+	zone, err := time.LoadLocation(s["timezone"])
+	if err != nil {
+		return time.UTC
+	}
+	return zone
+}
+
+// timeout is that of a statement; 0: there is none. Without a unit it is in milliseconds.
+func (s settings) timeout() time.Duration {
+	value := strings.ReplaceAll(s["statement_timeout"], " ", "")
+	if n, err := strconv.Atoi(value); err == nil {
+		return time.Duration(n) * time.Millisecond
+	}
+	d, err := time.ParseDuration(strings.Replace(value, "min", "m", 1))
+	if err != nil {
+		return 0
+	}
+	return d
+}
+
+// quiet tells whether the client wants no notices.
+func (s settings) quiet() bool {
+	switch strings.ToLower(s["client_min_messages"]) {
+	case "warning", "error":
+		return true
+	}
+	return false
+}

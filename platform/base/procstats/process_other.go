@@ -1,0 +1,24 @@
+//go:build !linux
+
+package procstats
+
+import (
+	"runtime/metrics"
+	"syscall"
+	"time"
+)
+
+func processorTime() time.Duration {
+	var u syscall.Rusage
+	if syscall.Getrusage(syscall.RUSAGE_SELF, &u) != nil {
+		return 0
+	}
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// memoryBytes is what Go has of the system: without state and guests, which no call tells of here.
+func memoryBytes() (used, limit int64) {
+	s := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(s)
+	return int64(s[0].Value.Uint64() - s[1].Value.Uint64()), 0
+}

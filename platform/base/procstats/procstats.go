@@ -1,0 +1,65 @@
+// Package procstats tells what this process takes of its machine. It must not know what the process does.
+package procstats
+
+import (
+	"runtime"
+	"sync"
+	"time"
+)
+
+// Vitals are those of a process at one moment.
+type Vitals struct {
+	Used        float64 // processors that it kept busy, over the last seconds
+	Processors  int     // that it may keep busy
+	MemoryBytes int64   // that it takes now
+	LimitBytes  int64   // of memory that there is for it: the machine's, or its container's; 0: not known
+}
+
+// span is over how long processors are counted at least: less jumps, more is late.
+const span = 5 * time.Second
+
+// Meter reads the vitals again and again.
+type Meter struct {
+	now  func() time.Time
+	used func() time.Duration // on processors, since the process began
+
+	mu           sync.Mutex // guards what follows
+	older, newer reading
+}
+
+type reading struct {
+	at   time.Time
+	used time.Duration
+}
+
+// NewMeter makes a meter, which counts from now on.
+func NewMeter() *Meter { return newMeter(time.Now, processorTime) }
+
+func newMeter(now func() time.Time, used func() time.Duration) *Meter {
+	m := &Meter{now: now, used: used}
+	m.older = reading{now(), used()}
+	m.newer = m.older
+	return m
+}
+
+// Read gives the vitals as of now.
+func (m *Meter) Read() Vitals {
+	memory, limit := memoryBytes()
+	return Vitals{Used: m.busy(), Processors: runtime.GOMAXPROCS(0), MemoryBytes: memory, LimitBytes: limit}
+}
+
+// busy is how many processors were in use since the older reading, which is one or two spans away.
+func (m *Meter) busy() float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r := reading{m.now(), m.used()}
+	from := m.older
+	if r.at.Sub(m.newer.at) >= span {
+		m.older, m.newer = m.newer, r
+	}
+	passed := r.at.Sub(from.at)
+	if passed <= 0 {
+		return 0
+	}
+	return max(0, float64(r.used-from.used)/float64(passed))
+}

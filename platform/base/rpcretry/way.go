@@ -1,0 +1,105 @@
+package rpcretry
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// maxKept bounds the bytes of a call that are kept to be sent a second time.
+const maxKept = 1 << 20
+
+var (
+	// ErrNowhere says that nobody is known who could take calls.
+	ErrNowhere = errors.New("no controller leads at the moment")
+	// ErrCut says that a call was sent and never answered.
+	ErrCut = errors.New("the controller that leads went away before it answered: the call may have taken effect or not; look before you repeat it")
+)
+
+// Way is an http.RoundTripper to whoever leads. It sends a call on to the next leader if the
+// one before died or gave up, for as long as Limit.
+type Way struct {
+	Next http.RoundTripper
+	// Target gives the leader's URL; empty: none is known at the moment. With an error there
+	// will be none, and calls are refused at once.
+	Target func() (string, error)
+	// Failed hears that nobody answers at a URL; nil: nobody has to know.
+	Failed func(url string)
+	// Silent tells whether the process at a URL answers nobody any more; nil: a call waits for
+	// its answer for as long as the connection is there.
+	Silent func(ctx context.Context, url string) bool
+	// Twice tells whether a call may be done twice: it changes nothing, or finds the second time
+	// what the first has left.
+	Twice func(r *http.Request) bool
+}
+
+// RoundTrip implements http.RoundTripper. An error wraps ErrCut unless nothing was sent.
+func (w *Way) RoundTrip(r *http.Request) (*http.Response, error) {
+	body, whole, err := keep(r)
+	if err != nil {
+		return nil, err
+	}
+	for begun := time.Now(); ; {
+		target, err := w.Target()
+		if err != nil {
+			return nil, err
+		}
+		answer, err := w.try(r, target, body())
+		refused := err == nil && answer.Header.Get(Header) != ""
+		unsent := errors.Is(err, ErrNowhere) || NotSent(err)
+		if err == nil && !refused || !unsent && !(whole && (refused || w.Twice(r))) || time.Since(begun) > Limit || r.Context().Err() != nil {
+			if err != nil && !unsent && r.Context().Err() == nil {
+				err = fmt.Errorf("%w (%w)", ErrCut, err)
+			}
+			return answer, err
+		}
+		if refused {
+			_, _ = io.Copy(io.Discard, io.LimitReader(answer.Body, maxKept)) // so that the connection can be used again
+			_ = answer.Body.Close()
+		}
+		select {
+		case <-time.After(pause):
+		case <-r.Context().Done():
+			return nil, r.Context().Err()
+		}
+	}
+}
+
+func (w *Way) try(r *http.Request, target string, body io.ReadCloser) (*http.Response, error) {
+	if target == "" {
+		return nil, ErrNowhere
+	}
+	to, err := url.Parse(target)
+	if err != nil {
+		return nil, err
+	}
+	out := r.Clone(r.Context())
+	out.URL.Scheme, out.URL.Host, out.Body = to.Scheme, to.Host, body
+	answer, err := w.ask(out, target)
+	if err != nil && w.Failed != nil && r.Context().Err() == nil {
+		w.Failed(target)
+	}
+	return answer, err
+}
+
+// keep reads a call's body, to give it as often as it is sent. One that is long, or of no known
+// length, is sent as it comes: whole is false then.
+func keep(r *http.Request) (body func() io.ReadCloser, whole bool, err error) {
+	if r.Body == nil || r.Body == http.NoBody {
+		return func() io.ReadCloser { return r.Body }, true, nil
+	}
+	if r.ContentLength < 0 || r.ContentLength > maxKept {
+		// A transport that could not dial has read nothing of it, and closes it.
+		return func() io.ReadCloser { return io.NopCloser(r.Body) }, false, nil
+	}
+	b, err := io.ReadAll(r.Body)
+	if err != nil {
+		return nil, false, err
+	}
+	return func() io.ReadCloser { return io.NopCloser(bytes.NewReader(b)) }, true, nil
+}

@@ -1,0 +1,204 @@
+package wakeup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// What is outside does not ring. It is asked, for all pipelines that sleep over one place together.
+const (
+	askEvery   = 500 * time.Millisecond
+	longestAsk = 30 * time.Second // between two questions where nobody answers
+)
+
+// Outside says who can be asked for a source that reads no topic.
+type Outside struct {
+	Place   string // sources with the same one are asked for together; empty: nobody can be asked
+	Options connector.Values
+	Open    func() (connector.Lookout, error)
+}
+
+// place is one that is asked.
+type place struct {
+	connector.Lookout
+	name     string
+	sleepers map[*sleeper][]*connector.Left
+	users    int // questions under way
+	asked    bool
+	gone     bool  // nobody sleeps over it: the last question closes it
+	away     error // why it has not answered the last question
+	pause    time.Duration
+	ask      time.Time // when to ask again
+}
+
+// placeOf opens a place, or finds it open. Whoever gets it gives it back by leave.
+func (b *Bell) placeOf(o *Outside) (*place, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p := b.places[o.Place]
+	if p == nil {
+		l, err := o.Open()
+		if err != nil {
+			return nil, err
+		}
+		p = &place{Lookout: l, name: o.Place, sleepers: map[*sleeper][]*connector.Left{}}
+		b.places[o.Place] = p
+	}
+	p.users++
+	return p, nil
+}
+
+// leave ends a question. The lock is not held.
+func (b *Bell) leave(p *place) {
+	b.mu.Lock()
+	p.users--
+	over := p.users == 0 && len(p.sleepers) == 0
+	if over && b.places[p.name] == p {
+		delete(b.places, p.name)
+	}
+	over = over && !p.gone
+	p.gone = p.gone || over
+	b.mu.Unlock()
+	if over {
+		_ = p.Close() // nothing was written
+	}
+}
+
+// attendAll asks for the sources outside for the first time. A *blindError says that some are
+// asked for from now on, and that nobody has answered yet.
+func (b *Bell) attendAll(s *sleeper, stands []stand) (news bool, err error) {
+	var blind error
+	for i := range stands {
+		if stands[i].outside == nil {
+			continue
+		}
+		news, away, err := b.attend(s, &stands[i])
+		if err != nil || news {
+			return news, err
+		}
+		blind = cmp.Or(blind, away)
+	}
+	if blind != nil {
+		return false, &blindError{blind}
+	}
+	return false, nil
+}
+
+func (b *Bell) attend(s *sleeper, at *stand) (news bool, away, err error) {
+	p, err := b.placeOf(at.outside)
+	if err != nil {
+		return false, nil, err
+	}
+	defer b.leave(p)
+	left := &connector.Left{Options: at.outside.Options, At: at.positions}
+	b.mu.Lock()
+	away = p.away
+	b.mu.Unlock()
+	if away == nil { // else it is known that nobody answers
+		ctx, cancel := context.WithTimeout(s.ctx, lookLimit)
+		defer cancel()
+		var found []bool
+		if found, away = p.News(ctx, []*connector.Left{left}); away == nil && found[0] {
+			return true, nil, nil
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s.ctx.Err() == nil {
+		p.sleepers[s] = append(p.sleepers[s], left)
+		s.places = append(s.places, p)
+		p.answered(away)
+	}
+	return false, away, nil
+}
+
+// answered notes whether a place answers, and when to ask again. The lock is held.
+func (p *place) answered(away error) {
+	if p.away = away; away == nil {
+		p.pause, p.ask = 0, time.Time{}
+		return
+	}
+	p.pause = min(max(2*p.pause, askEvery), longestAsk)
+	p.ask = time.Now().Add(p.pause)
+}
+
+// askAll asks the places whose time has come.
+func (b *Bell) askAll(ctx context.Context, now time.Time) {
+	b.mu.Lock()
+	var due []*place
+	for _, p := range b.places {
+		if !p.asked && len(p.sleepers) > 0 && !now.Before(p.ask) {
+			p.asked = true
+			p.users++
+			due = append(due, p)
+		}
+	}
+	b.mu.Unlock()
+	for _, p := range due {
+		b.looks.Go(func() {
+			defer b.leave(p)
+			b.askFor(ctx, p)
+		})
+	}
+}
+
+// askFor asks a place for all who sleep over it, and rings.
+func (b *Bell) askFor(ctx context.Context, p *place) {
+	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	defer cancel()
+	b.mu.Lock()
+	all := maps.Clone(p.sleepers)
+	b.mu.Unlock()
+	var who []*sleeper
+	var of []*connector.Left
+	for s, left := range all {
+		who, of = append(who, slices.Repeat([]*sleeper{s}, len(left))...), append(of, left...)
+	}
+	news, err := p.News(ctx, of)
+	var woken []*sleeper
+	b.mu.Lock()
+	p.asked = false
+	p.answered(err)
+	pause := p.pause
+	for i, s := range who {
+		if err == nil && news[i] && len(p.sleepers[s]) > 0 {
+			woken = append(woken, s)
+			b.drop(s)
+		}
+	}
+	b.mu.Unlock()
+	if err != nil {
+		b.options.Log.Warn("nobody tells whether pipelines that sleep have something to do; it is asked again", "in", pause, "error", err)
+	}
+	for _, s := range woken {
+		s.called(true, false)
+	}
+}
+
+// outsideOf finds who can be asked for a source. If nobody can, its tasks have to read it, and say what is wrong.
+func (b *Bell) outsideOf(ctx context.Context, uid, kind string, options []byte) (*Outside, error) {
+	if b.options.Outside == nil {
+		return nil, errNobody
+	}
+	o, err := b.options.Outside(ctx, uid, kind, options)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
+	}
+	if o.Place == "" {
+		return nil, errNobody
+	}
+	return &o, nil
+}
+
+var errNobody = fmt.Errorf("nobody can be asked: %w", connector.ErrPermanent)
+
+// blindError is why nobody has told whether something has come to a source.
+type blindError struct{ error }
+
+func (b *blindError) Unwrap() error { return b.error }

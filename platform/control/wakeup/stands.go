@@ -1,0 +1,132 @@
+package wakeup
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/platform/control/controller"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"github.com/weirstream/weir/scheduler"
+)
+
+// stand is where a checkpoint left a source.
+type stand struct {
+	topic     jetstream.Topic
+	positions map[string]connector.Position // nil: nobody has read it yet
+	outside   *Outside                      // nil: it is a topic
+}
+
+// stands reads where a checkpoint left all sources that have not ended.
+func (b *Bell) stands(ctx context.Context, l scheduler.Listen) ([]stand, error) {
+	g, err := b.graph(ctx, l)
+	if err != nil {
+		return nil, err
+	}
+	var m *snapshot.Manifest
+	if l.Checkpoint.ID != 0 {
+		m, err = snapshot.ReadManifest(ctx, b.options.Blobs, controller.ManifestName(l.UID, l.Checkpoint), snapshot.Digest(l.Checkpoint.Manifest))
+		if err != nil {
+			return nil, fmt.Errorf("read checkpoint %d: %w", l.Checkpoint.ID, err)
+		}
+	}
+	var out []stand
+	for i := range g.Stages {
+		for k := range g.Stages[i].Operators {
+			o := &g.Stages[i].Operators[k]
+			if o.Kind != source.Kind {
+				continue
+			}
+			var at map[string]connector.Position
+			if m != nil {
+				if at, err = b.positions(ctx, m, o.ID); err != nil {
+					return nil, fmt.Errorf("source %s: %w", o.ID, err)
+				}
+				if len(at) == 0 {
+					continue
+				}
+			}
+			one, err := b.sourceOf(ctx, l.UID, o)
+			if err != nil {
+				return nil, err
+			}
+			one.positions = at
+			out = append(out, one)
+		}
+	}
+	return out, nil
+}
+
+func (b *Bell) graph(ctx context.Context, l scheduler.Listen) (*jobgraph.Graph, error) {
+	if b.options.Graph != nil {
+		if g := b.options.Graph(l.UID, l.Graph); g != nil {
+			return g, nil
+		}
+	}
+	text, err := blob.ReadRange(ctx, b.options.Blobs, objects.Graph(l.Graph), 0, -1)
+	if err != nil {
+		return nil, fmt.Errorf("read graph: %w", err)
+	}
+	g, err := jobgraph.Decode(text)
+	if err != nil {
+		return nil, fmt.Errorf("read graph: %w: %w", err, connector.ErrPermanent)
+	}
+	return g, nil
+}
+
+func (b *Bell) positions(ctx context.Context, m *snapshot.Manifest, operator string) (map[string]connector.Position, error) {
+	o := m.Operator(operator)
+	if o == nil {
+		return nil, nil
+	}
+	var items []snapshot.Item
+	for _, task := range o.Tasks {
+		for _, ref := range task.Items {
+			if ref.Kind != snapshot.KindSplit {
+				continue
+			}
+			item, err := snapshot.OpenItem(ctx, b.options.Blobs, ref)
+			if err != nil {
+				return nil, err
+			}
+			items = append(items, item)
+		}
+	}
+	return source.Standing(items)
+}
+
+// sourceOf finds the topic that a source reads, or who can be asked for it.
+func (b *Bell) sourceOf(ctx context.Context, uid string, o *jobgraph.Operator) (out stand, err error) {
+	var c source.Config
+	if err := json.Unmarshal(o.Config, &c); err != nil {
+		return out, fmt.Errorf("source %s: %w: %w", o.ID, err, connector.ErrPermanent)
+	}
+	if c.Connector != topicConnector {
+		if out.outside, err = b.outsideOf(ctx, uid, c.Connector, c.Options); err != nil {
+			err = fmt.Errorf("source %s: %w", o.ID, err)
+		}
+		return out, err
+	}
+	var topic struct {
+		Topic string `json:"topic"`
+	}
+	if err := json.Unmarshal(c.Options, &topic); err != nil || topic.Topic == "" {
+		return out, fmt.Errorf("source %s reads no topic: %w", o.ID, connector.ErrPermanent)
+	}
+	namespace, name, ok := strings.Cut(topic.Topic, "/")
+	if !ok {
+		namespace, name = jetstream.DefaultNamespace, topic.Topic
+	}
+	t, err := b.options.Topic(ctx, namespace, name)
+	out.topic = t.Normalize()
+	return out, err
+}
+
+const topicConnector = "topic"

@@ -1,0 +1,408 @@
+// Package wakeup notices that something comes to the topics of pipelines that sleep. It
+// subscribes to their subjects beside their streams, which costs next to nothing and tells
+// at once; but what it hears may not be stored yet, and what it does not hear may be there.
+// So it also looks, ever more seldom, whether their streams have gone on. It must not know
+// what becomes of a pipeline that it rings for.
+package wakeup
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"github.com/weirstream/weir/scheduler"
+)
+
+// Times and limits.
+const (
+	firstPause = time.Second // until a stream is looked at again,
+	nextPause  = 5 * time.Second
+	lastPause  = 30 * time.Second
+	lookLimit  = 5 * time.Second // for one stream
+	atOnce     = 16              // streams, and pipelines that are new
+	cheaper    = 100             // times is a stream looked at with all the others, than asked by itself
+
+	firstRetry = 200 * time.Millisecond
+	mostRetry  = 5 * time.Second
+)
+
+// Options is what a bell needs.
+type Options struct {
+	Conn  *nats.Conn
+	Blobs blob.Store
+	// Topic finds a topic in the catalog; connector.ErrPermanent: there is none.
+	Topic func(ctx context.Context, namespace, name string) (jetstream.Topic, error)
+	// Outside finds who can be asked for another source of a pipeline; nil: nobody can.
+	Outside func(ctx context.Context, uid, kind string, options []byte) (Outside, error)
+	// Graph gives that of a pipeline which has just run in this process; nil: it is read from Blobs.
+	Graph func(uid string, digest catalog.Digest) *jobgraph.Graph
+	// Streams looks at once at all streams of a log that is in this process; nil: each is asked.
+	Streams func() (map[string]embednats.Stream, error)
+	Log     *slog.Logger
+}
+
+// Bell rings for pipelines.
+type Bell struct {
+	options Options
+	heard   chan *nats.Msg
+	looking chan struct{} // as many as may
+	looks   sync.WaitGroup
+
+	mu       sync.Mutex // guards what follows, and what they hold
+	sleepers map[string]*sleeper
+	topics   map[string]*topic // by stream
+	round    time.Time         // when those that rest are looked at together
+	subjects map[*nats.Subscription]*topic
+	places   map[string]*place
+	// wishes are pipelines that are not listened for yet, and beginners work at them.
+	wishes    []wish
+	beginners int
+}
+
+// sleeper is a pipeline that is listened for.
+type sleeper struct {
+	uid    string
+	called func(news, blind bool)
+	ctx    context.Context //nolint:containedctx // ends when nobody listens any more
+	end    context.CancelFunc
+	ends   map[*topic]uint64 // where its streams ended when nothing was there to be read
+	places []*place
+}
+
+// topic is one that somebody sleeps over.
+type topic struct {
+	jetstream.Topic
+	subjects []*nats.Subscription
+	sleepers map[*sleeper]bool
+	look     time.Time // when to look at its stream again
+	pause    time.Duration
+}
+
+// New makes a bell; Run lets it ring.
+func New(o Options) *Bell {
+	return &Bell{
+		options: o, heard: make(chan *nats.Msg, 1024), looking: make(chan struct{}, atOnce),
+		sleepers: map[string]*sleeper{}, topics: map[string]*topic{}, subjects: map[*nats.Subscription]*topic{}, places: map[string]*place{},
+	}
+}
+
+// Listen begins to listen for a pipeline, then looks whether something is there already, and
+// says so by called; and once more when something has come. blind: nobody tells what comes to
+// a source outside, so the pipeline has to read itself. It returns at once.
+func (b *Bell) Listen(l scheduler.Listen, called func(news, blind bool)) {
+	s := &sleeper{uid: l.UID, called: called, ends: map[*topic]uint64{}}
+	s.ctx, s.end = context.WithCancel(context.Background())
+	b.mu.Lock()
+	b.drop(b.sleepers[l.UID])
+	b.sleepers[l.UID] = s
+	b.mu.Unlock()
+	b.queue(wish{s, l, firstRetry})
+}
+
+// wish is a pipeline that is not listened for yet.
+type wish struct {
+	*sleeper
+	scheduler.Listen
+	retry time.Duration // after which it is tried again
+}
+
+// queue has wishes fulfilled, some at a time: a new leader has thousands of them.
+func (b *Bell) queue(w wish) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.wishes = append(b.wishes, w)
+	if b.beginners < atOnce {
+		b.beginners++
+		go b.fulfil()
+	}
+}
+
+// fulfil works until there is no wish left.
+func (b *Bell) fulfil() {
+	for {
+		b.mu.Lock()
+		if len(b.wishes) == 0 {
+			b.wishes = nil
+			b.beginners--
+			b.mu.Unlock()
+			return
+		}
+		w := b.wishes[0]
+		b.wishes = b.wishes[1:]
+		b.mu.Unlock()
+		if w.ctx.Err() == nil {
+			b.try(w)
+		}
+	}
+}
+
+// try begins to listen for a pipeline, and calls it.
+func (b *Bell) try(w wish) {
+	news, err := b.begin(w.sleeper, w.Listen)
+	blind := (*blindError)(nil)
+	switch {
+	case w.ctx.Err() != nil:
+	case errors.As(err, &blind):
+		b.options.Log.Warn("nobody tells what comes to the source of a pipeline that is to sleep", "pipeline", w.UID, "error", err)
+		w.called(true, true)
+	case err == nil, errors.Is(err, connector.ErrPermanent), errors.Is(err, jetstream.ErrNoTopic), errors.Is(err, jetstream.ErrUnfit):
+		w.called(news || err != nil, false) // its tasks find out what is wrong, and say it
+	default:
+		b.options.Log.Warn("cannot see yet whether a pipeline that sleeps has something to do", "pipeline", w.UID, "error", err)
+		time.AfterFunc(w.retry, func() { b.queue(wish{w.sleeper, w.Listen, min(2*w.retry, mostRetry)}) })
+	}
+}
+
+// Hush ends what Listen has begun.
+func (b *Bell) Hush(uid string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.drop(b.sleepers[uid])
+}
+
+// Clear ends it for all.
+func (b *Bell) Clear() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, s := range b.sleepers {
+		b.drop(s)
+	}
+}
+
+// drop forgets a sleeper, and topics over which nobody sleeps any more. The lock is held.
+func (b *Bell) drop(s *sleeper) {
+	if s == nil {
+		return
+	}
+	s.end()
+	if b.sleepers[s.uid] == s {
+		delete(b.sleepers, s.uid)
+	}
+	for _, p := range s.places {
+		if delete(p.sleepers, s); len(p.sleepers) == 0 && p.users == 0 && !p.gone {
+			p.gone = true
+			delete(b.places, p.name)
+			go func() { _ = p.Close() }() // it may take a while, and nothing was written
+		}
+	}
+	s.places = nil
+	for t := range s.ends {
+		if delete(t.sleepers, s); len(t.sleepers) > 0 {
+			continue
+		}
+		for _, sub := range t.subjects {
+			delete(b.subjects, sub)
+			_ = sub.Unsubscribe() // one that has rung is over already
+		}
+		if b.topics[t.Stream] == t {
+			delete(b.topics, t.Stream)
+		}
+	}
+}
+
+// begin listens for a pipeline and looks for what is there.
+func (b *Bell) begin(s *sleeper, l scheduler.Listen) (news bool, err error) {
+	stands, err := b.stands(s.ctx, l)
+	if err != nil {
+		return false, err
+	}
+	for _, at := range stands {
+		if at.outside != nil {
+			continue
+		}
+		if err := b.subscribe(s, at.topic); err != nil {
+			return false, err
+		}
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, lookLimit)
+	defer cancel()
+	if err := b.options.Conn.FlushWithContext(ctx); err != nil { // from here on the server tells us
+		return false, err
+	}
+	for _, at := range stands {
+		if at.outside != nil {
+			continue
+		}
+		end, unread, err := b.unread(ctx, at)
+		if err != nil || unread {
+			return unread, err
+		}
+		b.mu.Lock()
+		if t := b.topics[at.topic.Stream]; t != nil && t.sleepers[s] {
+			s.ends[t] = min(end, s.ends[t]) // a topic may be read by several sources
+		}
+		b.mu.Unlock()
+	}
+	return b.attendAll(s, stands)
+}
+
+// unread tells whether something waits for a source, and where its stream ends.
+func (b *Bell) unread(ctx context.Context, at stand) (end uint64, unread bool, err error) {
+	if at.positions != nil {
+		return jetstream.Unread(ctx, b.options.Conn, at.topic, at.positions)
+	}
+	end, err = jetstream.End(ctx, b.options.Conn, at.topic)
+	return end, end > 0, err
+}
+
+// unknown is where a stream ends that nobody has looked at yet.
+const unknown = ^uint64(0)
+
+// subscribe puts a sleeper on a topic.
+func (b *Bell) subscribe(s *sleeper, of jetstream.Topic) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s.ctx.Err() != nil {
+		return s.ctx.Err()
+	}
+	t := b.topics[of.Stream]
+	if t == nil {
+		t = &topic{Topic: of, sleepers: map[*sleeper]bool{}}
+		for _, subject := range of.Subjects() {
+			sub, err := b.options.Conn.ChanSubscribe(subject, b.heard)
+			if err == nil {
+				err = sub.AutoUnsubscribe(1)
+			}
+			if err != nil {
+				for _, sub := range t.subjects {
+					delete(b.subjects, sub)
+					_ = sub.Unsubscribe()
+				}
+				return err
+			}
+			t.subjects = append(t.subjects, sub)
+			b.subjects[sub] = t
+		}
+		b.topics[of.Stream] = t
+	}
+	if !t.sleepers[s] {
+		t.sleepers[s], s.ends[t] = true, unknown
+	}
+	t.look, t.pause = time.Now().Add(firstPause), firstPause // this one may have been missed
+	return nil
+}
+
+// Run lets the bell ring until ctx ends.
+func (b *Bell) Run(ctx context.Context) {
+	tick := time.NewTicker(askEvery)
+	defer tick.Stop()
+	defer b.looks.Wait()
+	defer b.Clear()
+	for {
+		select {
+		case m := <-b.heard:
+			b.mu.Lock()
+			t := b.subjects[m.Sub]
+			b.mu.Unlock()
+			b.ring(t, func(uint64) bool { return true })
+		case now := <-tick.C:
+			b.askAll(ctx, now)
+			for _, t := range b.moved(b.due(now)) {
+				select {
+				case b.looking <- struct{}{}:
+				case <-ctx.Done():
+					return
+				}
+				b.looks.Go(func() {
+					defer func() { <-b.looking }()
+					b.lookAt(ctx, t)
+				})
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// due gives the topics whose streams are to be looked at, and notes when next.
+func (b *Bell) due(now time.Time) []*topic {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !now.Before(b.round) {
+		b.round = now.Add(lastPause)
+	}
+	var list []*topic
+	for _, t := range b.topics {
+		if now.Before(t.look) {
+			continue
+		}
+		if t.pause == firstPause {
+			t.pause = nextPause
+		} else {
+			t.pause = lastPause
+		}
+		t.look = now.Add(t.pause)
+		if t.pause == lastPause && b.options.Streams != nil {
+			t.look = b.round
+		}
+		list = append(list, t)
+	}
+	return list
+}
+
+// moved leaves out the topics to which nothing has come, as far as one look at the whole log can tell.
+func (b *Bell) moved(due []*topic) []*topic {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.options.Streams == nil || len(due)*cheaper < len(b.topics) {
+		return due
+	}
+	streams, err := b.options.Streams()
+	if err != nil {
+		return due
+	}
+	return slices.DeleteFunc(due, func(t *topic) bool {
+		stream, there := streams[t.Stream]
+		for s := range t.sleepers {
+			if was := s.ends[t]; was != unknown && was != stream.Last {
+				return false
+			}
+		}
+		return there && t.Owns(stream.Metadata) || !there && t.Late // its first message makes it
+	})
+}
+
+// lookAt rings for those who would find more in a stream than there was.
+func (b *Bell) lookAt(ctx context.Context, t *topic) {
+	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	defer cancel()
+	end, err := jetstream.End(ctx, b.options.Conn, t.Topic)
+	switch {
+	case err == nil:
+		b.ring(t, func(was uint64) bool { return was != unknown && was != end })
+	case errors.Is(err, jetstream.ErrNoTopic), errors.Is(err, jetstream.ErrUnfit):
+		b.ring(t, func(uint64) bool { return true })
+	}
+}
+
+// ring calls the sleepers of a topic whose news it is, and forgets them.
+func (b *Bell) ring(t *topic, news func(was uint64) bool) {
+	if t == nil {
+		return
+	}
+	var woken []*sleeper
+	b.mu.Lock()
+	for s := range t.sleepers {
+		if news(s.ends[t]) {
+			woken = append(woken, s)
+		}
+	}
+	for _, s := range woken {
+		b.drop(s)
+	}
+	b.mu.Unlock()
+	for _, s := range woken {
+		s.called(true, false)
+	}
+}

@@ -1,0 +1,123 @@
+package aggfunc
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/int128"
+)
+
+// gather writes results that are made of all values at once.
+func (l *list) gather(s Shelves, g uint32, out *frame.ColumnBuilder) error {
+	var all []string
+	s.Each(g, []byte{l.id}, func(_, v []byte) bool {
+		all = append(all, string(v))
+		return true
+	})
+	switch {
+	case l.fn == "COLLECT":
+		return l.collect(all, out)
+	case len(all) == 0:
+		out.AppendNull()
+		return nil
+	case l.fn == "PERCENTILE":
+		return l.percentiles(all, out)
+	}
+	out.AppendList()
+	for _, v := range all {
+		if err := l.value.write([]byte(v), out.Child(0)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// collect writes each value once with its number, in the order of their first coming.
+func (l *list) collect(all []string, out *frame.ColumnBuilder) error {
+	counts := map[string]int32{}
+	for _, v := range all {
+		counts[v]++
+	}
+	out.AppendMap()
+	for _, v := range all {
+		if counts[v] == 0 {
+			continue
+		}
+		out.AppendEntry()
+		if err := l.value.write([]byte(v), out.MapKey()); err != nil {
+			return err
+		}
+		out.MapValue().AppendInt32(counts[v])
+		counts[v] = 0
+	}
+	return nil
+}
+
+// percentiles go between the two nearest rows. A row may stand for several: then it has
+// the value and how many they are.
+func (l *list) percentiles(all []string, out *frame.ColumnBuilder) error {
+	var values []weighed
+	total := int64(0)
+	for _, v := range all {
+		c, err := l.unpack([]byte(v))
+		if err != nil {
+			return err
+		}
+		w := weighed{times: 1}
+		if c.Type.Kind == schema.Struct {
+			if c.Children[0].Null(0) || c.Children[1].Null(0) || c.Children[1].IntAt(0) < 1 {
+				continue
+			}
+			w.times, c = c.Children[1].IntAt(0), &c.Children[0]
+		}
+		w.value = realOf(c)
+		values, total = append(values, w), total+w.times
+	}
+	if total == 0 {
+		out.AppendNull()
+		return nil
+	}
+	slices.SortFunc(values, func(a, b weighed) int { return cmp.Compare(a.value, b.value) })
+	if out.Type().Kind != schema.List {
+		out.AppendFloat64(percentile(values, total, l.fractions[0]))
+		return nil
+	}
+	out.AppendList()
+	for _, f := range l.fractions {
+		out.Child(0).AppendFloat64(percentile(values, total, f))
+	}
+	return nil
+}
+
+// weighed is a value that is there several times.
+type weighed struct {
+	value float64
+	times int64
+}
+
+func percentile(values []weighed, total int64, fraction float64) float64 {
+	place := fraction * float64(total-1)
+	at := func(n int64) float64 {
+		for _, v := range values {
+			if n -= v.times; n < 0 {
+				return v.value
+			}
+		}
+		return values[len(values)-1].value
+	}
+	low := int64(place)
+	return at(low) + (at(min(low+1, total-1))-at(low))*(place-float64(low))
+}
+
+func realOf(c *frame.Column) float64 {
+	switch c.Type.Kind {
+	case schema.Float32, schema.Float64:
+		return c.FloatAt(0)
+	case schema.Decimal:
+		hi, lo := c.Decimal(0)
+		return int128.Int{Hi: hi, Lo: lo}.Float(c.Type.Scale)
+	}
+	return float64(c.IntAt(0))
+}

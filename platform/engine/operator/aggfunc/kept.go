@@ -1,0 +1,90 @@
+package aggfunc
+
+import (
+	"bytes"
+
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// Kept are shelves in the keyed state of an operator: a state of form Entries. The
+// keys of a group may have a prefix, such as the pane that they belong to.
+type Kept struct {
+	Backend state.Backend
+	ID      state.ID
+	Slots   []state.Slot // by group
+	Prefix  [][]byte     // by group; nil: none has one
+
+	key    []byte
+	cursor state.Cursor
+}
+
+func (k *Kept) of(group uint32, key []byte) []byte {
+	if k.Prefix == nil {
+		return key
+	}
+	k.key = append(append(k.key[:0], k.Prefix[group]...), key...)
+	return k.key
+}
+
+// Get implements Shelves.
+func (k *Kept) Get(group uint32, key []byte) ([]byte, bool) {
+	return k.Backend.GetEntry(k.Slots[group], k.ID, k.of(group, key))
+}
+
+// Put implements Shelves.
+func (k *Kept) Put(group uint32, key, value []byte) error {
+	return k.Backend.PutEntry(k.Slots[group], k.ID, k.of(group, key), value)
+}
+
+// Delete implements Shelves.
+func (k *Kept) Delete(group uint32, key []byte) {
+	k.Backend.DeleteEntry(k.Slots[group], k.ID, k.of(group, key))
+}
+
+// Each implements Shelves.
+func (k *Kept) Each(group uint32, prefix []byte, visit func(key, value []byte) bool) {
+	own := 0
+	if k.Prefix != nil {
+		own = len(k.Prefix[group])
+	}
+	whole := append([]byte(nil), k.of(group, prefix)...)
+	k.cursor.Begin(k.Backend, k.Slots[group], k.ID, before(whole))
+	for key, value, ok := k.cursor.Next(); ok; key, value, ok = k.cursor.Next() {
+		if !bytes.HasPrefix(key, whole) {
+			if string(key) < string(whole) {
+				continue
+			}
+			return
+		}
+		if !visit(key[own:], value) {
+			return
+		}
+	}
+}
+
+// before is a key that stands before everything with a prefix, and close to it.
+func before(prefix []byte) []byte {
+	if len(prefix) == 0 {
+		return nil
+	}
+	last := len(prefix) - 1
+	if prefix[last] == 0 {
+		return prefix[:last]
+	}
+	out := append([]byte(nil), prefix...)
+	out[last]--
+	return append(out, 0xff, 0xff, 0xff, 0xff)
+}
+
+// Clear forgets everything of a group.
+func (k *Kept) Clear(group uint32) {
+	if k.Prefix == nil {
+		k.Backend.Clear(k.Slots[group], k.ID)
+		return
+	}
+	var keys [][]byte
+	k.Each(group, nil, func(key, _ []byte) bool { keys = append(keys, bytes.Clone(key)); return true })
+	for _, key := range keys {
+		k.Delete(group, key)
+	}
+}

@@ -1,0 +1,291 @@
+package aggfunc
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// once lets each value of a column through once, for all functions over DISTINCT values
+// of it together: they differ by their filters alone.
+type once struct {
+	id     byte
+	column int
+	ints   bool  // values of 64 bits: a batch looks for each of them once
+	calls  []int // of the Set
+
+	wants []uint64 // by row: the calls whose filter lets it through
+	met   metTable
+	found []valueOf
+}
+
+// valueOf is a value that a batch has for a group.
+type valueOf struct {
+	group uint32
+	row   int32 // one that has it
+	wants uint64
+}
+
+// Values are the distinct values of groups: each is a key of its own in the keyed state
+// of an operator, beside those of the groups, so that a batch finds all of its values at
+// once. No key of rows begins with 0.
+//
+//	| 0 | number of the first call 1 | the value as a key | key of the group | -> | a bit for each call that has seen it 8 |
+type Values struct {
+	Backend state.Backend
+	ID      state.ID
+	Groups  []state.Slot // by group
+
+	keys   key.Keys
+	key    []byte
+	hashes []uint64
+	slots  []state.Slot
+}
+
+// ofValues is how the key of a value begins.
+const ofValues = 0
+
+// find gives the slots of values.
+func (v *Values) find(id byte, found []valueOf, col *frame.Column) []state.Slot {
+	v.keys.Reset()
+	v.hashes = v.hashes[:0]
+	for _, f := range found {
+		group, hash := v.Backend.Key(v.Groups[f.group])
+		v.key = key.AppendColumn(append(v.key[:0], ofValues, id), col, int(f.row), key.Inner)
+		v.key = append(v.key, group...)
+		v.keys.Append(v.key)
+		v.hashes = append(v.hashes, hash&groupBits|key.Hash(v.key)&^groupBits) // they move with their group
+	}
+	v.slots = v.Backend.Resolve(state.Keys{Bytes: v.keys.Bytes, Offsets: v.keys.Offsets}, v.hashes, v.slots[:0])
+	state.Warm(v.Backend, v.slots, v.ID)
+	return v.slots
+}
+
+// groupBits of a hash say to which key group it belongs.
+const groupBits = uint64(0xff) << 56
+
+// mostOnce is how many calls have a bit.
+const mostOnce = 64
+
+// onceOf enters a call.
+func (s *Set) onceOf(number, column int, in *schema.Schema) {
+	for _, o := range s.once {
+		if o.column == column && len(o.calls) < mostOnce {
+			o.calls = append(o.calls, number)
+			return
+		}
+	}
+	k := in.Fields[column].Type.Kind
+	s.once = append(s.once, &once{id: byte(number) | ofDistinct, column: column, ints: k.Width() == 8 && k != schema.Float64, calls: []int{number}})
+}
+
+// nameOver is the name of the first result over a column.
+func (s *Set) nameOver(column int) string {
+	for i := range s.calls {
+		if s.calls[i].over == column {
+			return s.Results[i].Name
+		}
+	}
+	return ""
+}
+
+func (o *once) add(s *Set, r *Rows) error {
+	o.begin(s, r)
+	col := &r.Columns[o.column]
+	var ints []int64
+	if o.ints {
+		ints = col.Int64s()
+		o.met.begin(len(r.Rows))
+	}
+	o.found = o.found[:0]
+	for i, g := range r.Groups {
+		row, wants := r.Rows[i], o.wants[i]
+		if wants == 0 || col.Null(int(row)) {
+			continue
+		}
+		if o.ints {
+			met, known := o.met.find(g, ints[row])
+			if known {
+				o.found[met.at].wants |= wants
+				continue
+			}
+			met.at = uint32(len(o.found))
+		}
+		o.found = append(o.found, valueOf{g, row, wants})
+	}
+	var bits [8]byte
+	for i, slot := range r.Values.find(o.id, o.found, col) {
+		f, seen := &o.found[i], uint64(0)
+		if b, ok := r.Values.Backend.Get(slot, r.Values.ID); ok {
+			seen = binary.LittleEndian.Uint64(b)
+		}
+		fresh := f.wants &^ seen
+		if fresh == 0 {
+			continue
+		}
+		binary.LittleEndian.PutUint64(bits[:], seen|f.wants)
+		if err := r.Values.Backend.Put(slot, r.Values.ID, bits[:]); err != nil {
+			return err
+		}
+		for k, number := range o.calls {
+			if fresh>>k&1 != 0 {
+				sub := &s.calls[number].sub
+				sub.Rows, sub.Groups = append(sub.Rows, f.row), append(sub.Groups, f.group)
+			}
+		}
+	}
+	for _, number := range o.calls {
+		c := &s.calls[number]
+		if len(c.sub.Rows) == 0 {
+			continue
+		}
+		c.sub.Columns, c.sub.Accs, c.sub.Shelves = r.Columns, r.Accs, r.Shelves
+		if err := c.at(&c.sub, func(in *Rows) error { return c.add(in) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// begin finds out which calls want which rows.
+func (o *once) begin(s *Set, r *Rows) {
+	all := uint64(0)
+	for k, number := range o.calls {
+		c := &s.calls[number]
+		c.sub.Rows, c.sub.Groups = c.sub.Rows[:0], c.sub.Groups[:0]
+		if c.filter < 0 {
+			all |= 1 << k
+		}
+	}
+	o.wants = slices.Grow(o.wants[:0], len(r.Rows))[:len(r.Rows)]
+	for i := range o.wants {
+		o.wants[i] = all
+	}
+	for k, number := range o.calls {
+		if at := s.calls[number].filter; at >= 0 {
+			filter := &r.Columns[at]
+			for i, row := range r.Rows {
+				if !filter.Null(int(row)) && filter.Bool(int(row)) {
+					o.wants[i] |= 1 << k
+				}
+			}
+		}
+	}
+}
+
+// metTable is what a batch has met already: most rows have values that others have too.
+// It is emptied by raising its generation.
+type metTable struct {
+	entries    []met
+	generation uint32
+}
+
+type met struct {
+	generation, group uint32
+	value             int64
+	at                uint32 // among those found
+}
+
+const leastMet = 64
+
+func (t *metTable) begin(rows int) {
+	size := leastMet
+	for size < 2*rows {
+		size *= 2
+	}
+	if len(t.entries) < size {
+		t.entries, t.generation = make([]met, size), 0
+	}
+	if t.generation++; t.generation == 0 {
+		clear(t.entries)
+		t.generation = 1
+	}
+}
+
+// find gives the entry of a value in a group, and whether it was there.
+func (t *metTable) find(group uint32, value int64) (*met, bool) {
+	mask := uint64(len(t.entries) - 1)
+	hash := (uint64(value) ^ uint64(group)<<40) * 0x9e3779b97f4a7c15
+	for at := hash >> 32 & mask; ; at = (at + 1) & mask {
+		e := &t.entries[at]
+		if e.generation != t.generation {
+			*e = met{generation: t.generation, group: group, value: value}
+			return e, false
+		}
+		if e.value == value && e.group == group {
+			return e, true
+		}
+	}
+}
+
+// quickText is the least or greatest text of rows that stay. Its first bytes stand in
+// the accumulator: they tell most others apart from it, and a short one needs no shelf.
+//
+//	accumulator: | length + 1, or 0 8 | first bytes 24 |      shelf, of a longer one: | number of the call 1 | -> | the text |
+type quickText struct {
+	id     []byte
+	column int
+	max    bool
+}
+
+const headOfText = 24
+
+func (quickText) needsShelf() bool { return true }
+func (quickText) width() int       { return 8 + headOfText }
+
+func (e quickText) add(r *Rows) error {
+	col := &r.Columns[e.column]
+	for i, g := range r.Groups {
+		row := int(r.Rows[i])
+		if col.Null(row) {
+			continue
+		}
+		text, acc := col.BytesAt(row), r.Accs[g]
+		if load(acc) != 0 {
+			if c := e.compare(text, acc, r.Shelves, g); c == 0 || (c > 0) != e.max {
+				continue
+			}
+		}
+		store(acc, int64(len(text))+1)
+		clear(acc[8+copy(acc[8:8+headOfText], text) : 8+headOfText])
+		if len(text) > headOfText {
+			if err := r.Shelves.Put(g, e.id, text); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (e quickText) compare(text, acc []byte, s Shelves, g uint32) int {
+	n := int(load(acc)) - 1
+	head := acc[8 : 8+min(n, headOfText)]
+	if c := bytes.Compare(text[:min(len(text), headOfText)], head); c != 0 {
+		return c
+	}
+	if n <= headOfText || len(text) <= headOfText {
+		return len(text) - n
+	}
+	whole, _ := s.Get(g, e.id)
+	return bytes.Compare(text, whole)
+}
+
+func (quickText) merge(*merging) error { return errMerge }
+
+func (e quickText) write(acc []byte, s Shelves, g uint32, out *frame.ColumnBuilder) error {
+	switch n := int(load(acc)) - 1; {
+	case n < 0:
+		out.AppendNull()
+	case n <= headOfText:
+		out.AppendBytes(acc[8 : 8+n])
+	default:
+		whole, _ := s.Get(g, e.id)
+		out.AppendBytes(whole)
+	}
+	return nil
+}

@@ -1,0 +1,365 @@
+package aggfunc
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/packed"
+)
+
+// value packs values of one column, and reads them back.
+type value struct {
+	format *packed.Format
+	rows   *frame.Builder
+	bytes  []byte
+}
+
+func newValue(t schema.Type) value {
+	t.Nullable = true
+	s := schema.Must(schema.New(schema.Field{Name: "v", Type: t}))
+	return value{format: packed.New(s), rows: frame.NewBuilder(s)}
+}
+
+func (v *value) pack(dst []byte, c *frame.Column, row int) []byte {
+	return v.format.Append(dst, []frame.Column{*c}, row)
+}
+
+// unpack gives a column of one row.
+func (v *value) unpack(b []byte) (*frame.Column, error) {
+	v.rows.Reset()
+	if err := v.format.Read(b, v.rows, 0); err != nil {
+		return nil, err
+	}
+	return &v.rows.Columns()[0], nil
+}
+
+func (v *value) write(b []byte, out *frame.ColumnBuilder) error {
+	c, err := v.unpack(b)
+	if err == nil {
+		out.AppendFrom(c, 0)
+	}
+	return err
+}
+
+// keptExtreme is a least or greatest value that may go away again, or has no fixed
+// width. Over changes all values stand on the shelf, the best first, each with how
+// often it is there; else only the best.
+//
+//	| number of the call 1 | the value as a key, for a maximum with all bits turned | -> | count 8 | the value |
+type keptExtreme struct {
+	value
+	id      byte
+	column  int
+	max     bool
+	changes bool
+	key     []byte
+}
+
+func newExtreme(id byte, at int, t schema.Type, greatest, changes bool) *keptExtreme {
+	return &keptExtreme{value: newValue(t), id: id, column: at, max: greatest, changes: changes}
+}
+
+func (*keptExtreme) needsShelf() bool { return true }
+func (*keptExtreme) width() int       { return 0 }
+
+func (e *keptExtreme) add(r *Rows) error {
+	col := &r.Columns[e.column]
+	for i, g := range r.Groups {
+		if row := int(r.Rows[i]); !col.Null(row) {
+			if err := e.take(r.Shelves, g, col, row, r.sign(i)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (e *keptExtreme) take(s Shelves, g uint32, col *frame.Column, row int, sign int64) error {
+	e.key = key.AppendColumn(append(e.key[:0], e.id), col, row, key.Inner)
+	if e.max {
+		for i := range e.key[1:] {
+			e.key[1+i] = ^e.key[1+i]
+		}
+	}
+	if !e.changes {
+		if best, ok := e.best(s, g); ok {
+			if string(best) <= string(e.key) {
+				return nil
+			}
+			s.Delete(g, append([]byte(nil), best...))
+		}
+		return e.put(s, g, col, row, 1)
+	}
+	count := sign
+	if old, ok := s.Get(g, e.key); ok {
+		count += load(old)
+	}
+	if count == 0 {
+		s.Delete(g, e.key)
+		return nil
+	}
+	return e.put(s, g, col, row, count)
+}
+
+func (e *keptExtreme) put(s Shelves, g uint32, col *frame.Column, row int, count int64) error {
+	e.bytes = binary.LittleEndian.AppendUint64(e.bytes[:0], uint64(count))
+	e.bytes = e.pack(e.bytes, col, row)
+	return s.Put(g, e.key, e.bytes)
+}
+
+// best is the key of the first value of the shelf.
+func (e *keptExtreme) best(s Shelves, g uint32) (best []byte, ok bool) {
+	s.Each(g, []byte{e.id}, func(k, _ []byte) bool { best, ok = k, true; return false })
+	return best, ok
+}
+
+func (e *keptExtreme) merge(m *merging) error {
+	var err error
+	m.other.Each(m.fromGroup, []byte{e.id}, func(_, v []byte) bool {
+		var col *frame.Column
+		if col, err = e.unpack(v[8:]); err == nil {
+			err = e.take(m.shelves, m.group, col, 0, load(v))
+		}
+		return err == nil
+	})
+	return err
+}
+
+func (e *keptExtreme) write(_ []byte, s Shelves, g uint32, out *frame.ColumnBuilder) error {
+	err, found := error(nil), false
+	s.Each(g, []byte{e.id}, func(_, v []byte) bool {
+		if load(v) <= 0 { // taken back before it came
+			return true
+		}
+		found = true
+		err = e.value.write(v[8:], out)
+		return false
+	})
+	if !found {
+		out.AppendNull()
+	}
+	return err
+}
+
+// list is FIRST_VALUE, LAST_VALUE, LISTAGG and SINGLE_VALUE: values in the order in
+// which they came. Without changes only those stay that the result needs.
+//
+//	accumulator: | the next number 8 |      shelf: | number of the call 1 | number 8, big-endian | -> | the value |
+type list struct {
+	value
+	fn        string
+	separator string
+	fractions []float64
+	id        byte
+	column    int
+	changes   bool
+	key       []byte
+}
+
+func newList(c *Call, id byte, at int, t schema.Type, changes bool) *list {
+	separator := c.Separator
+	return &list{value: newValue(t), fn: c.Fn, separator: separator, fractions: c.Fractions, id: id, column: at, changes: changes}
+}
+
+func (*list) needsShelf() bool { return true }
+func (*list) width() int       { return 8 }
+
+func (l *list) add(r *Rows) error {
+	col := &r.Columns[l.column]
+	for i, g := range r.Groups {
+		row := int(r.Rows[i])
+		if col.Null(row) && l.fn != "SINGLE_VALUE" && l.fn != "ARRAY_AGG" {
+			continue
+		}
+		l.bytes = l.pack(l.bytes[:0], col, row)
+		if r.sign(i) < 0 {
+			l.takeBack(r.Shelves, g)
+			continue
+		}
+		if err := l.take(r.Accs[g], r.Shelves, g); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// take adds l.bytes at the end.
+func (l *list) take(acc []byte, s Shelves, g uint32) error {
+	at := uint64(load(acc))
+	if !l.changes && at > 0 {
+		switch l.fn {
+		case "FIRST_VALUE":
+			return nil
+		case "LAST_VALUE":
+			at = 0
+		}
+	}
+	store(acc, int64(at)+1)
+	l.key = binary.BigEndian.AppendUint64(append(l.key[:0], l.id), at)
+	return s.Put(g, l.key, l.bytes)
+}
+
+// takeBack forgets the first value that equals l.bytes.
+func (l *list) takeBack(s Shelves, g uint32) {
+	l.key = l.key[:0]
+	s.Each(g, []byte{l.id}, func(k, v []byte) bool {
+		if string(v) != string(l.bytes) {
+			return true
+		}
+		l.key = append(l.key, k...)
+		return false
+	})
+	if len(l.key) > 0 {
+		s.Delete(g, l.key)
+	}
+}
+
+func (l *list) merge(m *merging) error {
+	var err error
+	m.other.Each(m.fromGroup, []byte{l.id}, func(_, v []byte) bool {
+		l.bytes = append(l.bytes[:0], v...)
+		err = l.take(m.into, m.shelves, m.group)
+		return err == nil
+	})
+	return err
+}
+
+func (l *list) write(_ []byte, s Shelves, g uint32, out *frame.ColumnBuilder) error {
+	switch l.fn {
+	case "ARRAY_AGG", "COLLECT", "PERCENTILE":
+		return l.gather(s, g, out)
+	}
+	var err error
+	n := 0
+	var text strings.Builder
+	l.bytes = l.bytes[:0]
+	s.Each(g, []byte{l.id}, func(_, v []byte) bool {
+		n++
+		if l.fn != "LISTAGG" {
+			l.bytes = append(l.bytes[:0], v...)
+			return l.fn != "FIRST_VALUE"
+		}
+		var col *frame.Column
+		if col, err = l.unpack(v); err != nil {
+			return false
+		}
+		if n > 1 {
+			text.WriteString(l.separator)
+		}
+		text.Write(col.BytesAt(0))
+		return true
+	})
+	switch {
+	case err != nil:
+		return err
+	case n == 0:
+		out.AppendNull()
+	case l.fn == "SINGLE_VALUE" && n > 1:
+		return fmt.Errorf("a query that stands for one value gave %d rows", n)
+	case l.fn == "LISTAGG":
+		out.AppendString(text.String())
+	default:
+		return l.value.write(l.bytes, out)
+	}
+	return nil
+}
+
+// distinct lets each value through once, however often it is there.
+//
+//	shelf: | number of the call 1, highest bit set | the value as a key | -> | count 8 | the value |
+type distinct struct {
+	function
+	value
+	id     byte
+	column int
+	nulls  bool // NULL is a value, too
+	key    []byte
+	rows   Rows
+	signs  []int8
+}
+
+const ofDistinct = 0x80
+
+func newDistinct(of function, id byte, at int, in *schema.Schema) *distinct {
+	l, ok := of.(*list)
+	return &distinct{nulls: ok && l.fn == "ARRAY_AGG", function: of, value: newValue(in.Fields[at].Type), id: id | ofDistinct, column: at}
+}
+
+func (*distinct) needsShelf() bool { return true }
+
+func (d *distinct) add(r *Rows) error {
+	col := &r.Columns[d.column]
+	d.rows.Rows, d.rows.Groups, d.signs = d.rows.Rows[:0], d.rows.Groups[:0], d.signs[:0]
+	for i, g := range r.Groups {
+		row := int(r.Rows[i])
+		if col.Null(row) && !d.nulls {
+			continue
+		}
+		sign, err := d.seen(r.Shelves, g, col, row, r.sign(i))
+		if err != nil {
+			return err
+		}
+		if sign != 0 {
+			d.rows.Rows, d.rows.Groups, d.signs = append(d.rows.Rows, r.Rows[i]), append(d.rows.Groups, g), append(d.signs, sign)
+		}
+	}
+	d.rows.Columns, d.rows.Accs, d.rows.Shelves, d.rows.Signs = r.Columns, r.Accs, r.Shelves, nil
+	if r.Signs != nil {
+		d.rows.Signs = d.signs
+	}
+	return d.function.add(&d.rows)
+}
+
+// seen counts a value and says whether it is new, gone or neither.
+func (d *distinct) seen(s Shelves, g uint32, col *frame.Column, row int, sign int64) (int8, error) {
+	d.key = key.AppendColumn(append(d.key[:0], d.id), col, row, key.Last)
+	before := int64(0)
+	if old, ok := s.Get(g, d.key); ok {
+		before = load(old)
+	}
+	after := before + sign
+	if after == 0 {
+		s.Delete(g, d.key)
+	} else {
+		d.bytes = binary.LittleEndian.AppendUint64(d.bytes[:0], uint64(after))
+		if err := s.Put(g, d.key, d.pack(d.bytes, col, row)); err != nil {
+			return 0, err
+		}
+	}
+	switch {
+	case before <= 0 && after > 0:
+		return 1, nil
+	case before > 0 && after <= 0:
+		return -1, nil
+	}
+	return 0, nil
+}
+
+func (d *distinct) merge(m *merging) error {
+	var err error
+	m.other.Each(m.fromGroup, []byte{d.id}, func(_, v []byte) bool {
+		var col *frame.Column
+		if col, err = d.unpack(v[8:]); err != nil {
+			return false
+		}
+		var sign int8
+		if sign, err = d.seen(m.shelves, m.group, col, 0, load(v)); err != nil || sign == 0 {
+			return err == nil
+		}
+		columns := make([]frame.Column, d.column+1)
+		columns[d.column] = *col
+		accs := make([][]byte, m.group+1)
+		accs[m.group] = m.into
+		err = d.function.add(&Rows{Columns: columns, Rows: []int32{0}, Groups: []uint32{m.group}, Accs: accs, Shelves: m.shelves})
+		return err == nil
+	})
+	return err
+}
+
+func (d *distinct) write(acc []byte, s Shelves, g uint32, out *frame.ColumnBuilder) error {
+	return d.function.write(acc, s, g, out)
+}

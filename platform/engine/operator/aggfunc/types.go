@@ -1,0 +1,105 @@
+package aggfunc
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/platform/record/sqltype"
+)
+
+// Function describes an aggregate function for whoever writes queries.
+type Function struct {
+	Name, Doc string
+	// Result gives the type of the result; ok is false if the function does not take the type.
+	Result func(arg sqltype.Type) (result sqltype.Type, ok bool)
+}
+
+func same(t sqltype.Type) (sqltype.Type, bool) { return t, true }
+
+func numeric(t sqltype.Type) (sqltype.Type, bool) { return t, t.Kind.Numeric() }
+
+func sumOf(t sqltype.Type) (sqltype.Type, bool) {
+	if t.Kind == sqltype.Decimal {
+		t.Precision = sqltype.MaxPrecision
+	}
+	return numeric(t)
+}
+
+// leastScale is how many digits behind the point a mean of decimals has at least.
+const leastScale = 6
+
+func meanOf(t sqltype.Type) (sqltype.Type, bool) {
+	if t.Kind == sqltype.Decimal {
+		t.Precision, t.Scale = sqltype.MaxPrecision, max(t.Scale, leastScale)
+	}
+	return numeric(t)
+}
+
+func sampleOf(t sqltype.Type) (sqltype.Type, bool) {
+	t, ok := meanOf(t)
+	return t.Null(), ok
+}
+
+func ordered(t sqltype.Type) (sqltype.Type, bool) { return t, !t.Kind.Nested() && !t.Kind.Interval() }
+
+func count(sqltype.Type) (sqltype.Type, bool) { return sqltype.Of(sqltype.BigInt), true }
+
+func text(t sqltype.Type) (sqltype.Type, bool) {
+	return sqltype.String().Or(t.Nullable), t.Kind.Text()
+}
+
+// Functions are all that there are, by their names. It must not be changed.
+var Functions = map[string]Function{
+	"COUNT":        {"COUNT", "How many rows there are, or how many have a value.", count},
+	"SUM":          {"SUM", "The sum; integers wrap around.", sumOf},
+	"AVG":          {"AVG", "The mean, in the type of the values: that of integers is cut to an integer.", meanOf},
+	"MIN":          {"MIN", "The least value.", ordered},
+	"MAX":          {"MAX", "The greatest value.", ordered},
+	"VAR_POP":      {"VAR_POP", "The variance of all rows.", meanOf},
+	"VAR_SAMP":     {"VAR_SAMP", "The variance estimated from a sample.", sampleOf},
+	"STDDEV_POP":   {"STDDEV_POP", "The standard deviation of all rows.", meanOf},
+	"STDDEV_SAMP":  {"STDDEV_SAMP", "The standard deviation estimated from a sample.", sampleOf},
+	"FIRST_VALUE":  {"FIRST_VALUE", "The first value that came.", same},
+	"LAST_VALUE":   {"LAST_VALUE", "The last value that came.", same},
+	"LISTAGG":      {"LISTAGG", "All texts, joined by a comma or the separator given.", text},
+	"ARRAY_AGG":    {"ARRAY_AGG", "An array of all values, in the order in which they came.", arrayOf},
+	"COLLECT":      {"COLLECT", "A multiset of all values: each with how often it is there.", multisetOf},
+	"PERCENTILE":   {"PERCENTILE", "The value below which a fraction of the rows lies, between two rows if need be.", percentileOf},
+	"SINGLE_VALUE": {"SINGLE_VALUE", "The only value; an error if there are two.", single},
+}
+
+func arrayOf(t sqltype.Type) (sqltype.Type, bool) {
+	return sqltype.Type{Kind: sqltype.Array, Elem: &t, Nullable: t.Nullable}, true
+}
+
+func multisetOf(t sqltype.Type) (sqltype.Type, bool) {
+	return sqltype.Type{Kind: sqltype.Multiset, Elem: &t}, !t.Kind.Nested()
+}
+
+func percentileOf(t sqltype.Type) (sqltype.Type, bool) {
+	return sqltype.Of(sqltype.Double).Null(), t.Kind.Numeric()
+}
+
+func single(t sqltype.Type) (sqltype.Type, bool) { return t.Null(), true }
+
+// Synonyms are other names of the functions. It must not be changed.
+var Synonyms = map[string]string{"VARIANCE": "VAR_SAMP", "STDDEV": "STDDEV_SAMP", Approximate: "COUNT"}
+
+// Approximate is a COUNT of distinct values that may be wrong by a little, and here is not.
+const Approximate = "APPROX_COUNT_DISTINCT"
+
+// TypeOf gives the type of an aggregate's result. Without a key there is a group
+// even if no row ever came, which has no sum.
+func TypeOf(fn string, arg sqltype.Type, keyed bool) (sqltype.Type, error) {
+	f, ok := Functions[fn]
+	if !ok {
+		return arg, fmt.Errorf("there is no aggregate %s", fn)
+	}
+	t, ok := f.Result(arg)
+	if !ok {
+		return t, fmt.Errorf("%s does not take %s", fn, arg.Plain())
+	}
+	if !keyed && fn != "COUNT" && fn != "COLLECT" {
+		t = t.Null()
+	}
+	return t, nil
+}

@@ -1,0 +1,134 @@
+// Package changelognormalize is the native operator that keeps the newest row of each key of a
+// table whose rows replace each other, and tells what each row takes the place of. It
+// must not know where the rows stand.
+package changelognormalize
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Kind is the operator's name in job graphs.
+const Kind = "newest"
+
+// Config is the operator's part of a job graph.
+type Config struct{}
+
+// held is the state: the row of a key.
+const held state.ID = 0
+
+// Plan checks the input and infers the output, which has the same columns.
+func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(inputs) != 1 || len(key) == 0 {
+		return native.Plan{}, native.Refuse("", "the newest rows are of one input, by a key")
+	}
+	in := inputs[0].Schema
+	if _, err := batch.NewKeyer(in, key); err != nil {
+		return native.Plan{}, native.Refuse("", "%v", err)
+	}
+	return native.Plan{Config: c, Output: in, Key: [][]string{key}, Changelog: true, State: []jobgraph.State{
+		{Name: "row", Kind: "value", Form: "framed", Codec: "sql row", Value: in.String()},
+	}}, nil
+}
+
+// Operator keeps the rows of one input.
+type Operator struct {
+	operator.Stateless
+	ctx    *operator.Context
+	keyer  *batch.Keyer
+	format *packed.Format
+	out    *batch.Builder
+	slots  []state.Slot
+	row    []byte
+}
+
+// New makes the operator.
+func New() *Operator { return &Operator{} }
+
+// Open binds the operator to its input.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx, o.Output = ctx, ctx.Output
+	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
+		return fmt.Errorf("the newest rows are of one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+	}
+	var err error
+	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
+	o.format, o.out = packed.New(ctx.Inputs[0]), batch.NewBuilder(ctx.Inputs[0])
+	return err
+}
+
+// Process puts rows in the place of those with their keys. One that is what is there
+// already changes nothing.
+func (o *Operator) Process(_ int, b *batch.Batch) error {
+	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	s := o.ctx.State
+	o.slots = s.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
+	for i, slot := range o.slots {
+		row := b.Row(i)
+		was, known := s.Get(slot, held)
+		if batch.TakesBack(b.Kind(row)) {
+			if known {
+				if err := o.emit(was, b.Time(row), batch.Delete); err != nil {
+					return err
+				}
+				s.Clear(slot, held)
+			}
+			continue
+		}
+		o.row = o.format.Append(o.row[:0], b.Columns, row)
+		if len(o.row) > state.MaxValueBytes {
+			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and a table keeps at most %d of one: read fewer columns", len(o.row), state.MaxValueBytes), b, row); err != nil {
+				return err
+			}
+			continue
+		}
+		kind := batch.Insert
+		if known {
+			if bytes.Equal(was, o.row) {
+				continue
+			}
+			if err := o.emit(was, b.Time(row), batch.UpdateBefore); err != nil {
+				return err
+			}
+			kind = batch.UpdateAfter
+		}
+		if err := s.Put(slot, held, o.row); err != nil {
+			return fmt.Errorf("keep the row of a key: %w", err)
+		}
+		for c := range b.Columns {
+			o.out.Column(c).AppendFrom(&b.Columns[c], row)
+		}
+		o.out.EndChange(b.Time(row), kind)
+	}
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+func (o *Operator) emit(row []byte, time int64, kind batch.Kind) error {
+	if err := o.format.Read(row, o.out.Rows, 0); err != nil {
+		return fmt.Errorf("read the row of a key: %w", err)
+	}
+	o.out.EndChange(time, kind)
+	return nil
+}
+
+// Barrier freezes the rows.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
+}

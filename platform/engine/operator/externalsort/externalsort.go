@@ -1,0 +1,182 @@
+// Package externalsort is the native operator that gives the rows of input that ends in an
+// order, once, when it has ended. Rows are gathered and put in order in memory, as runs
+// that the state keeps block by block: on disk, if that is where state is, there may be any
+// number of them. It must not know where rows come from.
+package externalsort
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/ordering"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Kind is the operator's name in job graphs.
+const Kind = "sort"
+
+// Config is the operator's part of a job graph.
+type Config struct {
+	Order []ordering.By `json:"order,omitempty"`
+	// First and Last are the numbers wanted, from 1; Last 0: to the end.
+	First int64 `json:"first,omitempty"`
+	Last  int64 `json:"last,omitempty"`
+	// Number is the name of the column with the number; empty: there is none.
+	Number string `json:"number,omitempty"`
+	// LastWins: of rows that are equal in the order, the one that came last is the first.
+	LastWins bool `json:"last_wins,omitempty"`
+	Changes  bool `json:"changes,omitempty"` // the input takes rows back
+}
+
+// blocks is the state: rows in order. Its keys are not those of rows, which all share one,
+// but the numbers of a run and of the block in it, so that blocks leave memory one by one.
+const blocks state.ID = 0
+
+// maxRow is the longest row that is kept, with its place in the order.
+const maxRow = state.MaxValueBytes / 2
+
+// Plan checks a configuration against the input and infers the output.
+func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(inputs) != 1 || len(key) != 1 {
+		return native.Plan{}, native.Refuse("", "a sort has one input, and a key that all rows share")
+	}
+	c.Changes, c.First = inputs[0].Changelog, max(c.First, 1)
+	out, _, err := c.build(inputs[0].Schema)
+	if err != nil {
+		return native.Plan{}, err
+	}
+	order, _ := json.Marshal(c.Order) // plain data
+	return native.Plan{Config: c, Output: out, Key: [][]string{key}, State: []jobgraph.State{
+		{Name: "blocks", Kind: "value", Form: "framed", Codec: "sorted rows", Value: inputs[0].Schema.String() + " by " + string(order)},
+	}}, nil
+}
+
+func (c *Config) build(in *schema.Schema) (*schema.Schema, *ordering.Order, error) {
+	order, err := ordering.New(c.Order, in)
+	if err != nil {
+		return nil, nil, err
+	}
+	out, err := native.Numbered(in, c.Number)
+	return out, order, err
+}
+
+// Operator sorts one input.
+type Operator struct {
+	operator.Stateless
+	ctx    *operator.Context
+	config Config
+	order  *ordering.Order
+	format *packed.Format
+	out    *batch.Builder
+
+	now  run    // what is not in the state yet
+	most int    // bytes that it may have
+	runs uint32 // how many the state has
+
+	key   []byte // of a block, while its slot is found
+	hash  [1]uint64
+	slots []state.Slot
+}
+
+// New makes the operator.
+func New() *Operator { return &Operator{most: runBytes} }
+
+// Open binds the configuration to the input.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx, o.Output = ctx, ctx.Output
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
+		return fmt.Errorf("a sort has one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+	}
+	out, order, err := o.config.build(ctx.Inputs[0])
+	if err != nil {
+		return err
+	}
+	o.order, o.format, o.out = order, packed.New(ctx.Inputs[0]), batch.NewBuilder(out)
+	o.now.newestFirst = o.config.LastWins
+	for slot := range ctx.State.Keys() { // what it was restored with
+		key, _ := ctx.State.Key(slot)
+		o.runs = max(o.runs, binary.BigEndian.Uint32(key)+1)
+	}
+	return nil
+}
+
+// Process gathers rows.
+func (o *Operator) Process(_ int, b *batch.Batch) error {
+	defer b.Release()
+	for i := range b.Len() {
+		row := b.Row(i)
+		o.now.begin()
+		o.now.bytes = o.order.Append(o.now.bytes, b.Columns, row)
+		o.now.ordered()
+		o.now.bytes = o.format.Append(o.now.bytes, b.Columns, row)
+		if n := o.now.end(o.config.Changes, batch.TakesBack(b.Kind(row))); n > maxRow {
+			o.now.drop()
+			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes with its place in the order, and a sort takes at most %d: read fewer columns", n, maxRow), b, row); err != nil {
+				return err
+			}
+		}
+	}
+	if len(o.now.bytes) >= o.most {
+		return o.keep()
+	}
+	return nil
+}
+
+// Watermark ends here: all rows come with the end of the input, and would be too late for it.
+func (o *Operator) Watermark(int, element.Watermark) error { return nil }
+
+// Barrier keeps what has been gathered.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	err := o.keep()
+	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, err
+}
+
+// maxRows is where output is cut.
+const maxRows = 4096
+
+// EndOfInput gives the rows.
+func (o *Operator) EndOfInput(int) error {
+	last := o.config.Last
+	number := int64(0)
+	err := o.merged(func(row []byte) (more bool, err error) {
+		if number++; number < o.config.First {
+			return true, nil
+		}
+		if err := o.format.Read(row, o.out.Rows, 0); err != nil {
+			return false, fmt.Errorf("read a row that was sorted: %w", err)
+		}
+		if o.config.Number != "" {
+			o.out.Column(o.format.Len()).AppendInt64(number)
+		}
+		if o.out.EndRow(batch.NoTime); o.out.Len() >= maxRows {
+			err = operator.Flush(o.ctx.Output, o.out)
+		}
+		return number != last, err
+	})
+	if err != nil {
+		return err
+	}
+	var rest []state.Slot // rows that nobody wanted
+	for slot := range o.ctx.State.Keys() {
+		rest = append(rest, slot)
+	}
+	for _, slot := range rest {
+		o.ctx.State.Clear(slot, blocks)
+	}
+	return operator.Flush(o.ctx.Output, o.out)
+}

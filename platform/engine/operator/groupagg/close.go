@@ -1,0 +1,56 @@
+package groupagg
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// arm has the windows of a batch's groups close in their time.
+func (o *Operator) arm(b *batch.Batch) {
+	for g, slot := range o.table.Slots {
+		o.clock.Arm(o.ctx.State, slot, 0, b, b.Row(int(o.table.First[g])))
+	}
+}
+
+// closeGroup gives the result of a group whose window, or whole input, has ended, and forgets it.
+func (o *Operator) closeGroup(slot state.Slot) error {
+	if o.config.AtEnd || o.set.Folds() {
+		acc, any := o.ctx.State.Get(slot, accumulators)
+		if !any && o.rows.Values != nil { // it is no group, but a distinct value of one
+			o.ctx.State.Clear(slot, o.rows.Values.ID)
+		}
+		if !any || aggfunc.Count(acc) <= 0 {
+			o.ctx.State.Clear(slot, accumulators)
+			return nil // what it had was taken back
+		}
+	}
+	encoded, _ := o.ctx.State.Key(slot)
+	o.keyRows.Reset()
+	if err := key.Decode(encoded, o.keyRows); err != nil {
+		return fmt.Errorf("read the key of a window: %w", err)
+	}
+	columns := o.keyRows.Columns()[o.config.Hidden:]
+	for i := range columns {
+		o.out.Column(i).AppendFrom(&columns[i], 0)
+	}
+	acc := o.ctx.State.Mutable(slot, accumulators, o.set.Width())
+	if o.kept != nil {
+		o.kept.Slots = []state.Slot{slot}
+	}
+	if err := o.set.Write(acc, o.rows.Shelves, 0, o.out, len(columns)); err != nil {
+		return err
+	}
+	o.out.EndRow(batch.NoTime)
+	if o.kept != nil {
+		o.kept.Clear(0)
+	}
+	o.ctx.State.Clear(slot, accumulators)
+	if o.out.Len() >= maxRows {
+		return o.emit()
+	}
+	return nil
+}

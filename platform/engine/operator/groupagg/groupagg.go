@@ -1,0 +1,439 @@
+// Package groupagg is the native operator behind GROUP BY: it keeps the aggregates of
+// every group and tells what ceases to hold and what holds instead, once a batch.
+// Its input may be changes too. It must not know windows, nor texts of SQL.
+package groupagg
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/keytable"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Kind is the operator's name in job graphs.
+const Kind = "group"
+
+// Config is the operator's part of a job graph.
+type Config struct {
+	Calls   []aggfunc.Call `json:"calls"`
+	Changes bool           `json:"changes,omitempty"` // the input takes rows back
+	// Hidden are key columns that are no part of the output.
+	Hidden int `json:"hidden,omitempty"`
+	// Always: there is a result even if no row ever came, of one group for all rows.
+	Always bool `json:"always,omitempty"`
+	// Closes is the key column with the time of the window: then there is one result, when it ends.
+	Closes string `json:"closes,omitempty"`
+	// AtEnd: there is one result, when the input has ended.
+	AtEnd bool `json:"at_end,omitempty"`
+	// TTLMs is how long a group is kept after its last change; 0: for ever.
+	TTLMs int64 `json:"ttl_ms,omitempty"`
+}
+
+// accumulators is the first state. Distinct values and shelves follow, where there are some.
+const accumulators state.ID = 0
+
+// Plan checks a configuration against the input and infers the output: the key, then the results.
+func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(inputs) != 1 || len(key) == 0 {
+		return native.Plan{}, native.Refuse("", "a group has one input and a key")
+	}
+	c.Changes = c.Changes || inputs[0].Changelog
+	for i := range c.Calls {
+		call := &c.Calls[i]
+		at := inputs[0].Schema.Index(call.Column)
+		if c.Changes || at < 0 {
+			continue
+		}
+		switch call.Fn {
+		case "MIN", "MAX":
+			call.Quick = inputs[0].Schema.Fields[at].Type.Kind.VarLen()
+		case "COUNT", "SUM", "AVG": // to which it makes no difference in which order values come
+			call.Quick = call.Distinct && c.Closes == "" && c.TTLMs == 0
+		}
+	}
+	out, set, err := c.build(inputs[0].Schema, key)
+	if err != nil {
+		return native.Plan{}, err
+	}
+	shape := ""
+	for _, call := range c.Calls {
+		shape += fmt.Sprintf("%s(%s %t %s) %s;", call.Fn, call.Column, call.Distinct, call.Filter, call.Type.Plain())
+		if call.Quick {
+			shape += "quick;"
+		}
+	}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: c.Closes == "" && !c.AtEnd}
+	p.State = []jobgraph.State{{Name: "accumulators", Kind: "aggregating", Form: "framed", Codec: "sql accumulators", Value: shape}}
+	if set.Valued() {
+		p.State = append(p.State, jobgraph.State{Name: "values", Kind: "value", Form: "framed", Codec: "sql distinct values", Value: shape})
+	}
+	if set.Shelved() {
+		p.State = append(p.State, jobgraph.State{Name: "shelves", Kind: "map", Form: "hosted", Codec: "sql shelves", Value: shape})
+	}
+	for i := range p.State {
+		if c.TTLMs > 0 {
+			p.State[i].TTLMs, p.State[i].TTLOn = c.TTLMs, "write"
+		}
+	}
+	return p, nil
+}
+
+// final tells whether a group has one result, and no changes.
+func (c *Config) final() bool { return c.Closes != "" || c.AtEnd }
+
+func (c *Config) build(in *schema.Schema, key []string) (*schema.Schema, *aggfunc.Set, error) {
+	set, err := aggfunc.New(c.Calls, in, c.Changes)
+	if err != nil {
+		return nil, nil, native.Refuse("", "%v", err)
+	}
+	keys, err := in.Project(key[c.Hidden:]...)
+	if len(key) == c.Hidden {
+		keys, err = &schema.Schema{}, nil
+	}
+	if err != nil {
+		return nil, nil, native.Refuse("", "%v", err)
+	}
+	fields := append(append([]schema.Field{}, keys.Fields...), set.Results...)
+	out, err := schema.New(fields...)
+	if err != nil {
+		return nil, nil, native.Refuse("", "the result has %v", err)
+	}
+	return out, set, nil
+}
+
+// Operator groups one input.
+type Operator struct {
+	ctx    *operator.Context
+	config Config
+	keyer  *batch.Keyer
+	set    *aggfunc.Set
+	keys   []int // columns of the input that the output has
+	out    *batch.Builder
+
+	slots []state.Slot
+	table keytable.Table
+	rows  aggfunc.Rows
+	kept  *aggfunc.Kept
+	signs []int8
+	had   []int64 // by group: its rows before the batch
+
+	clock   *trigger.Clock // nil: there is no window
+	keyRows *frame.Builder
+
+	folders aggfunc.Folders // nil: no function of a module can be asked
+	refused bool            // rows of the batch, by one of those
+}
+
+// New makes the operator.
+func New() *Operator { return &Operator{} }
+
+// With makes the operator with aggregates that functions of modules compute.
+func With(f aggfunc.Folders) *Operator { return &Operator{folders: f} }
+
+// Prepare compiles their modules.
+func (o *Operator) Prepare(ctx context.Context, config json.RawMessage) error {
+	return aggfunc.Prepare(ctx, o.folders, config)
+}
+
+// Open binds the configuration to the input.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx = ctx
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
+		return fmt.Errorf("a group has one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+	}
+	in := ctx.Inputs[0]
+	out, set, err := o.config.build(in, ctx.Key[0])
+	if err != nil {
+		return err
+	}
+	if o.keyer, err = batch.NewKeyer(in, ctx.Key[0]); err != nil {
+		return err
+	}
+	for _, name := range ctx.Key[0][o.config.Hidden:] {
+		o.keys = append(o.keys, in.Index(name))
+	}
+	o.set, o.out = set, batch.NewBuilder(out)
+	if err := set.Bind(ctx, o.folders); err != nil {
+		return err
+	}
+	next := accumulators + 1
+	if set.Valued() {
+		o.rows.Values = &aggfunc.Values{Backend: ctx.State, ID: next}
+		next++
+	}
+	if set.Shelved() {
+		o.kept = &aggfunc.Kept{Backend: ctx.State, ID: next}
+		o.rows.Shelves = o.kept
+	}
+	if !o.config.final() {
+		return nil
+	}
+	keys, err := in.Project(ctx.Key[0]...)
+	if err != nil {
+		return err
+	}
+	if o.keyRows = frame.NewBuilder(keys); o.config.AtEnd {
+		return nil
+	}
+	o.clock, err = trigger.New(ctx.Inputs, []string{o.config.Closes}, ctx.Restored)
+	return err
+}
+
+// Process takes a batch into its groups.
+func (o *Operator) Process(_ int, b *batch.Batch) error {
+	if o.clock != nil {
+		var late int
+		b, late = o.clock.Open(0, b)
+		o.ctx.Meter.LateRecords.Add(uint64(late))
+	}
+	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	if b, err = o.fitting(b); err != nil {
+		return err
+	}
+	defer b.Release()
+	if b.Len() == 0 {
+		return nil
+	}
+	o.begin(b)
+	if o.set.Folds() {
+		if o.refused, err = aggfunc.Choose(o.set, &o.rows, b, o.ctx.Refuse); err != nil {
+			return err
+		}
+	}
+	if o.config.final() {
+		if o.clock != nil {
+			o.arm(b)
+		}
+		if err := o.set.Add(&o.rows); err != nil || o.clock != nil {
+			return err
+		}
+		o.forget()
+		return nil
+	}
+	if err := o.write(b, batch.UpdateBefore); err != nil {
+		return err
+	}
+	if err := o.set.Add(&o.rows); err != nil {
+		return err
+	}
+	if err := o.write(b, batch.UpdateAfter); err != nil {
+		return err
+	}
+	if err := o.emit(); err != nil {
+		return err
+	}
+	o.forget()
+	return nil
+}
+
+// fitting refuses rows whose values cannot be kept. It takes b over.
+func (o *Operator) fitting(b *batch.Batch) (*batch.Batch, error) {
+	if !o.set.Shelved() && !o.set.Valued() {
+		return b, nil
+	}
+	refused := 0
+	for i := range b.Len() {
+		if why := o.set.Refuses(b.Columns, b.Row(i)); why != "" {
+			refused++
+		}
+	}
+	if refused == 0 {
+		return b, nil
+	}
+	v := b.View()
+	kept := make([]int32, 0, b.Len()-refused)
+	for i := range b.Len() {
+		row := b.Row(i)
+		if why := o.set.Refuses(b.Columns, row); why == "" {
+			kept = append(kept, int32(row))
+		} else if err := o.ctx.Refuse(why, b, row); err != nil {
+			v.Release()
+			return nil, err
+		}
+	}
+	copy(v.Select(len(kept)), kept)
+	if err := o.keyer.Encode(v); err != nil {
+		v.Release()
+		return nil, err
+	}
+	return v, nil
+}
+
+// begin finds the groups of a batch.
+func (o *Operator) begin(b *batch.Batch) {
+	s := o.ctx.State
+	o.slots = s.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
+	o.table.Fill(o.slots)
+	state.Warm(s, o.table.Slots, accumulators)
+	r := &o.rows
+	r.Columns, r.Groups, r.Rows, r.Accs, r.Signs = b.Columns, o.table.Numbers, r.Rows[:0], r.Accs[:0], nil
+	o.had = o.had[:0]
+	for _, slot := range o.table.Slots {
+		acc := s.Mutable(slot, accumulators, o.set.Width())
+		r.Accs, o.had = append(r.Accs, acc), append(o.had, aggfunc.Count(acc))
+	}
+	for i := range b.Len() {
+		r.Rows = append(r.Rows, int32(b.Row(i)))
+	}
+	if b.Kinds != nil {
+		o.signs = o.signs[:0]
+		for _, row := range r.Rows {
+			sign := int8(1)
+			if k := b.Kinds[row]; k == batch.UpdateBefore || k == batch.Delete {
+				sign = -1
+			}
+			o.signs = append(o.signs, sign)
+		}
+		r.Signs = o.signs
+	}
+	if o.kept != nil {
+		o.kept.Slots = o.table.Slots
+	}
+	if r.Values != nil {
+		r.Values.Groups = o.table.Slots
+	}
+}
+
+// write gives the result of every group that has rows: what ceases to hold before
+// the batch is taken in, and what holds after it.
+func (o *Operator) write(b *batch.Batch, kind batch.Kind) error {
+	for g, acc := range o.rows.Accs {
+		now := aggfunc.Count(acc)
+		if now <= 0 {
+			continue
+		}
+		as := kind
+		if kind == batch.UpdateAfter && o.had[g] <= 0 {
+			as = batch.Insert
+		}
+		row := b.Row(int(o.table.First[g]))
+		for i, c := range o.keys {
+			o.out.Column(i).AppendFrom(&b.Columns[c], row)
+		}
+		if err := o.set.Write(acc, o.rows.Shelves, uint32(g), o.out, len(o.keys)); err != nil {
+			return err
+		}
+		o.out.EndChange(batch.NoTime, as)
+	}
+	return nil
+}
+
+// forget drops groups without rows. One that had more taken out than in stays: what
+// is missing may still come.
+func (o *Operator) forget() {
+	if !o.config.Changes && !o.refused {
+		return
+	}
+	for g, acc := range o.rows.Accs {
+		if aggfunc.Count(acc) != 0 {
+			continue
+		}
+		if o.kept != nil {
+			o.kept.Clear(uint32(g))
+		}
+		o.ctx.State.Clear(o.table.Slots[g], accumulators)
+	}
+}
+
+// emit gives what was written. A group that had a result and has no rows any more is
+// deleted, and not updated.
+func (o *Operator) emit() error {
+	if o.out.Len() == 0 {
+		return nil
+	}
+	b := o.out.Finish("", 0)
+	at := 0
+	for g, had := range o.had {
+		if had <= 0 || b.Kinds == nil {
+			continue
+		}
+		if aggfunc.Count(o.rows.Accs[g]) <= 0 {
+			b.Kinds[at] = batch.Delete
+		}
+		at++
+	}
+	o.had = o.had[:0]
+	return o.ctx.Output.Emit(0, b)
+}
+
+// maxRows is where the results of windows are cut.
+const maxRows = 4096
+
+// Watermark passes on, after the windows that it closes. Where the result waits for the
+// end of the input there is none: all of its rows would come too late for it.
+func (o *Operator) Watermark(input int, w element.Watermark) error {
+	if o.config.AtEnd {
+		return nil
+	}
+	return o.clock.Advance(o.ctx, input, w, o.closeGroup, o.emit)
+}
+
+// Timers has nothing to fire.
+func (o *Operator) Timers(int64) error { return nil }
+
+// Barrier freezes the groups.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	return o.clock.Snapshot(o.ctx), nil
+}
+
+// EndOfInput gives the results that waited for it, and the one over no rows, where there
+// is to be one: none came, or all were taken back.
+func (o *Operator) EndOfInput(int) error {
+	any := false
+	if o.config.Always {
+		for range o.ctx.State.Keys() {
+			any = true
+			break
+		}
+	}
+	if o.config.AtEnd {
+		if err := state.Each(o.ctx.State, o.ctx.Clock, o.closeGroup); err != nil {
+			return err
+		}
+		if err := o.emit(); err != nil {
+			return err
+		}
+	}
+	if any || !o.config.Always {
+		return nil
+	}
+	acc := make([]byte, o.set.Width())
+	if err := o.set.Write(acc, &aggfunc.Held{}, 0, o.out, 0); err != nil {
+		return err
+	}
+	if o.config.AtEnd {
+		o.out.EndRow(batch.NoTime)
+	} else {
+		o.out.EndChange(batch.NoTime, batch.Insert)
+	}
+	return o.emit()
+}
+
+// Close ends functions of modules.
+func (o *Operator) Close() error {
+	if o.folders == nil {
+		return nil
+	}
+	return o.folders.Close()
+}

@@ -1,0 +1,363 @@
+// Package equijoin is the native operator that joins two inputs whose key columns are
+// equal: inner and outer joins, and the rows of the left that have a partner or have
+// none. Both inputs may be changes. In a join of windows results come when the window
+// ends, and are final. The package must not know where rows come from.
+package equijoin
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// maxRows is where output is cut: one row may match many.
+const maxRows = 4096
+
+// Operator joins two inputs.
+type Operator struct {
+	ctx    *operator.Context
+	config Config
+	pairing
+	clock  *trigger.Clock // nil: no join of windows
+	merger *element.Merger
+
+	slots  []state.Slot
+	out    *batch.Builder
+	found  []stored
+	cursor state.Cursor
+
+	appends  bool // see appended
+	appended appended
+}
+
+// New makes the operator.
+func New() *Operator { return &Operator{} }
+
+// Open binds the configuration, as the planner completed it, to the inputs.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx = ctx
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	if len(ctx.Inputs) != sides || len(ctx.Key) != sides || ctx.State == nil {
+		return fmt.Errorf("a join has two keyed inputs, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+	}
+	pair, out, err := o.config.schemas(ctx.Inputs[0], ctx.Inputs[1])
+	if err != nil {
+		return err
+	}
+	if o.pairing, err = newPairing(ctx, pair, o.config.Condition, o.config.NullsMatch); err != nil {
+		return err
+	}
+	o.out, o.merger = batch.NewBuilder(out), element.NewMerger(sides)
+	o.appends = len(ctx.Shapes) > 0 && ctx.Shapes[0].Codec == inOrder
+	if o.config.Closes[0] != "" {
+		o.clock, err = trigger.New(ctx.Inputs, o.config.Closes[:], ctx.Restored)
+	}
+	return err
+}
+
+// Process joins a batch with what the other side has, and keeps it.
+func (o *Operator) Process(input int, b *batch.Batch) error {
+	if o.clock != nil {
+		var late int
+		b, late = o.clock.Open(input, b)
+		o.ctx.Meter.LateRecords.Add(uint64(late))
+	}
+	own := o.sides[input]
+	b, err := own.keyer.EncodeFitting(b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: own.keyer.Keys.Bytes, Offsets: own.keyer.Keys.Offsets}, own.keyer.Hashes, o.slots[:0])
+	if o.appends {
+		return o.takeAppended(input, b)
+	}
+	for i, slot := range o.slots {
+		if err := o.row(input, b, b.Row(i), slot); err != nil {
+			return err
+		}
+	}
+	return o.flush()
+}
+
+func (o *Operator) row(input int, b *batch.Batch, row int, slot state.Slot) error {
+	own := o.sides[input]
+	sign := int64(1)
+	if k := b.Kind(row); k == batch.UpdateBefore || k == batch.Delete {
+		sign = -1
+	}
+	own.pack(b.Columns, row)
+	if n := len(own.row); n > state.MaxValueBytes-headBytes {
+		return o.ctx.Refuse(tooLong(n), b, row)
+	}
+	if o.clock != nil {
+		o.clock.Arm(o.ctx.State, slot, input, b, row)
+		return o.keep(own, slot, sign, 0)
+	}
+	if own.nullKey(b, row) {
+		if o.config.keeps(input) {
+			return o.alone(input, own.row, sign)
+		}
+		return nil
+	}
+	matches, err := o.match(input, slot, sign)
+	if err != nil {
+		return err
+	}
+	switch {
+	case o.config.leftOnly() && input == 0:
+		if (matches > 0) == (o.config.Join == Semi) {
+			err = o.emit(own.row, nil, sign)
+		}
+	case matches <= 0 && o.config.keeps(input):
+		err = o.alone(input, own.row, sign)
+	}
+	if err != nil {
+		return err
+	}
+	return o.keep(own, slot, sign, matches)
+}
+
+// keep adds the row at hand to its side, or takes it away.
+func (o *Operator) keep(own *side, slot state.Slot, sign, matches int64) error {
+	e := stored{key: own.key, row: own.row, count: sign, matches: matches}
+	if old, ok := o.ctx.State.GetEntry(slot, own.id, own.key); ok {
+		e.count += read(own.key, old).count
+	}
+	if err := own.write(o.ctx.State, slot, &e); err != nil {
+		return fmt.Errorf("keep a row of a join: %w", err)
+	}
+	return nil
+}
+
+// match joins the row at hand with the rows of the other side, and gives how many there are.
+func (o *Operator) match(input int, slot state.Slot, sign int64) (int64, error) {
+	other := 1 - input
+	if err := o.partners(input, slot, o.sides[input].row); err != nil {
+		return 0, err
+	}
+	matches := int64(0)
+	turns := o.config.keeps(other) || other == 0 && o.config.Join == Semi // rows of the other side come or go by their first partner
+	for i := range o.found {
+		e := &o.found[i]
+		matches += e.count
+		if turns {
+			if err := o.turn(other, slot, e, sign); err != nil {
+				return 0, err
+			}
+		}
+		if o.config.leftOnly() {
+			continue
+		}
+		l, r := o.sides[input].row, e.row
+		if input == 1 {
+			l, r = r, l
+		}
+		for range max(e.count, -e.count) {
+			if err := o.emit(l, r, sign*signOf(e.count)); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return matches, nil
+}
+
+func signOf(n int64) int64 {
+	if n < 0 {
+		return -1
+	}
+	return 1
+}
+
+// turn counts a partner of a row of the other side, and gives what changes for it alone.
+func (o *Operator) turn(other int, slot state.Slot, e *stored, sign int64) error {
+	before, after := e.matches > 0, e.matches+sign > 0
+	e.matches += sign
+	if err := o.sides[other].write(o.ctx.State, slot, e); err != nil {
+		return err
+	}
+	if before == after {
+		return nil
+	}
+	change := int64(1) // it has no partner any more
+	if after {
+		change = -1
+	}
+	if o.config.Join == Semi {
+		change = -change
+	}
+	for range e.count {
+		if err := o.alone(other, e.row, change); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// partners finds the rows of the other side that match a row: copies, since what
+// follows writes.
+func (o *Operator) partners(input int, slot state.Slot, row []byte) error {
+	o.found = o.found[:0]
+	other := o.sides[1-input]
+	o.cursor.Begin(o.ctx.State, slot, other.id, nil)
+	for key, value, ok := o.cursor.Next(); ok; key, value, ok = o.cursor.Next() {
+		o.found = append(o.found, read(bytes.Clone(key), bytes.Clone(value)))
+	}
+	var err error
+	o.found, err = o.holding(input, row, o.found)
+	return err
+}
+
+// alone gives a row without a partner.
+func (o *Operator) alone(input int, row []byte, sign int64) error {
+	if input == 0 {
+		return o.emit(row, nil, sign)
+	}
+	return o.emit(nil, row, sign)
+}
+
+func (o *Operator) emit(l, r []byte, sign int64) error {
+	var err error
+	if o.config.leftOnly() {
+		err = o.sides[0].format.Read(l, o.out.Rows, 0)
+	} else {
+		err = o.pair(o.out, l, r)
+	}
+	if err != nil {
+		return err
+	}
+	switch {
+	case !o.config.changes():
+		o.out.EndRow(batch.NoTime)
+	case sign < 0:
+		o.out.EndChange(batch.NoTime, batch.Delete)
+	default:
+		o.out.EndChange(batch.NoTime, batch.Insert)
+	}
+	if o.out.Len() >= maxRows {
+		return o.flush()
+	}
+	return nil
+}
+
+func (o *Operator) flush() error {
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// Watermark passes on the least of both inputs, after the windows that it closes.
+func (o *Operator) Watermark(input int, w element.Watermark) error {
+	if o.clock == nil {
+		if merged, changed := o.merger.Update(input, w); changed {
+			return o.ctx.Output.Watermark(merged)
+		}
+		return nil
+	}
+	if o.appends {
+		return o.clock.Advance(o.ctx, input, w, o.closeAppended, o.flushPairs)
+	}
+	return o.clock.Advance(o.ctx, input, w, o.closeWindow, o.flush)
+}
+
+// closeWindow joins all rows of a window that has ended, and forgets them.
+func (o *Operator) closeWindow(slot state.Slot) error {
+	var rows []stored
+	o.cursor.Begin(o.ctx.State, slot, o.sides[0].id, nil)
+	for key, value, ok := o.cursor.Next(); ok; key, value, ok = o.cursor.Next() {
+		rows = append(rows, read(bytes.Clone(key), bytes.Clone(value)))
+	}
+	paired := map[string]bool{} // rows of the right, by their keys
+	for _, e := range rows {
+		if err := o.partners(0, slot, e.row); err != nil {
+			return err
+		}
+		if o.nullRow(0, e.row) {
+			o.found = o.found[:0]
+		}
+		if err := o.closeRow(&e, paired); err != nil {
+			return err
+		}
+	}
+	if o.config.keeps(1) {
+		if err := o.closeRight(slot, paired); err != nil {
+			return err
+		}
+	}
+	for i := range o.sides {
+		o.ctx.State.Clear(slot, o.sides[i].id)
+	}
+	return nil
+}
+
+// closeRow gives a row of the left with its partners.
+func (o *Operator) closeRow(e *stored, paired map[string]bool) error {
+	for range e.count {
+		switch {
+		case o.config.leftOnly():
+			if (len(o.found) > 0) == (o.config.Join == Semi) {
+				if err := o.emit(e.row, nil, 1); err != nil {
+					return err
+				}
+			}
+			continue
+		case len(o.found) == 0 && o.config.keeps(0):
+			if err := o.emit(e.row, nil, 1); err != nil {
+				return err
+			}
+		}
+		for i := range o.found {
+			paired[string(o.found[i].key)] = true
+			for range o.found[i].count {
+				if err := o.emit(e.row, o.found[i].row, 1); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (o *Operator) closeRight(slot state.Slot, paired map[string]bool) error {
+	var alone []stored
+	o.cursor.Begin(o.ctx.State, slot, o.sides[1].id, nil)
+	for key, value, ok := o.cursor.Next(); ok; key, value, ok = o.cursor.Next() {
+		if !paired[string(key)] {
+			alone = append(alone, read(bytes.Clone(key), bytes.Clone(value)))
+		}
+	}
+	for _, e := range alone {
+		for range e.count {
+			if err := o.emit(nil, e.row, 1); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// nullRow is nullKey of a packed row.
+func (o *Operator) nullRow(input int, row []byte) bool {
+	return slices.ContainsFunc(o.sides[input].keys, func(c int) bool { return row[c>>3]&(1<<(c&7)) == 0 })
+}
+
+// Timers has nothing to do: the backend drops what has expired.
+func (o *Operator) Timers(int64) error { return nil }
+
+// Barrier freezes both sides.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	return o.clock.Snapshot(o.ctx), nil
+}
+
+// EndOfInput keeps the rows of an input that has ended: the other one goes on.
+func (o *Operator) EndOfInput(int) error { return nil }
+
+// Close has nothing to give back.
+func (o *Operator) Close() error { return nil }

@@ -1,0 +1,344 @@
+package equijoin
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// IntervalKind is the name in job graphs of the join of rows that lie close in time.
+const IntervalKind = "interval_join"
+
+// IntervalConfig is that operator's part of a job graph. A pair's times differ by From
+// to To microseconds, both included: the right one's less the left one's.
+type IntervalConfig struct {
+	Join        string        `json:"join"` // Inner, Left, Right or Full
+	RightKey    []string      `json:"right_key"`
+	RightPrefix string        `json:"right_prefix,omitempty"`
+	Times       [sides]string `json:"times"`
+	From        int64         `json:"from"`
+	To          int64         `json:"to"`
+	Condition   *expr.Node    `json:"condition,omitempty"`
+}
+
+func (c *IntervalConfig) schemas(l, r *schema.Schema) (*schema.Schema, error) {
+	if c.Join == Semi || c.Join == Anti {
+		return nil, native.Refuse("", "a join by time is no %s join", c.Join)
+	}
+	for i, s := range [sides]*schema.Schema{l, r} {
+		at := s.Index(c.Times[i])
+		if at < 0 {
+			return nil, native.Refuse("", "there is no column %q", c.Times[i])
+		}
+		if k := s.Fields[at].Type.Kind; k != schema.Timestamp && k != schema.DateTime {
+			return nil, native.Refuse("", "column %s is %s, and a join by time wants times", c.Times[i], s.Fields[at].Type)
+		}
+	}
+	if c.From > c.To {
+		return nil, native.Refuse("", "no two times lie so far apart: the range ends before it begins")
+	}
+	pair, _, err := (&Config{Join: c.Join, RightPrefix: c.RightPrefix}).schemas(l, r)
+	return pair, err
+}
+
+// PlanInterval checks a configuration against the inputs and infers the output.
+func PlanInterval(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+	var c IntervalConfig
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(inputs) != sides || len(key) == 0 || len(key) != len(c.RightKey) || inputs[0].Changelog || inputs[1].Changelog {
+		return native.Plan{}, native.Refuse("", "a join by time has two inputs, whose rows stay, and equally many key columns of both")
+	}
+	out, err := c.schemas(inputs[0].Schema, inputs[1].Schema)
+	if err != nil {
+		return native.Plan{}, err
+	}
+	if c.Condition != nil {
+		if _, err := expr.NewProgram(out).Add(c.Condition); err != nil {
+			return native.Plan{}, native.Refuse("", "%v", err)
+		}
+	}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key, c.RightKey}}
+	for i, name := range [sides]string{"left", "right"} {
+		p.State = append(p.State, jobgraph.State{Name: name, Kind: "map", Form: "hosted", Codec: "sql rows by time", Value: inputs[i].Schema.String()})
+	}
+	return p, nil
+}
+
+// Interval joins rows that lie close in time. A row is kept until nothing can come
+// that lies close to it; one that has found no partner by then is given alone, if the
+// join keeps it. So no result is ever taken back.
+//
+// A row stands under its time: | time 8, ordered | as in equijoin | -> as in equijoin
+type Interval struct {
+	pairing
+	ctx    *operator.Context
+	config IntervalConfig
+	times  [sides]int
+	marks  *trigger.Watermark
+	out    *batch.Builder
+
+	slots   []state.Slot
+	cursor  state.Cursor
+	key     []byte
+	value   []byte
+	firings []state.Firing
+}
+
+// NewInterval makes the operator.
+func NewInterval() *Interval { return &Interval{} }
+
+// Open binds the configuration to the inputs.
+func (o *Interval) Open(ctx *operator.Context) error {
+	o.ctx = ctx
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	if len(ctx.Inputs) != sides || len(ctx.Key) != sides || ctx.State == nil {
+		return fmt.Errorf("a join has two keyed inputs, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+	}
+	out, err := o.config.schemas(ctx.Inputs[0], ctx.Inputs[1])
+	if err != nil {
+		return err
+	}
+	for i, name := range o.config.Times {
+		o.times[i] = ctx.Inputs[i].Index(name)
+	}
+	o.out = batch.NewBuilder(out)
+	if o.pairing, err = newPairing(ctx, out, o.config.Condition, nil); err != nil {
+		return err
+	}
+	o.marks, err = trigger.NewWatermark(sides, ctx.Restored)
+	return err
+}
+
+// keeps tells whether rows of a side are in the result without a partner.
+func (o *Interval) keeps(side int) bool { return (&Config{Join: o.config.Join}).keeps(side) }
+
+// reach is from when to when the partners lie of a row of a side, as seen from its own time.
+func (o *Interval) reach(side int) (from, to int64) {
+	if side == 0 {
+		return o.config.From, o.config.To
+	}
+	return -o.config.To, -o.config.From
+}
+
+// grace is for how long rows stay beyond the time up to which partners come that are not
+// late. One that is may still find them: in Flink it does, for half the length of the range.
+func (o *Interval) grace() int64 { return (o.config.To - o.config.From) / 2 }
+
+// Process joins a batch with what the other side has, and keeps it.
+func (o *Interval) Process(input int, b *batch.Batch) error {
+	own := o.sides[input]
+	b, err := own.keyer.EncodeFitting(b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: own.keyer.Keys.Bytes, Offsets: own.keyer.Keys.Offsets}, own.keyer.Hashes, o.slots[:0])
+	for i, slot := range o.slots {
+		if err := o.row(input, b, b.Row(i), slot); err != nil {
+			return err
+		}
+	}
+	return o.flush()
+}
+
+func (o *Interval) row(input int, b *batch.Batch, row int, slot state.Slot) error {
+	own := o.sides[input]
+	own.pack(b.Columns, row)
+	if n := len(own.row); n > state.MaxValueBytes-headBytes {
+		return o.ctx.Refuse(tooLong(n), b, row)
+	}
+	time := &b.Columns[o.times[input]]
+	if own.nullKey(b, row) || time.Null(row) {
+		return o.alone(input, own.row, 1)
+	}
+	at := time.IntAt(row)
+	found, err := o.partners(input, slot, at)
+	if err != nil {
+		return err
+	}
+	for i := range found {
+		l, r := own.row, found[i].row
+		if input == 1 {
+			l, r = r, l
+		}
+		if err := o.emit(l, r, found[i].count); err != nil {
+			return err
+		}
+	}
+	_, to := o.reach(input)
+	if at+to <= o.marks.Passed() { // nothing comes any more that lies close to it
+		if len(found) == 0 {
+			return o.alone(input, own.row, 1)
+		}
+		return nil
+	}
+	o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: at + to + o.grace()})
+	o.key = append(appendTime(o.key[:0], at), own.key...)
+	e := stored{key: own.key, row: own.row, count: 1, matches: int64(len(found))}
+	if old, ok := o.ctx.State.GetEntry(slot, own.id, o.key); ok {
+		e.count += read(own.key, old).count
+	}
+	return o.write(own, slot, at, &e)
+}
+
+const timeBytes = 8
+
+func appendTime(dst []byte, at int64) []byte {
+	return binary.BigEndian.AppendUint64(dst, uint64(at)^1<<63)
+}
+
+func timeOf(key []byte) int64 { return int64(binary.BigEndian.Uint64(key) ^ 1<<63) }
+
+func (o *Interval) write(s *side, slot state.Slot, at int64, e *stored) error {
+	o.key = append(appendTime(o.key[:0], at), e.key...)
+	o.value = binary.LittleEndian.AppendUint64(o.value[:0], uint64(e.count))
+	o.value = binary.LittleEndian.AppendUint64(o.value, uint64(e.matches))
+	if e.key[0] == inDigest {
+		o.value = append(o.value, e.row...)
+	}
+	if err := o.ctx.State.PutEntry(slot, s.id, o.key, o.value); err != nil {
+		return fmt.Errorf("keep a row of a join: %w", err)
+	}
+	return nil
+}
+
+// partners finds the rows of the other side that match the row at hand, and notes that they have one.
+func (o *Interval) partners(input int, slot state.Slot, at int64) ([]stored, error) {
+	other := o.sides[1-input]
+	from, to := o.reach(input)
+	var found []stored
+	times := map[string]int64{}
+	o.cursor.Begin(o.ctx.State, slot, other.id, appendTime(nil, at+from))
+	for key, value, ok := o.cursor.Next(); ok && timeOf(key) <= at+to; key, value, ok = o.cursor.Next() {
+		key = bytes.Clone(key)
+		found = append(found, read(key[timeBytes:], bytes.Clone(value)))
+		times[string(key[timeBytes:])] = timeOf(key)
+	}
+	found, err := o.holding(input, o.sides[input].row, found)
+	if err != nil || !o.keeps(1-input) {
+		return found, err
+	}
+	for i := range found {
+		if e := &found[i]; e.matches == 0 {
+			e.matches = 1
+			if err := o.write(other, slot, times[string(e.key)], e); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return found, nil
+}
+
+// alone gives a row without a partner, if the join keeps it.
+func (o *Interval) alone(input int, row []byte, times int64) error {
+	switch {
+	case !o.keeps(input):
+		return nil
+	case input == 0:
+		return o.emit(row, nil, times)
+	}
+	return o.emit(nil, row, times)
+}
+
+func (o *Interval) emit(l, r []byte, times int64) error {
+	for range times {
+		if err := o.pair(o.out, l, r); err != nil {
+			return err
+		}
+		if o.out.EndRow(batch.NoTime); o.out.Len() >= maxRows {
+			if err := o.flush(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (o *Interval) flush() error {
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// firingsAtOnce is how many rows' times are looked at in one go.
+const firingsAtOnce = 1024
+
+// Watermark lets go of rows that can find no partner any more. Results may be as old
+// as the range is long, so event time behind the join is that far back.
+func (o *Interval) Watermark(input int, w element.Watermark) error {
+	merged, moved := o.marks.Update(input, w)
+	if !moved {
+		return nil
+	}
+	for {
+		o.firings = o.ctx.State.Due(state.EventTime, o.marks.Passed(), firingsAtOnce, o.firings[:0])
+		if len(o.firings) == 0 {
+			break
+		}
+		for _, f := range o.firings {
+			for side := range sides {
+				if err := o.expire(side, f.Slot); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	if err := o.flush(); err != nil {
+		return err
+	}
+	if merged.Time != element.MaxTime && merged.Time != element.MinTime {
+		merged.Time -= max(0, o.config.To, -o.config.From) + o.grace()
+	}
+	return o.ctx.Output.Watermark(merged)
+}
+
+func (o *Interval) expire(number int, slot state.Slot) error {
+	side := o.sides[number]
+	_, to := o.reach(number)
+	var gone [][]byte
+	o.cursor.Begin(o.ctx.State, slot, side.id, nil)
+	for key, value, ok := o.cursor.Next(); ok; key, value, ok = o.cursor.Next() {
+		if end := timeOf(key) + to + o.grace(); end > o.marks.Passed() {
+			o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: end}) // one of before had no grace
+			break
+		}
+		if e := read(key[timeBytes:], value); e.matches == 0 {
+			if err := o.alone(number, e.row, e.count); err != nil {
+				return err
+			}
+		}
+		gone = append(gone, bytes.Clone(key))
+	}
+	for _, key := range gone {
+		o.ctx.State.DeleteEntry(slot, side.id, key)
+	}
+	return nil
+}
+
+// Timers has nothing to fire: event time alone lets rows go.
+func (o *Interval) Timers(int64) error { return nil }
+
+// Barrier freezes both sides.
+func (o *Interval) Barrier(element.Barrier) (operator.Snapshot, error) {
+	return operator.Snapshot{Keyed: o.ctx.State.Freeze(), Items: []snapshot.Item{o.marks.Item(o.ctx.Task)}}, nil
+}
+
+// EndOfInput keeps the rows of an input that has ended: the other one goes on.
+func (o *Interval) EndOfInput(int) error { return nil }
+
+// Close has nothing to give back.
+func (o *Interval) Close() error { return nil }

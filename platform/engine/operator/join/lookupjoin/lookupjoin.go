@@ -1,0 +1,342 @@
+// Package lookupjoin is the native operator that joins rows, as they come, with those that another
+// system has for their keys at that time. What was once given stays as it is. It must not know
+// which system that is, nor texts of SQL.
+package lookupjoin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/packed"
+)
+
+// Kind is the operator's name in job graphs.
+const Kind = "ask"
+
+const rowsAtOnce = 4096 // in a batch that is given
+
+// Config is the operator's part of a job graph.
+type Config struct {
+	// Connector and Options are what Deps.Open makes the lookup of.
+	Connector string          `json:"connector"`
+	Options   json.RawMessage `json:"options,omitempty"`
+	Columns   string          `json:"columns"` // that are asked for, as a schema
+	As        []string        `json:"as"`      // their names in the output
+	Key       []string        `json:"key"`     // columns of the rows that come
+	RightKey  []string        `json:"right_key"`
+	Keep      bool            `json:"keep,omitempty"` // rows for which there is nothing stay, with NULL
+	// Condition is over the columns of the output; nil: none.
+	Condition *expr.Node `json:"condition,omitempty"`
+	// CacheRows answers are kept, each for CacheMs. 0: each row is asked for anew.
+	CacheRows int64 `json:"cache_rows,omitempty"`
+	CacheMs   int64 `json:"cache_ms,omitempty"`
+}
+
+// output is the columns of the rows, and what is asked for under its own names.
+func (c *Config) output(rows *schema.Schema) (wanted, out *schema.Schema, err error) {
+	if wanted, err = schema.Parse(c.Columns); err != nil {
+		return nil, nil, err
+	}
+	if len(c.As) != wanted.Len() {
+		return nil, nil, fmt.Errorf("%d names for %d columns", len(c.As), wanted.Len())
+	}
+	fields := make([]schema.Field, len(c.As))
+	for i, name := range c.As {
+		fields[i] = schema.Field{Name: name, Type: wanted.Fields[i].Type}
+	}
+	named, err := schema.New(fields...)
+	if err != nil {
+		return nil, nil, err
+	}
+	out, err = native.Beside(rows, named, c.Keep)
+	return wanted, out, err
+}
+
+// Plan checks a configuration against the input and infers the output: the columns of both.
+func Plan(raw json.RawMessage, in []native.Input, _ []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(in) != 1 || len(c.Key) == 0 || len(c.Key) != len(c.RightKey) || in[0].Changelog {
+		return native.Plan{}, native.Refuse("", "rows are asked for by equal keys, and the rows that come have to stay")
+	}
+	if _, err := batch.NewKeyer(in[0].Schema, c.Key); err != nil {
+		return native.Plan{}, native.Refuse("", "%v", err)
+	}
+	_, out, err := c.output(in[0].Schema)
+	if err != nil {
+		return native.Plan{}, native.Refuse("", "%v", err)
+	}
+	if c.Condition != nil {
+		if _, err := expr.NewProgram(out).Add(c.Condition); err != nil {
+			return native.Plan{}, native.Refuse("", "%v", err)
+		}
+	}
+	return native.Plan{Config: c, Output: out}, nil
+}
+
+// Deps is what the operator needs from its server.
+type Deps struct {
+	// Open makes the connector's lookup of rows by key columns.
+	Open func(ctx context.Context, kind string, options json.RawMessage, key []string, rows *schema.Schema) (connector.Lookup, error)
+}
+
+// Operator asks for the rows of one task: for all keys of a batch at once.
+type Operator struct {
+	operator.Stateless
+	deps      Deps
+	ctx       *operator.Context
+	config    Config
+	life      context.Context // ends with the task
+	stop      func()
+	lookup    connector.Lookup
+	keyer     *batch.Keyer
+	keys      *batch.Builder // of a question
+	format    *packed.Format // of answers
+	cache     *cache
+	out       *batch.Builder
+	pair      *batch.Builder // a row with an answer, for the condition
+	condition *expr.Program
+	holds     int
+
+	answers  []*answer // of the rows of a batch
+	asked    []*answer // of the keys of a question
+	row      []byte
+	selected []int32
+}
+
+// New makes the operator.
+func New(d Deps) *Operator { return &Operator{deps: d, selected: make([]int32, 0, 1)} }
+
+// Open binds the configuration to the input.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx, o.Output = ctx, ctx.Output
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	if o.deps.Open == nil {
+		return errors.New("there is nobody here who asks other systems")
+	}
+	wanted, out, err := o.config.output(ctx.Inputs[0])
+	if err != nil {
+		return err
+	}
+	if o.keyer, err = batch.NewKeyer(ctx.Inputs[0], o.config.Key); err != nil {
+		return err
+	}
+	keys, err := ctx.Inputs[0].Project(o.config.Key...)
+	if err != nil {
+		return err
+	}
+	o.keys, o.format, o.out, o.pair = batch.NewBuilder(keys), packed.New(wanted), batch.NewBuilder(out), batch.NewBuilder(out)
+	o.cache = newCache(o.config.CacheRows, o.config.CacheMs*1000)
+	if o.config.Condition != nil {
+		o.condition = expr.NewProgram(out)
+		if o.holds, err = o.condition.Add(o.config.Condition); err != nil {
+			return err
+		}
+	}
+	o.life, o.stop = ctx.Life(connector.Heard(connector.For(context.Background(), connector.Who{PipelineUID: ctx.PipelineUID}), ctx.Meter.Hear))
+	o.lookup, err = o.deps.Open(o.life, o.config.Connector, o.config.Options, o.config.RightKey, wanted)
+	return err
+}
+
+// Process asks for what the rows of a batch need and is not known, and joins them.
+func (o *Operator) Process(_ int, b *batch.Batch) error {
+	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	if err := o.answer(b); err != nil {
+		return err
+	}
+	for i, a := range o.answers {
+		if err := o.join(b, b.Row(i), a); err != nil {
+			return err
+		}
+	}
+	return operator.Flush(o.Output, o.out)
+}
+
+// answer finds an answer for each row; nil for a key with a null, which equals nothing.
+func (o *Operator) answer(b *batch.Batch) error {
+	now := o.ctx.Clock()
+	o.answers, o.asked = o.answers[:0], o.asked[:0]
+	o.cache.begin()
+	columns := o.keyer.Columns()
+	for i := range b.Len() {
+		row := b.Row(i)
+		null := false
+		for c := range columns {
+			null = null || columns[c].Null(row)
+		}
+		if null {
+			o.answers = append(o.answers, nil)
+			continue
+		}
+		a, known := o.cache.find(o.keyer.Keys.Key(i), now)
+		if !known {
+			o.asked = append(o.asked, a)
+			o.keys.Rows.AppendRow(columns, row)
+			o.keys.EndRow(batch.NoTime)
+		}
+		o.answers = append(o.answers, a)
+	}
+	if len(o.asked) == 0 {
+		return nil
+	}
+	question := o.keys.Finish("", 0)
+	defer question.Release()
+	rows, of, err := o.lookup.Find(o.life, question)
+	var unread *connector.Unanswered
+	if errors.As(err, &unread) {
+		for _, key := range unread.Keys {
+			o.asked[key].wrong = unread.Why.Error()
+		}
+	} else if err != nil {
+		return fmt.Errorf("ask for %d keys: %w", question.Len(), err)
+	}
+	if rows == nil {
+		return nil
+	}
+	defer rows.Release()
+	for i, key := range of {
+		o.row = o.format.Append(o.row[:0], rows.Columns, rows.Row(i))
+		a := o.asked[key]
+		a.rows = append(a.rows, append(make([]byte, 0, len(o.row)), o.row...))
+	}
+	return nil
+}
+
+// join gives a row with each that there is for it.
+func (o *Operator) join(b *batch.Batch, row int, a *answer) error {
+	found := false
+	if a != nil && a.wrong != "" {
+		return o.ctx.Refuse(a.wrong, b, row)
+	}
+	if a != nil {
+		for _, held := range a.rows {
+			fits, err := o.fits(b, row, held)
+			if err != nil {
+				return err
+			}
+			if !fits {
+				continue
+			}
+			found = true
+			if err := o.append(o.out, b, row, held); err != nil {
+				return err
+			}
+		}
+	}
+	if !found && o.config.Keep {
+		return o.append(o.out, b, row, nil)
+	}
+	return nil
+}
+
+func (o *Operator) append(to *batch.Builder, b *batch.Batch, row int, held []byte) error {
+	n := len(b.Columns)
+	for c := range b.Columns {
+		to.Column(c).AppendFrom(&b.Columns[c], row)
+	}
+	if held == nil {
+		for i := range o.format.Len() {
+			to.Column(n + i).AppendNull()
+		}
+	} else if err := o.format.Read(held, to.Rows, n); err != nil {
+		return fmt.Errorf("read an answer: %w", err)
+	}
+	to.EndRow(b.Time(row))
+	if to == o.out && to.Len() >= rowsAtOnce {
+		return operator.Flush(o.Output, to)
+	}
+	return nil
+}
+
+func (o *Operator) fits(b *batch.Batch, row int, held []byte) (bool, error) {
+	if o.condition == nil {
+		return true, nil
+	}
+	if err := o.append(o.pair, b, row, held); err != nil {
+		return false, err
+	}
+	p := o.pair.Finish("", 0)
+	defer p.Release()
+	o.condition.Load(p, o.ctx.Clock())
+	holds := len(o.condition.Filter(o.holds, o.selected[:0])) > 0
+	if failed := o.condition.Failed(); len(failed) > 0 { // such a pair is none
+		return false, o.ctx.Refuse("the condition of a join: "+failed[0].Text, p, 0)
+	}
+	return holds, nil
+}
+
+// Close ends the lookup.
+func (o *Operator) Close() error {
+	if o.stop != nil {
+		o.stop()
+	}
+	if o.lookup == nil {
+		return nil
+	}
+	return o.lookup.Close()
+}
+
+// cache keeps answers by their keys. It forgets those that were not needed for longest, half of
+// them at a time.
+type cache struct {
+	limit      int
+	life       int64 // microseconds
+	young, old map[string]*answer
+}
+
+type answer struct {
+	at    int64 // when it was asked for
+	rows  [][]byte
+	wrong string // why it cannot be read; empty: it can
+}
+
+func newCache(rows, life int64) *cache {
+	if rows == 0 {
+		life = 0
+	}
+	return &cache{limit: int(rows), life: life, young: map[string]*answer{}}
+}
+
+// begin is for a batch of rows, which share answers in any case.
+func (c *cache) begin() {
+	switch {
+	case c.life == 0:
+		clear(c.young)
+	case len(c.young) > c.limit/2:
+		c.young, c.old = c.old, c.young
+		if clear(c.young); c.young == nil {
+			c.young = map[string]*answer{}
+		}
+	}
+}
+
+// find gives what is known of a key, or a place for it.
+func (c *cache) find(key []byte, now int64) (a *answer, known bool) {
+	if a = c.young[string(key)]; a == nil {
+		if a = c.old[string(key)]; a != nil {
+			c.young[string(key)] = a
+		}
+	}
+	if a != nil && now-a.at <= c.life {
+		return a, true
+	}
+	a = &answer{at: now}
+	c.young[string(key)] = a
+	return a, false
+}

@@ -1,0 +1,297 @@
+// Package temporal is the native operator that joins rows with what another input held
+// at their time: a rate, a price, the state of a customer. Rows wait until both
+// watermarks have passed their time, so that nothing that comes later changes an
+// answer. It must not know texts of SQL.
+package temporal
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Kind is the operator's name in job graphs.
+const Kind = "versions"
+
+// The inputs: rows, and what they are joined with.
+const (
+	left = iota
+	right
+	inputs
+)
+
+// Config is the operator's part of a job graph.
+type Config struct {
+	RightKey []string       `json:"right_key"`
+	Times    [inputs]string `json:"times"`          // columns
+	Keep     bool           `json:"keep,omitempty"` // rows for which nothing held stay, with NULL
+	// Condition is over the columns of the left and then of the right; nil: none.
+	Condition *expr.Node `json:"condition,omitempty"`
+}
+
+// The states. Rows of the left stand under their time and a number; versions of the
+// right under their time, each with whether it holds something (1) or was deleted (0).
+const (
+	rows state.ID = iota
+	versions
+	next
+)
+
+// Plan checks a configuration against the inputs and infers the output: the columns of both.
+func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(in) != inputs || len(key) == 0 || len(key) != len(c.RightKey) || in[left].Changelog {
+		return native.Plan{}, native.Refuse("", "rows are joined with versions by equal keys, and the rows have to stay")
+	}
+	out, err := native.Beside(in[left].Schema, in[right].Schema, c.Keep)
+	if err != nil {
+		return native.Plan{}, err
+	}
+	if c.Condition != nil {
+		if _, err := expr.NewProgram(out).Add(c.Condition); err != nil {
+			return native.Plan{}, native.Refuse("", "%v", err)
+		}
+	}
+	return native.Plan{Config: c, Output: out, Key: [][]string{key, c.RightKey}, State: []jobgraph.State{
+		{Name: "rows", Kind: "map", Form: "hosted", Codec: "sql rows", Value: in[left].Schema.String()},
+		{Name: "versions", Kind: "map", Form: "hosted", Codec: "sql versions", Value: in[right].Schema.String()},
+		{Name: "next", Kind: "value", Form: "framed", Codec: "number"},
+	}}, nil
+}
+
+// Operator joins rows with versions.
+type Operator struct {
+	ctx       *operator.Context
+	config    Config
+	keyers    [inputs]*batch.Keyer
+	formats   [inputs]*packed.Format
+	times     [inputs]int
+	clock     *trigger.Clock
+	out       *batch.Builder
+	condition *expr.Program
+	holds     int
+
+	slots    []state.Slot
+	key      []byte
+	row      []byte
+	selected []int32
+	cursor   state.Cursor
+}
+
+// New makes the operator.
+func New() *Operator { return &Operator{} }
+
+// Open binds the configuration to the inputs.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx = ctx
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	if len(ctx.Inputs) != inputs || len(ctx.Key) != inputs || ctx.State == nil {
+		return fmt.Errorf("versions have two keyed inputs, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+	}
+	out, err := native.Beside(ctx.Inputs[left], ctx.Inputs[right], o.config.Keep)
+	if err != nil {
+		return err
+	}
+	o.out = batch.NewBuilder(out)
+	for i, in := range ctx.Inputs {
+		if o.keyers[i], err = batch.NewKeyer(in, ctx.Key[i]); err != nil {
+			return err
+		}
+		o.formats[i], o.times[i] = packed.New(in), in.Index(o.config.Times[i])
+	}
+	if o.config.Condition != nil {
+		o.condition = expr.NewProgram(out)
+		if o.holds, err = o.condition.Add(o.config.Condition); err != nil {
+			return err
+		}
+	}
+	o.clock, err = trigger.New(ctx.Inputs, o.config.Times[:], ctx.Restored)
+	return err
+}
+
+// Process has rows wait, and keeps versions.
+func (o *Operator) Process(input int, b *batch.Batch) error {
+	if input == left {
+		var late int
+		b, late = o.clock.Open(left, b)
+		o.ctx.Meter.LateRecords.Add(uint64(late))
+	}
+	keyer := o.keyers[input]
+	b, err := keyer.EncodeFitting(b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	s := o.ctx.State
+	o.slots = s.Resolve(state.Keys{Bytes: keyer.Keys.Bytes, Offsets: keyer.Keys.Offsets}, keyer.Hashes, o.slots[:0])
+	for i, slot := range o.slots {
+		row := b.Row(i)
+		if b.Columns[o.times[input]].Null(row) {
+			if err := o.ctx.Refuse("it has no time to join by", b, row); err != nil {
+				return err
+			}
+			continue
+		}
+		o.key = timeKey(o.key[:0], b.Columns[o.times[input]].IntAt(row))
+		id := versions
+		if input == left {
+			id = rows
+			number := s.Mutable(slot, next, 8)
+			n := binary.LittleEndian.Uint64(number) + 1
+			binary.LittleEndian.PutUint64(number, n)
+			o.key = binary.BigEndian.AppendUint64(o.key, n)
+			o.row = o.formats[left].Append(o.row[:0], b.Columns, row)
+			o.clock.Arm(s, slot, left, b, row)
+		} else {
+			kind := b.Kind(row)
+			if kind == batch.UpdateBefore {
+				continue // what holds instead follows
+			}
+			o.row = o.formats[right].Append(append(o.row[:0], holdsByte(kind)), b.Columns, row)
+		}
+		if len(o.row) > state.MaxValueBytes {
+			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and a join keeps at most %d of one: select fewer columns", len(o.row), state.MaxValueBytes), b, row); err != nil {
+				return err
+			}
+			continue
+		}
+		if err := s.PutEntry(slot, id, o.key, o.row); err != nil {
+			return fmt.Errorf("keep a row of a join with versions: %w", err)
+		}
+	}
+	return nil
+}
+
+func holdsByte(k batch.Kind) byte {
+	if k == batch.Delete {
+		return 0
+	}
+	return 1
+}
+
+func timeKey(dst []byte, micros int64) []byte {
+	return binary.BigEndian.AppendUint64(dst, uint64(micros)^1<<63)
+}
+
+// release joins the rows of a key whose time has passed, and forgets versions that no
+// later row can ask for.
+func (o *Operator) release(slot state.Slot) error {
+	passed := timeKey(nil, o.clock.Passed()-trigger.Millisecond+1)
+	type kept struct{ key, row []byte }
+	read := func(id state.ID) (out []kept) {
+		o.cursor.Begin(o.ctx.State, slot, id, nil)
+		for k, v, ok := o.cursor.Next(); ok && bytes.Compare(k[:8], passed) <= 0; k, v, ok = o.cursor.Next() {
+			out = append(out, kept{bytes.Clone(k), bytes.Clone(v)})
+		}
+		return out
+	}
+	known, at := read(versions), -1
+	for _, r := range read(rows) {
+		for at+1 < len(known) && bytes.Compare(known[at+1].key, r.key[:8]) <= 0 {
+			at++
+		}
+		var version []byte
+		if at >= 0 && known[at].row[0] == 1 {
+			version = known[at].row[1:]
+		}
+		if err := o.join(r.row, version); err != nil {
+			return err
+		}
+		o.ctx.State.DeleteEntry(slot, rows, r.key)
+	}
+	for i := range len(known) - 1 {
+		o.ctx.State.DeleteEntry(slot, versions, known[i].key)
+	}
+	return nil
+}
+
+// join gives a row with what held at its time; nil: nothing did.
+func (o *Operator) join(row, version []byte) error {
+	if version != nil && o.condition != nil {
+		fits, err := o.fits(row, version)
+		if err != nil {
+			return err
+		}
+		if !fits {
+			version = nil
+		}
+	}
+	if version == nil && !o.config.Keep {
+		return nil
+	}
+	if err := o.append(row, version); err != nil {
+		return err
+	}
+	o.out.EndRow(batch.NoTime)
+	return nil
+}
+
+func (o *Operator) append(row, version []byte) error {
+	n := o.formats[left].Len()
+	if err := o.formats[left].Read(row, o.out.Rows, 0); err != nil {
+		return fmt.Errorf("read a row of a join with versions: %w", err)
+	}
+	if version == nil {
+		for i := range o.formats[right].Len() {
+			o.out.Column(n + i).AppendNull()
+		}
+		return nil
+	}
+	return o.formats[right].Read(version, o.out.Rows, n)
+}
+
+func (o *Operator) fits(row, version []byte) (bool, error) {
+	before := o.out
+	o.out = batch.NewBuilder(before.Schema())
+	defer func() { o.out = before }()
+	if err := o.append(row, version); err != nil {
+		return false, err
+	}
+	o.out.EndRow(batch.NoTime)
+	b := o.out.Finish("", 0)
+	defer b.Release()
+	o.condition.Load(b, o.ctx.Clock())
+	if cap(o.selected) == 0 {
+		o.selected = make([]int32, 0, 8)
+	}
+	return len(o.condition.Filter(o.holds, o.selected[:0])) > 0, nil
+}
+
+// Watermark takes the rows that both inputs have passed, and passes on.
+func (o *Operator) Watermark(input int, w element.Watermark) error {
+	return o.clock.Advance(o.ctx, input, w, o.release, o.flush)
+}
+
+func (o *Operator) flush() error {
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// Timers has nothing to fire.
+func (o *Operator) Timers(int64) error { return nil }
+
+// Barrier freezes rows and versions.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	return o.clock.Snapshot(o.ctx), nil
+}
+
+// EndOfInput has nothing left: the last watermark passed all rows.
+func (o *Operator) EndOfInput(int) error { return nil }
+
+// Close has nothing to give back.
+func (o *Operator) Close() error { return nil }

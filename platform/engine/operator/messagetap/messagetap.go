@@ -1,0 +1,280 @@
+// Package messagetap remembers the last messages of addresses of stateful functions, for as long as somebody looks at
+// them. It must not know how messages travel, nor who looks.
+package messagetap
+
+import (
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/functions"
+)
+
+// Limits of what is remembered.
+const (
+	// Lasts is how long an address is watched after a question: who wants more asks again.
+	Lasts = 15 * time.Second
+	// MaxEvents are kept of an address, the newest ones.
+	MaxEvents = 200
+	// MaxWatched is how many addresses of a task may be watched at a time.
+	MaxWatched = 64
+	// MaxFirst events are kept of all addresses when a task begins: one that wakes handles the message that woke it
+	// before anybody can ask.
+	MaxFirst = 64
+	// MaxValueBytes are shown of a value.
+	MaxValueBytes = 1 << 10
+)
+
+// Kind says what happened to a message.
+type Kind uint8
+
+// The kinds.
+const (
+	Received Kind = 1 + iota // the address got it
+	Sent                     // to another address, or as the answer to a call
+	Delayed                  // it is sent later
+	Canceled                 // a delayed one is not sent
+	Given                    // to an egress
+	Refused                  // the function did not take it
+)
+
+// Event is a message that the address got or sent.
+type Event struct {
+	Number   uint64 // rises; also from one attempt of the task to the next
+	Micros   int64
+	Kind     Kind
+	Other    functions.Address // who sent it, or to whom; of an egress its name, as type. Empty: the outside
+	Typename string
+	Value    []byte // its beginning
+	Size     int    // of the whole value; -1: it has none
+	DelayMs  int64
+	Reason   string // of a refusal
+}
+
+// Question is about an address.
+type Question struct {
+	functions.Address
+	After uint64 // only events behind this number
+}
+
+// Seen is the answer.
+type Seen struct {
+	Since  int64 // microseconds: from when on the address is watched
+	Events []Event
+	Full   bool // as many addresses are watched as may: this one is not
+}
+
+// Witness is that of a task, whose goroutine uses it alone. A nil one has seen nothing.
+type Witness struct {
+	watched []*watched
+	first   []first
+	until   time.Time // for first
+	opening bool      // more of them are taken
+	clock   func() time.Time
+	last    uint64 // number
+}
+
+type first struct {
+	functions.Address
+	Event
+}
+
+type watched struct {
+	functions.Address
+	since  int64
+	until  time.Time
+	events []Event // a ring, once it is full
+	next   int
+}
+
+// New makes a witness.
+func New(clock func() time.Time) *Witness {
+	return &Witness{clock: clock, until: clock().Add(Lasts), opening: true}
+}
+
+// Look gives what was seen of an address, and goes on to watch it for a while.
+func (w *Witness) Look(q Question) Seen {
+	now := w.clock()
+	w.forget(now)
+	a := w.find([]byte(q.Type), []byte(q.ID))
+	if a == nil {
+		if len(w.watched) == MaxWatched {
+			return Seen{Full: true}
+		}
+		a = &watched{Address: q.Address, since: now.UnixMicro()}
+		w.watched = append(w.watched, a)
+		for _, f := range w.first {
+			if f.Address == q.Address {
+				a.add(f.Event)
+			}
+		}
+	}
+	a.until = now.Add(Lasts)
+	out := Seen{Since: a.since}
+	for i := range a.events {
+		if e := &a.events[(a.next+i)%len(a.events)]; e.Number > q.After {
+			out.Events = append(out.Events, *e)
+		}
+	}
+	return out
+}
+
+// Watches tells whether somebody looks at anything.
+func (w *Witness) Watches() bool {
+	if w == nil || len(w.watched) == 0 {
+		return false
+	}
+	w.forget(w.clock())
+	return len(w.watched) > 0
+}
+
+// sees tells whether anything is to be noted.
+func (w *Witness) sees() bool {
+	if w == nil {
+		return false
+	}
+	w.opening = w.opening && len(w.first) < MaxFirst && w.clock().Before(w.until)
+	return w.opening || w.Watches()
+}
+
+// forget drops the addresses at which nobody looks any more.
+func (w *Witness) forget(now time.Time) {
+	if !now.Before(w.until) {
+		w.first = nil
+	}
+	kept := w.watched[:0]
+	for _, a := range w.watched {
+		if now.Before(a.until) {
+			kept = append(kept, a)
+		}
+	}
+	clear(w.watched[len(kept):])
+	w.watched = kept
+}
+
+func (w *Witness) find(typ, id []byte) *watched {
+	for _, a := range w.watched {
+		if a.ID == string(id) && a.Type == string(typ) {
+			return a
+		}
+	}
+	return nil
+}
+
+// Received notes messages that functions get: rows of functions.Message.
+func (w *Witness) Received(b *batch.Batch) {
+	if !w.sees() {
+		return
+	}
+	for i := range b.Len() {
+		row := b.Row(i)
+		if a, noted := w.of(b, row, functions.MessageType, functions.MessageID); noted {
+			e := w.event(Received, b, row, functions.MessageTypename, functions.MessageValue)
+			if !b.Columns[functions.MessageCallerType].Null(row) {
+				e.Other = address(b, row, functions.MessageCallerType, functions.MessageCallerID)
+			}
+			w.note(a, e)
+		}
+	}
+}
+
+// Sent notes what functions send: rows of functions.Sent.
+func (w *Witness) Sent(b *batch.Batch) {
+	if !w.sees() {
+		return
+	}
+	for i := range b.Len() {
+		row := b.Row(i)
+		a, noted := w.of(b, row, functions.SentCallerType, functions.SentCallerID)
+		if !noted {
+			continue
+		}
+		kind := Sent
+		switch b.Columns[functions.SentOp].Int8s()[row] {
+		case functions.OpDelay:
+			kind = Delayed
+		case functions.OpCancel:
+			kind = Canceled
+		}
+		e := w.event(kind, b, row, functions.SentTypename, functions.SentValue)
+		e.Other, e.DelayMs = address(b, row, functions.SentType, functions.SentID), b.Columns[functions.SentDelayMs].IntAt(row)
+		w.note(a, e)
+	}
+}
+
+// Given notes what functions give to egresses: rows of functions.Egress.
+func (w *Witness) Given(b *batch.Batch) {
+	if !w.sees() {
+		return
+	}
+	for i := range b.Len() {
+		row := b.Row(i)
+		if a, noted := w.of(b, row, functions.EgressCallerType, functions.EgressCallerID); noted {
+			e := w.event(Given, b, row, functions.EgressTypename, functions.EgressValue)
+			e.Other.Type = text(b, row, functions.EgressName)
+			w.note(a, e)
+		}
+	}
+}
+
+// Refused notes that a function did not take a message, a row of functions.Message.
+func (w *Witness) Refused(b *batch.Batch, row int, reason string) {
+	if !w.sees() || !b.Schema.Equal(functions.Message) {
+		return
+	}
+	if a, noted := w.of(b, row, functions.MessageType, functions.MessageID); noted {
+		e := w.event(Refused, b, row, functions.MessageTypename, functions.MessageValue)
+		e.Reason = strings.ToValidUTF8(reason[:min(len(reason), MaxValueBytes)], "\uFFFD")
+		w.note(a, e)
+	}
+}
+
+// of tells whether a row is of an address whose messages are noted now.
+func (w *Witness) of(b *batch.Batch, row, typ, id int) (whose functions.Address, noted bool) {
+	if a := w.find(b.Columns[typ].BytesAt(row), b.Columns[id].BytesAt(row)); a != nil {
+		return a.Address, true
+	}
+	if !w.opening || len(w.first) == MaxFirst {
+		return whose, false
+	}
+	return address(b, row, typ, id), true
+}
+
+func (w *Witness) note(whose functions.Address, e Event) {
+	if a := w.find([]byte(whose.Type), []byte(whose.ID)); a != nil {
+		a.add(e)
+	} else {
+		w.first = append(w.first, first{whose, e})
+	}
+}
+
+func address(b *batch.Batch, row, typ, id int) functions.Address {
+	return functions.Address{Type: text(b, row, typ), ID: text(b, row, id)}
+}
+
+// text copies, for the batch is used again.
+func text(b *batch.Batch, row, column int) string {
+	return strings.Clone(b.Columns[column].StringAt(row))
+}
+
+// event copies what a row says. Its number is the time, so that it rises from one process to another.
+func (w *Witness) event(kind Kind, b *batch.Batch, row, typename, value int) Event {
+	now := w.clock().UnixMicro()
+	w.last = max(w.last+1, uint64(max(now, 0)))
+	e := Event{Number: w.last, Micros: now, Kind: kind, Typename: text(b, row, typename), Size: -1}
+	if c := &b.Columns[value]; !c.Null(row) {
+		whole := c.BytesAt(row)
+		e.Size = len(whole)
+		e.Value = append([]byte{}, whole[:min(len(whole), MaxValueBytes)]...)
+	}
+	return e
+}
+
+func (a *watched) add(e Event) {
+	if len(a.events) < MaxEvents {
+		a.events = append(a.events, e)
+		return
+	}
+	a.events[a.next] = e
+	a.next = (a.next + 1) % MaxEvents
+}

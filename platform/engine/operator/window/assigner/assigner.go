@@ -1,0 +1,201 @@
+// Package assigner is the native operator that says to which windows a row belongs:
+// it gives the row once for each of them, with its start, its end and its time, which
+// is the last millisecond in it. It must not know what is computed of a window.
+package assigner
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/record/batch"
+)
+
+// Kind is the operator's name in job graphs.
+const Kind = "windows"
+
+// MaxPerRow bounds the windows of one row.
+const MaxPerRow = 10_000
+
+// The kinds of windows.
+const (
+	Tumble   = "tumble"
+	Hop      = "hop"
+	Cumulate = "cumulate"
+)
+
+// Config is the operator's part of a job graph. Spans are in microseconds.
+type Config struct {
+	Window string `json:"window"`
+	Time   string `json:"time"` // the column
+	Size   int64  `json:"size"`
+	Slide  int64  `json:"slide,omitempty"` // of Hop and Cumulate
+	Offset int64  `json:"offset,omitempty"`
+	// Zone is where days begin, for a time that is an instant.
+	Zone string `json:"zone,omitempty"`
+	// Names of the columns that are added: start, end, time.
+	As [3]string `json:"as"`
+}
+
+// Plan checks a configuration against the input and infers the output.
+func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(inputs) != 1 || len(key) > 0 {
+		return native.Plan{}, native.Refuse("", "windows have one input and no key")
+	}
+	out, _, err := c.build(inputs[0].Schema)
+	return native.Plan{Config: c, Output: out, Changelog: inputs[0].Changelog}, err
+}
+
+// Check refuses spans that make no windows.
+func Check(window string, size, slide int64) error {
+	switch {
+	case size <= 0 || slide < 0:
+		return native.Refuse("", "a window is longer than nothing")
+	case window == Cumulate && (slide == 0 || size%slide != 0):
+		return native.Refuse("", "the size of a cumulating window has to be a multiple of its step")
+	case window == Hop && slide == 0:
+		return native.Refuse("", "a sliding window wants a slide")
+	case window != Tumble && size/slide > MaxPerRow:
+		return native.Refuse("choose a longer slide", "a row would belong to %d windows, the limit is %d", size/slide, MaxPerRow)
+	}
+	return nil
+}
+
+func (c *Config) build(in *schema.Schema) (*schema.Schema, int, error) {
+	at := in.Index(c.Time)
+	switch {
+	case at < 0:
+		return nil, 0, native.Refuse("", "there is no column %q", c.Time)
+	case in.Fields[at].Type.Kind != schema.Timestamp && in.Fields[at].Type.Kind != schema.DateTime:
+		return nil, 0, native.Refuse("", "column %s is %s, and windows want a time", c.Time, in.Fields[at].Type)
+	}
+	if err := Check(c.Window, c.Size, c.Slide); err != nil {
+		return nil, 0, err
+	}
+	fields := append([]schema.Field{}, in.Fields...)
+	for i, name := range c.As {
+		t := schema.Of(schema.DateTime)
+		if i == 2 {
+			t.Kind = in.Fields[at].Type.Kind
+		}
+		fields = append(fields, schema.Field{Name: name, Type: t})
+	}
+	out, err := schema.New(fields...)
+	if err != nil {
+		return nil, 0, native.Refuse("", "the result has %v", err)
+	}
+	return out, at, nil
+}
+
+// Operator adds the windows.
+type Operator struct {
+	operator.Stateless
+	config  Config
+	ctx     *operator.Context
+	time    int
+	instant bool
+	zone    *time.Location
+	out     *batch.Builder
+}
+
+// New makes the operator.
+func New() *Operator { return &Operator{} }
+
+// Open binds the configuration to the input.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx, o.Output = ctx, ctx.Output
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	out, at, err := o.config.build(ctx.Inputs[0])
+	if err != nil {
+		return err
+	}
+	o.time, o.out = at, batch.NewBuilder(out)
+	o.instant = ctx.Inputs[0].Fields[at].Type.Kind == schema.Timestamp
+	o.zone, err = time.LoadLocation(o.config.Zone)
+	return err
+}
+
+// maxRows is where output is cut.
+const maxRows = 4096
+
+// Process gives each row once for each of its windows.
+func (o *Operator) Process(_ int, b *batch.Batch) error {
+	defer b.Release()
+	for i := range b.Len() {
+		row := b.Row(i)
+		if b.Columns[o.time].Null(row) {
+			if err := o.ctx.Refuse("it has no time, so it belongs to no window", b, row); err != nil {
+				return err
+			}
+			continue
+		}
+		at := b.Columns[o.time].IntAt(row)
+		if o.instant {
+			at = OnTheWall(at, o.zone)
+		}
+		var err error
+		o.each(at, func(start, end int64) {
+			if err != nil {
+				return
+			}
+			o.add(b, row, start, end)
+			if o.out.Len() >= maxRows {
+				err = o.flush()
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return o.flush()
+}
+
+// each calls visit for the windows of a time, the earliest first.
+func (o *Operator) each(at int64, visit func(start, end int64)) {
+	c := &o.config
+	switch c.Window {
+	case Tumble:
+		start := Floor(at-c.Offset, c.Size) + c.Offset
+		visit(start, start+c.Size)
+	case Hop:
+		last := Floor(at-c.Offset, c.Slide) + c.Offset
+		first := Floor(last-c.Size+c.Slide-c.Offset, c.Slide) + c.Offset
+		for start := first; start <= last; start += c.Slide {
+			if start+c.Size > at {
+				visit(start, start+c.Size)
+			}
+		}
+	default:
+		start := Floor(at-c.Offset, c.Size) + c.Offset
+		for end := start + Floor(at-start, c.Slide) + c.Slide; end <= start+c.Size; end += c.Slide {
+			visit(start, end)
+		}
+	}
+}
+
+func (o *Operator) add(b *batch.Batch, row int, start, end int64) {
+	for c := range b.Columns {
+		o.out.Column(c).AppendFrom(&b.Columns[c], row)
+	}
+	n, last := len(b.Columns), end-1000
+	if o.instant {
+		last = InstantOf(end, o.zone) - 1000
+	}
+	o.out.Column(n).AppendInt64(start)
+	o.out.Column(n + 1).AppendInt64(end)
+	o.out.Column(n + 2).AppendInt64(last)
+	o.out.EndLike(b, row)
+}
+
+func (o *Operator) flush() error {
+	return operator.Flush(o.ctx.Output, o.out)
+}

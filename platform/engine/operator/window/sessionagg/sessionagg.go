@@ -1,0 +1,465 @@
+// Package sessionagg is the native operator that aggregates rows which follow each
+// other closely: a session ends when nothing has come for a while, in event time.
+// Its result comes then, once. It must not know where rows come from.
+package sessionagg
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/keytable"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Kind is the operator's name in job graphs.
+const Kind = "sessions"
+
+// Config is the operator's part of a job graph.
+type Config struct {
+	Time  string         `json:"time"`
+	Gap   int64          `json:"gap"` // microseconds without a row that end a session
+	Calls []aggfunc.Call `json:"calls"`
+	// Hidden are key columns, the first ones, that are no part of the output.
+	Hidden int    `json:"hidden,omitempty"`
+	Zone   string `json:"zone,omitempty"` // in which start and end are given, for a time that is an instant
+	// As are the names of the start, the end and the time of the session.
+	As [3]string `json:"as"`
+}
+
+// The states: a session stands under its start, and has a number under which its
+// shelves are.
+//
+//	sessions: | start 8, ordered | -> | end 8 | number 8 | accumulator |
+//	next:     the next number 8
+//	shelves:  | number 8 | key of the shelf | -> …
+const (
+	open state.ID = iota
+	next
+	shelves
+)
+
+const headBytes = 16
+
+// Plan checks a configuration against the input and infers the output.
+func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(inputs) != 1 || len(groupKey) == 0 || inputs[0].Changelog {
+		return native.Plan{}, native.Refuse("", "sessions have one input, whose rows stay, and a key")
+	}
+	out, set, err := c.build(inputs[0].Schema, groupKey)
+	if err != nil {
+		return native.Plan{}, err
+	}
+	calls, _ := json.Marshal(c.Calls) // plain data
+	p := native.Plan{Config: c, Output: out, Key: [][]string{groupKey}}
+	p.State = []jobgraph.State{
+		{Name: "sessions", Kind: "map", Form: "hosted", Codec: "sql sessions", Value: string(calls)},
+		{Name: "next", Kind: "value", Form: "framed", Codec: "number"},
+	}
+	if set.Shelved() {
+		p.State = append(p.State, jobgraph.State{Name: "shelves", Kind: "map", Form: "hosted", Codec: "sql shelves", Value: string(calls)})
+	}
+	return p, nil
+}
+
+func (c *Config) build(in *schema.Schema, groupKey []string) (*schema.Schema, *aggfunc.Set, error) {
+	at := in.Index(c.Time)
+	if at < 0 || c.Gap <= 0 {
+		return nil, nil, native.Refuse("", "sessions want a time and a gap")
+	}
+	set, err := aggfunc.New(c.Calls, in, false)
+	if err != nil {
+		return nil, nil, native.Refuse("", "%v", err)
+	}
+	var fields []schema.Field
+	for _, k := range groupKey[c.Hidden:] {
+		fields = append(fields, in.Fields[in.Index(k)])
+	}
+	fields = append(fields, set.Results...)
+	for i, name := range c.As {
+		t := schema.Of(schema.DateTime)
+		if i == 2 {
+			t.Kind = in.Fields[at].Type.Kind
+		}
+		fields = append(fields, schema.Field{Name: name, Type: t})
+	}
+	out, err := schema.New(fields...)
+	if err != nil {
+		return nil, nil, native.Refuse("", "the result has %v", err)
+	}
+	return out, set, nil
+}
+
+// session is one that is open, while a batch is taken in.
+type session struct {
+	start, end int64 // of its rows, the gap behind the last included
+	number     uint64
+	acc        []byte
+	stored     int64 // the start under which it stands
+	kept       bool  // it stands somewhere
+	touched    bool  // a row came into it
+	group      uint32
+	into       *session
+}
+
+func (s *session) now() *session {
+	for s.into != nil {
+		s = s.into
+	}
+	return s
+}
+
+// Operator aggregates by session.
+type Operator struct {
+	ctx    *operator.Context
+	config Config
+	keyer  *batch.Keyer
+	set    *aggfunc.Set
+	time   int
+	zone   *time.Location
+	keys   *frame.Builder
+	out    *batch.Builder
+	clock  *trigger.Clock
+
+	slots  []state.Slot
+	table  keytable.Table
+	cursor state.Cursor
+	entry  []byte
+
+	// Of the key at hand.
+	all   []*session
+	spare []*session // all that were ever used
+	taken []int32
+	of    []*session
+	rows  aggfunc.Rows
+
+	folders aggfunc.Folders // nil: no function of a module can be asked
+}
+
+// another gives a session more of the key at hand.
+func (o *Operator) another() *session {
+	if len(o.all) == len(o.spare) {
+		o.spare = append(o.spare, &session{})
+	}
+	s := o.spare[len(o.all)]
+	*s = session{acc: s.acc[:0]}
+	o.all = append(o.all, s)
+	return s
+}
+
+// New makes the operator.
+func New() *Operator { return &Operator{} }
+
+// With makes the operator with aggregates that functions of modules compute.
+func With(f aggfunc.Folders) *Operator { return &Operator{folders: f} }
+
+// Prepare compiles their modules.
+func (o *Operator) Prepare(ctx context.Context, config json.RawMessage) error {
+	return aggfunc.Prepare(ctx, o.folders, config)
+}
+
+// Open binds the configuration to the input.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx = ctx
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
+		return fmt.Errorf("sessions have one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+	}
+	in := ctx.Inputs[0]
+	out, set, err := o.config.build(in, ctx.Key[0])
+	if err != nil {
+		return err
+	}
+	if o.keyer, err = batch.NewKeyer(in, ctx.Key[0]); err != nil {
+		return err
+	}
+	keys, err := in.Project(ctx.Key[0]...)
+	if err != nil {
+		return err
+	}
+	if o.zone, err = time.LoadLocation(o.config.Zone); err != nil {
+		return err
+	}
+	o.set, o.time, o.keys, o.out = set, in.Index(o.config.Time), frame.NewBuilder(keys), batch.NewBuilder(out)
+	if err := set.Bind(ctx, o.folders); err != nil {
+		return err
+	}
+	o.clock, err = trigger.New(ctx.Inputs, []string{o.config.Time}, ctx.Restored)
+	return err
+}
+
+// Process takes rows into their sessions.
+func (o *Operator) Process(_ int, b *batch.Batch) error {
+	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
+	o.table.Fill(o.slots)
+	for g, rows := range o.table.Rows(b) {
+		if err := o.group(b, o.table.Slots[g], rows); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// group takes in the rows of one key: first it is found which sessions they make,
+// then what is in them is merged and added.
+func (o *Operator) group(b *batch.Batch, slot state.Slot, rows []int32) error {
+	o.load(slot)
+	before := uint64(0)
+	if v, ok := o.ctx.State.Get(slot, next); ok {
+		before = binary.LittleEndian.Uint64(v)
+	}
+	number := before
+	o.taken, o.of = o.taken[:0], o.of[:0]
+	for _, row := range rows {
+		if b.Columns[o.time].Null(int(row)) {
+			if err := o.ctx.Refuse("it has no time, so it belongs to no session", b, int(row)); err != nil {
+				return err
+			}
+			continue
+		}
+		if why := o.set.Refuses(b.Columns, int(row)); why != "" {
+			if err := o.ctx.Refuse(why, b, int(row)); err != nil {
+				return err
+			}
+			continue
+		}
+		at := b.Columns[o.time].IntAt(int(row))
+		s := o.place(at, at+o.config.Gap)
+		if s == nil {
+			o.ctx.Meter.LateRecords.Add(1)
+			continue
+		}
+		if s.number == 0 {
+			number++
+			s.number = number
+		}
+		o.taken, o.of = append(o.taken, row), append(o.of, s)
+	}
+	if len(o.taken) == 0 {
+		return nil
+	}
+	if err := o.add(b, slot); err != nil {
+		return err
+	}
+	if number == before {
+		return nil
+	}
+	return o.ctx.State.Put(slot, next, binary.LittleEndian.AppendUint64(nil, number))
+}
+
+// place finds the session of a row, or makes it; sessions that it joins become one.
+// Nil: it is late.
+func (o *Operator) place(start, end int64) *session {
+	var found *session
+	for _, s := range o.all {
+		if s.into != nil || s.start > end || s.end < start {
+			continue
+		}
+		if found == nil {
+			found = s
+			continue
+		}
+		found.start, found.end = min(found.start, s.start), max(found.end, s.end)
+		s.into = found
+	}
+	if found == nil {
+		if end-1 <= o.clock.Passed() {
+			return nil
+		}
+		found = o.another()
+		found.start, found.end = start, end
+	}
+	found.start, found.end, found.touched = min(found.start, start), max(found.end, end), true
+	return found
+}
+
+// add merges sessions that have become one, adds the rows and stores what changed.
+func (o *Operator) add(b *batch.Batch, slot state.Slot) error {
+	r := &o.rows
+	r.Columns, r.Rows, r.Accs, r.Groups, r.Shelves = b.Columns, o.taken, r.Accs[:0], r.Groups[:0], nil
+	var kept *aggfunc.Kept
+	if o.set.Shelved() {
+		kept = &aggfunc.Kept{Backend: o.ctx.State, ID: shelves}
+		r.Shelves = kept
+	}
+	for _, s := range o.all {
+		s.group = uint32(len(r.Accs))
+		if len(s.acc) == 0 {
+			s.acc = slices.Grow(s.acc, o.set.Width())[:o.set.Width()]
+			clear(s.acc)
+		}
+		r.Accs = append(r.Accs, s.acc)
+		if kept != nil {
+			kept.Slots, kept.Prefix = append(kept.Slots, slot), append(kept.Prefix, binary.BigEndian.AppendUint64(nil, s.number))
+		}
+	}
+	for _, s := range o.all {
+		if s.into == nil {
+			continue
+		}
+		into := s.now()
+		if err := o.set.Merge(into.acc, s.acc, r.Shelves, into.group, r.Shelves, s.group); err != nil {
+			return err
+		}
+		if kept != nil {
+			kept.Clear(s.group)
+		}
+	}
+	for _, s := range o.of {
+		r.Groups = append(r.Groups, s.now().group)
+	}
+	if o.set.Folds() {
+		if _, err := aggfunc.Choose(o.set, r, b, o.ctx.Refuse); err != nil {
+			return err
+		}
+	}
+	if err := o.set.Add(r); err != nil {
+		return err
+	}
+	return o.store(slot)
+}
+
+// load finds the sessions of a key.
+func (o *Operator) load(slot state.Slot) {
+	o.all = o.all[:0]
+	o.cursor.Begin(o.ctx.State, slot, open, nil)
+	for k, v, ok := o.cursor.Next(); ok; k, v, ok = o.cursor.Next() {
+		s := o.another()
+		s.start = int64(binary.BigEndian.Uint64(k) ^ 1<<63)
+		s.stored, s.kept, s.end, s.number = s.start, true, int64(binary.LittleEndian.Uint64(v)), binary.LittleEndian.Uint64(v[8:])
+		s.acc = append(s.acc, v[headBytes:]...)
+	}
+}
+
+func startKey(start int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(start)^1<<63) }
+
+// store keeps the sessions that a row came into. One that goes on keeps the timer that it
+// has, and gets the next one when that fires: so a key has one, however many rows come.
+func (o *Operator) store(slot state.Slot) error {
+	s := o.ctx.State
+	for _, one := range o.all {
+		if one.kept && (one.into != nil || one.start != one.stored) {
+			s.DeleteEntry(slot, open, startKey(one.stored))
+		}
+	}
+	for _, one := range o.all {
+		if one.into != nil || !one.touched {
+			continue
+		}
+		o.entry = binary.LittleEndian.AppendUint64(o.entry[:0], uint64(one.end))
+		o.entry = binary.LittleEndian.AppendUint64(o.entry, one.number)
+		o.entry = append(o.entry, one.acc...)
+		if err := s.PutEntry(slot, open, startKey(one.start), o.entry); err != nil {
+			return fmt.Errorf("keep a session: %w", err)
+		}
+		if !one.kept {
+			s.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: one.end - 1})
+		}
+	}
+	return nil
+}
+
+// ended gives the sessions of a key that have ended.
+func (o *Operator) ended(slot state.Slot) error {
+	o.load(slot)
+	for _, s := range o.all {
+		if s.end-1 > o.clock.Passed() {
+			o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: s.end - 1})
+			continue
+		}
+		if err := o.write(slot, s); err != nil {
+			return err
+		}
+		o.ctx.State.DeleteEntry(slot, open, startKey(s.start))
+	}
+	return nil
+}
+
+func (o *Operator) write(slot state.Slot, s *session) error {
+	encoded, _ := o.ctx.State.Key(slot)
+	o.keys.Reset()
+	if err := key.Decode(encoded, o.keys); err != nil {
+		return fmt.Errorf("read the key of a session: %w", err)
+	}
+	columns := o.keys.Columns()[o.config.Hidden:]
+	for i := range columns {
+		o.out.Column(i).AppendFrom(&columns[i], 0)
+	}
+	var kept *aggfunc.Kept
+	var from aggfunc.Shelves
+	if o.set.Shelved() {
+		kept = &aggfunc.Kept{Backend: o.ctx.State, ID: shelves, Slots: []state.Slot{slot}, Prefix: [][]byte{binary.BigEndian.AppendUint64(nil, s.number)}}
+		from = kept
+	}
+	if err := o.set.Write(s.acc, from, 0, o.out, len(columns)); err != nil {
+		return err
+	}
+	n := len(columns) + len(o.set.Results)
+	o.out.Column(n).AppendInt64(assigner.OnTheWall(s.start, o.zone))
+	o.out.Column(n + 1).AppendInt64(assigner.OnTheWall(s.end, o.zone))
+	o.out.Column(n + 2).AppendInt64(s.end - trigger.Millisecond)
+	o.out.EndRow(batch.NoTime)
+	if kept != nil {
+		kept.Clear(0)
+	}
+	if o.out.Len() >= maxRows {
+		return o.flush()
+	}
+	return nil
+}
+
+// maxRows is where output is cut.
+const maxRows = 4096
+
+func (o *Operator) flush() error {
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// Watermark passes on, after the sessions that it ends.
+func (o *Operator) Watermark(input int, w element.Watermark) error {
+	return o.clock.Advance(o.ctx, input, w, o.ended, o.flush)
+}
+
+// Timers has nothing to fire.
+func (o *Operator) Timers(int64) error { return nil }
+
+// Barrier freezes the sessions.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	return o.clock.Snapshot(o.ctx), nil
+}
+
+// EndOfInput has nothing left: the last watermark ended all sessions.
+func (o *Operator) EndOfInput(int) error { return nil }
+
+// Close ends functions of modules.
+func (o *Operator) Close() error {
+	if o.folders == nil {
+		return nil
+	}
+	return o.folders.Close()
+}

@@ -1,0 +1,115 @@
+package windowagg
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Kind is the operator's name in job graphs.
+const Kind = "window"
+
+// Config is the operator's part of a job graph. Spans are in microseconds.
+type Config struct {
+	Window string `json:"window"`         // a kind of the operator windows
+	Time   string `json:"time,omitempty"` // the column; empty: the event time of the row
+	Size   int64  `json:"size"`
+	Slide  int64  `json:"slide,omitempty"`
+	Offset int64  `json:"offset,omitempty"`
+	// Zone is where days begin, for a time that is an instant.
+	Zone  string         `json:"zone,omitempty"`
+	Calls []aggfunc.Call `json:"calls"`
+	// As are the names of start, end and last millisecond; an empty one is left out.
+	As [3]string `json:"as"`
+	// Instants: start and end are instants too, not times on the wall.
+	Instants bool `json:"instants,omitempty"`
+	// Hidden are key columns that are no part of the output.
+	Hidden int `json:"hidden,omitempty"`
+	// Clock: rows belong to the time at which they come, and windows end by the clock.
+	Clock bool `json:"clock,omitempty"`
+	// Late gives rows that come too late out at a second output.
+	Late bool `json:"late,omitempty"`
+}
+
+// Plan checks a configuration against the input and infers the output.
+func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(inputs) != 1 || len(key) == 0 || inputs[0].Changelog {
+		return native.Plan{}, native.Refuse("", "a window has one input, whose rows stay, and a key")
+	}
+	out, set, _, err := c.build(inputs[0].Schema, key)
+	if err != nil {
+		return native.Plan{}, err
+	}
+	shape := fmt.Sprintf("%s %d %d %d;", c.Window, c.Size, c.Slide, c.Offset)
+	for _, call := range c.Calls {
+		shape += fmt.Sprintf("%s(%s %s) %s;", call.Fn, call.Column, call.Filter, call.Type.Plain())
+	}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, State: []jobgraph.State{{
+		Name: "slices", Kind: "aggregating", Form: jobgraph.InPanes, Width: set.Width(), Codec: "sql accumulators", Value: shape,
+	}}}
+	if c.Late {
+		p.Side = []native.Side{{Name: "late", Schema: inputs[0].Schema}}
+	}
+	return p, nil
+}
+
+// Fits tells whether the operator can keep such aggregates: those of a fixed width
+// over rows that are never taken back.
+func Fits(calls []aggfunc.Call, in *schema.Schema) bool {
+	set, err := aggfunc.New(calls, in, false)
+	return err == nil && !set.Shelved() && set.Width() <= state.MaxPaneWidth
+}
+
+func (c *Config) build(in *schema.Schema, key []string) (out *schema.Schema, set *aggfunc.Set, at int, err error) {
+	at = -1
+	stamp := schema.Timestamp
+	if c.Time != "" {
+		if at = in.Index(c.Time); at < 0 {
+			return nil, nil, 0, native.Refuse("", "there is no column %q", c.Time)
+		}
+		if stamp = in.Fields[at].Type.Kind; stamp != schema.Timestamp && stamp != schema.DateTime {
+			return nil, nil, 0, native.Refuse("", "column %s is %s, and windows want a time", c.Time, in.Fields[at].Type)
+		}
+	}
+	if err := assigner.Check(c.Window, c.Size, c.Slide); err != nil {
+		return nil, nil, 0, err
+	}
+	if set, err = aggfunc.New(c.Calls, in, false); err != nil {
+		return nil, nil, 0, native.Refuse("", "%v", err)
+	}
+	if !Fits(c.Calls, in) {
+		return nil, nil, 0, native.Refuse("", "a window keeps aggregates of a fixed width alone")
+	}
+	var fields []schema.Field
+	for _, k := range key[c.Hidden:] {
+		i := in.Index(k)
+		if i < 0 {
+			return nil, nil, 0, native.Refuse("", "there is no column %q", k)
+		}
+		fields = append(fields, in.Fields[i])
+	}
+	fields = append(fields, set.Results...)
+	for i, name := range c.As {
+		t := schema.Of(schema.DateTime)
+		if i == 2 || c.Instants {
+			t.Kind = stamp
+		}
+		if name != "" {
+			fields = append(fields, schema.Field{Name: name, Type: t})
+		}
+	}
+	if out, err = schema.New(fields...); err != nil {
+		return nil, nil, 0, native.Refuse("", "the result has %v", err)
+	}
+	return out, set, at, nil
+}

@@ -1,0 +1,443 @@
+// Package windowagg is the native operator that aggregates by key over windows of event
+// time. It keeps accumulators by slice of time, of which windows are made when they
+// end: a row is taken in once, however many windows it is in. It must not know SQL.
+package windowagg
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// Operator aggregates over windows.
+type Operator struct {
+	ctx     *operator.Context
+	config  Config
+	time    int // the column; -1: the event time of the row
+	keyer   *batch.Keyer
+	set     *aggfunc.Set
+	frames  *frames
+	placing *placing
+	clock   *trigger.Watermark
+	panes   state.Panes
+	memory  *state.PaneMemory
+
+	now int64 // of the batch, if windows go by the clock
+
+	// Of the batch at hand, by row that is meant.
+	slices []int64
+	rows   []state.Row
+	taken  aggfunc.Rows
+
+	starts  []int64
+	keyRows *frame.Builder
+	merged  merged
+	running running
+	out     *batch.Builder
+}
+
+// New makes the operator.
+func New() *Operator { return &Operator{} }
+
+// Open binds the configuration to the input.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx = ctx
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
+		return fmt.Errorf("a window has one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+	}
+	in := ctx.Inputs[0]
+	out, set, at, err := o.config.build(in, ctx.Key[0])
+	if err != nil {
+		return err
+	}
+	o.set, o.time, o.out = set, at, batch.NewBuilder(out)
+	if o.frames, err = newFrames(&o.config, at < 0 || in.Fields[at].Type.Kind == schema.Timestamp); err != nil {
+		return err
+	}
+	o.placing = newPlacing(o.frames)
+	if o.keyer, err = batch.NewKeyer(in, ctx.Key[0]); err != nil {
+		return err
+	}
+	keys, err := in.Project(ctx.Key[0]...)
+	if err != nil {
+		return fmt.Errorf("key columns: %w", err)
+	}
+	o.keyRows = frame.NewBuilder(keys)
+	if o.clock, err = trigger.NewWatermark(1, ctx.Restored); err != nil {
+		return err
+	}
+	if o.panes, err = state.PanesOf(ctx.State, 0); err != nil {
+		return err
+	}
+	o.memory = o.panes.Memory()
+	o.running.set, o.running.memory = set, o.memory
+	return nil
+}
+
+// Process takes rows into the slices of their times.
+func (o *Operator) Process(_ int, b *batch.Batch) error {
+	b, err := o.placed(b)
+	if err != nil {
+		return err
+	}
+	all := b.Len()
+	if b, err = o.keyer.EncodeFitting(b, o.ctx.Refuse); err != nil {
+		return err
+	}
+	defer b.Release()
+	if b.Len() == 0 {
+		return nil
+	}
+	if b.Len() != all { // the slices of those that are left
+		o.slices = o.slices[:0]
+		for i := range b.Len() {
+			slice, _ := o.placing.place(o.at(b, b.Row(i)), o.clock.Passed())
+			o.slices = append(o.slices, slice)
+		}
+	}
+	o.rows = o.panes.Rows(o.slices, state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.rows[:0])
+	if o.running.to > o.running.from {
+		for _, slice := range o.slices {
+			if slice < o.running.to {
+				o.running.reset()
+				break
+			}
+		}
+	}
+	if o.set.RowsAlone() {
+		for _, row := range o.rows {
+			aggfunc.Bump(o.memory.Value(row))
+		}
+		return nil
+	}
+	r := &o.taken
+	r.Columns, r.Accs, r.Rows = b.Columns, r.Accs[:0], r.Rows[:0]
+	for i, row := range o.rows {
+		r.Accs = append(r.Accs, o.memory.Value(row))
+		r.Rows = append(r.Rows, int32(b.Row(i)))
+	}
+	for len(r.Groups) < len(o.rows) { // each row has an accumulator of its own
+		r.Groups = append(r.Groups, uint32(len(r.Groups)))
+	}
+	r.Groups = r.Groups[:len(o.rows)]
+	return o.set.Add(r)
+}
+
+func (o *Operator) at(b *batch.Batch, row int) int64 {
+	switch {
+	case o.config.Clock:
+		return o.now
+	case o.time < 0:
+		return b.Time(row)
+	}
+	return b.Columns[o.time].IntAt(row)
+}
+
+// placed finds the slices of rows and leaves those that belong to an open window. It takes b over.
+func (o *Operator) placed(b *batch.Batch) (*batch.Batch, error) {
+	passed := o.clock.Passed()
+	if o.config.Clock {
+		o.now = max(o.now, o.ctx.Clock(), passed+1) // a clock that is put back makes nothing late
+	}
+	o.slices = o.slices[:0]
+	n := b.Len()
+	kept := 0
+	if o.time >= 0 && b.Columns[o.time].Validity == nil && b.Sel == nil {
+		p := o.placing
+		for _, at := range b.Columns[o.time].Int64s() {
+			if at < p.from || at >= p.to {
+				p.place(at, passed)
+			}
+			if p.state == open {
+				kept++
+			}
+			o.slices = append(o.slices, p.slice)
+		}
+		if kept == n {
+			return b, nil
+		}
+	}
+	return o.choose(b, passed)
+}
+
+// choose goes by each row and leaves out those without a time, the late ones and those between windows.
+func (o *Operator) choose(b *batch.Batch, passed int64) (*batch.Batch, error) {
+	o.slices = o.slices[:0]
+	chosen, tardy := make([]int32, 0, b.Len()), []int32(nil)
+	for i := range b.Len() {
+		row := b.Row(i)
+		at := o.at(b, row)
+		if o.time >= 0 && b.Columns[o.time].Null(row) || o.time < 0 && at == batch.NoTime {
+			if err := o.ctx.Refuse("it has no time, so it belongs to no window", b, row); err != nil {
+				b.Release()
+				return nil, err
+			}
+			continue
+		}
+		switch slice, state := o.placing.place(at, passed); state {
+		case open:
+			chosen, o.slices = append(chosen, int32(row)), append(o.slices, slice)
+		case late:
+			tardy = append(tardy, int32(row))
+		}
+	}
+	if len(chosen) == b.Len() {
+		return b, nil
+	}
+	o.ctx.Meter.LateRecords.Add(uint64(len(tardy)))
+	if o.config.Late && len(tardy) > 0 {
+		side := b.Retain().View()
+		copy(side.Select(len(tardy)), tardy)
+		if err := o.ctx.Output.Emit(1, side); err != nil {
+			b.Release()
+			return nil, err
+		}
+	}
+	v := b.View()
+	copy(v.Select(len(chosen)), chosen)
+	return v, nil
+}
+
+// Watermark closes the windows that have ended.
+func (o *Operator) Watermark(input int, w element.Watermark) error {
+	before := o.clock.Passed()
+	merged, moved := o.clock.Merge(input, w)
+	if !moved {
+		return nil
+	}
+	if o.config.Clock && merged.Time != element.MaxTime {
+		return o.ctx.Output.Watermark(merged)
+	}
+	o.clock.Pass(merged.Time)
+	o.placing.forget()
+	if err := o.close(before, o.clock.Passed()); err != nil {
+		return err
+	}
+	return o.ctx.Output.Watermark(merged)
+}
+
+// close gives the results of windows that end between two watermarks, the earliest first.
+func (o *Operator) close(before, now int64) error {
+	from := int64(math.MinInt64)
+	end := int64(math.MinInt64)
+	for {
+		o.starts = o.panes.Starts(from, math.MaxInt64, o.starts[:0])
+		if len(o.starts) == 0 {
+			break
+		}
+		end = max(end, o.frames.firstEnd(o.starts[0]))
+		for o.frames.due(end) <= before {
+			end = o.frames.next(end)
+		}
+		if o.frames.due(end) > now {
+			break
+		}
+		if err := o.fire(end); err != nil {
+			return err
+		}
+		from, end = o.frames.needed(end), o.frames.next(end)
+		if o.running.to > o.running.from {
+			if err := o.running.leave(from, o.starts, o.scan); err != nil {
+				return err
+			}
+		}
+		o.panes.Drop(from)
+	}
+	return o.flush()
+}
+
+// fire gives the result of one window.
+func (o *Operator) fire(end int64) error {
+	start := o.frames.start(end)
+	last := len(o.starts)
+	for last > 0 && o.starts[last-1] >= end {
+		last--
+	}
+	first := 0
+	for first < last && o.starts[first] < start {
+		first++
+	}
+	parts := o.starts[first:last]
+	if len(parts) == 1 {
+		return o.panes.Scan(parts, func(_ int64, rows []state.Row, _ []uint32) error {
+			for _, r := range rows {
+				if err := o.write(o.memory.Key(r), o.memory.Value(r), end); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	if o.set.Additive() {
+		if err := o.running.give(start, end, parts, o.scan); err != nil {
+			return err
+		}
+		for i := range o.running.keys {
+			if acc := o.running.acc(i); aggfunc.Count(acc) > 0 {
+				if err := o.write(o.running.key(i), acc, end); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+	m := &o.merged
+	m.reset(o.set.Width())
+	err := o.panes.Scan(parts, func(_ int64, rows []state.Row, keys []uint32) error {
+		for i, r := range rows {
+			acc, first := m.of(keys[i], r)
+			if first {
+				copy(acc, o.memory.Value(r))
+				continue
+			}
+			if err := o.set.Merge(acc, o.memory.Value(r), nil, 0, nil, 0); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for i, r := range m.rows {
+		if err := o.write(o.memory.Key(r), m.acc(i), end); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// scan visits the rows of slices, the keys apart.
+func (o *Operator) scan(slices []int64, visit func([]state.Row)) error {
+	if len(slices) == 0 {
+		return nil
+	}
+	return o.panes.Scan(slices, func(_ int64, rows []state.Row, _ []uint32) error {
+		visit(rows)
+		return nil
+	})
+}
+
+// merged is the accumulators of a window of several slices, by the number of the key.
+type merged struct {
+	width int
+	rows  []state.Row // one of each key
+	accs  []byte
+}
+
+func (m *merged) reset(width int) { m.width, m.rows, m.accs = width, m.rows[:0], m.accs[:0] }
+
+func (m *merged) acc(i int) []byte { return m.accs[i*m.width : (i+1)*m.width] }
+
+func (m *merged) of(number uint32, r state.Row) (acc []byte, first bool) {
+	if int(number) == len(m.rows) {
+		m.rows = append(m.rows, r)
+		if need := len(m.rows) * m.width; need <= cap(m.accs) {
+			m.accs = m.accs[:need]
+		} else {
+			m.accs = append(m.accs, make([]byte, m.width)...)
+		}
+		first = true
+	}
+	return m.acc(int(number)), first
+}
+
+// maxRows is where output is cut.
+const maxRows = 4096
+
+func (o *Operator) write(encoded, acc []byte, end int64) error {
+	o.keyRows.Reset()
+	if err := key.Decode(encoded, o.keyRows); err != nil {
+		return fmt.Errorf("read the key of a window: %w", err)
+	}
+	columns := o.keyRows.Columns()[o.config.Hidden:]
+	for i := range columns {
+		o.out.Column(i).AppendFrom(&columns[i], 0)
+	}
+	if err := o.set.Write(acc, nil, 0, o.out, len(columns)); err != nil {
+		return err
+	}
+	at := len(columns) + len(o.set.Results)
+	for i, name := range o.config.As {
+		if name == "" {
+			continue
+		}
+		v := o.frames.last(end)
+		switch {
+		case i == 2:
+		case i == 1:
+			v = end
+		default:
+			v = o.frames.start(end)
+		}
+		if i < 2 && o.config.Instants {
+			v = o.frames.instant(v)
+		}
+		o.out.Column(at).AppendInt64(v)
+		at++
+	}
+	o.out.EndRow(o.frames.last(end))
+	if o.out.Len() >= maxRows {
+		return o.flush()
+	}
+	return nil
+}
+
+func (o *Operator) flush() error {
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// Alarm is when the next window that goes by the clock ends.
+func (o *Operator) Alarm() (int64, bool) {
+	if !o.config.Clock {
+		return 0, false
+	}
+	o.starts = o.panes.Starts(math.MinInt64, math.MaxInt64, o.starts[:0])
+	if len(o.starts) == 0 {
+		return 0, false
+	}
+	end := o.frames.firstEnd(o.starts[0])
+	for o.frames.due(end) <= o.clock.Passed() {
+		end = o.frames.next(end)
+	}
+	return o.frames.due(end), true
+}
+
+// Timers closes windows that go by the clock.
+func (o *Operator) Timers(clockMicros int64) error {
+	if !o.config.Clock {
+		return nil
+	}
+	before := o.clock.Passed()
+	if clockMicros <= before {
+		return nil
+	}
+	o.clock.Pass(clockMicros)
+	o.placing.forget()
+	return o.close(before, clockMicros)
+}
+
+// Barrier keeps the slices, and the watermark that windows were closed by.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	return operator.Snapshot{Keyed: o.ctx.State.Freeze(), Items: []snapshot.Item{o.clock.Item(o.ctx.Task)}}, nil
+}
+
+// EndOfInput has nothing left: the last watermark has closed all.
+func (o *Operator) EndOfInput(int) error { return nil }
+
+// Close frees nothing.
+func (o *Operator) Close() error { return nil }

@@ -1,0 +1,82 @@
+// Package frontend reads pipelines, however they are written: as a pipeline file or in
+// SQL. It must not know what a pipeline needs to run.
+package frontend
+
+import (
+	"bytes"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+)
+
+// Topics are the tables that SQL has without CREATE TABLE; nil: there are none.
+type Topics = sqlfile.Topics
+
+// statement begins a text of SQL, behind blanks and comments. No field of a pipeline
+// file does.
+var statement = regexp.MustCompile(`(?is)^(\s|--[^\n]*\n|/\*.*?\*/)*(CREATE|SET|INSERT|SELECT|WITH|VALUES|EXECUTE|BEGIN|EXPLAIN|USE|DROP|ALTER|SHOW|DESCRIBE)\s`)
+
+// IsSQL tells whether a text is SQL.
+func IsSQL(text []byte) bool {
+	return statement.Match(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")))
+}
+
+// Parse reads a pipeline. Either there is a file or there are problems.
+func Parse(text []byte, topics Topics) (*pipelinefile.File, []pipelinefile.Problem) {
+	if !IsSQL(text) {
+		return pipelinefile.Parse(text)
+	}
+	script, problems := sqlfile.Parse("", plain(text), topics)
+	if len(problems) > 0 {
+		return nil, problems
+	}
+	begin := pipelinefile.Pos{Line: 1, Column: 1}
+	switch {
+	case script.Result != nil:
+		return nil, []pipelinefile.Problem{{Pos: begin, Message: "the rows of a SELECT go nowhere in a pipeline", Hint: "write INSERT INTO a table, or run the query by weir sql"}}
+	case script.File.Name.Value == "":
+		return nil, []pipelinefile.Problem{{Pos: begin, Message: "the pipeline has no name", Hint: "add SET 'pipeline.name' = '…';"}}
+	}
+	return script.File, nil
+}
+
+// ParseOnce reads a pipeline that runs over input that ends. The rows of a SELECT go to
+// the standard output, as JSON.
+func ParseOnce(text []byte) (*pipelinefile.File, []pipelinefile.Problem) {
+	if !IsSQL(text) {
+		return pipelinefile.Parse(text)
+	}
+	script, problems := sqlfile.ParseOnce("", plain(text), nil)
+	if len(problems) > 0 {
+		return nil, problems
+	}
+	for i := range script.File.Sinks {
+		if s := &script.File.Sinks[i]; s.Connector.Value == connectors.Result {
+			s.Connector.Value, s.File.Value, s.Format.Value, s.Guarantee.Value = "", "-", "json", string(connector.AtLeastOnce)
+			s.Parallelism = 1
+		}
+	}
+	return script.File, nil
+}
+
+func plain(text []byte) string { return string(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))) }
+
+// NameOf is the name of a pipeline that has that of its file.
+func NameOf(path string) string {
+	base := filepath.Base(path)
+	return strings.TrimSuffix(base, filepath.Ext(base))
+}
+
+// Named gives a text of SQL that says nothing of its name the name of its file. It
+// stands behind the text, so that places in it stay what they are.
+func Named(text []byte, name string) []byte {
+	if !IsSQL(text) || bytes.Contains(text, []byte("'pipeline.name'")) {
+		return text
+	}
+	return append(append(bytes.Clone(text), "\n;\nSET 'pipeline.name' = '"...), name+"';\n"...)
+}

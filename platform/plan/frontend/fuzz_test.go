@@ -1,0 +1,54 @@
+package frontend
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Whatever a text is, it gives a file or problems, and those are in the text.
+func FuzzParse(f *testing.F) {
+	cases, err := filepath.Glob("../sqlfile/testdata/cases/*/*.case")
+	if err != nil || len(cases) == 0 {
+		f.Fatal(cases, err)
+	}
+	for _, name := range cases {
+		f.Add(scriptOf(f, name))
+	}
+	f.Add([]byte("pipeline: clicks\nsources:\n  clicks: {topic: clicks}"))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		file, problems := Parse(text, nil)
+		once, problemsOnce := ParseOnce(text)
+		if file == nil && len(problems) == 0 || once == nil && len(problemsOnce) == 0 {
+			t.Fatalf("%q: neither a file nor a problem", text)
+		}
+		for _, p := range problems {
+			if lines := strings.Count(string(text), "\n") + 1; p.Message == "" || p.Pos.Line < 0 || p.Pos.Line > lines+1 {
+				t.Fatalf("%q: the problem %+v of %d lines", text, p, lines)
+			}
+		}
+	})
+}
+
+// scriptOf is the query of a case of sqlfile's, behind the tables that it reads.
+func scriptOf(f *testing.F, name string) (script []byte) {
+	f.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil {
+		f.Fatal(err)
+	}
+	head, query, _ := strings.Cut(string(text), "\n== sql\n")
+	query, _, _ = strings.Cut(query, "\n== ")
+	if _, tables, ok := strings.Cut(head, "\ntables: "); ok {
+		tables, _, _ = strings.Cut(tables, "\n")
+		for table := range strings.SplitSeq(tables, ", ") {
+			create, err := os.ReadFile(filepath.Join(filepath.Dir(name), "..", "tables", table+".sql"))
+			if err != nil {
+				f.Fatal(err)
+			}
+			script = append(script, create...)
+		}
+	}
+	return append(script, query...)
+}

@@ -1,0 +1,122 @@
+package frontend
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+)
+
+// Tables gives the statement that makes a table or a view which lasts; empty: there is none.
+type Tables func(name string) string
+
+// Completed puts behind a text of SQL the tables and views that last and that it uses, as
+// they are now. From then on it means the same, whatever becomes of them. Places in the text
+// stay what they are.
+func Completed(text []byte, tables Tables) []byte {
+	statements, errs := syntax.Parse(string(text)) // with its mark of the byte order, if it has one
+	if len(errs) > 0 {
+		return text // which are told by whoever reads it
+	}
+	known := map[string]bool{}
+	for _, s := range statements {
+		known[made(s)] = true
+	}
+	var found []string
+	for len(statements) > 0 {
+		s := statements[0]
+		statements = statements[1:]
+		for _, name := range syntax.Reads(s) {
+			if known[name] {
+				continue
+			}
+			known[name] = true
+			if statement := tables(name); statement != "" {
+				more, _ := syntax.Parse(statement) // it was read when it was made
+				statements, found = append(statements, more...), append(found, statement)
+			}
+		}
+	}
+	if len(found) == 0 {
+		return text
+	}
+	return fmt.Appendf(bytes.Clone(text), "\n;\n%s\n%s;\n", copied, strings.Join(found, ";\n"))
+}
+
+// copied begins what a text was completed with.
+const copied = "-- Copies of tables that last:"
+
+// made is the name of what a statement makes.
+func made(s syntax.Statement) string {
+	switch s := s.(type) {
+	case *syntax.CreateTable:
+		return s.Name[len(s.Name)-1].Text
+	case *syntax.CreateView:
+		return s.Name[len(s.Name)-1].Text
+	}
+	return ""
+}
+
+// heading is how a statement begins that makes a table which lasts.
+var heading = regexp.MustCompile("^CREATE (TABLE|VIEW) `([^`]*)`")
+
+// Placed gives problems that lie behind a text, in what it was completed with, the name of
+// the table that they are about.
+func Placed(text, completed []byte, problems []pipelinefile.Problem) []pipelinefile.Problem {
+	if len(text) == len(completed) {
+		return problems
+	}
+	own := bytes.Count(text, []byte("\n")) + 1
+	lines := strings.Split(string(completed), "\n")
+	for i := range problems {
+		p := &problems[i]
+		if p.Pos.Line <= own {
+			continue
+		}
+		for at := min(p.Pos.Line, len(lines)); at > own; at-- {
+			if m := heading.FindStringSubmatch(lines[at-1]); m != nil {
+				p.Message = fmt.Sprintf("%s %s, which lasts: %s", strings.ToLower(m[1]), m[2], p.Message)
+				break
+			}
+		}
+		p.Pos = pipelinefile.Pos{Line: 1, Column: 1}
+	}
+	return problems
+}
+
+// Lasting tells whether a text does nothing but make, change and drop tables and views that
+// last. before is what stands before it, whose tables are its own.
+func Lasting(before, text string) bool {
+	own := map[string]bool{}
+	earlier, _ := syntax.Parse(before)
+	for _, s := range earlier {
+		own[made(s)] = true
+	}
+	statements, errs := syntax.Parse(text)
+	for _, s := range statements {
+		switch s := s.(type) {
+		case *syntax.CreateTable:
+			if s.Temporary || s.Query != nil {
+				return false
+			}
+		case *syntax.CreateView:
+			if s.Temporary || s.Materialized {
+				return false
+			}
+		case *syntax.Alter:
+			if own[s.Name[len(s.Name)-1].Text] {
+				return false
+			}
+		case *syntax.Drop:
+			if s.What == "FUNCTION" || s.Temporary || own[s.Name[len(s.Name)-1].Text] {
+				return false
+			}
+		default:
+			return false
+		}
+	}
+	return len(errs) == 0 && len(statements) > 0
+}

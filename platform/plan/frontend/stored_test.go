@@ -1,0 +1,67 @@
+package frontend
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"testing"
+
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+)
+
+// Whatever a front can make of a text comes back from the store as it was.
+func TestAStoredPlanIsThatOfItsText(t *testing.T) {
+	var paths []string
+	for _, pattern := range []string{"../planner/testdata/*.yaml", "../../../examples/*/*.yaml", "../../../examples/*/*.sql", "../../../examples/*/*/*.sql"} {
+		found, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		paths = append(paths, found...)
+	}
+	read := 0
+	for _, path := range paths {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f, problems := Parse(Named(text, "p"), nil)
+		if len(problems) > 0 {
+			continue
+		}
+		read++
+		b, err := pipelinefile.Store(f)
+		if err != nil {
+			t.Fatalf("%s: %v", path, err)
+		}
+		back, err := pipelinefile.Stored(b)
+		if err != nil {
+			t.Fatalf("%s: %v", path, err)
+		}
+		if !reflect.DeepEqual(back, f) {
+			t.Errorf("%s:\n%+v\nis not\n%+v", path, back, f)
+		}
+	}
+	if read < 20 {
+		t.Errorf("only %d of %d texts were read", read, len(paths))
+	}
+}
+
+func TestAPlanThatCannotBeUsedIsNoPlan(t *testing.T) {
+	b, err := pipelinefile.Store(&pipelinefile.File{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range b {
+		b[i] ^= 1
+		if _, err := pipelinefile.Stored(b); err == nil {
+			t.Errorf("byte %d", i)
+		}
+		b[i] ^= 1
+	}
+	for n := range b {
+		if _, err := pipelinefile.Stored(b[:n]); err == nil {
+			t.Errorf("%d bytes", n)
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package frontend
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+)
+
+// Modules gives modules by the names that texts have for them.
+type Modules func(name string) (planner.Module, bool)
+
+// Typed writes into a text of SQL what it leaves out of its functions and their modules
+// know: what they take and give. From then on it means the same wherever it is read, also
+// where there are no modules. What no module knows stays as it is.
+func Typed(text []byte, modules Modules) []byte {
+	functions := untyped(text)
+	for i := len(functions) - 1; i >= 0; i-- { // places before the last stay what they are
+		f := functions[i]
+		module, name, _ := strings.Cut(f.As.Text, "#")
+		m, ok := modules(planner.ModuleName(module))
+		if !ok {
+			continue
+		}
+		switch of := m.Manifest.Function(name); {
+		case of == nil:
+		case f.Gives == nil:
+			text = slices.Insert(text, f.Name.To, []byte(planner.Declaration(of, f.Aggregate))...)
+		case of.Aggregate != nil:
+			text = slices.Insert(text, f.To, []byte(" WITH STATE")...)
+		}
+	}
+	return text
+}
+
+// LeavesOut tells whether there is something for Typed to write.
+func LeavesOut(text []byte) bool { return len(untyped(text)) > 0 }
+
+// untyped are the functions of a text that do not say what they give, and aggregates that do
+// not say whether they keep a state.
+func untyped(text []byte) []*syntax.CreateFunction {
+	if !IsSQL(text) || !bytes.Contains(bytes.ToUpper(text), []byte("FUNCTION")) {
+		return nil
+	}
+	if bytes.HasPrefix(text, []byte("\xef\xbb\xbf")) {
+		return nil // places in it would be others
+	}
+	var out []*syntax.CreateFunction
+	for _, f := range functionsOf(text) {
+		if f.Gives == nil && len(f.Columns) == 0 && len(f.Takes) == 0 || f.Aggregate && !f.State && f.Gives != nil {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+func functionsOf(text []byte) []*syntax.CreateFunction {
+	var out []*syntax.CreateFunction
+	statements, _ := syntax.Parse(plain(text))
+	for _, s := range statements {
+		if f, ok := s.(*syntax.CreateFunction); ok {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// ModulePaths lists the modules that a pipeline names by their files. They may have to be
+// there before the rest of it can be read.
+func ModulePaths(text []byte) []string {
+	if !IsSQL(text) {
+		f, problems := Parse(text, nil)
+		if len(problems) > 0 {
+			return nil
+		}
+		return f.ModulePaths()
+	}
+	var paths []string
+	for _, f := range functionsOf(text) {
+		module, _, _ := strings.Cut(f.As.Text, "#")
+		if pipelinefile.IsModuleFile(module) && !slices.Contains(paths, module) {
+			paths = append(paths, module)
+		}
+	}
+	return paths
+}

@@ -1,0 +1,180 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/platform/engine/operator/calc"
+	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/sqltype"
+)
+
+// A row that changes is taken back by its content. What gives another value each time it
+// is asked, like the clock or chance, would not find it again. So such rows are remembered;
+// or it is asked last, if what follows only wants the newest row of each key.
+
+const (
+	rememberedPrefix = "remembered." // begins the id of the operator that keeps such rows by their key
+	chosenPrefix     = "chosen."     // and that of the one which then applies their condition
+	beforePrefix     = "before."     // and that of what can be computed before the rows of a sink's key are together
+	lastPrefix       = "last."       // and that of what is computed then
+)
+
+// fickle tells whether an operator computes, over rows that change, what may be another
+// value the next time; chooses: its condition is such, and a row may stay that should go.
+func (n *node) fickle() (computes, chooses bool) {
+	c, ok := calcOf(n)
+	if !ok || len(n.outputs) == 0 || !n.outputs[0].changelog {
+		return false, false
+	}
+	for _, column := range c.Columns {
+		computes = computes || !column.Value.Pure()
+	}
+	chooses = c.Where != nil && !c.Where.Pure()
+	return computes || chooses, chooses
+}
+
+// asked gives a sink the rows of such an operator; of any other as they come.
+func (l *logical) asked(sink *node, from port) port {
+	computes, chooses := from.node.fickle()
+	if !computes || from.output > 0 {
+		return from
+	}
+	if sink.chosen.Mode == connector.Upsert && !chooses {
+		way, known := wayOf(from)
+		if known && subset(way, sink.chosen.Key) {
+			return from // what a row was before is not written
+		}
+		if out, ok := l.last(sink, from.node); ok {
+			return out
+		}
+	}
+	return port{node: l.remember(from.node)}
+}
+
+// last brings the rows of a sink's key together before it asks for values that differ each
+// time. The key cannot be of such values.
+func (l *logical) last(sink, n *node) (port, bool) {
+	if len(n.modules) > 0 {
+		return port{}, false // what is computed last is asked of the table of functions alone
+	}
+	c, _ := calcOf(n)
+	in := n.inputs[0]
+	rows := columns{in.node.outputs[in.output].schema}
+	before, after := calc.Config{Where: c.Where}, calc.Config{}
+	var key []string
+	read := map[string]bool{}
+	for i, column := range c.Columns {
+		if !column.Value.Pure() {
+			if slices.Contains(sink.chosen.Key, column.Name) {
+				return port{}, false
+			}
+			column.Value.Columns(func(name string) { read[name] = true })
+			after.Columns = append(after.Columns, column)
+			continue
+		}
+		name := fmt.Sprintf("c%d", i+1)
+		for rows.Index(name) >= 0 {
+			name += "_"
+		}
+		if slices.Contains(sink.chosen.Key, column.Name) {
+			key = append(key, name)
+		}
+		before.Columns = append(before.Columns, calc.Column{Name: name, Value: column.Value})
+		after.Columns = append(after.Columns, calc.Column{Name: column.Name, Value: expr.Column(name, column.Value.Type)})
+	}
+	for at, f := range rows.Fields {
+		if !read[f.Name] {
+			continue
+		}
+		column, err := rows.field(at)
+		if err != nil {
+			return port{}, false
+		}
+		before.Columns = append(before.Columns, calc.Column{Name: f.Name, Value: column})
+	}
+	n.replaced = true
+	errors := n.operator.Errors
+	from := l.beside(beforePrefix+sink.name, calc.Kind, before, nil, in, n.pos, errors)
+	from = l.beside(keyPrefix+sink.name, rank.Kind, rank.Config{First: 1, Last: 1, LastWins: true}, key, from, n.pos, errors)
+	return l.beside(lastPrefix+sink.name, calc.Kind, after, nil, from, n.pos, errors), true
+}
+
+// prune drops operators that others stand in for, unless somebody reads them yet.
+func (l *logical) prune() {
+	read := map[*node]bool{}
+	for _, n := range l.nodes {
+		for _, in := range n.inputs {
+			read[in.node] = true
+		}
+	}
+	l.nodes = slices.DeleteFunc(l.nodes, func(n *node) bool { return n.replaced && !read[n] })
+}
+
+// remember gives the rows of such an operator as they were when they came. What its
+// condition said is kept with them, and so is what tells them apart.
+func (l *logical) remember(n *node) *node {
+	if n.table != nil {
+		return n.table
+	}
+	c, _ := calcOf(n)
+	all := calc.Config{Columns: slices.Clone(c.Columns), Where: c.Where}
+	more := func(value *expr.Node) string {
+		name := "c"
+		for slices.ContainsFunc(all.Columns, func(of calc.Column) bool { return of.Name == name }) {
+			name += "_"
+		}
+		all.Columns = append(all.Columns, calc.Column{Name: name, Value: value})
+		return name
+	}
+	after := calc.Config{}
+	if _, chooses := n.fickle(); chooses {
+		after.Where, all.Where = expr.Column(more(c.Where), c.Where.Type), nil
+	}
+	key, known := l.apart(n.inputs[0], &all, more)
+	if !known || len(key) == 0 {
+		l.problem(n.pos, "compute it before the rows are counted or joined, or GROUP BY what tells the rows apart",
+			"a function that gives another value each time, such as the clock, is asked of rows that change, and nothing says which of them is which")
+		return n
+	}
+	if len(all.Columns) > len(c.Columns) {
+		whole := *n.operator // the file stays as it is written
+		whole.Kind.Value, whole.Config, whole.Relational = calc.Kind, encode(all), true
+		n.operator, n.inputs = &whole, nil
+		l.native(n)
+	}
+	n.table = l.beside(rememberedPrefix+n.name, changelognormalize.Kind, changelognormalize.Config{}, key, port{node: n}, n.pos, n.operator.Errors).node
+	if len(all.Columns) > len(c.Columns) {
+		for _, column := range c.Columns {
+			after.Columns = append(after.Columns, calc.Column{Name: column.Name, Value: expr.Column(column.Name, column.Value.Type)})
+		}
+		n.table = l.beside(chosenPrefix+n.name, calc.Kind, after, nil, port{node: n.table}, n.pos, n.operator.Errors).node
+	}
+	return n.table
+}
+
+// apart names the columns that tell the rows of an operator apart, as its input knows
+// them; those that it leaves out are added. Where there is one row, a constant does.
+func (*logical) apart(in port, c *calc.Config, more func(*expr.Node) string) (key []string, known bool) {
+	way, known := wayOf(in)
+	if known && len(way) == 0 {
+		return []string{more(expr.Literal(sqltype.Of(sqltype.Boolean), expr.Constant{Int: 1}))}, true
+	}
+	rows := columns{in.node.outputs[in.output].schema}
+	for _, name := range way {
+		at := slices.IndexFunc(c.Columns, func(of calc.Column) bool { return kept(of.Value) == name })
+		if at >= 0 {
+			key = append(key, c.Columns[at].Name)
+			continue
+		}
+		column, err := rows.field(rows.Index(name))
+		if err != nil {
+			return nil, false
+		}
+		key = append(key, more(column))
+	}
+	return key, known
+}

@@ -1,0 +1,156 @@
+package planner
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/engine/operator/aggregate"
+	"github.com/weirstream/weir/platform/engine/operator/calc"
+	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/project"
+	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// Where rows replace each other by a key, whoever takes them relies on two things: a
+// key has one row at a time, and its changes come in their order. What an operator gives
+// out has that by its own key; for any other key the operators here see to it.
+
+// beside places an operator between two parts of the file.
+func (l *logical) beside(id, kind string, config any, key []string, from port, pos pipelinefile.Pos, errors pipelinefile.Policy) port {
+	o := &pipelinefile.Operator{Name: text(id), Kind: text(kind), Config: encode(config), Relational: true, Errors: errors, Pos: pos}
+	for _, k := range key {
+		o.Key = append(o.Key, text(k))
+	}
+	n := &node{name: id, pos: pos, operator: o, parallelism: from.node.parallelism, letters: l.deadLetters(errors), inputs: []port{from}}
+	if width, ok := l.scale[id]; ok {
+		n.parallelism = width
+	}
+	l.nodes = append(l.nodes, n)
+	l.native(n)
+	n.steady()
+	n.done = true
+	return port{node: n}
+}
+
+func text(s string) pipelinefile.Text { return pipelinefile.Text{Value: s} }
+
+// tablePrefix begins the id of the operator that makes a table of a source's rows.
+const tablePrefix = "table."
+
+// table gives others the changes of a source whose rows replace each other, in full:
+// with what each row takes the place of.
+func (l *logical) table(n *node, key []string) {
+	table := l.beside(tablePrefix+n.name, changelognormalize.Kind, changelognormalize.Config{}, key, port{node: n}, n.pos, n.source.Errors)
+	if len(table.node.outputs) > 0 {
+		n.table = table.node
+	}
+}
+
+// keyPrefix begins the id of the operator that brings the changes of a sink's keys together.
+const keyPrefix = "key."
+
+// gather gives a sink rows that come in order by its key: as they come if they do, else
+// of the last row that holds by that key.
+func (l *logical) gather(n *node, from port) port {
+	key := n.chosen.Key
+	own, known := wayOf(from)
+	if len(key) == 0 { // rows are taken back in full, and have no key but their own
+		n.chosen.Key = own
+		return from
+	}
+	if known && subset(own, key) {
+		return from
+	}
+	c := rank.Config{First: 1, Last: 1, LastWins: true}
+	return l.beside(keyPrefix+n.name, rank.Kind, c, key, from, n.pos, "")
+}
+
+func subset(some, of []string) bool {
+	return !slices.ContainsFunc(some, func(s string) bool { return !slices.Contains(of, s) })
+}
+
+// wayOf gives the columns by which the rows of an output are told apart and of which all
+// changes come by one task, in their order; false if none are known.
+func wayOf(p port) ([]string, bool) {
+	n := p.node
+	if p.output > 0 || n.kind == "" || len(n.inputs) == 0 {
+		return nil, false
+	}
+	switch c := n.native.Config.(type) {
+	case aggregate.Config, changelognormalize.Config:
+		return n.key[0], true
+	case groupagg.Config:
+		if c.Hidden == len(n.key[0]) { // one row for all
+			return nil, true
+		}
+		return n.key[0], c.Hidden == 0
+	case rank.Config:
+		if c.Last == 1 {
+			return n.key[0], true
+		}
+		return append(slices.Clone(n.key[0]), c.Number), c.Number != ""
+	case calc.Config:
+		return renamed(n, func(column string) string {
+			i := slices.IndexFunc(c.Columns, func(to calc.Column) bool { return kept(to.Value) == column })
+			if i < 0 {
+				return ""
+			}
+			return c.Columns[i].Name
+		})
+	case project.Config:
+		return renamed(n, func(column string) string {
+			i := slices.IndexFunc(c.Columns, func(to project.Column) bool { return to.Column == column })
+			switch {
+			case len(c.Columns) == 0:
+				return column
+			case i < 0:
+				return ""
+			}
+			return orElse(c.Columns[i].As, column)
+		})
+	}
+	return nil, false
+}
+
+// kept is the column of which an expression keeps different values apart; empty: of none.
+func kept(n *expr.Node) string {
+	switch {
+	case n.Op == expr.OpColumn:
+		return n.Name
+	case n.Op != expr.OpCall || len(n.Args) == 0:
+		return ""
+	}
+	from, to := n.Args[0].Type, n.Type
+	wider := from.Kind == to.Kind && from.Precision <= to.Precision && from.Scale == to.Scale || from.Kind.Integer() && to.Kind.Integer() && from.Kind < to.Kind
+	if n.Name == "REQUIRED" || n.Name == "CAST" && wider {
+		return kept(n.Args[0])
+	}
+	return ""
+}
+
+// renamed is the way of the input under the names of the output.
+func renamed(n *node, name func(column string) string) ([]string, bool) {
+	in := n.inputs[0]
+	own, known := wayOf(in)
+	if !known || in.node.parallelism != n.parallelism {
+		return nil, false
+	}
+	var out []string
+	for _, column := range own {
+		to := name(column)
+		if to == "" {
+			return nil, false
+		}
+		out = append(out, to)
+	}
+	return out, true
+}
+
+// scattered tells whether a sink's rows have to be brought together by its key: those
+// of an input that never takes one back come from anywhere.
+func (n *node) scattered() bool {
+	return n.chosen.Mode == connector.Upsert && n.parallelism > 1 && !n.inputs[0].node.outputs[n.inputs[0].output].changelog
+}

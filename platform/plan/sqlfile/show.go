@@ -1,0 +1,168 @@
+package sqlfile
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// Answer is a table that is ready to be shown.
+type Answer struct {
+	Columns []string
+	Rows    [][]string
+}
+
+// look answers SHOW and DESCRIBE.
+func (r *reader) look(s *syntax.Look) *syntax.Error {
+	if err := r.answer(s); err != nil || s.Like == "" {
+		return err
+	}
+	a := r.script.Answer
+	a.Rows = slices.DeleteFunc(a.Rows, func(row []string) bool { return fits(row[0], s.Like) == s.Not })
+	return nil
+}
+
+// fits tells whether a name is of a pattern with % and _, in letters of either case.
+func fits(name, pattern string) bool {
+	p := strings.NewReplacer("%", ".*", "_", ".").Replace(regexp.QuoteMeta(pattern))
+	ok, err := regexp.MatchString("(?i)^"+p+"$", name)
+	return ok && err == nil
+}
+
+func (r *reader) answer(s *syntax.Look) *syntax.Error {
+	if r.script.Answer != nil || len(r.outputs) > 0 {
+		return refuse(s, "ask one after the other", "there are two questions")
+	}
+	switch s.What {
+	case "CATALOGS", "CURRENT CATALOG", "DATABASES", "CURRENT DATABASE":
+		only := strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(s.What, "CURRENT "), "S"))
+		r.script.Answer = &Answer{Columns: []string{only}, Rows: [][]string{{"default_" + only}}} // see USE
+		return nil
+	case "TABLES", "VIEWS":
+		var names []string
+		if s.What == "TABLES" {
+			names = r.Names()
+		} else if listed, ok := r.topics.(Listed); ok {
+			names = listed.Views()
+		}
+		for name := range r.views {
+			names = append(names, name)
+		}
+		slices.Sort(names)
+		r.script.Answer = &Answer{Columns: []string{strings.ToLower(strings.TrimSuffix(s.What, "S"))}}
+		for _, name := range slices.Compact(names) {
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name})
+		}
+		return nil
+	case "FUNCTIONS":
+		r.script.Answer = &Answer{Columns: []string{"function", "arguments", "what it gives", "example"}}
+		for _, f := range expr.Functions() {
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{f.Name, f.Args, f.Doc, f.Example + " = " + f.Answer})
+		}
+		for _, name := range slices.Sorted(maps.Keys(aggfunc.Functions)) {
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, "value", aggfunc.Functions[name].Doc, "an aggregate"})
+		}
+		for _, name := range slices.Sorted(maps.Keys(r.functions)) {
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, "", "What its module says.", ""})
+		}
+		return nil
+	case "USER FUNCTIONS":
+		r.script.Answer = &Answer{Columns: []string{"function"}}
+		for _, name := range slices.Sorted(maps.Keys(r.functions)) {
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{r.functions[name].Name})
+		}
+		return nil
+	case "SETTINGS":
+		r.script.Answer = &Answer{Columns: []string{"option", "what it takes"}}
+		for _, name := range slices.Sorted(maps.Keys(settings)) {
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, settings[name](&options{}, "")})
+		}
+		return nil
+	}
+	return r.describe(s)
+}
+
+func (r *reader) describe(s *syntax.Look) *syntax.Error {
+	name := s.Name[len(s.Name)-1]
+	if v := r.views[name.Text]; v != nil && s.What == "CREATE" {
+		r.script.Answer = &Answer{Columns: []string{"statement"}, Rows: [][]string{{v.String() + ";"}}}
+		return nil
+	}
+	if v := r.views[name.Text]; v != nil {
+		rows, err := r.query(v.Query)
+		if err != nil {
+			return err
+		}
+		r.script.Answer = &Answer{Columns: []string{"column", "type"}}
+		for i, c := range rows.Visible() {
+			if i < len(v.Columns) {
+				c.Name = v.Columns[i].Text
+			}
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{c.Name, c.Type.String()})
+		}
+		return nil
+	}
+	if _, err := r.target(name); err != nil {
+		return err
+	}
+	t := r.tables[name.Text]
+	if s.What == "CREATE" && t.kept != "" {
+		return refuse(name, "DESCRIBE has its columns", "the query of view %s stands in its pipeline's text", name.Text)
+	}
+	if s.What == "CREATE" {
+		r.script.Answer = &Answer{Columns: []string{"statement"}, Rows: [][]string{{t.text()}}}
+		return nil
+	}
+	r.script.Answer = &Answer{Columns: []string{"column", "type", ""}}
+	for _, c := range t.Columns {
+		var notes []string
+		if slices.Contains(t.Key, c.Name) {
+			notes = append(notes, "key")
+		}
+		if c.Name == t.Time {
+			notes = append(notes, "event time")
+		}
+		if c.Value != nil {
+			notes = append(notes, "computed")
+		}
+		r.script.Answer.Rows = append(r.script.Answer.Rows, []string{c.Name, c.Type.String(), strings.Join(notes, ", ")})
+	}
+	return nil
+}
+
+// text is the statement that describes the table as it is known, to be kept. Secrets that
+// stand in the text are left out.
+func (t *table) text() string {
+	if t.definition != nil {
+		shown := *t.definition
+		shown.Options = slices.Clone(shown.Options)
+		for i := range shown.Options {
+			if o := &shown.Options[i]; secret(t.connector, *o) {
+				o.Value = "***"
+			}
+		}
+		return shown.String() + ";"
+	}
+	var parts []string
+	for _, c := range t.Columns {
+		if c.Value != nil {
+			continue
+		}
+		parts = append(parts, fmt.Sprintf("  `%s` %s", c.Name, c.Type))
+	}
+	if len(t.Key) > 0 {
+		parts = append(parts, fmt.Sprintf("  PRIMARY KEY (`%s`) NOT ENFORCED", strings.Join(t.Key, "`, `")))
+	}
+	var with []string
+	for name, value := range t.options {
+		with = append(with, fmt.Sprintf("'%s' = '%s'", name, strings.ReplaceAll(value, "'", "''")))
+	}
+	slices.Sort(with)
+	return fmt.Sprintf("CREATE TABLE `%s` (\n%s\n) WITH (%s);", t.Name, strings.Join(parts, ",\n"), strings.Join(with, ", "))
+}

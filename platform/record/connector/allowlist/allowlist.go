@@ -1,0 +1,201 @@
+// Package allowlist holds the connectors of a namespace to the hosts and folders that an admin allows. It
+// looks at the address that is dialled, after its name was resolved. It must not know connectors, nor who
+// sets the limits.
+package allowlist
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// None as a list allows nothing.
+const None = "none"
+
+// MaxListBytes bounds a list.
+const MaxListBytes = 4 << 10
+
+// Limits say what a namespace may reach. Nil allows everything.
+type Limits struct {
+	namespace      string
+	hosts, folders string // as they were written; empty: any
+	rules          []rule
+	roots          []string
+}
+
+// rule allows a host: by name, with *. in front also those below it, or by address.
+type rule struct {
+	name   string
+	net    netip.Prefix // valid: by address
+	port   uint16       // 0: any
+	within bool         // names below it
+}
+
+// Parse reads limits: lists with commas between; empty is no limit.
+func Parse(namespace, hosts, folders string) (*Limits, error) {
+	if hosts == "" && folders == "" {
+		return nil, nil
+	}
+	l := &Limits{namespace: namespace, hosts: hosts, folders: folders}
+	if len(hosts)+len(folders) > MaxListBytes {
+		return nil, fmt.Errorf("the lists have more than %d bytes, which is the limit: allow a domain or a network instead of each host", MaxListBytes)
+	}
+	for text := range strings.SplitSeq(hosts, ",") {
+		if hosts == "" || hosts == None {
+			break
+		}
+		r, err := parseRule(strings.TrimSpace(text))
+		if err != nil {
+			return nil, err
+		}
+		l.rules = append(l.rules, r)
+	}
+	for text := range strings.SplitSeq(folders, ",") {
+		if folders == "" || folders == None {
+			break
+		}
+		if text = strings.TrimSpace(text); !filepath.IsAbs(text) {
+			return nil, fmt.Errorf("folder %q: write its whole path, such as /data/team-a", text)
+		}
+		l.roots = append(l.roots, filepath.Clean(text))
+	}
+	return l, nil
+}
+
+func parseRule(text string) (r rule, err error) {
+	bad := fmt.Errorf("host %q: write db.example.com, *.example.com, 10.1.2.3 or 10.0.0.0/8, and :5432 behind it for one port", text)
+	host := text
+	if h, port, err := net.SplitHostPort(text); err == nil {
+		n, err := strconv.ParseUint(port, 10, 16)
+		if err != nil || n == 0 {
+			return r, bad
+		}
+		host, r.port = h, uint16(n)
+	}
+	if r.net, err = netip.ParsePrefix(host); err == nil {
+		return r, nil
+	}
+	if address, err := netip.ParseAddr(host); err == nil {
+		r.net = netip.PrefixFrom(address, address.BitLen())
+		return r, nil
+	}
+	r.net = netip.Prefix{}
+	r.name, r.within = strings.CutPrefix(strings.ToLower(strings.TrimSuffix(host, ".")), "*.")
+	if r.name == "" || strings.ContainsAny(r.name, "*/: \t") {
+		return r, bad
+	}
+	return r, nil
+}
+
+// allows tells whether a host may be dialled by a name, at an address that the name has. A name does not
+// open what is on the server's own machine or link: a name can be given any address by whoever has its domain.
+func (l *Limits) allows(name string, at netip.Addr, port uint16) bool {
+	at, name = at.Unmap().WithZone(""), strings.ToLower(strings.TrimSuffix(name, "."))
+	for _, r := range l.rules {
+		switch {
+		case r.port != 0 && r.port != port:
+		case r.net.IsValid():
+			if r.net.Contains(at) {
+				return true
+			}
+		case name == r.name && !r.within || r.within && strings.HasSuffix(name, "."+r.name):
+			if near := at.IsLoopback() || at.IsLinkLocalUnicast() || at.IsUnspecified() || at.IsMulticast(); !near || name == "localhost" && at.IsLoopback() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// HostsLimited tells whether not every host may be reached.
+func (l *Limits) HostsLimited() bool { return l != nil && l.hosts != "" }
+
+// Dial makes a connection, if it is allowed.
+func (l *Limits) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if !l.HostsLimited() {
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	name, _, err := net.SplitHostPort(address)
+	if err != nil {
+		name = address // of a socket in a folder, say: allows has no rule for it
+	}
+	d := net.Dialer{ControlContext: func(_ context.Context, _, resolved string, _ syscall.RawConn) error {
+		at, err := netip.ParseAddrPort(resolved)
+		if err != nil || !l.allows(name, at.Addr(), at.Port()) {
+			return &Refusal{Namespace: l.namespace, What: "host " + address, Limit: "hosts", Is: l.hosts, Missing: address}
+		}
+		return nil
+	}}
+	return d.DialContext(ctx, network, address)
+}
+
+// File says why a file may not be touched; nil: it may. Links are followed.
+func (l *Limits) File(path string) error {
+	if l == nil || l.folders == "" {
+		return nil
+	}
+	at, err := settled(path)
+	if err != nil {
+		return err
+	}
+	for _, root := range l.roots {
+		if root, err = settled(root); err != nil {
+			return err
+		}
+		if rest, err := filepath.Rel(root, at); err == nil && filepath.IsLocal(rest) {
+			return nil
+		}
+	}
+	if !strings.HasSuffix(path, "/") {
+		at = filepath.Dir(at)
+	}
+	return &Refusal{Namespace: l.namespace, What: "file " + path, Limit: "folders", Is: l.folders, Missing: at}
+}
+
+// settled is where a path leads, as far as it is there.
+func settled(path string) (string, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return "", err
+	}
+	rest := ""
+	for at := path; ; at = filepath.Dir(at) {
+		if real, err := filepath.EvalSymlinks(at); err == nil {
+			return filepath.Join(real, rest), nil
+		}
+		if _, err := os.Lstat(at); err == nil {
+			return "", fmt.Errorf("%s is a link that leads nowhere", at)
+		}
+		if at == filepath.Dir(at) {
+			return path, nil
+		}
+		rest = filepath.Join(filepath.Base(at), rest)
+	}
+}
+
+// Refusal is a limit that was met.
+type Refusal struct{ Namespace, What, Limit, Is, Missing string }
+
+func (r *Refusal) Error() string {
+	return fmt.Sprintf("namespace %s may not reach %s: its limit on %s is %s", r.Namespace, r.What, r.Limit, r.Is)
+}
+
+// Hint is who can change it, and how.
+func (r *Refusal) Hint() string {
+	list := r.Is + "," + r.Missing
+	if r.Is == None {
+		list = r.Missing
+	}
+	return fmt.Sprintf("an admin can allow it: weir namespace limit %s --%s '%s'", r.Namespace, r.Limit, list)
+}
+
+// Unwrap tells whoever decides about restarts that another one does not help.
+func (r *Refusal) Unwrap() error { return connector.ErrPermanent }

@@ -1,0 +1,189 @@
+package hybrid
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// gate opens when every split of the past is through, whoever reads it. Tasks tell each other what
+// they know, until they know all.
+type gate struct {
+	mu     sync.Mutex        // guards what follows
+	known  bool              // left is
+	left   map[string]bool   // splits that are not through
+	ends   map[string]string // splits that were read to their end, with the position there, and are in no checkpoint yet
+	open   chan struct{}     // closed when nothing is left
+	opened bool
+
+	nc      *nats.Conn
+	subject string
+	others  *nats.Subscription
+	done    chan struct{} // closed when the source ends; nil: it has not joined others
+	telling sync.WaitGroup
+}
+
+// word is what a task tells the others.
+type word struct {
+	Left []string `json:"left"`
+}
+
+// sayEvery is how often a task tells what it knows, while something is left.
+const sayEvery = time.Second
+
+// subjects of this beginning belong to no topic.
+const subjects = "_weir.history."
+
+func (g *gate) expect(splits []connector.Split) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, s := range splits {
+		g.left[s.ID] = true
+	}
+	g.known, g.ends = true, map[string]string{}
+	g.look()
+}
+
+// look opens the gate if nothing is left. The lock is held.
+func (g *gate) look() {
+	if g.known && len(g.left) == 0 && !g.opened {
+		g.opened = true
+		close(g.open)
+	}
+}
+
+// restore learns from the positions of a checkpoint, in which splits that have ended are not.
+func (g *gate) restore(reading map[string]connector.Position) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for id := range reading {
+		if !g.left[id] {
+			return fmt.Errorf("%w: the history was being read by %s, and its splits stay as they are until it is through", connector.ErrPermanent, id)
+		}
+	}
+	for id := range g.left {
+		if _, is := reading[id]; !is {
+			delete(g.left, id)
+		}
+	}
+	g.look()
+	return nil
+}
+
+// end notes that a split was read to its end. Its last rows may be on their way yet: await says to wait
+// until a checkpoint has them.
+func (g *gate) end(split string, last connector.Position, await bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if await {
+		g.ends[split] = string(last)
+		return
+	}
+	delete(g.left, split)
+	g.look()
+}
+
+// committed says what a committed checkpoint has of a split.
+func (g *gate) committed(split string, at connector.Position) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if end, ended := g.ends[split]; ended && end == string(at) {
+		delete(g.left, split)
+		g.look()
+	}
+}
+
+func (g *gate) isOpen() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.opened
+}
+
+func (g *gate) wait(ctx context.Context) error {
+	select {
+	case <-g.open:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// join lets the gate hear of splits that other tasks read.
+func (g *gate) join(nc *nats.Conn, group string) error {
+	g.nc, g.subject, g.done = nc, subjects+hex.EncodeToString([]byte(group)), make(chan struct{})
+	var err error
+	if g.others, err = nc.Subscribe(g.subject, func(m *nats.Msg) { g.hear(m.Data) }); err != nil {
+		return fmt.Errorf("join the tasks that read the history: %w", err)
+	}
+	g.telling.Go(func() {
+		every := time.NewTicker(sayEvery)
+		defer every.Stop()
+		for !g.isOpen() {
+			g.say()
+			select {
+			case <-every.C:
+			case <-g.open:
+			case <-g.done:
+				return
+			}
+		}
+		g.say()
+	})
+	return nil
+}
+
+// say tells what is left here.
+func (g *gate) say() {
+	g.mu.Lock()
+	if !g.known {
+		g.mu.Unlock()
+		return
+	}
+	left := []string{}
+	for id := range g.left {
+		left = append(left, id)
+	}
+	g.mu.Unlock()
+	slices.Sort(left)
+	data, err := json.Marshal(word{left})
+	if err == nil {
+		_ = g.nc.Publish(g.subject, data) // what gets lost is said again
+	}
+}
+
+// hear takes over what another task knows: what is not left there is through. Who knows less is told.
+func (g *gate) hear(data []byte) {
+	var t word
+	if json.Unmarshal(data, &t) != nil {
+		return
+	}
+	g.mu.Lock()
+	for id := range g.left {
+		if !slices.Contains(t.Left, id) {
+			delete(g.left, id)
+		}
+	}
+	g.look()
+	tell := g.opened && len(t.Left) > 0
+	g.mu.Unlock()
+	if tell {
+		g.say()
+	}
+}
+
+func (g *gate) leave() {
+	if g.others == nil {
+		return
+	}
+	close(g.done)
+	_ = g.others.Unsubscribe() // fails only if the connection is closed, which does the same
+	g.telling.Wait()
+}

@@ -1,0 +1,172 @@
+// Package hybrid is a source of two: it reads what was, to its end, and then goes on with what
+// comes. Rows are parted by a moment, so that none comes twice and none is left out. It must not
+// know files, topics or formats.
+package hybrid
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// Config says what is read, and where the one ends and the other begins.
+type Config struct {
+	// Past ends. Its splits stay the same.
+	Past, Live connector.Source
+	// Column of both holds the time by which rows are parted: those of before Until, in microseconds,
+	// are taken from Past, the others from Live. One without a time is taken wherever it is.
+	Column int
+	Until  int64
+	// NATS lets tasks in several processes tell each other that they are through; nil: there is one.
+	NATS *nats.Conn
+	Log  *slog.Logger
+}
+
+// Source reads one, then the other.
+type Source struct {
+	cfg    Config
+	gate   gate
+	broken error // why a checkpoint's positions mean nothing here
+}
+
+// New makes a source. It closes both.
+func New(cfg Config) *Source {
+	if cfg.Log == nil {
+		cfg.Log = slog.New(slog.DiscardHandler)
+	}
+	return &Source{cfg: cfg, gate: gate{open: make(chan struct{}), left: map[string]bool{}}}
+}
+
+// Splits of the two have these in front of their names.
+const (
+	past = "past "
+	live = "live "
+)
+
+// Splits lists those of the past, then the others.
+func (s *Source) Splits(ctx context.Context) ([]connector.Split, error) {
+	before, err := s.cfg.Past.Splits(ctx)
+	if err != nil {
+		return nil, err
+	}
+	after, err := s.cfg.Live.Splits(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.gate.expect(before)
+	return named(before, after), nil
+}
+
+func named(before, after []connector.Split) []connector.Split {
+	all := make([]connector.Split, 0, len(before)+len(after))
+	for _, split := range before {
+		all = append(all, connector.Split{ID: past + split.ID})
+	}
+	for _, split := range after {
+		all = append(all, connector.Split{ID: live + split.ID})
+	}
+	return all
+}
+
+// Discover implements connector.Discoverer: what comes may get more splits.
+func (s *Source) Discover(ctx context.Context) ([]connector.Split, error) {
+	d, ok := s.cfg.Live.(connector.Discoverer)
+	if !ok {
+		return nil, io.EOF
+	}
+	after, err := d.Discover(ctx)
+	if err != nil {
+		return nil, err
+	}
+	before, err := s.cfg.Past.Splits(ctx)
+	return named(before, after), err
+}
+
+// Settle implements connector.Settler, and learns from a checkpoint how far the past was read.
+func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) map[string]connector.Position {
+	own := part(at, live)
+	if reading := part(at, past); len(own)+len(reading) > 0 {
+		s.broken = s.gate.restore(reading)
+	}
+	if l, ok := s.cfg.Live.(connector.Settler); ok && len(own) > 0 {
+		for id, p := range l.Settle(ctx, own) {
+			at[live+id] = p
+		}
+	}
+	return at
+}
+
+// part gives the positions of one of the two, by its own names.
+func part(at map[string]connector.Position, of string) map[string]connector.Position {
+	own := map[string]connector.Position{}
+	for id, p := range at {
+		if id, ok := strings.CutPrefix(id, of); ok {
+			own[id] = p
+		}
+	}
+	return own
+}
+
+// Own implements connector.Owned.
+func (s *Source) Own(owner string) {
+	if l, ok := s.cfg.Live.(connector.Owned); ok {
+		l.Own(owner)
+	}
+}
+
+// Join implements connector.Grouped.
+func (s *Source) Join(group string) error {
+	if s.cfg.NATS == nil {
+		return fmt.Errorf("%w: without a server one task reads a history: set parallelism 1", connector.ErrPermanent)
+	}
+	if err := s.gate.join(s.cfg.NATS, group); err != nil {
+		return err
+	}
+	if l, ok := s.cfg.Live.(connector.Grouped); ok {
+		return l.Join(group)
+	}
+	return nil
+}
+
+// Inform implements connector.Informed: a split of the past is through when a checkpoint has all of it.
+func (s *Source) Inform(ctx context.Context, at map[string]connector.Position) error {
+	for id, p := range part(at, past) {
+		s.gate.committed(id, p)
+	}
+	if l, ok := s.cfg.Live.(connector.Informed); ok {
+		return l.Inform(ctx, part(at, live))
+	}
+	return nil
+}
+
+// Open starts to read a split.
+func (s *Source) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
+	if s.broken != nil {
+		return nil, s.broken
+	}
+	if id, ok := strings.CutPrefix(split.ID, past); ok {
+		r, err := s.cfg.Past.Open(ctx, connector.Split{ID: id}, after)
+		if err != nil {
+			return nil, err
+		}
+		return &reader{Reader: r, source: s, past: true, split: id, last: r.Position()}, nil
+	}
+	r, err := s.cfg.Live.Open(ctx, connector.Split{ID: strings.TrimPrefix(split.ID, live)}, after)
+	if err != nil {
+		return nil, err
+	}
+	return &reader{Reader: r, source: s}, nil
+}
+
+// Close ends both.
+func (s *Source) Close() error {
+	s.gate.leave()
+	return errors.Join(s.cfg.Past.Close(), s.cfg.Live.Close())
+}

@@ -1,0 +1,217 @@
+package hybrid
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/embednats"
+)
+
+var rows = schema.MustParse("at:timestamp?,name:utf8")
+
+// list is a source of one split, whose rows have their numbers as times. It gives two in one go.
+type list struct {
+	name     string
+	from, to int
+	ends     bool
+}
+
+func (l list) Splits(context.Context) ([]connector.Split, error) {
+	return []connector.Split{{ID: l.name}}, nil
+}
+
+func (l list) Open(_ context.Context, _ connector.Split, after connector.Position) (connector.Reader, error) {
+	r := &listReader{list: l, at: l.from}
+	if after != nil {
+		var err error
+		if r.at, err = strconv.Atoi(string(after)); err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+func (l list) Close() error { return nil }
+
+type listReader struct {
+	list
+	at int
+}
+
+func (r *listReader) Next(ctx context.Context) (connector.Fetch, error) {
+	if r.at == r.to {
+		if r.ends {
+			return connector.Fetch{}, io.EOF
+		}
+		<-ctx.Done()
+		return connector.Fetch{}, ctx.Err()
+	}
+	b := batch.NewBuilder(rows)
+	for range min(2, r.to-r.at) {
+		b.Column(0).AppendInt64(int64(r.at))
+		b.Column(1).AppendString(r.name)
+		b.EndRow(batch.NoTime)
+		r.at++
+	}
+	return connector.Fetch{Batch: b.Finish("", 0), After: r.Position()}, nil
+}
+
+func (r *listReader) Position() connector.Position { return connector.Position(strconv.Itoa(r.at)) }
+
+// task reads its splits as the operator does, some fetches of each in turn.
+type task struct {
+	source  *Source
+	readers map[string]connector.Reader
+	at      map[string]connector.Position
+	ended   map[string]bool
+	rows    []string
+}
+
+func begin(t *testing.T, cfg Config, number, of int, at map[string]connector.Position, ended map[string]bool) *task {
+	t.Helper()
+	s := New(cfg)
+	if of > 1 {
+		if err := s.Join(t.Name()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	splits, err := s.Splits(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	running := map[string]connector.Position{}
+	for id, p := range at {
+		if !ended[id] {
+			running[id] = p
+		}
+	}
+	s.Settle(t.Context(), running)
+	k := &task{source: s, readers: map[string]connector.Reader{}, at: map[string]connector.Position{}, ended: map[string]bool{}}
+	for i, split := range splits {
+		if i%of != number || ended[split.ID] {
+			continue
+		}
+		r, err := s.Open(t.Context(), split, at[split.ID])
+		if err != nil {
+			t.Fatal(err)
+		}
+		k.readers[split.ID], k.at[split.ID] = r, r.Position()
+	}
+	t.Cleanup(func() { _ = s.Close() })
+	return k
+}
+
+// read takes one fetch of a split; false: the split has ended.
+func (k *task) read(t *testing.T, id string) bool {
+	t.Helper()
+	f, err := k.readers[id].Next(t.Context())
+	if errors.Is(err, io.EOF) {
+		k.ended[id] = true
+		return false
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	if f.Batch != nil {
+		for i := range f.Batch.Len() {
+			row := f.Batch.Row(i)
+			k.rows = append(k.rows, fmt.Sprint(f.Batch.Columns[1].StringAt(row), f.Batch.Columns[0].IntAt(row)))
+		}
+		f.Batch.Release()
+	}
+	k.at[id] = f.After
+	return true
+}
+
+const (
+	old   = past + "old"
+	fresh = live + "new"
+)
+
+// The files go on beyond the moment, and the topic begins before it.
+func config() Config {
+	return Config{Past: list{"old", 0, 9, true}, Live: list{"new", 4, 12, false}, Until: 7}
+}
+
+func want() (all []string) {
+	for i := range 12 {
+		all = append(all, fmt.Sprint(map[bool]string{true: "old", false: "new"}[i < 7], i))
+	}
+	return all
+}
+
+func TestWhatComesFollowsWhatWasWithoutAGapOrDoubles(t *testing.T) {
+	k := begin(t, config(), 0, 1, nil, nil)
+	if !k.read(t, fresh) || len(k.rows) > 0 {
+		t.Fatalf("%v came before the history", k.rows)
+	}
+	for k.read(t, old) {
+	}
+	for len(k.rows) < len(want()) {
+		k.read(t, fresh)
+	}
+	if !slices.Equal(k.rows, want()) {
+		t.Errorf("%v", k.rows)
+	}
+}
+
+// A task reads the files, another the topic, which waits until a checkpoint has all of the files.
+func TestTasksOfSeveralProcessesWaitForEachOther(t *testing.T) {
+	server, err := embednats.Start(t.Context(), embednats.Options{DataDir: t.TempDir()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(server.Close)
+	cfgs := [2]Config{config(), config()}
+	for i := range cfgs {
+		if cfgs[i].NATS, err = server.Connect(t.Name()); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(cfgs[i].NATS.Close)
+	}
+	one, two := begin(t, cfgs[0], 0, 2, nil, nil), begin(t, cfgs[1], 1, 2, nil, nil)
+	for one.read(t, old) {
+	}
+	if one.source.gate.isOpen() {
+		t.Error("it is open before a checkpoint has the end")
+	}
+	if err := one.source.Inform(t.Context(), map[string]connector.Position{old: connector.Position("2")}); err != nil || one.source.gate.isOpen() {
+		t.Error("an older checkpoint opens it", err)
+	}
+	if err := one.source.Inform(t.Context(), one.at); err != nil {
+		t.Fatal(err)
+	}
+	two.read(t, fresh) // that nothing comes yet
+	for len(two.rows) < 5 {
+		two.read(t, fresh)
+	}
+	if got := append(one.rows, two.rows...); !slices.Equal(got, want()) {
+		t.Errorf("%v", got)
+	}
+
+	// After a restart the checkpoint says that the history is over.
+	again := begin(t, cfgs[0], 1, 2, map[string]connector.Position{old: one.at[old], fresh: connector.Position("10")}, map[string]bool{old: true})
+	again.read(t, fresh)
+	if !slices.Equal(again.rows, want()[10:]) {
+		t.Errorf("%v", again.rows)
+	}
+}
+
+func TestOtherSplitsOfAHistoryAreRefusedWhileItIsRead(t *testing.T) {
+	s := New(config())
+	if _, err := s.Splits(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.Settle(t.Context(), map[string]connector.Position{past + "older": connector.Position("2"), fresh: connector.Position("4")})
+	if _, err := s.Open(t.Context(), connector.Split{ID: old}, nil); !errors.Is(err, connector.ErrPermanent) {
+		t.Error(err)
+	}
+}

@@ -1,0 +1,90 @@
+package hybrid
+
+import (
+	"context"
+	"errors"
+
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// reader reads a split of either, and leaves out what is the other's.
+type reader struct {
+	connector.Reader
+	source *Source
+	past   bool
+	split  string             // of the past
+	last   connector.Position // that was given
+	gave   bool               // anything since it was opened
+	told   bool               // that nothing comes yet
+}
+
+// Next gives the next rows. What comes waits until the past is through, and holds no watermark back.
+func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
+	if !r.past {
+		if !r.told && !r.source.gate.isOpen() {
+			r.told = true
+			return connector.Fetch{After: r.Position(), Drained: true}, nil
+		}
+		if err := r.source.gate.wait(ctx); err != nil {
+			return connector.Fetch{}, err
+		}
+	}
+	f, err := r.Reader.Next(ctx)
+	if connector.AtEnd(err) && r.past {
+		r.source.gate.end(r.split, r.last, r.gave && r.source.cfg.NATS != nil)
+	}
+	if err != nil {
+		return f, err
+	}
+	r.last, r.gave = f.After, true
+	if f.Batch != nil {
+		f.Batch = r.cut(f.Batch)
+	}
+	return f, nil
+}
+
+// cut leaves out rows of the other side. It takes the batch over; nil: there are no others.
+func (r *reader) cut(b *batch.Batch) *batch.Batch {
+	c := &b.Columns[r.source.cfg.Column]
+	times, until := c.Int64s(), r.source.cfg.Until
+	own := func(row int) bool { return c.Null(row) || (times[row] < until) == r.past }
+	keep := 0
+	for i := range b.Len() {
+		if own(b.Row(i)) {
+			keep++
+		}
+	}
+	switch keep {
+	case b.Len():
+		return b
+	case 0:
+		b.Release()
+		return nil
+	}
+	v := b.View()
+	rows := make([]int32, 0, keep) // few batches have rows of both
+	for i := range b.Len() {
+		if row := b.Row(i); own(row) {
+			rows = append(rows, int32(row))
+		}
+	}
+	copy(v.Select(keep), rows)
+	return v
+}
+
+// Waiting implements connector.Waiter.
+func (r *reader) Waiting(ctx context.Context) (uint64, error) {
+	if w, ok := r.Reader.(connector.Waiter); ok {
+		return w.Waiting(ctx)
+	}
+	return 0, errors.ErrUnsupported
+}
+
+// Keep implements connector.Keeper.
+func (r *reader) Keep(p connector.Position) (connector.Position, error) {
+	if k, ok := r.Reader.(connector.Keeper); ok {
+		return k.Keep(p)
+	}
+	return p, nil
+}

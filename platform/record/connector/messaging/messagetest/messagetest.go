@@ -1,0 +1,112 @@
+// Package messagetest has what tests of connectors to messages have in common. It must not know any of them.
+package messagetest
+
+import (
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"net"
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/connectortest"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/format"
+	jsonformat "github.com/weirstream/weir/platform/record/format/json"
+)
+
+func envOf(dial connectortest.Dial) connector.Env {
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	return connector.Env{Dial: dial, Log: slog.New(slog.DiscardHandler)}
+}
+
+func read(t testing.TB, fields []connector.Field, options string) (connector.Spec, connector.Values) {
+	t.Helper()
+	spec := connector.Spec{Kind: "messages", Fields: fields}
+	v, err := spec.Read(json.RawMessage("{" + options + "}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return spec, v
+}
+
+// Source makes a source of rows with databasetest.Schema, in JSON. Dial makes its connections; nil: as usual.
+func Source(t testing.TB, r *messaging.Reading, dial connectortest.Dial, options string) (*messaging.Source, error) {
+	t.Helper()
+	env := envOf(dial)
+	spec, v := read(t, r.Fields, options)
+	name, connect, err := r.Open(spec, env, v)
+	return messaging.NewSource(messaging.SourceConfig{Name: name, Schema: databasetest.Schema, Log: env.Log, Connect: connect, NewDecoder: func() format.Decoder {
+		d, err := jsonformat.NewDecoder(databasetest.Schema, format.Options{})
+		if err != nil {
+			t.Error(err)
+		}
+		return d
+	}}), err
+}
+
+// Sink makes a sink of such rows. Key is the column that says where they go, or -1.
+func Sink(t testing.TB, w *messaging.Writing, dial connectortest.Dial, options string, key int) (*messaging.Sink, error) {
+	t.Helper()
+	env := envOf(dial)
+	spec, v := read(t, w.Fields, options)
+	name, connect, err := w.Open(spec, env, v)
+	return messaging.NewSink(messaging.SinkConfig{Name: name, Log: env.Log, Connect: connect, Key: key, NewEncoder: func() format.Encoder { return jsonformat.NewEncoder(databasetest.Schema) }}), err
+}
+
+// Write has a writer send rows from a number on, and waits until the other side has them.
+func Write(t testing.TB, w connector.Writer, from, n int) {
+	t.Helper()
+	b := databasetest.Rows(from, n)
+	defer b.Release()
+	if err := errors.Join(w.Write(b), w.Flush(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Put has a writer of its own send such rows.
+func Put(t testing.TB, s connector.Sink, from, n int) {
+	t.Helper()
+	w, err := s.Open(t.Context(), connector.WriterID{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	Write(t, w, from, n)
+	if err := w.Close(); err != nil {
+		t.Error(err)
+	}
+}
+
+// Way is one for connectortest.Survive: a source and a sink by their options, and rows that are put
+// by another sink into what the source reads.
+func Way(t *testing.T, k *messaging.Kind, from, to, put string, visible func(t *testing.T) []string) connectortest.Way {
+	next := 0
+	return connectortest.Way{
+		Source: func(t *testing.T, dial connectortest.Dial) connector.Source {
+			s, err := Source(t, k.Source, dial, from)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s
+		},
+		Sink: func(t *testing.T, dial connectortest.Dial) connector.Sink {
+			s, err := Sink(t, k.Sink, dial, to, -1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s
+		},
+		Put: func(t *testing.T, n int) {
+			s, err := Sink(t, k.Sink, nil, put, -1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			Put(t, s, next, n)
+			next += n
+		},
+		Visible: visible,
+	}
+}

@@ -1,0 +1,277 @@
+// Package messaging has what connectors to brokers and servers of events have in common: messages that
+// are decoded as they come and acknowledged once a checkpoint has them, and rows that are sent until
+// they are confirmed. It must not know any of them.
+package messaging
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/format"
+)
+
+// Message is one that came.
+type Message struct {
+	format.Record
+	// Place is where the next inbox goes on behind it; empty: the other side knows.
+	Place string
+	// Sequence is its number there, if it has one.
+	Sequence uint64
+}
+
+// Inbox is a connection by which messages come. One goroutine uses it, but for Ack.
+type Inbox interface {
+	// Receive waits for the next message, which is valid until the next call. io.EOF: there are no more.
+	Receive(ctx context.Context) (Message, error)
+	// Waits tells whether another one is there already.
+	Waits() bool
+	// Ack says that the first n messages of this inbox are in a checkpoint.
+	Ack(n uint64) error
+	Close()
+}
+
+// Placed is an Inbox whose messages have no Place each: it says it when it is asked.
+type Placed interface {
+	// Place is where the next inbox goes on behind what was received.
+	Place() string
+}
+
+// From is where an inbox begins.
+type From struct {
+	Place string // of the last message that was taken; empty: where the configuration says
+	// Owner names the source, as no other one is ever called; empty: nobody has said.
+	Owner string
+}
+
+// SourceConfig says what a source reads and how.
+type SourceConfig struct {
+	Name       string // as people know it
+	Schema     *schema.Schema
+	NewDecoder func() format.Decoder
+	Log        *slog.Logger
+	// Connect opens an inbox. Its errors are explained.
+	Connect func(ctx context.Context, from From) (Inbox, error)
+}
+
+// Source reads messages. It has one split: whoever delivers them has one order.
+type Source struct {
+	cfg   SourceConfig
+	owner string
+
+	mu    sync.Mutex
+	inbox Inbox
+	run   uint64 // of inboxes
+}
+
+// NewSource makes a source. It connects when its split is opened.
+func NewSource(cfg SourceConfig) *Source { return &Source{cfg: cfg} }
+
+// Own names the source.
+func (s *Source) Own(owner string) { s.owner = owner }
+
+const split = "messages"
+
+// Splits gives the only one.
+func (s *Source) Splits(context.Context) ([]connector.Split, error) {
+	return []connector.Split{{ID: split}}, nil
+}
+
+// Close ends the source; its readers are closed before.
+func (s *Source) Close() error { return nil }
+
+// position is behind a message. Run and N are of use only as long as its inbox is open.
+type position struct {
+	Place string `json:"place,omitempty"`
+	Run   uint64 `json:"run"`
+	N     uint64 `json:"n"`
+}
+
+// Inform acknowledges what a checkpoint has.
+func (s *Source) Inform(_ context.Context, at map[string]connector.Position) error {
+	var p position
+	if at[split] == nil {
+		return nil
+	}
+	if err := json.Unmarshal(at[split], &p); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.inbox == nil || p.Run != s.run || p.N == 0 {
+		return nil
+	}
+	return s.inbox.Ack(p.N)
+}
+
+// Open starts to read behind a position.
+func (s *Source) Open(ctx context.Context, of connector.Split, after connector.Position) (connector.Reader, error) {
+	if of.ID != split {
+		return nil, fmt.Errorf("%w: there is no split %q", connector.ErrPermanent, of.ID)
+	}
+	r := &reader{Source: s, decoder: s.cfg.NewDecoder(), rows: batch.NewBuilder(s.cfg.Schema), follows: connector.WhoOf(ctx).Follows, once: connector.WhoOf(ctx).Once}
+	r.changes, _ = r.decoder.(format.Changes)
+	if after != nil {
+		if err := json.Unmarshal(after, &r.at); err != nil {
+			return nil, fmt.Errorf("%w: %s is no position: %w", connector.ErrPermanent, after, err)
+		}
+	}
+	if err := database.Persist(ctx, s.cfg.Log, "open "+s.cfg.Name, func() error { return r.connect(ctx) }); err != nil {
+		return nil, fmt.Errorf("%s: %w", s.cfg.Name, err)
+	}
+	return r, nil
+}
+
+type reader struct {
+	*Source
+	decoder format.Decoder
+	changes format.Changes // nil: a message is a row
+	rows    *batch.Builder
+	at      position
+	drained bool
+	trouble database.Trouble
+	follows bool // somebody wants to know with which traces messages come
+	once    bool // somebody wants to see the first ones, and ends when none have come for a while
+}
+
+func (r *reader) connect(ctx context.Context) error {
+	inbox, err := r.cfg.Connect(ctx, From{r.at.Place, r.owner})
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.inbox = inbox
+	r.place()
+	r.run++
+	r.at.Run, r.at.N, r.drained = r.run, 0, false
+	return nil
+}
+
+// Position is where the reader stands.
+func (r *reader) Position() connector.Position {
+	p, err := json.Marshal(r.at)
+	if err != nil {
+		panic("message: positions are plain data: " + err.Error())
+	}
+	return p
+}
+
+// Next gives the messages that have come.
+func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
+	for {
+		if err := ctx.Err(); err != nil {
+			return connector.Fetch{}, err
+		}
+		var err error
+		var fetch connector.Fetch
+		if r.inbox == nil {
+			err = r.connect(ctx)
+		}
+		at := r.at
+		if err == nil {
+			err = r.next(ctx, &fetch)
+		}
+		if err == nil {
+			r.trouble.Over()
+			fetch.After = r.Position()
+			return fetch, nil
+		}
+		r.rows.Reset()
+		if r.at = at; connector.AtEnd(err) {
+			return connector.Fetch{}, io.EOF
+		}
+		_ = r.Close()
+		if err := r.trouble.Wait(ctx, r.cfg.Log, r.cfg.Name, err); err != nil {
+			return connector.Fetch{}, fmt.Errorf("read %s: %w", r.cfg.Name, err)
+		}
+	}
+}
+
+func (r *reader) next(ctx context.Context, fetch *connector.Fetch) error {
+	if !r.drained && !r.once && !r.inbox.Waits() { // nothing is there yet
+		r.drained, fetch.Drained = true, true
+		return nil
+	}
+	for r.rows.Len() < database.MaxBatchRows && len(fetch.Rejected) < database.MaxBatchRows && fetch.Bytes < database.MaxBatchBytes {
+		m, err := r.inbox.Receive(ctx)
+		if connector.AtEnd(err) && fetch.Bytes > 0 {
+			break // which it says again
+		}
+		if err != nil {
+			return err
+		}
+		if err := r.take(&m, fetch); err != nil {
+			return err
+		}
+		if !r.inbox.Waits() {
+			break
+		}
+	}
+	if r.drained = !r.inbox.Waits(); r.drained {
+		fetch.Drained = !r.once // the next one may be on its way
+	} else {
+		fetch.Lag = 1 // how much it is, only the other side knows
+	}
+	r.place()
+	if r.rows.Len() > 0 {
+		fetch.Batch = r.rows.Finish(r.cfg.Name, 0)
+	}
+	return nil
+}
+
+// place notes where an inbox stands that says it only when it is asked.
+func (r *reader) place() {
+	if p, ok := r.inbox.(Placed); ok {
+		r.at.Place = p.Place()
+	}
+}
+
+func (r *reader) take(m *Message, fetch *connector.Fetch) error {
+	fetch.Bytes += len(m.Value) + 1
+	r.at.N++
+	if m.Place != "" {
+		r.at.Place = m.Place
+	}
+	sequence := max(m.Sequence, r.at.N)
+	var kinds []batch.Kind
+	var err error
+	if r.changes != nil {
+		kinds, err = r.changes.DecodeChanges(r.rows, &m.Record)
+	} else if err = r.decoder.Decode(r.rows, &m.Record); err == nil {
+		r.rows.EndRead(m.TimeMicros, sequence, 0)
+		if r.follows && len(m.Headers) > 0 {
+			fetch.Traced = connector.AppendTraced(fetch.Traced, r.rows.Len()-1, m.Headers)
+		}
+	}
+	for i, kind := range kinds {
+		r.rows.EndReadChange(m.TimeMicros, sequence, int32(i), kind)
+	}
+	if unready := (*format.Unready)(nil); errors.As(err, &unready) {
+		return err
+	}
+	if err != nil {
+		raw := connector.Raw{Key: m.Key, Value: append([]byte(nil), m.Value...), TimeMicros: m.TimeMicros, Headers: m.Headers, Topic: r.cfg.Name, Sequence: sequence}
+		fetch.Rejected = append(fetch.Rejected, connector.Rejected{Record: raw, Reason: err.Error(), Position: fmt.Sprintf("%s, message %d", r.cfg.Name, sequence)})
+	}
+	return nil
+}
+
+// Close ends the reader's connection. What was not acknowledged comes again.
+func (r *reader) Close() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.inbox != nil {
+		r.inbox.Close()
+		r.inbox = nil
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+// Package tlsoptions has the options that say whom a connection with TLS trusts, and who logs in by a certificate.
+// It must not know what is connected to.
+package tlsoptions
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"strings"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// Fields are the options.
+var Fields = []connector.Field{
+	{Name: "ca", Type: connector.Text, Doc: "With TLS: certificates of who has signed the server's, as PEM; those that the machine trusts if left out."},
+	{Name: "certificate", Type: connector.Text, Doc: "With TLS: a certificate to log in by, as PEM, with those that it needs behind it."},
+	{Name: "certificate_key", Type: connector.Secret, Doc: "Its key, as PEM."},
+}
+
+// hidden begins a secret that is not in its place yet: the planner sees such values.
+const hidden = "${secret:"
+
+// Config reads the options.
+func Config(spec connector.Spec, v connector.Values) (*tls.Config, error) {
+	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
+	if ca := v.Text("ca"); ca != "" && !strings.Contains(ca, hidden) {
+		cfg.RootCAs = x509.NewCertPool()
+		if !cfg.RootCAs.AppendCertsFromPEM([]byte(ca)) {
+			return nil, spec.Fault("ca", "there is no certificate in it: write it as PEM, from -----BEGIN CERTIFICATE----- on")
+		}
+	}
+	certificate, key := v.Text("certificate"), v.Text("certificate_key")
+	if (certificate == "") != (key == "") {
+		return nil, spec.Fault("certificate", "a certificate and its key go together")
+	}
+	if certificate != "" && !strings.Contains(certificate+key, hidden) {
+		pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))
+		if err != nil {
+			return nil, spec.Fault("certificate", "%v", err)
+		}
+		cfg.Certificates = []tls.Certificate{pair}
+	}
+	return cfg, nil
+}
+
+// Of reads them for an address whose scheme says whether there is TLS; if not, it gives nil.
+func Of(spec connector.Spec, v connector.Values, scheme, secure string) (*tls.Config, error) {
+	if scheme == secure {
+		return Config(spec, v)
+	}
+	if v.Has("ca") || v.Has("certificate") {
+		return nil, spec.Fault("url", "certificates are of TLS, and it begins with %s://: write %s://", scheme, secure)
+	}
+	return nil, nil //nolint:nilnil // connections are plain
+}

@@ -1,0 +1,208 @@
+// Package conntest connects to all that a pipeline file reads, asks and writes: it takes a few
+// records, writes nothing, and says what it saw. It must not know how any connector works,
+// nor run a pipeline.
+package conntest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/weirstream/weir/abi/schema"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// patience bounds a trial: who has not answered by then is away.
+const patience = 12 * time.Second
+
+// Options are what trials need.
+type Options struct {
+	// Plan gives the graph that a file comes to, and its namespace.
+	Plan func(ctx context.Context, namespace, text string) (of string, g *jobgraph.Graph, err error)
+	// Env is what connectors may use of this server.
+	Env func() connectors.Environment
+	// Hide takes secrets out of a text.
+	Hide func(string) string
+}
+
+// Service tries connectors.
+type Service struct{ options Options }
+
+// New makes a service.
+func New(o Options) *Service { return &Service{o} }
+
+// Run tries everything that a file connects to, one beside the other.
+func (s *Service) Run(ctx context.Context, r *weirv1.TryConnectorsRequest) (*weirv1.TryConnectorsResponse, error) {
+	namespace, g, err := s.options.Plan(ctx, r.GetNamespace(), r.GetFile())
+	var bad *pipelines.ProblemsError
+	if errors.As(err, &bad) {
+		return &weirv1.TryConnectorsResponse{Problems: pipelines.Problems(bad.Problems)}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("try connectors: %w", err)
+	}
+	ctx = connector.For(ctx, connector.Who{Namespace: namespace, Once: true})
+	out := &weirv1.TryConnectorsResponse{}
+	var all sync.WaitGroup
+	for i := range g.Stages {
+		for k := range g.Stages[i].Operators {
+			t := s.trial(&g.Stages[i].Operators[k])
+			if t == nil {
+				continue
+			}
+			out.Trials = append(out.Trials, t.said)
+			all.Go(func() { t.run(ctx, s.options.Hide) })
+		}
+	}
+	all.Wait()
+	return out, nil
+}
+
+// connection is what the operators that connect say of it; none has all of this.
+type connection struct {
+	Connector string          `json:"connector"`
+	Options   json.RawMessage `json:"options"`
+	Mode      connector.Mode  `json:"mode"`
+	Key       []string        `json:"key"`
+	Columns   string          `json:"columns"`
+	RightKey  []string        `json:"right_key"`
+}
+
+// trial is that of one operator.
+type trial struct {
+	connection
+	operator *jobgraph.Operator
+	env      connectors.Environment
+	log      *listener
+	try      func(ctx context.Context) error
+	said     *weirv1.ConnectorTrial
+	lacking  map[string]bool // columns that no record had a value for so far
+}
+
+// trial gives none for operators that connect to nothing, or to what only Weir places.
+func (s *Service) trial(o *jobgraph.Operator) *trial {
+	t := &trial{operator: o, env: s.options.Env(), said: &weirv1.ConnectorTrial{Operator: o.ID}}
+	var spec connector.Spec
+	c, err := (*connector.Connector)(nil), json.Unmarshal(o.Config, &t.connection)
+	if err == nil {
+		c, err = connectors.Find(t.Connector)
+	}
+	switch {
+	case err != nil || planner.IsDeadLetters(o.ID):
+		return nil
+	case o.Kind == source.Kind && c.Source != nil:
+		t.said.Role, t.try, spec = "source", t.read, c.Source.Spec
+	case o.Kind == sink.Kind && c.Sink != nil:
+		t.said.Role, t.try, spec = "sink", t.reach, c.Sink.Spec
+	case o.Kind == lookupjoin.Kind && c.Lookup != nil:
+		t.said.Role, t.try, spec = "lookup", t.question, c.Lookup.Spec
+	default:
+		return nil
+	}
+	t.said.Connector, t.said.At = c.Name, placeOf(spec, t.Options)
+	t.log = &listener{next: t.env.Log}
+	t.env.Log = t.log.logger()
+	return t
+}
+
+// placeOf names what is read or written, such as a topic or a table: what has to be said, and may show.
+func placeOf(spec connector.Spec, options json.RawMessage) string {
+	given := map[string]any{}
+	_ = json.Unmarshal(options, &given) // whose reading says so
+	for _, f := range spec.Fields {
+		if text, ok := given[f.Name].(string); ok && f.Required && f.Public {
+			return text
+		}
+	}
+	return ""
+}
+
+func (t *trial) run(ctx context.Context, hide func(string) string) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	err := t.try(ctx)
+	if err == nil {
+		return
+	}
+	text := connector.Plain(err)
+	if errors.Is(err, context.DeadlineExceeded) {
+		// Many try again for longer than anybody waits here, and tell their log why.
+		text = fmt.Sprintf("there was no answer within %s", patience)
+		if heard := t.log.last(); heard != "" {
+			text += ": " + heard
+		}
+	}
+	t.said.Problem = hide(text)
+	if hint, ok := problem.HintOf(err); ok {
+		t.said.Hint = hide(hint)
+	}
+}
+
+// reach opens a writer, which writes nothing.
+func (t *trial) reach(ctx context.Context) error {
+	rows, err := schema.Parse(t.operator.Inputs[0])
+	if err != nil {
+		return err
+	}
+	s, err := connectors.OpenSink(ctx, t.env, t.Connector, t.Options, rows, connector.SinkPlan{Mode: t.Mode, Key: t.Key, Guarantee: connector.AtLeastOnce})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	t.said.Saw = "it can be written"
+	if s, ok := s.(connector.Trier); ok {
+		t.said.Saw, err = s.Try(ctx)
+		return err
+	}
+	w, err := s.Open(ctx, connector.WriterID{Pipeline: "trial", Sink: t.operator.ID})
+	if err != nil {
+		return err
+	}
+	return w.Close()
+}
+
+// question asks for the rows of a key that hardly anything has.
+func (t *trial) question(ctx context.Context) error {
+	rows, err := schema.Parse(t.Columns)
+	if err != nil {
+		return err
+	}
+	left, err := schema.Parse(t.operator.Inputs[0])
+	if err != nil {
+		return err
+	}
+	if left, err = left.Project(t.Key...); err != nil {
+		return err
+	}
+	l, err := connectors.OpenLookup(ctx, t.env, t.Connector, t.Options, t.RightKey, rows)
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	b := batch.NewBuilder(left)
+	for i := range left.Fields {
+		b.Column(i).AppendNull()
+	}
+	b.EndRow(batch.NoTime)
+	keys := b.Finish("", 0)
+	defer keys.Release()
+	found, _, err := l.Find(ctx, keys)
+	if found != nil {
+		found.Release()
+	}
+	t.said.Saw = "it answers"
+	return err
+}

@@ -1,0 +1,328 @@
+package diagnose
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// place is a task: its stage and its number there.
+type place struct{ stage, task int }
+
+func (f *Facts) task(p place) *Task { return &f.Stages[p.stage].Tasks[p.task] }
+
+// each visits the operators of all tasks.
+func (f *Facts) each(visit func(place, *Operator)) {
+	for s := range f.Stages {
+		for t := range f.Stages[s].Tasks {
+			for o := range f.Stages[s].Tasks[t].Operators {
+				visit(place{s, t}, &f.Stages[s].Tasks[t].Operators[o])
+			}
+		}
+	}
+}
+
+// source is that of a task which reads.
+func (f *Facts) source(p place) *Operator {
+	for i := range f.task(p).Operators {
+		if o := &f.task(p).Operators[i]; o.Kind == Source {
+			return o
+		}
+	}
+	return &Operator{Topic: f.Stages[p.stage].Name}
+}
+
+// where names a task as metrics and logs do.
+func (f *Facts) where(p place) string {
+	if len(f.Stages[p.stage].Tasks) == 1 {
+		return f.Stages[p.stage].Name
+	}
+	return fmt.Sprintf("task %d of %s", p.task, f.Stages[p.stage].Name)
+}
+
+// follow goes from a task to the one that it waits for, and on to the end of the chain,
+// and says what is the matter there: the text begins with the way, if there is one, behind
+// the words given. If nothing is the matter, the cause is of the given kind.
+func (f *Facts) follow(p place, words string, otherwise Reason) Cause {
+	way := words
+	seen := map[place]bool{}
+	for f.task(p).Waited >= much && !seen[p] {
+		seen[p] = true
+		next, ok := f.next(p)
+		if !ok {
+			break
+		}
+		if way == "" {
+			way = upper(f.where(p)) + " waits for " + f.where(next)
+		} else {
+			way += ", which waits for " + f.where(next)
+		}
+		p = next
+	}
+	c := f.end(p, otherwise)
+	if way != "" {
+		c.Text = way + ". " + c.Text
+	}
+	return c
+}
+
+// next is the task that one which sends waits for: the most occupied of those behind it.
+func (f *Facts) next(p place) (best place, ok bool) {
+	most := -1.0
+	for _, s := range f.Stages[p.stage].To {
+		for t := range f.Stages[s].Tasks {
+			at := place{s, t}
+			occupied := f.task(at).Busy + f.task(at).Waited
+			for i := range f.task(at).Operators {
+				if _, troubled := f.outside(at, &f.task(at).Operators[i]); troubled {
+					occupied += 2 // who waits for others may seem to do nothing
+				}
+			}
+			if occupied > most {
+				best, ok, most = at, true, occupied
+			}
+		}
+	}
+	return best, ok
+}
+
+// end says what is the matter with a task that waits for no other.
+func (f *Facts) end(p place, otherwise Reason) Cause {
+	task, stage := f.task(p), &f.Stages[p.stage]
+	c := Cause{Operator: stage.Name, Task: p.task}
+	for i := range task.Operators {
+		o := &task.Operators[i]
+		if c, ok := f.outside(p, o); ok {
+			return c
+		}
+		if o.Held >= notable {
+			c.Kind, c.Operator = UsedUp, o.ID
+			c.Text = sentence("The functions of %s wait %s of the time, as namespace %s has used up its part of the processors", o.ID, percent(o.Held), f.Namespace)
+			c.Do = fmt.Sprintf("an admin may raise it: weir namespace limit %s --guest-time N", f.Namespace)
+			return c
+		}
+	}
+	if task.Busy < much {
+		return f.neither(p, otherwise)
+	}
+	if c, ok := f.crowded(p); ok {
+		return c
+	}
+	if heavy, ok := f.heavy(p.stage); ok {
+		return f.uneven(heavy) // the others may still be at what came before
+	}
+	if len(stage.Tasks) > 1 && f.others(p) < task.Busy/2 {
+		return f.uneven(p)
+	}
+	c.Kind = Busy
+	c.Text = sentence("%s is at work %s of the time", upper(f.where(p)), percent(task.Busy)) + f.function(task)
+	if len(stage.Tasks) > 1 {
+		c.Text = sentence("All %d tasks of %s are at work, this one %s of the time", len(stage.Tasks), stage.Name, percent(task.Busy)) + f.function(task)
+	}
+	c.Do = f.widen(p)
+	return c
+}
+
+// crowded says that functions wait for a processor most of the time that they run.
+func (f *Facts) crowded(p place) (Cause, bool) {
+	task := f.task(p)
+	for i := range task.Operators {
+		if o := &task.Operators[i]; o.Calls >= much && o.Worked < o.Calls/2 {
+			return Cause{Kind: Crowded, Operator: o.ID, Task: p.task,
+				Text: sentence("The function %s runs %s of the time, and a processor works on it %s: the machine has more to do than it has processors for", o.ID, percent(min(o.Calls, 1)), percent(o.Worked)),
+				Do:   "move work to another machine (weir worker --join URL), or stop what else runs on this one"}, true
+		}
+	}
+	return Cause{}, false
+}
+
+// function says how much of a task's time its functions take.
+func (f *Facts) function(t *Task) string {
+	for i := range t.Operators {
+		if o := &t.Operators[i]; o.Calls >= t.Busy/2 && o.Calls > 0 {
+			return sentence(" The function %s takes %s of it", o.ID, percent(min(o.Calls/t.Busy, 1)))
+		}
+	}
+	return ""
+}
+
+// widen says how a stage gets more done.
+func (f *Facts) widen(p place) string {
+	tasks := len(f.Stages[p.stage].Tasks)
+	reads, source := 0, false
+	for i := range f.Stages[p.stage].Tasks {
+		for k := range f.Stages[p.stage].Tasks[i].Operators {
+			if o := &f.Stages[p.stage].Tasks[i].Operators[k]; o.Kind == Source {
+				reads, source = reads+o.Splits.Reads, true
+			}
+		}
+	}
+	if source && reads > 0 && reads <= tasks {
+		return fmt.Sprintf("more tasks would have nothing to read, as there are %d partitions: make its function quicker, or read a topic with more of them", reads)
+	}
+	if f.Widens > 0 {
+		return fmt.Sprintf("it gets up to %d tasks a stage by itself, if they are of use and slots are free; parallelism in its file says how many", f.Widens)
+	}
+	return fmt.Sprintf("if there are processors to spare: weir pipeline rescale %s --parallelism %d", f.Name, 2*tasks)
+}
+
+// others is how busy the other tasks of a stage are, on average.
+func (f *Facts) others(p place) float64 {
+	sum, n := 0.0, 0
+	for i := range f.Stages[p.stage].Tasks {
+		if i != p.task {
+			sum += f.Stages[p.stage].Tasks[i].Busy
+			n++
+		}
+	}
+	return sum / float64(max(n, 1))
+}
+
+// heavy is the task with a key that alone is twice a task's part of the rows.
+func (f *Facts) heavy(stage int) (place, bool) {
+	for _, k := range f.Stages[stage].Heavy {
+		if n := len(f.Stages[stage].Tasks); k.Task < n && k.Share*float64(n) >= 2 {
+			return place{stage, k.Task}, true
+		}
+	}
+	return place{}, false
+}
+
+// uneven says why one task of a stage has most of the work.
+func (f *Facts) uneven(p place) Cause {
+	stage, task, others := &f.Stages[p.stage], f.task(p), f.others(p)
+	c := Cause{Kind: OneTask, Operator: stage.Name, Task: p.task}
+	c.Text = sentence("%s is at work %s of the time, the others %s", upper(f.where(p)), percent(task.Busy), percent(others)) + f.function(task)
+	if others > task.Busy/2 {
+		c.Text = sentence("%s has more to do than the others", upper(f.where(p))) + f.function(task)
+	}
+	c.Do = "more tasks do not help: what it handles has to be spread over more keys"
+	for _, k := range stage.Heavy {
+		if k.Task == p.task {
+			c.Kind, c.Key = OneKey, k.Text
+			c.Text += sentence(" At least %s of all rows have the key %s, which is its own", percent(k.Share), k.Text)
+			c.Do = fmt.Sprintf("a key is one task's, so more tasks do not help: give what belongs to %s more keys, or take it out before", k.Text)
+			return c
+		}
+	}
+	if o := f.source(p); o.Kind == Source && o.Splits.Behind != "" {
+		c.Kind, c.Partition = OnePartition, o.Splits.Behind
+		c.Text += sentence(" It reads partition %s of %s, in which %s records wait", o.Splits.Behind, o.Topic, count(o.Splits.BehindLag))
+		c.Do = "a partition is one task's: publish with keys that spread over all of them"
+	}
+	return c
+}
+
+// neither is for a task that is neither at work nor waits for another one.
+func (f *Facts) neither(p place, otherwise Reason) Cause {
+	c := Cause{Kind: otherwise, Operator: f.Stages[p.stage].Name, Task: p.task}
+	if otherwise == Reads && f.source(p).Kind != Source {
+		c.Text = sentence("%s has most to wait for what it writes to, which takes no more at a time", upper(f.where(p)))
+		c.Do = "weir doctor looks at the log and at the machine"
+		return c
+	}
+	if otherwise == Reads {
+		c.Text = sentence("No task is busy: %s gets them no faster from where it reads", f.where(p))
+		c.Do = "weir doctor looks at the log and at the machine"
+		return c
+	}
+	c.Text = "It has not come to it yet."
+	for i := range f.task(p).Operators {
+		if f.task(p).Operators[i].Kind == Sink {
+			c.Text = "It has done its part, and waits until the output of the checkpoint before is visible and on the disk."
+		}
+	}
+	return c
+}
+
+// outside says that something of an operator's does not answer.
+func (f *Facts) outside(p place, o *Operator) (Cause, bool) {
+	c := Cause{Operator: o.ID, Task: p.task, Since: o.From}
+	recent := o.Problem != "" && f.Now.Sub(o.At) < fresh
+	switch {
+	case o.Kind == Sink && recent:
+		c.Kind = SinkAway
+		c.Text = sentence("%s cannot write%s: %s", o.ID, named(" to ", o), o.Problem) + " It tries again by itself, and nothing is lost meanwhile."
+		c.Do = "see that it answers and takes what it is sent"
+	case o.Kind == Source && recent && !o.From.IsZero():
+		c.Kind = SourceAway
+		c.Text = sentence("%s cannot read%s: %s", o.ID, named(" from ", o), o.Problem) + " It tries again by itself, and goes on where it was."
+		c.Do = "see that it answers, and lets Weir in"
+	case o.Kind == Lookup && recent && !o.From.IsZero():
+		c.Kind = ServerAway
+		c.Text = sentence("%s gets no rows%s: %s", o.ID, named(" of ", o), o.Problem) + " It asks again by itself."
+		c.Do = "see that it answers, and lets Weir in"
+	case o.Kind == Server && recent && o.Messages+o.Requests > 0:
+		c.Kind = ServerAway
+		name := strings.TrimPrefix(o.ID, "functions.remote.") // the type, which people know
+		c.Text = sentence("The server of %s leaves %s waiting: %s", name, many(o.Messages, "message", "messages"), o.Problem)
+		if o.Messages == 0 {
+			c.Text = sentence("What %s asks leaves %s waiting: %s", name, many(o.Requests, "request", "requests"), o.Problem)
+		}
+		c.Do = "see that the server runs and answers; the calls go on by themselves"
+	case o.Kind == Server && o.Quarantined > 0:
+		c.Kind = Quarantined
+		c.Text = sentence("Calls of %s fail for good, and their messages wait", many(o.Quarantined, "address", "addresses"))
+		if o.Problem != "" {
+			c.Text += sentence(" The newest reason: %s", o.Problem)
+		}
+		c.Do = "weir function quarantine list shows them; release tries again, drop gives up what waits"
+	default:
+		return c, false
+	}
+	return c, true
+}
+
+// named says what an operator is connected to, unless its trouble does.
+func named(before string, o *Operator) string {
+	if strings.Contains(o.Problem, o.Topic) {
+		return ""
+	}
+	return before + o.Topic
+}
+
+// How far one partition has to be behind another for it to be worth a word.
+const (
+	behindDrained = 10 * time.Second
+	behindAtWork  = time.Minute
+)
+
+// eventTime says which partition holds it back.
+func (f *Facts) eventTime() (Cause, bool) {
+	if !f.ByEventTime {
+		return Cause{}, false
+	}
+	var slow *Operator
+	var at place
+	var ahead time.Time
+	f.each(func(p place, o *Operator) {
+		if o.Kind != Source || o.Splits.Reads == 0 {
+			return
+		}
+		if o.Splits.Ahead.After(ahead) {
+			ahead = o.Splits.Ahead
+		}
+		if o.Splits.Slow != "" && (slow == nil || o.Splits.SlowAt.Before(slow.Splits.SlowAt)) {
+			slow, at = o, p
+		}
+	})
+	if slow == nil || ahead.IsZero() {
+		return Cause{}, false
+	}
+	s := &slow.Splits
+	c := Cause{Kind: EventTime, Operator: slow.ID, Task: at.task, Partition: s.Slow, Since: s.Drained}
+	stands := "at " + clock(s.SlowAt)
+	if s.SlowAt.IsZero() {
+		stands = "at nothing yet"
+	}
+	switch behind := ahead.Sub(s.SlowAt); {
+	case !s.Drained.IsZero() && behind >= behindDrained:
+		c.Text = sentence("Event time stands %s: nothing newer comes in partition %s of %s, while others are at %s", stands, s.Slow, slow.Topic, clock(ahead)) + " Windows, joins and timers wait for it."
+		c.Do = "publish to that partition, or let it count as idle sooner: event_time: {idle: 2s} at the source"
+	case s.Drained.IsZero() && behind >= behindAtWork:
+		c.Text = sentence("Event time stands %s: partition %s of %s is read there, while others are at %s", stands, s.Slow, slow.Topic, clock(ahead)) + " Windows, joins and timers wait for it."
+	default:
+		return c, false
+	}
+	return c, true
+}

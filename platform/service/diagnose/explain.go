@@ -1,0 +1,374 @@
+package diagnose
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Explain says what holds a pipeline. The first cause is the one to look at first; there
+// always is one, if only that nothing is to be done.
+func Explain(f *Facts) []Cause {
+	if c, ok := f.standing(); ok {
+		out := []Cause{c}
+		if log, ok := f.log(); ok && f.Asleep { // what would wake it cannot come
+			out = []Cause{log, c}
+		}
+		if canary, ok := f.canary(); ok {
+			out = append(out, canary)
+		}
+		return out
+	}
+	holds := f.holding()
+	if len(holds) == 0 {
+		holds = []Cause{f.calm()}
+	}
+	return append(holds, f.notes()...)
+}
+
+// standing is for a job that has no tasks, or not all of them yet.
+func (f *Facts) standing() (c Cause, ok bool) {
+	c.Since = f.Since
+	switch {
+	case f.Asleep:
+		c.Kind, c.Text = Sleeps, f.asleep()
+	case f.Lacks != "":
+		lack, do, _ := strings.Cut(f.Lacks, "; ")
+		do = strings.Replace(do, "start another one", "start another worker", 1)
+		c.Kind, c.Since = WaitsSlots, f.LacksSince
+		c.Text, c.Do = sentence("%s waits for room to run: it %s", f.Name, lack)+f.holders(), do
+	case f.State == Failed:
+		c.Kind, c.Text, c.Do = HasFailed, sentence("%s has failed: %s", f.Name, f.Error), f.Hint
+	case f.State == Finished:
+		c.Kind, c.Text = IsFinished, sentence("%s is done: its input has ended, and all of its output is there", f.Name)
+	case f.State == Stopped || f.State == Created && !f.Wanted:
+		c.Kind, c.Text, c.Do = IsStopped, sentence("%s was stopped, and begins again only when somebody says so", f.Name), "weir pipeline resume "+f.Name
+	case f.State == Restarting:
+		c.Kind, c.Text, c.Do = Restarts, f.restarting(), f.Hint
+	case f.State == Starting || f.State == Created:
+		c.Kind, c.Text = Starts, f.starting()
+		f.each(func(p place, o *Operator) {
+			if away, ok := f.outside(p, o); ok && c.Kind == Starts {
+				c = away
+				c.Text = sentence("%s is starting", f.Name) + " " + c.Text
+			}
+		})
+	default:
+		return c, false
+	}
+	return c, true
+}
+
+func (f *Facts) asleep() string {
+	text := sentence("%s sleeps: it has read all there is, and holds no slots meanwhile", f.Name)
+	var wakes []string
+	if len(f.WakesOn) > 0 {
+		wakes = append(wakes, "a record in "+list(f.WakesOn, "or"))
+	}
+	if !f.WakesAt.IsZero() {
+		wakes = append(wakes, "its next timer, at "+clock(f.WakesAt))
+	}
+	if len(wakes) > 0 {
+		text += sentence(" It wakes by %s", list(wakes, "or"))
+	}
+	return text + f.stands()
+}
+
+// stands says what people miss who wait for a window to close while nothing comes.
+func (f *Facts) stands() string {
+	if !f.ByEventTime {
+		return ""
+	}
+	return " Event time moves with records alone: what waits for a later one, such as an open window, comes out when newer records come."
+}
+
+// maxHolders is how many others are named that have the slots.
+const maxHolders = 3
+
+func (f *Facts) holders() string {
+	if len(f.Holders) == 0 {
+		return ""
+	}
+	var names []string
+	for _, h := range f.Holders[:min(len(f.Holders), maxHolders)] {
+		names = append(names, fmt.Sprintf("%s (%d)", h.Name, h.Slots))
+	}
+	if more := len(f.Holders) - maxHolders; more > 0 {
+		names = append(names, fmt.Sprintf("%d more pipelines", more))
+	}
+	return sentence(" Slots are held by %s", list(names, "and"))
+}
+
+func (f *Facts) restarting() string {
+	text := sentence("%s restarts: %s", f.Name, f.Error)
+	if f.Error == "" {
+		text = sentence("%s restarts from its last checkpoint", f.Name)
+	}
+	if f.Failures > 1 {
+		text += sentence(" That was the %s failure in a row", ordinal(f.Failures))
+	}
+	if wait := f.Again.Sub(f.Now); wait > 0 {
+		text += sentence(" The next try begins in %s", span(wait))
+	}
+	return text
+}
+
+func (f *Facts) starting() string {
+	text := sentence("%s is starting: its tasks compile their modules and open their state", f.Name)
+	if f.Left > 0 {
+		text += sentence(" About %s of state are still to be loaded", size(f.Left))
+	}
+	if len(f.Late) > 0 {
+		workers := "worker"
+		if len(f.Late) > 1 {
+			workers = "workers"
+		}
+		text += sentence(" It waits for %s %s", workers, list(f.Late, "and"))
+	}
+	return text
+}
+
+// Times and shares from which on something is worth a word.
+const (
+	slowAfter      = 3 * time.Second // that records wait without a break
+	slowCheckpoint = 5 * time.Second
+	fresh          = 2 * time.Minute // a trouble of which nothing was heard since then is over
+	much           = 0.5             // of a task's time
+	notable        = 0.2
+)
+
+// holding lists what keeps a job that runs from doing its work.
+func (f *Facts) holding() (out []Cause) {
+	if c, ok := f.log(); ok {
+		out = append(out, c)
+	}
+	if f.Store != "" {
+		out = append(out, Cause{Kind: CannotStore, Text: sentence("The store of objects cannot be read: %s", f.Store) + " No checkpoint completes without it.", Do: "see after its disk, its network and its credentials; weir doctor tries it again"})
+	}
+	if stuck := f.Checkpoint.Stuck; stuck != "" {
+		reason, do, _ := strings.Cut(stuck, "; ")
+		out = append(out, Cause{Kind: CannotStore, Since: f.Checkpoint.Began, Do: do,
+			Text: sentence("Checkpoint %d cannot be written: %s", f.Checkpoint.ID, reason) + " Output that belongs to it is not visible until then."})
+	} else if c, ok := f.checkpoint(); ok {
+		out = append(out, c)
+	}
+	if c, ok := f.slow(); ok && !has(out, c) {
+		out = append(out, c)
+	}
+	f.each(func(p place, o *Operator) {
+		if c, ok := f.outside(p, o); ok && !has(out, c) {
+			out = append(out, c)
+		}
+	})
+	if len(out) == 0 {
+		if c, ok := f.eventTime(); ok {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// log says that no topic takes anything.
+func (f *Facts) log() (Cause, bool) {
+	return Cause{Kind: LogRefuses, Text: sentence("The log takes no records: %s", f.Log), Do: "free space on its disk, or let topics keep less: weir topic set NAME --max-age or --max-bytes; weir doctor says how much they take"}, f.Log != ""
+}
+
+// has tells whether a chain has ended at the same place already.
+func has(list []Cause, c Cause) bool {
+	for i := range list {
+		if list[i].Kind == c.Kind && list[i].Operator == c.Operator {
+			return true
+		}
+	}
+	return false
+}
+
+// checkpoint follows one that takes long to the task that it waits for.
+func (f *Facts) checkpoint() (Cause, bool) {
+	cp := &f.Checkpoint
+	took := f.Now.Sub(cp.Began)
+	if cp.ID == 0 || took < slowCheckpoint {
+		return Cause{}, false
+	}
+	begin := fmt.Sprintf("Checkpoint %d has been under way for %s and waits for ", cp.ID, span(took))
+	p, found := f.owes()
+	if !found {
+		return Cause{Kind: Checkpoints, Since: cp.Began, Text: sentence("%s%s", begin, cp.Waits), Do: "weir doctor looks at the store and at the log"}, true
+	}
+	c := f.follow(p, begin+f.where(p), Checkpoints)
+	if c.Since.IsZero() {
+		c.Since = cp.Began
+	}
+	return c, true
+}
+
+// owes finds the task that holds a checkpoint up: of those that it waits for, one behind
+// none of the others, for a barrier that did not come is nobody's fault.
+func (f *Facts) owes() (best place, found bool) {
+	behind := make([]bool, len(f.Stages))
+	for range f.Stages { // they may stand in any order: one round for each reaches all that are behind
+		for s := range f.Stages {
+			if f.owing(s) || behind[s] {
+				for _, to := range f.Stages[s].To {
+					behind[to] = true
+				}
+			}
+		}
+	}
+	for s := range f.Stages {
+		for t := range f.Stages[s].Tasks {
+			task := &f.Stages[s].Tasks[t]
+			if !task.Owes || behind[s] {
+				continue
+			}
+			if !found || task.Busy+task.Waited > f.task(best).Busy+f.task(best).Waited {
+				best, found = place{s, t}, true
+			}
+		}
+	}
+	return best, found
+}
+
+func (f *Facts) owing(stage int) bool {
+	for i := range f.Stages[stage].Tasks {
+		if f.Stages[stage].Tasks[i].Owes {
+			return true
+		}
+	}
+	return false
+}
+
+// slow follows the source in which most waits.
+func (f *Facts) slow() (Cause, bool) {
+	lag, read, worst, found := f.lag()
+	lags := found && !f.Behind.IsZero() && f.Now.Sub(f.Behind) >= slowAfter && float64(lag) >= read // what comes within a second is always under way
+	if !lags {
+		if worst, found = f.heldUp(); !found {
+			return Cause{}, false
+		}
+	}
+	o := f.source(worst)
+	text := sentence("About %s records wait to be read from %s", about(lag), o.Topic) // some sources count messages of many, and guess
+	if lag == 0 {
+		text = sentence("%s could be read faster", o.Topic)
+	} else if read > 0 {
+		text = sentence("About %s records wait to be read from %s, and %s are read a second", about(lag), o.Topic, count(uint64(read)))
+	}
+	c := f.follow(worst, "", Reads)
+	c.Text = text + " " + c.Text
+	if c.Since.IsZero() {
+		c.Since = f.Behind
+	}
+	return c, true
+}
+
+// heldUp finds a task that reads, and waits for others most of the time.
+func (f *Facts) heldUp() (worst place, found bool) {
+	f.each(func(p place, o *Operator) {
+		if o.Kind == Source && f.task(p).Waited >= much && (!found || f.task(p).Waited > f.task(worst).Waited) {
+			worst, found = p, true
+		}
+	})
+	return worst, found
+}
+
+// lag sums what waits, and what is read a second, and finds the task with most of it.
+func (f *Facts) lag() (lag uint64, read float64, worst place, found bool) {
+	most := uint64(0)
+	f.each(func(p place, o *Operator) {
+		if o.Kind != Source {
+			return
+		}
+		lag += o.Lag
+		read += f.task(p).Records
+		if o.Lag > most {
+			most, worst, found = o.Lag, p, true
+		}
+	})
+	return lag, read, worst, found
+}
+
+// calm is for a job that nothing holds.
+func (f *Facts) calm() Cause {
+	lag, read, _, _ := f.lag()
+	var drained time.Time
+	var topics []string
+	f.each(func(_ place, o *Operator) {
+		if o.Kind == Source {
+			topics = with(topics, o.Topic)
+			if o.Splits.Drained.After(drained) {
+				drained = o.Splits.Drained
+			}
+		}
+	})
+	for s := range f.Stages {
+		for t := range f.Stages[s].Tasks {
+			if f.Stages[s].Tasks[t].Busy >= notable && read < 1 && lag == 0 {
+				return Cause{Kind: Well, Text: sentence("%s is at work on what it has read, and nothing more waits", f.Name)}
+			}
+		}
+	}
+	if read >= 1 || lag > 0 {
+		return Cause{Kind: Well, Text: sentence("%s keeps up: it reads %s records a second, and %s wait", f.Name, count(uint64(read)), count(lag))}
+	}
+	if len(topics) == 0 {
+		return Cause{Kind: Well, Text: sentence("%s runs, and its tasks have not said yet how they do: ask again in a few seconds", f.Name)}
+	}
+	return Cause{Kind: Idle, Since: drained, Text: sentence("%s has nothing to do: all that is in %s has been read", f.Name, list(topics, "and")) + f.awake(drained) + f.stands()}
+}
+
+// restsSoon is how long it is not worth a word that a pipeline with nothing to do has slots: a source
+// that has ended lets it sleep.
+const restsSoon = time.Minute
+
+// awake says what keeps it from giving its slots back.
+func (f *Facts) awake(drained time.Time) string {
+	if f.Awake == "" || f.Now.Sub(drained) < restsSoon {
+		return ""
+	}
+	return sentence(" It does not sleep, since nobody but itself notices what comes to %s", f.Awake)
+}
+
+// canary tells that somebody has to decide, and of what to think twice.
+func (f *Facts) canary() (Cause, bool) {
+	c := &f.Canary
+	if c.Share == "" {
+		return Cause{}, false
+	}
+	text := sentence("%s of the keys have new code, all others that of revision %d", c.Share, c.Others)
+	if c.New.Letters*max(c.Old.Records, 1) > 2*c.Old.Letters*c.New.Records && c.New.Letters > 0 {
+		text += sentence(" %s of its %s records are dead letters, and %s of %s with the old code", count(c.New.Letters), count(c.New.Records), count(c.Old.Letters), count(c.Old.Records))
+	}
+	return Cause{Kind: HasCanary, Since: c.Since, Text: text,
+		Do: "weir pipeline status " + f.Name + " compares both; weir pipeline apply FILE gives it to all keys, weir pipeline rollback " + f.Name + " to none"}, true
+}
+
+// notes are worth knowing, and hold nothing.
+func (f *Facts) notes() (out []Cause) {
+	if c, ok := f.canary(); ok {
+		out = append(out, c)
+	}
+	if b := f.TakenBack; b.Revision != 0 {
+		when := "before its first checkpoint"
+		if b.Canary {
+			when = "with the keys that had its code"
+		}
+		out = append(out, Cause{Kind: WasTakenBack, Since: b.At, Do: "correct it, then: weir pipeline apply FILE; weir pipeline revisions " + f.Name + " has them all",
+			Text: sentence("Revision %d failed %s, so the one before runs again: %s", b.Revision, when, b.Reason)})
+	}
+	letters := uint64(0)
+	for s := range f.Stages {
+		for t := range f.Stages[s].Tasks {
+			letters += f.Stages[s].Tasks[t].Letters
+		}
+	}
+	if f.Failures > 1 {
+		out = append(out, Cause{Kind: Restarts, Since: f.Since, Do: "weir pipeline logs " + f.Name,
+			Text: sentence("It runs again after %d failures in a row, of which the last was: %s", f.Failures, f.Error)})
+	}
+	if letters > 0 {
+		out = append(out, Cause{Kind: Refuses, Do: "weir deadletter list " + f.Name,
+			Text: sentence("%s records were refused since its tasks started, and are dead letters", count(letters))})
+	}
+	return out
+}
