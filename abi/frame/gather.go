@@ -14,6 +14,7 @@ import (
 type Encoder struct {
 	nodes   []plan
 	scratch [][]int32 // row indices of children of selected lists, one per level
+	structs []*Column // the enclosing structs of the node being measured, up to the nearest list
 	depth   int
 	size    int
 }
@@ -35,7 +36,7 @@ func (e *Encoder) Size(s *schema.Schema, cols []Column, sel []int32, rows int) i
 		rows = len(sel)
 	}
 	for i := range cols {
-		e.measure(&cols[i], sel, rows)
+		e.measure(&cols[i], &s.Fields[i].Type, sel, rows, 0)
 	}
 	return e.size
 }
@@ -110,24 +111,32 @@ func sameLayout(a, b *schema.Type) bool {
 	return true
 }
 
-func (e *Encoder) measure(c *Column, sel []int32, rows int) {
+// measure plans column c as type t. The last enclosing entries of e.structs are the structs that c is a member of.
+func (e *Encoder) measure(c *Column, t *schema.Type, sel []int32, rows, enclosing int) {
 	at := len(e.nodes)
 	p := plan{rows: rows, validity: c.Validity != nil && rows > 0}
+	if p.validity && !t.Nullable {
+		// In memory, a NOT NULL column may keep the bitmap of the values it was computed from, as COALESCE does.
+		// A block must not contain one.
+		p.validity = hasVisibleNull(c, e.structs[len(e.structs)-enclosing:], sel, rows)
+	}
 	e.nodes = append(e.nodes, p)
 	if p.validity {
 		e.size += align8(bitmapSize(rows))
 	}
 	switch kind := c.Type.Kind; {
 	case kind == schema.Struct:
+		e.structs = append(e.structs, c)
 		for i := range c.Children {
-			e.measure(&c.Children[i], sel, rows)
+			e.measure(&c.Children[i], t.Child(i), sel, rows, enclosing+1)
 		}
+		e.structs = slices.Delete(e.structs, len(e.structs)-1, len(e.structs))
 	case kind == schema.List || kind == schema.Map:
 		if rows > 0 {
 			e.size += align8((rows + 1) * 4)
 		}
 		childSel, childRows := e.children(c, sel, rows)
-		e.measure(&c.Children[0], childSel, childRows)
+		e.measure(&c.Children[0], t.Child(0), childSel, childRows, 0)
 		e.depth--
 	case kind.VarLen():
 		if rows > 0 {
@@ -139,6 +148,19 @@ func (e *Encoder) measure(c *Column, sel []int32, rows int) {
 	default:
 		e.size += align8(rows * kind.Width())
 	}
+}
+
+// hasVisibleNull reports whether a selected value of c is null although none of its enclosing structs is.
+func hasVisibleNull(c *Column, structs []*Column, sel []int32, rows int) bool {
+	if !c.HasNulls() {
+		return false
+	}
+	for i := range rows {
+		if r := at(sel, i); c.Null(r) && !slices.ContainsFunc(structs, func(s *Column) bool { return s.Null(r) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // children lists the child rows of the selected lists, and takes one level of scratch that the caller gives back by
@@ -262,14 +284,14 @@ func (w *blockWriter) node(c *Column, sel []int32, rows int) {
 		buf, off := w.take(bitmapSize(rows))
 		le.PutUint32(n[8:], off)
 		gatherBits(buf, c.Values, sel, rows)
-		if p.validity {
+		if c.Validity != nil {
 			clearNullBits(buf, c, sel, rows)
 		}
 	default:
 		buf, off := w.take(rows * kind.Width())
 		le.PutUint32(n[8:], off)
 		gatherFixed(buf, c, sel, rows)
-		if p.validity {
+		if c.Validity != nil {
 			clearNulls(buf, kind.Width(), c, sel, rows)
 		}
 	}

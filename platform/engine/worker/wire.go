@@ -33,7 +33,7 @@ func (r *region) wire(g jobgraph.Region) error {
 	s := &r.start
 	w := wiring{
 		start: s, inboxes: make([][]*local.Inbox, len(s.Graph.Stages)), inputs: make([][][]int, len(s.Graph.Stages)),
-		inlets: map[remote.Channel]remote.Inlet{}, links: map[uint64]*uplink{},
+		inlets: map[remote.Channel]remote.Inlet{}, links: map[uint64]*uplink{}, wrapLocal: r.job.options.WrapLocal,
 	}
 	for _, i := range g.Stages {
 		w.stage(&s.Graph.Stages[i])
@@ -104,6 +104,8 @@ type wiring struct {
 	inputs  [][][]int        // stage, task, channel -> input of the stage
 	inlets  map[remote.Channel]remote.Inlet
 	links   map[uint64]*uplink // by the epoch of the worker at the other end
+
+	wrapLocal func(runtime.Sender, *schema.Schema) runtime.Sender // Options.WrapLocal
 }
 
 func (w *wiring) stage(s *jobgraph.Stage) {
@@ -165,6 +167,17 @@ func (w *wiring) edges(s *jobgraph.Stage, task int) ([]runtime.EdgeSpec, error) 
 					return nil, err
 				}
 				spec.Targets = append(spec.Targets, sender)
+			}
+		}
+		if w.wrapLocal != nil && !e.Feedback {
+			columns, err := schema.Parse(e.Schema)
+			if err != nil {
+				return nil, fmt.Errorf("edge from stage %d to %d: %w", e.From, e.To, err)
+			}
+			for n, to := range spec.Targets {
+				if _, isLocal := to.(*local.Channel); isLocal {
+					spec.Targets[n] = w.wrapLocal(to, columns)
+				}
 			}
 		}
 		out = append(out, spec)

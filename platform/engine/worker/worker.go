@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime"
@@ -43,6 +44,9 @@ type Options struct {
 	Ended func(pipeline string, tasks []*runtime.Task)
 	// Exchange reaches tasks on other workers; nil: all tasks of a job must be here.
 	Exchange Exchange
+	// WrapLocal, if set, wraps each channel between two tasks of this worker, except those of feedback edges.
+	// Tests use it to pass every element through the wire encoding.
+	WrapLocal func(to runtime.Sender, columns *schema.Schema) runtime.Sender
 	// Tracer and Spans are as runtime.Services has them.
 	Tracer *trace.Tracer
 	Spans  map[string]trace.Kind

@@ -25,7 +25,9 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/all"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/worker"
+	"github.com/weirstream/weir/platform/engine/worker/workertest"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -47,6 +49,9 @@ var once = flag.Bool("once", false, "run each case in one mode and with one numb
 
 // pieces is how many rows operators get at once; 0: as they come.
 var pieces = 0
+
+// wrapLocal is the worker's option of that name; nil leaves channels between tasks as they are.
+var wrapLocal func(runtime.Sender, *schema.Schema) runtime.Sender
 
 // clock is what processing time goes by.
 var clock = time.Now
@@ -301,7 +306,7 @@ func runInto(t testing.TB, sql string, out *result) (*result, error) {
 	var mu sync.Mutex
 	r := &reporter{ended: make(chan struct{}), failed: make(chan error, 1)}
 	w := worker.New(worker.Options{
-		ID: "test", Log: slog.New(slog.DiscardHandler), Blobs: memblob.New(memblob.Options{}), Clock: clock, Reporter: r,
+		ID: "test", Log: slog.New(slog.DiscardHandler), Blobs: memblob.New(memblob.Options{}), Clock: clock, Reporter: r, WrapLocal: wrapLocal,
 		NewState: func(_ jobgraph.Backend, o state.Options) (state.Backend, error) { return arena.Open(o) },
 		NewOperator: func(kind string) (operator.Operator, error) {
 			switch kind {
@@ -579,17 +584,39 @@ func TestCases(t *testing.T) {
 // drawn is a number that the case's name gives.
 func (c *aCase) drawn() int { return int(crc32.ChecksumIEEE([]byte(c.name)) >> 1) }
 
+// differsOverWire runs the case as if each task were on its own worker.
+func (c *aCase) differsOverWire(t *testing.T, mode string) string {
+	wrapLocal = workertest.OverWire
+	defer func() { wrapLocal = nil }()
+	tasks := 2
+	if c.needsOneTask() {
+		tasks = 1
+	}
+	if why := check(t, c, mode, tasks); why != "" {
+		return "through the wire encoding: " + why
+	}
+	return ""
+}
+
+// needsOneTask reports whether the result depends on the order in which rows of different tasks arrive.
+func (c *aCase) needsOneTask() bool {
+	return c.keys["parallelism"] == "1" || c.name == "over/row-at-the-watermark-is-late"
+}
+
 func (c *aCase) differs(t *testing.T, mode string) string {
 	why := ""
 	if !*once || c.drawn()/2%2 == 0 {
 		why = check(t, c, mode, 1)
+	}
+	if why == "" {
+		why = c.differsOverWire(t, mode)
 	}
 	switch {
 	case *once && c.drawn()/2%2 == 0:
 		return why
 	case c.keys["slip"] != "":
 		return "" // a mistake of the engine that was asked: either answer will do
-	case why != "" || c.keys["parallelism"] == "1" || c.name == "over/row-at-the-watermark-is-late": // with several tasks it is when it comes beside the others
+	case why != "" || c.needsOneTask():
 		return why
 	}
 	pieces = 1

@@ -173,6 +173,7 @@ func through(t *testing.T, text string, want map[string]int, r *rand.Rand) {
 	run := workertest.New(t, graphOf(t, text, 2), memblob.New(memblob.Options{}), func(kind string) (operator.Operator, error) {
 		return killable(kind, all, permits)
 	})
+	run.WireEncoding = true
 	run.Start()
 	defer run.Worker.Close()
 	got, kills := map[string]int{}, 0

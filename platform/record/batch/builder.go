@@ -2,6 +2,7 @@ package batch
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
@@ -126,6 +127,9 @@ func (b *Batch) Frame(r *frame.ExchangeRows, origin *frame.ExchangeOriginRows) {
 	*r = frame.ExchangeRows{Rows: b.rows, Columns: b.Columns, Times: b.Times, Kinds: b.Kinds, Hashes: b.Hashes, Selection: b.Sel}
 	if o := b.Origin; o != nil {
 		*origin = frame.ExchangeOriginRows{Topic: o.Topic, Partition: o.Partition, Sequences: o.Sequences, Rows: o.Rows}
+		if excess := len(o.Topic) - frame.MaxExchangeTopic; excess > 0 { // a long file path: its end names the file
+			origin.Topic = strings.ToValidUTF8(o.Topic[excess:], "")
+		}
 		r.Origin = origin
 	}
 	r.Trace = [3]uint64{b.Trace.High, b.Trace.Low, b.Trace.Span}

@@ -10,7 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -25,6 +27,9 @@ const UID = "pipeline"
 
 // Run is one pipeline on one worker.
 type Run struct {
+	// WireEncoding passes all batches between tasks through OverWire. Set it before Start.
+	WireEncoding bool
+
 	Worker *worker.Worker
 	Blobs  blob.Store
 
@@ -62,6 +67,12 @@ func New(t testing.TB, g *jobgraph.Graph, blobs blob.Store, newOperator func(kin
 		ID: "worker", Log: slog.New(slog.DiscardHandler), Blobs: blobs, Clock: time.Now, NewOperator: newOperator,
 		NewState: func(_ jobgraph.Backend, o state.Options) (state.Backend, error) { return r.NewState(o) },
 		Reporter: (*reporter)(r),
+		WrapLocal: func(to runtime.Sender, columns *schema.Schema) runtime.Sender {
+			if r.WireEncoding {
+				return OverWire(to, columns)
+			}
+			return to
+		},
 	})
 	return r
 }
