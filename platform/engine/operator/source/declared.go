@@ -78,6 +78,10 @@ func (o *Operator) emitDeclared(i int, b *batch.Batch, now int64) error {
 	for n := range b.Len() {
 		row := int32(b.Row(n))
 		if at.Null(row) {
+			if o.deletesKey(b, int(row)) {
+				times[row], d.rows = batch.NoTime, append(d.rows, row)
+				continue
+			}
 			if err := o.withoutTime(b, int(row)); err != nil {
 				return err
 			}

@@ -18,7 +18,9 @@ func (o *Operator) eventTimes(b *batch.Batch) (*batch.Batch, int64, error) {
 			c = &b.Columns[o.column]
 		}
 		// The batch is ours alone: its times may be those of the column where they stand.
-		b.Times = c.Int64s()
+		if b.Times = c.Int64s(); b.Kinds != nil && c.HasNulls() {
+			b.Times = timesOf(c)
+		}
 	}
 	latest := batch.NoTime
 	if b.Times == nil {
@@ -39,7 +41,7 @@ func (o *Operator) eventTimes(b *batch.Batch) (*batch.Batch, int64, error) {
 const nullTime = "its event time is null"
 
 func (o *Operator) dropNulls(b *batch.Batch, c *frame.Column) (*batch.Batch, error) {
-	return o.refuse(b, c.Null, func(int) (string, error) {
+	return o.refuse(b, func(row int) bool { return c.Null(row) && !o.deletesKey(b, row) }, func(int) (string, error) {
 		if o.dead == nil {
 			return "", errNullTime(o.config.EventTime)
 		}

@@ -77,6 +77,8 @@ type Operator struct {
 	column int // of event times, or -1
 	dead   *deadletter.Writer
 
+	upserts bool // rows replace each other by key
+
 	declared *declared // nil: the configuration has none
 
 	source   connector.Source
@@ -104,6 +106,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
 		return fmt.Errorf("read configuration: %w", err)
 	}
+	o.upserts = hasKey(o.config.Options)
 	rows := ctx.Outputs[Rows]
 	if name := o.config.EventTime; name != "" {
 		if o.column = rows.Index(name); o.column < 0 {
