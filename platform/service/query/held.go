@@ -25,6 +25,8 @@ type heldSource struct {
 	*held
 	blobs  blob.Store
 	wanted *schema.Schema
+	// nowMicros is the time of the query. Rows expire by it, because an idle pipeline takes no checkpoints.
+	nowMicros int64
 }
 
 // Splits gives the only one.
@@ -85,7 +87,7 @@ func (s *heldSource) read(ctx context.Context, give func(connector.Fetch) error)
 		group := uint16(first >> (64 - snapshot.GroupBits))
 		groups = snapshot.Groups{First: group, Last: group}
 	}
-	rows, err := view.NewReader(&s.Config, s.Input, s.Key, s.wanted, s.manifest.Meta.TakenMicros, func(b *batch.Batch) error {
+	rows, err := view.NewReader(&s.Config, s.Input, s.Key, s.wanted, max(s.manifest.Meta.TakenMicros, s.nowMicros), func(b *batch.Batch) error {
 		return give(connector.Fetch{Batch: b, Bytes: 1})
 	})
 	if err != nil {

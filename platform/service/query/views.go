@@ -134,5 +134,5 @@ func (t *tables) open(ctx context.Context, kind string, options json.RawMessage,
 	if h == nil {
 		return nil, fmt.Errorf("the query was planned without view %q", o.View)
 	}
-	return &heldSource{held: h, blobs: t.views.service.options.Blobs, wanted: rows}, nil
+	return &heldSource{held: h, blobs: t.views.service.options.Blobs, wanted: rows, nowMicros: t.views.service.now().UnixMicro()}, nil
 }

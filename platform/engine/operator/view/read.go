@@ -31,8 +31,8 @@ type Reader struct {
 }
 
 // NewReader reads what an operator with that configuration, input and key has kept. It
-// gives the wanted columns, in their order. Clock is when the checkpoint was taken:
-// what had expired by then is left out. Give takes the batches over; its error ends Add.
+// gives the wanted columns, in their order. Rows whose TTL has elapsed at clock are
+// omitted. Give takes the batches over; its error ends Add.
 func NewReader(c *Config, in *schema.Schema, by []string, wanted *schema.Schema, clock int64, give func(*batch.Batch) error) (*Reader, error) {
 	l, err := newLayout(in, by)
 	if err != nil {
