@@ -127,7 +127,7 @@ func (d *decoder) add(r textfile.Record, headers map[string][]byte) error {
 	if format.Blank(err) {
 		return nil
 	}
-	if d.dead == nil || errors.Is(err, errLine) {
+	if d.dead == nil || errors.Is(err, errLine) || format.Fatal(err) {
 		return fmt.Errorf("line %d of source %s: %w", r.Number, d.source, err)
 	}
 	return d.dead.Raw(err.Error(), deadletter.Record{Topic: d.source, Sequence: uint64(r.Number), Value: r.Value, TimeMicros: batch.NoTime})

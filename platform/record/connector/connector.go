@@ -27,6 +27,8 @@ type Rejected struct {
 	Record   Raw
 	Reason   string
 	Position string // for people: topic, partition, sequence, row; or file and line
+	// Fatal is set if skipping the record would corrupt results, so it must not become a dead letter.
+	Fatal bool
 }
 
 // Raw is a record as it stands outside.

@@ -62,6 +62,9 @@ type Error struct {
 	// Blank: nothing stands in the record, as in a row of bare delimiters below the
 	// data of a spreadsheet. Whoever reads a file skips it.
 	Blank bool
+	// Fatal is set if skipping the record would corrupt results. The job fails instead of
+	// producing a dead letter.
+	Fatal bool
 }
 
 func (e *Error) Error() string {
@@ -154,6 +157,8 @@ type Options struct {
 	AnyText bool
 	// Lenient: in JSON and CSV a value that does not fit its column is null, if that may be.
 	Lenient bool
+	// SkipTruncate makes CDC formats ignore truncate events instead of failing.
+	SkipTruncate bool
 	// Schema is the text of the schema that records are written by, for formats that have
 	// one; empty: the one that the columns make.
 	Schema string

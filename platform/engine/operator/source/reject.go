@@ -19,6 +19,9 @@ func (e *RecordError) UserFault() bool { return true }
 // reject sends records that cannot be decoded where the configuration says.
 func (o *Operator) reject(rejected []connector.Rejected) error {
 	for _, r := range rejected {
+		if r.Fatal {
+			return &RecordError{fmt.Sprintf("cannot continue past the record at %s: %s", r.Position, r.Reason)}
+		}
 		if o.dead == nil {
 			return &RecordError{fmt.Sprintf("record at %s cannot be decoded (errors: dead_letter would send it to the dead letters): %s", r.Position, r.Reason)}
 		}

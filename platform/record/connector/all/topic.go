@@ -80,6 +80,8 @@ var readFields = append(slices.Clone(formatFields),
 	connector.Field{Name: "fields", Type: connector.Text, Doc: "What the fields of CSV are called, with ; between the names, where no header says it; the columns in their order if left out."},
 	connector.Field{Name: "any_text", Type: connector.Flag, Doc: "A column of text takes any value of JSON, as it is written."},
 	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Doc: "In JSON and CSV, a value that does not fit its column is null, if that may be; else the record is a dead letter."},
+	connector.Field{Name: "on_truncate", Type: connector.Text, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",
+		Choices: []connector.Choice{{Name: "fail", Doc: "the job fails"}, {Name: "skip", Doc: "the event is ignored, and the deleted rows remain in results"}}},
 	connector.Field{Name: "decimal", Type: connector.Text, Doc: "What stands before the fraction of CSV's numbers; another sign may stand between thousands.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
 	connector.Field{Name: "dates", Type: connector.Text, Doc: "The order of CSV's dates whose year stands last, such as 31/12/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "the day first"}, {Name: "mdy", Doc: "the month first"}}},
 )
@@ -113,6 +115,7 @@ func formatOptions(v connector.Values) format.Options {
 		Header: headerOf(v), Schema: v.Text("schema"), Message: v.Text("message"), AnyText: v.Flag("any_text"), Lenient: v.Flag("ignore_bad_values"),
 		TimeUnit: format.Unit(v.Text("time_unit")), Encoding: v.Text("encoding"), Null: v.Text("null"), NullGiven: v.Has("null"),
 		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal"), Dates: v.Text("dates"), Spreadsheet: v.Flag("spreadsheet"),
+		SkipTruncate: v.Text("on_truncate") == "skip",
 	}
 }
 

@@ -300,6 +300,7 @@ func (r *reader) reject(rec textfile.Record, err error) connector.Rejected {
 	return connector.Rejected{
 		Record:   connector.Raw{Value: bytes.Clone(rec.Value), TimeMicros: batch.NoTime, Topic: r.name, Sequence: uint64(rec.Number)},
 		Reason:   err.Error(),
+		Fatal:    format.Fatal(err),
 		Position: r.name + ":" + strconv.FormatInt(rec.Number, 10),
 	}
 }

@@ -132,7 +132,7 @@ func (d *decoding) reject(r record, sequence uint64, row int32, err error) conne
 			Key: r.key, Value: r.value, TimeMicros: r.timeMicros, Headers: r.headers,
 			Topic: topic, Partition: int32(d.partition), Sequence: sequence, Row: row,
 		},
-		Reason: err.Error(),
+		Reason: err.Error(), Fatal: format.Fatal(err),
 		Position: topic + " partition " + strconv.Itoa(d.partition) + " sequence " + strconv.FormatUint(sequence, 10) +
 			" row " + strconv.Itoa(int(row)),
 	}

@@ -232,6 +232,7 @@ func (r *reader) reject(rec *entry, err error) connector.Rejected {
 		Record: connector.Raw{Key: rec.key, Value: rec.value, TimeMicros: rec.micros(), Headers: rec.named(),
 			Topic: r.origin, Partition: r.partition, Sequence: uint64(rec.offset)},
 		Reason:   err.Error(),
+		Fatal:    format.Fatal(err),
 		Position: fmt.Sprintf("%s partition %d offset %d", r.cfg.Topic, r.partition, rec.offset),
 	}
 }

@@ -260,7 +260,7 @@ func (r *reader) take(m *Message, fetch *connector.Fetch) error {
 	}
 	if err != nil {
 		raw := connector.Raw{Key: m.Key, Value: append([]byte(nil), m.Value...), TimeMicros: m.TimeMicros, Headers: m.Headers, Topic: r.cfg.Name, Sequence: sequence}
-		fetch.Rejected = append(fetch.Rejected, connector.Rejected{Record: raw, Reason: err.Error(), Position: fmt.Sprintf("%s, message %d", r.cfg.Name, sequence)})
+		fetch.Rejected = append(fetch.Rejected, connector.Rejected{Record: raw, Reason: err.Error(), Fatal: format.Fatal(err), Position: fmt.Sprintf("%s, message %d", r.cfg.Name, sequence)})
 	}
 	return nil
 }
