@@ -23,7 +23,7 @@ const definitionsEvery = 10 * time.Minute
 func (s *process) keepHouse(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
-	swept := map[string]sweepMark{}
+	swept, released := map[string]sweepMark{}, map[string]releaseMark{}
 	left := leftovers{server: s}
 	var clean *catalog.State // nothing was left to do behind this one
 	var looked time.Time     // when definitions were swept last
@@ -57,6 +57,7 @@ func (s *process) keepHouse(ctx context.Context) {
 			}
 		}
 		view := s.node.View()
+		s.releaseRemoved(ctx, view, released)
 		if view == clean && !left.due() {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -13,39 +14,128 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// releaseFor bounds what somebody waits for who deletes a pipeline.
-const releaseFor = 10 * time.Second
+const (
+	// releaseFor bounds the time spent releasing the sources of one pipeline.
+	releaseFor = 10 * time.Second
+	// settledAfter is how long a revision that takes no checkpoint must run before the sources that it
+	// removed are released. Until then a rollback may need them.
+	settledAfter = 15 * time.Second
+	// releaseRetry is the delay after a failed attempt to release removed sources.
+	releaseRetry = 10 * time.Minute
+)
 
-// release gives back what the sources of a deleted pipeline hold in other systems, such as a
-// place in a database's log. Who cannot says what is left to do. A savepoint needs it: somebody
-// may go on from there.
-func (s *process) release(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph) {
-	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Who{Namespace: p.Namespace}), releaseFor)
-	defer cancel()
-	for i := range g.Stages {
-		for _, o := range g.Stages[i].Operators {
-			var c source.Config
-			if o.Kind != source.Kind || json.Unmarshal(o.Config, &c) != nil || !connectors.Holds(c.Connector) {
-				continue
-			}
-			err := s.mayRelease(p)
-			if err == nil {
-				err = connectors.Forget(ctx, s.environment(), c.Connector, c.Options, connector.Owner(p.UID, o.ID))
-			}
-			if err != nil {
-				s.log().Warn("what a source of a deleted pipeline holds elsewhere stays: see the documentation of its connector", "pipeline", catalog.Key(p.Namespace, p.Name), "source", o.ID, "connector", c.Connector, "why", err)
+// holdingSources returns, by operator ID, the sources that hold a resource in an external system,
+// such as a replication slot.
+func holdingSources(graphs ...*jobgraph.Graph) map[string]source.Config {
+	sources := map[string]source.Config{}
+	for _, g := range graphs {
+		for i := range g.Stages {
+			for _, o := range g.Stages[i].Operators {
+				var c source.Config
+				if o.Kind == source.Kind && json.Unmarshal(o.Config, &c) == nil && connectors.Holds(c.Connector) {
+					sources[o.ID] = c
+				}
 			}
 		}
 	}
+	return sources
+}
+
+// removedSources returns the holding sources of past graphs that the current graph no longer has.
+func removedSources(current *jobgraph.Graph, past []*jobgraph.Graph) map[string]source.Config {
+	removed := holdingSources(past...)
+	for id := range holdingSources(current) {
+		delete(removed, id)
+	}
+	return removed
+}
+
+// release frees the external resources of a deleted pipeline's sources.
+func (s *process) release(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, past []*jobgraph.Graph) {
+	s.releaseSources(ctx, p, holdingSources(g), false)
+	s.releaseSources(ctx, p, removedSources(g, past), true)
+}
+
+// releaseSavepoint frees the resources that a deleted pipeline kept for a savepoint, once that is deleted too.
+func (s *process) releaseSavepoint(ctx context.Context, sp *catalog.Savepoint) {
+	if _, exists := s.node.View().Pipeline(sp.UID); exists || sp.Cluster != "" {
+		return
+	}
+	if g, err := s.pipelines.StoredGraph(ctx, sp.Graph); err == nil {
+		s.releaseSources(ctx, &catalog.Pipeline{UID: sp.UID, Namespace: sp.Namespace, Name: sp.Pipeline}, holdingSources(g), true)
+	}
+}
+
+// releaseMark records the last attempt to release the removed sources of a pipeline.
+type releaseMark struct {
+	revision   uint64
+	savepoints bool
+	retry      time.Time // zero after a success
+}
+
+// releaseRemoved frees the resources of sources that a new revision has removed from their pipeline.
+func (s *process) releaseRemoved(ctx context.Context, view *catalog.State, marks map[string]releaseMark) {
+	maps.DeleteFunc(marks, func(uid string, _ releaseMark) bool {
+		_, exists := view.Pipeline(uid)
+		return !exists
+	})
+	now, saved := s.options.Clock(), map[string]bool{}
+	for sp := range view.Savepoints() {
+		saved[sp.UID] = true
+	}
+	for p := range view.Pipelines("") {
+		last, mark := marks[p.UID], releaseMark{revision: p.Current.Number, savepoints: saved[p.UID]}
+		handled := last.revision == mark.revision && last.savepoints == mark.savepoints && (last.retry.IsZero() || now.Before(last.retry))
+		if p.Current.Number == 1 || handled || !revisionSettled(p, now) {
+			continue
+		}
+		if past := s.pipelines.PastGraphs(ctx, p); len(holdingSources(past...)) > 0 {
+			g, err := s.pipelines.Graph(ctx, p)
+			if latest, ok := s.node.View().Pipeline(p.UID); !ok || latest.Current.Number != p.Current.Number {
+				continue
+			}
+			if err != nil || !s.releaseSources(ctx, p, removedSources(g, past), true) {
+				mark.retry = now.Add(releaseRetry)
+			}
+		}
+		marks[p.UID] = mark
+	}
+}
+
+// revisionSettled reports whether the current revision has replaced its predecessor.
+func revisionSettled(p *catalog.Pipeline, now time.Time) bool {
+	job := &p.Job
+	if job.Last != nil && job.Last.Revision == p.Current.Number {
+		return true
+	}
+	return job.State == catalog.JobRunning && job.Revision == p.Current.Number && now.Sub(time.UnixMicro(job.Since)) >= settledAfter
+}
+
+// releaseSources frees the resources of the given sources, logs those that remain, and reports whether all were freed.
+func (s *process) releaseSources(ctx context.Context, p *catalog.Pipeline, sources map[string]source.Config, former bool) bool {
+	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Who{Namespace: p.Namespace, Former: former}), releaseFor)
+	defer cancel()
+	all := true
+	for id, c := range sources {
+		err := s.mayRelease(p)
+		if err == nil {
+			err = connectors.Forget(ctx, s.environment(), c.Connector, c.Options, connector.Owner(p.UID, id))
+		}
+		if err != nil {
+			all = false
+			s.log().Warn("external resources of a removed source were not released; see the connector's documentation", "pipeline", catalog.Key(p.Namespace, p.Name), "source", id, "connector", c.Connector, "why", err)
+		}
+	}
+	return all
 }
 
 func (s *process) mayRelease(p *catalog.Pipeline) error {
 	if !s.options.has(RoleWorker) {
-		return errors.New("this server runs no tasks, and reaches no other systems")
+		return errors.New("this server has no worker role, so it does not connect to external systems")
 	}
 	for sp := range s.node.View().Savepoints() {
 		if sp.UID == p.UID {
-			return errors.New("there is a savepoint, from which another pipeline can go on")
+			return errors.New("a savepoint of the pipeline still requires them")
 		}
 	}
 	return nil

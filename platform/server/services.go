@@ -32,7 +32,7 @@ func (s *process) services() error {
 		Stuck: s.stuckText, LogTrouble: s.natsTrouble, Release: s.release, Deleted: s.forget, Warnings: s.warnings, Interval: s.checkpointInterval(), Letters: s.options.letters(), Patience: s.options.patience, Clock: s.options.Clock, Log: s.log(),
 	})
 	s.savepoints = savepoints.New(savepoints.Options{
-		Node: s.node, Blobs: s.blobs, Make: s.makeSavepoint,
+		Node: s.node, Blobs: s.blobs, Make: s.makeSavepoint, Deleted: s.releaseSavepoint,
 		Naming:  s.pipelines.Naming(),
 		Version: s.options.Version, Clock: s.options.Clock,
 	})

@@ -57,6 +57,11 @@ type Fetch struct {
 	Drained bool
 	// Skipped: records before these were gone, and the configuration reads on behind them.
 	Skipped *DataLost
+	// Warning describes a condition that can make results incomplete. It is shown in the pipeline's status.
+	Warning string
+	// Advanced requests a checkpoint even without rows, because the external system retains or expires
+	// its log according to the checkpointed position.
+	Advanced bool
 	// Traced are rows of Batch whose records came with a trace, in their order, where Who.Follows asks for them.
 	Traced []Traced
 }

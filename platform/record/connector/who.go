@@ -7,6 +7,9 @@ type Who struct {
 	PipelineUID, Namespace string
 	Follows                bool // somebody wants to know with which traces records come
 	Once                   bool // somebody waits to hear what is wrong: nothing that fails is tried again
+	// Former is set when a source of an earlier revision or of a savepoint is released. Resources that its
+	// options name explicitly may belong to another source by now.
+	Former bool
 }
 
 type whoKey struct{}

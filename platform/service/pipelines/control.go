@@ -119,13 +119,14 @@ func (s *Service) remove(ctx context.Context, p *catalog.Pipeline) error {
 	if err != nil {
 		g = nil // it may be damaged, and then nothing tells what its sources hold
 	}
+	past := s.PastGraphs(ctx, p)
 	if _, err := s.options.Node.Propose(ctx, &catalog.DeletePipeline{At: s.now(), UID: p.UID}); err != nil {
 		return err
 	}
 	s.options.Logs.Forget(catalog.Key(p.Namespace, p.Name))
 	s.live.forget(p.UID)
 	if s.options.Release != nil && g != nil {
-		s.options.Release(ctx, p, g)
+		s.options.Release(ctx, p, g, past)
 	}
 	if s.options.Deleted != nil {
 		if err := s.options.Deleted(ctx, p.UID); err != nil {

@@ -73,7 +73,7 @@ type Options struct {
 	// LogTrouble says why the log refuses messages; empty if it does not.
 	LogTrouble func() string
 	// Release gives back what the sources of a pipeline that is gone hold in other systems.
-	Release func(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph)
+	Release func(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, past []*jobgraph.Graph)
 	// Deleted removes the objects of a pipeline that is gone.
 	Deleted func(ctx context.Context, uid string) error
 	// Warnings are what every status of a pipeline with that delivery should say of the server.

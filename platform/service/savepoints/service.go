@@ -36,6 +36,8 @@ type Options struct {
 	Blobs blob.Store
 	// Make makes a savepoint of a pipeline and waits for it; the leader's part.
 	Make func(ctx context.Context, uid, label string) (id string, err error)
+	// Deleted, if set, is called after a savepoint has been deleted.
+	Deleted func(ctx context.Context, sp *catalog.Savepoint)
 	// Naming is held from keeping a graph and a file until the catalog names them,
 	// so that no sweep comes in between.
 	Naming  sync.Locker
@@ -136,6 +138,9 @@ func (s *Service) Delete(ctx context.Context, r *weirv1.DeleteSavepointRequest) 
 	}
 	if _, err := s.options.Node.Propose(ctx, &catalog.DeleteSavepoint{At: s.options.Clock().UnixMicro(), ID: sp.ID}); err != nil {
 		return nil, err
+	}
+	if s.options.Deleted != nil {
+		s.options.Deleted(ctx, sp)
 	}
 	return &weirv1.DeleteSavepointResponse{}, nil
 }

@@ -304,6 +304,12 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 	if o.declared != nil && f.Batch != nil {
 		o.wake(now)
 	}
+	if f.Advanced {
+		o.ctx.Meter.Ripe.Add(1)
+	}
+	if f.Warning != "" {
+		o.ctx.Meter.Problem.Store(&operator.Problem{Text: f.Warning, Micros: now})
+	}
 	if f.Skipped != nil {
 		o.ctx.Meter.Problem.Store(&operator.Problem{Text: "records were lost and skipped, as configured: " + f.Skipped.Error(), Micros: now})
 	}

@@ -428,6 +428,19 @@ func TestALossThatIsSkippedShowsInTheStatus(t *testing.T) {
 	}
 }
 
+func TestAFetchWithoutRowsCanWarnAndRequestACheckpoint(t *testing.T) {
+	s := newScript(1)
+	f := rows(1, 1)
+	f.Batch.Release()
+	f.Batch, f.Advanced, f.Warning = nil, true, "cascades are not logged"
+	s.put(0, f)
+	r := openRig(t, s, `{}`, nil)
+	r.until("progress", func() bool { return r.ctx.Meter.Moved() > 0 })
+	if p := r.ctx.Meter.Problem.Load(); p == nil || p.Text != f.Warning {
+		t.Errorf("%+v", p)
+	}
+}
+
 func TestTasksOfOneAttemptJoinAndOneAloneDoesNot(t *testing.T) {
 	s := newScript(2)
 	for _, id := range []operator.Identity{

@@ -206,6 +206,9 @@ func forgetCapture(ctx context.Context, env connector.Env, v connector.Values, o
 		return server.dropPublication(ctx, slotOf(owner))
 	case Start(v.Text("start")) == AtSlot:
 		return nil
+	case connector.WhoOf(ctx).Former && v.Text("slot") != "":
+		server.Log.Warn("a replication slot with an explicit name is kept after its source was removed; drop it if no other source uses it", "slot", v.Text("slot"))
+		return nil
 	}
 	return server.dropSlot(ctx, cmp.Or(v.Text("slot"), slotOf(owner)))
 }
