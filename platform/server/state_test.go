@@ -93,8 +93,8 @@ sinks:
 		{[]string{"state", "get", "sums", "sums", "1", "--savepoint", id}, []string{"read from  savepoint " + id + " (checkpoint ", `{"count":2,"sum":30}`}, cli.ExitOK},
 		{[]string{"state", "dump", "sums", "sums", "-o", "json"}, []string{`"key":1,"state":"total","kind":"value","entry":null,"value":{"count":3,"sum":60}}`, `"key":-7,"state":"total","kind":"value","entry":null,"value":{"count":2,"sum":-1}}`}, cli.ExitOK},
 		{[]string{"state", "dump", "sums", "sums"}, []string{"KEY", "STATE", `{"count":2,"sum":-1}`}, cli.ExitOK},
-		{[]string{"state", "dump", "sums", "sums", "-n", "1"}, []string{"there are more than these 1 entries"}, cli.ExitOK},
-		{[]string{"state", "dump", "sums", "sums", "--state", "$timers"}, []string{"it holds nothing"}, cli.ExitOK},
+		{[]string{"state", "dump", "sums", "sums", "-n", "1"}, []string{"the output is truncated to 1 entries"}, cli.ExitOK},
+		{[]string{"state", "dump", "sums", "sums", "--state", "$timers"}, []string{"no state\n"}, cli.ExitOK},
 		{[]string{"state", "dump", "sums", "sums", "-n", "2000000"}, []string{"at most 1000000"}, cli.ExitRefused},
 
 		{[]string{"state", "get", "sums", "sums", "2"}, []string{`key "2" has no state in operator sums of checkpoint `, "weir state dump sums sums"}, cli.ExitNotFound},
@@ -107,16 +107,16 @@ sinks:
 		{[]string{"state", "get", "sums", "sums", "1", "--checkpoint", "999999"}, []string{"it is not kept", "kept are "}, cli.ExitNotFound},
 		{[]string{"state", "get", "sums", "sums", "1", "--savepoint", "s99"}, []string{`"s99"`, "weir savepoint list"}, cli.ExitNotFound},
 		{[]string{"state", "get", "other", "sums", "1", "--savepoint", id}, []string{"it is of pipeline sums"}, cli.ExitRefused},
-		{[]string{"state", "get", "sums", "sums", "1", "--savepoint", id, "--checkpoint", "1"}, []string{"exclude each other"}, cli.ExitUsage},
-		{[]string{"state", "get", "sums", "sums", "1", "--live"}, []string{"read from  running tasks of revision 1, at ", "not committed", `{"count":3,"sum":60}`}, cli.ExitOK},
+		{[]string{"state", "get", "sums", "sums", "1", "--savepoint", id, "--checkpoint", "1"}, []string{"mutually exclusive"}, cli.ExitUsage},
+		{[]string{"state", "get", "sums", "sums", "1", "--live"}, []string{"read from  running tasks of revision 1, at ", "uncommitted", `{"count":3,"sum":60}`}, cli.ExitOK},
 		{[]string{"state", "get", "sums", "sums", "1", "--live", "-o", "json"}, []string{`"live": true`, `"checkpoint": null`, `"sum": 60`}, cli.ExitOK},
 		{[]string{"state", "get", "sums", "sums", "2", "--live"}, []string{`key "2" has no state in operator sums now`}, cli.ExitNotFound},
-		{[]string{"state", "get", "sums", "sums", "1", "--live", "--savepoint", id}, []string{"--live excludes"}, cli.ExitUsage},
+		{[]string{"state", "get", "sums", "sums", "1", "--live", "--savepoint", id}, []string{"--live cannot be combined"}, cli.ExitUsage},
 		{[]string{"state", "dump", "sums", "sums", "--live"}, []string{"read from  running tasks of revision 1", `{"count":3,"sum":60}`, `{"count":2,"sum":-1}`}, cli.ExitOK},
 		{[]string{"state", "dump", "sums", "sums", "--live", "-o", "json"}, []string{`{"checkpoint":null,"savepoint":null,"key":1,"state":"total","kind":"value","entry":null,"value":{"count":3,"sum":60}}`, `"key":-7,"state":"total"`}, cli.ExitOK},
-		{[]string{"state", "dump", "sums", "sums", "--live", "-n", "1"}, []string{"there are more than these 1 entries"}, cli.ExitOK},
-		{[]string{"state", "dump", "sums", "sums", "--live", "--state", "$timers"}, []string{"it holds nothing"}, cli.ExitOK},
-		{[]string{"state", "dump", "sums", "sums", "--live", "--checkpoint", "1"}, []string{"--live excludes"}, cli.ExitUsage},
+		{[]string{"state", "dump", "sums", "sums", "--live", "-n", "1"}, []string{"the output is truncated to 1 entries"}, cli.ExitOK},
+		{[]string{"state", "dump", "sums", "sums", "--live", "--state", "$timers"}, []string{"no state\n"}, cli.ExitOK},
+		{[]string{"state", "dump", "sums", "sums", "--live", "--checkpoint", "1"}, []string{"--live cannot be combined"}, cli.ExitUsage},
 	} {
 		out, errs, exit := weir(t, s.URL(), c.args...)
 		if exit != c.exit {

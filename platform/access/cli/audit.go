@@ -18,20 +18,23 @@ func (a *app) auditCommand() *cobra.Command {
 		o      outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "audit", Short: "Show who changed what",
-		Long: `Show the calls that changed something, or tried to: when, who (a token's id, or
-loopback), what, on what, how it went, from where. The oldest come first; with -f
-others follow until Ctrl-C. Publishing is gathered: a line a minute, with the number
-of calls.
+		Use: "audit", Short: "Show the audit log",
+		Long: `Show the audit log: every API call that changed something or attempted to. Each entry
+contains the time, the caller (a token ID, or loopback), the method, the target, the
+outcome and the remote address. Entries are listed oldest first. Publish calls are
+aggregated into one entry per minute with a call count.
 
-Each controller keeps the calls that it executed, which are those of the time when it
-led; ask each by --server.`,
+This command requires the admin role. A token that is limited to one namespace shows
+only the entries of that namespace.
+
+Each controller stores only the calls that it executed while it was the leader. To see
+the complete log, query each controller with --server.`,
 		Example: "  weir audit --since 1h\n  weir audit -f\n  weir audit --since 24h -o json | jq 'select(.outcome != \"ok\")'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
 			q := &weirv1.ReadAuditRequest{Follow: follow}
 			if since < 0 {
-				return usageError(fmt.Errorf("--since %s is below zero", since), "write it like --since 1h")
+				return usageError(fmt.Errorf("--since must not be negative, got %s", since), "use a duration such as --since 1h")
 			}
 			if since > 0 {
 				q.Since = timestamppb.New(time.Now().Add(-since))
@@ -54,8 +57,8 @@ led; ask each by --server.`,
 			return nil
 		}),
 	}
-	cmd.Flags().DurationVar(&since, "since", 0, "only what is younger, like 1h (default: all that is kept)")
-	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "wait for more until Ctrl-C")
+	cmd.Flags().DurationVar(&since, "since", 0, "show only entries newer than this, such as 1h (default: all retained entries)")
+	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new entries until Ctrl-C")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }

@@ -17,11 +17,13 @@ import (
 )
 
 func (a *app) backupCommand() *cobra.Command {
-	return group("backup", "Backups: all that a cluster knows, in one file",
-		`A backup holds namespaces with their limits, tokens (their hashes), secrets (as they are
-sealed), modules, what topics are called and where their streams are, pipelines, and a
-savepoint of each. The records of topics are NATS's and not in it. Its file opens no
-door by itself, but keep it as you keep the cluster's data.`,
+	return group("backup", "Back up and restore a cluster",
+		`A backup is a single file that contains namespaces and their limits, token hashes,
+encrypted secrets, modules, topic definitions, pipelines and a savepoint of each
+pipeline. It does not contain the records of topics, which are stored in NATS.
+
+A backup contains no usable credentials, but it does contain pipeline state. Protect
+it as you protect the cluster's data.`,
 		a.backupCreate(), a.backupRestore(), a.backupInfo())
 }
 
@@ -40,16 +42,19 @@ func (a *app) backupCreate() *cobra.Command {
 		o outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "create FILE|-", Short: "Write a backup of the cluster into a file or a pipe",
-		Long: `Write a backup of the whole cluster, or with --namespace of one namespace, into a new
-file (an archive, tar in zstd) or with - to standard output. A savepoint is taken of
-each pipeline; pipelines go on meanwhile. What they publish behind it is published
-again by a pipeline that is restored: to move a cluster, say --stop.`,
+		Use: "create FILE|-", Short: "Write a backup of the cluster to a file or standard output",
+		Long: `Back up the whole cluster to a new file (a zstd-compressed tar archive), or to
+standard output if FILE is -. To back up a single namespace, pass --namespace on the
+command line; WEIR_NAMESPACE is ignored.
+
+The command takes a savepoint of each pipeline while the pipelines keep running. A
+restored pipeline republishes any output that was produced after its savepoint. To
+migrate a cluster without duplicates, use --stop.`,
 		Example: "  weir backup create weir-$(date +%F).backup\n  weir backup create - | ssh other 'cat > weir.backup'\n  weir backup create move.backup --stop\n  weir backup create team.backup --namespace team --all-savepoints",
 		Args:    names("FILE|-"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if args[0] == "-" && o == formatJSON {
-				return usageError(errors.New("-o json and - would share standard output"), "name a file, or leave -o json out")
+				return usageError(errors.New("-o json cannot be used when the backup is written to standard output"), "specify a file name, or omit -o json")
 			}
 			r.OnlyNamespace = a.only(cmd)
 			s, err := c.backups.CreateBackup(cmd.Context(), connect.NewRequest(&r))
@@ -79,7 +84,7 @@ again by a pipeline that is restored: to move a cluster, say --stop.`,
 				case err != nil:
 					return nil, err
 				case summary == nil:
-					return nil, errors.New("the server ended the backup before it was whole")
+					return nil, errors.New("the server closed the stream before the backup was complete")
 				}
 				return nil, io.EOF
 			}}
@@ -93,18 +98,18 @@ again by a pipeline that is restored: to move a cluster, say --stop.`,
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, summary)
 			}
-			a.confirm("backup of cluster %s in %s, %s: %s", summary.GetCluster(), args[0], size(uint64(in.count)), contents(summary))
+			a.confirm("wrote backup of cluster %s to %s (%s): %s", summary.GetCluster(), args[0], size(uint64(in.count)), contents(summary))
 			if r.GetStop() {
-				a.confirm("pipelines are stopped; to go on here instead: weir pipeline resume NAME")
+				a.confirm("all pipelines are stopped; to resume one on this cluster, run: weir pipeline resume NAME")
 			}
 			return nil
 		}),
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&r.NoSavepoints, "no-savepoints", false, "names alone: restored pipelines begin without state")
-	flags.BoolVar(&r.AllSavepoints, "all-savepoints", false, "also the savepoints that are kept (weir savepoint list)")
-	flags.BoolVar(&r.Stop, "stop", false, "stop the pipelines first, so that restored ones go on exactly where they ended")
-	flags.BoolVar(&r.Incomplete, "incomplete", false, "leave out the state of pipelines that cannot have a savepoint, with a warning, instead of refusing")
+	flags.BoolVar(&r.NoSavepoints, "no-savepoints", false, "skip savepoints; restored pipelines start without state")
+	flags.BoolVar(&r.AllSavepoints, "all-savepoints", false, "also include existing savepoints (see weir savepoint list)")
+	flags.BoolVar(&r.Stop, "stop", false, "stop the pipelines first, so that restored pipelines resume exactly where they stopped")
+	flags.BoolVar(&r.Incomplete, "incomplete", false, "if a savepoint cannot be taken, skip that pipeline's state with a warning instead of failing")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -118,7 +123,7 @@ func (a *app) writeBackup(name string, in io.Reader) (err error) {
 	}
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if errors.Is(err, fs.ErrExist) {
-		return fail(ExitConflict, err, "choose another name, or take the file away")
+		return fail(ExitConflict, err, "choose another file name, or delete the existing file")
 	}
 	if err != nil {
 		return err
@@ -151,12 +156,16 @@ func (a *app) backupRestore() *cobra.Command {
 		o     outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "restore FILE|-", Short: "Make what is in a backup, in another cluster",
-		Long: `Make what is in a backup, in a cluster that has nothing of the same names. All of the
-file is verified and tried first; if anything speaks against it, nothing is changed.
-Topics are bound to their streams where NATS has them, and get empty ones elsewhere.
-Pipelines are there stopped: the output says which ran, and which positions do not hold.
-The old cluster must not run any more if both use the same NATS.`,
+		Use: "restore FILE|-", Short: "Restore a backup into another cluster",
+		Long: `Restore a backup into a cluster that has no objects with the same names. The whole
+file is verified first; if any check fails, nothing is changed. To restore a single
+namespace, pass --namespace on the command line; WEIR_NAMESPACE is ignored.
+
+Each topic is attached to its existing NATS stream, or gets a new, empty stream.
+Pipelines are restored in the stopped state. The output lists the pipelines that were
+running and the source positions that are no longer valid.
+
+If both clusters use the same NATS, shut down the old cluster first.`,
 		Example: "  weir backup restore weir.backup --dry-run\n  weir backup restore weir.backup\n  ssh old weir backup create - --stop | weir backup restore -\n  weir backup restore weir.backup --namespace team --without-secrets",
 		Args:    names("FILE|-"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -205,9 +214,10 @@ The old cluster must not run any more if both use the same NATS.`,
 		}),
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&first.DryRun, "dry-run", false, "verify and try all of it, and change nothing")
-	flags.BoolVar(&first.WithoutSecrets, "without-secrets", false, "leave secrets out; they open only with the key file of the old cluster")
-	flags.StringVar(&first.Positions, "positions", "keep", "where pipelines begin whose source topics are not those that were backed up: keep (data_lost on resume, unless the source skips) or start")
+	flags.BoolVar(&first.DryRun, "dry-run", false, "verify the backup and check for conflicts without changing anything")
+	flags.BoolVar(&first.WithoutSecrets, "without-secrets", false, "skip secrets, which can be decrypted only with the old cluster's key file")
+	flags.StringVar(&first.Positions, "positions", "keep", "start position for pipelines whose source topics were recreated: keep (fails with data_lost on resume, unless the "+
+		"source skips lost records) or start")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -219,7 +229,7 @@ func (a *app) openBackup(name string) (io.ReadCloser, int64, error) {
 	}
 	f, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, 0, fail(ExitNotFound, err, "name what weir backup create wrote")
+		return nil, 0, fail(ExitNotFound, err, "specify a file written by weir backup create")
 	}
 	if err != nil {
 		return nil, 0, err
@@ -232,7 +242,7 @@ func (a *app) openBackup(name string) (io.ReadCloser, int64, error) {
 }
 
 func (a *app) printRestored(r *weirv1.RestoreBackupResponse) error {
-	t := newTable("KIND", "NAMESPACE", "NAME", "DONE", "NOTE")
+	t := newTable("KIND", "NAMESPACE", "NAME", "RESULT", "NOTE")
 	for _, e := range r.GetEntries() {
 		t.row(e.GetKind(), dash(e.GetNamespace()), dash(e.GetName()), e.GetDone(), dash(e.GetNote()))
 	}
@@ -243,23 +253,24 @@ func (a *app) printRestored(r *weirv1.RestoreBackupResponse) error {
 	lost := false
 	for _, p := range r.GetResume() {
 		if len(p.GetLost()) > 0 {
-			a.warn([]string{fmt.Sprintf("pipeline %s/%s, when resumed, ends in data_lost: %s", p.GetNamespace(), p.GetName(), strings.Join(p.GetLost(), "; "))})
+			a.warn([]string{fmt.Sprintf("pipeline %s/%s will fail with data_lost when resumed: %s", p.GetNamespace(), p.GetName(), strings.Join(p.GetLost(), "; "))})
 			lost = true
 		}
 	}
 	switch {
 	case lost && r.GetDryRun():
-		a.confirm("restored with --positions start such pipelines keep their state and read their topics from the first record that is there")
+		a.confirm("restore with --positions start to keep the state of these pipelines and read their topics from the earliest record")
 	case lost:
-		a.confirm("such a pipeline keeps its state and reads its topics from the first record that is there by: weir pipeline apply FILE --from-savepoint ID --positions start")
+		a.confirm("to keep the state of such a pipeline and read its topics from the earliest record, run: weir pipeline apply FILE " +
+			"--from-savepoint ID --positions start")
 	}
 	if r.GetDryRun() {
-		a.confirm("dry run: all of it fits, and nothing was changed")
+		a.confirm("dry run: the backup can be restored; nothing was changed")
 		return nil
 	}
-	a.confirm("restored the backup of cluster %s of %s: %s", r.GetBackup().GetCluster(), moment(r.GetBackup().GetCreated()), contents(r.GetBackup()))
+	a.confirm("restored the backup of cluster %s taken at %s: %s", r.GetBackup().GetCluster(), moment(r.GetBackup().GetCreated()), contents(r.GetBackup()))
 	if len(r.GetResume()) > 0 {
-		a.confirm("pipelines that ran are stopped here; start them by:")
+		a.confirm("pipelines that were running are restored as stopped; to resume them, run:")
 	}
 	for _, p := range r.GetResume() {
 		command := "  weir pipeline resume " + p.GetName()

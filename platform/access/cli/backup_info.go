@@ -15,25 +15,26 @@ import (
 func (a *app) backupInfo() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "info FILE|-", Short: "Verify a backup and show what is in it",
-		Long: `Verify a backup and show what is in it: all of the file is read here and held against its
-checksums, which needs no server. A damaged one is refused with the entry that is.`,
+		Use: "info FILE|-", Short: "Verify a backup and list its contents",
+		Long: `Verify every checksum in a backup and list its contents. The file is read locally, so
+no server is required. If the backup is corrupt, the command names the corrupt entry
+and exits with code 4.`,
 		Example: "  weir backup info weir.backup\n  weir backup info weir.backup -o json | jq -r '.pipelines[].name'",
 		Args:    names("FILE|-"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			in, _, err := a.openBackup(args[0])
 			if err != nil {
-				return fmt.Errorf("look into backup: %w", err)
+				return fmt.Errorf("read backup: %w", err)
 			}
 			defer in.Close()
 			p := a.startProgress(waiting("reading " + args[0]))
 			s, err := archive.Read(in, archive.Visit{})
 			p.end()
 			if errors.Is(err, catalog.ErrDamaged) || errors.Is(err, catalog.ErrNewer) {
-				return fail(ExitRefused, err, "use another backup; this one cannot be restored with this build")
+				return fail(ExitRefused, err, "this version of weir cannot restore this backup; use another backup")
 			}
 			if err != nil {
-				return fmt.Errorf("look into backup %s: %w", args[0], err)
+				return fmt.Errorf("read backup %s: %w", args[0], err)
 			}
 			if o == formatJSON {
 				return printBackupJSON(a, s)
@@ -73,16 +74,16 @@ func (a *app) printBackup(s *archive.Summary) error {
 	if err := pairs(w, p,
 		"cluster", p.bold(h.Cluster),
 		"created", h.Created.Format("2006-01-02 15:04:05Z07:00"),
-		"by", "weir "+h.Weir+fmt.Sprintf(", format %d", h.Version),
-		"of", what,
+		"version", "weir "+h.Weir+fmt.Sprintf(", format %d", h.Version),
+		"scope", what,
 		"size", size(uint64(max(s.Bytes, 0))),
 		"tokens", fmt.Sprint(len(c.Tokens)),
 		"secrets", secretsText(c.Secrets),
-		"verified", "every byte",
+		"verified", "all checksums match",
 	); err != nil {
 		return err
 	}
-	t := newTable("KIND", "NAMESPACE", "NAME", "WHAT")
+	t := newTable("KIND", "NAMESPACE", "NAME", "DETAILS")
 	for _, n := range c.Namespaces {
 		t.row("namespace", "-", n.Name, "-")
 	}
@@ -96,7 +97,7 @@ func (a *app) printBackup(s *archive.Summary) error {
 		t.row("pipeline", v.Namespace, v.Name, pipelineText(&v))
 	}
 	for _, v := range c.Savepoints {
-		t.row("savepoint", v.Namespace, fmt.Sprint(v.Number), fmt.Sprintf("of %s, revision %d, checkpoint %d", v.Pipeline, v.Revision, v.Checkpoint))
+		t.row("savepoint", v.Namespace, fmt.Sprint(v.Number), fmt.Sprintf("pipeline %s, revision %d, checkpoint %d", v.Pipeline, v.Revision, v.Checkpoint))
 	}
 	fmt.Fprintln(w)
 	if err := t.print(w, p); err != nil {
@@ -118,7 +119,7 @@ func secretsText(list []archive.Secret) string {
 			names = append(names, s.Key)
 		}
 	}
-	return fmt.Sprintf("%d, sealed with key %s", len(list), strings.Join(names, ", "))
+	return fmt.Sprintf("%d, encrypted with key %s", len(list), strings.Join(names, ", "))
 }
 
 func pipelineText(p *archive.Pipeline) string {
@@ -131,7 +132,7 @@ func pipelineText(p *archive.Pipeline) string {
 	}
 	text += fmt.Sprintf(", savepoint %d", p.Savepoint)
 	if p.RanOn {
-		text += ", ran on behind it"
+		text += ", kept running after the savepoint"
 	}
 	return text
 }

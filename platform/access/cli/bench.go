@@ -11,7 +11,7 @@ import (
 )
 
 func (a *app) benchCommand() *cobra.Command {
-	return group("bench", "Measure Weir on this machine", "Measure Weir on this machine, by itself: no server is needed, and none is touched.", a.nexmarkCommand())
+	return group("bench", "Run benchmarks on this machine", "Run benchmarks on this machine. The benchmarks run in this process and do not connect\nto a server.", a.nexmarkCommand())
 }
 
 func (a *app) nexmarkCommand() *cobra.Command {
@@ -20,13 +20,14 @@ func (a *app) nexmarkCommand() *cobra.Command {
 		format outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "nexmark", Short: "Measure the queries of the Nexmark benchmark",
-		Long: `Run queries over bids, auctions and people of an auction site, one after the other: each
-as a pipeline of a throw-away server in this process, with a checkpoint every second,
-whose rows are thrown away.
+		Use: "nexmark", Short: "Run the Nexmark benchmark",
+		Long: `Run the Nexmark queries, which process the bids, auctions and users of an auction
+site. The queries run one at a time, each as a pipeline on a temporary server in this
+process. Checkpoints are taken every second, and the output is discarded.
 
-What counts is the last column: events for each second of processor time of the whole
-process, without what making the events took. Nothing else should run meanwhile.`,
+The last column is the main result: events per CPU second of the whole process,
+excluding the CPU time of the event generator. For reliable results, keep the machine
+otherwise idle.`,
 		Example: "  weir bench nexmark\n  weir bench nexmark --queries q0,q5 --events 1000000 -o json",
 		Args:    names(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -36,24 +37,24 @@ process, without what making the events took. Nothing else should run meanwhile.
 			known := a.env.Local.Nexmark
 			for _, q := range o.Queries {
 				if !slices.Contains(known, q) {
-					return fail(ExitNotFound, fmt.Errorf("there is no query %s", quote(q)), "choose among them: %s", strings.Join(known, ", "))
+					return fail(ExitNotFound, fmt.Errorf("unknown query %s", quote(q)), "available queries: %s", strings.Join(known, ", "))
 				}
 			}
 			switch {
 			case o.State != "memory" && o.State != "disk":
-				return usageError(fmt.Errorf("--state %s", o.State), "say memory or disk")
+				return usageError(fmt.Errorf("invalid value %q for --state", o.State), "use memory or disk")
 			case o.Events == 0 || o.Parallelism < 1:
-				return usageError(fmt.Errorf("--events %d, --parallelism %d", o.Events, o.Parallelism), "both are at least 1")
+				return usageError(fmt.Errorf("invalid --events %d or --parallelism %d", o.Events, o.Parallelism), "both values must be at least 1")
 			}
 			return a.nexmark(cmd, &o, format)
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.Queries, "queries", nil, "which, such as q0,q5 (none: all)")
-	f.Uint64Var(&o.Events, "events", 10_000_000, "how many, of all kinds")
-	f.StringVar(&o.State, "state", "memory", "where state is kept: memory or disk")
-	f.IntVar(&o.Parallelism, "parallelism", 1, "tasks a stage")
-	f.StringVar(&o.Profile, "cpu-profile", "", "write a profile of each query to FILE.QUERY, for go tool pprof")
+	f.StringSliceVar(&o.Queries, "queries", nil, "queries to run, such as q0,q5 (default: all)")
+	f.Uint64Var(&o.Events, "events", 10_000_000, "total number of events to generate")
+	f.StringVar(&o.State, "state", "memory", "state backend: memory or disk")
+	f.IntVar(&o.Parallelism, "parallelism", 1, "number of tasks per stage")
+	f.StringVar(&o.Profile, "cpu-profile", "", "write a CPU profile of each query to FILE.QUERY, for go tool pprof")
 	outputFlag(cmd, &format, formatTable, formatJSON)
 	return cmd
 }

@@ -31,9 +31,9 @@ func TestNexmarkTellsWhatAQueryTook(t *testing.T) {
 func TestNexmarkRefusesWhatItCannotMeasure(t *testing.T) {
 	local := Local{Nexmark: []string{"q0", "q5"}, RunNexmark: func(context.Context, NexmarkOptions) error { return errors.New("it was run") }}
 	for want, args := range map[string][]string{
-		"choose among them: q0, q5": {"--queries", "q6"},
-		"say memory or disk":        {"--state", "ram"},
-		"both are at least 1":       {"--events", "0"},
+		"available queries: q0, q5":      {"--queries", "q6"},
+		"use memory or disk":             {"--state", "ram"},
+		"both values must be at least 1": {"--events", "0"},
 	} {
 		if _, errs, exit := run(t, "", "", local, append([]string{"bench", "nexmark"}, args...)...); exit == 0 || !strings.Contains(errs, want) {
 			t.Errorf("%v: exit %d: %s", args, exit, errs)

@@ -44,7 +44,7 @@ func (a *app) buildChanged(ctx context.Context, file string) error {
 		}
 		err := a.build(ctx, m)
 		if errors.Is(err, building.ErrNoTools) && state == building.Changed {
-			a.caution(fmt.Sprintf("%s is older than its source, and what builds it is not installed here; it is taken as it is", path), "")
+			a.caution(fmt.Sprintf("%s is older than its source, but its build tool is not installed; using the existing module", path), "")
 			continue
 		}
 		if err != nil {
@@ -66,9 +66,9 @@ func (a *app) build(ctx context.Context, m building.Module) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, building.ErrNoTools):
-		return fail(ExitFailure, err, "install it, or put the module there as it was built elsewhere")
+		return fail(ExitFailure, err, "install the build tool, or build the module elsewhere and copy it here")
 	case err != nil:
-		return fail(ExitRefused, err, "correct the source, or build the module by hand")
+		return fail(ExitRefused, err, "fix the source, or build the module manually")
 	}
 	a.confirm("built %s (%s)", m.Path, span(time.Since(start)))
 	return nil

@@ -11,21 +11,26 @@ import (
 )
 
 func (a *app) checkpointCommand() *cobra.Command {
-	return group("checkpoint", "Checkpoints: what a pipeline restarts from",
-		"A checkpoint holds a pipeline's state, positions and prepared output at one moment.",
+	return group("checkpoint", "Inspect the checkpoints of a pipeline",
+		"A checkpoint is a consistent snapshot of a pipeline's state, source positions and\n"+
+			"pending output. After a failure, the pipeline restarts from its latest checkpoint.",
 		a.checkpointList())
 }
 
 func (a *app) checkpointList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "list PIPELINE", Aliases: []string{"ls"}, Short: "List the checkpoints that are kept, newest first",
-		Long: `List the checkpoints that are kept, newest first: when each was committed, whether
-the output that belongs to it is published, how much it added and how large it is.
+		Use: "list PIPELINE", Aliases: []string{"ls"}, Short: "List retained checkpoints, newest first",
+		Long: `List the retained checkpoints of a pipeline, newest first. The checkpoint.retain
+setting of the pipeline controls how many are retained.
 
-TOTAL is all that its manifest names: state, positions and prepared output. NEW
-is what was written for it, the manifest too. NEW and TOOK are known of the last one
-only, while the server that took it runs; else -.`,
+  PUBLISHED   whether the checkpoint's output is visible to consumers
+  NEW         bytes written for this checkpoint, including its manifest
+  TOTAL       size of all state, positions and pending output that it references
+  DURATION    time that the checkpoint took
+
+NEW and DURATION are available only for the latest checkpoint, and only until the
+server that took it restarts. Otherwise they are shown as -.`,
 		Example:           "  weir checkpoint list flights\n  weir checkpoint list flights -o json | jq '.[0].id'",
 		Args:              names("PIPELINE"),
 		ValidArgsFunction: a.completeName(pipelineNames),
@@ -41,7 +46,7 @@ only, while the server that took it runs; else -.`,
 				a.confirm("pipeline %s has no checkpoint yet", args[0])
 				return nil
 			}
-			t := newTable(">ID", ">REVISION", ">ATTEMPT", "COMMITTED", "PUBLISHED", ">NEW", ">TOTAL", ">TOOK")
+			t := newTable(">ID", ">REVISION", ">ATTEMPT", "COMMITTED", "PUBLISHED", ">NEW", ">TOTAL", ">DURATION")
 			for _, k := range r.Msg.GetCheckpoints() {
 				published := "yes"
 				if !k.GetPublished() {

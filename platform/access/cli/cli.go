@@ -100,21 +100,27 @@ type app struct {
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "weir",
-		Short: "Stateful streams of WebAssembly functions",
-		Long: `Weir runs functions from WebAssembly modules over partitioned logs, keeps their
-keyed state and timers, and gives exactly-once results through crashes.
+		Short: "Stateful stream processing with SQL and WebAssembly functions",
+		Long: `Weir is a stateful stream processor. It runs SQL queries and WebAssembly functions
+over partitioned topics and external systems, with exactly-once results.
 
-Start a server, then let the other commands talk to it:
+To see it in action, run weir demo. To get started, start a server and run the other
+commands against it:
 
   weir server --data-dir ./weir-data
   weir topic create flights --partitions 8
   weir topic publish flights --file flights.jsonl --key origin
-  weir module push alert.wasm
+  weir sql -e "SELECT origin, COUNT(*) FROM flights GROUP BY origin"
   weir pipeline apply pipeline.yaml
   weir topic read alerts --from start
 
-Client commands find the server by --server, else by WEIR_SERVER, else at
-` + DefaultServer + `. Exit codes: weir help exit-codes.`,
+Results go to standard output. Progress, confirmations and errors go to standard
+error. A file name of - means standard input or output. Every listing supports
+-o json. For exit codes, see weir help exit-codes.
+
+Client commands use only the public API. They connect to --server or WEIR_SERVER. If
+you list several URLs, separated by commas, they use the first reachable server.
+The default is ` + DefaultServer + `.`,
 		Version:       a.env.Build.String(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -122,7 +128,7 @@ Client commands find the server by --server, else by WEIR_SERVER, else at
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	root.SetVersionTemplate("weir {{.Version}}\n")
-	root.Flags().Bool("version", false, "the program's version")
+	root.Flags().Bool("version", false, "print the client version")
 	root.SetIn(a.env.Stdin)
 	root.SetOut(a.env.Stdout)
 	root.SetErr(a.env.Stderr)
@@ -134,25 +140,25 @@ Client commands find the server by --server, else by WEIR_SERVER, else at
 			return usageError(err, "%s", hint)
 		}
 		if strings.Contains(err.Error(), `unknown unit "d" in duration`) {
-			return usageError(err, "write days as hours: 168h is a week")
+			return usageError(err, "specify days in hours; for example, one week is 168h")
 		}
 		return usageError(err, "see: %s --help", cmd.CommandPath())
 	})
 	flags := root.PersistentFlags()
-	flags.StringVar(&a.server, "server", orDefault(a.env.Getenv("WEIR_SERVER"), DefaultServer), "URL of the server (or WEIR_SERVER)")
+	flags.StringVar(&a.server, "server", orDefault(a.env.Getenv("WEIR_SERVER"), DefaultServer), "server URL, or a comma-separated list of URLs to try in order (or WEIR_SERVER)")
 	flags.StringVar(&a.namespace, "namespace", orDefault(a.env.Getenv("WEIR_NAMESPACE"), DefaultNamespace), "namespace of topics, modules and pipelines (or WEIR_NAMESPACE)")
-	flags.StringVar(&a.token, "token", "", "token of the caller (or WEIR_TOKEN, which other users of this machine do not see)")
-	flags.StringVar(&a.tls.CA, "tls-ca", a.env.Getenv("WEIR_TLS_CA"), "PEM file of the authorities to trust instead of the system's (or WEIR_TLS_CA)")
-	flags.StringVar(&a.tls.Cert, "tls-cert", a.env.Getenv("WEIR_TLS_CERT"), "PEM file of the caller's certificate, if the server wants one (or WEIR_TLS_CERT)")
-	flags.StringVar(&a.tls.Key, "tls-key", a.env.Getenv("WEIR_TLS_KEY"), "PEM file of its key (or WEIR_TLS_KEY)")
+	flags.StringVar(&a.token, "token", "", "authentication token (or WEIR_TOKEN, which is not visible in the process list)")
+	flags.StringVar(&a.tls.CA, "tls-ca", a.env.Getenv("WEIR_TLS_CA"), "PEM file of CA certificates to trust instead of the system's (or WEIR_TLS_CA)")
+	flags.StringVar(&a.tls.Cert, "tls-cert", a.env.Getenv("WEIR_TLS_CERT"), "PEM file of the client certificate, for mutual TLS (or WEIR_TLS_CERT)")
+	flags.StringVar(&a.tls.Key, "tls-key", a.env.Getenv("WEIR_TLS_KEY"), "PEM file of the client certificate's private key (or WEIR_TLS_KEY)")
 	must(root.RegisterFlagCompletionFunc("namespace", a.completeFlag(namespaceNames)))
-	flags.BoolVar(&a.noColor, "no-color", false, "no colours (or NO_COLOR)")
-	flags.BoolVarP(&a.quiet, "quiet", "q", false, "only results and errors: no progress, no confirmations")
+	flags.BoolVar(&a.noColor, "no-color", false, "disable colored output (or NO_COLOR)")
+	flags.BoolVarP(&a.quiet, "quiet", "q", false, "print only results and errors, without progress or confirmations")
 
 	root.AddGroup(
 		&cobra.Group{ID: groupRun, Title: "Run:"},
 		&cobra.Group{ID: groupManage, Title: "Manage:"},
-		&cobra.Group{ID: groupLook, Title: "Look:"},
+		&cobra.Group{ID: groupLook, Title: "Inspect:"},
 	)
 	root.SetHelpCommandGroupID(groupLook)
 	root.SetCompletionCommandGroupID(groupLook)
@@ -170,6 +176,7 @@ Client commands find the server by --server, else by WEIR_SERVER, else at
 		}
 	}
 	root.AddCommand(exitCodesTopic())
+	addFlagAliases(root)
 	return root
 }
 

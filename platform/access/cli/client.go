@@ -56,7 +56,7 @@ func (a *app) connect() (*clients, error) {
 	}
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		return nil, usageError(fmt.Errorf("server address %q is not a URL", a.server), "write it like %s", DefaultServer)
+		return nil, usageError(fmt.Errorf("invalid server URL %q", a.server), "use a URL such as %s", DefaultServer)
 	}
 	base = strings.TrimSuffix(u.String(), "/")
 	transport := &http.Transport{
@@ -68,7 +68,7 @@ func (a *app) connect() (*clients, error) {
 	var keeper *tlsfiles.Keeper
 	if u.Scheme == "https" {
 		if keeper, err = tlsfiles.Open(a.tls, nil); err != nil {
-			return nil, usageError(err, "see --tls-ca, --tls-cert and --tls-key, and WEIR_TLS_CA, WEIR_TLS_CERT and WEIR_TLS_KEY")
+			return nil, usageError(err, "check --tls-ca, --tls-cert and --tls-key, or WEIR_TLS_CA, WEIR_TLS_CERT and WEIR_TLS_KEY")
 		}
 		transport.TLSClientConfig = keeper.ClientConfig()
 	}
@@ -155,8 +155,8 @@ func (c *clients) reachable(ctx context.Context, err error) error {
 	if errors.As(err, &f) {
 		return err // it says more already
 	}
-	return fail(ExitUnreachable, fmt.Errorf("no server answers at %s", c.url),
-		"start one with: weir server --data-dir DIR, or name another with --server URL or WEIR_SERVER")
+	return fail(ExitUnreachable, fmt.Errorf("cannot connect to a server at %s", c.url),
+		"start a server with weir server --data-dir DIR, or set its URL with --server or WEIR_SERVER")
 }
 
 // insecure finds out whether the two sides could not agree on TLS.
@@ -196,7 +196,7 @@ func names(want ...string) cobra.PositionalArgs {
 			return nil
 		}
 		if len(args) < len(want) {
-			return usageError(fmt.Errorf("%s is missing", want[len(args)]), "usage: %s", cmd.UseLine())
+			return usageError(fmt.Errorf("missing argument %s", want[len(args)]), "usage: %s", cmd.UseLine())
 		}
 		return usageError(fmt.Errorf("unexpected argument %q", args[len(want)]), "usage: %s", cmd.UseLine())
 	}

@@ -14,17 +14,18 @@ import (
 )
 
 func (a *app) connectorCommand() *cobra.Command {
-	return group("connector", "Connectors: where rows come from and go to",
-		`A connector reads, writes or asks another system. Pipeline files and tables of SQL name
-it with its options.`,
+	return group("connector", "List, describe and test connectors",
+		`A connector reads from an external system, writes to it or looks up rows in it. You
+select and configure a connector in a pipeline file or in the WITH clause of a SQL
+table.`,
 		a.connectorList(), a.connectorInfo(), a.connectorTry())
 }
 
 func (a *app) connectorList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the connectors that there are",
-		Long:    "List the connectors of this program, and whether they can be read, written and asked\nfor the rows of a key.",
+		Use: "list", Aliases: []string{"ls"}, Short: "List the available connectors",
+		Long:    "List the connectors in this build, and whether each can be used as a source, a sink or\na lookup table.",
 		Example: "  weir connector list\n  weir connector list -o json | jq -r '.[] | select(.sink) | .name'",
 		Args:    names(),
 		RunE: func(*cobra.Command, []string) error {
@@ -36,7 +37,7 @@ func (a *app) connectorList() *cobra.Command {
 				return a.printAny(list)
 			}
 			yes := map[bool]string{true: "yes", false: "-"}
-			t := newTable("NAME", "SOURCE", "SINK", "LOOKUP", "ABOUT")
+			t := newTable("NAME", "SOURCE", "SINK", "LOOKUP", "DESCRIPTION")
 			for _, c := range a.env.Local.Connectors {
 				t.row(c.Name, yes[c.Source != nil], yes[c.Sink != nil], yes[c.Lookup != nil], c.Doc)
 			}
@@ -50,8 +51,9 @@ func (a *app) connectorList() *cobra.Command {
 func (a *app) connectorInfo() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "info NAME", Short: "Show what a connector does, with every option",
-		Long:    "Show what a connector does and promises, and every option with its type, what it is if\nleft out, and its other names, such as Flink's.",
+		Use: "info NAME", Short: "Describe a connector and its options",
+		Long: "Describe a connector, its delivery guarantees and its options. Each option is listed\n" +
+			"with its type, its default and its aliases, such as the Flink name.",
 		Example: "  weir connector info kafka\n  weir connector info file -o json | jq -r '.sink.options[].name'",
 		Args:    names("NAME"),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -61,11 +63,11 @@ func (a *app) connectorInfo() *cobra.Command {
 			all := a.env.Local.Connectors
 			i := slices.IndexFunc(all, func(c connector.Connector) bool { return c.Name == args[0] || slices.Contains(c.Also, args[0]) })
 			if i < 0 {
-				hint := "weir connector list shows those that there are"
+				hint := "run weir connector list to see the available connectors"
 				if near := connector.Nearest(args[0], a.connectorNames()); near != "" {
 					hint = "did you mean: weir connector info " + near
 				}
-				return fail(ExitNotFound, fmt.Errorf("there is no connector %q", args[0]), "%s", hint)
+				return fail(ExitNotFound, fmt.Errorf("unknown connector %q", args[0]), "%s", hint)
 			}
 			if o == formatJSON {
 				return a.printAny(connectorOf(&all[i], true))
@@ -154,10 +156,13 @@ func (a *app) printAny(v any) error {
 func (a *app) connectorTry() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "try FILE", Short: "Connect to what a pipeline file names, and say what is there",
-		Long: `Connect, from where the server is and with its secrets, to all that a pipeline file
-reads, asks and writes. Up to three records of each source are shown; nothing is written,
-and the pipeline is not applied. Exit code 1: something does not work, and it says what.`,
+		Use: "try FILE", Aliases: []string{"test"}, Short: "Test the connections of a pipeline file or SQL script",
+		Long: `Test the connection to every source, lookup table and sink of a pipeline file or SQL
+script. The server makes the connections, using its secrets. Up to three records of
+each source are shown. Nothing is written, and the pipeline is not applied.
+
+If a connection fails, the command reports the cause, such as a wrong address, name,
+password, privilege or type, and exits with code 1.`,
 		Example: "  weir connector try pipeline.yaml\n  weir connector try orders.sql -o json | jq -r '.trials[] | select(.problem != \"\") | .operator'",
 		Args:    names("FILE"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -169,7 +174,7 @@ and the pipeline is not applied. Exit code 1: something does not work, and it sa
 			r, err := c.connectors.TryConnectors(cmd.Context(), connect.NewRequest(&weirv1.TryConnectorsRequest{Namespace: a.namespace, File: string(text)}))
 			p.end()
 			if err != nil {
-				return a.refusedFile(args[0], text, fmt.Errorf("try the connectors of %s: %w", args[0], err))
+				return a.refusedFile(args[0], text, fmt.Errorf("test the connectors of %s: %w", args[0], err))
 			}
 			if len(r.Msg.GetProblems()) > 0 {
 				a.printProblems(args[0], text, r.Msg.GetProblems(), refusal)
@@ -208,7 +213,7 @@ func (a *app) printTrials(trials []*weirv1.ConnectorTrial) error {
 		}
 	}
 	if len(trials) == 0 {
-		b.WriteString("the file connects to nothing outside\n")
+		b.WriteString("the file uses no external systems\n")
 	}
 	_, err := a.env.Stdout.Write([]byte(b.String()))
 	return err

@@ -12,18 +12,19 @@ import (
 )
 
 func (a *app) controllerCommand() *cobra.Command {
-	return group("controller", "Controllers: the processes that hold the catalog",
-		`Controllers keep the catalog by Raft: one, three or five of them. One leads; a
-majority must be up for anything to change. Running pipelines go on meanwhile.`,
+	return group("controller", "Manage the controllers of a cluster",
+		`Controllers store the catalog and replicate it with Raft. A cluster has one, three or
+five controllers, one of which is the leader. Changes to the catalog require a
+majority of the controllers. Running pipelines continue while there is no majority.`,
 		a.controllerList(), a.controllerAdd(), a.controllerRemove(), a.controllerRecover())
 }
 
 func (a *app) controllerList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List controllers, and which of them leads",
-		Long: `List the controllers as Raft knows them, with the addresses that they announced,
-and whether each answers the one that leads.`,
+		Use: "list", Aliases: []string{"ls"}, Short: "List controllers and show the leader",
+		Long: `List the controllers in the Raft configuration, with their roles, their advertised
+addresses and whether the leader can reach them.`,
 		Example: "  weir controller list",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -35,7 +36,7 @@ and whether each answers the one that leads.`,
 				return printJSONList(a.env.Stdout, r.Msg.GetControllers())
 			}
 			led := slices.ContainsFunc(r.Msg.GetControllers(), (*weirv1.ClusterController).GetLeads)
-			t := newTable("ID", "ROLE", "RAFT", "URL", "VERSION", "ANSWERS")
+			t := newTable("ID", "ROLE", "RAFT", "URL", "VERSION", "REACHABLE")
 			for _, m := range r.Msg.GetControllers() {
 				role := "voter"
 				switch {
@@ -47,9 +48,9 @@ and whether each answers the one that leads.`,
 				answers := "yes"
 				switch {
 				case !led:
-					answers = "nobody leads"
+					answers = "no leader"
 				case m.GetSilentSince() != nil:
-					answers = fmt.Sprintf("not for %s", time.Since(m.GetSilentSince().AsTime()).Round(time.Second))
+					answers = fmt.Sprintf("no, for %s", time.Since(m.GetSilentSince().AsTime()).Round(time.Second))
 				}
 				t.row(m.GetId(), role, m.GetRaftAddress(), m.GetUrl(), m.GetVersion(), answers)
 			}
@@ -62,18 +63,19 @@ and whether each answers the one that leads.`,
 
 func (a *app) controllerAdd() *cobra.Command {
 	return &cobra.Command{
-		Use: "add ID HOST:PORT", Short: "Make a waiting controller a voter",
-		Long: `Make a controller a voter that was started with --node-id, --raft-listen and
---await-join on an empty data folder, or change a voter's Raft address. It gets its
-vote when it has the whole catalog; until then, and if it cannot be reached, the
-others decide without it.`,
+		Use: "add ID HOST:PORT", Short: "Add a controller to the cluster",
+		Long: `Add a controller as a Raft voter, or change the Raft address of an existing voter.
+
+First start the new controller on an empty data directory with --node-id,
+--raft-listen and --await-join. It becomes a voter once it has replicated the whole
+catalog. Until then, it does not count toward the quorum.`,
 		Example: "  weir controller add node-4 10.0.0.9:7080",
 		Args:    names("ID", "HOST:PORT"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if _, err := c.workers.AddController(cmd.Context(), connect.NewRequest(&weirv1.AddControllerRequest{Id: args[0], RaftAddress: args[1]})); err != nil {
 				return fmt.Errorf("add controller %q: %w", args[0], err)
 			}
-			a.confirm("controller %s at %s is a voter", args[0], args[1])
+			a.confirm("controller %s at %s is now a voter", args[0], args[1])
 			return nil
 		}),
 	}
@@ -81,15 +83,16 @@ others decide without it.`,
 
 func (a *app) controllerRemove() *cobra.Command {
 	return &cobra.Command{
-		Use: "remove ID", Aliases: []string{"rm"}, Short: "Remove a controller from the voters",
-		Long:    "Remove a controller, dead or alive. Two of three, or three of five, must be up for it.",
+		Use: "remove ID", Aliases: []string{"rm"}, Short: "Remove a controller from the cluster",
+		Long: "Remove a controller from the Raft configuration, whether or not it is running. A\n" +
+			"majority of the controllers (two of three, or three of five) must be available.",
 		Example: "  weir controller remove node-4",
 		Args:    names("ID"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if _, err := c.workers.RemoveController(cmd.Context(), connect.NewRequest(&weirv1.RemoveControllerRequest{Id: args[0]})); err != nil {
 				return fmt.Errorf("remove controller %q: %w", args[0], err)
 			}
-			a.confirm("controller %s is no voter any more", args[0])
+			a.confirm("removed controller %s", args[0])
 			return nil
 		}),
 	}

@@ -15,19 +15,21 @@ func (a *app) controllerRecover() *cobra.Command {
 	var dir, id string
 	yes := false
 	cmd := &cobra.Command{
-		Use: "recover --data-dir DIR", Short: "Go on with one controller after the majority is lost for good",
-		Long: `Make one controller the only one of its cluster, when most of the others are lost
-for good: two of three, say. It works on the data folder of a controller that is
-left, on its machine, while its server is stopped.
+		Use: "recover --data-dir DIR", Short: "Recover a cluster that has permanently lost its quorum",
+		Long: `Turn one surviving controller into a single-controller cluster after a majority of the
+controllers is permanently lost. Run this command on the machine of the surviving
+controller while its server is stopped.
 
-Without --yes nothing changes: it shows how far the folder's log goes. Where
-several controllers are left, take the one with the highest term, then the highest
-entry. What only the lost ones knew is gone; jobs restart from the last checkpoint
-that this one knows, and exactly-once output that was published after it appears
-again. Start the server as before, then add controllers with empty data folders.
+Without --yes, the command only shows the last entry of the Raft log. If several
+controllers survive, choose the one with the highest term, then the highest entry.
 
-The others must never start again on their old folders: they would be a second
-cluster over the same log and objects.`,
+Changes that were stored only on the lost controllers are lost. Jobs restart from the
+latest checkpoint that this controller has recorded, so output that was published
+after that checkpoint is duplicated, even with exactly-once sinks.
+
+After recovery, start the server as before, then add controllers with empty data
+directories. Never restart the other controllers on their old data directories: they
+would form a second cluster on the same NATS streams and object store.`,
 		Example: `  weir controller recover --data-dir /var/lib/weir
   weir controller recover --data-dir /var/lib/weir --node-id node-2 --yes`,
 		Args: names(),
@@ -36,10 +38,10 @@ cluster over the same log and objects.`,
 				return errNotBuiltIn(cmd)
 			}
 			if dir == "" {
-				return usageError(errors.New("--data-dir is missing"), "name the data folder of a controller that is left")
+				return usageError(errors.New("--data-dir is required"), "specify the data directory of a surviving controller")
 			}
 			if yes && id == "" {
-				return usageError(errors.New("--node-id is missing"), "without --yes the names are shown: weir controller recover --data-dir %s", dir)
+				return usageError(errors.New("--node-id is required with --yes"), "to list the controller IDs, run: weir controller recover --data-dir %s", dir)
 			}
 			if !yes {
 				r, err := a.env.Local.Remains(dir)
@@ -52,14 +54,14 @@ cluster over the same log and objects.`,
 			if err != nil {
 				return err
 			}
-			a.confirm("controller %s is the only one of cluster %s now; start its server, and the others on empty folders only", id, r.Cluster)
+			a.confirm("controller %s is now the only controller of cluster %s; start its server, and start other controllers only on empty data directories", id, r.Cluster)
 			return nil
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&dir, "data-dir", "", "data folder of the controller that goes on")
-	f.StringVar(&id, "node-id", "", "which of the cluster's controllers it is")
-	f.BoolVar(&yes, "yes", false, "do it: the other controllers are lost for good")
+	f.StringVar(&dir, "data-dir", "", "data directory of the surviving controller")
+	f.StringVar(&id, "node-id", "", "ID of the surviving controller")
+	f.BoolVar(&yes, "yes", false, "perform the recovery; confirms that the other controllers are permanently lost")
 	must(cmd.MarkFlagDirname("data-dir"))
 	return cmd
 }
@@ -69,13 +71,13 @@ func (a *app) showRemains(dir string, r raftmeta.Remains) error {
 	for _, m := range r.Members {
 		members = append(members, fmt.Sprintf("%s at %s", m.ID, m.Address))
 	}
-	written := "in an image"
+	written := "in a snapshot"
 	if !r.Written.IsZero() {
 		written = r.Written.UTC().Format(time.RFC3339)
 	}
-	if err := pairs(a.env.Stdout, a.out(), "cluster", r.Cluster, "controllers", strings.Join(members, ", "), "newest entry", fmt.Sprintf("%d of term %d, %s", r.Entry, r.Term, written)); err != nil {
+	if err := pairs(a.env.Stdout, a.out(), "cluster", r.Cluster, "controllers", strings.Join(members, ", "), "last entry", fmt.Sprintf("%d of term %d, %s", r.Entry, r.Term, written)); err != nil {
 		return err
 	}
-	a.confirm("nothing was changed; to go on with this one alone: weir controller recover --data-dir %s --node-id ID --yes", dir)
+	a.confirm("nothing was changed; to recover from this controller, run: weir controller recover --data-dir %s --node-id ID --yes", dir)
 	return nil
 }

@@ -31,7 +31,7 @@ func TestRecoveringChangesNothingWithoutYes(t *testing.T) {
 	if len(recovered) != 0 {
 		t.Fatalf("recovered %v", recovered)
 	}
-	if _, errs, exit = run(t, "", "", local, "controller", "recover", "--data-dir", "D", "--node-id", "b", "--yes"); exit != 0 || len(recovered) != 1 || recovered[0] != "D b" || !strings.Contains(errs, "controller b is the only one of cluster c0ffee") {
+	if _, errs, exit = run(t, "", "", local, "controller", "recover", "--data-dir", "D", "--node-id", "b", "--yes"); exit != 0 || len(recovered) != 1 || recovered[0] != "D b" || !strings.Contains(errs, "controller b is now the only controller of cluster c0ffee") {
 		t.Errorf("exit %d, recovered %v: %s", exit, recovered, errs)
 	}
 }

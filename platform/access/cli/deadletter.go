@@ -12,9 +12,9 @@ import (
 )
 
 func (a *app) deadLetterCommand() *cobra.Command {
-	return group("deadletter", "Dead letters: records that a pipeline could not handle",
-		`A record that cannot be decoded, or that makes a function fail, goes to the
-pipeline's dead letters with the reason and its position.`,
+	return group("deadletter", "Inspect, replay and delete dead letters",
+		`A dead letter is a record that a pipeline could not decode or that caused a function
+to fail. It is stored with the reason and its source position.`,
 		a.deadLetterList(), a.deadLetterShow(), a.deadLetterReplay(), a.deadLetterDelete())
 }
 
@@ -25,9 +25,12 @@ func (a *app) deadLetterList() *cobra.Command {
 		o     outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "list PIPELINE", Aliases: []string{"ls"}, Short: "List dead letters with reason and position",
-		Long: `List a pipeline's dead letters, oldest first, with the reason and the position
-TOPIC/PARTITION@SEQUENCE.ROW where the record was read.`,
+		Use: "list PIPELINE", Aliases: []string{"ls"}, Short: "List the dead letters of a pipeline",
+		Long: `List the dead letters of a pipeline, oldest first, with the reason and the source
+position (TOPIC/PARTITION@SEQUENCE.ROW).
+
+The ID of a dead letter is the sequence number of its message in the dead-letter
+topic, multiplied by 100,000, plus its row number.`,
 		Example:           "  weir deadletter list flights\n  weir deadletter list flights --after 120 --limit 20",
 		Args:              names("PIPELINE"),
 		ValidArgsFunction: a.completeName(pipelineNames),
@@ -54,14 +57,14 @@ TOPIC/PARTITION@SEQUENCE.ROW where the record was read.`,
 			}
 			if n := uint64(len(r.Msg.GetLetters())); r.Msg.GetTotal() > n {
 				last := r.Msg.GetLetters()[n-1].GetId()
-				a.confirm("%s of %s; go on with --after %d", count(n), count(r.Msg.GetTotal()), last)
+				a.confirm("showing %s of %s; continue with --after %d", count(n), count(r.Msg.GetTotal()), last)
 			}
 			return nil
 		}),
 	}
 	f := cmd.Flags()
-	f.Uint64Var(&after, "after", 0, "only those with a higher id")
-	f.Uint32Var(&limit, "limit", 100, "at most so many")
+	f.Uint64Var(&after, "after", 0, "list only dead letters with a higher ID")
+	f.Uint32Var(&limit, "limit", 100, "maximum number of dead letters to list")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -102,8 +105,8 @@ func appendLetter(b []byte, l *weirv1.DeadLetter) []byte {
 func (a *app) deadLetterShow() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "show PIPELINE ID", Short: "Show one dead letter whole: reason, position, key and value",
-		Long:              "Show one dead letter whole. With -o value only the record's bytes, as they were.",
+		Use: "show PIPELINE ID", Short: "Show the reason, position, key and value of a dead letter",
+		Long:              "Show the reason, position, key and value of a dead letter. With -o value, print only\nthe original bytes of the record.",
 		Example:           "  weir deadletter show flights 17\n  weir deadletter show flights 17 -o value > record.json",
 		Args:              names("PIPELINE", "ID"),
 		ValidArgsFunction: a.completeName(pipelineNames),
@@ -148,7 +151,7 @@ func (a *app) deadLetterShow() *cobra.Command {
 func letterID(s string) (uint64, error) {
 	id, err := strconv.ParseUint(s, 10, 64)
 	if err != nil || id == 0 {
-		return 0, usageError(fmt.Errorf("dead letter %q is not an id", s), "ids are numbers from 1; see: weir deadletter list PIPELINE")
+		return 0, usageError(fmt.Errorf("invalid dead letter ID %q", s), "an ID is a positive integer; see: weir deadletter list PIPELINE")
 	}
 	return id, nil
 }
@@ -159,26 +162,26 @@ func (a *app) deadLetterReplay() *cobra.Command {
 		after uint64
 	)
 	cmd := &cobra.Command{
-		Use: "replay PIPELINE [ID...]", Short: "Publish dead letters to the topics they came from once more",
-		Long: `Publish dead letters to the topics they came from once more, by id or all of them.
-A replayed record comes after everything that was published meanwhile. A message that
-a stateful function refused is sent to it again.
+		Use: "replay PIPELINE [ID...]", Short: "Republish dead letters to their source topics",
+		Long: `Republish dead letters to their source topics, either by ID or with --all. A replayed
+record is appended to the end of the topic. A message that a stateful function
+rejected is sent to the same address again.
 
-A letter stays in the list. --all takes each once, so a call that failed or was killed
-in its middle is simply made again, and goes on where it stood. Letters that are named
-are replayed whenever they are.`,
+Replayed dead letters remain in the list. --all skips those that were already
+replayed, so you can safely rerun an interrupted command. Dead letters that you
+specify by ID are replayed every time.`,
 		Example:           "  weir deadletter replay flights 17 18\n  weir deadletter replay flights --all\n  weir deadletter replay flights --all --after 1800000",
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if len(args) == 0 {
-				return usageError(errors.New("PIPELINE is missing"), "usage: %s", cmd.UseLine())
+				return usageError(errors.New("missing argument PIPELINE"), "usage: %s", cmd.UseLine())
 			}
 			if all == (len(args) > 1) {
-				return usageError(errors.New("want ids, or --all"), "see ids with: weir deadletter list %s", args[0])
+				return usageError(errors.New("specify either dead letter IDs or --all"), "to list the IDs, run: weir deadletter list %s", args[0])
 			}
 			if after > 0 && !all {
-				return usageError(errors.New("--after goes with --all"), "name ids, or all behind one: --all --after %d", after)
+				return usageError(errors.New("--after requires --all"), "specify IDs, or use --all --after %d", after)
 			}
 			var ids []uint64
 			for _, s := range args[1:] {
@@ -196,12 +199,12 @@ are replayed whenever they are.`,
 			}
 			a.confirm("replayed %s records", count(r.Msg.GetRecords()))
 			if all && r.Msg.GetRecords() == 0 {
-				a.confirm("each letter is replayed once; name those that you want again")
+				a.confirm("--all skips dead letters that were already replayed; specify their IDs to replay them again")
 			}
 			return nil
 		}),
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "all dead letters that were not replayed yet")
-	cmd.Flags().Uint64Var(&after, "after", 0, "with --all: only those with a higher id")
+	cmd.Flags().BoolVar(&all, "all", false, "replay all dead letters that have not been replayed yet")
+	cmd.Flags().Uint64Var(&after, "after", 0, "with --all, replay only dead letters with a higher ID")
 	return cmd
 }

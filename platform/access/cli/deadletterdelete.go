@@ -17,17 +17,20 @@ func (a *app) deadLetterDelete() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use: "delete PIPELINE [ID...]", Aliases: []string{"rm"}, Short: "Delete dead letters",
-		Long: `Delete dead letters, by id or all up to one. They are not listed or replayed any more.
-Several stand in a message of their topic, whose bytes go with the last of them.`,
+		Long: `Delete dead letters by ID, or all dead letters up to an ID. Deleted dead letters can
+no longer be listed or replayed.
+
+One message of the dead-letter topic can contain several dead letters. Its storage is
+freed when the last of them is deleted.`,
 		Example:           "  weir deadletter delete flights 17 18\n  weir deadletter delete flights --up-to 1800000 --replayed",
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if len(args) == 0 {
-				return usageError(errors.New("PIPELINE is missing"), "usage: %s", cmd.UseLine())
+				return usageError(errors.New("missing argument PIPELINE"), "usage: %s", cmd.UseLine())
 			}
 			if (upTo > 0) == (len(args) > 1) {
-				return usageError(errors.New("want ids, or --up-to ID"), "see ids with: weir deadletter list %s", args[0])
+				return usageError(errors.New("specify either dead letter IDs or --up-to ID"), "to list the IDs, run: weir deadletter list %s", args[0])
 			}
 			q := &weirv1.DeleteDeadLettersRequest{Namespace: a.namespace, Name: args[0], UpTo: upTo, Replayed: replayed}
 			for _, s := range args[1:] {
@@ -45,7 +48,7 @@ Several stand in a message of their topic, whose bytes go with the last of them.
 			return nil
 		}),
 	}
-	cmd.Flags().Uint64Var(&upTo, "up-to", 0, "all up to this id")
-	cmd.Flags().BoolVar(&replayed, "replayed", false, "with --up-to: only those that were replayed")
+	cmd.Flags().Uint64Var(&upTo, "up-to", 0, "delete all dead letters up to and including this ID")
+	cmd.Flags().BoolVar(&replayed, "replayed", false, "with --up-to, delete only dead letters that have been replayed")
 	return cmd
 }

@@ -27,11 +27,13 @@ type Replayed struct {
 }
 
 func (a *app) debugCommand() *cobra.Command {
-	return group("debug", "Take calls of a function along, and make them again on your own machine",
-		`A function sees nothing but its call: rows, state, clock and chance come with it. So
-calls can be recorded where something goes wrong, and made again elsewhere, as often as
-you like: in the sandbox by weir debug replay, and natively under a debugger by the Go
-SDK's weirtest.Replay. Recordings hold the records and the state of all keys of a call.`,
+	return group("debug", "Record function calls and replay them locally",
+		`A function call is deterministic: its rows, state, clock and random seed are all
+passed in. You can therefore record calls in production and replay them on your own
+machine, either in the sandbox with weir debug replay or natively under a debugger
+with weirtest.Replay from the Go SDK.
+
+A recording contains the records and the state of every key in each recorded call.`,
 		a.debugRecord(), a.debugReplay())
 }
 
@@ -41,12 +43,19 @@ func (a *app) debugRecord() *cobra.Command {
 	var most int
 	size := uint64(64 << 20)
 	cmd := &cobra.Command{
-		Use: "record PIPELINE [OPERATOR]", Short: "Record the calls of a function in which a key comes",
-		Long: `Record the calls of a function in which a key comes, from now on: until Ctrl-C, for
---for, up to -n calls or --max-bytes. KEY is written as for weir state get; without
---key it is every call. A pipeline with one function needs no OPERATOR. The pipeline goes
-on as it is; what it makes faster than it can be fetched is left out, and counted.`,
-		Example: "  weir debug record clicks --key ann                                     # into clicks.calls\n  weir debug record clicks counter --key ann -f ann.calls --for 10m\n  weir debug record clicks counter -n 1 -f one.calls",
+		Use: "record PIPELINE [OPERATOR]", Short: "Record the calls to a function",
+		Long: `Record the calls to a function in a running pipeline. With --key, record only the
+calls that include that key; KEY has the same syntax as in weir state get. You can
+omit OPERATOR if the pipeline has only one function.
+
+Recording stops on Ctrl-C, or when --duration, --count or --max-bytes is reached. It
+does not slow the pipeline down: calls that arrive faster than they can be downloaded
+are skipped and counted.
+
+A pipeline does not go to sleep while it is being recorded. If it was already asleep,
+the first call after it wakes up may be missing.`,
+		Example: "  weir debug record clicks --key ann                # writes clicks.calls\n" +
+			"  weir debug record clicks counter --key ann -f ann.calls --duration 10m\n  weir debug record clicks counter -n 1 -f one.calls",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
 				return nil
@@ -69,27 +78,27 @@ on as it is; what it makes faster than it can be fetched is left out, and counte
 			defer cancel()
 			to, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY|how, 0o600) // people's records
 			if errors.Is(err, fs.ErrExist) {
-				return fail(ExitConflict, err, "name another file by -f, or take this one away")
+				return fail(ExitConflict, err, "choose another file with -f, or delete the existing file")
 			}
 			if err != nil {
 				return err
 			}
 			calls, dropped, err := c.record(ctx, &weirv1.RecordCallsRequest{Namespace: a.namespace, Pipeline: args[0], Operator: args[1], Key: key, Bytes: size}, most, to, func() {
-				a.confirm("recording calls of %s in %s; Ctrl-C ends it", args[1], args[0])
+				a.confirm("recording calls to %s in pipeline %s; press Ctrl-C to stop", args[1], args[0])
 			})
 			if err = errors.Join(err, to.Close()); err != nil && ctx.Err() == nil {
 				return err
 			}
-			a.confirm("recorded %s in %s%s", many(uint64(calls), "call"), file, map[bool]string{true: fmt.Sprintf("; %d more came too fast", dropped)}[dropped > 0])
+			a.confirm("recorded %s in %s%s", many(uint64(calls), "call"), file, map[bool]string{true: fmt.Sprintf("; skipped %d that arrived too fast", dropped)}[dropped > 0])
 			return nil
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVar(&key, "key", "", "only calls in which this key comes")
-	f.StringVarP(&file, "file", "f", "", "where they go (default: PIPELINE.calls)")
-	f.DurationVar(&lasts, "for", time.Hour, "how long")
-	f.IntVarP(&most, "count", "n", 0, "how many calls at most (0: any number)")
-	f.Var((*sizeFlag)(&size), "max-bytes", "how much at most")
+	f.StringVar(&key, "key", "", "record only calls that include this key")
+	f.StringVarP(&file, "file", "f", "", "output file (default: PIPELINE.calls)")
+	f.DurationVar(&lasts, "duration", time.Hour, "maximum duration of the recording")
+	f.IntVarP(&most, "count", "n", 0, "maximum number of calls to record (0: no limit)")
+	f.Var((*sizeFlag)(&size), "max-bytes", "maximum size of the recording")
 	return cmd
 }
 
@@ -107,11 +116,11 @@ func (c *clients) onlyFunction(ctx context.Context, namespace, pipeline string) 
 	}
 	switch len(found) {
 	case 0:
-		return "", usageError(fmt.Errorf("pipeline %s runs no function of a module", pipeline), "weir pipeline status %s shows what it runs", pipeline)
+		return "", usageError(fmt.Errorf("pipeline %s has no WebAssembly functions", pipeline), "to list its operators, run: weir pipeline status %s", pipeline)
 	case 1:
 		return found[0], nil
 	}
-	return "", usageError(fmt.Errorf("OPERATOR is missing: pipeline %s has %d functions", pipeline, len(found)), "name one of them: %s", strings.Join(found, ", "))
+	return "", usageError(fmt.Errorf("missing argument OPERATOR: pipeline %s has %d functions", pipeline, len(found)), "specify one of: %s", strings.Join(found, ", "))
 }
 
 // record writes a line for each call, and tells when the first can come.
@@ -146,11 +155,12 @@ func (c *clients) record(ctx context.Context, r *weirv1.RecordCallsRequest, most
 func (a *app) debugReplay() *cobra.Command {
 	var module string
 	cmd := &cobra.Command{
-		Use: "replay FILE --module MODULE.wasm", Short: "Make recorded calls again, by a module on this machine",
-		Long: `Make recorded calls again, in the sandbox of this machine, with the clock, the state and
-the chance that they had, and say which come to something else than they did. MODULE may
-be the one that was recorded, or one in which you have mended something. Exit code 1: a
-call comes to something else.`,
+		Use: "replay FILE --module MODULE.wasm", Short: "Replay recorded calls against a local module",
+		Long: `Replay recorded calls in a local sandbox with their original clock, state and random
+seed, and report the calls whose results differ from the recording. MODULE can be the
+recorded module or a fixed version of it.
+
+The exit code is 1 if any result differs.`,
 		Example: "  weir debug replay ann.calls --module clicks.wasm",
 		Args:    names("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -158,7 +168,7 @@ call comes to something else.`,
 				return errNotBuiltIn(cmd)
 			}
 			if module == "" {
-				return usageError(errors.New("--module is missing"), "name the module's file: --module clicks.wasm")
+				return usageError(errors.New("--module is required"), "specify the module file, such as --module clicks.wasm")
 			}
 			calls, other := 0, 0
 			err := a.env.Local.Replay(cmd.Context(), args[0], module, func(r Replayed) {
@@ -166,7 +176,7 @@ call comes to something else.`,
 				said := "as recorded"
 				if r.Differs != "" {
 					other++
-					said = "another: " + r.Differs
+					said = "differs: " + r.Differs
 				}
 				fmt.Fprintf(a.env.Stdout, "%d  %s  %d rows or timers  %s\n", calls, r.Time.UTC().Format(time.RFC3339Nano), r.Causes, said)
 				for _, line := range r.Logs {
@@ -180,11 +190,11 @@ call comes to something else.`,
 				return err
 			}
 			if other > 0 {
-				return fail(ExitFailure, fmt.Errorf("%d of %d calls come to something else", other, calls), "that is right if you have mended the module")
+				return fail(ExitFailure, fmt.Errorf("%d of %d calls differ from the recording", other, calls), "this is expected if you have changed the module")
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVar(&module, "module", "", "file of the module")
+	cmd.Flags().StringVar(&module, "module", "", "module file to replay the calls against")
 	return cmd
 }

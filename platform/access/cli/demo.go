@@ -32,7 +32,7 @@ and has to be run in a clone of Weir's repository.`,
 				o.Name = args[0]
 			}
 			if names := a.env.Local.Demos; !slices.Contains(names, o.Name) {
-				return fail(ExitNotFound, fmt.Errorf("there is no demo %s", quote(o.Name)), "choose one of them: %s", strings.Join(names, ", "))
+				return fail(ExitNotFound, fmt.Errorf("unknown demo %s", quote(o.Name)), "available demos: %s", strings.Join(names, ", "))
 			}
 			return asked(cmd.Context(), a.env.Local.RunDemo(cmd.Context(), o))
 		},

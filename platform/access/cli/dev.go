@@ -29,13 +29,16 @@ func (a *app) devCommand() *cobra.Command {
 	o := DevOptions{Log: a.env.Stderr}
 	cmd := &cobra.Command{
 		Use:   "dev [DIR]",
-		Short: "Work on a project: a throw-away server that rebuilds and reapplies at every change",
-		Long: `Start a throw-away server, build the project's module, push it, apply its pipeline,
-and do so again at every change of a file, with the state kept. Outputs of the
-pipeline and log lines of its functions appear in one stream: records on standard
-output, all else on standard error. Ctrl-C ends it and leaves nothing behind.
+		Short: "Run a project on a temporary server and reload it on every change",
+		Long: `Start a temporary server, build and push the project's module, create missing topics
+and apply the pipeline. Whenever a file changes, rebuild and reapply the pipeline,
+preserving its state. If a build fails, the current revision keeps running.
 
-A build that does not succeed leaves the running revision alone.`,
+Output records go to standard output. Function logs and status messages go to standard
+error: "ready" means that the pipeline is running, and the "try" line after it is a
+command that sends a sample record.
+
+Press Ctrl-C to stop the server and delete its data.`,
 		Example: `  weir dev
   weir dev ./alert --topic flights=testdata/flights.jsonl
   weir dev --build 'make module.wasm'`,
@@ -58,9 +61,9 @@ A build that does not succeed leaves the running revision alone.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Pipeline, "pipeline", "", "pipeline file (default: DIR/"+pipelineFile+" or DIR/"+pipelineQuery+")")
-	f.StringVar(&o.Build, "build", "", "command that builds the module (default: found out from the project)")
-	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "address of the API; port 0 picks a free one")
-	f.StringArrayVar(&o.Topics, "topic", nil, "NAME=FILE fed to a topic at the start and again when the file grows; may be repeated")
+	f.StringVar(&o.Build, "build", "", "command that builds the module (default: detected from the project)")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "listen address of the API; port 0 selects a free port")
+	f.StringArrayVar(&o.Topics, "topic", nil, "publish FILE to topic NAME at startup and as the file grows (NAME=FILE); can be repeated")
 	return cmd
 }
 
@@ -106,8 +109,8 @@ func projectDir(args []string, pipeline string) (string, error) {
 		return dir, nil
 	}
 	if _, err := os.Stat(pipelineOf(dir)); err != nil {
-		return "", fail(ExitNotFound, fmt.Errorf("no %s in %s", pipelineFile, dir),
-			"name another folder, another file by --pipeline, or start a project with: weir init --lang go DIR")
+		return "", fail(ExitNotFound, fmt.Errorf("%s not found in %s", pipelineFile, dir),
+			"specify another directory, select a file with --pipeline, or create a project with: weir init --lang go DIR")
 	}
 	return dir, nil
 }

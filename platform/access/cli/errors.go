@@ -74,10 +74,10 @@ func explain(err error) *failure {
 		f.exit = ExitNotFound
 		f.hint = "check the path; - means standard input or output"
 	case errors.Is(err, fs.ErrPermission):
-		f.hint = "check who may read or write that path"
+		f.hint = "check the permissions of the path"
 	case strings.HasPrefix(f.text, "required flag"):
 		f.exit = ExitUsage
-		f.hint = "add the flag; --help shows an example"
+		f.hint = "add the flag; see --help for an example"
 	}
 	return f
 }
@@ -86,25 +86,25 @@ func explainWire(err error, wire *connect.Error) *failure {
 	f := &failure{exit: ExitFailure, text: plain(err, wire), err: err}
 	switch wire.Code() {
 	case connect.CodeNotFound:
-		f.exit, f.hint = ExitNotFound, "see what there is: weir topic list, weir module list, weir pipeline list"
+		f.exit, f.hint = ExitNotFound, "check the name with weir topic list, weir module list or weir pipeline list"
 	case connect.CodeInvalidArgument, connect.CodeOutOfRange:
-		f.exit, f.hint = ExitRefused, "correct the value and call again"
+		f.exit, f.hint = ExitRefused, "correct the value and try again"
 	case connect.CodeFailedPrecondition:
-		f.exit, f.hint = ExitRefused, "weir pipeline status and weir doctor tell the present state"
+		f.exit, f.hint = ExitRefused, "check the current state with weir pipeline status or weir doctor"
 	case connect.CodeAlreadyExists:
-		f.exit, f.hint = ExitConflict, "take another name, or delete the old one first"
+		f.exit, f.hint = ExitConflict, "choose another name, or delete the existing object first"
 	case connect.CodeAborted:
-		f.exit, f.hint = ExitConflict, "someone else changed it; call again"
+		f.exit, f.hint = ExitConflict, "the object was modified concurrently; try again"
 	case connect.CodeResourceExhausted:
-		f.hint = "send less at once, or raise the limit that the text names"
+		f.hint = "send less data per request, or raise the limit named in the error"
 	case connect.CodeUnavailable, connect.CodeDeadlineExceeded:
-		f.exit, f.hint = ExitUnreachable, "the server may be starting; call again, or look at its log"
+		f.exit, f.hint = ExitUnreachable, "the server may still be starting; try again, or check the server log"
 	case connect.CodeUnimplemented:
-		f.hint = "client and server differ; compare them with: weir version"
+		f.hint = "the client and server versions may be incompatible; compare them with: weir version"
 	case connect.CodeUnauthenticated, connect.CodePermissionDenied:
-		f.exit, f.hint = ExitDenied, "ask whoever runs the server for a token, and give it by WEIR_TOKEN"
+		f.exit, f.hint = ExitDenied, "ask your administrator for a token, and set it in WEIR_TOKEN"
 	case connect.CodeInternal, connect.CodeUnknown, connect.CodeDataLoss:
-		f.hint = "the server's log has more; weir doctor checks what it relies on"
+		f.hint = "check the server log for details, or run weir doctor"
 	}
 	if p := problemOf(wire); p != nil && p.GetHint() != "" {
 		f.hint = p.GetHint()

@@ -19,20 +19,21 @@ const (
 func exitCodesTopic() *cobra.Command {
 	return &cobra.Command{
 		Use:   "exit-codes",
-		Short: "What the exit codes mean",
-		Long: `Every command ends with one of these codes:
+		Short: "Exit codes of all commands",
+		Long: `Every command exits with one of these codes. Their meanings never change.
 
     0   success
-    1   failure: the server or this machine could not do it
-    2   usage: an unknown command or flag, a missing argument
-    3   not found: no topic, module, pipeline, checkpoint or file of that name
-    4   refused: a file or a value that is not valid, or a state that forbids it;
-        also a test whose output differs from what is expected
-    5   conflict: it exists already, or was changed by someone else meanwhile
-    6   unreachable: no server answers at the address
-    7   denied: no token, or one that is not good for this call, or a certificate
-        that is not trusted
-    8   differs: weir pipeline diff --exit-code found something that would change
-  130   interrupted before the work was done: by Ctrl-C, or by a no to a question`,
+    1   failure: the operation failed on the server or locally, or weir doctor
+        found an error
+    2   usage: unknown command or flag, or missing argument
+    3   not found: the topic, module, pipeline, checkpoint or file does not exist
+    4   rejected: a file or value is invalid, the current state does not allow the
+        operation, or a test failed
+    5   conflict: the object already exists or was modified concurrently
+    6   unreachable: cannot connect to the server
+    7   denied: the token is missing or lacks permission, or a certificate is not
+        trusted
+    8   differs: weir pipeline diff --exit-code found changes
+  130   interrupted: canceled with Ctrl-C or at a confirmation prompt`,
 	}
 }

@@ -20,9 +20,10 @@ import (
 )
 
 func (a *app) functionCommand() *cobra.Command {
-	return group("function", "Functions: send to them, call them, see what they hold",
-		`Reach stateful functions by their address, which is namespace/name/id: the type of a
-function that a pipeline has (weir function list), and any id.`,
+	return group("function", "Send messages to stateful functions and inspect their state",
+		`A stateful function instance is identified by its address, namespace/name/id. The
+first two parts are a function type that a pipeline defines (see weir function list).
+The ID can be any string and can contain slashes.`,
 		a.functionSend(), a.functionCall(), a.functionState(), a.functionWatch(), a.functionList(), a.functionInfo(), a.quarantineCommand())
 }
 
@@ -33,25 +34,25 @@ type value struct {
 
 func (v *value) add(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&v.json, "json", "", "the value, as JSON")
-	f.StringVar(&v.file, "file", "", "the value: the bytes of a file, or of standard input (-)")
-	f.StringVar(&v.typename, "typename", "", "type name of the value (default: "+functions.JSONTypename+" for JSON, else "+functions.BytesTypename+")")
-	f.StringVar(&v.key, "idempotency-key", "", "a name of this request: within two minutes it has an effect once")
+	f.StringVar(&v.json, "json", "", "message value as JSON")
+	f.StringVar(&v.file, "file", "", "read the message value from this file, or from standard input (-); at most 1 MiB")
+	f.StringVar(&v.typename, "typename", "", "type name of the value (default: "+functions.JSONTypename+" for JSON, otherwise "+functions.BytesTypename+")")
+	f.StringVar(&v.key, "idempotency-key", "", "deduplication key; requests with the same key within two minutes take effect only once")
 }
 
 // message makes a message to an address.
 func (a *app) message(text string, v *value) (*weirv1.FunctionMessage, error) {
 	address, err := functions.ParseAddress(text)
 	if err != nil {
-		return nil, usageError(err, "weir function list shows the types; the id may be anything")
+		return nil, usageError(err, "an address is TYPE/ID; run weir function list to see the types")
 	}
 	m := &weirv1.FunctionMessage{Type: address.Type, Id: address.ID, Typename: v.typename}
 	switch {
 	case v.json != "" && v.file != "":
-		return nil, usageError(errors.New("--json and --file exclude each other"), "name one of them")
+		return nil, usageError(errors.New("--json and --file are mutually exclusive"), "specify only one of them")
 	case v.json != "":
 		if !json.Valid([]byte(v.json)) {
-			return nil, usageError(fmt.Errorf("--json %s: it is no JSON", cut(v.json)), `write it like '{"n":1}'; a text has quotes of its own: '"text"'`)
+			return nil, usageError(fmt.Errorf("--json value %s is not valid JSON", cut(v.json)), `for example, use '{"n":1}' for an object or '"text"' for a string`)
 		}
 		m.Value = []byte(v.json)
 	case v.file != "":
@@ -62,7 +63,7 @@ func (a *app) message(text string, v *value) (*weirv1.FunctionMessage, error) {
 			m.Typename = functions.BytesTypename
 		}
 	case v.typename == "":
-		return nil, usageError(errors.New("the message says nothing"), "add --json VALUE or --file FILE, or --typename for a message of a type name alone")
+		return nil, usageError(errors.New("the message has no value"), "add --json VALUE or --file FILE, or use --typename to send a message without a value")
 	}
 	if m.GetTypename() == "" {
 		m.Typename = functions.JSONTypename
@@ -86,7 +87,7 @@ func (a *app) readValue(path string) ([]byte, error) {
 		return nil, fmt.Errorf("read the value: %w", err)
 	}
 	if len(b) > functions.MaxValueBytes {
-		return nil, usageError(fmt.Errorf("%s has more than %s bytes, the limit of a message", path, count(functions.MaxValueBytes)), "store it elsewhere and send where")
+		return nil, usageError(fmt.Errorf("%s exceeds the message size limit of %s bytes", path, count(functions.MaxValueBytes)), "store the data externally and send a reference to it")
 	}
 	if b == nil {
 		b = []byte{}
@@ -100,9 +101,10 @@ func (a *app) functionSend() *cobra.Command {
 		o outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "send ADDRESS", Short: "Store a message to a function",
-		Long: `Store a message to a function. It is stored when the command ends, and is delivered
-once, after what was sent to the address before, also if the pipeline stands still now.`,
+		Use: "send ADDRESS", Short: "Send a message to a function",
+		Long: `Send a message to a stateful function without waiting for a reply. When the command
+returns, the message is durably stored, even if the pipeline is not running. It is
+delivered exactly once, after earlier messages to the same address.`,
 		Example:           "  weir function send com.example/counter/acct-7 --json '{\"n\":1}'\n  weir function send com.example/image/7 --file photo.png --typename com.example/png --idempotency-key upload-7",
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,
@@ -119,10 +121,10 @@ once, after what was sent to the address before, also if the pipeline stands sti
 				return printJSON(a.env.Stdout, r.Msg)
 			}
 			if r.Msg.GetDuplicate() {
-				a.confirm("it was stored before, by a request of the same key")
+				a.confirm("skipped: a request with the same idempotency key was already stored")
 				return nil
 			}
-			a.confirm("stored a message to %s", args[0])
+			a.confirm("sent a message to %s", args[0])
 			return nil
 		}),
 	}
@@ -139,14 +141,19 @@ func (a *app) functionCall() *cobra.Command {
 		committed bool
 	)
 	cmd := &cobra.Command{
-		Use: "call ADDRESS", Short: "Call a function and print its answer",
-		Long: `Send a message to a function, wait for the first that it answers its caller, and print
-that. Without --committed it comes as soon as the function has given it: after a crash
-before the next checkpoint the function does its work again. With --committed it comes
-when its checkpoint is committed, so that what it tells of cannot be undone.
+		Use: "call ADDRESS", Short: "Call a function and print its reply",
+		Long: `Send a message to a stateful function, wait for the first reply and print it. With -o
+json, the output has the fields type, id, typename and value (value_base64 if the
+value is not JSON).
 
-A call whose answer did not come in time may still be carried out. One that comes again
-with the same --idempotency-key is given the first one's answer.`,
+By default, the reply is returned immediately; if the pipeline fails before the next
+checkpoint, the function processes the message again. With --committed, the reply is
+returned only after its checkpoint is committed, so its effects cannot be rolled back.
+This adds up to one checkpoint interval of latency.
+
+A call that times out (exit code 1) may still be processed. A retry with the same
+--idempotency-key returns the reply of the first call. If the pipeline is not running
+or the function rejects the message, the exit code is 4.`,
 		Example:           "  weir function call com.example/counter/acct-7 --json '{\"get\":true}'\n  weir function call com.example/counter/acct-7 --json '{\"n\":1}' --committed --timeout 30s | jq .n",
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,
@@ -156,9 +163,9 @@ with the same --idempotency-key is given the first one's answer.`,
 				return err
 			}
 			if timeout < time.Millisecond {
-				return usageError(fmt.Errorf("--timeout %s: a call takes longer", timeout), "write it like 500ms or 5s")
+				return usageError(fmt.Errorf("--timeout must be at least 1ms, got %s", timeout), "use a duration such as 500ms or 5s")
 			}
-			p := a.startProgress(waiting("waiting for the answer of " + args[0]))
+			p := a.startProgress(waiting("waiting for a reply from " + args[0]))
 			r, err := c.functions.Call(cmd.Context(), connect.NewRequest(&weirv1.CallRequest{
 				Namespace: a.namespace, Message: m, TimeoutMs: uint32(min(timeout, time.Hour).Milliseconds()), Committed: committed, IdempotencyKey: v.key,
 			}))
@@ -173,8 +180,8 @@ with the same --idempotency-key is given the first one's answer.`,
 		}),
 	}
 	v.add(cmd)
-	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Second, "how long to wait for the answer, at most 5m")
-	cmd.Flags().BoolVar(&committed, "committed", false, "wait until what the answer tells of is committed")
+	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Second, "how long to wait for the reply, at most 5m")
+	cmd.Flags().BoolVar(&committed, "committed", false, "wait until the checkpoint that contains the reply is committed")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -191,7 +198,7 @@ func callError(address string, err error) error {
 // showAnswer prints an answer's value as it is, with a line's end if it is text.
 func (a *app) showAnswer(r *weirv1.CallResponse) error {
 	if r.Value == nil {
-		a.confirm("the answer has the type name %s and no value", r.GetTypename())
+		a.confirm("the reply has type name %s and no value", r.GetTypename())
 		return nil
 	}
 	b := r.GetValue()
@@ -224,18 +231,20 @@ func (a *app) functionState() *cobra.Command {
 		live       bool
 	)
 	cmd := &cobra.Command{
-		Use: "state ADDRESS", Short: "Show what an address holds",
-		Long: `Show the state of an address in the newest checkpoint, or in one that is kept. What the
-function has done since is not in it; with --live it is what the address holds now, which
-no checkpoint has yet. Messages that wait for an answer of its function's server are
-counted, and the first are shown. weir state get reads savepoints too.`,
+		Use: "state ADDRESS", Short: "Show the state of a function instance",
+		Long: `Show the state of an address in the latest checkpoint, or in the checkpoint given by
+--checkpoint. With --live, show the current, uncommitted state instead. To read a
+savepoint, use weir state get.
+
+For a remote function, the output also shows the number of queued messages and the
+first few of them. The exit code is 3 if the address has no state.`,
 		Example:           "  weir function state com.example/counter/acct-7\n  weir function state com.example/counter/acct-7 -o json | jq '.entries[0].value'",
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			address, err := functions.ParseAddress(args[0])
 			if err != nil {
-				return usageError(err, "weir function list shows the types; the id may be anything")
+				return usageError(err, "an address is TYPE/ID; run weir function list to see the types")
 			}
 			r, err := c.functions.GetFunctionState(cmd.Context(), connect.NewRequest(&weirv1.GetFunctionStateRequest{
 				Namespace: a.namespace, Type: address.Type, Id: address.ID, Checkpoint: checkpoint, Live: live,
@@ -250,13 +259,13 @@ counted, and the first are shown. weir state get reads savepoints too.`,
 				err = read.printTable(a, "")
 			}
 			if err == nil && r.Msg.GetMore() {
-				a.confirm("the address holds more than these; weir state get %s %s ID --state NAME shows one state", r.Msg.GetPipeline(), address.Type)
+				a.confirm("the output is truncated; to show a single state, run: weir state get %s %s ID --state NAME", r.Msg.GetPipeline(), address.Type)
 			}
 			return err
 		}),
 	}
-	cmd.Flags().Uint64Var(&checkpoint, "checkpoint", 0, "of this checkpoint (default: the newest)")
-	cmd.Flags().BoolVar(&live, "live", false, "what the address holds now, in place of a checkpoint")
+	cmd.Flags().Uint64Var(&checkpoint, "checkpoint", 0, "checkpoint to read (default: the latest)")
+	cmd.Flags().BoolVar(&live, "live", false, "read the current, uncommitted state instead of a checkpoint")
 	cmd.MarkFlagsMutuallyExclusive("checkpoint", "live")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
@@ -265,8 +274,8 @@ counted, and the first are shown. weir state get reads savepoints too.`,
 func (a *app) functionList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the types of functions",
-		Long:    "List the types of stateful functions in the namespace, with the pipeline that each is in.",
+		Use: "list", Aliases: []string{"ls"}, Short: "List function types",
+		Long:    "List the stateful function types in the namespace and the pipeline of each type.",
 		Example: "  weir function list\n  weir function list -o json | jq -r '.[].type'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -300,8 +309,9 @@ func (a *app) functionList() *cobra.Command {
 func (a *app) functionInfo() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "info TYPE", Short: "Show one type: its states, where its messages come from",
-		Long:              "Show a type of stateful functions: the pipeline and module it is in, its states, the\ningresses that send to it, and the pipeline's egresses.",
+		Use: "info TYPE", Short: "Describe a function type",
+		Long: "Describe a stateful function type: its pipeline, module and states, the ingresses that\n" +
+			"send messages to it, and the egresses of its pipeline.",
 		Example:           "  weir function info com.example/counter",
 		Args:              names("TYPE"),
 		ValidArgsFunction: a.completeName(functionTypes),
@@ -333,7 +343,7 @@ func (a *app) showFunction(r *weirv1.GetFunctionResponse) error {
 	}
 	if len(r.GetStates()) > 0 {
 		fmt.Fprintln(w)
-		t := newTable("STATE", "KIND", "FORM", "VALUE", "KEPT FOR")
+		t := newTable("STATE", "KIND", "FORM", "VALUE", "TTL")
 		for _, st := range r.GetStates() {
 			kept := "-"
 			if st.GetTtlMs() > 0 {
@@ -349,7 +359,7 @@ func (a *app) showFunction(r *weirv1.GetFunctionResponse) error {
 		fmt.Fprintln(w)
 		t := newTable("INGRESS", "ID", "TYPE NAME")
 		for _, in := range r.GetIngress() {
-			id := "the record's key"
+			id := "record key"
 			if in.GetField() != "" {
 				id = "field " + in.GetField()
 			}

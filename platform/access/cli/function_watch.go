@@ -18,17 +18,18 @@ const watchEvery = 500 * time.Millisecond
 func (a *app) functionWatch() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "watch ADDRESS", Short: "Follow what an address gets and sends",
-		Long: `Follow the messages that an address gets, sends and refuses, from now on until Ctrl-C.
-Of each value its first KiB is shown. It costs a pipeline nothing while nobody watches.
-One that sleeps is not woken by it, and shows what comes once it is.`,
+		Use: "watch ADDRESS", Short: "Watch the messages of a function instance",
+		Long: `Print the messages that an address receives, sends and rejects, until Ctrl-C. Values
+are truncated to 1 KiB. There is no overhead while nobody is watching.
+
+Watching does not wake a sleeping pipeline. Messages appear once it wakes up.`,
 		Example:           "  weir function watch com.example/counter/acct-7\n  weir function watch com.example/counter/acct-7 -o json | jq 'select(.kind == \"refused\")'",
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			address, err := functions.ParseAddress(args[0])
 			if err != nil {
-				return usageError(err, "weir function list shows the types; the id may be anything")
+				return usageError(err, "an address is TYPE/ID; run weir function list to see the types")
 			}
 			q := &weirv1.WatchFunctionRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID}
 			for said := ""; ; {
@@ -40,9 +41,9 @@ One that sleeps is not woken by it, and shows what comes once it is.`,
 				case err != nil:
 					return fmt.Errorf("watch %s: %w", args[0], err)
 				default:
-					now := "watching " + args[0] + "; Ctrl-C ends it"
+					now := "watching " + args[0] + "; press Ctrl-C to stop"
 					if r.Msg.GetSince() == nil {
-						now = "its pipeline is " + r.Msg.GetState() + ": messages show once it has tasks"
+						now = "the pipeline is " + r.Msg.GetState() + "; messages will appear once its tasks are running"
 					}
 					if now != said {
 						said = now
@@ -69,8 +70,8 @@ One that sleeps is not woken by it, and shows what comes once it is.`,
 
 // eventWords say what a message is to the address, before who the other one is.
 var eventWords = map[weirv1.FunctionEvent_Kind]string{
-	weirv1.FunctionEvent_KIND_RECEIVED: "got from", weirv1.FunctionEvent_KIND_SENT: "sent to", weirv1.FunctionEvent_KIND_DELAYED: "will send to",
-	weirv1.FunctionEvent_KIND_CANCELED: "took back from", weirv1.FunctionEvent_KIND_EGRESS: "gave to", weirv1.FunctionEvent_KIND_REFUSED: "refused",
+	weirv1.FunctionEvent_KIND_RECEIVED: "received from", weirv1.FunctionEvent_KIND_SENT: "sent to", weirv1.FunctionEvent_KIND_DELAYED: "scheduled for",
+	weirv1.FunctionEvent_KIND_CANCELED: "canceled message to", weirv1.FunctionEvent_KIND_EGRESS: "sent to egress", weirv1.FunctionEvent_KIND_REFUSED: "rejected",
 }
 
 func (a *app) printEvent(e *weirv1.FunctionEvent, o outputFormat) error {
@@ -83,7 +84,7 @@ func (a *app) printEvent(e *weirv1.FunctionEvent, o outputFormat) error {
 	case e.GetKind() == weirv1.FunctionEvent_KIND_REFUSED:
 		what = p.red(what + ": " + oneLine(e.GetReason()))
 	case e.GetType() == "":
-		what += " outside"
+		what += " an external client"
 	case e.GetId() == "":
 		what += " " + e.GetType()
 	default:

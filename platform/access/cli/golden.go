@@ -52,7 +52,7 @@ func parseGoldenLine(line []byte) (goldenRow, error) {
 	d.UseNumber() // 64-bit integers and decimals keep every digit
 	var v any
 	if err := d.Decode(&v); err != nil {
-		return goldenRow{}, fmt.Errorf("not JSON: %w", err)
+		return goldenRow{}, fmt.Errorf("invalid JSON: %w", err)
 	}
 	r := goldenRow{line: line}
 	if m, ok := v.(map[string]any); ok {
@@ -129,7 +129,7 @@ func compareGolden(want, got []goldenRow) string {
 	if len(diff) == 0 {
 		return ""
 	}
-	head := fmt.Sprintf("%d lines are missing (-), %d came that are not expected (+):", missing, len(diff)-missing)
+	head := fmt.Sprintf("%d expected lines are missing (-), %d lines are unexpected (+):", missing, len(diff)-missing)
 	if len(diff) > maxShown {
 		more := len(diff) - maxShown
 		diff = append(diff[:maxShown:maxShown], fmt.Sprintf("… and %d more", more))
@@ -154,7 +154,7 @@ func (r goldenRow) told() string {
 	if r.output != DeadLettersSink || json.Unmarshal(r.line, &letter) != nil || letter.Reason == "" {
 		return r.label()
 	}
-	return fmt.Sprintf("%s %s\n      of %s", r.output, letter.Reason, strings.ToValidUTF8(string(letter.Value), "\ufffd"))
+	return fmt.Sprintf("%s %s\n      record: %s", r.output, letter.Reason, strings.ToValidUTF8(string(letter.Value), "\ufffd"))
 }
 
 // writeGolden is the text of expected.jsonl.

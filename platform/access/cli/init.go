@@ -20,16 +20,16 @@ func (a *app) initCommand() *cobra.Command {
 	lang, kind := scaffold.Languages[0], scaffold.Templates[0]
 	cmd := &cobra.Command{
 		Use:   "init DIR",
-		Short: "Begin a project: a module with its pipeline, tests and a copy of the SDK",
-		Long: `Begin a project in a new or empty folder: a module with one function, its pipeline,
-tests with input and expected output, and a copy of the SDK. It builds and tests at
-once; nothing is downloaded.
+		Short: "Create a project from a template",
+		Long: `Create a project in a new or empty directory. The project contains a module with one
+function, a pipeline, a test case and a copy of the SDK, which is embedded in the weir
+binary. Run weir test in the directory to build and test it.
 
-  --template map        a function without state: one row out for each row in
-  --template keyed      keyed state: a count for each user
-  --template timer      keyed state and an event-time timer: sessions of each user
-  --template function   stateful functions, which send each other messages, now and later
-  --template scalar     a function that gives values, and a query in SQL that calls it`,
+  --template map        stateless function: one output row per input row
+  --template keyed      keyed state: a count per user (the default)
+  --template timer      keyed state and an event-time timer: sessions per user
+  --template function   stateful functions that exchange immediate and delayed messages
+  --template scalar     scalar function (UDF) and a SQL query that calls it`,
 		Example: `  weir init --lang go clicks
   weir init --lang python clicks
   weir init --lang typescript clicks
@@ -39,10 +39,10 @@ once; nothing is downloaded.
 		Args: names("DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if !slices.Contains(scaffold.Languages, lang) {
-				return usageError(fmt.Errorf("unknown language %q", lang), "write --lang %s", strings.Join(scaffold.Languages, ", "))
+				return usageError(fmt.Errorf("unknown language %q", lang), "supported languages: %s", strings.Join(scaffold.Languages, ", "))
 			}
 			if !slices.Contains(scaffold.Templates, kind) {
-				return usageError(fmt.Errorf("unknown template %q", kind), "write --template %s", strings.Join(scaffold.Templates, ", "))
+				return usageError(fmt.Errorf("unknown template %q", kind), "available templates: %s", strings.Join(scaffold.Templates, ", "))
 			}
 			name, err := a.initProject(args[0], lang, kind)
 			if err != nil {
@@ -70,18 +70,18 @@ func (a *app) initProject(dir, lang, kind string) (name string, err error) {
 	}
 	name = strings.Trim(notInNames.ReplaceAllString(strings.ToLower(filepath.Base(abs)), "-"), "-_")
 	if name == "" {
-		return "", usageError(fmt.Errorf("folder %q gives no name", dir), "take a name of letters and digits")
+		return "", usageError(fmt.Errorf("cannot derive a project name from directory %q", dir), "use a directory name that contains letters or digits")
 	}
 	entries, err := os.ReadDir(dir)
 	if err == nil && len(entries) > 0 {
-		return "", fail(ExitConflict, fmt.Errorf("%s is not empty", dir), "name a new folder, or empty this one")
+		return "", fail(ExitConflict, fmt.Errorf("%s is not empty", dir), "specify a new or empty directory")
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
 	files, err := scaffold.Files(kind, lang, scaffold.Project{Name: name})
 	if err != nil {
-		return "", usageError(err, "take another template, or --lang go")
+		return "", usageError(err, "choose another template, or use --lang go")
 	}
 	for _, f := range files {
 		if err := writeFile(filepath.Join(dir, filepath.FromSlash(f.Path)), f.Data, f.Mode); err != nil {

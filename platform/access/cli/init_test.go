@@ -55,11 +55,11 @@ func TestInitRefusesWhatIsNotEmptyOrNotKnown(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "mine.txt", "")
 	for want, args := range map[string][]string{
-		"is not empty":               {dir},
-		`unknown language "cobol"`:   {"--lang", "cobol", dir + "/x"},
-		`unknown template "windows"`: {"--template", "windows", dir + "/x"},
-		"gives no name":              {dir + "/---"},
-		"DIR is missing":             {},
+		"is not empty":                 {dir},
+		`unknown language "cobol"`:     {"--lang", "cobol", dir + "/x"},
+		`unknown template "windows"`:   {"--template", "windows", dir + "/x"},
+		"cannot derive a project name": {dir + "/---"},
+		"missing argument DIR":         {},
 	} {
 		if _, errs, exit := run(t, "", "", Local{}, append([]string{"init"}, args...)...); exit == 0 || !strings.Contains(errs, want) {
 			t.Errorf("%v: exit %d: %s", args, exit, errs)

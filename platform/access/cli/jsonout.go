@@ -55,7 +55,7 @@ func (f *formatFlag) Set(s string) error {
 			return nil
 		}
 	}
-	return &failure{exit: ExitUsage, text: "want one of " + strings.Join(f.names, ", ")}
+	return &failure{exit: ExitUsage, text: "must be one of " + strings.Join(f.names, ", ")}
 }
 
 // printJSON writes a message as indented JSON. Unlike protobuf's own mapping,

@@ -60,7 +60,7 @@ func TestADifferentTestCaseShowsWhatIsMissingAndWhatIsTooMuch(t *testing.T) {
 		TestRow{Sink: "s1", Operator: "op", Output: "out", Main: true, Line: []byte(`{"n":2.50,"id":"b"}`)},
 		TestRow{Sink: "s1", Operator: "op", Output: "out", Main: true, Line: []byte(`{"n":2.50,"id":"b"}`)})
 	out, _, exit := run(t, "", "", local, "test", project(t))
-	want := `    1 lines are missing (-), 2 came that are not expected (+):
+	want := `    1 expected lines are missing (-), 2 lines are unexpected (+):
     - side {"id":"a","n":10000000000000000001}
     + side {"id":"a","n":10000000000000000002}
     + {"id":"b","n":2.50}
@@ -73,7 +73,7 @@ func TestADifferentTestCaseShowsWhatIsMissingAndWhatIsTooMuch(t *testing.T) {
 func TestADeadLetterOfATestSaysWhyBeforeAllElse(t *testing.T) {
 	local := emitting(TestRow{Sink: DeadLettersSink, Line: []byte(`{"partition":0,"reason":"clicks.py:12: ValueError: a bad row","value":"eyJpZCI6ImEifQ=="}`)})
 	out, _, exit := run(t, "", "", local, "test", project(t))
-	if want := "    + dead_letters clicks.py:12: ValueError: a bad row\n          of {\"id\":\"a\"}\n"; exit != ExitRefused || !strings.HasSuffix(out, want) {
+	if want := "    + dead_letters clicks.py:12: ValueError: a bad row\n          record: {\"id\":\"a\"}\n"; exit != ExitRefused || !strings.HasSuffix(out, want) {
 		t.Errorf("exit %d: %s", exit, out)
 	}
 }
@@ -113,14 +113,14 @@ func TestAWrongMoveOfTimeIsRefusedWithItsPlace(t *testing.T) {
 	dir := project(t)
 	write(t, dir, "testdata/day/input.jsonl", "\n{\"@clock\":\"noon\"}\n")
 	out, _, exit := run(t, "", "", emitting(), "test", dir)
-	if exit != ExitRefused || !strings.Contains(out, `input.jsonl:2: want {"@clock": an RFC 3339 time} and nothing else`) {
+	if exit != ExitRefused || !strings.Contains(out, `input.jsonl:2: expected an object with the single field "@clock", set to an RFC 3339 time`) {
 		t.Errorf("exit %d: %s", exit, out)
 	}
 }
 
 func TestAProjectWithoutCasesOrPipelineSaysWhatIsMissing(t *testing.T) {
 	dir := t.TempDir()
-	if _, errs, exit := run(t, "", "", emitting(), "test", dir); exit != ExitNotFound || !strings.Contains(errs, "no pipeline.yaml in") {
+	if _, errs, exit := run(t, "", "", emitting(), "test", dir); exit != ExitNotFound || !strings.Contains(errs, "pipeline.yaml not found in") {
 		t.Errorf("exit %d: %s", exit, errs)
 	}
 	write(t, dir, "pipeline.yaml", "")
@@ -176,10 +176,10 @@ func TestRunReadsAndWritesWhatTheFlagsName(t *testing.T) {
 		t.Errorf("exit %d: %q %q %q %v", exit, out, errs, text, err)
 	}
 	for want, args := range map[string][]string{
-		"two inputs read standard input": {"-i", "a=-", "-i", "b=-"},
-		"is given twice":                 {"-i", "a=-", "-i", "a=" + result},
-		"no such file":                   {"-i", "a=none"},
-		"has no name":                    {"--module", "x.wasm"},
+		"only one input can read from standard input": {"-i", "a=-", "-i", "b=-"},
+		"is specified more than once":                 {"-i", "a=-", "-i", "a=" + result},
+		"no such file":                                {"-i", "a=none"},
+		"invalid --module value":                      {"--module", "x.wasm"},
 	} {
 		if _, errs, exit := run(t, "", "", local, append([]string{"run", filepath.Join(dir, "p.yaml")}, args...)...); exit == 0 || !strings.Contains(errs, want) {
 			t.Errorf("%v: exit %d: %s", args, exit, errs)
@@ -259,14 +259,14 @@ func TestALoginForNATSComesByFileOrEnvironmentAndIsWarnedOfOnTheCommandLine(t *t
 	const address = "nats://weir:pass@a:4222"
 	for _, args := range [][]string{{"server", "--data-dir", t.TempDir()}, {"worker", "--join", "http://127.0.0.1:1"}} {
 		errs, exit = run(append(args, "--nats", address)...)
-		if exit != 0 || !strings.Contains(errs, "warning: --nats holds a login") || strings.Contains(errs, "pass@") {
+		if exit != 0 || !strings.Contains(errs, "warning: --nats contains credentials") || strings.Contains(errs, "pass@") {
 			t.Errorf("%s with a login in the URL: exit %d, %q", args[0], exit, errs)
 		}
 	}
 	if server.NATSURL != address || worker.NATSURL != address {
 		t.Errorf("it goes on working: %q, %q", server.NATSURL, worker.NATSURL)
 	}
-	if errs, exit = run("server", "--data-dir", t.TempDir(), "--nats-creds", "weir.creds"); exit != ExitUsage || !strings.Contains(errs, "there is no --nats") {
+	if errs, exit = run("server", "--data-dir", t.TempDir(), "--nats-creds", "weir.creds"); exit != ExitUsage || !strings.Contains(errs, "--nats-creds requires --nats") {
 		t.Errorf("a login for the embedded one: exit %d, %q", exit, errs)
 	}
 }

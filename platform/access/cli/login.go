@@ -30,14 +30,14 @@ const signInLimit = 10 * time.Minute
 // signInFlags are those of the server about an identity provider.
 func signInFlags(cmd *cobra.Command, o *signin.Options, secretFile *string) {
 	f := cmd.Flags()
-	f.StringVar(&o.Issuer, "oidc-issuer", "", "identity provider by which people sign in (weir login, and the console), like https://login.example.com")
-	f.StringVar(&o.ClientID, "oidc-client", "", "id under which the identity provider knows Weir; it has to send people back to URL/login/callback")
-	f.StringVar(secretFile, "oidc-secret-file", "", "file with the secret of --oidc-client, if it has one")
-	f.StringSliceVar(&o.Roles, "oidc-role", nil, "GROUP=ROLE or GROUP=ROLE@NAMESPACE, comma-separated; the first that fits counts, and * is everybody")
-	f.StringVar(&o.Claim, "oidc-groups", "groups", "claim of the provider's tokens with the groups, like realm_access.roles")
-	f.StringSliceVar(&o.Scopes, "oidc-scope", nil, "scopes to ask the provider for beside openid, email and profile, such as groups")
-	f.DurationVar(&o.Lasts, "oidc-session", signin.DefaultLasts, "how long somebody stays signed in")
-	f.StringVar(&o.PublicURL, "public-url", "", "where people's browsers reach this server, if a proxy stands before it")
+	f.StringVar(&o.Issuer, "oidc-issuer", "", "issuer URL of the OpenID Connect provider for weir login and the console, such as https://login.example.com")
+	f.StringVar(&o.ClientID, "oidc-client", "", "OpenID Connect client ID; register URL/login/callback as its redirect URI")
+	f.StringVar(secretFile, "oidc-secret-file", "", "file that contains the client secret, if the client has one")
+	f.StringSliceVar(&o.Roles, "oidc-role", nil, "comma-separated role mappings, GROUP=ROLE or GROUP=ROLE@NAMESPACE; the first match applies, and * matches every user")
+	f.StringVar(&o.Claim, "oidc-groups", "groups", "token claim that contains the user's groups, such as realm_access.roles")
+	f.StringSliceVar(&o.Scopes, "oidc-scope", nil, "scopes to request in addition to openid, email and profile, such as groups")
+	f.DurationVar(&o.Lasts, "oidc-session", signin.DefaultLasts, "lifetime of a login session")
+	f.StringVar(&o.PublicURL, "public-url", "", "external URL of this server, if it runs behind a reverse proxy")
 }
 
 func readSecret(file string, to *string) error {
@@ -46,7 +46,7 @@ func readSecret(file string, to *string) error {
 	}
 	b, err := os.ReadFile(file)
 	if err != nil {
-		return usageError(fmt.Errorf("--oidc-secret-file: %w", err), "name a file that holds the secret and nothing else")
+		return usageError(fmt.Errorf("--oidc-secret-file: %w", err), "specify a file that contains only the client secret")
 	}
 	*to = strings.TrimSpace(string(b))
 	return nil
@@ -55,13 +55,14 @@ func readSecret(file string, to *string) error {
 func (a *app) loginCommand() *cobra.Command {
 	var byHand bool
 	cmd := &cobra.Command{
-		Use: "login", Short: "Sign in at a server by its identity provider",
-		Long: `Sign in at a server by its identity provider, in the browser. The other commands then
-call that server as you, until the session ends (after 12 hours, unless the server says
-otherwise) or you sign out: weir logout. A token in --token or WEIR_TOKEN goes first.
+		Use: "login", Short: "Sign in to a server through its identity provider",
+		Long: `Sign in to a server in the browser, through its OpenID Connect provider. Other
+commands then authenticate as you until the session expires (after 12 hours by
+default) or you run weir logout. --token and WEIR_TOKEN take precedence over the
+session.
 
-The token is kept in a file that only you may read.`,
-		Example: "  weir login --server https://weir.example.com\n  weir login --no-browser        # on another machine: open the address anywhere, paste the code here",
+The session token is stored in a file that only you can read.`,
+		Example: "  weir login --server https://weir.example.com\n  weir login --no-browser        # open the URL on any machine, then paste the code",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), signInLimit)
@@ -85,7 +86,7 @@ The token is kept in a file that only you may read.`,
 			}
 			all[c.url] = *got
 			if err := all.write(time.Now()); err != nil {
-				return fmt.Errorf("keep the session: %w", err)
+				return fmt.Errorf("save the session: %w", err)
 			}
 			where := "all namespaces"
 			if got.Namespace != "" {
@@ -95,15 +96,15 @@ The token is kept in a file that only you may read.`,
 			return nil
 		}),
 	}
-	cmd.Flags().BoolVar(&byHand, "no-browser", false, "show the address, and take the code that the page shows in the end")
+	cmd.Flags().BoolVar(&byHand, "no-browser", false, "print the login URL and prompt for the code instead of opening a browser")
 	return cmd
 }
 
 func (a *app) logoutCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "logout", Short: "Sign out at a server",
-		Long: `Sign out at a server: the token that weir login got is good for nothing then, and is
-forgotten here. Tokens from weir token create stay.`,
+		Use: "logout", Short: "Sign out of a server",
+		Long: `Sign out of a server: revoke the session token from weir login and delete the local
+copy. Tokens from weir token create are not affected.`,
 		Example: "  weir logout --server https://weir.example.com",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -113,7 +114,7 @@ forgotten here. Tokens from weir token create stay.`,
 			}
 			session, there := all[c.url]
 			if !there {
-				return fail(ExitNotFound, fmt.Errorf("you are not signed in at %s", c.url), "name the server as you did for weir login")
+				return fail(ExitNotFound, fmt.Errorf("you are not signed in to %s", c.url), "use the same server URL as for weir login")
 			}
 			r, err := http.NewRequestWithContext(cmd.Context(), http.MethodPost, c.url+auth.SignInPath+"/end", nil)
 			if err != nil {
@@ -126,13 +127,13 @@ forgotten here. Tokens from weir token create stay.`,
 			}
 			_ = answer.Body.Close()
 			if answer.StatusCode != http.StatusNoContent && answer.StatusCode != http.StatusUnauthorized { // that one is over already
-				return fmt.Errorf("sign out: the server says %s", answer.Status)
+				return fmt.Errorf("sign out: the server returned %s", answer.Status)
 			}
 			delete(all, c.url)
 			if err := all.write(time.Now()); err != nil {
 				return err
 			}
-			a.confirm("signed out at %s", c.url)
+			a.confirm("signed out of %s", c.url)
 			return nil
 		}),
 	}
@@ -150,10 +151,10 @@ func (c *clients) getJSON(ctx context.Context, path string, to any) error {
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode == http.StatusNotFound {
-		return fail(ExitUsage, fmt.Errorf("%s has no identity provider", c.url), "ask its admin for a token (weir token create), or to start it with --oidc-issuer")
+		return fail(ExitUsage, fmt.Errorf("%s has no identity provider configured", c.url), "ask your administrator for a token (weir token create), or to start the server with --oidc-issuer")
 	}
 	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("sign in: the server says %s", answer.Status)
+		return fmt.Errorf("sign in: the server returned %s", answer.Status)
 	}
 	return json.NewDecoder(io.LimitReader(answer.Body, maxNoticeBytes)).Decode(to)
 }
@@ -176,7 +177,7 @@ func (c *clients) redeem(ctx context.Context, code, verifier string) (*signin.Is
 		return nil, err
 	}
 	if answer.StatusCode != http.StatusOK {
-		return nil, fail(ExitDenied, fmt.Errorf("sign in: %s", strings.TrimSpace(string(text))), "weir login")
+		return nil, fail(ExitDenied, fmt.Errorf("sign in: %s", strings.TrimSpace(string(text))), "run weir login again")
 	}
 	got := &signin.Issued{}
 	return got, json.Unmarshal(text, got)
@@ -186,10 +187,10 @@ func (c *clients) redeem(ctx context.Context, code, verifier string) (*signin.Is
 func (a *app) signInCode(ctx context.Context, how signin.How, challenge string, byHand bool) (string, error) {
 	ask := url.Values{"challenge": {challenge}, "port": {"0"}}
 	if byHand {
-		fmt.Fprintf(a.env.Stderr, "Open this address in a browser, and sign in at %s:\n\n  %s?%s\n\nCode: ", how.Provider, how.URL, ask.Encode())
+		fmt.Fprintf(a.env.Stderr, "Open this URL in a browser and sign in to %s:\n\n  %s?%s\n\nCode: ", how.Provider, how.URL, ask.Encode())
 		line, err := bufio.NewReader(a.env.Stdin).ReadString('\n')
 		if line = strings.TrimSpace(line); line == "" {
-			return "", errors.Join(errors.New("no code was given"), err)
+			return "", errors.Join(errors.New("no code was entered"), err)
 		}
 		return line, nil
 	}
@@ -204,25 +205,25 @@ func (a *app) signInCode(ctx context.Context, how signin.How, challenge string, 
 	server := &http.Server{ReadHeaderTimeout: dialTimeout, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 		if r.URL.Query().Get("state") != state {
-			http.Error(w, "This belongs to no sign-in that waits here.", http.StatusBadRequest)
+			http.Error(w, "This request does not match a pending sign-in.", http.StatusBadRequest)
 			return
 		}
 		select {
 		case codes <- r.URL.Query().Get("code"):
 		default: // the page was loaded again
 		}
-		fmt.Fprintln(w, "You are signed in. Go back to the terminal; this page can be closed.")
+		fmt.Fprintln(w, "You are signed in. You can close this page and return to the terminal.")
 	})}
 	go func() { _ = server.Serve(l) }() // it ends with Shutdown
 	defer func() { _ = server.Shutdown(context.WithoutCancel(ctx)) }()
 	address := how.URL + "?" + ask.Encode()
-	fmt.Fprintf(a.env.Stderr, "Sign in at %s in the browser. If none opens, go to\n\n  %s\n\n", how.Provider, address)
+	fmt.Fprintf(a.env.Stderr, "Sign in to %s in your browser. If the browser does not open, go to:\n\n  %s\n\n", how.Provider, address)
 	openBrowser(ctx, address)
 	select {
 	case code := <-codes:
 		return code, nil
 	case <-ctx.Done():
-		return "", fail(ExitFailure, errors.New("nobody has signed in"), "begin again: weir login")
+		return "", fail(ExitFailure, errors.New("the sign-in was not completed"), "run weir login again")
 	}
 }
 

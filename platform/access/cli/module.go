@@ -24,9 +24,9 @@ import (
 const maxModuleBytes = bundle.MaxModuleBytes
 
 func (a *app) moduleCommand() *cobra.Command {
-	return group("module", "Modules: uploaded WebAssembly",
-		`A module is a WebAssembly file whose functions pipelines run. Every version is
-kept under its digest.`,
+	return group("module", "Manage WebAssembly modules",
+		`A module is a WebAssembly file that contains functions for pipelines to run. Every
+version is stored under its digest, such as clicks@sha256:HEX.`,
 		a.modulePush(), a.moduleList(), a.moduleInfo(), a.moduleDelete(), a.moduleCode())
 }
 
@@ -39,17 +39,17 @@ func (a *app) modulePush() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "push FILE",
 		Short: "Upload a module",
-		Long: `Upload a module. The server checks it, compiles it and asks it for its functions
-before it stores it. The name is the file's without .wasm, unless --name says
-otherwise. The same bytes twice change nothing.
+		Long: `Upload a module. The server validates and compiles the module and reads its manifest
+before storing it. The default name is the file name without its extension. Pushing
+identical content again has no effect. Pushing does not change running pipelines; use
+weir pipeline apply to deploy the new version.
 
-A script (.py, .ts, .js) goes up with what it imports, the files of the folder assets
-beside it, and the interpreter that runs it.
+A script (.py, .ts or .js) is uploaded with its imports, its interpreter and the files
+in the assets directory next to it.
 
---asset gives the module a file, or all files of a folder by their paths in it: a
-script for an interpreter, a model. They are part of this version, under one
-digest with the module, and its functions are given them when they are opened. At
-most 64 files, 32 MiB together.`,
+--asset attaches a file, or every file in a directory, to the module: for example, a
+script or a model. Assets are versioned with the module and are passed to its
+functions when they are opened. The limit is 64 files and 32 MiB in total.`,
 		Example: `  weir module push alert.wasm
   weir module push clicks.py
   weir module push clicks.ts
@@ -62,7 +62,7 @@ most 64 files, 32 MiB together.`,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if name == "" {
 				if args[0] == "-" {
-					return usageError(errors.New("a module from standard input has no name"), "add --name NAME")
+					return usageError(errors.New("a module read from standard input requires a name"), "add --name NAME")
 				}
 				name = planner.ModuleName(filepath.Base(args[0]))
 			}
@@ -105,8 +105,8 @@ most 64 files, 32 MiB together.`,
 			return nil
 		}),
 	}
-	cmd.Flags().StringVar(&name, "name", "", "name of the module (default: the file's)")
-	cmd.Flags().StringArrayVar(&assets, "asset", nil, "[NAME=]FILE or folder given to the module at open; may be repeated")
+	cmd.Flags().StringVar(&name, "name", "", "module name (default: the file name without its extension)")
+	cmd.Flags().StringArrayVar(&assets, "asset", nil, "attach an asset, as [NAME=]FILE or DIRECTORY; can be repeated")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -119,7 +119,7 @@ func (a *app) readAsset(path string) ([]*weirv1.Asset, error) {
 	}
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		if named {
-			return nil, usageError(fmt.Errorf("--asset %s: a folder takes no name", path), "write --asset %s", file)
+			return nil, usageError(fmt.Errorf("--asset %s: a directory cannot be given a name", path), "use --asset %s", file)
 		}
 		assets, err := bundle.Folder(file)
 		return assetMessages(assets), err
@@ -155,7 +155,7 @@ func (a *app) readFile(path string, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if int64(len(data)) > limit {
-		return nil, fail(ExitRefused, fmt.Errorf("%s is larger than %s", path, size(uint64(limit))), "make it smaller, for a module: strip debug information")
+		return nil, fail(ExitRefused, fmt.Errorf("%s is larger than %s", path, size(uint64(limit))), "reduce the file size; for a module, strip the debug information")
 	}
 	return data, nil
 }
@@ -164,7 +164,7 @@ func (a *app) moduleList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List modules",
-		Long:    "List the modules of the namespace, each with the digest of its latest version.",
+		Long:    "List the modules in the namespace, with the digest of the latest version of each.",
 		Example: "  weir module list\n  weir module list -o json",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -194,9 +194,9 @@ func (a *app) moduleInfo() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
 		Use: "info NAME", Short: "Show a module's functions, state, schemas and capabilities",
-		Long: `Show what a module says of itself: its functions with their inputs, outputs,
-state and timers, and the capabilities it needs. NAME@sha256:HEX shows an older
-version. With -o json the manifest stands under "manifest".`,
+		Long: `Show the manifest of a module: its functions with their inputs, outputs, state and
+timers, its assets and the capabilities that it requires. To show an older version,
+use NAME@sha256:HEX. With -o json, the manifest is in the "manifest" field.`,
 		Example:           "  weir module info alert\n  weir module info alert -o json | jq .manifest.functions",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(moduleNames),
@@ -281,7 +281,7 @@ func (a *app) moduleText(m *weirv1.GetModuleResponse) error {
 	p, w := a.out(), a.env.Stdout
 	var s shown
 	if err := json.Unmarshal([]byte(m.GetManifestJson()), &s); err != nil {
-		return fail(ExitFailure, fmt.Errorf("read manifest of module %q: %w", m.GetModule().GetName(), err), "client and server differ; compare them with: weir version")
+		return fail(ExitFailure, fmt.Errorf("read manifest of module %q: %w", m.GetModule().GetName(), err), "the client and server versions may be incompatible; compare them with: weir version")
 	}
 	mod := m.GetModule()
 	if err := pairs(w, p,
@@ -318,7 +318,7 @@ func (a *app) moduleText(m *weirv1.GetModuleResponse) error {
 			fmt.Fprintf(w, "  timer   %s: %s time\n", tm.Name, tm.Kind)
 		}
 		if len(f.Requires) > 0 {
-			fmt.Fprintf(w, "  needs   %s\n", strings.Join(f.Requires, ", "))
+			fmt.Fprintf(w, "  requires %s\n", strings.Join(f.Requires, ", "))
 		}
 	}
 	return nil
@@ -335,7 +335,7 @@ func assetList(assets []*weirv1.AssetInfo) string {
 func (a *app) moduleDelete() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a module",
-		Long:              "Delete a module with all its versions. One that a pipeline uses is refused.",
+		Long:              "Delete a module and all of its versions. You cannot delete a module that a pipeline\nuses.",
 		Example:           "  weir module delete alert",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(moduleNames),
@@ -351,10 +351,10 @@ func (a *app) moduleDelete() *cobra.Command {
 
 func (a *app) moduleCode() *cobra.Command {
 	return &cobra.Command{
-		Use: "code FILE", Short: "Print a script in TypeScript as JavaScript",
-		Long: `Print a script in TypeScript, and the files that it imports, as one file of JavaScript
-for Node.js. Packages stay imports. Versions of Node.js before 22.18 run a project's
-tests with it.`,
+		Use: "code FILE", Short: "Compile a TypeScript file to JavaScript",
+		Long: `Compile a TypeScript file and the local files that it imports into one JavaScript file
+for Node.js, and print it. Package imports are left as they are. Projects use this
+command to run their tests on Node.js versions before 22.18.`,
 		Example: "  weir module code clicks.test.ts",
 		Args:    names("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -10,23 +10,24 @@ import (
 )
 
 func (a *app) namespaceCommand() *cobra.Command {
-	return group("namespace", "Namespaces: topics, modules and pipelines apart from others'",
-		`A namespace holds topics, modules and pipelines. Names are unique within one. The
-other commands say which by --namespace; the one named "default" is always there.`,
+	return group("namespace", "Manage namespaces and their limits",
+		`A namespace isolates a set of topics, modules and pipelines. Names are unique within a
+namespace. Select a namespace with --namespace or WEIR_NAMESPACE. The namespace
+"default" always exists.`,
 		a.namespaceCreate(), a.namespaceList(), a.namespaceLimit(), a.namespaceDelete())
 }
 
 func (a *app) namespaceCreate() *cobra.Command {
 	return &cobra.Command{
 		Use: "create NAME", Short: "Create a namespace",
-		Long:    "Create a namespace. It is empty; other commands use it by --namespace NAME.",
+		Long:    "Create an empty namespace. To use it, pass --namespace NAME to other commands.",
 		Example: "  weir namespace create team-a\n  weir topic create flights --namespace team-a",
 		Args:    names("NAME"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if _, err := c.system.CreateNamespace(cmd.Context(), connect.NewRequest(&weirv1.CreateNamespaceRequest{Name: args[0]})); err != nil {
 				return fmt.Errorf("create namespace %q: %w", args[0], err)
 			}
-			a.confirm("created namespace %s; use it by --namespace %s", args[0], args[0])
+			a.confirm("created namespace %s; select it with --namespace %s", args[0], args[0])
 			return nil
 		}),
 	}
@@ -35,11 +36,13 @@ func (a *app) namespaceCreate() *cobra.Command {
 func (a *app) namespaceList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List namespaces and how much they hold",
-		Long: `List namespaces by name, with how many topics, modules and pipelines they hold, the
-slots of pipelines that are to run, and the bytes of modules. Where there is a limit,
-it stands behind a slash. Of memory and time of functions only the limits are shown: they
-hold in each worker, and its metrics have what is used.`,
+		Use: "list", Aliases: []string{"ls"}, Short: "List namespaces with their usage and limits",
+		Long: `List namespaces with their numbers of topics, modules and pipelines, the slots that
+their active pipelines require, and the total size of their modules. If a limit is
+set, the value is shown as USED/LIMIT.
+
+MEMORY and CPU show only the limits for functions. These limits apply per worker; the
+worker metrics report the actual usage.`,
 		Example: "  weir namespace list\n  weir namespace list -o json | jq -r '.[].name'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -50,7 +53,7 @@ hold in each worker, and its metrics have what is used.`,
 			if o == formatJSON {
 				return printJSONList(a.env.Stdout, r.Msg.GetNamespaces())
 			}
-			t := newTable("NAME", ">TOPICS", ">MODULES", ">PIPELINES", ">SLOTS", ">BYTES", ">MEMORY", ">GUEST TIME", "CREATED")
+			t := newTable("NAME", ">TOPICS", ">MODULES", ">PIPELINES", ">SLOTS", ">BYTES", ">MEMORY", ">CPU", "CREATED")
 			for _, n := range r.Msg.GetNamespaces() {
 				used, limit := n.GetUsed(), n.GetLimits()
 				t.row(n.GetName(), fmt.Sprint(n.GetTopics()), ofLimit(n.GetModules(), limit.GetModules(), count), ofLimit(n.GetPipelines(), limit.GetPipelines(), count),
@@ -66,7 +69,7 @@ hold in each worker, and its metrics have what is used.`,
 func (a *app) namespaceDelete() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete an empty namespace",
-		Long:              "Delete a namespace. One that holds a topic, a module or a pipeline is refused.",
+		Long:              "Delete a namespace. You cannot delete the default namespace, or a namespace that\ncontains topics, modules or pipelines.",
 		Example:           "  weir namespace delete team-a",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(namespaceNames),

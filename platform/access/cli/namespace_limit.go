@@ -20,13 +20,21 @@ func (a *app) namespaceLimit() *cobra.Command {
 	var hosts, folders string
 	var unlimited bool
 	cmd := &cobra.Command{
-		Use: "limit NAME", Short: "Limit what a namespace may have",
-		Long: `Limit what a namespace may have. A limit that is not named stays as it is, and 0 takes
-one away. What is there already stays: only what would grow beyond a limit is refused.
-Functions that take more than --guest-time are slowed down; those that would need more
-than --memory fail their pipeline. weir namespace list shows what is used. --hosts and
---folders are all that connectors may reach; "any" takes such a limit away.`,
-		Example:           "  weir namespace limit team-a --slots 8 --pipelines 4\n  weir namespace limit team-a --modules 10 --bytes 200MiB\n  weir namespace limit team-a --memory 512MiB --guest-time 0.5\n  weir namespace limit team-a --hosts 'db.example.com:5432,*.s3.eu-north-1.amazonaws.com' --folders /data/team-a\n  weir namespace limit team-a --unlimited",
+		Use: "limit NAME", Short: "Set the resource limits of a namespace",
+		Long: `Set the resource limits of a namespace. Limits that you do not specify are unchanged,
+and 0 removes a limit. This command requires an admin token for all namespaces. To see
+the current usage, run weir namespace list.
+
+Existing resources are not affected; only requests that would exceed a limit are
+rejected. Functions that exceed --cpu are throttled. A function that exceeds --memory
+fails its pipeline.
+
+--hosts and --directories are allowlists for connectors. The value "any" removes the
+restriction, and "none" denies all access.`,
+		Example: "  weir namespace limit team-a --slots 8 --pipelines 4\n  weir namespace limit team-a --modules 10 --bytes 200MiB\n" +
+			"  weir namespace limit team-a --memory 512MiB --cpu 0.5\n" +
+			"  weir namespace limit team-a --hosts 'db.example.com:5432,*.s3.eu-north-1.amazonaws.com' --directories /data/team-a\n" +
+			"  weir namespace limit team-a --unlimited",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(namespaceNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -40,20 +48,20 @@ than --memory fail their pipeline. weir namespace list shows what is used. --hos
 				Pipelines:   given(cmd, "pipelines", &pipelines),
 				Modules:     given(cmd, "modules", &modules),
 				ModuleBytes: given(cmd, "bytes", &bytes),
-				GuestShare:  given(cmd, "guest-time", &share),
+				GuestShare:  given(cmd, "cpu", &share),
 				GuestMemory: given(cmd, "memory", &memory),
 				Hosts:       given(cmd, "hosts", &hosts),
-				Folders:     given(cmd, "folders", &folders),
+				Folders:     given(cmd, "directories", &folders),
 			}
 			named := !proto.Equal(limits, &weirv1.NamespaceLimits{})
 			switch {
 			case unlimited && named:
-				return usageError(fmt.Errorf("--unlimited and a limit exclude each other"), "take one limit away by 0, like --slots 0")
+				return usageError(fmt.Errorf("--unlimited cannot be combined with other limits"), "to remove a single limit, set it to 0, such as --slots 0")
 			case unlimited:
 				limits = &weirv1.NamespaceLimits{Slots: new(uint32), Pipelines: new(uint32), Modules: new(uint32), ModuleBytes: new(uint64),
 					GuestShare: new(uint32), GuestMemory: new(uint64), Hosts: new(string), Folders: new(string)}
 			case !named:
-				return usageError(fmt.Errorf("no limit is given"), "usage: %s; see %s --help", cmd.UseLine(), cmd.CommandPath())
+				return usageError(fmt.Errorf("no limit specified"), "usage: %s; see %s --help", cmd.UseLine(), cmd.CommandPath())
 			}
 			r, err := c.system.SetNamespaceLimits(cmd.Context(), connect.NewRequest(&weirv1.SetNamespaceLimitsRequest{Name: args[0], Limits: limits}))
 			if err != nil {
@@ -63,15 +71,16 @@ than --memory fail their pipeline. weir namespace list shows what is used. --hos
 			return nil
 		}),
 	}
-	cmd.Flags().Uint32Var(&slots, "slots", 0, "slots of pipelines that are to run, together")
-	cmd.Flags().Uint32Var(&pipelines, "pipelines", 0, "pipelines, running or not")
-	cmd.Flags().Uint32Var(&modules, "modules", 0, "names of modules")
-	cmd.Flags().Var((*sizeFlag)(&bytes), "bytes", "size of all module versions that are kept, like 200MiB")
-	cmd.Flags().Var((*sizeFlag)(&memory), "memory", "memory of functions in each worker, like 512MiB")
-	cmd.Flags().Var((*shareFlag)(&share), "guest-time", "time of functions in each worker, in CPUs: 0.05 and more, like 0.5")
-	cmd.Flags().StringVar(&hosts, "hosts", "", "what connectors may reach: names, *.DOMAIN, addresses and networks, with or without :PORT, commas between; any, none")
-	cmd.Flags().StringVar(&folders, "folders", "", "folders of the servers that connectors may read and write, commas between; any, none")
-	cmd.Flags().BoolVar(&unlimited, "unlimited", false, "take all limits away")
+	cmd.Flags().Uint32Var(&slots, "slots", 0, "maximum total slots of active pipelines")
+	cmd.Flags().Uint32Var(&pipelines, "pipelines", 0, "maximum number of pipelines, running or not")
+	cmd.Flags().Uint32Var(&modules, "modules", 0, "maximum number of modules")
+	cmd.Flags().Var((*sizeFlag)(&bytes), "bytes", "maximum total size of all stored module versions, such as 200MiB")
+	cmd.Flags().Var((*sizeFlag)(&memory), "memory", "maximum memory of functions per worker, such as 512MiB")
+	cmd.Flags().Var((*shareFlag)(&share), "cpu", "maximum CPUs used by functions per worker, such as 0.5; at least 0.05")
+	cmd.Flags().StringVar(&hosts, "hosts", "", "hosts that connectors can reach: comma-separated names, *.DOMAIN patterns, addresses or networks, each with an optional "+
+		":PORT; or any, or none")
+	cmd.Flags().StringVar(&folders, "directories", "", "server directories that connectors can read and write, comma-separated; or any, or none")
+	cmd.Flags().BoolVar(&unlimited, "unlimited", false, "remove all limits")
 	return cmd
 }
 
@@ -94,19 +103,19 @@ func limitsText(l *weirv1.NamespaceLimits) string {
 		}
 	}
 	if n := l.GetModuleBytes(); n > 0 {
-		list = append(list, "bytes of modules "+size(n))
+		list = append(list, "module size "+size(n))
 	}
 	if n := l.GetGuestMemory(); n > 0 {
-		list = append(list, "memory of functions "+size(n))
+		list = append(list, "function memory "+size(n))
 	}
 	if n := l.GetGuestShare(); n > 0 {
-		list = append(list, "time of functions "+cpus(n))
+		list = append(list, "function CPU "+cpus(n))
 	}
 	if l.GetHosts() != "" {
 		list = append(list, "hosts "+l.GetHosts())
 	}
 	if l.GetFolders() != "" {
-		list = append(list, "folders "+l.GetFolders())
+		list = append(list, "directories "+l.GetFolders())
 	}
 	if len(list) == 0 {
 		return "none"
@@ -150,7 +159,7 @@ func (f *shareFlag) Set(text string) error {
 	v, err := strconv.ParseFloat(text, 64)
 	n := math.Round(v * wholeCPU)
 	if err != nil || !(n >= 0 && n <= math.MaxUint32) || n == 0 && v != 0 {
-		return fmt.Errorf("%q is no share of a CPU; write it like 0.5 or 2", text)
+		return fmt.Errorf("invalid number of CPUs %q; use a value such as 0.5 or 2", text)
 	}
 	*f = shareFlag(n)
 	return nil
@@ -181,7 +190,7 @@ func (f *sizeFlag) Set(text string) error {
 	}
 	n, err := strconv.ParseUint(number, 10, 64)
 	if err != nil || n > math.MaxInt64/unit {
-		return fmt.Errorf("%q is no size; write it like 4096, 64KiB, 200MiB or 2GiB", text)
+		return fmt.Errorf("invalid size %q; use a value such as 4096, 64KiB, 200MiB or 2GiB", text)
 	}
 	*f = sizeFlag(n * unit)
 	return nil

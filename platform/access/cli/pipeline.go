@@ -15,9 +15,10 @@ import (
 const maxPipelineBytes = 1 << 20
 
 func (a *app) pipelineCommand() *cobra.Command {
-	return group("pipeline", "Pipelines: what runs",
-		`A pipeline is a file that says which topics flow through which functions to
-which topics. Applying it starts it, or changes it with its state kept.`,
+	return group("pipeline", "Deploy and manage pipelines",
+		`A pipeline is a continuously running job that reads sources, processes the records and
+writes to sinks. It is defined by a YAML file or a SQL script. Applying the file
+creates the pipeline, or updates it while preserving its state.`,
 		a.pipelineValidate(), a.pipelinePlan(), a.pipelineDiff(), a.pipelineApply(), a.pipelineList(), a.pipelineStatus(),
 		a.pipelineStop(), a.pipelineResume(), a.pipelineRescale(), a.pipelineRevisions(), a.pipelineRollback(), a.pipelineDelete(), a.pipelineLogs())
 }
@@ -25,9 +26,10 @@ which topics. Applying it starts it, or changes it with its state kept.`,
 func (a *app) pipelineValidate() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "validate FILE", Short: "Check a pipeline file against the modules and topics that are there",
-		Long: `Check a pipeline file against the modules and topics that are there. Nothing is
-changed. Problems are shown with line and column; the exit code is then 4.`,
+		Use: "validate FILE", Short: "Validate a pipeline file or SQL script",
+		Long: `Validate a pipeline file or SQL script against the modules and topics on the server,
+without changing anything. Each error is reported with its line, its column and a
+hint. The exit code is 4 if the file is invalid.`,
 		Example: "  weir pipeline validate pipeline.yaml\n  generate | weir pipeline validate -",
 		Args:    names("FILE"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -70,12 +72,13 @@ func (a *app) pipelineDiff() *cobra.Command {
 		canary share
 	)
 	cmd := &cobra.Command{
-		Use: "diff FILE", Short: "Show what applying a file would change: state kept, new, dropped",
-		Long: `Show what applying a file would change: lines of the graph with + added, - removed,
-~ changed, and for each state whether it is kept, new, dropped or incompatible with
-its new shape. With --from-savepoint it is compared with a savepoint. Nothing is changed.
+		Use: "diff FILE", Short: "Preview the changes that applying a file would make",
+		Long: `Preview the changes that applying a file would make, without changing the pipeline.
+Changes to the job graph are marked with + (added), - (removed) or ~ (changed). Each
+state is reported as kept, new, dropped or incompatible.
 
-With --exit-code the command ends with 8 if applying would change something.`,
+With --from-savepoint, the file is compared with a savepoint instead of the current
+revision. With --exit-code, the command exits with code 8 if there are changes.`,
 		Example: "  weir pipeline diff pipeline.yaml\n  weir pipeline diff pipeline.yaml --exit-code >changes.txt || echo differs\n  weir pipeline diff pipeline.yaml --from-savepoint s3",
 		Args:    names("FILE"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -99,8 +102,8 @@ With --exit-code the command ends with 8 if applying would change something.`,
 			return err
 		}),
 	}
-	cmd.Flags().BoolVar(&code, "exit-code", false, "end with 8 if something would change")
-	cmd.Flags().Var(&canary, "canary", "compare as apply --canary would apply it")
+	cmd.Flags().BoolVar(&code, "exit-code", false, "exit with code 8 if there are changes")
+	cmd.Flags().Var(&canary, "canary", "preview a canary deployment to this percentage of keys, such as 5%")
 	a.savepointFlag(cmd, &from)
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
@@ -122,7 +125,7 @@ func (a *app) printDiff(d *weirv1.DiffPipelineResponse) error {
 	if len(d.GetState()) == 0 {
 		return nil
 	}
-	t := newTable("STATE", "OPERATOR", "NAME", "WAS", "NOW")
+	t := newTable("STATE", "OPERATOR", "NAME", "BEFORE", "AFTER")
 	for _, s := range d.GetState() {
 		t.row(p.change(s.GetKind()), s.GetOperator(), s.GetState(), dash(s.GetWas()), dash(s.GetNow()))
 	}
@@ -130,7 +133,7 @@ func (a *app) printDiff(d *weirv1.DiffPipelineResponse) error {
 		return err
 	}
 	for _, name := range d.GetBeginsEmpty() {
-		fmt.Fprintf(w, "%s begins empty: what it is computed of means something else now\n", p.bold(name))
+		fmt.Fprintf(w, "%s would start empty because its definition has changed\n", p.bold(name))
 	}
 	return nil
 }
@@ -188,27 +191,34 @@ func (a *app) pipelineApply() *cobra.Command {
 		canary         share
 	)
 	cmd := &cobra.Command{
-		Use: "apply FILE", Short: "Create or change a pipeline from a file",
-		Long: `Create a pipeline from a file, or change the one of that name: a last checkpoint
-is taken and the new revision starts from its state. A change that would drop
-state is refused unless --allow-dropped-state is given; weir pipeline diff shows
-it beforehand, and at a terminal you are asked. The same file twice changes nothing.
+		Use: "apply FILE", Short: "Create or update a pipeline from a file",
+		Long: `Create a pipeline from a YAML file or SQL script, or update the pipeline with the same
+name. An update takes a final checkpoint, and the new revision starts from its state.
+Applying an unchanged file has no effect.
 
-With --backfill materialised views whose query has changed are built from their
-topics by a second pipeline, NAME-next. Everybody reads the old ones until it has come
-as far as the one that runs. Then the names change hands at once.
+The command returns once the revision is stored. The previous revision continues to
+process records until the new one has taken over; weir pipeline status shows the
+progress.
 
-With --canary 5% new code of functions is for that share of the keys, and all others
-keep what they have, until you apply the file without it, or roll back. weir pipeline
-status compares both.
+An update that would drop state is rejected unless you pass --allow-dropped-state or
+confirm it at the prompt. An update with incompatible state is always rejected. Use
+weir pipeline diff to preview an update.
 
-With --from-savepoint it starts from a savepoint's state (weir savepoint list), of
-whatever pipeline, parallelism or cluster. Where its positions hold for no topic
-here, --positions start or end says where to read from instead.
+With --backfill, materialized views and topics whose query has changed are rebuilt
+from their source topics by a second pipeline, NAME-next. Readers see the old results
+until it has caught up. The pipelines are then swapped atomically.
 
-A module that the file names by a path (module: alert.wasm) is pushed first, if that
-file is there. If its source has changed since it was built, a warning says so; --build
-builds it.`,
+With --canary 5%, new function code handles only that percentage of the keys, until
+you apply the file without --canary or roll back. weir pipeline status compares the
+two versions.
+
+With --from-savepoint, the pipeline starts from the state of a savepoint, which can
+come from another pipeline, parallelism or cluster. If the savepoint's positions are
+not valid for the topics of this cluster, add --positions start or --positions end.
+
+If the file references a module by path (module: alert.wasm) and that file exists, the
+module is pushed first. If its source has changed since it was built, the command
+prints a warning; --build rebuilds it.`,
 		Example: `  weir pipeline apply pipeline.yaml
   weir pipeline apply pipeline.yaml --build
   weir pipeline apply pipeline.yaml --stopped
@@ -247,7 +257,7 @@ builds it.`,
 			if err != nil {
 				err = a.refusedFile(args[0], text, fmt.Errorf("apply %s: %w", args[0], err))
 				if len(unbuilt) > 0 && connect.CodeOf(err) != connect.CodeUnavailable {
-					a.caution(strings.Join(unbuilt, ", ")+" has not been built here", "build it first: weir pipeline apply "+args[0]+" --build")
+					a.caution(strings.Join(unbuilt, ", ")+" has not been built", "build it first: weir pipeline apply "+args[0]+" --build")
 				}
 				return err
 			}
@@ -257,7 +267,7 @@ builds it.`,
 			}
 			got := r.Msg.GetPipeline()
 			if name := got.GetSucceeds(); name != "" {
-				a.confirm("pipeline %s builds %s from its topics, and takes the name %s when it has come as far; weir pipeline status %s tells more",
+				a.confirm("pipeline %s is backfilling %s and will replace %s when it has caught up; for progress, run: weir pipeline status %s",
 					got.GetName(), strings.Join(r.Msg.GetDiff().GetBeginsEmpty(), ", "), name, got.GetName())
 				return nil
 			}
@@ -271,7 +281,7 @@ builds it.`,
 				}
 			}
 			if c := got.GetCanary(); c != nil {
-				a.confirm("applied pipeline %s: revision %d for %s of the keys, %s; the others keep the code of revision %d", got.GetName(), got.GetRevision(), shareOf(c.GetShare()), got.GetDesired(), c.GetOthers())
+				a.confirm("applied pipeline %s: revision %d for %s of the keys, %s; the other keys stay on revision %d", got.GetName(), got.GetRevision(), shareOf(c.GetShare()), got.GetDesired(), c.GetOthers())
 				return nil
 			}
 			a.confirm("applied pipeline %s: revision %d, %s", got.GetName(), got.GetRevision(), got.GetDesired())
@@ -279,14 +289,14 @@ builds it.`,
 		}),
 	}
 	f := cmd.Flags()
-	f.BoolVar(&allow, "allow-dropped-state", false, "go on although the change drops state")
-	f.BoolVar(&backfill, "backfill", false, "build views and topics whose query has changed from all that is there, beside those that are read")
-	f.Var(&canary, "canary", "give new code of functions to this share of the keys, such as 5%")
-	f.BoolVar(&build, "build", false, "build modules whose source has changed, or that are not there")
-	f.BoolVar(&stopped, "stopped", false, "register it without starting")
+	f.BoolVar(&allow, "allow-dropped-state", false, "apply the change even if it drops state")
+	f.BoolVar(&backfill, "backfill", false, "rebuild changed views and topics from their sources while the old ones remain readable")
+	f.Var(&canary, "canary", "deploy new function code to this percentage of keys, such as 5%")
+	f.BoolVar(&build, "build", false, "build modules that are missing or whose source has changed")
+	f.BoolVar(&stopped, "stopped", false, "store the pipeline without starting it")
 	a.savepointFlag(cmd, &from)
-	f.StringVar(&from.positions, "positions", "", "with a savepoint, where sources begin: keep (the default), start, end")
-	f.BoolVar(&duplicates, "allow-duplicates", false, "with a savepoint: what was published behind it may appear twice")
+	f.StringVar(&from.positions, "positions", "", "with --from-savepoint, where sources start reading: keep (the default), start or end")
+	f.BoolVar(&duplicates, "allow-duplicates", false, "with --from-savepoint, allow output published after the savepoint to be duplicated")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -295,7 +305,7 @@ builds it.`,
 type savepointFlags struct{ id, positions string }
 
 func (a *app) savepointFlag(cmd *cobra.Command, s *savepointFlags) {
-	cmd.Flags().StringVar(&s.id, "from-savepoint", "", "id of a savepoint whose state it starts from")
+	cmd.Flags().StringVar(&s.id, "from-savepoint", "", "ID of the savepoint to start from")
 	_ = cmd.RegisterFlagCompletionFunc("from-savepoint", a.completeFlag(savepointIDs)) // the flag is there
 }
 
@@ -303,7 +313,9 @@ func (a *app) pipelineList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List pipelines",
-		Long:    "List the pipelines of the namespace, with the state of their jobs and why they failed.",
+		Long: "List the pipelines in the namespace, with their state and the error of any that have\nfailed.\n\n" +
+			"A pipeline that has scaled to zero is shown as asleep, with the events that will wake\n" +
+			"it. With -o json, its state is \"running\" and asleep_since is set.",
 		Example: "  weir pipeline list\n  weir pipeline list -o json | jq -r '.[] | select(.state != \"running\").name'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -342,7 +354,7 @@ func (a *app) printPipelines(list []*weirv1.Pipeline) error {
 	}
 	t := newTable(append(heads, "ERROR")...) // the longest one, which would push all others off the screen
 	for _, l := range list {
-		cells := []string{l.GetName(), p.state(l.GetState()), fmt.Sprint(l.GetRevision()), fmt.Sprint(l.GetParallelism()),
+		cells := []string{l.GetName(), p.state(displayState(l)), fmt.Sprint(l.GetRevision()), fmt.Sprint(l.GetParallelism()),
 			count(l.GetRestarts()), moment(l.GetUpdated())}
 		if asleep > 0 {
 			cells = append(cells, moment(l.GetAsleepSince()), dash(wakes(l)))
@@ -354,6 +366,14 @@ func (a *app) printPipelines(list []*weirv1.Pipeline) error {
 	}
 	a.confirm("running %d, asleep %d", running, asleep)
 	return nil
+}
+
+// displayState returns the state to show in a table. The API reports a sleeping pipeline as running.
+func displayState(p *weirv1.Pipeline) string {
+	if p.GetAsleepSince() != nil {
+		return "asleep"
+	}
+	return p.GetState()
 }
 
 // wakes says what wakes a pipeline that sleeps.

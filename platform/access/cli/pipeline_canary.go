@@ -30,7 +30,7 @@ func (s *share) Set(text string) error {
 	f, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	n := math.Round(f * allKeys / 100)
 	if err != nil || !percent || !(n >= 1 && n < allKeys) {
-		return fmt.Errorf("%q is no share of the keys; write one such as 5%%, from 0.01%% to 99.99%%", text)
+		return fmt.Errorf("invalid percentage of keys %q; use a value from 0.01%% to 99.99%%, such as 5%%", text)
 	}
 	*s = share(n)
 	return nil
@@ -45,7 +45,7 @@ func canaryLine(c *weirv1.Canary) string {
 	if c == nil {
 		return ""
 	}
-	return fmt.Sprintf("%s of the keys since %s, the others have revision %d", shareOf(c.GetShare()), moment(c.GetSince()), c.GetOthers())
+	return fmt.Sprintf("%s of the keys since %s; the other keys run revision %d", shareOf(c.GetShare()), moment(c.GetSince()), c.GetOthers())
 }
 
 // canaryTable compares the codes of functions that have two; nil: none has.
@@ -56,10 +56,10 @@ func canaryTable(operators []*weirv1.OperatorStatus) *table {
 			continue
 		}
 		if t == nil {
-			t = newTable("FUNCTION", "CODE", ">RECORDS", ">DEAD", ">A RECORD")
+			t = newTable("FUNCTION", "VERSION", ">RECORDS", ">DEAD", ">TIME/RECORD")
 		}
 		t.row(codeRow(o.GetOperator(), "canary", o.GetCanary())...)
-		t.row(codeRow("", "others", o.GetOthers())...)
+		t.row(codeRow("", "baseline", o.GetOthers())...)
 	}
 	return t
 }

@@ -30,9 +30,9 @@ func (a *app) mayDrop(ctx context.Context, c *clients, text []byte) (bool, error
 	}
 	question := "State would be lost."
 	if names := d.GetBeginsEmpty(); len(names) > 0 {
-		question = strings.Join(names, ", ") + " would begin empty; --backfill builds them from their topics first."
+		question = strings.Join(names, ", ") + " would start empty; use --backfill to rebuild from the source topics first."
 	}
-	if err := a.sure(ctx, question+" Go on?", false); err != nil {
+	if err := a.sure(ctx, question+" Continue?", false); err != nil {
 		return false, err
 	}
 	return true, nil
@@ -46,5 +46,5 @@ func (a *app) succeeded(ctx context.Context, c *clients, name string) error {
 	if err != nil || r.Msg.GetStatus().GetPipeline().GetSucceeds() != name {
 		return nil //nolint:nilerr // there is none, or deleting says what is wrong
 	}
-	return fail(ExitRefused, fmt.Errorf("delete pipeline %q: pipeline %s is built to take its place", name, next), "weir pipeline delete %s gives that up", next)
+	return fail(ExitRefused, fmt.Errorf("cannot delete pipeline %q: pipeline %s is being backfilled to replace it", name, next), "to cancel the backfill, run: weir pipeline delete %s", next)
 }

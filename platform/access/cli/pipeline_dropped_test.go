@@ -30,7 +30,7 @@ func TestWhoDropsStateIsAsked(t *testing.T) {
 			Stdin: strings.NewReader(c.answer), Stdout: io.Discard, Stderr: &errs, InTerminal: c.terminal, ErrTerminal: c.terminal,
 			Getenv: func(string) string { return "" },
 		})
-		if exit != c.exit || !strings.Contains(errs.String(), c.want) || strings.Contains(errs.String(), "State would be lost. Go on? [y/N]") != c.terminal {
+		if exit != c.exit || !strings.Contains(errs.String(), c.want) || strings.Contains(errs.String(), "State would be lost. Continue? [y/N]") != c.terminal {
 			t.Errorf("%q at a terminal %t: exit %d, %s", c.answer, c.terminal, exit, errs.String())
 		}
 	}

@@ -21,7 +21,7 @@ import (
 func (a *app) readPipeline(ctx context.Context, path string) ([]byte, error) {
 	if modulefile.Is(path) {
 		if a.env.Local.Declared == nil {
-			return nil, errors.New("this program reads no modules; write a pipeline file")
+			return nil, errors.New("this build cannot read a pipeline from a module; use a pipeline file")
 		}
 		return a.env.Local.Declared(ctx, path)
 	}

@@ -17,11 +17,11 @@ const formatDot outputFormat = "dot"
 func (a *app) pipelinePlan() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "plan NAME|FILE", Short: "Show what runs: operators, what feeds them, keys, tasks, state",
-		Long: `Show the operators that a pipeline comes to, each behind what it reads from: how its
-rows get there and by which key, in how many tasks it runs, what it keeps by key, and
-whether its rows may take back earlier ones. A file need not be applied. With -o dot
-Graphviz draws it.`,
+		Use: "plan NAME|FILE", Short: "Show the execution plan of a pipeline or file",
+		Long: `Show the execution plan of a pipeline, or of a file that has not been applied. Each
+operator is listed after its inputs, with its partitioning key, parallelism, keyed
+state and output columns. Output that can contain retractions is marked as a
+changelog. Use -o dot to render the plan with Graphviz.`,
 		Example: `  weir pipeline plan revenue
   weir pipeline plan revenue.sql
   weir pipeline plan revenue -o dot | dot -Tsvg > revenue.svg`,
@@ -39,11 +39,11 @@ Graphviz draws it.`,
 				_, err := fmt.Fprint(a.env.Stdout, dotOf(graph))
 				return err
 			}
-			t := newTable("OPERATOR", "KIND", "TASKS", "READS", "KEEPS", "GIVES")
+			t := newTable("OPERATOR", "KIND", "TASKS", "INPUT", "STATE", "OUTPUT")
 			for _, op := range graph {
 				gives := op.GetColumns()
 				if op.GetChanges() {
-					gives = "changes of " + gives
+					gives = "changelog of " + gives
 				}
 				t.row(op.GetOperator(), op.GetKind(), fmt.Sprint(op.GetParallelism()), dash(readsOf(op)), dash(strings.Join(op.GetState(), ", ")), dash(gives))
 			}

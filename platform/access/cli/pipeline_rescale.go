@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -21,15 +22,18 @@ func (a *app) pipelineRescale() *cobra.Command {
 		o        outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "rescale NAME --parallelism N", Short: "Run a pipeline with more or fewer tasks, state and output kept",
-		Long: `Run a pipeline with more or fewer tasks. The tasks take a last checkpoint, what
-belongs to it is published, and the next ones take the state over by key groups.
-Nothing is lost or shown twice; in between no record is read.
+		Use: "rescale NAME --parallelism N", Short: "Change the parallelism of a pipeline",
+		Long: `Change the parallelism of a pipeline. The current tasks take a final checkpoint and
+publish its output, and the state is redistributed to the new tasks by key group.
+Processing pauses during the switch, but no records are lost or duplicated. The
+command waits until the new revision is running, unless you pass --no-wait.
 
-Every part follows that has no parallelism of its own in the file; --operator
-changes one alone, named as weir pipeline status names it. The file stays as it is:
-the next weir pipeline apply of it brings its own parallelism back, and weir pipeline
-diff shows that beforehand.`,
+The change applies to every operator that does not set its own parallelism in the
+pipeline file. With --operator, it applies to a single operator, source or sink, named
+as in weir pipeline status.
+
+The pipeline file is not modified, so applying it again restores the parallelism that
+it specifies. weir pipeline diff shows this change in advance.`,
 		Example: `  weir pipeline rescale flights --parallelism 8
   weir pipeline rescale flights --parallelism 2 --operator sink.alerts
   weir pipeline rescale flights --parallelism 8 --no-wait`,
@@ -37,7 +41,7 @@ diff shows that beforehand.`,
 		ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if to == 0 {
-				return usageError(errors.New("--parallelism is missing"), "usage: %s", cmd.UseLine())
+				return usageError(errors.New("--parallelism is required"), "usage: %s", cmd.UseLine())
 			}
 			r, err := c.pipelines.RescalePipeline(cmd.Context(), connect.NewRequest(&weirv1.RescalePipelineRequest{
 				Namespace: a.namespace, Name: args[0], Parallelism: to, Operator: operator,
@@ -65,9 +69,9 @@ diff shows that beforehand.`,
 			case r.Msg.GetUnchanged():
 				a.confirm("pipeline %s is unchanged: parallelism %d", args[0], now.GetParallelism())
 			case noWait && now.GetDesired() == "running":
-				a.confirm("pipeline %s goes to parallelism %d as revision %d; weir pipeline status %s tells when", args[0], now.GetParallelism(), now.GetRevision(), args[0])
+				a.confirm("pipeline %s is rescaling to parallelism %d as revision %d; for progress, run: weir pipeline status %s", args[0], now.GetParallelism(), now.GetRevision(), args[0])
 			case now.GetDesired() != "running":
-				a.confirm("pipeline %s has parallelism %d as revision %d when it is resumed", args[0], now.GetParallelism(), now.GetRevision())
+				a.confirm("pipeline %s will run at parallelism %d as revision %d when it is resumed", args[0], now.GetParallelism(), now.GetRevision())
 			default:
 				a.confirm("pipeline %s runs at parallelism %d: revision %d", args[0], now.GetParallelism(), now.GetRevision())
 			}
@@ -75,9 +79,9 @@ diff shows that beforehand.`,
 		}),
 	}
 	f := cmd.Flags()
-	f.Uint32Var(&to, "parallelism", 0, "tasks of each stage, 1 to 256")
-	f.StringVar(&operator, "operator", "", "of this operator alone")
-	f.BoolVar(&noWait, "no-wait", false, "return when it is decided, not when it runs")
+	f.Uint32Var(&to, "parallelism", 0, "number of tasks per stage, 1 to 256")
+	f.StringVar(&operator, "operator", "", "rescale only this operator, source or sink")
+	f.BoolVar(&noWait, "no-wait", false, "return without waiting for the new revision to run")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -105,9 +109,9 @@ func (a *app) rescaled(ctx context.Context, c *clients, want *weirv1.Pipeline) (
 		now := status.GetPipeline()
 		switch {
 		case now.GetRevision() > want.GetRevision():
-			return nil, fail(ExitConflict, fmt.Errorf("revision %d came in between", now.GetRevision()), "weir pipeline status %s shows it", want.GetName())
+			return nil, fail(ExitConflict, fmt.Errorf("superseded by revision %d", now.GetRevision()), "see: weir pipeline status %s", want.GetName())
 		case now.GetState() == "failed":
-			return nil, fail(ExitFailure, fmt.Errorf("its job failed: %s", now.GetError()), "%s", now.GetErrorHint())
+			return nil, fail(ExitFailure, fmt.Errorf("the job failed: %s", now.GetError()), "%s", now.GetErrorHint())
 		case now.GetRunningRevision() == want.GetRevision() && (now.GetState() == "running" || settled(now.GetState())), settled(now.GetState()) && now.GetDesired() != "running":
 			return now, nil
 		}
@@ -116,27 +120,21 @@ func (a *app) rescaled(ctx context.Context, c *clients, want *weirv1.Pipeline) (
 	if err := s.Err(); err != nil {
 		return nil, err
 	}
-	return nil, fail(ExitFailure, errors.New("the server ended the call before it was through"), "weir pipeline status %s tells how far it is", want.GetName())
+	return nil, fail(ExitFailure, errors.New("the server closed the connection before rescaling finished"), "for progress, run: weir pipeline status %s", want.GetName())
 }
 
 // rescaleStep says how far a rescale has come.
 func rescaleStep(s *weirv1.PipelineStatus, revision uint64) string {
-	for _, w := range s.GetWarnings() {
-		if len(w) > len(waitsToStart) && w[:len(waitsToStart)] == waitsToStart {
-			return w
-		}
-	}
 	switch p := s.GetPipeline(); {
+	case len(s.GetWarnings()) > 0 && p.GetState() != "running": // such as a lack of slots
+		return strings.Join(s.GetWarnings(), "; ")
 	case p.GetRunningRevision() == revision:
-		return "taking state over"
+		return "restoring state"
 	case p.GetState() == "stopping" && s.GetLastCheckpoint() != nil && !s.GetLastCheckpoint().GetPublished():
 		return "publishing"
 	case p.GetState() == "stopping":
-		return "last checkpoint"
+		return "final checkpoint"
 	default:
 		return p.GetState()
 	}
 }
-
-// waitsToStart begins the warning of a job that finds no slots.
-const waitsToStart = "it waits to start"

@@ -17,10 +17,10 @@ func (a *app) pipelineRevisions() *cobra.Command {
 		file uint64
 	)
 	cmd := &cobra.Command{
-		Use: "revisions NAME", Short: "Show what was applied, by whom, and what it changed",
-		Long: `Show the last revisions of a pipeline, the newest first: when each was applied, by
-which token, and what it changed. One that failed before its first checkpoint says
-why it was taken back. --file shows the file of one, as it was applied.`,
+		Use: "revisions NAME", Short: "Show the revision history of a pipeline",
+		Long: `Show the recent revisions of a pipeline, newest first, with the time, the token that
+applied each one and its changes. A revision that was rolled back automatically is
+shown with the reason. Use --file to print the file of a revision.`,
 		Example: `  weir pipeline revisions flights
   weir pipeline revisions flights --file 3
   weir pipeline revisions flights -o json | jq '.[0].changes'`,
@@ -41,7 +41,7 @@ why it was taken back. --file shows the file of one, as it was applied.`,
 			return a.revisionTable(r.Msg.GetRevisions()).print(a.env.Stdout, a.out())
 		}),
 	}
-	cmd.Flags().Uint64Var(&file, "file", 0, "show the file of this revision")
+	cmd.Flags().Uint64Var(&file, "file", 0, "print the pipeline file of this revision")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -52,10 +52,10 @@ func (a *app) revisionTable(list []*weirv1.PipelineRevision) *table {
 	for _, r := range list {
 		var lines []string
 		if r.GetFailed() != "" {
-			lines = append(lines, p.red("taken back "+moment(r.GetFailedAt())+": ")+firstLine(r.GetFailed()))
+			lines = append(lines, p.red("rolled back "+moment(r.GetFailedAt())+": ")+firstLine(r.GetFailed()))
 		}
 		if r.GetAgain() != 0 {
-			lines = append(lines, fmt.Sprintf("revision %d again", r.GetAgain()))
+			lines = append(lines, fmt.Sprintf("rollback to revision %d", r.GetAgain()))
 		}
 		if r.GetCanary() != 0 {
 			lines = append(lines, "for "+shareOf(r.GetCanary())+" of the keys")
@@ -80,12 +80,14 @@ func (a *app) pipelineRollback() *cobra.Command {
 		allow bool
 	)
 	cmd := &cobra.Command{
-		Use: "rollback NAME [REVISION]", Short: "Apply an earlier revision again, with the modules of then",
-		Long: `Apply an earlier revision again: its file with the versions of its modules, whatever
-was pushed since. It is a new revision, and its state goes on from the one that is
-there, as when a file is applied: what would be lost is refused without
---allow-dropped-state. Without a number it is the one before the current.
-weir pipeline revisions shows which there are.`,
+		Use: "rollback NAME [REVISION]", Short: "Roll a pipeline back to an earlier revision",
+		Long: `Roll a pipeline back to an earlier revision, by default the previous one. The rollback
+uses the file and the module versions of that revision, even if newer modules have
+been pushed. To list the revisions, run weir pipeline revisions.
+
+A rollback creates a new revision that continues from the current state; it does not
+restore old state. If it would drop state, it is rejected unless you pass
+--allow-dropped-state.`,
 		Example: `  weir pipeline rollback flights
   weir pipeline rollback flights 3`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -97,7 +99,7 @@ weir pipeline revisions shows which there are.`,
 			if len(args) > 1 {
 				n, err := strconv.ParseUint(args[1], 10, 64)
 				if err != nil || n == 0 {
-					return usageError(fmt.Errorf("%q is no revision", args[1]), "weir pipeline revisions %s shows which there are", args[0])
+					return usageError(fmt.Errorf("invalid revision %q", args[1]), "to list the revisions, run: weir pipeline revisions %s", args[0])
 				}
 				to = n
 			}
@@ -117,7 +119,7 @@ weir pipeline revisions shows which there are.`,
 			if r.Msg.GetUnchanged() {
 				same := ""
 				if r.Msg.GetRevision() != now.GetRevision() {
-					same = fmt.Sprintf(" is as %d was", r.Msg.GetRevision())
+					same = fmt.Sprintf(" is identical to revision %d", r.Msg.GetRevision())
 				}
 				a.confirm("pipeline %s is unchanged: revision %d%s", args[0], now.GetRevision(), same)
 				return nil
@@ -127,11 +129,11 @@ weir pipeline revisions shows which there are.`,
 					return err
 				}
 			}
-			a.confirm("pipeline %s has revision %d again, as revision %d, %s", args[0], r.Msg.GetRevision(), now.GetRevision(), strings.ToLower(now.GetDesired()))
+			a.confirm("rolled back pipeline %s to revision %d as revision %d, %s", args[0], r.Msg.GetRevision(), now.GetRevision(), strings.ToLower(now.GetDesired()))
 			return nil
 		}),
 	}
-	cmd.Flags().BoolVar(&allow, "allow-dropped-state", false, "go on although state is dropped")
+	cmd.Flags().BoolVar(&allow, "allow-dropped-state", false, "roll back even if state is dropped")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }

@@ -14,21 +14,22 @@ import (
 
 func (a *app) pipelineStop() *cobra.Command {
 	return &cobra.Command{
-		Use: "stop NAME", Short: "Stop a pipeline after a last checkpoint",
-		Long: `Stop a pipeline: it takes a last checkpoint, publishes what belongs to it and gives
-its slots back. weir pipeline resume goes on from there.`,
+		Use: "stop NAME", Short: "Stop a pipeline after a final checkpoint",
+		Long: `Stop a pipeline gracefully. The pipeline takes a final checkpoint, publishes its
+output and releases its slots; the command waits until this is done. Use weir pipeline
+resume to continue from that checkpoint.`,
 		Example:           "  weir pipeline stop flights",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
-			p := a.startProgress(waiting("stopping " + args[0] + ": last checkpoint, publishing"))
+			p := a.startProgress(waiting("stopping " + args[0] + ": final checkpoint, publishing"))
 			state, err := a.stop(cmd.Context(), c, args[0])
 			p.end()
 			if err != nil {
 				return fmt.Errorf("stop pipeline %q: %w", args[0], err)
 			}
 			if state == "failed" {
-				a.confirm("pipeline %s has failed, and runs no more; weir pipeline status %s says why", args[0], args[0])
+				a.confirm("pipeline %s has failed and is not running; for the cause, run: weir pipeline status %s", args[0], args[0])
 				return nil
 			}
 			a.confirm("pipeline %s is %s", args[0], state)
@@ -74,18 +75,22 @@ func (a *app) pipelineResume() *cobra.Command {
 		doubt decision
 	)
 	cmd := &cobra.Command{
-		Use: "resume NAME", Short: "Start a stopped or failed pipeline from its last checkpoint",
-		Long: `Start a stopped or failed pipeline from its last checkpoint.
+		Use: "resume NAME", Short: "Resume a stopped or failed pipeline",
+		Long: `Resume a stopped or failed pipeline from its latest checkpoint. The command waits up
+to 15 seconds for the job to start.
 
-An older one can be named by --from-checkpoint (weir checkpoint list shows them).
-Output that was published after it is then published again, so this needs
---allow-duplicates.
+To resume from an older checkpoint (see weir checkpoint list), use --from-checkpoint.
+Output that was published after that checkpoint is published again, so
+--allow-duplicates is required, and the job must have stopped completely.
 
-Where a job failed because nothing tells whether the output of its last
-checkpoint is visible (somebody purged or recreated the topic), you decide:
---assume-published leaves that output out, and it is lost if it never was
-visible; --publish-again publishes it, and readers see it twice if it was. Only
-the parts in doubt of that one checkpoint are concerned.`,
+A job fails with its output in doubt if Weir cannot determine whether the output of
+the latest checkpoint was published, for example because the topic was purged or
+recreated. Choose how to resolve it:
+
+  --assume-published   skip the output; it is lost if it was never published
+  --publish-again      publish the output; it is duplicated if it was published
+
+The choice affects only the in-doubt output of that one checkpoint.`,
 		Example: `  weir pipeline resume flights
   weir pipeline resume flights --from-checkpoint 41 --allow-duplicates
   weir pipeline resume flights --assume-published`,
@@ -93,7 +98,7 @@ the parts in doubt of that one checkpoint are concerned.`,
 		ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			if from != 0 && !allow {
-				return usageError(errors.New("--from-checkpoint publishes again what came after that checkpoint"), "add --allow-duplicates if readers can bear it")
+				return usageError(errors.New("--from-checkpoint republishes all output produced after that checkpoint"), "add --allow-duplicates if consumers can tolerate duplicates")
 			}
 			r, err := c.pipelines.ResumePipeline(cmd.Context(), connect.NewRequest(&weirv1.ResumePipelineRequest{
 				Namespace: a.namespace, Name: args[0], FromCheckpoint: from, AllowDuplicates: allow, Doubt: doubt.message(),
@@ -108,21 +113,21 @@ the parts in doubt of that one checkpoint are concerned.`,
 				return fmt.Errorf("resume pipeline %q: %w", args[0], err)
 			}
 			if resting(now.GetState()) && now.GetAttempt() == r.Msg.GetPipeline().GetAttempt() {
-				a.confirm("pipeline %s is still %s and starts when it can%s", args[0], now.GetState(), why)
+				a.confirm("pipeline %s is still %s and will start as soon as possible%s", args[0], now.GetState(), why)
 				return nil
 			}
 			if now.GetState() == "failed" { // no error: whether it has failed by now is a matter of moments
-				a.confirm("pipeline %s has failed again: %s\nhint:  %s", args[0], orDefault(now.GetError(), "its status says why"), orDefault(now.GetErrorHint(), "weir pipeline status "+args[0]))
+				a.confirm("pipeline %s has failed again: %s\nhint:  %s", args[0], orDefault(now.GetError(), "see its status for the cause"), orDefault(now.GetErrorHint(), "weir pipeline status "+args[0]))
 				return nil
 			}
 			a.confirm("pipeline %s is %s", args[0], now.GetState())
 			return nil
 		}),
 	}
-	cmd.Flags().Uint64Var(&from, "from-checkpoint", 0, "id of an older checkpoint (default: the last)")
-	cmd.Flags().BoolVar(&allow, "allow-duplicates", false, "output after that checkpoint may appear twice")
-	cmd.Flags().BoolVar(&doubt.assume, "assume-published", false, "output in doubt counts as visible: lost if it is not")
-	cmd.Flags().BoolVar(&doubt.again, "publish-again", false, "output in doubt is published: twice if it is visible")
+	cmd.Flags().Uint64Var(&from, "from-checkpoint", 0, "ID of the checkpoint to resume from (default: the latest)")
+	cmd.Flags().BoolVar(&allow, "allow-duplicates", false, "allow output published after that checkpoint to be duplicated")
+	cmd.Flags().BoolVar(&doubt.assume, "assume-published", false, "treat in-doubt output as published, at the risk of losing it")
+	cmd.Flags().BoolVar(&doubt.again, "publish-again", false, "republish in-doubt output, at the risk of duplicating it")
 	cmd.MarkFlagsMutuallyExclusive("assume-published", "publish-again", "from-checkpoint")
 	return cmd
 }
@@ -181,12 +186,13 @@ func (a *app) pipelineDelete() *cobra.Command {
 	yes := false
 	cmd := &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a pipeline with its state and checkpoints",
-		Long:              "Delete a pipeline with its state and checkpoints. A running one is stopped first.\nIts topics stay. At a terminal it asks before, unless --yes is given.",
+		Long: "Delete a pipeline with its state and checkpoints. A running pipeline is stopped first.\n" +
+			"Its topics and savepoints are not deleted. In a terminal, the command asks for\nconfirmation unless you pass --yes.",
 		Example:           "  weir pipeline delete flights\n  weir pipeline delete flights --yes",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(pipelineNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
-			if err := a.sure(cmd.Context(), "delete pipeline "+args[0]+" with its state and its checkpoints?", yes); err != nil {
+			if err := a.sure(cmd.Context(), "delete pipeline "+args[0]+" with its state and checkpoints?", yes); err != nil {
 				return err
 			}
 			if err := a.succeeded(cmd.Context(), c, args[0]); err != nil {
@@ -205,7 +211,7 @@ func (a *app) pipelineDelete() *cobra.Command {
 			return nil
 		}),
 	}
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask")
+	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "skip the confirmation prompt")
 	return cmd
 }
 
@@ -216,8 +222,9 @@ func (a *app) pipelineLogs() *cobra.Command {
 		o      outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "logs NAME", Short: "Show what a pipeline's functions and tasks logged",
-		Long:              "Show what a pipeline's functions and tasks logged. With -f new lines follow until Ctrl-C.",
+		Use: "logs NAME", Short: "Show the logs of a pipeline",
+		Long: "Show the log messages of a pipeline's functions and tasks. The server keeps the last\n" +
+			"2,000 lines in memory, so they are lost when it restarts.",
 		Example:           "  weir pipeline logs flights --tail 50\n  weir pipeline logs flights -f\n  weir pipeline logs flights -o json | jq 'select(.level == \"error\")'",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(pipelineNames),
@@ -245,8 +252,8 @@ func (a *app) pipelineLogs() *cobra.Command {
 		}),
 	}
 	f := cmd.Flags()
-	f.BoolVarP(&follow, "follow", "f", false, "go on with new lines until Ctrl-C")
-	f.Uint32Var(&tail, "tail", 0, "only the last lines of the past (0: all that are kept)")
+	f.BoolVarP(&follow, "follow", "f", false, "keep printing new lines until Ctrl-C")
+	f.Uint32Var(&tail, "tail", 0, "number of recent lines to show (0: all retained lines)")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }

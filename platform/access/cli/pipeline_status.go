@@ -18,10 +18,13 @@ func (a *app) pipelineStatus() *cobra.Command {
 		o     outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "status NAME", Short: "Show how a pipeline does: operators, lag, watermark, checkpoints",
-		Long: `Show how a pipeline does. With --watch it is shown again at every change, at most
-once a second, until Ctrl-C; with -o json each change is then one line. --file
-shows the file as it was applied.`,
+		Use: "status NAME", Short: "Show the status of a pipeline and its operators",
+		Long: `Show the status of a pipeline: its state, any error and its latest checkpoint. For
+each operator, show record counts, lag, busy and backpressured time, state size,
+timers, late records, dead letters and the watermark.
+
+With --watch, the status is refreshed on every change, at most once per second, until
+Ctrl-C. With -o json, each update is printed as one line.`,
 		Example: `  weir pipeline status flights
   weir pipeline status flights --watch
   weir pipeline status flights -o json | jq .lag_records`,
@@ -37,7 +40,7 @@ shows the file as it was applied.`,
 			}
 			if file {
 				if r.Msg.GetFile() == "" { // else a redirection would take an empty one for it
-					return errors.New("the file of the pipeline cannot be read now; weir doctor looks at the store")
+					return errors.New("the pipeline file is currently unavailable; run weir doctor to check the object store")
 				}
 				_, err := fmt.Fprint(a.env.Stdout, r.Msg.GetFile())
 				return err
@@ -49,8 +52,8 @@ shows the file as it was applied.`,
 			return err
 		}),
 	}
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "show it again at every change")
-	cmd.Flags().BoolVar(&file, "file", false, "show the file as it was applied")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "refresh the status on every change")
+	cmd.Flags().BoolVar(&file, "file", false, "print the applied pipeline file instead of the status")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -103,7 +106,7 @@ func (a *app) statusText(s *weirv1.PipelineStatus) string {
 		"records", fmt.Sprintf("%s in, %s out, %s behind", count(s.GetRecordsIn()), count(s.GetRecordsOut()), count(s.GetLagRecords())),
 		"checkpoint", checkpointLine(s.GetLastCheckpoint()),
 		"functions", functionsLine(s.GetFunctions()),
-		"last problem", functionsProblem(s.GetFunctions()),
+		"last error", functionsProblem(s.GetFunctions()),
 	)
 	if s.GetCheckpointProblem() != "" {
 		fmt.Fprintf(&b, "%s %s\n", p.yellow("checkpoint problem:"), s.GetCheckpointProblem())
@@ -115,7 +118,7 @@ func (a *app) statusText(s *weirv1.PipelineStatus) string {
 		}
 	}
 	if left := leftBytes(s); left > 0 {
-		fmt.Fprintf(&b, "restoring: about %s of state is still to be loaded; what is asked for comes first\n", size(left))
+		fmt.Fprintf(&b, "restoring: about %s of state remains to be loaded; keys are loaded on demand first\n", size(left))
 	}
 	for _, w := range s.GetWarnings() {
 		fmt.Fprintf(&b, "%s %s\n", p.yellow("warning:"), w)
@@ -158,15 +161,15 @@ func functionsLine(f *weirv1.FunctionsStatus) string {
 		}
 	}
 	if f.GetLoopBytes() > 0 {
-		parts = append(parts, size(f.GetLoopBytes())+" on their way")
+		parts = append(parts, size(f.GetLoopBytes())+" in transit")
 	}
-	add(f.GetMessagesWaiting(), "messages wait for servers")
-	add(f.GetRequestsInFlight(), "requests under way")
+	add(f.GetMessagesWaiting(), "messages queued for remote functions")
+	add(f.GetRequestsInFlight(), "requests in flight")
 	add(f.GetDelayed(), "delayed")
-	add(f.GetParked(), "addresses wait for their type")
+	add(f.GetParked(), "addresses waiting for their function type")
 	add(f.GetQuarantined(), "addresses in quarantine")
 	if len(parts) == 0 {
-		return "nothing waits"
+		return "no pending messages"
 	}
 	return strings.Join(parts, ", ")
 }
@@ -181,7 +184,7 @@ func leftBytes(s *weirv1.PipelineStatus) (left uint64) {
 func stateLine(p paint, pl *weirv1.Pipeline) string {
 	s := p.state(pl.GetState())
 	if pl.GetDesired() != "" && pl.GetDesired() != pl.GetState() {
-		s += " (wanted: " + pl.GetDesired() + ")"
+		s += " (desired: " + pl.GetDesired() + ")"
 	}
 	if since := pl.GetAsleepSince(); since != nil {
 		s += ", asleep since " + moment(since) + "; wakes on " + dash(wakes(pl))
@@ -193,16 +196,16 @@ func stateLine(p paint, pl *weirv1.Pipeline) string {
 func parallelismLine(pl *weirv1.Pipeline) string {
 	s := fmt.Sprint(pl.GetParallelism())
 	if now := pl.GetRunningParallelism(); now != 0 && now != pl.GetParallelism() {
-		s += fmt.Sprintf(", now %d", now)
+		s += fmt.Sprintf(", currently %d", now)
 	}
 	if l := pl.GetFollows(); l != nil {
 		if l.GetSince() == nil {
-			return s + fmt.Sprintf(" (its load may choose %d to %d)", l.GetLeast(), l.GetMost())
+			return s + fmt.Sprintf(" (autoscaling from %d to %d)", l.GetLeast(), l.GetMost())
 		}
 		return s + fmt.Sprintf(", since %s: %s", moment(l.GetSince()), l.GetCause())
 	}
 	if own := pl.GetFileParallelism(); own != 0 && own != pl.GetParallelism() {
-		s += fmt.Sprintf(" (rescaled; the file says %d)", own)
+		s += fmt.Sprintf(" (rescaled; the file specifies %d)", own)
 	}
 	return s
 }

@@ -126,7 +126,7 @@ func TestWordsOfOtherProgramsLeadToTheCommand(t *testing.T) {
 		"topic consume x":          "weir topic read NAME --from start",
 		"consume x":                "weir topic read NAME --from start",
 		"apply -f pipeline.yaml":   "weir pipeline apply FILE",
-		"pipeline apply -f p.yaml": "the file stands alone: weir pipeline apply FILE",
+		"pipeline apply -f p.yaml": "pass the file as an argument: weir pipeline apply FILE",
 		"create topic x":           "weir topic create NAME",
 		"module describe x":        "weir module info NAME",
 		"pipeline aply":            "did you mean: weir pipeline apply",

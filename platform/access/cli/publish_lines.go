@@ -10,7 +10,7 @@ import (
 const linger = 100 * time.Millisecond
 
 // errLinger says that nothing came for a while: what is gathered should go.
-var errLinger = errors.New("nothing came for a while")
+var errLinger = errors.New("the input is idle")
 
 // pausing reads a stream beside the work, so that a quiet pipe does not hold back
 // what came before: a Read that would wait for long ends with errLinger, and the

@@ -57,7 +57,7 @@ func (r *recordReader) next() (textRecord, error) {
 		if errors.Is(err, io.EOF) || errors.Is(err, errLinger) {
 			return textRecord{}, err
 		}
-		return textRecord{}, fail(ExitRefused, err, "weir help topic publish says what can be set")
+		return textRecord{}, fail(ExitRefused, err, "for the input options, see: weir topic publish --help")
 	}
 	rec := textRecord{value: found.Value, line: uint64(found.Number)}
 	if err = found.Err; err == nil {
@@ -76,7 +76,7 @@ func (r *recordReader) next() (textRecord, error) {
 		if r.text.Listed() {
 			what = "item"
 		}
-		return textRecord{}, fail(ExitRefused, fmt.Errorf("%s %d: %w", what, rec.line, err), "correct the line, or publish text as it is with --format raw")
+		return textRecord{}, fail(ExitRefused, fmt.Errorf("%s %d: %w", what, rec.line, err), "fix the line, or use --format raw to publish it unparsed")
 	}
 	return rec, nil
 }
@@ -88,7 +88,7 @@ func (r *recordReader) jsonKey(rec *textRecord) (key []byte, err error) {
 	} else {
 		var ok bool
 		if key, ok, err = r.finder.Find(rec.value); err == nil && !ok {
-			err = fmt.Errorf("there is no field %q for the key", r.keyField)
+			err = fmt.Errorf("key field %q not found", r.keyField)
 		}
 	}
 	if err == nil && bytes.IndexByte(rec.value, '\n') >= 0 {
@@ -120,7 +120,7 @@ func (r *recordReader) csvHeader() error {
 		r.keyColumn = slices.IndexFunc(h.Names, func(name string) bool { return csv.Fold(name) == csv.Fold(r.keyField) })
 	}
 	if r.keyColumn < 0 {
-		return fmt.Errorf("the header has no field %q for the key, it has %v", r.keyField, h.Names)
+		return fmt.Errorf("key field %q not found in the header %v", r.keyField, h.Names)
 	}
 	return nil
 }
@@ -136,7 +136,7 @@ func (r *recordReader) csvKey(row []byte) ([]byte, error) {
 		return nil, err
 	}
 	if r.names != nil && (n < len(r.names) || filled > len(r.names)) {
-		return nil, fmt.Errorf("has %d fields, the header has %d: %.60q; if that is a title, delete it, and if something else separates the fields, set --delimiter", n, len(r.names), r.header)
+		return nil, fmt.Errorf("found %d fields, but the header has %d: %.60q; remove the first line if it is a title, or set --delimiter", n, len(r.names), r.header)
 	}
 	return key, nil
 }
@@ -147,7 +147,7 @@ func (r *recordReader) rawKey(rec *textRecord) error {
 	}
 	key, value, ok := bytes.Cut(rec.value, []byte(r.separator))
 	if !ok {
-		return fmt.Errorf("there is no %q between key and value", r.separator)
+		return fmt.Errorf("key separator %q not found", r.separator)
 	}
 	rec.key, rec.value = key[:len(key):len(key)], value
 	return nil

@@ -78,8 +78,8 @@ func TestALostAnswerSaysWhatIsStoredAndHowToGoOn(t *testing.T) {
 	f.failAt = 3
 	input := manyLines(5000, 10)
 	_, errs, exit := run(t, url, input, Local{}, "topic", "publish", "t", "--file", "-", "--key", "id")
-	want := `error: publish to topic "t": the log is gone: 2,000 records are stored, up to line 2000; of lines 2001 to 3000 some may be
-hint:  to lose none, and perhaps double those, go on with --skip 2000; to double none, with --skip 3000
+	want := `error: publish to topic "t": the log is gone: 2,000 records are stored, up to line 2000; lines 2001 to 3000 may be partially stored
+hint:  continue with --skip 2000 to avoid losing records, or with --skip 3000 to avoid duplicates
 `
 	if exit != ExitUnreachable || errs != want {
 		t.Errorf("exit %d, got %s", exit, errs)
@@ -246,7 +246,7 @@ func TestRowsOfAFileGoWithTheNamesOfTheirFields(t *testing.T) {
 func TestPublishReadsAPipeThatNobodyNamed(t *testing.T) {
 	for text, want := range map[string]string{
 		"{\"a\":1}\n{\"a\":2}\n": "published 2 records to t",
-		"":                       "--file is missing, and nothing came from standard input",
+		"":                       "no --file was specified, and standard input is empty",
 	} {
 		f, url := newFake(t)
 		run(t, url, "", Local{}, "topic", "create", "t")

@@ -9,9 +9,9 @@ import (
 
 func (a *app) pushFlags(cmd *cobra.Command, p *Pushing) {
 	f := cmd.Flags()
-	f.StringSliceVar(&p.MetricsTo, "metrics-to", nil, "who gets the metrics without asking, comma-separated: otlp+http://HOST:4318, statsd://HOST, datadog://HOST, graphite://HOST, log:")
-	f.DurationVar(&p.MetricsEvery, "metrics-every", push.DefaultEvery, "how often --metrics-to gets them")
-	f.StringSliceVar(&p.TracesTo, "traces-to", nil, "collectors of OpenTelemetry that are told of the ways of single records and calls, comma-separated: otlp+http://HOST:4318")
-	f.Float64Var(&p.TracesShare, "traces-share", trace.DefaultShare, "how many of the records that come without a trace of their own are followed, from 0 to 1")
+	f.StringSliceVar(&p.MetricsTo, "metrics-to", nil, "comma-separated endpoints to push metrics to: otlp+http://HOST:4318, statsd://HOST, datadog://HOST, graphite://HOST or log:")
+	f.DurationVar(&p.MetricsEvery, "metrics-interval", push.DefaultEvery, "interval at which metrics are pushed to --metrics-to")
+	f.StringSliceVar(&p.TracesTo, "traces-to", nil, "comma-separated OpenTelemetry collectors to send traces of records and calls to, such as otlp+http://HOST:4318")
+	f.Float64Var(&p.TracesShare, "traces-sample-rate", trace.DefaultShare, "fraction of records without a trace context that are sampled, from 0 to 1")
 	p.MetricsHeaders = a.env.Getenv("OTEL_EXPORTER_OTLP_HEADERS")
 }

@@ -11,10 +11,11 @@ import (
 )
 
 func (a *app) quarantineCommand() *cobra.Command {
-	return group("quarantine", "Addresses that are set aside because their server fails",
-		`Functions at a server of their own whose calls fail for good are set aside, address by
-address: their messages wait, others go on. Each is tried again by itself, more and more
-seldom; release tries at once, and drop gives up what waits.`,
+	return group("quarantine", "Manage quarantined addresses of remote functions",
+		`When calls to a remote function keep failing for an address, that address is
+quarantined: its messages are queued while other addresses continue. Quarantined
+addresses are retried automatically with backoff. Use release to retry immediately, or
+drop to discard the queued messages.`,
 		a.quarantineList(), a.quarantineShow(), a.quarantineControl("release", weirv1.QuarantineAction_QUARANTINE_ACTION_RELEASE),
 		a.quarantineControl("drop", weirv1.QuarantineAction_QUARANTINE_ACTION_DROP))
 }
@@ -22,8 +23,8 @@ seldom; release tries at once, and drop gives up what waits.`,
 func (a *app) quarantineList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "list [TYPE]", Aliases: []string{"ls"}, Short: "List who is set aside, and why",
-		Long:              "List the addresses in quarantine, of one type or of all in the namespace, as of the\nnewest checkpoint: at most 1000.",
+		Use: "list [TYPE]", Aliases: []string{"ls"}, Short: "List quarantined addresses",
+		Long:              "List up to 1,000 quarantined addresses as of the latest checkpoint, for one function\ntype or for the whole namespace.",
 		Example:           "  weir function quarantine list\n  weir function quarantine list com.example/greeter -o json | jq -r '.[].id'",
 		Args:              atMostOne,
 		ValidArgsFunction: a.completeName(functionTypes),
@@ -34,16 +35,16 @@ func (a *app) quarantineList() *cobra.Command {
 			}
 			m, err := c.functions.ListQuarantine(cmd.Context(), connect.NewRequest(r))
 			if err != nil {
-				return fmt.Errorf("list what is in quarantine: %w", err)
+				return fmt.Errorf("list quarantined addresses: %w", err)
 			}
 			if o == formatJSON {
 				return printJSONList(a.env.Stdout, m.Msg.GetFunctions())
 			}
 			if len(m.Msg.GetFunctions()) == 0 {
-				a.confirm("nobody is in quarantine")
+				a.confirm("no addresses are in quarantine")
 				return nil
 			}
-			t := newTable("ADDRESS", "PIPELINE", "SINCE", "TRIES", "WAITING", "REASON")
+			t := newTable("ADDRESS", "PIPELINE", "SINCE", "ATTEMPTS", "QUEUED", "REASON")
 			for _, f := range m.Msg.GetFunctions() {
 				t.row(f.GetType()+"/"+f.GetId(), f.GetPipeline(), moment(f.GetSince()), fmt.Sprint(f.GetTries()), count(f.GetMessages()), cut(f.GetReason()))
 			}
@@ -51,7 +52,7 @@ func (a *app) quarantineList() *cobra.Command {
 				return err
 			}
 			if m.Msg.GetMore() {
-				a.confirm("there are more; name a type")
+				a.confirm("the list is truncated; specify a function type to narrow it")
 			}
 			return nil
 		}),
@@ -63,29 +64,29 @@ func (a *app) quarantineList() *cobra.Command {
 func (a *app) quarantineShow() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "show ADDRESS", Short: "Show why an address is set aside",
-		Long:              "Show an address in quarantine, with the whole reason, as of the newest checkpoint.",
+		Use: "show ADDRESS", Short: "Show why an address is quarantined",
+		Long:              "Show a quarantined address and its full error, as of the latest checkpoint.",
 		Example:           "  weir function quarantine show com.example/greeter/ann",
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			address, err := functions.ParseAddress(args[0])
 			if err != nil {
-				return usageError(err, "weir function quarantine list shows who is there")
+				return usageError(err, "run weir function quarantine list to see the addresses")
 			}
 			m, err := c.functions.ListQuarantine(cmd.Context(), connect.NewRequest(&weirv1.ListQuarantineRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID}))
 			if err != nil {
 				return fmt.Errorf("show %s in quarantine: %w", args[0], err)
 			}
 			if len(m.Msg.GetFunctions()) == 0 {
-				return fmt.Errorf("%s is not in quarantine, as of the newest checkpoint", args[0])
+				return fmt.Errorf("%s is not in quarantine as of the latest checkpoint", args[0])
 			}
 			f := m.Msg.GetFunctions()[0]
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, f)
 			}
 			return pairs(a.env.Stdout, a.out(), "address", args[0], "pipeline", f.GetPipeline(), "since", moment(f.GetSince()),
-				"tries", fmt.Sprint(f.GetTries()), "waiting", count(f.GetMessages())+" messages", "reason", f.GetReason())
+				"attempts", fmt.Sprint(f.GetTries()), "queued", count(f.GetMessages())+" messages", "reason", f.GetReason())
 		}),
 	}
 	outputFlag(cmd, &o, formatTable, formatJSON)
@@ -93,21 +94,22 @@ func (a *app) quarantineShow() *cobra.Command {
 }
 
 func (a *app) quarantineControl(name string, action weirv1.QuarantineAction) *cobra.Command {
-	short, long, done := "Try an address again now", "Make the next request for an address now. If it fails too, the address stays set aside.", "%s is tried again"
+	short, long, done := "Retry a quarantined address immediately", "Retry a quarantined address immediately. If the request fails again, the address\nremains in quarantine.", "retrying %s"
 	if action == weirv1.QuarantineAction_QUARANTINE_ACTION_DROP {
-		short, done = "Give up what waits for an address", "what waits for %s is given up"
-		long = "Give up the messages that wait for an address in quarantine: they become dead letters,\nwhere the pipeline has any. What comes later is delivered."
+		short, done = "Discard the queued messages of a quarantined address", "discarding the queued messages of %s"
+		long = "Discard the queued messages of a quarantined address. They become dead letters if the\n" +
+			"pipeline has dead letters enabled. Later messages are delivered normally."
 	}
 	return &cobra.Command{
 		Use: name + " ADDRESS", Short: short,
-		Long:              long + "\nThe command is stored when it ends, and carried out in its turn among the messages.",
+		Long:              long + "\n\nThe request is stored durably and is processed in order with other messages.",
 		Example:           "  weir function quarantine " + name + " com.example/greeter/ann",
 		Args:              names("ADDRESS"),
 		ValidArgsFunction: a.completeAddress,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			address, err := functions.ParseAddress(args[0])
 			if err != nil {
-				return usageError(err, "weir function quarantine list shows who is there")
+				return usageError(err, "run weir function quarantine list to see the addresses")
 			}
 			there, err := c.functions.ListQuarantine(cmd.Context(), connect.NewRequest(&weirv1.ListQuarantineRequest{Namespace: a.namespace, Type: address.Type, Id: address.ID}))
 			if err != nil {
@@ -119,7 +121,7 @@ func (a *app) quarantineControl(name string, action weirv1.QuarantineAction) *co
 				return fmt.Errorf("%s %s: %w", name, args[0], err)
 			}
 			if len(there.Msg.Functions) == 0 {
-				a.confirm("%s is not in quarantine, as of the newest checkpoint; the command is stored in case it came there since", args[0])
+				a.confirm("%s is not in quarantine as of the latest checkpoint; the request was stored in case it has been quarantined since", args[0])
 				return nil
 			}
 			a.confirm(done, args[0])

@@ -24,17 +24,23 @@ func (a *app) runCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "run PIPELINE",
-		Short: "Run a pipeline over files, in this process, to the end of its input",
+		Short: "Run a pipeline over local files in batch mode",
 		Long: `Run a pipeline over files in this process, without a server, and exit at the end of
-its input. At the end event time goes to the end of time, so every timer fires.
+the input. The watermark then advances to infinity, so all event-time timers fire.
+PIPELINE is a YAML file, a SQL script or a module that declares its own pipeline.
 
---input SOURCE=FILE gives a source its records, --output SINK=FILE takes those of a
-sink. - is standard input or output; without a name it is the only source, or all
-sinks. Compressed input is decompressed. Records that cannot be handled are told on
-standard error, or written to a file by --output dead_letters=FILE.
+--input SOURCE=FILE replaces a source, and --output SINK=FILE replaces a sink. Use -
+for standard input or output. Without a name, --input applies to the only source and
+--output to all sinks. A source other than a topic runs as configured unless you
+replace it. A file that replaces a topic is read as CSV or JSON according to its
+extension. Compressed input is decompressed automatically.
 
-Stateful functions run until nothing moves. --input functions=FILE has messages to
-them; answers come out of the sink answers. Delayed messages are not waited for.`,
+Dead letters are printed as warnings on standard error, unless you write them to a
+file with --output dead_letters=FILE.
+
+Stateful functions run until no messages remain. Send messages to them with --input
+functions=FILE; replies go to the sink named answers. Delayed messages are counted but
+not delivered.`,
 		Example: `  weir run pipeline.yaml --input flights=flights.jsonl.gz --output -
   weir run pipeline.yaml --input - --output alerts=alerts.jsonl < flights.jsonl`,
 		Args: names("PIPELINE"),
@@ -78,10 +84,10 @@ them; answers come out of the sink answers. Delayed messages are not waited for.
 		},
 	}
 	f := cmd.Flags()
-	f.StringArrayVarP(&inputs, "input", "i", nil, "[SOURCE=]FILE or -; may be repeated")
-	f.StringArrayVar(&outputs, "output", []string{"-"}, "[SINK=]FILE or -; may be repeated")
-	f.StringArrayVar(&modules, "module", nil, "NAME=FILE.wasm instead of the pipeline's own; may be repeated")
-	f.IntVar(&o.Parallelism, "parallelism", 0, "tasks a stage (0: as the file says)")
+	f.StringArrayVarP(&inputs, "input", "i", nil, "input for a source, as [SOURCE=]FILE or -; can be repeated")
+	f.StringArrayVar(&outputs, "output", []string{"-"}, "output for a sink, as [SINK=]FILE or -; can be repeated")
+	f.StringArrayVar(&modules, "module", nil, "replace a module of the pipeline, as NAME=FILE.wasm; can be repeated")
+	f.IntVar(&o.Parallelism, "parallelism", 0, "number of tasks per stage (0: use the pipeline file's setting)")
 	return cmd
 }
 
@@ -107,7 +113,7 @@ func named(flag string, values []string) (map[string]string, error) {
 	for _, s := range values {
 		n, v := split(s)
 		if n == "" || v == "" {
-			return nil, usageError(fmt.Errorf("%s %s has no name", flag, s), "write %s NAME=FILE", flag)
+			return nil, usageError(fmt.Errorf("invalid %s value %q", flag, s), "use %s NAME=FILE", flag)
 		}
 		m[n] = v
 	}
@@ -121,11 +127,11 @@ func (a *app) streams(inputs []string) (map[string]Stream, error) {
 	for _, s := range inputs {
 		name, path := split(s)
 		if _, twice := m[name]; twice {
-			return nil, usageError(fmt.Errorf("input %q is given twice", name), "join the files first")
+			return nil, usageError(fmt.Errorf("input %q is specified more than once", name), "concatenate the files first")
 		}
 		if path == "-" {
 			if stdin {
-				return nil, usageError(errors.New("two inputs read standard input"), "give one of them a file")
+				return nil, usageError(errors.New("only one input can read from standard input"), "use files for the other inputs")
 			}
 			stdin = true
 		} else if _, err := os.Stat(path); err != nil {
@@ -143,7 +149,7 @@ func (a *app) sinks(outputs []string, o *RunOptions) ([]*os.File, error) {
 	for _, s := range outputs {
 		name, path := split(s)
 		if _, twice := o.Outputs[name]; twice {
-			return files, usageError(fmt.Errorf("output %q is given twice", name), "give each sink one file")
+			return files, usageError(fmt.Errorf("output %q is specified more than once", name), "specify one file per sink")
 		}
 		if path == "-" {
 			o.Outputs[name] = Sink{Path: path, W: a.env.Stdout}

@@ -11,10 +11,10 @@ import (
 )
 
 func (a *app) savepointCommand() *cobra.Command {
-	return group("savepoint", "Savepoints: state that is kept, and can be carried elsewhere",
-		`A savepoint holds a pipeline's state and positions at one moment, whole and
-independent of the pipeline. It is kept until it is deleted, and another pipeline,
-parallelism, cluster or later version can start from it:
+	return group("savepoint", "Create, export and import savepoints",
+		`A savepoint is a self-contained snapshot of a pipeline's state and source positions.
+It is retained until you delete it, even if its pipeline is deleted. You can restore
+it into another pipeline, parallelism, cluster or later version of Weir:
 
   weir pipeline apply FILE --from-savepoint ID`,
 		a.savepointCreate(), a.savepointList(), a.savepointInfo(), a.savepointExport(), a.savepointImport(), a.savepointDelete())
@@ -27,9 +27,9 @@ func (a *app) savepointCreate() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use: "create PIPELINE", Short: "Take a savepoint of a pipeline",
-		Long: `Take a savepoint of a pipeline: a checkpoint is taken, the output that belongs to it is
-published, and its state is kept. The pipeline goes on meanwhile. Of one that is
-stopped it is the last checkpoint.`,
+		Long: `Take a savepoint of a pipeline. The command triggers a checkpoint, waits until its
+output is published, and retains its state. The pipeline keeps running. For a stopped
+pipeline, the savepoint is created from the latest checkpoint.`,
 		Example:           "  weir savepoint create flights --label 'before the upgrade'\n  weir savepoint create flights -o json | jq -r .id",
 		Args:              names("PIPELINE"),
 		ValidArgsFunction: a.completeName(pipelineNames),
@@ -48,7 +48,7 @@ stopped it is the last checkpoint.`,
 			return nil
 		}),
 	}
-	cmd.Flags().StringVar(&label, "label", "", "a word on what it is for, at most 128 bytes")
+	cmd.Flags().StringVar(&label, "label", "", "description of the savepoint, at most 128 bytes")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -60,7 +60,8 @@ func (a *app) savepointList() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List savepoints, oldest first",
-		Long:    "List the savepoints of the namespace, oldest first. Those of pipelines that are gone are\nkept too.",
+		Long: "List the savepoints in the namespace, oldest first, including those of deleted\n" +
+			"pipelines. For an imported savepoint, FROM shows the cluster that created it.",
 		Example: "  weir savepoint list\n  weir savepoint list --pipeline flights -o json | jq -r '.[-1].id'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -82,7 +83,7 @@ func (a *app) savepointList() *cobra.Command {
 			return t.print(a.env.Stdout, a.out())
 		}),
 	}
-	cmd.Flags().StringVar(&pipeline, "pipeline", "", "only of this pipeline")
+	cmd.Flags().StringVar(&pipeline, "pipeline", "", "list only the savepoints of this pipeline")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -93,7 +94,7 @@ func origin(s *weirv1.Savepoint) string {
 	case s.GetCluster() != "":
 		return "cluster " + s.GetCluster()
 	case !s.GetPipelineExists():
-		return "a pipeline that was deleted"
+		return "deleted pipeline"
 	}
 	return "-"
 }
@@ -104,10 +105,10 @@ func (a *app) savepointInfo() *cobra.Command {
 		o    outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "info ID", Short: "Show what is in a savepoint: operators, states, keys, bytes, positions",
-		Long: `Show what is in a savepoint: operators, states with their shapes and how much is in
-them, bytes, and where its sources stand. All of it is read, so this also finds out
-whether it is whole. --file shows the pipeline file of the revision that wrote it.`,
+		Use: "info ID", Short: "Verify a savepoint and show its contents",
+		Long: `Show the contents of a savepoint: its operators, the schema and size of each state,
+and the source positions. The whole savepoint is read, so this command also detects
+corruption.`,
 		Example:           "  weir savepoint info s3\n  weir savepoint info s3 -o json | jq '.operators[].states'\n  weir savepoint info s3 --file > pipeline.yaml",
 		Args:              names("ID"),
 		ValidArgsFunction: a.completeName(savepointIDs),
@@ -117,7 +118,7 @@ whether it is whole. --file shows the pipeline file of the revision that wrote i
 			p.end()
 			switch {
 			case err != nil:
-				return fmt.Errorf("look into savepoint %q: %w", args[0], err)
+				return fmt.Errorf("read savepoint %q: %w", args[0], err)
 			case file:
 				_, err := fmt.Fprint(a.env.Stdout, r.Msg.GetFile())
 				return err
@@ -127,7 +128,7 @@ whether it is whole. --file shows the pipeline file of the revision that wrote i
 			return a.printSavepoint(r.Msg)
 		}),
 	}
-	cmd.Flags().BoolVar(&file, "file", false, "show the pipeline file of its revision")
+	cmd.Flags().BoolVar(&file, "file", false, "print the pipeline file of the revision that created the savepoint")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -145,7 +146,7 @@ func (a *app) printSavepoint(r *weirv1.GetSavepointResponse) error {
 	); err != nil {
 		return err
 	}
-	states := newTable("OPERATOR", "KIND", ">TASKS", ">BYTES", "STATE", ">KEYS", ">ENTRIES", "SHAPE")
+	states := newTable("OPERATOR", "KIND", ">TASKS", ">BYTES", "STATE", ">KEYS", ">ENTRIES", "SCHEMA")
 	for _, op := range r.GetOperators() {
 		head := []string{op.GetOperator(), op.GetKind(), fmt.Sprint(op.GetTasks()), size(op.GetBytes())}
 		for _, st := range op.GetStates() {
@@ -178,7 +179,8 @@ func (a *app) printSavepoint(r *weirv1.GetSavepointResponse) error {
 func (a *app) savepointDelete() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete ID", Aliases: []string{"rm"}, Short: "Delete a savepoint",
-		Long:              "Delete a savepoint. Its files go as far as nothing else needs them. One that a pipeline\nis just starting from is refused.",
+		Long: "Delete a savepoint. Files that it shares with checkpoints or other savepoints are\n" +
+			"retained. You cannot delete a savepoint while a pipeline is starting from it.",
 		Example:           "  weir savepoint delete s3",
 		Args:              names("ID"),
 		ValidArgsFunction: a.completeName(savepointIDs),

@@ -28,10 +28,11 @@ const lastEntry = "checksums.json"
 
 func (a *app) savepointExport() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "export ID DIR|FILE.tar|-", Short: "Write a savepoint whole into a folder, a file, or a pipe",
-		Long: `Write a savepoint whole: state, positions, job graph and pipeline file, with checksums.
-A name that ends in .tar is a file; - is standard output, as tar; anything else a new
-folder with the same entries.`,
+		Use: "export ID DIR|FILE.tar|-", Short: "Export a savepoint to a directory, a tar file or standard output",
+		Long: `Export a savepoint with its state, positions, job graph, pipeline file and checksums.
+If the destination ends in .tar, the command writes a new tar file. If it is -, the
+command writes a tar archive to standard output. Otherwise, it creates a new
+directory.`,
 		Example: "  weir savepoint export s3 flights.tar\n  weir savepoint export s3 flights-s3/\n  weir savepoint export s3 - | ssh other weir savepoint import -",
 		Args:    names("ID", "DIR|FILE.tar|-"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -73,7 +74,7 @@ func (a *app) writeArchive(name string, in io.Reader) (err error) {
 		return writeNew(name, in)
 	}
 	if err := os.Mkdir(name, 0o777); err != nil {
-		return fail(ExitConflict, err, "choose a folder that is not there yet")
+		return fail(ExitConflict, err, "choose a directory that does not exist yet")
 	}
 	defer func() {
 		if err != nil {
@@ -90,7 +91,7 @@ func (a *app) writeArchive(name string, in io.Reader) (err error) {
 			return err
 		}
 		if !filepath.IsLocal(h.Name) {
-			return fmt.Errorf("the archive has an entry %q, which leads out of the folder", h.Name)
+			return fmt.Errorf("archive entry %q points outside the target directory", h.Name)
 		}
 		path := filepath.Join(name, filepath.FromSlash(h.Name))
 		if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
@@ -105,7 +106,7 @@ func (a *app) writeArchive(name string, in io.Reader) (err error) {
 func writeNew(path string, in io.Reader) (err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
 	if errors.Is(err, fs.ErrExist) {
-		return fail(ExitConflict, err, "choose another name, or take the file away")
+		return fail(ExitConflict, err, "choose another file name, or delete the existing file")
 	}
 	if err != nil {
 		return err
@@ -143,10 +144,10 @@ func (a *app) savepointImport() *cobra.Command {
 		o     outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "import DIR|FILE.tar|-", Short: "Bring an exported savepoint into this cluster",
-		Long: `Bring an exported savepoint into this cluster, from a file, a folder or, with -, standard
-input. Every byte is verified first; a damaged one is refused whole. It gets an id of
-its own here.`,
+		Use: "import DIR|FILE.tar|-", Short: "Import an exported savepoint",
+		Long: `Import an exported savepoint from a directory, a tar file or standard input (-). All
+checksums are verified first, and a corrupt savepoint is rejected. The imported
+savepoint gets a new ID.`,
 		Example: "  weir savepoint import flights.tar\n  weir savepoint import flights-s3/ --label 'from production'",
 		Args:    names("DIR|FILE.tar|-"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -186,7 +187,7 @@ its own here.`,
 			return nil
 		}),
 	}
-	cmd.Flags().StringVar(&label, "label", "", "another label than the one it had")
+	cmd.Flags().StringVar(&label, "label", "", "replace the savepoint's label")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -198,7 +199,7 @@ func (a *app) openArchive(name string) (io.ReadCloser, error) {
 	}
 	info, err := os.Stat(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fail(ExitNotFound, err, "name what weir savepoint export wrote")
+		return nil, fail(ExitNotFound, err, "specify a file or directory written by weir savepoint export")
 	}
 	if err != nil {
 		return nil, err
@@ -218,7 +219,7 @@ func (a *app) openArchive(name string) (io.ReadCloser, error) {
 // folderEntries lists the entries of an archive that was written as a folder, in their order.
 func folderEntries(dir string) ([]string, error) {
 	if _, err := os.Stat(filepath.Join(dir, savepointHeader)); err != nil {
-		return nil, fail(ExitNotFound, fmt.Errorf("folder %s has no %s", dir, savepointHeader), "name what weir savepoint export wrote")
+		return nil, fail(ExitNotFound, fmt.Errorf("directory %s does not contain %s", dir, savepointHeader), "specify a file or directory written by weir savepoint export")
 	}
 	order := []string{savepointHeader, "graph.json", "pipeline.yaml", "manifest"}
 	var rest []string

@@ -16,10 +16,11 @@ import (
 )
 
 func (a *app) secretCommand() *cobra.Command {
-	return group("secret", "Secrets: values that pipelines use and nobody reads",
-		`A secret is a value that a pipeline's sources and sinks need and nobody should read: a
-password, a key. A pipeline file writes ${secret:NAME} in their options; the value takes
-its place in memory when a task starts. It is kept encrypted, and no command shows it.`,
+	return group("secret", "Manage secrets for connectors",
+		`A secret is a confidential value, such as a password or an API key, that sources and
+sinks require. Reference it as ${secret:NAME} in the connector options of a pipeline
+in the same namespace; the value is substituted in memory when a task starts. Secrets
+are stored encrypted, and no command displays their values.`,
 		a.secretSet(), a.secretList(), a.secretDelete())
 }
 
@@ -27,10 +28,14 @@ func (a *app) secretSet() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use: "set NAME", Short: "Set a secret from standard input or a file",
-		Long: `Set a secret, from standard input or a file; one line break at the end is left out.
-The value is text of 4 bytes to 4 KiB. Pipelines that run keep the old value until their
-tasks start again: weir pipeline stop, then resume.`,
-		Example:           "  weir secret set db-password < password.txt\n  weir secret set api-key --file key.txt --namespace team-a\n  weir secret set db-password        # asks for it",
+		Long: `Set a secret from standard input or a file. In a terminal, the command prompts for the
+value. One trailing line break is removed. The value must be a string of 4 bytes to 4
+KiB.
+
+Running pipelines keep the old value until their tasks restart. To apply the new
+value, run weir pipeline stop and then weir pipeline resume.`,
+		Example: "  weir secret set db-password < password.txt\n  weir secret set api-key --file key.txt --namespace team-a\n" +
+			"  weir secret set db-password        # prompts for the value",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(secretNames),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -41,11 +46,11 @@ tasks start again: weir pipeline stop, then resume.`,
 			if _, err := c.secrets.SetSecret(cmd.Context(), connect.NewRequest(&weirv1.SetSecretRequest{Namespace: a.namespace, Name: args[0], Value: value})); err != nil {
 				return fmt.Errorf("set secret %q: %w", args[0], err)
 			}
-			a.confirm("set secret %s; a pipeline uses it as ${secret:%s}", args[0], args[0])
+			a.confirm("set secret %s; reference it in a pipeline as ${secret:%s}", args[0], args[0])
 			return nil
 		}),
 	}
-	cmd.Flags().StringVar(&file, "file", "-", "file with the value; - is standard input")
+	cmd.Flags().StringVar(&file, "file", "-", "file that contains the value, or - for standard input")
 	return cmd
 }
 
@@ -79,7 +84,7 @@ func (a *app) secretList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List secrets, without their values",
-		Long:    "List the secrets of a namespace by name, and when their values were set.",
+		Long:    "List the names of the secrets in the namespace, and when each was created and updated.",
 		Example: "  weir secret list\n  weir secret list -o json | jq -r '.[].name'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -90,7 +95,7 @@ func (a *app) secretList() *cobra.Command {
 			if o == formatJSON {
 				return printJSONList(a.env.Stdout, r.Msg.GetSecrets())
 			}
-			t := newTable("NAME", "CREATED", "SET")
+			t := newTable("NAME", "CREATED", "UPDATED")
 			for _, s := range r.Msg.GetSecrets() {
 				t.row(s.GetName(), moment(s.GetCreated()), moment(s.GetSet()))
 			}
@@ -104,7 +109,7 @@ func (a *app) secretList() *cobra.Command {
 func (a *app) secretDelete() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a secret",
-		Long:              "Delete a secret. Pipelines that run and use it go on until their tasks start again; then\nthey fail, and name it.",
+		Long:              "Delete a secret. Running pipelines that use it continue until their tasks restart, and\nthen fail with an error that names the secret.",
 		Example:           "  weir secret delete db-password",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(secretNames),

@@ -14,7 +14,7 @@ import (
 
 // errNotBuiltIn refuses a command whose function the program was built without.
 func errNotBuiltIn(cmd *cobra.Command) error {
-	return fail(ExitFailure, fmt.Errorf("this build of weir has no %q", cmd.Name()), "use a full build of weir: go tool task build")
+	return fail(ExitFailure, fmt.Errorf("command %q is not available in this build of weir", cmd.Name()), "use a full build of weir: go tool task build")
 }
 
 func (a *app) serverCommand() *cobra.Command {
@@ -22,25 +22,31 @@ func (a *app) serverCommand() *cobra.Command {
 	durability, mode, oidcSecret := string(Interval), "", ""
 	cmd := &cobra.Command{
 		Use:   "server --data-dir DIR",
-		Short: "Run a server: API, log, state and workers in one process",
-		Long: `Run a server: API, log, state and workers in one process. Everything it keeps is
-in the data folder; the same folder may be started again after any end.
+		Short: "Run a Weir server",
+		Long: `Run a Weir server. By default, one process provides the API, the web console, an
+embedded NATS server, a controller and a worker. All data is stored in --data-dir,
+which only one server can use at a time. The server prints "weir is ready at URL" to
+standard output when it accepts requests, and logs to standard error.
 
-By --role it does a part: a controller keeps the catalog, decides and answers the API,
-a gateway only passes calls on to the controllers that --join names, a worker runs
-tasks. More workers, here or on other machines: weir worker. A server with tasks that is
-no controller leaves as those do: its tasks move to others first.
+Shutdown: SIGINT (Ctrl-C) or SIGTERM shuts the server down gracefully. Even after
+SIGKILL, no acknowledged data is lost. In both cases, pipelines resume from their
+latest checkpoints at the next start. To avoid reprocessing any records, run weir
+pipeline stop first.
 
-It prints one line to standard output when it is ready, and logs to standard error.
-Ctrl-C stops it in order; kill -9 loses nothing that was acknowledged.
+Roles: use --role to run only some of the roles. A controller stores the catalog,
+schedules jobs and serves the API. A gateway forwards API calls to the controllers in
+--join. A worker runs tasks; use weir worker to add more workers. A server that is a
+worker but not a controller hands its tasks to other workers before it shuts down.
 
-Durability "interval" syncs the log every 100 ms: a killed process loses nothing, a
-power cut at most that much, or two syncs of a slow disk. "strict" syncs always.
+Durability: with --durability interval, topics are synced to disk every 100 ms. A
+process crash loses nothing, and a power failure loses at most that interval (or two
+syncs on a slow disk). With --durability strict, every write is synced.
 
-On loopback it asks nobody who they are, unless --auth on. Elsewhere it wants --auth on,
-and does not start without: every call then needs a token (weir token). The first one is
-written to admin.token in the data folder. The port of NATS asks for none, and that of
-Raft for a certificate with --tls-client-ca.`,
+Authentication: on a loopback address, authentication is off by default. On any other
+address, --auth on is required, and every call needs a token (see weir token). The
+initial admin token is written to admin.token in the data directory. The embedded NATS
+port has no authentication. The Raft port requires a client certificate if
+--tls-client-ca is set.`,
 		Example: `  weir server --data-dir ./weir-data
   weir server --data-dir /var/lib/weir --listen 127.0.0.1:7070 --durability strict
   weir server --data-dir ./weir-data --nats-listen 127.0.0.1:4222
@@ -55,10 +61,10 @@ Raft for a certificate with --tls-client-ca.`,
 			switch o.Durability = Durability(durability); o.Durability {
 			case Interval, Strict:
 			default:
-				return usageError(fmt.Errorf("unknown durability %q", durability), "write --durability interval or --durability strict")
+				return usageError(fmt.Errorf("unknown durability %q", durability), "use --durability interval or --durability strict")
 			}
 			if o.DataDir == "" {
-				return usageError(errors.New("--data-dir is missing"), "name a folder: weir server --data-dir ./weir-data")
+				return usageError(errors.New("--data-dir is required"), "specify a directory, such as: weir server --data-dir ./weir-data")
 			}
 			if err := peersOf(&o); err != nil {
 				return err
@@ -69,7 +75,8 @@ Raft for a certificate with --tls-client-ca.`,
 			}
 			for _, port := range []struct{ flag, address string }{{"--nats-listen", o.NATSListen}, {"--raft-listen", o.RaftListen}} {
 				if auth.Exposed(port.address) && (port.flag != "--raft-listen" || o.TLS.CA == "") {
-					fmt.Fprintf(a.env.Stderr, "%s %s %s is open to the network, and that port has no authentication: anyone who reaches it can do everything; use loopback, or a network that only these servers share\n",
+					fmt.Fprintf(a.env.Stderr, "%s %s %s is exposed to the network without authentication, so anyone who can reach it has full access; use a loopback "+
+						"address or a private network\n",
 						a.errs().yellow("warning:"), port.flag, port.address)
 				}
 			}
@@ -88,41 +95,45 @@ Raft for a certificate with --tls-client-ca.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.DataDir, "data-dir", "", "folder that holds everything")
-	f.StringVar(&o.Listen, "listen", "127.0.0.1:7070", "address of the API; port 0 picks a free one")
-	f.StringVar(&o.Postgres, "postgres", "", "address where Postgres's clients read views and topics, like :7432, which is on the host of --listen (default: none)")
-	f.StringVar(&mode, "auth", "", "on: every call needs a token; off: none does, on loopback only (default: off on loopback)")
-	f.StringVar(&o.TLS.Cert, "tls-cert", "", "PEM file of the server's certificate, and those that lead to its authority; with it the API speaks TLS")
-	f.StringVar(&o.TLS.Key, "tls-key", "", "PEM file of its key")
-	f.StringVar(&o.TLS.CA, "tls-client-ca", "", "PEM file of authorities: every caller, and every other voter, has to show a certificate of one of them")
-	f.StringVar(&o.SecretsKey, "secrets-key-file", "", "file with the key of secrets, 32 bytes in base64, the same for all controllers (default: secrets.key in the data folder, made when it is needed)")
-	f.StringVar(&o.FirstTokens, "first-tokens", "", "file with the tokens of a new cluster, ROLE TOKEN a line, an admin's among them (default: one is made, in admin.token in the data folder)")
-	f.BoolVar(&o.PlainHTTP, "plain-http", false, "be open to the network without TLS, behind a proxy that has it")
-	f.StringVar(&durability, "durability", durability, "interval or strict")
-	f.StringVar(&o.NATSURL, "nats", "", "URL of an outside NATS instead of the embedded one")
-	f.Var((*sizeFlag)(&o.LogBytes), "log-max-bytes", "most that all topics may take of the disk, like 200GiB (0: what is free, but for a tenth of the disk)")
-	f.DurationVar(&o.LetterAge, "dead-letter-age", DefaultLetterAge, "how long new topics of dead letters keep them (0: for ever)")
+	f.StringVar(&o.DataDir, "data-dir", "", "directory for all persistent data (required)")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1:7070", "listen address of the API and the console; port 0 selects a free port")
+	f.StringVar(&o.Postgres, "postgres", "", "listen address for PostgreSQL clients, which can query views and topics; :7432 uses the host of --listen (default: disabled)")
+	f.StringVar(&mode, "auth", "", "on: every call requires a token; off: no authentication, allowed only on loopback (default: off on loopback)")
+	f.StringVar(&o.TLS.Cert, "tls-cert", "", "PEM file of the server's certificate chain; enables TLS for the API")
+	f.StringVar(&o.TLS.Key, "tls-key", "", "PEM file of the private key of --tls-cert")
+	f.StringVar(&o.TLS.CA, "tls-client-ca", "", "PEM file of CA certificates; enables mutual TLS for all clients and other controllers")
+	f.StringVar(&o.SecretsKey, "secrets-key-file", "", "file that contains the encryption key for secrets (32 bytes, base64), the same on all controllers (default: secrets.key "+
+		"in the data directory, created on demand)")
+	f.StringVar(&o.FirstTokens, "initial-tokens", "", "file of initial tokens for a new cluster, one \"ROLE TOKEN\" per line, including an admin token; a token is weir_, 9 "+
+		"lowercase letters, a_, 51 lowercase letters and a (default: generate admin.token in the data directory)")
+	f.BoolVar(&o.PlainHTTP, "plain-http", false, "allow a non-loopback address without TLS, for use behind a TLS-terminating proxy")
+	f.StringVar(&durability, "durability", durability, "when topics are synced to disk: interval or strict")
+	f.StringVar(&o.NATSURL, "nats", "", "URL of an external NATS server (2.15 or later, with JetStream) to use instead of the embedded one")
+	f.Var((*sizeFlag)(&o.LogBytes), "log-max-bytes", "maximum disk space for all topics of the embedded NATS server, such as 200GiB (0: the free space minus 10% of the disk)")
+	f.DurationVar(&o.LetterAge, "dead-letter-age", DefaultLetterAge, "retention period of new dead-letter topics (0: unlimited)")
 	o.LetterBytes = DefaultLetterBytes
-	f.Var((*sizeFlag)(&o.LetterBytes), "dead-letter-bytes", "most that each of them keeps, like 1GiB (0: all)")
+	f.Var((*sizeFlag)(&o.LetterBytes), "dead-letter-bytes", "maximum size of each new dead-letter topic, such as 1GiB (0: unlimited)")
 	a.natsFlags(cmd, &o.NATSLogin)
-	f.StringVar(&o.NATSListen, "nats-listen", "", "address where the embedded NATS takes plain clients (default: none)")
-	f.StringVar(&o.BlobURL, "blob", "", "where state is kept: s3://BUCKET/PREFIX?region=NAME, gs://, azblob://, file:///FOLDER (default: a folder in the data folder)")
-	f.StringSliceVar(&o.Roles, "role", nil, "controller, gateway, worker, comma-separated (default: all)")
-	f.StringSliceVar(&o.Join, "join", nil, "URLs of controllers, for a server that is none")
-	f.StringVar(&o.Advertise, "advertise", "", "HOST:PORT where other processes reach --listen (default: the same)")
-	f.StringVar(&o.NodeID, "node-id", "", "name of this node among the voters (default: node-1)")
-	f.StringVar(&o.RaftListen, "raft-listen", "", "address for the other voters; needed with --peers")
-	f.BoolVar(&o.AwaitJoin, "await-join", false, "begin as a controller that waits for: weir controller add")
-	f.StringSliceVar(&o.RaftPeers, "peers", nil, "HOST:PORT or ID=HOST:PORT of every controller's --raft-listen, this one included; three or five, comma-separated")
-	f.IntVar(&o.Slots, "slots", 0, "tasks of a stage that may run here (0: 64)")
-	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "MiB of an operator's state up to which a task loads it before it reads; more is loaded while it is used")
-	f.IntVar(&o.StateMiB, "state-memory", DefaultStateMiB, "MiB of memory for the state of all pipelines that keep it on disk, at least 16")
-	f.IntVar(&o.CacheMiB, "blob-cache", DefaultCacheMiB, "MiB of the data folder for copies of objects, if their store is not on this machine; 0: none")
+	f.StringVar(&o.NATSListen, "nats-listen", "", "listen address of the embedded NATS server for NATS clients (default: disabled)")
+	f.StringVar(&o.BlobURL, "blob", "", "object store for state, modules and job graphs: s3://BUCKET/PREFIX?region=NAME, gs://, azblob:// or file:///DIR "+
+		"(default: inside the data directory)")
+	f.StringSliceVar(&o.Roles, "role", nil, "comma-separated roles of this process: controller, gateway, worker (default: all)")
+	f.StringSliceVar(&o.Join, "join", nil, "controller URLs to join, if this server is not a controller")
+	f.StringVar(&o.Advertise, "advertise", "", "HOST:PORT at which other processes reach this one (default: --listen)")
+	f.StringVar(&o.NodeID, "node-id", "", "ID of this controller (default: node-1, or derived from its address in --peers)")
+	f.StringVar(&o.RaftListen, "raft-listen", "", "listen address for Raft traffic between controllers; required with --peers")
+	f.BoolVar(&o.AwaitJoin, "await-join", false, "start as a new controller and wait to be added with weir controller add")
+	f.StringSliceVar(&o.RaftPeers, "peers", nil, "comma-separated Raft addresses (HOST:PORT or ID=HOST:PORT) of all three or five controllers, including this one; use "+
+		"the same list on each")
+	f.IntVar(&o.Slots, "slots", 0, "number of task slots on this server (0: 64)")
+	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "operator state up to this many MiB is restored before a task starts; larger state is loaded on demand (0: always on demand)")
+	f.IntVar(&o.StateMiB, "state-memory", DefaultStateMiB, "memory in MiB shared by all disk-backed state; at least 16, and at least 1 per stateful operator of each task")
+	f.IntVar(&o.CacheMiB, "blob-cache", DefaultCacheMiB, "size in MiB of the local disk cache for a remote object store (0: disabled)")
 	patienceFlag(cmd, &o.Leaving)
 	signInFlags(cmd, &o.SignIn, &oidcSecret)
 	a.pushFlags(cmd, &o.Pushing)
-	f.StringVar(&o.LogLevel, "log-level", "info", "debug, info, warn or error")
-	f.StringVar(&o.LogFormat, "log-format", "text", "text or json")
+	f.StringVar(&o.LogLevel, "log-level", "info", "log level: debug, info, warn or error")
+	f.StringVar(&o.LogFormat, "log-format", "text", "log format: text or json")
 	must(cmd.MarkFlagDirname("data-dir"))
 	a.settings(cmd, "WEIR_SERVER_")
 	return cmd
@@ -137,7 +148,7 @@ func peersOf(o *ServerOptions) error {
 			id, address = "node-"+nodeName.ReplaceAllString(p, "-"), p
 		}
 		if _, _, err := net.SplitHostPort(address); err != nil || id == "" {
-			return usageError(fmt.Errorf("peer %q is no HOST:PORT or ID=HOST:PORT", p), "write --peers HOST:PORT,HOST:PORT,HOST:PORT: the --raft-listen of every controller")
+			return usageError(fmt.Errorf("invalid peer %q: expected HOST:PORT or ID=HOST:PORT", p), "list the --raft-listen address of every controller: --peers HOST:PORT,HOST:PORT,HOST:PORT")
 		}
 		o.RaftPeers[i] = id + "=" + address
 		if !named && address == o.RaftListen && o.NodeID == "" {

@@ -24,17 +24,20 @@ var ofClients = map[string]bool{"help": true, "config": true, "server": true, "n
 // settings lets the flags of a process that stays come from the environment too, with a prefix of their own since the
 // names without it are those of clients, and from a file. The command line counts first, the file last.
 func (a *app) settings(cmd *cobra.Command, prefix string) {
-	path := cmd.Flags().String("config", "", "YAML file with flags, such as data-dir: /var/lib/weir (or "+prefix+"CONFIG)")
+	path := cmd.Flags().String("config", "", "YAML file of flag values, such as data-dir: /var/lib/weir (or "+prefix+"CONFIG)")
 	must(cmd.MarkFlagFilename("config", "yaml", "yml"))
 	cmd.Long += fmt.Sprintf(`
 
-Each flag may stand in the environment instead, --data-dir as
-%sDATA_DIR, or in the YAML file that --config names, as data-dir. The
-command line counts before the environment, and that before the file.`, prefix)
+You can also set each flag in the environment (--data-dir as %sDATA_DIR)
+or in the YAML file given by --config (as data-dir). The command line overrides the
+environment, which overrides the file.`, prefix)
 	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
 		var errs []error
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			name := prefix + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+			name := envName(prefix, f.Name)
+			if alias, ok := flagAliases[f.Name]; ok && a.env.Getenv(name) == "" {
+				name = envName(prefix, alias)
+			}
 			if value := a.env.Getenv(name); value != "" && !f.Changed && (f.Name == "config" || !ofClients[f.Name]) {
 				if err := cmd.Flags().Set(f.Name, value); err != nil {
 					errs = append(errs, fmt.Errorf("%s: %w", name, err))
@@ -42,16 +45,21 @@ command line counts before the environment, and that before the file.`, prefix)
 			}
 		})
 		if len(errs) > 0 {
-			return usageError(errors.Join(errs...), "correct the environment, or leave the variable out")
+			return usageError(errors.Join(errs...), "correct or unset the environment variable")
 		}
 		if *path == "" {
 			return nil
 		}
 		if err := fromFile(cmd.Flags(), *path); err != nil {
-			return usageError(fmt.Errorf("settings in %s: %w", *path, err), "write a flag a line, such as data-dir: /var/lib/weir")
+			return usageError(fmt.Errorf("config file %s: %w", *path, err), "use one flag per line, such as data-dir: /var/lib/weir")
 		}
 		return nil
 	}
+}
+
+// envName returns the environment variable for a flag.
+func envName(prefix, flag string) string {
+	return prefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
 // fromFile sets flags that nobody has set yet.
@@ -66,7 +74,7 @@ func fromFile(flags *pflag.FlagSet, path string) error {
 		return err
 	}
 	if len(text) > maxSettings {
-		return fmt.Errorf("it has more than %d KiB", maxSettings>>10)
+		return fmt.Errorf("the file is larger than %d KiB", maxSettings>>10)
 	}
 	if text, err = charset.Text(text, ""); err != nil {
 		return err
@@ -80,7 +88,7 @@ func fromFile(flags *pflag.FlagSet, path string) error {
 		return nil // comments alone
 	}
 	if root.Kind != yaml.MappingNode {
-		return fmt.Errorf("line %d: it is no list of NAME: VALUE", root.Line)
+		return fmt.Errorf("line %d: expected a mapping of NAME: VALUE", root.Line)
 	}
 	var known []string
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -105,13 +113,13 @@ func setFrom(flags *pflag.FlagSet, name string, value *yaml.Node, known []string
 	switch {
 	case f == nil || ofClients[name]:
 		if near := nearest.Suggest(name, known); near != "" {
-			return fmt.Errorf("there is no such flag; %s", near)
+			return fmt.Errorf("unknown flag; %s", near)
 		}
-		return errors.New("there is no such flag")
-	case seen[name]:
-		return errors.New("it stands there twice")
+		return errors.New("unknown flag")
+	case seen[f.Name]:
+		return errors.New("duplicate key")
 	}
-	seen[name] = true
+	seen[f.Name] = true
 	if f.Changed {
 		return nil
 	}
@@ -126,18 +134,18 @@ func setFrom(flags *pflag.FlagSet, name string, value *yaml.Node, known []string
 		}
 	case yaml.SequenceNode:
 		if _, isList := f.Value.(pflag.SliceValue); !isList {
-			return errors.New("it has one value, not a list")
+			return errors.New("expected a single value, not a list")
 		}
 		parts := make([]string, len(value.Content))
 		for i, part := range value.Content {
 			if part.Kind != yaml.ScalarNode {
-				return errors.New("a list of texts is needed")
+				return errors.New("expected a list of strings")
 			}
 			parts[i] = part.Value
 		}
 		text = strings.Join(parts, ",")
 	default:
-		return errors.New("a text, a number, true or false is needed")
+		return errors.New("expected a string, a number or a boolean")
 	}
 	return flags.Set(name, text)
 }

@@ -34,13 +34,13 @@ func TestFlagsComeFromTheEnvironmentAndAFile(t *testing.T) {
 func TestWrongSettingsAreRefusedWithTheirLine(t *testing.T) {
 	local := Local{RunWorker: func(context.Context, WorkerOptions) error { t.Error("it runs"); return nil }}
 	for text, want := range map[string]string{
-		"join: http://a\nslot: 3":      "line 2: slot: there is no such flag; did you mean \"slots\"?",
+		"join: http://a\nslot: 3":      "line 2: slot: unknown flag; did you mean \"slots\"?",
 		"join: http://a\nslots: many":  "line 2: slots: ",
 		"slots: 1\nslots: 2":           "slots",
-		"- slots":                      "line 1: it is no list of NAME: VALUE",
-		"slots: [1, 2]":                "line 1: slots: it has one value, not a list",
-		"join: {a: b}":                 "line 1: join: a text, a number, true or false is needed",
-		"server: http://127.0.0.1:707": "line 1: server: there is no such flag",
+		"- slots":                      "line 1: expected a mapping of NAME: VALUE",
+		"slots: [1, 2]":                "line 1: slots: expected a single value, not a list",
+		"join: {a: b}":                 "line 1: join: expected a string, a number or a boolean",
+		"server: http://127.0.0.1:707": "line 1: server: unknown flag",
 	} {
 		file := filepath.Join(t.TempDir(), "worker.yaml")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

@@ -29,23 +29,24 @@ func (a *app) sqlCommand() *cobra.Command {
 		o               outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "sql [-e QUERY | -f FILE]", Short: "Ask topics in SQL",
-		Long: `Run a query over what topics hold now, and print its rows. Topics are tables: their
-columns are those of their records, or are described by CREATE TABLE before the query.
-Without -e and -f the text comes from standard input, which may be a terminal: there \?
-says what helps.
+		Use: "sql [-e QUERY | -f FILE]", Short: "Run SQL queries against topics",
+		Long: `Run a SQL query against the current contents of topics and print the result. Each
+topic is a table whose columns are inferred from its records, unless you declare them
+with CREATE TABLE. If a script contains several queries, they run in order.
 
-With --follow a query goes on as records come, until Ctrl-C. At a terminal rows that
-change do so where they stand. Other outputs say of each row what it does: +I a new one,
--U and +U what it was and is, -D one that is gone.
+Without -e or -f, the script is read from standard input. In a terminal, this starts
+an interactive shell with history and completion; type \? for help.
 
-A text of nothing but CREATE, ALTER and DROP changes tables and views that last: whoever
-asks in the namespace, and its pipelines, have them from then on. Beside a query, CREATE
-TABLE holds for that text.
+With --follow, the query runs in streaming mode until Ctrl-C. In a terminal, updated
+rows are redrawn in place. Otherwise, the output is a changelog: +I is an insert, -U
+and +U are the old and new versions of an update, and -D is a delete.
 
-Several queries in one text are answered one after the other.
+A script that contains only CREATE, ALTER and DROP statements changes the persistent
+tables and views of the namespace, which all queries and pipelines can use. In a
+script that also contains a query, CREATE TABLE applies only to that script.
 
-A query whose results are to be kept is a pipeline: weir pipeline apply FILE.sql.`,
+To run a query continuously and store its results, deploy it as a pipeline with weir
+pipeline apply FILE.sql.`,
 		Example: `  weir sql -e "SELECT city, COUNT(*) FROM clicks GROUP BY city"
   weir sql --follow -e "SELECT city, COUNT(*) FROM clicks GROUP BY city"
   weir sql -f report.sql -o json | jq .
@@ -75,9 +76,9 @@ A query whose results are to be kept is a pipeline: weir pipeline apply FILE.sql
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVarP(&statement, "execute", "e", "", "the query")
-	f.StringVarP(&file, "file", "f", "", "a file with it; - for standard input")
-	f.BoolVar(&follow, "follow", false, "go on as records come, until Ctrl-C")
+	f.StringVarP(&statement, "execute", "e", "", "SQL statements to run")
+	f.StringVarP(&file, "file", "f", "", "SQL script to run, or - for standard input")
+	f.BoolVar(&follow, "follow", false, "run in streaming mode until Ctrl-C")
 	outputFlag(cmd, &o, formatTable, formatJSON, formatCSV)
 	return cmd
 }
@@ -85,7 +86,7 @@ A query whose results are to be kept is a pipeline: weir pipeline apply FILE.sql
 func (a *app) sqlText(statement, file string) (string, error) {
 	switch {
 	case statement != "" && file != "":
-		return "", usageError(errors.New("-e and -f are both given"), "leave one out")
+		return "", usageError(errors.New("-e and -f are mutually exclusive"), "specify only one of them")
 	case statement != "":
 		return statement, nil
 	}
@@ -103,7 +104,7 @@ func (a *app) sqlText(statement, file string) (string, error) {
 		return "", fmt.Errorf("read the query: %w", err)
 	}
 	if len(b) > maxSQLBytes {
-		return "", fmt.Errorf("the query has more than %d KiB", maxSQLBytes>>10)
+		return "", fmt.Errorf("the query is larger than %d KiB", maxSQLBytes>>10)
 	}
 	return string(b), nil
 }
@@ -120,7 +121,7 @@ func (a *app) runSQL(cmd *cobra.Command, c *clients, r *weirv1.RunQueryRequest, 
 	working := a.startProgress(func(elapsed time.Duration) string {
 		line := "read " + count(read.Load()) + " records"
 		if n := left.Load(); n > 0 {
-			line += ", " + count(n) + " are left"
+			line += ", " + count(n) + " remaining"
 		}
 		return line + ", " + elapsed.Round(100*time.Millisecond).String()
 	})
@@ -175,7 +176,7 @@ func (p *sqlPrinter) portion(m *weirv1.RunQueryResponse) error {
 		p.app.confirm("%s", note)
 	}
 	if m.GetRefused() > 0 {
-		fmt.Fprintf(p.app.env.Stderr, "%d rows were left out; the first because %s\n", m.GetRefused(), m.GetReason())
+		fmt.Fprintf(p.app.env.Stderr, "skipped %d rows; first error: %s\n", m.GetRefused(), m.GetReason())
 	}
 	if len(m.GetColumns()) > 0 {
 		var heads []string

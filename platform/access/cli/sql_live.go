@@ -143,7 +143,7 @@ func (l *liveTable) draw() {
 		count = "1 row"
 	}
 	if shown < len(l.rows) {
-		count = fmt.Sprintf("%d rows, the first %d of them here", len(l.rows), shown)
+		count = fmt.Sprintf("%d rows, showing the first %d", len(l.rows), shown)
 	}
 	lines := append(strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n"), l.dress.dim(count))
 	var out strings.Builder

@@ -20,12 +20,12 @@ import (
 )
 
 // shellHelp is what \? says.
-const shellHelp = `End a statement by a semicolon. CREATE TABLE and CREATE VIEW last, for everybody in the namespace;
-CREATE TEMPORARY …, CREATE FUNCTION and SET hold until you leave.
-  \d          tables           \d NAME     columns of one
-  \f          functions        \q          leave, as Ctrl-D does
-SET 'execution.runtime-mode' = 'streaming'; and queries go on as records come. Ctrl-C ends one, or drops what you
-have written. Tab completes names and functions; the arrows bring back lines, also of days before.
+const shellHelp = `End each statement with a semicolon. CREATE TABLE and CREATE VIEW are persistent and shared by the namespace.
+CREATE TEMPORARY, CREATE FUNCTION and SET apply only to this session.
+  \d          list tables      \d NAME     describe a table
+  \f          list functions   \q          quit (or Ctrl-D)
+To run queries in streaming mode, use SET 'execution.runtime-mode' = 'streaming';
+Ctrl-C cancels a query or clears the input. Tab completes names. The arrow keys recall the history.
 `
 
 // session is what the statements of a shell leave for those that follow.
@@ -86,7 +86,7 @@ func (a *app) sqlShell(cmd *cobra.Command, c *clients) error {
 		io.Writer
 	}{pressed, out}, "")
 	s.screen.AutoCompleteCallback, s.screen.History = s.complete, openHistory()
-	fmt.Fprintf(out, "SQL over the topics of %s. \\? helps.\n", a.namespace)
+	fmt.Fprintf(out, "Weir SQL shell, namespace %s. Type \\? for help.\n", a.namespace)
 	var statement strings.Builder
 	for {
 		prompt := "weir> "
@@ -199,7 +199,7 @@ func (s *session) forget() bool {
 	s.held, s.kept = nil, ""
 	for _, statement := range held {
 		if _, err := s.look(s.kept + statement + "SHOW TABLES"); connect.CodeOf(err) == connect.CodeInvalidArgument && err != nil {
-			s.app.caution("this holds no longer: "+firstLine(statement), "")
+			s.app.caution("this session statement is no longer valid: "+firstLine(statement), "")
 			continue
 		}
 		s.hold(statement)
@@ -230,7 +230,7 @@ func (s *session) ask(text string, show bool) bool {
 	case err == nil:
 		return true
 	case ctx.Err() != nil:
-		fmt.Fprintln(s.app.env.Stderr, "ended")
+		fmt.Fprintln(s.app.env.Stderr, "canceled")
 	default:
 		f := explain(err)
 		f.print(s.app.env.Stderr, s.app.colours(s.app.env.ErrTerminal))

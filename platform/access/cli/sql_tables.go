@@ -13,7 +13,7 @@ import (
 func (a *app) defineTables(ctx context.Context, c *clients, text string) error {
 	r, err := c.queries.DefineTables(ctx, connect.NewRequest(&weirv1.DefineTablesRequest{Namespace: a.namespace, Sql: text}))
 	if connect.CodeOf(err) == connect.CodePermissionDenied && err != nil {
-		return fail(ExitDenied, fmt.Errorf("define tables: %w", err), "CREATE TEMPORARY TABLE wants no rights: it holds until you leave weir sql, or for the text that it stands in")
+		return fail(ExitDenied, fmt.Errorf("define tables: %w", err), "CREATE TEMPORARY TABLE requires no privileges; the table exists only for the current session or script")
 	}
 	if err != nil {
 		return a.refusedFile("query", []byte(text), fmt.Errorf("define tables: %w", err))

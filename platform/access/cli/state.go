@@ -26,10 +26,20 @@ const (
 )
 
 func (a *app) stateCommand() *cobra.Command {
-	return group("state", "State: what an operator holds for its keys",
-		`Read the keyed state and the timers that a checkpoint or a savepoint holds, or what the
-running tasks hold now (--live). The last checkpoint is at most an interval old while the
-pipeline runs (weir checkpoint list), and a savepoint is made as of now.`,
+	return group("state", "Inspect the keyed state of a pipeline",
+		`Read keyed state and timers from a checkpoint, a savepoint or the running tasks
+(--live). The default is the latest checkpoint, which is at most one checkpoint
+interval old while the pipeline is running. You can read a savepoint even after its
+pipeline is deleted.
+
+  ENTRY     map key, list index, timer name or start of a window pane
+  VALUE     the value as JSON; for GROUP BY and windows, the partial aggregates
+  EXPIRES   when the state's TTL expires; a checkpoint can contain expired values
+
+Bytes, Protobuf values and the state of other built-in operators are shown in base64
+(value_base64 in JSON). So are values that do not match their schema; the reason is in
+the undecoded field. Tables truncate values to 120 characters; use -o json for
+complete values.`,
 		a.stateGet(), a.stateDump())
 }
 
@@ -44,9 +54,9 @@ type stateFlags struct {
 // add adds the flags; live is what --live does.
 func (f *stateFlags) add(a *app, cmd *cobra.Command, live string) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.state, "state", "", "only this state; $timers are the timers")
-	flags.Uint64Var(&f.checkpoint, "checkpoint", 0, "of this checkpoint (default: the last one)")
-	flags.StringVar(&f.savepoint, "savepoint", "", "of this savepoint")
+	flags.StringVar(&f.state, "state", "", "show only this state; use '$timers' for the timers")
+	flags.Uint64Var(&f.checkpoint, "checkpoint", 0, "checkpoint to read (default: the latest)")
+	flags.StringVar(&f.savepoint, "savepoint", "", "savepoint to read")
 	flags.BoolVar(&f.live, "live", false, live)
 	outputFlag(cmd, &f.output, formatTable, formatJSON)
 	if err := cmd.RegisterFlagCompletionFunc("savepoint", a.completeFlag(savepointIDs)); err != nil {
@@ -57,11 +67,11 @@ func (f *stateFlags) add(a *app, cmd *cobra.Command, live string) {
 func (f *stateFlags) check(cmd *cobra.Command, pipeline string) error {
 	switch {
 	case f.live && (f.checkpoint != 0 || f.savepoint != ""):
-		return usageError(errors.New("--live excludes --checkpoint and --savepoint"), "name one of them")
+		return usageError(errors.New("--live cannot be combined with --checkpoint or --savepoint"), "specify only one of them")
 	case cmd.Flags().Changed("checkpoint") && f.checkpoint == 0:
-		return usageError(errors.New("--checkpoint 0: ids begin at 1"), "weir checkpoint list %s shows those that are kept", pipeline)
+		return usageError(errors.New("invalid --checkpoint 0: checkpoint IDs start at 1"), "to list the retained checkpoints, run: weir checkpoint list %s", pipeline)
 	case f.checkpoint != 0 && f.savepoint != "":
-		return usageError(errors.New("--checkpoint and --savepoint exclude each other"), "name one of them")
+		return usageError(errors.New("--checkpoint and --savepoint are mutually exclusive"), "specify only one of them")
 	}
 	return nil
 }
@@ -69,15 +79,18 @@ func (f *stateFlags) check(cmd *cobra.Command, pipeline string) error {
 func (a *app) stateGet() *cobra.Command {
 	var f stateFlags
 	cmd := &cobra.Command{
-		Use: "get PIPELINE OPERATOR KEY", Short: "Show what an operator holds for one key",
-		Long: `Show what an operator holds for one key in the last checkpoint, or in the one that is
-named. KEY is the value of the key column; several columns stand with commas between, or
-as a JSON list, which can also say null. Values whose shape only the module knows are
-shown in base 64. A key without state is exit code 3.
+		Use: "get PIPELINE OPERATOR KEY", Short: "Show the state of one key",
+		Long: `Show an operator's state for one key, from the latest checkpoint by default. The exit
+code is 3 if the key has no state. For the output columns, see weir state --help.
 
-With --live it is what the running task holds now, between two batches. No checkpoint
-has that yet: if the job restarts, it goes on from the last one and may come to other
-values. A task that has no time to answer within 5 seconds is exit code 1.`,
+KEY is the value of the key column. For a composite key, separate the values with
+commas or use a JSON array, such as '["a,b",7]'. A JSON array is required for null and
+for a string that starts with [. Put -- before a key that starts with -.
+
+With --live, the state is read from the running task between two batches. Live state
+is uncommitted: if the job restarts, it resumes from the latest checkpoint and may
+compute different values. --live is not supported for windows. If the task is still
+restoring its state or does not respond within 5 seconds, the exit code is 1.`,
 		Example:           "  weir state get clicks counter ann\n  weir state get clicks counter '[\"ann\",7]' --state total --savepoint s3\n  weir state get clicks counter ann -o json | jq '.entries[0].value'",
 		Args:              names("PIPELINE", "OPERATOR", "KEY"),
 		ValidArgsFunction: a.completeState,
@@ -108,12 +121,12 @@ values. A task that has no time to answer within 5 seconds is exit code 1.`,
 				err = read.printTable(a, "")
 			}
 			if err == nil && read.more {
-				a.confirm("the key has more entries than the %s that one call gives; --state narrows it", count(uint64(len(read.entries))))
+				a.confirm("the output is truncated to %s entries; use --state to narrow it", count(uint64(len(read.entries))))
 			}
 			return err
 		}),
 	}
-	f.add(a, cmd, "what the running task holds now, in place of a checkpoint")
+	f.add(a, cmd, "read the current, uncommitted state instead of a checkpoint")
 	return cmd
 }
 
@@ -123,14 +136,18 @@ func (a *app) stateDump() *cobra.Command {
 		limit uint64
 	)
 	cmd := &cobra.Command{
-		Use: "dump PIPELINE OPERATOR", Short: "Show what an operator holds, key by key",
-		Long: `Show what an operator holds in the last checkpoint, or in the one that is named, in
-order of the keys' hashes: all of it is of one moment, the checkpoint's. With -o json
-each entry is one line, as it comes.
+		Use: "dump PIPELINE OPERATOR", Short: "Show the state of all keys of an operator",
+		Long: `Show an operator's state for all keys, from the latest checkpoint by default. A dump
+of a checkpoint or savepoint is a consistent snapshot, ordered by key hash. With -o
+json, each entry is printed as one line. For the output columns, see weir state
+--help.
 
-With --live it is what the running tasks hold, which no checkpoint has yet. They go on
-meanwhile, so each key is as it was at another moment, and there is no order. A key that
-is there from begin to end is shown once; one that comes or goes may be missing.`,
+With --live, the uncommitted state is read while the tasks keep running, so the dump
+is unordered and is not a consistent snapshot. Each key (or each MiB of a larger key)
+is read at a different time. A key that exists throughout the dump appears once. A key
+that is added or removed during the dump may be missing, and a key that is removed and
+added again may appear twice. For a consistent view of the current state, take a
+savepoint and dump it.`,
 		Example:           "  weir state dump clicks counter\n  weir state dump clicks counter --state total -n 0 -o json | jq -c '[.key,.value]'\n  weir state dump clicks counter --live",
 		Args:              names("PIPELINE", "OPERATOR"),
 		ValidArgsFunction: a.completeState,
@@ -142,8 +159,8 @@ is there from begin to end is shown once; one that comes or goes may be missing.
 				State: f.state, Checkpoint: f.checkpoint, Savepoint: f.savepoint, Limit: limit, Live: f.live}, f.output)
 		}),
 	}
-	f.add(a, cmd, "what the running tasks hold now, in place of a checkpoint")
-	cmd.Flags().Uint64VarP(&limit, "limit", "n", defaultDumped, "stop after so many entries (0: as many as one call gives, 1,000,000)")
+	f.add(a, cmd, "read the current, uncommitted state instead of a checkpoint")
+	cmd.Flags().Uint64VarP(&limit, "limit", "n", defaultDumped, "maximum number of entries (0: the server's limit of 1,000,000)")
 	return cmd
 }
 
@@ -183,7 +200,7 @@ func (a *app) dumpState(ctx context.Context, c *clients, r *weirv1.DumpStateRequ
 		}
 	}
 	if read.more {
-		a.confirm("there are more than these %s entries; -n shows more, weir state get PIPELINE OPERATOR KEY those of one key", count(shown))
+		a.confirm("the output is truncated to %s entries; raise -n, or read one key with: weir state get PIPELINE OPERATOR KEY", count(shown))
 	}
 	return nil
 }
@@ -206,7 +223,7 @@ func (r *stateRead) add(origin *weirv1.StateOrigin, entries []*weirv1.StateEntry
 
 func originText(o *weirv1.StateOrigin) string {
 	if o.GetLive() {
-		return fmt.Sprintf("running tasks of revision %d, at %s; not committed: a restart goes on from checkpoint %d", o.GetRevision(), moment(o.GetTaken()), o.GetCheckpoint())
+		return fmt.Sprintf("running tasks of revision %d at %s; uncommitted: a restart resumes from checkpoint %d", o.GetRevision(), moment(o.GetTaken()), o.GetCheckpoint())
 	}
 	text := fmt.Sprintf("checkpoint %d", o.GetCheckpoint())
 	if o.GetSavepoint() != "" {
@@ -223,7 +240,7 @@ func (r *stateRead) printTable(a *app, keyHead string) error {
 	}
 	fmt.Fprintln(w)
 	if len(r.entries) == 0 {
-		a.confirm("it holds nothing")
+		a.confirm("no state")
 		return r.printMail(a)
 	}
 	heads := []string{"STATE", "ENTRY", "VALUE", "EXPIRES"}
@@ -249,9 +266,9 @@ func (r *stateRead) printMail(a *app) error {
 	if r.address.GetWaiting() == 0 {
 		return nil
 	}
-	text := "one message waits for it:"
+	text := "1 queued message:"
 	if n := r.address.GetWaiting(); n > 1 {
-		text = count(n) + " messages wait for it, the first:"
+		text = count(n) + " queued messages, starting with:"
 	}
 	fmt.Fprintf(a.env.Stdout, "\n%s\n", text)
 	for _, m := range r.address.GetMailbox() {

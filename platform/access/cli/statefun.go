@@ -19,9 +19,9 @@ import (
 const playgroundPartitions = 1
 
 func (a *app) statefunCommand() *cobra.Command {
-	return group("statefun", "StateFun: run an application of Flink StateFun as it is",
-		`Run an application that was written for Flink StateFun: its servers of functions go on as
-they are, and its module.yaml becomes a pipeline.`,
+	return group("statefun", "Run Flink StateFun applications",
+		`Run an application written for Flink Stateful Functions (StateFun). Its remote
+function services run unchanged, and its module.yaml is converted to a pipeline.`,
 		a.statefunApply(), a.statefunConvert())
 }
 
@@ -32,14 +32,15 @@ func (a *app) statefunApply() *cobra.Command {
 		o     outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "apply FILE", Short: "Create or change a pipeline from a module.yaml",
-		Long: `Create or change the pipeline of a StateFun application from its module.yaml: endpoints
-of functions, topics of Kafka and of Weir as ingress and egress, streams of Kinesis as
-ingress, and the kinds of the playground, whose topics are created. What has no
-counterpart is refused by name. weir statefun convert prints the pipeline's file instead.
+		Use: "apply FILE", Short: "Create or update a pipeline from a StateFun module.yaml",
+		Long: `Create or update a pipeline from the module.yaml of a StateFun application. These
+components are supported: function endpoints, Kafka and Weir ingresses and egresses,
+Kinesis ingresses, and the playground ingress and egress, whose topics are created
+automatically. Any other component is rejected with an error that names it. To print
+the pipeline file instead, use weir statefun convert.
 
-A change that would drop state is refused unless --allow-dropped-state is given. The
-state of a function's type stays whatever endpoint the file gives it.`,
+An update that would drop state is rejected unless you pass --allow-dropped-state.
+Changing the endpoint of a function type preserves its state.`,
 		Example: "  weir statefun apply module.yaml\n  weir statefun apply module.yaml --pipeline greeter",
 		Args:    names("FILE"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
@@ -79,8 +80,8 @@ state of a function's type stays whatever endpoint the file gives it.`,
 			return nil
 		}),
 	}
-	cmd.Flags().StringVar(&name, "pipeline", "", "the pipeline's name (default: that of the file's folder)")
-	cmd.Flags().BoolVar(&allow, "allow-dropped-state", false, "go on although the change drops state")
+	cmd.Flags().StringVar(&name, "pipeline", "", "pipeline name (default: the name of the file's directory)")
+	cmd.Flags().BoolVar(&allow, "allow-dropped-state", false, "apply the change even if it drops state")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -88,8 +89,8 @@ state of a function's type stays whatever endpoint the file gives it.`,
 func (a *app) statefunConvert() *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
-		Use: "convert FILE", Short: "Print the pipeline file of a module.yaml",
-		Long:    "Print the pipeline file that weir statefun apply would apply, to go on from there.",
+		Use: "convert FILE", Short: "Convert a StateFun module.yaml to a pipeline file",
+		Long:    "Print the pipeline file that weir statefun apply would apply, so that you can edit it.",
 		Example: "  weir statefun convert module.yaml --pipeline greeter > pipeline.yaml",
 		Args:    names("FILE"),
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -101,7 +102,7 @@ func (a *app) statefunConvert() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&name, "pipeline", "", "the pipeline's name (default: that of the file's folder)")
+	cmd.Flags().StringVar(&name, "pipeline", "", "pipeline name (default: the name of the file's directory)")
 	return cmd
 }
 
@@ -114,10 +115,10 @@ func (a *app) convertModule(path, name string) (*statefunfile.Converted, error) 
 	if name == "" {
 		absolute, err := filepath.Abs(path)
 		if err != nil || path == "-" {
-			return nil, usageError(errors.New("the pipeline has no name"), "give it one: --pipeline NAME")
+			return nil, usageError(errors.New("a pipeline name is required"), "specify one with --pipeline NAME")
 		}
 		if name = filepath.Base(filepath.Dir(absolute)); !pipelinefile.ValidName(name) {
-			return nil, usageError(fmt.Errorf("the folder's name %q is none for a pipeline", name), "give it one: --pipeline NAME")
+			return nil, usageError(fmt.Errorf("directory name %q is not a valid pipeline name", name), "specify one with --pipeline NAME")
 		}
 	}
 	converted, problems := statefunfile.Convert(text, name)
@@ -143,7 +144,7 @@ func (a *app) playgroundTopic(ctx context.Context, c *clients, topic string) err
 		return fmt.Errorf("create topic %s: %w", topic, err)
 	}
 	if err == nil {
-		a.confirm("created topic %s: a single partition, which keeps records in order", topic)
+		a.confirm("created topic %s with one partition to preserve record order", topic)
 	}
 	return nil
 }

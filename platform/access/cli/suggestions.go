@@ -32,7 +32,7 @@ var others = map[string]map[string]string{
 		"resume": "pipeline resume NAME", "stop": "pipeline stop NAME", "delete": "pipeline delete NAME", "logs": "pipeline logs NAME", "rescale": "pipeline rescale NAME --parallelism N", "rollback": "pipeline rollback NAME",
 		"consume": "topic read NAME --from start", "read": "topic read NAME --from start", "subscribe": "topic read NAME",
 		"produce": "topic publish NAME --file FILE", "publish": "topic publish NAME --file FILE", "send": "topic publish NAME --file FILE",
-		"push": "module push FILE.wasm", "build": "test, which builds what has changed", "serve": "server --data-dir DIR", "call": "function call ADDRESS --json VALUE", "query": "sql",
+		"push": "module push FILE.wasm", "build": "test, which rebuilds changed modules", "serve": "server --data-dir DIR", "call": "function call ADDRESS --json VALUE", "query": "sql",
 	},
 }
 
@@ -76,7 +76,7 @@ func subcommand(of *cobra.Command, name string) string {
 // plainFile is the hint for -f before a file that is an argument here.
 func plainFile(cmd *cobra.Command, err error) string {
 	if strings.HasSuffix(cmd.Use, " FILE") && (strings.Contains(err.Error(), "'f' in -f") || strings.Contains(err.Error(), "unknown flag: --file")) {
-		return "the file stands alone: " + cmd.CommandPath() + " FILE"
+		return "pass the file as an argument: " + cmd.CommandPath() + " FILE"
 	}
 	return ""
 }

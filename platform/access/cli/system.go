@@ -13,9 +13,10 @@ import (
 func (a *app) doctorCommand() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "doctor", Short: "Check what pipelines rely on and say what to do about each finding",
-		Long: `Check what pipelines rely on: disks, the log's durability, limits, clocks. Each
-finding comes with what to do. The exit code is 1 if one of them is an error.`,
+		Use: "doctor", Short: "Check the health of the cluster",
+		Long: `Check disks, clocks, the catalog, NATS, durability settings, limits, topics and
+pipelines, and verify the latest checkpoints. Each finding includes a suggested fix.
+The exit code is 1 if any finding is an error.`,
 		Example: "  weir doctor\n  weir doctor -o json | jq '.[] | select(.severity == \"error\")'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -72,8 +73,8 @@ func (a *app) versionCommand() *cobra.Command {
 		client bool
 	)
 	cmd := &cobra.Command{
-		Use: "version", Short: "Show the versions of this program and of the server",
-		Long:    "Show the versions of this program and of the server; only the first if no server\nanswers, which is no error.",
+		Use: "version", Short: "Show the client and server versions",
+		Long:    "Show the client and server versions. If the server is unreachable, the command shows\nonly the client version and still succeeds.",
 		Example: "  weir version\n  weir version --client\n  weir version -o json",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -109,7 +110,7 @@ func (a *app) versionCommand() *cobra.Command {
 				"cluster", server.GetClusterId())
 		}),
 	}
-	cmd.Flags().BoolVar(&client, "client", false, "do not ask the server")
+	cmd.Flags().BoolVar(&client, "client", false, "show only the client version, without contacting the server")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }

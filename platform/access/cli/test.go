@@ -30,26 +30,29 @@ func (a *app) testCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "test [DIR]",
-		Short: "Compare a project's output with what is expected, through the real module under virtual time",
-		Long: `Run a project's pipeline through its real module, under virtual time, over each case
-in DIR/testdata, and compare what comes out with what is expected.
+		Short: "Test a project's pipeline against golden files",
+		Long: `Run the project's pipeline on each test case in DIR/testdata and compare its output
+with the expected output. The pipeline runs in this process with the real module and a
+virtual clock. The exit code is 4 if any case fails.
 
-A case is a folder with input.jsonl (.gz is fine) and expected.jsonl. With several
-sources, a line of input.jsonl names its own in "@input", or each source has a file
-input.SOURCE.jsonl; the files are then read one after the other. Rows for a source of
-CSV may stand in input.csv or input.SOURCE.csv, below the names of their fields. A line
-{"@watermark":"2026-01-05T10:00:00Z"} moves event time, one with "@clock" processing
-time. A line with "@send" or "@call" and an address is a message to a stateful function;
-what functions send for later comes in its time, until nothing is left.
+A test case is a directory that contains input.jsonl (optionally gzipped) and
+expected.jsonl. If the pipeline has several sources, either name the source in the
+"@input" field of each line, or use one input.SOURCE.jsonl file per source; these
+files are read one after another. For a CSV source, you can use input.csv or
+input.SOURCE.csv with a header row.
 
-A line of expected.jsonl names its output or sink in "@output", if it is not the
-first; dead letters come out of "dead_letters". Lines are compared as JSON, without
-regard to order, because only the order within a key is fixed.
+An input line such as {"@watermark":"2026-01-05T10:00:00Z"} advances event time, and
+"@clock" advances processing time. A line with "@send" or "@call" and an address is a
+message to a stateful function. Delayed messages are delivered in virtual time until
+none remain.
 
-A module whose source has changed since it was built is built first, as weir dev does;
---no-build takes it as it is.
+In expected.jsonl, the "@output" field names the output or sink of a line; the default
+is the first output. Dead letters use the output "dead_letters". Lines are compared as
+JSON in any order, because order is guaranteed only within a key.
 
-The exit code is 4 if a case differs. --update writes expected.jsonl anew.`,
+If a module's source has changed, the module is rebuilt first with the project's build
+tool (such as build.sh, go build or make), or with the command last passed to weir dev
+--build. Changes are detected by content, not by modification time.`,
 		Example: `  weir test
   weir test ./alert --run late
   weir test --update`,
@@ -60,7 +63,7 @@ The exit code is 4 if a case differs. --update writes expected.jsonl anew.`,
 			}
 			only, err := regexp.Compile(pattern)
 			if err != nil {
-				return usageError(fmt.Errorf("--run %q: %w", pattern, err), "it is a regular expression on names of cases")
+				return usageError(fmt.Errorf("--run %q: %w", pattern, err), "--run takes a regular expression that is matched against case names")
 			}
 			dir, err := projectDir(args, pipeline)
 			if err != nil {
@@ -82,10 +85,10 @@ The exit code is 4 if a case differs. --update writes expected.jsonl anew.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&pattern, "run", "", "only the cases whose name matches this regular expression")
+	f.StringVar(&pattern, "run", "", "run only the cases whose name matches this regular expression")
 	f.StringVar(&pipeline, "pipeline", "", "pipeline file (default: DIR/"+pipelineFile+" or DIR/"+pipelineQuery+")")
-	f.BoolVar(&asIs, "no-build", false, "take modules as they are")
-	f.BoolVar(&update, "update", false, "write what came out as what is expected")
+	f.BoolVar(&asIs, "no-build", false, "do not rebuild modules")
+	f.BoolVar(&update, "update", false, "overwrite expected.jsonl with the actual output")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -101,7 +104,7 @@ func findCases(dir string, only *regexp.Regexp) ([]testCase, error) {
 	root := filepath.Join(dir, casesFolder)
 	entries, err := os.ReadDir(root)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fail(ExitNotFound, fmt.Errorf("find test cases: %w", err), "a case is a folder in testdata with input.jsonl and expected.jsonl; weir init writes a project that has one")
+		return nil, fail(ExitNotFound, fmt.Errorf("find test cases: %w", err), "a test case is a directory in testdata that contains input.jsonl and expected.jsonl; weir init creates an example")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("find test cases: %w", err)
@@ -128,7 +131,7 @@ func findCases(dir string, only *regexp.Regexp) ([]testCase, error) {
 			}
 			source = strings.TrimSuffix(source, ".")
 			if other := c.inputs[source]; other != "" {
-				return nil, fail(ExitRefused, fmt.Errorf("case %s has the same input in %s and %s", c.name, filepath.Base(other), f.Name()), "keep one of them")
+				return nil, fail(ExitRefused, fmt.Errorf("case %s has two files for the same input: %s and %s", c.name, filepath.Base(other), f.Name()), "remove one of them")
 			}
 			c.inputs[source] = filepath.Join(c.dir, f.Name())
 		}
@@ -137,7 +140,7 @@ func findCases(dir string, only *regexp.Regexp) ([]testCase, error) {
 		}
 	}
 	if len(cases) == 0 {
-		return nil, fail(ExitNotFound, fmt.Errorf("no test cases in %s", root), "a case is a folder with %s and %s", inputFile, expectedFile)
+		return nil, fail(ExitNotFound, fmt.Errorf("no test cases in %s", root), "a test case is a directory that contains %s and %s", inputFile, expectedFile)
 	}
 	return cases, nil
 }
@@ -199,7 +202,7 @@ func (a *app) runCases(cmd *cobra.Command, dir, pipeline string, cases []testCas
 	if o != formatJSON {
 		hint := ""
 		if other > 0 {
-			hint = "; if the new output is right: weir test --update"
+			hint = "; to accept the new output, run: weir test --update"
 		}
 		a.confirm("%d of %d cases failed%s", bad, len(cases), hint)
 	}

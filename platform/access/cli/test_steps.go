@@ -78,7 +78,7 @@ func (s *TestStep) directive(line []byte) error {
 	}
 	if raw, ok := fields[inputField]; ok {
 		if err := json.Unmarshal(raw, &s.Source); err != nil {
-			return fmt.Errorf("%s is no text", inputField)
+			return fmt.Errorf("%s must be a string", inputField)
 		}
 	}
 	for name, to := range map[string]*time.Time{watermarkField: &s.Watermark, clockField: &s.Clock, endField: &s.End} {
@@ -87,7 +87,7 @@ func (s *TestStep) directive(line []byte) error {
 			continue
 		}
 		if err := json.Unmarshal(raw, to); err != nil || to.IsZero() || len(fields) > 1 {
-			return fmt.Errorf("want {%q: an RFC 3339 time} and nothing else", name)
+			return fmt.Errorf("expected an object with the single field %q, set to an RFC 3339 time", name)
 		}
 	}
 	return nil

@@ -17,7 +17,7 @@ func (a *app) readText(path string, limit int64) ([]byte, error) {
 	}
 	data = asUTF8(data)
 	if !utf8.Valid(data) {
-		return nil, fail(ExitRefused, fmt.Errorf("%s is no text in UTF-8", path), "save it with the encoding UTF-8")
+		return nil, fail(ExitRefused, fmt.Errorf("%s is not valid UTF-8", path), "save the file with UTF-8 encoding")
 	}
 	return data, nil
 }

@@ -13,16 +13,16 @@ import (
 var roles = []string{"admin", "deploy", "read", "worker"}
 
 func (a *app) tokenCommand() *cobra.Command {
-	return group("token", "Tokens: who may call",
-		`A server that is started with --auth on wants a token with every call. A token has a
-role, for one namespace or for all, and perhaps a time after which it is no good:
+	return group("token", "Manage API tokens",
+		`A server started with --auth on requires a token for every call. A token has a role,
+applies to one namespace or to all, and can have an expiration time.
 
-  read    looks at everything: lists, status, logs, records of topics
-  deploy  what read may, and topics, modules, pipelines, publishing
-  admin   what deploy may, and namespaces and tokens
-  worker  joins a cluster as a worker, and nothing else
+  read    view everything: lists, status, logs and the records of topics
+  deploy  read, plus manage topics, modules and pipelines, and publish records
+  admin   deploy, plus manage namespaces and tokens
+  worker  only join the cluster as a worker
 
-Commands take it from --token or WEIR_TOKEN.`,
+Pass a token to other commands with --token or WEIR_TOKEN.`,
 		a.tokenCreate(), a.tokenList(), a.tokenRevoke())
 }
 
@@ -30,18 +30,20 @@ func (a *app) tokenCreate() *cobra.Command {
 	var role, label string
 	var ttl time.Duration
 	cmd := &cobra.Command{
-		Use: "create --role ROLE", Short: "Make a token; it is shown this once",
-		Long: `Make a token and print it to standard output. It is shown this once: the server keeps
-only a hash of it. It is good in the namespace that --namespace or WEIR_NAMESPACE names,
-in all of them without.`,
+		Use: "create --role ROLE", Short: "Create a token",
+		Long: `Create a token and print it to standard output. The token is shown only once, because
+the server stores only its hash.
+
+If --namespace or WEIR_NAMESPACE is set, the token is limited to that namespace.
+Otherwise, it is valid in all namespaces.`,
 		Example: "  weir token create --role read --namespace team-a --ttl 720h\n  weir token create --role deploy --label ci > ci.token\n  weir token create --role worker",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
 			if role == "" {
-				return usageError(fmt.Errorf("--role is missing"), "choose admin, deploy, read or worker; weir token --help says what each may")
+				return usageError(fmt.Errorf("--role is required"), "use admin, deploy, read or worker; for their permissions, see: weir token --help")
 			}
 			if ttl < 0 {
-				return usageError(fmt.Errorf("--ttl %s is below zero", ttl), "write it like --ttl 720h, or leave it out for a token that does not expire")
+				return usageError(fmt.Errorf("--ttl must not be negative, got %s", ttl), "use a duration such as --ttl 720h, or omit the flag for a token that never expires")
 			}
 			r, err := c.tokens.CreateToken(cmd.Context(), connect.NewRequest(&weirv1.CreateTokenRequest{
 				Role: role, Namespace: a.namespaceGiven(cmd), TtlMs: ttl.Milliseconds(), Label: label,
@@ -51,13 +53,13 @@ in all of them without.`,
 			}
 			fmt.Fprintln(a.env.Stdout, r.Msg.GetBearer())
 			t := r.Msg.GetToken()
-			a.confirm("created token %s: %s, %s, %s; it is not shown again", t.GetId(), t.GetRole(), reach(t), goodUntil(t))
+			a.confirm("created token %s: %s, %s, %s; it will not be shown again", t.GetId(), t.GetRole(), reach(t), goodUntil(t))
 			return nil
 		}),
 	}
-	cmd.Flags().StringVar(&role, "role", "", "admin, deploy, read or worker")
-	cmd.Flags().DurationVar(&ttl, "ttl", 0, "how long it is good, like 720h (default: for ever)")
-	cmd.Flags().StringVar(&label, "label", "", "what it is for, shown in the list")
+	cmd.Flags().StringVar(&role, "role", "", "role of the token: admin, deploy, read or worker (required)")
+	cmd.Flags().DurationVar(&ttl, "ttl", 0, "lifetime of the token, such as 720h (default: never expires)")
+	cmd.Flags().StringVar(&label, "label", "", "description, shown by weir token list")
 	must(cmd.RegisterFlagCompletionFunc("role", cobra.FixedCompletions(roles, cobra.ShellCompDirectiveNoFileComp)))
 	return cmd
 }
@@ -79,7 +81,7 @@ func reach(t *weirv1.Token) string {
 
 func goodUntil(t *weirv1.Token) string {
 	if t.GetExpires() == nil {
-		return "for ever"
+		return "never expires"
 	}
 	return "until " + moment(t.GetExpires())
 }
@@ -88,8 +90,8 @@ func (a *app) tokenList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List tokens",
-		Long: `List tokens by id, without their secrets. Those that are revoked or expired stay in
-the list for a while.`,
+		Long: `List the IDs, roles and labels of tokens. The tokens themselves are never shown.
+Revoked and expired tokens remain in the list for a limited time.`,
 		Example: "  weir token list\n  weir token list -o json | jq -r '.[].id'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -113,9 +115,10 @@ the list for a while.`,
 
 func (a *app) tokenRevoke() *cobra.Command {
 	return &cobra.Command{
-		Use: "revoke ID", Short: "Take a token back",
-		Long: `Take a token back, by its id, which stands between the underscores of the token. Calls
-with it are refused from now on, and streams end with their next message.`,
+		Use: "revoke ID", Short: "Revoke a token",
+		Long: `Revoke a token by its ID, which is the part of the token between the two underscores.
+New calls with the token are rejected immediately, and open streams are closed at
+their next message.`,
 		Example: "  weir token revoke k3v7q2mfxa",
 		Args:    names("ID"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {

@@ -13,9 +13,9 @@ import (
 )
 
 func (a *app) topicCommand() *cobra.Command {
-	return group("topic", "Topics: named, partitioned logs",
-		`A topic is a named log in partitions. Records with the same key go to the same
-partition and stay in order.`,
+	return group("topic", "Manage topics, and publish and read records",
+		`A topic is a named, partitioned log of records. Records with the same key go to the
+same partition, where their order is preserved.`,
 		a.topicCreate(), a.topicPublish(), a.topicRead(), a.topicList(), a.topicInfo(), a.topicSet(), a.topicDelete())
 }
 
@@ -32,12 +32,14 @@ func (a *app) topicCreate() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a topic",
-		Long: `Create a topic.
+		Long: `Create a topic. The number of partitions cannot be changed later.
 
-The layout says how records stand in the log. "frames" packs many records into
-one message, which costs far less CPU a record; Weir's own clients read and write
-them. "records" puts one record into a message, for readers that are plain NATS
-clients. Plain NATS clients can publish to either.`,
+The layout determines how records are stored in NATS. "frames" packs many records into
+each message, which uses far less CPU per record, but only Weir clients can read it.
+"records" stores one record per message, so that any NATS client can read it.
+
+NATS clients can publish to either layout. A message that is resent with the same
+Nats-Msg-Id within two minutes is stored only once.`,
 		Example: `  weir topic create flights --partitions 8
   weir topic create alerts --partitions 4 --layout records --max-age 168h`,
 		Args: names("NAME"),
@@ -47,17 +49,17 @@ clients. Plain NATS clients can publish to either.`,
 				return err
 			}
 			if maxAge < 0 {
-				return usageError(fmt.Errorf("--max-age %s is negative", maxAge), "leave it out to keep records for ever")
+				return usageError(fmt.Errorf("--max-age must not be negative, got %s", maxAge), "omit the flag to retain records indefinitely")
 			}
 			if partitions == 0 {
-				return usageError(errors.New("--partitions 0"), "choose 1 to 256, or leave it out for 8")
+				return usageError(errors.New("invalid --partitions 0"), "use a value from 1 to 256; the default is 8")
 			}
 			r, err := c.topics.CreateTopic(cmd.Context(), connect.NewRequest(&weirv1.CreateTopicRequest{
 				Namespace: a.namespace, Name: args[0], Partitions: partitions, Layout: l,
 				MaxAgeMs: uint64(maxAge.Milliseconds()), MaxBytes: maxBytes, Replicas: replicas,
 			}))
 			if ifMissing && connect.CodeOf(err) == connect.CodeAlreadyExists {
-				a.confirm("topic %s exists already", args[0])
+				a.confirm("topic %s already exists", args[0])
 				return nil
 			}
 			if err != nil {
@@ -72,12 +74,12 @@ clients. Plain NATS clients can publish to either.`,
 		}),
 	}
 	f := cmd.Flags()
-	f.Uint32Var(&partitions, "partitions", 8, "number of partitions, 1 to 256; fixed for ever")
-	f.StringVar(&layout, "layout", layout, "frames (many records a message) or records (one)")
-	f.DurationVar(&maxAge, "max-age", 0, "drop records older than this (0: keep for ever)")
-	f.Var((*sizeFlag)(&maxBytes), "max-bytes", "drop the oldest records beyond this size, like 10GiB (0: no limit)")
-	f.Uint32Var(&replicas, "replicas", 0, "servers of the log that keep it, 1 to 5 (0: three if there are as many)")
-	f.BoolVar(&ifMissing, "if-missing", false, "succeed if the topic exists already")
+	f.Uint32Var(&partitions, "partitions", 8, "number of partitions, 1 to 256; cannot be changed later")
+	f.StringVar(&layout, "layout", layout, "storage layout: frames (many records per message) or records (one per message)")
+	f.DurationVar(&maxAge, "max-age", 0, "delete records older than this (0: no limit)")
+	f.Var((*sizeFlag)(&maxBytes), "max-bytes", "delete the oldest records when the topic exceeds this size, such as 10GiB (0: no limit)")
+	f.Uint32Var(&replicas, "replicas", 0, "replication factor in NATS, 1 to 5 (0: 3 if there are at least three NATS servers, otherwise 1)")
+	f.BoolVar(&ifMissing, "if-not-exists", false, "succeed if the topic already exists")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -89,7 +91,7 @@ func parseLayout(s string) (weirv1.Layout, error) {
 	case "records":
 		return weirv1.Layout_LAYOUT_RECORDS, nil
 	}
-	return 0, usageError(fmt.Errorf("unknown layout %q", s), "write --layout frames or --layout records")
+	return 0, usageError(fmt.Errorf("unknown layout %q", s), "use --layout frames or --layout records")
 }
 
 func layoutWord(l weirv1.Layout) string { return enumWord(l.Descriptor(), l.Number()) }
@@ -98,7 +100,7 @@ func (a *app) topicList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
 		Use: "list", Aliases: []string{"ls"}, Short: "List topics",
-		Long:    "List the topics of the namespace, with their layout and how long records are kept.",
+		Long:    "List the topics in the namespace, with their partitions, layout and retention.",
 		Example: "  weir topic list\n  weir topic list -o json | jq -r '.[].name'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -113,7 +115,7 @@ func (a *app) topicList() *cobra.Command {
 				a.confirm("no topics in namespace %s; create one with: weir topic create NAME", a.namespace)
 				return nil
 			}
-			t := newTable("NAME", ">PARTITIONS", "LAYOUT", "KEPT", "CREATED")
+			t := newTable("NAME", ">PARTITIONS", "LAYOUT", "RETENTION", "CREATED")
 			for _, p := range r.Msg.GetTopics() {
 				t.row(p.GetName(), fmt.Sprint(p.GetPartitions()), layoutWord(p.GetLayout()), kept(p), moment(p.GetCreated()))
 			}
@@ -126,7 +128,7 @@ func (a *app) topicList() *cobra.Command {
 
 func sequences(m *weirv1.GetTopicResponse) string {
 	if m.GetMessages() == 0 {
-		return fmt.Sprintf("none, the last was %d", m.GetLastSequence())
+		return fmt.Sprintf("none (last sequence: %d)", m.GetLastSequence())
 	}
 	return fmt.Sprintf("%d to %d", m.GetFirstSequence(), m.GetLastSequence())
 }
@@ -141,7 +143,7 @@ func kept(t *weirv1.Topic) string {
 		limits = append(limits, size(n))
 	}
 	if limits == nil {
-		return "for ever"
+		return "unlimited"
 	}
 	return strings.Join(limits, ", ")
 }
@@ -157,9 +159,10 @@ func replicasOf(m *weirv1.GetTopicResponse) string {
 func (a *app) topicInfo() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "info NAME", Short: "Show a topic, what it holds and who uses it",
-		Long: `Show a topic: partitions, sizes, which pipelines read and write it, and a line
-for the nats program that publishes to it.`,
+		Use: "info NAME", Short: "Show the details of a topic",
+		Long: `Show a topic's partitions, size and retention, and the pipelines that read and write
+it. If the server was started with --nats-listen or --nats, the output also includes a
+command that publishes to the topic with the NATS CLI.`,
 		Example:           "  weir topic info flights\n  weir topic info flights -o json",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(topicNames),
@@ -176,7 +179,7 @@ for the nats program that publishes to it.`,
 				"name", t.GetName(),
 				"layout", layoutWord(t.GetLayout()),
 				"partitions", fmt.Sprint(t.GetPartitions()),
-				"kept", kept(t),
+				"retention", kept(t),
 				"replicas", replicasOf(m),
 				"messages", count(m.GetMessages()),
 				"size", size(m.GetBytes()),
@@ -185,7 +188,7 @@ for the nats program that publishes to it.`,
 				"created", moment(t.GetCreated()),
 				"read by", strings.Join(m.GetReadBy(), ", "),
 				"written by", strings.Join(m.GetWrittenBy(), ", "),
-				"publish by", orDefault(m.GetPublishExample(), "weir topic publish "+t.GetName()+"; the nats program needs a server with --nats-listen ADDRESS"),
+				"publish with", orDefault(m.GetPublishExample(), "weir topic publish "+t.GetName()+"; to use the NATS CLI, start the server with --nats-listen ADDRESS"),
 			)
 			if err != nil || len(m.GetPartitions()) == 0 {
 				return err
@@ -208,9 +211,9 @@ func (a *app) topicSet() *cobra.Command {
 		maxBytes uint64
 	)
 	cmd := &cobra.Command{
-		Use: "set NAME", Aliases: []string{"update", "alter"}, Short: "Change how long a topic keeps its records",
-		Long: `Change how long a topic keeps its records. What is too old or too much by then is
-dropped at once, for good, also if a pipeline has not read it yet.`,
+		Use: "set NAME", Aliases: []string{"update", "alter"}, Short: "Change the retention of a topic",
+		Long: `Change the retention of a topic. Records beyond the new limits are deleted immediately
+and permanently, even if a pipeline has not read them yet.`,
 		Example:           "  weir topic set flights --max-age 168h\n  weir topic set flights --max-age 0 --max-bytes 10GiB",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(topicNames),
@@ -218,7 +221,7 @@ dropped at once, for good, also if a pipeline has not read it yet.`,
 			r := &weirv1.UpdateTopicRequest{Namespace: a.namespace, Name: args[0]}
 			if cmd.Flags().Changed("max-age") {
 				if maxAge < 0 {
-					return usageError(fmt.Errorf("--max-age %s is negative", maxAge), "write 0 to keep records for ever")
+					return usageError(fmt.Errorf("--max-age must not be negative, got %s", maxAge), "use 0 to retain records indefinitely")
 				}
 				ms := uint64(maxAge.Milliseconds())
 				r.MaxAgeMs = &ms
@@ -227,26 +230,27 @@ dropped at once, for good, also if a pipeline has not read it yet.`,
 				r.MaxBytes = &maxBytes
 			}
 			if r.MaxAgeMs == nil && r.MaxBytes == nil {
-				return usageError(errors.New("nothing to change"), "name --max-age, --max-bytes or both")
+				return usageError(errors.New("nothing to change"), "specify --max-age, --max-bytes or both")
 			}
 			answer, err := c.topics.UpdateTopic(cmd.Context(), connect.NewRequest(r))
 			if err != nil {
 				return fmt.Errorf("set topic %q: %w", args[0], err)
 			}
-			a.confirm("topic %s keeps its records: %s", args[0], kept(answer.Msg.GetTopic()))
+			a.confirm("retention of topic %s: %s", args[0], kept(answer.Msg.GetTopic()))
 			return nil
 		}),
 	}
 	f := cmd.Flags()
-	f.DurationVar(&maxAge, "max-age", 0, "drop records older than this (0: keep for ever)")
-	f.Var((*sizeFlag)(&maxBytes), "max-bytes", "drop the oldest records beyond this size, like 10GiB (0: no limit)")
+	f.DurationVar(&maxAge, "max-age", 0, "delete records older than this (0: no limit)")
+	f.Var((*sizeFlag)(&maxBytes), "max-bytes", "delete the oldest records when the topic exceeds this size, such as 10GiB (0: no limit)")
 	return cmd
 }
 
 func (a *app) topicDelete() *cobra.Command {
 	return &cobra.Command{
 		Use: "delete NAME", Aliases: []string{"rm"}, Short: "Delete a topic and all its records",
-		Long:              "Delete a topic and all its records. A topic that a running pipeline uses is\nrefused; one that is stopped fails when it is resumed, as its records are gone.",
+		Long: "Delete a topic and all its records. You cannot delete a topic that a running pipeline\n" +
+			"uses. A stopped pipeline that uses the topic fails when it is resumed.",
 		Example:           "  weir topic delete flights",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(topicNames),

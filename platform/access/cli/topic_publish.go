@@ -34,28 +34,28 @@ func (a *app) topicPublish() *cobra.Command {
 	p := &publishing{}
 	cmd := &cobra.Command{
 		Use:   "publish NAME [--file FILE]",
-		Short: "Publish the records of a file or of standard input",
-		Long: `Publish records to a topic: one a line, of a file or of standard input, which is a
-pipe or --file -. Compressed input (.gz) is decompressed.
+		Short: "Publish records from a file or standard input",
+		Long: `Publish records from a file, or from standard input (a pipe, or --file -). Compressed
+input is decompressed automatically.
 
-  --format json   each line is JSON, or the file is one list; --key FIELD takes the
-                  record's key from a field
-  --format csv    the first row names the fields and is not published: it goes with
-                  each record in the header Csv-Header, by which pipelines find their
-                  columns; --key FIELD names a column
-  --format raw    each line is text; --key-separator splits key and value
+  --format json   one JSON value per line, or a single JSON array; --key FIELD
+                  selects the key field
+  --format csv    the first row names the columns and is sent with each record in
+                  the Csv-Header header; --key FIELD selects the key column
+  --format raw    one record per line, unparsed; --key-separator splits each line
+                  into key and value
 
-Containers of Avro and files of Parquet are known by their content; their rows are
-published as JSON.
+The default format is csv for .csv and .tsv files, and json otherwise. Avro container
+files and Parquet files are detected by their content, and their rows are published as
+JSON.
 
-Without --format, files ending in .csv or .tsv are csv, all else json. Records with the
-same key go to the same partition and stay in the order of the file; without a key they
-are spread.
+Records with the same key go to the same partition in file order. Records without a
+key are distributed across the partitions.
 
-Each record is published once. A request that could not reach the server is tried
-again, because nothing of it was sent; one whose answer was lost is not, because it
-may be stored. The command then says up to which line everything is stored, so that
---skip can go on from there.`,
+No record is published twice. A request is retried only if it could not reach the
+server. If a response is lost, the records may or may not be stored, so the command
+stops and reports the last line that is known to be stored. Use --skip to continue
+from there.`,
 		Example: `  weir topic publish flights --file flights.jsonl.gz --key origin
   tail -f events.log | weir topic publish events --format raw
   weir topic publish load --file load.jsonl --key id --rate 20000`,
@@ -73,16 +73,16 @@ may be stored. The command then says up to which line everything is stored, so t
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVarP(&p.file, "file", "f", "", "file of records, or - for standard input")
-	f.StringVar(&p.format, "format", "", "json, csv or raw (default: by the file's name)")
-	f.StringVar(&p.keyField, "key", "", "field whose text is the record's key (json, csv)")
-	f.StringVar(&p.delimiter, "delimiter", "", "what separates the fields of csv (default: what the header shows)")
-	f.StringVar(&p.header, "header", "yes", "whether the first row of csv names the fields: yes or no")
-	f.StringVar(&p.encoding, "encoding", "", "encoding of a file that is not in UTF-8, such as windows-1252")
-	f.StringVar(&p.separator, "key-separator", "", "what stands between key and value (raw)")
-	f.Float64Var(&p.rate, "rate", 0, "at most so many records a second (0: as fast as it goes)")
-	f.Uint64Var(&p.skip, "skip", 0, "leave out the lines up to this number")
-	f.StringVar(&p.codec, "codec", "s2", "compression of frames: none, s2 or zstd")
+	f.StringVarP(&p.file, "file", "f", "", "input file, or - for standard input")
+	f.StringVar(&p.format, "format", "", "input format: json, csv or raw (default: based on the file extension)")
+	f.StringVar(&p.keyField, "key", "", "field to use as the record key (json and csv)")
+	f.StringVar(&p.delimiter, "delimiter", "", "CSV field delimiter (default: detected from the header)")
+	f.StringVar(&p.header, "header", "yes", "whether the CSV input has a header row: yes or no")
+	f.StringVar(&p.encoding, "encoding", "", "character encoding of the input, such as windows-1252 (default: UTF-8)")
+	f.StringVar(&p.separator, "key-separator", "", "separator between key and value (raw)")
+	f.Float64Var(&p.rate, "rate", 0, "maximum records per second (0: no limit)")
+	f.Uint64Var(&p.skip, "skip", 0, "skip this many lines of the input")
+	f.StringVar(&p.codec, "codec", "s2", "compression codec for frames: none, s2 or zstd")
 	outputFlag(cmd, &p.o, formatTable, formatJSON)
 	return cmd
 }
@@ -99,7 +99,7 @@ func piped(in io.Reader) bool {
 
 func (p *publishing) check() error {
 	if p.file == "" {
-		return usageError(errors.New("--file is missing"), "name a file, or - for standard input")
+		return usageError(errors.New("--file is required"), "specify a file, or - for standard input")
 	}
 	if p.format == "" {
 		p.format = "json"
@@ -112,19 +112,19 @@ func (p *publishing) check() error {
 	}
 	switch {
 	case p.format != "json" && p.format != "csv" && p.format != "raw":
-		return usageError(fmt.Errorf("unknown format %q", p.format), "write --format json, csv or raw")
+		return usageError(fmt.Errorf("unknown format %q", p.format), "use --format json, csv or raw")
 	case p.format == "raw" && p.keyField != "":
-		return usageError(errors.New("--key names a field, and raw lines have none"), "split key and value by --key-separator")
+		return usageError(errors.New("--key cannot be used with --format raw"), "use --key-separator to split each line into key and value")
 	case p.format != "raw" && p.separator != "":
-		return usageError(errors.New("--key-separator is for raw lines"), "name the key's field by --key")
+		return usageError(errors.New("--key-separator requires --format raw"), "use --key to select the key field")
 	case p.header != "yes" && p.header != "no":
-		return usageError(fmt.Errorf("--header %q", p.header), "write yes or no")
+		return usageError(fmt.Errorf("invalid value %q for --header", p.header), "use yes or no")
 	case p.header == "no" && p.keyField != "":
-		return usageError(errors.New("--key names a field, and without a header none has a name"), "put the names above the rows")
+		return usageError(errors.New("--key cannot be used with --header no"), "add a header row with the column names")
 	case p.format != "csv" && p.delimiter != "":
-		return usageError(errors.New("--delimiter is for csv"), "set --format csv")
+		return usageError(errors.New("--delimiter requires CSV input"), "add --format csv")
 	case p.rate < 0:
-		return usageError(errors.New("--rate is negative"), "leave it out to go as fast as it goes")
+		return usageError(errors.New("--rate must not be negative"), "omit the flag to publish without a rate limit")
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (a *app) publish(ctx context.Context, c *clients, p *publishing) error {
 	if err != nil {
 		err = fmt.Errorf("publish to topic %q: %w", p.topic, err)
 		if connect.CodeOf(err) == connect.CodeNotFound {
-			return fail(ExitNotFound, fmt.Errorf("there is no topic %q in namespace %s", p.topic, a.namespace), "create it with: weir topic create %s", p.topic)
+			return fail(ExitNotFound, fmt.Errorf("topic %q not found in namespace %s", p.topic, a.namespace), "create it with: weir topic create %s", p.topic)
 		}
 		return err
 	}
@@ -142,7 +142,7 @@ func (a *app) publish(ctx context.Context, c *clients, p *publishing) error {
 	if r.Msg.GetTopic().GetLayout() != weirv1.Layout_LAYOUT_RECORDS {
 		codec, err := frame.ParseCodec(p.codec)
 		if err != nil {
-			return usageError(err, "leave --codec out for s2")
+			return usageError(err, "omit --codec to use s2")
 		}
 		b = newFrameBatcher(max(int(r.Msg.GetTopic().GetPartitions()), 1), codec)
 	}
@@ -167,13 +167,13 @@ func (a *app) publish(ctx context.Context, c *clients, p *publishing) error {
 	}
 	took := time.Since(p.started)
 	if errors.Is(err, context.Canceled) && !isFailure(err) {
-		return fail(ExitInterrupted, fmt.Errorf("interrupted: %s records are stored", count(p.stored.Load())), "go on with --skip %d", p.storedLine.Load())
+		return fail(ExitInterrupted, fmt.Errorf("interrupted after storing %s records", count(p.stored.Load())), "continue with --skip %d", p.storedLine.Load())
 	}
 	if err != nil {
 		return err
 	}
 	if p.implied && p.read.Load() == 0 {
-		return usageError(errors.New("--file is missing, and nothing came from standard input"), "name a file")
+		return usageError(errors.New("no --file was specified, and standard input is empty"), "specify a file with --file")
 	}
 	if p.o == formatJSON {
 		_, err := fmt.Fprintf(a.env.Stdout, "{\"records\":%d,\"seconds\":%.3f}\n", p.stored.Load(), took.Seconds())
@@ -238,7 +238,7 @@ func (p *publishing) pump(ctx context.Context, r *recordReader, b batcher, send 
 	}
 	if err != nil && p.stored.Load() > 0 {
 		f := explain(err)
-		f.hint += fmt.Sprintf("; the %s records before it are stored, go on with --skip %d", count(p.stored.Load()), p.storedLine.Load())
+		f.hint += fmt.Sprintf("; the preceding %s records are stored, so continue with --skip %d", count(p.stored.Load()), p.storedLine.Load())
 		return f
 	}
 	return err
@@ -305,11 +305,11 @@ func (p *publishing) lost(ctx context.Context, q *publication, err error) error 
 	switch {
 	case notReached(err):
 		f.exit = ExitUnreachable
-		f.text = fmt.Sprintf("publish to topic %q: the server has gone: %s", p.topic, certain)
-		f.hint = fmt.Sprintf("once it is back, go on with --skip %d", q.firstLine-1)
+		f.text = fmt.Sprintf("publish to topic %q: the server is unreachable: %s", p.topic, certain)
+		f.hint = fmt.Sprintf("when the server is available again, continue with --skip %d", q.firstLine-1)
 	default:
-		f.text += fmt.Sprintf(": %s; of lines %d to %d some may be", certain, q.firstLine, q.lastLine)
-		f.hint = fmt.Sprintf("to lose none, and perhaps double those, go on with --skip %d; to double none, with --skip %d", q.firstLine-1, q.lastLine)
+		f.text += fmt.Sprintf(": %s; lines %d to %d may be partially stored", certain, q.firstLine, q.lastLine)
+		f.hint = fmt.Sprintf("continue with --skip %d to avoid losing records, or with --skip %d to avoid duplicates", q.firstLine-1, q.lastLine)
 	}
 	return f
 }

@@ -28,15 +28,15 @@ func (a *app) topicRead() *cobra.Command {
 		o          outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "read NAME", Short: "Read a topic's records",
-		Long: `Read a topic's records, in order within each partition, until Ctrl-C, --until-end
-or -n. Reading takes nothing away.
+		Use: "read NAME", Short: "Read records from a topic",
+		Long: `Read records from a topic until Ctrl-C, or until --until-end or --limit is reached.
+Records are ordered within each partition. Reading does not remove them.
 
-  -o value   each value on a line of its own (the default)
-  -o json    one JSON object a line: partition, sequence, row, time, key, headers, value.
-             A value that is JSON stands as JSON, other text as a string; bytes that are
-             no UTF-8 stand in base 64 under key_base64 and value_base64
-  -o raw     the bytes of the values and nothing between them`,
+  -o value   one value per line (the default)
+  -o json    one JSON object per line with partition, sequence, row, time, key,
+             headers and value; JSON values are embedded, other text is a string,
+             and binary data is in key_base64 and value_base64
+  -o raw     the bytes of the values, without separators`,
 		Example: `  weir topic read alerts --from start
   weir topic read alerts --from start --until-end -o json | jq .value
   weir topic read alerts --from 1200 -n 10`,
@@ -55,7 +55,7 @@ or -n. Reading takes nothing away.
 			default:
 				n, err := strconv.ParseUint(from, 10, 64)
 				if err != nil {
-					return usageError(fmt.Errorf("--from %s is neither start, end nor a sequence", from), "weir topic info %s shows the sequences", args[0])
+					return usageError(fmt.Errorf("invalid --from %q: expected start, end or a sequence number", from), "to see the range of sequence numbers, run: weir topic info %s", args[0])
 				}
 				req.From = &weirv1.ReadRequest_Sequence{Sequence: n}
 			}
@@ -63,10 +63,10 @@ or -n. Reading takes nothing away.
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVar(&from, "from", "end", "start, end (only new records), or a sequence of the stream")
-	f.BoolVar(&untilEnd, "until-end", false, "stop at what was last when the command began")
-	f.Uint64VarP(&limit, "limit", "n", 0, "stop after so many records (0: no limit)")
-	f.UintSliceVar(&partitions, "partition", nil, "only these partitions")
+	f.StringVar(&from, "from", "end", "start position: start, end (only new records) or a sequence number")
+	f.BoolVar(&untilEnd, "until-end", false, "stop at the current end of the topic")
+	f.Uint64VarP(&limit, "limit", "n", 0, "maximum number of records to read (0: no limit)")
+	f.UintSliceVar(&partitions, "partition", nil, "read only these partitions")
 	outputFlag(cmd, &o, formatValue, formatJSON, formatRaw)
 	return cmd
 }

@@ -19,20 +19,20 @@ func (a *app) usageCommand() *cobra.Command {
 		o     outputFormat
 	)
 	cmd := &cobra.Command{
-		Use: "usage", Short: "Show what pipelines have used",
-		Long: `Show what pipelines have used: processor time of functions and of all that their tasks
-did, calls, records and bytes that they read and wrote, and memory of functions and state
-by the time that it was held. Without --namespace it is of all namespaces, for which a
-token has to be good.
+		Use: "usage", Short: "Show the resource usage of pipelines",
+		Long: `Show the resource usage of pipelines: CPU time of functions and of whole tasks, calls,
+records and bytes read and written, and function memory and state size over time.
+Without --namespace, the report covers all namespaces and requires a token that is
+valid for all of them.
 
-Sums are kept by hour, for 35 days. The table adds up the hours since the
-one that --since falls in; with -o json each line is a pipeline's sum of one hour.`,
+Usage is aggregated per hour and retained for 35 days. The table sums all hours from
+the one that contains --since. With -o json, each line is one hour of one pipeline.`,
 		Example: `  weir usage --since 24h
   weir usage --since 720h --namespace team-a -o json > bill.jsonl`,
 		Args: names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
 			if since <= 0 {
-				return usageError(fmt.Errorf("--since %s is no time ago", since), "write it like --since 24h")
+				return usageError(fmt.Errorf("--since must be positive, got %s", since), "use a duration such as --since 24h")
 			}
 			begin := time.Now().Add(-since)
 			s, err := c.usage.ListUsage(cmd.Context(), connect.NewRequest(&weirv1.ListUsageRequest{Namespace: a.namespaceGiven(cmd), Since: timestamppb.New(begin)}))
@@ -67,7 +67,7 @@ one that --since falls in; with -o json each line is a pipeline's sum of one hou
 			return total.table().print(a.env.Stdout, a.out())
 		}),
 	}
-	cmd.Flags().DurationVar(&since, "since", 24*time.Hour, "how far back, like 720h")
+	cmd.Flags().DurationVar(&since, "since", 24*time.Hour, "period to report, such as 720h")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -105,7 +105,7 @@ func (t *usageTotal) table() *table {
 	slices.SortFunc(t.rows, func(a, b *weirv1.Usage) int {
 		return cmp.Or(cmp.Compare(a.GetNamespace(), b.GetNamespace()), cmp.Compare(a.GetPipeline(), b.GetPipeline()))
 	})
-	out := newTable("NAMESPACE", "PIPELINE", ">FUNCTIONS", ">TASKS", ">CALLS", ">REQUESTS", ">RECORDS IN", ">OUT", ">BYTES IN", ">OUT", ">MEMORY", ">STATE")
+	out := newTable("NAMESPACE", "PIPELINE", ">FUNCTION CPU", ">TASK CPU", ">CALLS", ">REQUESTS", ">RECORDS IN", ">OUT", ">BYTES IN", ">OUT", ">MEMORY", ">STATE")
 	for _, u := range t.rows {
 		out.row(u.GetNamespace(), u.GetPipeline(), spent(u.GetFunctionSeconds()), spent(u.GetTaskSeconds()), count(u.GetCalls()), count(u.GetRequests()),
 			count(u.GetRecordsIn()), count(u.GetRecordsOut()), size(u.GetBytesIn()), size(u.GetBytesOut()), held(u.GetMemoryByteSeconds()), held(u.GetStateByteSeconds()))

@@ -15,11 +15,15 @@ import (
 func (a *app) whyCommand() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "why NAME", Short: "Say what holds a pipeline, since when, and what to do",
-		Long: `Say what holds a pipeline: it fails, waits for slots, for a sink or a server that is
-away, for a checkpoint, for event time; it has all it can do, or one key or partition
-has; or it has nothing to do. The chain is followed to its end, of which task, partition
-or key are named, with what to do about it. What to look at first comes first.`,
+		Use: "why NAME", Aliases: []string{"diagnose"}, Short: "Diagnose why a pipeline is slow, stalled or idle",
+		Long: `Diagnose why a pipeline is not making progress. Possible causes include a failure,
+missing slots, an unavailable sink or remote function, a slow checkpoint, a stalled
+watermark, saturated tasks, a hot key or data skew. The pipeline may also be idle or
+asleep.
+
+The command follows backpressure to the bottleneck and reports the task, partition or
+key involved, when the condition began and how to fix it. The most important cause is
+listed first.`,
 		Example: `  weir why flights
   weir why flights -o json | jq -r '.causes[0].reason'`,
 		Args:              names("NAME"),

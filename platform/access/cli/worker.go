@@ -21,15 +21,19 @@ func (a *app) workerCommand() *cobra.Command {
 	mode := ""
 	cmd := &cobra.Command{
 		Use:   "worker --join URL",
-		Short: "Run a worker, or look after those that run",
-		Long: `Run a worker: a process that takes tasks of pipelines from the controllers it joins.
-It keeps nothing but caches; log, objects and catalog are reached through the
-controllers. Workers of one job exchange records with each other directly.
+		Short: "Run a worker, or manage the workers of a cluster",
+		Long: `Run a worker, which executes pipeline tasks for the controllers that it joins. One
+controller URL is enough; the worker discovers the others. If the controllers require
+authentication, pass a token with the worker role in --token or WEIR_TOKEN. The worker
+prints "weir worker ID is ready at URL with N slots" when it has joined.
 
-Ctrl-C leaves in order: the tasks move to other workers at a checkpoint if there is
-room, and the process ends when it holds none. A second Ctrl-C ends it at once; so
-does kill -9, and nothing is lost by either: the jobs restart elsewhere from their
-last checkpoint.`,
+A worker stores only caches. It finds NATS, the object store and the catalog through
+the controllers, and exchanges records directly with other workers.
+
+Ctrl-C drains the worker: its tasks move to other workers at a checkpoint, if they
+have free slots, and the process exits when it has no tasks or after --drain-timeout.
+A second Ctrl-C or SIGKILL stops it immediately. No data is lost: the affected jobs
+restart on other workers from their latest checkpoints.`,
 		Example: `  weir worker --join http://127.0.0.1:7070 --slots 4
   weir worker --join http://10.0.0.5:7070,http://10.0.0.6:7070 --listen 10.0.0.9:7071 --auth on --plain-http
   weir worker list
@@ -38,13 +42,13 @@ last checkpoint.`,
 		Args: noSuchCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(o.Join) == 0 {
-				return usageError(errors.New("--join is missing"), "name a controller: weir worker --join %s", DefaultServer)
+				return usageError(errors.New("--join is required"), "specify a controller, such as: weir worker --join %s", DefaultServer)
 			}
 			if a.env.Local.RunWorker == nil {
 				return errNotBuiltIn(cmd)
 			}
 			if o.Slots < 0 {
-				return usageError(fmt.Errorf("--slots %d", o.Slots), "write a number from 1 on")
+				return usageError(fmt.Errorf("invalid --slots %d", o.Slots), "use a positive number")
 			}
 			o.Auth = auth.Mode(mode)
 			if _, err := (auth.Protection{Listen: o.Listen, Mode: o.Auth, TLS: o.TLS.Cert != "", PlainHTTP: o.PlainHTTP}).Decide(); err != nil {
@@ -62,26 +66,26 @@ last checkpoint.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.Join, "join", nil, "URL of a controller; several are tried in turn")
-	f.IntVar(&o.Slots, "slots", 0, "tasks of a stage that may run here (0: as many as there are processors, 4 at least)")
-	f.StringVar(&o.ID, "id", "", "who it is across restarts (default: made from the machine's name)")
-	f.StringVar(&o.DataDir, "data-dir", "", "folder for caches (default: a free one among the user's caches)")
-	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "address for other workers, metrics and health; port 0 picks a free one")
-	f.StringVar(&o.Advertise, "advertise", "", "HOST:PORT where other processes reach --listen (default: the same)")
-	f.StringVar(&mode, "auth", "", "on: whoever connects needs a token of the cluster; off: none, on loopback only (default: off on loopback)")
-	f.BoolVar(&o.PlainHTTP, "plain-http", false, "be open to the network without TLS, where only the cluster reaches")
-	f.StringVar(&o.TLS.Cert, "tls-cert", "", "PEM file of the worker's certificate, for its port and to show to others")
-	f.StringVar(&o.TLS.Key, "tls-key", "", "PEM file of its key")
-	f.StringVar(&o.TLS.CA, "tls-client-ca", "", "PEM file of authorities: whoever connects has to show a certificate of one of them")
-	f.StringVar(&o.NATSURL, "nats", "", "URL of the log's NATS, if it is another than the controllers say")
+	f.StringSliceVar(&o.Join, "join", nil, "comma-separated controller URLs, tried in order (required)")
+	f.IntVar(&o.Slots, "slots", 0, "number of task slots on this worker (0: the number of CPUs, at least 4)")
+	f.StringVar(&o.ID, "id", "", "worker ID, stable across restarts (default: derived from the host name)")
+	f.StringVar(&o.DataDir, "data-dir", "", "directory for caches (default: an unused directory in the user's cache directory)")
+	f.StringVar(&o.Listen, "listen", "127.0.0.1:0", "listen address for other workers, metrics and health checks; port 0 selects a free port")
+	f.StringVar(&o.Advertise, "advertise", "", "HOST:PORT at which other processes reach this one (default: --listen)")
+	f.StringVar(&mode, "auth", "", "on: connections require a cluster token; off: no authentication, allowed only on loopback (default: off on loopback)")
+	f.BoolVar(&o.PlainHTTP, "plain-http", false, "allow a non-loopback address without TLS, for use on a private network")
+	f.StringVar(&o.TLS.Cert, "tls-cert", "", "PEM file of the worker's certificate, used as both server and client certificate")
+	f.StringVar(&o.TLS.Key, "tls-key", "", "PEM file of the private key of --tls-cert")
+	f.StringVar(&o.TLS.CA, "tls-client-ca", "", "PEM file of CA certificates; enables mutual TLS for incoming connections")
+	f.StringVar(&o.NATSURL, "nats", "", "NATS URL, overriding the one that the controllers advertise")
 	a.natsFlags(cmd, &o.NATSLogin)
 	patienceFlag(cmd, &o.Leaving)
-	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "MiB of an operator's state up to which a task loads it before it reads")
-	f.IntVar(&o.StateMiB, "state-memory", DefaultStateMiB, "MiB of memory for the state of all pipelines that keep it on disk, at least 16")
-	f.IntVar(&o.CacheMiB, "blob-cache", DefaultCacheMiB, "MiB of the data folder for copies of objects, if their store is not on this machine; 0: none")
+	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "operator state up to this many MiB is restored before a task starts; larger state is loaded on demand (0: always on demand)")
+	f.IntVar(&o.StateMiB, "state-memory", DefaultStateMiB, "memory in MiB shared by all disk-backed state; at least 16, and at least 1 per stateful operator of each task")
+	f.IntVar(&o.CacheMiB, "blob-cache", DefaultCacheMiB, "size in MiB of the local disk cache for a remote object store (0: disabled)")
 	a.pushFlags(cmd, &o.Pushing)
-	f.StringVar(&o.LogLevel, "log-level", "info", "debug, info, warn or error")
-	f.StringVar(&o.LogFormat, "log-format", "text", "text or json")
+	f.StringVar(&o.LogLevel, "log-level", "info", "log level: debug, info, warn or error")
+	f.StringVar(&o.LogFormat, "log-format", "text", "log format: text or json")
 	must(cmd.MarkFlagDirname("data-dir"))
 	a.settings(cmd, "WEIR_WORKER_")
 	cmd.AddCommand(a.workerList(), a.workerLogs(), a.workerDrain())
@@ -89,14 +93,14 @@ last checkpoint.`,
 }
 
 func patienceFlag(cmd *cobra.Command, l *Leaving) {
-	cmd.Flags().DurationVar(&l.Patience, "drain-timeout", 30*time.Second, "how long a worker that leaves waits for others to take its tasks over")
+	cmd.Flags().DurationVar(&l.Patience, "drain-timeout", 30*time.Second, "how long a worker waits at shutdown for other workers to take over its tasks")
 }
 
 // leave lets a process that is told to end say what it waits for, and a second signal end the wait.
 func (a *app) leave(ctx context.Context, l *Leaving) {
 	l.Draining = func(jobs int) {
 		if !a.quiet {
-			fmt.Fprintf(a.env.Stderr, "leaving: %d jobs still have tasks here; Ctrl-C again to leave at once\n", jobs)
+			fmt.Fprintf(a.env.Stderr, "draining: %d jobs still have tasks on this worker; press Ctrl-C again to exit immediately\n", jobs)
 		}
 	}
 	abandon := make(chan struct{})
@@ -112,8 +116,10 @@ func (a *app) leave(ctx context.Context, l *Leaving) {
 func (a *app) workerList() *cobra.Command {
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List workers and what they hold",
-		Long:    "List the workers of the cluster: slots, what uses them, the processors and the memory\nthat they take and may take, and whether they are connected or give their tasks up.",
+		Use: "list", Aliases: []string{"ls"}, Short: "List workers and their resource usage",
+		Long: "List the workers of the cluster with their slots, CPU and memory usage, and pipelines.\n" +
+			"The state of a worker is connected, draining, disconnected or lost. For a lost worker,\n" +
+			"the list shows the pipelines that were running on it.",
 		Example: "  weir worker list\n  weir worker list -o json | jq -r '.[] | select(.draining) | .id'",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
@@ -124,7 +130,7 @@ func (a *app) workerList() *cobra.Command {
 			if o == formatJSON {
 				return printJSONList(a.env.Stdout, r.Msg.GetWorkers())
 			}
-			t := newTable("ID", "STATE", ">SLOTS", ">USED", ">CPU", ">MEMORY", "ADDRESS", "MACHINE", "VERSION", "PIPELINES")
+			t := newTable("ID", "STATE", ">SLOTS", ">USED", ">CPU", ">MEMORY", "ADDRESS", "HOST", "VERSION", "PIPELINES")
 			for _, w := range r.Msg.GetWorkers() {
 				t.row(w.GetId(), workerState(w), fmt.Sprint(w.GetSlots()), fmt.Sprint(w.GetUsed()), processors(w), memory(w), w.GetAddress(), w.GetNode(), w.GetVersion(), some(w.GetPipelines()))
 			}
@@ -167,10 +173,10 @@ func (a *app) workerLogs() *cobra.Command {
 	var tail uint32
 	var o outputFormat
 	cmd := &cobra.Command{
-		Use: "logs ID", Short: "Show what a worker's process logged last",
-		Long: `Show what a worker's process logged last, whatever it is about. It keeps the last 2000
-lines in memory; what it wrote before it ended is where its standard error went. What
-functions and tasks of one pipeline logged, wherever they ran: weir pipeline logs.`,
+		Use: "logs ID", Short: "Show the recent log of a worker",
+		Long: `Show the recent log of a worker process. Each worker keeps its last 2,000 lines in
+memory. For a worker that has exited, check where its standard error was written. To
+see the logs of one pipeline across all workers, use weir pipeline logs.`,
 		Example:           "  weir worker logs worker-node-1 --tail 50\n  weir worker logs worker-node-1 -o json | jq 'select(.level == \"error\")'",
 		Args:              names("ID"),
 		ValidArgsFunction: a.completeName(workerNames),
@@ -187,7 +193,7 @@ functions and tasks of one pipeline logged, wherever they ran: weir pipeline log
 			return nil
 		}),
 	}
-	cmd.Flags().Uint32Var(&tail, "tail", 0, "only the last lines (0: all that are kept)")
+	cmd.Flags().Uint32Var(&tail, "tail", 0, "number of recent lines to show (0: all retained lines)")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
 }
@@ -197,7 +203,7 @@ func workerState(w *weirv1.Worker) string {
 	case w.GetLost() != nil:
 		return "lost since " + moment(w.GetLost())
 	case !w.GetConnected():
-		return "silent"
+		return "disconnected"
 	case w.GetDraining():
 		return "draining"
 	}
@@ -206,10 +212,10 @@ func workerState(w *weirv1.Worker) string {
 
 func (a *app) workerDrain() *cobra.Command {
 	return &cobra.Command{
-		Use: "drain ID", Short: "Give a worker's tasks to others",
-		Long: `Give a worker's tasks to others, each job at a checkpoint of its own, as soon as
-there is room elsewhere. No new tasks are placed on the worker; it stays connected
-until its process ends, and takes tasks again when it joins anew.`,
+		Use: "drain ID", Short: "Move a worker's tasks to other workers",
+		Long: `Move a worker's tasks to other workers. Each job moves at a checkpoint as soon as
+enough slots are free elsewhere. The drained worker stays connected but receives no
+new tasks until its process restarts.`,
 		Example:           "  weir worker drain worker-node-1",
 		Args:              names("ID"),
 		ValidArgsFunction: a.completeName(workerNames),
@@ -218,7 +224,7 @@ until its process ends, and takes tasks again when it joins anew.`,
 			if err != nil {
 				return fmt.Errorf("drain worker %q: %w", args[0], err)
 			}
-			a.confirm("worker %s takes no more tasks; it holds %d slots still: weir worker list", args[0], r.Msg.GetWorker().GetUsed())
+			a.confirm("worker %s is draining and still uses %d slots; for progress, run: weir worker list", args[0], r.Msg.GetWorker().GetUsed())
 			return nil
 		}),
 	}

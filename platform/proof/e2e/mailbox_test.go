@@ -68,7 +68,7 @@ func TestTheMailboxOfAnyAddressIsSeen(t *testing.T) {
 	look(true, sent)
 	look(false, sent)
 	for args, want := range map[string]string{
-		"function state late/one/x":         "30 messages wait for it, the first:\ngot from outside  t  message 0\n",
+		"function state late/one/x":         "30 queued messages, starting with:\nreceived from an external client  t  message 0\n",
 		"function state late/one/x -o json": `"waiting": 30`,
 	} {
 		if out, err := w.setup.Weir(t.Context(), strings.NewReader(""), strings.Fields(args)...); err != nil || !strings.Contains(out, want) {

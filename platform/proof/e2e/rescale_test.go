@@ -175,7 +175,7 @@ func TestARescaleOfOneOperatorKeepsTheOthersAndTheFileRulesAtTheNextApply(t *tes
 	if diff := weir("pipeline", "diff", "-"); !strings.Contains(diff, "~ operator chaos: parallelism was 3, is 2") {
 		t.Errorf("the difference to the file is not shown:\n%s", diff)
 	}
-	if status := weir("pipeline", "status", "onealone"); !strings.Contains(status, "3 (rescaled; the file says 2)") {
+	if status := weir("pipeline", "status", "onealone"); !strings.Contains(status, "3 (rescaled; the file specifies 2)") {
 		t.Errorf("the status does not tell of the file's parallelism:\n%s", status)
 	}
 	weir("pipeline", "rescale", "onealone", "--parallelism", "4")

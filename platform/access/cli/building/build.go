@@ -23,7 +23,7 @@ const killed = time.Second
 const noSuchCommand = 127
 
 // ErrNoTools says that what a build needs is not on this machine.
-var ErrNoTools = errors.New("what builds it is not installed here")
+var ErrNoTools = errors.New("the build tool is not installed")
 
 // Module is the file that a build writes.
 type Module struct {

@@ -28,7 +28,7 @@ import (
 const partitions = 1
 
 // afresh is how a developer goes on when state cannot be read any more.
-const afresh = "\n  here state may be dropped: rename it; or end weir dev and start it again, for its server keeps nothing"
+const afresh = "\n  to discard the state, rename it, or restart weir dev, which starts with empty state"
 
 // project is an applied pipeline file.
 type project struct {
@@ -169,7 +169,7 @@ func (l *loop) buildAndPush(ctx context.Context, namespace, module string) error
 	}
 	wasm, beside, err := modulefile.Read(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("read module: %w; say how it is built by --build", err)
+		return fmt.Errorf("read module: %w; specify the build command with --build", err)
 	}
 	if err != nil {
 		return fmt.Errorf("read module %s: %w", module, err)

@@ -39,7 +39,7 @@ func Run(ctx context.Context, o cli.DevOptions, server Server) (err error) {
 	}
 	data, err := os.MkdirTemp("", "weir-dev-")
 	if err != nil {
-		return fmt.Errorf("make a folder for the server: %w", err)
+		return fmt.Errorf("create the server's data directory: %w", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(data)) }()
 	shareCode(data)
@@ -62,7 +62,7 @@ func Run(ctx context.Context, o cli.DevOptions, server Server) (err error) {
 		l.connect(url)
 		o.Say(cli.DevEvent{Step: cli.DevServing, Text: url})
 	case err := <-ended:
-		return fmt.Errorf("start a server: %w", err)
+		return fmt.Errorf("start the server: %w", err)
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -122,7 +122,7 @@ func (l *loop) run(ctx context.Context, ended <-chan error) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		case err := <-ended:
-			return fmt.Errorf("the server ended: %w", err)
+			return fmt.Errorf("the server stopped: %w", err)
 		case p := <-c.done:
 			l.follow(ctx, p)
 		case <-tick.C:

@@ -39,7 +39,7 @@ type growing struct {
 }
 
 // errQuiet says that the file has no more for now.
-var errQuiet = errors.New("nothing more yet")
+var errQuiet = errors.New("no new data yet")
 
 // Read implements io.Reader.
 func (g *growing) Read(b []byte) (n int, err error) {
@@ -63,10 +63,10 @@ func parseFeeds(topics []string) ([]*feed, error) {
 	for _, t := range topics {
 		name, path, ok := strings.Cut(t, "=")
 		if !ok || name == "" || path == "" {
-			return nil, fmt.Errorf("--topic %s has no file: write --topic NAME=FILE", t)
+			return nil, fmt.Errorf("invalid --topic %s: expected NAME=FILE", t)
 		}
 		if strings.HasSuffix(path, ".gz") {
-			return nil, fmt.Errorf("feed topic %s: %s is compressed and cannot grow: decompress it first", name, path)
+			return nil, fmt.Errorf("feed topic %s: cannot follow compressed file %s; decompress it first", name, path)
 		}
 		if _, err := os.Stat(path); err != nil {
 			return nil, fmt.Errorf("feed topic %s: %w", name, err)

@@ -37,7 +37,7 @@ func Open(lang string) (fs.FS, error) {
 	archives := map[string][]byte{"go": goZip, "c": cZip, "python": pythonZip, "typescript": typescriptZip, "rust": rustZip, "java": javaZip}
 	data, ok := archives[lang]
 	if !ok {
-		return nil, fmt.Errorf("no SDK for language %q: have go, c, python, typescript, rust, java", lang)
+		return nil, fmt.Errorf("no SDK for language %q; supported languages: go, c, python, typescript, rust, java", lang)
 	}
 	r, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {

@@ -39,7 +39,7 @@ func TestTheArchivesHoldTheSDKsAsTheyAre(t *testing.T) {
 }
 
 func TestAnUnknownLanguageIsRefused(t *testing.T) {
-	if _, err := Open("cobol"); err == nil || err.Error() != `no SDK for language "cobol": have go, c, python, typescript, rust, java` {
+	if _, err := Open("cobol"); err == nil || err.Error() != `no SDK for language "cobol"; supported languages: go, c, python, typescript, rust, java` {
 		t.Error(err)
 	}
 }
