@@ -39,7 +39,7 @@ func (l *Lookout) News(ctx context.Context, of []Left) ([]bool, error) {
 		var topics []string
 		seen := map[string]bool{}
 		for _, t := range of {
-			if t.Uncommitted == (i == 1) && !seen[t.Topic] {
+			if (i == 1 || !t.Uncommitted) && !seen[t.Topic] {
 				seen[t.Topic] = true
 				topics = append(topics, t.Topic)
 			}
@@ -60,14 +60,14 @@ func (l *Lookout) News(ctx context.Context, of []Left) ([]bool, error) {
 		if t.Uncommitted {
 			at = ends[1]
 		}
-		news[i] = t.goesOn(at[t.Topic])
+		news[i] = t.goesOn(at[t.Topic], ends[1][t.Topic])
 	}
 	return news, nil
 }
 
 // goesOn holds where a topic was left against how far it goes. What is odd, its reader explains.
 // That the topic was made anew and goes exactly as far shows with the next record.
-func (t *Left) goesOn(ends map[int32]kadm.ListedOffset) bool {
+func (t *Left) goesOn(ends, highWatermarks map[int32]kadm.ListedOffset) bool {
 	if _, gone := ends[-1]; gone || len(ends) < len(t.At) || t.Grows && len(ends) > len(t.At) {
 		return true
 	}
@@ -76,7 +76,9 @@ func (t *Left) goesOn(ends map[int32]kadm.ListedOffset) bool {
 		if !ok || kerr.IsRetriable(end.Err) {
 			continue
 		}
-		if pos, err := parsePosition(left); err != nil || end.Err != nil || end.Offset != pos.Offset {
+		// A position may lie inside an open transaction, between the last stable offset and the high watermark.
+		high := highWatermarks[partition]
+		if pos, err := parsePosition(left); err != nil || end.Err != nil || end.Offset > pos.Offset || high.Err == nil && high.Offset < pos.Offset {
 			return true
 		}
 	}

@@ -13,16 +13,17 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// producer publishes under one name, by the requests that a transaction takes. Whatever goes
-// wrong ends it: the next one asks for the name anew, and the brokers forget what it has begun.
-// So nothing is ever sent twice by one, and no request has to be repeated in its order.
+// producer publishes one transaction under a transactional ID, with a producer epoch of its own.
+//
+// Transactional requests identify the epoch, not the transaction. If two transactions shared an epoch, a
+// delayed copy of the first one's EndTxn would commit the second one halfway, and a delayed
+// TxnOffsetCommit would move its mark back. With one epoch per transaction the brokers reject both.
 type producer struct {
 	*publisher
 	name   string
 	id     int64 // with epoch: what the brokers know it by, until somebody else asks for the name
 	epoch  int16
 	marked int64               // checkpoint of the mark
-	next   map[place]int32     // number of the next record
 	rooms  map[int32]*wireRoom // by broker
 }
 
@@ -38,26 +39,36 @@ type wireRoom struct {
 	compressed bytes.Buffer
 }
 
-// begin asks for a name, and for how far it has come.
-func (p *publisher) begin(ctx context.Context, name string) (*producer, error) {
-	pr := &producer{publisher: p, name: name, next: map[place]int32{}, rooms: map[int32]*wireRoom{}}
+// begin acquires a new epoch for a transactional ID and determines its mark. previous is the producer of the
+// last successful transaction under that ID, or nil.
+func (p *publisher) begin(ctx context.Context, name string, previous *producer) (*producer, error) {
+	pr := &producer{publisher: p, name: name, rooms: map[int32]*wireRoom{}}
+	if err := pr.bumpEpoch(ctx); err != nil {
+		return nil, err
+	}
+	if previous != nil && previous.id == pr.id && previous.epoch+1 == pr.epoch { // no other producer ran in between
+		pr.marked, pr.rooms = previous.marked, previous.rooms
+		return pr, nil
+	}
+	var err error
+	if pr.marked, err = p.client.mark(ctx, name); err != nil {
+		return nil, err
+	}
+	return pr, nil
+}
+
+// bumpEpoch fences all earlier epochs of the transactional ID and aborts their open transaction.
+func (pr *producer) bumpEpoch(ctx context.Context) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
-	req.TransactionalID, req.TransactionTimeoutMillis = &name, int32(p.cfg.TransactionTimeout.Milliseconds())
-	err := p.client.ask(ctx, func(ctx context.Context) error {
-		got, err := req.RequestWith(ctx, p.client.Client)
+	req.TransactionalID, req.TransactionTimeoutMillis = &pr.name, int32(pr.cfg.TransactionTimeout.Milliseconds())
+	return pr.client.ask(ctx, func(ctx context.Context) error {
+		got, err := req.RequestWith(ctx, pr.client.Client)
 		if err != nil {
 			return err
 		}
 		pr.id, pr.epoch = got.ProducerID, got.ProducerEpoch
 		return kerr.ErrorForCode(got.ErrorCode)
 	})
-	if err == nil {
-		pr.marked, err = p.client.mark(ctx, name)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return pr, nil
 }
 
 // queue is the parts of one partition, in their order.
@@ -85,8 +96,8 @@ func (pr *producer) publish(ctx context.Context, t connector.Transaction) error 
 		err = failpoint.Hit(failpoint.SinkChunkPublished)
 	}
 	if err == nil {
-		err = pr.finish(ctx, true)
-	} else if ctx.Err() == nil {
+		err = pr.commit(ctx)
+	} else if ctx.Err() == nil && !errors.Is(err, kerr.ProducerFenced) && !errors.Is(err, kerr.InvalidProducerEpoch) {
 		pr.abort()
 	}
 	if err == nil {
@@ -199,7 +210,6 @@ func (pr *producer) send(ctx context.Context, queues []queue) error {
 	by := map[int32][]*queue{}
 	for i := range queues {
 		q := &queues[i]
-		q.next = pr.next[q.place]
 		by[q.leader] = append(by[q.leader], q)
 		if pr.rooms[q.leader] == nil {
 			pr.rooms[q.leader] = &wireRoom{}
@@ -217,9 +227,6 @@ func (pr *producer) send(ctx context.Context, queues []queue) error {
 			first = err
 			cancel()
 		}
-	}
-	for i := range queues {
-		pr.next[queues[i].place] = queues[i].next
 	}
 	return first
 }
@@ -339,10 +346,10 @@ func (pr *producer) leaveMark(ctx context.Context, queues []queue, checkpoint ui
 	})
 }
 
-// finish ends the transaction. An answer that is lost is an error: the mark tells what became of it.
-func (pr *producer) finish(ctx context.Context, commit bool) error {
+// commit commits the transaction. After an error the outcome is unknown until the mark is read again.
+func (pr *producer) commit(ctx context.Context) error {
 	req := kmsg.NewPtrEndTxnRequest()
-	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = pr.name, pr.id, pr.epoch, commit
+	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = pr.name, pr.id, pr.epoch, true
 	return pr.client.ask(ctx, func(ctx context.Context) error {
 		got, err := req.RequestWith(ctx, pr.client.Client)
 		if err != nil {
@@ -352,9 +359,10 @@ func (pr *producer) finish(ctx context.Context, commit bool) error {
 	})
 }
 
-// abort spares readers the wait for the transaction's timeout.
+// abort spares consumers the wait for the transaction timeout. It bumps the epoch instead of sending EndTxn, so that
+// the partitions also reject a Produce request that is still in flight.
 func (pr *producer) abort() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	_ = pr.finish(ctx, false) // else the next one who asks for the name does it
+	_ = pr.bumpEpoch(ctx) // on failure, the next producer aborts the transaction
 }

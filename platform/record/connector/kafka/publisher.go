@@ -87,14 +87,17 @@ func (p *publisher) publish(ctx context.Context, t connector.Transaction) error 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	name := p.name(t.Writer)
-	if p.producer == nil || p.producer.name != name {
-		p.producer = nil
-		var err error
-		if p.producer, err = p.begin(ctx, name); err != nil {
-			return err
-		}
+	previous := p.producer
+	if previous != nil && previous.name != name {
+		previous = nil
 	}
-	pr := p.producer
+	if previous != nil && previous.marked >= int64(t.Checkpoint) {
+		return nil
+	}
+	pr, err := p.begin(ctx, name, previous)
+	if p.producer = pr; err != nil {
+		return err
+	}
 	if pr.marked >= int64(t.Checkpoint) {
 		return nil
 	}

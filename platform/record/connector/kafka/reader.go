@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -82,7 +81,7 @@ func (r *reader) verify(now standing) error {
 	if err != nil {
 		return err
 	}
-	end, err := r.offset(now.end, r.partition)
+	end, err := r.offset(now.high, r.partition)
 	if err != nil {
 		return err
 	}
@@ -253,10 +252,7 @@ func (r *reader) recover(ctx context.Context, why error) error {
 	if !isCut && !errors.Is(why, kerr.OffsetOutOfRange) && !errors.Is(why, kerr.UnknownTopicID) {
 		return r.client.explain(why)
 	}
-	r.mu.Lock()
-	r.lookedAt = time.Time{}
-	r.mu.Unlock()
-	now, err := r.look(ctx)
+	now, err := r.refresh(ctx)
 	if err != nil {
 		return err
 	}

@@ -84,8 +84,9 @@ type Source struct {
 
 // standing is how far a topic's partitions go.
 type standing struct {
-	topic      string // its id
-	start, end kadm.ListedOffsets
+	topic      string             // its id
+	start, end kadm.ListedOffsets // end is the last stable offset, unless uncommitted records are read
+	high       kadm.ListedOffsets // the high watermarks: offsets up to these are valid positions
 }
 
 // NewSource makes a source. It connects when it is first asked something.
@@ -168,7 +169,15 @@ func (s *Source) look(ctx context.Context) (standing, error) {
 		if now.start, err = s.client.admin.ListStartOffsets(ctx, s.cfg.Topic); err != nil {
 			return err
 		}
-		now.end, err = s.ends(ctx)
+		if !s.cfg.Uncommitted {
+			if now.end, err = s.client.admin.ListCommittedOffsets(ctx, s.cfg.Topic); err != nil {
+				return err
+			}
+		}
+		now.high, err = s.client.admin.ListEndOffsets(ctx, s.cfg.Topic)
+		if s.cfg.Uncommitted {
+			now.end = now.high
+		}
 		return err
 	})
 	if err == nil {
@@ -177,11 +186,12 @@ func (s *Source) look(ctx context.Context) (standing, error) {
 	return now, err
 }
 
-func (s *Source) ends(ctx context.Context) (kadm.ListedOffsets, error) {
-	if s.cfg.Uncommitted {
-		return s.client.admin.ListEndOffsets(ctx, s.cfg.Topic)
-	}
-	return s.client.admin.ListCommittedOffsets(ctx, s.cfg.Topic)
+// refresh is like look, but never returns a cached result.
+func (s *Source) refresh(ctx context.Context) (standing, error) {
+	s.mu.Lock()
+	s.lookedAt = time.Time{}
+	s.mu.Unlock()
+	return s.look(ctx)
 }
 
 // offset finds a partition's in what was listed.
@@ -225,37 +235,52 @@ func (s *Source) begin(ctx context.Context, partition int32, now standing) (int6
 
 // named gives the offset that the configuration or the group names, if the partition still has it.
 func (s *Source) named(ctx context.Context, partition int32, now standing) (int64, error) {
-	start, err := s.offset(now.start, partition)
+	at, err := s.requestedOffset(ctx, partition)
 	if err != nil {
 		return 0, err
 	}
-	end, err := s.offset(now.end, partition)
-	if err != nil {
-		return 0, err
-	}
-	at, ok := s.cfg.Start.Offsets[partition]
-	if !ok && s.cfg.Group != "" {
-		var committed kadm.OffsetResponses
-		if err := s.client.ask(ctx, func(ctx context.Context) (err error) {
-			committed, err = s.client.admin.FetchOffsets(ctx, s.cfg.Group)
-			return err
-		}); err != nil {
-			return 0, err
+	high, err := s.offset(now.high, partition)
+	if err == nil && at > high { // the group may have advanced since the offsets were listed
+		if now, err = s.refresh(ctx); err == nil {
+			high, err = s.offset(now.high, partition)
 		}
-		var o kadm.OffsetResponse
-		o, ok = committed.Lookup(s.cfg.Topic, partition)
-		at, ok = o.At, ok && o.Err == nil
 	}
+	if err != nil {
+		return 0, err
+	}
+	start, err := s.offset(now.start, partition)
 	switch {
-	case ok && at >= start && at <= end:
+	case err != nil:
+		return 0, err
+	case at >= start && at <= high:
 		return at, nil
-	case ok && at >= 0:
-		s.cfg.Log.Warn("there is no record where reading was to begin", "topic", s.cfg.Topic, "partition", partition, "offset", at, "first", start, "next", end)
+	case at >= 0:
+		s.cfg.Log.Warn("the start offset is out of range; start_otherwise applies", "topic", s.cfg.Topic, "partition", partition, "offset", at, "first", start, "next", high)
 	}
 	if s.cfg.Start.Latest {
-		return end, nil
+		return s.offset(now.end, partition)
 	}
 	return start, nil
+}
+
+// requestedOffset returns the configured offset of a partition, or else the group's committed offset, or else -1.
+// It waits for a transaction that is committing offsets for the group.
+func (s *Source) requestedOffset(ctx context.Context, partition int32) (int64, error) {
+	if at, ok := s.cfg.Start.Offsets[partition]; ok {
+		return at, nil
+	}
+	at := int64(-1)
+	if s.cfg.Group == "" {
+		return at, nil
+	}
+	err := s.client.ask(ctx, func(ctx context.Context) error {
+		committed, err := s.client.admin.FetchOffsets(kadm.RequireStable(ctx), s.cfg.Group)
+		if o, ok := committed.Lookup(s.cfg.Topic, partition); ok && err == nil {
+			at, err = o.At, o.Err
+		}
+		return err
+	})
+	return at, err
 }
 
 // Open starts to read a partition.
