@@ -25,7 +25,8 @@ type change struct {
 
 var (
 	errNoTable  = errors.New("there is no such table")
-	errConflict = errors.New("others were writing at the same time")
+	errConflict = errors.New("the commit conflicted with a concurrent commit")
+	errReplaced = errors.New("the table was dropped and recreated during the commit")
 )
 
 const mainBranch = "main"

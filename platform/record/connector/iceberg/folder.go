@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
@@ -28,20 +27,12 @@ func (f *folder) name(version int) string {
 func (f *folder) hint() string { return f.root + "/metadata/version-hint.text" }
 
 func (f *folder) load(ctx context.Context) (*metadata, error) {
-	var text []byte
-	at := 0
-	hint, err := f.files.read(ctx, f.hint())
-	if err == nil {
-		if at, err = strconv.Atoi(strings.TrimSpace(string(hint))); err != nil {
-			return nil, fmt.Errorf("%w: %s is the table of a catalog, which names its metadata otherwise: name the catalog too", connector.ErrPermanent, f.root)
-		}
-		text, err = f.files.read(ctx, f.name(at))
+	text, at, err := f.hinted(ctx)
+	if errors.Is(err, blob.ErrNotFound) {
+		text, at, err = f.newest(ctx)
 	}
-	if err != nil && !errors.Is(err, blob.ErrNotFound) {
+	if err != nil {
 		return nil, err
-	}
-	if text == nil && at > 0 {
-		return nil, fmt.Errorf("%w: %s is missing, which %s names", connector.ErrPermanent, f.name(at), f.hint())
 	}
 	for { // the hint is written behind the metadata, and may never have been
 		next, err := f.files.read(ctx, f.name(at+1))
@@ -53,15 +44,12 @@ func (f *folder) load(ctx context.Context) (*metadata, error) {
 		}
 		text, at = next, at+1
 	}
-	if at == 0 {
-		return nil, errNoTable
-	}
 	m, err := readMetadata(text)
 	if err != nil {
 		return nil, err
 	}
 	if m.Properties["write.metadata.compression-codec"] == "gzip" {
-		return nil, fmt.Errorf("%w: the table's metadata is compressed: set write.metadata.compression-codec to none", connector.ErrPermanent)
+		return nil, errCompressed
 	}
 	m.text, m.version = text, at
 	return m, nil
@@ -95,9 +83,6 @@ func count(columns []column, last *int) {
 	}
 }
 
-// maxLog is how many earlier metadata files a new one names.
-const maxLog = 100
-
 func (f *folder) commit(ctx context.Context, to *metadata, c *change) error {
 	// What it has that is not known here stays.
 	all := map[string]json.RawMessage{}
@@ -122,7 +107,7 @@ func (f *folder) commit(ctx context.Context, to *metadata, c *change) error {
 		text, err := json.Marshal(v)
 		all[name], errs = text, append(errs, err)
 	}
-	list := func(name string, keep int, v any) {
+	list := func(name string, keep int, v any) (dropped []json.RawMessage) {
 		var old []json.RawMessage
 		if all[name] != nil {
 			errs = append(errs, json.Unmarshal(all[name], &old))
@@ -130,7 +115,9 @@ func (f *folder) commit(ctx context.Context, to *metadata, c *change) error {
 		text, err := json.Marshal(v)
 		errs = append(errs, err)
 		old = append(old, text)
-		set(name, old[max(len(old)-keep, 0):])
+		cut := max(len(old)-keep, 0)
+		set(name, old[cut:])
+		return old[:cut]
 	}
 	refs := map[string]json.RawMessage{}
 	if all["refs"] != nil {
@@ -150,7 +137,7 @@ func (f *folder) commit(ctx context.Context, to *metadata, c *change) error {
 	set("current-snapshot-id", c.snapshot.ID)
 	list("snapshots", 1<<30, c.snapshot)
 	list("snapshot-log", 1<<30, map[string]any{"snapshot-id": c.snapshot.ID, "timestamp-ms": c.snapshot.Time})
-	list("metadata-log", maxLog, map[string]any{"metadata-file": f.name(to.version), "timestamp-ms": updated.At})
+	expired := list("metadata-log", previousVersions(properties), map[string]any{"metadata-file": f.name(to.version), "timestamp-ms": updated.At})
 	text, err = json.Marshal(all)
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return fmt.Errorf("%w: the table's metadata cannot be written: %w", connector.ErrPermanent, err)
@@ -162,7 +149,11 @@ func (f *folder) commit(ctx context.Context, to *metadata, c *change) error {
 		}
 		return err
 	}
+	if err := f.confirm(ctx, to); err != nil {
+		return err
+	}
 	// Who reads it looks further from there: one that is old does no harm.
 	_ = f.files.replace(ctx, f.hint(), []byte(strconv.Itoa(next)))
+	f.expire(ctx, properties, expired)
 	return nil
 }

@@ -15,20 +15,28 @@ import (
 
 // metadata is what a table's metadata file has, so far as an append needs it.
 type metadata struct {
-	Version      int               `json:"format-version"`
-	UUID         string            `json:"table-uuid"`
-	Location     string            `json:"location"`
-	LastSequence int64             `json:"last-sequence-number"`
-	Schema       int               `json:"current-schema-id"`
-	Schemas      []json.RawMessage `json:"schemas"` // as they are, for manifests
-	Spec         int               `json:"default-spec-id"`
-	Specs        []spec            `json:"partition-specs"`
-	Properties   map[string]string `json:"properties"`
-	Current      *int64            `json:"current-snapshot-id"`
-	Snapshots    []snapshot        `json:"snapshots"`
+	Version      int                  `json:"format-version"`
+	UUID         string               `json:"table-uuid"`
+	Location     string               `json:"location"`
+	LastSequence int64                `json:"last-sequence-number"`
+	Schema       int                  `json:"current-schema-id"`
+	Schemas      []json.RawMessage    `json:"schemas"` // as they are, for manifests
+	Spec         int                  `json:"default-spec-id"`
+	Specs        []spec               `json:"partition-specs"`
+	Properties   map[string]string    `json:"properties"`
+	Current      *int64               `json:"current-snapshot-id"`
+	Snapshots    []snapshot           `json:"snapshots"`
+	Refs         map[string]retention `json:"refs"`
 
 	text    []byte // the file, of a table without a catalog, and its number
 	version int
+}
+
+// retention is the snapshot retention policy of a branch.
+type retention struct {
+	MinSnapshots   *int64 `json:"min-snapshots-to-keep,omitempty"`
+	MaxSnapshotAge *int64 `json:"max-snapshot-age-ms,omitempty"`
+	MaxRefAge      *int64 `json:"max-ref-age-ms,omitempty"`
 }
 
 type tableSchema struct {

@@ -110,6 +110,34 @@ func (p *places) read(ctx context.Context, location string) ([]byte, error) {
 	return text, err
 }
 
+// list returns the names of the files in a directory, which need not exist.
+func (p *places) list(ctx context.Context, directory string) (names []string, err error) {
+	files, path, err := p.of(directory)
+	if err != nil {
+		return nil, err
+	}
+	if files == nil {
+		entries, err := os.ReadDir(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, lasting(err)
+		}
+		for _, e := range entries {
+			names = append(names, e.Name())
+		}
+		return names, nil
+	}
+	for f, err := range files.List(ctx, path+"/", "") {
+		if errors.Is(err, blob.ErrNotFound) {
+			break
+		}
+		if err != nil {
+			return nil, lasting(err)
+		}
+		names = append(names, strings.TrimPrefix(f.Key, path+"/"))
+	}
+	return names, nil
+}
+
 // create writes a file that is not there yet, whole; blob.ErrExists otherwise.
 func (p *places) create(ctx context.Context, location string, content []byte) error {
 	files, path, err := p.of(location)

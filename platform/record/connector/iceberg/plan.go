@@ -40,6 +40,9 @@ type prepared struct {
 	Spec   int    `json:"spec"`
 	Types  []typ  `json:"types,omitempty"` // of the partition's values
 	Files  []made `json:"files"`
+	// Table is the UUID of the table, and Columns the schema of the files. Older transactions have neither.
+	Table   string `json:"table,omitempty"`
+	Columns string `json:"columns,omitempty"`
 }
 
 // planOf finds how rows of some columns stand in a table.
@@ -60,7 +63,7 @@ func planOf(rows *schema.Schema, m *metadata) (*plan, error) {
 	if p.columns, err = schema.New(fields...); err != nil {
 		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 	}
-	p.ids = ids
+	p.ids, p.of.Table, p.of.Columns = ids, m.UUID, p.columns.String()
 	typesOf(of.Fields, p.types)
 	for _, f := range s.Fields {
 		by := part{at: -1, transform: parseTransform(f.Transform), source: typ{Name: "int"}}

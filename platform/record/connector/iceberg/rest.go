@@ -352,6 +352,15 @@ func (r *rest) create(ctx context.Context, columns []column, by spec) error {
 	return err
 }
 
+// setRef is the update that moves a branch. It replaces the whole reference, so it must repeat the retention policy.
+type setRef struct {
+	Action   string `json:"action"`
+	Name     string `json:"ref-name"`
+	Type     string `json:"type"`
+	Snapshot int64  `json:"snapshot-id"`
+	retention
+}
+
 func (r *rest) commit(ctx context.Context, to *metadata, c *change) error {
 	address, err := r.at(ctx, r.tables()+"/"+url.PathEscape(r.table))
 	if err != nil {
@@ -359,7 +368,7 @@ func (r *rest) commit(ctx context.Context, to *metadata, c *change) error {
 	}
 	updates := []any{
 		map[string]any{"action": "add-snapshot", "snapshot": c.snapshot},
-		map[string]any{"action": "set-snapshot-ref", "ref-name": mainBranch, "type": "branch", "snapshot-id": c.snapshot.ID},
+		setRef{Action: "set-snapshot-ref", Name: mainBranch, Type: "branch", Snapshot: c.snapshot.ID, retention: to.Refs[mainBranch]},
 		map[string]any{"action": "set-properties", "updates": c.set},
 	}
 	if len(c.unset) > 0 {
@@ -376,6 +385,16 @@ func (r *rest) commit(ctx context.Context, to *metadata, c *change) error {
 	switch statusOf(err) {
 	case http.StatusConflict:
 		return errConflict
+	case http.StatusBadRequest, http.StatusUnprocessableEntity:
+		// No requirement covers the sequence number. If a commit to another branch has taken it, the catalog
+		// reports an invalid request instead of a conflict.
+		now, failed := r.load(ctx)
+		if failed != nil {
+			return failed
+		}
+		if now.LastSequence != to.LastSequence || now.UUID != to.UUID {
+			return errConflict
+		}
 	case http.StatusNotFound:
 		return fmt.Errorf("%w: the table is gone: %w", connector.ErrPermanent, err)
 	}

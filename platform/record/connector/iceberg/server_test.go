@@ -189,7 +189,9 @@ func (s *server) commit(m, body object) (why string) {
 			added := u["snapshot"].(object)
 			m["snapshots"], m["last-sequence-number"], m["last-updated-ms"] = append(m["snapshots"].([]any), added), added["sequence-number"], added["timestamp-ms"]
 		case "set-snapshot-ref":
-			refs[u["ref-name"].(string)], m["current-snapshot-id"] = object{"snapshot-id": u["snapshot-id"], "type": u["type"]}, u["snapshot-id"]
+			refs[u["ref-name"].(string)], m["current-snapshot-id"] = u, u["snapshot-id"]
+			delete(u, "action")
+			delete(u, "ref-name")
 		case "set-properties":
 			maps.Copy(m["properties"].(object), u["updates"].(object))
 		case "remove-properties":

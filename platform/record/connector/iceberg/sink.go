@@ -12,9 +12,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -42,6 +44,7 @@ type Sink struct {
 	files   *places
 	queue   *queue
 	key     string
+	changed atomic.Pointer[metadata] // the table for which files were last rewritten, or nil
 }
 
 // NewSink makes a sink. It connects when it is first used.
@@ -130,20 +133,11 @@ func (s *Sink) publish(ctx context.Context, t connector.Transaction) error {
 	if marked(a.table.Properties, t.Writer, t.Checkpoint) {
 		return nil
 	}
-	at := 0
-	for i := range a.files {
-		for k := range a.files[i].Files {
-			f := &a.files[i].Files[k]
-			if at == last {
-				return fmt.Errorf("%w: it tells of more files than it has", connector.ErrUnpublishable)
-			}
-			f.path = fmt.Sprintf("%s%s-%s-%d-%012d-%05d.parquet", a.table.folder("data"), token(t.Writer.Pipeline), token(t.Writer.Sink), t.Writer.Task, t.Checkpoint, at)
-			// If it is there, an earlier try has come so far.
-			if err := s.files.create(ctx, f.path, t.Chunks[at]); err != nil && !errors.Is(err, blob.ErrExists) {
-				return err
-			}
-			at++
+	if err := s.upload(ctx, a, t.Chunks[:last]); err != nil {
+		if errors.Is(err, connector.ErrUnpublishable) && t.Doubt == connector.AssumePublished {
+			return nil
 		}
+		return err
 	}
 	if err := failpoint.Hit(failpoint.SinkChunkPublished); err != nil {
 		return err
@@ -153,6 +147,37 @@ func (s *Sink) publish(ctx context.Context, t connector.Transaction) error {
 		q = &queue{}
 	}
 	return q.do(ctx, a, s.commit)
+}
+
+// upload stores the data files of a transaction in the table's location, rewriting those that no longer match the table.
+func (s *Sink) upload(ctx context.Context, a *ask, chunks [][]byte) error {
+	w, at := a.writer, 0
+	prefix := fmt.Sprintf("%s%s-%s-%d-%012d-", a.table.folder("data"), token(w.Pipeline), token(w.Sink), w.Task, a.checkpoint)
+	for i := range a.files {
+		p := &a.files[i]
+		if len(p.Files) > len(chunks)-at {
+			return fmt.Errorf("%w: the transaction lists more files than it contains", connector.ErrUnpublishable)
+		}
+		contents, prefix, first := chunks[at:at+len(p.Files)], prefix, at
+		at += len(p.Files)
+		if p.outdated(a.table) {
+			var err error
+			if contents, err = p.rewrite(contents, a.table); err != nil {
+				return err
+			}
+			s.changed.Store(a.table)
+			// An earlier attempt may have stored the original files under their own names.
+			prefix, first = fmt.Sprintf("%s%s-%d-%d-%d-", prefix, token(a.table.UUID), p.Schema, p.Spec, i), 0
+		}
+		for k, content := range contents {
+			p.Files[k].path = fmt.Sprintf("%s%05d.parquet", prefix, first+k)
+			// An existing file was stored by an earlier attempt.
+			if err := s.files.create(ctx, p.Files[k].path, content); err != nil && !errors.Is(err, blob.ErrExists) {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // token makes a name fit for a file.
@@ -165,25 +190,21 @@ func token(name string) string {
 	}, name)
 }
 
-// Others may write at the same time. After so many tries the runtime goes on trying.
-const (
-	mostTries = 20
-	pause     = 50 * time.Millisecond
-	longest   = 3 * time.Second
-)
+// mostTries limits the attempts of a commit that conflicts with other writers. After that the runtime retries.
+const mostTries = 20
+
+var conflictRetry = backoff.Policy{Initial: 100 * time.Millisecond, Max: 3 * time.Second}
 
 // commit adds a snapshot with the files of all that ask for it, unless they are in the table.
 func (s *Sink) commit(ctx context.Context, all []*ask) error {
 	m := all[0].table
+	retry := conflictRetry.Start()
 	for try := 1; ; try++ {
 		written, err := s.add(ctx, m, all)
 		if !errors.Is(err, errConflict) || try == mostTries {
 			return err
 		}
-		wait := min(pause<<try, longest)
-		select {
-		case <-time.After(wait/2 + rand.N(wait)):
-		case <-ctx.Done():
+		if wait := retry.Next(); !backoff.Sleep(ctx, wait/2+rand.N(wait)) { // jitter separates competing writers
 			return ctx.Err()
 		}
 		before := m
@@ -207,6 +228,9 @@ func (s *Sink) add(ctx context.Context, m *metadata, all []*ask) (written []stri
 	set := map[string]string{}
 	var files []prepared
 	for _, a := range all {
+		if a.table.UUID != m.UUID {
+			return nil, errReplaced
+		}
 		if marked(m.Properties, a.writer, a.checkpoint) || marked(set, a.writer, a.checkpoint) {
 			continue
 		}

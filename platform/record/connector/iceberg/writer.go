@@ -73,6 +73,7 @@ func (w *writer) Prepare(_ context.Context, checkpoint uint64) (connector.Transa
 	all := w.older
 	t.Chunks = w.contents
 	if len(w.open) > 0 && (w.finished || w.Ripe() || len(all) > 0) {
+		w.followTable()
 		files, contents, err := w.plan.files(w.open)
 		if err != nil {
 			return t, fmt.Errorf("write to %s: %w", w.sink.name, err)

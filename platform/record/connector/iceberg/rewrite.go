@@ -1,0 +1,112 @@
+package iceberg
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
+	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/format/parquet"
+)
+
+// Readers match the columns of a data file by field ID. If a table or a column is dropped and recreated, the names
+// get other IDs, and files that were encoded earlier would show their values in the wrong columns or not at all.
+// Such files are rewritten when they are published.
+
+// rewriteRows is the number of rows that are decoded at a time.
+const rewriteRows = 4096
+
+// outdated reports whether the files were encoded for field IDs that the table no longer gives to the same names.
+func (p *prepared) outdated(m *metadata) bool {
+	switch {
+	case p.Columns == "":
+		return false
+	case p.Table != m.UUID:
+		return true
+	}
+	if _, err := m.spec(p.Spec); err != nil {
+		return true
+	}
+	if p.Schema == m.Schema {
+		return false
+	}
+	before, _, err := m.schema(p.Schema)
+	if err != nil {
+		return true
+	}
+	now, _, err := m.schema(m.Schema)
+	return err != nil || reassigned(before.Fields, now.Fields)
+}
+
+// reassigned reports whether a column name has different field IDs in two schemas.
+func reassigned(before, now []column) bool {
+	for _, b := range before {
+		for _, n := range now {
+			if b.Name == n.Name && (b.ID != n.ID || reassigned(b.Type.Parts, n.Type.Parts)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// rewrite encodes the rows of the files for the table's current schema and partition spec. It updates p and returns
+// the new contents.
+func (p *prepared) rewrite(contents [][]byte, m *metadata) ([][]byte, error) {
+	columns, err := schema.Parse(p.Columns)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", connector.ErrUnpublishable, err)
+	}
+	target, err := planOf(columns, m)
+	if err != nil {
+		return nil, fmt.Errorf("%w: the table or one of its columns was dropped and recreated, and the pending rows no longer fit: %w", connector.ErrUnpublishable, err)
+	}
+	var rows []byte
+	for _, content := range contents {
+		if rows, err = appendRows(rows, content, columns); err != nil {
+			return nil, fmt.Errorf("%w: read a pending data file: %w", connector.ErrUnpublishable, err)
+		}
+	}
+	*p = target.of
+	p.Files, contents, err = target.files(rows)
+	return contents, err
+}
+
+// appendRows decodes a Parquet file into a row buffer.
+func appendRows(rows, file []byte, columns *schema.Schema) ([]byte, error) {
+	table, err := parquet.ReadTable(bytes.NewReader(file))
+	if err != nil {
+		return nil, err
+	}
+	reader, err := table.Rows(columns, format.Options{}, format.Place{})
+	if err != nil {
+		return nil, err
+	}
+	var bad error
+	for builder := batch.NewBuilder(columns); err == nil && bad == nil; {
+		err = reader.Read(builder, rewriteRows, func(row format.BadRow) { bad = row.Why })
+		if builder.Len() > 0 {
+			b := builder.Finish("", 0)
+			rows = rowbuffer.Append(rows, b)
+			b.Release()
+		}
+	}
+	if bad != nil || !errors.Is(err, io.EOF) {
+		return nil, errors.Join(bad, err)
+	}
+	return rows, nil
+}
+
+// followTable switches the writer to the table for which files were last rewritten, so that later files need no rewrite.
+func (w *writer) followTable() {
+	if m := w.sink.changed.Load(); m != nil && m != w.table {
+		if p, err := planOf(w.plan.rows, m); err == nil { // otherwise Publish reports the mismatch
+			w.table, w.plan = m, p
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package iceberg
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/blob"
+)
+
+// This file finds and expires the numbered metadata files of a table without a catalog.
+
+const (
+	metadataSuffix = ".metadata.json"
+	// defaultPreviousVersions is Iceberg's default for write.metadata.previous-versions-max.
+	defaultPreviousVersions = 100
+)
+
+// hinted returns the metadata file that version-hint.text names. The error is blob.ErrNotFound if the hint is missing
+// or empty, or if that file has been deleted.
+func (f *folder) hinted(ctx context.Context) (text []byte, version int, err error) {
+	hint, err := f.files.read(ctx, f.hint())
+	if err != nil {
+		return nil, 0, err
+	}
+	if hint = bytes.TrimSpace(hint); len(hint) == 0 {
+		return nil, 0, blob.ErrNotFound
+	}
+	if version, err = strconv.Atoi(string(hint)); err != nil {
+		return nil, 0, f.managedByCatalog()
+	}
+	text, err = f.files.read(ctx, f.name(version))
+	return text, version, err
+}
+
+// newest returns the metadata file with the highest version in the directory. The error is errNoTable only if the
+// directory has no trace of a table, so that a new table is never created on top of an existing one.
+func (f *folder) newest(ctx context.Context) (text []byte, version int, err error) {
+	names, err := f.files.list(ctx, f.root+"/metadata")
+	if err != nil {
+		return nil, 0, err
+	}
+	compressed, foreign, remains := 0, false, ""
+	for _, name := range names {
+		plain := strings.Replace(name, ".gz", "", 1)
+		switch n, numbered := versionOf(plain); {
+		case numbered && plain == name:
+			version = max(version, n)
+		case numbered:
+			compressed = max(compressed, n)
+		case strings.HasSuffix(plain, metadataSuffix):
+			foreign = true
+		case strings.HasSuffix(name, ".avro"), name == path.Base(f.hint()):
+			remains = name
+		}
+	}
+	switch {
+	case compressed > version:
+		return nil, 0, errCompressed
+	case foreign:
+		return nil, 0, f.managedByCatalog()
+	case version == 0 && remains != "":
+		return nil, 0, fmt.Errorf("%w: %s/metadata contains %s but no metadata file: restore the file, or delete the directory to create a new table", connector.ErrPermanent, f.root, remains)
+	case version == 0:
+		return nil, 0, errNoTable
+	}
+	text, err = f.files.read(ctx, f.name(version))
+	return text, version, err
+}
+
+var errCompressed = fmt.Errorf("%w: compressed table metadata is not supported: set write.metadata.compression-codec to none", connector.ErrPermanent)
+
+func (f *folder) managedByCatalog() error {
+	return fmt.Errorf("%w: the table in %s is managed by a catalog: set the catalog and table options", connector.ErrPermanent, f.root)
+}
+
+// versionOf returns N for the file name vN.metadata.json.
+func versionOf(name string) (int, bool) {
+	number, prefixed := strings.CutPrefix(name, "v")
+	number, suffixed := strings.CutSuffix(number, metadataSuffix)
+	n, err := strconv.Atoi(number)
+	return n, prefixed && suffixed && err == nil && n > 0
+}
+
+// confirm checks a commit whose metadata file has just been created. Creating version N+1 also succeeds if that
+// version has expired or the table was replaced; version N is then missing or different, and the file is withdrawn.
+func (f *folder) confirm(ctx context.Context, base *metadata) error {
+	text, err := f.files.read(ctx, f.name(base.version))
+	if err != nil && !errors.Is(err, blob.ErrNotFound) {
+		return err
+	}
+	if bytes.Equal(text, base.text) {
+		return nil
+	}
+	if err == nil { // a file that was edited in place still belongs to the same table
+		if now, err := readMetadata(text); err == nil && now.UUID == base.UUID {
+			return nil
+		}
+	}
+	f.files.remove(ctx, f.name(base.version+1))
+	return errConflict
+}
+
+// previousVersions returns how many earlier metadata files a table keeps in its metadata log.
+func previousVersions(properties map[string]string) int {
+	n, err := strconv.Atoi(properties["write.metadata.previous-versions-max"])
+	if err != nil {
+		return defaultPreviousVersions
+	}
+	return max(n, 1)
+}
+
+// expire deletes the files of entries that have left the metadata log, oldest first, if the table enables that.
+func (f *folder) expire(ctx context.Context, properties map[string]string, entries []json.RawMessage) {
+	if !strings.EqualFold(properties["write.metadata.delete-after-commit.enabled"], "true") {
+		return
+	}
+	for _, text := range entries {
+		var entry struct {
+			File string `json:"metadata-file"`
+		}
+		if json.Unmarshal(text, &entry) != nil {
+			continue
+		}
+		if version, ok := versionOf(path.Base(entry.File)); ok {
+			f.files.remove(ctx, f.name(version))
+		}
+	}
+}
