@@ -133,8 +133,9 @@ func TestPureCoresImportNoOneElse(t *testing.T) {
 
 // seconds are folders that need an engine for something that has nothing to do with its owner's work.
 var seconds = map[string]string{
-	"go.yaml.in/yaml/v3":  "platform/access/cli",    // files with flags
-	"golang.org/x/oauth2": "platform/access/signin", // people, where the bucket has machines
+	"github.com/twmb/franz-go": "platform/record/connector/registry", // its schema registry client
+	"go.yaml.in/yaml/v3":       "platform/access/cli",                // files with flags
+	"golang.org/x/oauth2":      "platform/access/signin",             // people, where the bucket has machines
 }
 
 func TestOneFolderOwnsEachEngine(t *testing.T) {

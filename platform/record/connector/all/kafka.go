@@ -41,6 +41,9 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 				own, _, err = metadataOf(kafkaSource, v, rows)
 			}
 			if err == nil {
+				err = checkRegistry(kafkaSource, v)
+			}
+			if err == nil {
 				err = checkRead(kafkaSource, v, v.Text("format"), own)
 			}
 			if err == nil {
@@ -251,6 +254,9 @@ func aboutKafkaSink(v connector.Values, rows *schema.Schema) (connector.SinkTrai
 		}
 	}
 	_, err := kafkaSinkConfig(v)
+	if err == nil {
+		err = checkRegistry(kafkaSink, v)
+	}
 	if err == nil {
 		err = checkWritten(kafkaSink, v, v.Text("format"), rows)
 	}

@@ -1,262 +1,198 @@
-// Package registry asks a schema registry that speaks Confluent's protocol: for the schemas
-// that records name, and to take those by which records are written. It must not know what
-// stands in a schema.
+// Package registry is a client for schema registries that implement the Confluent REST API. It fetches the schemas that
+// records reference and registers the schemas of written records. It does not interpret schemas.
 package registry
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
+	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
-	"strconv"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/sr"
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// Limits of asking.
 const (
-	answerFor    = 10 * time.Second // that one question may take
-	patience     = 5 * time.Second  // for which a registry that is away is asked again; then the job restarts
-	firstPause   = 100 * time.Millisecond
-	longestPause = 2 * time.Second
-	maxAnswer    = 16 << 20
-	maxNeeded    = 1000 // schemas that one may need
+	requestTimeout   = 10 * time.Second
+	maxResponseBytes = 16 << 20
+	maxReferences    = 1000            // per schema, including indirect ones
+	missingFor       = 5 * time.Second // how long an unknown schema ID is not requested again
+	maxMissing       = 1024            // unknown schema IDs that are remembered
 )
 
-// Config says where a registry is.
+// retryPolicy covers short outages. After its timeout the job restarts and keeps retrying.
+var retryPolicy = backoff.Policy{Initial: 100 * time.Millisecond, Max: 2 * time.Second, Timeout: 3 * time.Second}
+
+// Config describes how to connect to a registry.
 type Config struct {
 	URL   string
-	Login string // user:password; empty: nobody logs in
+	Login string // user:password, or empty
 	Token string
+	TLS   *tls.Config // nil uses the system's CA certificates
 	Dial  func(ctx context.Context, network, address string) (net.Conn, error)
-	Proxy func(*http.Request) (*url.URL, error) // nil: none
+	Proxy func(*http.Request) (*url.URL, error) // may be nil
 }
 
-// Client asks a registry. Any number of goroutines may use it.
+// Client caches the schemas of one registry. It is safe for concurrent use.
 type Client struct {
-	cfg  Config
-	base string
-	http *http.Client
+	base      string
+	api       *sr.Client
+	transport *http.Transport
 
-	mu    sync.Mutex
-	known map[int32]format.Schema
+	mu      sync.Mutex
+	known   map[int32]format.Schema
+	missing map[int32]time.Time // when the registry last reported the ID as unknown
 }
 
-// Check says whether a text can be the address of a registry.
+// Check validates a registry URL.
 func Check(address string) error {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
-		return errors.New("it is no address of a registry, such as http://registry:8081")
+		return errors.New("invalid schema registry URL: expected a URL such as http://registry:8081")
 	case u.User != nil:
-		return errors.New("a login does not stand in the address, which people see: it is an option of its own")
+		return errors.New("the URL must not contain credentials: use the registry_login option")
 	}
 	return nil
 }
 
-// New makes a client. It connects when it is first asked something.
+// New returns a client. It connects on first use.
 func New(cfg Config) (*Client, error) {
 	if err := Check(cfg.URL); err != nil {
 		return nil, err
 	}
-	return &Client{cfg: cfg, base: strings.TrimRight(cfg.URL, "/"), known: map[int32]format.Schema{}, http: &http.Client{
-		Timeout:       answerFor,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // another place would get the login
-		Transport: &http.Transport{Proxy: cfg.Proxy, DialContext: cfg.Dial, ForceAttemptHTTP2: true,
-			IdleConnTimeout: time.Minute, TLSHandshakeTimeout: answerFor},
-	}}, nil
+	c := &Client{base: strings.TrimRight(cfg.URL, "/"), known: map[int32]format.Schema{}, missing: map[int32]time.Time{}}
+	c.transport = &http.Transport{
+		Proxy: cfg.Proxy, DialContext: cfg.Dial, TLSClientConfig: cfg.TLS, ForceAttemptHTTP2: true,
+		IdleConnTimeout: time.Minute, TLSHandshakeTimeout: requestTimeout,
+	}
+	opts := []sr.ClientOpt{sr.URLs(c.base), sr.UserAgent("weir"), sr.HTTPClient(&http.Client{
+		Timeout: requestTimeout, Transport: limitedTransport{c.transport},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the target would receive the credentials
+	})}
+	if user, password, ok := strings.Cut(cfg.Login, ":"); ok {
+		opts = append(opts, sr.BasicAuth(user, password))
+	} else if cfg.Token != "" {
+		opts = append(opts, sr.BearerToken(cfg.Token))
+	}
+	var err error
+	c.api, err = sr.NewClient(opts...)
+	return c, err
 }
 
-// refusal is an answer that says no.
-type refusal struct {
-	status int
-	code   int
-	text   string
+// limitedTransport limits the size of responses.
+type limitedTransport struct{ next http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := t.next.RoundTrip(r)
+	if err == nil {
+		resp.Body = http.MaxBytesReader(nil, resp.Body, maxResponseBytes)
+	}
+	return resp, err
 }
 
-func (r *refusal) Error() string { return r.text }
-
-func (r *refusal) later() bool {
-	return r.status >= 500 || r.status == http.StatusTooManyRequests || r.status == http.StatusRequestTimeout
-}
-
-// ask repeats a question while nobody answers it.
-func (c *Client) ask(ctx context.Context, method, path string, body, into any) error {
-	begun := time.Now()
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		err := c.once(ctx, method, path, body, into)
-		no := (*refusal)(nil)
-		switch said := errors.As(err, &no); {
-		case err == nil || ctx.Err() != nil:
-			return err
-		case said && !no.later(), time.Since(begun)+pause > patience:
-			return fmt.Errorf("the registry at %s: %w", c.base, err)
+// call runs a request and retries it during an outage.
+func call[T any](ctx context.Context, request func() (T, error)) (T, error) {
+	for retry := retryPolicy.Start(); ; {
+		result, err := request()
+		status, _ := statusOf(err)
+		if err == nil || errors.Is(err, connector.ErrPermanent) || status != 0 && !connector.TransientStatus(status) || !retry.Wait(ctx) {
+			return result, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
 	}
 }
 
-func (c *Client) once(ctx context.Context, method, path string, body, into any) error {
-	var sent io.Reader
-	if body != nil {
-		text, err := json.Marshal(body)
-		if err != nil {
-			return err
-		}
-		sent = bytes.NewReader(text)
-	}
-	r, err := http.NewRequestWithContext(ctx, method, c.base+path, sent)
-	if err != nil {
-		return err
-	}
-	r.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")
-	if body != nil {
-		r.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
-	}
-	if user, password, ok := strings.Cut(c.cfg.Login, ":"); ok {
-		r.SetBasicAuth(user, password)
-	} else if c.cfg.Token != "" {
-		r.Header.Set("Authorization", "Bearer "+c.cfg.Token)
-	}
-	answer, err := c.http.Do(r)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = answer.Body.Close() }()
-	text, err := io.ReadAll(io.LimitReader(answer.Body, maxAnswer))
-	if err != nil {
-		return err
-	}
-	if answer.StatusCode != http.StatusOK {
-		return refused(answer, text)
-	}
-	if err := json.Unmarshal(text, into); err != nil {
-		return fmt.Errorf("its answer is none of a registry: %w", err)
-	}
-	return nil
-}
-
-const maxShown = 500
-
-func refused(answer *http.Response, text []byte) *refusal {
-	var said struct {
-		Code    int    `json:"error_code"`
-		Message string `json:"message"`
-	}
-	r := &refusal{status: answer.StatusCode}
-	if json.Unmarshal(text, &said) != nil || said.Message == "" {
-		said.Message = answer.Status
-	}
-	r.code = said.Code
-	r.text = "answers " + strconv.Itoa(answer.StatusCode) + ": " + strings.ToValidUTF8(said.Message[:min(len(said.Message), maxShown)], "")
-	if answer.StatusCode == http.StatusUnauthorized {
-		r.text += ": are registry_login or registry_token right?"
-	}
-	return r
-}
-
-// answered is a schema as a registry gives it.
-type answered struct {
-	ID     int32  `json:"id"`
-	Schema string `json:"schema"`
-	Kind   string `json:"schemaType"`
-	Needed []struct {
-		Name    string `json:"name"`
-		Subject string `json:"subject"`
-		Version int    `json:"version"`
-	} `json:"references"`
-}
-
-// Find implements format.Schemas.
+// Find implements format.Schemas. Only the registry's own statement that it has no such ID blames the record.
 func (c *Client) Find(id int32) (format.Schema, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s, ok := c.known[id]; ok {
 		return s, nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience+answerFor)
+	if at, ok := c.missing[id]; ok && time.Since(at) < missingFor {
+		return format.Schema{}, c.notFound(id)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), retryPolicy.Timeout+requestTimeout)
 	defer cancel()
-	var a answered
-	err := c.ask(ctx, http.MethodGet, "/schemas/ids/"+strconv.Itoa(int(id)), nil, &a)
-	s := format.Schema{ID: id, Kind: a.Kind, Text: a.Schema}
-	if s.Kind == "" {
-		s.Kind = "AVRO"
+	found, err := call(ctx, func() (sr.Schema, error) { return c.api.SchemaByID(ctx, int(id)) })
+	if isNotFound(err) {
+		if len(c.missing) >= maxMissing {
+			clear(c.missing)
+		}
+		c.missing[id] = time.Now()
+		return format.Schema{}, c.notFound(id)
+	}
+	s := format.Schema{ID: id, Kind: found.Type.String(), Text: found.Schema}
+	if err == nil && s.Text == "" {
+		err = errors.New("the response contains no schema: check the registry URL, including its path")
 	}
 	if err == nil {
-		s.Needed, err = c.needed(ctx, a, nil)
+		s.Needed, err = c.resolve(ctx, found.References, nil, 0)
 	}
-	no := (*refusal)(nil)
-	switch {
-	case err == nil:
-		c.known[id] = s
-		return s, nil
-	case errors.As(err, &no) && no.status == http.StatusNotFound:
-		return s, &format.Error{Reason: fmt.Sprintf("the registry at %s does not have its schema %d", c.base, id)}
-	case no != nil && !no.later():
-		err = fmt.Errorf("%w: %w", connector.ErrPermanent, err)
+	if err != nil {
+		return s, &format.Unready{Err: fmt.Errorf("fetch schema %d: %w", id, c.explain(err))}
 	}
-	return s, &format.Unready{Err: fmt.Errorf("schema %d: %w", id, err)}
+	c.known[id] = s
+	return s, nil
 }
 
-// needed fetches what a schema names, each behind what it names itself.
-func (c *Client) needed(ctx context.Context, a answered, all []format.Needed) ([]format.Needed, error) {
-	for _, n := range a.Needed {
-		if len(all) >= maxNeeded {
-			return all, &refusal{text: fmt.Sprintf("the schema needs more than %d others", maxNeeded)}
+func (c *Client) notFound(id int32) error {
+	return &format.Error{Reason: fmt.Sprintf("schema %d not found in the schema registry at %s", id, c.base)}
+}
+
+// resolve appends the referenced schemas to all, each after the schemas that it references itself.
+func (c *Client) resolve(ctx context.Context, references []sr.SchemaReference, all []format.Needed, depth int) ([]format.Needed, error) {
+	for _, ref := range references {
+		if len(all)+depth >= maxReferences {
+			return nil, fmt.Errorf("%w: the schema has more than %d references", connector.ErrPermanent, maxReferences)
 		}
-		known := false
-		for _, have := range all {
-			known = known || have.Name == n.Name
-		}
-		if known {
+		if slices.ContainsFunc(all, func(n format.Needed) bool { return n.Name == ref.Name }) {
 			continue
 		}
-		var of answered
-		path := "/subjects/" + url.PathEscape(n.Subject) + "/versions/" + strconv.Itoa(n.Version)
-		if err := c.ask(ctx, http.MethodGet, path, nil, &of); err != nil {
-			return all, err
+		found, err := call(ctx, func() (sr.SubjectSchema, error) { // a soft-deleted version is still referenced by old records
+			return c.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
+		})
+		if err != nil {
+			return nil, err
 		}
-		var err error
-		if all, err = c.needed(ctx, of, all); err != nil {
-			return all, err
+		if all, err = c.resolve(ctx, found.References, all, depth+1); err != nil {
+			return nil, err
 		}
-		all = append(all, format.Needed{Name: n.Name, Text: of.Schema})
+		all = append(all, format.Needed{Name: ref.Name, Text: found.Schema.Schema})
 	}
 	return all, nil
 }
 
-// Register gives the number of a schema under a subject, which gets it if it lacks it.
+// Register returns the ID of a schema under a subject. It registers the schema only if the subject does not have it
+// yet, so read-only credentials are enough for a schema that was registered in advance.
 func (c *Client) Register(ctx context.Context, subject, kind, text string) (int32, error) {
-	body := map[string]any{"schema": text}
-	if kind != "AVRO" { // which registries of old do not know by name
-		body["schemaType"] = kind
+	s := sr.Schema{Schema: text}
+	if err := s.Type.UnmarshalText([]byte(kind)); err != nil {
+		return 0, err
 	}
-	var a answered
-	err := c.ask(ctx, http.MethodPost, "/subjects/"+url.PathEscape(subject)+"/versions", body, &a)
-	if no := (*refusal)(nil); errors.As(err, &no) && !no.later() {
-		if no.status == http.StatusConflict {
-			err = fmt.Errorf("the schema does not go with the earlier ones of the subject: %w", err)
-		}
-		err = fmt.Errorf("%w: %w", connector.ErrPermanent, err)
+	found, err := call(ctx, func() (sr.SubjectSchema, error) { return c.api.LookupSchema(ctx, subject, s) })
+	id := found.ID
+	if status, _ := statusOf(err); status != 0 && !connector.TransientStatus(status) {
+		id, err = call(ctx, func() (int, error) { return c.api.RegisterSchema(ctx, subject, s, -1, -1) })
+	}
+	if err == nil && id == 0 {
+		err = errors.New("the response contains no schema ID: check the registry URL, including its path")
 	}
 	if err != nil {
-		return 0, fmt.Errorf("subject %s: %w", subject, err)
+		return 0, fmt.Errorf("subject %s: %w", subject, c.explain(err))
 	}
-	return a.ID, nil
+	return int32(id), nil
 }
 
-// Close ends idle connections.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+// Close closes idle connections.
+func (c *Client) Close() { c.transport.CloseIdleConnections() }

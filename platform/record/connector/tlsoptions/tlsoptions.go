@@ -22,21 +22,36 @@ const hidden = "${secret:"
 
 // Config reads the options.
 func Config(spec connector.Spec, v connector.Values) (*tls.Config, error) {
+	return PrefixedConfig(spec, v, "")
+}
+
+// PrefixedFields returns Fields for a connector's second server, with a prefix on each name and a sentence that names the server.
+func PrefixedFields(prefix, server string) []connector.Field {
+	fields := make([]connector.Field, len(Fields))
+	for i, f := range Fields {
+		f.Name, f.Also, f.Doc = prefix+f.Name, nil, server+" "+f.Doc
+		fields[i] = f
+	}
+	return fields
+}
+
+// PrefixedConfig reads the options of PrefixedFields.
+func PrefixedConfig(spec connector.Spec, v connector.Values, prefix string) (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
-	if ca := v.Text("ca"); ca != "" && !strings.Contains(ca, hidden) {
+	if ca := v.Text(prefix + "ca"); ca != "" && !strings.Contains(ca, hidden) {
 		cfg.RootCAs = x509.NewCertPool()
 		if !cfg.RootCAs.AppendCertsFromPEM([]byte(ca)) {
-			return nil, spec.Fault("ca", "there is no certificate in it: write it as PEM, from -----BEGIN CERTIFICATE----- on")
+			return nil, spec.Fault(prefix+"ca", "there is no certificate in it: write it as PEM, from -----BEGIN CERTIFICATE----- on")
 		}
 	}
-	certificate, key := v.Text("certificate"), v.Text("certificate_key")
+	certificate, key := v.Text(prefix+"certificate"), v.Text(prefix+"certificate_key")
 	if (certificate == "") != (key == "") {
-		return nil, spec.Fault("certificate", "a certificate and its key go together")
+		return nil, spec.Fault(prefix+"certificate", "a certificate and its key go together")
 	}
 	if certificate != "" && !strings.Contains(certificate+key, hidden) {
 		pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))
 		if err != nil {
-			return nil, spec.Fault("certificate", "%v", err)
+			return nil, spec.Fault(prefix+"certificate", "%v", err)
 		}
 		cfg.Certificates = []tls.Certificate{pair}
 	}

@@ -111,10 +111,10 @@ func (d *Decoder) choose(id int32) error {
 			return &format.Error{Reason: "nobody knows its schema here: there is no registry"}
 		}
 		text, err := d.registry.Find(id)
-		if err == nil {
-			p.plan, err = d.planOf(text)
+		if err != nil { // not cached: the schema may still be registered or replicated
+			return err
 		}
-		if err != nil && !errors.As(err, &p.err) {
+		if p.plan, err = d.planOf(text); err != nil && !errors.As(err, &p.err) {
 			return err
 		}
 		d.plans[id] = p
@@ -135,10 +135,10 @@ func (d *Decoder) planOf(s format.Schema) (*plan, error) {
 		needed = append(needed, n.Text)
 	}
 	t, err := Parse(s.Text, needed...)
-	var p *plan
-	if err == nil {
-		p, err = newPlan(t, d.reader, d.columns, d.unit)
+	if err != nil { // the registry accepted the schema, so its records are not at fault
+		return nil, &format.Unready{Err: fmt.Errorf("parse schema %d from the registry: %w", s.ID, err)}
 	}
+	p, err := newPlan(t, d.reader, d.columns, d.unit)
 	if err != nil {
 		return nil, &format.Error{Reason: fmt.Sprintf("its schema %d does not fit: %v", s.ID, err)}
 	}

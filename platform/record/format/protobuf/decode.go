@@ -139,13 +139,13 @@ func (d *Decoder) choose(frame []byte) error {
 			return &format.Error{Reason: "nobody knows its schema here: there is no registry"}
 		}
 		s, err := d.registry.Find(id)
-		if err == nil {
-			if p.plan, err = d.planOf(s, frame[frameHead:]); err != nil {
-				err = &format.Error{Reason: fmt.Sprintf("its schema %d does not fit: %v", id, err)}
-			}
-		}
-		if err != nil && !errors.As(err, &p.err) {
+		if err != nil { // not cached: the schema may still be registered or replicated
 			return err
+		}
+		if p.plan, err = d.planOf(s, frame[frameHead:]); errors.As(err, new(*format.Unready)) {
+			return err
+		} else if err != nil {
+			p.err = &format.Error{Reason: fmt.Sprintf("its schema %d does not fit: %v", id, err)}
 		}
 		d.plans[string(frame)] = p
 	}
@@ -161,8 +161,8 @@ func (d *Decoder) planOf(s format.Schema, places []byte) (*message, error) {
 		return nil, fmt.Errorf("it is %s, and no schema of Protobuf", s.Kind)
 	}
 	f, err := ParseSchema(s.Text, s.Needed...)
-	if err != nil {
-		return nil, err
+	if err != nil { // the registry accepted the schema, so its records are not at fault
+		return nil, &format.Unready{Err: fmt.Errorf("compile schema %d from the registry: %w", s.ID, err)}
 	}
 	path := []int{0}
 	if n, size := stdbinary.Varint(places); n > 0 {

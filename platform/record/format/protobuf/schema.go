@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -37,7 +38,8 @@ func ParseSchema(text string, needed ...format.Needed) (_ protoreflect.FileDescr
 	if set, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), "")); err == nil && len(set) > 0 {
 		return fromSet(set)
 	}
-	files := map[string]string{fileName: text}
+	files := maps.Clone(builtinImports)
+	files[fileName] = text
 	for _, n := range needed {
 		files[n.Name] = n.Text
 	}

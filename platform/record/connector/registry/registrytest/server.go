@@ -35,6 +35,8 @@ type Server struct {
 	URL string
 	// Password of the user "weir"; empty: anybody may ask.
 	Password string
+	// ReadOnly rejects registrations with status 403.
+	ReadOnly bool
 
 	mu     sync.Mutex
 	all    []Schema
@@ -130,6 +132,18 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		refuse(w, http.StatusNotFound, 40401, "Subject '"+path[1]+"' not found.")
+	case r.Method == http.MethodPost && len(path) == 2 && path[0] == "subjects":
+		var of Schema
+		_ = json.NewDecoder(r.Body).Decode(&of) // an empty schema is not found
+		for _, have := range s.all {
+			if have.Subject == path[1] && have.Text == of.Text {
+				answer(w, have)
+				return
+			}
+		}
+		refuse(w, http.StatusNotFound, 40403, "Schema not found")
+	case r.Method == http.MethodPost && s.ReadOnly:
+		refuse(w, http.StatusForbidden, 40301, "User is denied operation Write on Subject")
 	case r.Method == http.MethodPost && len(path) == 3 && path[0] == "subjects":
 		var of Schema
 		if err := json.NewDecoder(r.Body).Decode(&of); err != nil || of.Text == "" {

@@ -1,0 +1,111 @@
+//go:build !light
+
+package all
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/registry"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
+	"github.com/weirstream/weir/platform/record/format"
+	formats "github.com/weirstream/weir/platform/record/format/all"
+)
+
+var (
+	framedFormats = []connector.Choice{
+		{Name: "avro-confluent", Doc: "Avro, prefixed with a schema registry ID"},
+		{Name: "protobuf-confluent", Doc: "Protobuf, prefixed with a schema registry ID"},
+	}
+	framedChanges = []connector.Choice{{Name: "debezium-avro-confluent", Doc: "Debezium change events in Avro, prefixed with a schema registry ID"}}
+)
+
+// registryPrefix distinguishes the TLS options of the schema registry from those of the brokers.
+const registryPrefix = "registry_"
+
+// registryFields are the options of connectors whose records can reference a schema registry.
+var registryFields = slices.Concat([]connector.Field{
+	renamedField(schemaField, flinks("schema")...),
+	messageField,
+	{Name: "registry", Also: append(flinks("url"), flinks("schema-registry.url")...), Type: connector.Text, Doc: "The URL of the schema registry, such as http://registry:8081."},
+	{Name: "registry_login", Also: flinks("basic-auth.user-info"), Type: connector.Secret, Doc: "Basic authentication credentials for the schema registry, as user:password."},
+	{Name: "registry_token", Also: flinks("bearer-auth.token"), Type: connector.Secret, Doc: "A bearer token for the schema registry, as an alternative to registry_login."},
+}, tlsoptions.PrefixedFields(registryPrefix, "For the schema registry."))
+
+var subjectField = connector.Field{Name: "subject", Also: flinks("subject"), Type: connector.Text, Public: true,
+	Doc: "The subject of the schema in the registry. Defaults to TOPIC-value. The schema is registered only if the subject does not have it yet."}
+
+// flinks returns Flink's names for a schema registry option.
+func flinks(option string) []string {
+	return []string{"avro-confluent." + option, "value.avro-confluent." + option, "debezium-avro-confluent." + option, "value.debezium-avro-confluent." + option}
+}
+
+func renamedField(f connector.Field, also ...string) connector.Field {
+	f.Also = also
+	return f
+}
+
+// checkRegistry validates the schema registry options against the format.
+func checkRegistry(spec connector.Spec, v connector.Values) error {
+	name, address := v.Text("format"), v.Text("registry")
+	switch {
+	case formats.IsFramed(name) && address == "":
+		return spec.Fault("registry", "format %s requires the URL of a schema registry, such as http://registry:8081", name)
+	case !formats.IsFramed(name) && address != "":
+		return spec.Fault("registry", "a schema registry applies only to the formats %s, %s and %s", framedFormats[0].Name, framedFormats[1].Name, framedChanges[0].Name)
+	case address == "" || strings.Contains(address, hidden):
+		return nil
+	}
+	_, err := registryConfig(spec, v)
+	return err
+}
+
+func registryConfig(spec connector.Spec, v connector.Values) (cfg registry.Config, err error) {
+	cfg = registry.Config{URL: v.Text("registry"), Login: v.Text("registry_login"), Token: v.Text("registry_token")}
+	if err := registry.Check(cfg.URL); err != nil {
+		return cfg, spec.Fault("registry", "%v", err)
+	}
+	if !strings.HasPrefix(cfg.URL, "https:") && (v.Has(registryPrefix+"ca") || v.Has(registryPrefix+"certificate")) {
+		return cfg, spec.Fault("registry", "certificates require TLS: use an https:// URL")
+	}
+	cfg.TLS, err = tlsoptions.PrefixedConfig(spec, v, registryPrefix)
+	return cfg, err
+}
+
+func registryOf(spec connector.Spec, env connector.Env, v connector.Values) (*registry.Client, error) {
+	cfg, err := registryConfig(spec, v)
+	if err != nil {
+		return nil, err
+	}
+	cfg.Dial, cfg.Proxy = env.Dial, env.Proxy
+	return registry.New(cfg)
+}
+
+// register checks that the rows fit the output schema, and then obtains its ID from the registry.
+func register(ctx context.Context, spec connector.Spec, env connector.Env, v connector.Values, name string, rows *schema.Schema, o *format.Options) error {
+	if _, err := formats.NewEncoder(name, rows, *o); err != nil {
+		return mistake{err}
+	}
+	kind, text, err := formats.ToRegister(name, rows, *o)
+	if err != nil {
+		return mistake{err}
+	}
+	o.Schema = text
+	c, err := registryOf(spec, env, v)
+	if err != nil {
+		return mistake{err}
+	}
+	defer c.Close()
+	subject := v.Text("subject")
+	if subject == "" {
+		subject = v.Text("topic") + "-value"
+	}
+	if o.SchemaID, err = c.Register(ctx, subject, kind, text); err != nil {
+		return fmt.Errorf("register the output schema: %w", err)
+	}
+	return nil
+}
