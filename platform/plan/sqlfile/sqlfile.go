@@ -40,6 +40,12 @@ type Kept interface {
 // Listed are Topics that tell which of their Names are those of views.
 type Listed interface{ Views() []string }
 
+// Rewriter is implemented by Topics whose queries are written in another SQL dialect.
+// Only the query whose rows are shown is rewritten: views keep their meaning.
+type Rewriter interface {
+	Rewrite(q *syntax.Query) (*syntax.Query, *syntax.Error)
+}
+
 // Script is what a text of SQL asks for.
 type Script struct {
 	File *pipelinefile.File
@@ -193,7 +199,14 @@ func (r *reader) ask(q *syntax.Query, inner bool) (*query.Relation, *syntax.Erro
 }
 
 func (r *reader) show(s *syntax.Show) *syntax.Error {
-	rows, err := r.query(s.Query)
+	q := s.Query
+	if dialect, ok := r.topics.(Rewriter); ok {
+		var err *syntax.Error
+		if q, err = dialect.Rewrite(q); err != nil {
+			return err
+		}
+	}
+	rows, err := r.query(q)
 	if err != nil {
 		return err
 	}
