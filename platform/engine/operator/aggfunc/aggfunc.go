@@ -64,6 +64,8 @@ type Rows struct {
 	Accs    [][]byte // by group
 	Shelves Shelves  // may be nil if the Set needs none
 	Values  *Values  // likewise
+	// Expiring is set if state has a TTL and the input has retractions.
+	Expiring bool
 }
 
 func (r *Rows) sign(i int) int64 {
@@ -105,6 +107,8 @@ type Set struct {
 
 	explicit bool // there is more than the number of rows
 	apart    bool // not all functions are additive
+
+	groups, values trimmer
 }
 
 const rowsBytes = 8
@@ -261,6 +265,9 @@ func (s *Set) Add(r *Rows) error {
 		if c.filter >= 0 {
 			in = c.filtered(r)
 		}
+		if _, counts := c.function.(counted); counts && r.Expiring {
+			in = s.values.trim(in, c.offset, c.width(), c.over)
+		}
 		if err := c.at(in, func(in *Rows) error { return c.add(in) }); err != nil {
 			return err
 		}
@@ -286,7 +293,7 @@ func (c *call) at(r *Rows, do func(*Rows) error) error {
 
 func (c *call) filtered(r *Rows) *Rows {
 	f := &c.sub
-	f.Columns, f.Accs, f.Shelves = r.Columns, r.Accs, r.Shelves
+	f.Columns, f.Accs, f.Shelves, f.Expiring = r.Columns, r.Accs, r.Shelves, r.Expiring
 	f.Rows, f.Groups = f.Rows[:0], f.Groups[:0]
 	signs := f.Signs[:0]
 	column := &r.Columns[c.filter]

@@ -70,7 +70,7 @@ func (e *keptExtreme) add(r *Rows) error {
 	col := &r.Columns[e.column]
 	for i, g := range r.Groups {
 		if row := int(r.Rows[i]); !col.Null(row) {
-			if err := e.take(r.Shelves, g, col, row, r.sign(i)); err != nil {
+			if err := e.take(r.Shelves, g, col, row, r.sign(i), r.Expiring); err != nil {
 				return err
 			}
 		}
@@ -78,7 +78,7 @@ func (e *keptExtreme) add(r *Rows) error {
 	return nil
 }
 
-func (e *keptExtreme) take(s Shelves, g uint32, col *frame.Column, row int, sign int64) error {
+func (e *keptExtreme) take(s Shelves, g uint32, col *frame.Column, row int, sign int64, expiring bool) error {
 	e.key = key.AppendColumn(append(e.key[:0], e.id), col, row, key.Inner)
 	if e.max {
 		for i := range e.key[1:] {
@@ -98,7 +98,7 @@ func (e *keptExtreme) take(s Shelves, g uint32, col *frame.Column, row int, sign
 	if old, ok := s.Get(g, e.key); ok {
 		count += load(old)
 	}
-	if count == 0 {
+	if count == 0 || count < 0 && expiring {
 		s.Delete(g, e.key)
 		return nil
 	}
@@ -122,7 +122,7 @@ func (e *keptExtreme) merge(m *merging) error {
 	m.other.Each(m.fromGroup, []byte{e.id}, func(_, v []byte) bool {
 		var col *frame.Column
 		if col, err = e.unpack(v[8:]); err == nil {
-			err = e.take(m.shelves, m.group, col, 0, load(v))
+			err = e.take(m.shelves, m.group, col, 0, load(v), false)
 		}
 		return err == nil
 	})
@@ -299,7 +299,7 @@ func (d *distinct) add(r *Rows) error {
 		if col.Null(row) && !d.nulls {
 			continue
 		}
-		sign, err := d.seen(r.Shelves, g, col, row, r.sign(i))
+		sign, err := d.seen(r.Shelves, g, col, row, r.sign(i), r.Expiring)
 		if err != nil {
 			return err
 		}
@@ -315,14 +315,14 @@ func (d *distinct) add(r *Rows) error {
 }
 
 // seen counts a value and says whether it is new, gone or neither.
-func (d *distinct) seen(s Shelves, g uint32, col *frame.Column, row int, sign int64) (int8, error) {
+func (d *distinct) seen(s Shelves, g uint32, col *frame.Column, row int, sign int64, expiring bool) (int8, error) {
 	d.key = key.AppendColumn(append(d.key[:0], d.id), col, row, key.Last)
 	before := int64(0)
 	if old, ok := s.Get(g, d.key); ok {
 		before = load(old)
 	}
 	after := before + sign
-	if after == 0 {
+	if after == 0 || after < 0 && expiring {
 		s.Delete(g, d.key)
 	} else {
 		d.bytes = binary.LittleEndian.AppendUint64(d.bytes[:0], uint64(after))
@@ -347,7 +347,7 @@ func (d *distinct) merge(m *merging) error {
 			return false
 		}
 		var sign int8
-		if sign, err = d.seen(m.shelves, m.group, col, 0, load(v)); err != nil || sign == 0 {
+		if sign, err = d.seen(m.shelves, m.group, col, 0, load(v), false); err != nil || sign == 0 {
 			return err == nil
 		}
 		columns := make([]frame.Column, d.column+1)

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/format/changerow"
 	"github.com/weirstream/weir/platform/record/packed"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -53,6 +54,8 @@ type Operator struct {
 	out    *batch.Builder
 	slots  []state.Slot
 	row    []byte
+
+	toastable []int // columns
 }
 
 // New makes the operator.
@@ -67,6 +70,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	var err error
 	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
 	o.format, o.out = packed.New(ctx.Inputs[0]), batch.NewBuilder(ctx.Inputs[0])
+	o.toastable = changerow.Toastable(ctx.Inputs[0])
 	return err
 }
 
@@ -78,46 +82,68 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		return err
 	}
 	defer b.Release()
-	s := o.ctx.State
-	o.slots = s.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
+	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
 	for i, slot := range o.slots {
-		row := b.Row(i)
-		was, known := s.Get(slot, held)
-		if batch.TakesBack(b.Kind(row)) {
-			if known {
-				if err := o.emit(was, b.Time(row), batch.Delete); err != nil {
-					return err
-				}
-				s.Clear(slot, held)
-			}
-			continue
+		apply := o.upsert
+		if batch.TakesBack(b.Kind(b.Row(i))) {
+			apply = o.remove
 		}
-		o.row = o.format.Append(o.row[:0], b.Columns, row)
-		if len(o.row) > state.MaxValueBytes {
-			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and a table keeps at most %d of one: read fewer columns", len(o.row), state.MaxValueBytes), b, row); err != nil {
-				return err
-			}
-			continue
+		if err := apply(b, b.Row(i), slot); err != nil {
+			return err
 		}
-		kind := batch.Insert
-		if known {
-			if bytes.Equal(was, o.row) {
-				continue
-			}
-			if err := o.emit(was, b.Time(row), batch.UpdateBefore); err != nil {
-				return err
-			}
-			kind = batch.UpdateAfter
-		}
-		if err := s.Put(slot, held, o.row); err != nil {
-			return fmt.Errorf("keep the row of a key: %w", err)
-		}
-		for c := range b.Columns {
-			o.out.Column(c).AppendFrom(&b.Columns[c], row)
-		}
-		o.out.EndChange(b.Time(row), kind)
 	}
 	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// remove deletes the row of a key, if there is one.
+func (o *Operator) remove(b *batch.Batch, row int, slot state.Slot) error {
+	was, known := o.ctx.State.Get(slot, held)
+	if !known {
+		return nil
+	}
+	err := o.emit(was, b.Time(row), batch.Delete)
+	o.ctx.State.Clear(slot, held)
+	return err
+}
+
+// upsert inserts or replaces the row of a key.
+func (o *Operator) upsert(b *batch.Batch, row int, slot state.Slot) error {
+	was, known := o.ctx.State.Get(slot, held)
+	partial := o.unavailable(b, row)
+	switch {
+	case partial < 0:
+		o.row = o.format.Append(o.row[:0], b.Columns, row)
+	case !known:
+		return o.ctx.Refuse(fmt.Sprintf("column %q %s", b.Schema.Fields[partial].Name, changerow.UnavailableReason), b, row)
+	default:
+		if err := o.complete(b, row, was); err != nil {
+			return err
+		}
+	}
+	if len(o.row) > state.MaxValueBytes {
+		return o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and a table keeps at most %d of one: read fewer columns", len(o.row), state.MaxValueBytes), b, row)
+	}
+	kind := batch.Insert
+	if known {
+		if bytes.Equal(was, o.row) {
+			return nil
+		}
+		if err := o.emit(was, b.Time(row), batch.UpdateBefore); err != nil {
+			return err
+		}
+		kind = batch.UpdateAfter
+	}
+	if err := o.ctx.State.Put(slot, held, o.row); err != nil {
+		return fmt.Errorf("keep the row of a key: %w", err)
+	}
+	if partial >= 0 {
+		return o.emit(o.row, b.Time(row), kind)
+	}
+	for c := range b.Columns {
+		o.out.Column(c).AppendFrom(&b.Columns[c], row)
+	}
+	o.out.EndChange(b.Time(row), kind)
+	return nil
 }
 
 func (o *Operator) emit(row []byte, time int64, kind batch.Kind) error {

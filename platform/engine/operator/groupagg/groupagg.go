@@ -132,6 +132,8 @@ type Operator struct {
 	signs []int8
 	had   []int64 // by group: its rows before the batch
 
+	renewing *aggfunc.Renewing // nil: there are no shelves with a TTL
+
 	clock   *trigger.Clock // nil: there is no window
 	keyRows *frame.Builder
 
@@ -184,6 +186,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		o.rows.Shelves = o.kept
 	}
 	if !o.config.final() {
+		o.openExpiry()
 		return nil
 	}
 	keys, err := in.Project(ctx.Key[0]...)
@@ -216,28 +219,38 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		return nil
 	}
 	o.begin(b)
+	if !o.config.final() {
+		return o.update(b)
+	}
+	if o.clock != nil {
+		o.arm(b)
+	}
+	if err := o.add(b, &o.rows); err != nil || o.clock != nil {
+		return err
+	}
+	o.forget()
+	return nil
+}
+
+// add applies rows to their accumulators, except those that a user-defined aggregate rejects.
+func (o *Operator) add(b *batch.Batch, rows *aggfunc.Rows) (err error) {
 	if o.set.Folds() {
-		if o.refused, err = aggfunc.Choose(o.set, &o.rows, b, o.ctx.Refuse); err != nil {
+		if o.refused, err = aggfunc.Choose(o.set, rows, b, o.ctx.Refuse); err != nil {
 			return err
 		}
 	}
-	if o.config.final() {
-		if o.clock != nil {
-			o.arm(b)
-		}
-		if err := o.set.Add(&o.rows); err != nil || o.clock != nil {
-			return err
-		}
-		o.forget()
-		return nil
-	}
-	if err := o.write(b, batch.UpdateBefore); err != nil {
+	return o.set.Add(rows)
+}
+
+// update applies a batch and emits the changes of its groups.
+func (o *Operator) update(b *batch.Batch) error {
+	if err := o.write(b, batch.UpdateBefore, o.rows.Shelves); err != nil {
 		return err
 	}
-	if err := o.set.Add(&o.rows); err != nil {
+	if err := o.add(b, o.skipExpired()); err != nil {
 		return err
 	}
-	if err := o.write(b, batch.UpdateAfter); err != nil {
+	if err := o.writeAfter(b); err != nil {
 		return err
 	}
 	if err := o.emit(); err != nil {
@@ -317,7 +330,7 @@ func (o *Operator) begin(b *batch.Batch) {
 
 // write gives the result of every group that has rows: what ceases to hold before
 // the batch is taken in, and what holds after it.
-func (o *Operator) write(b *batch.Batch, kind batch.Kind) error {
+func (o *Operator) write(b *batch.Batch, kind batch.Kind, shelves aggfunc.Shelves) error {
 	for g, acc := range o.rows.Accs {
 		now := aggfunc.Count(acc)
 		if now <= 0 {
@@ -331,7 +344,7 @@ func (o *Operator) write(b *batch.Batch, kind batch.Kind) error {
 		for i, c := range o.keys {
 			o.out.Column(i).AppendFrom(&b.Columns[c], row)
 		}
-		if err := o.set.Write(acc, o.rows.Shelves, uint32(g), o.out, len(o.keys)); err != nil {
+		if err := o.set.Write(acc, shelves, uint32(g), o.out, len(o.keys)); err != nil {
 			return err
 		}
 		o.out.EndChange(batch.NoTime, as)

@@ -37,6 +37,18 @@ func appendBag(dst, bag, row []byte, change int64) ([]byte, error) {
 	return dst, nil
 }
 
+// inBag reports whether a bag contains a row.
+func inBag(bag, row []byte) bool {
+	for len(bag) > 0 {
+		count, held, rest, err := cutBag(bag)
+		if err != nil || bytes.Equal(held, row) {
+			return err != nil || count > 0 // appendBag reports the error
+		}
+		bag = rest
+	}
+	return false
+}
+
 func appendCount(dst, row []byte, count int64) []byte {
 	return append(binary.AppendUvarint(binary.AppendVarint(dst, count), uint64(len(row))), row...)
 }

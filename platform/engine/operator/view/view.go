@@ -104,6 +104,9 @@ func (o *Operator) count(b *batch.Batch) error {
 		}
 		o.packed = o.format.Append(o.packed[:0], o.rest, row)
 		was, _ := o.ctx.State.Get(slot, held)
+		if change < 0 && o.config.TTLMs > 0 && !inBag(was, o.packed) {
+			continue // the row has expired, and a negative count would hide the next equal row
+		}
 		var err error
 		if o.bag, err = appendBag(o.bag[:0], was, o.packed, change); err != nil {
 			return fmt.Errorf("read the rows of view %s: %w", o.config.Name, err)

@@ -52,10 +52,15 @@ var formats = []entry{
 	messages("protobuf", hasSchema), messages("protobuf-confluent", hasSchema|isFramed),
 	{"debezium-avro-confluent", tellsChanges | hasSchema | isDerived | isFramed,
 		func(s *schema.Schema, o format.Options) (format.Decoder, error) {
-			return changerow.NewDecoder(s, o.Key, func(envelope *schema.Schema) (format.Decoder, error) {
+			d, err := changerow.NewDecoder(s, o.Key, func(envelope *schema.Schema) (format.Decoder, error) {
 				o.Schema = "" // it would be that of a row
 				return avro.NewDecoder(envelope, o, true)
 			})
+			if err != nil {
+				return nil, err
+			}
+			d.SkipTruncate = o.SkipTruncate
+			return d, nil
 		},
 		func(*schema.Schema, format.Options) (format.Encoder, error) {
 			return nil, errors.New("format debezium-avro-confluent can be read alone: write avro-confluent with a key")

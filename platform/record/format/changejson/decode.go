@@ -28,11 +28,12 @@ const (
 	after  // the row as it is
 	before // the row as it was, or what of it was other
 	payload
+	connect // the Kafka Connect schema of the payload
 	places
 )
 
 var styles = map[string]style{
-	"debezium-json":  {[]string{"op", "after", "before", "payload"}, (*Decoder).debezium},
+	"debezium-json":  {[]string{"op", "after", "before", "payload", "schema"}, (*Decoder).debezium},
 	"changelog-json": {[]string{"op", "data"}, (*Decoder).changelog},
 	"maxwell-json":   {[]string{"type", "data", "old"}, (*Decoder).maxwell},
 	"canal-json":     {[]string{"type", "data", "old"}, (*Decoder).canal},
@@ -48,6 +49,9 @@ type Decoder struct {
 	record  format.Record
 	kinds   []batch.Kind
 	merged  []byte
+
+	logical      *logical
+	skipTruncate bool
 }
 
 // NewDecoder makes a decoder of a format. If rows replace each other by a key, what a row
@@ -61,9 +65,9 @@ func NewDecoder(name string, rows *schema.Schema, o format.Options) (*Decoder, e
 	if err != nil {
 		return nil, err
 	}
-	d := &Decoder{style: s, rows: values}
+	d := &Decoder{style: s, rows: values, logical: newLogical(rows), skipTruncate: o.SkipTruncate}
 	if len(o.Key) > 0 {
-		d.key, err = rowkey.NewDecoder(values, rows, o.Key, rowkey.JSON)
+		d.key, err = rowkey.NewDecoderWith(values, rows, o.Key, rowkey.JSON, format.Options{AnyText: true, TimeUnit: o.TimeUnit})
 	}
 	return d, err
 }
@@ -132,10 +136,14 @@ func (d *Decoder) gone(b *batch.Builder, image []byte, kind batch.Kind) error {
 
 // update appends what a row was, unless its key says that, and what it is.
 func (d *Decoder) update(b *batch.Builder, was, is []byte) error {
-	if d.key != nil {
-		return d.row(b, is, batch.UpdateAfter)
+	var err error
+	switch {
+	case d.key == nil:
+		err = d.row(b, was, batch.UpdateBefore)
+	case was != nil && d.key.Changed(was, is):
+		err = d.gone(b, was, batch.Delete)
 	}
-	if err := d.row(b, was, batch.UpdateBefore); err != nil {
+	if err != nil {
 		return err
 	}
 	return d.row(b, is, batch.UpdateAfter)
@@ -148,12 +156,13 @@ func refuse(text string, args ...any) error {
 const wholeRows = "the record does not say what the row was before: have whole rows logged, as by REPLICA IDENTITY FULL, or name the table's key"
 
 func (d *Decoder) debezium(b *batch.Builder) error {
+	d.logical.load(d.parts[connect])
 	if d.parts[op] == nil && d.parts[payload] != nil { // with the schema beside it
 		if err := d.take(d.parts[payload]); err != nil {
 			return err
 		}
 	}
-	was, is := d.parts[before], d.parts[after]
+	was, is := d.logical.convert(d.parts[before], d.parts[after])
 	switch string(d.parts[op]) {
 	case `"c"`, `"r"`:
 		if is != nil {
@@ -161,12 +170,14 @@ func (d *Decoder) debezium(b *batch.Builder) error {
 		}
 	case `"u"`:
 		if is != nil && (was != nil || d.key != nil) {
-			return d.update(b, was, is)
+			return d.debeziumUpdate(b, was, is)
 		}
 	case `"d"`:
 		if was != nil {
 			return d.gone(b, was, batch.Delete)
 		}
+	case `"t"`:
+		return format.Truncated(d.skipTruncate)
 	case `"m"`: // a message that is about no row
 		return nil
 	case "":
@@ -210,6 +221,8 @@ func (d *Decoder) maxwell(b *batch.Builder) error {
 func (d *Decoder) canal(b *batch.Builder) error {
 	switch string(d.parts[op]) {
 	case `"INSERT"`, `"UPDATE"`, `"DELETE"`:
+	case `"TRUNCATE"`:
+		return format.Truncated(d.skipTruncate)
 	case "":
 		return refuse("the record has no type: Canal writes INSERT, UPDATE or DELETE there")
 	default: // a change of the table and not of its rows
@@ -266,12 +279,12 @@ func (d *Decoder) image(b *batch.Builder, row, old []byte) error {
 		return d.gone(b, row, batch.Delete)
 	case string(kind) != `"update"`:
 		return d.row(b, row, batch.Insert)
-	case d.key == nil && (old == nil || old[0] != '{'):
-		return refuse(wholeRows)
+	case old != nil && old[0] == '{':
+		return d.update(b, d.over(row, old), row)
 	case d.key == nil:
-		old = d.over(row, old)
+		return refuse(wholeRows)
 	}
-	return d.update(b, old, row)
+	return d.update(b, nil, row)
 }
 
 // over gives a row with other values for some columns: of two members with one name the

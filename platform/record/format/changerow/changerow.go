@@ -3,11 +3,13 @@
 package changerow
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
@@ -27,12 +29,16 @@ type Decoder struct {
 	envelopes format.Decoder
 	one       *batch.Builder // the envelope at hand
 	kinds     []batch.Kind
+	keys      [2][]byte
+
+	// SkipTruncate ignores truncate events instead of failing.
+	SkipTruncate bool
 }
 
 // NewDecoder makes a decoder of a schema's rows. Open makes the decoder of envelopes by their columns.
-func NewDecoder(rows *schema.Schema, key []string, open func(*schema.Schema) (format.Decoder, error)) (*Decoder, error) {
+func NewDecoder(rows *schema.Schema, keyColumns []string, open func(*schema.Schema) (format.Decoder, error)) (*Decoder, error) {
 	d := &Decoder{rows: rows}
-	for _, name := range key {
+	for _, name := range keyColumns {
 		at := rows.Index(name)
 		if at < 0 {
 			return nil, fmt.Errorf("the key names %q, which is no column", name)
@@ -90,6 +96,11 @@ func (d *Decoder) changes(b *batch.Builder, envelope []frame.Column) error {
 		switch {
 		case is.Null(0):
 		case d.key != nil:
+			if d.keyChanged(was, is) {
+				if err := d.row(b, was, batch.Delete); err != nil {
+					return err
+				}
+			}
 			return d.row(b, is, batch.UpdateAfter)
 		case !was.Null(0):
 			if err := d.row(b, was, batch.UpdateBefore); err != nil {
@@ -101,12 +112,28 @@ func (d *Decoder) changes(b *batch.Builder, envelope []frame.Column) error {
 		if !was.Null(0) {
 			return d.row(b, was, batch.Delete)
 		}
+	case "t":
+		return format.Truncated(d.SkipTruncate)
 	case "m": // a message that is about no row
 		return nil
 	default:
 		return &format.Error{Reason: fmt.Sprintf("the op %.20q is no change of a row: there are c, r, u and d", what)}
 	}
 	return &format.Error{Reason: wholeRows}
+}
+
+// keyChanged reports whether an update has a before image with a complete key that differs from the new key.
+func (d *Decoder) keyChanged(was, is *frame.Column) bool {
+	for i, image := range []*frame.Column{was, is} {
+		d.keys[i] = d.keys[i][:0]
+		for _, c := range d.key {
+			if image.Null(0) || image.Children[c].Null(0) {
+				return false
+			}
+			d.keys[i] = key.AppendColumn(d.keys[i], &image.Children[c], 0, key.Inner)
+		}
+	}
+	return !bytes.Equal(d.keys[0], d.keys[1])
 }
 
 // row appends a row; of one that is gone the key is enough, if there is one.

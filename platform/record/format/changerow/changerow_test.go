@@ -21,6 +21,8 @@ func TestEnvelopesBecomeChanges(t *testing.T) {
 		{"", `{"op":"u","after":{"id":1,"name":"b"}}`, "REPLICA IDENTITY FULL"},
 		{"", `{"op":"u","before":{"id":1},"after":{"id":1,"name":"b"}}`, `column "name": is null and not nullable`},
 		{"id", `{"op":"u","before":{"id":1},"after":{"id":1,"name":"b"}}`, `2{"id":1,"name":"b","note":null}`},
+		{"id", `{"op":"u","before":{"id":1},"after":{"id":2,"name":"b"}}`, `3{"id":1,"name":"","note":null} 2{"id":2,"name":"b","note":null}`},
+		{"id", `{"op":"t"}`, "truncated"},
 		{"id", `{"op":"d","before":{"id":1}}`, `3{"id":1,"name":"","note":null}`}, // of what is gone the key counts
 		{"", `{"op":"d","before":{"id":1,"name":"a"}}`, `3{"id":1,"name":"a","note":null}`},
 		{"", `{"op":"m"}`, ``}, {"", ``, ``}, {"", `{"op":"x"}`, "there are c, r, u and d"}, {"", `{`, "not JSON"},

@@ -107,16 +107,30 @@ type Decoder struct {
 	key    *batch.Builder
 	record format.Record
 	text   []byte
+
+	form      Form
+	members   json.Members
+	canonical *Encoder // of the rows of key
+	compared  [2][]byte
 }
 
 // NewDecoder makes one over the decoder of values.
 func NewDecoder(values format.Decoder, rows *schema.Schema, columns []string, form Form) (*Decoder, error) {
+	return NewDecoderWith(values, rows, columns, form, format.Options{AnyText: true})
+}
+
+// NewDecoderWith is NewDecoder with the options by which JSON keys are decoded.
+func NewDecoderWith(values format.Decoder, rows *schema.Schema, columns []string, form Form, o format.Options) (*Decoder, error) {
 	s, err := newSpec(rows, columns, form)
 	if err != nil {
 		return nil, err
 	}
-	object, err := json.NewDecoder(s.keys, format.Options{})
-	return &Decoder{Decoder: values, spec: s, object: object, key: batch.NewBuilder(s.keys)}, err
+	canonical, err := NewEncoder(s.keys, columns, JSON)
+	if err != nil {
+		return nil, err
+	}
+	object, err := json.NewDecoder(s.keys, o)
+	return &Decoder{Decoder: values, spec: s, object: object, key: batch.NewBuilder(s.keys), form: form, canonical: canonical}, err
 }
 
 // What a record of a table does.
@@ -153,8 +167,8 @@ func (d *Decoder) read(key []byte) error {
 	if key == nil {
 		return &format.Error{Reason: "the record has neither value nor key"}
 	}
-	if d.json {
-		d.record.Value = key
+	if object, ok := d.asObject(key); ok {
+		d.record.Value = object
 	} else {
 		typ := d.keys.Fields[0].Type
 		switch {

@@ -109,19 +109,27 @@ func (o *Operator) row(input int, b *batch.Batch, row int, slot state.Slot) erro
 		}
 		return nil
 	}
-	matches, err := o.match(input, slot, sign)
+	var was stored
+	expired := false
+	if sign < 0 && o.config.TTLMs != [sides]int64{} {
+		was, expired = o.retracted(own, slot)
+	}
+	matches, err := o.match(input, slot, sign, expired)
 	if err != nil {
 		return err
 	}
 	switch {
 	case o.config.leftOnly() && input == 0:
+		if was.count > 0 { // partners may have expired since the row was emitted
+			matches = was.matches
+		}
 		if (matches > 0) == (o.config.Join == Semi) {
 			err = o.emit(own.row, nil, sign)
 		}
 	case matches <= 0 && o.config.keeps(input):
 		err = o.alone(input, own.row, sign)
 	}
-	if err != nil {
+	if err != nil || expired {
 		return err
 	}
 	return o.keep(own, slot, sign, matches)
@@ -140,15 +148,18 @@ func (o *Operator) keep(own *side, slot state.Slot, sign, matches int64) error {
 }
 
 // match joins the row at hand with the rows of the other side, and gives how many there are.
-func (o *Operator) match(input int, slot state.Slot, sign int64) (int64, error) {
+func (o *Operator) match(input int, slot state.Slot, sign int64, expired bool) (int64, error) {
 	other := 1 - input
 	if err := o.partners(input, slot, o.sides[input].row); err != nil {
 		return 0, err
 	}
 	matches := int64(0)
-	turns := o.config.keeps(other) || other == 0 && o.config.Join == Semi // rows of the other side come or go by their first partner
+	turns := o.config.counts(other) // rows of the other side come or go by their first partner
 	for i := range o.found {
 		e := &o.found[i]
+		if expired && o.config.neverPaired(input, e) {
+			continue
+		}
 		matches += e.count
 		if turns {
 			if err := o.turn(other, slot, e, sign); err != nil {
