@@ -106,7 +106,8 @@ func (h *clusterHandler) Report(ctx context.Context, r *connect.Request[weirv1.R
 		if err != nil {
 			return nil, connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("report of worker %d: %w", q.GetEpoch(), err))
 		}
-		return &weirv1.ReportResponse{}, h.refusal(h.Desk.Report(ctx, report))
+		reply, err := h.Desk.Report(ctx, report)
+		return cluster.ReplyMessage(reply), h.refusal(err)
 	})
 }
 

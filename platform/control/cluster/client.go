@@ -224,16 +224,17 @@ func (c *Client) Follow(parent context.Context, epoch uint64, hear func(Word) er
 }
 
 // Report sends a report to the leader that is followed.
-func (c *Client) Report(ctx context.Context, r Report) error {
+func (c *Client) Report(ctx context.Context, r Report) (Reply, error) {
 	m, err := reportMessage(r)
 	if err != nil {
-		return err
+		return Reply{}, err
 	}
 	url, stub, _ := c.first()
-	if _, err = stub.Report(ctx, connect.NewRequest(m)); err != nil {
-		return c.understand(url, err)
+	response, err := stub.Report(ctx, connect.NewRequest(m))
+	if err != nil {
+		return Reply{}, c.understand(url, err)
 	}
-	return nil
+	return Reply{Sources: sourcesOf(response.Msg.GetSources())}, nil
 }
 
 // Drain implements Leader.

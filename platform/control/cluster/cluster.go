@@ -96,6 +96,7 @@ type Report struct {
 	Progress []scheduler.Progress
 	Events   []scheduler.Event
 	Measures []Measure
+	Sources  []SourceProgress
 	Lines    []Line
 	Jobs     []JobNumbers     // nil: none are due
 	Vitals   procstats.Vitals // with Jobs
@@ -124,7 +125,7 @@ type Leader interface {
 	// Follow is the worker's connection: hear is called for every word, one at a
 	// time, until ctx ends, the connection breaks or hear fails.
 	Follow(ctx context.Context, epoch uint64, hear func(Word) error) error
-	Report(ctx context.Context, r Report) error
+	Report(ctx context.Context, r Report) (Reply, error)
 	// Drain asks that the worker's tasks are given to others, and tells how many jobs
 	// still have slots of it.
 	Drain(ctx context.Context, epoch uint64) (jobs int, err error)

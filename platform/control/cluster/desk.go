@@ -49,8 +49,9 @@ type Desk struct {
 
 	mu      sync.Mutex // guards what follows
 	lines   map[uint64]*line
-	numbers map[uint64][]JobNumbers     // by epoch, of those that are connected
-	vitals  map[uint64]procstats.Vitals // as numbers
+	numbers map[uint64][]JobNumbers                // by epoch, of those that are connected
+	vitals  map[uint64]procstats.Vitals            // as numbers
+	sources map[uint64]map[SourceID]SourceProgress // as numbers
 }
 
 // line is the open connection of a worker.
@@ -67,7 +68,8 @@ func NewDesk(o DeskOptions) *Desk {
 	if o.Clock == nil {
 		o.Clock = time.Now
 	}
-	return &Desk{options: o, lines: map[uint64]*line{}, numbers: map[uint64][]JobNumbers{}, vitals: map[uint64]procstats.Vitals{}}
+	return &Desk{options: o, lines: map[uint64]*line{}, numbers: map[uint64][]JobNumbers{}, vitals: map[uint64]procstats.Vitals{},
+		sources: map[uint64]map[SourceID]SourceProgress{}}
 }
 
 // Join enters a worker into the catalog.
@@ -148,6 +150,7 @@ func (d *Desk) close(epoch uint64, l *line) bool {
 	delete(d.lines, epoch)
 	delete(d.numbers, epoch)
 	delete(d.vitals, epoch)
+	delete(d.sources, epoch)
 	return true
 }
 
@@ -269,18 +272,21 @@ func (u *Update) add(state *catalog.State, p *catalog.Pipeline, epoch uint64, he
 }
 
 // Report hands a worker's report on.
-func (d *Desk) Report(_ context.Context, r Report) error {
+func (d *Desk) Report(_ context.Context, r Report) (reply Reply, err error) {
 	if !d.options.Node.Leads() {
-		return ErrNotLeader
+		return reply, ErrNotLeader
 	}
 	d.mu.Lock()
 	connected := d.lines[r.Epoch] != nil
+	if connected {
+		reply.Sources = d.exchange(r.Epoch, r.Sources)
+	}
 	if connected && r.Jobs != nil {
 		d.numbers[r.Epoch], d.vitals[r.Epoch] = r.Jobs, r.Vitals
 	}
 	d.mu.Unlock()
 	if !connected {
-		return ErrNotConnected
+		return reply, ErrNotConnected
 	}
 	for _, m := range r.Measures {
 		d.options.Scheduler.Measured(m.UID, m.Checkpoint, m.Align, m.Freeze)
@@ -292,7 +298,7 @@ func (d *Desk) Report(_ context.Context, r Report) error {
 	if d.options.Lines != nil && len(r.Lines) > 0 {
 		d.options.Lines(r.Lines)
 	}
-	return nil
+	return reply, nil
 }
 
 // Drain implements Leader.

@@ -65,4 +65,8 @@ type Splits struct {
 	// Behind is the one in which most waits.
 	Behind    string
 	BehindLag uint64
+	// Idle reports that the source is idle, and that the watermark advances without it.
+	Idle bool
+	// Blocking reports that the source has no records and holds back the watermark of other sources.
+	Blocking bool
 }

@@ -45,6 +45,9 @@ type Host interface {
 	Holding(epoch uint64) []scheduler.Event
 	Progress() []scheduler.Progress
 	Numbers() []JobNumbers
+	// Sources returns the progress to share with other workers, and RemoteSources receives theirs.
+	Sources() []SourceProgress
+	RemoteSources(sources []SourceProgress)
 	// StopAll ends every task and returns when none runs.
 	StopAll(reason string)
 }
@@ -281,10 +284,10 @@ func (s *Session) report(ctx context.Context) {
 }
 
 func (s *Session) collect() Report {
-	progress := s.options.Host.Progress()
+	progress, sources := s.options.Host.Progress(), s.options.Host.Sources()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := Report{Epoch: s.joined.Epoch, Progress: progress, Events: s.events, Measures: s.measures, Lines: s.lines}
+	r := Report{Epoch: s.joined.Epoch, Progress: progress, Sources: sources, Events: s.events, Measures: s.measures, Lines: s.lines}
 	s.events, s.measures, s.lines = nil, nil, nil
 	return r
 }
@@ -293,8 +296,9 @@ func (s *Session) collect() Report {
 func (s *Session) send(ctx context.Context, r Report) bool {
 	begin := time.Now()
 	limited, cancel := context.WithTimeout(ctx, reportLimit)
-	err := s.options.Leader.Report(limited, r)
+	reply, err := s.options.Leader.Report(limited, r)
 	cancel()
+	s.options.Host.RemoteSources(reply.Sources)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.Epoch != s.joined.Epoch {

@@ -55,7 +55,7 @@ func (l *leader) Follow(ctx context.Context, _ uint64, hear func(cluster.Word) e
 	}
 }
 
-func (l *leader) Report(ctx context.Context, r cluster.Report) error {
+func (l *leader) Report(ctx context.Context, r cluster.Report) (cluster.Reply, error) {
 	l.mu.Lock()
 	silent := l.silent
 	if !silent {
@@ -64,9 +64,9 @@ func (l *leader) Report(ctx context.Context, r cluster.Report) error {
 	l.mu.Unlock()
 	if silent {
 		<-ctx.Done()
-		return ctx.Err()
+		return cluster.Reply{}, ctx.Err()
 	}
-	return nil
+	return cluster.Reply{}, nil
 }
 
 func (l *leader) Drain(context.Context, uint64) (int, error)  { return 0, nil }
@@ -107,6 +107,10 @@ func (h *host) Prepare(uint64, scheduler.Prepare) {}
 func (h *host) Progress() []scheduler.Progress {
 	return []scheduler.Progress{{UID: "p", Attempt: 1, Count: 7}}
 }
+func (h *host) Sources() []cluster.SourceProgress { return nil }
+
+func (h *host) RemoteSources([]cluster.SourceProgress) {}
+
 func (h *host) Numbers() []cluster.JobNumbers { return []cluster.JobNumbers{} }
 func (h *host) StopAll(string)                { h.note(func() { h.stopped = append(h.stopped, time.Now()) }) }
 func (h *host) Holding(e uint64) []scheduler.Event {

@@ -96,7 +96,7 @@ func wordOf(m *weirv1.FollowResponse) (Word, error) {
 
 // reportMessage is a report as it travels.
 func reportMessage(r Report) (*weirv1.ReportRequest, error) {
-	out := &weirv1.ReportRequest{Epoch: r.Epoch, Numbers: r.Jobs != nil}
+	out := &weirv1.ReportRequest{Epoch: r.Epoch, Numbers: r.Jobs != nil, Sources: sourceMessages(r.Sources)}
 	for _, p := range r.Progress {
 		out.Progress = append(out.Progress, &weirv1.JobProgress{Uid: p.UID, Attempt: p.Attempt, Count: p.Count, Still: p.Still})
 	}
@@ -161,7 +161,7 @@ func eventMessage(e scheduler.Event) (*weirv1.WorkerEvent, error) {
 // ReportOf reads a report. Everything in it is the worker's word: what cannot be
 // is refused whole.
 func ReportOf(m *weirv1.ReportRequest) (Report, error) {
-	r := Report{Epoch: m.GetEpoch()}
+	r := Report{Epoch: m.GetEpoch(), Sources: sourcesOf(m.GetSources())}
 	for _, p := range m.GetProgress() {
 		r.Progress = append(r.Progress, scheduler.Progress{UID: p.GetUid(), Attempt: p.GetAttempt(), Count: p.GetCount(), Still: p.GetStill()})
 	}
@@ -311,6 +311,7 @@ func splitsMessage(s *Splits) *weirv1.SplitNumbers {
 	}
 	return &weirv1.SplitNumbers{
 		Reads: uint32(s.Reads), Slow: s.Slow, SlowAt: s.SlowAt, Ahead: s.Ahead, Drained: s.Drained, Behind: s.Behind, BehindLag: s.BehindLag,
+		Idle: s.Idle, Blocking: s.Blocking,
 	}
 }
 
@@ -320,5 +321,6 @@ func splitsOf(m *weirv1.SplitNumbers) *Splits {
 	}
 	return &Splits{
 		Reads: int(m.GetReads()), Slow: m.GetSlow(), SlowAt: m.GetSlowAt(), Ahead: m.GetAhead(), Drained: m.GetDrained(), Behind: m.GetBehind(), BehindLag: m.GetBehindLag(),
+		Idle: m.GetIdle(), Blocking: m.GetBlocking(),
 	}
 }

@@ -130,6 +130,9 @@ type Snapshot struct {
 	// Ready, if not nil, is closed when the snapshot may be acknowledged: a sink
 	// holds epoch N+1 back until N is published.
 	Ready <-chan struct{}
+	// WakeAt is when a pipeline that sleeps at this checkpoint must run again, in microseconds, or 0.
+	// It is for operators without keyed state, which have no timers.
+	WakeAt int64
 }
 
 // Identity says which operator of which task this is.
@@ -186,4 +189,6 @@ type Context struct {
 	Witness *messagetap.Witness
 	// Tracer follows single records; nil: nobody does.
 	Tracer *trace.Tracer
+	// Watermarks shares the progress of sources among tasks. If it is nil, each task is on its own.
+	Watermarks *WatermarkTracker
 }

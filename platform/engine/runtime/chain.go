@@ -202,6 +202,8 @@ func (c *chain) barrier(b element.Barrier, clockMicros int64, task int, groups G
 				}
 			}
 			n.measure()
+		} else if s.WakeAt != 0 {
+			out.Timers = &snapshot.NextTimers{Event: snapshot.NoTimer, Processing: s.WakeAt}
 		}
 		snaps = append(snaps, out)
 	}

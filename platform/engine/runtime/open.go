@@ -171,6 +171,8 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		Meter:   n.meter,
 		Witness: n.chain.witness,
 		Tracer:  n.chain.tracer,
+
+		Watermarks: t.services.Watermarks,
 	}
 	n.about = about
 	if _, ok := n.op.(operator.Gatherer); ok {

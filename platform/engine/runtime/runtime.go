@@ -90,6 +90,8 @@ type Services struct {
 	// Tracer follows single records; nil: nobody does. Spans are the kinds of operators that are told of.
 	Tracer *trace.Tracer
 	Spans  map[string]trace.Kind
+	// Watermarks is passed to operators; see operator.Context.
+	Watermarks *operator.WatermarkTracker
 }
 
 // Groups is a range of key groups, both ends inclusive.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -24,6 +25,7 @@ type region struct {
 	links   []*uplink // to other workers
 	// unexchange ends what other workers send to tasks here; nil without an exchange.
 	unexchange func()
+	watermarks *operator.WatermarkTracker
 
 	// The job's lock guards what follows.
 	opened     int // tasks and links

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
@@ -21,6 +22,7 @@ import (
 // and to those of other workers.
 func newRegion(j *Job, s Start, g jobgraph.Region) (*region, error) {
 	r := &region{job: j, index: g.Index, start: s, lastCommit: s.RestoredFrom, published: map[uint64]int{}}
+	r.watermarks = source.NewTracker(s.Graph, g, s.peers(g))
 	r.ctx, r.cancel = context.WithCancel(j.ctx)
 	if err := r.wire(g); err != nil {
 		r.cancel()
@@ -237,6 +239,7 @@ func (r *region) services() runtime.Services {
 		Items:       r.items,
 		Tracer:      r.job.options.Tracer,
 		Spans:       r.job.options.Spans,
+		Watermarks:  r.watermarks,
 	}
 }
 

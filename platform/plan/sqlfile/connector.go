@@ -90,6 +90,11 @@ func (t *table) connect(d *syntax.CreateTable) error {
 		case name == "scan.startup.mode" && starts[o.Value] != "":
 			t.with["start"] = starts[o.Value]
 			continue
+		case strings.HasPrefix(name, watermarkPrefix):
+			if err := t.watermarks.set(o); err != nil {
+				return err
+			}
+			continue
 		case name == "scan.bounded.mode":
 			if o.Value != "latest-offset" && o.Value != "unbounded" {
 				return refuse(o, "write latest-offset or unbounded", "there is no bound %q", o.Value)

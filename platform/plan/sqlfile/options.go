@@ -22,6 +22,7 @@ type options struct {
 	interval    time.Duration
 	backend     string
 	sleep       time.Duration // as in pipelinefile.File
+	idle        time.Duration // the idle timeout of tables that do not set their own
 }
 
 // apply puts into the file what it has a place for.
@@ -69,6 +70,11 @@ var settings = map[string]func(o *options, value string) (hint string){
 	"table.exec.state.ttl": func(o *options, v string) string {
 		d, ok := span(v)
 		o.ttl = d.Milliseconds()
+		return wrongSpan(ok)
+	},
+	"table.exec.source.idle-timeout": func(o *options, v string) string {
+		d, ok := idleTimeout(v)
+		o.idle = d
 		return wrongSpan(ok)
 	},
 	"table.exec.sink.not-null-enforcer": func(o *options, v string) string {

@@ -32,6 +32,7 @@ type table struct {
 	where      map[string]any // its options
 	options    map[string]string
 	time       *expr.Node // event time over the columns that are read
+	watermarks watermarkOptions
 
 	connector *connector.Connector // nil: a topic that nobody described
 	with      map[string]string    // its options, under its own names
@@ -420,6 +421,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		if err != nil {
 			return refuse(t.at(), "leave the column out", "%v", err)
 		}
+		t.watermarks.apply(&made.EventTime, r.options.idle)
 		r.script.File.Sources = append(r.script.File.Sources, made)
 		if !t.Bounded && made.Topic.Value == "" {
 			r.script.Endless = append(r.script.Endless, pipelinefile.Text{Value: t.Name, Pos: r.pos(t.at().At())})

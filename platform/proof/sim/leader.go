@@ -58,8 +58,12 @@ func (l *remoteLeader) Join(ctx context.Context, j cluster.Joining) (out cluster
 }
 
 // Report implements cluster.Leader.
-func (l *remoteLeader) Report(ctx context.Context, r cluster.Report) error {
-	return l.ask(ctx, func(ctx context.Context, d *cluster.Desk) error { return d.Report(ctx, r) })
+func (l *remoteLeader) Report(ctx context.Context, r cluster.Report) (out cluster.Reply, err error) {
+	err = l.ask(ctx, func(ctx context.Context, d *cluster.Desk) (err error) {
+		out, err = d.Report(ctx, r)
+		return err
+	})
+	return out, err
 }
 
 // Drain implements cluster.Leader.

@@ -41,6 +41,8 @@ const (
 	Busy         Reason = "busy"       // all tasks of a stage have all they can do
 	Checkpoints  Reason = "checkpoint" // it takes long, and none of the others is why
 	EventTime    Reason = "event_time"
+	DropsLate    Reason = "late_rows"   // rows arrived behind the watermark
+	IdleSource   Reason = "idle_source" // the watermark advances without a source that has no records
 	Refuses      Reason = "dead_letters"
 	WasTakenBack Reason = "taken_back" // the newest revision failed at once, and the one before runs again
 	HasCanary    Reason = "canary"     // some of the keys have new code, and somebody has to decide

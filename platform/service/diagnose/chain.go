@@ -3,7 +3,6 @@ package diagnose
 import (
 	"fmt"
 	"strings"
-	"time"
 )
 
 // place is a task: its stage and its number there.
@@ -279,50 +278,4 @@ func named(before string, o *Operator) string {
 		return ""
 	}
 	return before + o.Topic
-}
-
-// How far one partition has to be behind another for it to be worth a word.
-const (
-	behindDrained = 10 * time.Second
-	behindAtWork  = time.Minute
-)
-
-// eventTime says which partition holds it back.
-func (f *Facts) eventTime() (Cause, bool) {
-	if !f.ByEventTime {
-		return Cause{}, false
-	}
-	var slow *Operator
-	var at place
-	var ahead time.Time
-	f.each(func(p place, o *Operator) {
-		if o.Kind != Source || o.Splits.Reads == 0 {
-			return
-		}
-		if o.Splits.Ahead.After(ahead) {
-			ahead = o.Splits.Ahead
-		}
-		if o.Splits.Slow != "" && (slow == nil || o.Splits.SlowAt.Before(slow.Splits.SlowAt)) {
-			slow, at = o, p
-		}
-	})
-	if slow == nil || ahead.IsZero() {
-		return Cause{}, false
-	}
-	s := &slow.Splits
-	c := Cause{Kind: EventTime, Operator: slow.ID, Task: at.task, Partition: s.Slow, Since: s.Drained}
-	stands := "at " + clock(s.SlowAt)
-	if s.SlowAt.IsZero() {
-		stands = "at nothing yet"
-	}
-	switch behind := ahead.Sub(s.SlowAt); {
-	case !s.Drained.IsZero() && behind >= behindDrained:
-		c.Text = sentence("Event time stands %s: nothing newer comes in partition %s of %s, while others are at %s", stands, s.Slow, slow.Topic, clock(ahead)) + " Windows, joins and timers wait for it."
-		c.Do = "publish to that partition, or let it count as idle sooner: event_time: {idle: 2s} at the source"
-	case s.Drained.IsZero() && behind >= behindAtWork:
-		c.Text = sentence("Event time stands %s: partition %s of %s is read there, while others are at %s", stands, s.Slow, slow.Topic, clock(ahead)) + " Windows, joins and timers wait for it."
-	default:
-		return c, false
-	}
-	return c, true
 }

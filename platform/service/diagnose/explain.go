@@ -17,7 +17,7 @@ func Explain(f *Facts) []Cause {
 		if canary, ok := f.canary(); ok {
 			out = append(out, canary)
 		}
-		return out
+		return append(out, f.lateRows()...)
 	}
 	holds := f.holding()
 	if len(holds) == 0 {
@@ -356,6 +356,7 @@ func (f *Facts) notes() (out []Cause) {
 		out = append(out, Cause{Kind: WasTakenBack, Since: b.At, Do: "correct it, then: weir pipeline apply FILE; weir pipeline revisions " + f.Name + " has them all",
 			Text: sentence("Revision %d failed %s, so the one before runs again: %s", b.Revision, when, b.Reason)})
 	}
+	out = append(append(out, f.lateRows()...), f.idleSources()...)
 	letters := uint64(0)
 	for s := range f.Stages {
 		for t := range f.Stages[s].Tasks {

@@ -176,7 +176,7 @@ func TestEachCauseIsFoundAtTheEndOfItsChain(t *testing.T) {
 			f.ByEventTime = true
 			f.Stages[0].Tasks[0].Operators[0].Splits = Splits{Reads: 2, Slow: "0", SlowAt: ago(2 * time.Minute), Ahead: ago(2 * time.Minute)}
 			f.Stages[0].Tasks[1].Operators[0].Splits = Splits{Reads: 2, Slow: "3", SlowAt: ago(time.Hour), Ahead: now, Drained: ago(50 * time.Minute)}
-		}), EventTime, []string{"Event time stands at 2026-05-04 11:00:00Z: nothing newer comes in partition 3 of flights, while others are at 2026-05-04 12:00:00Z."}, "event_time: {idle: 2s}",
+		}), EventTime, []string{"The watermark is held at 2026-05-04 11:00:00Z: partition 3 of flights has no new records, while other partitions have reached 2026-05-04 12:00:00Z."}, "event_time: {idle: 2s}",
 			func(c Cause) bool { return c.Partition == "3" && c.Since.Equal(ago(50*time.Minute)) }},
 		{"a source that waits for others before anybody knows how much there is", running(func(f *Facts) {
 			f.Stages[0].Tasks[0].Waited = 0.99

@@ -39,6 +39,7 @@ type Facts struct {
 	Stages      []Stage
 	Behind      time.Time // since when something waits to be read without a break
 	ByEventTime bool      // something waits for event time: windows, joins, timers
+	LateRows    []LateRows
 }
 
 // State is where the job stands, in the catalog's words.
@@ -136,6 +137,8 @@ type Splits struct {
 	Drained       time.Time // since when nothing waits in it
 	Behind        string    // in which most waits
 	BehindLag     uint64
+	Idle          bool // the source is idle, and the watermark advances without it
+	Blocking      bool // the source has no records and holds back the watermark of other sources
 }
 
 // Canary is new code that some of the keys have; zero: all have the same.

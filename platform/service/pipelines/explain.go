@@ -83,6 +83,7 @@ func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Fact
 			f.WakesAt = at.AsTime()
 		}
 	}
+	f.LateRows = s.lateRows(p)
 	status, _ := s.options.Jobs.Status(p.UID)
 	if status.Waiting != "" {
 		f.Lacks, f.LacksSince, f.Holders = status.Waiting, moment(status.Lacks), s.holders(p)
@@ -176,7 +177,7 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Fa
 			}
 			if m.Splits != nil {
 				o.Splits = diagnose.Splits{Reads: m.Splits.Reads, Slow: m.Splits.Slow, SlowAt: moment(m.Splits.SlowAt), Ahead: moment(m.Splits.Ahead),
-					Drained: moment(m.Splits.Drained), Behind: m.Splits.Behind, BehindLag: m.Splits.BehindLag}
+					Drained: moment(m.Splits.Drained), Behind: m.Splits.Behind, BehindLag: m.Splits.BehindLag, Idle: m.Splits.Idle, Blocking: m.Splits.Blocking}
 			}
 			out.Letters += m.DeadLetters
 			if c := m.Codes; c != nil {

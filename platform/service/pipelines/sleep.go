@@ -133,11 +133,13 @@ const functionsWake = "its functions"
 
 // counters are what an operator's tasks have counted.
 type counters struct {
+	kind                                                        string
 	recordsIn, recordsOut, bytesIn, bytesOut, late, deadLetters uint64
 	canary, others                                              *weirv1.CodeNumbers // nil: all keys had the same code
 }
 
 func (c *counters) add(o *cluster.OperatorNumbers) {
+	c.kind = o.Kind
 	c.recordsIn += o.RecordsIn
 	c.recordsOut += o.RecordsOut
 	c.bytesIn += o.BytesIn

@@ -283,6 +283,7 @@ func (s *Service) numbers(p *catalog.Pipeline, out *weirv1.PipelineStatus) {
 			out.RecordsOut += o.RecordsIn
 		}
 	}
+	out.Warnings = append(out.Warnings, eventTimeWarnings(out.Operators, tasks)...)
 	if refused > 0 && refused >= out.RecordsIn/manyRefused {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("%d of %d records were refused, and are dead letters: weir deadletter list %s says why", refused, max(out.RecordsIn, refused), p.Name))
 	}

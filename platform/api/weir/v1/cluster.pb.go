@@ -862,7 +862,8 @@ type ReportRequest struct {
 	Lines         []*WorkerLogLine       `protobuf:"bytes,5,rep,name=lines,proto3" json:"lines,omitempty"`
 	Numbers       bool                   `protobuf:"varint,6,opt,name=numbers,proto3" json:"numbers,omitempty"` // jobs holds the numbers of everything that runs there
 	Jobs          []*JobNumbers          `protobuf:"bytes,7,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	Vitals        *WorkerVitals          `protobuf:"bytes,8,opt,name=vitals,proto3" json:"vitals,omitempty"` // with numbers
+	Vitals        *WorkerVitals          `protobuf:"bytes,8,opt,name=vitals,proto3" json:"vitals,omitempty"`   // with numbers
+	Sources       []*SourceProgress      `protobuf:"bytes,9,rep,name=sources,proto3" json:"sources,omitempty"` // Sources that also run on other workers.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -953,6 +954,106 @@ func (x *ReportRequest) GetVitals() *WorkerVitals {
 	return nil
 }
 
+func (x *ReportRequest) GetSources() []*SourceProgress {
+	if x != nil {
+		return x.Sources
+	}
+	return nil
+}
+
+// SourceProgress is how far the tasks of one or more workers have read a source.
+type SourceProgress struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Uid             string                 `protobuf:"bytes,1,opt,name=uid,proto3" json:"uid,omitempty"`
+	Attempt         uint64                 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"` // The attempt in which the source's region started.
+	Operator        string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"`
+	WatermarkMicros int64                  `protobuf:"zigzag64,4,opt,name=watermark_micros,json=watermarkMicros,proto3" json:"watermark_micros,omitempty"` // The highest watermark of any split.
+	StoredMicros    int64                  `protobuf:"zigzag64,5,opt,name=stored_micros,json=storedMicros,proto3" json:"stored_micros,omitempty"`          // When the record that raised the watermark was stored; 0 if unknown.
+	Records         uint64                 `protobuf:"varint,6,opt,name=records,proto3" json:"records,omitempty"`                                          // Records read in this attempt.
+	Workers         uint32                 `protobuf:"varint,7,opt,name=workers,proto3" json:"workers,omitempty"`                                          // In a response, the number of workers that contributed.
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *SourceProgress) Reset() {
+	*x = SourceProgress{}
+	mi := &file_weir_v1_cluster_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SourceProgress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SourceProgress) ProtoMessage() {}
+
+func (x *SourceProgress) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_cluster_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SourceProgress.ProtoReflect.Descriptor instead.
+func (*SourceProgress) Descriptor() ([]byte, []int) {
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *SourceProgress) GetUid() string {
+	if x != nil {
+		return x.Uid
+	}
+	return ""
+}
+
+func (x *SourceProgress) GetAttempt() uint64 {
+	if x != nil {
+		return x.Attempt
+	}
+	return 0
+}
+
+func (x *SourceProgress) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *SourceProgress) GetWatermarkMicros() int64 {
+	if x != nil {
+		return x.WatermarkMicros
+	}
+	return 0
+}
+
+func (x *SourceProgress) GetStoredMicros() int64 {
+	if x != nil {
+		return x.StoredMicros
+	}
+	return 0
+}
+
+func (x *SourceProgress) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
+func (x *SourceProgress) GetWorkers() uint32 {
+	if x != nil {
+		return x.Workers
+	}
+	return 0
+}
+
 // WorkerVitals is what a process takes of its machine.
 type WorkerVitals struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -966,7 +1067,7 @@ type WorkerVitals struct {
 
 func (x *WorkerVitals) Reset() {
 	*x = WorkerVitals{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[12]
+	mi := &file_weir_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -978,7 +1079,7 @@ func (x *WorkerVitals) String() string {
 func (*WorkerVitals) ProtoMessage() {}
 
 func (x *WorkerVitals) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[12]
+	mi := &file_weir_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -991,7 +1092,7 @@ func (x *WorkerVitals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerVitals.ProtoReflect.Descriptor instead.
 func (*WorkerVitals) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *WorkerVitals) GetUsed() float64 {
@@ -1024,13 +1125,14 @@ func (x *WorkerVitals) GetLimitBytes() uint64 {
 
 type ReportResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sources       []*SourceProgress      `protobuf:"bytes,1,rep,name=sources,proto3" json:"sources,omitempty"` // The merged progress of the other workers.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReportResponse) Reset() {
 	*x = ReportResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[13]
+	mi := &file_weir_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1144,7 @@ func (x *ReportResponse) String() string {
 func (*ReportResponse) ProtoMessage() {}
 
 func (x *ReportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[13]
+	mi := &file_weir_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,7 +1157,14 @@ func (x *ReportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportResponse.ProtoReflect.Descriptor instead.
 func (*ReportResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *ReportResponse) GetSources() []*SourceProgress {
+	if x != nil {
+		return x.Sources
+	}
+	return nil
 }
 
 type JobProgress struct {
@@ -1070,7 +1179,7 @@ type JobProgress struct {
 
 func (x *JobProgress) Reset() {
 	*x = JobProgress{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[14]
+	mi := &file_weir_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1082,7 +1191,7 @@ func (x *JobProgress) String() string {
 func (*JobProgress) ProtoMessage() {}
 
 func (x *JobProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[14]
+	mi := &file_weir_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1095,7 +1204,7 @@ func (x *JobProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobProgress.ProtoReflect.Descriptor instead.
 func (*JobProgress) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *JobProgress) GetUid() string {
@@ -1148,7 +1257,7 @@ type WorkerEvent struct {
 
 func (x *WorkerEvent) Reset() {
 	*x = WorkerEvent{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[15]
+	mi := &file_weir_v1_cluster_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1160,7 +1269,7 @@ func (x *WorkerEvent) String() string {
 func (*WorkerEvent) ProtoMessage() {}
 
 func (x *WorkerEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[15]
+	mi := &file_weir_v1_cluster_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1173,7 +1282,7 @@ func (x *WorkerEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerEvent.ProtoReflect.Descriptor instead.
 func (*WorkerEvent) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *WorkerEvent) GetUid() string {
@@ -1350,7 +1459,7 @@ type TaskFailure struct {
 
 func (x *TaskFailure) Reset() {
 	*x = TaskFailure{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[16]
+	mi := &file_weir_v1_cluster_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1362,7 +1471,7 @@ func (x *TaskFailure) String() string {
 func (*TaskFailure) ProtoMessage() {}
 
 func (x *TaskFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[16]
+	mi := &file_weir_v1_cluster_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1375,7 +1484,7 @@ func (x *TaskFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailure.ProtoReflect.Descriptor instead.
 func (*TaskFailure) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *TaskFailure) GetRegion() uint32 {
@@ -1435,7 +1544,7 @@ type CheckpointPart struct {
 
 func (x *CheckpointPart) Reset() {
 	*x = CheckpointPart{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[17]
+	mi := &file_weir_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1556,7 @@ func (x *CheckpointPart) String() string {
 func (*CheckpointPart) ProtoMessage() {}
 
 func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[17]
+	mi := &file_weir_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1569,7 @@ func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointPart.ProtoReflect.Descriptor instead.
 func (*CheckpointPart) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CheckpointPart) GetId() uint64 {
@@ -1522,7 +1631,7 @@ type CheckpointDecline struct {
 
 func (x *CheckpointDecline) Reset() {
 	*x = CheckpointDecline{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[18]
+	mi := &file_weir_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1534,7 +1643,7 @@ func (x *CheckpointDecline) String() string {
 func (*CheckpointDecline) ProtoMessage() {}
 
 func (x *CheckpointDecline) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[18]
+	mi := &file_weir_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1547,7 +1656,7 @@ func (x *CheckpointDecline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointDecline.ProtoReflect.Descriptor instead.
 func (*CheckpointDecline) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CheckpointDecline) GetId() uint64 {
@@ -1575,7 +1684,7 @@ type CheckpointHolding struct {
 
 func (x *CheckpointHolding) Reset() {
 	*x = CheckpointHolding{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[19]
+	mi := &file_weir_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1587,7 +1696,7 @@ func (x *CheckpointHolding) String() string {
 func (*CheckpointHolding) ProtoMessage() {}
 
 func (x *CheckpointHolding) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[19]
+	mi := &file_weir_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1600,7 +1709,7 @@ func (x *CheckpointHolding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointHolding.ProtoReflect.Descriptor instead.
 func (*CheckpointHolding) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CheckpointHolding) GetId() uint64 {
@@ -1635,7 +1744,7 @@ type CheckpointHeld struct {
 
 func (x *CheckpointHeld) Reset() {
 	*x = CheckpointHeld{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[20]
+	mi := &file_weir_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1647,7 +1756,7 @@ func (x *CheckpointHeld) String() string {
 func (*CheckpointHeld) ProtoMessage() {}
 
 func (x *CheckpointHeld) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[20]
+	mi := &file_weir_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1660,7 +1769,7 @@ func (x *CheckpointHeld) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointHeld.ProtoReflect.Descriptor instead.
 func (*CheckpointHeld) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CheckpointHeld) GetId() uint64 {
@@ -1696,7 +1805,7 @@ type RevisionPrepared struct {
 
 func (x *RevisionPrepared) Reset() {
 	*x = RevisionPrepared{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[21]
+	mi := &file_weir_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1708,7 +1817,7 @@ func (x *RevisionPrepared) String() string {
 func (*RevisionPrepared) ProtoMessage() {}
 
 func (x *RevisionPrepared) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[21]
+	mi := &file_weir_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +1830,7 @@ func (x *RevisionPrepared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionPrepared.ProtoReflect.Descriptor instead.
 func (*RevisionPrepared) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RevisionPrepared) GetRevision() uint64 {
@@ -1764,7 +1873,7 @@ type CheckpointMeasure struct {
 
 func (x *CheckpointMeasure) Reset() {
 	*x = CheckpointMeasure{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[22]
+	mi := &file_weir_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +1885,7 @@ func (x *CheckpointMeasure) String() string {
 func (*CheckpointMeasure) ProtoMessage() {}
 
 func (x *CheckpointMeasure) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[22]
+	mi := &file_weir_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +1898,7 @@ func (x *CheckpointMeasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointMeasure.ProtoReflect.Descriptor instead.
 func (*CheckpointMeasure) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CheckpointMeasure) GetUid() string {
@@ -1834,7 +1943,7 @@ type WorkerLogLine struct {
 
 func (x *WorkerLogLine) Reset() {
 	*x = WorkerLogLine{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[23]
+	mi := &file_weir_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1846,7 +1955,7 @@ func (x *WorkerLogLine) String() string {
 func (*WorkerLogLine) ProtoMessage() {}
 
 func (x *WorkerLogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[23]
+	mi := &file_weir_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1859,7 +1968,7 @@ func (x *WorkerLogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLogLine.ProtoReflect.Descriptor instead.
 func (*WorkerLogLine) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *WorkerLogLine) GetPipeline() string {
@@ -1915,7 +2024,7 @@ type JobNumbers struct {
 
 func (x *JobNumbers) Reset() {
 	*x = JobNumbers{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[24]
+	mi := &file_weir_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1927,7 +2036,7 @@ func (x *JobNumbers) String() string {
 func (*JobNumbers) ProtoMessage() {}
 
 func (x *JobNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[24]
+	mi := &file_weir_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1940,7 +2049,7 @@ func (x *JobNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobNumbers.ProtoReflect.Descriptor instead.
 func (*JobNumbers) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *JobNumbers) GetUid() string {
@@ -1979,7 +2088,7 @@ type TaskNumbers struct {
 
 func (x *TaskNumbers) Reset() {
 	*x = TaskNumbers{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[25]
+	mi := &file_weir_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1991,7 +2100,7 @@ func (x *TaskNumbers) String() string {
 func (*TaskNumbers) ProtoMessage() {}
 
 func (x *TaskNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[25]
+	mi := &file_weir_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2004,7 +2113,7 @@ func (x *TaskNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskNumbers.ProtoReflect.Descriptor instead.
 func (*TaskNumbers) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TaskNumbers) GetStage() uint32 {
@@ -2068,7 +2177,7 @@ type HeavyKey struct {
 
 func (x *HeavyKey) Reset() {
 	*x = HeavyKey{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[26]
+	mi := &file_weir_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2080,7 +2189,7 @@ func (x *HeavyKey) String() string {
 func (*HeavyKey) ProtoMessage() {}
 
 func (x *HeavyKey) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[26]
+	mi := &file_weir_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2093,7 +2202,7 @@ func (x *HeavyKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeavyKey.ProtoReflect.Descriptor instead.
 func (*HeavyKey) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *HeavyKey) GetStage() uint32 {
@@ -2127,13 +2236,15 @@ type SplitNumbers struct {
 	Drained       int64                  `protobuf:"zigzag64,5,opt,name=drained,proto3" json:"drained,omitempty"`
 	Behind        string                 `protobuf:"bytes,6,opt,name=behind,proto3" json:"behind,omitempty"` // in which most waits
 	BehindLag     uint64                 `protobuf:"varint,7,opt,name=behind_lag,json=behindLag,proto3" json:"behind_lag,omitempty"`
+	Idle          bool                   `protobuf:"varint,8,opt,name=idle,proto3" json:"idle,omitempty"`         // The source is idle, and the watermark advances without it.
+	Blocking      bool                   `protobuf:"varint,9,opt,name=blocking,proto3" json:"blocking,omitempty"` // The source has no records and holds back the watermark of other sources.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SplitNumbers) Reset() {
 	*x = SplitNumbers{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[27]
+	mi := &file_weir_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2145,7 +2256,7 @@ func (x *SplitNumbers) String() string {
 func (*SplitNumbers) ProtoMessage() {}
 
 func (x *SplitNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[27]
+	mi := &file_weir_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2158,7 +2269,7 @@ func (x *SplitNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitNumbers.ProtoReflect.Descriptor instead.
 func (*SplitNumbers) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *SplitNumbers) GetReads() uint32 {
@@ -2210,6 +2321,20 @@ func (x *SplitNumbers) GetBehindLag() uint64 {
 	return 0
 }
 
+func (x *SplitNumbers) GetIdle() bool {
+	if x != nil {
+		return x.Idle
+	}
+	return false
+}
+
+func (x *SplitNumbers) GetBlocking() bool {
+	if x != nil {
+		return x.Blocking
+	}
+	return false
+}
+
 type OperatorNumbers struct {
 	state               protoimpl.MessageState `protogen:"open.v1"`
 	Id                  string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2248,7 +2373,7 @@ type OperatorNumbers struct {
 
 func (x *OperatorNumbers) Reset() {
 	*x = OperatorNumbers{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[28]
+	mi := &file_weir_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2260,7 +2385,7 @@ func (x *OperatorNumbers) String() string {
 func (*OperatorNumbers) ProtoMessage() {}
 
 func (x *OperatorNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[28]
+	mi := &file_weir_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2273,7 +2398,7 @@ func (x *OperatorNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorNumbers.ProtoReflect.Descriptor instead.
 func (*OperatorNumbers) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *OperatorNumbers) GetId() string {
@@ -2495,7 +2620,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[29]
+	mi := &file_weir_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2507,7 +2632,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[29]
+	mi := &file_weir_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2520,7 +2645,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *DrainRequest) GetEpoch() uint64 {
@@ -2540,7 +2665,7 @@ type DrainResponse struct {
 
 func (x *DrainResponse) Reset() {
 	*x = DrainResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[30]
+	mi := &file_weir_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2552,7 +2677,7 @@ func (x *DrainResponse) String() string {
 func (*DrainResponse) ProtoMessage() {}
 
 func (x *DrainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[30]
+	mi := &file_weir_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2565,7 +2690,7 @@ func (x *DrainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainResponse.ProtoReflect.Descriptor instead.
 func (*DrainResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DrainResponse) GetJobs() uint32 {
@@ -2585,7 +2710,7 @@ type LeaveRequest struct {
 
 func (x *LeaveRequest) Reset() {
 	*x = LeaveRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[31]
+	mi := &file_weir_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2597,7 +2722,7 @@ func (x *LeaveRequest) String() string {
 func (*LeaveRequest) ProtoMessage() {}
 
 func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[31]
+	mi := &file_weir_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2610,7 +2735,7 @@ func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRequest.ProtoReflect.Descriptor instead.
 func (*LeaveRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *LeaveRequest) GetEpoch() uint64 {
@@ -2635,7 +2760,7 @@ type LeaveResponse struct {
 
 func (x *LeaveResponse) Reset() {
 	*x = LeaveResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[32]
+	mi := &file_weir_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2647,7 +2772,7 @@ func (x *LeaveResponse) String() string {
 func (*LeaveResponse) ProtoMessage() {}
 
 func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[32]
+	mi := &file_weir_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2660,7 +2785,7 @@ func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveResponse.ProtoReflect.Descriptor instead.
 func (*LeaveResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 type FindTopicRequest struct {
@@ -2673,7 +2798,7 @@ type FindTopicRequest struct {
 
 func (x *FindTopicRequest) Reset() {
 	*x = FindTopicRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[33]
+	mi := &file_weir_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2685,7 +2810,7 @@ func (x *FindTopicRequest) String() string {
 func (*FindTopicRequest) ProtoMessage() {}
 
 func (x *FindTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[33]
+	mi := &file_weir_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2698,7 +2823,7 @@ func (x *FindTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTopicRequest.ProtoReflect.Descriptor instead.
 func (*FindTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FindTopicRequest) GetNamespace() string {
@@ -2724,7 +2849,7 @@ type FindTopicResponse struct {
 
 func (x *FindTopicResponse) Reset() {
 	*x = FindTopicResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[34]
+	mi := &file_weir_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2861,7 @@ func (x *FindTopicResponse) String() string {
 func (*FindTopicResponse) ProtoMessage() {}
 
 func (x *FindTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[34]
+	mi := &file_weir_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +2874,7 @@ func (x *FindTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTopicResponse.ProtoReflect.Descriptor instead.
 func (*FindTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FindTopicResponse) GetTopic() []byte {
@@ -2769,7 +2894,7 @@ type FindReachRequest struct {
 
 func (x *FindReachRequest) Reset() {
 	*x = FindReachRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[35]
+	mi := &file_weir_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2781,7 +2906,7 @@ func (x *FindReachRequest) String() string {
 func (*FindReachRequest) ProtoMessage() {}
 
 func (x *FindReachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[35]
+	mi := &file_weir_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2794,7 +2919,7 @@ func (x *FindReachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindReachRequest.ProtoReflect.Descriptor instead.
 func (*FindReachRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FindReachRequest) GetNamespace() string {
@@ -2822,7 +2947,7 @@ type FindReachResponse struct {
 
 func (x *FindReachResponse) Reset() {
 	*x = FindReachResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[36]
+	mi := &file_weir_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2834,7 +2959,7 @@ func (x *FindReachResponse) String() string {
 func (*FindReachResponse) ProtoMessage() {}
 
 func (x *FindReachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[36]
+	mi := &file_weir_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2847,7 +2972,7 @@ func (x *FindReachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindReachResponse.ProtoReflect.Descriptor instead.
 func (*FindReachResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FindReachResponse) GetNamespace() string {
@@ -2884,7 +3009,7 @@ type AnnounceRequest struct {
 
 func (x *AnnounceRequest) Reset() {
 	*x = AnnounceRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[37]
+	mi := &file_weir_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2896,7 +3021,7 @@ func (x *AnnounceRequest) String() string {
 func (*AnnounceRequest) ProtoMessage() {}
 
 func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[37]
+	mi := &file_weir_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2909,7 +3034,7 @@ func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AnnounceRequest) GetId() string {
@@ -2955,7 +3080,7 @@ type AnnounceResponse struct {
 
 func (x *AnnounceResponse) Reset() {
 	*x = AnnounceResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[38]
+	mi := &file_weir_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2967,7 +3092,7 @@ func (x *AnnounceResponse) String() string {
 func (*AnnounceResponse) ProtoMessage() {}
 
 func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[38]
+	mi := &file_weir_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2980,7 +3105,7 @@ func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 var File_weir_v1_cluster_proto protoreflect.FileDescriptor
@@ -3053,7 +3178,7 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\x04R\x02id\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"\xdd\x02\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x90\x03\n" +
 	"\rReportRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x120\n" +
 	"\bprogress\x18\x02 \x03(\v2\x14.weir.v1.JobProgressR\bprogress\x12,\n" +
@@ -3062,7 +3187,16 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\x05lines\x18\x05 \x03(\v2\x16.weir.v1.WorkerLogLineR\x05lines\x12\x18\n" +
 	"\anumbers\x18\x06 \x01(\bR\anumbers\x12'\n" +
 	"\x04jobs\x18\a \x03(\v2\x13.weir.v1.JobNumbersR\x04jobs\x12-\n" +
-	"\x06vitals\x18\b \x01(\v2\x15.weir.v1.WorkerVitalsR\x06vitals\"\x86\x01\n" +
+	"\x06vitals\x18\b \x01(\v2\x15.weir.v1.WorkerVitalsR\x06vitals\x121\n" +
+	"\asources\x18\t \x03(\v2\x17.weir.v1.SourceProgressR\asources\"\xdc\x01\n" +
+	"\x0eSourceProgress\x12\x10\n" +
+	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x18\n" +
+	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12\x1a\n" +
+	"\boperator\x18\x03 \x01(\tR\boperator\x12)\n" +
+	"\x10watermark_micros\x18\x04 \x01(\x12R\x0fwatermarkMicros\x12#\n" +
+	"\rstored_micros\x18\x05 \x01(\x12R\fstoredMicros\x12\x18\n" +
+	"\arecords\x18\x06 \x01(\x04R\arecords\x12\x18\n" +
+	"\aworkers\x18\a \x01(\rR\aworkers\"\x86\x01\n" +
 	"\fWorkerVitals\x12\x12\n" +
 	"\x04used\x18\x01 \x01(\x01R\x04used\x12\x1e\n" +
 	"\n" +
@@ -3070,8 +3204,9 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"processors\x12!\n" +
 	"\fmemory_bytes\x18\x03 \x01(\x04R\vmemoryBytes\x12\x1f\n" +
 	"\vlimit_bytes\x18\x04 \x01(\x04R\n" +
-	"limitBytes\"\x10\n" +
-	"\x0eReportResponse\"e\n" +
+	"limitBytes\"C\n" +
+	"\x0eReportResponse\x121\n" +
+	"\asources\x18\x01 \x03(\v2\x17.weir.v1.SourceProgressR\asources\"e\n" +
 	"\vJobProgress\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12\x14\n" +
@@ -3152,7 +3287,7 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\bHeavyKey\x12\x14\n" +
 	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
-	"\x05share\x18\x03 \x01(\x01R\x05share\"\xb8\x01\n" +
+	"\x05share\x18\x03 \x01(\x01R\x05share\"\xe8\x01\n" +
 	"\fSplitNumbers\x12\x14\n" +
 	"\x05reads\x18\x01 \x01(\rR\x05reads\x12\x12\n" +
 	"\x04slow\x18\x02 \x01(\tR\x04slow\x12\x17\n" +
@@ -3161,7 +3296,9 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\adrained\x18\x05 \x01(\x12R\adrained\x12\x16\n" +
 	"\x06behind\x18\x06 \x01(\tR\x06behind\x12\x1d\n" +
 	"\n" +
-	"behind_lag\x18\a \x01(\x04R\tbehindLag\"\x87\b\n" +
+	"behind_lag\x18\a \x01(\x04R\tbehindLag\x12\x12\n" +
+	"\x04idle\x18\b \x01(\bR\x04idle\x12\x1a\n" +
+	"\bblocking\x18\t \x01(\bR\bblocking\"\x87\b\n" +
 	"\x0fOperatorNumbers\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1d\n" +
@@ -3253,7 +3390,7 @@ func file_weir_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_weir_v1_cluster_proto_rawDescData
 }
 
-var file_weir_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_weir_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
 var file_weir_v1_cluster_proto_goTypes = []any{
 	(*AboutRequest)(nil),          // 0: weir.v1.AboutRequest
 	(*AboutResponse)(nil),         // 1: weir.v1.AboutResponse
@@ -3267,37 +3404,38 @@ var file_weir_v1_cluster_proto_goTypes = []any{
 	(*PrepareWord)(nil),           // 9: weir.v1.PrepareWord
 	(*AbortWord)(nil),             // 10: weir.v1.AbortWord
 	(*ReportRequest)(nil),         // 11: weir.v1.ReportRequest
-	(*WorkerVitals)(nil),          // 12: weir.v1.WorkerVitals
-	(*ReportResponse)(nil),        // 13: weir.v1.ReportResponse
-	(*JobProgress)(nil),           // 14: weir.v1.JobProgress
-	(*WorkerEvent)(nil),           // 15: weir.v1.WorkerEvent
-	(*TaskFailure)(nil),           // 16: weir.v1.TaskFailure
-	(*CheckpointPart)(nil),        // 17: weir.v1.CheckpointPart
-	(*CheckpointDecline)(nil),     // 18: weir.v1.CheckpointDecline
-	(*CheckpointHolding)(nil),     // 19: weir.v1.CheckpointHolding
-	(*CheckpointHeld)(nil),        // 20: weir.v1.CheckpointHeld
-	(*RevisionPrepared)(nil),      // 21: weir.v1.RevisionPrepared
-	(*CheckpointMeasure)(nil),     // 22: weir.v1.CheckpointMeasure
-	(*WorkerLogLine)(nil),         // 23: weir.v1.WorkerLogLine
-	(*JobNumbers)(nil),            // 24: weir.v1.JobNumbers
-	(*TaskNumbers)(nil),           // 25: weir.v1.TaskNumbers
-	(*HeavyKey)(nil),              // 26: weir.v1.HeavyKey
-	(*SplitNumbers)(nil),          // 27: weir.v1.SplitNumbers
-	(*OperatorNumbers)(nil),       // 28: weir.v1.OperatorNumbers
-	(*DrainRequest)(nil),          // 29: weir.v1.DrainRequest
-	(*DrainResponse)(nil),         // 30: weir.v1.DrainResponse
-	(*LeaveRequest)(nil),          // 31: weir.v1.LeaveRequest
-	(*LeaveResponse)(nil),         // 32: weir.v1.LeaveResponse
-	(*FindTopicRequest)(nil),      // 33: weir.v1.FindTopicRequest
-	(*FindTopicResponse)(nil),     // 34: weir.v1.FindTopicResponse
-	(*FindReachRequest)(nil),      // 35: weir.v1.FindReachRequest
-	(*FindReachResponse)(nil),     // 36: weir.v1.FindReachResponse
-	(*AnnounceRequest)(nil),       // 37: weir.v1.AnnounceRequest
-	(*AnnounceResponse)(nil),      // 38: weir.v1.AnnounceResponse
-	nil,                           // 39: weir.v1.Assigned.WorkersEntry
-	(*durationpb.Duration)(nil),   // 40: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 41: google.protobuf.Timestamp
-	(*CodeNumbers)(nil),           // 42: weir.v1.CodeNumbers
+	(*SourceProgress)(nil),        // 12: weir.v1.SourceProgress
+	(*WorkerVitals)(nil),          // 13: weir.v1.WorkerVitals
+	(*ReportResponse)(nil),        // 14: weir.v1.ReportResponse
+	(*JobProgress)(nil),           // 15: weir.v1.JobProgress
+	(*WorkerEvent)(nil),           // 16: weir.v1.WorkerEvent
+	(*TaskFailure)(nil),           // 17: weir.v1.TaskFailure
+	(*CheckpointPart)(nil),        // 18: weir.v1.CheckpointPart
+	(*CheckpointDecline)(nil),     // 19: weir.v1.CheckpointDecline
+	(*CheckpointHolding)(nil),     // 20: weir.v1.CheckpointHolding
+	(*CheckpointHeld)(nil),        // 21: weir.v1.CheckpointHeld
+	(*RevisionPrepared)(nil),      // 22: weir.v1.RevisionPrepared
+	(*CheckpointMeasure)(nil),     // 23: weir.v1.CheckpointMeasure
+	(*WorkerLogLine)(nil),         // 24: weir.v1.WorkerLogLine
+	(*JobNumbers)(nil),            // 25: weir.v1.JobNumbers
+	(*TaskNumbers)(nil),           // 26: weir.v1.TaskNumbers
+	(*HeavyKey)(nil),              // 27: weir.v1.HeavyKey
+	(*SplitNumbers)(nil),          // 28: weir.v1.SplitNumbers
+	(*OperatorNumbers)(nil),       // 29: weir.v1.OperatorNumbers
+	(*DrainRequest)(nil),          // 30: weir.v1.DrainRequest
+	(*DrainResponse)(nil),         // 31: weir.v1.DrainResponse
+	(*LeaveRequest)(nil),          // 32: weir.v1.LeaveRequest
+	(*LeaveResponse)(nil),         // 33: weir.v1.LeaveResponse
+	(*FindTopicRequest)(nil),      // 34: weir.v1.FindTopicRequest
+	(*FindTopicResponse)(nil),     // 35: weir.v1.FindTopicResponse
+	(*FindReachRequest)(nil),      // 36: weir.v1.FindReachRequest
+	(*FindReachResponse)(nil),     // 37: weir.v1.FindReachResponse
+	(*AnnounceRequest)(nil),       // 38: weir.v1.AnnounceRequest
+	(*AnnounceResponse)(nil),      // 39: weir.v1.AnnounceResponse
+	nil,                           // 40: weir.v1.Assigned.WorkersEntry
+	(*durationpb.Duration)(nil),   // 41: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 42: google.protobuf.Timestamp
+	(*CodeNumbers)(nil),           // 43: weir.v1.CodeNumbers
 }
 var file_weir_v1_cluster_proto_depIdxs = []int32{
 	6,  // 0: weir.v1.FollowResponse.assignments:type_name -> weir.v1.Assignments
@@ -3305,53 +3443,55 @@ var file_weir_v1_cluster_proto_depIdxs = []int32{
 	10, // 2: weir.v1.FollowResponse.abort:type_name -> weir.v1.AbortWord
 	9,  // 3: weir.v1.FollowResponse.prepare:type_name -> weir.v1.PrepareWord
 	7,  // 4: weir.v1.Assignments.assigned:type_name -> weir.v1.Assigned
-	39, // 5: weir.v1.Assigned.workers:type_name -> weir.v1.Assigned.WorkersEntry
-	14, // 6: weir.v1.ReportRequest.progress:type_name -> weir.v1.JobProgress
-	15, // 7: weir.v1.ReportRequest.events:type_name -> weir.v1.WorkerEvent
-	22, // 8: weir.v1.ReportRequest.measures:type_name -> weir.v1.CheckpointMeasure
-	23, // 9: weir.v1.ReportRequest.lines:type_name -> weir.v1.WorkerLogLine
-	24, // 10: weir.v1.ReportRequest.jobs:type_name -> weir.v1.JobNumbers
-	12, // 11: weir.v1.ReportRequest.vitals:type_name -> weir.v1.WorkerVitals
-	16, // 12: weir.v1.WorkerEvent.failed:type_name -> weir.v1.TaskFailure
-	17, // 13: weir.v1.WorkerEvent.part:type_name -> weir.v1.CheckpointPart
-	18, // 14: weir.v1.WorkerEvent.decline:type_name -> weir.v1.CheckpointDecline
-	19, // 15: weir.v1.WorkerEvent.holding:type_name -> weir.v1.CheckpointHolding
-	20, // 16: weir.v1.WorkerEvent.held:type_name -> weir.v1.CheckpointHeld
-	21, // 17: weir.v1.WorkerEvent.prepared:type_name -> weir.v1.RevisionPrepared
-	40, // 18: weir.v1.CheckpointMeasure.align:type_name -> google.protobuf.Duration
-	40, // 19: weir.v1.CheckpointMeasure.freeze:type_name -> google.protobuf.Duration
-	41, // 20: weir.v1.WorkerLogLine.time:type_name -> google.protobuf.Timestamp
-	25, // 21: weir.v1.JobNumbers.tasks:type_name -> weir.v1.TaskNumbers
-	40, // 22: weir.v1.TaskNumbers.busy:type_name -> google.protobuf.Duration
-	40, // 23: weir.v1.TaskNumbers.waited:type_name -> google.protobuf.Duration
-	28, // 24: weir.v1.TaskNumbers.operators:type_name -> weir.v1.OperatorNumbers
-	26, // 25: weir.v1.TaskNumbers.heavy:type_name -> weir.v1.HeavyKey
-	27, // 26: weir.v1.OperatorNumbers.splits:type_name -> weir.v1.SplitNumbers
-	42, // 27: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
-	42, // 28: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
-	0,  // 29: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
-	2,  // 30: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
-	4,  // 31: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
-	11, // 32: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
-	29, // 33: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
-	31, // 34: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
-	33, // 35: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
-	35, // 36: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
-	37, // 37: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
-	1,  // 38: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
-	3,  // 39: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
-	5,  // 40: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
-	13, // 41: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
-	30, // 42: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
-	32, // 43: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
-	34, // 44: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
-	36, // 45: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
-	38, // 46: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
-	38, // [38:47] is the sub-list for method output_type
-	29, // [29:38] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	40, // 5: weir.v1.Assigned.workers:type_name -> weir.v1.Assigned.WorkersEntry
+	15, // 6: weir.v1.ReportRequest.progress:type_name -> weir.v1.JobProgress
+	16, // 7: weir.v1.ReportRequest.events:type_name -> weir.v1.WorkerEvent
+	23, // 8: weir.v1.ReportRequest.measures:type_name -> weir.v1.CheckpointMeasure
+	24, // 9: weir.v1.ReportRequest.lines:type_name -> weir.v1.WorkerLogLine
+	25, // 10: weir.v1.ReportRequest.jobs:type_name -> weir.v1.JobNumbers
+	13, // 11: weir.v1.ReportRequest.vitals:type_name -> weir.v1.WorkerVitals
+	12, // 12: weir.v1.ReportRequest.sources:type_name -> weir.v1.SourceProgress
+	12, // 13: weir.v1.ReportResponse.sources:type_name -> weir.v1.SourceProgress
+	17, // 14: weir.v1.WorkerEvent.failed:type_name -> weir.v1.TaskFailure
+	18, // 15: weir.v1.WorkerEvent.part:type_name -> weir.v1.CheckpointPart
+	19, // 16: weir.v1.WorkerEvent.decline:type_name -> weir.v1.CheckpointDecline
+	20, // 17: weir.v1.WorkerEvent.holding:type_name -> weir.v1.CheckpointHolding
+	21, // 18: weir.v1.WorkerEvent.held:type_name -> weir.v1.CheckpointHeld
+	22, // 19: weir.v1.WorkerEvent.prepared:type_name -> weir.v1.RevisionPrepared
+	41, // 20: weir.v1.CheckpointMeasure.align:type_name -> google.protobuf.Duration
+	41, // 21: weir.v1.CheckpointMeasure.freeze:type_name -> google.protobuf.Duration
+	42, // 22: weir.v1.WorkerLogLine.time:type_name -> google.protobuf.Timestamp
+	26, // 23: weir.v1.JobNumbers.tasks:type_name -> weir.v1.TaskNumbers
+	41, // 24: weir.v1.TaskNumbers.busy:type_name -> google.protobuf.Duration
+	41, // 25: weir.v1.TaskNumbers.waited:type_name -> google.protobuf.Duration
+	29, // 26: weir.v1.TaskNumbers.operators:type_name -> weir.v1.OperatorNumbers
+	27, // 27: weir.v1.TaskNumbers.heavy:type_name -> weir.v1.HeavyKey
+	28, // 28: weir.v1.OperatorNumbers.splits:type_name -> weir.v1.SplitNumbers
+	43, // 29: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
+	43, // 30: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
+	0,  // 31: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
+	2,  // 32: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
+	4,  // 33: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
+	11, // 34: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
+	30, // 35: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
+	32, // 36: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
+	34, // 37: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
+	36, // 38: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
+	38, // 39: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
+	1,  // 40: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
+	3,  // 41: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
+	5,  // 42: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
+	14, // 43: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
+	31, // 44: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
+	33, // 45: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
+	35, // 46: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
+	37, // 47: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
+	39, // 48: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
+	40, // [40:49] is the sub-list for method output_type
+	31, // [31:40] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_cluster_proto_init() }
@@ -3367,7 +3507,7 @@ func file_weir_v1_cluster_proto_init() {
 		(*FollowResponse_Again)(nil),
 		(*FollowResponse_Prepare)(nil),
 	}
-	file_weir_v1_cluster_proto_msgTypes[15].OneofWrappers = []any{
+	file_weir_v1_cluster_proto_msgTypes[16].OneofWrappers = []any{
 		(*WorkerEvent_Ready)(nil),
 		(*WorkerEvent_Ended)(nil),
 		(*WorkerEvent_Published)(nil),
@@ -3384,7 +3524,7 @@ func file_weir_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_cluster_proto_rawDesc), len(file_weir_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   40,
+			NumMessages:   41,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -22,18 +22,24 @@ func (o *Operator) compare(now int64) {
 			continue
 		}
 		s.Reads++
-		s.Ahead = max(s.Ahead, one.Watermark)
+		s.Ahead = max(s.Ahead, one.effective())
 		if lag := one.lag(); lag > s.BehindLag {
 			s.Behind, s.BehindLag = one.id, lag
 		}
 		rests = max(rests, one.drainedAt)
-		if !one.Idle && (slow == nil || one.Watermark < slow.Watermark) {
+		if !one.Idle && (slow == nil || one.effective() < slow.effective()) {
 			slow = one
 		}
 	}
 	s.Drained = rests
 	if slow != nil {
-		s.Slow, s.SlowAt, s.Drained = slow.id, slow.Watermark, slow.drainedAt
+		s.Slow, s.SlowAt, s.Drained = slow.id, slow.effective(), slow.drainedAt
+	}
+	if p := o.idleness; p != nil {
+		s.Idle, s.Blocking = p.idle && p.behind(), p.silence >= emptyAdoptAfter && p.blocking()
+		if p.idle {
+			s.Slow = ""
+		}
 	}
 	if before := o.ctx.Meter.Splits.Load(); before == nil || *before != s {
 		o.ctx.Meter.Splits.Store(&s)

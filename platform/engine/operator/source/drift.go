@@ -35,7 +35,7 @@ func (d *drift) begin(o *Operator, now int64) {
 	d.step, d.polled = min(max(now-d.polled, 0), maxStep), now
 	least := element.MaxTime
 	for _, s := range o.splits {
-		if !s.Ended && !s.Idle {
+		if !s.Ended && !s.Idle && (o.config.IdleMs > 0 || !s.caughtUp(now)) {
 			least = min(least, s.Watermark)
 		}
 	}

@@ -97,7 +97,7 @@ func (g *growth) close() error {
 func (o *Operator) grow() {
 	for _, s := range o.growth.take() {
 		i := o.merger.Add()
-		s.Watermark = o.merger.Current().Time
+		s.Watermark, s.lastRecord = max(o.merger.Current().Time, o.passed.Time), o.ctx.Clock()
 		o.splits = append(o.splits, s)
 		o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: s.status()})
 	}

@@ -26,8 +26,12 @@ import (
 // Kind is the operator's name in job graphs.
 const Kind = "source"
 
-// DefaultIdle is how long a split is drained before it holds no watermark back.
+// DefaultIdle is the idle timeout of a source whose event time is not used; see NewTracker.
 const DefaultIdle = 2 * time.Second
+
+// NeverIdle is the value of Config.IdleMs with which a split without records holds back the
+// watermark indefinitely.
+const NeverIdle = -1
 
 // The outputs.
 const (
@@ -47,7 +51,8 @@ type Config struct {
 	Declared *Declared `json:"declared,omitempty"`
 	// LatenessMs is how far out of order the rows of a split may be.
 	LatenessMs int64 `json:"lateness_ms,omitempty"`
-	// IdleMs overrides DefaultIdle.
+	// IdleMs is how long a fully read split waits before it becomes idle, or NeverIdle. If it is 0,
+	// the default policy applies; see idleness.
 	IdleMs int64 `json:"idle_ms,omitempty"`
 	// MaxDriftMs: a split is not read further than this ahead, in event time, of
 	// the slowest one that is not idle. 0: no limit.
@@ -91,10 +96,12 @@ type Operator struct {
 	drift    drift
 	ahead    uint64 // rows that were too far ahead of the clock
 	growth   growth
-	compared int64              // when the splits were compared last
-	inform   *informer          // nil: the source has nobody to tell
-	picker   *trace.Picker      // nil: nobody follows records
-	traced   []connector.Traced // of the batch at hand
+	idleness *idleness               // nil: splits become idle after a timeout
+	tracker  *operator.SourceTracker // nil: the source's progress is not shared
+	compared int64                   // when the splits were compared last
+	inform   *informer               // nil: the source has nobody to tell
+	picker   *trace.Picker           // nil: nobody follows records
+	traced   []connector.Traced      // of the batch at hand
 }
 
 // New makes the operator.
@@ -184,6 +191,7 @@ func (o *Operator) openSplits(ctx context.Context) error {
 		}
 		o.splits = append(o.splits, own)
 	}
+	o.idleness = newIdleness(o, restored)
 	o.merger = element.NewMerger(len(o.splits))
 	o.passed = o.merger.Current()
 	for i, s := range o.splits {
@@ -268,7 +276,9 @@ func (o *Operator) Poll() (bool, error) {
 	}
 	now := o.ctx.Clock()
 	o.grow()
-	o.markIdle(now)
+	if err := o.markIdle(now); err != nil {
+		return false, err
+	}
 	o.drift.begin(o, now)
 	for n := range o.splits {
 		i := (o.next + n) % len(o.splits)
@@ -301,8 +311,8 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 		return fmt.Errorf("read split %s: %w", s.id, f.err)
 	}
 	s.Position = f.After
-	if o.declared != nil && f.Batch != nil {
-		o.wake(now)
+	if f.Batch != nil {
+		o.noteRecords(s, &f, now)
 	}
 	if f.Advanced {
 		o.ctx.Meter.Ripe.Add(1)
@@ -325,7 +335,7 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 		return err
 	}
 	if f.Drained {
-		s.drainedAt = max(now, 1)
+		s.drainedAt, s.confirmed = max(now, 1), now
 	} else if f.Batch != nil || len(f.Rejected) > 0 {
 		s.drainedAt, s.Idle = 0, false
 	}
@@ -336,9 +346,30 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 		if err := o.emit(i, f.Batch, now); err != nil {
 			return err
 		}
+		if o.tracker != nil {
+			o.tracker.Advance(s.Watermark, f.Stored, now)
+		}
 	}
 	o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: s.status()})
 	return nil
+}
+
+// noteRecords ends the silence of a split before its new records are emitted.
+func (o *Operator) noteRecords(s *split, f *fetched, now int64) {
+	s.Adopted = nil
+	if o.tracker != nil {
+		o.tracker.AddRecords(f.Batch.Len())
+	}
+	if o.idleness == nil {
+		if o.declared != nil {
+			o.wake(now)
+		}
+		return
+	}
+	if s.Stored, s.lastRecord = f.Stored, now; f.Stored != 0 {
+		s.lastRecord = min(f.Stored, now)
+	}
+	o.idleness.observe(now)
 }
 
 // emit gives the rows of a split their event times and passes them on.
@@ -380,6 +411,8 @@ func (o *Operator) passWatermark() error {
 			return nil
 		}
 		w.Status = element.Idle
+	} else if o.idleness != nil && w.Status != element.Finished {
+		w = o.idleness.watermark(o)
 	}
 	if w == o.passed || w.Status == element.Finished {
 		return nil
@@ -390,7 +423,7 @@ func (o *Operator) passWatermark() error {
 
 // idleAt is when a split becomes idle; false: it does not, or is.
 func (o *Operator) idleAt(s *split) (int64, bool) {
-	if s.Ended || s.Idle || s.drainedAt == 0 || s.waiting() {
+	if s.Ended || s.Idle || s.drainedAt == 0 || s.waiting() || o.config.IdleMs == NeverIdle {
 		return 0, false
 	}
 	after := o.config.IdleMs * 1000
@@ -406,6 +439,12 @@ func (o *Operator) Alarm() (micros int64, found bool) {
 	if o.drained || o.declared != nil && o.declared.clock {
 		return 0, false
 	}
+	if p := o.idleness; p != nil {
+		if p.pending(o) {
+			return p.checked + adoptEvery, true
+		}
+		return 0, false
+	}
 	for _, s := range o.splits {
 		if at, tires := o.idleAt(s); tires && (!found || at < micros) {
 			micros, found = at, true
@@ -416,10 +455,14 @@ func (o *Operator) Alarm() (micros int64, found bool) {
 
 // markIdle finds the splits that have been drained for long. A split with a
 // backlog is never idle, however slow it is.
-func (o *Operator) markIdle(now int64) {
+func (o *Operator) markIdle(now int64) error {
 	if o.declared != nil && o.declared.clock {
 		o.tick(now)
-		return
+		return nil
+	}
+	if o.idleness != nil {
+		o.idleness.update(o, now)
+		return o.passWatermark()
 	}
 	for i, s := range o.splits {
 		if at, tires := o.idleAt(s); !tires || now < at {
@@ -428,6 +471,7 @@ func (o *Operator) markIdle(now int64) {
 		s.Idle = true
 		o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: element.Idle})
 	}
+	return nil
 }
 
 // Resting is true while every split is idle or has ended, if others notice what comes then.
@@ -439,10 +483,27 @@ func (o *Operator) Resting() bool {
 	case element.Finished:
 		return true
 	case element.Idle:
-		s, ok := o.source.(connector.Watched)
-		return ok && s.Watched()
+		return o.watched()
 	}
-	return len(o.splits) == 0
+	if len(o.splits) == 0 {
+		return true
+	}
+	if o.idleness == nil && o.config.IdleMs != NeverIdle {
+		return false
+	}
+	now := o.ctx.Clock()
+	for _, s := range o.splits {
+		if !s.Ended && !s.caughtUp(now) {
+			return false
+		}
+	}
+	return (o.idleness == nil || o.idleness.resting(o)) && o.watched()
+}
+
+// watched reports whether new records wake a sleeping pipeline.
+func (o *Operator) watched() bool {
+	s, ok := o.source.(connector.Watched)
+	return ok && s.Watched()
 }
 
 // Done is true once every split has ended and been emitted.
@@ -458,7 +519,12 @@ func (o *Operator) Done() bool {
 // Barrier gives where each split stands in what was emitted.
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	var out operator.Snapshot
+	silence := int64(0)
+	if p := o.idleness; p != nil && p.merged() && len(o.splits) > 0 && !o.Done() {
+		silence, out.WakeAt = p.silence, p.wakeAt(o.ctx.Clock())
+	}
 	for _, s := range o.splits {
+		s.SilenceMs = silence / 1000
 		item, err := s.item()
 		if err != nil {
 			return out, err
@@ -479,7 +545,9 @@ func (o *Operator) Timers(clockMicros int64) error {
 	if o.drained {
 		return nil
 	}
-	o.markIdle(clockMicros)
+	if err := o.markIdle(clockMicros); err != nil {
+		return err
+	}
 	o.meterLag(clockMicros) // it grows also while nothing is read
 	o.compare(clockMicros)
 	return o.passWatermark()

@@ -25,6 +25,11 @@ type progress struct {
 	Watermark int64              `json:"watermark"`
 	Idle      bool               `json:"idle,omitempty"`
 	Ended     bool               `json:"ended,omitempty"`
+
+	// The remaining fields belong to the default idleness policy.
+	Adopted   *int64 `json:"adopted,omitempty"`    // the watermark taken from other splits since the last record
+	Stored    int64  `json:"stored,omitempty"`     // when the last record was stored; 0 if unknown
+	SilenceMs int64  `json:"silence_ms,omitempty"` // running time since the source last had a record
 }
 
 // storedProgress is progress as JSON; positions are JSON themselves.
@@ -39,6 +44,9 @@ type split struct {
 	id string
 	progress
 	drainedAt int64 // by the task's clock; 0: something may be waiting
+	confirmed int64 // when the reader last reported that the split is fully read; 0 after an outage
+	// lastRecord is when the last record was stored or, if that is unknown, when it was read.
+	lastRecord int64
 
 	first    fetched
 	head     *fetched // first, if it was taken from the queue and not yet read

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/cluster.proto.
  */
 export const file_weir_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChV3ZWlyL3YxL2NsdXN0ZXIucHJvdG8SB3dlaXIudjEiDgoMQWJvdXRSZXF1ZXN0IsUBCg1BYm91dFJlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLY29udHJvbGxlcnMYAiADKAkSEAoIbmF0c191cmwYAyABKAkSEAoIYmxvYl91cmwYBCABKAkSDgoGc3RyaWN0GAUgASgIEhcKD29sZGVzdF9wcm90b2NvbBgGIAEoDRIXCg9uZXdlc3RfcHJvdG9jb2wYByABKA0SDwoHdmVyc2lvbhgIIAEoCRIUCgxleGNoYW5nZV9rZXkYCSABKAkieQoLSm9pblJlcXVlc3QSCgoCaWQYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgRub2RlGAMgASgJEg0KBXNsb3RzGAQgASgNEg8KB3ZlcnNpb24YBSABKAkSEAoIcHJvdG9jb2wYBiABKA0SDQoFbGV2ZWwYByABKA0iHQoMSm9pblJlc3BvbnNlEg0KBWVwb2NoGAEgASgEIh4KDUZvbGxvd1JlcXVlc3QSDQoFZXBvY2gYASABKAQizQEKDkZvbGxvd1Jlc3BvbnNlEisKC2Fzc2lnbm1lbnRzGAEgASgLMhQud2Vpci52MS5Bc3NpZ25tZW50c0gAEicKB3RyaWdnZXIYAiABKAsyFC53ZWlyLnYxLlRyaWdnZXJXb3JkSAASIwoFYWJvcnQYAyABKAsyEi53ZWlyLnYxLkFib3J0V29yZEgAEg8KBWFnYWluGAQgASgISAASJwoHcHJlcGFyZRgFIAEoCzIULndlaXIudjEuUHJlcGFyZVdvcmRIAEIGCgR3b3JkIlAKC0Fzc2lnbm1lbnRzEg4KBnJlc3luYxgBIAEoCBIjCghhc3NpZ25lZBgCIAMoCzIRLndlaXIudjEuQXNzaWduZWQSDAoEZ29uZRgDIAMoCSKoAQoIQXNzaWduZWQSEAoIcGlwZWxpbmUYASABKAwSLwoHd29ya2VycxgCIAMoCzIeLndlaXIudjEuQXNzaWduZWQuV29ya2Vyc0VudHJ5EhMKC2d1ZXN0X3NoYXJlGAMgASgNEhQKDGd1ZXN0X21lbW9yeRgEIAEoBBouCgxXb3JrZXJzRW50cnkSCwoDa2V5GAEgASgEEg0KBXZhbHVlGAIgASgJOgI4ASJFCgtUcmlnZ2VyV29yZBILCgN1aWQYASABKAkSDwoHYXR0ZW1wdBgCIAEoBBIKCgJpZBgDIAEoBBIMCgRraW5kGAQgASgJIrcBCgtQcmVwYXJlV29yZBILCgN1aWQYASABKAkSEAoIcmV2aXNpb24YAiABKAQSDQoFZ3JhcGgYAyABKAwSDwoHYXR0ZW1wdBgEIAEoBBINCgV0cmlhbBgFIAEoCBINCgVzbG90cxgGIAMoBBISCgpjaGVja3BvaW50GAcgASgEEhoKEmNoZWNrcG9pbnRfYXR0ZW1wdBgIIAEoBBIbChNjaGVja3BvaW50X21hbmlmZXN0GAkgASgMIkUKCUFib3J0V29yZBILCgN1aWQYASABKAkSDwoHYXR0ZW1wdBgCIAEoBBIKCgJpZBgDIAEoBBIOCgZyZWFzb24YBCABKAkinAIKDVJlcG9ydFJlcXVlc3QSDQoFZXBvY2gYASABKAQSJgoIcHJvZ3Jlc3MYAiADKAsyFC53ZWlyLnYxLkpvYlByb2dyZXNzEiQKBmV2ZW50cxgDIAMoCzIULndlaXIudjEuV29ya2VyRXZlbnQSLAoIbWVhc3VyZXMYBCADKAsyGi53ZWlyLnYxLkNoZWNrcG9pbnRNZWFzdXJlEiUKBWxpbmVzGAUgAygLMhYud2Vpci52MS5Xb3JrZXJMb2dMaW5lEg8KB251bWJlcnMYBiABKAgSIQoEam9icxgHIAMoCzITLndlaXIudjEuSm9iTnVtYmVycxIlCgZ2aXRhbHMYCCABKAsyFS53ZWlyLnYxLldvcmtlclZpdGFscyJbCgxXb3JrZXJWaXRhbHMSDAoEdXNlZBgBIAEoARISCgpwcm9jZXNzb3JzGAIgASgNEhQKDG1lbW9yeV9ieXRlcxgDIAEoBBITCgtsaW1pdF9ieXRlcxgEIAEoBCIQCg5SZXBvcnRSZXNwb25zZSJJCgtKb2JQcm9ncmVzcxILCgN1aWQYASABKAkSDwoHYXR0ZW1wdBgCIAEoBBINCgVjb3VudBgDIAEoBBINCgVzdGlsbBgEIAEoCCLyAgoLV29ya2VyRXZlbnQSCwoDdWlkGAEgASgJEg8KB2F0dGVtcHQYAiABKAQSDwoFcmVhZHkYAyABKAhIABIPCgVlbmRlZBgEIAEoCEgAEhMKCXB1Ymxpc2hlZBgFIAEoBEgAEiYKBmZhaWxlZBgGIAEoCzIULndlaXIudjEuVGFza0ZhaWx1cmVIABInCgRwYXJ0GAcgASgLMhcud2Vpci52MS5DaGVja3BvaW50UGFydEgAEi0KB2RlY2xpbmUYCCABKAsyGi53ZWlyLnYxLkNoZWNrcG9pbnREZWNsaW5lSAASLQoHaG9sZGluZxgJIAEoCzIaLndlaXIudjEuQ2hlY2twb2ludEhvbGRpbmdIABInCgRoZWxkGAogASgLMhcud2Vpci52MS5DaGVja3BvaW50SGVsZEgAEi0KCHByZXBhcmVkGAsgASgLMhkud2Vpci52MS5SZXZpc2lvblByZXBhcmVkSABCBwoFZXZlbnQiaQoLVGFza0ZhaWx1cmUSDgoGcmVnaW9uGAEgASgNEg0KBWNsYXNzGAIgASgJEgwKBHRleHQYAyABKAkSEAoIZXZpZGVuY2UYBCABKAwSCwoDb3duGAUgASgIEg4KBmNhbmFyeRgGIAEoCCJ7Cg5DaGVja3BvaW50UGFydBIKCgJpZBgBIAEoBBIOCgZpbmxpbmUYAiABKAwSDgoGb2JqZWN0GAMgASgJEg4KBmRpZ2VzdBgEIAEoDBIQCghwcmVwYXJlZBgFIAEoCBINCgVtb3ZlZBgGIAEoBBIMCgRzYW1lGAcgASgEIi8KEUNoZWNrcG9pbnREZWNsaW5lEgoKAmlkGAEgASgEEg4KBnJlYXNvbhgCIAEoCSI/ChFDaGVja3BvaW50SG9sZGluZxIKCgJpZBgBIAEoBBINCgV0YXNrcxgCIAMoCRIPCgdoYW5kbGVkGAMgASgEIjwKDkNoZWNrcG9pbnRIZWxkEgoKAmlkGAEgASgEEgwKBGtpbmQYAiABKAkSEAoIcmV2aXNpb24YAyABKAQiUQoQUmV2aXNpb25QcmVwYXJlZBIQCghyZXZpc2lvbhgBIAEoBBIMCgRkb25lGAIgASgIEg0KBXJlYWR5GAMgASgIEg4KBnJlYXNvbhgEIAEoCSKJAQoRQ2hlY2twb2ludE1lYXN1cmUSCwoDdWlkGAEgASgJEhIKCmNoZWNrcG9pbnQYAiABKAQSKAoFYWxpZ24YAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKQoGZnJlZXplGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIogBCg1Xb3JrZXJMb2dMaW5lEhAKCHBpcGVsaW5lGAEgASgJEigKBHRpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWxldmVsGAMgASgFEhAKCG9wZXJhdG9yGAQgASgJEgwKBHRhc2sYBSABKA0SDAoEdGV4dBgGIAEoCSJPCgpKb2JOdW1iZXJzEgsKA3VpZBgBIAEoCRIPCgdhdHRlbXB0GAIgASgEEiMKBXRhc2tzGAMgAygLMhQud2Vpci52MS5UYXNrTnVtYmVycyLcAQoLVGFza051bWJlcnMSDQoFc3RhZ2UYASABKA0SDQoFaW5kZXgYAiABKA0SJwoEYnVzeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIpCgZ3YWl0ZWQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKwoJb3BlcmF0b3JzGAUgAygLMhgud2Vpci52MS5PcGVyYXRvck51bWJlcnMSDAoEb3dlcxgGIAEoBBIgCgVoZWF2eRgHIAMoCzIRLndlaXIudjEuSGVhdnlLZXkiNQoISGVhdnlLZXkSDQoFc3RhZ2UYASABKA0SCwoDa2V5GAIgASgMEg0KBXNoYXJlGAMgASgBIoABCgxTcGxpdE51bWJlcnMSDQoFcmVhZHMYASABKA0SDAoEc2xvdxgCIAEoCRIPCgdzbG93X2F0GAMgASgSEg0KBWFoZWFkGAQgASgSEg8KB2RyYWluZWQYBSABKBISDgoGYmVoaW5kGAYgASgJEhIKCmJlaGluZF9sYWcYByABKAQisQUKD09wZXJhdG9yTnVtYmVycxIKCgJpZBgBIAEoCRIMCgRraW5kGAIgASgJEhIKCnJlY29yZHNfaW4YAyABKAQSEwoLcmVjb3Jkc19vdXQYBCABKAQSEAoIYnl0ZXNfaW4YBSABKAQSEQoJYnl0ZXNfb3V0GAYgASgEEgwKBGxhdGUYByABKAQSFAoMZGVhZF9sZXR0ZXJzGAggASgEEgsKA2xhZxgJIAEoBBIYChB3YXRlcm1hcmtfbWljcm9zGAogASgSEhIKCnN0YXRlX2tleXMYCyABKBISEwoLc3RhdGVfYnl0ZXMYDCABKBISDgoGdGltZXJzGA0gASgSEhMKC2d1ZXN0X2NhbGxzGA4gASgEEhMKC2d1ZXN0X3RyYXBzGA8gASgEEhMKC2d1ZXN0X25hbm9zGBAgASgEEhQKDGd1ZXN0X21lbW9yeRgRIAEoEhISCgpzdGF0ZV9sZWZ0GBIgASgSEhgKEG1lc3NhZ2VzX3dhaXRpbmcYEyABKBISGgoScmVxdWVzdHNfaW5fZmxpZ2h0GBQgASgSEhMKC3F1YXJhbnRpbmVkGBUgASgSEhIKCmxvb3BfYnl0ZXMYFiABKBISDwoHcHJvYmxlbRgXIAEoCRIWCg5wcm9ibGVtX21pY3JvcxgYIAEoEhIVCg1wcm9ibGVtX3NpbmNlGBkgASgSEhgKEGd1ZXN0X2hlbGRfbmFub3MYGiABKAQSJQoGc3BsaXRzGBsgASgLMhUud2Vpci52MS5TcGxpdE51bWJlcnMSHQoVZ3Vlc3RfcHJvY2Vzc29yX25hbm9zGBwgASgEEiQKBmNhbmFyeRgdIAEoCzIULndlaXIudjEuQ29kZU51bWJlcnMSJAoGb3RoZXJzGB4gASgLMhQud2Vpci52MS5Db2RlTnVtYmVycyIdCgxEcmFpblJlcXVlc3QSDQoFZXBvY2gYASABKAQiHQoNRHJhaW5SZXNwb25zZRIMCgRqb2JzGAEgASgNIi0KDExlYXZlUmVxdWVzdBINCgVlcG9jaBgBIAEoBBIOCgZyZWFzb24YAiABKAkiDwoNTGVhdmVSZXNwb25zZSIzChBGaW5kVG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJIiIKEUZpbmRUb3BpY1Jlc3BvbnNlEg0KBXRvcGljGAEgASgMIjcKEEZpbmRSZWFjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEhAKCHBpcGVsaW5lGAIgASgJIkYKEUZpbmRSZWFjaFJlc3BvbnNlEhEKCW5hbWVzcGFjZRgBIAEoCRINCgVob3N0cxgCIAEoCRIPCgdmb2xkZXJzGAMgASgJImkKD0Fubm91bmNlUmVxdWVzdBIKCgJpZBgBIAEoCRIUCgxyYWZ0X2FkZHJlc3MYAiABKAkSFAoMaHR0cF9hZGRyZXNzGAMgASgJEg8KB3ZlcnNpb24YBCABKAkSDQoFbGV2ZWwYBSABKA0iEgoQQW5ub3VuY2VSZXNwb25zZTKuBAoOQ2x1c3RlclNlcnZpY2USNgoFQWJvdXQSFS53ZWlyLnYxLkFib3V0UmVxdWVzdBoWLndlaXIudjEuQWJvdXRSZXNwb25zZRIzCgRKb2luEhQud2Vpci52MS5Kb2luUmVxdWVzdBoVLndlaXIudjEuSm9pblJlc3BvbnNlEjsKBkZvbGxvdxIWLndlaXIudjEuRm9sbG93UmVxdWVzdBoXLndlaXIudjEuRm9sbG93UmVzcG9uc2UwARI5CgZSZXBvcnQSFi53ZWlyLnYxLlJlcG9ydFJlcXVlc3QaFy53ZWlyLnYxLlJlcG9ydFJlc3BvbnNlEjYKBURyYWluEhUud2Vpci52MS5EcmFpblJlcXVlc3QaFi53ZWlyLnYxLkRyYWluUmVzcG9uc2USNgoFTGVhdmUSFS53ZWlyLnYxLkxlYXZlUmVxdWVzdBoWLndlaXIudjEuTGVhdmVSZXNwb25zZRJCCglGaW5kVG9waWMSGS53ZWlyLnYxLkZpbmRUb3BpY1JlcXVlc3QaGi53ZWlyLnYxLkZpbmRUb3BpY1Jlc3BvbnNlEkIKCUZpbmRSZWFjaBIZLndlaXIudjEuRmluZFJlYWNoUmVxdWVzdBoaLndlaXIudjEuRmluZFJlYWNoUmVzcG9uc2USPwoIQW5ub3VuY2USGC53ZWlyLnYxLkFubm91bmNlUmVxdWVzdBoZLndlaXIudjEuQW5ub3VuY2VSZXNwb25zZUI4WjZnaXRodWIuY29tL3dlaXJzdHJlYW0vd2Vpci9wbGF0Zm9ybS9hcGkvd2Vpci92MTt3ZWlydjFiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_weir_v1_pipeline]);
+  fileDesc("ChV3ZWlyL3YxL2NsdXN0ZXIucHJvdG8SB3dlaXIudjEiDgoMQWJvdXRSZXF1ZXN0IsUBCg1BYm91dFJlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLY29udHJvbGxlcnMYAiADKAkSEAoIbmF0c191cmwYAyABKAkSEAoIYmxvYl91cmwYBCABKAkSDgoGc3RyaWN0GAUgASgIEhcKD29sZGVzdF9wcm90b2NvbBgGIAEoDRIXCg9uZXdlc3RfcHJvdG9jb2wYByABKA0SDwoHdmVyc2lvbhgIIAEoCRIUCgxleGNoYW5nZV9rZXkYCSABKAkieQoLSm9pblJlcXVlc3QSCgoCaWQYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgRub2RlGAMgASgJEg0KBXNsb3RzGAQgASgNEg8KB3ZlcnNpb24YBSABKAkSEAoIcHJvdG9jb2wYBiABKA0SDQoFbGV2ZWwYByABKA0iHQoMSm9pblJlc3BvbnNlEg0KBWVwb2NoGAEgASgEIh4KDUZvbGxvd1JlcXVlc3QSDQoFZXBvY2gYASABKAQizQEKDkZvbGxvd1Jlc3BvbnNlEisKC2Fzc2lnbm1lbnRzGAEgASgLMhQud2Vpci52MS5Bc3NpZ25tZW50c0gAEicKB3RyaWdnZXIYAiABKAsyFC53ZWlyLnYxLlRyaWdnZXJXb3JkSAASIwoFYWJvcnQYAyABKAsyEi53ZWlyLnYxLkFib3J0V29yZEgAEg8KBWFnYWluGAQgASgISAASJwoHcHJlcGFyZRgFIAEoCzIULndlaXIudjEuUHJlcGFyZVdvcmRIAEIGCgR3b3JkIlAKC0Fzc2lnbm1lbnRzEg4KBnJlc3luYxgBIAEoCBIjCghhc3NpZ25lZBgCIAMoCzIRLndlaXIudjEuQXNzaWduZWQSDAoEZ29uZRgDIAMoCSKoAQoIQXNzaWduZWQSEAoIcGlwZWxpbmUYASABKAwSLwoHd29ya2VycxgCIAMoCzIeLndlaXIudjEuQXNzaWduZWQuV29ya2Vyc0VudHJ5EhMKC2d1ZXN0X3NoYXJlGAMgASgNEhQKDGd1ZXN0X21lbW9yeRgEIAEoBBouCgxXb3JrZXJzRW50cnkSCwoDa2V5GAEgASgEEg0KBXZhbHVlGAIgASgJOgI4ASJFCgtUcmlnZ2VyV29yZBILCgN1aWQYASABKAkSDwoHYXR0ZW1wdBgCIAEoBBIKCgJpZBgDIAEoBBIMCgRraW5kGAQgASgJIrcBCgtQcmVwYXJlV29yZBILCgN1aWQYASABKAkSEAoIcmV2aXNpb24YAiABKAQSDQoFZ3JhcGgYAyABKAwSDwoHYXR0ZW1wdBgEIAEoBBINCgV0cmlhbBgFIAEoCBINCgVzbG90cxgGIAMoBBISCgpjaGVja3BvaW50GAcgASgEEhoKEmNoZWNrcG9pbnRfYXR0ZW1wdBgIIAEoBBIbChNjaGVja3BvaW50X21hbmlmZXN0GAkgASgMIkUKCUFib3J0V29yZBILCgN1aWQYASABKAkSDwoHYXR0ZW1wdBgCIAEoBBIKCgJpZBgDIAEoBBIOCgZyZWFzb24YBCABKAkixgIKDVJlcG9ydFJlcXVlc3QSDQoFZXBvY2gYASABKAQSJgoIcHJvZ3Jlc3MYAiADKAsyFC53ZWlyLnYxLkpvYlByb2dyZXNzEiQKBmV2ZW50cxgDIAMoCzIULndlaXIudjEuV29ya2VyRXZlbnQSLAoIbWVhc3VyZXMYBCADKAsyGi53ZWlyLnYxLkNoZWNrcG9pbnRNZWFzdXJlEiUKBWxpbmVzGAUgAygLMhYud2Vpci52MS5Xb3JrZXJMb2dMaW5lEg8KB251bWJlcnMYBiABKAgSIQoEam9icxgHIAMoCzITLndlaXIudjEuSm9iTnVtYmVycxIlCgZ2aXRhbHMYCCABKAsyFS53ZWlyLnYxLldvcmtlclZpdGFscxIoCgdzb3VyY2VzGAkgAygLMhcud2Vpci52MS5Tb3VyY2VQcm9ncmVzcyKTAQoOU291cmNlUHJvZ3Jlc3MSCwoDdWlkGAEgASgJEg8KB2F0dGVtcHQYAiABKAQSEAoIb3BlcmF0b3IYAyABKAkSGAoQd2F0ZXJtYXJrX21pY3JvcxgEIAEoEhIVCg1zdG9yZWRfbWljcm9zGAUgASgSEg8KB3JlY29yZHMYBiABKAQSDwoHd29ya2VycxgHIAEoDSJbCgxXb3JrZXJWaXRhbHMSDAoEdXNlZBgBIAEoARISCgpwcm9jZXNzb3JzGAIgASgNEhQKDG1lbW9yeV9ieXRlcxgDIAEoBBITCgtsaW1pdF9ieXRlcxgEIAEoBCI6Cg5SZXBvcnRSZXNwb25zZRIoCgdzb3VyY2VzGAEgAygLMhcud2Vpci52MS5Tb3VyY2VQcm9ncmVzcyJJCgtKb2JQcm9ncmVzcxILCgN1aWQYASABKAkSDwoHYXR0ZW1wdBgCIAEoBBINCgVjb3VudBgDIAEoBBINCgVzdGlsbBgEIAEoCCLyAgoLV29ya2VyRXZlbnQSCwoDdWlkGAEgASgJEg8KB2F0dGVtcHQYAiABKAQSDwoFcmVhZHkYAyABKAhIABIPCgVlbmRlZBgEIAEoCEgAEhMKCXB1Ymxpc2hlZBgFIAEoBEgAEiYKBmZhaWxlZBgGIAEoCzIULndlaXIudjEuVGFza0ZhaWx1cmVIABInCgRwYXJ0GAcgASgLMhcud2Vpci52MS5DaGVja3BvaW50UGFydEgAEi0KB2RlY2xpbmUYCCABKAsyGi53ZWlyLnYxLkNoZWNrcG9pbnREZWNsaW5lSAASLQoHaG9sZGluZxgJIAEoCzIaLndlaXIudjEuQ2hlY2twb2ludEhvbGRpbmdIABInCgRoZWxkGAogASgLMhcud2Vpci52MS5DaGVja3BvaW50SGVsZEgAEi0KCHByZXBhcmVkGAsgASgLMhkud2Vpci52MS5SZXZpc2lvblByZXBhcmVkSABCBwoFZXZlbnQiaQoLVGFza0ZhaWx1cmUSDgoGcmVnaW9uGAEgASgNEg0KBWNsYXNzGAIgASgJEgwKBHRleHQYAyABKAkSEAoIZXZpZGVuY2UYBCABKAwSCwoDb3duGAUgASgIEg4KBmNhbmFyeRgGIAEoCCJ7Cg5DaGVja3BvaW50UGFydBIKCgJpZBgBIAEoBBIOCgZpbmxpbmUYAiABKAwSDgoGb2JqZWN0GAMgASgJEg4KBmRpZ2VzdBgEIAEoDBIQCghwcmVwYXJlZBgFIAEoCBINCgVtb3ZlZBgGIAEoBBIMCgRzYW1lGAcgASgEIi8KEUNoZWNrcG9pbnREZWNsaW5lEgoKAmlkGAEgASgEEg4KBnJlYXNvbhgCIAEoCSI/ChFDaGVja3BvaW50SG9sZGluZxIKCgJpZBgBIAEoBBINCgV0YXNrcxgCIAMoCRIPCgdoYW5kbGVkGAMgASgEIjwKDkNoZWNrcG9pbnRIZWxkEgoKAmlkGAEgASgEEgwKBGtpbmQYAiABKAkSEAoIcmV2aXNpb24YAyABKAQiUQoQUmV2aXNpb25QcmVwYXJlZBIQCghyZXZpc2lvbhgBIAEoBBIMCgRkb25lGAIgASgIEg0KBXJlYWR5GAMgASgIEg4KBnJlYXNvbhgEIAEoCSKJAQoRQ2hlY2twb2ludE1lYXN1cmUSCwoDdWlkGAEgASgJEhIKCmNoZWNrcG9pbnQYAiABKAQSKAoFYWxpZ24YAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKQoGZnJlZXplGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIogBCg1Xb3JrZXJMb2dMaW5lEhAKCHBpcGVsaW5lGAEgASgJEigKBHRpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWxldmVsGAMgASgFEhAKCG9wZXJhdG9yGAQgASgJEgwKBHRhc2sYBSABKA0SDAoEdGV4dBgGIAEoCSJPCgpKb2JOdW1iZXJzEgsKA3VpZBgBIAEoCRIPCgdhdHRlbXB0GAIgASgEEiMKBXRhc2tzGAMgAygLMhQud2Vpci52MS5UYXNrTnVtYmVycyLcAQoLVGFza051bWJlcnMSDQoFc3RhZ2UYASABKA0SDQoFaW5kZXgYAiABKA0SJwoEYnVzeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIpCgZ3YWl0ZWQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKwoJb3BlcmF0b3JzGAUgAygLMhgud2Vpci52MS5PcGVyYXRvck51bWJlcnMSDAoEb3dlcxgGIAEoBBIgCgVoZWF2eRgHIAMoCzIRLndlaXIudjEuSGVhdnlLZXkiNQoISGVhdnlLZXkSDQoFc3RhZ2UYASABKA0SCwoDa2V5GAIgASgMEg0KBXNoYXJlGAMgASgBIqABCgxTcGxpdE51bWJlcnMSDQoFcmVhZHMYASABKA0SDAoEc2xvdxgCIAEoCRIPCgdzbG93X2F0GAMgASgSEg0KBWFoZWFkGAQgASgSEg8KB2RyYWluZWQYBSABKBISDgoGYmVoaW5kGAYgASgJEhIKCmJlaGluZF9sYWcYByABKAQSDAoEaWRsZRgIIAEoCBIQCghibG9ja2luZxgJIAEoCCKxBQoPT3BlcmF0b3JOdW1iZXJzEgoKAmlkGAEgASgJEgwKBGtpbmQYAiABKAkSEgoKcmVjb3Jkc19pbhgDIAEoBBITCgtyZWNvcmRzX291dBgEIAEoBBIQCghieXRlc19pbhgFIAEoBBIRCglieXRlc19vdXQYBiABKAQSDAoEbGF0ZRgHIAEoBBIUCgxkZWFkX2xldHRlcnMYCCABKAQSCwoDbGFnGAkgASgEEhgKEHdhdGVybWFya19taWNyb3MYCiABKBISEgoKc3RhdGVfa2V5cxgLIAEoEhITCgtzdGF0ZV9ieXRlcxgMIAEoEhIOCgZ0aW1lcnMYDSABKBISEwoLZ3Vlc3RfY2FsbHMYDiABKAQSEwoLZ3Vlc3RfdHJhcHMYDyABKAQSEwoLZ3Vlc3RfbmFub3MYECABKAQSFAoMZ3Vlc3RfbWVtb3J5GBEgASgSEhIKCnN0YXRlX2xlZnQYEiABKBISGAoQbWVzc2FnZXNfd2FpdGluZxgTIAEoEhIaChJyZXF1ZXN0c19pbl9mbGlnaHQYFCABKBISEwoLcXVhcmFudGluZWQYFSABKBISEgoKbG9vcF9ieXRlcxgWIAEoEhIPCgdwcm9ibGVtGBcgASgJEhYKDnByb2JsZW1fbWljcm9zGBggASgSEhUKDXByb2JsZW1fc2luY2UYGSABKBISGAoQZ3Vlc3RfaGVsZF9uYW5vcxgaIAEoBBIlCgZzcGxpdHMYGyABKAsyFS53ZWlyLnYxLlNwbGl0TnVtYmVycxIdChVndWVzdF9wcm9jZXNzb3JfbmFub3MYHCABKAQSJAoGY2FuYXJ5GB0gASgLMhQud2Vpci52MS5Db2RlTnVtYmVycxIkCgZvdGhlcnMYHiABKAsyFC53ZWlyLnYxLkNvZGVOdW1iZXJzIh0KDERyYWluUmVxdWVzdBINCgVlcG9jaBgBIAEoBCIdCg1EcmFpblJlc3BvbnNlEgwKBGpvYnMYASABKA0iLQoMTGVhdmVSZXF1ZXN0Eg0KBWVwb2NoGAEgASgEEg4KBnJlYXNvbhgCIAEoCSIPCg1MZWF2ZVJlc3BvbnNlIjMKEEZpbmRUb3BpY1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkiIgoRRmluZFRvcGljUmVzcG9uc2USDQoFdG9waWMYASABKAwiNwoQRmluZFJlYWNoUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSEAoIcGlwZWxpbmUYAiABKAkiRgoRRmluZFJlYWNoUmVzcG9uc2USEQoJbmFtZXNwYWNlGAEgASgJEg0KBWhvc3RzGAIgASgJEg8KB2ZvbGRlcnMYAyABKAkiaQoPQW5ub3VuY2VSZXF1ZXN0EgoKAmlkGAEgASgJEhQKDHJhZnRfYWRkcmVzcxgCIAEoCRIUCgxodHRwX2FkZHJlc3MYAyABKAkSDwoHdmVyc2lvbhgEIAEoCRINCgVsZXZlbBgFIAEoDSISChBBbm5vdW5jZVJlc3BvbnNlMq4ECg5DbHVzdGVyU2VydmljZRI2CgVBYm91dBIVLndlaXIudjEuQWJvdXRSZXF1ZXN0GhYud2Vpci52MS5BYm91dFJlc3BvbnNlEjMKBEpvaW4SFC53ZWlyLnYxLkpvaW5SZXF1ZXN0GhUud2Vpci52MS5Kb2luUmVzcG9uc2USOwoGRm9sbG93EhYud2Vpci52MS5Gb2xsb3dSZXF1ZXN0Ghcud2Vpci52MS5Gb2xsb3dSZXNwb25zZTABEjkKBlJlcG9ydBIWLndlaXIudjEuUmVwb3J0UmVxdWVzdBoXLndlaXIudjEuUmVwb3J0UmVzcG9uc2USNgoFRHJhaW4SFS53ZWlyLnYxLkRyYWluUmVxdWVzdBoWLndlaXIudjEuRHJhaW5SZXNwb25zZRI2CgVMZWF2ZRIVLndlaXIudjEuTGVhdmVSZXF1ZXN0GhYud2Vpci52MS5MZWF2ZVJlc3BvbnNlEkIKCUZpbmRUb3BpYxIZLndlaXIudjEuRmluZFRvcGljUmVxdWVzdBoaLndlaXIudjEuRmluZFRvcGljUmVzcG9uc2USQgoJRmluZFJlYWNoEhkud2Vpci52MS5GaW5kUmVhY2hSZXF1ZXN0Ghoud2Vpci52MS5GaW5kUmVhY2hSZXNwb25zZRI/CghBbm5vdW5jZRIYLndlaXIudjEuQW5ub3VuY2VSZXF1ZXN0Ghkud2Vpci52MS5Bbm5vdW5jZVJlc3BvbnNlQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_weir_v1_pipeline]);
 
 /**
  * @generated from message weir.v1.AboutRequest
@@ -485,6 +485,13 @@ export type ReportRequest = Message<"weir.v1.ReportRequest"> & {
    * @generated from field: weir.v1.WorkerVitals vitals = 8;
    */
   vitals?: WorkerVitals | undefined;
+
+  /**
+   * Sources that also run on other workers.
+   *
+   * @generated from field: repeated weir.v1.SourceProgress sources = 9;
+   */
+  sources: SourceProgress[];
 };
 
 /**
@@ -493,6 +500,65 @@ export type ReportRequest = Message<"weir.v1.ReportRequest"> & {
  */
 export const ReportRequestSchema: GenMessage<ReportRequest> = /*@__PURE__*/
   messageDesc(file_weir_v1_cluster, 11);
+
+/**
+ * SourceProgress is how far the tasks of one or more workers have read a source.
+ *
+ * @generated from message weir.v1.SourceProgress
+ */
+export type SourceProgress = Message<"weir.v1.SourceProgress"> & {
+  /**
+   * @generated from field: string uid = 1;
+   */
+  uid: string;
+
+  /**
+   * The attempt in which the source's region started.
+   *
+   * @generated from field: uint64 attempt = 2;
+   */
+  attempt: bigint;
+
+  /**
+   * @generated from field: string operator = 3;
+   */
+  operator: string;
+
+  /**
+   * The highest watermark of any split.
+   *
+   * @generated from field: sint64 watermark_micros = 4;
+   */
+  watermarkMicros: bigint;
+
+  /**
+   * When the record that raised the watermark was stored; 0 if unknown.
+   *
+   * @generated from field: sint64 stored_micros = 5;
+   */
+  storedMicros: bigint;
+
+  /**
+   * Records read in this attempt.
+   *
+   * @generated from field: uint64 records = 6;
+   */
+  records: bigint;
+
+  /**
+   * In a response, the number of workers that contributed.
+   *
+   * @generated from field: uint32 workers = 7;
+   */
+  workers: number;
+};
+
+/**
+ * Describes the message weir.v1.SourceProgress.
+ * Use `create(SourceProgressSchema)` to create a new message.
+ */
+export const SourceProgressSchema: GenMessage<SourceProgress> = /*@__PURE__*/
+  messageDesc(file_weir_v1_cluster, 12);
 
 /**
  * WorkerVitals is what a process takes of its machine.
@@ -528,12 +594,18 @@ export type WorkerVitals = Message<"weir.v1.WorkerVitals"> & {
  * Use `create(WorkerVitalsSchema)` to create a new message.
  */
 export const WorkerVitalsSchema: GenMessage<WorkerVitals> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 12);
+  messageDesc(file_weir_v1_cluster, 13);
 
 /**
  * @generated from message weir.v1.ReportResponse
  */
 export type ReportResponse = Message<"weir.v1.ReportResponse"> & {
+  /**
+   * The merged progress of the other workers.
+   *
+   * @generated from field: repeated weir.v1.SourceProgress sources = 1;
+   */
+  sources: SourceProgress[];
 };
 
 /**
@@ -541,7 +613,7 @@ export type ReportResponse = Message<"weir.v1.ReportResponse"> & {
  * Use `create(ReportResponseSchema)` to create a new message.
  */
 export const ReportResponseSchema: GenMessage<ReportResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 13);
+  messageDesc(file_weir_v1_cluster, 14);
 
 /**
  * @generated from message weir.v1.JobProgress
@@ -575,7 +647,7 @@ export type JobProgress = Message<"weir.v1.JobProgress"> & {
  * Use `create(JobProgressSchema)` to create a new message.
  */
 export const JobProgressSchema: GenMessage<JobProgress> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 14);
+  messageDesc(file_weir_v1_cluster, 15);
 
 /**
  * @generated from message weir.v1.WorkerEvent
@@ -658,7 +730,7 @@ export type WorkerEvent = Message<"weir.v1.WorkerEvent"> & {
  * Use `create(WorkerEventSchema)` to create a new message.
  */
 export const WorkerEventSchema: GenMessage<WorkerEvent> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 15);
+  messageDesc(file_weir_v1_cluster, 16);
 
 /**
  * @generated from message weir.v1.TaskFailure
@@ -706,7 +778,7 @@ export type TaskFailure = Message<"weir.v1.TaskFailure"> & {
  * Use `create(TaskFailureSchema)` to create a new message.
  */
 export const TaskFailureSchema: GenMessage<TaskFailure> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 16);
+  messageDesc(file_weir_v1_cluster, 17);
 
 /**
  * @generated from message weir.v1.CheckpointPart
@@ -753,7 +825,7 @@ export type CheckpointPart = Message<"weir.v1.CheckpointPart"> & {
  * Use `create(CheckpointPartSchema)` to create a new message.
  */
 export const CheckpointPartSchema: GenMessage<CheckpointPart> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 17);
+  messageDesc(file_weir_v1_cluster, 18);
 
 /**
  * @generated from message weir.v1.CheckpointDecline
@@ -775,7 +847,7 @@ export type CheckpointDecline = Message<"weir.v1.CheckpointDecline"> & {
  * Use `create(CheckpointDeclineSchema)` to create a new message.
  */
 export const CheckpointDeclineSchema: GenMessage<CheckpointDecline> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 18);
+  messageDesc(file_weir_v1_cluster, 19);
 
 /**
  * @generated from message weir.v1.CheckpointHolding
@@ -804,7 +876,7 @@ export type CheckpointHolding = Message<"weir.v1.CheckpointHolding"> & {
  * Use `create(CheckpointHoldingSchema)` to create a new message.
  */
 export const CheckpointHoldingSchema: GenMessage<CheckpointHolding> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 19);
+  messageDesc(file_weir_v1_cluster, 20);
 
 /**
  * @generated from message weir.v1.CheckpointHeld
@@ -833,7 +905,7 @@ export type CheckpointHeld = Message<"weir.v1.CheckpointHeld"> & {
  * Use `create(CheckpointHeldSchema)` to create a new message.
  */
 export const CheckpointHeldSchema: GenMessage<CheckpointHeld> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 20);
+  messageDesc(file_weir_v1_cluster, 21);
 
 /**
  * @generated from message weir.v1.RevisionPrepared
@@ -871,7 +943,7 @@ export type RevisionPrepared = Message<"weir.v1.RevisionPrepared"> & {
  * Use `create(RevisionPreparedSchema)` to create a new message.
  */
 export const RevisionPreparedSchema: GenMessage<RevisionPrepared> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 21);
+  messageDesc(file_weir_v1_cluster, 22);
 
 /**
  * @generated from message weir.v1.CheckpointMeasure
@@ -903,7 +975,7 @@ export type CheckpointMeasure = Message<"weir.v1.CheckpointMeasure"> & {
  * Use `create(CheckpointMeasureSchema)` to create a new message.
  */
 export const CheckpointMeasureSchema: GenMessage<CheckpointMeasure> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 22);
+  messageDesc(file_weir_v1_cluster, 23);
 
 /**
  * @generated from message weir.v1.WorkerLogLine
@@ -945,7 +1017,7 @@ export type WorkerLogLine = Message<"weir.v1.WorkerLogLine"> & {
  * Use `create(WorkerLogLineSchema)` to create a new message.
  */
 export const WorkerLogLineSchema: GenMessage<WorkerLogLine> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 23);
+  messageDesc(file_weir_v1_cluster, 24);
 
 /**
  * @generated from message weir.v1.JobNumbers
@@ -972,7 +1044,7 @@ export type JobNumbers = Message<"weir.v1.JobNumbers"> & {
  * Use `create(JobNumbersSchema)` to create a new message.
  */
 export const JobNumbersSchema: GenMessage<JobNumbers> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 24);
+  messageDesc(file_weir_v1_cluster, 25);
 
 /**
  * @generated from message weir.v1.TaskNumbers
@@ -1021,7 +1093,7 @@ export type TaskNumbers = Message<"weir.v1.TaskNumbers"> & {
  * Use `create(TaskNumbersSchema)` to create a new message.
  */
 export const TaskNumbersSchema: GenMessage<TaskNumbers> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 25);
+  messageDesc(file_weir_v1_cluster, 26);
 
 /**
  * HeavyKey is a key that a large share of the rows has which a task sends to a stage.
@@ -1050,7 +1122,7 @@ export type HeavyKey = Message<"weir.v1.HeavyKey"> & {
  * Use `create(HeavyKeySchema)` to create a new message.
  */
 export const HeavyKeySchema: GenMessage<HeavyKey> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 26);
+  messageDesc(file_weir_v1_cluster, 27);
 
 /**
  * SplitNumbers is how the splits of a source's task stand to each other.
@@ -1096,6 +1168,20 @@ export type SplitNumbers = Message<"weir.v1.SplitNumbers"> & {
    * @generated from field: uint64 behind_lag = 7;
    */
   behindLag: bigint;
+
+  /**
+   * The source is idle, and the watermark advances without it.
+   *
+   * @generated from field: bool idle = 8;
+   */
+  idle: boolean;
+
+  /**
+   * The source has no records and holds back the watermark of other sources.
+   *
+   * @generated from field: bool blocking = 9;
+   */
+  blocking: boolean;
 };
 
 /**
@@ -1103,7 +1189,7 @@ export type SplitNumbers = Message<"weir.v1.SplitNumbers"> & {
  * Use `create(SplitNumbersSchema)` to create a new message.
  */
 export const SplitNumbersSchema: GenMessage<SplitNumbers> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 27);
+  messageDesc(file_weir_v1_cluster, 28);
 
 /**
  * @generated from message weir.v1.OperatorNumbers
@@ -1265,7 +1351,7 @@ export type OperatorNumbers = Message<"weir.v1.OperatorNumbers"> & {
  * Use `create(OperatorNumbersSchema)` to create a new message.
  */
 export const OperatorNumbersSchema: GenMessage<OperatorNumbers> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 28);
+  messageDesc(file_weir_v1_cluster, 29);
 
 /**
  * @generated from message weir.v1.DrainRequest
@@ -1282,7 +1368,7 @@ export type DrainRequest = Message<"weir.v1.DrainRequest"> & {
  * Use `create(DrainRequestSchema)` to create a new message.
  */
 export const DrainRequestSchema: GenMessage<DrainRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 29);
+  messageDesc(file_weir_v1_cluster, 30);
 
 /**
  * @generated from message weir.v1.DrainResponse
@@ -1301,7 +1387,7 @@ export type DrainResponse = Message<"weir.v1.DrainResponse"> & {
  * Use `create(DrainResponseSchema)` to create a new message.
  */
 export const DrainResponseSchema: GenMessage<DrainResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 30);
+  messageDesc(file_weir_v1_cluster, 31);
 
 /**
  * @generated from message weir.v1.LeaveRequest
@@ -1323,7 +1409,7 @@ export type LeaveRequest = Message<"weir.v1.LeaveRequest"> & {
  * Use `create(LeaveRequestSchema)` to create a new message.
  */
 export const LeaveRequestSchema: GenMessage<LeaveRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 31);
+  messageDesc(file_weir_v1_cluster, 32);
 
 /**
  * @generated from message weir.v1.LeaveResponse
@@ -1336,7 +1422,7 @@ export type LeaveResponse = Message<"weir.v1.LeaveResponse"> & {
  * Use `create(LeaveResponseSchema)` to create a new message.
  */
 export const LeaveResponseSchema: GenMessage<LeaveResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 32);
+  messageDesc(file_weir_v1_cluster, 33);
 
 /**
  * @generated from message weir.v1.FindTopicRequest
@@ -1358,7 +1444,7 @@ export type FindTopicRequest = Message<"weir.v1.FindTopicRequest"> & {
  * Use `create(FindTopicRequestSchema)` to create a new message.
  */
 export const FindTopicRequestSchema: GenMessage<FindTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 33);
+  messageDesc(file_weir_v1_cluster, 34);
 
 /**
  * @generated from message weir.v1.FindTopicResponse
@@ -1377,7 +1463,7 @@ export type FindTopicResponse = Message<"weir.v1.FindTopicResponse"> & {
  * Use `create(FindTopicResponseSchema)` to create a new message.
  */
 export const FindTopicResponseSchema: GenMessage<FindTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 34);
+  messageDesc(file_weir_v1_cluster, 35);
 
 /**
  * @generated from message weir.v1.FindReachRequest
@@ -1401,7 +1487,7 @@ export type FindReachRequest = Message<"weir.v1.FindReachRequest"> & {
  * Use `create(FindReachRequestSchema)` to create a new message.
  */
 export const FindReachRequestSchema: GenMessage<FindReachRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 35);
+  messageDesc(file_weir_v1_cluster, 36);
 
 /**
  * @generated from message weir.v1.FindReachResponse
@@ -1430,7 +1516,7 @@ export type FindReachResponse = Message<"weir.v1.FindReachResponse"> & {
  * Use `create(FindReachResponseSchema)` to create a new message.
  */
 export const FindReachResponseSchema: GenMessage<FindReachResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 36);
+  messageDesc(file_weir_v1_cluster, 37);
 
 /**
  * @generated from message weir.v1.AnnounceRequest
@@ -1471,7 +1557,7 @@ export type AnnounceRequest = Message<"weir.v1.AnnounceRequest"> & {
  * Use `create(AnnounceRequestSchema)` to create a new message.
  */
 export const AnnounceRequestSchema: GenMessage<AnnounceRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 37);
+  messageDesc(file_weir_v1_cluster, 38);
 
 /**
  * @generated from message weir.v1.AnnounceResponse
@@ -1484,7 +1570,7 @@ export type AnnounceResponse = Message<"weir.v1.AnnounceResponse"> & {
  * Use `create(AnnounceResponseSchema)` to create a new message.
  */
 export const AnnounceResponseSchema: GenMessage<AnnounceResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 38);
+  messageDesc(file_weir_v1_cluster, 39);
 
 /**
  * ClusterService is what the processes of a cluster say to each other; it is not
