@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,12 +27,42 @@ type known struct {
 	until  time.Time
 }
 
-// findReach gives what connectors may reach that are opened with a context.
+// findReach returns the access rules for connectors that are opened with ctx.
 func (s *process) findReach(ctx context.Context) (*allowlist.Limits, error) {
 	who := connector.WhoOf(ctx)
+	l, err := s.namespaceLimits(ctx, connector.Who{PipelineUID: who.PipelineUID, Namespace: who.Namespace})
+	if err != nil {
+		return nil, err
+	}
+	if strings.HasPrefix(who.PipelineUID, cluster.ReadTokenQueryUID) {
+		l = l.ForReadToken()
+	}
+	return l.Protect(s.protected()), nil
+}
+
+// authorizeFile returns an error if a pipeline's remote functions may not use a TLS file. Without authentication they
+// are not subject to namespace limits.
+func (s *process) authorizeFile(uid, path string) error {
+	if !s.authenticated() {
+		return nil
+	}
+	l, err := s.findReach(connector.For(context.Background(), connector.Who{PipelineUID: uid}))
+	if err == nil {
+		_, err = l.File(path)
+	}
+	return err
+}
+
+// namespaceLimits reads a namespace's limits from the catalog, or requests them from the controllers.
+func (s *process) namespaceLimits(ctx context.Context, who connector.Who) (*allowlist.Limits, error) {
 	if s.node != nil {
-		namespace, l := cluster.ReachOf(s.node.View(), who.Namespace, who.PipelineUID)
-		return allowlist.Parse(namespace, l.Hosts, l.Folders)
+		namespace, l, err := cluster.ReachOf(s.node.View(), who.Namespace, who.PipelineUID)
+		if err == nil {
+			return allowlist.Parse(namespace, l.Hosts, l.Folders)
+		}
+		if s.client == nil || s.node.Leads() { // a follower's catalog may not contain the pipeline yet
+			return nil, err
+		}
 	}
 	s.reaches.mu.Lock()
 	defer s.reaches.mu.Unlock()
@@ -40,8 +72,8 @@ func (s *process) findReach(ctx context.Context) (*allowlist.Limits, error) {
 	ctx, cancel := context.WithTimeout(ctx, topicLimit)
 	defer cancel()
 	r, err := s.client.FindReach(ctx, who.Namespace, who.PipelineUID)
-	if err != nil {
-		return nil, fmt.Errorf("ask what the namespace may reach: %w", err)
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) { // controllers that predate limits have none
+		return nil, fmt.Errorf("look up the limits of the namespace: %w", err)
 	}
 	l, err := allowlist.Parse(r.GetNamespace(), r.GetHosts(), r.GetFolders())
 	if err != nil {

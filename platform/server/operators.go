@@ -35,7 +35,11 @@ func (s *process) newOperator(kind string) (operator.Operator, error) {
 		},
 		udf.Kind:     func() operator.Operator { return udf.New(functions) },
 		udf.CalcKind: func() operator.Operator { return udf.NewCalc(functions) },
-		remote.Kind:  func() operator.Operator { return remote.New(functions) },
+		remote.Kind: func() operator.Operator {
+			o := remote.New(functions)
+			o.AuthorizeFile = s.authorizeFile
+			return o
+		},
 	})
 	for _, natives := range []map[string]all.Native{all.Natives, all.Relational} {
 		for kind, n := range natives {

@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/engine/operator/quota"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
+	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/service/backup"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -295,6 +296,10 @@ func (s *process) claim() error {
 		return fmt.Errorf("%w: %s: %w; stop the other server or choose another --data-dir", ErrInUse, s.options.DataDir, err)
 	}
 	s.lock = lock
+	marker := filepath.Join(s.options.DataDir, allowlist.DataDirMarker)
+	if err := os.WriteFile(marker, nil, 0o600); err != nil { // a full disk must not prevent the start
+		s.options.Log.Warn("cannot mark the data directory; pipelines in other Weir processes on this machine may be able to access it", "error", err)
+	}
 	return nil
 }
 

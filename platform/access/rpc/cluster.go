@@ -149,7 +149,10 @@ func (h *clusterHandler) FindReach(ctx context.Context, r *connect.Request[weirv
 		if err := h.lead(); err != nil {
 			return nil, err
 		}
-		namespace, limits := cluster.ReachOf(h.View(), q.GetNamespace(), q.GetPipeline())
+		namespace, limits, err := cluster.ReachOf(h.View(), q.GetNamespace(), q.GetPipeline())
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", err, catalog.ErrNotFound)
+		}
 		return &weirv1.FindReachResponse{Namespace: namespace, Hosts: limits.Hosts, Folders: limits.Folders}, nil
 	})
 }

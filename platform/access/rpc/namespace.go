@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +39,7 @@ func (h *systemHandler) SetNamespaceLimits(ctx context.Context, r *connect.Reque
 }
 
 func (h *systemHandler) createNamespace(ctx context.Context, r *weirv1.CreateNamespaceRequest) (*weirv1.CreateNamespaceResponse, error) {
-	if _, err := h.deps.Node.Propose(ctx, &catalog.CreateNamespace{At: time.Now().UnixMicro(), Name: r.GetName()}); err != nil {
+	if err := h.proposeNamespace(ctx, r.GetName()); err != nil {
 		return nil, err
 	}
 	state := h.deps.Node.View()
@@ -47,6 +48,39 @@ func (h *systemHandler) createNamespace(ctx context.Context, r *weirv1.CreateNam
 		return nil, fmt.Errorf("create namespace %s: it was deleted again meanwhile: %w", r.GetName(), catalog.ErrConflict)
 	}
 	return &weirv1.CreateNamespaceResponse{Namespace: namespaceMessage(state, n)}, nil
+}
+
+// proposeNamespace creates a namespace. With authentication it starts without file access, unless the cluster has
+// processes that predate limits; the doctor then reports the namespace.
+func (h *systemHandler) proposeNamespace(ctx context.Context, name string) error {
+	create := &catalog.CreateNamespace{At: time.Now().UnixMicro(), Name: name}
+	if h.deps.Gate != nil {
+		err := h.deps.Node.Raise(ctx, catalog.LevelReach)
+		if err != nil && !errors.Is(err, catalog.ErrOlder) {
+			return fmt.Errorf("create namespace %s: %w", name, err)
+		}
+		if err == nil {
+			return h.proposeClosedNamespace(ctx, create)
+		}
+	}
+	_, err := h.deps.Node.Propose(ctx, create)
+	return err
+}
+
+// proposeClosedNamespace creates a namespace and its limit in one Raft entry, so it never exists without the limit.
+func (h *systemHandler) proposeClosedNamespace(ctx context.Context, create *catalog.CreateNamespace) error {
+	// Commands in an entry succeed independently, so an existing namespace must be rejected first or it would be closed.
+	if err := h.deps.Node.Barrier(ctx); err != nil {
+		return err
+	}
+	if _, _, err := h.deps.Node.View().Apply(create); err != nil {
+		return err
+	}
+	outcomes, err := h.deps.Node.ProposeAll(ctx, create, &catalog.SetLimits{At: create.At, Namespace: create.Name, Limits: catalog.LimitChange{Folders: new(allowlist.None)}})
+	if err != nil {
+		return err
+	}
+	return cmp.Or(outcomes[0].Err, outcomes[1].Err)
 }
 
 func (h *systemHandler) listNamespaces(ctx context.Context, _ *weirv1.ListNamespacesRequest) (*weirv1.ListNamespacesResponse, error) {

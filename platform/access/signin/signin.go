@@ -46,13 +46,14 @@ const (
 
 // Options say who the provider is and what its people may.
 type Options struct {
-	Issuer   string // empty: nobody signs in
-	ClientID string
-	Secret   string        // empty: a public client
-	Scopes   []string      // beside openid, email and profile
-	Claim    string        // with the groups, dots lead into objects; empty: groups
-	Roles    []string      // GROUP=ROLE or GROUP=ROLE@NAMESPACE; the first that fits counts, and * is everybody
-	Lasts    time.Duration // of a token; 0: DefaultLasts
+	Issuer     string // empty: nobody signs in
+	ClientID   string
+	Secret     string        // empty: a public client
+	SecretFile string        // the file that Secret was read from, if any
+	Scopes     []string      // beside openid, email and profile
+	Claim      string        // with the groups, dots lead into objects; empty: groups
+	Roles      []string      // GROUP=ROLE or GROUP=ROLE@NAMESPACE; the first that fits counts, and * is everybody
+	Lasts      time.Duration // of a token; 0: DefaultLasts
 	// PublicURL is where people's browsers reach this server; empty: as the request says.
 	PublicURL string
 }

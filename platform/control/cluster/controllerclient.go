@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strings"
 
 	"connectrpc.com/connect"
@@ -14,20 +16,25 @@ import (
 // QueryUID is that of a query's job, which no catalog has: it ends with its namespace.
 const QueryUID = "query-"
 
+// ReadTokenQueryUID replaces QueryUID if the caller has the read role.
+const ReadTokenQueryUID = QueryUID + "read-"
+
 // ReachOf finds the limits on what connectors reach, of a pipeline's namespace or of one that is named.
-func ReachOf(state *catalog.State, namespace, uid string) (string, catalog.Limits) {
+func ReachOf(state *catalog.State, namespace, uid string) (string, catalog.Limits, error) {
 	if p, ok := state.Pipeline(uid); ok {
 		namespace = p.Namespace
 	} else if rest, ok := strings.CutPrefix(uid, QueryUID); ok {
 		_, namespace, _ = strings.Cut(rest, ".")
+	} else if uid != "" {
+		return "", catalog.Limits{}, fmt.Errorf("pipeline %s is not in the catalog", uid)
 	}
 	if namespace == "" {
 		namespace = catalog.DefaultNamespace
 	}
 	if n, ok := state.Namespace(namespace); ok {
-		return namespace, n.Limits
+		return namespace, n.Limits, nil
 	}
-	return namespace, catalog.Limits{}
+	return namespace, catalog.Limits{}, nil
 }
 
 // FindReach asks the controllers for those limits.
@@ -36,6 +43,9 @@ func (c *Client) FindReach(ctx context.Context, namespace, uid string) (out *wei
 		r, err := s.FindReach(ctx, connect.NewRequest(&weirv1.FindReachRequest{Namespace: namespace, Pipeline: uid}))
 		if err == nil {
 			out = r.Msg
+		}
+		if connect.CodeOf(err) == connect.CodeUnimplemented {
+			return errors.ErrUnsupported
 		}
 		return err
 	})

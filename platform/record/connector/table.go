@@ -145,13 +145,12 @@ func KeyColumns(option string, rows *schema.Schema) []string {
 
 // Env is what a connector may use of its server.
 type Env struct {
-	Namespace string // the pipeline's
-	Log       *slog.Logger
+	Log *slog.Logger
 	// Dial makes every connection, and Proxy says to whom, where requests may go by one.
 	Dial  func(ctx context.Context, network, address string) (net.Conn, error)
 	Proxy func(*http.Request) (*url.URL, error)
-	// File says why a file of the server may not be touched; nil: any may.
-	File func(path string) error
+	// Files must be used for every access to the server's file system.
+	Files Files
 	// Alone: this process is the only controller, which sees the files that its sources read.
 	Alone bool
 	// Guest: the namespace has limits, and the server lends it nothing of its own, such as credentials.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
@@ -72,6 +73,9 @@ func (s *Service) planText(ctx context.Context, namespace, text string) (*planne
 	if own := file.Namespace; own.Value != "" {
 		if namespace != "" && namespace != catalog.DefaultNamespace && namespace != own.Value {
 			return nil, misplaced(file, own.Pos, "take one of them away", "the file is for the namespace %s, the call for %s", own.Value, namespace)
+		}
+		if caller := auth.From(ctx); !caller.Sees(own.Value) {
+			return nil, misplaced(file, own.Pos, "remove the namespace from the file, or use another token", "the file is for namespace %s, but the token is for namespace %s", own.Value, caller.Namespace)
 		}
 		p.namespace = own.Value
 	}

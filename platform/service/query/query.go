@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -205,7 +206,11 @@ func (s *Service) run(ctx context.Context, plan *planner.Plan, tables *tables, p
 	defer cancel(nil)
 	out := newAnswers(ctx)
 	end := &ending{ended: make(chan struct{}), cancel: cancel}
-	uid := fmt.Sprintf("%s%d.%s", cluster.QueryUID, s.number.Add(1), tables.namespace)
+	prefix := cluster.QueryUID
+	if auth.From(ctx).Role == catalog.RoleRead {
+		prefix = cluster.ReadTokenQueryUID
+	}
+	uid := fmt.Sprintf("%s%d.%s", prefix, s.number.Add(1), tables.namespace)
 	w := worker.New(worker.Options{
 		ID: uid, Log: s.options.Log, Blobs: memblob.New(memblob.Options{}), Clock: s.options.Clock, Reporter: end, NewState: s.options.NewState,
 		NewOperator: func(kind string) (operator.Operator, error) {

@@ -71,6 +71,14 @@ func (o *Operator) openPlaces() error {
 	configs := o.config.places()
 	var types []string
 	for _, c := range configs {
+		for _, path := range c.Endpoint.Files() {
+			if o.AuthorizeFile == nil {
+				break
+			}
+			if err := o.AuthorizeFile(o.ctx.PipelineUID, path); err != nil {
+				return err
+			}
+		}
 		p, err := openPlace(o.ctx, c, o.modules)
 		if err != nil {
 			return err

@@ -25,6 +25,9 @@ var index = state.Timer{Kind: state.EventTime, Name: timerMail, Time: element.Mi
 
 // Operator runs the functions whose state it has.
 type Operator struct {
+	// AuthorizeFile, if set before Open, returns an error if a pipeline may not read a TLS file.
+	AuthorizeFile func(pipelineUID, path string) error
+
 	modules udf.Deps
 	ctx     *operator.Context
 	config  Config

@@ -8,9 +8,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -75,7 +72,7 @@ const (
 // Environment is what connectors need from their server.
 type Environment struct {
 	NATS *nats.Conn
-	// Namespace is the pipeline's, whose topics need no namespace in front.
+	// Namespace qualifies topic names if Reach names no namespace.
 	Namespace string
 	// Topic finds a topic in the catalog.
 	Topic func(ctx context.Context, namespace, name string) (jetstream.Topic, error)
@@ -87,41 +84,6 @@ type Environment struct {
 	Stdin  io.Reader // nil: the process's
 	Stdout io.Writer // nil: the process's
 	Log    *slog.Logger
-}
-
-// env is what any connector sees of it.
-func (env Environment) env(ctx context.Context) connector.Env {
-	e := connector.Env{Namespace: env.Namespace, Log: env.Log, Dial: new(net.Dialer).DialContext, Proxy: http.ProxyFromEnvironment, Alone: env.Alone, Stdin: env.Stdin, Stdout: env.Stdout, Ours: env}
-	if e.Log == nil {
-		e.Log = slog.New(slog.DiscardHandler)
-	}
-	if env.Reach == nil {
-		return e
-	}
-	// They are asked for each time, so that a change counts at once.
-	e.Dial = func(dialing context.Context, network, address string) (net.Conn, error) {
-		l, err := env.Reach(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return l.Dial(dialing, network, address)
-	}
-	e.Proxy = func(r *http.Request) (*url.URL, error) {
-		if l, err := env.Reach(ctx); err != nil || l.HostsLimited() { // a proxy would reach what may not be
-			return nil, err
-		}
-		return http.ProxyFromEnvironment(r)
-	}
-	e.File = func(path string) error {
-		l, err := env.Reach(ctx)
-		if err != nil {
-			return err
-		}
-		return l.File(path)
-	}
-	l, err := env.Reach(ctx)
-	e.Guest = err != nil || l != nil
-	return e
 }
 
 // Table gives the connectors that a pipeline file may name.

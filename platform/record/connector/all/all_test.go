@@ -185,7 +185,7 @@ func TestAWrongConnectorOrOptionIsRefusedWithTheNearestName(t *testing.T) {
 		{"pulsar", `{}`, "have topic, file"},
 		{"topic", `{"topic":"f","fromat":"json"}`, `did you mean "format"?`},
 		{"topic", `{"topic":"f","start":"yesterday"}`, "write earliest, latest, a sequence"},
-		{"topic", `{"topic":"nowhere"}`, "find topic nowhere"},
+		{"topic", `{"topic":"nowhere"}`, "look up topic nowhere"},
 		{"topic", `{"topic":"f","format":"columns"}`, `"columns" is not one of`},
 		{"file", `{}`, `"path": it is required`},
 		{"file", `{"path":"x","decimal":","}`, "decimal"},

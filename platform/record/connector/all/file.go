@@ -211,7 +211,7 @@ func fileSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema
 		return cfg, err
 	}
 	cfg = file.SourceConfig{
-		Allow: env.File, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
+		Files: env.Files, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
 		Path: path, Schema: all, Records: rows, Metadata: metadata, Stdin: env.Stdin, Log: env.Log,
 		Text:       textfile.Options{Format: name, Header: textfile.Header(v.Text("header")), Said: options, Encoding: options.Encoding},
 		NewDecoder: func(o format.Options) (format.Decoder, error) { return formats.NewDecoder(name, rows, o) },
@@ -246,7 +246,7 @@ func openFileSink(_ context.Context, env connector.Env, v connector.Values, rows
 		return nil, mistake{err}
 	}
 	cfg := file.SinkConfig{
-		Allow: env.File, Bucket: place, Compression: file.Compression(v.Text("compression")), SuccessAfter: v.Duration("success_after"),
+		Files: env.Files, Bucket: place, Compression: file.Compression(v.Text("compression")), SuccessAfter: v.Duration("success_after"),
 		Path: path, Schema: rows, Rows: all, Partition: partition, Guarantee: plan.Guarantee, Stdout: env.Stdout, Log: env.Log, Suffix: "." + name, Quoted: name == "csv",
 		RollBytes: int(v.Number("roll_bytes")), RollAfter: v.Duration("roll_interval"),
 		NewEncoder: func() (format.Encoder, error) { return formats.NewEncoder(name, rows, options) },

@@ -47,7 +47,7 @@ func (l fileLookout) left(ctx context.Context, left *connector.Left) (*file.Left
 		return nil, err
 	}
 	known, err := file.NewLeft(ctx, file.SourceConfig{
-		Allow: l.env.File, Bucket: place, Path: path, Log: l.env.Log,
+		Files: l.env.Files, Bucket: place, Path: path, Log: l.env.Log,
 		Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
 	}, left.At)
 	left.Known = known

@@ -24,10 +24,7 @@ func (env Environment) reveal(ctx context.Context, options json.RawMessage) (jso
 			continue
 		}
 		clear, err := secrets.Expand(text, func(namespace, secret string) (string, error) {
-			if env.Secret == nil {
-				return "", fmt.Errorf("secret %s: there are none outside a server: leave the option out, or apply the pipeline there", secret)
-			}
-			return env.Secret(ctx, namespace, secret)
+			return env.secret(ctx, namespace, secret)
 		})
 		if err != nil {
 			return nil, fmt.Errorf("option %q: %w", name, err)

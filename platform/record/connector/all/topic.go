@@ -123,7 +123,7 @@ var topicSource = connector.Spec{
 	Kind: "topic source",
 	Doc:  "Reads a topic; typed columns are found by name, other records are decoded by the format.",
 	Fields: append([]connector.Field{
-		{Name: "topic", Type: connector.Text, Public: true, Doc: "The topic, with namespace/ in front if it is another's.", Required: true},
+		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
 		{Name: "format", Type: connector.Text, Doc: "How to decode records; json, or raw where the columns are those of a plain byte stream.", Choices: slices.Concat(readFormats, bareFormats)},
 		schemaField, messageField,
 		{Name: "start", Type: connector.Text, Public: true, Doc: "Where to begin without a checkpoint: earliest, latest, a sequence, or a time (RFC 3339).", Default: "earliest"},
@@ -137,7 +137,7 @@ var topicSink = connector.Spec{
 	Kind: "topic sink",
 	Doc:  "Writes a topic, in its layout.",
 	Fields: append([]connector.Field{
-		{Name: "topic", Type: connector.Text, Public: true, Doc: "The topic, with namespace/ in front if it is another's.", Required: true},
+		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
 		{Name: "format", Type: connector.Text, Doc: "How to write records; columns if left out, or json where the layout is records.", Choices: slices.Concat([]connector.Choice{{Name: columnsFormat, Doc: "typed frames"}}, writeFormats, bareFormats)},
 		schemaField, messageField,
 		{Name: "key", Type: connector.Text, Public: true, Doc: "The column that is the records' key, or several with ; between them; without one they go round robin. Rows that change are written as the newest of their key, and as a record without a value once there is none."},
@@ -145,18 +145,6 @@ var topicSink = connector.Spec{
 		{Name: "codec", Type: connector.Text, Doc: "How frames are compressed.", Default: frame.CodecNone.String(),
 			Choices: []connector.Choice{{Name: frame.CodecNone.String(), Doc: "not at all"}, {Name: frame.CodecS2.String(), Doc: "quickly"}, {Name: frame.CodecZstd.String(), Doc: "more, and slower"}}},
 	}, append(slices.Clone(writeFields), writtenMetadata)...),
-}
-
-func (env Environment) topic(ctx context.Context, name string) (jetstream.Topic, error) {
-	namespace := env.Namespace
-	if ns, rest, ok := strings.Cut(name, "/"); ok {
-		namespace, name = ns, rest
-	}
-	t, err := env.Topic(ctx, namespace, name)
-	if err != nil {
-		return t, fmt.Errorf("find topic %s: %w", name, err)
-	}
-	return t, nil
 }
 
 func openTopicSource(ctx context.Context, e connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {

@@ -1,6 +1,5 @@
-// Package allowlist holds the connectors of a namespace to the hosts and folders that an admin allows. It
-// looks at the address that is dialled, after its name was resolved. It must not know connectors, nor who
-// sets the limits.
+// Package allowlist decides which hosts, files, topics and secrets the connectors of a namespace may access. Decisions
+// apply to resolved addresses and paths. The package does not depend on any connector.
 package allowlist
 
 import (
@@ -8,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -29,6 +27,8 @@ type Limits struct {
 	hosts, folders string // as they were written; empty: any
 	rules          []rule
 	roots          []string
+	protected      *Protected // nil without authentication
+	readToken      bool
 }
 
 // rule allows a host: by name, with *. in front also those below it, or by address.
@@ -41,9 +41,6 @@ type rule struct {
 
 // Parse reads limits: lists with commas between; empty is no limit.
 func Parse(namespace, hosts, folders string) (*Limits, error) {
-	if hosts == "" && folders == "" {
-		return nil, nil
-	}
 	l := &Limits{namespace: namespace, hosts: hosts, folders: folders}
 	if len(hosts)+len(folders) > MaxListBytes {
 		return nil, fmt.Errorf("the lists have more than %d bytes, which is the limit: allow a domain or a network instead of each host", MaxListBytes)
@@ -115,21 +112,41 @@ func (l *Limits) allows(name string, at netip.Addr, port uint16) bool {
 	return false
 }
 
+// Namespace returns the namespace to which the limits apply, or "" if there is none.
+func (l *Limits) Namespace() string {
+	if l == nil {
+		return ""
+	}
+	return l.namespace
+}
+
+// Limited reports whether the namespace has a limit on hosts or directories.
+func (l *Limits) Limited() bool { return l != nil && (l.hosts != "" || l.folders != "") }
+
 // HostsLimited tells whether not every host may be reached.
 func (l *Limits) HostsLimited() bool { return l != nil && l.hosts != "" }
 
 // Dial makes a connection, if it is allowed.
 func (l *Limits) Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	if !l.HostsLimited() {
+	if l == nil || l.hosts == "" && l.protected == nil {
 		return new(net.Dialer).DialContext(ctx, network, address)
 	}
 	name, _, err := net.SplitHostPort(address)
 	if err != nil {
 		name = address // of a socket in a folder, say: allows has no rule for it
 	}
-	d := net.Dialer{ControlContext: func(_ context.Context, _, resolved string, _ syscall.RawConn) error {
+	d := net.Dialer{ControlContext: func(ctx context.Context, _, resolved string, _ syscall.RawConn) error {
 		at, err := netip.ParseAddrPort(resolved)
-		if err != nil || !l.allows(name, at.Addr(), at.Port()) {
+		if err == nil {
+			internal, err := l.protected.containsAddress(ctx, at)
+			if err != nil {
+				return err
+			}
+			if internal {
+				return &Denial{l.namespace, "host " + address, "the address belongs to the cluster's own NATS or Raft service", "use the topic connector to read and write the topics of this cluster"}
+			}
+		}
+		if l.hosts != "" && (err != nil || !l.allows(name, at.Addr(), at.Port())) {
 			return &Refusal{Namespace: l.namespace, What: "host " + address, Limit: "hosts", Is: l.hosts, Missing: address}
 		}
 		return nil
@@ -137,55 +154,11 @@ func (l *Limits) Dial(ctx context.Context, network, address string) (net.Conn, e
 	return d.DialContext(ctx, network, address)
 }
 
-// File says why a file may not be touched; nil: it may. Links are followed.
-func (l *Limits) File(path string) error {
-	if l == nil || l.folders == "" {
-		return nil
-	}
-	at, err := settled(path)
-	if err != nil {
-		return err
-	}
-	for _, root := range l.roots {
-		if root, err = settled(root); err != nil {
-			return err
-		}
-		if rest, err := filepath.Rel(root, at); err == nil && filepath.IsLocal(rest) {
-			return nil
-		}
-	}
-	if !strings.HasSuffix(path, "/") {
-		at = filepath.Dir(at)
-	}
-	return &Refusal{Namespace: l.namespace, What: "file " + path, Limit: "folders", Is: l.folders, Missing: at}
-}
-
-// settled is where a path leads, as far as it is there.
-func settled(path string) (string, error) {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return "", err
-	}
-	rest := ""
-	for at := path; ; at = filepath.Dir(at) {
-		if real, err := filepath.EvalSymlinks(at); err == nil {
-			return filepath.Join(real, rest), nil
-		}
-		if _, err := os.Lstat(at); err == nil {
-			return "", fmt.Errorf("%s is a link that leads nowhere", at)
-		}
-		if at == filepath.Dir(at) {
-			return path, nil
-		}
-		rest = filepath.Join(filepath.Base(at), rest)
-	}
-}
-
 // Refusal is a limit that was met.
 type Refusal struct{ Namespace, What, Limit, Is, Missing string }
 
 func (r *Refusal) Error() string {
-	return fmt.Sprintf("namespace %s may not reach %s: its limit on %s is %s", r.Namespace, r.What, r.Limit, r.Is)
+	return fmt.Sprintf("namespace %s is not allowed to access %s: its --%s limit is %s", r.Namespace, r.What, r.Limit, r.Is)
 }
 
 // Hint is who can change it, and how.

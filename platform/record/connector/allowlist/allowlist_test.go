@@ -59,7 +59,7 @@ func TestMistakesInListsAreRefused(t *testing.T) {
 			t.Errorf("%.30q is %+v", c, l)
 		}
 	}
-	if l := limits(t, "", ""); l != nil || l.File("/etc/passwd") != nil || l.HostsLimited() {
+	if l := limits(t, "", ""); l.Limited() || l.HostsLimited() {
 		t.Error("no limit is one")
 	}
 }
@@ -78,7 +78,7 @@ func TestConnectionsAreRefusedWhereTheyAreMade(t *testing.T) {
 			_ = r.Body.Close()
 		}
 		var no *Refusal
-		if !errors.As(err, &no) || !errors.Is(err, connector.ErrPermanent) || !strings.Contains(no.Error(), "namespace team may not reach host "+strings.TrimPrefix(hidden.URL, "http://")) {
+		if !errors.As(err, &no) || !errors.Is(err, connector.ErrPermanent) || !strings.Contains(no.Error(), "namespace team is not allowed to access host "+strings.TrimPrefix(hidden.URL, "http://")) {
 			t.Errorf("from %s: %v", from, err)
 		}
 		if hint, _ := problem.HintOf(err); !strings.Contains(hint, "weir namespace limit team --hosts") || !strings.Contains(hint, strings.TrimPrefix(hidden.URL, "http://")) {
@@ -104,12 +104,13 @@ func TestFilesAreAllowedByFolderWhereverLinksLead(t *testing.T) {
 	for path, want := range map[string]bool{
 		own: true, own + "/": true, own + "/new/folder/x": true, own + "/in/x": true,
 		other: false, own + "2": false, own + "/../other/x": false, own + "/out/x": false, own + "/nowhere": false,
+		own + "/out/../x": false, own + "/new/../out/x": false, own + "/in/../other": false, own + "/out/../own/x": true,
 	} {
-		if err := l.File(path); (err == nil) != want {
+		if _, err := l.File(path); (err == nil) != want {
 			t.Errorf("%s: %v", path, err)
 		}
 	}
-	if limits(t, "", None).File(own) == nil {
+	if _, err := limits(t, "", None).File(own); err == nil {
 		t.Error("none allows a folder")
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -72,7 +71,7 @@ func (s *Source) about(ctx context.Context, name string) ([]frame.Column, error)
 		}
 		size, changed = f.SizeBytes, f.Modified
 	case name != Stdio:
-		info, err := os.Stat(name)
+		info, err := s.cfg.Files.Stat(name)
 		if err != nil {
 			return nil, err
 		}

@@ -34,10 +34,7 @@ func (s *Source) key(name string) string { return strings.TrimPrefix(name, s.cfg
 
 func (s *Source) handle(ctx context.Context, name string) (handle, error) {
 	if s.cfg.Bucket == nil {
-		if err := allowed(s.cfg.Allow, name); err != nil {
-			return nil, err
-		}
-		f, err := os.Open(name)
+		f, err := s.cfg.Files.Open(name)
 		if err != nil {
 			return nil, err
 		}
@@ -109,10 +106,7 @@ func (o *object) Close() error {
 // each page would take many requests, and be slower.
 func (s *Source) onDisk(ctx context.Context, name string) (*os.File, error) {
 	if s.cfg.Bucket == nil {
-		if err := allowed(s.cfg.Allow, name); err != nil {
-			return nil, err
-		}
-		return os.Open(name)
+		return s.cfg.Files.Open(name)
 	}
 	from, err := s.cfg.Bucket.Open(ctx, s.key(name), 0)
 	if err != nil {

@@ -19,7 +19,7 @@ const (
 
 // appendTo opens the one file of an at-least-once sink behind what it holds.
 func (s *Sink) appendTo() (f *os.File, empty bool, err error) {
-	f, err = os.OpenFile(s.cfg.Path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
+	f, err = s.cfg.Files.OpenFile(s.cfg.Path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
 	if err != nil {
 		return nil, false, err
 	}
@@ -38,7 +38,7 @@ func (s *Sink) mend(f *os.File) (empty bool, err error) {
 	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
 		return true, err // a pipe or a device holds nothing that could be read again
 	}
-	old, err := os.Open(s.cfg.Path)
+	old, err := s.cfg.Files.Open(s.cfg.Path)
 	if err != nil {
 		return false, err
 	}

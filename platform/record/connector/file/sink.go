@@ -2,6 +2,7 @@ package file
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -39,8 +40,8 @@ type SinkConfig struct {
 	// SuccessAfter: a folder that has got no rows for so long is given a file SuccessName, and all are at
 	// the end. One task writes then. 0: none is.
 	SuccessAfter time.Duration
-	// Allow says why a file of this machine may not be touched; nil: any may.
-	Allow     func(path string) error
+	// Files gives access to the local file system.
+	Files     connector.Files
 	Guarantee connector.Guarantee
 	Header    string // first line of each file; empty: none
 	Suffix    string // of files in a folder, such as .jsonl
@@ -100,7 +101,10 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 	if cfg.Bucket != nil {
 		s.folder = cfg.Path == "" || strings.HasSuffix(cfg.Path, "/")
 	} else {
-		info, err := os.Stat(cfg.Path)
+		info, err := cfg.Files.Stat(cfg.Path)
+		if cfg.Path != Stdio && errors.Is(err, connector.ErrPermanent) {
+			return nil, fmt.Errorf("file sink: %w", err)
+		}
 		s.folder = cfg.Path != Stdio && (strings.HasSuffix(cfg.Path, "/") || err == nil && info.IsDir())
 	}
 	if cfg.Guarantee == connector.ExactlyOnce && !s.folder {
@@ -115,13 +119,8 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 
 // Open starts a writer.
 func (s *Sink) Open(_ context.Context, id connector.WriterID) (connector.Writer, error) {
-	if s.cfg.Bucket == nil {
-		if err := allowed(s.cfg.Allow, s.cfg.Path); err != nil {
-			return nil, fmt.Errorf("open writer %s: %w", id, err)
-		}
-	}
 	if s.folder && s.cfg.Bucket == nil {
-		if err := os.MkdirAll(s.cfg.Path, 0o777); err != nil {
+		if err := s.cfg.Files.MkdirAll(s.cfg.Path); err != nil {
 			return nil, fmt.Errorf("open writer %s: %w", id, lasting(err))
 		}
 	}

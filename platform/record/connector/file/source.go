@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -60,8 +59,8 @@ type SourceConfig struct {
 	Settle time.Duration // a file on a disk that was changed more recently is still written
 	Lanes  int           // how many tasks can share a folder that is watched; 0: 1
 	Shared bool          // somebody else sees the folder, who can look for new files while nobody reads
-	// Allow says why a file of this machine may not be touched; nil: any may.
-	Allow func(path string) error
+	// Files gives access to the local file system.
+	Files connector.Files
 	// InOrder: names of new files sort behind those of all earlier ones.
 	InOrder bool
 }
@@ -103,21 +102,26 @@ func (s *Source) Splits(ctx context.Context) ([]connector.Split, error) {
 	case s.cfg.Bucket != nil:
 		return s.objects(ctx)
 	}
-	if err := allowed(s.cfg.Allow, s.want.prefix); err != nil {
-		return nil, fmt.Errorf("file source: %w", err)
+	var names []string
+	var err error
+	if hasWildcards(s.cfg.Path) {
+		if names, err = glob(s.cfg.Files, s.cfg.Path); errors.Is(err, filepath.ErrBadPattern) {
+			err = fmt.Errorf("%w: %w", connector.ErrPermanent, err)
+		}
 	}
-	names, err := filepath.Glob(s.cfg.Path)
 	if err != nil {
-		return nil, fmt.Errorf("file source %s: %w: %w", s.cfg.Path, connector.ErrPermanent, err)
+		return nil, fmt.Errorf("file source %s: %w", s.cfg.Path, err)
 	}
 	if len(names) == 0 {
 		// A name with a bracket in it is no pattern, if it is there.
-		if _, err := os.Stat(s.cfg.Path); err != nil {
+		if _, err := s.cfg.Files.Stat(s.cfg.Path); errors.Is(err, connector.ErrPermanent) {
+			return nil, fmt.Errorf("file source: %w", err)
+		} else if err != nil {
 			return nil, fmt.Errorf("file source: nothing matches %s: %w", s.cfg.Path, lasting(err))
 		}
 		names = []string{s.cfg.Path}
 	}
-	if names, err = within(names); err != nil {
+	if names, err = expand(s.cfg.Files, names); err != nil {
 		return nil, fmt.Errorf("file source %s: %w", s.cfg.Path, lasting(err))
 	}
 	slices.Sort(names)
@@ -134,36 +138,6 @@ func (s *Source) splits(names []string) ([]connector.Split, error) {
 		splits[i].ID = n
 	}
 	return splits, nil
-}
-
-// within puts the files of a folder in its place, those of folders in it too. Names that begin with a dot or a
-// line are of files that are still written, or of notes beside the data.
-func within(names []string) ([]string, error) {
-	var files []string
-	for _, name := range names {
-		if info, err := os.Stat(name); err != nil || !info.IsDir() {
-			files = append(files, name) // if it is gone, that is said when it is opened
-			continue
-		}
-		root := name + string(filepath.Separator) // a link to a folder is one
-		err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-			switch {
-			case err != nil:
-				return err
-			case path != root && strings.ContainsRune("._", rune(d.Name()[0])):
-				if d.IsDir() {
-					return fs.SkipDir
-				}
-			case !d.IsDir():
-				files = append(files, path)
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return files, nil
 }
 
 // Open starts to read a file behind a position.
@@ -186,14 +160,6 @@ func (s *Source) openFile(ctx context.Context, name string, after connector.Posi
 		return nil, fmt.Errorf("open %s: %w", name, lasting(err))
 	}
 	return r, nil
-}
-
-// allowed asks whether a file may be touched.
-func allowed(allow func(string) error, path string) error {
-	if allow == nil || path == Stdio {
-		return nil
-	}
-	return allow(path)
 }
 
 // Close ends the source.

@@ -20,28 +20,29 @@ func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 		}
 		return "the bucket can be listed; whether files can be made there shows with the first", nil
 	}
-	if err := allowed(s.cfg.Allow, s.cfg.Path); err != nil {
-		return "", err
-	}
 	if s.cfg.Path == Stdio {
 		return "standard output of the server", nil
 	}
+	path, err := s.cfg.Files.Resolve(s.cfg.Path)
+	if err != nil {
+		return "", err
+	}
 	if !s.folder {
-		f, err := os.OpenFile(s.cfg.Path, os.O_WRONLY, 0) // without creating it
+		f, err := s.cfg.Files.OpenFile(path, os.O_WRONLY, 0) // without creating it
 		if err == nil {
 			return "the file is there, and grows", f.Close()
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
-		parent := filepath.Dir(s.cfg.Path)
+		parent := filepath.Dir(path)
 		if info, err := os.Stat(parent); err != nil || !info.IsDir() {
 			return "", fmt.Errorf("there is no folder %s for the file", parent)
 		}
 		return "the file will be made", writable(parent)
 	}
 	saw = "the folder is there"
-	for at := filepath.Clean(s.cfg.Path); ; at = filepath.Dir(at) {
+	for at := filepath.Clean(path); ; at = filepath.Dir(at) {
 		info, err := os.Stat(at)
 		if errors.Is(err, fs.ErrNotExist) {
 			saw = "the folder will be made"

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -56,14 +55,11 @@ func (s *Source) find(ctx context.Context, after string, isNew func(string) bool
 	if s.cfg.Bucket != nil {
 		return s.inBucket(ctx, after, isNew, most)
 	}
-	if err := allowed(s.cfg.Allow, s.want.folder()); err != nil {
-		return nil, false, err
-	}
 	folders := []string{s.want.folder()}
 	for len(folders) > 0 && len(names) < most {
 		folder := folders[len(folders)-1]
 		folders = folders[:len(folders)-1]
-		err := eachEntry(ctx, folder, func(name string, mode fs.FileMode) error {
+		err := eachEntry(ctx, s.cfg.Files, folder, func(name string, mode fs.FileMode) error {
 			if mode.IsDir() {
 				folders = append(folders, name+"/")
 				return nil
@@ -71,7 +67,11 @@ func (s *Source) find(ctx context.Context, after string, isNew func(string) bool
 			if len(names) == most || !s.want.has(name) || !isNew(name) {
 				return nil
 			}
-			info, err := os.Stat(name)
+			info, err := s.cfg.Files.Stat(name)
+			if errors.Is(err, connector.ErrPermanent) {
+				names = append(names, name) // access is denied, which opening the file reports as a dead letter
+				return nil
+			}
 			if err != nil || !info.Mode().IsRegular() {
 				return nil //nolint:nilerr // it is gone again, or a link to nowhere
 			}
@@ -91,12 +91,12 @@ func (s *Source) find(ctx context.Context, after string, isNew func(string) bool
 }
 
 // eachEntry visits a folder, however many entries it has, without those that are hidden.
-func eachEntry(ctx context.Context, folder string, visit func(name string, mode fs.FileMode) error) error {
+func eachEntry(ctx context.Context, files connector.Files, folder string, visit func(name string, mode fs.FileMode) error) error {
 	from := folder
 	if from == "" {
 		from = "."
 	}
-	d, err := os.Open(from)
+	d, err := files.Open(from)
 	if err != nil {
 		return err
 	}

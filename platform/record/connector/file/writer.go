@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
@@ -224,23 +225,20 @@ func (s *Sink) create(ctx context.Context, name string, chunks [][]byte) (err er
 	if s.cfg.Bucket != nil {
 		return s.upload(ctx, name, chunks)
 	}
-	if err := allowed(s.cfg.Allow, s.cfg.Path); err != nil {
-		return err
-	}
-	final := s.path(name)
-	if _, err := os.Stat(final); err == nil {
+	files, final := s.cfg.Files, s.path(name)
+	if _, err := files.Stat(final); err == nil {
 		return nil
 	}
-	if err := os.MkdirAll(s.cfg.Path, 0o777); err != nil {
+	if err := files.MkdirAll(s.cfg.Path); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(s.cfg.Path, ".in-progress-"+name+"-*")
+	f, temp, err := files.CreateTemp(s.cfg.Path, tempPrefix(name))
 	if err != nil {
 		return err
 	}
 	defer func() {
 		if err != nil && !errors.Is(err, failpoint.ErrInjected) {
-			err = errors.Join(err, f.Close(), os.Remove(f.Name()))
+			err = errors.Join(err, f.Close(), files.Remove(temp))
 		}
 	}()
 	for _, c := range chunks {
@@ -254,11 +252,11 @@ func (s *Sink) create(ctx context.Context, name string, chunks [][]byte) (err er
 	if err := failpoint.Hit(failpoint.FileBeforeRename); err != nil {
 		return err
 	}
-	if err := os.Rename(f.Name(), final); err != nil {
+	if err := files.Rename(temp, final); err != nil {
 		return err
 	}
 	s.sweep(name)
-	if err := errors.Join(f.Close(), syncFolder(s.cfg.Path)); err != nil {
+	if err := errors.Join(f.Close(), files.SyncDir(s.cfg.Path)); err != nil {
 		return err
 	}
 	return failpoint.Hit(failpoint.FileAfterRename)
@@ -299,19 +297,13 @@ const uploadFor = time.Minute
 // sweep removes what attempts that died left of a file that is there now. If one
 // of them is alive after all, its rename fails and it finds the file.
 func (s *Sink) sweep(name string) {
-	left, err := filepath.Glob(s.path(".in-progress-" + name + "-*"))
-	if err != nil {
-		return
-	}
-	for _, l := range left {
-		_ = os.Remove(l) // tidying up: a leftover does no harm
+	entries, _ := readDir(s.cfg.Files, s.cfg.Path) // a leftover file is harmless
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), tempPrefix(name)) {
+			_ = s.cfg.Files.Remove(s.path(e.Name()))
+		}
 	}
 }
 
-func syncFolder(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
-}
+// tempPrefix starts the name of a file while it is being written.
+func tempPrefix(name string) string { return ".in-progress-" + name + "-" }

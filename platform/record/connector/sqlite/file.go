@@ -25,24 +25,39 @@ const busyFor = 5 * time.Second
 // File is one of SQLite.
 type File struct {
 	Path  string
-	Allow func(path string) error // why it may not be touched; nil: any may
+	Files connector.Files
 	Log   *slog.Logger
 }
 
 // Use says by what it is reached.
-func (f *File) Use(env connector.Env) { f.Allow, f.Log = env.File, env.Log }
+func (f *File) Use(env connector.Env) { f.Files, f.Log = env.Files, env.Log }
+
+// resolve authorizes the database and the files that SQLite opens next to it, and returns the database's path.
+func (f *File) resolve() (string, error) {
+	path, err := f.Files.Resolve(f.Path)
+	if err != nil {
+		return "", err
+	}
+	for _, suffix := range []string{"-journal", "-wal", "-shm"} {
+		if info, err := os.Lstat(path + suffix); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+			if err := f.Files.Check(path + suffix); err != nil {
+				return "", err
+			}
+		}
+	}
+	return path, nil
+}
 
 // conn is a connection. One goroutine uses it at a time.
 type conn struct{ *sqlite3.Conn }
 
 // open connects; make says whether the file may be missing.
 func (f *File) open(ctx context.Context, make bool) (*conn, error) {
-	if f.Allow != nil {
-		if err := f.Allow(f.Path); err != nil {
-			return nil, err
-		}
+	path, err := f.resolve()
+	if err != nil {
+		return nil, err
 	}
-	info, err := os.Stat(f.Path)
+	info, err := f.Files.Stat(path)
 	switch {
 	case err == nil && info.IsDir():
 		return nil, database.Lasting(nil, "%s is a folder, and no file of SQLite", f.Path)
@@ -53,9 +68,9 @@ func (f *File) open(ctx context.Context, make bool) (*conn, error) {
 	if make {
 		flags |= sqlite3.OPEN_CREATE
 	}
-	db, err := sqlite3.OpenFlags(f.Path, flags)
+	db, err := sqlite3.OpenFlags(path, flags)
 	if !make && errors.Is(err, fs.ErrPermission) {
-		db, err = sqlite3.OpenFlags(f.Path, sqlite3.OPEN_READONLY|sqlite3.OPEN_URI)
+		db, err = sqlite3.OpenFlags(path, sqlite3.OPEN_READONLY|sqlite3.OPEN_URI)
 	}
 	if err != nil {
 		return nil, f.explain(err)

@@ -43,13 +43,11 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 
 // Try implements connector.Trier: it makes neither the file nor the table.
 func (s *Sink) Try(ctx context.Context) (saw string, err error) {
-	path := s.cfg.File.Path
+	path, err := s.cfg.File.resolve()
+	if err != nil {
+		return "", err
+	}
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
-		if s.cfg.File.Allow != nil {
-			if err := s.cfg.File.Allow(path); err != nil {
-				return "", err
-			}
-		}
 		if info, err := os.Stat(filepath.Dir(path)); err != nil || !info.IsDir() {
 			return "", database.Lasting(err, "there is no folder %s for the file", filepath.Dir(path))
 		}

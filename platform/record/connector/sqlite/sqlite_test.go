@@ -267,7 +267,9 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		{"is a folder", func(c *SinkConfig) { c.File.Path = filepath.Dir(other) }},
 		{"cannot be opened, nor made", func(c *SinkConfig) { c.File.Path = filepath.Join(filepath.Dir(other), "none", "x.db") }},
 		{"not here", func(c *SinkConfig) {
-			c.File.Allow = func(string) error { return fmt.Errorf("not here: %w", connector.ErrPermanent) }
+			c.File.Files.Authorize = func(string) (connector.Location, error) {
+				return connector.Location{}, fmt.Errorf("not here: %w", connector.ErrPermanent)
+			}
 		}},
 	} {
 		cfg := SinkConfig{File: d.File, Table: "t", Schema: databasetest.Schema, Guarantee: connector.AtLeastOnce}

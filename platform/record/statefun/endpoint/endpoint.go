@@ -190,6 +190,16 @@ func (c *Config) tls() (*tls.Config, error) {
 	return t, nil
 }
 
+// Files returns the paths of the files that New reads.
+func (c Config) Files() (paths []string) {
+	for _, path := range []string{c.CAFile, c.CertFile, c.KeyFile} {
+		if path != "" {
+			paths = append(paths, atHome(path))
+		}
+	}
+	return paths
+}
+
 // atHome gives the path of a file below the home of whoever runs the process.
 func atHome(path string) string {
 	if below, ok := strings.CutPrefix(path, "~/"); ok {

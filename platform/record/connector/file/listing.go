@@ -1,0 +1,91 @@
+package file
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"strings"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// readDir returns the entries of a directory in no particular order.
+func readDir(files connector.Files, dir string) ([]fs.DirEntry, error) {
+	info, err := files.Stat(dir)
+	if err != nil || !info.IsDir() { // opening a named pipe would block
+		return nil, err
+	}
+	d, err := files.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	return d.ReadDir(-1)
+}
+
+// glob is filepath.Glob for a pattern with wildcards, but authorizes every directory that it lists.
+func glob(files connector.Files, pattern string) ([]string, error) {
+	if _, err := filepath.Match(pattern, ""); err != nil {
+		return nil, err
+	}
+	parent, last := filepath.Split(pattern)
+	switch {
+	case parent == "":
+		parent = "."
+	case len(parent) > 1:
+		parent = parent[:len(parent)-1]
+	}
+	dirs := []string{parent}
+	if hasWildcards(parent) {
+		var err error
+		if dirs, err = glob(files, parent); err != nil {
+			return nil, err
+		}
+	}
+	var names []string
+	for _, dir := range dirs {
+		entries, err := readDir(files, dir)
+		if errors.Is(err, connector.ErrPermanent) { // like filepath.Glob, it ignores I/O errors
+			return nil, err
+		}
+		for _, e := range entries {
+			matched, err := filepath.Match(last, e.Name())
+			if err != nil {
+				return nil, err
+			}
+			if matched {
+				names = append(names, filepath.Join(dir, e.Name()))
+			}
+		}
+	}
+	return names, nil
+}
+
+func hasWildcards(path string) bool { return strings.ContainsAny(path, patternSigns+`\`) }
+
+// expand replaces each directory by the files below it, except hidden ones.
+func expand(files connector.Files, names []string) ([]string, error) {
+	var found []string
+	for _, name := range names {
+		if info, err := files.Stat(name); err != nil || !info.IsDir() {
+			found = append(found, name) // an error is reported when the file is opened
+			continue
+		}
+		for dirs := []string{name}; len(dirs) > 0; dirs = dirs[1:] {
+			entries, err := readDir(files, dirs[0])
+			if err != nil {
+				return nil, err
+			}
+			for _, e := range entries {
+				switch path := filepath.Join(dirs[0], e.Name()); {
+				case hidden(e.Name()):
+				case e.IsDir():
+					dirs = append(dirs, path)
+				default:
+					found = append(found, path)
+				}
+			}
+		}
+	}
+	return found, nil
+}

@@ -1,0 +1,69 @@
+package server
+
+import (
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/record/connector/allowlist"
+)
+
+// authenticated reports whether this process belongs to a cluster that requires tokens. A worker's own port may be
+// open on loopback even then.
+func (s *process) authenticated() bool { return s.gated || s.options.Token != "" }
+
+// protected returns the resources that no pipeline or query may access, or nil without authentication.
+func (s *process) protected() *allowlist.Protected {
+	if !s.authenticated() {
+		return nil
+	}
+	o := &s.options
+	paths := []string{
+		o.DataDir, s.blobDir(), o.SecretsKeyFile, o.FirstTokens, o.SignIn.SecretFile,
+		o.TLS.Cert, o.TLS.Key, o.NATSLogin.File, o.NATSLogin.Cert, o.NATSLogin.Key,
+		"/proc", // exposes the environment and memory of this process
+	}
+	if dir, ok := strings.CutPrefix(s.about.BlobURL, folderScheme); ok {
+		paths = append(paths, dir)
+	}
+	return &allowlist.Protected{Paths: paths, Addresses: s.internalAddresses}
+}
+
+// internalAddresses returns the addresses of the cluster's NATS servers and Raft ports.
+func (s *process) internalAddresses() []string {
+	addresses := []string{s.options.RaftListen}
+	if urls := s.NATSURL(); urls != "" {
+		servers := strings.Split(urls, ",")
+		if s.nats == nil {
+			servers = append(servers, s.conn.DiscoveredServers()...)
+			addresses = append(addresses, s.conn.ConnectedAddr())
+		}
+		for _, server := range servers {
+			addresses = append(addresses, natsAddress(server))
+		}
+	}
+	if s.node != nil {
+		for n := range s.node.View().Nodes() {
+			addresses = append(addresses, n.RaftAddress)
+		}
+	}
+	return addresses
+}
+
+// natsAddress returns the host:port of a NATS server URL, whose scheme and port are optional.
+func natsAddress(server string) string {
+	if server = strings.TrimSpace(server); !strings.Contains(server, "://") {
+		server = "nats://" + server
+	}
+	u, err := url.Parse(server)
+	if err != nil {
+		return ""
+	}
+	if u.Port() == "" {
+		return net.JoinHostPort(u.Hostname(), strconv.Itoa(nats.DefaultPort))
+	}
+	return u.Host
+}
