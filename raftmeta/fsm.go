@@ -18,7 +18,8 @@ const maxHistory = 4096
 // it stops where it stands, because going on would make this node differ from the others.
 type machine struct {
 	view    atomic.Pointer[catalog.State]
-	written atomic.Int64 // bytes applied since the last image
+	written atomic.Int64  // bytes applied since the last image
+	applied atomic.Uint64 // index of the last applied log entry
 
 	mu      sync.Mutex
 	history []step        // the newest maxHistory steps, oldest first
@@ -79,6 +80,7 @@ func (m *machine) Apply(log *raft.Log) (response any) {
 	if len(steps) > 0 {
 		m.publish(state, steps)
 	}
+	m.applied.Store(log.Index)
 	return answer{outcomes: outcomes}
 }
 

@@ -254,7 +254,7 @@ const readyPoll = 2 * time.Millisecond
 // removedAfter is how long a node without a leader waits before it asks itself whether it was removed.
 const removedAfter = 5 * time.Second
 
-// Ready returns when a leader is known and, if this node leads, its View is whole.
+// Ready returns when a leader is known and View contains everything that was committed before its election.
 func (n *Node) Ready(ctx context.Context) error {
 	tick := time.NewTicker(readyPoll)
 	defer tick.Stop()
@@ -267,7 +267,9 @@ func (n *Node) Ready(ctx context.Context) error {
 			}
 		} else if id, _ := n.Leader(); id != "" {
 			n.met.Store(true)
-			return nil
+			if n.caughtUp() {
+				return nil
+			}
 		}
 		select {
 		case <-tick.C:
