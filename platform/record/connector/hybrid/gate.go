@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -24,11 +25,12 @@ type gate struct {
 	open   chan struct{}     // closed when nothing is left
 	opened bool
 
-	nc      *nats.Conn
-	subject string
-	others  *nats.Subscription
-	done    chan struct{} // closed when the source ends; nil: it has not joined others
-	telling sync.WaitGroup
+	nc       *nats.Conn
+	subject  string
+	others   *nats.Subscription
+	done     chan struct{} // closed when the source ends; nil: it has not joined others
+	telling  sync.WaitGroup
+	received atomic.Bool // a message has arrived
 }
 
 // word is what a task tells the others.
@@ -107,7 +109,22 @@ func (g *gate) isOpen() bool {
 	return g.opened
 }
 
+// silentAfter is how long a task waits for any message, including its own, before it reports a problem.
+const silentAfter = 5 * sayEvery
+
 func (g *gate) wait(ctx context.Context) error {
+	if g.isOpen() {
+		return nil
+	}
+	select {
+	case <-g.open:
+	case <-ctx.Done():
+	case <-time.After(silentAfter):
+		if g.others != nil && !g.received.Load() {
+			connector.Tell(ctx, "the source's tasks cannot exchange messages: the NATS user requires permission to publish and subscribe to _weir.>; see weir doctor")
+			defer connector.Tell(ctx, "")
+		}
+	}
 	select {
 	case <-g.open:
 		return nil
@@ -161,6 +178,7 @@ func (g *gate) say() {
 
 // hear takes over what another task knows: what is not left there is through. Who knows less is told.
 func (g *gate) hear(data []byte) {
+	g.received.Store(true)
 	var t word
 	if json.Unmarshal(data, &t) != nil {
 		return
