@@ -1,7 +1,6 @@
 package parquet
 
 import (
-	"errors"
 	"fmt"
 
 	pq "github.com/parquet-go/parquet-go"
@@ -76,8 +75,8 @@ func groupOf(c *pq.Column, level int) (schema.Type, error) {
 
 func scalarOf(c *pq.Column) (schema.Type, error) {
 	typ := c.Type()
-	if typ.PhysicalType() == nil {
-		return schema.Type{}, errors.New("it is always null")
+	if hasNullType(c) {
+		return schema.Of(schema.Utf8), nil
 	}
 	switch l := logical(c).(type) {
 	case *pqformat.DecimalType:

@@ -28,6 +28,7 @@ const (
 	floats
 	floatsWide // into a column of float64
 	halves     // floats of 16 bits
+	halvesWide
 	doubles
 	text // in UTF-8
 	binary
@@ -58,6 +59,7 @@ type node struct {
 
 // planner plans how columns are read.
 type planner struct {
+	file   *pqformat.FileMetaData
 	unit   format.Unit
 	leaves []*pq.Column // that have to be read
 }
@@ -219,12 +221,12 @@ func meaningOf(u pqformat.TimeUnit, clock bool) typed.Meaning {
 func (p *planner) leaf(n node, of *pq.Column, no func(string) (node, error)) (node, error) {
 	n.leaf = len(p.leaves)
 	kind, typ := n.column.Kind, of.Type()
-	if of.Type().PhysicalType() == nil { // null in every row
+	if hasNullType(of) {
+		if !n.column.Nullable {
+			return no("only null values")
+		}
 		p.leaves = append(p.leaves, of)
 		n.do = over
-		if !n.column.Nullable {
-			return no("nothing but null")
-		}
 		return n, nil
 	}
 	meaning, unsigned, scale := typed.Number, false, -1
@@ -275,7 +277,10 @@ func (p *planner) leaf(n node, of *pq.Column, no func(string) (node, error)) (no
 		case scale >= 0:
 			n.do, n.decimals, ok = decimal, typed.DecimalsFor(scale, n.column), kind == schema.Decimal
 		case isHalf:
-			n.do, ok = halves, kind == schema.Float32
+			if n.do = halves; kind == schema.Float64 {
+				n.do = halvesWide
+			}
+			ok = kind == schema.Float32 || kind == schema.Float64
 		case isUUID && kind == schema.Utf8:
 			n.do = uuid
 		case kind == schema.Utf8 && typ.Kind() == pq.ByteArray:
@@ -285,10 +290,29 @@ func (p *planner) leaf(n node, of *pq.Column, no func(string) (node, error)) (no
 		}
 	}
 	if !ok {
-		return no(have)
+		if !n.column.Nullable || !p.allNull(of) {
+			return no(have)
+		}
+		n.do = over // writers choose an arbitrary type for a column without values
 	}
 	p.leaves = append(p.leaves, of)
 	return n, nil
+}
+
+// hasNullType reports whether a leaf column has the type NULL, which Arrow assigns to columns without values.
+func hasNullType(c *pq.Column) bool {
+	_, null := logical(c).(*pqformat.NullType)
+	return null || c.Type().PhysicalType() == nil
+}
+
+// allNull reports whether the file's statistics show that a leaf column contains only nulls.
+func (p *planner) allNull(c *pq.Column) bool {
+	for i := range p.file.RowGroups {
+		if chunk := &p.file.RowGroups[i].Columns[c.Index()].MetaData; chunk.Statistics.NullCount != chunk.NumValues {
+			return false
+		}
+	}
+	return true
 }
 
 // bind ties a plan to the columns of a builder.

@@ -46,7 +46,7 @@ func damaged(p any) error {
 // ReadTable reads the end of a file, where its columns are named.
 func ReadTable(f format.Sized) (_ *Table, err error) {
 	defer guard(&err)
-	file, err := pq.OpenFile(f, f.Size(), pq.SkipPageIndex(true), pq.SkipBloomFilters(true))
+	file, err := pq.OpenFile(f, f.Size(), pq.SkipPageIndex(true), pq.SkipBloomFilters(true), readCodecs())
 	if err != nil {
 		return nil, fmt.Errorf("it is no whole file of Parquet: %w", err)
 	}
@@ -56,7 +56,7 @@ func ReadTable(f format.Sized) (_ *Table, err error) {
 // Rows implements format.Table.
 func (t *Table) Rows(columns *schema.Schema, o format.Options, after format.Place) (_ format.Rows, err error) {
 	defer guard(&err)
-	p := planner{unit: o.TimeUnit}
+	p := planner{file: t.file.Metadata(), unit: o.TimeUnit}
 	r := &rows{file: t.file, place: after}
 	if r.parts, err = p.fields(t.file.Root(), columns.Fields, ""); err != nil {
 		return nil, err
@@ -69,6 +69,12 @@ func (t *Table) Rows(columns *schema.Schema, o format.Options, after format.Plac
 
 // valuesAtOnce is how many values of a column are taken from a page in one go.
 const valuesAtOnce = 1024
+
+// A dictionary lets a tiny file repeat a large value, so the size of decoded strings is limited.
+const (
+	maxReadBytes = 1 << 20  // Read returns after the row that exceeds it
+	maxRowBytes  = 64 << 20 // a larger row is rejected
+)
 
 // leaf is where the values of a column come from.
 type leaf struct {
@@ -155,13 +161,14 @@ func (l *leaf) close() error {
 
 // rows reads row groups one after the other.
 type rows struct {
-	file    *pq.File
-	parts   []node
-	leaves  []leaf
-	place   format.Place
-	builder *batch.Builder
-	open    bool
-	failed  *format.Error
+	file     *pq.File
+	parts    []node
+	leaves   []leaf
+	place    format.Place
+	builder  *batch.Builder
+	open     bool
+	failed   *format.Error
+	rowBytes int // size of the strings in the current row
 }
 
 // Place implements format.Rows.
@@ -189,7 +196,8 @@ func (r *rows) Read(b *batch.Builder, most int, bad func(format.BadRow)) (err er
 			}
 		}
 	}
-	for ; most > 0; most-- {
+	for size := 0; most > 0 && size < maxReadBytes; most, size = most-1, size+r.rowBytes {
+		r.rowBytes = 0
 		if err := r.group(); err != nil {
 			return err
 		}
@@ -295,7 +303,11 @@ func (r *rows) value(n *node) {
 		return
 	case n.do == over:
 		l := &r.leaves[n.leaf]
-		for l.next(); l.another(n.rep + 1); {
+		if level := l.next().DefinitionLevel(); n.col != nil && level >= n.def && n.def > 0 {
+			r.fail(n, "has a value, but the file's metadata declares only nulls")
+			return
+		}
+		for l.another(n.rep + 1) {
 			l.next()
 		}
 		if n.col != nil {
@@ -357,6 +369,12 @@ const (
 
 func (r *rows) scalar(n *node, v *pq.Value) {
 	why := ""
+	if n.do == text || n.do == binary {
+		if r.rowBytes += len(v.ByteArray()); r.rowBytes > maxRowBytes {
+			r.fail(n, "the row exceeds the limit of %d MiB", maxRowBytes>>20)
+			return
+		}
+	}
 	switch n.do {
 	case boolean:
 		n.col.AppendBool(v.Boolean())
@@ -380,6 +398,8 @@ func (r *rows) scalar(n *node, v *pq.Value) {
 		n.col.AppendFloat64(v.Double())
 	case halves:
 		n.col.AppendFloat32(half(v.ByteArray()))
+	case halvesWide:
+		n.col.AppendFloat64(float64(half(v.ByteArray())))
 	case text:
 		t := v.ByteArray()
 		if !utf8.Valid(t) {

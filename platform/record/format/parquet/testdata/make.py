@@ -60,3 +60,15 @@ frame.to_parquet("pandas.parquet")
 duckdb.sql(f"""COPY (SELECT 'Bergen' AS city, 12::UTINYINT AS n, '{uuid.UUID(int=7)}'::UUID AS id, TIMESTAMPTZ '2026-01-01 00:00:00+00' AS at,
     TIME '12:30:00' AS clock, 1.5::DECIMAL(4,1) AS price, [1, NULL] AS l, MAP {{'a': 1}} AS m, {{'x': 1, 'y': 'b'}} AS s)
     TO 'duckdb.parquet' (FORMAT parquet)""")
+
+NULLS = pa.table({
+    "id": [1, 2, 3],
+    "none": pa.nulls(3),
+    "ints": pa.nulls(3, pa.int32()),
+    "items": pa.array([[None], [], None], pa.list_(pa.null())),
+    "parent": pa.array([{"n": None}, None, {"n": None}], pa.struct([("n", pa.null())])),
+    "half": pa.array([1.5, None, -0.25], pa.float32()).cast(pa.float16()),
+})
+pq.write_table(NULLS, "nulls.parquet", store_schema=False)
+pq.write_table(NULLS, "nulls-v2.parquet", store_schema=False, data_page_version="2.0", use_dictionary=False)
+pq.write_table(pa.table({"m": ["x" * 100_000] * 100}), "repeated.parquet", compression="zstd", store_schema=False, write_statistics=False)
