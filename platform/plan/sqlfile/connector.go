@@ -364,5 +364,9 @@ func (t *table) sink(s *pipelinefile.Sink, at syntax.Node) *syntax.Error {
 // emptyTexts tells whether a text that is empty in the file is an empty text and no
 // NULL, as Flink reads CSV unless a table names a text for NULL.
 func (t *table) emptyTexts() bool {
-	return t != nil && t.connector != nil && t.with["format"] == "csv" && t.with["null"] == ""
+	if t == nil || t.connector == nil {
+		return false
+	}
+	_, hasLiteral := t.with["null"]
+	return t.with["format"] == "csv" && !hasLiteral
 }
