@@ -18,7 +18,7 @@ import (
 	"time"
 )
 
-// Port is where collectors listen.
+// Port is the default port of otlp+http. The default of otlp+https is 443, which hosted collectors use.
 const Port = "4318"
 
 // Options say whose data it is.
@@ -80,7 +80,7 @@ func Open(address, path string, o Options) (*Client, error) {
 	shown.User, shown.RawQuery = nil, ""
 	c := &Client{Name: shown.String(), headers: http.Header{}, http: &http.Client{}}
 	u.Scheme = strings.TrimPrefix(u.Scheme, "otlp+")
-	if u.Port() == "" {
+	if u.Port() == "" && u.Scheme == "http" {
 		u.Host = net.JoinHostPort(u.Hostname(), Port)
 	}
 	if strings.Trim(u.Path, "/") == "" {
@@ -93,8 +93,8 @@ func Open(address, path string, o Options) (*Client, error) {
 		}
 		name, value, ok := strings.Cut(pair, "=")
 		text, err := url.PathUnescape(strings.TrimSpace(value))
-		if !ok || err != nil {
-			return nil, errors.New("OTEL_EXPORTER_OTLP_HEADERS has a part that is no name=value")
+		if !ok || err != nil || strings.ContainsAny(strings.TrimSpace(name)+text, "\r\n\x00") {
+			return nil, errors.New("invalid OTEL_EXPORTER_OTLP_HEADERS: expected name=value pairs without line breaks")
 		}
 		c.headers.Set(strings.TrimSpace(name), text)
 	}
@@ -130,9 +130,33 @@ func (c *Client) Send(ctx context.Context, request any) error {
 		return WithoutAddress(err)
 	}
 	defer answer.Body.Close()
-	said, _ := io.ReadAll(io.LimitReader(answer.Body, 1<<10)) // the status says enough
+	said, _ := io.ReadAll(io.LimitReader(answer.Body, maxResponseBytes)) // the status is sufficient
 	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("%s: %s", answer.Status, bytes.TrimSpace(said))
+		return fmt.Errorf("%s: %s", answer.Status, bytes.TrimSpace(said[:min(len(said), maxReasonBytes)]))
+	}
+	return partialSuccess(said)
+}
+
+// Limits of a response, and of the part that appears in an error.
+const (
+	maxResponseBytes = 64 << 10
+	maxReasonBytes   = 1 << 10
+)
+
+// partialSuccess returns an error if a successful response reports rejected data points or spans.
+func partialSuccess(body []byte) error {
+	var response struct {
+		Partial struct {
+			DataPoints json.Number `json:"rejectedDataPoints"`
+			Spans      json.Number `json:"rejectedSpans"`
+			Message    string      `json:"errorMessage"`
+		} `json:"partialSuccess"`
+	}
+	_ = json.Unmarshal(body, &response) // any other body reports no rejections
+	for _, count := range []json.Number{response.Partial.DataPoints, response.Partial.Spans} {
+		if n, _ := count.Int64(); n > 0 {
+			return fmt.Errorf("the collector rejected %d items: %.*s", n, maxReasonBytes, response.Partial.Message)
+		}
 	}
 	return nil
 }
