@@ -1,6 +1,7 @@
 package signin
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -182,7 +183,28 @@ func (h *Handler) ask(r *http.Request, f flow, code string) (Person, error) {
 	if !same(t.Nonce, f.Nonce) {
 		return Person{}, fmt.Errorf("the identity provider's token is of another sign-in")
 	}
-	return h.person(t)
+	claims := map[string]any{}
+	if err := t.Claims(&claims); err != nil {
+		return Person{}, fmt.Errorf("read the ID token: %w", err)
+	}
+	if len(groupsOf(claims, h.o.Claim)) == 0 && p.UserInfoEndpoint() != "" {
+		if err := addUserInfo(ctx, p, answer, t.Subject, claims); err != nil { // the user can still match the role of *
+			h.d.Log.Warn("cannot read the user's groups from the UserInfo endpoint", "error", err)
+		}
+	}
+	return h.person(t.Subject, claims)
+}
+
+// addUserInfo adds the claims of the UserInfo endpoint, which is the only place where some providers list groups.
+func addUserInfo(ctx context.Context, p *oidc.Provider, token *oauth2.Token, subject string, claims map[string]any) error {
+	info, err := p.UserInfo(ctx, oauth2.StaticTokenSource(token))
+	if err != nil {
+		return err
+	}
+	if info.Subject != subject { // OpenID Connect Core, section 5.3.2
+		return fmt.Errorf("the response is for subject %q, expected %q", info.Subject, subject)
+	}
+	return info.Claims(&claims)
 }
 
 // redeem gives the command line its token.

@@ -171,12 +171,8 @@ func (h *Handler) base(r *http.Request) string {
 }
 
 // person reads who a provider's token speaks of.
-func (h *Handler) person(t *oidc.IDToken) (Person, error) {
-	claims := map[string]any{}
-	if err := t.Claims(&claims); err != nil {
-		return Person{}, fmt.Errorf("read the provider's token: %w", err)
-	}
-	p := Person{Name: t.Subject}
+func (h *Handler) person(subject string, claims map[string]any) (Person, error) {
+	p := Person{Name: subject}
 	for _, claim := range []string{"name", "preferred_username", "email"} { // the last one is the clearest
 		if s, ok := claims[claim].(string); ok && s != "" {
 			p.Name = s

@@ -24,6 +24,8 @@ type Provider struct {
 	nonce  string // of the last who came
 	shown  string // the challenge that they brought
 	Refuse string // why nobody is let in; empty: everybody is
+	// UserInfo is the response of the UserInfo endpoint, which fails if it is nil.
+	UserInfo map[string]any
 }
 
 // New starts a provider that ends with the test.
@@ -40,11 +42,19 @@ func New(t *testing.T, claims map[string]any) *Provider {
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
 		p.write(w, map[string]any{
 			"issuer": p.URL, "authorization_endpoint": p.URL + "/auth", "token_endpoint": p.URL + "/token", "jwks_uri": p.URL + "/keys",
+			"userinfo_endpoint":                     p.URL + "/userinfo",
 			"id_token_signing_alg_values_supported": []string{"RS256"},
 		})
 	})
 	mux.HandleFunc("/keys", func(w http.ResponseWriter, _ *http.Request) {
 		p.write(w, jose.JSONWebKeySet{Keys: []jose.JSONWebKey{{Key: key.Public(), KeyID: "k", Algorithm: "RS256", Use: "sig"}}})
+	})
+	mux.HandleFunc("/userinfo", func(w http.ResponseWriter, r *http.Request) {
+		if p.UserInfo == nil || r.Header.Get("Authorization") != "Bearer a" {
+			http.Error(w, "unauthorized", http.StatusUnauthorized)
+			return
+		}
+		p.write(w, p.UserInfo)
 	})
 	mux.HandleFunc("/auth", func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
