@@ -5,6 +5,7 @@ package http
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -68,6 +69,9 @@ func about(v connector.Values, _ *schema.Schema) (connector.SinkTraits, error) {
 	if v.Duration("timeout") <= 0 {
 		return traits, spec.Fault("timeout", "an answer takes some time")
 	}
+	if _, err := requestHeader(spec, v); err != nil {
+		return traits, err
+	}
 	text := v.Text("url")
 	if strings.Contains(text, "${secret:") {
 		return traits, nil // it is looked at when the secret is in its place
@@ -98,14 +102,11 @@ func open(_ context.Context, env connector.Env, v connector.Values, rows *schema
 	if s.body == lines {
 		s.header.Set("Content-Type", "application/x-ndjson")
 	}
-	if token := v.Text("token"); token != "" {
-		s.header.Set("Authorization", "Bearer "+token)
+	header, err := requestHeader(spec, v)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 	}
-	for _, name := range v.Given() {
-		if header, ok := strings.CutPrefix(name, "headers."); ok {
-			s.header.Set(header, v.Text(name))
-		}
-	}
+	maps.Copy(s.header, header)
 	s.client = &http.Client{
 		Timeout: v.Duration("timeout"),
 		// Another place would get the rows and the token, or a GET without either.

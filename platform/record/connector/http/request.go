@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -36,7 +37,7 @@ func meaning(status int) answer {
 	switch {
 	case status >= 200 && status < 300:
 		return accepted
-	case status >= 500, status == http.StatusRequestTimeout, status == http.StatusTooEarly, status == http.StatusTooManyRequests:
+	case connector.TransientStatus(status):
 		return later
 	case status == http.StatusBadRequest, status == http.StatusConflict, status == http.StatusRequestEntityTooLarge, status == http.StatusUnprocessableEntity:
 		return refusing
@@ -54,7 +55,8 @@ func (s *sink) request(ctx context.Context, body []byte, key string) (refused, e
 			connector.Tell(ctx, "")
 		}
 	}()
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	retry := backoff.Policy{Initial: firstPause, Max: longestPause}.Start()
+	for {
 		status, text, after, err := s.once(ctx, body, key)
 		if err == nil {
 			said := errors.New(strings.TrimSpace(fmt.Sprintf("%s answers %d %s", s.host, status, text)))
@@ -71,17 +73,16 @@ func (s *sink) request(ctx context.Context, body []byte, key string) (refused, e
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		wait := max(pause, after)
+		if errors.Is(err, connector.ErrPermanent) {
+			return nil, fmt.Errorf("http sink: %w", err)
+		}
+		wait := max(retry.Next(), after)
 		if time.Since(begin)+wait > s.retryFor {
 			return nil, fmt.Errorf("http sink: tried for %s: %w", time.Since(begin).Round(time.Millisecond), err)
 		}
 		told = true
 		connector.Tell(ctx, err.Error())
-		t := time.NewTimer(wait)
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			t.Stop()
+		if !backoff.Sleep(ctx, wait) {
 			return nil, ctx.Err()
 		}
 	}

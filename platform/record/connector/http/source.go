@@ -58,7 +58,7 @@ type asker struct {
 }
 
 func openReading(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
-	a := &asker{url: v.Text("url"), header: http.Header{}, timeout: v.Duration("timeout"), every: v.Duration("every"), after: v.Text("after")}
+	a := &asker{url: v.Text("url"), timeout: v.Duration("timeout"), every: v.Duration("every"), after: v.Text("after")}
 	u, err := url.Parse(strings.ReplaceAll(a.url, placeholder, "0"))
 	switch {
 	case strings.Contains(a.url, "${secret:"): // it is looked at when the secret is in its place
@@ -79,13 +79,8 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 		a.items = strings.Split(text, ".")
 	}
 	a.host = u.Scheme + "://" + u.Host
-	if token := v.Text("token"); token != "" {
-		a.header.Set("Authorization", "Bearer "+token)
-	}
-	for _, name := range v.Given() {
-		if header, ok := strings.CutPrefix(name, "headers."); ok {
-			a.header.Set(header, v.Text(name))
-		}
+	if a.header, err = requestHeader(spec, v); err != nil {
+		return "", nil, err
 	}
 	a.client = &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // another place would get the token
@@ -197,7 +192,9 @@ func (e *events) Receive(ctx context.Context) (messaging.Message, error) {
 				return messaging.Message{}, database.Lasting(nil, "%s has sent an event of more than %d MiB", e.host, maxEvent>>20)
 			}
 		case "id":
-			e.place = string(value)
+			if id := string(value); validHeaderValue(id) { // it is sent back as Last-Event-ID
+				e.place = id
+			}
 		case "event":
 			kind = string(value)
 		}
