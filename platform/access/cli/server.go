@@ -86,6 +86,7 @@ port has no authentication. The Raft port requires a client certificate if
 			if err := readSecret(oidcSecret, &o.SignIn.Secret); err != nil {
 				return err
 			}
+			o.SignIn.SecretFile = oidcSecret
 			o.Trust, o.Token = a.tls.CA, a.bearerToken()
 			a.leave(cmd.Context(), &o.Leaving)
 			o.Ready = func(url string) {

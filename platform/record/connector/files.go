@@ -7,6 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
 )
 
 // Files is a connector's only access to the server's file system. Its methods behave like the functions of package os
@@ -106,10 +109,12 @@ func (f Files) OpenFile(path string, flag int, perm fs.FileMode) (file *os.File,
 	return file, err
 }
 
+// TempSuffixLength is the number of random characters that CreateTemp appends.
+const TempSuffixLength = 10
+
 // CreateTemp creates a file whose name is prefix followed by random characters, and returns it with its path.
 func (f Files) CreateTemp(dir, prefix string) (*os.File, string, error) {
-	const randomLength = 10
-	path := filepath.Join(dir, prefix+rand.Text()[:randomLength])
+	path := filepath.Join(dir, prefix+rand.Text()[:TempSuffixLength])
 	file, err := f.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	return file, path, err
 }
@@ -121,6 +126,23 @@ func (f Files) Stat(path string) (info fs.FileInfo, err error) {
 		return err
 	})
 	return info, err
+}
+
+// ReadDir returns the entries of a directory, sorted by name.
+func (f Files) ReadDir(path string) ([]fs.DirEntry, error) {
+	if info, err := f.Stat(path); err != nil {
+		return nil, err
+	} else if !info.IsDir() { // opening a named pipe would block
+		return nil, &fs.PathError{Op: "readdir", Path: path, Err: syscall.ENOTDIR}
+	}
+	d, err := f.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	entries, err := d.ReadDir(-1)
+	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
+	return entries, err
 }
 
 // MkdirAll creates a directory and its missing parents.

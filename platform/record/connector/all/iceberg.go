@@ -103,7 +103,7 @@ func openIceberg(_ context.Context, env connector.Env, v connector.Values, rows 
 	if err != nil {
 		return nil, mistake{err}
 	}
-	cfg.Allow = env.Files.Check
+	cfg.Files = env.Files
 	cfg.Bucket = func(name string, lent map[string]string) (*bucket.Files, error) {
 		return openBucket(env, v, name, lent)
 	}

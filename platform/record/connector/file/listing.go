@@ -2,26 +2,11 @@ package file
 
 import (
 	"errors"
-	"io/fs"
 	"path/filepath"
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
 )
-
-// readDir returns the entries of a directory in no particular order.
-func readDir(files connector.Files, dir string) ([]fs.DirEntry, error) {
-	info, err := files.Stat(dir)
-	if err != nil || !info.IsDir() { // opening a named pipe would block
-		return nil, err
-	}
-	d, err := files.Open(dir)
-	if err != nil {
-		return nil, err
-	}
-	defer d.Close()
-	return d.ReadDir(-1)
-}
 
 // glob is filepath.Glob for a pattern with wildcards, but authorizes every directory that it lists.
 func glob(files connector.Files, pattern string) ([]string, error) {
@@ -44,7 +29,7 @@ func glob(files connector.Files, pattern string) ([]string, error) {
 	}
 	var names []string
 	for _, dir := range dirs {
-		entries, err := readDir(files, dir)
+		entries, err := files.ReadDir(dir)
 		if errors.Is(err, connector.ErrPermanent) { // like filepath.Glob, it ignores I/O errors
 			return nil, err
 		}
@@ -72,7 +57,7 @@ func expand(files connector.Files, names []string) ([]string, error) {
 			continue
 		}
 		for dirs := []string{name}; len(dirs) > 0; dirs = dirs[1:] {
-			entries, err := readDir(files, dirs[0])
+			entries, err := files.ReadDir(dirs[0])
 			if err != nil {
 				return nil, err
 			}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -271,8 +272,8 @@ func (s *Sink) upload(ctx context.Context, name string, chunks [][]byte) error {
 	if len(chunks) > 1 {
 		content = bytes.Join(chunks, nil)
 	}
-	begun, told := time.Now(), false
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	retry, told := backoff.Policy{Initial: firstPause, Max: longestPause, Timeout: uploadFor}.Start(), false
+	for {
 		err := s.cfg.Bucket.Create(ctx, s.cfg.Path+name, content)
 		if err == nil || errors.Is(err, blob.ErrExists) {
 			if told {
@@ -280,13 +281,13 @@ func (s *Sink) upload(ctx context.Context, name string, chunks [][]byte) error {
 			}
 			return failpoint.Hit(failpoint.FileAfterRename)
 		}
-		if bucket.Refused(err) || time.Since(begun)+pause > uploadFor {
+		if bucket.Refused(err) || retry.Expired() {
 			return err // the job restarts, and tries on
 		}
 		told = true
 		connector.Tell(ctx, err.Error())
-		if err := sleep(ctx, pause); err != nil {
-			return err
+		if !backoff.Sleep(ctx, retry.Next()) {
+			return ctx.Err()
 		}
 	}
 }
@@ -297,7 +298,7 @@ const uploadFor = time.Minute
 // sweep removes what attempts that died left of a file that is there now. If one
 // of them is alive after all, its rename fails and it finds the file.
 func (s *Sink) sweep(name string) {
-	entries, _ := readDir(s.cfg.Files, s.cfg.Path) // a leftover file is harmless
+	entries, _ := s.cfg.Files.ReadDir(s.cfg.Path) // a leftover file is harmless
 	for _, e := range entries {
 		if strings.HasPrefix(e.Name(), tempPrefix(name)) {
 			_ = s.cfg.Files.Remove(s.path(e.Name()))

@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -24,7 +23,7 @@ type OpenBucket func(name string, lent map[string]string) (*bucket.Files, error)
 // places reads and writes the files of a table, wherever their locations are: in buckets or on this machine.
 type places struct {
 	bucket OpenBucket
-	allow  func(path string) error // of this machine; nil: any may be touched
+	local  connector.Files
 
 	mu   sync.Mutex
 	lent map[string]string
@@ -62,10 +61,7 @@ func (p *places) of(location string) (*bucket.Files, string, error) {
 		return nil, "", err
 	}
 	if name == "" {
-		if p.allow != nil {
-			err = p.allow(rest)
-		}
-		return nil, rest, err
+		return nil, rest, nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -93,7 +89,7 @@ func (p *places) read(ctx context.Context, location string) ([]byte, error) {
 	}
 	var from io.ReadCloser
 	if files == nil {
-		if from, err = os.Open(path); errors.Is(err, fs.ErrNotExist) {
+		if from, err = p.local.Open(path); errors.Is(err, fs.ErrNotExist) {
 			err = fmt.Errorf("%w: %w", blob.ErrNotFound, err)
 		}
 	} else {
@@ -117,7 +113,7 @@ func (p *places) list(ctx context.Context, directory string) (names []string, er
 		return nil, err
 	}
 	if files == nil {
-		entries, err := os.ReadDir(path)
+		entries, err := p.local.ReadDir(path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, lasting(err)
 		}
@@ -147,8 +143,8 @@ func (p *places) create(ctx context.Context, location string, content []byte) er
 	if files != nil {
 		return lasting(files.Create(ctx, path, content))
 	}
-	return lasting(aside(path, content, func(temp string) error {
-		err := os.Link(temp, path) // which refuses to replace
+	return lasting(p.aside(path, content, func(temp string) error {
+		err := p.local.Link(temp, path) // which refuses to replace
 		if errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("%w: %s", blob.ErrExists, path)
 		}
@@ -165,34 +161,30 @@ func (p *places) replace(ctx context.Context, location string, content []byte) e
 	if files != nil {
 		return files.Replace(ctx, path, content)
 	}
-	return aside(path, content, func(temp string) error { return os.Rename(temp, path) })
+	return p.aside(path, content, func(temp string) error { return p.local.Rename(temp, path) })
 }
 
 // aside writes a file under another name, and has it placed.
-func aside(path string, content []byte, place func(temp string) error) (err error) {
+func (p *places) aside(path string, content []byte, place func(temp string) error) (err error) {
 	folder := filepath.Dir(path)
-	if err := os.MkdirAll(folder, 0o777); err != nil {
+	if err := p.local.MkdirAll(folder); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(folder, ".in-progress-*")
+	f, temp, err := p.local.CreateTemp(folder, ".in-progress-")
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(f.Name()) }() // what was renamed is gone from there
+	defer func() { _ = p.local.Remove(temp) }() // what was renamed is gone from there
 	if _, err = f.Write(content); err == nil {
 		err = errors.Join(f.Chmod(0o644), f.Sync())
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if err := place(f.Name()); err != nil {
+	if err := place(temp); err != nil {
 		return err
 	}
-	d, err := os.Open(folder)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return p.local.SyncDir(folder)
 }
 
 // remove tidies up: a file that stays does no harm.
@@ -203,7 +195,7 @@ func (p *places) remove(ctx context.Context, location string) {
 	case files != nil:
 		_ = files.Remove(ctx, path)
 	default:
-		_ = os.Remove(path)
+		_ = p.local.Remove(path)
 	}
 }
 

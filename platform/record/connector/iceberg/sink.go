@@ -30,7 +30,7 @@ type Config struct {
 	Location string // of the table; with a catalog that of a new one, or empty
 	Parts    []Part // by which a new table is partitioned
 	Bucket   OpenBucket
-	Allow    func(path string) error // why a file of this machine may not be touched; nil: any may
+	Files    connector.Files // the local file system
 	// Rows wait until there are so many bytes of them, or so much time is over: each commit makes a file and a snapshot.
 	CommitEvery time.Duration
 	CommitBytes int
@@ -49,7 +49,7 @@ type Sink struct {
 
 // NewSink makes a sink. It connects when it is first used.
 func NewSink(cfg Config) *Sink {
-	s := &Sink{cfg: cfg, files: &places{bucket: cfg.Bucket, allow: cfg.Allow}}
+	s := &Sink{cfg: cfg, files: &places{bucket: cfg.Bucket, local: cfg.Files}}
 	if cfg.Catalog != nil {
 		s.name, s.catalog = "table "+cfg.Catalog.Table, newRest(*cfg.Catalog, cfg.Location, s.files)
 	} else {
