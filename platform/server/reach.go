@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/upgrade"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/store/embednats"
@@ -137,9 +138,7 @@ func (s *process) ask(ctx context.Context) error {
 		if tries == askedInVain {
 			s.log().Warn("no controller answers yet; this process tries on", "join", strings.Join(s.options.Join, ","), "error", err)
 		}
-		select {
-		case <-time.After(askRetry):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, askRetry) {
 			return fmt.Errorf("no controller at %s has answered within %s: %w; is a server running there, and is this its API's address?", strings.Join(s.options.Join, ", "), startLimit, err)
 		}
 	}

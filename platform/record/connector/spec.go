@@ -2,6 +2,7 @@ package connector
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -61,6 +62,13 @@ type Values struct {
 
 // Text gives a text field, a value or a secret.
 func (v Values) Text(name string) string { return v.texts[name] }
+
+// WithText returns a copy in which a text field has another value.
+func (v Values) WithText(name, text string) Values {
+	v.texts = maps.Clone(v.texts)
+	v.texts[name] = text
+	return v
+}
 
 // Flag gives a flag.
 func (v Values) Flag(name string) bool { return v.numbers[name] != 0 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/base/backoff"
 )
 
 // diskSubject is where a server of ours answers once everything that it had
@@ -91,9 +93,6 @@ func (d *Disk) ask(ctx context.Context) (runs time.Duration, known bool, err err
 			d.foreign.Store(&server) // it is an outside one, or of an older version, or lets nobody ask
 			continue
 		}
-		select {
-		case <-time.After(diskPause):
-		case <-ctx.Done():
-		}
+		backoff.Sleep(ctx, diskPause)
 	}
 }

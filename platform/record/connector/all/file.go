@@ -34,6 +34,7 @@ INSERT INTO cities SELECT city, amount FROM landed;`,
 	Source: &connector.SourceKind{
 		Spec: fileSource,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
+			v = withLocalPath(v, false)
 			traits := connector.SourceTraits{Bounded: v.Duration("watch") == 0}
 			name := formatOf(v)
 			if err := checkTable(fileSource, v); err != nil {
@@ -61,6 +62,8 @@ INSERT INTO cities SELECT city, amount FROM landed;`,
 
 // aboutFileSink says that only a folder's files appear whole.
 func aboutFileSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
+	name := formatOf(v) // from the extension, before the path becomes a directory
+	v = withLocalPath(v, true).WithText("format", name)
 	rows, partition, err := partitionOf(v, rows)
 	if err != nil {
 		return connector.SinkTraits{}, err
@@ -191,6 +194,14 @@ func formatOf(v connector.Values) string {
 	return "json"
 }
 
+// sourceHeader returns how a source treats the first line of CSV. By default it also accepts Flink's files, which have no header.
+func sourceHeader(v connector.Values) textfile.Header {
+	if !slices.Contains(v.Given(), "header") {
+		return textfile.HeaderUnlessData
+	}
+	return textfile.Header(v.Text("header"))
+}
+
 func openFileSource(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
 	cfg, err := fileSourceConfig(env, v, rows)
 	if err != nil {
@@ -200,6 +211,7 @@ func openFileSource(_ context.Context, env connector.Env, v connector.Values, ro
 }
 
 func fileSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema) (cfg file.SourceConfig, err error) {
+	v = withLocalPath(v, false)
 	name, options := formatOf(v), formatOptions(v)
 	all := rows
 	rows, metadata, err := behind(fileSource, v, rows, file.Metadata.Check)
@@ -213,7 +225,7 @@ func fileSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema
 	cfg = file.SourceConfig{
 		Files: env.Files, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
 		Path: path, Schema: all, Records: rows, Metadata: metadata, Stdin: env.Stdin, Log: env.Log,
-		Text:       textfile.Options{Format: name, Header: textfile.Header(v.Text("header")), Said: options, Encoding: options.Encoding},
+		Text:       textfile.Options{Format: name, Header: sourceHeader(v), Said: options, Encoding: options.Encoding},
 		NewDecoder: func(o format.Options) (format.Decoder, error) { return formats.NewDecoder(name, rows, o) },
 	}
 	if formats.IsTable(name) {
@@ -236,6 +248,7 @@ func fileSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema
 
 func openFileSink(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
 	name, options := formatOf(v), formatOptions(v)
+	v = withLocalPath(v, true)
 	all := rows
 	rows, partition, err := partitionOf(v, rows)
 	if err != nil {

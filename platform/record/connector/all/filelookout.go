@@ -41,7 +41,7 @@ func (l fileLookout) left(ctx context.Context, left *connector.Left) (*file.Left
 	if known, ok := left.Known.(*file.Left); ok {
 		return known, nil
 	}
-	v := left.Options
+	v := withLocalPath(left.Options, false)
 	place, path, err := bucketOf(l.env, v)
 	if err != nil {
 		return nil, err

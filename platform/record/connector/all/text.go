@@ -48,6 +48,9 @@ func textOf(kind string, spec connector.Spec, options json.RawMessage, header te
 	t := Text{Format: v.Text("format"), Header: header, Options: formatOptions(v)}
 	if kind == File {
 		t.Format, t.Header = formatOf(v), textfile.Header(v.Text("header"))
+		if spec.Kind == fileSource.Kind {
+			t.Header = sourceHeader(v)
+		}
 	}
 	if t.Format == "" || t.Format == columnsFormat || formats.HasSchema(t.Format) || formats.IsTable(t.Format) {
 		t.Options.Schema, t.Options.Message = "", ""

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -87,8 +88,7 @@ type lane struct {
 	inner connector.Reader
 	after string // with InOrder
 
-	failing time.Time // since when files are out of reach; zero: they are not
-	pause   time.Duration
+	retry *backoff.Backoff // nil while files are accessible
 
 	names map[uint64]struct{} // digests of the files that were read
 
@@ -98,7 +98,7 @@ type lane struct {
 }
 
 func (s *Source) openLane(ctx context.Context, id string, after connector.Position) (*lane, error) {
-	l := &lane{source: s, ctx: ctx, names: map[uint64]struct{}{}, pause: firstPause}
+	l := &lane{source: s, ctx: ctx, names: map[uint64]struct{}{}}
 	var ok bool
 	if l.number, l.of, ok = parseLane(id); !ok {
 		return nil, fmt.Errorf("file source %s: split %q is no lane", s.cfg.Path, id)
@@ -234,10 +234,10 @@ func gone(err error) bool { return errors.Is(err, fs.ErrNotExist) || errors.Is(e
 
 // back notes that files are in reach.
 func (l *lane) back(ctx context.Context) {
-	if !l.failing.IsZero() {
+	if l.retry != nil {
 		connector.Tell(ctx, "")
 	}
-	l.failing, l.pause = time.Time{}, firstPause
+	l.retry = nil
 }
 
 // away waits a while where files are out of reach, unless they were for too long.
@@ -245,28 +245,23 @@ func (l *lane) away(ctx context.Context, what string, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if l.failing.IsZero() {
-		l.failing = time.Now()
+	if l.retry == nil {
+		l.retry = new(backoff.Policy{Initial: firstPause, Max: longestPause, Timeout: patience}.Start())
 	}
-	if time.Since(l.failing)+l.pause > patience {
+	if l.retry.Expired() {
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	connector.Tell(ctx, what+": "+err.Error())
-	l.source.cfg.Log.Warn("files are out of reach, and are tried again", "to", what, "in", l.pause, "error", err)
-	pause := l.pause
-	l.pause = min(2*l.pause, longestPause)
+	pause := l.retry.Next()
+	l.source.cfg.Log.Warn("files are unavailable; retrying", "to", what, "in", pause, "error", err)
 	return sleep(ctx, pause)
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
+	if !backoff.Sleep(ctx, d) {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // done remembers the file at hand, and lets go of it.

@@ -1,12 +1,14 @@
 package file
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"path"
 	"path/filepath"
 	"slices"
@@ -66,12 +68,17 @@ func (p *partitioned) Write(b *batch.Batch) error {
 			p.columns = append(p.columns, b.Columns[i])
 		}
 	}
+	var refused []connector.RefusedRow
 	for i := range b.Len() {
 		row := b.Row(i)
 		p.name = p.appendName(p.name[:0], b, row)
 		f := p.folders[string(p.name)]
 		if f == nil {
-			var err error
+			err := p.checkLength(p.name)
+			if err != nil {
+				refused = append(refused, connector.RefusedRow{Row: row, Why: err})
+				continue
+			}
 			if f, err = p.open(context.Background(), string(p.name)); err != nil {
 				return err
 			}
@@ -96,7 +103,34 @@ func (p *partitioned) Write(b *batch.Batch) error {
 		f.rows = f.rows[:0]
 	}
 	p.touched = p.touched[:0]
+	if err == nil && len(refused) > 0 {
+		return &connector.Refused{Rows: refused}
+	}
 	return err
+}
+
+// Limits of file systems and of S3.
+const (
+	maxNameBytes = 255
+	maxPathBytes = 4095
+	maxKeyBytes  = 1024
+)
+
+// checkLength returns an error if files cannot be created in a partition's directory because its name is too long.
+func (p *partitioned) checkLength(dir []byte) error {
+	name, limit := p.sink.finalName(p.id, math.MaxInt64), maxKeyBytes
+	if p.sink.cfg.Bucket == nil {
+		name, limit = tempPrefix(name)+strings.Repeat("x", connector.TempSuffixLength), maxPathBytes
+		for element := range bytes.SplitSeq(dir, []byte{'/'}) {
+			if len(element) > maxNameBytes {
+				return fmt.Errorf("the name of partition directory %.40q... has %d bytes; the limit is %d", element, len(element), maxNameBytes)
+			}
+		}
+	}
+	if size := len(p.sink.cfg.Path) + len(dir) + len(name); size > limit {
+		return fmt.Errorf("file paths in partition %.40q... have %d bytes; the limit is %d", dir, size, limit)
+	}
+	return nil
 }
 
 // reserved are the signs that names of folders have as %XX, as Hive writes them.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/csv"
 	"github.com/weirstream/weir/platform/record/format/json"
 )
@@ -164,7 +166,7 @@ func (r *Reader) header(row, text []byte) error {
 		if n := r.laterHeader(len(row)); n > 0 {
 			return fmt.Errorf("line %d (%q) does not name the columns, but line %d does: delete what stands above it", r.number+1, clip(text), n)
 		}
-		if r.o.Header == HeaderIfNamed && !h.IsHeader(r.o.Schema) {
+		if r.o.Header == HeaderIfNamed && !h.IsHeader(r.o.Schema) || r.o.Header == HeaderUnlessData && r.isData(text) {
 			r.blankRows = r.o.Schema.Len() == 1 && r.o.Schema.Fields[0].Type.Nullable
 			return nil
 		}
@@ -175,6 +177,9 @@ func (r *Reader) header(row, text []byte) error {
 	}
 	r.o.Said.Header = string(text)
 	r.cut = &csv.Cutter{Delimiter: h.Delimiter, Blanks: h.Blanks, End: r.lineEnd}
+	if len(h.Names) > 1 && !r.o.Said.NullGiven {
+		r.padding = string([]byte{h.Delimiter, ' '})
+	}
 	if h.Found && h.Delimiter != ',' {
 		r.notes = append(r.notes, fmt.Sprintf("its fields are separated by %q", h.Delimiter))
 	}
@@ -184,6 +189,25 @@ func (r *Reader) header(row, text []byte) error {
 	}
 	r.move(len(row))
 	return nil
+}
+
+// isData reports whether a line names no column and decodes as a row with exactly one field per column.
+func (r *Reader) isData(line []byte) bool {
+	s, o := r.o.Schema, r.o.Said
+	delimiter, err := csv.CheckDelimiter(o.Delimiter)
+	if s == nil || err != nil {
+		return false
+	}
+	o.Delimiter, o.Lenient = string([]byte{delimiter}), false
+	h, err := csv.ReadHead(line, s, o)
+	if err != nil || len(h.Names) != s.Len() {
+		return false
+	}
+	if columns, err := h.Columns(s); err != nil || slices.Max(columns) >= 0 {
+		return false
+	}
+	d, err := csv.NewDecoder(s, o)
+	return err == nil && d.Decode(batch.NewBuilder(s), &format.Record{Value: line}) == nil
 }
 
 const maxShown = 60

@@ -31,6 +31,8 @@ const (
 	NoHeader   Header = "no"
 	// HeaderIfNamed: the first row is one if it has the names of the columns.
 	HeaderIfNamed Header = "if_named"
+	// HeaderUnlessData expects a header, unless the first row names no column and is a valid row with one field per column.
+	HeaderUnlessData Header = "unless_data"
 )
 
 // Options say what is known of a file.
@@ -79,6 +81,7 @@ type Reader struct {
 	cut       cutter
 	items     *items // the cutter of a list; nil: records are lines
 	blankRows bool   // an empty line is a row whose only field is null
+	padding   string // a line of only these bytes is an empty spreadsheet row, which is skipped
 	notes     []string
 
 	limit int    // of a record's bytes
@@ -152,7 +155,7 @@ func (r *Reader) blank(value []byte) bool {
 	if r.o.Format == "raw" {
 		return len(value) == 0 && !r.o.Empty
 	}
-	return !r.blankRows && len(bytes.TrimSpace(value)) == 0
+	return !r.blankRows && len(bytes.TrimSpace(bytes.TrimLeft(value, r.padding))) == 0
 }
 
 var errTooLong = fmt.Errorf("it has more than %d MiB, the limit of a record: split it, or is the file no text?", MaxRecordBytes>>20)
