@@ -27,7 +27,7 @@ func Adopt(stored, now *Schema, placed []int) (*Schema, error) {
 	for i := range now.Fields {
 		f := now.Fields[i]
 		byName := slices.Contains(placed, f.ID)
-		known, drift := stored.find(&f, now, byName)
+		known, drift := stored.find(&f, now, placed)
 		switch {
 		case drift != nil:
 			drift.Old, drift.New = stored.String(), now.String()
@@ -58,7 +58,8 @@ func Adopt(stored, now *Schema, placed []int) (*Schema, error) {
 }
 
 // find gives the stored field that f is; nil if it is a new one. Or it says why that cannot be told, or f not be read.
-func (s *Schema) find(f *Field, now *Schema, byName bool) (*Field, *DriftError) {
+func (s *Schema) find(f *Field, now *Schema, placed []int) (*Field, *DriftError) {
+	byName := slices.Contains(placed, f.ID)
 	known, there := s.Named(f.Name), s.Field(f.ID)
 	if known == nil {
 		known = s.Named(f.Name + goneMark)
@@ -72,23 +73,39 @@ func (s *Schema) find(f *Field, now *Schema, byName bool) (*Field, *DriftError) 
 			return nil, &DriftError{Reason: "changes its type: " + reason, Hint: "keep the type, or give the new value another name"}
 		}
 		return known, nil
+	case byName:
+		old := s.renameCandidate(f, now, placed)
+		if old == nil {
+			return nil, nil
+		}
+		was := schema.QuoteName(old.Name)
+		return nil, &DriftError{Reason: fmt.Sprintf("is added while %s is removed, so it could be a renamed field or a new one", was),
+			Hint: fmt.Sprintf("to rename it, keep the stored name %s (in Go with the tag `weir:\"%s\"`, in Rust with `#[weir(name = \"%[2]s\")]`); to replace it, first apply a version without %[1]s, or give the new field an unused ID (in Go, `weir:\"%[3]s,%[4]d\"`)",
+				was, old.Name, f.Name, unused)}
 	case there == nil:
 		return nil, nil
-	}
-	same := readable(&there.Type, &f.Type, tagged) == ""
-	free := there.gone() || now.Named(there.Name) != nil // there is no field that f could be by another name
-	was := schema.QuoteName(strings.TrimSuffix(there.Name, goneMark))
-	switch {
-	case byName && (free || !same):
-		return nil, nil
-	case byName:
-		return nil, &DriftError{Reason: fmt.Sprintf("stands where %s was, and may be the same under another name, or something new", was),
-			Hint: fmt.Sprintf("if it is the same, keep the stored name %s, in Go by the tag `weir:\"%s\"`, in Rust by `#[weir(name = \"%[2]s\")]`; if it is new, apply a version without %[1]s first, or give it an id that was never used, in Go `weir:\"%[3]s,%[4]d\"`",
-				was, there.Name, f.Name, unused)}
-	case free || !same:
+	case there.gone() || now.Named(there.Name) != nil || readable(&there.Type, &f.Type, tagged) != "":
+		was := schema.QuoteName(strings.TrimSuffix(there.Name, goneMark))
 		return nil, &DriftError{Reason: fmt.Sprintf("has the id %d, under which %s is stored", f.ID, was), Hint: fmt.Sprintf("give it one that was never used, such as %d", unused)}
 	}
 	return there, nil // renamed: the id is the author's word
+}
+
+// renameCandidate returns a stored field that now removes and whose values the new field f could read, or nil.
+// Positions are no evidence, because stored IDs stop matching them once a field has been inserted or moved.
+func (s *Schema) renameCandidate(f *Field, now *Schema, placed []int) *Field {
+	var found *Field
+	for i := range s.Fields {
+		old := &s.Fields[i]
+		claimed := now.Field(old.ID) != nil && !slices.Contains(placed, old.ID) // by an explicit ID
+		if old.gone() || claimed || now.Named(old.Name) != nil || readable(&old.Type, &f.Type, tagged) != "" {
+			continue
+		}
+		if found == nil || old.ID == f.ID {
+			found = old
+		}
+	}
+	return found
 }
 
 func (f *Field) gone() bool { return strings.HasSuffix(f.Name, goneMark) }

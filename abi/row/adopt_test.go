@@ -30,6 +30,10 @@ func TestAFieldKeepsItsPlaceInWhatIsStored(t *testing.T) {
 		"a given id, taken by a new field":    {"1:a:int64", "1:b:int64,2:a:int64", nil, ""},
 		"a given id that belonged to another": {"1:a:int64,2:b$:int64", "1:a:int64,2:c:int64", nil, ""},
 		"a new place and a given id meet":     {"1:a:int64", "1:a:int64,2:b:int64,5:c:int64", []int{1, 2}, "1:a:int64,5:c:int64,6:b:int64"},
+		"renamed after an insertion":          {"1:clicks:int64,2:page:utf8", "1:page:utf8,2:hits:int64", all, ""},
+		"renamed and moved at once":           {"1:clicks:int64", "1:page:utf8,2:hits:int64", all, ""},
+		"renamed after a removal":             {"1:a$:int64,2:b:int32", "1:c:int64", all, ""},
+		"added next to an explicit rename":    {"1:a:int64", "1:b:int64,2:c:int64", []int{2}, "1:b:int64,2:c:int64"},
 		"a member of a struct goes":           {"1:s:struct<x:int8,y:int8>", "1:s:struct<x:int8>", all, "1:s:struct<x:int8,y:int8>"},
 		"another stands in its place":         {"1:s:struct<x:int8,y:int8>", "1:s:struct<x:int8,z:int8>", all, ""},
 	} {
