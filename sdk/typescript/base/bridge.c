@@ -100,6 +100,52 @@ static JSValue refuse(const shape *s, JSValueConst v) {
     return JS_Call(js, explain, JS_UNDEFINED, 2, arguments);
 }
 
+/* ---- Promises ---- */
+
+/* Rejected promises without a handler, counted since the last call of a script's handler began. */
+static uint32_t unhandled;
+static JSValue rejected = JS_UNDEFINED, rejection = JS_UNDEFINED; /* one of them, and its reason */
+
+static void forget_rejection(void) {
+    JS_FreeValue(js, rejected);
+    JS_FreeValue(js, rejection);
+    rejected = rejection = JS_UNDEFINED;
+}
+
+static void track_rejection(JSContext *ctx, JSValueConst promise, JSValueConst reason, JS_BOOL handled, void *opaque) {
+    (void)opaque;
+    if (handled) {
+        if (unhandled) unhandled--;
+        if (JS_IsObject(rejected) && JS_VALUE_GET_PTR(rejected) == JS_VALUE_GET_PTR(promise)) forget_rejection();
+        return;
+    }
+    unhandled++;
+    if (JS_IsUndefined(rejected)) rejected = JS_DupValue(ctx, promise), rejection = JS_DupValue(ctx, reason);
+}
+
+/* Calls a script's handler and then the promise callbacks that it has queued, so that their effects belong to the same row.
+ * An unhandled rejection fails the call like an exception. */
+static JSValue call_handler(JSValueConst handler, int count, JSValueConst *arguments) {
+    unhandled = 0;
+    forget_rejection();
+    JSValue answer = JS_Call(js, handler, JS_UNDEFINED, count, arguments);
+    bool failed = JS_IsException(answer);
+    JSValue error = failed ? JS_GetException(js) : JS_UNDEFINED;
+    JSContext *other;
+    for (int ran; (ran = JS_ExecutePendingJob(JS_GetRuntime(js), &other));) {
+        if (ran > 0) continue;
+        if (failed) JS_FreeValue(js, JS_GetException(js));
+        else failed = true, error = JS_GetException(js);
+    }
+    bool promised = !failed && JS_IsObject(answer) && (int)JS_PromiseState(js, answer) >= 0;
+    if (!failed && !promised && !unhandled) return answer;
+    JS_FreeValue(js, answer);
+    if (failed) return JS_Throw(js, error);
+    if (promised) return JS_ThrowTypeError(js, "the function is async: it has to answer at once");
+    if (JS_IsUndefined(rejected)) return JS_ThrowTypeError(js, "unhandled promise rejection");
+    return JS_Throw(js, JS_DupValue(js, rejection));
+}
+
 /* ---- Running ---- */
 
 /* The object of the key in hand, which belongs to its slot. */
@@ -154,7 +200,6 @@ static bool answer_put(weir_ctx *c, function *f, JSValueConst answer, JSValueCon
         return pass >= 0 && (!pass || row_put(c, 0, out, row, NULL, 0) || (refuse(out, row), false));
     }
     if (missing(answer)) return true;
-    if ((int)JS_PromiseState(js, answer) >= 0) return JS_ThrowTypeError(js, "the function is async: it has to answer at once"), false;
     if (!f->emits) return JS_ThrowTypeError(js, "the function returned something, and declares no rows that go out: write out: {...}"), false;
     return row_put(c, 0, out, answer, NULL, 0) || (refuse(out, answer), false);
 }
@@ -168,7 +213,7 @@ static void run(weir_ctx *c, JSValueConst handler, bool fired) {
     arguments[count++] = f->context;
     bool done = !JS_IsException(arguments[0]) && !JS_IsException(arguments[1]);
     if (done) {
-        answer = JS_Call(js, handler, JS_UNDEFINED, count, arguments);
+        answer = call_handler(handler, count, arguments);
         done = !JS_IsException(answer) && !c->failed && answer_put(c, f, answer, arguments[0]);
     }
     for (uint32_t i = 0; i < f->state_count; i++) {
@@ -294,7 +339,7 @@ static bool run_columns(weir_ctx *c, function *f, uint32_t from, uint32_t to) {
         view_count += !JS_IsUndefined(views[view_count]);
     }
     if (done) {
-        JSValue arguments[] = {columns, JS_NewInt64(js, to - from), f->context}, answer = JS_Call(js, f->rows[0], JS_UNDEFINED, 3, arguments);
+        JSValue arguments[] = {columns, JS_NewInt64(js, to - from), f->context}, answer = call_handler(f->rows[0], 3, arguments);
         JSValue check[] = {answer, f->outputs->type, arguments[1]};
         if (!JS_IsException(answer)) flat = JS_Call(js, columns_of, JS_UNDEFINED, 3, check);
         done = !JS_IsException(flat) && columns_read(all, flat, f->outputs->count);
@@ -714,6 +759,7 @@ static bool start(void) {
     js = rt ? JS_NewContext(rt) : NULL;
     if (!js) return false;
     JS_SetMaxStackSize(rt, 128 << 10); /* before the host ends the call: its own stack grows faster */
+    JS_SetHostPromiseRejectionTracker(rt, track_rejection, NULL);
     JS_SetModuleLoaderFunc(rt, module_name, module_load, NULL);
     static const JSClassDef scans = {.class_name = "Scan", .finalizer = scan_free};
     JS_NewClassID(&scan_class);
@@ -841,7 +887,7 @@ static bool function_read(weir_function *d, function *f, JSValueConst o) {
 static const char *on_open(weir_open_info *o) {
     int32_t i = (int32_t)(o->function - weir_functions);
     JSValue arguments[] = {JS_NewInt32(js, i), JS_NewStringLen(js, o->config.p, o->config.n)};
-    JSValue ready = JS_Call(js, configure, JS_UNDEFINED, 2, arguments);
+    JSValue ready = call_handler(configure, 2, arguments);
     JS_FreeValue(js, arguments[1]);
     if (JS_IsException(ready)) return take_trouble(functions[i].declared).p;
     o->user = &functions[i];

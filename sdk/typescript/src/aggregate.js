@@ -6,6 +6,11 @@ import { BINARY, INT64, LIST, MAP, STRUCT, typeOf, zero } from "./schema.js"
 /** @typedef {import("./schema.js").Type} Type */
 /** @typedef {(state: any, row: any) => void} Step */
 
+/** Rejects an async step, whose changes would come after the state is stored. @param {unknown} result */
+function synchronous(result) {
+  if (result instanceof Promise) throw new TypeError("add, remove and merge must not be async")
+}
+
 /** A value as JSON can hold it. @param {Type} type @param {any} v @returns {any} */
 function plain(type, v) {
   const [first, second] = /** @type {[Type, Type]} */ (type.kids)
@@ -40,7 +45,7 @@ export class Aggregate extends Declared {
       item = only ? takes[only] : takes
     /** @param {Step | undefined} step @param {any} kept @param {any[]} values */
     const each = (step, kept, values) => {
-      for (const v of values) step?.(kept, only ? { [only]: v } : v)
+      for (const v of values) synchronous(step?.(kept, only ? { [only]: v } : v))
     }
     /** @param {Uint8Array | null} bytes */
     const open = (bytes) => (bytes ? whole(type, JSON.parse(new TextDecoder().decode(bytes))) : zero(type))
@@ -49,7 +54,7 @@ export class Aggregate extends Declared {
       const kept = open(group.state)
       each(add, kept, group.add)
       each(remove, kept, group.remove)
-      for (const part of group.merge) merge?.(kept, open(part))
+      for (const part of group.merge) synchronous(merge?.(kept, open(part)))
       return { state: new TextEncoder().encode(JSON.stringify(plain(type, kept))), value: result(kept) }
     }
     const rows = { state: "binary?", add: [item], remove: [item], merge: ["binary"] }

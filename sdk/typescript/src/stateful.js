@@ -126,7 +126,7 @@ export class Stateful extends Declared {
       const { handler, payload, body, ...answer } = JSON.parse(decode(message.value))
       const handle = this.answers.get(handler)
       if (!handle) throw new TypeError(`an answer to requests "${handler}", which this version of the function does not make`)
-      return handle({ ...answer, body: fromBase64(body), payload: fromBase64(payload) }, state, out)
+      return handle({ status: 0, headers: {}, error: "", ...answer, body: fromBase64(body), payload: fromBase64(payload) }, state, out)
     }
     if (this.rest) return this.rest({ typename: message.typename, value: message.value }, state, out)
     throw new TypeError(

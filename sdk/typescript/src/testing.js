@@ -46,6 +46,7 @@ class Runner {
   broadcast = false // whether the row in hand is one that every task knows
   seed = Number(process.env.WEIR_SEED || Math.floor(Math.random() * 2 ** 31))
   calls = 0
+  calling = false
   // of the call in hand
   at = /** @type {number | null} */ (null)
   key = /** @type {any} */ (undefined)
@@ -65,6 +66,7 @@ class Runner {
     const text = textOf(key),
       before = { state: this.state.get(text), timers: this.timers, emitted: this.emitted, logs: this.logs, metrics: this.metrics }
     const previous = setHost(this)
+    this.calling = true
     this.broadcast = this.f.inputs.some((p) => p.broadcast && p.handle === handle)
     this.at = at
     this.key = key
@@ -98,6 +100,7 @@ class Runner {
       this.emitted = before.emitted
       throw e
     } finally {
+      this.calling = false
       setHost(previous)
     }
   }
@@ -109,8 +112,8 @@ class Runner {
     const main = f.states.findIndex((s) => s.name === "state")
     const given = f.keyed ? [event, main < 0 || this.broadcast ? undefined : this.value(main), this.out] : [event, this.out]
     let answer = handle(...given)
-    if (f.gives === WHETHER) answer = answer ? event : undefined
     if (answer instanceof Promise) throw new TypeError("the function is async: it has to answer at once")
+    if (f.gives === WHETHER) answer = answer ? event : undefined
     if (answer !== undefined && answer !== null) this.out.emit(answer)
     this.values.forEach((value, i) => {
       const type = /** @type {Type} */ (f.states[i]?.type)
@@ -148,6 +151,7 @@ class Runner {
   /** @param {number} output @returns {(row: any, options?: any) => void} */
   emit(output) {
     return (row, { at = this.at, kind = "insert" } = {}) => {
+      if (!this.calling) throw new TypeError("the test harness cannot emit rows from promise callbacks; test this function with weir test")
       const port = this.f?.outputs[output]
       if (!port) throw new TypeError("the function declares no rows that go out: write out: {…}")
       check(port.type, row)
@@ -430,7 +434,8 @@ class Application {
     const request = this.requests.shift()
     if (!request) throw new Error("no request waits for an answer")
     const base64 = /** @param {any} b */ (b) => Buffer.from(b ?? "").toString("base64")
-    const value = { handler: request.name, payload: base64(request.payload), status, headers: {}, body: base64(body), error: "" }
+    // Like a server, leave out empty fields.
+    const value = { handler: request.name, payload: base64(request.payload), status, body: base64(body) }
     this.handle([{ to: request.to, typename: "io.weir/answer", value: new TextEncoder().encode(JSON.stringify(value)) }])
   }
 

@@ -258,6 +258,7 @@ test("functions with addresses send messages, now and later, and call servers", 
       out.reply(rain, { rain: false })
     })
     .on("lookup", (answer, _, out) => {
+      assert.deepEqual([answer.error, answer.headers], ["", {}])
       out.out_.send(new TextDecoder().decode(answer.payload), { rain: answer.status === 200 })
     })
     .on(later, (which, _, out) => out.out_.send(which, { rain: false }))
