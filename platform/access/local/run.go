@@ -12,14 +12,10 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/all"
-	"github.com/weirstream/weir/platform/engine/operator/groupagg"
-	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
-	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
@@ -96,23 +92,10 @@ func Run(ctx context.Context, o Options) (err error) {
 				return &eitherSource{lines: &lineSource{read: &in, open: func(name string) (io.ReadCloser, error) { return inputs[name]() }}, given: inputs}, nil
 			case sink.Kind:
 				return &lineSink{mu: &writing, written: &out, begun: begun, write: func(id string, line []byte) error { return o.Write(sinkName(id), line) }}, nil
-			case lookupjoin.Kind:
-				return lookupjoin.New(lookups(quiet(o.Log))), nil
-			case udf.Kind:
-				return udf.New(udf.Deps{Modules: p.modules}), nil
-			case udf.CalcKind:
-				return udf.NewCalc(udf.Deps{Modules: p.modules}), nil
-			case groupagg.Kind:
-				return groupagg.With(udf.NewFolders(udf.Deps{Modules: p.modules})), nil
-			case sessionagg.Kind:
-				return sessionagg.With(udf.NewFolders(udf.Deps{Modules: p.modules})), nil
 			case remote.Kind:
 				return remote.New(udf.Deps{Modules: p.modules}), nil
 			}
-			if op, ok := all.New(kind); ok {
-				return op, nil
-			}
-			return nil, fmt.Errorf("no operator kind %q in a bounded run", kind)
+			return p.newOperator(kind, quiet(o.Log))
 		},
 	})
 	defer func() {

@@ -10,14 +10,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/all"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
-	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
-	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -126,23 +123,12 @@ func (t *test) services() runtime.Services {
 			switch kind {
 			case sink.Kind:
 				return &rowSink{test: t}, nil
-			case udf.Kind:
-				return udf.New(udf.Deps{Modules: t.modules}), nil
-			case udf.CalcKind:
-				return udf.NewCalc(udf.Deps{Modules: t.modules}), nil
-			case groupagg.Kind:
-				return groupagg.With(udf.NewFolders(udf.Deps{Modules: t.modules})), nil
-			case sessionagg.Kind:
-				return sessionagg.With(udf.NewFolders(udf.Deps{Modules: t.modules})), nil
 			case remote.Kind:
 				return &remoteInTest{modules: udf.Deps{Modules: t.modules}}, nil
 			case fetch.Kind:
 				return &outside{}, nil
 			}
-			if op, ok := all.New(kind); ok {
-				return op, nil
-			}
-			return nil, fmt.Errorf("no operator kind %q in a test", kind)
+			return t.newOperator(kind, quiet(t.options.Log))
 		},
 	}
 }
