@@ -109,27 +109,34 @@ func compareGolden(want, got []goldenRow) string {
 	for _, g := range got {
 		left[g.output+"\x00"+g.canon]++
 	}
-	var diff []string
+	var missing, unexpected []goldenRow
 	for _, w := range want {
 		k := w.output + "\x00" + w.canon
 		if left[k] > 0 {
 			left[k]--
 			continue
 		}
-		diff = append(diff, "- "+w.label())
+		missing = append(missing, w)
 	}
-	missing := len(diff)
 	for _, g := range got {
 		k := g.output + "\x00" + g.canon
 		if left[k] > 0 {
 			left[k]--
-			diff = append(diff, "+ "+g.told())
+			unexpected = append(unexpected, g)
 		}
+	}
+	missing, unexpected = pairRewordedReasons(missing, unexpected)
+	var diff []string
+	for _, w := range missing {
+		diff = append(diff, "- "+w.label())
+	}
+	for _, g := range unexpected {
+		diff = append(diff, "+ "+g.told())
 	}
 	if len(diff) == 0 {
 		return ""
 	}
-	head := fmt.Sprintf("%d expected lines are missing (-), %d lines are unexpected (+):", missing, len(diff)-missing)
+	head := fmt.Sprintf("%d expected lines are missing (-), %d lines are unexpected (+):", len(missing), len(unexpected))
 	if len(diff) > maxShown {
 		more := len(diff) - maxShown
 		diff = append(diff[:maxShown:maxShown], fmt.Sprintf("… and %d more", more))

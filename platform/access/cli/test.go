@@ -50,6 +50,10 @@ In expected.jsonl, the "@output" field names the output or sink of a line; the d
 is the first output. Dead letters use the output "dead_letters". Lines are compared as
 JSON in any order, because order is guaranteed only within a key.
 
+A dead letter also matches if its expected reason is a message of an earlier release
+of Weir that has since been reworded. Errors from your own functions must match
+exactly. Lookup joins query their external systems, as they do on a server.
+
 If a module's source has changed, the module is rebuilt first with the project's build
 tool (such as build.sh, go build or make), or with the command last passed to weir dev
 --build. Changes are detected by content, not by modification time.`,
