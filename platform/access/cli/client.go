@@ -8,7 +8,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
@@ -28,7 +27,8 @@ const maxNoticeBytes = 4 << 10
 
 // clients are the API's services at one server.
 type clients struct {
-	url        string
+	url        string // of the first server
+	servers    *failover
 	http       *http.Client
 	tls        *tlsfiles.Keeper // nil over plain HTTP
 	topics     weirv1connect.TopicServiceClient
@@ -50,15 +50,14 @@ type clients struct {
 
 // connect makes the clients; nothing is dialled yet.
 func (a *app) connect() (*clients, error) {
-	base := a.server
-	if !strings.Contains(base, "://") {
-		base = "http://" + base
+	urls, err := parseServers(a.server)
+	if err != nil {
+		return nil, err
 	}
-	u, err := url.Parse(base)
-	if err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-		return nil, usageError(fmt.Errorf("invalid server URL %q", a.server), "use a URL such as %s", DefaultServer)
+	base, token := urls[0].String(), a.bearerToken()
+	for _, u := range urls {
+		token = orDefault(token, a.sessionToken(u.String()))
 	}
-	base = strings.TrimSuffix(u.String(), "/")
 	transport := &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
 		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
@@ -66,16 +65,18 @@ func (a *app) connect() (*clients, error) {
 		ForceAttemptHTTP2:   true,
 	}
 	var keeper *tlsfiles.Keeper
-	if u.Scheme == "https" {
+	if urls[0].Scheme == "https" {
 		if keeper, err = tlsfiles.Open(a.tls, nil); err != nil {
 			return nil, usageError(err, "check --tls-ca, --tls-cert and --tls-key, or WEIR_TLS_CA, WEIR_TLS_CERT and WEIR_TLS_KEY")
 		}
 		transport.TLSClientConfig = keeper.ClientConfig()
 	}
-	httpc := &http.Client{Transport: &bearer{token: orDefault(a.bearerToken(), a.sessionToken(base)), next: transport}}
+	servers := &failover{servers: urls, next: transport}
+	httpc := &http.Client{Transport: &bearer{token: token, next: servers}}
 	opts := []connect.ClientOption{connect.WithHTTPGet(), connect.WithInterceptors(rpcretry.Calls())}
 	return &clients{
 		url:        base,
+		servers:    servers,
 		http:       httpc,
 		tls:        keeper,
 		topics:     weirv1connect.NewTopicServiceClient(httpc, base, opts...),
@@ -155,7 +156,7 @@ func (c *clients) reachable(ctx context.Context, err error) error {
 	if errors.As(err, &f) {
 		return err // it says more already
 	}
-	return fail(ExitUnreachable, fmt.Errorf("cannot connect to a server at %s", c.url),
+	return fail(ExitUnreachable, fmt.Errorf("cannot connect to a server at %s", c.servers),
 		"start a server with weir server --data-dir DIR, or set its URL with --server or WEIR_SERVER")
 }
 
@@ -165,8 +166,8 @@ func (c *clients) insecure(ctx context.Context, err error) *tlsfiles.Problem {
 	if errors.As(err, &known) {
 		return known
 	}
-	u, bad := url.Parse(c.url)
-	if c.tls == nil || bad != nil || connect.IsWireError(err) || isFailure(err) {
+	u := c.servers.server()
+	if c.tls == nil || connect.IsWireError(err) || isFailure(err) {
 		return nil // the server has answered, or the command knows better
 	}
 	address := u.Host

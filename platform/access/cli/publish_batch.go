@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/format/csv"
 )
 
@@ -173,11 +174,10 @@ func (b *recordBatcher) cut() (*publication, error) {
 	return &out, nil
 }
 
-// Retries of a request that did not reach the server.
-const (
-	publishTries = 6
-	firstBackoff = 100 * time.Millisecond
-)
+// publishTries limits the attempts of a request that does not reach the server.
+const publishTries = 6
+
+var publishBackoff = backoff.Policy{Initial: 100 * time.Millisecond, Max: 2 * time.Second}
 
 // send publishes one request.
 func (c *clients) send(ctx context.Context, namespace, topic string, p *publication) error {
@@ -187,17 +187,14 @@ func (c *clients) send(ctx context.Context, namespace, topic string, p *publicat
 // retry calls again only while no connection could be made: then nothing was
 // sent, and nothing can be stored twice.
 func retry(ctx context.Context, call func() error) error {
-	backoff := firstBackoff
+	delays := publishBackoff.Start()
 	for try := 1; ; try++ {
 		err := call()
 		if err == nil || !notReached(err) || try == publishTries {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !delays.Wait(ctx) {
 			return ctx.Err()
-		case <-time.After(backoff):
-			backoff *= 2
 		}
 	}
 }

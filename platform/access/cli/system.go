@@ -106,7 +106,7 @@ func (a *app) versionCommand() *cobra.Command {
 				return pairs(a.env.Stdout, a.out(), "client", said)
 			}
 			return pairs(a.env.Stdout, a.out(), "client", said,
-				"server", fmt.Sprintf("%s (%s, abi %d.%d) at %s", server.GetVersion(), server.GetGoVersion(), server.GetAbiMajor(), server.GetAbiMinor(), c.url),
+				"server", fmt.Sprintf("%s (%s, abi %d.%d) at %s", server.GetVersion(), server.GetGoVersion(), server.GetAbiMajor(), server.GetAbiMinor(), c.servers.server()),
 				"cluster", server.GetClusterId())
 		}),
 	}
