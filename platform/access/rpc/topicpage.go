@@ -54,6 +54,10 @@ func (h *topicPages) store(w http.ResponseWriter, r *http.Request, namespace, to
 			return false, fmt.Errorf("the request has no header %s, by which it would be known again: %w", name, catalog.ErrInvalid)
 		}
 	}
+	key, err := recordKey(r)
+	if err != nil {
+		return false, err
+	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxRequestBytes))
 	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
 		return false, fmt.Errorf("the body has more than %d bytes, the limit of a request: %w", MaxRequestBytes, catalog.ErrTooLarge)
@@ -61,13 +65,30 @@ func (h *topicPages) store(w http.ResponseWriter, r *http.Request, namespace, to
 	if err != nil {
 		return false, fmt.Errorf("read the body: %w", err)
 	}
-	rec := jetstream.Record{Value: append([]byte{}, body...), Headers: map[string][]byte{}}
+	rec := jetstream.Record{Key: key, Value: append([]byte{}, body...), Headers: map[string][]byte{}}
 	for name, values := range r.Header {
 		if !slices.Contains(notKept, name) && !strings.HasPrefix(name, "Weir-") {
 			rec.Headers[name] = []byte(strings.Join(values, ", "))
 		}
 	}
 	return h.topics.PublishOnce(r.Context(), namespace, topic, rec, id)
+}
+
+// headerRecordKey is the header that sets the key of a record, like the key query parameter.
+const headerRecordKey = "Weir-Key"
+
+// recordKey returns the key that a request gives its record, or nil if it gives none.
+func recordKey(r *http.Request) ([]byte, error) {
+	keys := slices.Compact(slices.Concat(r.URL.Query()["key"], r.Header.Values(headerRecordKey)))
+	switch {
+	case len(keys) == 0:
+		return nil, nil
+	case len(keys) > 1:
+		return nil, fmt.Errorf("the request specifies different record keys, %.80q and %.80q: %w", keys[0], keys[1], catalog.ErrInvalid)
+	case keys[0] == "":
+		return nil, fmt.Errorf("the record key is empty; omit it to publish without a key: %w", catalog.ErrInvalid)
+	}
+	return []byte(keys[0]), nil
 }
 
 // notKept are headers that say who may send, or are about the connection.
