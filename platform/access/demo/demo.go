@@ -1,6 +1,5 @@
-// Package demo shows Weir at work: it starts a server in this process, compiles and
-// deploys an example, feeds it and prints the alerts as they come. It uses the server
-// as anybody would, through its API, and must not know more.
+// Package demo runs example pipelines on a temporary server in this process and prints their
+// results. It uses the server only through its public API.
 package demo
 
 import (
@@ -9,33 +8,71 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os/exec"
 	"slices"
 	"strings"
 )
 
-// Options say what is shown, and where.
+// Options select a demo and its output.
 type Options struct {
-	Name string // one of Names
-	Out  io.Writer
-	Log  io.Writer // of the server, errors only
+	Name   string // one of Names; empty: fraud if Go is installed, otherwise sql
+	Listen string // address of the server; empty: the default address if it is free
+	Out    io.Writer
+	Log    io.Writer // receives the server's errors
 }
 
-// demos feed their pipeline and tell what came of it.
-var demos = map[string]func(context.Context, *stage) error{"fraud": fraud, "flights": flights}
+// demo is an example that runs after the SQL pipeline that all demos share.
+type demo struct {
+	example string // directory of the Go source that it compiles; empty: none
+	run     func(context.Context, *stage) error
+}
 
-// Names are the examples that can be shown.
+var demos = map[string]demo{
+	"sql":     {run: func(ctx context.Context, s *stage) error { return s.stay(ctx, nil, nil, "\n") }},
+	"fraud":   {example: fraudFolder, run: fraud},
+	"flights": {example: flightsFolder, run: flights},
+}
+
+// Names returns the names of the demos.
 func Names() []string { return slices.Sorted(maps.Keys(demos)) }
 
-// Run shows an example, and then keeps its server until the context ends.
+// Run runs a demo and then keeps its server running until ctx is done.
 func Run(ctx context.Context, o Options) (err error) {
-	show := demos[o.Name]
-	if show == nil {
-		return fmt.Errorf("there is no demo %q, only %s", o.Name, strings.Join(Names(), " and "))
+	d, err := choose(o)
+	if err != nil {
+		return err
 	}
 	s, err := open(ctx, o)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
-	return show(ctx, s)
+	if err := s.orders(ctx); err != nil {
+		return err
+	}
+	return d.run(ctx, s)
+}
+
+// choose returns the demo to run, after checking that this machine can run it.
+func choose(o Options) (demo, error) {
+	_, noGo := exec.LookPath("go")
+	name := o.Name
+	switch {
+	case name == "" && noGo != nil:
+		fmt.Fprintln(o.Out, "Go is not installed, so this demo shows SQL only. With Go, it also runs WebAssembly functions.")
+		name = "sql"
+	case name == "":
+		name = "fraud"
+	}
+	d, ok := demos[name]
+	switch {
+	case !ok:
+		return d, fmt.Errorf("unknown demo %q; available demos: %s", name, strings.Join(Names(), ", "))
+	case d.example == "":
+	case noGo != nil:
+		return d, fmt.Errorf("demo %s requires Go to compile its functions; install Go, or run weir demo sql: %w", name, noGo)
+	case d.example != fraudFolder && !inClone(d.example):
+		return d, fmt.Errorf("demo %s reads %s; run it in a clone of the Weir repository", name, d.example)
+	}
+	return d, nil
 }

@@ -5,15 +5,20 @@ import (
 	"bytes"
 	"context"
 	"flag"
+	"io"
 	"io/fs"
+	"net/http"
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/platform/access/cli/sdkbundle/pack"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/backoff"
 )
 
 var packAnew = flag.Bool("pack", false, "write fraud.zip anew")
@@ -73,8 +78,8 @@ type screen struct {
 }
 
 func (s *screen) Write(p []byte) (int, error) {
-	if bytes.Contains(p, []byte("The server stays")) {
-		s.end()
+	if bytes.Contains(p, []byte("Weir is ready")) {
+		defer s.end()
 	}
 	return s.Buffer.Write(p)
 }
@@ -94,7 +99,7 @@ func TestTheDemoShowsTheAlertsThatWereCalculated(t *testing.T) {
 	if err := Run(ctx, Options{Name: "fraud", Out: out, Log: &log}); err != nil {
 		t.Errorf("%v\n%s", err, &log)
 	}
-	for _, want := range []string{"ALERT ", "2000 payments in", "none is missing, none came twice", "function state com.example/fraud-count/acct-"} {
+	for _, want := range []string{"ALERT ", "2000 payments in", "no losses, no duplicates", "CREATE MATERIALIZED VIEW", "function state com.example/fraud-count/acct-"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is missing in\n%s", want, out)
 		}
@@ -103,9 +108,40 @@ func TestTheDemoShowsTheAlertsThatWereCalculated(t *testing.T) {
 
 func TestADemoThatIsNotThereIsRefused(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for name, want := range map[string]string{"fruad": `"fruad", only flights and fraud`, "flights": "in a clone of it"} {
+	for name, want := range map[string]string{"fruad": `"fruad"; available demos: flights, fraud, sql`, "flights": "in a clone of the Weir repository"} {
 		if err := Run(t.Context(), Options{Name: name, Out: &bytes.Buffer{}, Log: &bytes.Buffer{}}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestWithoutGoTheDemoRunsSQLAndKeepsPublishing(t *testing.T) {
+	t.Setenv("PATH", t.TempDir())
+	var rejected bytes.Buffer
+	if err := Run(t.Context(), Options{Name: "fraud", Out: &rejected, Log: io.Discard}); err == nil || rejected.Len() > 0 {
+		t.Errorf("a demo that requires Go printed %q and returned %v", &rejected, err)
+	}
+
+	ctx, end := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer end()
+	ready, done := make(chan struct{}), make(chan error, 1)
+	out := &screen{end: func() { close(ready) }}
+	go func() { done <- Run(ctx, Options{Listen: "127.0.0.1:0", Out: out, Log: io.Discard}) }()
+	select {
+	case <-ready:
+	case err := <-done:
+		t.Fatalf("the demo ended early: %v\n%s", err, out)
+	}
+	text := out.String()
+	s := &stage{queries: weirv1connect.NewQueryServiceClient(http.DefaultClient, regexp.MustCompile(`http://[0-9.]+:\d+`).FindString(text))}
+	for orders := 0; orders <= initialOrders; {
+		var err error
+		if _, orders, err = s.queryRevenue(ctx); !backoff.Sleep(ctx, viewPolling) {
+			t.Fatalf("the view stays at %d orders: %v", orders, err)
+		}
+	}
+	end()
+	if err := <-done; err != nil || !strings.Contains(text, "shows SQL only") || !strings.Contains(text, "Tokyo") {
+		t.Errorf("%v\n%s", err, text)
 	}
 }

@@ -18,6 +18,7 @@ func flights(ctx context.Context, s *stage) error {
 	if err != nil {
 		return err
 	}
+	fmt.Fprint(s.out, "Next, a function written in Go finds the airports where delays accumulate.\n\n")
 	if err := s.deploy(ctx, source, "flights", []string{"flights", "alerts"}); err != nil {
 		return err
 	}
@@ -52,9 +53,10 @@ func flights(ctx context.Context, s *stage) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "\n%d flights in, %d alerts out at %d airports in %.1f s; most at %s (%d). Each exactly once, also if the server had been killed.\n",
+	fmt.Fprintf(s.out, "\n%d flights in, %d alerts out at %d airports in %.1f s; %s has the most (%d).\n",
 		fed, count, len(perOrigin), last.Sub(started).Seconds(), worst, perOrigin[worst])
 	return s.stay(ctx, alerts, func(text string) { fmt.Fprintln(s.out, "alert", text) }, `
+  inspect the pipeline and its output
     WEIR pipeline status flights
     WEIR topic read alerts --from start --until-end
 `)

@@ -36,6 +36,7 @@ func fraud(ctx context.Context, s *stage) error {
 	if err != nil {
 		return err
 	}
+	fmt.Fprint(s.out, "Next, stateful functions written in Go check card payments for fraud. Compiling…\n\n")
 	if err := s.build(ctx, source, nil, "-o", s.dir+"/", "./scores", "./traffic"); err != nil {
 		return err
 	}
@@ -47,7 +48,7 @@ func fraud(ctx context.Context, s *stage) error {
 		return err
 	}
 	if out, err := exec.CommandContext(ctx, filepath.Join(s.dir, "traffic"), s.dir).CombinedOutput(); err != nil {
-		return fmt.Errorf("make transactions: %w: %s", err, out)
+		return fmt.Errorf("generate transactions: %w: %s", err, out)
 	}
 	frauds := map[string]int{}
 	if err := s.publishFile(ctx, "confirmations", func(account string) { frauds[account]++ }); err != nil {
@@ -56,7 +57,7 @@ func fraud(ctx context.Context, s *stage) error {
 	if err := s.counted(ctx, frauds); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "confirmed frauds at %d accounts are counted; now come the payments\n\n", len(frauds))
+	fmt.Fprintf(s.out, "loaded the confirmed frauds of %d accounts; publishing the payments\n\n", len(frauds))
 	expected, err := s.expected()
 	if err != nil {
 		return err
@@ -80,21 +81,21 @@ func fraud(ctx context.Context, s *stage) error {
 	}
 	fmt.Fprintf(s.out, "\n%d payments in, %d alerts out in %.1f s.", fed, count, last.Sub(started).Seconds())
 	if len(expected) > 0 || count != known {
-		return fmt.Errorf("a calculation without Weir says %d alerts, of which %d did not come", known, len(expected))
+		return fmt.Errorf("expected %d alerts, but %d of them are missing", known, len(expected))
 	}
-	fmt.Fprintln(s.out, " A calculation without Weir says the same: none is missing, none came twice.")
+	fmt.Fprintln(s.out, " They match an independent calculation: no losses, no duplicates.")
 	return s.stay(ctx, alerts, func(text string) { fmt.Fprintln(s.out, parsePayment(text)) }, strings.NewReplacer("ACCOUNT", worst.Account, "MERCHANT", worst.Merchant, "SERVICE", service).Replace(`
-  what functions hold
+  inspect the state of a function
     WEIR function state com.example/fraud-count/ACCOUNT
     WEIR function state com.example/merchant-scorer/MERCHANT
-  ask one, or tell it of another fraud
+  call a function, or report another fraud
     WEIR function call com.example/fraud-count/ACCOUNT --typename com.example/CountFrauds --json '{}'
     WEIR function send com.example/fraud-count/ACCOUNT --typename com.example/ConfirmFraud --json '{}'
-  pay yourself; then at a merchant whose score nobody can tell
+  make a payment, then another while the score service is failing
     WEIR function send com.example/transaction-manager/mine --typename com.example/Transaction --json '{"id":"mine","account":"ACCOUNT","merchant":"MERCHANT","amount":990}'
     curl -X PUT 'SERVICE/fail/shop-99?times=3'
     WEIR function send com.example/transaction-manager/new --typename com.example/Transaction --json '{"id":"new","account":"ACCOUNT","merchant":"shop-99","amount":990}'
-  how it does
+  check the pipeline
     WEIR pipeline status fraud
 `))
 }
@@ -105,9 +106,9 @@ func parsePayment(text string) (p payment) {
 }
 
 func (p payment) String() string {
-	merchant := fmt.Sprintf("merchant's risk %d", p.MerchantScore)
+	merchant := fmt.Sprintf("merchant risk %d", p.MerchantScore)
 	if p.MerchantError != "" {
-		merchant = "merchant's risk unknown: " + p.MerchantError
+		merchant = "merchant risk unknown: " + p.MerchantError
 	}
 	return fmt.Sprintf("ALERT %d%%  %s: %-8s pays %4d at %-8s %d confirmed frauds, %s", p.Score, p.ID, p.Account, p.Amount, p.Merchant+",", p.Frauds, merchant)
 }
@@ -130,7 +131,7 @@ func (s *stage) startScores(ctx context.Context) (string, error) {
 	}
 	words := strings.Fields(line)
 	url := words[len(words)-1]
-	fmt.Fprintf(s.out, "a service that scores merchants, not part of Weir, is at %s\n", url)
+	fmt.Fprintf(s.out, "started an external merchant scoring service at %s\n", url)
 	return url, nil
 }
 

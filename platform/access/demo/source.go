@@ -23,11 +23,8 @@ var fraudZip []byte
 // source gives the folder of an example: that of a clone of the repository if the demo
 // runs in one, else the fraud example as this program brings it.
 func (s *stage) source(example string) (string, error) {
-	if _, err := os.Stat(filepath.Join(example, "go.mod")); err == nil {
+	if inClone(example) {
 		return filepath.Abs(example)
-	}
-	if example != fraudFolder {
-		return "", fmt.Errorf("there is no %s here: its records are in Weir's repository, so run this demo in a clone of it", example)
 	}
 	files, err := zip.NewReader(bytes.NewReader(fraudZip), int64(len(fraudZip)))
 	if err != nil {
@@ -42,14 +39,17 @@ func (s *stage) source(example string) (string, error) {
 	return dir, errors.Join(os.CopyFS(dir, files), os.CopyFS(filepath.Join(s.dir, "sdk", "go"), sdk))
 }
 
+// inClone reports whether the working directory contains the source of an example.
+func inClone(example string) bool {
+	_, err := os.Stat(filepath.Join(example, "go.mod"))
+	return err == nil
+}
+
 // forWasm makes the go command build a module as Weir takes it.
 var forWasm = []string{"GOOS=wasip1", "GOARCH=wasm"}
 
 // build compiles packages of an example into the demo's folder.
 func (s *stage) build(ctx context.Context, source string, env []string, args ...string) error {
-	if _, err := exec.LookPath("go"); err != nil {
-		return fmt.Errorf("the demo compiles its functions from source, and finds no Go: %w", err)
-	}
 	cmd := exec.CommandContext(ctx, "go", append([]string{"build", "-ldflags=-s -w"}, args...)...)
 	cmd.Dir = source
 	cmd.Env = append(os.Environ(), append(env, "GOWORK=off")...)

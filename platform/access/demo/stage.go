@@ -2,6 +2,7 @@ package demo
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -41,6 +43,10 @@ type stage struct {
 	modules   weirv1connect.ModuleServiceClient
 	pipelines weirv1connect.PipelineServiceClient
 	functions weirv1connect.FunctionServiceClient
+	queries   weirv1connect.QueryServiceClient
+
+	stopOrders context.CancelFunc
+	background sync.WaitGroup
 }
 
 // open starts a server whose data go with it.
@@ -50,13 +56,14 @@ func open(ctx context.Context, o Options) (*stage, error) {
 		return nil, err
 	}
 	log := slog.New(slog.NewTextHandler(o.Log, &slog.HandlerOptions{Level: slog.LevelError}))
-	s, err := server.Start(ctx, server.Options{DataDir: filepath.Join(dir, "data"), Listen: freeAddress(preferred), Version: "demo", Log: log})
+	s, err := server.Start(ctx, server.Options{DataDir: filepath.Join(dir, "data"), Listen: cmp.Or(o.Listen, freeAddress(preferred)), Version: "demo", Log: log})
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	fmt.Fprintf(o.Out, "Weir is ready at %s\n", s.URL())
+	fmt.Fprintf(o.Out, "Started a temporary Weir server at %s\n", s.URL())
 	return &stage{
-		out: o.Out, log: o.Log, dir: dir, server: s,
+		out: o.Out, log: o.Log, dir: dir, server: s, stopOrders: func() {},
+		queries:   weirv1connect.NewQueryServiceClient(http.DefaultClient, s.URL()),
 		topics:    weirv1connect.NewTopicServiceClient(http.DefaultClient, s.URL()),
 		modules:   weirv1connect.NewModuleServiceClient(http.DefaultClient, s.URL()),
 		pipelines: weirv1connect.NewPipelineServiceClient(http.DefaultClient, s.URL()),
@@ -65,6 +72,8 @@ func open(ctx context.Context, o Options) (*stage, error) {
 }
 
 func (s *stage) close() error {
+	s.stopOrders()
+	s.background.Wait()
 	for _, p := range s.programs {
 		if p.Process.Kill() == nil {
 			_ = p.Wait() // says that it was killed
@@ -115,7 +124,7 @@ func (s *stage) deploy(ctx context.Context, source, name string, topics []string
 		}
 	}
 	fmt.Fprintf(s.out, "topics   %s: %d partitions each\n", strings.Join(topics, ", "), partitions)
-	fmt.Fprintf(s.out, "module   %s: built from its Go source, which takes a while the first time\n", name)
+	fmt.Fprintf(s.out, "module   %s: compiling from Go source; the first build takes a while\n", name)
 	module := filepath.Join(s.dir, name+".wasm")
 	if err := s.build(ctx, source, forWasm, "-buildmode=c-shared", "-o", module, "."); err != nil {
 		return err
@@ -124,7 +133,7 @@ func (s *stage) deploy(ctx context.Context, source, name string, topics []string
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "         %d KiB of WebAssembly, which the server checks and compiles\n", len(wasm)>>10)
+	fmt.Fprintf(s.out, "         %d KiB of WebAssembly; uploading\n", len(wasm)>>10)
 	if _, err := s.modules.PushModule(ctx, connect.NewRequest(&weirv1.PushModuleRequest{Name: name, Wasm: wasm})); err != nil {
 		return err
 	}
@@ -136,7 +145,7 @@ func (s *stage) deploy(ctx context.Context, source, name string, topics []string
 	if _, err := s.pipelines.ApplyPipeline(ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: text})); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "pipeline %s: runs\n\n", name)
+	fmt.Fprintf(s.out, "pipeline %s: running\n\n", name)
 	return nil
 }
 
@@ -214,7 +223,7 @@ func (s *stage) watch(ctx context.Context, alerts <-chan string, pipeline string
 		case <-quiet:
 			return last, nil
 		case <-late:
-			return last, fmt.Errorf("no alert came; see: %s pipeline status %s", s.command(), pipeline)
+			return last, fmt.Errorf("timed out waiting for alerts; see: %s pipeline status %s", s.command(), pipeline)
 		case <-ctx.Done():
 			return last, ctx.Err()
 		}
@@ -223,7 +232,12 @@ func (s *stage) watch(ctx context.Context, alerts <-chan string, pipeline string
 
 // stay tells what to try, and shows what comes of it until ctx ends.
 func (s *stage) stay(ctx context.Context, alerts <-chan string, visit func(alert string), try string) error {
-	fmt.Fprintf(s.out, "\nThe server stays until Ctrl-C, and alerts go on coming here. Look around in a browser: %s\nOr try, in another terminal:\n%s", s.server.URL(), strings.ReplaceAll(try, "WEIR", s.command()))
+	try = `
+  query the live view, or stream the orders
+    WEIR sql -e '` + revenueQuery + `'
+    WEIR sql --follow -e 'SELECT * FROM orders WHERE amount > 190'` + try
+	fmt.Fprintf(s.out, "\nWeir is ready at %s. Open it in a browser to see the console with live data.\n"+
+		"Press Ctrl-C to stop the server and delete its data. In another terminal, try:\n%s", s.server.URL(), strings.ReplaceAll(try, "WEIR", s.command()))
 	for {
 		select {
 		case a, open := <-alerts:
