@@ -24,6 +24,8 @@ type Local struct {
 	Replay func(ctx context.Context, file, module string, tell func(Replayed)) error
 	// Declared gives the pipeline that a module declares for itself.
 	Declared func(ctx context.Context, path string) ([]byte, error)
+	// Manifest returns the manifest of a module file as JSON.
+	Manifest func(ctx context.Context, path string) ([]byte, error)
 	// Remains and Recover open the data folder of a controller that does not run.
 	Remains func(dataDir string) (raftmeta.Remains, error)
 	Recover func(dataDir, id string) (raftmeta.Remains, error)
@@ -173,7 +175,8 @@ type DevOptions struct {
 
 // DemoOptions are what `weir demo` shows, and where.
 type DemoOptions struct {
-	Name     string
+	Name     string // empty: the default demo
+	Listen   string // empty: the default port if it is free
 	Out, Log io.Writer
 }
 

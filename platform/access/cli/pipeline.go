@@ -37,8 +37,11 @@ hint. The exit code is 4 if the file is invalid.`,
 			if err != nil {
 				return fmt.Errorf("read pipeline: %w", err)
 			}
-			a.unpushed(cmd.Context(), c, args[0], text)
-			r, err := c.pipelines.ValidatePipeline(cmd.Context(), connect.NewRequest(&weirv1.ValidatePipelineRequest{Namespace: a.namespace, File: string(text)}))
+			local, err := a.localModules(cmd.Context(), c, args[0], text)
+			if err != nil {
+				return err
+			}
+			r, err := c.pipelines.ValidatePipeline(cmd.Context(), connect.NewRequest(&weirv1.ValidatePipelineRequest{Namespace: a.namespace, File: string(text), LocalModules: local}))
 			if err != nil {
 				return a.refusedFile(args[0], text, fmt.Errorf("validate %s: %w", args[0], err))
 			}
@@ -77,6 +80,9 @@ func (a *app) pipelineDiff() *cobra.Command {
 Changes to the job graph are marked with + (added), - (removed) or ~ (changed). Each
 state is reported as kept, new, dropped or incompatible.
 
+A module or script that the file references by path is evaluated as it is on disk,
+exactly as weir pipeline apply would push it, but it is not uploaded.
+
 With --from-savepoint, the file is compared with a savepoint instead of the current
 revision. With --exit-code, the command exits with code 8 if there are changes.`,
 		Example: "  weir pipeline diff pipeline.yaml\n  weir pipeline diff pipeline.yaml --exit-code >changes.txt || echo differs\n  weir pipeline diff pipeline.yaml --from-savepoint s3",
@@ -86,8 +92,11 @@ revision. With --exit-code, the command exits with code 8 if there are changes.`
 			if err != nil {
 				return fmt.Errorf("read pipeline: %w", err)
 			}
-			a.unpushed(cmd.Context(), c, args[0], text)
-			r, err := c.pipelines.DiffPipeline(cmd.Context(), connect.NewRequest(&weirv1.DiffPipelineRequest{Namespace: a.namespace, File: string(text), FromSavepoint: from.id, Canary: uint32(canary)}))
+			local, err := a.localModules(cmd.Context(), c, args[0], text)
+			if err != nil {
+				return err
+			}
+			r, err := c.pipelines.DiffPipeline(cmd.Context(), connect.NewRequest(&weirv1.DiffPipelineRequest{Namespace: a.namespace, File: string(text), FromSavepoint: from.id, Canary: uint32(canary), LocalModules: local}))
 			if err != nil {
 				return a.refusedFile(args[0], text, fmt.Errorf("diff %s: %w", args[0], err))
 			}
@@ -188,6 +197,7 @@ func (a *app) pipelineApply() *cobra.Command {
 		duplicates     bool
 		build          bool
 		backfill       bool
+		noWait         bool
 		canary         share
 	)
 	cmd := &cobra.Command{
@@ -196,9 +206,9 @@ func (a *app) pipelineApply() *cobra.Command {
 name. An update takes a final checkpoint, and the new revision starts from its state.
 Applying an unchanged file has no effect.
 
-The command returns once the revision is stored. The previous revision continues to
-process records until the new one has taken over; weir pipeline status shows the
-progress.
+When it updates a running pipeline, the command waits up to 30 seconds for the new
+revision to take over, so that records published afterward are processed by the new
+revision. With --no-wait, it returns as soon as the revision is stored.
 
 An update that would drop state is rejected unless you pass --allow-dropped-state or
 confirm it at the prompt. An update with incompatible state is always rejected. Use
@@ -262,6 +272,9 @@ prints a warning; --build rebuilds it.`,
 				return err
 			}
 			a.printProblems(args[0], text, r.Msg.GetWarnings(), warning)
+			if !noWait {
+				defer a.awaitTakeover(cmd.Context(), c, r.Msg.GetPipeline())
+			}
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, r.Msg)
 			}
@@ -293,6 +306,7 @@ prints a warning; --build rebuilds it.`,
 	f.BoolVar(&backfill, "backfill", false, "rebuild changed views and topics from their sources while the old ones remain readable")
 	f.Var(&canary, "canary", "deploy new function code to this percentage of keys, such as 5%")
 	f.BoolVar(&build, "build", false, "build modules that are missing or whose source has changed")
+	noWaitFlag(cmd, &noWait)
 	f.BoolVar(&stopped, "stopped", false, "store the pipeline without starting it")
 	a.savepointFlag(cmd, &from)
 	f.StringVar(&from.positions, "positions", "", "with --from-savepoint, where sources start reading: keep (the default), start or end")

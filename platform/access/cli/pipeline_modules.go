@@ -54,19 +54,36 @@ func (a *app) pushNamed(ctx context.Context, c *clients, file string, text []byt
 	return unbuilt, nil
 }
 
-// unpushed warns of modules that a file names by paths and that are not what was pushed last: a
-// server that is asked about the file knows that one alone.
-func (a *app) unpushed(ctx context.Context, c *clients, file string, text []byte) {
-	for _, at := range modulePaths(file, text) {
-		digest, err := modulefile.Digest(at)
+// localModules describes the modules that applying a file would push, so that the server can
+// plan the file with them without storing anything.
+func (a *app) localModules(ctx context.Context, c *clients, file string, text []byte) ([]*weirv1.LocalModule, error) {
+	var modules []*weirv1.LocalModule
+	for _, path := range modulePaths(file, text) {
+		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+			continue // apply would use the version on the server
+		}
+		if m := building.Find(path); m.Buildable() && m.State() == building.Changed {
+			a.caution(path+" is older than its source", "rebuild the module to include the latest changes")
+		}
+		digest, err := modulefile.Digest(path)
 		if err != nil {
-			continue // whoever pushes it says why
+			return nil, fmt.Errorf("read module: %w", err)
 		}
-		last, err := c.modules.GetModule(ctx, connect.NewRequest(&weirv1.GetModuleRequest{Namespace: a.namespace, Name: planner.ModuleName(at)}))
-		if err == nil && last.Msg.GetModule().GetDigest() != digest {
-			a.caution(at+" is not what was pushed last, which the answer is about", "weir module push "+at+" changes nothing that runs; then ask again")
+		name := planner.ModuleName(path)
+		latest, err := c.modules.GetModule(ctx, connect.NewRequest(&weirv1.GetModuleRequest{Namespace: a.namespace, Name: name}))
+		if err == nil && latest.Msg.GetModule().GetDigest() == digest {
+			continue
 		}
+		if a.env.Local.Manifest == nil {
+			return nil, fmt.Errorf("this build cannot read module %s; push it first", path)
+		}
+		manifest, err := a.env.Local.Manifest(ctx, path)
+		if err != nil {
+			return nil, fail(ExitRefused, err, "fix the module and try again")
+		}
+		modules = append(modules, &weirv1.LocalModule{Name: name, Digest: digest, ManifestJson: string(manifest)})
 	}
+	return modules, nil
 }
 
 func (a *app) pushFile(ctx context.Context, c *clients, path string) error {

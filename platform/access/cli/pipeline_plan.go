@@ -61,14 +61,18 @@ func (a *app) planOf(cmd *cobra.Command, c *clients, name string) ([]*weirv1.Gra
 		if err != nil {
 			return nil, fmt.Errorf("read pipeline: %w", err)
 		}
-		return a.validated(cmd, c, name, string(text))
+		local, err := a.localModules(cmd.Context(), c, name, text)
+		if err != nil {
+			return nil, err
+		}
+		return a.validated(cmd, c, name, string(text), local)
 	}
 	r, err := c.pipelines.GetPipeline(cmd.Context(), connect.NewRequest(&weirv1.GetPipelineRequest{Namespace: a.namespace, Name: name}))
 	if err != nil {
 		return nil, fmt.Errorf("get pipeline %q: %w", name, err)
 	}
 	graph := r.Msg.GetGraph()
-	if planned, err := a.validated(cmd, c, name, r.Msg.GetFile()); err == nil { // a module may be gone meanwhile
+	if planned, err := a.validated(cmd, c, name, r.Msg.GetFile(), nil); err == nil { // a module may be gone meanwhile
 		changes := map[string]bool{}
 		for _, op := range planned {
 			changes[op.GetOperator()] = op.GetChanges()
@@ -80,8 +84,8 @@ func (a *app) planOf(cmd *cobra.Command, c *clients, name string) ([]*weirv1.Gra
 	return graph, nil
 }
 
-func (a *app) validated(cmd *cobra.Command, c *clients, name, text string) ([]*weirv1.GraphOperator, error) {
-	r, err := c.pipelines.ValidatePipeline(cmd.Context(), connect.NewRequest(&weirv1.ValidatePipelineRequest{Namespace: a.namespace, File: text}))
+func (a *app) validated(cmd *cobra.Command, c *clients, name, text string, local []*weirv1.LocalModule) ([]*weirv1.GraphOperator, error) {
+	r, err := c.pipelines.ValidatePipeline(cmd.Context(), connect.NewRequest(&weirv1.ValidatePipelineRequest{Namespace: a.namespace, File: text, LocalModules: local}))
 	if err != nil {
 		return nil, a.refusedFile(name, []byte(text), fmt.Errorf("plan %s: %w", name, err))
 	}

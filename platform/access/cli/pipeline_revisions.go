@@ -76,8 +76,9 @@ func (a *app) revisionTable(list []*weirv1.PipelineRevision) *table {
 
 func (a *app) pipelineRollback() *cobra.Command {
 	var (
-		o     outputFormat
-		allow bool
+		o      outputFormat
+		allow  bool
+		noWait bool
 	)
 	cmd := &cobra.Command{
 		Use: "rollback NAME [REVISION]", Short: "Roll a pipeline back to an earlier revision",
@@ -109,6 +110,9 @@ restore old state. If it would drop state, it is rejected unless you pass
 			if err != nil {
 				return fmt.Errorf("roll back pipeline %q: %w", args[0], err)
 			}
+			if !noWait {
+				defer a.awaitTakeover(cmd.Context(), c, r.Msg.GetPipeline())
+			}
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, r.Msg)
 			}
@@ -133,6 +137,7 @@ restore old state. If it would drop state, it is rejected unless you pass
 			return nil
 		}),
 	}
+	noWaitFlag(cmd, &noWait)
 	cmd.Flags().BoolVar(&allow, "allow-dropped-state", false, "roll back even if state is dropped")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd

@@ -27,9 +27,10 @@ function services run unchanged, and its module.yaml is converted to a pipeline.
 
 func (a *app) statefunApply() *cobra.Command {
 	var (
-		name  string
-		allow bool
-		o     outputFormat
+		name   string
+		allow  bool
+		noWait bool
+		o      outputFormat
 	)
 	cmd := &cobra.Command{
 		Use: "apply FILE", Short: "Create or update a pipeline from a StateFun module.yaml",
@@ -63,6 +64,9 @@ Changing the endpoint of a function type preserves its state.`,
 				return a.refusedFile(made, []byte(converted.Text), fmt.Errorf("apply %s: %w", args[0], err))
 			}
 			a.printProblems(made, []byte(converted.Text), r.Msg.GetWarnings(), warning)
+			if !noWait {
+				defer a.awaitTakeover(cmd.Context(), c, r.Msg.GetPipeline())
+			}
 			if o == formatJSON {
 				return printJSON(a.env.Stdout, r.Msg)
 			}
@@ -81,6 +85,7 @@ Changing the endpoint of a function type preserves its state.`,
 		}),
 	}
 	cmd.Flags().StringVar(&name, "pipeline", "", "pipeline name (default: the name of the file's directory)")
+	noWaitFlag(cmd, &noWait)
 	cmd.Flags().BoolVar(&allow, "allow-dropped-state", false, "apply the change even if it drops state")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd

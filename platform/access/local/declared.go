@@ -15,19 +15,10 @@ import (
 
 // Declared gives the pipeline that a module declares for itself, as the text of a
 // pipeline file beside it.
-func Declared(ctx context.Context, path string) (text []byte, err error) {
-	host, err := wasmhost.NewHost(ctx, wasmhost.Options{CacheDir: cacheDir()})
+func Declared(ctx context.Context, path string) ([]byte, error) {
+	pushed, err := Inspect(ctx, path)
 	if err != nil {
 		return nil, err
-	}
-	defer func() { err = errors.Join(err, host.Close(context.WithoutCancel(ctx))) }()
-	wasm, assets, err := modulefile.Read(path)
-	if err != nil {
-		return nil, fmt.Errorf("read module: %w", err)
-	}
-	pushed, err := modules.New(host, memblob.New(memblob.Options{})).Push(ctx, wasm, assets...)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if len(pushed.Manifest.Graph) == 0 {
 		return nil, fmt.Errorf("module %s declares no pipeline of its own; write a pipeline file, or declare one by weir.Pipeline", path)
@@ -39,4 +30,21 @@ func Declared(ctx context.Context, path string) (text []byte, err error) {
 	name, _ := json.Marshal(filepath.Base(path)) // a text
 	file["module"] = name
 	return json.MarshalIndent(file, "", "  ")
+}
+
+// Inspect returns the digest and the manifest that pushing a module file would produce.
+func Inspect(ctx context.Context, path string) (pushed modules.Pushed, err error) {
+	wasm, assets, err := modulefile.Read(path)
+	if err != nil {
+		return pushed, fmt.Errorf("read module: %w", err)
+	}
+	host, err := wasmhost.NewHost(ctx, wasmhost.Options{CacheDir: cacheDir()})
+	if err != nil {
+		return pushed, err
+	}
+	defer func() { err = errors.Join(err, host.Close(context.WithoutCancel(ctx))) }()
+	if pushed, err = modules.New(host, memblob.New(memblob.Options{})).Push(ctx, wasm, assets...); err != nil {
+		return pushed, fmt.Errorf("%s: %w", path, err)
+	}
+	return pushed, nil
 }

@@ -30,6 +30,7 @@ func inProcess() cli.Local {
 		},
 		RunTest:    func(ctx context.Context, o cli.TestOptions) error { return refusals(runTest(ctx, o)) },
 		Declared:   local.Declared,
+		Manifest:   moduleManifest,
 		Remains:    server.Remains,
 		Recover:    server.Recover,
 		RunDemo:    func(ctx context.Context, o cli.DemoOptions) error { return demo.Run(ctx, demo.Options(o)) },
@@ -129,4 +130,12 @@ func orDeadLetters(sink string) string {
 // logger tells people what went wrong and nothing else.
 func logger(w io.Writer) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+func moduleManifest(ctx context.Context, path string) ([]byte, error) {
+	m, err := local.Inspect(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	return m.Manifest.Marshal()
 }

@@ -181,6 +181,10 @@ func TestTimersAndStateFindTheirHandlersInAnotherOrder(t *testing.T) {
 	c.edit("main.go", "	forget.On(func(ctx *weir.Context, _ time.Time) error { return say(ctx, \"forget\") })\n", "")
 	c.refusedWeir(t, "state forget of operator counter (timer of event time) would be lost", "", "pipeline", "apply", c.file(), "--build")
 	c.weir("", "pipeline", "apply", c.file(), "--allow-dropped-state")
+	// The command's own wait is limited, and the previous revision would still fire the dropped timers.
+	if _, err := c.client.Await(within(t, patience), "copied", "to run the new code", runsCode(2)); err != nil {
+		t.Fatal(err)
+	}
 	c.send("c", "2026-01-05T12:00:00Z")
 	c.send("end", "2026-01-05T13:10:00Z")
 	c.said("copied", "forget a7 b7", "remind a7 b7 c7")

@@ -26,6 +26,10 @@ const DefaultRetain = 2
 
 // Validate checks a file and changes nothing.
 func (s *Service) Validate(ctx context.Context, r *weirv1.ValidatePipelineRequest) (*weirv1.ValidatePipelineResponse, error) {
+	ctx, err := withLocalModules(ctx, r.GetLocalModules())
+	if err != nil {
+		return nil, fmt.Errorf("validate pipeline: %w", err)
+	}
 	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile())
 	var bad *ProblemsError
 	if errors.As(err, &bad) {
@@ -197,6 +201,10 @@ func (s *Service) startAgain(ctx context.Context, uid string) error {
 
 // Diff says what applying a file would change.
 func (s *Service) Diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*weirv1.DiffPipelineResponse, error) {
+	ctx, err := withLocalModules(ctx, r.GetLocalModules())
+	if err != nil {
+		return nil, fmt.Errorf("diff pipeline: %w", err)
+	}
 	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile())
 	if err != nil {
 		return nil, fmt.Errorf("diff pipeline: %w", err)

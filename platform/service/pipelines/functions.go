@@ -252,6 +252,9 @@ func (s *Service) Graph(ctx context.Context, p *catalog.Pipeline) (*jobgraph.Gra
 
 // Manifest is what a module says of itself, by its digest.
 func (s *Service) Manifest(ctx context.Context, digest string) (*manifest.Manifest, error) {
+	if m, ok := localModule(ctx, func(m planner.Module) bool { return m.Digest == digest }); ok {
+		return m.Manifest, nil
+	}
 	return s.options.Modules.Manifest(ctx, digest)
 }
 

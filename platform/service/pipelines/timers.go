@@ -100,7 +100,7 @@ func clockOf(k manifest.TimerKind) string {
 
 // function is that which an operator runs.
 func (s *Service) function(ctx context.Context, c *udf.Config) (*manifest.Function, error) {
-	m, err := s.options.Modules.Manifest(ctx, c.Module)
+	m, err := s.Manifest(ctx, c.Module)
 	if err != nil {
 		return nil, fmt.Errorf("read the manifest of module %s: %w", c.Module, err)
 	}

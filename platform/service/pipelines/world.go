@@ -60,6 +60,9 @@ func (w *world) Before() *jobgraph.Graph { return w.before }
 
 // Module finds the latest version of a module, or the one that name@sha256:<hex> names.
 func (w *world) Module(name string) (planner.Module, bool) {
+	if m, ok := localModule(w.ctx(), func(m planner.Module) bool { return m.Name == name }); ok {
+		return m, true
+	}
 	name, version, pinned := strings.Cut(name, "@")
 	m, ok := w.state.Module(w.namespace, name)
 	if !ok {

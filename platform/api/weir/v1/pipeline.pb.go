@@ -74,7 +74,7 @@ func (x StateChange_Kind) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use StateChange_Kind.Descriptor instead.
 func (StateChange_Kind) EnumDescriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{3, 0}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{4, 0}
 }
 
 // What becomes of the last checkpoint's output where nothing tells whether it is
@@ -125,7 +125,7 @@ func (x ResumePipelineRequest_Doubt) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ResumePipelineRequest_Doubt.Descriptor instead.
 func (ResumePipelineRequest_Doubt) EnumDescriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{29, 0}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{30, 0}
 }
 
 type Problem struct {
@@ -196,17 +196,80 @@ func (x *Problem) GetColumn() uint32 {
 	return 0
 }
 
+// LocalModule describes a module version that has not been pushed. For the duration of one
+// request, it takes the place of the latest version of the module with that name.
+type LocalModule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Digest        string                 `protobuf:"bytes,2,opt,name=digest,proto3" json:"digest,omitempty"` // SHA-256 in hexadecimal, as PushModule would compute it
+	ManifestJson  string                 `protobuf:"bytes,3,opt,name=manifest_json,json=manifestJson,proto3" json:"manifest_json,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LocalModule) Reset() {
+	*x = LocalModule{}
+	mi := &file_weir_v1_pipeline_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LocalModule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LocalModule) ProtoMessage() {}
+
+func (x *LocalModule) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_pipeline_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LocalModule.ProtoReflect.Descriptor instead.
+func (*LocalModule) Descriptor() ([]byte, []int) {
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *LocalModule) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LocalModule) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
+func (x *LocalModule) GetManifestJson() string {
+	if x != nil {
+		return x.ManifestJson
+	}
+	return ""
+}
+
 type ValidatePipelineRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"` // YAML or JSON text
+	LocalModules  []*LocalModule         `protobuf:"bytes,3,rep,name=local_modules,json=localModules,proto3" json:"local_modules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ValidatePipelineRequest) Reset() {
 	*x = ValidatePipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[1]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -218,7 +281,7 @@ func (x *ValidatePipelineRequest) String() string {
 func (*ValidatePipelineRequest) ProtoMessage() {}
 
 func (x *ValidatePipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[1]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -231,7 +294,7 @@ func (x *ValidatePipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValidatePipelineRequest.ProtoReflect.Descriptor instead.
 func (*ValidatePipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{1}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ValidatePipelineRequest) GetNamespace() string {
@@ -248,6 +311,13 @@ func (x *ValidatePipelineRequest) GetFile() string {
 	return ""
 }
 
+func (x *ValidatePipelineRequest) GetLocalModules() []*LocalModule {
+	if x != nil {
+		return x.LocalModules
+	}
+	return nil
+}
+
 type ValidatePipelineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Problems      []*Problem             `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"` // empty: valid
@@ -260,7 +330,7 @@ type ValidatePipelineResponse struct {
 
 func (x *ValidatePipelineResponse) Reset() {
 	*x = ValidatePipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[2]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -272,7 +342,7 @@ func (x *ValidatePipelineResponse) String() string {
 func (*ValidatePipelineResponse) ProtoMessage() {}
 
 func (x *ValidatePipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[2]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -285,7 +355,7 @@ func (x *ValidatePipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValidatePipelineResponse.ProtoReflect.Descriptor instead.
 func (*ValidatePipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{2}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ValidatePipelineResponse) GetProblems() []*Problem {
@@ -329,7 +399,7 @@ type StateChange struct {
 
 func (x *StateChange) Reset() {
 	*x = StateChange{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[3]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -341,7 +411,7 @@ func (x *StateChange) String() string {
 func (*StateChange) ProtoMessage() {}
 
 func (x *StateChange) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[3]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -354,7 +424,7 @@ func (x *StateChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateChange.ProtoReflect.Descriptor instead.
 func (*StateChange) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{3}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StateChange) GetKind() StateChange_Kind {
@@ -398,13 +468,14 @@ type DiffPipelineRequest struct {
 	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	FromSavepoint string                 `protobuf:"bytes,3,opt,name=from_savepoint,json=fromSavepoint,proto3" json:"from_savepoint,omitempty"` // id; its state is compared instead of the pipeline's
 	Canary        uint32                 `protobuf:"varint,4,opt,name=canary,proto3" json:"canary,omitempty"`                                   // as in ApplyPipelineRequest
+	LocalModules  []*LocalModule         `protobuf:"bytes,5,rep,name=local_modules,json=localModules,proto3" json:"local_modules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DiffPipelineRequest) Reset() {
 	*x = DiffPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[4]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -416,7 +487,7 @@ func (x *DiffPipelineRequest) String() string {
 func (*DiffPipelineRequest) ProtoMessage() {}
 
 func (x *DiffPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[4]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -429,7 +500,7 @@ func (x *DiffPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffPipelineRequest.ProtoReflect.Descriptor instead.
 func (*DiffPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{4}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *DiffPipelineRequest) GetNamespace() string {
@@ -460,6 +531,13 @@ func (x *DiffPipelineRequest) GetCanary() uint32 {
 	return 0
 }
 
+func (x *DiffPipelineRequest) GetLocalModules() []*LocalModule {
+	if x != nil {
+		return x.LocalModules
+	}
+	return nil
+}
+
 type DiffPipelineResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -476,7 +554,7 @@ type DiffPipelineResponse struct {
 
 func (x *DiffPipelineResponse) Reset() {
 	*x = DiffPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[5]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -488,7 +566,7 @@ func (x *DiffPipelineResponse) String() string {
 func (*DiffPipelineResponse) ProtoMessage() {}
 
 func (x *DiffPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[5]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -501,7 +579,7 @@ func (x *DiffPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiffPipelineResponse.ProtoReflect.Descriptor instead.
 func (*DiffPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{5}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DiffPipelineResponse) GetName() string {
@@ -565,7 +643,7 @@ type ApplyPipelineRequest struct {
 
 func (x *ApplyPipelineRequest) Reset() {
 	*x = ApplyPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[6]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -577,7 +655,7 @@ func (x *ApplyPipelineRequest) String() string {
 func (*ApplyPipelineRequest) ProtoMessage() {}
 
 func (x *ApplyPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[6]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -590,7 +668,7 @@ func (x *ApplyPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyPipelineRequest.ProtoReflect.Descriptor instead.
 func (*ApplyPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{6}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ApplyPipelineRequest) GetNamespace() string {
@@ -668,7 +746,7 @@ type ApplyPipelineResponse struct {
 
 func (x *ApplyPipelineResponse) Reset() {
 	*x = ApplyPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[7]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -680,7 +758,7 @@ func (x *ApplyPipelineResponse) String() string {
 func (*ApplyPipelineResponse) ProtoMessage() {}
 
 func (x *ApplyPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[7]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -693,7 +771,7 @@ func (x *ApplyPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplyPipelineResponse.ProtoReflect.Descriptor instead.
 func (*ApplyPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{7}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ApplyPipelineResponse) GetPipeline() *Pipeline {
@@ -755,7 +833,7 @@ type Pipeline struct {
 
 func (x *Pipeline) Reset() {
 	*x = Pipeline{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[8]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -767,7 +845,7 @@ func (x *Pipeline) String() string {
 func (*Pipeline) ProtoMessage() {}
 
 func (x *Pipeline) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[8]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -780,7 +858,7 @@ func (x *Pipeline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Pipeline.ProtoReflect.Descriptor instead.
 func (*Pipeline) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{8}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Pipeline) GetNamespace() string {
@@ -956,7 +1034,7 @@ type Canary struct {
 
 func (x *Canary) Reset() {
 	*x = Canary{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[9]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -968,7 +1046,7 @@ func (x *Canary) String() string {
 func (*Canary) ProtoMessage() {}
 
 func (x *Canary) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[9]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -981,7 +1059,7 @@ func (x *Canary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Canary.ProtoReflect.Descriptor instead.
 func (*Canary) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{9}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Canary) GetShare() uint32 {
@@ -1017,7 +1095,7 @@ type CodeNumbers struct {
 
 func (x *CodeNumbers) Reset() {
 	*x = CodeNumbers{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[10]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1029,7 +1107,7 @@ func (x *CodeNumbers) String() string {
 func (*CodeNumbers) ProtoMessage() {}
 
 func (x *CodeNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[10]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1042,7 +1120,7 @@ func (x *CodeNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CodeNumbers.ProtoReflect.Descriptor instead.
 func (*CodeNumbers) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{10}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CodeNumbers) GetRecords() uint64 {
@@ -1079,7 +1157,7 @@ type FollowedLoad struct {
 
 func (x *FollowedLoad) Reset() {
 	*x = FollowedLoad{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[11]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1091,7 +1169,7 @@ func (x *FollowedLoad) String() string {
 func (*FollowedLoad) ProtoMessage() {}
 
 func (x *FollowedLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[11]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1104,7 +1182,7 @@ func (x *FollowedLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowedLoad.ProtoReflect.Descriptor instead.
 func (*FollowedLoad) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{11}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *FollowedLoad) GetLeast() uint32 {
@@ -1163,7 +1241,7 @@ type OperatorStatus struct {
 
 func (x *OperatorStatus) Reset() {
 	*x = OperatorStatus{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[12]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1175,7 +1253,7 @@ func (x *OperatorStatus) String() string {
 func (*OperatorStatus) ProtoMessage() {}
 
 func (x *OperatorStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[12]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1188,7 +1266,7 @@ func (x *OperatorStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStatus.ProtoReflect.Descriptor instead.
 func (*OperatorStatus) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{12}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *OperatorStatus) GetOperator() string {
@@ -1348,7 +1426,7 @@ type FunctionsStatus struct {
 
 func (x *FunctionsStatus) Reset() {
 	*x = FunctionsStatus{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[13]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1360,7 +1438,7 @@ func (x *FunctionsStatus) String() string {
 func (*FunctionsStatus) ProtoMessage() {}
 
 func (x *FunctionsStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[13]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1373,7 +1451,7 @@ func (x *FunctionsStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FunctionsStatus.ProtoReflect.Descriptor instead.
 func (*FunctionsStatus) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{13}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FunctionsStatus) GetLoopBytes() uint64 {
@@ -1449,7 +1527,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[14]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1461,7 +1539,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[14]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1474,7 +1552,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{14}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -1557,7 +1635,7 @@ type PipelineStatus struct {
 
 func (x *PipelineStatus) Reset() {
 	*x = PipelineStatus{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[15]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1569,7 +1647,7 @@ func (x *PipelineStatus) String() string {
 func (*PipelineStatus) ProtoMessage() {}
 
 func (x *PipelineStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[15]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1582,7 +1660,7 @@ func (x *PipelineStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineStatus.ProtoReflect.Descriptor instead.
 func (*PipelineStatus) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{15}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PipelineStatus) GetPipeline() *Pipeline {
@@ -1657,7 +1735,7 @@ type ListPipelinesRequest struct {
 
 func (x *ListPipelinesRequest) Reset() {
 	*x = ListPipelinesRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[16]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1669,7 +1747,7 @@ func (x *ListPipelinesRequest) String() string {
 func (*ListPipelinesRequest) ProtoMessage() {}
 
 func (x *ListPipelinesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[16]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1682,7 +1760,7 @@ func (x *ListPipelinesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPipelinesRequest.ProtoReflect.Descriptor instead.
 func (*ListPipelinesRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{16}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListPipelinesRequest) GetNamespace() string {
@@ -1701,7 +1779,7 @@ type ListPipelinesResponse struct {
 
 func (x *ListPipelinesResponse) Reset() {
 	*x = ListPipelinesResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[17]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1713,7 +1791,7 @@ func (x *ListPipelinesResponse) String() string {
 func (*ListPipelinesResponse) ProtoMessage() {}
 
 func (x *ListPipelinesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[17]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1726,7 +1804,7 @@ func (x *ListPipelinesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListPipelinesResponse.ProtoReflect.Descriptor instead.
 func (*ListPipelinesResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{17}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListPipelinesResponse) GetPipelines() []*Pipeline {
@@ -1746,7 +1824,7 @@ type GetPipelineRequest struct {
 
 func (x *GetPipelineRequest) Reset() {
 	*x = GetPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[18]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1758,7 +1836,7 @@ func (x *GetPipelineRequest) String() string {
 func (*GetPipelineRequest) ProtoMessage() {}
 
 func (x *GetPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[18]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1771,7 +1849,7 @@ func (x *GetPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPipelineRequest.ProtoReflect.Descriptor instead.
 func (*GetPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{18}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetPipelineRequest) GetNamespace() string {
@@ -1799,7 +1877,7 @@ type GetPipelineResponse struct {
 
 func (x *GetPipelineResponse) Reset() {
 	*x = GetPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[19]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1811,7 +1889,7 @@ func (x *GetPipelineResponse) String() string {
 func (*GetPipelineResponse) ProtoMessage() {}
 
 func (x *GetPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[19]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1824,7 +1902,7 @@ func (x *GetPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetPipelineResponse.ProtoReflect.Descriptor instead.
 func (*GetPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{19}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GetPipelineResponse) GetStatus() *PipelineStatus {
@@ -1868,7 +1946,7 @@ type GraphOperator struct {
 
 func (x *GraphOperator) Reset() {
 	*x = GraphOperator{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[20]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1880,7 +1958,7 @@ func (x *GraphOperator) String() string {
 func (*GraphOperator) ProtoMessage() {}
 
 func (x *GraphOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[20]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1893,7 +1971,7 @@ func (x *GraphOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphOperator.ProtoReflect.Descriptor instead.
 func (*GraphOperator) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{20}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GraphOperator) GetOperator() string {
@@ -1978,7 +2056,7 @@ type GraphInput struct {
 
 func (x *GraphInput) Reset() {
 	*x = GraphInput{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[21]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1990,7 +2068,7 @@ func (x *GraphInput) String() string {
 func (*GraphInput) ProtoMessage() {}
 
 func (x *GraphInput) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[21]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2003,7 +2081,7 @@ func (x *GraphInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GraphInput.ProtoReflect.Descriptor instead.
 func (*GraphInput) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{21}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *GraphInput) GetOperator() string {
@@ -2044,7 +2122,7 @@ type ExplainPipelineRequest struct {
 
 func (x *ExplainPipelineRequest) Reset() {
 	*x = ExplainPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[22]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2056,7 +2134,7 @@ func (x *ExplainPipelineRequest) String() string {
 func (*ExplainPipelineRequest) ProtoMessage() {}
 
 func (x *ExplainPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[22]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2069,7 +2147,7 @@ func (x *ExplainPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainPipelineRequest.ProtoReflect.Descriptor instead.
 func (*ExplainPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{22}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ExplainPipelineRequest) GetNamespace() string {
@@ -2095,7 +2173,7 @@ type ExplainPipelineResponse struct {
 
 func (x *ExplainPipelineResponse) Reset() {
 	*x = ExplainPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[23]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2107,7 +2185,7 @@ func (x *ExplainPipelineResponse) String() string {
 func (*ExplainPipelineResponse) ProtoMessage() {}
 
 func (x *ExplainPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[23]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2120,7 +2198,7 @@ func (x *ExplainPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExplainPipelineResponse.ProtoReflect.Descriptor instead.
 func (*ExplainPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{23}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ExplainPipelineResponse) GetCauses() []*Cause {
@@ -2147,7 +2225,7 @@ type Cause struct {
 
 func (x *Cause) Reset() {
 	*x = Cause{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[24]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2159,7 +2237,7 @@ func (x *Cause) String() string {
 func (*Cause) ProtoMessage() {}
 
 func (x *Cause) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[24]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2172,7 +2250,7 @@ func (x *Cause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cause.ProtoReflect.Descriptor instead.
 func (*Cause) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{24}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Cause) GetReason() string {
@@ -2241,7 +2319,7 @@ type WatchPipelineRequest struct {
 
 func (x *WatchPipelineRequest) Reset() {
 	*x = WatchPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[25]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2253,7 +2331,7 @@ func (x *WatchPipelineRequest) String() string {
 func (*WatchPipelineRequest) ProtoMessage() {}
 
 func (x *WatchPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[25]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2266,7 +2344,7 @@ func (x *WatchPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPipelineRequest.ProtoReflect.Descriptor instead.
 func (*WatchPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{25}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *WatchPipelineRequest) GetNamespace() string {
@@ -2292,7 +2370,7 @@ type WatchPipelineResponse struct {
 
 func (x *WatchPipelineResponse) Reset() {
 	*x = WatchPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[26]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2382,7 @@ func (x *WatchPipelineResponse) String() string {
 func (*WatchPipelineResponse) ProtoMessage() {}
 
 func (x *WatchPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[26]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2395,7 @@ func (x *WatchPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchPipelineResponse.ProtoReflect.Descriptor instead.
 func (*WatchPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{26}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WatchPipelineResponse) GetStatus() *PipelineStatus {
@@ -2337,7 +2415,7 @@ type StopPipelineRequest struct {
 
 func (x *StopPipelineRequest) Reset() {
 	*x = StopPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[27]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2427,7 @@ func (x *StopPipelineRequest) String() string {
 func (*StopPipelineRequest) ProtoMessage() {}
 
 func (x *StopPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[27]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2440,7 @@ func (x *StopPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPipelineRequest.ProtoReflect.Descriptor instead.
 func (*StopPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{27}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StopPipelineRequest) GetNamespace() string {
@@ -2388,7 +2466,7 @@ type StopPipelineResponse struct {
 
 func (x *StopPipelineResponse) Reset() {
 	*x = StopPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[28]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2400,7 +2478,7 @@ func (x *StopPipelineResponse) String() string {
 func (*StopPipelineResponse) ProtoMessage() {}
 
 func (x *StopPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[28]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2413,7 +2491,7 @@ func (x *StopPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPipelineResponse.ProtoReflect.Descriptor instead.
 func (*StopPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{28}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StopPipelineResponse) GetPipeline() *Pipeline {
@@ -2436,7 +2514,7 @@ type ResumePipelineRequest struct {
 
 func (x *ResumePipelineRequest) Reset() {
 	*x = ResumePipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[29]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2448,7 +2526,7 @@ func (x *ResumePipelineRequest) String() string {
 func (*ResumePipelineRequest) ProtoMessage() {}
 
 func (x *ResumePipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[29]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2461,7 +2539,7 @@ func (x *ResumePipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumePipelineRequest.ProtoReflect.Descriptor instead.
 func (*ResumePipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{29}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ResumePipelineRequest) GetNamespace() string {
@@ -2508,7 +2586,7 @@ type ResumePipelineResponse struct {
 
 func (x *ResumePipelineResponse) Reset() {
 	*x = ResumePipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[30]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2520,7 +2598,7 @@ func (x *ResumePipelineResponse) String() string {
 func (*ResumePipelineResponse) ProtoMessage() {}
 
 func (x *ResumePipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[30]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2533,7 +2611,7 @@ func (x *ResumePipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumePipelineResponse.ProtoReflect.Descriptor instead.
 func (*ResumePipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{30}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ResumePipelineResponse) GetPipeline() *Pipeline {
@@ -2555,7 +2633,7 @@ type RescalePipelineRequest struct {
 
 func (x *RescalePipelineRequest) Reset() {
 	*x = RescalePipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[31]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2567,7 +2645,7 @@ func (x *RescalePipelineRequest) String() string {
 func (*RescalePipelineRequest) ProtoMessage() {}
 
 func (x *RescalePipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[31]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2580,7 +2658,7 @@ func (x *RescalePipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescalePipelineRequest.ProtoReflect.Descriptor instead.
 func (*RescalePipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{31}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RescalePipelineRequest) GetNamespace() string {
@@ -2624,7 +2702,7 @@ type RescalePipelineResponse struct {
 
 func (x *RescalePipelineResponse) Reset() {
 	*x = RescalePipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[32]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2636,7 +2714,7 @@ func (x *RescalePipelineResponse) String() string {
 func (*RescalePipelineResponse) ProtoMessage() {}
 
 func (x *RescalePipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[32]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2649,7 +2727,7 @@ func (x *RescalePipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescalePipelineResponse.ProtoReflect.Descriptor instead.
 func (*RescalePipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{32}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *RescalePipelineResponse) GetPipeline() *Pipeline {
@@ -2698,7 +2776,7 @@ type ListRevisionsRequest struct {
 
 func (x *ListRevisionsRequest) Reset() {
 	*x = ListRevisionsRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[33]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2710,7 +2788,7 @@ func (x *ListRevisionsRequest) String() string {
 func (*ListRevisionsRequest) ProtoMessage() {}
 
 func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[33]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2723,7 +2801,7 @@ func (x *ListRevisionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsRequest.ProtoReflect.Descriptor instead.
 func (*ListRevisionsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{33}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListRevisionsRequest) GetNamespace() string {
@@ -2756,7 +2834,7 @@ type ListRevisionsResponse struct {
 
 func (x *ListRevisionsResponse) Reset() {
 	*x = ListRevisionsResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[34]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2768,7 +2846,7 @@ func (x *ListRevisionsResponse) String() string {
 func (*ListRevisionsResponse) ProtoMessage() {}
 
 func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[34]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2781,7 +2859,7 @@ func (x *ListRevisionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRevisionsResponse.ProtoReflect.Descriptor instead.
 func (*ListRevisionsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{34}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListRevisionsResponse) GetRevisions() []*PipelineRevision {
@@ -2811,7 +2889,7 @@ type PipelineRevision struct {
 
 func (x *PipelineRevision) Reset() {
 	*x = PipelineRevision{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[35]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2823,7 +2901,7 @@ func (x *PipelineRevision) String() string {
 func (*PipelineRevision) ProtoMessage() {}
 
 func (x *PipelineRevision) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[35]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2836,7 +2914,7 @@ func (x *PipelineRevision) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PipelineRevision.ProtoReflect.Descriptor instead.
 func (*PipelineRevision) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{35}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *PipelineRevision) GetRevision() uint64 {
@@ -2935,7 +3013,7 @@ type RollbackPipelineRequest struct {
 
 func (x *RollbackPipelineRequest) Reset() {
 	*x = RollbackPipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[36]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2947,7 +3025,7 @@ func (x *RollbackPipelineRequest) String() string {
 func (*RollbackPipelineRequest) ProtoMessage() {}
 
 func (x *RollbackPipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[36]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2960,7 +3038,7 @@ func (x *RollbackPipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackPipelineRequest.ProtoReflect.Descriptor instead.
 func (*RollbackPipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{36}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RollbackPipelineRequest) GetNamespace() string {
@@ -3004,7 +3082,7 @@ type RollbackPipelineResponse struct {
 
 func (x *RollbackPipelineResponse) Reset() {
 	*x = RollbackPipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[37]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3016,7 +3094,7 @@ func (x *RollbackPipelineResponse) String() string {
 func (*RollbackPipelineResponse) ProtoMessage() {}
 
 func (x *RollbackPipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[37]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3029,7 +3107,7 @@ func (x *RollbackPipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackPipelineResponse.ProtoReflect.Descriptor instead.
 func (*RollbackPipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{37}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *RollbackPipelineResponse) GetPipeline() *Pipeline {
@@ -3077,7 +3155,7 @@ type DeletePipelineRequest struct {
 
 func (x *DeletePipelineRequest) Reset() {
 	*x = DeletePipelineRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[38]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3089,7 +3167,7 @@ func (x *DeletePipelineRequest) String() string {
 func (*DeletePipelineRequest) ProtoMessage() {}
 
 func (x *DeletePipelineRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[38]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3102,7 +3180,7 @@ func (x *DeletePipelineRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePipelineRequest.ProtoReflect.Descriptor instead.
 func (*DeletePipelineRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{38}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DeletePipelineRequest) GetNamespace() string {
@@ -3127,7 +3205,7 @@ type DeletePipelineResponse struct {
 
 func (x *DeletePipelineResponse) Reset() {
 	*x = DeletePipelineResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[39]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3139,7 +3217,7 @@ func (x *DeletePipelineResponse) String() string {
 func (*DeletePipelineResponse) ProtoMessage() {}
 
 func (x *DeletePipelineResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[39]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3152,7 +3230,7 @@ func (x *DeletePipelineResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeletePipelineResponse.ProtoReflect.Descriptor instead.
 func (*DeletePipelineResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{39}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{40}
 }
 
 type LogsRequest struct {
@@ -3167,7 +3245,7 @@ type LogsRequest struct {
 
 func (x *LogsRequest) Reset() {
 	*x = LogsRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[40]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3179,7 +3257,7 @@ func (x *LogsRequest) String() string {
 func (*LogsRequest) ProtoMessage() {}
 
 func (x *LogsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[40]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3192,7 +3270,7 @@ func (x *LogsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsRequest.ProtoReflect.Descriptor instead.
 func (*LogsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{40}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LogsRequest) GetNamespace() string {
@@ -3236,7 +3314,7 @@ type LogLine struct {
 
 func (x *LogLine) Reset() {
 	*x = LogLine{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[41]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3326,7 @@ func (x *LogLine) String() string {
 func (*LogLine) ProtoMessage() {}
 
 func (x *LogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[41]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3339,7 @@ func (x *LogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogLine.ProtoReflect.Descriptor instead.
 func (*LogLine) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{41}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LogLine) GetTime() *timestamppb.Timestamp {
@@ -3308,7 +3386,7 @@ type LogsResponse struct {
 
 func (x *LogsResponse) Reset() {
 	*x = LogsResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[42]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3320,7 +3398,7 @@ func (x *LogsResponse) String() string {
 func (*LogsResponse) ProtoMessage() {}
 
 func (x *LogsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[42]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3333,7 +3411,7 @@ func (x *LogsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogsResponse.ProtoReflect.Descriptor instead.
 func (*LogsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{42}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *LogsResponse) GetLines() []*LogLine {
@@ -3353,7 +3431,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[43]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3365,7 +3443,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[43]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3378,7 +3456,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{43}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListCheckpointsRequest) GetNamespace() string {
@@ -3404,7 +3482,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[44]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3494,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[44]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3507,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{44}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -3459,7 +3537,7 @@ type DeadLetter struct {
 
 func (x *DeadLetter) Reset() {
 	*x = DeadLetter{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[45]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3471,7 +3549,7 @@ func (x *DeadLetter) String() string {
 func (*DeadLetter) ProtoMessage() {}
 
 func (x *DeadLetter) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[45]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3484,7 +3562,7 @@ func (x *DeadLetter) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetter.ProtoReflect.Descriptor instead.
 func (*DeadLetter) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{45}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DeadLetter) GetId() uint64 {
@@ -3587,7 +3665,7 @@ type ListDeadLettersRequest struct {
 
 func (x *ListDeadLettersRequest) Reset() {
 	*x = ListDeadLettersRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[46]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3599,7 +3677,7 @@ func (x *ListDeadLettersRequest) String() string {
 func (*ListDeadLettersRequest) ProtoMessage() {}
 
 func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[46]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3612,7 +3690,7 @@ func (x *ListDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{46}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ListDeadLettersRequest) GetNamespace() string {
@@ -3682,7 +3760,7 @@ type ListDeadLettersResponse struct {
 
 func (x *ListDeadLettersResponse) Reset() {
 	*x = ListDeadLettersResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[47]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3694,7 +3772,7 @@ func (x *ListDeadLettersResponse) String() string {
 func (*ListDeadLettersResponse) ProtoMessage() {}
 
 func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[47]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3707,7 +3785,7 @@ func (x *ListDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*ListDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{47}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ListDeadLettersResponse) GetLetters() []*DeadLetter {
@@ -3746,7 +3824,7 @@ type DeadLetterReason struct {
 
 func (x *DeadLetterReason) Reset() {
 	*x = DeadLetterReason{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[48]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3758,7 +3836,7 @@ func (x *DeadLetterReason) String() string {
 func (*DeadLetterReason) ProtoMessage() {}
 
 func (x *DeadLetterReason) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[48]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3771,7 +3849,7 @@ func (x *DeadLetterReason) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeadLetterReason.ProtoReflect.Descriptor instead.
 func (*DeadLetterReason) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{48}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DeadLetterReason) GetReason() string {
@@ -3823,7 +3901,7 @@ type ReplayDeadLettersRequest struct {
 
 func (x *ReplayDeadLettersRequest) Reset() {
 	*x = ReplayDeadLettersRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[49]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3835,7 +3913,7 @@ func (x *ReplayDeadLettersRequest) String() string {
 func (*ReplayDeadLettersRequest) ProtoMessage() {}
 
 func (x *ReplayDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[49]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3848,7 +3926,7 @@ func (x *ReplayDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*ReplayDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{49}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *ReplayDeadLettersRequest) GetNamespace() string {
@@ -3896,7 +3974,7 @@ type ReplayDeadLettersResponse struct {
 
 func (x *ReplayDeadLettersResponse) Reset() {
 	*x = ReplayDeadLettersResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[50]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3908,7 +3986,7 @@ func (x *ReplayDeadLettersResponse) String() string {
 func (*ReplayDeadLettersResponse) ProtoMessage() {}
 
 func (x *ReplayDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[50]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +3999,7 @@ func (x *ReplayDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplayDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*ReplayDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{50}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReplayDeadLettersResponse) GetRecords() uint64 {
@@ -3952,7 +4030,7 @@ type DeleteDeadLettersRequest struct {
 
 func (x *DeleteDeadLettersRequest) Reset() {
 	*x = DeleteDeadLettersRequest{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[51]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3964,7 +4042,7 @@ func (x *DeleteDeadLettersRequest) String() string {
 func (*DeleteDeadLettersRequest) ProtoMessage() {}
 
 func (x *DeleteDeadLettersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[51]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3977,7 +4055,7 @@ func (x *DeleteDeadLettersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDeadLettersRequest.ProtoReflect.Descriptor instead.
 func (*DeleteDeadLettersRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{51}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DeleteDeadLettersRequest) GetNamespace() string {
@@ -4031,7 +4109,7 @@ type DeleteDeadLettersResponse struct {
 
 func (x *DeleteDeadLettersResponse) Reset() {
 	*x = DeleteDeadLettersResponse{}
-	mi := &file_weir_v1_pipeline_proto_msgTypes[52]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4043,7 +4121,7 @@ func (x *DeleteDeadLettersResponse) String() string {
 func (*DeleteDeadLettersResponse) ProtoMessage() {}
 
 func (x *DeleteDeadLettersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_pipeline_proto_msgTypes[52]
+	mi := &file_weir_v1_pipeline_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4056,7 +4134,7 @@ func (x *DeleteDeadLettersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteDeadLettersResponse.ProtoReflect.Descriptor instead.
 func (*DeleteDeadLettersResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{52}
+	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DeleteDeadLettersResponse) GetLetters() uint64 {
@@ -4075,10 +4153,15 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\amessage\x18\x01 \x01(\tR\amessage\x12\x12\n" +
 	"\x04hint\x18\x02 \x01(\tR\x04hint\x12\x12\n" +
 	"\x04line\x18\x03 \x01(\rR\x04line\x12\x16\n" +
-	"\x06column\x18\x04 \x01(\rR\x06column\"K\n" +
+	"\x06column\x18\x04 \x01(\rR\x06column\"^\n" +
+	"\vLocalModule\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06digest\x18\x02 \x01(\tR\x06digest\x12#\n" +
+	"\rmanifest_json\x18\x03 \x01(\tR\fmanifestJson\"\x86\x01\n" +
 	"\x17ValidatePipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04file\x18\x02 \x01(\tR\x04file\"\xb8\x01\n" +
+	"\x04file\x18\x02 \x01(\tR\x04file\x129\n" +
+	"\rlocal_modules\x18\x03 \x03(\v2\x14.weir.v1.LocalModuleR\flocalModules\"\xb8\x01\n" +
 	"\x18ValidatePipelineResponse\x12,\n" +
 	"\bproblems\x18\x01 \x03(\v2\x10.weir.v1.ProblemR\bproblems\x12,\n" +
 	"\bwarnings\x18\x02 \x03(\v2\x10.weir.v1.ProblemR\bwarnings\x12\x12\n" +
@@ -4095,12 +4178,13 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tKIND_KEPT\x10\x01\x12\f\n" +
 	"\bKIND_NEW\x10\x02\x12\x10\n" +
 	"\fKIND_DROPPED\x10\x03\x12\x15\n" +
-	"\x11KIND_INCOMPATIBLE\x10\x04\"\x86\x01\n" +
+	"\x11KIND_INCOMPATIBLE\x10\x04\"\xc1\x01\n" +
 	"\x13DiffPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12%\n" +
 	"\x0efrom_savepoint\x18\x03 \x01(\tR\rfromSavepoint\x12\x16\n" +
-	"\x06canary\x18\x04 \x01(\rR\x06canary\"\xc3\x01\n" +
+	"\x06canary\x18\x04 \x01(\rR\x06canary\x129\n" +
+	"\rlocal_modules\x18\x05 \x03(\v2\x14.weir.v1.LocalModuleR\flocalModules\"\xc3\x01\n" +
 	"\x14DiffPipelineResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06exists\x18\x02 \x01(\bR\x06exists\x12*\n" +
@@ -4445,157 +4529,160 @@ func file_weir_v1_pipeline_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_pipeline_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_weir_v1_pipeline_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_weir_v1_pipeline_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_weir_v1_pipeline_proto_goTypes = []any{
 	(StateChange_Kind)(0),             // 0: weir.v1.StateChange.Kind
 	(ResumePipelineRequest_Doubt)(0),  // 1: weir.v1.ResumePipelineRequest.Doubt
 	(*Problem)(nil),                   // 2: weir.v1.Problem
-	(*ValidatePipelineRequest)(nil),   // 3: weir.v1.ValidatePipelineRequest
-	(*ValidatePipelineResponse)(nil),  // 4: weir.v1.ValidatePipelineResponse
-	(*StateChange)(nil),               // 5: weir.v1.StateChange
-	(*DiffPipelineRequest)(nil),       // 6: weir.v1.DiffPipelineRequest
-	(*DiffPipelineResponse)(nil),      // 7: weir.v1.DiffPipelineResponse
-	(*ApplyPipelineRequest)(nil),      // 8: weir.v1.ApplyPipelineRequest
-	(*ApplyPipelineResponse)(nil),     // 9: weir.v1.ApplyPipelineResponse
-	(*Pipeline)(nil),                  // 10: weir.v1.Pipeline
-	(*Canary)(nil),                    // 11: weir.v1.Canary
-	(*CodeNumbers)(nil),               // 12: weir.v1.CodeNumbers
-	(*FollowedLoad)(nil),              // 13: weir.v1.FollowedLoad
-	(*OperatorStatus)(nil),            // 14: weir.v1.OperatorStatus
-	(*FunctionsStatus)(nil),           // 15: weir.v1.FunctionsStatus
-	(*Checkpoint)(nil),                // 16: weir.v1.Checkpoint
-	(*PipelineStatus)(nil),            // 17: weir.v1.PipelineStatus
-	(*ListPipelinesRequest)(nil),      // 18: weir.v1.ListPipelinesRequest
-	(*ListPipelinesResponse)(nil),     // 19: weir.v1.ListPipelinesResponse
-	(*GetPipelineRequest)(nil),        // 20: weir.v1.GetPipelineRequest
-	(*GetPipelineResponse)(nil),       // 21: weir.v1.GetPipelineResponse
-	(*GraphOperator)(nil),             // 22: weir.v1.GraphOperator
-	(*GraphInput)(nil),                // 23: weir.v1.GraphInput
-	(*ExplainPipelineRequest)(nil),    // 24: weir.v1.ExplainPipelineRequest
-	(*ExplainPipelineResponse)(nil),   // 25: weir.v1.ExplainPipelineResponse
-	(*Cause)(nil),                     // 26: weir.v1.Cause
-	(*WatchPipelineRequest)(nil),      // 27: weir.v1.WatchPipelineRequest
-	(*WatchPipelineResponse)(nil),     // 28: weir.v1.WatchPipelineResponse
-	(*StopPipelineRequest)(nil),       // 29: weir.v1.StopPipelineRequest
-	(*StopPipelineResponse)(nil),      // 30: weir.v1.StopPipelineResponse
-	(*ResumePipelineRequest)(nil),     // 31: weir.v1.ResumePipelineRequest
-	(*ResumePipelineResponse)(nil),    // 32: weir.v1.ResumePipelineResponse
-	(*RescalePipelineRequest)(nil),    // 33: weir.v1.RescalePipelineRequest
-	(*RescalePipelineResponse)(nil),   // 34: weir.v1.RescalePipelineResponse
-	(*ListRevisionsRequest)(nil),      // 35: weir.v1.ListRevisionsRequest
-	(*ListRevisionsResponse)(nil),     // 36: weir.v1.ListRevisionsResponse
-	(*PipelineRevision)(nil),          // 37: weir.v1.PipelineRevision
-	(*RollbackPipelineRequest)(nil),   // 38: weir.v1.RollbackPipelineRequest
-	(*RollbackPipelineResponse)(nil),  // 39: weir.v1.RollbackPipelineResponse
-	(*DeletePipelineRequest)(nil),     // 40: weir.v1.DeletePipelineRequest
-	(*DeletePipelineResponse)(nil),    // 41: weir.v1.DeletePipelineResponse
-	(*LogsRequest)(nil),               // 42: weir.v1.LogsRequest
-	(*LogLine)(nil),                   // 43: weir.v1.LogLine
-	(*LogsResponse)(nil),              // 44: weir.v1.LogsResponse
-	(*ListCheckpointsRequest)(nil),    // 45: weir.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),   // 46: weir.v1.ListCheckpointsResponse
-	(*DeadLetter)(nil),                // 47: weir.v1.DeadLetter
-	(*ListDeadLettersRequest)(nil),    // 48: weir.v1.ListDeadLettersRequest
-	(*ListDeadLettersResponse)(nil),   // 49: weir.v1.ListDeadLettersResponse
-	(*DeadLetterReason)(nil),          // 50: weir.v1.DeadLetterReason
-	(*ReplayDeadLettersRequest)(nil),  // 51: weir.v1.ReplayDeadLettersRequest
-	(*ReplayDeadLettersResponse)(nil), // 52: weir.v1.ReplayDeadLettersResponse
-	(*DeleteDeadLettersRequest)(nil),  // 53: weir.v1.DeleteDeadLettersRequest
-	(*DeleteDeadLettersResponse)(nil), // 54: weir.v1.DeleteDeadLettersResponse
-	(*timestamppb.Timestamp)(nil),     // 55: google.protobuf.Timestamp
+	(*LocalModule)(nil),               // 3: weir.v1.LocalModule
+	(*ValidatePipelineRequest)(nil),   // 4: weir.v1.ValidatePipelineRequest
+	(*ValidatePipelineResponse)(nil),  // 5: weir.v1.ValidatePipelineResponse
+	(*StateChange)(nil),               // 6: weir.v1.StateChange
+	(*DiffPipelineRequest)(nil),       // 7: weir.v1.DiffPipelineRequest
+	(*DiffPipelineResponse)(nil),      // 8: weir.v1.DiffPipelineResponse
+	(*ApplyPipelineRequest)(nil),      // 9: weir.v1.ApplyPipelineRequest
+	(*ApplyPipelineResponse)(nil),     // 10: weir.v1.ApplyPipelineResponse
+	(*Pipeline)(nil),                  // 11: weir.v1.Pipeline
+	(*Canary)(nil),                    // 12: weir.v1.Canary
+	(*CodeNumbers)(nil),               // 13: weir.v1.CodeNumbers
+	(*FollowedLoad)(nil),              // 14: weir.v1.FollowedLoad
+	(*OperatorStatus)(nil),            // 15: weir.v1.OperatorStatus
+	(*FunctionsStatus)(nil),           // 16: weir.v1.FunctionsStatus
+	(*Checkpoint)(nil),                // 17: weir.v1.Checkpoint
+	(*PipelineStatus)(nil),            // 18: weir.v1.PipelineStatus
+	(*ListPipelinesRequest)(nil),      // 19: weir.v1.ListPipelinesRequest
+	(*ListPipelinesResponse)(nil),     // 20: weir.v1.ListPipelinesResponse
+	(*GetPipelineRequest)(nil),        // 21: weir.v1.GetPipelineRequest
+	(*GetPipelineResponse)(nil),       // 22: weir.v1.GetPipelineResponse
+	(*GraphOperator)(nil),             // 23: weir.v1.GraphOperator
+	(*GraphInput)(nil),                // 24: weir.v1.GraphInput
+	(*ExplainPipelineRequest)(nil),    // 25: weir.v1.ExplainPipelineRequest
+	(*ExplainPipelineResponse)(nil),   // 26: weir.v1.ExplainPipelineResponse
+	(*Cause)(nil),                     // 27: weir.v1.Cause
+	(*WatchPipelineRequest)(nil),      // 28: weir.v1.WatchPipelineRequest
+	(*WatchPipelineResponse)(nil),     // 29: weir.v1.WatchPipelineResponse
+	(*StopPipelineRequest)(nil),       // 30: weir.v1.StopPipelineRequest
+	(*StopPipelineResponse)(nil),      // 31: weir.v1.StopPipelineResponse
+	(*ResumePipelineRequest)(nil),     // 32: weir.v1.ResumePipelineRequest
+	(*ResumePipelineResponse)(nil),    // 33: weir.v1.ResumePipelineResponse
+	(*RescalePipelineRequest)(nil),    // 34: weir.v1.RescalePipelineRequest
+	(*RescalePipelineResponse)(nil),   // 35: weir.v1.RescalePipelineResponse
+	(*ListRevisionsRequest)(nil),      // 36: weir.v1.ListRevisionsRequest
+	(*ListRevisionsResponse)(nil),     // 37: weir.v1.ListRevisionsResponse
+	(*PipelineRevision)(nil),          // 38: weir.v1.PipelineRevision
+	(*RollbackPipelineRequest)(nil),   // 39: weir.v1.RollbackPipelineRequest
+	(*RollbackPipelineResponse)(nil),  // 40: weir.v1.RollbackPipelineResponse
+	(*DeletePipelineRequest)(nil),     // 41: weir.v1.DeletePipelineRequest
+	(*DeletePipelineResponse)(nil),    // 42: weir.v1.DeletePipelineResponse
+	(*LogsRequest)(nil),               // 43: weir.v1.LogsRequest
+	(*LogLine)(nil),                   // 44: weir.v1.LogLine
+	(*LogsResponse)(nil),              // 45: weir.v1.LogsResponse
+	(*ListCheckpointsRequest)(nil),    // 46: weir.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),   // 47: weir.v1.ListCheckpointsResponse
+	(*DeadLetter)(nil),                // 48: weir.v1.DeadLetter
+	(*ListDeadLettersRequest)(nil),    // 49: weir.v1.ListDeadLettersRequest
+	(*ListDeadLettersResponse)(nil),   // 50: weir.v1.ListDeadLettersResponse
+	(*DeadLetterReason)(nil),          // 51: weir.v1.DeadLetterReason
+	(*ReplayDeadLettersRequest)(nil),  // 52: weir.v1.ReplayDeadLettersRequest
+	(*ReplayDeadLettersResponse)(nil), // 53: weir.v1.ReplayDeadLettersResponse
+	(*DeleteDeadLettersRequest)(nil),  // 54: weir.v1.DeleteDeadLettersRequest
+	(*DeleteDeadLettersResponse)(nil), // 55: weir.v1.DeleteDeadLettersResponse
+	(*timestamppb.Timestamp)(nil),     // 56: google.protobuf.Timestamp
 }
 var file_weir_v1_pipeline_proto_depIdxs = []int32{
-	2,  // 0: weir.v1.ValidatePipelineResponse.problems:type_name -> weir.v1.Problem
-	2,  // 1: weir.v1.ValidatePipelineResponse.warnings:type_name -> weir.v1.Problem
-	22, // 2: weir.v1.ValidatePipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	0,  // 3: weir.v1.StateChange.kind:type_name -> weir.v1.StateChange.Kind
-	5,  // 4: weir.v1.DiffPipelineResponse.state:type_name -> weir.v1.StateChange
-	10, // 5: weir.v1.ApplyPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	7,  // 6: weir.v1.ApplyPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
-	2,  // 7: weir.v1.ApplyPipelineResponse.warnings:type_name -> weir.v1.Problem
-	55, // 8: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
-	55, // 9: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
-	55, // 10: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
-	55, // 11: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
-	13, // 12: weir.v1.Pipeline.follows:type_name -> weir.v1.FollowedLoad
-	11, // 13: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
-	55, // 14: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
-	55, // 15: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
-	55, // 16: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
-	12, // 17: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
-	12, // 18: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
-	55, // 19: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
-	55, // 20: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
-	10, // 21: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
-	14, // 22: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
-	16, // 23: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
-	15, // 24: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
-	10, // 25: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
-	17, // 26: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	22, // 27: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	23, // 28: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
-	26, // 29: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
-	55, // 30: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
-	17, // 31: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	10, // 32: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	1,  // 33: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
-	10, // 34: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	10, // 35: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	2,  // 36: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
-	37, // 37: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
-	55, // 38: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
-	55, // 39: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
-	10, // 40: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	7,  // 41: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
-	2,  // 42: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
-	55, // 43: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
-	43, // 44: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
-	16, // 45: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
-	55, // 46: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
-	47, // 47: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
-	50, // 48: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
-	55, // 49: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
-	3,  // 50: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
-	6,  // 51: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
-	8,  // 52: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
-	18, // 53: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
-	20, // 54: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
-	24, // 55: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
-	27, // 56: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
-	29, // 57: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
-	31, // 58: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
-	33, // 59: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
-	35, // 60: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
-	38, // 61: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
-	40, // 62: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
-	42, // 63: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
-	45, // 64: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
-	48, // 65: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
-	51, // 66: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
-	53, // 67: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
-	4,  // 68: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
-	7,  // 69: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
-	9,  // 70: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
-	19, // 71: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
-	21, // 72: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
-	25, // 73: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
-	28, // 74: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
-	30, // 75: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
-	32, // 76: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
-	34, // 77: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
-	36, // 78: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
-	39, // 79: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
-	41, // 80: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
-	44, // 81: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
-	46, // 82: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
-	49, // 83: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
-	52, // 84: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
-	54, // 85: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
-	68, // [68:86] is the sub-list for method output_type
-	50, // [50:68] is the sub-list for method input_type
-	50, // [50:50] is the sub-list for extension type_name
-	50, // [50:50] is the sub-list for extension extendee
-	0,  // [0:50] is the sub-list for field type_name
+	3,  // 0: weir.v1.ValidatePipelineRequest.local_modules:type_name -> weir.v1.LocalModule
+	2,  // 1: weir.v1.ValidatePipelineResponse.problems:type_name -> weir.v1.Problem
+	2,  // 2: weir.v1.ValidatePipelineResponse.warnings:type_name -> weir.v1.Problem
+	23, // 3: weir.v1.ValidatePipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	0,  // 4: weir.v1.StateChange.kind:type_name -> weir.v1.StateChange.Kind
+	3,  // 5: weir.v1.DiffPipelineRequest.local_modules:type_name -> weir.v1.LocalModule
+	6,  // 6: weir.v1.DiffPipelineResponse.state:type_name -> weir.v1.StateChange
+	11, // 7: weir.v1.ApplyPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	8,  // 8: weir.v1.ApplyPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
+	2,  // 9: weir.v1.ApplyPipelineResponse.warnings:type_name -> weir.v1.Problem
+	56, // 10: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
+	56, // 11: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
+	56, // 12: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
+	56, // 13: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
+	14, // 14: weir.v1.Pipeline.follows:type_name -> weir.v1.FollowedLoad
+	12, // 15: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
+	56, // 16: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
+	56, // 17: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
+	56, // 18: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
+	13, // 19: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
+	13, // 20: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
+	56, // 21: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
+	56, // 22: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
+	11, // 23: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
+	15, // 24: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
+	17, // 25: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
+	16, // 26: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
+	11, // 27: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
+	18, // 28: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	23, // 29: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	24, // 30: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
+	27, // 31: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
+	56, // 32: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
+	18, // 33: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	11, // 34: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	1,  // 35: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
+	11, // 36: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	11, // 37: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	2,  // 38: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
+	38, // 39: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
+	56, // 40: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
+	56, // 41: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
+	11, // 42: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	8,  // 43: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
+	2,  // 44: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
+	56, // 45: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
+	44, // 46: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
+	17, // 47: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
+	56, // 48: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
+	48, // 49: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
+	51, // 50: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
+	56, // 51: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
+	4,  // 52: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
+	7,  // 53: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
+	9,  // 54: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
+	19, // 55: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
+	21, // 56: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
+	25, // 57: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
+	28, // 58: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
+	30, // 59: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
+	32, // 60: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
+	34, // 61: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
+	36, // 62: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
+	39, // 63: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
+	41, // 64: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
+	43, // 65: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
+	46, // 66: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
+	49, // 67: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
+	52, // 68: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
+	54, // 69: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
+	5,  // 70: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
+	8,  // 71: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
+	10, // 72: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
+	20, // 73: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
+	22, // 74: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
+	26, // 75: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
+	29, // 76: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
+	31, // 77: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
+	33, // 78: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
+	35, // 79: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
+	37, // 80: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
+	40, // 81: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
+	42, // 82: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
+	45, // 83: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
+	47, // 84: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
+	50, // 85: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
+	53, // 86: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
+	55, // 87: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
+	70, // [70:88] is the sub-list for method output_type
+	52, // [52:70] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_pipeline_proto_init() }
@@ -4603,15 +4690,15 @@ func file_weir_v1_pipeline_proto_init() {
 	if File_weir_v1_pipeline_proto != nil {
 		return
 	}
-	file_weir_v1_pipeline_proto_msgTypes[24].OneofWrappers = []any{}
-	file_weir_v1_pipeline_proto_msgTypes[45].OneofWrappers = []any{}
+	file_weir_v1_pipeline_proto_msgTypes[25].OneofWrappers = []any{}
+	file_weir_v1_pipeline_proto_msgTypes[46].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_pipeline_proto_rawDesc), len(file_weir_v1_pipeline_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   53,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

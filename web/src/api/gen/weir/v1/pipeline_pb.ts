@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/pipeline.proto.
  */
 export const file_weir_v1_pipeline: GenFile = /*@__PURE__*/
-  fileDesc("ChZ3ZWlyL3YxL3BpcGVsaW5lLnByb3RvEgd3ZWlyLnYxIkYKB1Byb2JsZW0SDwoHbWVzc2FnZRgBIAEoCRIMCgRoaW50GAIgASgJEgwKBGxpbmUYAyABKA0SDgoGY29sdW1uGAQgASgNIjoKF1ZhbGlkYXRlUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRmaWxlGAIgASgJIpcBChhWYWxpZGF0ZVBpcGVsaW5lUmVzcG9uc2USIgoIcHJvYmxlbXMYASADKAsyEC53ZWlyLnYxLlByb2JsZW0SIgoId2FybmluZ3MYAiADKAsyEC53ZWlyLnYxLlByb2JsZW0SDAoEbmFtZRgDIAEoCRIlCgVncmFwaBgEIAMoCzIWLndlaXIudjEuR3JhcGhPcGVyYXRvciLVAQoLU3RhdGVDaGFuZ2USJwoEa2luZBgBIAEoDjIZLndlaXIudjEuU3RhdGVDaGFuZ2UuS2luZBIQCghvcGVyYXRvchgCIAEoCRINCgVzdGF0ZRgDIAEoCRILCgN3YXMYBCABKAkSCwoDbm93GAUgASgJImIKBEtpbmQSFAoQS0lORF9VTlNQRUNJRklFRBAAEg0KCUtJTkRfS0VQVBABEgwKCEtJTkRfTkVXEAISEAoMS0lORF9EUk9QUEVEEAMSFQoRS0lORF9JTkNPTVBBVElCTEUQBCJeChNEaWZmUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRmaWxlGAIgASgJEhYKDmZyb21fc2F2ZXBvaW50GAMgASgJEg4KBmNhbmFyeRgEIAEoDSKQAQoURGlmZlBpcGVsaW5lUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIOCgZleGlzdHMYAiABKAgSIwoFc3RhdGUYAyADKAsyFC53ZWlyLnYxLlN0YXRlQ2hhbmdlEg0KBWdyYXBoGAQgAygJEhQKDGJlZ2luc19lbXB0eRgFIAMoCRIQCgh0YWtlb3ZlchgGIAEoCSLMAQoUQXBwbHlQaXBlbGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBGZpbGUYAiABKAkSGwoTYWxsb3dfZHJvcHBlZF9zdGF0ZRgDIAEoCBIPCgdzdG9wcGVkGAQgASgIEhYKDmZyb21fc2F2ZXBvaW50GAUgASgJEhEKCXBvc2l0aW9ucxgGIAEoCRIYChBhbGxvd19kdXBsaWNhdGVzGAcgASgIEhAKCGJhY2tmaWxsGAggASgIEg4KBmNhbmFyeRgJIAEoDSKgAQoVQXBwbHlQaXBlbGluZVJlc3BvbnNlEiMKCHBpcGVsaW5lGAEgASgLMhEud2Vpci52MS5QaXBlbGluZRIRCgl1bmNoYW5nZWQYAiABKAgSKwoEZGlmZhgDIAEoCzIdLndlaXIudjEuRGlmZlBpcGVsaW5lUmVzcG9uc2USIgoId2FybmluZ3MYBCADKAsyEC53ZWlyLnYxLlByb2JsZW0izgQKCFBpcGVsaW5lEhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEgsKA3VpZBgDIAEoCRIQCghyZXZpc2lvbhgEIAEoBBIPCgdkZXNpcmVkGAUgASgJEg0KBXN0YXRlGAYgASgJEg8KB2F0dGVtcHQYByABKAQSEwoLcGFyYWxsZWxpc20YCCABKA0SKwoHY3JlYXRlZBgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKwoHdXBkYXRlZBgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVzdGFydHMYCyABKAQSDQoFZXJyb3IYDCABKAkSEgoKZXJyb3JfaGludBgNIAEoCRIPCgdtb2R1bGVzGA4gAygJEhgKEHJ1bm5pbmdfcmV2aXNpb24YDyABKAQSGwoTcnVubmluZ19wYXJhbGxlbGlzbRgQIAEoDRIYChBmaWxlX3BhcmFsbGVsaXNtGBEgASgNEjAKDGFzbGVlcF9zaW5jZRgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLAoId2FrZXNfYXQYEyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHdha2VzX29uGBQgAygJEhAKCHN1Y2NlZWRzGBUgASgJEiYKB2ZvbGxvd3MYFiABKAsyFS53ZWlyLnYxLkZvbGxvd2VkTG9hZBIfCgZjYW5hcnkYFyABKAsyDy53ZWlyLnYxLkNhbmFyeSJSCgZDYW5hcnkSDQoFc2hhcmUYASABKA0SKQoFc2luY2UYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBm90aGVycxgDIAEoBCJDCgtDb2RlTnVtYmVycxIPCgdyZWNvcmRzGAEgASgEEhQKDGRlYWRfbGV0dGVycxgCIAEoBBINCgVuYW5vcxgDIAEoBCJlCgxGb2xsb3dlZExvYWQSDQoFbGVhc3QYASABKA0SDAoEbW9zdBgCIAEoDRIpCgVzaW5jZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFY2F1c2UYBCABKAki3AMKDk9wZXJhdG9yU3RhdHVzEhAKCG9wZXJhdG9yGAEgASgJEgwKBGtpbmQYAiABKAkSDQoFc3RhZ2UYAyABKA0SDQoFdGFza3MYBCABKA0SEgoKcmVjb3Jkc19pbhgFIAEoBBITCgtyZWNvcmRzX291dBgGIAEoBBIQCghieXRlc19pbhgHIAEoBBIRCglieXRlc19vdXQYCCABKAQSEgoKYnVzeV9yYXRpbxgJIAEoARIbChNiYWNrcHJlc3N1cmVkX3JhdGlvGAogASgBEi0KCXdhdGVybWFyaxgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoMbGF0ZV9yZWNvcmRzGAwgASgEEhQKDGRlYWRfbGV0dGVycxgNIAEoBBISCgpzdGF0ZV9rZXlzGA4gASgEEhMKC3N0YXRlX2J5dGVzGA8gASgEEg4KBnRpbWVycxgQIAEoBBITCgtsYWdfcmVjb3JkcxgRIAEoBBIYChBzdGF0ZV9sZWZ0X2J5dGVzGBIgASgEEiQKBmNhbmFyeRgTIAEoCzIULndlaXIudjEuQ29kZU51bWJlcnMSJAoGb3RoZXJzGBQgASgLMhQud2Vpci52MS5Db2RlTnVtYmVycyLUAQoPRnVuY3Rpb25zU3RhdHVzEhIKCmxvb3BfYnl0ZXMYASABKAQSGAoQbWVzc2FnZXNfd2FpdGluZxgCIAEoBBIaChJyZXF1ZXN0c19pbl9mbGlnaHQYAyABKAQSDwoHZGVsYXllZBgEIAEoBBIOCgZwYXJrZWQYBSABKAQSEwoLcXVhcmFudGluZWQYBiABKAQSDwoHcHJvYmxlbRgHIAEoCRIwCgxwcm9ibGVtX3RpbWUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIs0BCgpDaGVja3BvaW50EgoKAmlkGAEgASgEEg8KB2F0dGVtcHQYAiABKAQSEAoIcmV2aXNpb24YAyABKAQSLQoJY29tbWl0dGVkGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCglwdWJsaXNoZWQYBSABKAgSEgoKc2l6ZV9ieXRlcxgGIAEoBBITCgt0b3RhbF9ieXRlcxgHIAEoBBITCgtkdXJhdGlvbl9tcxgIIAEoDRIQCghtYW5pZmVzdBgJIAEoCSKoAgoOUGlwZWxpbmVTdGF0dXMSIwoIcGlwZWxpbmUYASABKAsyES53ZWlyLnYxLlBpcGVsaW5lEioKCW9wZXJhdG9ycxgCIAMoCzIXLndlaXIudjEuT3BlcmF0b3JTdGF0dXMSLAoPbGFzdF9jaGVja3BvaW50GAMgASgLMhMud2Vpci52MS5DaGVja3BvaW50EhoKEmNoZWNrcG9pbnRfcHJvYmxlbRgEIAEoCRIQCgh3YXJuaW5ncxgFIAMoCRISCgpyZWNvcmRzX2luGAYgASgEEhMKC3JlY29yZHNfb3V0GAcgASgEEhMKC2xhZ19yZWNvcmRzGAggASgEEisKCWZ1bmN0aW9ucxgJIAEoCzIYLndlaXIudjEuRnVuY3Rpb25zU3RhdHVzIikKFExpc3RQaXBlbGluZXNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCSI9ChVMaXN0UGlwZWxpbmVzUmVzcG9uc2USJAoJcGlwZWxpbmVzGAEgAygLMhEud2Vpci52MS5QaXBlbGluZSI1ChJHZXRQaXBlbGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkicwoTR2V0UGlwZWxpbmVSZXNwb25zZRInCgZzdGF0dXMYASABKAsyFy53ZWlyLnYxLlBpcGVsaW5lU3RhdHVzEgwKBGZpbGUYAiABKAkSJQoFZ3JhcGgYAyADKAsyFi53ZWlyLnYxLkdyYXBoT3BlcmF0b3IiyAEKDUdyYXBoT3BlcmF0b3ISEAoIb3BlcmF0b3IYASABKAkSDAoEa2luZBgCIAEoCRINCgVzdGFnZRgDIAEoDRITCgtwYXJhbGxlbGlzbRgEIAEoDRIjCgZpbnB1dHMYBSADKAsyEy53ZWlyLnYxLkdyYXBoSW5wdXQSDQoFdG9waWMYBiABKAkSDwoHY29sdW1ucxgHIAEoCRINCgVzdGF0ZRgIIAMoCRIPCgdjaGFuZ2VzGAkgASgIEg4KBmNvbmZpZxgKIAEoCSJTCgpHcmFwaElucHV0EhAKCG9wZXJhdG9yGAEgASgJEhQKDHBhcnRpdGlvbmluZxgCIAEoCRILCgNrZXkYAyADKAkSEAoIZmVlZGJhY2sYBCABKAgiOQoWRXhwbGFpblBpcGVsaW5lUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCSI5ChdFeHBsYWluUGlwZWxpbmVSZXNwb25zZRIeCgZjYXVzZXMYASADKAsyDi53ZWlyLnYxLkNhdXNlIqwBCgVDYXVzZRIOCgZyZWFzb24YASABKAkSDAoEdGV4dBgCIAEoCRIMCgRoaW50GAMgASgJEikKBXNpbmNlGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghvcGVyYXRvchgFIAEoCRIRCgR0YXNrGAYgASgNSACIAQESEQoJcGFydGl0aW9uGAcgASgJEgsKA2tleRgIIAEoCUIHCgVfdGFzayI3ChRXYXRjaFBpcGVsaW5lUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCSJAChVXYXRjaFBpcGVsaW5lUmVzcG9uc2USJwoGc3RhdHVzGAEgASgLMhcud2Vpci52MS5QaXBlbGluZVN0YXR1cyI2ChNTdG9wUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJIjsKFFN0b3BQaXBlbGluZVJlc3BvbnNlEiMKCHBpcGVsaW5lGAEgASgLMhEud2Vpci52MS5QaXBlbGluZSL1AQoVUmVzdW1lUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhcKD2Zyb21fY2hlY2twb2ludBgDIAEoBBIYChBhbGxvd19kdXBsaWNhdGVzGAQgASgIEjMKBWRvdWJ0GAUgASgOMiQud2Vpci52MS5SZXN1bWVQaXBlbGluZVJlcXVlc3QuRG91YnQiUwoFRG91YnQSFQoRRE9VQlRfVU5TUEVDSUZJRUQQABIaChZET1VCVF9BU1NVTUVfUFVCTElTSEVEEAESFwoTRE9VQlRfUFVCTElTSF9BR0FJThACIj0KFlJlc3VtZVBpcGVsaW5lUmVzcG9uc2USIwoIcGlwZWxpbmUYASABKAsyES53ZWlyLnYxLlBpcGVsaW5lImAKFlJlc2NhbGVQaXBlbGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSEwoLcGFyYWxsZWxpc20YAyABKA0SEAoIb3BlcmF0b3IYBCABKAkikgEKF1Jlc2NhbGVQaXBlbGluZVJlc3BvbnNlEiMKCHBpcGVsaW5lGAEgASgLMhEud2Vpci52MS5QaXBlbGluZRIRCgl1bmNoYW5nZWQYAiABKAgSDQoFZ3JhcGgYAyADKAkSDAoEa2VwdBgEIAMoCRIiCgh3YXJuaW5ncxgFIAMoCzIQLndlaXIudjEuUHJvYmxlbSJJChRMaXN0UmV2aXNpb25zUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIQCghyZXZpc2lvbhgDIAEoBCJFChVMaXN0UmV2aXNpb25zUmVzcG9uc2USLAoJcmV2aXNpb25zGAEgAygLMhkud2Vpci52MS5QaXBlbGluZVJldmlzaW9uIpECChBQaXBlbGluZVJldmlzaW9uEhAKCHJldmlzaW9uGAEgASgEEisKB2FwcGxpZWQYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmJ5GAMgASgJEg8KB2NoYW5nZXMYBCADKAkSDwoHbW9kdWxlcxgFIAMoCRITCgtwYXJhbGxlbGlzbRgGIAEoDRIPCgdjdXJyZW50GAcgASgIEg0KBWFnYWluGAggASgEEg4KBmZhaWxlZBgJIAEoCRItCglmYWlsZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBGZpbGUYCyABKAkSDgoGY2FuYXJ5GAwgASgNImkKF1JvbGxiYWNrUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhAKCHJldmlzaW9uGAMgASgEEhsKE2FsbG93X2Ryb3BwZWRfc3RhdGUYBCABKAgitQEKGFJvbGxiYWNrUGlwZWxpbmVSZXNwb25zZRIjCghwaXBlbGluZRgBIAEoCzIRLndlaXIudjEuUGlwZWxpbmUSEAoIcmV2aXNpb24YAiABKAQSEQoJdW5jaGFuZ2VkGAMgASgIEisKBGRpZmYYBCABKAsyHS53ZWlyLnYxLkRpZmZQaXBlbGluZVJlc3BvbnNlEiIKCHdhcm5pbmdzGAUgAygLMhAud2Vpci52MS5Qcm9ibGVtIjgKFURlbGV0ZVBpcGVsaW5lUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCSIYChZEZWxldGVQaXBlbGluZVJlc3BvbnNlIkwKC0xvZ3NSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEg4KBmZvbGxvdxgDIAEoCBIMCgR0YWlsGAQgASgNInAKB0xvZ0xpbmUSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFbGV2ZWwYAiABKAkSEAoIb3BlcmF0b3IYAyABKAkSDAoEdGFzaxgEIAEoDRIMCgR0ZXh0GAUgASgJIi8KDExvZ3NSZXNwb25zZRIfCgVsaW5lcxgBIAMoCzIQLndlaXIudjEuTG9nTGluZSI5ChZMaXN0Q2hlY2twb2ludHNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJIkMKF0xpc3RDaGVja3BvaW50c1Jlc3BvbnNlEigKC2NoZWNrcG9pbnRzGAEgAygLMhMud2Vpci52MS5DaGVja3BvaW50IoMCCgpEZWFkTGV0dGVyEgoKAmlkGAEgASgEEgsKA3JvdxgCIAEoDRIoCgR0aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghvcGVyYXRvchgEIAEoCRIOCgZyZWFzb24YBSABKAkSDQoFdG9waWMYBiABKAkSEQoJcGFydGl0aW9uGAcgASgNEhAKCHNlcXVlbmNlGAggASgEEhIKCnNvdXJjZV9yb3cYCSABKA0SEAoDa2V5GAogASgMSACIAQESEgoFdmFsdWUYCyABKAxIAYgBARIQCghyZXBsYXllZBgMIAEoCEIGCgRfa2V5QggKBl92YWx1ZSKVAQoWTGlzdERlYWRMZXR0ZXJzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRINCgVhZnRlchgDIAEoBBINCgVsaW1pdBgEIAEoDRIOCgZuZXdlc3QYBSABKAgSDgoGYmVmb3JlGAYgASgEEg4KBnJlYXNvbhgHIAEoCRIMCgRvcGVuGAggASgIInoKF0xpc3REZWFkTGV0dGVyc1Jlc3BvbnNlEiQKB2xldHRlcnMYASADKAsyEy53ZWlyLnYxLkRlYWRMZXR0ZXISDQoFdG90YWwYAiABKAQSKgoHcmVhc29ucxgDIAMoCzIZLndlaXIudjEuRGVhZExldHRlclJlYXNvbiJ/ChBEZWFkTGV0dGVyUmVhc29uEg4KBnJlYXNvbhgBIAEoCRIQCghvcGVyYXRvchgCIAEoCRIPCgdsZXR0ZXJzGAMgASgEEgwKBG9wZW4YBCABKAQSKgoGbmV3ZXN0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJnChhSZXBsYXlEZWFkTGV0dGVyc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSCwoDaWRzGAMgAygEEg0KBWFmdGVyGAQgASgEEg4KBnJlYXNvbhgFIAEoCSI6ChlSZXBsYXlEZWFkTGV0dGVyc1Jlc3BvbnNlEg8KB3JlY29yZHMYASABKAQSDAoEbGFzdBgCIAEoBCJ5ChhEZWxldGVEZWFkTGV0dGVyc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSCwoDaWRzGAMgAygEEg4KBnJlYXNvbhgEIAEoCRIQCghyZXBsYXllZBgFIAEoCBINCgV1cF90bxgGIAEoBCIsChlEZWxldGVEZWFkTGV0dGVyc1Jlc3BvbnNlEg8KB2xldHRlcnMYASABKAQy9AsKD1BpcGVsaW5lU2VydmljZRJXChBWYWxpZGF0ZVBpcGVsaW5lEiAud2Vpci52MS5WYWxpZGF0ZVBpcGVsaW5lUmVxdWVzdBohLndlaXIudjEuVmFsaWRhdGVQaXBlbGluZVJlc3BvbnNlEksKDERpZmZQaXBlbGluZRIcLndlaXIudjEuRGlmZlBpcGVsaW5lUmVxdWVzdBodLndlaXIudjEuRGlmZlBpcGVsaW5lUmVzcG9uc2USTgoNQXBwbHlQaXBlbGluZRIdLndlaXIudjEuQXBwbHlQaXBlbGluZVJlcXVlc3QaHi53ZWlyLnYxLkFwcGx5UGlwZWxpbmVSZXNwb25zZRJTCg1MaXN0UGlwZWxpbmVzEh0ud2Vpci52MS5MaXN0UGlwZWxpbmVzUmVxdWVzdBoeLndlaXIudjEuTGlzdFBpcGVsaW5lc1Jlc3BvbnNlIgOQAgESTQoLR2V0UGlwZWxpbmUSGy53ZWlyLnYxLkdldFBpcGVsaW5lUmVxdWVzdBocLndlaXIudjEuR2V0UGlwZWxpbmVSZXNwb25zZSIDkAIBElkKD0V4cGxhaW5QaXBlbGluZRIfLndlaXIudjEuRXhwbGFpblBpcGVsaW5lUmVxdWVzdBogLndlaXIudjEuRXhwbGFpblBpcGVsaW5lUmVzcG9uc2UiA5ACARJQCg1XYXRjaFBpcGVsaW5lEh0ud2Vpci52MS5XYXRjaFBpcGVsaW5lUmVxdWVzdBoeLndlaXIudjEuV2F0Y2hQaXBlbGluZVJlc3BvbnNlMAESSwoMU3RvcFBpcGVsaW5lEhwud2Vpci52MS5TdG9wUGlwZWxpbmVSZXF1ZXN0Gh0ud2Vpci52MS5TdG9wUGlwZWxpbmVSZXNwb25zZRJRCg5SZXN1bWVQaXBlbGluZRIeLndlaXIudjEuUmVzdW1lUGlwZWxpbmVSZXF1ZXN0Gh8ud2Vpci52MS5SZXN1bWVQaXBlbGluZVJlc3BvbnNlElQKD1Jlc2NhbGVQaXBlbGluZRIfLndlaXIudjEuUmVzY2FsZVBpcGVsaW5lUmVxdWVzdBogLndlaXIudjEuUmVzY2FsZVBpcGVsaW5lUmVzcG9uc2USUwoNTGlzdFJldmlzaW9ucxIdLndlaXIudjEuTGlzdFJldmlzaW9uc1JlcXVlc3QaHi53ZWlyLnYxLkxpc3RSZXZpc2lvbnNSZXNwb25zZSIDkAIBElcKEFJvbGxiYWNrUGlwZWxpbmUSIC53ZWlyLnYxLlJvbGxiYWNrUGlwZWxpbmVSZXF1ZXN0GiEud2Vpci52MS5Sb2xsYmFja1BpcGVsaW5lUmVzcG9uc2USUQoORGVsZXRlUGlwZWxpbmUSHi53ZWlyLnYxLkRlbGV0ZVBpcGVsaW5lUmVxdWVzdBofLndlaXIudjEuRGVsZXRlUGlwZWxpbmVSZXNwb25zZRI1CgRMb2dzEhQud2Vpci52MS5Mb2dzUmVxdWVzdBoVLndlaXIudjEuTG9nc1Jlc3BvbnNlMAESWQoPTGlzdENoZWNrcG9pbnRzEh8ud2Vpci52MS5MaXN0Q2hlY2twb2ludHNSZXF1ZXN0GiAud2Vpci52MS5MaXN0Q2hlY2twb2ludHNSZXNwb25zZSIDkAIBElkKD0xpc3REZWFkTGV0dGVycxIfLndlaXIudjEuTGlzdERlYWRMZXR0ZXJzUmVxdWVzdBogLndlaXIudjEuTGlzdERlYWRMZXR0ZXJzUmVzcG9uc2UiA5ACARJaChFSZXBsYXlEZWFkTGV0dGVycxIhLndlaXIudjEuUmVwbGF5RGVhZExldHRlcnNSZXF1ZXN0GiIud2Vpci52MS5SZXBsYXlEZWFkTGV0dGVyc1Jlc3BvbnNlEloKEURlbGV0ZURlYWRMZXR0ZXJzEiEud2Vpci52MS5EZWxldGVEZWFkTGV0dGVyc1JlcXVlc3QaIi53ZWlyLnYxLkRlbGV0ZURlYWRMZXR0ZXJzUmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
+  fileDesc("ChZ3ZWlyL3YxL3BpcGVsaW5lLnByb3RvEgd3ZWlyLnYxIkYKB1Byb2JsZW0SDwoHbWVzc2FnZRgBIAEoCRIMCgRoaW50GAIgASgJEgwKBGxpbmUYAyABKA0SDgoGY29sdW1uGAQgASgNIkIKC0xvY2FsTW9kdWxlEgwKBG5hbWUYASABKAkSDgoGZGlnZXN0GAIgASgJEhUKDW1hbmlmZXN0X2pzb24YAyABKAkiZwoXVmFsaWRhdGVQaXBlbGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBGZpbGUYAiABKAkSKwoNbG9jYWxfbW9kdWxlcxgDIAMoCzIULndlaXIudjEuTG9jYWxNb2R1bGUilwEKGFZhbGlkYXRlUGlwZWxpbmVSZXNwb25zZRIiCghwcm9ibGVtcxgBIAMoCzIQLndlaXIudjEuUHJvYmxlbRIiCgh3YXJuaW5ncxgCIAMoCzIQLndlaXIudjEuUHJvYmxlbRIMCgRuYW1lGAMgASgJEiUKBWdyYXBoGAQgAygLMhYud2Vpci52MS5HcmFwaE9wZXJhdG9yItUBCgtTdGF0ZUNoYW5nZRInCgRraW5kGAEgASgOMhkud2Vpci52MS5TdGF0ZUNoYW5nZS5LaW5kEhAKCG9wZXJhdG9yGAIgASgJEg0KBXN0YXRlGAMgASgJEgsKA3dhcxgEIAEoCRILCgNub3cYBSABKAkiYgoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDQoJS0lORF9LRVBUEAESDAoIS0lORF9ORVcQAhIQCgxLSU5EX0RST1BQRUQQAxIVChFLSU5EX0lOQ09NUEFUSUJMRRAEIosBChNEaWZmUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRmaWxlGAIgASgJEhYKDmZyb21fc2F2ZXBvaW50GAMgASgJEg4KBmNhbmFyeRgEIAEoDRIrCg1sb2NhbF9tb2R1bGVzGAUgAygLMhQud2Vpci52MS5Mb2NhbE1vZHVsZSKQAQoURGlmZlBpcGVsaW5lUmVzcG9uc2USDAoEbmFtZRgBIAEoCRIOCgZleGlzdHMYAiABKAgSIwoFc3RhdGUYAyADKAsyFC53ZWlyLnYxLlN0YXRlQ2hhbmdlEg0KBWdyYXBoGAQgAygJEhQKDGJlZ2luc19lbXB0eRgFIAMoCRIQCgh0YWtlb3ZlchgGIAEoCSLMAQoUQXBwbHlQaXBlbGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBGZpbGUYAiABKAkSGwoTYWxsb3dfZHJvcHBlZF9zdGF0ZRgDIAEoCBIPCgdzdG9wcGVkGAQgASgIEhYKDmZyb21fc2F2ZXBvaW50GAUgASgJEhEKCXBvc2l0aW9ucxgGIAEoCRIYChBhbGxvd19kdXBsaWNhdGVzGAcgASgIEhAKCGJhY2tmaWxsGAggASgIEg4KBmNhbmFyeRgJIAEoDSKgAQoVQXBwbHlQaXBlbGluZVJlc3BvbnNlEiMKCHBpcGVsaW5lGAEgASgLMhEud2Vpci52MS5QaXBlbGluZRIRCgl1bmNoYW5nZWQYAiABKAgSKwoEZGlmZhgDIAEoCzIdLndlaXIudjEuRGlmZlBpcGVsaW5lUmVzcG9uc2USIgoId2FybmluZ3MYBCADKAsyEC53ZWlyLnYxLlByb2JsZW0izgQKCFBpcGVsaW5lEhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEgsKA3VpZBgDIAEoCRIQCghyZXZpc2lvbhgEIAEoBBIPCgdkZXNpcmVkGAUgASgJEg0KBXN0YXRlGAYgASgJEg8KB2F0dGVtcHQYByABKAQSEwoLcGFyYWxsZWxpc20YCCABKA0SKwoHY3JlYXRlZBgJIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKwoHdXBkYXRlZBgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEAoIcmVzdGFydHMYCyABKAQSDQoFZXJyb3IYDCABKAkSEgoKZXJyb3JfaGludBgNIAEoCRIPCgdtb2R1bGVzGA4gAygJEhgKEHJ1bm5pbmdfcmV2aXNpb24YDyABKAQSGwoTcnVubmluZ19wYXJhbGxlbGlzbRgQIAEoDRIYChBmaWxlX3BhcmFsbGVsaXNtGBEgASgNEjAKDGFzbGVlcF9zaW5jZRgSIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLAoId2FrZXNfYXQYEyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhAKCHdha2VzX29uGBQgAygJEhAKCHN1Y2NlZWRzGBUgASgJEiYKB2ZvbGxvd3MYFiABKAsyFS53ZWlyLnYxLkZvbGxvd2VkTG9hZBIfCgZjYW5hcnkYFyABKAsyDy53ZWlyLnYxLkNhbmFyeSJSCgZDYW5hcnkSDQoFc2hhcmUYASABKA0SKQoFc2luY2UYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBm90aGVycxgDIAEoBCJDCgtDb2RlTnVtYmVycxIPCgdyZWNvcmRzGAEgASgEEhQKDGRlYWRfbGV0dGVycxgCIAEoBBINCgVuYW5vcxgDIAEoBCJlCgxGb2xsb3dlZExvYWQSDQoFbGVhc3QYASABKA0SDAoEbW9zdBgCIAEoDRIpCgVzaW5jZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFY2F1c2UYBCABKAki3AMKDk9wZXJhdG9yU3RhdHVzEhAKCG9wZXJhdG9yGAEgASgJEgwKBGtpbmQYAiABKAkSDQoFc3RhZ2UYAyABKA0SDQoFdGFza3MYBCABKA0SEgoKcmVjb3Jkc19pbhgFIAEoBBITCgtyZWNvcmRzX291dBgGIAEoBBIQCghieXRlc19pbhgHIAEoBBIRCglieXRlc19vdXQYCCABKAQSEgoKYnVzeV9yYXRpbxgJIAEoARIbChNiYWNrcHJlc3N1cmVkX3JhdGlvGAogASgBEi0KCXdhdGVybWFyaxgLIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFAoMbGF0ZV9yZWNvcmRzGAwgASgEEhQKDGRlYWRfbGV0dGVycxgNIAEoBBISCgpzdGF0ZV9rZXlzGA4gASgEEhMKC3N0YXRlX2J5dGVzGA8gASgEEg4KBnRpbWVycxgQIAEoBBITCgtsYWdfcmVjb3JkcxgRIAEoBBIYChBzdGF0ZV9sZWZ0X2J5dGVzGBIgASgEEiQKBmNhbmFyeRgTIAEoCzIULndlaXIudjEuQ29kZU51bWJlcnMSJAoGb3RoZXJzGBQgASgLMhQud2Vpci52MS5Db2RlTnVtYmVycyLUAQoPRnVuY3Rpb25zU3RhdHVzEhIKCmxvb3BfYnl0ZXMYASABKAQSGAoQbWVzc2FnZXNfd2FpdGluZxgCIAEoBBIaChJyZXF1ZXN0c19pbl9mbGlnaHQYAyABKAQSDwoHZGVsYXllZBgEIAEoBBIOCgZwYXJrZWQYBSABKAQSEwoLcXVhcmFudGluZWQYBiABKAQSDwoHcHJvYmxlbRgHIAEoCRIwCgxwcm9ibGVtX3RpbWUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIs0BCgpDaGVja3BvaW50EgoKAmlkGAEgASgEEg8KB2F0dGVtcHQYAiABKAQSEAoIcmV2aXNpb24YAyABKAQSLQoJY29tbWl0dGVkGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCglwdWJsaXNoZWQYBSABKAgSEgoKc2l6ZV9ieXRlcxgGIAEoBBITCgt0b3RhbF9ieXRlcxgHIAEoBBITCgtkdXJhdGlvbl9tcxgIIAEoDRIQCghtYW5pZmVzdBgJIAEoCSKoAgoOUGlwZWxpbmVTdGF0dXMSIwoIcGlwZWxpbmUYASABKAsyES53ZWlyLnYxLlBpcGVsaW5lEioKCW9wZXJhdG9ycxgCIAMoCzIXLndlaXIudjEuT3BlcmF0b3JTdGF0dXMSLAoPbGFzdF9jaGVja3BvaW50GAMgASgLMhMud2Vpci52MS5DaGVja3BvaW50EhoKEmNoZWNrcG9pbnRfcHJvYmxlbRgEIAEoCRIQCgh3YXJuaW5ncxgFIAMoCRISCgpyZWNvcmRzX2luGAYgASgEEhMKC3JlY29yZHNfb3V0GAcgASgEEhMKC2xhZ19yZWNvcmRzGAggASgEEisKCWZ1bmN0aW9ucxgJIAEoCzIYLndlaXIudjEuRnVuY3Rpb25zU3RhdHVzIikKFExpc3RQaXBlbGluZXNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCSI9ChVMaXN0UGlwZWxpbmVzUmVzcG9uc2USJAoJcGlwZWxpbmVzGAEgAygLMhEud2Vpci52MS5QaXBlbGluZSI1ChJHZXRQaXBlbGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkicwoTR2V0UGlwZWxpbmVSZXNwb25zZRInCgZzdGF0dXMYASABKAsyFy53ZWlyLnYxLlBpcGVsaW5lU3RhdHVzEgwKBGZpbGUYAiABKAkSJQoFZ3JhcGgYAyADKAsyFi53ZWlyLnYxLkdyYXBoT3BlcmF0b3IiyAEKDUdyYXBoT3BlcmF0b3ISEAoIb3BlcmF0b3IYASABKAkSDAoEa2luZBgCIAEoCRINCgVzdGFnZRgDIAEoDRITCgtwYXJhbGxlbGlzbRgEIAEoDRIjCgZpbnB1dHMYBSADKAsyEy53ZWlyLnYxLkdyYXBoSW5wdXQSDQoFdG9waWMYBiABKAkSDwoHY29sdW1ucxgHIAEoCRINCgVzdGF0ZRgIIAMoCRIPCgdjaGFuZ2VzGAkgASgIEg4KBmNvbmZpZxgKIAEoCSJTCgpHcmFwaElucHV0EhAKCG9wZXJhdG9yGAEgASgJEhQKDHBhcnRpdGlvbmluZxgCIAEoCRILCgNrZXkYAyADKAkSEAoIZmVlZGJhY2sYBCABKAgiOQoWRXhwbGFpblBpcGVsaW5lUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCSI5ChdFeHBsYWluUGlwZWxpbmVSZXNwb25zZRIeCgZjYXVzZXMYASADKAsyDi53ZWlyLnYxLkNhdXNlIqwBCgVDYXVzZRIOCgZyZWFzb24YASABKAkSDAoEdGV4dBgCIAEoCRIMCgRoaW50GAMgASgJEikKBXNpbmNlGAQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghvcGVyYXRvchgFIAEoCRIRCgR0YXNrGAYgASgNSACIAQESEQoJcGFydGl0aW9uGAcgASgJEgsKA2tleRgIIAEoCUIHCgVfdGFzayI3ChRXYXRjaFBpcGVsaW5lUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCSJAChVXYXRjaFBpcGVsaW5lUmVzcG9uc2USJwoGc3RhdHVzGAEgASgLMhcud2Vpci52MS5QaXBlbGluZVN0YXR1cyI2ChNTdG9wUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJIjsKFFN0b3BQaXBlbGluZVJlc3BvbnNlEiMKCHBpcGVsaW5lGAEgASgLMhEud2Vpci52MS5QaXBlbGluZSL1AQoVUmVzdW1lUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhcKD2Zyb21fY2hlY2twb2ludBgDIAEoBBIYChBhbGxvd19kdXBsaWNhdGVzGAQgASgIEjMKBWRvdWJ0GAUgASgOMiQud2Vpci52MS5SZXN1bWVQaXBlbGluZVJlcXVlc3QuRG91YnQiUwoFRG91YnQSFQoRRE9VQlRfVU5TUEVDSUZJRUQQABIaChZET1VCVF9BU1NVTUVfUFVCTElTSEVEEAESFwoTRE9VQlRfUFVCTElTSF9BR0FJThACIj0KFlJlc3VtZVBpcGVsaW5lUmVzcG9uc2USIwoIcGlwZWxpbmUYASABKAsyES53ZWlyLnYxLlBpcGVsaW5lImAKFlJlc2NhbGVQaXBlbGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSEwoLcGFyYWxsZWxpc20YAyABKA0SEAoIb3BlcmF0b3IYBCABKAkikgEKF1Jlc2NhbGVQaXBlbGluZVJlc3BvbnNlEiMKCHBpcGVsaW5lGAEgASgLMhEud2Vpci52MS5QaXBlbGluZRIRCgl1bmNoYW5nZWQYAiABKAgSDQoFZ3JhcGgYAyADKAkSDAoEa2VwdBgEIAMoCRIiCgh3YXJuaW5ncxgFIAMoCzIQLndlaXIudjEuUHJvYmxlbSJJChRMaXN0UmV2aXNpb25zUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIQCghyZXZpc2lvbhgDIAEoBCJFChVMaXN0UmV2aXNpb25zUmVzcG9uc2USLAoJcmV2aXNpb25zGAEgAygLMhkud2Vpci52MS5QaXBlbGluZVJldmlzaW9uIpECChBQaXBlbGluZVJldmlzaW9uEhAKCHJldmlzaW9uGAEgASgEEisKB2FwcGxpZWQYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgoKAmJ5GAMgASgJEg8KB2NoYW5nZXMYBCADKAkSDwoHbW9kdWxlcxgFIAMoCRITCgtwYXJhbGxlbGlzbRgGIAEoDRIPCgdjdXJyZW50GAcgASgIEg0KBWFnYWluGAggASgEEg4KBmZhaWxlZBgJIAEoCRItCglmYWlsZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBGZpbGUYCyABKAkSDgoGY2FuYXJ5GAwgASgNImkKF1JvbGxiYWNrUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhAKCHJldmlzaW9uGAMgASgEEhsKE2FsbG93X2Ryb3BwZWRfc3RhdGUYBCABKAgitQEKGFJvbGxiYWNrUGlwZWxpbmVSZXNwb25zZRIjCghwaXBlbGluZRgBIAEoCzIRLndlaXIudjEuUGlwZWxpbmUSEAoIcmV2aXNpb24YAiABKAQSEQoJdW5jaGFuZ2VkGAMgASgIEisKBGRpZmYYBCABKAsyHS53ZWlyLnYxLkRpZmZQaXBlbGluZVJlc3BvbnNlEiIKCHdhcm5pbmdzGAUgAygLMhAud2Vpci52MS5Qcm9ibGVtIjgKFURlbGV0ZVBpcGVsaW5lUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCSIYChZEZWxldGVQaXBlbGluZVJlc3BvbnNlIkwKC0xvZ3NSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEg4KBmZvbGxvdxgDIAEoCBIMCgR0YWlsGAQgASgNInAKB0xvZ0xpbmUSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDQoFbGV2ZWwYAiABKAkSEAoIb3BlcmF0b3IYAyABKAkSDAoEdGFzaxgEIAEoDRIMCgR0ZXh0GAUgASgJIi8KDExvZ3NSZXNwb25zZRIfCgVsaW5lcxgBIAMoCzIQLndlaXIudjEuTG9nTGluZSI5ChZMaXN0Q2hlY2twb2ludHNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJIkMKF0xpc3RDaGVja3BvaW50c1Jlc3BvbnNlEigKC2NoZWNrcG9pbnRzGAEgAygLMhMud2Vpci52MS5DaGVja3BvaW50IoMCCgpEZWFkTGV0dGVyEgoKAmlkGAEgASgEEgsKA3JvdxgCIAEoDRIoCgR0aW1lGAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIQCghvcGVyYXRvchgEIAEoCRIOCgZyZWFzb24YBSABKAkSDQoFdG9waWMYBiABKAkSEQoJcGFydGl0aW9uGAcgASgNEhAKCHNlcXVlbmNlGAggASgEEhIKCnNvdXJjZV9yb3cYCSABKA0SEAoDa2V5GAogASgMSACIAQESEgoFdmFsdWUYCyABKAxIAYgBARIQCghyZXBsYXllZBgMIAEoCEIGCgRfa2V5QggKBl92YWx1ZSKVAQoWTGlzdERlYWRMZXR0ZXJzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRINCgVhZnRlchgDIAEoBBINCgVsaW1pdBgEIAEoDRIOCgZuZXdlc3QYBSABKAgSDgoGYmVmb3JlGAYgASgEEg4KBnJlYXNvbhgHIAEoCRIMCgRvcGVuGAggASgIInoKF0xpc3REZWFkTGV0dGVyc1Jlc3BvbnNlEiQKB2xldHRlcnMYASADKAsyEy53ZWlyLnYxLkRlYWRMZXR0ZXISDQoFdG90YWwYAiABKAQSKgoHcmVhc29ucxgDIAMoCzIZLndlaXIudjEuRGVhZExldHRlclJlYXNvbiJ/ChBEZWFkTGV0dGVyUmVhc29uEg4KBnJlYXNvbhgBIAEoCRIQCghvcGVyYXRvchgCIAEoCRIPCgdsZXR0ZXJzGAMgASgEEgwKBG9wZW4YBCABKAQSKgoGbmV3ZXN0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJnChhSZXBsYXlEZWFkTGV0dGVyc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSCwoDaWRzGAMgAygEEg0KBWFmdGVyGAQgASgEEg4KBnJlYXNvbhgFIAEoCSI6ChlSZXBsYXlEZWFkTGV0dGVyc1Jlc3BvbnNlEg8KB3JlY29yZHMYASABKAQSDAoEbGFzdBgCIAEoBCJ5ChhEZWxldGVEZWFkTGV0dGVyc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkSCwoDaWRzGAMgAygEEg4KBnJlYXNvbhgEIAEoCRIQCghyZXBsYXllZBgFIAEoCBINCgV1cF90bxgGIAEoBCIsChlEZWxldGVEZWFkTGV0dGVyc1Jlc3BvbnNlEg8KB2xldHRlcnMYASABKAQy9AsKD1BpcGVsaW5lU2VydmljZRJXChBWYWxpZGF0ZVBpcGVsaW5lEiAud2Vpci52MS5WYWxpZGF0ZVBpcGVsaW5lUmVxdWVzdBohLndlaXIudjEuVmFsaWRhdGVQaXBlbGluZVJlc3BvbnNlEksKDERpZmZQaXBlbGluZRIcLndlaXIudjEuRGlmZlBpcGVsaW5lUmVxdWVzdBodLndlaXIudjEuRGlmZlBpcGVsaW5lUmVzcG9uc2USTgoNQXBwbHlQaXBlbGluZRIdLndlaXIudjEuQXBwbHlQaXBlbGluZVJlcXVlc3QaHi53ZWlyLnYxLkFwcGx5UGlwZWxpbmVSZXNwb25zZRJTCg1MaXN0UGlwZWxpbmVzEh0ud2Vpci52MS5MaXN0UGlwZWxpbmVzUmVxdWVzdBoeLndlaXIudjEuTGlzdFBpcGVsaW5lc1Jlc3BvbnNlIgOQAgESTQoLR2V0UGlwZWxpbmUSGy53ZWlyLnYxLkdldFBpcGVsaW5lUmVxdWVzdBocLndlaXIudjEuR2V0UGlwZWxpbmVSZXNwb25zZSIDkAIBElkKD0V4cGxhaW5QaXBlbGluZRIfLndlaXIudjEuRXhwbGFpblBpcGVsaW5lUmVxdWVzdBogLndlaXIudjEuRXhwbGFpblBpcGVsaW5lUmVzcG9uc2UiA5ACARJQCg1XYXRjaFBpcGVsaW5lEh0ud2Vpci52MS5XYXRjaFBpcGVsaW5lUmVxdWVzdBoeLndlaXIudjEuV2F0Y2hQaXBlbGluZVJlc3BvbnNlMAESSwoMU3RvcFBpcGVsaW5lEhwud2Vpci52MS5TdG9wUGlwZWxpbmVSZXF1ZXN0Gh0ud2Vpci52MS5TdG9wUGlwZWxpbmVSZXNwb25zZRJRCg5SZXN1bWVQaXBlbGluZRIeLndlaXIudjEuUmVzdW1lUGlwZWxpbmVSZXF1ZXN0Gh8ud2Vpci52MS5SZXN1bWVQaXBlbGluZVJlc3BvbnNlElQKD1Jlc2NhbGVQaXBlbGluZRIfLndlaXIudjEuUmVzY2FsZVBpcGVsaW5lUmVxdWVzdBogLndlaXIudjEuUmVzY2FsZVBpcGVsaW5lUmVzcG9uc2USUwoNTGlzdFJldmlzaW9ucxIdLndlaXIudjEuTGlzdFJldmlzaW9uc1JlcXVlc3QaHi53ZWlyLnYxLkxpc3RSZXZpc2lvbnNSZXNwb25zZSIDkAIBElcKEFJvbGxiYWNrUGlwZWxpbmUSIC53ZWlyLnYxLlJvbGxiYWNrUGlwZWxpbmVSZXF1ZXN0GiEud2Vpci52MS5Sb2xsYmFja1BpcGVsaW5lUmVzcG9uc2USUQoORGVsZXRlUGlwZWxpbmUSHi53ZWlyLnYxLkRlbGV0ZVBpcGVsaW5lUmVxdWVzdBofLndlaXIudjEuRGVsZXRlUGlwZWxpbmVSZXNwb25zZRI1CgRMb2dzEhQud2Vpci52MS5Mb2dzUmVxdWVzdBoVLndlaXIudjEuTG9nc1Jlc3BvbnNlMAESWQoPTGlzdENoZWNrcG9pbnRzEh8ud2Vpci52MS5MaXN0Q2hlY2twb2ludHNSZXF1ZXN0GiAud2Vpci52MS5MaXN0Q2hlY2twb2ludHNSZXNwb25zZSIDkAIBElkKD0xpc3REZWFkTGV0dGVycxIfLndlaXIudjEuTGlzdERlYWRMZXR0ZXJzUmVxdWVzdBogLndlaXIudjEuTGlzdERlYWRMZXR0ZXJzUmVzcG9uc2UiA5ACARJaChFSZXBsYXlEZWFkTGV0dGVycxIhLndlaXIudjEuUmVwbGF5RGVhZExldHRlcnNSZXF1ZXN0GiIud2Vpci52MS5SZXBsYXlEZWFkTGV0dGVyc1Jlc3BvbnNlEloKEURlbGV0ZURlYWRMZXR0ZXJzEiEud2Vpci52MS5EZWxldGVEZWFkTGV0dGVyc1JlcXVlc3QaIi53ZWlyLnYxLkRlbGV0ZURlYWRMZXR0ZXJzUmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message weir.v1.Problem
@@ -51,6 +51,38 @@ export const ProblemSchema: GenMessage<Problem> = /*@__PURE__*/
   messageDesc(file_weir_v1_pipeline, 0);
 
 /**
+ * LocalModule describes a module version that has not been pushed. For the duration of one
+ * request, it takes the place of the latest version of the module with that name.
+ *
+ * @generated from message weir.v1.LocalModule
+ */
+export type LocalModule = Message<"weir.v1.LocalModule"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * SHA-256 in hexadecimal, as PushModule would compute it
+   *
+   * @generated from field: string digest = 2;
+   */
+  digest: string;
+
+  /**
+   * @generated from field: string manifest_json = 3;
+   */
+  manifestJson: string;
+};
+
+/**
+ * Describes the message weir.v1.LocalModule.
+ * Use `create(LocalModuleSchema)` to create a new message.
+ */
+export const LocalModuleSchema: GenMessage<LocalModule> = /*@__PURE__*/
+  messageDesc(file_weir_v1_pipeline, 1);
+
+/**
  * @generated from message weir.v1.ValidatePipelineRequest
  */
 export type ValidatePipelineRequest = Message<"weir.v1.ValidatePipelineRequest"> & {
@@ -65,6 +97,11 @@ export type ValidatePipelineRequest = Message<"weir.v1.ValidatePipelineRequest">
    * @generated from field: string file = 2;
    */
   file: string;
+
+  /**
+   * @generated from field: repeated weir.v1.LocalModule local_modules = 3;
+   */
+  localModules: LocalModule[];
 };
 
 /**
@@ -72,7 +109,7 @@ export type ValidatePipelineRequest = Message<"weir.v1.ValidatePipelineRequest">
  * Use `create(ValidatePipelineRequestSchema)` to create a new message.
  */
 export const ValidatePipelineRequestSchema: GenMessage<ValidatePipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 1);
+  messageDesc(file_weir_v1_pipeline, 2);
 
 /**
  * @generated from message weir.v1.ValidatePipelineResponse
@@ -108,7 +145,7 @@ export type ValidatePipelineResponse = Message<"weir.v1.ValidatePipelineResponse
  * Use `create(ValidatePipelineResponseSchema)` to create a new message.
  */
 export const ValidatePipelineResponseSchema: GenMessage<ValidatePipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 2);
+  messageDesc(file_weir_v1_pipeline, 3);
 
 /**
  * @generated from message weir.v1.StateChange
@@ -147,7 +184,7 @@ export type StateChange = Message<"weir.v1.StateChange"> & {
  * Use `create(StateChangeSchema)` to create a new message.
  */
 export const StateChangeSchema: GenMessage<StateChange> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 3);
+  messageDesc(file_weir_v1_pipeline, 4);
 
 /**
  * @generated from enum weir.v1.StateChange.Kind
@@ -183,7 +220,7 @@ export enum StateChange_Kind {
  * Describes the enum weir.v1.StateChange.Kind.
  */
 export const StateChange_KindSchema: GenEnum<StateChange_Kind> = /*@__PURE__*/
-  enumDesc(file_weir_v1_pipeline, 3, 0);
+  enumDesc(file_weir_v1_pipeline, 4, 0);
 
 /**
  * @generated from message weir.v1.DiffPipelineRequest
@@ -212,6 +249,11 @@ export type DiffPipelineRequest = Message<"weir.v1.DiffPipelineRequest"> & {
    * @generated from field: uint32 canary = 4;
    */
   canary: number;
+
+  /**
+   * @generated from field: repeated weir.v1.LocalModule local_modules = 5;
+   */
+  localModules: LocalModule[];
 };
 
 /**
@@ -219,7 +261,7 @@ export type DiffPipelineRequest = Message<"weir.v1.DiffPipelineRequest"> & {
  * Use `create(DiffPipelineRequestSchema)` to create a new message.
  */
 export const DiffPipelineRequestSchema: GenMessage<DiffPipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 4);
+  messageDesc(file_weir_v1_pipeline, 5);
 
 /**
  * @generated from message weir.v1.DiffPipelineResponse
@@ -268,7 +310,7 @@ export type DiffPipelineResponse = Message<"weir.v1.DiffPipelineResponse"> & {
  * Use `create(DiffPipelineResponseSchema)` to create a new message.
  */
 export const DiffPipelineResponseSchema: GenMessage<DiffPipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 5);
+  messageDesc(file_weir_v1_pipeline, 6);
 
 /**
  * @generated from message weir.v1.ApplyPipelineRequest
@@ -338,7 +380,7 @@ export type ApplyPipelineRequest = Message<"weir.v1.ApplyPipelineRequest"> & {
  * Use `create(ApplyPipelineRequestSchema)` to create a new message.
  */
 export const ApplyPipelineRequestSchema: GenMessage<ApplyPipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 6);
+  messageDesc(file_weir_v1_pipeline, 7);
 
 /**
  * @generated from message weir.v1.ApplyPipelineResponse
@@ -370,7 +412,7 @@ export type ApplyPipelineResponse = Message<"weir.v1.ApplyPipelineResponse"> & {
  * Use `create(ApplyPipelineResponseSchema)` to create a new message.
  */
 export const ApplyPipelineResponseSchema: GenMessage<ApplyPipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 7);
+  messageDesc(file_weir_v1_pipeline, 8);
 
 /**
  * @generated from message weir.v1.Pipeline
@@ -523,7 +565,7 @@ export type Pipeline = Message<"weir.v1.Pipeline"> & {
  * Use `create(PipelineSchema)` to create a new message.
  */
 export const PipelineSchema: GenMessage<Pipeline> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 8);
+  messageDesc(file_weir_v1_pipeline, 9);
 
 /**
  * Canary says which keys have the current revision's code.
@@ -556,7 +598,7 @@ export type Canary = Message<"weir.v1.Canary"> & {
  * Use `create(CanarySchema)` to create a new message.
  */
 export const CanarySchema: GenMessage<Canary> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 9);
+  messageDesc(file_weir_v1_pipeline, 10);
 
 /**
  * CodeNumbers are of one code of a function, since its task has both.
@@ -587,7 +629,7 @@ export type CodeNumbers = Message<"weir.v1.CodeNumbers"> & {
  * Use `create(CodeNumbersSchema)` to create a new message.
  */
 export const CodeNumbersSchema: GenMessage<CodeNumbers> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 10);
+  messageDesc(file_weir_v1_pipeline, 11);
 
 /**
  * FollowedLoad says between which parallelisms load decides, and what it has decided last.
@@ -623,7 +665,7 @@ export type FollowedLoad = Message<"weir.v1.FollowedLoad"> & {
  * Use `create(FollowedLoadSchema)` to create a new message.
  */
 export const FollowedLoadSchema: GenMessage<FollowedLoad> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 11);
+  messageDesc(file_weir_v1_pipeline, 12);
 
 /**
  * @generated from message weir.v1.OperatorStatus
@@ -745,7 +787,7 @@ export type OperatorStatus = Message<"weir.v1.OperatorStatus"> & {
  * Use `create(OperatorStatusSchema)` to create a new message.
  */
 export const OperatorStatusSchema: GenMessage<OperatorStatus> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 12);
+  messageDesc(file_weir_v1_pipeline, 13);
 
 /**
  * FunctionsStatus says what stateful functions wait for.
@@ -813,7 +855,7 @@ export type FunctionsStatus = Message<"weir.v1.FunctionsStatus"> & {
  * Use `create(FunctionsStatusSchema)` to create a new message.
  */
 export const FunctionsStatusSchema: GenMessage<FunctionsStatus> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 13);
+  messageDesc(file_weir_v1_pipeline, 14);
 
 /**
  * @generated from message weir.v1.Checkpoint
@@ -874,7 +916,7 @@ export type Checkpoint = Message<"weir.v1.Checkpoint"> & {
  * Use `create(CheckpointSchema)` to create a new message.
  */
 export const CheckpointSchema: GenMessage<Checkpoint> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 14);
+  messageDesc(file_weir_v1_pipeline, 15);
 
 /**
  * @generated from message weir.v1.PipelineStatus
@@ -935,7 +977,7 @@ export type PipelineStatus = Message<"weir.v1.PipelineStatus"> & {
  * Use `create(PipelineStatusSchema)` to create a new message.
  */
 export const PipelineStatusSchema: GenMessage<PipelineStatus> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 15);
+  messageDesc(file_weir_v1_pipeline, 16);
 
 /**
  * @generated from message weir.v1.ListPipelinesRequest
@@ -952,7 +994,7 @@ export type ListPipelinesRequest = Message<"weir.v1.ListPipelinesRequest"> & {
  * Use `create(ListPipelinesRequestSchema)` to create a new message.
  */
 export const ListPipelinesRequestSchema: GenMessage<ListPipelinesRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 16);
+  messageDesc(file_weir_v1_pipeline, 17);
 
 /**
  * @generated from message weir.v1.ListPipelinesResponse
@@ -969,7 +1011,7 @@ export type ListPipelinesResponse = Message<"weir.v1.ListPipelinesResponse"> & {
  * Use `create(ListPipelinesResponseSchema)` to create a new message.
  */
 export const ListPipelinesResponseSchema: GenMessage<ListPipelinesResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 17);
+  messageDesc(file_weir_v1_pipeline, 18);
 
 /**
  * @generated from message weir.v1.GetPipelineRequest
@@ -991,7 +1033,7 @@ export type GetPipelineRequest = Message<"weir.v1.GetPipelineRequest"> & {
  * Use `create(GetPipelineRequestSchema)` to create a new message.
  */
 export const GetPipelineRequestSchema: GenMessage<GetPipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 18);
+  messageDesc(file_weir_v1_pipeline, 19);
 
 /**
  * @generated from message weir.v1.GetPipelineResponse
@@ -1022,7 +1064,7 @@ export type GetPipelineResponse = Message<"weir.v1.GetPipelineResponse"> & {
  * Use `create(GetPipelineResponseSchema)` to create a new message.
  */
 export const GetPipelineResponseSchema: GenMessage<GetPipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 19);
+  messageDesc(file_weir_v1_pipeline, 20);
 
 /**
  * GraphOperator is a node of a job's graph. Each comes behind those that it reads
@@ -1099,7 +1141,7 @@ export type GraphOperator = Message<"weir.v1.GraphOperator"> & {
  * Use `create(GraphOperatorSchema)` to create a new message.
  */
 export const GraphOperatorSchema: GenMessage<GraphOperator> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 20);
+  messageDesc(file_weir_v1_pipeline, 21);
 
 /**
  * @generated from message weir.v1.GraphInput
@@ -1139,7 +1181,7 @@ export type GraphInput = Message<"weir.v1.GraphInput"> & {
  * Use `create(GraphInputSchema)` to create a new message.
  */
 export const GraphInputSchema: GenMessage<GraphInput> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 21);
+  messageDesc(file_weir_v1_pipeline, 22);
 
 /**
  * @generated from message weir.v1.ExplainPipelineRequest
@@ -1161,7 +1203,7 @@ export type ExplainPipelineRequest = Message<"weir.v1.ExplainPipelineRequest"> &
  * Use `create(ExplainPipelineRequestSchema)` to create a new message.
  */
 export const ExplainPipelineRequestSchema: GenMessage<ExplainPipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 22);
+  messageDesc(file_weir_v1_pipeline, 23);
 
 /**
  * @generated from message weir.v1.ExplainPipelineResponse
@@ -1180,7 +1222,7 @@ export type ExplainPipelineResponse = Message<"weir.v1.ExplainPipelineResponse">
  * Use `create(ExplainPipelineResponseSchema)` to create a new message.
  */
 export const ExplainPipelineResponseSchema: GenMessage<ExplainPipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 23);
+  messageDesc(file_weir_v1_pipeline, 24);
 
 /**
  * Cause is one thing that holds a pipeline, or the word that nothing does.
@@ -1246,7 +1288,7 @@ export type Cause = Message<"weir.v1.Cause"> & {
  * Use `create(CauseSchema)` to create a new message.
  */
 export const CauseSchema: GenMessage<Cause> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 24);
+  messageDesc(file_weir_v1_pipeline, 25);
 
 /**
  * @generated from message weir.v1.WatchPipelineRequest
@@ -1268,7 +1310,7 @@ export type WatchPipelineRequest = Message<"weir.v1.WatchPipelineRequest"> & {
  * Use `create(WatchPipelineRequestSchema)` to create a new message.
  */
 export const WatchPipelineRequestSchema: GenMessage<WatchPipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 25);
+  messageDesc(file_weir_v1_pipeline, 26);
 
 /**
  * @generated from message weir.v1.WatchPipelineResponse
@@ -1285,7 +1327,7 @@ export type WatchPipelineResponse = Message<"weir.v1.WatchPipelineResponse"> & {
  * Use `create(WatchPipelineResponseSchema)` to create a new message.
  */
 export const WatchPipelineResponseSchema: GenMessage<WatchPipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 26);
+  messageDesc(file_weir_v1_pipeline, 27);
 
 /**
  * @generated from message weir.v1.StopPipelineRequest
@@ -1307,7 +1349,7 @@ export type StopPipelineRequest = Message<"weir.v1.StopPipelineRequest"> & {
  * Use `create(StopPipelineRequestSchema)` to create a new message.
  */
 export const StopPipelineRequestSchema: GenMessage<StopPipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 27);
+  messageDesc(file_weir_v1_pipeline, 28);
 
 /**
  * @generated from message weir.v1.StopPipelineResponse
@@ -1324,7 +1366,7 @@ export type StopPipelineResponse = Message<"weir.v1.StopPipelineResponse"> & {
  * Use `create(StopPipelineResponseSchema)` to create a new message.
  */
 export const StopPipelineResponseSchema: GenMessage<StopPipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 28);
+  messageDesc(file_weir_v1_pipeline, 29);
 
 /**
  * @generated from message weir.v1.ResumePipelineRequest
@@ -1365,7 +1407,7 @@ export type ResumePipelineRequest = Message<"weir.v1.ResumePipelineRequest"> & {
  * Use `create(ResumePipelineRequestSchema)` to create a new message.
  */
 export const ResumePipelineRequestSchema: GenMessage<ResumePipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 29);
+  messageDesc(file_weir_v1_pipeline, 30);
 
 /**
  * What becomes of the last checkpoint's output where nothing tells whether it is
@@ -1398,7 +1440,7 @@ export enum ResumePipelineRequest_Doubt {
  * Describes the enum weir.v1.ResumePipelineRequest.Doubt.
  */
 export const ResumePipelineRequest_DoubtSchema: GenEnum<ResumePipelineRequest_Doubt> = /*@__PURE__*/
-  enumDesc(file_weir_v1_pipeline, 29, 0);
+  enumDesc(file_weir_v1_pipeline, 30, 0);
 
 /**
  * @generated from message weir.v1.ResumePipelineResponse
@@ -1415,7 +1457,7 @@ export type ResumePipelineResponse = Message<"weir.v1.ResumePipelineResponse"> &
  * Use `create(ResumePipelineResponseSchema)` to create a new message.
  */
 export const ResumePipelineResponseSchema: GenMessage<ResumePipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 30);
+  messageDesc(file_weir_v1_pipeline, 31);
 
 /**
  * @generated from message weir.v1.RescalePipelineRequest
@@ -1449,7 +1491,7 @@ export type RescalePipelineRequest = Message<"weir.v1.RescalePipelineRequest"> &
  * Use `create(RescalePipelineRequestSchema)` to create a new message.
  */
 export const RescalePipelineRequestSchema: GenMessage<RescalePipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 31);
+  messageDesc(file_weir_v1_pipeline, 32);
 
 /**
  * @generated from message weir.v1.RescalePipelineResponse
@@ -1490,7 +1532,7 @@ export type RescalePipelineResponse = Message<"weir.v1.RescalePipelineResponse">
  * Use `create(RescalePipelineResponseSchema)` to create a new message.
  */
 export const RescalePipelineResponseSchema: GenMessage<RescalePipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 32);
+  messageDesc(file_weir_v1_pipeline, 33);
 
 /**
  * @generated from message weir.v1.ListRevisionsRequest
@@ -1519,7 +1561,7 @@ export type ListRevisionsRequest = Message<"weir.v1.ListRevisionsRequest"> & {
  * Use `create(ListRevisionsRequestSchema)` to create a new message.
  */
 export const ListRevisionsRequestSchema: GenMessage<ListRevisionsRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 33);
+  messageDesc(file_weir_v1_pipeline, 34);
 
 /**
  * @generated from message weir.v1.ListRevisionsResponse
@@ -1538,7 +1580,7 @@ export type ListRevisionsResponse = Message<"weir.v1.ListRevisionsResponse"> & {
  * Use `create(ListRevisionsResponseSchema)` to create a new message.
  */
 export const ListRevisionsResponseSchema: GenMessage<ListRevisionsResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 34);
+  messageDesc(file_weir_v1_pipeline, 35);
 
 /**
  * @generated from message weir.v1.PipelineRevision
@@ -1624,7 +1666,7 @@ export type PipelineRevision = Message<"weir.v1.PipelineRevision"> & {
  * Use `create(PipelineRevisionSchema)` to create a new message.
  */
 export const PipelineRevisionSchema: GenMessage<PipelineRevision> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 35);
+  messageDesc(file_weir_v1_pipeline, 36);
 
 /**
  * @generated from message weir.v1.RollbackPipelineRequest
@@ -1658,7 +1700,7 @@ export type RollbackPipelineRequest = Message<"weir.v1.RollbackPipelineRequest">
  * Use `create(RollbackPipelineRequestSchema)` to create a new message.
  */
 export const RollbackPipelineRequestSchema: GenMessage<RollbackPipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 36);
+  messageDesc(file_weir_v1_pipeline, 37);
 
 /**
  * @generated from message weir.v1.RollbackPipelineResponse
@@ -1699,7 +1741,7 @@ export type RollbackPipelineResponse = Message<"weir.v1.RollbackPipelineResponse
  * Use `create(RollbackPipelineResponseSchema)` to create a new message.
  */
 export const RollbackPipelineResponseSchema: GenMessage<RollbackPipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 37);
+  messageDesc(file_weir_v1_pipeline, 38);
 
 /**
  * @generated from message weir.v1.DeletePipelineRequest
@@ -1721,7 +1763,7 @@ export type DeletePipelineRequest = Message<"weir.v1.DeletePipelineRequest"> & {
  * Use `create(DeletePipelineRequestSchema)` to create a new message.
  */
 export const DeletePipelineRequestSchema: GenMessage<DeletePipelineRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 38);
+  messageDesc(file_weir_v1_pipeline, 39);
 
 /**
  * @generated from message weir.v1.DeletePipelineResponse
@@ -1734,7 +1776,7 @@ export type DeletePipelineResponse = Message<"weir.v1.DeletePipelineResponse"> &
  * Use `create(DeletePipelineResponseSchema)` to create a new message.
  */
 export const DeletePipelineResponseSchema: GenMessage<DeletePipelineResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 39);
+  messageDesc(file_weir_v1_pipeline, 40);
 
 /**
  * @generated from message weir.v1.LogsRequest
@@ -1768,7 +1810,7 @@ export type LogsRequest = Message<"weir.v1.LogsRequest"> & {
  * Use `create(LogsRequestSchema)` to create a new message.
  */
 export const LogsRequestSchema: GenMessage<LogsRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 40);
+  messageDesc(file_weir_v1_pipeline, 41);
 
 /**
  * @generated from message weir.v1.LogLine
@@ -1805,7 +1847,7 @@ export type LogLine = Message<"weir.v1.LogLine"> & {
  * Use `create(LogLineSchema)` to create a new message.
  */
 export const LogLineSchema: GenMessage<LogLine> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 41);
+  messageDesc(file_weir_v1_pipeline, 42);
 
 /**
  * @generated from message weir.v1.LogsResponse
@@ -1822,7 +1864,7 @@ export type LogsResponse = Message<"weir.v1.LogsResponse"> & {
  * Use `create(LogsResponseSchema)` to create a new message.
  */
 export const LogsResponseSchema: GenMessage<LogsResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 42);
+  messageDesc(file_weir_v1_pipeline, 43);
 
 /**
  * @generated from message weir.v1.ListCheckpointsRequest
@@ -1844,7 +1886,7 @@ export type ListCheckpointsRequest = Message<"weir.v1.ListCheckpointsRequest"> &
  * Use `create(ListCheckpointsRequestSchema)` to create a new message.
  */
 export const ListCheckpointsRequestSchema: GenMessage<ListCheckpointsRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 43);
+  messageDesc(file_weir_v1_pipeline, 44);
 
 /**
  * @generated from message weir.v1.ListCheckpointsResponse
@@ -1861,7 +1903,7 @@ export type ListCheckpointsResponse = Message<"weir.v1.ListCheckpointsResponse">
  * Use `create(ListCheckpointsResponseSchema)` to create a new message.
  */
 export const ListCheckpointsResponseSchema: GenMessage<ListCheckpointsResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 44);
+  messageDesc(file_weir_v1_pipeline, 45);
 
 /**
  * @generated from message weir.v1.DeadLetter
@@ -1935,7 +1977,7 @@ export type DeadLetter = Message<"weir.v1.DeadLetter"> & {
  * Use `create(DeadLetterSchema)` to create a new message.
  */
 export const DeadLetterSchema: GenMessage<DeadLetter> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 45);
+  messageDesc(file_weir_v1_pipeline, 46);
 
 /**
  * @generated from message weir.v1.ListDeadLettersRequest
@@ -1999,7 +2041,7 @@ export type ListDeadLettersRequest = Message<"weir.v1.ListDeadLettersRequest"> &
  * Use `create(ListDeadLettersRequestSchema)` to create a new message.
  */
 export const ListDeadLettersRequestSchema: GenMessage<ListDeadLettersRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 46);
+  messageDesc(file_weir_v1_pipeline, 47);
 
 /**
  * @generated from message weir.v1.ListDeadLettersResponse
@@ -2028,7 +2070,7 @@ export type ListDeadLettersResponse = Message<"weir.v1.ListDeadLettersResponse">
  * Use `create(ListDeadLettersResponseSchema)` to create a new message.
  */
 export const ListDeadLettersResponseSchema: GenMessage<ListDeadLettersResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 47);
+  messageDesc(file_weir_v1_pipeline, 48);
 
 /**
  * DeadLetterReason is what letters have in common: the operator, and the beginning of the
@@ -2070,7 +2112,7 @@ export type DeadLetterReason = Message<"weir.v1.DeadLetterReason"> & {
  * Use `create(DeadLetterReasonSchema)` to create a new message.
  */
 export const DeadLetterReasonSchema: GenMessage<DeadLetterReason> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 48);
+  messageDesc(file_weir_v1_pipeline, 49);
 
 /**
  * @generated from message weir.v1.ReplayDeadLettersRequest
@@ -2113,7 +2155,7 @@ export type ReplayDeadLettersRequest = Message<"weir.v1.ReplayDeadLettersRequest
  * Use `create(ReplayDeadLettersRequestSchema)` to create a new message.
  */
 export const ReplayDeadLettersRequestSchema: GenMessage<ReplayDeadLettersRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 49);
+  messageDesc(file_weir_v1_pipeline, 50);
 
 /**
  * @generated from message weir.v1.ReplayDeadLettersResponse
@@ -2137,7 +2179,7 @@ export type ReplayDeadLettersResponse = Message<"weir.v1.ReplayDeadLettersRespon
  * Use `create(ReplayDeadLettersResponseSchema)` to create a new message.
  */
 export const ReplayDeadLettersResponseSchema: GenMessage<ReplayDeadLettersResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 50);
+  messageDesc(file_weir_v1_pipeline, 51);
 
 /**
  * @generated from message weir.v1.DeleteDeadLettersRequest
@@ -2187,7 +2229,7 @@ export type DeleteDeadLettersRequest = Message<"weir.v1.DeleteDeadLettersRequest
  * Use `create(DeleteDeadLettersRequestSchema)` to create a new message.
  */
 export const DeleteDeadLettersRequestSchema: GenMessage<DeleteDeadLettersRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 51);
+  messageDesc(file_weir_v1_pipeline, 52);
 
 /**
  * @generated from message weir.v1.DeleteDeadLettersResponse
@@ -2206,7 +2248,7 @@ export type DeleteDeadLettersResponse = Message<"weir.v1.DeleteDeadLettersRespon
  * Use `create(DeleteDeadLettersResponseSchema)` to create a new message.
  */
 export const DeleteDeadLettersResponseSchema: GenMessage<DeleteDeadLettersResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_pipeline, 52);
+  messageDesc(file_weir_v1_pipeline, 53);
 
 /**
  * PipelineService keeps pipelines and tells how their jobs do.
