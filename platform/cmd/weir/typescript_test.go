@@ -38,7 +38,9 @@ func TestPromiseCallbacksRunWithTheirRow(t *testing.T) {
 		}
 		return out, errs
 	}
-	rows := func(values ...string) string { return `{"s":"` + strings.Join(values, `"}`+"\n"+`{"s":"`) + `"}` + "\n" }
+	rows := func(values ...string) string {
+		return `{"s":"` + strings.Join(values, `"}`+"\n"+`{"s":"`) + `"}` + "\n"
+	}
 
 	out, errs := run("later", rows("a", "bad", "throw", "bad, caught", "b"))
 	if want := rows("A", "caught", "B"); out != want {
