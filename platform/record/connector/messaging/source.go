@@ -45,6 +45,12 @@ type Placed interface {
 	Place() string
 }
 
+// GapReporter is an Inbox that can continue after messages were lost.
+type GapReporter interface {
+	// TakeGap returns a loss that has not been reported yet, or nil.
+	TakeGap() *connector.DataLost
+}
+
 // From is where an inbox begins.
 type From struct {
 	Place string // of the last message that was taken; empty: where the configuration says
@@ -115,13 +121,13 @@ func (s *Source) Inform(_ context.Context, at map[string]connector.Position) err
 // Open starts to read behind a position.
 func (s *Source) Open(ctx context.Context, of connector.Split, after connector.Position) (connector.Reader, error) {
 	if of.ID != split {
-		return nil, fmt.Errorf("%w: there is no split %q", connector.ErrPermanent, of.ID)
+		return nil, fmt.Errorf("%w: split %q not found", connector.ErrPermanent, of.ID)
 	}
 	r := &reader{Source: s, decoder: s.cfg.NewDecoder(), rows: batch.NewBuilder(s.cfg.Schema), follows: connector.WhoOf(ctx).Follows, once: connector.WhoOf(ctx).Once}
 	r.changes, _ = r.decoder.(format.Changes)
 	if after != nil {
 		if err := json.Unmarshal(after, &r.at); err != nil {
-			return nil, fmt.Errorf("%w: %s is no position: %w", connector.ErrPermanent, after, err)
+			return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
 		}
 	}
 	if err := database.Persist(ctx, s.cfg.Log, "open "+s.cfg.Name, func() error { return r.connect(ctx) }); err != nil {
@@ -160,7 +166,7 @@ func (r *reader) connect(ctx context.Context) error {
 func (r *reader) Position() connector.Position {
 	p, err := json.Marshal(r.at)
 	if err != nil {
-		panic("message: positions are plain data: " + err.Error())
+		panic("messaging: encode position: " + err.Error())
 	}
 	return p
 }
@@ -182,6 +188,9 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 		}
 		if err == nil {
 			r.trouble.Over()
+			if gaps, ok := r.inbox.(GapReporter); ok {
+				fetch.Skipped = gaps.TakeGap()
+			}
 			fetch.After = r.Position()
 			return fetch, nil
 		}

@@ -12,9 +12,9 @@ import (
 
 // Fields are the options.
 var Fields = []connector.Field{
-	{Name: "ca", Type: connector.Text, Doc: "With TLS: certificates of who has signed the server's, as PEM; those that the machine trusts if left out."},
-	{Name: "certificate", Type: connector.Text, Doc: "With TLS: a certificate to log in by, as PEM, with those that it needs behind it."},
-	{Name: "certificate_key", Type: connector.Secret, Doc: "Its key, as PEM."},
+	{Name: "ca", Type: connector.Text, Doc: "The CA certificates, in PEM format, that verify the server's TLS certificate. By default, the system's trusted CAs are used."},
+	{Name: "certificate", Type: connector.Text, Doc: "The TLS client certificate in PEM format, followed by any intermediate certificates."},
+	{Name: "certificate_key", Type: connector.Secret, Doc: "The private key of the client certificate, in PEM format."},
 }
 
 // hidden begins a secret that is not in its place yet: the planner sees such values.
@@ -41,12 +41,12 @@ func PrefixedConfig(spec connector.Spec, v connector.Values, prefix string) (*tl
 	if ca := v.Text(prefix + "ca"); ca != "" && !strings.Contains(ca, hidden) {
 		cfg.RootCAs = x509.NewCertPool()
 		if !cfg.RootCAs.AppendCertsFromPEM([]byte(ca)) {
-			return nil, spec.Fault(prefix+"ca", "there is no certificate in it: write it as PEM, from -----BEGIN CERTIFICATE----- on")
+			return nil, spec.Fault(prefix+"ca", "there is no certificate in it: expected PEM data starting with -----BEGIN CERTIFICATE-----")
 		}
 	}
 	certificate, key := v.Text(prefix+"certificate"), v.Text(prefix+"certificate_key")
 	if (certificate == "") != (key == "") {
-		return nil, spec.Fault(prefix+"certificate", "a certificate and its key go together")
+		return nil, spec.Fault(prefix+"certificate", "a client certificate and its private key go together")
 	}
 	if certificate != "" && !strings.Contains(certificate+key, hidden) {
 		pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))
@@ -64,7 +64,7 @@ func Of(spec connector.Spec, v connector.Values, scheme, secure string) (*tls.Co
 		return Config(spec, v)
 	}
 	if v.Has("ca") || v.Has("certificate") {
-		return nil, spec.Fault("url", "certificates are of TLS, and it begins with %s://: write %s://", scheme, secure)
+		return nil, spec.Fault("url", "certificates require TLS, but the URL starts with %s://: use %s://", scheme, secure)
 	}
 	return nil, nil //nolint:nilnil // connections are plain
 }

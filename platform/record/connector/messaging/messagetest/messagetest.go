@@ -4,10 +4,12 @@ package messagetest
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"testing"
 
+	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
@@ -109,4 +111,38 @@ func Way(t *testing.T, k *messaging.Kind, from, to, put string, visible func(t *
 		},
 		Visible: visible,
 	}
+}
+
+// ErrorCase returns a case for connectortest.ErrorClasses whose sink routes rows by the column s. The valid rows have
+// the key "good", and each bad row is given as a JSON object. The caller sets Visible.
+func ErrorCase(t *testing.T, w *messaging.Writing, options string, badRows ...string) connectortest.ErrorCase {
+	t.Helper()
+	next := 0
+	return connectortest.ErrorCase{
+		Open: func(t *testing.T, dial connectortest.Dial) connector.Sink {
+			t.Helper()
+			s, err := Sink(t, w, dial, options, 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return s
+		},
+		Rows: func(n int) *batch.Batch {
+			lines := make([]string, n)
+			for i := range lines {
+				next++
+				lines[i] = fmt.Sprintf(`{"n":%d,"s":"good"}`, next)
+			}
+			return databasetest.Made(t, databasetest.Schema, lines...)
+		},
+		BadRows: func() *batch.Batch { return databasetest.Made(t, databasetest.Schema, badRows...) },
+	}
+}
+
+// Keyed returns rows in JSON that have the given values in the column s.
+func Keyed(keys ...string) (rows []string) {
+	for _, key := range keys {
+		rows = append(rows, fmt.Sprintf(`{"n":0,"s":%s}`, jsonformat.AppendString(nil, []byte(key))))
+	}
+	return rows
 }
