@@ -92,6 +92,9 @@ func TestMessagesAreAcknowledgedBehindACheckpoint(t *testing.T) {
 	for f.Last.Drained = false; !f.Last.Drained; { // it has subscribed again
 		f.Changes()
 	}
+	if f.Skipped == nil || !strings.Contains(f.Skipped.Reason, "no longer has the session") {
+		t.Errorf("the broker restarted without persistence, and the reported loss is %v", f.Skipped)
+	}
 	messagetest.Write(t, w, 102, 1)
 	databasetest.Same(t, f.Take(1), []string{`+{"n":102,"s":"text 0"}`})
 	if err := w.Close(); err != nil {
@@ -101,10 +104,10 @@ func TestMessagesAreAcknowledgedBehindACheckpoint(t *testing.T) {
 
 func TestWhatIsWrongIsSaid(t *testing.T) {
 	for _, c := range []struct{ options, want string }{
-		{`"url":"localhost:1883","topic":"a"`, "no address of a broker"},
-		{`"url":"mqtt://u:secret@h","topic":"a"`, "has a password in it"},
-		{`"topic":"a","username":"weir","password":"x"`, "is the password right?"},
-		{`"topic":"a/#/b"`, "for all that follows, at the end"},
+		{`"url":"localhost:1883","topic":"a"`, "invalid broker URL"},
+		{`"url":"mqtt://u:secret@h","topic":"a"`, "must not contain a password"},
+		{`"topic":"a","username":"weir","password":"x"`, "authentication failed"},
+		{`"topic":"a/#/b"`, "# must be the last level"},
 	} {
 		source, err := sourceOf(t, c.options)
 		if err == nil {

@@ -21,6 +21,9 @@ const (
 	Password = "5ecret"
 )
 
+// MaxPayload is the size limit for messages. The broker does not announce it to clients.
+const MaxPayload = 20_000
+
 var shared = connectortest.Real[*connectortest.Process]{Create: create, End: func(p *connectortest.Process) { p.End() }}
 
 // Shared gives the broker of the test process, which Stop ends. Without Mosquitto the test is skipped,
@@ -40,7 +43,7 @@ func create() (*connectortest.Process, string) {
 		if err != nil {
 			return fmt.Errorf("mosquitto_passwd: %w\n%s", err, out)
 		}
-		text := fmt.Sprintf("listener %d 127.0.0.1\npassword_file %s\n", p.Port, passwords)
+		text := fmt.Sprintf("listener %d 127.0.0.1\npassword_file %s\nmax_queued_messages 100000\nmessage_size_limit %d\n", p.Port, passwords, MaxPayload)
 		if os.Getuid() == 0 {
 			text += "user root\n"
 		}
