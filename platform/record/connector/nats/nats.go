@@ -5,11 +5,9 @@ package nats
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -26,7 +24,7 @@ import (
 // Kind is the line of the table.
 var Kind = messaging.Kind{
 	Name: "nats",
-	Doc:  "Subjects and streams of other NATS servers. Those of Weir's own are topics.",
+	Doc:  "Subjects and JetStream streams on external NATS servers. For Weir's own NATS server, use topics.",
 	Example: `
 CREATE TABLE orders (id BIGINT, country STRING, amount DOUBLE) WITH (
   'connector' = 'nats', 'url' = 'nats://localhost:4222', 'stream' = 'ORDERS'
@@ -36,19 +34,22 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Source: &messaging.Reading{
-		Doc: "Reads a stream, each message once, or listens to a subject: what is sent there while the pipeline stands still or restarts is lost.",
+		Doc: "Reads a JetStream stream exactly once, or subscribes to a subject. Without a stream, messages published while the pipeline is stopped or restarting are lost.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "stream", Type: connector.Text, Public: true, Doc: "The stream to read."},
-			{Name: "subject", Type: connector.Text, Public: true, Doc: "The subject to listen to, which may have * and > in it; with a stream, which of its messages are read."},
-			{Name: "start", Type: connector.Text, Public: true, Default: earliest, Doc: "Where to begin in a stream without a checkpoint.", Choices: []connector.Choice{{Name: earliest}, {Name: latest, Doc: "behind what is there"}}}}),
+			{Name: "subject", Type: connector.Text, Public: true, Doc: "The subject to subscribe to, which may contain the wildcards * and >. With a stream, it filters the stream's messages."},
+			{Name: "start", Type: connector.Text, Public: true, Default: earliest, Doc: "The position in the stream at which to start if there is no checkpoint.", Choices: []connector.Choice{{Name: earliest}, {Name: latest, Doc: "after the last stored message"}}},
+			{Name: "on_data_lost", Type: connector.Text, Default: string(connector.FailOnLoss), Doc: "The action to take when messages were removed from the stream before they were read.",
+				Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue and show a warning in the pipeline status"}}},
+		}),
 		Open: openSource,
 	},
 	Sink: &messaging.Writing{
-		Doc: "Sends rows to a subject. If a stream has it, each is sent until that has stored it, and again after a failure; else those get them who listen then.",
+		Doc: "Publishes rows to a subject. With stored, each row is resent until a JetStream stream acknowledges it (at least once). Otherwise, only the current subscribers receive it. A row with an invalid subject, or one that exceeds the size limit, becomes a dead letter.",
 		Fields: slices.Concat(serverFields, []connector.Field{
-			{Name: "subject", Type: connector.Text, Public: true, Required: true, Doc: "Where rows go."},
-			{Name: "route_by", Type: connector.Text, Public: true, Doc: "A column whose text stands behind the subject, with a dot between them."},
-			{Name: "stored", Type: connector.Flag, Doc: "Wait until a stream has stored what is sent. The job fails if none has the subject."}}),
+			{Name: "subject", Type: connector.Text, Public: true, Required: true, Doc: "The subject to publish to."},
+			{Name: "route_by", Type: connector.Text, Public: true, Doc: "A column whose value is appended to the subject after a dot."},
+			{Name: "stored", Type: connector.Flag, Doc: "Wait until a stream has stored each message. The job fails if no stream captures the subject."}}),
 		Open: openSink,
 	},
 }
@@ -59,11 +60,11 @@ const (
 )
 
 var serverFields = slices.Concat([]connector.Field{
-	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "Where servers are: nats://nats.example.com:4222, or several with commas between them; tls:// with TLS."},
-	{Name: "username", Type: connector.Text, Doc: "Who logs in."},
+	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "The server URL, such as nats://nats.example.com:4222, or a comma-separated list of URLs. Use tls:// for TLS."},
+	{Name: "username", Type: connector.Text, Doc: "The user name."},
 	{Name: "password", Type: connector.Secret, Doc: "The password."},
-	{Name: "token", Type: connector.Secret, Doc: "A token to log in by instead."},
-	{Name: "credentials", Type: connector.Secret, Doc: "The text of a file of credentials (.creds) to log in by instead."},
+	{Name: "token", Type: connector.Secret, Doc: "An authentication token, as an alternative to a user name and password."},
+	{Name: "credentials", Type: connector.Secret, Doc: "The contents of a credentials (.creds) file, as an alternative to a user name and password."},
 }, tlsoptions.Fields)
 
 // server is where to connect, and who logs in.
@@ -92,15 +93,15 @@ func serverOf(spec connector.Spec, env connector.Env, v connector.Values) (s ser
 	for part := range strings.SplitSeq(s.url, ",") {
 		u, err := url.Parse(strings.TrimSpace(part))
 		if err != nil || u.Scheme != "nats" && u.Scheme != "tls" || u.Host == "" {
-			return s, spec.Fault("url", "it is no address of a server, such as nats://nats.example.com:4222")
+			return s, spec.Fault("url", "invalid server URL: expected a URL such as nats://nats.example.com:4222")
 		}
 		if _, has := u.User.Password(); has {
-			return s, spec.Fault("url", "it has a password in it, which would show: set it by weir secret set NAME, and write password: ${secret:NAME}")
+			return s, spec.Fault("url", "the URL must not contain a password: store it with weir secret set NAME and set password to ${secret:NAME}")
 		}
 	}
 	s.options = []nats.Option{nats.Name("weir"), nats.SetCustomDialer(dialer(env.Dial)), nats.Timeout(connectFor), nats.NoReconnect(),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { // such as messages that were dropped because nobody took them
-			env.Log.Warn("the server's connection has a trouble", "server", s.url, "error", err)
+			env.Log.Warn("NATS connection error", "server", s.url, "error", err)
 		})}
 	secure, err := tlsoptions.Config(spec, v)
 	if err != nil {
@@ -131,15 +132,13 @@ func (s *server) explain(err error) error {
 	return database.Explain(err, s.url, func(err error) error {
 		switch {
 		case errors.Is(err, nats.ErrAuthorization):
-			return database.Lasting(err, "the server at %s does not let anybody in who logs in like this: %v", s.url, err)
+			return database.Lasting(err, "authentication failed at NATS server %s: %v", s.url, err)
 		case errors.Is(err, jetstream.ErrStreamNotFound):
-			return database.Lasting(err, "there is no such stream at %s: nats stream ls shows those that there are", s.url)
+			return database.Lasting(err, "stream not found at %s: run nats stream ls to list the streams", s.url)
 		case errors.Is(err, nats.ErrNoServers):
-			return &database.Fault{Text: "no server is reached at " + s.url, Err: err}
+			return &database.Fault{Text: "cannot connect to NATS server " + s.url, Err: err}
 		case errors.Is(err, nats.ErrPermissionViolation), errors.Is(err, jetstream.ErrJetStreamNotEnabled), errors.Is(err, nats.ErrBadSubject):
-			return database.Lasting(err, "the server at %s: %v", s.url, err)
-		case errors.Is(err, jetstream.ErrNoStreamResponse), errors.Is(err, nats.ErrNoResponders):
-			return database.Lasting(err, "no stream at %s has the subject: make one, or leave stored out", s.url)
+			return database.Lasting(err, "NATS server %s: %v", s.url, err)
 		}
 		return nil
 	})
@@ -149,13 +148,13 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 	s, err := serverOf(spec, env, v)
 	stream, subject := v.Text("stream"), v.Text("subject")
 	if err == nil && stream == "" && subject == "" {
-		err = spec.Fault("stream", "name a stream, or a subject to listen to")
+		err = spec.Fault("stream", "either stream or subject is required")
 	}
 	if stream == "" {
 		return "nats:" + subject, func(context.Context, messaging.From) (messaging.Inbox, error) { return s.listen(subject) }, err
 	}
 	return "nats:" + stream, func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
-		return s.follow(ctx, stream, subject, v.Text("start"), from.Place)
+		return s.follow(ctx, stream, subject, v.Text("start"), from.Place, connector.LostPolicy(v.Text("on_data_lost")))
 	}, err
 }
 
@@ -216,184 +215,3 @@ func (l *listener) Ack(uint64) error { return nil }
 
 // Close stops listening.
 func (l *listener) Close() { l.nc.Close() }
-
-// follower reads a stream by its sequences, so that nothing needs to be acknowledged.
-type follower struct {
-	*server
-	nc       *nats.Conn
-	messages jetstream.MessagesContext
-	pending  uint64
-}
-
-func (s *server) follow(ctx context.Context, stream, subject, start, place string) (messaging.Inbox, error) {
-	nc, err := s.connect()
-	if err != nil {
-		return nil, err
-	}
-	f := &follower{server: s, nc: nc}
-	if err := f.open(ctx, stream, subject, start, place); err != nil {
-		nc.Close()
-		return nil, s.explain(err)
-	}
-	return f, nil
-}
-
-func (f *follower) open(ctx context.Context, name, subject, start, place string) error {
-	js, err := jetstream.New(f.nc)
-	if err != nil {
-		return err
-	}
-	stream, err := js.Stream(ctx, name)
-	if err != nil {
-		return err
-	}
-	state := stream.CachedInfo().State
-	cfg := jetstream.OrderedConsumerConfig{DeliverPolicy: jetstream.DeliverAllPolicy}
-	if subject != "" {
-		cfg.FilterSubjects = []string{subject}
-	}
-	if place != "" {
-		last, err := strconv.ParseUint(place, 10, 64)
-		if err != nil {
-			return fmt.Errorf("%w: %q is no place in a stream", connector.ErrPermanent, place)
-		}
-		if last > state.LastSeq || last+1 < state.FirstSeq {
-			return database.Unrecoverable(&connector.DataLost{Split: name, From: last + 1, To: max(state.FirstSeq, 1) - 1,
-				Reason: fmt.Sprintf("the stream has messages %d to %d, and was read up to %d: they were deleted before they were read, or another stream has its name", state.FirstSeq, state.LastSeq, last)})
-		}
-		cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, last+1
-	} else if start == latest {
-		cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, state.LastSeq+1
-	}
-	consumer, err := js.OrderedConsumer(ctx, name, cfg)
-	if err != nil {
-		return err
-	}
-	info, err := consumer.Info(ctx)
-	if err != nil {
-		return err
-	}
-	f.pending = info.NumPending
-	f.messages, err = consumer.Messages()
-	return err
-}
-
-// Receive gives the next message.
-func (f *follower) Receive(ctx context.Context) (messaging.Message, error) {
-	m, err := f.messages.Next(jetstream.NextContext(ctx))
-	if err != nil {
-		return messaging.Message{}, f.explain(err)
-	}
-	about, err := m.Metadata()
-	if err != nil {
-		return messaging.Message{}, err
-	}
-	f.pending = about.NumPending
-	return messaging.Message{Record: record(m.Data(), m.Headers(), about.Timestamp), Place: strconv.FormatUint(about.Sequence.Stream, 10), Sequence: about.Sequence.Stream}, nil
-}
-
-// Waits tells whether there is one.
-func (f *follower) Waits() bool { return f.pending > 0 }
-
-// Ack has nobody to tell.
-func (f *follower) Ack(uint64) error { return nil }
-
-// Close ends the connection.
-func (f *follower) Close() {
-	f.messages.Stop()
-	f.nc.Close()
-}
-
-func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (messaging.Outbox, error), error) {
-	s, err := serverOf(spec, env, v)
-	subject := v.Text("subject")
-	return "nats:" + subject, func(ctx context.Context) (messaging.Outbox, error) {
-		nc, err := s.connect()
-		if err != nil {
-			return nil, err
-		}
-		o := &outbox{server: &s, nc: nc, subject: subject}
-		if v.Flag("stored") {
-			o.closed = nc.StatusChanged(nats.CLOSED)
-			o.js, err = jetstream.New(nc)
-			if err == nil && !v.Has("route_by") && connector.WhoOf(ctx).Once { // others learn it by what they send
-				err = o.stored(ctx)
-			}
-			if err != nil {
-				nc.Close()
-				return nil, err
-			}
-		}
-		return o, nil
-	}, err
-}
-
-// outbox sends to a subject.
-type outbox struct {
-	*server
-	nc      *nats.Conn
-	js      jetstream.JetStream // nil: nobody stores anything
-	closed  <-chan nats.Status
-	subject string
-	sent    []jetstream.PubAckFuture
-}
-
-// stored looks for the stream that has the subject, which not everybody may who may send.
-func (o *outbox) stored(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, connectFor)
-	defer cancel()
-	if _, err := o.js.StreamNameBySubject(ctx, o.subject); errors.Is(err, jetstream.ErrStreamNotFound) {
-		return o.explain(jetstream.ErrNoStreamResponse)
-	}
-	return nil
-}
-
-// Send sends a message.
-func (o *outbox) Send(_ context.Context, key string, value []byte) error {
-	subject := o.subject
-	if key != "" {
-		subject += "." + key
-	}
-	if o.js == nil {
-		return o.explain(o.nc.Publish(subject, value))
-	}
-	ack, err := o.js.PublishAsync(subject, value)
-	if err == nil {
-		o.sent = append(o.sent, ack)
-	}
-	return o.explain(err)
-}
-
-// Confirm waits until the server has all of them.
-func (o *outbox) Confirm(ctx context.Context) error {
-	if o.js == nil {
-		ctx, cancel := context.WithTimeout(ctx, connectFor)
-		defer cancel()
-		err := o.nc.FlushWithContext(ctx)
-		if err == nil {
-			err = o.nc.LastError()
-		}
-		return o.explain(err)
-	}
-	for _, ack := range o.sent {
-		select {
-		case <-ack.Ok():
-		case err := <-ack.Err():
-			return o.explain(err)
-		case <-o.closed: // no other answer will come
-			return o.explain(nats.ErrConnectionClosed)
-		case <-time.After(connectFor):
-			return o.explain(nats.ErrTimeout)
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	o.sent = o.sent[:0]
-	return nil
-}
-
-// Most is what the server says.
-func (o *outbox) Most() int { return int(o.nc.MaxPayload()) }
-
-// Close ends the connection.
-func (o *outbox) Close() { o.nc.Close() }

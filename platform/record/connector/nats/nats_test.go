@@ -133,10 +133,10 @@ func TestWhatIsWrongIsSaid(t *testing.T) {
 	s, _ := outside(t, t.TempDir(), "127.0.0.1:0")
 	defer s.Close()
 	for _, c := range []struct{ options, want string }{
-		{`"url":"localhost:4222","subject":"a"`, "no address of a server"},
-		{`"url":"nats://u:secret@h","subject":"a"`, "has a password in it"},
-		{`"url":"` + s.URL() + `"`, "name a stream"},
-		{`"url":"` + s.URL() + `","stream":"NONE"`, "there is no such stream"},
+		{`"url":"localhost:4222","subject":"a"`, "invalid server URL"},
+		{`"url":"nats://u:secret@h","subject":"a"`, "must not contain a password"},
+		{`"url":"` + s.URL() + `"`, "either stream or subject"},
+		{`"url":"` + s.URL() + `","stream":"NONE"`, "stream not found"},
 	} {
 		source, err := sourceOf(t, c.options)
 		if err == nil {

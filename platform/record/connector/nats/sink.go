@@ -1,0 +1,179 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+)
+
+const (
+	// maxSubject leaves room for the reply subject and the sizes in the server's default control line of 4096 bytes.
+	maxSubject = 4000
+	// messageTooLarge is JetStream's error code for a message that exceeds the stream's max_msg_size.
+	messageTooLarge jetstream.ErrorCode = 10054
+)
+
+func openSink(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context) (messaging.Outbox, error), error) {
+	s, err := serverOf(spec, env, v)
+	subject := v.Text("subject")
+	return "nats:" + subject, func(ctx context.Context) (messaging.Outbox, error) {
+		nc, err := s.connect()
+		if err != nil {
+			return nil, err
+		}
+		o := &outbox{server: &s, nc: nc, subject: subject, routed: v.Has("route_by")}
+		if !v.Flag("stored") {
+			return o, nil
+		}
+		o.closed = nc.StatusChanged(nats.CLOSED)
+		o.js, err = jetstream.New(nc)
+		// A connection test publishes nothing, so it has to look the stream up. It may lack the permission for that.
+		if err == nil && !o.routed && connector.WhoOf(ctx).Once && o.uncaptured(ctx, subject) {
+			err = o.noStream(subject)
+		}
+		if err != nil {
+			nc.Close()
+			return nil, err
+		}
+		return o, nil
+	}, err
+}
+
+// outbox publishes to a subject.
+type outbox struct {
+	*server
+	nc      *nats.Conn
+	js      jetstream.JetStream // nil unless messages must be stored
+	closed  <-chan nats.Status
+	subject string
+	routed  bool // subjects depend on rows
+	sent    []jetstream.PubAckFuture
+}
+
+func (o *outbox) subjectOf(key string) string {
+	if key == "" {
+		return o.subject
+	}
+	return o.subject + "." + key
+}
+
+// Most returns the server's max_payload.
+func (o *outbox) Most() int { return int(o.nc.MaxPayload()) }
+
+// Validate implements messaging.Validator.
+func (o *outbox) Validate(key string, _ []byte) error {
+	if key == "" {
+		return nil
+	}
+	if size := len(o.subject) + 1 + len(key); size > maxSubject {
+		return fmt.Errorf("the subject has %d bytes, but the limit is %d", size, maxSubject)
+	}
+	for token := range strings.SplitSeq(key, ".") {
+		if token == "" || token == "*" || token == ">" || strings.ContainsAny(token, " \t\r\n\f\x00") {
+			return fmt.Errorf("invalid subject %.200q: it must not contain whitespace, empty tokens or wildcards", o.subjectOf(key))
+		}
+	}
+	return nil
+}
+
+// Send publishes a message.
+func (o *outbox) Send(_ context.Context, key string, value []byte) error {
+	if o.js == nil {
+		return o.explain(o.nc.Publish(o.subjectOf(key), value))
+	}
+	// The client's own retries would reorder messages.
+	ack, err := o.js.PublishAsync(o.subjectOf(key), value, jetstream.WithRetryAttempts(0))
+	if err == nil {
+		o.sent = append(o.sent, ack)
+	}
+	return o.explain(err)
+}
+
+// Confirm waits until the server has received, or a stream has stored, all messages.
+func (o *outbox) Confirm(ctx context.Context) error {
+	if o.js == nil {
+		ctx, cancel := context.WithTimeout(ctx, connectFor)
+		defer cancel()
+		err := o.nc.FlushWithContext(ctx)
+		if err == nil {
+			err = o.nc.LastError()
+		}
+		return o.explain(err)
+	}
+	sent := o.sent
+	o.sent = nil
+	rejected := messaging.Rejections{}
+	for i, ack := range sent {
+		select {
+		case <-ack.Ok():
+		case err := <-ack.Err():
+			if err = o.classify(ctx, ack.Msg().Subject, err); !errors.Is(err, messaging.ErrBadMessage) {
+				return err
+			}
+			rejected[i] = err
+		case <-o.closed:
+			return o.explain(nats.ErrConnectionClosed)
+		case <-time.After(connectFor):
+			if err := o.nc.LastError(); err != nil { // a missing permission is reported only this way
+				return o.explain(err)
+			}
+			return o.explain(nats.ErrTimeout)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	if len(rejected) > 0 {
+		return rejected
+	}
+	return nil
+}
+
+// classify decides whether a failed publication is due to the message, the configuration or an outage.
+func (o *outbox) classify(ctx context.Context, subject string, err error) error {
+	var api *jetstream.APIError
+	switch {
+	case errors.As(err, &api) && api.ErrorCode == messageTooLarge:
+		return fmt.Errorf("%w: %s", messaging.ErrBadMessage, api.Description)
+	case !errors.Is(err, jetstream.ErrNoStreamResponse) && !errors.Is(err, nats.ErrNoResponders):
+		return o.explain(err)
+	case !o.uncaptured(ctx, subject): // a stream does not respond while it elects a leader
+		return &database.Fault{Text: fmt.Sprintf("no stream at %s responded for subject %s", o.url, subject), Err: err}
+	case !o.routed:
+		return o.noStream(subject)
+	}
+	if err := o.lookUp(ctx, o.subject+".>"); errors.Is(err, jetstream.ErrStreamNotFound) {
+		return o.noStream(subject)
+	} else if err != nil {
+		return o.explain(err)
+	}
+	return fmt.Errorf("%w: no stream captures subject %s", messaging.ErrBadMessage, subject)
+}
+
+// lookUp returns jetstream.ErrStreamNotFound if no stream has subjects that overlap with subject.
+func (o *outbox) lookUp(ctx context.Context, subject string) error {
+	ctx, cancel := context.WithTimeout(ctx, connectFor)
+	defer cancel()
+	_, err := o.js.StreamNameBySubject(ctx, subject)
+	return err
+}
+
+// uncaptured reports whether the server confirms that no stream captures the subject.
+func (o *outbox) uncaptured(ctx context.Context, subject string) bool {
+	return errors.Is(o.lookUp(ctx, subject), jetstream.ErrStreamNotFound)
+}
+
+func (o *outbox) noStream(subject string) error {
+	return database.Lasting(nil, "no stream at %s captures subject %s: create one, or remove the stored option", o.url, subject)
+}
+
+// Close closes the connection.
+func (o *outbox) Close() { o.nc.Close() }

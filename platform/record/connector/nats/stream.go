@@ -1,0 +1,154 @@
+package nats
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+)
+
+// follower reads a stream by sequence number, so it needs no acknowledgments.
+type follower struct {
+	*server
+	nc       *nats.Conn
+	stream   jetstream.Stream
+	filtered bool
+	onLoss   connector.LostPolicy
+	gap      *connector.DataLost // skipped and not reported yet
+	messages jetstream.MessagesContext
+	pending  uint64
+	last     uint64 // the sequence number after which reading continues
+	started  bool   // false until last is known: reading starts at the oldest message
+}
+
+func (s *server) follow(ctx context.Context, stream, subject, start, place string, onLoss connector.LostPolicy) (messaging.Inbox, error) {
+	nc, err := s.connect()
+	if err != nil {
+		return nil, err
+	}
+	f := &follower{server: s, nc: nc, filtered: subject != "", onLoss: onLoss}
+	if err := f.open(ctx, stream, subject, start, place); err != nil {
+		nc.Close()
+		return nil, s.explain(err)
+	}
+	return f, nil
+}
+
+func (f *follower) open(ctx context.Context, name, subject, start, place string) error {
+	js, err := jetstream.New(f.nc)
+	if err != nil {
+		return err
+	}
+	if f.stream, err = js.Stream(ctx, name); err != nil {
+		return err
+	}
+	about := f.stream.CachedInfo()
+	if place != "" {
+		if f.last, err = strconv.ParseUint(place, 10, 64); err != nil {
+			return fmt.Errorf("%w: invalid stream position %q", connector.ErrPermanent, place)
+		}
+		if f.started = f.last <= about.State.LastSeq && f.last+1 >= about.State.FirstSeq; !f.started {
+			if err := f.lost(about); err != nil {
+				return err
+			}
+		}
+	} else if start == latest {
+		f.last, f.started = about.State.LastSeq, true
+	}
+	cfg := jetstream.OrderedConsumerConfig{DeliverPolicy: jetstream.DeliverAllPolicy}
+	if f.filtered {
+		cfg.FilterSubjects = []string{subject}
+	}
+	if f.started {
+		cfg.DeliverPolicy, cfg.OptStartSeq = jetstream.DeliverByStartSequencePolicy, f.last+1
+	}
+	consumer, err := js.OrderedConsumer(ctx, name, cfg)
+	if err != nil {
+		return err
+	}
+	info, err := consumer.Info(ctx)
+	if err != nil {
+		return err
+	}
+	f.pending = info.NumPending
+	f.messages, err = consumer.Messages()
+	return err
+}
+
+// lost applies the on_data_lost policy.
+func (f *follower) lost(about *jetstream.StreamInfo) error {
+	state := about.State
+	lost := &connector.DataLost{Split: about.Config.Name, From: f.last + 1, To: max(state.FirstSeq, 1) - 1,
+		Reason: fmt.Sprintf("the stream contains messages %d to %d, but the last message read was %d: messages were deleted before they were read, or the stream was recreated", state.FirstSeq, state.LastSeq, f.last)}
+	if f.onLoss != connector.SkipLoss {
+		return database.Unrecoverable(lost)
+	}
+	f.gap = lost
+	return nil
+}
+
+// TakeGap implements messaging.GapReporter.
+func (f *follower) TakeGap() *connector.DataLost {
+	gap := f.gap
+	f.gap = nil
+	return gap
+}
+
+// checkGap fails if messages between the previous one and next were removed from the head of the stream, or if the
+// stream was recreated. Gaps that a subject filter or the deletion of individual messages leaves are not a loss.
+func (f *follower) checkGap(ctx context.Context, next uint64) error {
+	if !f.started || next == f.last+1 || f.filtered && next > f.last {
+		return nil
+	}
+	about, err := f.stream.Info(ctx)
+	if err != nil {
+		return f.explain(err)
+	}
+	if next <= f.last || f.last+1 < about.State.FirstSeq {
+		return f.lost(about)
+	}
+	return nil
+}
+
+// Receive returns the next message.
+func (f *follower) Receive(ctx context.Context) (messaging.Message, error) {
+	m, err := f.messages.Next(jetstream.NextContext(ctx))
+	if err != nil {
+		return messaging.Message{}, f.explain(err)
+	}
+	about, err := m.Metadata()
+	if err != nil {
+		return messaging.Message{}, err
+	}
+	if err := f.checkGap(ctx, about.Sequence.Stream); err != nil {
+		return messaging.Message{}, err
+	}
+	f.pending, f.last, f.started = about.NumPending, about.Sequence.Stream, true
+	return messaging.Message{Record: record(m.Data(), m.Headers(), about.Timestamp), Sequence: f.last}, nil
+}
+
+// Place implements messaging.Placed. With start set to latest, it is known before the first message arrives.
+func (f *follower) Place() string {
+	if !f.started {
+		return ""
+	}
+	return strconv.FormatUint(f.last, 10)
+}
+
+// Waits reports whether more messages are available.
+func (f *follower) Waits() bool { return f.pending > 0 }
+
+// Ack does nothing.
+func (f *follower) Ack(uint64) error { return nil }
+
+// Close closes the connection.
+func (f *follower) Close() {
+	f.messages.Stop()
+	f.nc.Close()
+}
