@@ -109,10 +109,10 @@ func TestAnExchangeChoosesByAColumn(t *testing.T) {
 func TestWhatIsWrongIsSaid(t *testing.T) {
 	s := rabbitmqtest.Shared(t)
 	for _, c := range []struct{ options, want string }{
-		{`"url":"localhost:5672","queue":"q"`, "no address of a server"},
-		{`"url":"amqp://u:secret@h","queue":"q"`, "has a password in it"},
+		{`"url":"localhost:5672","queue":"q"`, "invalid broker URL"},
+		{`"url":"amqp://u:secret@h","queue":"q"`, "must not contain a password"},
 		{`"url":"` + s.URL() + `","queue":"none"`, "no queue 'none'"},
-		{`"url":"` + s.URL() + `","queue":"q","username":"nobody"`, "is the password right?"},
+		{`"url":"` + s.URL() + `","queue":"q","username":"nobody"`, "authentication failed"},
 		{`"url":"` + s.URL() + `/other","queue":"q"`, "vhost other not found"},
 	} {
 		source, err := sourceOf(t, c.options)

@@ -35,15 +35,20 @@ func Shared(t testing.TB) *Server {
 // Stop ends the shared server, if there is one, and deletes what it holds: TestMain does it.
 func Stop() { shared.Stop() }
 
+// MaxMessageSize is the server's size limit for messages, in bytes.
+const MaxMessageSize = 20_000
+
 // program is what Debian's own in the path starts, as somebody else and with another environment.
 const program = "/usr/lib/rabbitmq/bin/rabbitmq-server"
 
 func create() (*Server, string) {
 	s := new(Server)
 	var why string
-	s.Process, why = connectortest.Begin([]string{program, "epmd"}, func(*connectortest.Process) (err error) {
-		s.names, err = connectortest.FreePort()
-		return err
+	s.Process, why = connectortest.Begin([]string{program, "epmd"}, func(p *connectortest.Process) (err error) {
+		if s.names, err = connectortest.FreePort(); err != nil {
+			return err
+		}
+		return os.WriteFile(p.Dir+"/rabbitmq.conf", fmt.Appendf(nil, "max_message_size = %d\n", MaxMessageSize), 0o600)
 	}, func(p *connectortest.Process) *exec.Cmd {
 		c := exec.Command(program)
 		between, err := connectortest.FreePort()
@@ -52,7 +57,7 @@ func create() (*Server, string) {
 		}
 		c.Env = append(os.Environ(), "HOME="+p.Dir, "RUNNING_UNDER_SYSTEMD=true", "ERL_EPMD_ADDRESS=127.0.0.1", fmt.Sprint("ERL_EPMD_PORT=", s.names), fmt.Sprint("RABBITMQ_DIST_PORT=", between),
 			"RABBITMQ_NODE_IP_ADDRESS=127.0.0.1", fmt.Sprint("RABBITMQ_NODE_PORT=", p.Port), fmt.Sprintf("RABBITMQ_NODENAME=weir%d@localhost", p.Port), "RABBITMQ_MNESIA_BASE="+p.Dir, "RABBITMQ_LOG_BASE="+p.Dir, "RABBITMQ_LOGS=-",
-			"RABBITMQ_PID_FILE="+p.Dir+"/pid", "RABBITMQ_ENABLED_PLUGINS_FILE="+p.Dir+"/plugins", "RABBITMQ_CONFIG_FILE="+p.Dir+"/rabbitmq")
+			"RABBITMQ_PID_FILE="+p.Dir+"/pid", "RABBITMQ_ENABLED_PLUGINS_FILE="+p.Dir+"/plugins", "RABBITMQ_CONFIG_FILE="+p.Dir+"/rabbitmq.conf")
 		return c
 	}, func(p *connectortest.Process) error {
 		c, err := dial(p)

@@ -1,0 +1,133 @@
+package rabbitmq
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/rabbitmq/amqp091-go"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/format"
+)
+
+func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
+	s, err := serverOf(spec, env, v)
+	queue, most := v.Text("queue"), v.Number("unacknowledged")
+	if err == nil && (most < 1 || most > 1<<16-1) {
+		err = spec.Fault("unacknowledged", "must be between 1 and %d", 1<<16-1)
+	}
+	return "rabbitmq:" + queue, func(ctx context.Context, _ messaging.From) (messaging.Inbox, error) {
+		return s.consume(ctx, queue, int(most))
+	}, err
+}
+
+// inbox takes messages from a queue.
+type inbox struct {
+	*link
+	deliveries <-chan amqp091.Delivery
+	ahead      *amqp091.Delivery // taken to see whether there is one
+
+	mu    sync.Mutex // Ack comes from elsewhere
+	acked uint64
+}
+
+func (s *server) consume(ctx context.Context, queue string, most int) (messaging.Inbox, error) {
+	l, err := s.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err = l.channel.Qos(most, 0, false); err == nil {
+		_, err = l.channel.QueueDeclarePassive(queue, false, false, false, false, nil)
+	}
+	in := &inbox{link: l}
+	if err == nil {
+		in.deliveries, err = l.channel.Consume(queue, "", false, false, false, false, nil)
+	}
+	if err != nil {
+		l.Close()
+		return nil, s.explain(err)
+	}
+	s.existed.Store(true)
+	return in, nil
+}
+
+var (
+	errClosed   = errors.New("the broker closed the channel")
+	errCanceled = errors.New("the broker canceled the consumer")
+)
+
+// Receive gives the next message.
+func (in *inbox) Receive(ctx context.Context) (messaging.Message, error) {
+	d := in.ahead
+	in.ahead = nil
+	if d == nil {
+		select {
+		case got, ok := <-in.deliveries:
+			if !ok {
+				return messaging.Message{}, in.why()
+			}
+			d = &got
+		case <-ctx.Done():
+			return messaging.Message{}, ctx.Err()
+		}
+	}
+	m := messaging.Message{Record: format.Record{Key: []byte(d.RoutingKey), Value: d.Body, TimeMicros: time.Now().UnixMicro()}, Sequence: d.DeliveryTag}
+	if !d.Timestamp.IsZero() {
+		m.TimeMicros = d.Timestamp.UnixMicro()
+	}
+	for name, value := range d.Headers {
+		if m.Headers == nil {
+			m.Headers = make(map[string][]byte, len(d.Headers))
+		}
+		m.Headers[name] = headerValue(value)
+	}
+	return m, nil
+}
+
+// why returns the reason why the channel was closed.
+func (l *link) why() error {
+	if !l.channel.IsClosed() { // the queue was deleted, or its node is down
+		return l.explain(errCanceled)
+	}
+	select {
+	case err := <-l.closed: // follows shortly after the channel is marked as closed
+		if err != nil {
+			return l.explain(err)
+		}
+	case <-time.After(connectFor):
+	}
+	return l.explain(errClosed)
+}
+
+// Waits tells whether another one is there.
+func (in *inbox) Waits() bool {
+	if in.ahead != nil {
+		return true
+	}
+	select {
+	case d, ok := <-in.deliveries:
+		if ok {
+			in.ahead = &d
+		}
+		return ok
+	default:
+		return false
+	}
+}
+
+// Ack acknowledges the first n: their tags are their numbers.
+func (in *inbox) Ack(n uint64) error {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if n <= in.acked {
+		return nil
+	}
+	if err := in.channel.Ack(n, true); err != nil {
+		return in.explain(err)
+	}
+	in.acked = n
+	return nil
+}
