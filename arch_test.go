@@ -77,6 +77,7 @@ var owners = map[string]string{
 	"github.com/go-sql-driver/mysql":      "platform/record/connector/mysql",
 	"github.com/ncruces/go-sqlite3":       "platform/record/connector/sqlite",
 	"github.com/rabbitmq/amqp091-go":      "platform/record/connector/rabbitmq",
+	"github.com/redis/go-redis/v9":        "platform/record/connector/redis",
 	"github.com/eclipse/paho.golang":      "platform/record/connector/mqtt",
 	"golang.org/x/oauth2":                 "platform/store/blob/bucket",
 	"github.com/coreos/go-oidc/v3":        "platform/access/signin",

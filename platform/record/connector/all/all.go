@@ -21,7 +21,6 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/nexmark"
 	"github.com/weirstream/weir/platform/record/connector/printer"
-	"github.com/weirstream/weir/platform/record/connector/redis"
 	"github.com/weirstream/weir/platform/record/connector/sqlite"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
@@ -35,7 +34,6 @@ var connectors = slices.Concat([]connector.Connector{
 }, heavy, []connector.Connector{
 	historyConnector,
 	sqlite.Connector,
-	redis.Connector,
 	elastic.Connector,
 	natsConnector,
 	rabbitmqConnector,

@@ -6,6 +6,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/mysql"
 	"github.com/weirstream/weir/platform/record/connector/postgres"
+	"github.com/weirstream/weir/platform/record/connector/redis"
 )
 
 // heavy are connectors whose clients take long to compile. A program built with -tags light, for a first look, has none
@@ -17,6 +18,7 @@ var heavy = []connector.Connector{
 	mysql.Connector,
 	mysql.CDC,
 	icebergConnector,
+	redis.Connector,
 }
 
 var leftOut map[string]bool

@@ -1,3 +1,5 @@
+// Package redis is the connector for Redis, Redis Cluster and compatible servers, built on go-redis. It reads and writes
+// streams, and it writes and looks up hashes by key.
 package redis
 
 import (
@@ -10,10 +12,10 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// Connector is the line of the table.
+// Connector describes the connector.
 var Connector = connector.Connector{
 	Name: "redis",
-	Doc:  "Streams and hashes of Redis, and of Valkey and others that speak its protocol.",
+	Doc:  "Streams and hashes in Redis, Redis Cluster and compatible servers such as Valkey.",
 	Example: `
 CREATE TABLE clicks (customer INT, page STRING, at AS PROCTIME()) WITH (
   'connector' = 'redis', 'url' = 'redis://localhost:6379', 'stream' = 'clicks'
@@ -44,16 +46,16 @@ func described(f connector.Field, doc string) connector.Field {
 
 var sourceSpec = connector.Spec{
 	Kind: "redis source",
-	Doc: "Reads a stream, each entry once: its fields are columns, by their names, and its id says how old it is. Entries that were trimmed before they were read are noticed, from Redis 7 on. " +
-		"Hashes are looked up by their keys (FOR SYSTEM_TIME AS OF PROCTIME() in SQL), and not read as a whole: their fields are columns, and so are those of the key. Structs, lists and maps are JSON.",
+	Doc: "Reads a stream exactly once. Fields map to columns by name, and the entry ID provides the record timestamp. On Redis 7 and later, the source detects entries that were trimmed before they were read. " +
+		"Hashes cannot be scanned, but a lookup join (FOR SYSTEM_TIME AS OF PROCTIME() in SQL) can read them by key; the row contains the hash's fields and the key columns. Structs, lists and maps are encoded as JSON.",
 	Fields: slices.Concat(serverFields, []connector.Field{
 		described(streamField, "The stream to read."),
-		{Name: "start", Type: connector.Text, Public: true, Default: earliest, Doc: "Where to begin without a checkpoint: earliest, latest, or behind the entry with this id; a time in milliseconds is one too."},
-		{Name: "bounded", Type: connector.Flag, Doc: "End behind what was there at the start."},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do when entries that should follow are gone.", Default: string(connector.FailOnLoss),
-			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "it reads on; the pipeline's status warns of it"}}},
-		described(hashesField, "What the names of hashes begin with that are looked up, such as customer: for customer:17."),
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns whose values follow, with : between them; with ; between them here. In SQL it is the PRIMARY KEY, or those that are asked for."},
+		{Name: "start", Type: connector.Text, Public: true, Default: earliest, Doc: "The position at which to start if there is no checkpoint: earliest, latest, or after an entry ID. A Unix time in milliseconds is also a valid ID."},
+		{Name: "bounded", Type: connector.Flag, Doc: "Stop after the last entry that existed when the source started."},
+		{Name: "on_data_lost", Type: connector.Text, Doc: "The action to take when entries were removed before they were read.", Default: string(connector.FailOnLoss),
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue and show a warning in the pipeline status"}}},
+		described(hashesField, "The key prefix of the hashes to look up, such as customer: for customer:17."),
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. Their values follow the prefix, separated by colons. In SQL, this is the PRIMARY KEY or, if there is none, the join columns."},
 	}, connector.LookupFields),
 }
 
@@ -73,16 +75,16 @@ func sourceConfig(v connector.Values, rows *schema.Schema) (cfg SourceConfig, er
 	cfg.Stream, cfg.Schema, cfg.Start, cfg.Bounded, cfg.OnDataLost = v.Text("stream"), rows, v.Text("start"), v.Flag("bounded"), connector.LostPolicy(v.Text("on_data_lost"))
 	if cfg.Start != earliest && cfg.Start != latest {
 		if _, err := parseEntry(cfg.Start); err != nil {
-			return cfg, sourceSpec.Fault("start", "%q is neither %s, %s nor the id of an entry, such as 1700000000000-0", cfg.Start, earliest, latest)
+			return cfg, sourceSpec.Fault("start", "invalid value %q: expected %s, %s or an entry ID such as 1700000000000-0", cfg.Start, earliest, latest)
 		}
 	}
 	switch {
 	case cfg.Stream == "" && v.Text("hashes") != "":
-		return cfg, sourceSpec.Fault("stream", "hashes are looked up or written, not read as a whole: name the stream to read")
+		return cfg, sourceSpec.Fault("stream", "required for reading: hashes can be looked up or written, but not scanned")
 	case cfg.Stream == "":
-		return cfg, sourceSpec.Fault("stream", "name the stream to read")
+		return cfg, sourceSpec.Fault("stream", "required: set it to the stream to read")
 	case rows == nil:
-		return cfg, sourceSpec.Fault("stream", "name the columns too")
+		return cfg, sourceSpec.Fault("stream", "reading a stream requires declared columns")
 	}
 	return cfg, nil
 }
@@ -99,7 +101,7 @@ func openSource(_ context.Context, env connector.Env, v connector.Values, rows *
 func openLookup(_ context.Context, env connector.Env, v connector.Values, key []string, rows *schema.Schema) (connector.Lookup, error) {
 	server, err := serverOf(sourceSpec, v)
 	if err == nil && v.Text("hashes") == "" {
-		err = sourceSpec.Fault("hashes", "say what the names of the hashes begin with that are looked up")
+		err = sourceSpec.Fault("hashes", "required for lookups: set it to the key prefix of the hashes")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
@@ -114,16 +116,16 @@ func openLookup(_ context.Context, env connector.Env, v connector.Values, key []
 
 var sinkSpec = connector.Spec{
 	Kind: "redis sink",
-	Doc: "Adds rows to a stream, or keeps a hash for each key, which a row replaces as a whole, and which goes with it. Columns are fields, those without a value are left out; structs, lists and maps are JSON. " +
-		"With exactly_once the rows of a checkpoint are one transaction for each task (MULTI), which leaves its mark in a key of its own, so that it is never made twice, as far as the server keeps what it has answered: see appendonly. " +
-		"While it is made, the server does nothing else. A cluster takes it only if all keys are of one slot: choose at_least_once there.",
+	Doc: "Appends rows to a stream, or maintains one hash per key: an upsert replaces the entire hash, and a retraction deletes it. Columns become fields, NULL values are omitted, and structs, lists and maps are encoded as JSON. A row becomes a dead letter if its hash already belongs to a different key, as with the keys ('a:b', 'c') and ('a', 'b:c'). " +
+		"With exactly_once, each task writes the rows of a checkpoint in one transaction (MULTI) that also records the checkpoint in a marker key, so the transaction is never applied twice. This requires that the server does not lose acknowledged writes (see appendonly). " +
+		"The server is blocked while it executes a transaction. In Redis Cluster, a transaction is limited to one hash slot, so hashes require either at_least_once or a prefix with a hash tag, such as {customer}:.",
 	Fields: slices.Concat(serverFields, []connector.Field{
-		described(streamField, "The stream that gets the rows."),
-		{Name: "max_length", Type: connector.Number, Doc: "About how many entries the stream keeps; all if left out."},
-		described(hashesField, "In place of a stream: what the names of hashes begin with, such as customer: for customer:17."),
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns whose values follow, with : between them; with ; between them here. In SQL it is the PRIMARY KEY."},
+		described(streamField, "The stream to append to."),
+		{Name: "max_length", Type: connector.Number, Doc: "The approximate maximum length of the stream. By default, the stream is not trimmed."},
+		described(hashesField, "The key prefix of the hashes to write, such as customer: for customer:17, as an alternative to a stream."),
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. Their values follow the prefix, separated by colons. In SQL, this is the PRIMARY KEY."},
 		database.DeliveryField,
-		{Name: "marks", Type: connector.Text, Public: true, Default: "weir:checkpoint:", Doc: "What the names of the keys begin with in which tasks leave the numbers of their last checkpoints. They are needed as long as their pipelines are."},
+		{Name: "marks", Type: connector.Text, Public: true, Default: "weir:checkpoint:", Doc: "The prefix of the marker keys in which tasks record their last committed checkpoint. Keep these keys for as long as the pipeline exists."},
 	}),
 }
 
@@ -148,9 +150,9 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	}
 	switch {
 	case (cfg.Stream == "") == (cfg.Prefix == ""):
-		return cfg, sinkSpec.Fault("stream", "name either a stream, or what the names of hashes begin with (hashes)")
+		return cfg, sinkSpec.Fault("stream", "exactly one of stream and hashes is required")
 	case cfg.Prefix != "" && len(cfg.Key) == 0:
-		return cfg, sinkSpec.Fault("key", "name the columns by which hashes are told apart (PRIMARY KEY (…) NOT ENFORCED in SQL, key: in a pipeline file)")
+		return cfg, sinkSpec.Fault("key", "writing hashes requires key columns (PRIMARY KEY (…) NOT ENFORCED in SQL, key: in a pipeline file)")
 	}
 	return cfg, nil
 }

@@ -3,143 +3,146 @@ package redis
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
+	"strings"
 
+	goredis "github.com/redis/go-redis/v9"
+
+	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/format/scalar"
 )
 
-// LookupConfig says which hashes are asked.
+// LookupConfig configures a lookup of hashes.
 type LookupConfig struct {
 	Server Server
-	Schema *schema.Schema // of the rows to give: a column for each field, or for the key
+	Schema *schema.Schema // of the result; each column is a field or a key column
 	Prefix string
-	Key    []string // in the order in which the names of hashes have it
-	Asked  []string // in the order in which keys come
+	Key    []string // the key columns in the order of hash names
+	Asked  []string // the key columns in the order of the probe batch
 }
 
-// NewLookup makes one that connects when it is first asked.
+// NewLookup returns a lookup that connects when it is first used.
 func NewLookup(cfg LookupConfig) *database.Lookup {
-	return &database.Lookup{Table: "hashes " + cfg.Prefix + "…", Log: cfg.Server.Log, Link: &asked{cfg: cfg}}
+	return &database.Lookup{Table: "hashes " + cfg.Prefix + "…", Log: cfg.Server.Log, Link: &hashLookup{cfg: cfg}}
 }
 
-type asked struct {
-	cfg    LookupConfig
-	conn   *conn
-	rows   *database.RowReader
-	key    []int // of the columns that come, in the order of the names
-	own    []int // for each column of a row, which of them has its value; -1: a field
-	values [][]byte
-	names  []string
-	room   []byte
+// hashLookup implements database.Asked.
+type hashLookup struct {
+	cfg       LookupConfig
+	client    *client
+	rows      *database.RowReader
+	key       []int // for each key column, its index in the probe batch
+	fromProbe []int // for each result column, its index in the probe batch, or -1
+	values    [][]byte
+	wrongType bool // the current key exists and is not a hash
 }
 
-// Open connects, unless that is done.
-func (l *asked) Open(ctx context.Context, _ *schema.Schema) (*database.RowReader, error) {
-	if l.conn != nil && !l.conn.broken {
-		return l.rows, nil
+// hashField decodes a column, and fails if the current key is not a hash. Only the probing row then fails.
+type hashField struct {
+	*decoder
+	lookup *hashLookup
+}
+
+var errNotAHash = errors.New("the Redis key exists but is not a hash")
+
+// Append implements the decoder of a database.RowReader.
+func (f hashField) Append(to *frame.ColumnBuilder, text []byte) error {
+	if f.lookup.wrongType {
+		return errNotAHash
 	}
-	l.Close()
+	return f.decoder.Append(to, text)
+}
+
+// Open connects unless the lookup is connected.
+func (l *hashLookup) Open(ctx context.Context, _ *schema.Schema) (rows *database.RowReader, err error) {
 	if l.rows == nil {
-		if err := l.plan(); err != nil {
-			return nil, err
-		}
+		err = l.plan()
 	}
-	c, err := l.cfg.Server.connect(ctx)
-	l.conn = c
+	if err == nil && !l.client.usable() {
+		l.client, err = l.cfg.Server.connect(ctx)
+	}
 	return l.rows, err
 }
 
-func (l *asked) plan() error {
-	at := map[string]int{}
-	for i, name := range l.cfg.Asked {
-		at[name] = i
-	}
+func (l *hashLookup) plan() error {
 	for _, name := range l.cfg.Key {
-		i, ok := at[name]
-		if !ok || len(l.cfg.Asked) != len(l.cfg.Key) {
-			return database.Lasting(nil, "hashes are found by all of their key alone, which is %q, not by %q", l.cfg.Key, l.cfg.Asked)
+		at := slices.Index(l.cfg.Asked, name)
+		if at < 0 || len(l.cfg.Asked) != len(l.cfg.Key) {
+			return database.Lasting(nil, "a lookup of hashes must join on exactly the key columns %q, but it joins on %q", l.cfg.Key, l.cfg.Asked)
 		}
-		l.key = append(l.key, i)
+		l.key = append(l.key, at)
 	}
 	l.rows = database.NewRowReader("redis:"+l.cfg.Prefix, l.cfg.Schema, nil)
 	for i := range l.cfg.Schema.Fields {
 		f := &l.cfg.Schema.Fields[i]
-		own, ok := at[f.Name]
-		if !ok {
-			own = -1
-		}
-		l.own, l.rows.Columns = append(l.own, own), append(l.rows.Columns, newDecoder(&f.Type))
+		l.fromProbe = append(l.fromProbe, slices.Index(l.cfg.Asked, f.Name))
+		l.rows.Columns = append(l.rows.Columns, hashField{newDecoder(&f.Type), l})
 	}
-	l.values, l.names = make([][]byte, len(l.own)), l.cfg.Schema.Names()
+	l.values = make([][]byte, len(l.fromProbe))
 	return nil
 }
 
-// Find asks for some keys.
-func (l *asked) Find(ctx context.Context, keys *batch.Batch, some []int32, give func(key int32, values [][]byte)) error {
-	c := l.conn
-	defer c.interrupt(ctx)()
-	for _, key := range some {
-		l.room = append(l.room[:0], l.cfg.Prefix...)
-		l.room = appendKey(l.room, keys.Columns, l.key, int(key))
-		c.command(2)
-		text(c, "HGETALL")
-		text(c, l.room)
-	}
-	if err := errors.Join(c.send(0), ctx.Err()); err != nil {
-		return l.cfg.Server.explain(err)
-	}
-	for _, key := range some {
-		if err := l.find(keys, key, give); err != nil {
-			c.broken = true // more replies follow
-			return l.cfg.Server.explain(err)
+// Find reads the hashes of some keys in one pipeline.
+func (l *hashLookup) Find(ctx context.Context, keys *batch.Batch, some []int32, give func(key int32, values [][]byte)) error {
+	return l.client.call(ctx, func() error {
+		pipe, hashes := l.client.Pipeline(), make([]*goredis.MapStringStringCmd, len(some))
+		for i, key := range some {
+			hashes[i] = pipe.HGetAll(ctx, string(appendKey([]byte(l.cfg.Prefix), keys.Columns, l.key, int(key))))
 		}
-	}
-	return nil
-}
-
-func (l *asked) find(keys *batch.Batch, key int32, give func(key int32, values [][]byte)) error {
-	c := l.conn
-	c.room = c.room[:0]
-	fields, err := c.size('*')
-	if err != nil {
-		return fmt.Errorf("hash %s…: %w", l.cfg.Prefix, err)
-	}
-	l.room = l.room[:0]
-	for i, own := range l.own {
-		if l.values[i] = nil; own >= 0 && !keys.Columns[own].Null(int(key)) {
-			from := len(l.room)
-			l.room = scalar.AppendText(l.room, &keys.Columns[own], int(key))
-			l.values[i] = l.room[from:len(l.room):len(l.room)]
-		}
-	}
-	for range fields / 2 {
-		name, err := c.bytes()
-		if err != nil {
+		if _, err := pipe.Exec(ctx); err != nil && !isWrongType(err) {
 			return err
 		}
-		column := find(l.names, name)
-		value, err := c.bytes()
-		if err != nil {
-			return err
+		for i, key := range some {
+			fields, err := hashes[i].Result()
+			if l.wrongType = isWrongType(err); err != nil && !l.wrongType {
+				return err
+			}
+			if l.wrongType || len(fields) > 0 && !l.belongsToAnother(fields, keys, int(key)) {
+				give(key, l.row(fields, keys, int(key)))
+			}
 		}
-		if column >= 0 {
-			l.values[column] = value
-		}
-	}
-	if fields > 0 {
-		give(key, l.values)
-	}
-	return nil
+		return nil
+	})
 }
 
-// Refusal is nil: any text is a key.
-func (l *asked) Refusal(error) error { return nil }
-
-// Close ends the connection.
-func (l *asked) Close() {
-	hangUp(l.conn)
-	l.conn = nil
+func isWrongType(err error) bool {
+	code, _ := reply(err)
+	return code == "WRONGTYPE"
 }
+
+// belongsToAnother reports whether a hash stores a different key that has the same name.
+func (l *hashLookup) belongsToAnother(fields map[string]string, keys *batch.Batch, row int) bool {
+	if !ambiguous(keys.Columns, l.key, row) {
+		return false
+	}
+	stored, wanted := make([]string, len(l.key)), make([]string, len(l.key))
+	for i, at := range l.key {
+		stored[i], wanted[i] = fields[l.cfg.Key[i]], string(scalar.AppendText(nil, &keys.Columns[at], row))
+	}
+	return !slices.Equal(stored, wanted) && strings.Join(stored, ":") == strings.Join(wanted, ":")
+}
+
+// row returns the values of the result columns. They are valid until the next call.
+func (l *hashLookup) row(fields map[string]string, keys *batch.Batch, row int) [][]byte {
+	for i, at := range l.fromProbe {
+		value, stored := fields[l.cfg.Schema.Fields[i].Name]
+		switch {
+		case stored:
+			l.values[i] = []byte(value)
+		case at >= 0 && !keys.Columns[at].Null(row):
+			l.values[i] = scalar.AppendText([]byte{}, &keys.Columns[at], row)
+		default:
+			l.values[i] = nil
+		}
+	}
+	return l.values
+}
+
+// Refusal returns nil, because every string is a valid key.
+func (l *hashLookup) Refusal(error) error { return nil }
+
+// Close disconnects.
+func (l *hashLookup) Close() { l.client.close() }

@@ -1,8 +1,6 @@
 package redis
 
 import (
-	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -176,15 +174,15 @@ func TestEntriesThatAreGoneAreDataLost(t *testing.T) {
 	}
 	if info := strings.Join(s.Ask(t, "XINFO", "STREAM", "events"), " "); strings.Contains(info, "max-deleted-entry-id") {
 		s.Ask(t, "XTRIM", "events", "MAXLEN", "2")
-		refuses("3 entries behind 0-0 were trimmed")
+		refuses("3 entries after 0-0 were trimmed")
 		first = later
 		s.Ask(t, "XADD", "events", "6-0", "n", "5")
 		databasetest.Same(t, databasetest.Follow(t, sourceOf(t, SourceConfig{Stream: "events"}), first).Take(1), []string{`+{"n":5,"s":null}`})
 	}
 	s.Ask(t, "DEL", "events")
-	refuses("the stream is gone")
+	refuses("the stream was deleted")
 	s.Ask(t, "XADD", "events", "0-1", "n", "7")
-	refuses("another stream has its name")
+	refuses("the stream was recreated")
 	f = databasetest.Follow(t, sourceOf(t, SourceConfig{Stream: "events", OnDataLost: connector.SkipLoss}), first)
 	databasetest.Same(t, f.Take(1), []string{`+{"n":7,"s":null}`})
 	if f.Skipped == nil {
@@ -200,10 +198,10 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		want string
 		say  func(*SinkConfig)
 	}{
-		{"is the password right?", func(c *SinkConfig) { c.Server.Password = "x" }},
-		{"wants a password", func(c *SinkConfig) { c.Server.Password = "" }},
+		{"authentication failed", func(c *SinkConfig) { c.Server.Password = "x" }},
+		{"requires a password", func(c *SinkConfig) { c.Server.Password = "" }},
 		{"out of range", func(c *SinkConfig) { c.Server.Database = "99" }},
-		{"text is a string", func(c *SinkConfig) { c.Stream = "text" }},
+		{"has type string", func(c *SinkConfig) { c.Stream = "text" }},
 	} {
 		cfg := SinkConfig{Server: server(t), Stream: "right"}
 		c.say(&cfg)
@@ -212,11 +210,11 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		}
 	}
 	for _, c := range []struct{ options, want string }{
-		{`"url":"redis:6379","stream":"s"`, "no address of a server"},
-		{`"url":"redis://:secret@r","stream":"s"`, "has a password in it"},
-		{`"url":"redis://r/x","stream":"s"`, "they have numbers"},
-		{`"url":"redis://r"`, "name either a stream"},
-		{`"url":"redis://r","hashes":"h:"`, "told apart"},
+		{`"url":"redis:6379","stream":"s"`, "invalid server URL"},
+		{`"url":"redis://:secret@r","stream":"s"`, "must not contain a password"},
+		{`"url":"redis://r/x","stream":"s"`, "expected a number"},
+		{`"url":"redis://r"`, "exactly one of stream and hashes"},
+		{`"url":"redis://r","hashes":"h:"`, "requires key columns"},
 		{`"url":"redis://r","hashes":"h:","key":"n"`, ""},
 	} {
 		v, err := sinkSpec.Read(json.RawMessage("{" + c.options + "}"))
@@ -227,18 +225,6 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 			t.Errorf("%s: %v, want %q", c.options, err, c.want)
 		}
 	}
-}
-
-func FuzzReplies(f *testing.F) {
-	for _, seed := range []string{"+OK\r\n", "-ERR no\r\n", ":7\r\n", "$-1\r\n", "$2\r\nab\r\n", "*2\r\n$1\r\na\r\n*-1\r\n", "*1\r\n-WRONGTYPE x\r\n", "*99999999\r\n", "$99999999\r\n"} {
-		f.Add([]byte(seed))
-	}
-	f.Fuzz(func(t *testing.T, text []byte) {
-		_, _ = (&conn{in: bufio.NewReader(bytes.NewReader(text))}).reply()
-		if err := (&conn{in: bufio.NewReader(bytes.NewReader(text))}).skip(); err == nil && len(text) < 3 {
-			t.Errorf("%q is a reply", text)
-		}
-	})
 }
 
 func TestAServerWithTLSWantsACertificate(t *testing.T) {
@@ -256,7 +242,7 @@ func TestAServerWithTLSWantsACertificate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	hangUp(c)
+	c.close()
 	s.TLS.RootCAs = nil
 	if _, err := s.connect(t.Context()); err == nil || !strings.Contains(err.Error(), "unknown authority") {
 		t.Errorf("a server whom nobody knows: %v", err)

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -12,16 +11,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+
+	goredis "github.com/redis/go-redis/v9"
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 
-const connectFor = 10 * time.Second
-
-// Server is one, and who logs in there.
+// Server holds the address of a server, or of any node of a cluster, and the credentials for it.
 type Server struct {
 	Address  string
 	Database string // a number; empty: 0
@@ -33,18 +31,18 @@ type Server struct {
 }
 
 var serverFields = slices.Concat([]connector.Field{
-	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "Where the server is: redis://cache.example.com:6379, with /1 behind it for its database 1; rediss:// with TLS."},
-	{Name: "username", Type: connector.Text, Doc: "Who logs in, if the server has users."},
+	{Name: "url", Type: connector.Text, Required: true, Public: true, Doc: "The server URL, such as redis://cache.example.com:6379. Append /1 to select database 1, and use rediss:// for TLS. For Redis Cluster, name any node; the others are discovered."},
+	{Name: "username", Type: connector.Text, Doc: "The user name, if the server uses ACLs."},
 	{Name: "password", Type: connector.Secret, Doc: "The password."},
 }, tlsoptions.Fields)
 
 func serverOf(spec connector.Spec, v connector.Values) (s Server, err error) {
 	u, err := url.Parse(v.Text("url"))
 	if err != nil || u.Scheme != "redis" && u.Scheme != "rediss" || u.Hostname() == "" || u.RawQuery != "" {
-		return s, spec.Fault("url", "it is no address of a server, such as redis://cache.example.com:6379")
+		return s, spec.Fault("url", "invalid server URL: expected a URL such as redis://cache.example.com:6379")
 	}
 	if _, has := u.User.Password(); has {
-		return s, spec.Fault("url", "it has a password in it, which would show: set it by weir secret set NAME, and write password: ${secret:NAME}")
+		return s, spec.Fault("url", "the URL must not contain a password: store it with weir secret set NAME and set password to ${secret:NAME}")
 	}
 	port := u.Port()
 	if port == "" {
@@ -52,7 +50,7 @@ func serverOf(spec connector.Spec, v connector.Values) (s Server, err error) {
 	}
 	s = Server{Address: net.JoinHostPort(u.Hostname(), port), Database: strings.TrimPrefix(u.Path, "/"), User: v.Text("username"), Password: v.Text("password")}
 	if _, err := strconv.ParseUint(s.Database, 10, 16); err != nil && s.Database != "" {
-		return s, spec.Fault("url", "%q is no database: they have numbers", s.Database)
+		return s, spec.Fault("url", "invalid database %q: expected a number", s.Database)
 	}
 	if s.TLS, err = tlsoptions.Of(spec, v, u.Scheme, "rediss"); s.TLS != nil {
 		s.TLS.ServerName = u.Hostname()
@@ -60,76 +58,35 @@ func serverOf(spec connector.Spec, v connector.Values) (s Server, err error) {
 	return s, err
 }
 
-// connect logs in.
-func (s *Server) connect(ctx context.Context) (*conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, connectFor)
-	defer cancel()
-	socket, err := s.Dial(ctx, "tcp", s.Address)
-	if err != nil {
-		return nil, s.explain(database.Unreachable{Err: err})
+// explain classifies an error and adds the server's address.
+func (s *Server) explain(err error) error { return database.Explain(err, s.Address, s.classify) }
+
+// reply returns the error reply in err's chain and its first word, or empty strings if there is none.
+func reply(err error) (code, text string) {
+	var r goredis.Error
+	if !errors.As(err, &r) {
+		return "", ""
 	}
-	if s.TLS != nil {
-		socket = tls.Client(socket, s.TLS)
-	}
-	c := &conn{Conn: socket, in: bufio.NewReaderSize(socket, buffer)}
-	var login []string
-	if s.Password != "" {
-		if login = []string{"AUTH", s.Password}; s.User != "" {
-			login = []string{"AUTH", s.User, s.Password}
-		}
-		_, err = c.do(ctx, login...)
-	}
-	if err == nil && s.Database != "" {
-		_, err = c.do(ctx, "SELECT", s.Database)
-	}
-	if err == nil {
-		_, err = c.do(ctx, "PING")
-	}
-	if err != nil {
-		_ = c.Close()
-		return nil, s.explain(err)
-	}
-	return c, nil
+	code, _, _ = strings.Cut(r.Error(), " ")
+	return code, r.Error()
 }
 
-func hangUp(c *conn) {
-	if c != nil {
-		_ = c.Close()
-	}
-}
-
-// explain says what an error means to whoever wrote the options.
-func (s *Server) explain(err error) error { return database.Explain(err, s.Address, s.said) }
-
-func (s *Server) said(err error) error {
-	var refusal Refusal
-	if !errors.As(err, &refusal) {
-		return nil
-	}
-	code, _, _ := strings.Cut(string(refusal), " ")
+func (s *Server) classify(err error) error {
+	code, text := reply(err)
+	permanent := false // LOADING, OOM, READONLY, CLUSTERDOWN, MOVED and the like pass
 	switch code {
+	case "":
+		return nil
 	case "WRONGPASS":
-		return database.Lasting(err, "the server at %s does not let user %q in: is the password right? (%s)", s.Address, s.User, refusal)
+		return database.Lasting(err, "authentication failed for user %q at Redis server %s: check the username and password (%s)", s.User, s.Address, text)
 	case "NOAUTH":
-		return database.Lasting(err, "the server at %s wants a password: set it by weir secret set NAME, and write password: ${secret:NAME}", s.Address)
+		return database.Lasting(err, "Redis server %s requires a password: store it with weir secret set NAME and set password to ${secret:NAME}", s.Address)
 	case "NOPERM":
-		return database.Lasting(err, "user %q has no right to do that: %s", s.User, refusal)
-	case "WRONGTYPE", "MOVED", "CROSSSLOT":
-		return database.Lasting(err, "the server at %s: %s", s.Address, refusal)
-	case "ERR": // what the server never takes
-		return database.Lasting(err, "the server at %s: %s", s.Address, strings.TrimPrefix(string(refusal), "ERR "))
+		return database.Lasting(err, "permission denied for user %q: %s", s.User, text)
+	case "WRONGTYPE", "CROSSSLOT":
+		permanent = true
+	case "ERR":
+		permanent = !strings.HasPrefix(text, "ERR max number of clients") && !strings.Contains(text, "OOM ")
 	}
-	return &database.Fault{Text: fmt.Sprintf("the server at %s: %s", s.Address, refusal), Err: err} // LOADING, OOM, READONLY, …
-}
-
-// holds looks at what a key is; none: there is nothing under it.
-func (s *Server) holds(ctx context.Context, c *conn, key, want string) (there bool, err error) {
-	r, err := c.do(ctx, "TYPE", key)
-	if err != nil {
-		return false, s.explain(err)
-	}
-	if kind := string(r.text); kind != "none" && kind != want {
-		return false, database.Lasting(nil, "%s is a %s at %s, and no %s", key, kind, s.Address, want)
-	}
-	return string(r.text) == want, nil
+	return &database.Fault{Text: fmt.Sprintf("Redis server %s: %s", s.Address, strings.TrimPrefix(text, "ERR ")), Err: err, Lasting: permanent}
 }

@@ -20,7 +20,7 @@ const Password = "5ecret"
 // Server is one.
 type Server struct{ *connectortest.Process }
 
-var shared = connectortest.Real[*Server]{Create: create, End: func(s *Server) { s.End() }}
+var shared = connectortest.Real[*Server]{Create: func() (*Server, string) { return create() }, End: func(s *Server) { s.End() }}
 
 // Shared gives the server of the test process, which Stop ends. Without Redis the test is skipped,
 // but under CI it fails.
@@ -32,9 +32,9 @@ func Shared(t testing.TB) *Server {
 // Stop ends the shared server, if there is one, and deletes what it holds: TestMain does it.
 func Stop() { shared.Stop() }
 
-func create() (*Server, string) {
+func create(options ...string) (*Server, string) {
 	p, why := connectortest.Begin([]string{"redis-server", "redis-cli"}, nil, func(p *connectortest.Process) *exec.Cmd {
-		return exec.Command("redis-server", "--port", strconv.Itoa(int(p.Port)), "--bind", "127.0.0.1", "--dir", p.Dir, "--requirepass", Password, "--appendonly", "yes", "--appendfsync", "no", "--save", "")
+		return exec.Command("redis-server", append([]string{"--port", strconv.Itoa(int(p.Port)), "--bind", "127.0.0.1", "--dir", p.Dir, "--requirepass", Password, "--appendonly", "yes", "--appendfsync", "no", "--save", ""}, options...)...)
 	}, func(p *connectortest.Process) error {
 		c, err := net.DialTimeout("tcp", p.Address(), time.Second)
 		if err != nil {

@@ -1,0 +1,91 @@
+package redis
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/connectortest"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/redis/redistest"
+)
+
+var guarantees = []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce}
+
+func TestErrorClasses(t *testing.T) {
+	s := redistest.Shared(t)
+	columns := schema.MustParse("s:utf8?")
+	setting := func(name, during, after string) connectortest.Outage {
+		return func(t *testing.T) func() {
+			t.Helper()
+			s.Ask(t, "CONFIG", "SET", name, during)
+			return func() { s.Ask(t, "CONFIG", "SET", name, after) }
+		}
+	}
+	for _, g := range guarantees {
+		s.Ask(t, "FLUSHALL")
+		key := ""
+		connectortest.ErrorClasses(t, connectortest.ErrorCase{
+			Open: func(t *testing.T, dial connectortest.Dial) connector.Sink {
+				t.Helper()
+				return sinkOf(t, SinkConfig{Schema: columns, Prefix: "class:", Key: []string{"s"}, Guarantee: g}, dial)
+			},
+			Rows: func(n int) *batch.Batch {
+				lines := make([]string, n)
+				for i := range lines {
+					key += "x"
+					lines[i] = `{"s":"` + key + `"}`
+				}
+				return databasetest.Made(t, columns, lines...)
+			},
+			BadRows: func() *batch.Batch { return databasetest.Made(t, columns, `{"s":null}`) },
+			Visible: func(t *testing.T) []string { return s.Ask(t, "KEYS", "class:*") },
+			Outages: map[string]connectortest.Outage{
+				"out of memory":    setting("maxmemory", "1", "0"),
+				"too few replicas": setting("min-replicas-to-write", "1", "0"),
+			},
+		})
+	}
+}
+
+func TestKeysWithTheSameNameDoNotOverwriteEachOther(t *testing.T) {
+	s := redistest.Shared(t)
+	columns := schema.MustParse("x:utf8,y:utf8?,v:int64?")
+	for _, g := range guarantees {
+		s.Ask(t, "FLUSHALL")
+		sink, checkpoint := sinkOf(t, SinkConfig{Schema: columns, Prefix: "h:", Key: []string{"x", "y"}, Guarantee: g}, nil), uint64(0)
+		put := func(refusals int, lines ...string) {
+			t.Helper()
+			checkpoint++
+			refused := databasetest.Put(t, sink, checkpoint, databasetest.Made(t, columns, lines...))
+			if len(refused) != refusals || refusals > 0 && !strings.Contains(refused[0], "belongs to a different key") {
+				t.Errorf("%s: %q: refused %q, want %d", g, lines, refused, refusals)
+			}
+		}
+		put(1, `{"x":"plain","y":"key"}`, `{"x":"a:b","y":"c","v":1}`, `{"x":"a","y":"b:c","v":2}`)
+		put(0, `{"x":"a:b","y":"c","v":3}`, `-{"x":"a","y":"b:c"}`)
+		databasetest.Same(t, s.Ask(t, "HGETALL", "h:a:b:c"), []string{"x", "a:b", "y", "c", "v", "3"})
+
+		s.Ask(t, "SET", "h:not:hash", "text")
+		l := NewLookup(LookupConfig{Server: server(t), Prefix: "h:", Schema: columns, Key: []string{"x", "y"}, Asked: []string{"x", "y"}})
+		keys := databasetest.Made(t, columns, `{"x":"not","y":"hash"}`, `{"x":"a","y":"b:c"}`, `{"x":"a:b","y":"c"}`)
+		found, of, err := l.Find(t.Context(), keys)
+		var unanswered *connector.Unanswered
+		if !errors.As(err, &unanswered) || !slices.Equal(unanswered.Keys, []int32{0}) || !slices.Equal(of, []int32{2}) {
+			t.Errorf("%s: found the keys %v: %v", g, of, err)
+		}
+		databasetest.Same(t, databasetest.Lines(found), []string{`{"x":"a:b","y":"c","v":3}`})
+		keys.Release()
+		if err := l.Close(); err != nil {
+			t.Error(err)
+		}
+
+		put(0, `-{"x":"a:b","y":"c"}`, `{"x":"a","y":"b:c"}`)
+		databasetest.Same(t, s.Ask(t, "HGETALL", "h:a:b:c"), []string{"x", "a", "y", "b:c"})
+		put(1, `{"x":"empty","y":""}`, `{"x":"empty","y":null}`)
+	}
+}
