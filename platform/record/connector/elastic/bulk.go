@@ -86,6 +86,9 @@ func (s *statements) append(b *batch.Batch, row int) (err error) {
 		if s.room, err = s.index.append(s.room[:0], b.Columns, row); err != nil {
 			return err
 		}
+		if err := validateIndexName(s.room); err != nil {
+			return err
+		}
 		s.text = append(jsonformat.AppendString(append(s.text, `"_index":`...), s.room), ',')
 	}
 	switch {
@@ -168,21 +171,22 @@ func (s *statements) settle(b *batch.Batch, rows []waiting, text, answer []byte)
 		Items  []map[string]item
 	}
 	if err := json.Unmarshal(answer, &a); err != nil || a.Errors == nil || *a.Errors && len(a.Items) != len(rows) {
-		return rows, text, database.Lasting(err, "what answers at %s does not do so as Elasticsearch does: %s", s.link.cfg.Server.Addresses[0], shown(string(answer)))
+		return rows, text, s.link.cfg.Server.unexpected(err, answer)
 	}
 	var again []waiting
 	var busy error
 	for i, named := range a.Items {
-		for _, it := range named {
+		for action, it := range named {
 			switch {
 			case it.Error == nil || it.Status == http.StatusConflict: // it is there as it should be, or newer
-			case later(it.Status, it.Error):
-				again, busy = append(again, rows[i]), &database.Fault{Text: fmt.Sprintf("the server refuses some documents for now: %s", it.Error)}
+			case action == "delete" && it.Error.Type == indexNotFound: // there is nothing to delete
+			case connector.TransientStatus(it.Status) || it.Error.transient():
+				again, busy = append(again, rows[i]), &database.Fault{Text: fmt.Sprintf("the server temporarily rejected documents: %s", it.Error)}
 			default:
 				if err := s.general(it); err != nil {
 					return rows, text, err
 				}
-				s.refuse(b, rows[i].row, errors.New("the server refuses the document: "+it.Error.String()))
+				s.refuse(b, rows[i].row, errors.New("the server rejected the document: "+it.Error.String()))
 			}
 		}
 	}
@@ -198,13 +202,15 @@ func (s *statements) general(it item) error {
 	cfg, why := s.link.cfg, it.Error
 	switch {
 	case it.Status == http.StatusForbidden || it.Status == http.StatusUnauthorized:
-		return database.Lasting(nil, "%s has no right to write index %s: %s", cfg.Server.User, cfg.Index, why)
-	case why.Type == "index_not_found_exception" && s.index.timed():
-		return database.Lasting(nil, "there is no index %s, and the server makes none by itself: %s", cfg.Index, why)
+		return database.Lasting(nil, "permission denied for %s to write to index %s: %s", cfg.Server.User, cfg.Index, why)
+	case why.Type == indexNotFound && s.index.timed():
+		return database.Lasting(nil, "index %s not found, and automatic index creation is disabled: %s", cfg.Index, why)
+	case why.Type == "invalid_index_name_exception" && s.index.timed(), why.misconfigured():
+		return database.Lasting(nil, "cannot write to index %s: %s", cfg.Index, why)
 	case strings.Contains(why.Reason, "op_type of create are allowed in data streams"):
-		return database.Lasting(nil, "%s is a data stream, whose documents stay as they are: leave the key out", cfg.Index)
+		return database.Lasting(nil, "%s is a data stream, which is append-only: remove the key", cfg.Index)
 	case strings.Contains(why.String(), timestamp) && !s.stamped:
-		return database.Lasting(nil, "%s is a data stream, whose documents have a time in %s: name a column so, in SQL by `%s`", cfg.Index, timestamp, timestamp)
+		return database.Lasting(nil, "%s is a data stream, which requires the field %s: add a column with that name, written `%s` in SQL", cfg.Index, timestamp, timestamp)
 	}
 	return nil
 }

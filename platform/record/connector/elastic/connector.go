@@ -32,15 +32,15 @@ INSERT INTO pages SELECT page, COUNT(*) FROM clicks GROUP BY page;`,
 }
 
 var betweenField = connector.Field{Name: "key_delimiter", Also: []string{"document-id.key-delimiter"}, Type: connector.Text, Default: "|",
-	Doc: "What stands between the columns of a key in the id of a document. Flink's usual one is _."}
+	Doc: "The delimiter between key columns in a document ID. Flink's default is an underscore."}
 
 var sourceSpec = connector.Spec{
 	Kind: "elasticsearch source",
-	Doc: "Reads the documents of an index once, in the order of their key, and ends; their fields are columns. One that changes meanwhile may be missed. " +
-		"FOR SYSTEM_TIME AS OF PROCTIME() in SQL asks for documents by their ids, as the sink makes them of a key, and sees them at once.",
+	Doc: "Scans an index once in key order, as bounded input; document fields map to columns. Every document must have the key fields, and the scan waits while a shard is unavailable. A document that changes during the scan may be missed. " +
+		"A lookup join (FOR SYSTEM_TIME AS OF PROCTIME() in SQL) fetches documents by ID, derived from the key in the same way as in the sink, and does not have to wait for an index refresh.",
 	Fields: slices.Concat(serverFields, []connector.Field{
-		{Name: "index", Type: connector.Text, Required: true, Public: true, Doc: "The index, alias or data stream; to read from several, logs-*."},
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The fields that keep documents apart, with ; between them: numbers, dates or keywords. In SQL it is the PRIMARY KEY."},
+		{Name: "index", Type: connector.Text, Required: true, Public: true, Doc: "The index, alias or data stream. Use a wildcard, such as logs-*, to read several."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The fields that uniquely identify a document, separated by semicolons. They must be numbers, dates or keywords. In SQL, this is the PRIMARY KEY."},
 		betweenField,
 	}, connector.LookupFields),
 }
@@ -48,7 +48,7 @@ var sourceSpec = connector.Spec{
 func aboutSource(v connector.Values, _ *schema.Schema) (connector.SourceTraits, error) {
 	_, err := serverOf(sourceSpec, v)
 	if err == nil && strings.Contains(v.Text("index"), "{") {
-		err = sourceSpec.Fault("index", "columns name indexes that are written; to read all of them write logs-*")
+		err = sourceSpec.Fault("index", "column placeholders are supported only for writing: use a wildcard, such as logs-*, to read several indexes")
 	}
 	return connector.SourceTraits{Bounded: true}, err
 }
@@ -70,7 +70,7 @@ func openSource(_ context.Context, env connector.Env, v connector.Values, rows *
 	_, err := aboutSource(v, rows)
 	cfg := ScanConfig{Index: v.Text("index"), Schema: rows, Key: connector.KeyColumns(v.Text("key"), rows)}
 	if err == nil && len(cfg.Key) == 0 {
-		err = sourceSpec.Fault("key", "name the fields in whose order documents are read (PRIMARY KEY (…) NOT ENFORCED in SQL, key: in a pipeline file)")
+		err = sourceSpec.Fault("key", "scanning an index requires key fields to sort by (PRIMARY KEY (…) NOT ENFORCED in SQL, key: in a pipeline file)")
 	}
 	if cfg.Server, err = serverFor(env, v, err); err != nil {
 		return nil, err
@@ -92,18 +92,18 @@ func openLookup(_ context.Context, env connector.Env, v connector.Values, key []
 
 var sinkSpec = connector.Spec{
 	Kind: "elasticsearch sink",
-	Doc: "Writes a document for each row, in bulk; columns are its fields. With a key, documents have ids of it and replace each other, and go with their rows. " +
-		"With exactly_once a document shows when its checkpoint is committed, and what comes again or too late changes nothing: ids and external versions follow from the checkpoint, so nobody else should write the same documents. " +
-		"A document that the server refuses, such as one that does not fit the mapping, is a dead letter. A server that is away or busy is waited for; after a minute the job restarts, which tries on. " +
-		"A data stream is written like an index, without a key; its documents have a column `@timestamp`.",
+	Doc: "Writes one document per row with the bulk API; columns become fields. With a key, the document ID is derived from it, so an upsert replaces the document and a retraction deletes it. " +
+		"With exactly_once, a document is written after its checkpoint is committed. IDs and external versions are derived from the checkpoint, so repeated or delayed writes have no effect; no other application should write the same documents. " +
+		"A document that the server rejects, such as one that does not match the mapping, becomes a dead letter. If the server is unavailable or overloaded, or the index is closed or blocked, the sink retries for one minute. The job then restarts and keeps retrying. " +
+		"A data stream is written like an index without a key, and requires a column named `@timestamp`.",
 	Fields: slices.Concat(serverFields, []connector.Field{
-		{Name: "index", Type: connector.Text, Required: true, Public: true, Doc: "The index, alias or data stream. Columns may be parts of the name: orders-{country}, and of times what is written behind a colon: logs-{ts:yyyy.MM.dd}, in UTC."},
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns that ids are made of, with ; between them. In SQL it is the PRIMARY KEY."},
+		{Name: "index", Type: connector.Text, Required: true, Public: true, Doc: "The index, alias or data stream. The name may contain columns, as in orders-{country}. Dates and timestamps require a format after a colon, as in logs-{ts:yyyy.MM.dd}, and are formatted in UTC."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns that form the document ID, separated by semicolons. In SQL, this is the PRIMARY KEY."},
 		betweenField,
 		database.DeliveryField,
-		{Name: "batch_size", Also: []string{"sink.bulk-flush.max-size"}, Type: connector.Size, Default: "5MiB", Doc: "How large a request is at most, but for a document that is larger alone. The server's http.max_content_length is the limit."},
-		{Name: "gzip", Type: connector.Flag, Doc: "Compress requests, for servers that are far."},
-		{Name: "sink.bulk-flush.#", Type: connector.Value, Doc: "Read because Flink's tables have such options, and not needed."},
+		{Name: "batch_size", Also: []string{"sink.bulk-flush.max-size"}, Type: connector.Size, Default: "5MiB", Doc: "The maximum size of a bulk request. A larger document is sent on its own. Keep this below the server's http.max_content_length."},
+		{Name: "gzip", Type: connector.Flag, Doc: "Compress requests with gzip, which helps on slow networks."},
+		{Name: "sink.bulk-flush.#", Type: connector.Value, Doc: "Accepted for compatibility with Flink and ignored."},
 	}),
 }
 
@@ -135,7 +135,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	}
 	cfg.Index, cfg.Schema, cfg.Key, cfg.Between, cfg.BatchSize = v.Text("index"), rows, connector.KeyColumns(v.Text("key"), rows), v.Text(betweenField.Name), int(v.Number("batch_size"))
 	if cfg.BatchSize < 1 || cfg.BatchSize > maxBatch {
-		return cfg, sinkSpec.Fault("batch_size", "it is up to %d MiB", maxBatch>>20)
+		return cfg, sinkSpec.Fault("batch_size", "must be between 1 byte and %d MiB", maxBatch>>20)
 	}
 	return cfg, nil
 }

@@ -209,7 +209,7 @@ func TestADocumentThatIsRefusedCostsItself(t *testing.T) {
 		}
 		sink := sinkOf(t, nil, server.URL(), `"index":"`+index+`-{country}","key":"id","batch_size":"100MB"`, columns, g)
 		refused := databasetest.Put(t, sink, 1, databasetest.Made(t, columns, lines...))
-		want := map[string]string{`{"id":10,`: "failed to parse field [n]", `{"id":20,`: "column country is null", `{"id":30,`: "must not contain", `{"id":40,`: "larger than what the server takes"}
+		want := map[string]string{`{"id":10,`: "failed to parse field [n]", `{"id":20,`: "column country is NULL", `{"id":30,`: "must not contain", `{"id":40,`: "exceeds the server's request size limit"}
 		for _, text := range refused {
 			at := text[:strings.Index(text, ",")+1]
 			if want[at] == "" || !strings.Contains(text, want[at]) {
@@ -247,9 +247,9 @@ func TestADataStreamAndIndexesByDay(t *testing.T) {
 			t.Errorf("%s: %q", index, got)
 		}
 	}
-	for options, want := range map[string]string{`"index":"logs-app-x","key":"level"`: "leave the key out", `"index":"logs-app-y"`: "name a column so"} {
+	for options, want := range map[string]string{`"index":"logs-app-x","key":"level"`: "remove the key", `"index":"logs-app-y"`: "add a column with that name"} {
 		of := columns
-		if strings.HasSuffix(want, "so") {
+		if strings.HasSuffix(want, "name") {
 			of = databasetest.Schema
 		}
 		sink := sinkOf(t, nil, server.URL(), options, of, connector.ExactlyOnce)
@@ -359,7 +359,7 @@ func TestOnlyWhatWasRefusedForNowIsSentAgain(t *testing.T) {
 	sink := sinkOf(t, nil, live.URL+";"+gone.URL, `"index":"i","api_key":"a2V5","gzip":true`, databasetest.Schema, connector.AtLeastOnce)
 	ctx := connector.Heard(t.Context(), func(reason string) { heard = append(heard, reason) })
 	refused := databasetest.Put(listening{t, ctx}, sink, 1, databasetest.Rows(0, 3))
-	databasetest.Same(t, refused, []string{`{"n":2,"s":"text 2"} the server refuses the document: no: why`})
+	databasetest.Same(t, refused, []string{`{"n":2,"s":"text 2"} the server rejected the document: no: why`})
 	line := func(n int) string { return fmt.Sprintf("{\"create\":{}}\n{\"n\":%d,\"s\":\"text %d\"}\n", n, n) }
 	databasetest.Same(t, s.bodies, []string{line(0) + line(1) + line(2), line(0) + line(1) + line(2), line(1) + line(2)})
 	if last := len(heard) - 1; last < 2 || heard[last] != "" || !strings.Contains(heard[last-1], "full") && !strings.Contains(heard[last-1], "disk") {
@@ -376,11 +376,11 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>") }))
 	defer other.Close()
 	for _, c := range []struct{ url, options, want string }{
-		{live.URL, `"index":"i"`, "wants to know who is asking"},
-		{live.URL, `"index":"i","username":"weir","password":"wrong"`, "does not let weir in"},
+		{live.URL, `"index":"i"`, "requires authentication"},
+		{live.URL, `"index":"i","username":"weir","password":"wrong"`, "authentication failed for weir"},
 		{live.URL, `"index":"i","username":"weir","password":"right"`, ""},
-		{secure.URL, `"index":"i"`, "has signed the certificate"},
-		{strings.Replace(live.URL, "http:", "https:", 1), `"index":"i"`, "write http://"},
+		{secure.URL, `"index":"i"`, "signed by an unknown authority"},
+		{strings.Replace(live.URL, "http:", "https:", 1), `"index":"i"`, "change the URL to http://"},
 		{other.URL, `"index":"i"`, "neither Elasticsearch nor OpenSearch"},
 	} {
 		_, err := sinkOf(t, nil, c.url, c.options, databasetest.Schema, connector.ExactlyOnce).Open(t.Context(), connector.WriterID{})
@@ -390,20 +390,20 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 	}
 	columns := schema.MustParse("id:int64,country:utf8,ts:timestamp,o:struct<a:int64>")
 	for _, c := range []struct{ options, want string }{
-		{`"url":"search:9200","index":"i"`, "no address of a server"},
-		{`"url":"http://me:secret@s","index":"i"`, "which would show"},
-		{`"url":"http://s","index":"i","username":"x","api_key":"y"`, "leave one of them out"},
-		{`"url":"http://s","index":"i","ca":"x"`, "no certificate in it"},
-		{`"url":"http://s","index":"I"`, "small letters"},
-		{`"url":"http://s","index":"-i"`, "begins with a letter"},
-		{`"url":"http://s","index":"i-{id"`, "a { is open"},
-		{`"url":"http://s","index":"i-{land}"`, `no column "land"`},
+		{`"url":"search:9200","index":"i"`, "invalid server URL"},
+		{`"url":"http://me:secret@s","index":"i"`, "must not contain credentials"},
+		{`"url":"http://s","index":"i","username":"x","api_key":"y"`, "cannot be combined with username"},
+		{`"url":"http://s","index":"i","ca":"x"`, "expected PEM data"},
+		{`"url":"http://s","index":"I"`, "lowercase letters"},
+		{`"url":"http://s","index":"-i"`, "must start with a letter"},
+		{`"url":"http://s","index":"i-{id"`, "unclosed {"},
+		{`"url":"http://s","index":"i-{land}"`, `column "land" not found`},
 		{`"url":"http://s","index":"i-{ts}"`, "{ts:yyyy.MM.dd}"},
-		{`"url":"http://s","index":"i-{country:yyyy}"`, "is no time"},
-		{`"url":"http://s","index":"i-{ts:week}"`, "no form of a date"},
-		{`"url":"http://s","index":"i-{o}"`, "no text, number or time"},
+		{`"url":"http://s","index":"i-{country:yyyy}"`, "is not a date or timestamp"},
+		{`"url":"http://s","index":"i-{ts:week}"`, "invalid date format"},
+		{`"url":"http://s","index":"i-{o}"`, "cannot be part of an index name"},
 		{`"url":"http://s","index":"i-{country}-{ts|yyyy-MM-dd}"`, ""},
-		{`"url":"http://s","index":"i","batch_size":"1GB"`, "up to 100 MiB"},
+		{`"url":"http://s","index":"i","batch_size":"1GB"`, "and 100 MiB"},
 	} {
 		v, err := sinkSpec.Read(json.RawMessage("{" + c.options + "}"))
 		if err != nil {

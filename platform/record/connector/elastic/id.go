@@ -25,7 +25,7 @@ func (k *identity) of(columns []frame.Column, row int) ([]byte, error) {
 	for i, at := range k.columns {
 		c := &columns[at]
 		if c.Null(row) {
-			return nil, fmt.Errorf("column %s is null, and it is of the key", k.names[i])
+			return nil, fmt.Errorf("key column %s is NULL", k.names[i])
 		}
 		if i > 0 {
 			k.room = append(k.room, k.between...)
@@ -39,9 +39,9 @@ func (k *identity) of(columns []frame.Column, row int) ([]byte, error) {
 	}
 	switch {
 	case len(k.room) == 0:
-		return nil, fmt.Errorf("column %s is empty, and no document has an empty id", k.names[0])
+		return nil, fmt.Errorf("key column %s is empty, but a document ID must not be empty", k.names[0])
 	case len(k.room) > maxID:
-		return nil, fmt.Errorf("the key has %d bytes, and the id of a document at most %d", len(k.room), maxID)
+		return nil, fmt.Errorf("the key has %d bytes, but a document ID is limited to %d", len(k.room), maxID)
 	}
 	return k.room, nil
 }

@@ -26,6 +26,13 @@ type part struct {
 	layout string // of a time
 }
 
+const (
+	// forbidden lists the characters that an index name must not contain.
+	forbidden = ` \/*?"<>|,#:`
+	// maxIndexName is the length limit of an index name in bytes.
+	maxIndexName = 255
+)
+
 // letters are those of dates, and what time.Format calls them.
 var letters = strings.NewReplacer("yyyy", "2006", "yy", "06", "MM", "01", "dd", "02", "HH", "15")
 
@@ -34,8 +41,8 @@ func parsePattern(text string, rows *schema.Schema) (*pattern, error) {
 	p := &pattern{text: text}
 	for rest := text; rest != ""; {
 		before, in, open := strings.Cut(rest, "{")
-		if strings.ToLower(before) != before || strings.ContainsAny(before, ` \/*?"<>|,#:}`) {
-			return nil, fmt.Errorf("%q cannot be in the name of an index, which takes small letters, digits and the signs - _ . alone", before)
+		if strings.ToLower(before) != before || strings.ContainsAny(before, forbidden+"}") {
+			return nil, fmt.Errorf("invalid index name part %q: use lowercase letters, digits, hyphens, underscores and dots", before)
 		}
 		if !open {
 			p.parts = append(p.parts, part{text: before, column: -1})
@@ -43,13 +50,13 @@ func parsePattern(text string, rows *schema.Schema) (*pattern, error) {
 		}
 		name, after, closed := strings.Cut(in, "}")
 		if !closed {
-			return nil, fmt.Errorf("a { is open in %s", text)
+			return nil, fmt.Errorf("unclosed { in %s", text)
 		}
 		at := part{text: before, name: name}
 		if i := strings.LastIndexAny(name, ":|"); i >= 0 {
 			at.name = name[:i]
 			if at.layout = letters.Replace(name[i+1:]); strings.Trim(at.layout, "0123456789-_.") != "" || at.layout == "" {
-				return nil, fmt.Errorf("%q is no form of a date: write it of yyyy, MM, dd and HH with - _ or . between them", name[i+1:])
+				return nil, fmt.Errorf("invalid date format %q: use yyyy, MM, dd and HH, separated by -, _ or a dot", name[i+1:])
 			}
 		}
 		if err := at.find(rows); err != nil {
@@ -58,7 +65,7 @@ func parsePattern(text string, rows *schema.Schema) (*pattern, error) {
 		p.parts, rest = append(p.parts, at), after
 	}
 	if text == "" || strings.ContainsAny(text[:1], "-_+") {
-		return nil, errors.New("the name of an index begins with a letter or a digit")
+		return nil, errors.New("an index name must start with a letter or a digit")
 	}
 	return p, nil
 }
@@ -66,17 +73,17 @@ func parsePattern(text string, rows *schema.Schema) (*pattern, error) {
 func (p *part) find(rows *schema.Schema) error {
 	p.column = rows.Index(p.name)
 	if p.column < 0 {
-		return fmt.Errorf("there is no column %q", p.name)
+		return fmt.Errorf("column %q not found", p.name)
 	}
 	kind := rows.Fields[p.column].Type.Kind
 	timed := kind == schema.Timestamp || kind == schema.DateTime || kind == schema.Date32
 	switch {
 	case kind.Nested() || kind == schema.Binary || kind == schema.Time || kind == schema.Float32 || kind == schema.Float64:
-		return fmt.Errorf("column %s is no text, number or time", p.name)
+		return fmt.Errorf("column %s cannot be part of an index name: expected a string, an integer, a decimal, a date or a timestamp", p.name)
 	case timed && p.layout == "":
-		return fmt.Errorf("say how column %s is written: {%s:yyyy.MM.dd}", p.name, p.name)
+		return fmt.Errorf("column %s requires a date format, such as {%s:yyyy.MM.dd}", p.name, p.name)
 	case !timed && p.layout != "":
-		return fmt.Errorf("column %s is no time: write {%s}", p.name, p.name)
+		return fmt.Errorf("column %s is not a date or timestamp: use {%s} without a format", p.name, p.name)
 	}
 	return nil
 }
@@ -106,7 +113,7 @@ func (p *pattern) append(dst []byte, columns []frame.Column, row int) ([]byte, e
 		}
 		c := &columns[at.column]
 		if c.Null(row) {
-			return dst, fmt.Errorf("column %s is null, and the index is named by it", at.name)
+			return dst, fmt.Errorf("column %s is NULL, but the index name depends on it", at.name)
 		}
 		from := len(dst)
 		switch {
@@ -119,6 +126,20 @@ func (p *pattern) append(dst []byte, columns []frame.Column, row int) ([]byte, e
 		}
 	}
 	return dst, nil
+}
+
+// validateIndexName checks a name that was derived from a row. The server rejects an entire request for some invalid
+// names, and interprets others as expressions.
+func validateIndexName(name []byte) error {
+	switch {
+	case len(name) == 0 || len(name) > maxIndexName:
+		return fmt.Errorf("the index name has %d bytes, expected 1 to %d", len(name), maxIndexName)
+	case bytes.ContainsAny(name, forbidden):
+		return fmt.Errorf("invalid index name %q: it must not contain a space or any of %s", name, forbidden[1:])
+	case bytes.ContainsAny(name[:1], "-_+") || string(name) == "." || string(name) == "..":
+		return fmt.Errorf("invalid index name %q: it must not start with -, _ or +, or consist of one or two dots", name)
+	}
+	return nil
 }
 
 // appendLower makes small letters of the end of a text, as the names of indexes have them.

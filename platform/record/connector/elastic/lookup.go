@@ -3,6 +3,7 @@ package elastic
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -48,7 +49,7 @@ func (l *asked) Open(context.Context, *schema.Schema) (*database.RowReader, erro
 	for _, name := range l.cfg.Key {
 		at := slices.Index(l.cfg.Asked, name)
 		if at < 0 || len(l.cfg.Asked) != len(l.cfg.Key) {
-			return nil, database.Lasting(nil, "documents are found by all of their key alone, which is %q, not by %q", l.cfg.Key, l.cfg.Asked)
+			return nil, database.Lasting(nil, "a lookup of documents must join on exactly the key columns %q, but it joins on %q", l.cfg.Key, l.cfg.Asked)
 		}
 		l.key.columns = append(l.key.columns, at)
 	}
@@ -98,13 +99,13 @@ func (l *asked) find(ctx context.Context, keys *batch.Batch, some []int32, give 
 		}
 	}
 	if err := json.Unmarshal(answer, &a); err != nil || len(a.Docs) != len(of) {
-		return database.Lasting(err, "what answers at %s does not do so as Elasticsearch does: %s", l.cfg.Server.Addresses[0], shown(string(answer)))
+		return l.cfg.Server.unexpected(err, answer)
 	}
 	for i := range a.Docs {
 		d := &a.Docs[i]
 		switch {
-		case d.Error != nil && d.Error.Type != "index_not_found_exception": // which comes with its first document
-			return database.Lasting(nil, "index %s: %s", l.cfg.Index, d.Error)
+		case d.Error != nil && d.Error.Type != indexNotFound: // an index is created with its first document
+			return &database.Fault{Text: fmt.Sprintf("index %s: %s", l.cfg.Index, d.Error), Lasting: d.Error.failsLookups()}
 		case d.Found:
 			give(of[i], l.rows.of(&d.document))
 		}

@@ -1,12 +1,14 @@
 package elastic
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -46,6 +48,11 @@ type ordered struct {
 
 // Open looks at how the fields of the key are kept, and counts the documents.
 func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) {
+	// Counting comes first, because the fields of unavailable shards would appear to be missing.
+	total, err := o.count(ctx, `{"match_all":{}}`)
+	if err != nil {
+		return nil, 0, err
+	}
 	index := "/" + url.PathEscape(o.cfg.Index)
 	answer, err := o.cfg.Server.ask(ctx, http.MethodGet, index+"/_field_caps?fields="+url.QueryEscape(strings.Join(o.cfg.Key, ",")+","+strings.Join(o.cfg.Key, ".keyword,")+".keyword"), nil)
 	if err != nil {
@@ -55,7 +62,7 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 		Fields map[string]map[string]struct{ Aggregatable bool }
 	}
 	if err := json.Unmarshal(answer, &caps); err != nil {
-		return nil, 0, database.Lasting(err, "what answers at %s does not do so as Elasticsearch does: %s", o.cfg.Server.Addresses[0], shown(string(answer)))
+		return nil, 0, o.cfg.Server.unexpected(err, answer)
 	}
 	sorted := func(field string) bool {
 		for _, kind := range caps.Fields[field] {
@@ -72,23 +79,23 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 			field += ".keyword"
 		}
 		if !sorted(field) {
-			return nil, 0, database.Lasting(nil, "index %s has no field %s that documents can be put in the order of: it would be a number, a date or a keyword", o.cfg.Index, name)
+			return nil, 0, database.Lasting(nil, "index %s has no sortable field %s: a key field must be a number, a date or a keyword", o.cfg.Index, name)
 		}
 		quoted := string(jsonformat.AppendString(nil, []byte(field)))
 		order, there = append(order, `{`+quoted+`:"asc"}`), append(there, `{"exists":{"field":`+quoted+`}}`)
 	}
 	filter := `{"bool":{"filter":[` + strings.Join(there, ",") + `]}}`
-	if answer, err = o.cfg.Server.ask(ctx, http.MethodPost, index+"/_count", []byte(`{"query":`+filter+`}`)); err != nil {
+	keyless, err := o.count(ctx, `{"bool":{"must_not":`+filter+`}}`)
+	if err != nil {
 		return nil, 0, err
 	}
-	var about struct{ Count int64 }
-	if err := json.Unmarshal(answer, &about); err != nil {
-		return nil, 0, database.Lasting(err, "index %s cannot be counted: %v", o.cfg.Index, err)
+	if keyless > 0 {
+		return nil, 0, database.Lasting(nil, "%d documents in index %s have no sortable value for the key %q and cannot be read: choose a key that every document has (a keyword longer than ignore_above counts as missing)", keyless, o.cfg.Index, o.cfg.Key)
 	}
 	o.rows = newReader(o.cfg.Index, o.cfg.Schema)
-	o.path = index + "/_search?filter_path=timed_out,_shards.failures.reason,hits.hits._source,hits.hits.sort&" + o.rows.only()
+	o.path = index + "/_search?filter_path=timed_out,_shards,hits.hits._source,hits.hits.sort&" + o.rows.only()
 	o.query = fmt.Sprintf(`{"size":%d,"track_total_hits":false,"query":%s,"sort":[%s]`, pageRows, filter, strings.Join(order, ","))
-	return o.rows.RowReader, about.Count, nil
+	return o.rows.RowReader, total, nil
 }
 
 // Ask begins behind a key.
@@ -96,12 +103,12 @@ func (o *ordered) Ask(_ context.Context, after []string, _, _ int) error {
 	o.after, o.page, o.ended = nil, nil, false
 	for _, text := range after {
 		if !json.Valid([]byte(text)) {
-			return database.Lasting(nil, "%q is no place in index %s", text, o.cfg.Index)
+			return database.Lasting(nil, "invalid position %q in index %s", text, o.cfg.Index)
 		}
 		o.after = append(o.after, json.RawMessage(text))
 	}
 	if len(after) > 0 && len(after) != len(o.cfg.Key) {
-		return database.Lasting(nil, "the position %q is of another key than %q", after, o.cfg.Key)
+		return database.Lasting(nil, "the stored position %q does not match the key %q", after, o.cfg.Key)
 	}
 	return nil
 }
@@ -142,22 +149,50 @@ func (o *ordered) turn() error {
 		return err
 	}
 	var a struct {
-		TimedOut bool `json:"timed_out"`
-		Shards   struct {
-			Failures []struct{ Reason *reason }
-		} `json:"_shards"`
-		Hits struct{ Hits []document }
+		TimedOut bool   `json:"timed_out"`
+		Shards   shards `json:"_shards"`
+		Hits     struct{ Hits []document }
 	}
-	switch err := json.Unmarshal(answer, &a); {
-	case err != nil:
-		return database.Lasting(err, "what answers at %s does not do so as Elasticsearch does: %s", o.cfg.Server.Addresses[0], shown(string(answer)))
-	case len(a.Shards.Failures) > 0 && a.Shards.Failures[0].Reason != nil: // the others' documents are not all
-		return &database.Fault{Text: fmt.Sprintf("a part of index %s does not answer: %s", o.cfg.Index, a.Shards.Failures[0].Reason)}
-	case a.TimedOut:
-		return &database.Fault{Text: "the server gave up a search of index " + o.cfg.Index}
+	if err := json.Unmarshal(answer, &a); err != nil {
+		return o.cfg.Server.unexpected(err, answer)
+	}
+	if a.TimedOut {
+		return &database.Fault{Text: "the search of index " + o.cfg.Index + " timed out"}
+	}
+	if err := a.Shards.complete(o.cfg.Index); err != nil {
+		return err
 	}
 	o.page, o.ended = a.Hits.Hits, len(a.Hits.Hits) < pageRows
+	if o.ended {
+		return nil
+	}
+	// The next page starts after a key, so it would skip further documents with this page's last key. Leave them all to it.
+	last := o.page[len(o.page)-1].Sort
+	o.page = o.page[:slices.IndexFunc(o.page, func(d document) bool { return sameKey(d.Sort, last) })]
+	if len(o.page) == 0 {
+		return database.Lasting(nil, "at least %d documents in index %s have the key %s: choose a unique key", pageRows, o.cfg.Index, last)
+	}
 	return nil
+}
+
+func sameKey(a, b []json.RawMessage) bool {
+	return slices.EqualFunc(a, b, func(x, y json.RawMessage) bool { return bytes.Equal(x, y) })
+}
+
+// count returns the number of documents that match a query.
+func (o *ordered) count(ctx context.Context, query string) (int64, error) {
+	answer, err := o.cfg.Server.ask(ctx, http.MethodPost, "/"+url.PathEscape(o.cfg.Index)+"/_count", []byte(`{"query":`+query+`}`))
+	if err != nil {
+		return 0, err
+	}
+	var a struct {
+		Count  int64  `json:"count"`
+		Shards shards `json:"_shards"`
+	}
+	if err := json.Unmarshal(answer, &a); err != nil {
+		return 0, o.cfg.Server.unexpected(err, answer)
+	}
+	return a.Count, a.Shards.complete(o.cfg.Index)
 }
 
 // Interrupt has Next end with a context.

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
@@ -17,6 +16,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -24,6 +24,7 @@ import (
 	"github.com/klauspost/compress/gzip"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 
 // Limits of answers.
@@ -44,14 +45,13 @@ type Server struct {
 	node   atomic.Uint32 // that is asked, until it fails
 }
 
-var serverFields = []connector.Field{
-	{Name: "url", Also: []string{"hosts"}, Type: connector.Text, Required: true, Public: true, Doc: "Where the cluster is: https://search.example.com:9200, or several of its nodes with ; between them, of which one is asked until it fails."},
-	{Name: "username", Type: connector.Text, Doc: "Who logs in."},
+var serverFields = slices.Concat([]connector.Field{
+	{Name: "url", Also: []string{"hosts"}, Type: connector.Text, Required: true, Public: true, Doc: "The cluster URL, such as https://search.example.com:9200, or a semicolon-separated list of node URLs. Each task uses one node and switches to the next when it fails."},
+	{Name: "username", Type: connector.Text, Doc: "The user name."},
 	{Name: "password", Type: connector.Secret, Doc: "The password."},
-	{Name: "api_key", Type: connector.Secret, Doc: "In place of both: a key of Elasticsearch, as it is shown in base 64 when it is made."},
-	{Name: "ca", Type: connector.Text, Doc: "Certificates of who signs the servers', as PEM; those that Weir's machine trusts if left out."},
-	{Name: "timeout", Also: []string{"connection.request-timeout", "socket.timeout"}, Type: connector.Duration, Default: "1m", Doc: "How long an answer may take."},
-}
+	{Name: "api_key", Type: connector.Secret, Doc: "A Base64-encoded Elasticsearch API key, as an alternative to a user name and password."},
+	{Name: "timeout", Also: []string{"connection.request-timeout", "socket.timeout"}, Type: connector.Duration, Default: "1m", Doc: "The request timeout."},
+}, tlsoptions.Fields)
 
 // serverOf reads where the cluster is. The errors are *connector.FieldError.
 func serverOf(spec connector.Spec, v connector.Values) (*Server, error) {
@@ -59,17 +59,17 @@ func serverOf(spec connector.Spec, v connector.Values) (*Server, error) {
 	for text := range strings.SplitSeq(v.Text("url"), ";") {
 		u, err := url.Parse(strings.TrimSpace(text))
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.RawQuery != "" {
-			return nil, spec.Fault("url", "%q is no address of a server, such as https://search.example.com:9200", text)
+			return nil, spec.Fault("url", "invalid server URL %q: expected a URL such as https://search.example.com:9200", text)
 		}
 		if u.User != nil {
-			return nil, spec.Fault("url", "it says who logs in, which would show: write username, and password: ${secret:NAME}")
+			return nil, spec.Fault("url", "the URL must not contain credentials: set username, and set password to ${secret:NAME}")
 		}
 		s.Addresses = append(s.Addresses, strings.TrimSuffix(u.String(), "/"))
 	}
 	key := v.Text("api_key")
 	switch {
 	case key != "" && s.User != "":
-		return nil, spec.Fault("api_key", "a user logs in too: leave one of them out")
+		return nil, spec.Fault("api_key", "cannot be combined with username")
 	case key != "":
 		s.User, s.Login = "the API key", "ApiKey "+key
 	case s.User != "":
@@ -77,14 +77,11 @@ func serverOf(spec connector.Spec, v connector.Values) (*Server, error) {
 	}
 	wait := v.Duration("timeout")
 	if wait <= 0 {
-		return nil, spec.Fault("timeout", "an answer takes some time")
+		return nil, spec.Fault("timeout", "must be greater than zero")
 	}
-	secure := &tls.Config{MinVersion: tls.VersionTLS12}
-	if ca := v.Text("ca"); ca != "" && !strings.Contains(ca, "${secret:") {
-		secure.RootCAs = x509.NewCertPool()
-		if !secure.RootCAs.AppendCertsFromPEM([]byte(ca)) {
-			return nil, spec.Fault("ca", "there is no certificate in it: write it as PEM, from -----BEGIN CERTIFICATE----- on")
-		}
+	secure, err := tlsoptions.Config(spec, v)
+	if err != nil {
+		return nil, err
 	}
 	s.node.Store(rand.Uint32N(uint32(len(s.Addresses)))) // tasks share the nodes
 	s.client = &http.Client{
@@ -121,7 +118,7 @@ func (s *Server) ask(ctx context.Context, method, path string, body []byte) ([]b
 	}
 	r, err := http.NewRequestWithContext(ctx, method, address+path, bytes.NewReader(body))
 	if err != nil {
-		return nil, database.Lasting(err, "%s: make a request: %v", address, err)
+		return nil, database.Lasting(err, "%s: create request: %v", address, err)
 	}
 	r.Header.Set("Content-Type", "application/json")
 	if packed {
@@ -160,13 +157,13 @@ func unreached(address string, err error) error {
 	case errors.Is(err, connector.ErrPermanent), errors.Is(err, context.Canceled):
 		return err
 	case errors.As(err, &stranger):
-		return database.Lasting(err, "nobody whom this machine trusts has signed the certificate of %s: give that of who did by ca", address)
+		return database.Lasting(err, "the certificate of %s is signed by an unknown authority: set ca to the CA certificate", address)
 	case errors.As(err, &other):
-		return database.Lasting(err, "the certificate of %s is another's: %v", address, err)
+		return database.Lasting(err, "the certificate of %s does not match the host name: %v", address, err)
 	case strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
-		return database.Lasting(err, "%s does not encrypt: write http://", address)
+		return database.Lasting(err, "%s does not use TLS: change the URL to http://", address)
 	}
-	return &database.Fault{Text: fmt.Sprintf("no server is reached at %s: %v", address, err), Err: err}
+	return &database.Fault{Text: fmt.Sprintf("cannot connect to %s: %v", address, err), Err: err}
 }
 
 // reason is why a server does not do something, in its own words.
@@ -194,9 +191,6 @@ func shown(text string) string {
 	return text
 }
 
-// blocked tells whether somebody, or a full disk, keeps an index from being written for the time being.
-func (r *reason) blocked() bool { return r.Type == "cluster_block_exception" }
-
 // status is an answer that is no success.
 type status struct {
 	error
@@ -212,11 +206,6 @@ func codeOf(err error) int {
 	return 0
 }
 
-// later tells whether the same request may succeed another time.
-func later(code int, why *reason) bool {
-	return code >= 500 || code == http.StatusTooManyRequests || code == http.StatusRequestTimeout || code == http.StatusTooEarly || why.blocked()
-}
-
 // refusal makes an error of an answer.
 func (s *Server) refusal(address string, code int, text []byte) error {
 	why := &reason{}
@@ -228,16 +217,16 @@ func (s *Server) refusal(address string, code int, text []byte) error {
 	}
 	var err error
 	switch {
-	case later(code, why):
-		err = &database.Fault{Text: fmt.Sprintf("%s answers %d: %s", address, code, why)}
+	case connector.TransientStatus(code) || why.transient():
+		err = &database.Fault{Text: fmt.Sprintf("%s returned status %d: %s", address, code, why)}
 	case code == http.StatusUnauthorized && s.Login == "":
-		err = database.Lasting(nil, "%s wants to know who is asking: write username and password, or api_key", address)
+		err = database.Lasting(nil, "%s requires authentication: set username and password, or api_key", address)
 	case code == http.StatusUnauthorized:
-		err = database.Lasting(nil, "%s does not let %s in: is the password or the key right?", address, s.User)
+		err = database.Lasting(nil, "authentication failed for %s at %s: check the password or API key", s.User, address)
 	case code == http.StatusForbidden:
-		err = database.Lasting(nil, "%s has no right to do that at %s: %s", cmp.Or(s.User, "nobody"), address, why)
+		err = database.Lasting(nil, "permission denied for %s at %s: %s", cmp.Or(s.User, "the anonymous user"), address, why)
 	default:
-		err = database.Lasting(nil, "%s answers %d: %s", address, code, why)
+		err = database.Lasting(nil, "%s returned status %d: %s", address, code, why)
 	}
 	return &status{err, code}
 }
@@ -255,7 +244,7 @@ func (s *Server) greet(ctx context.Context) (string, error) {
 		Version struct{ Number, Distribution string }
 	}
 	if json.Unmarshal(text, &about) != nil || about.Version.Number == "" {
-		return "", database.Lasting(nil, "what answers at %s is neither Elasticsearch nor OpenSearch", s.Addresses[0])
+		return "", database.Lasting(nil, "the server at %s is neither Elasticsearch nor OpenSearch", s.Addresses[0])
 	}
 	name := "Elasticsearch"
 	if about.Version.Distribution == "opensearch" {

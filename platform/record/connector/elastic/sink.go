@@ -51,16 +51,16 @@ func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	}
 	p, err := parsePattern(s.cfg.Index, s.cfg.Schema)
 	if err != nil || !p.fixed() {
-		return server + " answers", err
+		return server + " is reachable", err
 	}
 	_, err = s.cfg.Server.ask(ctx, http.MethodHead, "/"+url.PathEscape(p.text), nil)
 	switch code := codeOf(err); {
 	case code == http.StatusNotFound:
-		return fmt.Sprintf("%s answers; the index %s comes with its first document", server, p.text), nil
+		return fmt.Sprintf("%s is reachable; index %s will be created with its first document", server, p.text), nil
 	case code == http.StatusForbidden:
-		return server + " answers", nil // a key may write an index and not look at it
+		return server + " is reachable", nil // a key may write an index and not look at it
 	}
-	return fmt.Sprintf("%s answers, and has the index %s", server, p.text), err
+	return fmt.Sprintf("%s is reachable and has index %s", server, p.text), err
 }
 
 // partBits are those of a version that tell the parts of a transaction apart.
@@ -104,7 +104,7 @@ func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements
 	if err != nil {
 		return nil, database.Lasting(err, "index %s: %v", l.cfg.Index, err)
 	}
-	s := &statements{link: l, index: p, encoder: jsonformat.NewEncoder(rows), path: "/_bulk" + answerOnly, stamped: rows.Index(timestamp) >= 0}
+	s := &statements{link: l, index: p, encoder: jsonformat.NewEncoder(rows).KeepFractions(), path: "/_bulk" + answerOnly, stamped: rows.Index(timestamp) >= 0}
 	if p.fixed() {
 		s.path = "/" + url.PathEscape(p.text) + s.path
 	}
@@ -114,11 +114,11 @@ func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements
 	for _, name := range l.cfg.Key {
 		at := rows.Index(name)
 		if at < 0 {
-			return nil, database.Lasting(nil, "rows with the columns %s have no %s, which is of the key", rows, name)
+			return nil, database.Lasting(nil, "key column %s not found among the columns %s", name, rows)
 		}
 		s.key.columns = append(s.key.columns, at)
 	}
 	return s, nil
 }
 
-var errTooLarge = errors.New("the document is larger than what the server takes in a request: see its http.max_content_length")
+var errTooLarge = errors.New("the document exceeds the server's request size limit (http.max_content_length)")

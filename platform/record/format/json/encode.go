@@ -1,6 +1,7 @@
 package json
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/binary"
 	"math"
@@ -22,12 +23,28 @@ type Encoder struct {
 type written struct {
 	names []string
 	types []written
+	// fraction makes floating-point values always have a fraction or an exponent.
+	fraction bool
 }
 
 // NewEncoder makes an encoder of a schema's rows.
 func NewEncoder(s *schema.Schema) *Encoder {
 	w := prepare(s.Fields)
 	return &Encoder{w.names, w.types}
+}
+
+// KeepFractions makes e write integral floating-point values as 1.0 rather than 1, for readers that infer types from
+// values. It returns e.
+func (e *Encoder) KeepFractions() *Encoder {
+	keepFractions(e.types)
+	return e
+}
+
+func keepFractions(types []written) {
+	for i := range types {
+		types[i].fraction = true
+		keepFractions(types[i].types)
+	}
 }
 
 func prepare(fields []schema.Field) written {
@@ -78,9 +95,9 @@ func appendValue(dst []byte, w *written, c *frame.Column, row int) []byte {
 		dst = scalar.AppendText(dst, c, row)
 		return append(dst, '"')
 	case schema.Float64:
-		return appendFloat(dst, c.FloatAt(row), 64)
+		return w.appendFloat(dst, c.FloatAt(row), 64)
 	case schema.Float32:
-		return appendFloat(dst, c.FloatAt(row), 32)
+		return w.appendFloat(dst, c.FloatAt(row), 32)
 	case schema.List:
 		from, to := c.Span(row)
 		dst = append(dst, '[')
@@ -129,11 +146,16 @@ func appendMap(dst []byte, w *written, c *frame.Column, row int) []byte {
 	return append(dst, '}')
 }
 
-func appendFloat(dst []byte, f float64, size int) []byte {
+func (w *written) appendFloat(dst []byte, f float64, size int) []byte {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		return append(dst, "null"...)
 	}
-	return strconv.AppendFloat(dst, f, 'g', -1, size)
+	from := len(dst)
+	dst = strconv.AppendFloat(dst, f, 'g', -1, size)
+	if w.fraction && !bytes.ContainsAny(dst[from:], ".e") {
+		dst = append(dst, ".0"...)
+	}
+	return dst
 }
 
 const hex = "0123456789abcdef"

@@ -1,14 +1,15 @@
-// Package elastictest runs a real server for tests: a node of OpenSearch from Maven Central. It must not know who tests
-// what with it.
+// Package elastictest runs a real server for tests: a node of the OpenSearch distribution in bin/opensearch.
 package elastictest
 
 import (
 	"bytes"
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -18,9 +19,6 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 )
-
-//go:embed pom.xml
-var pom []byte
 
 //go:embed Main.java
 var program []byte
@@ -33,7 +31,7 @@ type Server struct{ *connectortest.Process }
 
 var shared = connectortest.Real[*Server]{Create: create, End: func(s *Server) { s.End() }}
 
-// Shared gives the server of the test process, which Stop ends. Without Java or Maven the test is skipped, but under CI
+// Shared gives the server of the test process, which Stop ends. Without Java or OpenSearch the test is skipped, but under CI
 // it fails.
 func Shared(t testing.TB) *Server {
 	t.Helper()
@@ -43,13 +41,33 @@ func Shared(t testing.TB) *Server {
 // Stop ends the shared server, if there is one, and deletes what it holds: TestMain does it.
 func Stop() { shared.Stop() }
 
-func create() (*Server, string) {
-	dir, why := connectortest.Maven("elastictest", pom, program)
-	if why != "" {
-		return nil, why
+// distribution returns the directory bin/opensearch in the repository.
+func distribution() (string, error) {
+	dir, err := os.Getwd()
+	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if home := filepath.Join(dir, "bin", "opensearch"); exists(filepath.Join(home, "lib")) {
+			return filepath.EvalSymlinks(home)
+		}
 	}
-	p, why := connectortest.Begin([]string{"java"}, nil, func(p *connectortest.Process) *exec.Cmd {
-		return exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", filepath.Join(dir, "classes")+":"+filepath.Join(dir, "lib", "*"), "Main",
+	return "", errors.New("OpenSearch is missing: unpack a 2.x distribution as bin/opensearch")
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
+
+func create() (*Server, string) {
+	home, err := distribution()
+	if err != nil {
+		return nil, err.Error()
+	}
+	// Main.java starts the node, because the distribution's script refuses to run as root and writes to its own directory.
+	p, why := connectortest.Begin([]string{"java"}, func(p *connectortest.Process) error {
+		return os.WriteFile(filepath.Join(p.Dir, "Main.java"), program, 0o600)
+	}, func(p *connectortest.Process) *exec.Cmd {
+		classes := filepath.Join(home, "lib", "*") + string(filepath.ListSeparator) + filepath.Join(home, "modules", "transport-netty4", "*")
+		return exec.Command("java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", classes, filepath.Join(p.Dir, "Main.java"),
 			"path.home="+p.Dir, "http.port="+strconv.Itoa(int(p.Port)), "transport.port=0", "network.host=127.0.0.1", "discovery.type=single-node", "cluster.name=weir",
 			"http.max_content_length="+strconv.Itoa(MaxRequest)+"b", "cluster.routing.allocation.disk.threshold_enabled=false", "node.processors=1")
 	}, func(p *connectortest.Process) error {
