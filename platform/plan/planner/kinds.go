@@ -67,6 +67,9 @@ type writtenAggregate struct {
 	Fn     string `json:"fn"`
 	Column string `json:"column"`
 	As     string `json:"as"`
+
+	Separator *string  `json:"separator"` // of listagg
+	Fraction  *float64 `json:"fraction"`  // of percentile
 }
 
 // windowNames are the windows as people call them.
@@ -88,7 +91,11 @@ func windowKind(raw json.RawMessage, inputs []native.Input, key []string) (strin
 	if w.Late != "" && w.Late != "drop" && w.Late != "output" {
 		return "", nil, native.Refuse("write drop or output", "late: there is no %q", w.Late)
 	}
-	calls, err := aggregatesOf(w.Aggregates, in)
+	separator := ","
+	if kind == "session" {
+		separator = "" // it is part of the state schema of existing pipelines
+	}
+	calls, err := aggregatesOf(w.Aggregates, in, separator)
 	if err != nil {
 		return "", nil, err
 	}
@@ -110,9 +117,6 @@ func windowKind(raw json.RawMessage, inputs []native.Input, key []string) (strin
 	if w.Time == processing {
 		c.Time, c.Clock = "", true
 	}
-	if !windowagg.Fits(calls, in) {
-		return "", nil, native.Refuse("write the pipeline in SQL, which has them", "a window keeps count, sum, avg, and min and max of numbers and times")
-	}
 	return windowagg.Kind, c, nil
 }
 
@@ -120,7 +124,7 @@ func windowKind(raw json.RawMessage, inputs []native.Input, key []string) (strin
 const processing = "processing"
 
 // aggregatesOf gives integers that are summed a BIGINT, and means a DOUBLE, as kind aggregate does.
-func aggregatesOf(list []writtenAggregate, in *schema.Schema) ([]aggfunc.Call, error) {
+func aggregatesOf(list []writtenAggregate, in *schema.Schema, separator string) ([]aggfunc.Call, error) {
 	if len(list) == 0 {
 		return nil, native.Refuse("add aggregates: [{fn: count, as: n}]", "there is nothing to aggregate")
 	}
@@ -161,9 +165,33 @@ func aggregatesOf(list []writtenAggregate, in *schema.Schema) ([]aggfunc.Call, e
 		case fn == "AVG" && t.Kind.Integer():
 			t.Kind = sqltype.Double
 		}
-		out = append(out, aggfunc.Call{Fn: fn, Column: a.Column, Type: t, As: a.As})
+		call := aggfunc.Call{Fn: fn, Column: a.Column, Type: t, As: a.As}
+		if err := a.parameters(&call, separator); err != nil {
+			return nil, err
+		}
+		out = append(out, call)
 	}
 	return out, nil
+}
+
+// parameters sets the separator of LISTAGG and the fraction of PERCENTILE.
+func (a *writtenAggregate) parameters(call *aggfunc.Call, defaultSeparator string) error {
+	switch {
+	case a.Separator != nil && call.Fn != "LISTAGG":
+		return native.Refuse("remove separator", "%s does not take a separator", a.Fn)
+	case a.Fraction != nil && call.Fn != "PERCENTILE":
+		return native.Refuse("remove fraction", "%s does not take a fraction", a.Fn)
+	case a.Separator != nil:
+		call.Separator = *a.Separator
+	case call.Fn == "LISTAGG":
+		call.Separator = defaultSeparator
+	case call.Fn == "PERCENTILE":
+		if a.Fraction == nil || *a.Fraction < 0 || *a.Fraction > 1 {
+			return native.Refuse("for the median, add fraction: 0.5", "percentile requires a fraction between 0 and 1")
+		}
+		call.Fractions = []float64{*a.Fraction}
+	}
+	return nil
 }
 
 func deduplicateKind(raw json.RawMessage, inputs []native.Input, key []string) (string, any, error) {

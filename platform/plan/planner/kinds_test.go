@@ -1,9 +1,11 @@
 package planner
 
 import (
+	"cmp"
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -80,5 +82,21 @@ func TestWhatIsWrongWithAKindIsSaidWithAWayOut(t *testing.T) {
 		if len(problems) == 0 || !strings.Contains(problems[0].Error(), want) {
 			t.Errorf("%s: got %v, want %q", operator, problems, want)
 		}
+	}
+}
+
+func TestEveryAggregateFunctionIsAvailableInEveryWindow(t *testing.T) {
+	for name := range aggfunc.Functions {
+		arguments := cmp.Or(map[string]string{"LISTAGG": "column: user", "PERCENTILE": "column: points, fraction: 0.5"}[name], "column: points")
+		for _, window := range []string{"tumbling, size: 1m", "sliding, size: 1m, slide: 10s", "cumulating, size: 1m, step: 10s", "session, gap: 1m, time: at"} {
+			operator := "{kind: window, input: visits, key: [user], config: {window: " + window + ", aggregates: [{fn: " + strings.ToLower(name) + ", " + arguments + ", as: x}]}}"
+			if _, problems := plan(t, world(t, ""), visits, "  made: "+operator, "made"); len(problems) > 0 {
+				t.Errorf("%s: %v", operator, problems)
+			}
+		}
+	}
+	const percentile = "  made: {kind: window, input: visits, key: [user], config: {window: tumbling, size: 1m, aggregates: [{fn: percentile, column: points, as: x}]}}"
+	if _, problems := plan(t, world(t, ""), visits, percentile, "made"); len(problems) != 1 || !strings.Contains(problems[0].Message, "requires a fraction") {
+		t.Errorf("percentile without a fraction: %v", problems)
 	}
 }

@@ -188,7 +188,7 @@ func (o *Operator) add(b *batch.Batch, row int, start, end int64) {
 	}
 	n, last := len(b.Columns), end-1000
 	if o.instant {
-		last = InstantOf(end, o.zone) - 1000
+		last = EndInstant(end, o.zone) - 1000
 	}
 	o.out.Column(n).AppendInt64(start)
 	o.out.Column(n + 1).AppendInt64(end)

@@ -83,17 +83,25 @@ func (f *frames) start(end int64) int64 {
 func (f *frames) needed(end int64) int64 { return f.start(f.next(end)) }
 
 // due is the watermark that closes the window that ends here, as an instant.
-func (f *frames) due(end int64) int64 { return f.instant(end) - 1 }
+func (f *frames) due(end int64) int64 { return f.endInstant(end) - 1 }
 
 // last is the last millisecond in the window that ends here.
-func (f *frames) last(end int64) int64 { return f.instant(end) - trigger.Millisecond }
+func (f *frames) last(end int64) int64 { return f.endInstant(end) - trigger.Millisecond }
 
-// instant is when the clock on the wall shows a time.
-func (f *frames) instant(wall int64) int64 {
+// endInstant returns the instant at which a window with the given local end is complete.
+func (f *frames) endInstant(end int64) int64 {
 	if f.zone == nil {
-		return wall
+		return end
 	}
-	return assigner.InstantOf(wall, f.zone)
+	return assigner.EndInstant(end, f.zone)
+}
+
+// instants converts the local bounds of a window to instants.
+func (f *frames) instants(start, end int64) (int64, int64) {
+	if f.zone == nil {
+		return start, end
+	}
+	return assigner.StartInstant(start, f.zone), assigner.EndInstant(end, f.zone)
 }
 
 // placing finds the slices of rows. Neighbours mostly fall into one, so it remembers

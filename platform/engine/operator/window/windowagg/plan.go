@@ -57,18 +57,22 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, State: []jobgraph.State{{
 		Name: "slices", Kind: "aggregating", Form: jobgraph.InPanes, Width: set.Width(), Codec: "sql accumulators", Value: shape,
 	}}}
+	if !fits(set) {
+		p.State = perWindowStates(&c)
+	}
 	if c.Late {
 		p.Side = []native.Side{{Name: "late", Schema: inputs[0].Schema}}
 	}
 	return p, nil
 }
 
-// Fits tells whether the operator can keep such aggregates: those of a fixed width
-// over rows that are never taken back.
+// Fits reports whether the aggregates have a fixed width, so that they can be stored in panes.
 func Fits(calls []aggfunc.Call, in *schema.Schema) bool {
 	set, err := aggfunc.New(calls, in, false)
-	return err == nil && !set.Shelved() && set.Width() <= state.MaxPaneWidth
+	return err == nil && fits(set)
 }
+
+func fits(set *aggfunc.Set) bool { return !set.Shelved() && set.Width() <= state.MaxPaneWidth }
 
 func (c *Config) build(in *schema.Schema, key []string) (out *schema.Schema, set *aggfunc.Set, at int, err error) {
 	at = -1
@@ -87,8 +91,8 @@ func (c *Config) build(in *schema.Schema, key []string) (out *schema.Schema, set
 	if set, err = aggfunc.New(c.Calls, in, false); err != nil {
 		return nil, nil, 0, native.Refuse("", "%v", err)
 	}
-	if !Fits(c.Calls, in) {
-		return nil, nil, 0, native.Refuse("", "a window keeps aggregates of a fixed width alone")
+	if set.Valued() || set.Folds() {
+		return nil, nil, 0, native.Refuse("", "this window operator does not support DISTINCT or user-defined aggregates")
 	}
 	var fields []schema.Field
 	for _, k := range key[c.Hidden:] {

@@ -32,6 +32,7 @@ type Operator struct {
 	clock   *trigger.Watermark
 	panes   state.Panes
 	memory  *state.PaneMemory
+	windows *perWindow // replaces panes if the aggregates do not fit into them
 
 	now int64 // of the batch, if windows go by the clock
 
@@ -45,6 +46,9 @@ type Operator struct {
 	merged  merged
 	running running
 	out     *batch.Builder
+
+	bounds   [3]int64 // start, end and last millisecond of the window written last
+	boundsOf int64    // its local end
 }
 
 // New makes the operator.
@@ -80,6 +84,10 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if o.clock, err = trigger.NewWatermark(1, ctx.Restored); err != nil {
 		return err
 	}
+	if !fits(set) {
+		o.windows = newPerWindow(o)
+		return nil
+	}
 	if o.panes, err = state.PanesOf(ctx.State, 0); err != nil {
 		return err
 	}
@@ -101,6 +109,9 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
 	if b.Len() == 0 {
 		return nil
+	}
+	if o.windows != nil {
+		return o.windows.add(o, b)
 	}
 	if b.Len() != all { // the slices of those that are left
 		o.slices = o.slices[:0]
@@ -232,6 +243,9 @@ func (o *Operator) Watermark(input int, w element.Watermark) error {
 
 // close gives the results of windows that end between two watermarks, the earliest first.
 func (o *Operator) close(before, now int64) error {
+	if o.windows != nil {
+		return o.windows.close(o, now)
+	}
 	from := int64(math.MinInt64)
 	end := int64(math.MinInt64)
 	for {
@@ -275,7 +289,7 @@ func (o *Operator) fire(end int64) error {
 	if len(parts) == 1 {
 		return o.panes.Scan(parts, func(_ int64, rows []state.Row, _ []uint32) error {
 			for _, r := range rows {
-				if err := o.write(o.memory.Key(r), o.memory.Value(r), end); err != nil {
+				if err := o.write(o.memory.Key(r), o.memory.Value(r), nil, end); err != nil {
 					return err
 				}
 			}
@@ -288,7 +302,7 @@ func (o *Operator) fire(end int64) error {
 		}
 		for i := range o.running.keys {
 			if acc := o.running.acc(i); aggfunc.Count(acc) > 0 {
-				if err := o.write(o.running.key(i), acc, end); err != nil {
+				if err := o.write(o.running.key(i), acc, nil, end); err != nil {
 					return err
 				}
 			}
@@ -314,7 +328,7 @@ func (o *Operator) fire(end int64) error {
 		return err
 	}
 	for i, r := range m.rows {
-		if err := o.write(o.memory.Key(r), m.acc(i), end); err != nil {
+		if err := o.write(o.memory.Key(r), m.acc(i), nil, end); err != nil {
 			return err
 		}
 	}
@@ -359,7 +373,7 @@ func (m *merged) of(number uint32, r state.Row) (acc []byte, first bool) {
 // maxRows is where output is cut.
 const maxRows = 4096
 
-func (o *Operator) write(encoded, acc []byte, end int64) error {
+func (o *Operator) write(encoded, acc []byte, shelves aggfunc.Shelves, end int64) error {
 	o.keyRows.Reset()
 	if err := key.Decode(encoded, o.keyRows); err != nil {
 		return fmt.Errorf("read the key of a window: %w", err)
@@ -368,29 +382,23 @@ func (o *Operator) write(encoded, acc []byte, end int64) error {
 	for i := range columns {
 		o.out.Column(i).AppendFrom(&columns[i], 0)
 	}
-	if err := o.set.Write(acc, nil, 0, o.out, len(columns)); err != nil {
+	if err := o.set.Write(acc, shelves, 0, o.out, len(columns)); err != nil {
 		return err
 	}
 	at := len(columns) + len(o.set.Results)
-	for i, name := range o.config.As {
-		if name == "" {
-			continue
+	if o.bounds[2] == 0 || o.boundsOf != end {
+		o.boundsOf, o.bounds = end, [3]int64{o.frames.start(end), end, o.frames.last(end)}
+		if o.config.Instants {
+			o.bounds[0], o.bounds[1] = o.frames.instants(o.bounds[0], end)
 		}
-		v := o.frames.last(end)
-		switch {
-		case i == 2:
-		case i == 1:
-			v = end
-		default:
-			v = o.frames.start(end)
-		}
-		if i < 2 && o.config.Instants {
-			v = o.frames.instant(v)
-		}
-		o.out.Column(at).AppendInt64(v)
-		at++
 	}
-	o.out.EndRow(o.frames.last(end))
+	for i, name := range o.config.As {
+		if name != "" {
+			o.out.Column(at).AppendInt64(o.bounds[i])
+			at++
+		}
+	}
+	o.out.EndRow(o.bounds[2])
 	if o.out.Len() >= maxRows {
 		return o.flush()
 	}
@@ -403,7 +411,7 @@ func (o *Operator) flush() error {
 
 // Alarm is when the next window that goes by the clock ends.
 func (o *Operator) Alarm() (int64, bool) {
-	if !o.config.Clock {
+	if !o.config.Clock || o.windows != nil { // perWindow has timers
 		return 0, false
 	}
 	o.starts = o.panes.Starts(math.MinInt64, math.MaxInt64, o.starts[:0])

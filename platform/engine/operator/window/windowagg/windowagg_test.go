@@ -65,32 +65,34 @@ type totals struct {
 	any          bool
 }
 
+// windowsAt returns the start and end of every window that contains a local time.
+func windowsAt(c *Config, wall int64) (out [][2]int64) {
+	step, longest := c.Size, c.Size
+	if c.Window == "hop" {
+		step = c.Slide
+	}
+	for start := (wall/step - longest/step - 2) * step; start <= wall; start += step {
+		ends := []int64{start + c.Size}
+		if c.Window == "cumulate" {
+			ends = nil
+			for end := start + c.Slide; end <= start+c.Size; end += c.Slide {
+				ends = append(ends, end)
+			}
+		}
+		for _, end := range ends {
+			if start <= wall && wall < end {
+				out = append(out, [2]int64{start, end})
+			}
+		}
+	}
+	return out
+}
+
 // naive puts each row into all windows that are still open, whose beginnings it tries one by one.
 func naive(c *Config, zone *time.Location) operatortest.Model {
 	instant := func(wall int64) int64 {
 		t := time.UnixMicro(wall).UTC()
 		return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, zone).UnixMicro()
-	}
-	windowsOf := func(wall int64) (out [][2]int64) {
-		step, longest := c.Size, c.Size
-		if c.Window == "hop" {
-			step = c.Slide
-		}
-		for start := (wall/step - longest/step - 2) * step; start <= wall; start += step {
-			ends := []int64{start + c.Size}
-			if c.Window == "cumulate" {
-				ends = nil
-				for end := start + c.Slide; end <= start+c.Size; end += c.Slide {
-					ends = append(ends, end)
-				}
-			}
-			for _, end := range ends {
-				if start <= wall && wall < end {
-					out = append(out, [2]int64{start, end})
-				}
-			}
-		}
-		return out
 	}
 	return func(events []operatortest.Event) []operatortest.Row {
 		type group struct {
@@ -105,7 +107,7 @@ func naive(c *Config, zone *time.Location) operatortest.Model {
 			}
 			at := e.Row.Values[2].(int64)
 			_, ahead := time.UnixMicro(at).In(zone).Zone()
-			for _, w := range windowsOf(at + int64(ahead)*second) {
+			for _, w := range windowsAt(c, at+int64(ahead)*second) {
 				if instant(w[1])-1 <= passed {
 					continue
 				}

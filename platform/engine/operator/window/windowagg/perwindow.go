@@ -1,0 +1,160 @@
+package windowagg
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/keytable"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// The states of perWindow:
+//
+//	windows: | end 8, ordered | -> accumulator
+//	shelves: | end 8, ordered | key of the shelf | -> …
+const (
+	windowsState state.ID = iota
+	shelvesState
+)
+
+// maxFirings is the number of timers that are taken from the backend at a time.
+const maxFirings = 1024
+
+// perWindow stores one accumulator per key and window, with a timer at the window's end. It is
+// used for aggregates that do not fit into panes, such as FIRST_VALUE, LISTAGG and MIN of strings.
+// A row is added to each of its windows, in arrival order.
+type perWindow struct {
+	timers state.TimerKind
+
+	slots   []state.Slot
+	table   keytable.Table
+	cursor  state.Cursor
+	firings []state.Firing
+	groups  map[int64]uint32 // by window end, for the key being processed
+	rows    aggfunc.Rows
+	shelves aggfunc.Kept
+}
+
+func perWindowStates(c *Config) []jobgraph.State {
+	calls, _ := json.Marshal(c.Calls) // plain data
+	shape := fmt.Sprintf("%s %d %d %d;%s", c.Window, c.Size, c.Slide, c.Offset, calls)
+	return []jobgraph.State{
+		{Name: "windows", Kind: "map", Form: "hosted", Codec: "sql accumulators", Value: shape},
+		{Name: "shelves", Kind: "map", Form: "hosted", Codec: "sql shelves", Value: shape},
+	}
+}
+
+func newPerWindow(o *Operator) *perWindow {
+	w := &perWindow{timers: state.EventTime, groups: map[int64]uint32{}, shelves: aggfunc.Kept{Backend: o.ctx.State, ID: shelvesState}}
+	if o.config.Clock {
+		w.timers = state.ProcessingTime
+	}
+	return w
+}
+
+func endKey(end int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(end)^1<<63) }
+
+// add adds rows that are not late to their open windows.
+func (w *perWindow) add(o *Operator, b *batch.Batch) error {
+	w.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, w.slots[:0])
+	w.table.Fill(w.slots)
+	for g, rows := range w.table.Rows(b) {
+		if err := w.addKey(o, b, w.table.Slots[g], rows); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *perWindow) addKey(o *Operator, b *batch.Batch, slot state.Slot, rows []int32) error {
+	clear(w.groups)
+	r, passed := &w.rows, o.clock.Passed()
+	r.Columns, r.Rows, r.Groups, r.Accs, r.Shelves = b.Columns, r.Rows[:0], r.Groups[:0], r.Accs[:0], &w.shelves
+	w.shelves.Slots, w.shelves.Prefix = w.shelves.Slots[:0], w.shelves.Prefix[:0]
+	for _, row := range rows {
+		if why := o.set.Refuses(b.Columns, int(row)); why != "" {
+			if err := o.ctx.Refuse(why, b, int(row)); err != nil {
+				return err
+			}
+			continue
+		}
+		slice, _ := o.placing.place(o.at(b, int(row)), passed)
+		last, _ := o.frames.lastEnd(slice)
+		for end := o.frames.firstEnd(slice); end <= last; end = o.frames.next(end) {
+			group, ok := w.groups[end]
+			if !ok {
+				if o.frames.due(end) <= passed {
+					continue
+				}
+				group = w.load(o, slot, end)
+			}
+			r.Rows, r.Groups = append(r.Rows, row), append(r.Groups, group)
+		}
+	}
+	if err := o.set.Add(r); err != nil {
+		return err
+	}
+	for group, acc := range r.Accs {
+		if err := o.ctx.State.PutEntry(slot, windowsState, w.shelves.Prefix[group], acc); err != nil {
+			return fmt.Errorf("store window: %w", err)
+		}
+	}
+	return nil
+}
+
+// load adds a window of the current key to the groups, and sets its timer if it is new.
+func (w *perWindow) load(o *Operator, slot state.Slot, end int64) uint32 {
+	group, key, acc := uint32(len(w.rows.Accs)), endKey(end), make([]byte, o.set.Width())
+	if stored, ok := o.ctx.State.GetEntry(slot, windowsState, key); ok {
+		copy(acc, stored)
+	} else {
+		o.ctx.State.SetTimer(slot, state.Timer{Kind: w.timers, Time: o.frames.due(end)})
+	}
+	w.groups[end], w.rows.Accs = group, append(w.rows.Accs, acc)
+	w.shelves.Slots, w.shelves.Prefix = append(w.shelves.Slots, slot), append(w.shelves.Prefix, key)
+	return group
+}
+
+// close emits and deletes the windows that are due, the earliest first.
+func (w *perWindow) close(o *Operator, now int64) error {
+	for {
+		w.firings = o.ctx.State.Due(w.timers, now, maxFirings, w.firings[:0])
+		if len(w.firings) == 0 {
+			return o.flush()
+		}
+		for _, f := range w.firings {
+			if err := w.fire(o, f.Slot, f.Timer.Time); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// fire emits the windows of a key that are due. Several windows share a timer if their ends are
+// local times that a daylight saving transition skips.
+func (w *perWindow) fire(o *Operator, slot state.Slot, due int64) error {
+	for {
+		w.cursor.Begin(o.ctx.State, slot, windowsState, nil)
+		stored, acc, ok := w.cursor.Next()
+		if !ok {
+			return nil
+		}
+		end := int64(binary.BigEndian.Uint64(stored) ^ 1<<63)
+		if o.frames.due(end) > due {
+			return nil
+		}
+		w.shelves.Slots, w.shelves.Prefix = append(w.shelves.Slots[:0], slot), append(w.shelves.Prefix[:0], endKey(end))
+		acc = slices.Clone(acc)
+		key, _ := o.ctx.State.Key(slot)
+		if err := o.write(key, acc, &w.shelves, end); err != nil {
+			return err
+		}
+		w.shelves.Clear(0)
+		o.ctx.State.DeleteEntry(slot, windowsState, w.shelves.Prefix[0])
+	}
+}
