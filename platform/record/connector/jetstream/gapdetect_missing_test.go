@@ -44,8 +44,15 @@ func purge(t *testing.T, nc *nats.Conn, topic Topic, o ...nats_js.StreamPurgeOpt
 // awaitSent waits until the server has sent as many messages as a new reader asks for.
 func awaitSent(t *testing.T, r connector.Reader) {
 	t.Helper()
+	awaitDelivered(t, r, firstFeed)
+}
+
+// awaitDelivered waits until n messages are buffered in a reader. The server delivers them
+// asynchronously, so a purge can drop messages whose publication was already acknowledged.
+func awaitDelivered(t *testing.T, r connector.Reader, n int) {
+	t.Helper()
 	f := r.(*reader).feed
-	for deadline := time.Now().Add(10 * time.Second); len(f.msgs) < firstFeed; runtime.Gosched() {
+	for deadline := time.Now().Add(time.Minute); len(f.msgs) < n; runtime.Gosched() {
 		if time.Now().After(deadline) {
 			t.Fatalf("%d messages came", len(f.msgs))
 		}
@@ -315,6 +322,7 @@ func TestTasksThatShareThePartitionsFindTogetherWhatIsMissing(t *testing.T) {
 	}
 	numbered(t, p, key[0], 1, 5)
 	numbered(t, p, key[1], 1, 2*firstFeed)
+	awaitDelivered(t, readers[0], 5)
 	awaitSent(t, readers[1])
 	purge(t, nc, topic) // of partition 1 nothing comes behind it
 	numbered(t, p, key[0], 6, 6)
