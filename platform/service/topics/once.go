@@ -32,7 +32,11 @@ func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec 
 	if id == "" {
 		return false, s.PublishRecords(ctx, t, []jetstream.Record{rec})
 	}
-	ctx, cancel := context.WithTimeout(ctx, onceLimit)
+	limit := onceLimit
+	if t.Replicas > 1 {
+		limit = jetstream.ElectionTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if duplicate, err = jetstream.PublishOnce(ctx, s.options.Conn, Convert(t), rec, id); err != nil {
 		return false, fmt.Errorf("%w; send it again under the same key", s.explain(err))

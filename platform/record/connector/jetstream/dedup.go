@@ -38,7 +38,7 @@ func PublishOnce(ctx context.Context, nc *nats.Conn, t Topic, rec Record, id str
 	}
 	h := nats.Header{}
 	setRecord(h, r, rec.TimeMicros != 0)
-	_, err = js.PublishMsg(ctx, &nats.Msg{Subject: t.onceSubject(partition, id), Header: h, Data: rec.Value}, nats_js.WithExpectLastSequencePerSubject(0))
+	_, err = t.publishWithRetry(ctx, js, &nats.Msg{Subject: t.onceSubject(partition, id), Header: h, Data: rec.Value}, true, nats_js.WithExpectLastSequencePerSubject(0))
 	if api := (*nats_js.APIError)(nil); errors.As(err, &api) && api.ErrorCode == nats_js.JSErrCodeStreamWrongLastSequence {
 		return true, nil
 	}

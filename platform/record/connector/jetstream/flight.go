@@ -36,11 +36,16 @@ type flight struct {
 	next    uint64
 	bytes   int
 	err     error // the first failure; it stays
+
+	resender *resender // nil: messages are not resent
 }
 
 type underWay struct {
 	bytes int
 	acked bool
+
+	msg      *nats.Msg // for the resender
+	rejected bool      // known not to be stored
 }
 
 func newFlight(nc *nats.Conn) (*flight, error) {
@@ -61,7 +66,7 @@ func (f *flight) send(ctx context.Context, subject string, h nats.Header, data [
 	size := len(data) + 64
 	f.mu.Lock()
 	for f.err == nil && f.next > f.oldest &&
-		(f.bytes+size > MaxPendingBytes || f.next-f.oldest == maxPendingMessages) {
+		(f.bytes+size > MaxPendingBytes || f.next-f.oldest == maxPendingMessages || f.resender != nil && f.resender.stalled) {
 		if err := f.wait(ctx); err != nil {
 			return err
 		}
@@ -78,7 +83,11 @@ func (f *flight) send(ctx context.Context, subject string, h nats.Header, data [
 	f.next++
 	f.bytes += size
 	// The order on the connection is that of the numbers: sending stays inside.
-	err := f.nc.PublishMsg(&nats.Msg{Subject: subject, Reply: f.reply + strconv.FormatUint(number, 36), Header: h, Data: data})
+	m := &nats.Msg{Subject: subject, Reply: f.reply + strconv.FormatUint(number, 36), Header: h, Data: data}
+	if f.resender != nil {
+		f.remember(number, m)
+	}
+	err := f.nc.PublishMsg(m)
 	if err != nil {
 		f.fail(fmt.Errorf("publish to %s: %w", subject, err))
 	}
@@ -100,9 +109,12 @@ func (f *flight) grow() {
 
 // wait gives up the lock until there is progress. On an error the lock is not held.
 func (f *flight) wait(ctx context.Context) error {
-	moved := f.moved
+	moved, timeout := f.moved, ackTimeout
+	if f.resender != nil {
+		timeout = time.Until(f.resender.due)
+	}
 	f.mu.Unlock()
-	timer := time.NewTimer(ackTimeout)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-moved:
@@ -113,6 +125,10 @@ func (f *flight) wait(ctx context.Context) error {
 	case <-timer.C:
 	}
 	f.mu.Lock()
+	if f.resender != nil {
+		f.resendIfDue()
+		return nil
+	}
 	defer f.mu.Unlock()
 	f.fail(fmt.Errorf("%d messages were sent and none acknowledged for %s: is the NATS server reachable?", f.next-f.oldest, ackTimeout))
 	return f.err
@@ -152,10 +168,16 @@ func (f *flight) acknowledged(m *nats.Msg) {
 		return
 	}
 	if err != nil {
-		f.fail(err)
+		if !f.stall(number, err) {
+			f.fail(err)
+		}
 		return
 	}
-	f.at(number).acked = true
+	w := f.at(number)
+	if w.msg != nil {
+		f.resender.stored[w.msg.Subject] = max(f.resender.stored[w.msg.Subject], number)
+	}
+	w.acked, w.msg = true, nil
 	if number != f.oldest {
 		return
 	}
@@ -163,6 +185,14 @@ func (f *flight) acknowledged(m *nats.Msg) {
 		f.bytes -= f.at(f.oldest).bytes
 		f.oldest++
 	}
+	if f.resender != nil && f.err == nil {
+		f.advanced()
+	}
+	f.signal()
+}
+
+// signal wakes all waiters. The lock is held.
+func (f *flight) signal() {
 	close(f.moved)
 	f.moved = make(chan struct{})
 }
@@ -171,8 +201,7 @@ func (f *flight) acknowledged(m *nats.Msg) {
 func (f *flight) fail(err error) {
 	if f.err == nil {
 		f.err = err
-		close(f.moved)
-		f.moved = make(chan struct{})
+		f.signal()
 	}
 }
 

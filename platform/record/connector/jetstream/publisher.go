@@ -54,12 +54,15 @@ func NewPublisher(ctx context.Context, nc *nats.Conn, topic Topic, opts Publishe
 	if err := topic.Validate(); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(topic.make(ctx, nc), Verify(ctx, nc, topic)); err != nil {
+	if err := errors.Join(topic.make(ctx, nc), topic.verifyWithRetry(ctx, nc)); err != nil {
 		return nil, err
 	}
 	f, err := newFlight(nc)
 	if err != nil {
 		return nil, err
+	}
+	if topic.Replicas > 1 {
+		f.resender = &resender{stored: map[string]uint64{}}
 	}
 	if opts.Linger <= 0 {
 		opts.Linger = DefaultLinger

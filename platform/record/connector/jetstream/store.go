@@ -33,7 +33,7 @@ func StoreFrame(ctx context.Context, nc *nats.Conn, t Topic, partition int, stor
 		h.Set(nats_js.MsgIDHeader, id)
 	}
 	pad(h)
-	ack, err := js.PublishMsg(ctx, &nats.Msg{Subject: t.recordSubject(partition), Header: h, Data: stored})
+	ack, err := t.publishWithRetry(ctx, js, &nats.Msg{Subject: t.recordSubject(partition), Header: h, Data: stored}, id != "")
 	if err != nil {
 		return false, fmt.Errorf("store in topic %s: %w", t.Name, err)
 	}
