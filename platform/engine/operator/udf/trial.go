@@ -1,5 +1,7 @@
 package udf
 
+import "strings"
+
 // maxFirstDeaths is how many records of a function on trial may die in a row before one succeeds.
 const maxFirstDeaths = 16
 
@@ -7,9 +9,21 @@ const maxFirstDeaths = 16
 // take its place. Records that die there would become dead letters one after the other, all
 // of the stream; instead the function fails, and the other revision gets them.
 type trial struct {
-	on    bool
-	died  int
-	first string // of what the first one died
+	on     bool
+	script bool // the function reports an uncaught exception as a rejected record, not as a trap
+	died   int
+	first  string // of what the first one died
+}
+
+// isScript reports whether a module's SDK runs an interpreted language.
+func isScript(sdk string) bool {
+	language, _, _ := strings.Cut(sdk, "/")
+	return language == "python" || language == "typescript" || language == "javascript"
+}
+
+// crashed reports whether a call failed on its first record because of a trap or an uncaught exception.
+func (t *trial) crashed(r *result) bool {
+	return r.consumed == 0 && (r.trapped != nil || t.script && r.refused != nil && r.tooLarge == nil)
 }
 
 // taken notes what became of a cause: it died, or it did not.

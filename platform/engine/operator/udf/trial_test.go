@@ -48,3 +48,22 @@ func TestAFunctionOnTrialThatDiesOfAllRecordsFailsBeforeItsFirstCheckpoint(t *te
 		})
 	}
 }
+
+func TestAScriptOnTrialThatThrowsOnEveryRecordFails(t *testing.T) {
+	for sdk, want := range map[string]int{"python/0.1.0": maxFirstDeaths, "typescript/0.1.0": maxFirstDeaths, "go/0.1.0": 0} {
+		r := open(t, plan{function: "script", trial: true})
+		r.trial.script = isScript(sdk)
+		failedAt := 0
+		for i := 1; i <= 2*maxFirstDeaths && failedAt == 0; i++ {
+			var user *UserError
+			if err := r.Process(0, batchOf(r, 1, 0, "fail KeyError")); errors.As(err, &user) {
+				failedAt = i
+			} else if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if failedAt != want {
+			t.Errorf("%s: failed at record %d, want %d", sdk, failedAt, want)
+		}
+	}
+}

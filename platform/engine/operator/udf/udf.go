@@ -169,6 +169,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if err != nil {
 		return err
 	}
+	o.trial.script = isScript(m.SDK)
 	f := m.Function(o.config.Function)
 	if f == nil {
 		return fmt.Errorf("module %s has no function %q", o.config.Module, o.config.Function)

@@ -87,10 +87,10 @@ func (o *Operator) work(c causes, total int) error {
 		}
 		h.progress(r.consumed, r.refused != nil)
 		if o.trial.on {
-			if r.consumed > 0 || r.trapped == nil {
-				o.trial.taken(false, "")
-			} else {
+			if o.trial.crashed(&r) {
 				o.trial.taken(true, r.refused.reason)
+			} else {
+				o.trial.taken(false, "")
 			}
 			if err := o.verdict(maxFirstDeaths); err != nil {
 				return err
