@@ -167,7 +167,7 @@ func operatorNumbers(t *tasks.Task, now int64) []metrics.Operator {
 		spec := &t.Stage().Operators[i]
 		w := m.WatermarkMicros.Load()
 		o := metrics.Operator{
-			ID: spec.ID, Task: t.ID().Index, First: i == 0, Source: spec.Kind == source.Kind,
+			ID: spec.ID, Task: t.ID().Index, First: i == 0, Source: spec.Kind == source.Kind && m.LagKnown.Load(),
 			RecordsIn: m.RecordsIn.Load(), RecordsOut: m.RecordsOut.Load(), BytesIn: m.BytesIn.Load(), BytesOut: m.BytesOut.Load(),
 			Late: m.LateRecords.Load(), DeadLetters: m.DeadLetters.Load(), Lag: m.LagRecords.Load(),
 			WatermarkMicros: w, HasWatermark: w != 0 && w != element.MinTime && w != element.MaxTime,

@@ -79,6 +79,8 @@ type Agent struct {
 	jobs    map[string]*job
 	stuck   map[string]string // uid -> why its checkpoint cannot be written
 
+	finished map[string]finishedJob // by uid; guarded by mu
+
 	keeping sync.WaitGroup
 	keepers chan struct{} // as many as may fetch for the cache
 
@@ -121,7 +123,7 @@ type job struct {
 // New makes an agent. Connect it before anything is assigned.
 func New(o Options) *Agent {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Agent{options: o, ctx: ctx, cancel: cancel, lanes: map[string]*lane{}, jobs: map[string]*job{}, stuck: map[string]string{}, keepers: make(chan struct{}, keepAtOnce), preparer: make(chan struct{}, 1)}
+	return &Agent{options: o, ctx: ctx, cancel: cancel, lanes: map[string]*lane{}, jobs: map[string]*job{}, stuck: map[string]string{}, finished: map[string]finishedJob{}, keepers: make(chan struct{}, keepAtOnce), preparer: make(chan struct{}, 1)}
 }
 
 // Connect says which worker to drive and whom to report to.
@@ -288,6 +290,7 @@ func (a *Agent) committed(p *catalog.Pipeline, j *job) {
 }
 
 func (a *Agent) stop(uid string) {
+	a.keepFinal(uid)
 	a.worker.Stop(uid)
 	a.worker.Forget(uid)
 	a.mu.Lock()

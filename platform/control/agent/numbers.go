@@ -22,7 +22,7 @@ func (a *Agent) Numbers() []cluster.JobNumbers {
 		a.tellOwing(uid, j)
 		out = append(out, cluster.JobNumbers{UID: uid, Attempt: j.Attempt(), Tasks: a.Tasks(uid, j.Attempt())})
 	}
-	return out
+	return append(out, a.finalNumbers()...)
 }
 
 // maxOwing is how many tasks are named for which a checkpoint waits.
@@ -56,7 +56,7 @@ func (a *Agent) tellOwing(uid string, j *worker.Job) {
 func (a *Agent) Tasks(uid string, attempt uint64) []cluster.TaskNumbers {
 	j := a.worker.Job(uid)
 	if j == nil || j.Attempt() != attempt {
-		return nil
+		return a.finalTasks(uid, attempt)
 	}
 	var out []cluster.TaskNumbers
 	checkpoint, owing := j.Owing()

@@ -2,6 +2,9 @@ package cluster
 
 import "time"
 
+// FinalNumbersRetention is how long a worker keeps reporting the metrics of a finished job.
+const FinalNumbersRetention = 30 * time.Second
+
 // JobNumbers are the meters of an attempt's tasks on one worker.
 type JobNumbers struct {
 	UID     string

@@ -47,6 +47,7 @@ type Meter struct {
 	LateRecords             atomic.Uint64
 	DeadLetters             atomic.Uint64
 	LagRecords              atomic.Uint64
+	LagKnown                atomic.Bool  // the source is open
 	LagSince                atomic.Int64 // microseconds: since when the oldest of those has waited, about; 0: none waits
 	WatermarkMicros         atomic.Int64
 	StateKeys, StateBytes   atomic.Int64

@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/messagetap"
@@ -15,7 +16,8 @@ import (
 )
 
 // prepare builds the chain, restores state and opens the operators, last first,
-// so that whoever emits while opening finds its consumers open.
+// so that whoever emits while opening finds its consumers open. A source emits only when it is
+// polled, so it opens first: it then reports its lag while a sink waits for its system.
 func (t *Task) prepare(ctx context.Context) error {
 	stage := t.spec.Stage
 	c := &chain{ctx: ctx, witness: messagetap.New(t.services.Clock), tracer: t.services.Tracer, spans: t.services.Spans}
@@ -47,9 +49,15 @@ func (t *Task) prepare(ctx context.Context) error {
 	if t.cycle, err = newCycle(t); err != nil {
 		return err
 	}
-	for i := len(c.nodes) - 1; i >= 0; i-- {
-		if err := t.openNode(ctx, c.nodes[i]); err != nil {
-			return c.nodes[i].wrap(err)
+	order := slices.Clone(c.nodes)
+	if c.source != nil {
+		slices.Reverse(order[1:])
+	} else {
+		slices.Reverse(order)
+	}
+	for _, n := range order {
+		if err := t.openNode(ctx, n); err != nil {
+			return n.wrap(err)
 		}
 	}
 	for _, n := range c.nodes {

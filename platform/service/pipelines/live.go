@@ -22,7 +22,8 @@ type live struct {
 	jobs     map[string]*lately
 	revision uint64              // of the catalog when run was listed
 	run      []*catalog.Pipeline // those that have tasks
-	begins   int                 // that were to start then, or were made since
+	finished []*catalog.Pipeline
+	begins   int // that were to start then, or were made since
 }
 
 // lately is the newest samples of an attempt, oldest first.
@@ -96,17 +97,20 @@ func (s *Service) sample() {
 		}
 	}
 	s.meters.sweep()
+	for _, p := range s.live.finishedJobs() {
+		s.sampleFinal(p)
+	}
 }
 
 // running lists the pipelines that have tasks, and forgets what was known of others but of
-// those that sleep. It goes through all only when the catalog has moved.
+// those that sleep or have finished. It goes through all only when the catalog has moved.
 func (l *live) running(state *catalog.State) []*catalog.Pipeline {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if state.Revision == l.revision {
 		return l.run
 	}
-	l.revision, l.run, l.begins = state.Revision, nil, 0
+	l.revision, l.run, l.finished, l.begins = state.Revision, nil, nil, 0
 	known := make(map[string]*lately, len(l.jobs))
 	for p := range state.Pipelines("") {
 		runs, h := p.Job.State.HasTasks(), l.jobs[p.UID]
@@ -115,9 +119,12 @@ func (l *live) running(state *catalog.State) []*catalog.Pipeline {
 		} else if p.Job.State == catalog.JobCreated && p.Desired == catalog.DesiredRunning {
 			l.begins++
 		}
+		if p.Job.State == catalog.JobFinished {
+			l.finished = append(l.finished, p)
+		}
 		switch {
 		case h == nil:
-		case runs:
+		case runs, p.Job.State == catalog.JobFinished:
 			known[p.UID] = h
 		case p.Job.State == catalog.JobDormant:
 			h.samples, h.slept = nil, true // only its sums are still told

@@ -201,7 +201,7 @@ func (c counts) with(tasks []cluster.TaskNumbers) counts {
 	return out
 }
 
-// before gives what earlier attempts counted, from sleep to sleep, and the last numbers of a job that sleeps.
+// before gives what earlier attempts counted, from sleep to sleep, and the last numbers of a job that sleeps or has finished.
 func (l *live) before(p *catalog.Pipeline) (counts, []cluster.TaskNumbers) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -209,7 +209,7 @@ func (l *live) before(p *catalog.Pipeline) (counts, []cluster.TaskNumbers) {
 	switch {
 	case h == nil:
 		return nil, nil
-	case p.Job.State == catalog.JobDormant:
+	case p.Job.State == catalog.JobDormant, p.Job.State == catalog.JobFinished:
 		return h.counted, h.tasks
 	}
 	return h.counted, nil

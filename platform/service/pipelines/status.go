@@ -174,6 +174,7 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 		out.Warnings = append(out.Warnings, fmt.Sprintf("%d messages with dead letters were dropped by the limits of their topic before anybody saw them: weir deadletter list %s shows those that are left, and takes this warning back; weir topic set lets the topic keep more", n, p.Name))
 	}
 	s.numbers(p, out)
+	s.addStalledLag(ctx, p, out)
 	return out
 }
 
@@ -220,6 +221,7 @@ const slowCheckpoint = 5 * time.Second
 
 // numbers adds up the meters of the job's tasks.
 func (s *Service) numbers(p *catalog.Pipeline, out *weirv1.PipelineStatus) {
+	s.sampleFinal(p)
 	counted, tasks := s.live.before(p)
 	if p.Job.State.HasTasks() {
 		tasks = s.options.Tasks.Tasks(p.UID, p.Job.Attempt)

@@ -55,7 +55,7 @@ func (g *growth) look(ctx context.Context, o *Operator, source connector.Discove
 			if err != nil {
 				return err
 			}
-			s := &split{id: all[i].ID, all: &o.ctx.Meter.LagRecords, lagEvery: cmp.Or(o.deps.LagEvery, DefaultLagEvery), progress: progress{Position: r.Position()}}
+			s := &split{id: all[i].ID, meter: o.ctx.Meter, lagEvery: cmp.Or(o.deps.LagEvery, DefaultLagEvery), progress: progress{Position: r.Position()}}
 			s.start(ctx, r, o.ctx.Wake)
 			g.mu.Lock()
 			g.found = append(g.found, s)

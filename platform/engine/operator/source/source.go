@@ -185,7 +185,7 @@ func (o *Operator) openSplits(ctx context.Context) error {
 		if i%o.ctx.Parallelism != o.ctx.Task {
 			continue
 		}
-		own := &split{id: s.ID, all: &o.ctx.Meter.LagRecords, lagEvery: cmp.Or(o.deps.LagEvery, DefaultLagEvery), progress: progress{Watermark: element.MinTime}}
+		own := &split{id: s.ID, meter: o.ctx.Meter, lagEvery: cmp.Or(o.deps.LagEvery, DefaultLagEvery), progress: progress{Watermark: element.MinTime}}
 		if p, ok := restored[s.ID]; ok {
 			own.progress = p
 		}
@@ -209,6 +209,7 @@ func (o *Operator) openSplits(ctx context.Context) error {
 	}
 	o.inform = newInformer(ctx, o.source, o.ctx.Log)
 	o.growth.start(ctx, o, len(all))
+	o.ctx.Meter.LagKnown.Store(true)
 	o.ctx.Wake()
 	return nil
 }

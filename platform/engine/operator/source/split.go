@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -69,15 +70,15 @@ type split struct {
 
 	queued atomic.Int64  // records in queue, and in hand for it
 	behind atomic.Uint64 // what waits outside, behind those
-	shown  atomic.Uint64 // lag that stands in all
-	all    *atomic.Uint64
+	shown  atomic.Uint64 // lag that is counted in meter
+	meter  *operator.Meter
 }
 
 // showLag brings the sum of all splits up to date. The reader does so too: a task that waits
 // for others handles nothing, and that is when the lag grows.
 func (s *split) showLag() {
 	now := s.lag()
-	s.all.Add(now - s.shown.Swap(now))
+	s.meter.LagRecords.Add(now - s.shown.Swap(now))
 }
 
 // waits is since when the oldest record that waits has done so. Only the last one that was read says when it was stored,
@@ -152,6 +153,9 @@ func (s *split) read(ctx context.Context, wake func()) {
 		s.queued.Add(f.records())
 		s.behind.Store(f.Lag)
 		s.showLag()
+		if f.records() > 0 { // the task refines it, unless it is still waiting for a sink to open
+			s.meter.LagSince.CompareAndSwap(0, f.Stored)
+		}
 		if !s.put(ctx, f) {
 			if f.Batch != nil {
 				f.Batch.Release()
