@@ -127,7 +127,7 @@ func TestASavepointGoesOnInAnotherPipelineAnotherParallelismAndAnotherCluster(t 
 	a.mustWeir(t, "", "savepoint", "export", made.ID, file)
 	a.mustWeir(t, "", "savepoint", "export", made.ID, folder)
 	a.mustWeir(t, "", "savepoint", "delete", made.ID)
-	a.refusedWeir(t, "there is none of that id", "", "savepoint", "info", made.ID)
+	a.refusedWeir(t, "no such savepoint", "", "savepoint", "info", made.ID)
 
 	b := alone(t)
 	damaged, err := os.ReadFile(file)

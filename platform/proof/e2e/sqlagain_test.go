@@ -45,7 +45,7 @@ func TestAQueryGoesOnThroughItsOwnTextAnotherWidthAndAKill(t *testing.T) {
 		out, _ := w.weir(t, "", "state", "get", "hourly", operator, "Rome", "-o", "json") // before the next checkpoint there is nothing
 		return out
 	})
-	w.refusedWeir(t, "tasks show only what they keep by key", "", "state", "get", "hourly", operator, "Rome", "--live")
+	w.refusedWeir(t, "only keyed state can be read live", "", "state", "get", "hourly", operator, "Rome", "--live")
 	w.mustWeir(t, "", "pipeline", "rescale", "hourly", "--parallelism", "3")
 	sell(`{"city":"Oslo","amount":2,"sold":"2026-03-01T10:59:59Z"}`)
 	read(1)

@@ -56,12 +56,12 @@ func (s *Service) leads(what string) error {
 		return nil
 	}
 	_, address := s.options.Node.Leader()
-	return fmt.Errorf("%s: %w (it is at %s)", what, raftmeta.ErrNotLeader, address)
+	return fmt.Errorf("%s: %w (the leader is at %s)", what, raftmeta.ErrNotLeader, address)
 }
 
 // errNamespace refuses a namespace that is not where it is looked for.
 func errNamespace(what, name, where string) error {
-	return problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s: there is no namespace %q in %s", what, name, where), "leave --namespace out to take all of them")
+	return problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s: namespace %q not found in %s", what, name, where), "omit --namespace to include all namespaces")
 }
 
 // SummaryMessage says what an archive holds.

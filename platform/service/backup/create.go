@@ -46,13 +46,13 @@ func (s *Service) Create(ctx context.Context, r *weirv1.CreateBackupRequest, sen
 		return errNamespace(what, only, "this cluster")
 	}
 	if r.GetNoSavepoints() && (r.GetAllSavepoints() || r.GetIncomplete() || r.GetStop()) {
-		return problem.Refuse(catalog.ErrInvalid, "%s: without savepoints there is nothing to stop for, to add or to leave out", what)
+		return problem.Refuse(catalog.ErrInvalid, "%s: the options that stop pipelines or select savepoints cannot be used in a backup without savepoints", what)
 	}
 	out := &sender{send: send}
 	summary, err := s.create(ctx, r, out)
 	switch {
 	case err != nil && r.GetStop():
-		return problem.Hint(fmt.Errorf("%s: %w", what, err), "pipelines were told to stop and stay so; weir pipeline resume NAME starts one")
+		return problem.Hint(fmt.Errorf("%s: %w", what, err), "the pipelines remain stopped; restart each with weir pipeline resume NAME")
 	case err != nil:
 		return fmt.Errorf("%s: %w", what, err)
 	}
@@ -99,9 +99,9 @@ func (s *Service) stop(ctx context.Context, r *weirv1.CreateBackupRequest, out *
 		if len(left) == 0 {
 			return ran, nil
 		}
-		out.doing("stopping %d pipelines, %s among them", len(left), left[0])
+		out.doing("stopping %d pipelines, including %s", len(left), left[0])
 	}
-	return nil, problem.Hint(problem.Refuse(context.Cause(ctx), "pipelines did not stop in time; they are to stop, and weir pipeline resume starts them"), "weir pipeline list tells which run still")
+	return nil, problem.Hint(problem.Refuse(context.Cause(ctx), "timed out waiting for pipelines to stop; they will still stop, and weir pipeline resume restarts them"), "run weir pipeline list to see which are still running")
 }
 
 // write writes the archive of what the savepoints were taken of.
@@ -123,7 +123,7 @@ func (s *Service) write(ctx context.Context, set *savepointSet, out *sender) (*a
 		return nil, err
 	}
 	for i, sp := range saved {
-		out.doing("writing savepoint %d of %d, of pipeline %s", i+1, len(saved), catalog.Key(sp.Namespace, sp.Pipeline))
+		out.doing("writing savepoint %d of %d (pipeline %s)", i+1, len(saved), catalog.Key(sp.Namespace, sp.Pipeline))
 		err := w.Savepoint(func(to io.Writer) error { return s.options.Savepoints.Write(ctx, sp, to) })
 		if err != nil {
 			return nil, fmt.Errorf("savepoint %s of pipeline %s: %w", sp.ID, catalog.Key(sp.Namespace, sp.Pipeline), err)

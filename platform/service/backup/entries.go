@@ -28,7 +28,7 @@ func (p *plan) namespace(n *archive.Namespace) {
 	case !ok:
 		p.add("namespace", "", n.Name, doneMade, step{command: func() catalog.Command { return &catalog.CreateNamespace{At: p.now(), Name: n.Name} }})
 	case old.Limits != (catalog.Limits{}) && old.Limits != limitsOf(n):
-		p.clash("namespace", n.Name, "its limits are others")
+		p.clash("namespace", n.Name, "its limits differ")
 	default:
 		p.add("namespace", "", n.Name, doneThere, step{})
 	}
@@ -61,7 +61,7 @@ func (p *plan) token(t *archive.Token) {
 			return &catalog.CreateToken{At: p.now(), ID: t.ID, Role: catalog.Role(t.Role), Namespace: t.Namespace, Hash: t.Hash, Label: t.Label, Expires: t.Expires}
 		}})
 	case old.Hash != t.Hash || string(old.Role) != t.Role || old.Namespace != t.Namespace:
-		p.clash("token", t.ID, "it is another")
+		p.clash("token", t.ID, "its definition differs")
 	default:
 		p.add("token", t.Namespace, t.ID, doneThere, step{})
 	}
@@ -74,7 +74,7 @@ func (p *plan) secrets(list []archive.Secret) {
 	}
 	key, err := p.r.service.options.Secrets.Key()
 	if err != nil {
-		p.bad = append(p.bad, problem.Hint(fmt.Errorf("%d secrets, sealed with key %s: %w", len(list), list[0].Key, err), "%s", secretsHint))
+		p.bad = append(p.bad, problem.Hint(fmt.Errorf("%d secrets, encrypted with key %s: %w", len(list), list[0].Key, err), "%s", secretsHint))
 		return
 	}
 	for i := range list {
@@ -90,14 +90,15 @@ func (p *plan) secrets(list []archive.Secret) {
 				return &catalog.SetSecret{At: p.now(), Namespace: v.Namespace, Name: v.Name, Key: v.Key, Sealed: v.Sealed}
 			}})
 		case !slices.Equal(old.Sealed, v.Sealed):
-			p.clash("secret", catalog.Key(v.Namespace, v.Name), "it was set anew")
+			p.clash("secret", catalog.Key(v.Namespace, v.Name), "its value has been set again")
 		default:
 			p.add("secret", v.Namespace, v.Name, doneThere, step{})
 		}
 	}
 }
 
-const secretsHint = "start the server with the key file of the cluster that was backed up (--secrets-key-file, or secrets.key of its data directory), or leave secrets out by --without-secrets"
+const secretsHint = "start the server with the key file of the cluster that was backed up (--secrets-key-file, or secrets.key in its data " +
+	"directory), or skip secrets with --without-secrets"
 
 func (p *plan) table(t *archive.Table) {
 	old, ok := p.view.Table(t.Namespace, t.Name)
@@ -107,7 +108,7 @@ func (p *plan) table(t *archive.Table) {
 			return &catalog.DefineTables{At: p.now(), Namespace: t.Namespace, Tables: []catalog.TableChange{{Name: t.Name, View: t.View, Statement: t.Statement}}}
 		}})
 	case old.Statement != t.Statement || old.View != t.View:
-		p.clash("table", catalog.Key(t.Namespace, t.Name), "its statement is another")
+		p.clash("table", catalog.Key(t.Namespace, t.Name), "its statement differs")
 	default:
 		p.add("table", t.Namespace, t.Name, doneThere, step{})
 	}
@@ -120,7 +121,7 @@ func (p *plan) module(m *archive.Module) {
 	}
 	for i, v := range had {
 		if i >= len(m.Versions) || m.Versions[i].Digest != v.Digest || m.Versions[i].Manifest != v.Manifest {
-			p.clash("module", catalog.Key(m.Namespace, m.Name), "its versions are others")
+			p.clash("module", catalog.Key(m.Namespace, m.Name), "its versions differ")
 			return
 		}
 	}
@@ -153,7 +154,7 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 	at, found, err := service.Stand(ctx, out.topic)
 	if old, ok := p.view.Topic(t.Namespace, t.Name); ok {
 		if old.Origin != p.r.header.Cluster || old.Partitions != t.Partitions || old.Layout != out.topic.Layout || old.Stream != t.Stream || old.Subject != t.Subject {
-			p.clash("topic", key, "it is another")
+			p.clash("topic", key, "its definition differs")
 			return out, nil
 		}
 		out.topic, out.empty = old, !found // an earlier try may have ended before its stream
@@ -164,12 +165,12 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 	}
 	switch {
 	case err != nil && !errors.Is(err, jetstream.ErrUnfit):
-		return out, fmt.Errorf("look for the stream of topic %s: %w", key, err)
+		return out, fmt.Errorf("look up the stream of topic %s: %w", key, err)
 	case err != nil:
-		p.bad = append(p.bad, problem.Hint(fmt.Errorf("topic %s: %w", key, err), "its stream %s is in NATS and not what a topic needs; rename or delete it, or restore with another NATS", t.Stream))
+		p.bad = append(p.bad, problem.Hint(fmt.Errorf("topic %s: %w", key, err), "its stream %s exists in NATS with an incompatible configuration; rename or delete the stream, or restore with a different NATS server", t.Stream))
 		return out, nil
 	case found && at.Incarnation == 0:
-		p.bad = append(p.bad, problem.Hint(problem.Refuse(catalog.ErrExists, "topic %s: NATS has a stream %s that Weir did not make", key, t.Stream), "keep what is in it elsewhere, then: nats stream rm %s", t.Stream))
+		p.bad = append(p.bad, problem.Hint(problem.Refuse(catalog.ErrExists, "topic %s: NATS has a stream %s that Weir did not create", key, t.Stream), "save its messages elsewhere, then run: nats stream rm %s", t.Stream))
 		return out, nil
 	}
 	c := &catalog.CreateTopic{
@@ -177,17 +178,17 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 		Retention: out.topic.Retention, System: t.System, Origin: p.r.header.Cluster, Incarnation: at.Incarnation, Above: p.r.catalog.Incarnations,
 		Begins: t.Begins,
 	}
-	done, note := doneBound, fmt.Sprintf("stream %s holds %d messages", t.Stream, at.Messages)
+	done, note := doneBound, fmt.Sprintf("stream %s contains %d messages", t.Stream, at.Messages)
 	out.topic.Incarnation = at.Incarnation
 	switch {
 	case !found:
-		done, note, out.empty = doneEmpty, "there is no stream "+t.Stream, true
+		done, note, out.empty = doneEmpty, "missing stream "+t.Stream, true
 		if t.System == topics.SystemDeadLetters {
-			note += ", as before the first dead letter"
+			note += ", which is normal before the first dead letter"
 		}
 		c.Replicas = service.Replicas() // what this NATS can
 	case at.Incarnation != t.Incarnation:
-		note += fmt.Sprintf("; it was made anew since the backup, as incarnation %d after %d", at.Incarnation, t.Incarnation)
+		note += fmt.Sprintf("; it was recreated after the backup (incarnation %d, previously %d)", at.Incarnation, t.Incarnation)
 	}
 	p.add("topic", t.Namespace, t.Name, done, step{after: after, command: func() catalog.Command {
 		next := *c

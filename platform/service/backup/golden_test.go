@@ -143,7 +143,7 @@ func TestTheBackupOfTheFirstVersionIsRestoredForEver(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(done.Resume) != 1 || done.Resume[0].Name != "first" || done.Resume[0].Savepoint != "s1" || len(done.Resume[0].Lost) != 1 ||
-		!strings.Contains(done.Resume[0].Lost[0], "2 partitions of topic default/visits: its stream is not here") {
+		!strings.Contains(done.Resume[0].Lost[0], "2 partitions of topic default/visits: its stream does not exist here") {
 		t.Errorf("to resume: %+v", done.Resume)
 	}
 	if n := len(done.Entries); n != 2+2+1+2+6+3+2+1 {
@@ -185,14 +185,14 @@ func TestTheBackupOfTheFirstVersionIsRestoredForEver(t *testing.T) {
 	}
 	c.must("pipeline", "apply", file, "--from-savepoint", "s1", "--positions", "start")
 	c.eventually("pipeline status first", "running", "attempt 2")
-	c.refused(5, "2 reasons speak against it: pipeline default/first", "backup", "restore", golden)
-	c.refused(5, "pipeline team/second: this cluster has one of that name", "backup", "restore", golden)
+	c.refused(5, "2 conflicts: pipeline default/first", "backup", "restore", golden)
+	c.refused(5, "pipeline team/second: already exists in this cluster", "backup", "restore", golden)
 }
 
 func TestABackupIsRefusedBeforeAnythingIsMade(t *testing.T) {
 	c := fresh(t, "")
 	c.refused(4, "--secrets-key-file", "backup", "restore", golden)
-	c.refused(3, `no namespace "nobody" in the backup`, "backup", "restore", golden, "--namespace", "nobody")
+	c.refused(3, `namespace "nobody" not found in the backup`, "backup", "restore", golden, "--namespace", "nobody")
 	c.refused(4, "choose keep or start", "backup", "restore", golden, "--positions", "end")
 	whole, err := os.ReadFile(golden)
 	if err != nil {
@@ -214,7 +214,7 @@ func TestABackupIsRefusedBeforeAnythingIsMade(t *testing.T) {
 	c.must("topic", "create", "visits")
 	c.must("topic", "create", "totals")
 	_, problems, exit := c.weir(whole, "backup", "restore", "-", "--without-secrets")
-	if exit != 5 || !strings.Contains(problems, "topic default/totals: this cluster has one") || !strings.Contains(problems, "topic default/visits: this cluster has one") {
+	if exit != 5 || !strings.Contains(problems, "topic default/totals: already exists in this cluster") || !strings.Contains(problems, "topic default/visits: already exists in this cluster") {
 		t.Errorf("two names are taken: %d, %s", exit, problems)
 	}
 	c.must("topic", "delete", "visits")

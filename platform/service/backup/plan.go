@@ -98,7 +98,7 @@ func (p *plan) add(kind, namespace, name, done string, s step) *step {
 
 // clash refuses what would take the place of something else.
 func (p *plan) clash(kind, key, why string) {
-	p.bad = append(p.bad, problem.Refuse(catalog.ErrExists, "%s %s: this cluster has one of that name, and %s", kind, key, why))
+	p.bad = append(p.bad, problem.Refuse(catalog.ErrExists, "%s %s: already exists in this cluster, and %s", kind, key, why))
 }
 
 // try applies all commands to a copy of the catalog.
@@ -134,7 +134,7 @@ func (p *plan) refusal() error {
 	if more := len(p.bad) - len(texts); more > 0 {
 		texts = append(texts, fmt.Sprintf("and %d more", more))
 	}
-	return problem.Hint(&reasons{p.bad[0], fmt.Sprintf("%d reasons speak against it: %s", len(p.bad), strings.Join(texts, "; "))}, "%s", p.wayOut(p.bad[0]))
+	return problem.Hint(&reasons{p.bad[0], fmt.Sprintf("%d conflicts: %s", len(p.bad), strings.Join(texts, "; "))}, "%s", p.wayOut(p.bad[0]))
 }
 
 // reasons are several, of which the first says the kind.
@@ -153,11 +153,11 @@ func (p *plan) wayOut(first error) string {
 	case errors.As(first, &h):
 		return h.Hint()
 	case errors.Is(first, catalog.ErrExists):
-		return "restore into a cluster with an empty --data-dir, or delete what has the name here; --namespace N restores one namespace alone"
+		return "restore into a cluster with an empty --data-dir, or delete the conflicting object; use --namespace N to restore a single namespace"
 	case errors.Is(first, catalog.ErrLimit), errors.Is(first, catalog.ErrTooLarge):
 		return "restore into a cluster with an empty --data-dir"
 	}
-	return "weir backup info FILE shows what is in it"
+	return "run weir backup info FILE to list its contents"
 }
 
 // apply does in earnest what was tried.
@@ -167,8 +167,8 @@ func (r *restoring) apply(ctx context.Context, p *plan) error {
 	defer naming.Unlock()
 	for i, s := range p.steps {
 		if err := r.do(ctx, s); err != nil {
-			return problem.Hint(fmt.Errorf("%d of %d entries stand, then %s %s: %w", i, len(p.steps), s.entry.GetKind(), place(s.entry), err),
-				"run the same command again when the cause is gone: what stands already is passed over")
+			return problem.Hint(fmt.Errorf("restored %d of %d entries, then failed at %s %s: %w", i, len(p.steps), s.entry.GetKind(), place(s.entry), err),
+				"fix the cause and run the same command again; entries that are already restored are skipped")
 		}
 	}
 	return nil
@@ -213,7 +213,7 @@ func (r *restoring) answer(p *plan) *weirv1.RestoreBackupResponse {
 		r.out.Entries = append(r.out.Entries, s.entry)
 	}
 	if r.request.GetWithoutSecrets() {
-		r.out.Warnings = append(r.out.Warnings, "secrets were left out: a pipeline that uses one does not start before it is set again")
+		r.out.Warnings = append(r.out.Warnings, "secrets were skipped; a pipeline that uses a secret cannot start until the secret is set again")
 	}
 	for i := range r.catalog.Pipelines {
 		if d := &r.catalog.Pipelines[i]; d.Running {

@@ -48,7 +48,7 @@ func (s *Service) Restore(ctx context.Context, receive func() (*weirv1.RestoreBa
 	switch first.GetPositions() {
 	case "", positionsKeep, string(catalog.PositionsStart):
 	default:
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: positions %q", what, first.GetPositions()), "choose %s or %s", positionsKeep, catalog.PositionsStart)
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: invalid positions %q", what, first.GetPositions()), "choose %s or %s", positionsKeep, catalog.PositionsStart)
 	}
 	r := &restoring{
 		service: s, request: first, graphs: map[catalog.Digest]*jobgraph.Graph{}, texts: map[catalog.Digest][]byte{}, manifests: map[catalog.Digest][]byte{},
@@ -93,11 +93,11 @@ func (r *restoring) read(ctx context.Context, in io.Reader) error {
 			}
 			staged, err := r.service.options.Savepoints.Stage(ctx, in)
 			if err != nil {
-				return fmt.Errorf("savepoint %d, of pipeline %s: %w", sp.Number, catalog.Key(sp.Namespace, sp.Pipeline), err)
+				return fmt.Errorf("savepoint %d (pipeline %s): %w", sp.Number, catalog.Key(sp.Namespace, sp.Pipeline), err)
 			}
 			r.staged[sp.Number] = staged
 			if c := staged.Command(sp.Namespace, r.service.options.Clock()); c.Pipeline != sp.Pipeline || c.Checkpoint != sp.Checkpoint || c.Revision != sp.Revision {
-				return problem.Refuse(catalog.ErrDamaged, "savepoint %d is of pipeline %s, checkpoint %d, and its catalog says %s, %d", sp.Number, c.Pipeline, c.Checkpoint, sp.Pipeline, sp.Checkpoint)
+				return problem.Refuse(catalog.ErrDamaged, "savepoint %d belongs to pipeline %s, checkpoint %d, but the backup's catalog lists %s, %d", sp.Number, c.Pipeline, c.Checkpoint, sp.Pipeline, sp.Checkpoint)
 			}
 			return nil
 		},
@@ -127,7 +127,7 @@ func (r *restoring) object(ctx context.Context, kind archive.Kind, d catalog.Dig
 	case archive.Modules:
 		text, ok := r.manifests[d]
 		if !ok {
-			return problem.Refuse(catalog.ErrDamaged, "module %s comes before its manifest", d.Short())
+			return problem.Refuse(catalog.ErrDamaged, "module %s precedes its manifest", d.Short())
 		}
 		if !r.wantsModule(d) {
 			return nil

@@ -44,7 +44,7 @@ func TestAStreamThatWasMadeAnewSinceTheBackupIsBoundAndPositionsInItAreLost(t *t
 	}
 	bound := 0
 	for _, e := range done.Entries {
-		if e.Kind == "topic" && e.Done == "bound" && strings.Contains(e.Note, "made anew since the backup") {
+		if e.Kind == "topic" && e.Done == "bound" && strings.Contains(e.Note, "recreated after the backup") {
 			bound++
 		}
 	}
@@ -75,7 +75,7 @@ func TestARestoreThatFailsInTheMiddleGoesOnWhenItIsSaidAgain(t *testing.T) {
 	}
 	_, problems, exit := c.weir(nil, "backup", "restore", golden)
 	// Before it: two namespaces, two tokens, a secret, two modules, and two topics that come first by name.
-	if exit == 0 || !strings.Contains(problems, "9 of 19 entries stand, then topic default/visits") || !strings.Contains(problems, "run the same command again") {
+	if exit == 0 || !strings.Contains(problems, "restored 9 of 19 entries, then failed at topic default/visits") || !strings.Contains(problems, "run the same command again") {
 		t.Errorf("%d: %s", exit, problems)
 	}
 	c.holds("topic list", "totals")
@@ -152,8 +152,8 @@ func TestABackupOfARestoredClusterIsTheSameBackup(t *testing.T) {
 	file = filepath.Join(t.TempDir(), "team.backup")
 	second.must("backup", "create", file, "--no-savepoints", "--namespace", "team")
 	second.holds("backup info "+file, "namespace team", "tokens 1", "second stopped, without state", "of namespace team")
-	second.refused(4, "nothing to stop for", "backup", "create", "-", "--no-savepoints", "--stop")
-	second.refused(3, `no namespace "nobody" in this cluster`, "backup", "create", "-", "--namespace", "nobody")
+	second.refused(4, "cannot be used in a backup without savepoints", "backup", "create", "-", "--no-savepoints", "--stop")
+	second.refused(3, `namespace "nobody" not found in this cluster`, "backup", "create", "-", "--namespace", "nobody")
 	third := fresh(t, "")
 	third.must("backup", "restore", file)
 	third.holds("pipeline list --namespace team -o json", `"name": "second"`)

@@ -61,7 +61,7 @@ func (t *savepointSet) take(ctx context.Context) error {
 				continue
 			}
 			if turn > savepointTurns {
-				return problem.Refuse(catalog.ErrConflict, "pipeline %s gets a new revision all the time; try again when nobody deploys", catalog.Key(p.Namespace, p.Name))
+				return problem.Refuse(catalog.ErrConflict, "pipeline %s keeps getting new revisions; retry when no deployment is in progress", catalog.Key(p.Namespace, p.Name))
 			}
 			todo = append(todo, p)
 		}
@@ -99,7 +99,7 @@ func (t *savepointSet) round(ctx context.Context, todo []*catalog.Pipeline, labe
 			}
 			t.of[p.UID] = got
 			if left > 0 {
-				t.out.doing("taking savepoints: %d of %d are there", len(todo)-left, len(todo))
+				t.out.doing("taking savepoints: %d of %d done", len(todo)-left, len(todo))
 			}
 		})
 	}
@@ -111,11 +111,11 @@ func (t *savepointSet) one(ctx context.Context, p *catalog.Pipeline, label strin
 	node := t.service.options.Node
 	switch job := &p.Job; {
 	case t.request.GetNoSavepoints():
-		return taken{why: "the backup was made without savepoints"}, nil
+		return taken{why: "the backup was created without savepoints"}, nil
 	case !job.State.Active() && job.Last == nil && job.Base != nil:
 		sp, ok := t.view.Savepoint(job.Base.Savepoint)
 		if !ok {
-			return taken{why: "savepoint " + job.Base.Savepoint + ", which it was to start from, is gone"}, nil
+			return taken{why: "savepoint " + job.Base.Savepoint + ", from which it was to start, no longer exists"}, nil
 		}
 		return taken{savepoint: sp, positions: job.Base.Positions}, nil
 	case !job.State.Active() && job.Last == nil:
@@ -126,14 +126,14 @@ func (t *savepointSet) one(ctx context.Context, p *catalog.Pipeline, label strin
 		if cause := context.Cause(ctx); cause != nil && ctx.Err() == context.Canceled {
 			return taken{}, cause
 		}
-		if leads := t.service.leads("make savepoint"); leads != nil {
+		if leads := t.service.leads("create savepoint"); leads != nil {
 			return taken{}, leads
 		}
 		return taken{why: err.Error()}, nil
 	}
 	sp, ok := node.View().Savepoint(id)
 	if !ok {
-		return taken{why: "savepoint " + id + " was deleted again meanwhile"}, nil
+		return taken{why: "savepoint " + id + " was deleted during the backup"}, nil
 	}
 	return taken{savepoint: sp, made: true, ranOn: p.Job.State.Active()}, nil
 }
@@ -147,7 +147,7 @@ const neverRan = "it has no checkpoint yet"
 // complete refuses a backup without the state of pipelines that have some, unless it was asked for.
 func (t *savepointSet) complete() error {
 	if t.request.GetNoSavepoints() {
-		t.warnings = append(t.warnings, "it holds no state: pipelines begin anew")
+		t.warnings = append(t.warnings, "the backup contains no state, so pipelines start from scratch")
 		return nil
 	}
 	missing := 0
@@ -158,15 +158,15 @@ func (t *savepointSet) complete() error {
 		}
 		name := catalog.Key(p.Namespace, p.Name)
 		if !t.request.GetIncomplete() {
-			return problem.Hint(problem.Refuse(catalog.ErrConflict, "pipeline %s cannot have a savepoint: %s", name, got.why),
-				"weir pipeline status %s tells how it does; --incomplete leaves its state out of the backup", p.Name)
+			return problem.Hint(problem.Refuse(catalog.ErrConflict, "cannot take a savepoint of pipeline %s: %s", name, got.why),
+				"check weir pipeline status %s, or use --incomplete to omit its state from the backup", p.Name)
 		}
 		if missing++; missing <= maxWarnings {
-			t.warnings = append(t.warnings, fmt.Sprintf("the state of pipeline %s is not in it: %s", name, got.why))
+			t.warnings = append(t.warnings, fmt.Sprintf("the backup does not contain the state of pipeline %s: %s", name, got.why))
 		}
 	}
 	if missing > maxWarnings {
-		t.warnings = append(t.warnings, fmt.Sprintf("nor is that of %d more pipelines", missing-maxWarnings))
+		t.warnings = append(t.warnings, fmt.Sprintf("the state of %d more pipelines is also missing", missing-maxWarnings))
 	}
 	return nil
 }

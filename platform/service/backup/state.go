@@ -66,7 +66,7 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 		return err
 	}
 	if other != "" {
-		p.bad = append(p.bad, problem.Refuse(catalog.ErrExists, "pipeline %s: pipeline %s of this cluster has %s", key, other, taken))
+		p.bad = append(p.bad, problem.Refuse(catalog.ErrExists, "pipeline %s: pipeline %s in this cluster already has %s", key, other, taken))
 		return nil
 	}
 	if err := p.positions(ctx, d, topics); err != nil {
@@ -74,7 +74,7 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 	}
 	from, note := catalog.Positions(d.Positions), d.NoState
 	if len(p.lost[key]) > 0 && p.r.request.GetPositions() == string(catalog.PositionsStart) {
-		from, note = catalog.PositionsStart, "all its sources begin at their first record"
+		from, note = catalog.PositionsStart, "all its sources start at their first record"
 		delete(p.lost, key)
 	}
 	nonce := newNonce()
@@ -94,7 +94,7 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 	s.entered = func(r catalog.Result) {
 		p.uids[key] = r.UID
 		if d.Savepoint != 0 && note == "" {
-			s.entry.Note = "stopped, goes on from savepoint " + p.ids[d.Savepoint]
+			s.entry.Note = "stopped; resumes from savepoint " + p.ids[d.Savepoint]
 		}
 	}
 	return nil
@@ -104,11 +104,11 @@ func (p *plan) pipeline(ctx context.Context, d *archive.Pipeline, topics map[str
 func (p *plan) differs(old *catalog.Pipeline, r *catalog.Revision, d *archive.Pipeline) string {
 	switch {
 	case old.Current.Graph != r.Graph || old.Current.Spec != r.Spec || !slices.Equal(old.Current.Modules, r.Modules):
-		return "its definition is another"
+		return "its definition differs"
 	case old.Job.Attempt != 0 || old.Desired != catalog.DesiredStopped:
-		return "it was started since"
+		return "it has been started since"
 	case (d.Savepoint != 0) != (old.Job.Base != nil):
-		return "it starts from other state"
+		return "it starts from different state"
 	case d.Savepoint != 0 && old.Job.Base.Savepoint != p.ids[d.Savepoint]:
 		return "it starts from savepoint " + old.Job.Base.Savepoint
 	}
@@ -129,7 +129,8 @@ func (p *plan) positions(ctx context.Context, d *archive.Pipeline, topics map[st
 	if d.RanOn {
 		for _, name := range writes {
 			if t := topics[name]; t != nil && !t.empty {
-				p.notes = append(p.notes, fmt.Sprintf("pipeline %s ran on behind its savepoint: what it has published into topic %s since appears there again (weir backup create --stop avoids that)", key, name))
+				p.notes = append(p.notes, fmt.Sprintf("pipeline %s kept running after its savepoint, so the records that it has since published to topic %s will be duplicated "+
+					"(use weir backup create --stop to avoid this)", key, name))
 			}
 		}
 	}
@@ -156,18 +157,18 @@ func (p *plan) positions(ctx context.Context, d *archive.Pipeline, topics map[st
 			namespace, name, _ := strings.Cut(at.Topic, "/")
 			here, ok := p.view.Topic(namespace, name)
 			if !ok || here.Origin != p.r.header.Cluster {
-				lose(at.Topic, len(at.Positions), "it is not restored, nor was it before")
+				lose(at.Topic, len(at.Positions), "the topic is not part of this or an earlier restore")
 				continue
 			}
 			t = &restoredTopic{topic: here}
 		}
 		if t.empty {
-			lose(at.Topic, len(at.Positions), "its stream is not here, and it begins empty")
+			lose(at.Topic, len(at.Positions), "its stream does not exist here, so it starts empty")
 			continue
 		}
 		lost, err := options.Topics.Lost(ctx, t.topic, at.Positions)
 		if err != nil {
-			return fmt.Errorf("look whether positions of pipeline %s hold: %w", key, err)
+			return fmt.Errorf("validate the positions of pipeline %s: %w", key, err)
 		}
 		for _, l := range lost {
 			lose(at.Topic, 1, l.Reason)
@@ -175,12 +176,12 @@ func (p *plan) positions(ctx context.Context, d *archive.Pipeline, topics map[st
 	}
 	for i, reason := range reasons {
 		if i == maxLostShown {
-			p.lost[key] = append(p.lost[key], fmt.Sprintf("and %d reasons more", len(reasons)-i))
+			p.lost[key] = append(p.lost[key], fmt.Sprintf("and %d more reasons", len(reasons)-i))
 			break
 		}
 		what := fmt.Sprintf("%d partitions", partitions[reason])
 		if partitions[reason] == 1 {
-			what = "a partition"
+			what = "1 partition"
 		}
 		p.lost[key] = append(p.lost[key], what+" of "+reason)
 	}

@@ -187,7 +187,7 @@ func (r *archiveReader) next() (name string, size int64, err error) {
 		return "", 0, damaged("%w", err)
 	}
 	if h.Typeflag != tar.TypeReg || h.Size < 0 {
-		return "", 0, damaged("%.100q is no plain file", h.Name)
+		return "", 0, damaged("%.100q is not a regular file", h.Name)
 	}
 	return h.Name, h.Size, nil
 }
@@ -197,11 +197,11 @@ func (r *archiveReader) read(want string, limit int64) ([]byte, error) {
 	name, size, err := r.next()
 	switch {
 	case errors.Is(err, io.EOF):
-		return nil, damaged("it ends before %s", want)
+		return nil, damaged("the archive ends before %s", want)
 	case err != nil:
 		return nil, err
 	case name != want:
-		return nil, damaged("%.100q stands where %s belongs: it is no export of a savepoint, or parts of it are gone", name, want)
+		return nil, damaged("found %.100q, expected %s; the file is not a savepoint export or is incomplete", name, want)
 	case size > limit:
 		return nil, damaged("%s has %d bytes, the limit is %d", want, size, limit)
 	}
@@ -217,13 +217,13 @@ func (r *archiveReader) copy(name string, size int64, to io.Writer) error {
 	sum := sha256.New()
 	n, err := io.Copy(io.MultiWriter(to, sum), r.tar)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return damaged("it ends within %s", name)
+		return damaged("the archive is truncated in %s", name)
 	}
 	if err != nil {
-		return fmt.Errorf("read %s of the archive: %w", name, err)
+		return fmt.Errorf("read %s from the archive: %w", name, err)
 	}
 	if n != size {
-		return damaged("%s ends after %d of %d bytes", name, n, size)
+		return damaged("%s is truncated after %d of %d bytes", name, n, size)
 	}
 	r.sums[name] = hex.EncodeToString(sum.Sum(nil))
 	r.size += n
@@ -244,9 +244,9 @@ func readArchive(in io.Reader, put func(name string, r io.Reader) error) (c *con
 	}
 	switch h := &c.header; {
 	case h.Format != format:
-		return nil, 0, damaged("its format is %.50q, not %s", h.Format, format)
+		return nil, 0, damaged("its format is %.50q, expected %s", h.Format, format)
 	case h.Version < 1 || h.Version > ArchiveVersion:
-		return nil, 0, fmt.Errorf("read savepoint archive of version %d, written by weir %.50s: this build reads up to %d; upgrade this server: %w", h.Version, h.Weir, ArchiveVersion, catalog.ErrNewer)
+		return nil, 0, fmt.Errorf("read savepoint archive format version %d, written by weir %.50s: this server supports versions up to %d; upgrade it: %w", h.Version, h.Weir, ArchiveVersion, catalog.ErrNewer)
 	}
 	if c.graph, err = r.read(graphEntry, maxGraphBytes); err != nil {
 		return nil, 0, err
@@ -272,13 +272,13 @@ func (r *archiveReader) objects(put func(name string, in io.Reader) error) error
 		name, size, err := r.next()
 		switch {
 		case errors.Is(err, io.EOF):
-			return damaged("it ends before %s", checksumsEntry)
+			return damaged("the archive ends before %s", checksumsEntry)
 		case err != nil:
 			return err
 		case name == checksumsEntry:
 			return r.compare(name, size)
 		case name != fmt.Sprintf("%s%06d", objectPrefix, n) || n > maxObjects:
-			return damaged("%.100q stands where object %d belongs", name, n)
+			return damaged("found %.100q, expected object %d", name, n)
 		}
 		pr, pw := io.Pipe()
 		done := make(chan error, 1)
@@ -314,14 +314,14 @@ func (r *archiveReader) compare(name string, size int64) error {
 	}
 	for entry, sum := range got {
 		if want[entry] != sum {
-			return damaged("the checksum of %s is %.16s…, %s says %.16s…", entry, sum, name, want[entry])
+			return damaged("the checksum of %s is %.16s…, but %s lists %.16s…", entry, sum, name, want[entry])
 		}
 	}
 	if len(want) != len(got) {
-		return damaged("%s names %d entries, there are %d", name, len(want), len(got))
+		return damaged("%s lists %d entries, but the archive has %d", name, len(want), len(got))
 	}
 	if _, _, err := r.next(); !errors.Is(err, io.EOF) {
-		return damaged("something follows its end")
+		return damaged("unexpected data after the end of the archive")
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ const timersShape = "timers"
 
 // Info tells what is in a savepoint. It reads all of it: what is counted is there and whole.
 func (s *Service) Info(ctx context.Context, r *weirv1.GetSavepointRequest) (*weirv1.GetSavepointResponse, error) {
-	sp, err := s.find("look into", r.GetNamespace(), r.GetId())
+	sp, err := s.find("inspect", r.GetNamespace(), r.GetId())
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func (s *Service) Info(ctx context.Context, r *weirv1.GetSavepointRequest) (*wei
 	if err != nil {
 		return nil, fmt.Errorf("read the graph of savepoint %s: %w", sp.ID, err)
 	}
-	file, err := s.object(ctx, "the file of savepoint "+sp.ID, objects.File(sp.Spec), sp.Spec)
+	file, err := s.object(ctx, "the pipeline file of savepoint "+sp.ID, objects.File(sp.Spec), sp.Spec)
 	if err != nil {
 		return nil, err
 	}

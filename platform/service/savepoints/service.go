@@ -67,8 +67,8 @@ func New(o Options) *Service {
 func (s *Service) find(what, namespace, id string) (*catalog.Savepoint, error) {
 	sp, ok := s.options.Node.View().Savepoint(id)
 	if !ok || sp.Namespace != topics.Namespace(namespace) {
-		return nil, problem.Hint(fmt.Errorf("%s savepoint %q: there is none of that id in namespace %s: %w", what, id, topics.Namespace(namespace), catalog.ErrNotFound),
-			"weir savepoint list shows those that there are; weir savepoint create PIPELINE makes one")
+		return nil, problem.Hint(fmt.Errorf("%s savepoint %q: no such savepoint in namespace %s: %w", what, id, topics.Namespace(namespace), catalog.ErrNotFound),
+			"list savepoints with weir savepoint list, or create one with weir savepoint create PIPELINE")
 	}
 	return sp, nil
 }
@@ -85,22 +85,22 @@ func (s *Service) message(view *catalog.State, sp *catalog.Savepoint) *weirv1.Sa
 func (s *Service) Create(ctx context.Context, r *weirv1.CreateSavepointRequest) (*weirv1.CreateSavepointResponse, error) {
 	p, ok := s.options.Node.View().PipelineNamed(topics.Namespace(r.GetNamespace()), r.GetPipeline())
 	if !ok {
-		return nil, problem.Hint(fmt.Errorf("make savepoint of pipeline %q: there is no such pipeline in namespace %s: %w", r.GetPipeline(), topics.Namespace(r.GetNamespace()), catalog.ErrNotFound),
-			"weir pipeline list shows those that there are")
+		return nil, problem.Hint(fmt.Errorf("create savepoint of pipeline %q: no such pipeline in namespace %s: %w", r.GetPipeline(), topics.Namespace(r.GetNamespace()), catalog.ErrNotFound),
+			"run weir pipeline list to see the available pipelines")
 	}
 	if n := len(r.GetLabel()); n > catalog.MaxLabelBytes {
-		return nil, fmt.Errorf("make savepoint of pipeline %s: a label of %d bytes, the limit is %d: %w", p.Name, n, catalog.MaxLabelBytes, catalog.ErrInvalid)
+		return nil, fmt.Errorf("create savepoint of pipeline %s: the label has %d bytes, the limit is %d: %w", p.Name, n, catalog.MaxLabelBytes, catalog.ErrInvalid)
 	}
 	ctx, cancel := context.WithTimeout(ctx, makeLimit)
 	defer cancel()
 	id, err := s.options.Make(ctx, p.UID, r.GetLabel())
 	if err != nil {
-		return nil, problem.Hint(fmt.Errorf("make savepoint of pipeline %s: %w", p.Name, err), "weir pipeline status %s tells how its checkpoints do", p.Name)
+		return nil, problem.Hint(fmt.Errorf("create savepoint of pipeline %s: %w", p.Name, err), "check its checkpoints with weir pipeline status %s", p.Name)
 	}
 	view := s.options.Node.View()
 	sp, ok := view.Savepoint(id)
 	if !ok {
-		return nil, fmt.Errorf("make savepoint of pipeline %s: %s was deleted again meanwhile: %w", p.Name, id, catalog.ErrConflict)
+		return nil, fmt.Errorf("create savepoint of pipeline %s: %s was deleted concurrently: %w", p.Name, id, catalog.ErrConflict)
 	}
 	return &weirv1.CreateSavepointResponse{Savepoint: s.message(view, sp)}, nil
 }
@@ -115,7 +115,7 @@ func (s *Service) List(_ context.Context, r *weirv1.ListSavepointsRequest) (*wei
 		}
 	}
 	if len(all) > MaxListed {
-		return nil, fmt.Errorf("list savepoints: there are %d, the limit of a list is %d; ask for one pipeline's: %w", len(all), MaxListed, catalog.ErrTooLarge)
+		return nil, fmt.Errorf("list savepoints: found %d, the limit is %d; list the savepoints of a single pipeline: %w", len(all), MaxListed, catalog.ErrTooLarge)
 	}
 	slices.SortFunc(all, func(a, b *catalog.Savepoint) int { return cmp.Compare(number(a.ID), number(b.ID)) })
 	for _, sp := range all {
@@ -159,7 +159,7 @@ func (s *Service) manifest(ctx context.Context, sp *catalog.Savepoint) (*snapsho
 func (s *Service) object(ctx context.Context, what, name string, want catalog.Digest) ([]byte, error) {
 	b, err := blob.ReadRange(ctx, s.options.Blobs, name, 0, -1)
 	if err == nil && digestOf(b) != want {
-		err = fmt.Errorf("object %s: its digest is another", name)
+		err = fmt.Errorf("object %s: digest mismatch", name)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w: %w", what, err, catalog.ErrDamaged)

@@ -100,7 +100,7 @@ func (c *contents) relocate(uid string) (*snapshot.Manifest, error) {
 			return x, nil
 		}
 		if !strings.HasPrefix(x.Object, objectPrefix) || x.Held != "" || blob.CheckName(uid+"/"+x.Object) != nil {
-			return x, damaged("its manifest names %.100q, which is not in it", x.Object)
+			return x, damaged("its manifest lists %.100q, which is missing from the archive", x.Object)
 		}
 		x.Object = uid + "/" + x.Object
 		return x, nil
@@ -117,15 +117,15 @@ func (c *contents) check() error {
 		return damaged("%s: %w", graphEntry, err)
 	}
 	if m := &c.manifest.Meta; m.Checkpoint != c.header.Checkpoint || m.Checkpoint == 0 {
-		return damaged("its manifest is of checkpoint %d, its header says %d", m.Checkpoint, c.header.Checkpoint)
+		return damaged("its manifest belongs to checkpoint %d, but its header specifies %d", m.Checkpoint, c.header.Checkpoint)
 	}
 	for i := range c.manifest.Operators {
 		id := c.manifest.Operators[i].Operator
 		if _, _, ok := graph.Operator(id); !ok {
-			return damaged("it holds state of operator %.100q, which its graph does not have", id)
+			return damaged("it contains state of operator %.100q, which is not in its job graph", id)
 		}
 		if len(c.manifest.Items(id, snapshot.KindTransaction)) > 0 {
-			return damaged("it holds output of operator %.100q that is not published", id)
+			return damaged("it contains unpublished output of operator %.100q", id)
 		}
 	}
 	return nil

@@ -41,10 +41,10 @@ func (s *Service) Write(ctx context.Context, sp *catalog.Savepoint, out io.Write
 		return err
 	}
 	c := &contents{manifest: m}
-	if c.graph, err = s.object(ctx, "its graph", objects.Graph(sp.Graph), sp.Graph); err != nil {
+	if c.graph, err = s.object(ctx, "its job graph", objects.Graph(sp.Graph), sp.Graph); err != nil {
 		return err
 	}
-	if c.file, err = s.object(ctx, "its file", objects.File(sp.Spec), sp.Spec); err != nil {
+	if c.file, err = s.object(ctx, "its pipeline file", objects.File(sp.Spec), sp.Spec); err != nil {
 		return err
 	}
 	cluster := sp.Cluster
@@ -85,7 +85,7 @@ func (s *Service) Import(ctx context.Context, receive func() (*weirv1.ImportSave
 	}
 	first, err := receive()
 	if errors.Is(err, io.EOF) {
-		return nil, damaged("it is empty")
+		return nil, damaged("the archive is empty")
 	}
 	if err != nil {
 		return nil, err
@@ -125,7 +125,7 @@ func (s *Service) take(ctx context.Context, uid string, first *weirv1.ImportSave
 	}
 	sp, ok := s.options.Node.View().Savepoint(fmt.Sprintf("s%d", result.Number))
 	if !ok {
-		return nil, 0, fmt.Errorf("it was deleted again meanwhile: %w", catalog.ErrConflict)
+		return nil, 0, fmt.Errorf("it was deleted concurrently: %w", catalog.ErrConflict)
 	}
 	return sp, staged.size, nil
 }

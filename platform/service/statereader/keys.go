@@ -20,7 +20,7 @@ import (
 func parseKey(s *schema.Schema, text string) ([]byte, error) {
 	encoded, err := keyBytes(s, text)
 	if err != nil {
-		return nil, problem.Hint(fmt.Errorf("key %s: %w: %w", shorten(text), err, catalog.ErrInvalid), "the key is %s; several columns are a JSON list or stand with commas between, and text that begins with [ goes into a JSON list", s)
+		return nil, problem.Hint(fmt.Errorf("key %s: %w: %w", shorten(text), err, catalog.ErrInvalid), "the key is %s; write several columns as a JSON array or separated by commas, and put a string that starts with [ in a JSON array", s)
 	}
 	return encoded, nil
 }
@@ -73,7 +73,7 @@ func keyBytes(s *schema.Schema, text string) ([]byte, error) {
 	}
 	encoded := key.AppendRow(nil, b.Rows.Columns(), 0)
 	if len(encoded) > key.MaxBytes {
-		return nil, fmt.Errorf("it has %d bytes as a key, the limit is %d", len(encoded), key.MaxBytes)
+		return nil, fmt.Errorf("the encoded key has %d bytes, the limit is %d", len(encoded), key.MaxBytes)
 	}
 	return encoded, nil
 }
@@ -83,17 +83,17 @@ func keyValues(s *schema.Schema, text string) ([]json.RawMessage, error) {
 	var values []json.RawMessage
 	if strings.HasPrefix(strings.TrimSpace(text), "[") {
 		if err := json.Unmarshal([]byte(text), &values); err != nil {
-			return nil, errors.New("it begins with [ and is no JSON list")
+			return nil, errors.New("it starts with [ but is not a valid JSON array")
 		}
 		if len(values) != s.Len() {
-			return nil, fmt.Errorf("it has %d values, want %d: %s", len(values), s.Len(), s)
+			return nil, fmt.Errorf("it has %d values, expected %d: %s", len(values), s.Len(), s)
 		}
 		return values, nil
 	}
 	parts := []string{text}
 	if s.Len() > 1 {
 		if parts = strings.Split(text, ","); len(parts) != s.Len() {
-			return nil, fmt.Errorf("it has %d values, want %d: %s", len(parts), s.Len(), s)
+			return nil, fmt.Errorf("it has %d values, expected %d: %s", len(parts), s.Len(), s)
 		}
 	}
 	for i, part := range parts {
@@ -115,5 +115,5 @@ func keyValue(f *schema.Field, text string) (json.RawMessage, error) {
 	if trimmed := strings.TrimSpace(text); json.Valid([]byte(trimmed)) {
 		return json.RawMessage(trimmed), nil
 	}
-	return nil, fmt.Errorf("column %s: want %s, have %s", f.Name, f.Type, shorten(text))
+	return nil, fmt.Errorf("column %s: expected %s, got %s", f.Name, f.Type, shorten(text))
 }

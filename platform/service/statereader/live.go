@@ -51,15 +51,15 @@ func (s *Service) asleep(t *target) bool {
 
 func (s *Service) live(ctx context.Context, t *target) (*live, error) {
 	if t.checkpoint != 0 || t.savepoint != "" {
-		return nil, problem.Hint(fmt.Errorf("read state of pipeline %s: both a checkpoint and what tasks hold now are asked for: %w", t.pipeline, catalog.ErrInvalid), "ask for one of them")
+		return nil, problem.Hint(fmt.Errorf("read state of pipeline %s: a checkpoint and live state cannot both be requested: %w", t.pipeline, catalog.ErrInvalid), "specify only one of them")
 	}
 	p, err := s.pipeline(t)
 	if err != nil {
 		return nil, err
 	}
 	if !p.Job.State.HasTasks() || p.Job.Revision != p.Current.Number {
-		return nil, problem.Hint(fmt.Errorf("look into pipeline %s: no tasks of its revision %d run, it is %s: %w", p.Name, p.Current.Number, p.Job.State, catalog.ErrStale),
-			"without live, the last checkpoint is read")
+		return nil, problem.Hint(fmt.Errorf("read live state of pipeline %s: no tasks of revision %d are running; the pipeline is %s: %w", p.Name, p.Current.Number, p.Job.State, catalog.ErrStale),
+			"omit --live to read the last checkpoint")
 	}
 	g, err := s.graph(ctx, p.Current.Graph)
 	if err != nil {
@@ -71,8 +71,8 @@ func (s *Service) live(ctx context.Context, t *target) (*live, error) {
 	}
 	for name, shape := range sh.states {
 		if shape.Form == jobgraph.InPanes {
-			return nil, problem.Hint(fmt.Errorf("look into operator %s of pipeline %s: state %s is kept by windows, and tasks show only what they keep by key: %w", t.operator, p.Name, name, catalog.ErrInvalid),
-				"without live, the last checkpoint is read")
+			return nil, problem.Hint(fmt.Errorf("read live state of operator %s of pipeline %s: %s is window state, and only keyed state can be read live: %w", t.operator, p.Name, name, catalog.ErrInvalid),
+				"omit --live to read the last checkpoint")
 		}
 	}
 	origin := &weirv1.StateOrigin{Operator: t.operator, Revision: p.Job.Revision, Taken: timestamppb.Now(), Key: sh.key.String(), Live: true}
@@ -91,10 +91,10 @@ func (l *live) ask(ctx context.Context, task int, q runtime.Question) (runtime.L
 	seen, err := l.service.options.Look(ctx, Question{Worker: j.Slots.Worker(task), UID: l.pipeline.UID, Attempt: j.Attempt, Task: task, Question: q})
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return seen, problem.Hint(fmt.Errorf("look into operator %s of pipeline %s: task %d has not answered within %s: %w", l.operator, l.pipeline.Name, task, LookLimit, context.DeadlineExceeded),
-			"it works on a long batch, still starts, or waits for those it sends to; without live, the last checkpoint is read")
+		return seen, problem.Hint(fmt.Errorf("read live state of operator %s of pipeline %s: task %d did not respond within %s: %w", l.operator, l.pipeline.Name, task, LookLimit, context.DeadlineExceeded),
+			"the task is processing a long batch, starting, or under backpressure; omit --live to read the last checkpoint")
 	case err != nil:
-		return seen, problem.Hint(fmt.Errorf("look into operator %s of pipeline %s: %w: %w", l.operator, l.pipeline.Name, err, catalog.ErrStale), "its task %d has moved or restarts: call again", task)
+		return seen, problem.Hint(fmt.Errorf("read live state of operator %s of pipeline %s: %w: %w", l.operator, l.pipeline.Name, err, catalog.ErrStale), "task %d has moved or is restarting; retry", task)
 	}
 	return seen, nil
 }
@@ -147,8 +147,9 @@ func (l *live) walk(ctx context.Context, task int, out *pager) error {
 			continue
 		}
 		if time.Since(moved) > LookLimit {
-			return problem.Hint(fmt.Errorf("look into operator %s of pipeline %s: task %d is not ready for it within %s, since its state is still being restored or merged: %w", l.operator, l.pipeline.Name, task, LookLimit, catalog.ErrStale),
-				"call again later, or leave live out: the last checkpoint is read")
+			return problem.Hint(fmt.Errorf("read live state of operator %s of pipeline %s: task %d was not ready within %s, because its state is still being "+
+				"restored or compacted: %w", l.operator, l.pipeline.Name, task, LookLimit, catalog.ErrStale),
+				"retry later, or omit --live to read the last checkpoint")
 		}
 		select {
 		case <-time.After(readyPause):
@@ -175,7 +176,7 @@ func (s *Service) getLive(ctx context.Context, t *target, text string, give func
 		return err
 	}
 	if out.seen == 0 {
-		return problem.Hint(fmt.Errorf("key %s has no state in operator %s now: %w", shorten(text), t.operator, catalog.ErrNotFound), "records that wait in its inputs have not reached it")
+		return problem.Hint(fmt.Errorf("key %s currently has no state in operator %s: %w", shorten(text), t.operator, catalog.ErrNotFound), "records that are still queued in the operator's inputs are not reflected yet")
 	}
 	return out.flush()
 }

@@ -84,9 +84,9 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetStateRequest, send func(
 	scan.first, scan.last = hash, hash
 	seen, err := scan.run(ctx, give)
 	if err == nil && seen == 0 {
-		of, hint := fmt.Sprintf("checkpoint %d", scan.origin.GetCheckpoint()), fmt.Sprintf("weir state dump %s %s shows which keys it has; --live reads what the tasks hold now", t.pipeline, t.operator)
+		of, hint := fmt.Sprintf("checkpoint %d", scan.origin.GetCheckpoint()), fmt.Sprintf("list its keys with weir state dump %s %s, or use --live to read the running tasks' state", t.pipeline, t.operator)
 		if t.savepoint != "" {
-			of, hint = "savepoint "+t.savepoint, fmt.Sprintf("see which keys it has: weir state dump %s %s --savepoint %s", t.pipeline, t.operator, t.savepoint)
+			of, hint = "savepoint "+t.savepoint, fmt.Sprintf("list its keys with weir state dump %s %s --savepoint %s", t.pipeline, t.operator, t.savepoint)
 		}
 		return problem.Hint(fmt.Errorf("key %s has no state in operator %s of %s: %w", shorten(r.GetKey()), t.operator, of, catalog.ErrNotFound), "%s", hint)
 	}
@@ -130,7 +130,7 @@ func (s *shapes) wants(e *state.Entry) bool {
 func (s *Service) Dump(ctx context.Context, r *weirv1.DumpStateRequest, send func(*weirv1.DumpStateResponse) error) error {
 	t := &target{namespaceOf(r.GetNamespace()), r.GetPipeline(), r.GetOperator(), r.GetState(), r.GetCheckpoint(), r.GetSavepoint()}
 	if r.GetLimit() > MaxEntries {
-		return problem.Hint(fmt.Errorf("dump state of operator %s: a limit of %d, one call gives at most %d: %w", t.operator, r.GetLimit(), MaxEntries, catalog.ErrInvalid), "choose 1 to %d; a savepoint's export has everything", MaxEntries)
+		return problem.Hint(fmt.Errorf("dump state of operator %s: invalid limit %d, the maximum is %d: %w", t.operator, r.GetLimit(), MaxEntries, catalog.ErrInvalid), "use a limit from 1 to %d, or export a savepoint to get all state", MaxEntries)
 	}
 	limit := r.GetLimit()
 	if limit == 0 {

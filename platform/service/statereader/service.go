@@ -69,7 +69,7 @@ type source struct {
 
 func (s *Service) open(ctx context.Context, t *target) (*source, error) {
 	if t.savepoint != "" && t.checkpoint != 0 {
-		return nil, problem.Hint(fmt.Errorf("read state of pipeline %s: both checkpoint %d and savepoint %s are named: %w", t.pipeline, t.checkpoint, t.savepoint, catalog.ErrInvalid), "name one of them")
+		return nil, problem.Hint(fmt.Errorf("read state of pipeline %s: both checkpoint %d and savepoint %s are specified: %w", t.pipeline, t.checkpoint, t.savepoint, catalog.ErrInvalid), "specify only one of them")
 	}
 	if t.savepoint != "" {
 		return s.openSavepoint(ctx, t)
@@ -80,10 +80,10 @@ func (s *Service) open(ctx context.Context, t *target) (*source, error) {
 func (s *Service) openSavepoint(ctx context.Context, t *target) (*source, error) {
 	sp, ok := s.options.Node.View().Savepoint(t.savepoint)
 	if !ok || sp.Namespace != t.namespace {
-		return nil, problem.Hint(fmt.Errorf("read savepoint %q: there is none of that id in namespace %s: %w", t.savepoint, t.namespace, catalog.ErrNotFound), "weir savepoint list shows those that there are")
+		return nil, problem.Hint(fmt.Errorf("read savepoint %q: no such savepoint in namespace %s: %w", t.savepoint, t.namespace, catalog.ErrNotFound), "run weir savepoint list to see the available savepoints")
 	}
 	if sp.Pipeline != t.pipeline {
-		return nil, problem.Hint(fmt.Errorf("read savepoint %s: it is of pipeline %s, not of %q: %w", sp.ID, sp.Pipeline, t.pipeline, catalog.ErrInvalid), "say %s instead, or weir savepoint list --pipeline %s", sp.Pipeline, t.pipeline)
+		return nil, problem.Hint(fmt.Errorf("read savepoint %s: it belongs to pipeline %s, not %q: %w", sp.ID, sp.Pipeline, t.pipeline, catalog.ErrInvalid), "specify pipeline %s, or run weir savepoint list --pipeline %s", sp.Pipeline, t.pipeline)
 	}
 	digest := snapshot.Digest(sp.Manifest)
 	m, err := snapshot.ReadManifest(ctx, s.options.Blobs, snapshot.SavepointName(sp.UID, sp.Checkpoint, digest), digest)
@@ -105,8 +105,8 @@ func (s *Service) pipeline(t *target) (*catalog.Pipeline, error) {
 		for other := range view.Pipelines(t.namespace) {
 			names = append(names, other.Name)
 		}
-		return nil, problem.Hint(fmt.Errorf("read state of pipeline %q: there is no such pipeline in namespace %s: %w", t.pipeline, t.namespace, catalog.ErrNotFound),
-			"%sweir pipeline list shows those that there are", meant(t.pipeline, names))
+		return nil, problem.Hint(fmt.Errorf("read state of pipeline %q: no such pipeline in namespace %s: %w", t.pipeline, t.namespace, catalog.ErrNotFound),
+			"%srun weir pipeline list to see the available pipelines", meant(t.pipeline, names))
 	}
 	return p, nil
 }
@@ -136,7 +136,7 @@ func (s *Service) openCheckpoint(ctx context.Context, t *target) (*source, error
 // choose finds a checkpoint that is kept; 0 is the last one.
 func choose(p *catalog.Pipeline, id uint64) (catalog.Checkpoint, error) {
 	if p.Job.Last == nil {
-		return catalog.Checkpoint{}, problem.Hint(fmt.Errorf("read state of pipeline %s: it has no checkpoint yet: %w", p.Name, catalog.ErrNotFound), "weir pipeline status %s tells how it does", p.Name)
+		return catalog.Checkpoint{}, problem.Hint(fmt.Errorf("read state of pipeline %s: it has no checkpoint yet: %w", p.Name, catalog.ErrNotFound), "check weir pipeline status %s", p.Name)
 	}
 	kept := append([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained...)
 	if id == 0 {
@@ -149,7 +149,7 @@ func choose(p *catalog.Pipeline, id uint64) (catalog.Checkpoint, error) {
 	for _, c := range kept {
 		ids = append(ids, fmt.Sprint(c.ID))
 	}
-	return catalog.Checkpoint{}, problem.Hint(fmt.Errorf("read checkpoint %d of pipeline %s: it is not kept: %w", id, p.Name, catalog.ErrNotFound), "kept are %s; a savepoint is kept until it is deleted", strings.Join(ids, ", "))
+	return catalog.Checkpoint{}, problem.Hint(fmt.Errorf("read checkpoint %d of pipeline %s: it is not retained: %w", id, p.Name, catalog.ErrNotFound), "retained checkpoints: %s; use a savepoint to keep state until you delete it", strings.Join(ids, ", "))
 }
 
 // gone tells damage from a checkpoint that was given up while it was read.
@@ -162,7 +162,7 @@ func (s *Service) gone(uid string, id uint64, err error) error {
 			return damaged(err)
 		}
 	}
-	return problem.Hint(fmt.Errorf("checkpoint %d was superseded and swept while it was read: %w", id, catalog.ErrStale), "call again, or take a savepoint and read that: weir savepoint create PIPELINE")
+	return problem.Hint(fmt.Errorf("checkpoint %d was superseded and garbage-collected while it was being read: %w", id, catalog.ErrStale), "retry, or read a savepoint instead: weir savepoint create PIPELINE")
 }
 
 // lost tells whether a file was missing or not what it should be.
@@ -181,7 +181,7 @@ func damaged(err error) error {
 func (s *Service) graph(ctx context.Context, d catalog.Digest) (*jobgraph.Graph, error) {
 	b, err := blob.ReadRange(ctx, s.options.Blobs, objects.Graph(d), 0, -1)
 	if err == nil && jobgraph.DigestOf(b) != d {
-		err = errors.New("its digest is another")
+		err = errors.New("digest mismatch")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read graph %s: %w: %w", d.Short(), err, catalog.ErrDamaged)

@@ -82,7 +82,7 @@ func (s *Service) shapesOf(ctx context.Context, g *jobgraph.Graph, t *target) (*
 	case len(op.Key) == 0 || len(op.Key[0]) == 0:
 		return nil, problem.Hint(fmt.Errorf("read state of pipeline %s: operator %s has no keyed state: %w", t.pipeline, op.ID, catalog.ErrInvalid), "%s", withState(names))
 	case len(op.Inputs) == 0:
-		return nil, fmt.Errorf("read state of operator %s: the graph does not say what it reads: %w", op.ID, catalog.ErrDamaged)
+		return nil, fmt.Errorf("read state of operator %s: the job graph does not specify its input: %w", op.ID, catalog.ErrDamaged)
 	}
 	out := &shapes{states: map[string]*shape{}, broadcast: op.Broadcasts()}
 	results, err := resultsOf(op)
@@ -93,7 +93,7 @@ func (s *Service) shapesOf(ctx context.Context, g *jobgraph.Graph, t *target) (*
 	for _, st := range op.State {
 		sh, err := shapeOf(st)
 		if err != nil {
-			return nil, fmt.Errorf("read the shape of state %s of operator %s: %w", st.Name, op.ID, err)
+			return nil, fmt.Errorf("read the schema of state %s of operator %s: %w", st.Name, op.ID, err)
 		}
 		if st.Kind == "aggregating" { // beside it there may be distinct values
 			sh.results = results
@@ -108,7 +108,7 @@ func (s *Service) shapesOf(ctx context.Context, g *jobgraph.Graph, t *target) (*
 	}
 	if t.state != "" && t.state != state.TimerState && out.states[t.state] == nil {
 		return nil, problem.Hint(fmt.Errorf("read state of operator %s: it has no state %q: %w", op.ID, t.state, catalog.ErrNotFound),
-			"%sit has %s", meant(t.state, states), strings.Join(append(states, state.TimerState), ", "))
+			"%savailable states: %s", meant(t.state, states), strings.Join(append(states, state.TimerState), ", "))
 	}
 	out.timers = s.timersOf(ctx, op)
 	return out, nil
@@ -137,7 +137,7 @@ func withState(names []string) string {
 	if len(names) == 0 {
 		return "none of its operators has keyed state"
 	}
-	return "with keyed state there are " + strings.Join(names, ", ")
+	return "operators with keyed state: " + strings.Join(names, ", ")
 }
 
 func shapeOf(st jobgraph.State) (*shape, error) {
@@ -211,7 +211,7 @@ func (s *shapes) show(e *state.Entry) *weirv1.StateEntry {
 	}
 	sh := s.states[e.State]
 	if sh == nil {
-		out.Bytes, out.Undecoded = e.Value, "the pipeline's graph does not have this state"
+		out.Bytes, out.Undecoded = e.Value, "this state is not in the pipeline's job graph"
 		if e.Sub != nil {
 			out.Entry = quoted(e.Sub)
 		}
@@ -272,7 +272,7 @@ func (s *shape) valueText(b []byte) (string, error) {
 	case s.Codec == manifest.CodecJSON && json.Valid(b):
 		return string(b), nil
 	case s.Codec == manifest.CodecJSON:
-		return "", fmt.Errorf("it is no JSON")
+		return "", fmt.Errorf("invalid JSON")
 	case s.results != nil:
 		return s.results.text(b)
 	case s.packed != nil:

@@ -45,10 +45,10 @@ func TestAKeyOfAnotherTypeIsRefusedWithTheTypeThatIsWanted(t *testing.T) {
 		{"id:int64", "1.5", "int64"},
 		{"id:int8", "300", "int8"},
 		{"id:int64", "[null]", "not nullable"},
-		{"user:utf8,id:int32", "ann", "it has 1 values, want 2"},
-		{"user:utf8,id:int32", "ann,b,7", "it has 3 values, want 2"},
-		{"user:utf8,id:int32", `["ann"]`, "it has 1 values, want 2"},
-		{"user:utf8", "[ann", "no JSON list"},
+		{"user:utf8,id:int32", "ann", "it has 1 values, expected 2"},
+		{"user:utf8,id:int32", "ann,b,7", "it has 3 values, expected 2"},
+		{"user:utf8,id:int32", `["ann"]`, "it has 1 values, expected 2"},
+		{"user:utf8", "[ann", "not a valid JSON array"},
 		{"user:utf8", strings.Repeat("x", MaxKeyBytes+1), "the limit is 65536"},
 		{"user:utf8", strings.Repeat("x", 4096), "the limit is 4096"},
 		{"at:timestamp", "yesterday", "at"},
@@ -94,10 +94,10 @@ func TestEntriesAreShownByTheShapesOfTheGraph(t *testing.T) {
 		{"seen", "", "0806", "", "3", "", "", "value"},
 		{"pages", seven, "0804", "7", "2", "", "", "map"},
 		{"log", "0000000000000005", hex.EncodeToString([]byte(`{"a":1}`)), "5", `{"a":1}`, "", "", "list"},
-		{"log", "0000000000000005", "7b", "5", "", "7b", "no JSON", "list"},
+		{"log", "0000000000000005", "7b", "5", "", "7b", "invalid JSON", "list"},
 		{"blob", "", "ff00", "", "", "ff00", "", "value"},
 		{"seen", "", "ffff", "", "", "ffff", "value: ", "value"},
-		{"gone", "", "01", "", "", "01", "does not have this state", ""},
+		{"gone", "", "01", "", "", "01", "not in the pipeline's job graph", ""},
 	} {
 		e := &state.Entry{State: c.name, Key: bytesOf(t, "02616e6e0001"+seven), Value: bytesOf(t, c.value), Expires: 1_000_000}
 		if c.sub != "" {

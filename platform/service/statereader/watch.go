@@ -25,11 +25,11 @@ func (s *Service) Watch(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Gr
 	seen, err := s.options.Look(ctx, Question{Worker: j.Slots.Worker(task), UID: p.UID, Attempt: j.Attempt, Task: task, Question: runtime.Question{Operator: operator, Watch: &q}})
 	switch {
 	case err != nil:
-		return nil, problem.Hint(fmt.Errorf("watch %s: %w: %w", q.Address, err, catalog.ErrStale), "its task %d has moved, restarts, or works on a long batch: call again", task)
+		return nil, problem.Hint(fmt.Errorf("watch %s: %w: %w", q.Address, err, catalog.ErrStale), "task %d has moved, is restarting, or is processing a long batch; retry", task)
 	case seen.Seen == nil:
-		return nil, fmt.Errorf("watch %s: the version of its worker tells nothing of messages, upgrade it: %w", q.Address, catalog.ErrStale)
+		return nil, fmt.Errorf("watch %s: its worker's version does not support watching messages; upgrade the worker: %w", q.Address, catalog.ErrStale)
 	case seen.Seen.Full:
-		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "watch %s: %d addresses of its task are watched already, the limit", q.Address, messagetap.MaxWatched), "one that nobody asks for is forgotten after %s", messagetap.Lasts)
+		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "watch %s: its task has reached the limit of %d watched addresses", q.Address, messagetap.MaxWatched), "an unused watch expires after %s", messagetap.Lasts)
 	}
 	return seen.Seen, nil
 }

@@ -79,7 +79,7 @@ func pieceName(savepoint, piece int) string {
 
 // newer tells that a backup holds what this build does not know.
 func newer(h *Header, what string) error {
-	return fmt.Errorf("read backup of version %d, written by weir %.50s: %s; restore it with that version, or a later one: %w", h.Version, h.Weir, what, catalog.ErrNewer)
+	return fmt.Errorf("read backup format version %d, written by weir %.50s: %s; restore it with that version or a later one: %w", h.Version, h.Weir, what, catalog.ErrNewer)
 }
 
 // decodeCatalog takes no field that it does not know: what is passed over would be lost in silence.
@@ -91,31 +91,31 @@ func decodeCatalog(h *Header, b []byte) (*Catalog, error) {
 	strict := json.NewDecoder(bytes.NewReader(b))
 	strict.DisallowUnknownFields()
 	if err := strict.Decode(&Catalog{}); err != nil {
-		return nil, newer(h, fmt.Sprintf("this build does not know all that is in it (%v)", err))
+		return nil, newer(h, fmt.Sprintf("it contains data that this version does not support (%v)", err))
 	}
 	if len(c.Savepoints) > MaxSavepoints {
-		return nil, damaged("it names %d savepoints, the limit is %d", len(c.Savepoints), MaxSavepoints)
+		return nil, damaged("it lists %d savepoints, the limit is %d", len(c.Savepoints), MaxSavepoints)
 	}
 	for i := range c.Savepoints {
 		if c.Savepoints[i].Number != i+1 {
-			return nil, damaged("savepoint %d has the number %d", i+1, c.Savepoints[i].Number)
+			return nil, damaged("savepoint %d is numbered %d", i+1, c.Savepoints[i].Number)
 		}
 	}
 	for i := range c.Modules {
 		if len(c.Modules[i].Versions) == 0 {
-			return nil, damaged("module %.63q has no version", c.Modules[i].Name)
+			return nil, damaged("module %.63q has no versions", c.Modules[i].Name)
 		}
 	}
 	for i := range c.Pipelines {
 		p := &c.Pipelines[i]
 		if p.Savepoint < 0 || p.Savepoint > len(c.Savepoints) {
-			return nil, damaged("pipeline %.63q goes on from savepoint %d, which is not in it", p.Name, p.Savepoint)
+			return nil, damaged("pipeline %.63q resumes from savepoint %d, which is missing from the backup", p.Name, p.Savepoint)
 		}
 		if p.Savepoint == 0 {
 			continue
 		}
 		if s := &c.Savepoints[p.Savepoint-1]; s.Namespace != p.Namespace {
-			return nil, damaged("pipeline %.63q of namespace %.63q goes on from a savepoint of namespace %.63q", p.Name, p.Namespace, s.Namespace)
+			return nil, damaged("pipeline %.63q of namespace %.63q resumes from a savepoint of namespace %.63q", p.Name, p.Namespace, s.Namespace)
 		}
 	}
 	return &c, nil

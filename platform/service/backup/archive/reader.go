@@ -63,9 +63,9 @@ func (r *reader) read(v Visit) (*Summary, error) {
 	}
 	switch h := &out.Header; {
 	case h.Format != format:
-		return nil, damaged("its format is %.50q, not %s", h.Format, format)
+		return nil, damaged("its format is %.50q, expected %s", h.Format, format)
 	case h.Version < 1 || h.Version > Version:
-		return nil, newer(h, "this build reads older ones only")
+		return nil, newer(h, "this version reads only older formats")
 	}
 	if b, err = r.named(catalogEntry, MaxCatalogBytes); err != nil {
 		return nil, err
@@ -106,12 +106,12 @@ func (r *reader) next() (*tar.Header, error) {
 	case err != nil:
 		return nil, damaged("%w", err)
 	case h.Typeflag != tar.TypeReg || h.Size < 0:
-		return nil, damaged("%.100q is no plain file", h.Name)
+		return nil, damaged("%.100q is not a regular file", h.Name)
 	case len(r.sums) >= MaxEntries+1: // and the checksums
 		return nil, damaged("it has more than %d entries", MaxEntries)
 	}
 	if _, twice := r.sums[h.Name]; twice {
-		return nil, damaged("%.100q is in it twice", h.Name)
+		return nil, damaged("duplicate entry %.100q", h.Name)
 	}
 	return h, nil
 }
@@ -121,11 +121,11 @@ func (r *reader) named(want string, limit int64) ([]byte, error) {
 	h, err := r.next()
 	switch {
 	case errors.Is(err, io.EOF):
-		return nil, damaged("it ends before %s", want)
+		return nil, damaged("the archive ends before %s", want)
 	case err != nil:
 		return nil, err
 	case h.Name != want:
-		return nil, damaged("%.100q stands where %s belongs: it is no backup, or parts of it are gone", h.Name, want)
+		return nil, damaged("found %.100q, expected %s; the file is not a backup or is incomplete", h.Name, want)
 	}
 	return r.whole(h, limit)
 }
@@ -148,11 +148,11 @@ func (r *reader) whole(h *tar.Header, limit int64) ([]byte, error) {
 func (r *reader) copied(h *tar.Header, n int64, err error) error {
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return damaged("it ends within %.100q", h.Name)
+		return damaged("the archive is truncated in %.100q", h.Name)
 	case err != nil:
 		return damaged("%.100q: %w", h.Name, err)
 	case n != h.Size:
-		return damaged("%.100q ends after %d of %d bytes", h.Name, n, h.Size)
+		return damaged("%.100q is truncated after %d of %d bytes", h.Name, n, h.Size)
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (r *reader) objects(needed map[object]catalog.Digest, v Visit) error {
 	for len(needed) > 0 {
 		h, err := r.next()
 		if errors.Is(err, io.EOF) {
-			return damaged("it ends, and %d objects that its catalog names are not in it", len(needed))
+			return damaged("%d objects listed in the backup's catalog are missing", len(needed))
 		}
 		if err != nil {
 			return err
@@ -176,18 +176,18 @@ func (r *reader) objects(needed map[object]catalog.Digest, v Visit) error {
 		kind := Kind(folder + "/")
 		digest, err := jobgraph.ParseDigest(digits)
 		if limits[kind] == 0 || err != nil {
-			return damaged("%.100q stands where one of %d objects belongs that its catalog names", h.Name, len(needed))
+			return damaged("found %.100q, expected one of %d objects listed in the backup's catalog", h.Name, len(needed))
 		}
 		want, ok := needed[object{kind, digest}]
 		if !ok {
-			return damaged("%s is in it, and its catalog does not name it", h.Name)
+			return damaged("%s is not listed in the backup's catalog", h.Name)
 		}
 		b, err := r.whole(h, limits[kind])
 		if err != nil {
 			return err
 		}
 		if sha256.Sum256(b) != want {
-			return damaged("the digest of %s is %.16s…, its catalog says %.16s…", h.Name, r.sums[h.Name], want)
+			return damaged("the digest of %s is %.16s…, but the backup's catalog lists %.16s…", h.Name, r.sums[h.Name], want)
 		}
 		delete(needed, object{kind, digest})
 		if v.Object != nil {
@@ -279,18 +279,18 @@ func (r *reader) compare() error {
 	}
 	for entry, sum := range got {
 		if want[entry] != sum {
-			return damaged("the checksum of %s is %.16s…, %s says %.16s…", entry, sum, checksumsEntry, want[entry])
+			return damaged("the checksum of %s is %.16s…, but %s lists %.16s…", entry, sum, checksumsEntry, want[entry])
 		}
 	}
 	if len(want) != len(got) {
-		return damaged("%s names %d entries, there are %d", checksumsEntry, len(want), len(got))
+		return damaged("%s lists %d entries, but the archive has %d", checksumsEntry, len(want), len(got))
 	}
 	if _, err := r.next(); !errors.Is(err, io.EOF) {
-		return damaged("something follows its end")
+		return damaged("unexpected data after the end of the archive")
 	}
 	// To the end of the stream, which has a checksum of its own.
 	if n, err := io.Copy(io.Discard, io.LimitReader(r.plain, 1)); n > 0 || err != nil {
-		return damaged("something follows its end, or its last bytes are not whole")
+		return damaged("the end of the archive is truncated or followed by unexpected data")
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func (w *Writer) Begin(h Header, c *Catalog) error {
 		return err
 	}
 	if len(body) > MaxCatalogBytes || len(c.Savepoints) > MaxSavepoints {
-		return fmt.Errorf("write backup: a catalog of %d bytes with %d savepoints, the limits are %d and %d; back up one namespace at a time: %w",
+		return fmt.Errorf("write backup: the catalog has %d bytes and %d savepoints, the limits are %d and %d; back up one namespace at a time: %w",
 			len(body), len(c.Savepoints), MaxCatalogBytes, MaxSavepoints, catalog.ErrTooLarge)
 	}
 	if err := w.entry(headerEntry, head); err != nil {
@@ -78,9 +78,9 @@ func (w *Writer) Object(kind Kind, digest catalog.Digest, b []byte) error {
 	name := string(kind) + digest.String()
 	switch want, ok := w.needed[object{kind, digest}]; {
 	case !ok:
-		return fmt.Errorf("write %s: nothing names it", name)
+		return fmt.Errorf("write %s: the backup's catalog does not list it", name)
 	case sha256.Sum256(b) != want:
-		return fmt.Errorf("write %s: its digest is another; restore it from an earlier backup, or push and apply it again: %w", name, catalog.ErrDamaged)
+		return fmt.Errorf("write %s: digest mismatch; restore it from an earlier backup, or push and apply it again: %w", name, catalog.ErrDamaged)
 	case int64(len(b)) > limits[kind]:
 		return fmt.Errorf("write %s: it has %d bytes, the limit is %d: %w", name, len(b), limits[kind], catalog.ErrTooLarge)
 	}
@@ -153,11 +153,11 @@ func (p *pieces) flush() error {
 func (w *Writer) Close() error {
 	for _, o := range slices.Collect(maps.Keys(w.needed)) {
 		if _, ok := w.sums[string(o.kind)+o.digest.String()]; !ok {
-			return fmt.Errorf("end backup: %s%s was not written", o.kind, o.digest)
+			return fmt.Errorf("finish backup: %s%s was not written", o.kind, o.digest)
 		}
 	}
 	if w.saved != w.of {
-		return fmt.Errorf("end backup: %d of %d savepoints were written", w.saved, w.of)
+		return fmt.Errorf("finish backup: only %d of %d savepoints were written", w.saved, w.of)
 	}
 	sums, err := json.MarshalIndent(w.sums, "", " ")
 	if err != nil {
