@@ -16,7 +16,7 @@ import (
 // both have the same names.
 var postgresConnector = func() connector.Connector {
 	c, pg, my := postgres.Connector, postgres.Connector, mysql.Connector
-	c.Doc = "Tables of PostgreSQL. With an address of MySQL, as Flink's jdbc has it, those of MySQL."
+	c.Doc = "PostgreSQL tables. A MySQL or MariaDB URL selects the mysql connector, as in Flink's jdbc connector."
 	of := func(v connector.Values) *connector.Connector {
 		address := strings.TrimPrefix(v.Text("url"), "jdbc:")
 		if strings.HasPrefix(address, "mysql:") || strings.HasPrefix(address, "mariadb:") {

@@ -27,7 +27,7 @@ func TestTheAddressOfJDBCSaysWhichDatabaseItIs(t *testing.T) {
 			err = sink.Close()
 		}
 		if _, scan := OpenSource(t.Context(), Environment{}, "jdbc", options, rows); err != nil || scan != nil {
-			if of != "" || !strings.Contains(scan.Error(), "no address of a database") {
+			if of != "" || !strings.Contains(scan.Error(), "invalid database URL") {
 				t.Errorf("%s: %v, %v", address, err, scan)
 			}
 		}

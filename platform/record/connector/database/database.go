@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -25,6 +26,9 @@ const (
 	FirstRetry  = 50 * time.Millisecond
 	LongestWait = 2 * time.Second
 )
+
+// outagePolicy schedules retries so that the last one starts within Patience.
+var outagePolicy = backoff.Policy{Initial: FirstRetry, Max: LongestWait, Timeout: Patience - LongestWait}
 
 // Fault is an error of a server in words for whoever wrote the options.
 type Fault struct {
@@ -74,14 +78,14 @@ func Explain(err error, address string, said func(error) error) error {
 	}
 	var away Unreachable
 	if errors.As(err, &away) {
-		return &Fault{Text: fmt.Sprintf("no server is reached at %s: %v", address, away.Err), Err: err}
+		return &Fault{Text: fmt.Sprintf("cannot connect to %s: %v", address, away.Err), Err: err}
 	}
 	if fault := said(err); fault != nil {
 		return fault
 	}
-	text := fmt.Sprintf("the connection to %s: %v", address, err)
+	text := fmt.Sprintf("connection to %s: %v", address, err)
 	if errors.Is(err, os.ErrDeadlineExceeded) { // as whoever listens for TLS, or for something else, does not say a word
-		text += ": is it the right port, and does it want TLS or not as the address says?"
+		text += "; check the port, and whether the server expects TLS"
 	}
 	return &Fault{Text: text, Err: err}
 }
@@ -89,20 +93,19 @@ func Explain(err error, address string, said func(error) error) error {
 // Persist tries until it succeeds, trying again does not help, or the server was away for too long;
 // and once where somebody waits to hear what is wrong.
 func Persist(ctx context.Context, log *slog.Logger, what string, try func() error) error {
-	begun := time.Now()
-	for wait := FirstRetry; ; wait = min(2*wait, LongestWait) {
+	retry := outagePolicy.Start()
+	for failed := false; ; failed = true {
 		err := try()
-		if err == nil && wait > FirstRetry {
+		if err == nil && failed {
 			connector.Tell(ctx, "")
 		}
-		if err == nil || ctx.Err() != nil || connector.WhoOf(ctx).Once || errors.Is(err, connector.ErrPermanent) || time.Since(begun)+wait > Patience {
+		if err == nil || ctx.Err() != nil || connector.WhoOf(ctx).Once || connector.ClassOf(err) != connector.Transient || retry.Expired() {
 			return err
 		}
+		wait := retry.Next()
 		connector.Tell(ctx, err.Error())
-		log.Warn("the other side failed, and is tried again", "to", what, "in", wait, "error", err)
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		log.Warn("database operation failed; retrying", "to", what, "in", wait, "error", err)
+		if !backoff.Sleep(ctx, wait) {
 			return ctx.Err()
 		}
 	}
@@ -110,8 +113,9 @@ func Persist(ctx context.Context, log *slog.Logger, what string, try func() erro
 
 // Trouble is since when a reader has failed.
 type Trouble struct {
-	since time.Time
-	told  context.Context // where the failure was told
+	failing bool
+	retry   backoff.Backoff
+	told    context.Context // where the failure was told
 }
 
 // Over notes that it has succeeded.
@@ -127,21 +131,19 @@ func (t *Trouble) Wait(ctx context.Context, log *slog.Logger, what string, err e
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if t.since.IsZero() {
-		t.since = time.Now()
-		log.Warn("reading failed, and is tried again", "of", what, "error", err)
+	if !t.failing {
+		t.failing, t.retry = true, outagePolicy.Start()
+		log.Warn("reading from the database failed", "of", what, "error", err)
 	}
-	if errors.Is(err, connector.ErrPermanent) || connector.WhoOf(ctx).Once || time.Since(t.since) > Patience {
+	if connector.ClassOf(err) != connector.Transient || connector.WhoOf(ctx).Once || t.retry.Expired() {
 		return err
 	}
 	t.told = ctx
 	connector.Tell(ctx, err.Error())
-	select {
-	case <-time.After(min(FirstRetry+time.Since(t.since), LongestWait)):
-		return nil
-	case <-ctx.Done():
+	if !backoff.Sleep(ctx, t.retry.Next()) {
 		return ctx.Err()
 	}
+	return nil
 }
 
 // Short gives a name that has at most so many bytes.

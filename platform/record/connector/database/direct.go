@@ -94,7 +94,7 @@ func (w *directWriter) write(ctx context.Context, b *batch.Batch, refused *[]con
 	if err := w.to.Begin(ctx); err != nil {
 		return err
 	}
-	if err := w.to.sift(ctx, w.to.own, b, rows, refused); err != nil {
+	if *refused, err = w.to.isolate(ctx, w.to.own, w.sink.cfg.Key, []*batch.Batch{b}); err != nil {
 		return err
 	}
 	return w.to.Run(ctx, commit)

@@ -8,15 +8,16 @@ import (
 const AtLeastOnce = "at-least-once"
 
 // DeliveryField is the guarantee of a sink.
-var DeliveryField = connector.Field{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The guarantee in SQL; a pipeline file has a field for it.",
-	Choices: []connector.Choice{{Name: "exactly-once", Doc: "rows show with their checkpoint"}, {Name: AtLeastOnce, Doc: "rows show at once, and again after a failure"}}}
+var DeliveryField = connector.Field{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee in SQL. A pipeline file has a separate field for it.",
+	Choices: []connector.Choice{{Name: "exactly-once", Doc: "rows become visible when their checkpoint completes"}, {Name: AtLeastOnce, Doc: "rows become visible immediately and may be written again after a failure"}}}
 
 // MarksField names the table of marks.
 var MarksField = connector.Field{Name: "marks", Type: connector.Text, Public: true, Default: "weir_checkpoints",
-	Doc: "The table in which each task leaves the number of its last checkpoint. It is made if it is missing; its rows are needed as long as their pipelines are."}
+	Doc: "The table in which each task records its last committed checkpoint. It is created if it does not exist. Do not delete " +
+		"its rows while their pipelines exist."}
 
 // DriverField is what Flink's tables say of a class that Weir has no use for.
-var DriverField = connector.Field{Name: "driver", Type: connector.Text, Doc: "Read because Flink's tables have it, and not needed."}
+var DriverField = connector.Field{Name: "driver", Type: connector.Text, Doc: "Accepted for compatibility with Flink and ignored."}
 
 // Traits are those of a sink with these options.
 func Traits(v connector.Values) connector.SinkTraits {

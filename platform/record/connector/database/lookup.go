@@ -35,7 +35,7 @@ func (l *Lookup) Find(ctx context.Context, keys *batch.Batch) (*batch.Batch, []i
 	var of []int32
 	var unread *connector.Unanswered
 	var rows *RowReader
-	err := Persist(ctx, l.Log, "look rows up in "+l.Table, func() (err error) {
+	err := Persist(ctx, l.Log, "look up rows in "+l.Table, func() (err error) {
 		if rows, err = l.Link.Open(ctx, keys.Schema); err != nil {
 			return err
 		}
@@ -47,7 +47,7 @@ func (l *Lookup) Find(ctx context.Context, keys *batch.Batch) (*batch.Batch, []i
 				of = append(of, key)
 			} else {
 				if unread == nil {
-					unread = &connector.Unanswered{Why: fmt.Errorf("a row of %s cannot be read: %w", l.Table, err)}
+					unread = &connector.Unanswered{Why: fmt.Errorf("cannot read a row of %s: %w", l.Table, err)}
 				}
 				unread.Keys = append(unread.Keys, key)
 			}

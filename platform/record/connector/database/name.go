@@ -31,7 +31,7 @@ func (n Name) Parts() ([]string, error) {
 		if strings.HasPrefix(rest, `"`) {
 			end := strings.Index(rest[1:], `"`)
 			if end < 0 {
-				return nil, fmt.Errorf("%s: a quote is open", n)
+				return nil, fmt.Errorf("%s: unterminated quote", n)
 			}
 			part, rest = rest[1:end+1], rest[end+2:]
 		} else if dot := strings.IndexByte(rest, '.'); dot >= 0 {
@@ -54,7 +54,7 @@ func (n Name) Parts() ([]string, error) {
 }
 
 func (n Name) wrong() error {
-	return fmt.Errorf("%q is no table: write it as orders or sales.orders", string(n))
+	return fmt.Errorf("invalid table name %q: expected a name such as orders or sales.orders", string(n))
 }
 
 // QuoteAll writes names with commas between them.

@@ -15,7 +15,8 @@ const MaxSplits = 64
 
 // SplitsField is how many there are.
 var SplitsField = connector.Field{Name: "splits", Also: []string{"scan.partition.num"}, Type: connector.Number, Default: "1",
-	Doc: "How many tasks can share the work, each with a connection and a snapshot of its own: a row that is updated in the meantime may come twice or not at all. With one split all rows are of one moment."}
+	Doc: "The number of splits that tasks can read in parallel. Each split has its own connection and snapshot, so a row that is " +
+		"updated during the scan may be read twice or missed. A single split reads one consistent snapshot."}
 
 // Ordered is a connection that reads a table in the order of its key. Its errors are explained.
 type Ordered interface {
@@ -61,11 +62,11 @@ func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.
 	r := &scanReader{Scan: s, link: s.Link()}
 	var of int
 	if _, err := fmt.Sscanf(split.ID, "%d/%d", &r.split, &of); err != nil || r.split < 0 || r.split >= of || of != s.Count {
-		return nil, fmt.Errorf("%w: there is no split %q of %d", connector.ErrPermanent, split.ID, s.Count)
+		return nil, fmt.Errorf("%w: unknown split %q for %d splits", connector.ErrPermanent, split.ID, s.Count)
 	}
 	if after != nil {
 		if err := json.Unmarshal(after, &r.at); err != nil {
-			return nil, fmt.Errorf("%w: %s is no position: %w", connector.ErrPermanent, after, err)
+			return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
 		}
 	}
 	if err := Persist(ctx, s.Log, "read "+s.Table, func() error { return r.open(ctx) }); err != nil {
@@ -160,7 +161,7 @@ func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
 		}
 		r.key.Note(key, nil)
 		if err := r.rows.Row(values); err != nil {
-			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, uint64(read), fmt.Sprintf("%s, row with the key %s", r.rows.Origin, r.key.Texts()), err))
+			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, uint64(read), fmt.Sprintf("%s, row with key %s", r.rows.Origin, r.key.Texts()), err))
 			continue
 		}
 		r.rows.EndRead(r.Time, uint64(read), 0)

@@ -1,9 +1,9 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"log/slog"
 	"net"
 	"net/url"
@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 
 // Server is a database at a server, and who logs in there.
@@ -52,24 +53,23 @@ type URL struct {
 
 // Fields say where the database is, and who logs in.
 func (u URL) Fields() []connector.Field {
-	return []connector.Field{
-		{Name: "url", Type: connector.Text, Public: true, Doc: "Where the database is: " + u.Example + ". " + u.Doc},
-		{Name: "username", Type: connector.Text, Doc: "Who logs in."},
+	return append([]connector.Field{
+		{Name: "url", Type: connector.Text, Public: true, Doc: "The database URL, such as " + u.Example + ". " + u.Doc},
+		{Name: "username", Type: connector.Text, Doc: "The user name."},
 		{Name: "password", Type: connector.Secret, Doc: "The password."},
-		{Name: "sslmode", Type: connector.Text, Default: tlsPrefer, Doc: "How connections are encrypted. The url may say it too: ?sslmode=require.", Choices: []connector.Choice{
-			{Name: tlsDisable, Doc: "not at all"}, {Name: tlsPrefer, Doc: "if the server can"}, {Name: tlsRequire, Doc: "always, whoever answers"},
-			{Name: tlsVerify, Doc: "always, and the server's certificate is checked"}}},
-		{Name: "ca", Type: connector.Text, Doc: "With verify-full: certificates of who signs the server's, as PEM; those that Weir's machine trusts if left out."},
-	}
+		{Name: "sslmode", Type: connector.Text, Default: tlsPrefer, Doc: "The TLS mode. It can also be set in the URL: ?sslmode=require.", Choices: []connector.Choice{
+			{Name: tlsDisable, Doc: "do not use TLS"}, {Name: tlsPrefer, Doc: "use TLS if the server supports it"}, {Name: tlsRequire, Doc: "require TLS without verifying the server certificate"},
+			{Name: tlsVerify, Doc: "require TLS and verify the server certificate"}}},
+	}, tlsoptions.Fields...)
 }
 
 // HostFields say it in the words of Flink's tables of changes.
 func (u URL) HostFields() []connector.Field {
 	usual, _ := u.parts()
 	return []connector.Field{
-		{Name: "hostname", Type: connector.Text, Public: true, Doc: "In place of the url, as Flink has it: the server."},
-		{Name: "port", Type: connector.Number, Default: usual.Port(), Doc: "Its port, beside hostname."},
-		{Name: "database", Also: []string{"database-name"}, Type: connector.Text, Public: true, Doc: "The database, beside hostname."},
+		{Name: "hostname", Type: connector.Text, Public: true, Doc: "The server's host name, as an alternative to url for compatibility with Flink."},
+		{Name: "port", Type: connector.Number, Default: usual.Port(), Doc: "The server's port, used with hostname."},
+		{Name: "database", Also: []string{"database-name"}, Type: connector.Text, Public: true, Doc: "The database name, used with hostname."},
 	}
 }
 
@@ -82,9 +82,6 @@ func (u URL) parts() (usual *url.URL, port uint16) {
 	return usual, uint16(n)
 }
 
-// hidden stands for a secret that is not in its place yet.
-const hidden = "${secret:"
-
 // Read reads where the database is. The errors are *connector.FieldError.
 func (u URL) Read(spec connector.Spec, v connector.Values) (Server, error) {
 	usual, port := u.parts()
@@ -93,10 +90,11 @@ func (u URL) Read(spec connector.Spec, v connector.Values) (Server, error) {
 	if text := strings.TrimPrefix(v.Text("url"), "jdbc:"); text != "" {
 		at, err := url.Parse(text)
 		if err != nil || at.Scheme != usual.Scheme && !slices.Contains(u.Also, at.Scheme) || at.Hostname() == "" {
-			return s, spec.Fault("url", "it is no address of a database, such as %s", u.Example) // it may hold what nobody should read
+			return s, spec.Fault("url", "invalid database URL: expected a URL such as %s", u.Example) // it may hold what nobody should read
 		}
 		if _, has := at.User.Password(); has {
-			return s, spec.Fault("url", "it has a password in it, which would show: set it by weir secret set NAME, and write password: ${secret:NAME}")
+			return s, spec.Fault("url", "the URL must not contain a password, because it is displayed; store the password with weir secret set NAME and use "+
+				"password: ${secret:NAME}")
 		}
 		s.Host, s.Database = at.Hostname(), strings.TrimPrefix(at.Path, "/")
 		if name := at.User.Username(); name != "" && s.User == "" {
@@ -105,7 +103,7 @@ func (u URL) Read(spec connector.Spec, v connector.Values) (Server, error) {
 		if text := at.Port(); text != "" {
 			port, err := strconv.ParseUint(text, 10, 16)
 			if err != nil || port == 0 {
-				return s, spec.Fault("url", "%s is no port", text)
+				return s, spec.Fault("url", "invalid port %s", text)
 			}
 			s.Port = uint16(port)
 		}
@@ -114,7 +112,7 @@ func (u URL) Read(spec connector.Spec, v connector.Values) (Server, error) {
 				continue
 			}
 			if name != "sslmode" || len(values) != 1 || !slices.Contains([]string{tlsDisable, tlsPrefer, tlsRequire, tlsVerify}, values[0]) {
-				return s, spec.Fault("url", "there is no parameter %s=%s here: the options have what can be said", name, strings.Join(values, ","))
+				return s, spec.Fault("url", "URL parameter %s=%s is not supported; use the connector's options", name, strings.Join(values, ","))
 			}
 			mode = values[0]
 		}
@@ -127,30 +125,29 @@ func (u URL) Read(spec connector.Spec, v connector.Values) (Server, error) {
 	}
 	switch {
 	case s.Host == "" || strings.ContainsAny(s.Host, "/,"):
-		return s, spec.Fault("url", "say where the database is: %s", u.Example)
+		return s, spec.Fault("url", "a database URL is required, such as %s", u.Example)
 	case s.Database == "":
-		return s, spec.Fault("url", "name the database: %s://%s/NAME", usual.Scheme, s.Address())
+		return s, spec.Fault("url", "a database name is required: %s://%s/NAME", usual.Scheme, s.Address())
 	case s.User == "":
-		return s, spec.Fault("username", "say who logs in")
+		return s, spec.Fault("username", "a user name is required")
 	}
 	return s, s.secure(spec, v, mode)
 }
 
 func (s *Server) secure(spec connector.Spec, v connector.Values, mode string) error {
-	ca := v.Text("ca")
-	if ca != "" && mode != tlsVerify {
-		return spec.Fault("sslmode", "nobody looks at certificates with %s: write %s", mode, tlsVerify)
-	}
-	if mode == tlsDisable {
+	switch {
+	case v.Text("ca") != "" && mode != tlsVerify:
+		return spec.Fault("sslmode", "the server certificate is not verified with %s, so ca has no effect; use %s", mode, tlsVerify)
+	case v.Text("certificate") != "" && mode == tlsDisable:
+		return spec.Fault("sslmode", "a client certificate requires TLS; use %s or %s", tlsRequire, tlsVerify)
+	case mode == tlsDisable:
 		return nil
 	}
-	s.TLS, s.PlainToo = &tls.Config{ServerName: s.Host, InsecureSkipVerify: mode != tlsVerify, MinVersion: tls.VersionTLS12}, mode == tlsPrefer //nolint:gosec // as the option says
-	if ca == "" || strings.Contains(ca, hidden) {
-		return nil
+	cfg, err := tlsoptions.Config(spec, v)
+	if err != nil {
+		return err
 	}
-	s.TLS.RootCAs = x509.NewCertPool()
-	if !s.TLS.RootCAs.AppendCertsFromPEM([]byte(ca)) {
-		return spec.Fault("ca", "there is no certificate in it: write it as PEM, from -----BEGIN CERTIFICATE----- on")
-	}
+	cfg.ServerName, cfg.InsecureSkipVerify = cmp.Or(cfg.ServerName, s.Host), mode != tlsVerify
+	s.TLS, s.PlainToo = cfg, mode == tlsPrefer
 	return nil
 }

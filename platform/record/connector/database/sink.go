@@ -119,7 +119,7 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 
 // ErrAgain says that others have written at the same time, and that nothing was written. The same
 // can succeed at once.
-var ErrAgain = errors.New("others were writing at the same time")
+var ErrAgain = errors.New("conflict with a concurrent transaction")
 
 const mostTries = 5
 
@@ -160,6 +160,9 @@ func (s *Sink) publish(ctx context.Context, t connector.Transaction) error {
 		if all = append(all, b); statements == s.to.own && !b.Schema.Equal(s.cfg.Schema) {
 			// Another revision of the pipeline has written it, with other columns.
 			if statements, err = s.to.Plan(ctx, b.Schema); err != nil {
+				if fault := (*Fault)(nil); errors.As(err, &fault) && !fault.Lasting {
+					return err
+				}
 				return fmt.Errorf("%w: %w", connector.ErrUnpublishable, err)
 			}
 		}
@@ -186,11 +189,9 @@ func (s *Sink) publish(ctx context.Context, t connector.Transaction) error {
 			return err
 		}
 	}
-	err := s.transact(ctx, t, func() error {
-		for _, b := range all {
-			if err := s.to.sift(ctx, statements, b, Every(b), &refused); err != nil {
-				return err
-			}
+	err := s.transact(ctx, t, func() (err error) {
+		if refused, err = s.to.isolate(ctx, statements, s.cfg.Key, all); err != nil {
+			return err
 		}
 		if len(refused) > 0 && t.Doubt != connector.AssumePublished {
 			return errRefused
@@ -204,7 +205,7 @@ func (s *Sink) publish(ctx context.Context, t connector.Transaction) error {
 	return &connector.Refused{Rows: refused}
 }
 
-var errRefused = errors.New("some rows are refused")
+var errRefused = errors.New("some rows were rejected")
 
 const (
 	commit   = "COMMIT"

@@ -116,7 +116,8 @@ func (w *writer) seal() error {
 		w.chunks, w.bytes = append(w.chunks, chunk), w.bytes+len(chunk)
 	}
 	if w.bytes > MaxTransactionBytes {
-		return fmt.Errorf("write to %s: %w: more than %d MiB wait for one checkpoint: shorten its interval, find out why checkpoints do not finish, or choose %s",
+		return fmt.Errorf("write to %s: %w: more than %d MiB are buffered for one checkpoint; shorten the checkpoint interval, check why "+
+			"checkpoints do not complete, or use %s",
 			w.sink.cfg.Table, connector.ErrPermanent, MaxTransactionBytes>>20, connector.AtLeastOnce)
 	}
 	return refused

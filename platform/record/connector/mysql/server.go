@@ -51,24 +51,30 @@ func (s *Server) connect(ctx context.Context) (*conn, error) {
 		return c, nil
 	}
 	if c.socket != nil && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil { // others wait for who connects
-		return nil, &database.Fault{Text: fmt.Sprintf("what listens at %s has not said within %s that it is MySQL or MariaDB: is it the right port?", s.Address(), connectFor), Err: err}
+		return nil, &database.Fault{Text: fmt.Sprintf("the server at %s sent no MySQL or MariaDB handshake within %s; check the port", s.Address(), connectFor), Err: err}
 	}
 	return nil, s.explain(err)
 }
 
 // The numbers of errors, by their names in MySQL's documentation.
 const (
-	accessDenied        = 1045
-	databaseDenied      = 1044
-	hostNotAllowed      = 1130
-	noSuchDatabase      = 1049
-	tableDenied         = 1142
-	columnDenied        = 1143
-	needsPrivilege      = 1227
-	statementsNotLogged = 1665
-	outOfRange          = 1690
-	syntaxError         = 1064
-	deadlock            = 1213
+	accessDenied           = 1045
+	databaseDenied         = 1044
+	hostNotAllowed         = 1130
+	noSuchDatabase         = 1049
+	tableDenied            = 1142
+	columnDenied           = 1143
+	needsPrivilege         = 1227
+	statementsNotLogged    = 1665
+	outOfRange             = 1690
+	syntaxError            = 1064
+	deadlock               = 1213
+	duplicateEntry         = 1062
+	rowIsReferenced        = 1451
+	noReferencedRow        = 1452
+	tooManyUserConnections = 1203
+	userLimitReached       = 1226
+	tooManyPrepared        = 1461
 )
 
 func numberOf(err error) uint16 {
@@ -90,21 +96,22 @@ func (s *Server) said(err error) error {
 	}
 	switch e.Number {
 	case accessDenied:
-		return database.Lasting(err, "the database at %s does not let user %q in: is the password right? (%s)", s.Address(), s.User, e.Message)
+		return database.Lasting(err, "authentication failed at %s for user %q; check the password (%s)", s.Address(), s.User, e.Message)
 	case hostNotAllowed:
-		return database.Lasting(err, "the database at %s does not let user %q in: %s", s.Address(), s.User, e.Message)
+		return database.Lasting(err, "the database at %s rejected the connection of user %q: %s", s.Address(), s.User, e.Message)
 	case databaseDenied:
-		return database.Lasting(err, "user %q has no right to use database %q at %s, or there is none", s.User, s.Database, s.Address())
+		return database.Lasting(err, "user %q has no access to database %q at %s, or it does not exist", s.User, s.Database, s.Address())
 	case noSuchDatabase:
-		return database.Lasting(err, "there is no database %q at %s", s.Database, s.Address())
+		return database.Lasting(err, "database %q does not exist at %s", s.Database, s.Address())
 	case tableDenied, columnDenied, needsPrivilege:
-		return database.Lasting(err, "user %q has no right to do that: %s", s.User, e.Message)
+		return database.Lasting(err, "permission denied for user %q: %s", s.User, e.Message)
 	case statementsNotLogged:
-		return database.Lasting(err, "the server at %s logs statements, not rows: SET GLOBAL binlog_format = 'ROW' (%s)", s.Address(), e.Message)
+		return database.Lasting(err, "the server at %s uses statement-based binary logging; run SET GLOBAL binlog_format = 'ROW' (%s)", s.Address(), e.Message)
 	}
 	if e.Number == deadlock {
 		err = errors.Join(err, database.ErrAgain)
 	}
-	text := fmt.Sprintf("the database at %s: %s (%d)", s.Address(), e.Message, e.Number)
-	return &database.Fault{Text: text, Err: err, Lasting: strings.HasPrefix(string(e.SQLState[:]), "42")}
+	text := fmt.Sprintf("database at %s: %s (%d)", s.Address(), e.Message, e.Number)
+	overloaded := e.Number == tooManyUserConnections || e.Number == userLimitReached || e.Number == tooManyPrepared
+	return &database.Fault{Text: text, Err: err, Lasting: !overloaded && strings.HasPrefix(string(e.SQLState[:]), "42")}
 }

@@ -57,7 +57,7 @@ func (l *link) Open(ctx context.Context) error {
 		l.table, err = server.describe(ctx, c, l.cfg.Table)
 	}
 	if err == nil && l.cfg.Guarantee == connector.ExactlyOnce && !l.table.atomic {
-		err = database.Lasting(nil, "table %s has the engine %s, which has no transactions: ALTER TABLE %s ENGINE = InnoDB, or choose %s", l.table.name, l.table.engine, l.table.name, connector.AtLeastOnce)
+		err = database.Lasting(nil, "table %s uses the engine %s, which does not support transactions; run ALTER TABLE %s ENGINE = InnoDB, or use %s", l.table.name, l.table.engine, l.table.name, connector.AtLeastOnce)
 	}
 	if err != nil {
 		c.hangUp()
@@ -88,7 +88,7 @@ func (l *link) Plan(ctx context.Context, rows *schema.Schema) (database.Statemen
 	}
 	switch numberOf(err) {
 	case tableDenied, columnDenied:
-		return nil, database.Lasting(err, "user %q has no right to write table %s: %s (%v)", l.cfg.Server.User, l.table.name, l.cfg.Server.grant(rights, l.table), err)
+		return nil, database.Lasting(err, "user %q is not allowed to write to table %s; run %s (%v)", l.cfg.Server.User, l.table.name, l.cfg.Server.grant(rights, l.table), err)
 	}
 	return s, l.cfg.Server.explain(err)
 }
@@ -112,7 +112,7 @@ func (l *link) MakeMarks(ctx context.Context) error {
 	}
 	_, err := l.conn.run(ctx, "CREATE TABLE IF NOT EXISTS "+marks+" "+marksColumns)
 	if numberOf(err) == tableDenied {
-		return database.Lasting(err, "user %q cannot make the table %s, in which checkpoints leave their marks; have it made by: CREATE TABLE %s %s; GRANT SELECT, INSERT, UPDATE ON %s TO %s",
+		return database.Lasting(err, "user %q cannot create the checkpoint table %s; have an administrator run: CREATE TABLE %s %s; GRANT SELECT, INSERT, UPDATE ON %s TO %s",
 			server.User, l.cfg.Marks, marks, marksColumns, marks, text(server.User))
 	}
 	return server.explain(err)
@@ -143,20 +143,25 @@ func (l *link) Run(ctx context.Context, sql string) error {
 
 // refusals are errors of single rows whose SQLSTATE does not say so.
 var refusals = map[uint16]bool{
-	1300: true, // a text that is none
-	1364: true, // a column without a default
-	1366: true, // a value of another type
-	1265: true, // a value that is cut
-	3140: true, // no JSON
-	3819: true, // CHECK of MySQL
-	4025: true, // CHECK of MariaDB
+	1300: true,             // a text that is none
+	1364: true,             // a column without a default
+	1366: true,             // a value of another type
+	1265: true,             // a value that is cut
+	3140: true,             // no JSON
+	3819: true,             // CHECK of MySQL
+	4025: true,             // CHECK of MariaDB
+	1118: true,             // a row that is too large
+	1369: true,             // CHECK OPTION of a view
+	1526: true,             // no partition for the value
+	1643: true, 1644: true, // SIGNAL in a trigger, with any SQLSTATE
+	1367: true, 3854: true, 3988: true, // a value that cannot be converted
 	1390: true, 1411: true, 1525: true, 1292: true, 1264: true, 1406: true, 1416: true,
 }
 
 // Refusal says why the database refuses a row; nil: an error is of something else.
 func (l *link) Refusal(err error) error {
 	if errors.Is(err, mysql.ErrPktTooLarge) {
-		return errors.New("the row is larger than what the server takes: raise its max_allowed_packet")
+		return errors.New("the row exceeds the server's max_allowed_packet; increase that setting")
 	}
 	var e *mysql.MySQLError
 	if !errors.As(err, &e) {
@@ -168,7 +173,11 @@ func (l *link) Refusal(err error) error {
 		return nil
 	}
 	if e.Number == outOfRange && strings.Contains(e.Message, foreignMark) {
-		return errors.New("the database refuses the row: another one, with another key, has a value that a unique index allows once")
+		return database.Conflict{Err: errors.New("the database rejected the row: a row with a different key has the same value in a unique index"), Unique: true}
 	}
-	return errors.New("the database refuses the row: " + e.Message)
+	why := errors.New("the database rejected the row: " + e.Message)
+	if e.Number == duplicateEntry || e.Number == rowIsReferenced || e.Number == noReferencedRow {
+		return database.Conflict{Err: why, Unique: e.Number == duplicateEntry}
+	}
+	return why
 }

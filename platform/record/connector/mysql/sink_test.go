@@ -88,7 +88,7 @@ func TestARowThatTheDatabaseRefusesCostsItself(t *testing.T) {
 			lines = append(lines, fmt.Sprintf(`{"id":%d,"n":%s,"u":%s}`, id, n, u))
 		}
 		refused := databasetest.Put(t, sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, Key: []string{"id"}, Guarantee: guarantee}), 1, databasetest.Made(t, columns, lines...))
-		want := []string{`"id":100,`, "ncorrect integer", `"id":200,`, "foreign key", `"id":500,`, "onstraint", `"id":700,`, "unique index allows once", `"id":3000000000,`, "Out of range"}
+		want := []string{`"id":100,`, "ncorrect integer", `"id":200,`, "foreign key", `"id":500,`, "onstraint", `"id":700,`, "same value in a unique index", `"id":3000000000,`, "Out of range"}
 		if len(refused) != len(want)/2 {
 			t.Fatalf("%s: %d rows are refused, want %d: %q", guarantee, len(refused), len(want)/2, refused)
 		}
@@ -145,16 +145,16 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		want string
 		say  func(*SinkConfig)
 	}{
-		{"no server is reached at 127.0.0.1:" + strconv.Itoa(int(nobody)), func(c *SinkConfig) { c.Server.Port = nobody }},
-		{"is the password right?", func(c *SinkConfig) { c.Server.Password = "x" }},
-		{`no database "shoe"`, func(c *SinkConfig) { c.Server.Database = "shoe" }},
-		{"sees no table others", func(c *SinkConfig) { c.Table = "others" }},
+		{"cannot connect to 127.0.0.1:" + strconv.Itoa(int(nobody)), func(c *SinkConfig) { c.Server.Port = nobody }},
+		{"check the password", func(c *SinkConfig) { c.Server.Password = "x" }},
+		{`database "shoe" does not exist`, func(c *SinkConfig) { c.Server.Database = "shoe" }},
+		{"table others does not exist", func(c *SinkConfig) { c.Table = "others" }},
 		{`no column "s": it has n`, func(c *SinkConfig) { c.Table = Name(narrow) }},
-		{"needs a value for its column more", func(c *SinkConfig) { c.Table = Name(needs) }},
-		{"column n is date", func(c *SinkConfig) { c.Table = Name(typed) }},
+		{"requires a value for column more", func(c *SinkConfig) { c.Table = Name(needs) }},
+		{"column n has type date", func(c *SinkConfig) { c.Table = Name(typed) }},
 		{"CREATE UNIQUE INDEX", func(c *SinkConfig) { c.Key = []string{"s"} }},
-		{"no right to write table", func(c *SinkConfig) { c.Server.User, c.Server.Password = "guest", "guest" }},
-		{"MyISAM, which has no transactions", func(c *SinkConfig) { c.Table = "flat" }},
+		{"not allowed to write to table", func(c *SinkConfig) { c.Server.User, c.Server.Password = "guest", "guest" }},
+		{"MyISAM, which does not support transactions", func(c *SinkConfig) { c.Table = "flat" }},
 	} {
 		cfg := SinkConfig{Server: server(t), Table: Name(name)}
 		c.say(&cfg)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/weirstream/weir/abi/schema"
@@ -86,11 +87,15 @@ type place struct {
 	Copying bool     `json:"copying,omitempty"`
 	Key     []string `json:"key,omitempty"`
 	Copied  int64    `json:"copied,omitempty"` // rows so far
+	// Catalog is nil in positions of earlier versions, until the catalog has been read.
+	Catalog *catalogState `json:"catalog,omitempty"`
+	// SnapshotAfter schedules a new snapshot for when the WAL has been read up to this LSN.
+	SnapshotAfter uint64 `json:"snapshot_after,omitempty"`
 }
 
 func parsePlace(p connector.Position) (at place, from lsn, err error) {
 	if err := json.Unmarshal(p, &at); err != nil {
-		return at, 0, fmt.Errorf("%s is no position: %w", p, err)
+		return at, 0, fmt.Errorf("invalid position %s: %w", p, err)
 	}
 	from, err = parseLSN(at.LSN)
 	return at, from, err
@@ -117,10 +122,10 @@ func (s *Capture) Inform(_ context.Context, at map[string]connector.Position) er
 // Open starts to read behind a position.
 func (s *Capture) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	if split.ID != changesSplit {
-		return nil, fmt.Errorf("%w: there is no split %q", connector.ErrPermanent, split.ID)
+		return nil, fmt.Errorf("%w: unknown split %q", connector.ErrPermanent, split.ID)
 	}
 	r := &captureReader{Capture: s}
-	err := s.cfg.Server.persist(ctx, "open the changes of table "+string(s.cfg.Table), func() error {
+	err := s.cfg.Server.persist(ctx, "start CDC for table "+string(s.cfg.Table), func() error {
 		err := r.open(ctx, after)
 		if err != nil {
 			_ = r.Close()
@@ -149,40 +154,21 @@ func (r *captureReader) open(ctx context.Context, after connector.Position) erro
 	}
 	t, err := server.describe(ctx, r.side, r.cfg.Table)
 	if err == nil {
-		err = t.checkIdentity(r.cfg.Key)
-	}
-	if err == nil {
-		r.rows, err = newRowReader(t, r.cfg.Schema, r.cfg.Key)
-	}
-	if err == nil {
-		err = r.publish(ctx, t)
+		err = r.useTable(t)
 	}
 	if err != nil {
 		return err
 	}
-	r.table = t
-	if after == nil {
+	if after != nil && r.at.Table != t.oid {
+		err = r.restart(ctx, &connector.DataLost{Reason: tableReplaced})
+	} else if err = r.publish(ctx, t); err == nil && after == nil {
 		err = r.begin(ctx)
-	} else {
+	} else if err == nil {
 		err = r.verify(ctx)
 	}
 	r.kept.Store(uint64(r.lsn))
-	r.told = r.lsn
+	r.advanced, r.advancedAt = r.lsn, time.Now()
 	return err
-}
-
-// publish finds the publication, or makes one: a pipeline that of its options, which others may
-// share, and who only looks one to drop.
-func (r *captureReader) publish(ctx context.Context, t *table) error {
-	r.publication = r.cfg.Publication
-	there, err := r.cfg.Server.published(ctx, r.side, r.publication, t)
-	if there || err != nil {
-		return err
-	}
-	if r.cfg.Passing && r.own != "" {
-		r.publication = r.own
-	}
-	return r.cfg.Server.createPublication(ctx, r.side, r.publication, r.cfg.Publication, t)
 }
 
 func orNone(text string) string {
@@ -204,9 +190,20 @@ func (r *captureReader) begin(ctx context.Context) error {
 	if r.at.System, _, err = identify(ctx, replica); err != nil {
 		return server.explain(err)
 	}
+	catalog, found, err := r.inspect(ctx, true)
+	if err != nil {
+		return err
+	}
+	if found.lost != "" { // just now, so the next attempt starts with the new state
+		return &database.Fault{Text: found.lost}
+	}
+	r.at.Catalog, r.audited = catalog, time.Now()
+	if r.at.Copying && r.table.rowSecurity { // before a slot exists that would retain WAL
+		return database.Lasting(nil, "%s", r.rowSecurityText(r.table))
+	}
 	if r.cfg.Start == AtSlot {
 		if r.lsn, err = server.standing(ctx, r.side, r.cfg.Slot); errors.As(err, new(*connector.DataLost)) {
-			return database.Lasting(err, "there is no replication slot %s to begin at: SELECT pg_create_logical_replication_slot('%s', 'pgoutput')", r.cfg.Slot, r.cfg.Slot)
+			return database.Lasting(err, "replication slot %s does not exist; create it with SELECT pg_create_logical_replication_slot('%s', 'pgoutput')", r.cfg.Slot, r.cfg.Slot)
 		}
 		return err
 	}
@@ -214,6 +211,7 @@ func (r *captureReader) begin(ctx context.Context) error {
 	if r.lsn, snapshot, err = server.createSlot(ctx, replica, r.side, r.cfg.Slot, r.at.Copying, r.cfg.Passing); err != nil {
 		return err
 	}
+	r.kept.Store(uint64(r.lsn))
 	if r.cfg.Passing {
 		r.keeper, replica = replica, nil
 	}
@@ -237,21 +235,12 @@ func (r *captureReader) verify(ctx context.Context) error {
 	case errors.As(err, &lost):
 	case err != nil:
 		return err
-	case r.at.Table != r.table.oid:
-		lost = &connector.DataLost{Reason: "the table was dropped, and another one has its name"}
 	case stands > r.lsn:
-		lost = &connector.DataLost{To: uint64(stands), Reason: fmt.Sprintf("the replication slot has moved on from %s to %s, by somebody else who has read it or since the state that this starts from", r.lsn, stands)}
+		lost = &connector.DataLost{To: uint64(stands), Reason: fmt.Sprintf("the replication slot has advanced from %s to %s, because another client read it or the restored state is older than the slot", r.lsn, stands)}
 	default:
-		return nil
+		return r.audit(ctx, true)
 	}
-	lost.Split, lost.From = r.cfg.Slot, uint64(r.lsn)
-	if r.cfg.OnDataLost != connector.SkipLoss {
-		lost.Reason += "; with on_data_lost = skip the table is read anew"
-		return database.Unrecoverable(lost)
-	}
-	r.cfg.Server.Log.Warn("changes were lost: the table is read anew", "table", r.cfg.Table, "error", lost)
-	r.skipped, r.txn = lost, 0
-	return r.begin(ctx)
+	return r.restart(ctx, lost)
 }
 
 // Close ends the source; its readers are closed before.
@@ -275,7 +264,11 @@ type captureReader struct {
 	stream  *stream
 	changes changes
 
-	told    lsn  // the position of the last fetch
+	advanced   lsn // the position of the last fetch that requested a checkpoint
+	advancedAt time.Time
+	audited    time.Time // when the catalog was last checked
+	warning    string    // for the next fetch
+
 	drained bool // the last fetch said so
 	skipped *connector.DataLost
 	trouble database.Trouble
@@ -303,25 +296,36 @@ func (r *captureReader) Next(ctx context.Context) (connector.Fetch, error) {
 		var fetch connector.Fetch
 		var err error
 		at, from, txn := r.at, r.lsn, r.txn
-		if r.at.Copying {
+		if !r.at.Copying {
+			err = r.maintain(ctx)
+		}
+		if err == nil && r.at.Copying {
 			err = r.copyNext(ctx, &fetch)
-		} else {
+		} else if err == nil {
 			err = r.follow(ctx, &fetch)
+		}
+		if errors.Is(err, errAuditDue) {
+			r.trouble.Over()
+			continue
 		}
 		if err == nil {
 			r.trouble.Over()
 			fetch.After, fetch.Skipped, r.skipped = r.Position(), r.skipped, nil
-			r.told, r.drained = r.lsn, fetch.Drained
+			fetch.Warning, r.warning, r.drained = r.warning, "", fetch.Drained
+			if fetch.Advanced = r.advanceDue() || fetch.Skipped != nil; fetch.Advanced {
+				r.advanced, r.advancedAt = r.lsn, time.Now()
+			}
 			return fetch, nil
 		}
 		r.rows.Reset()
+		r.audited = time.Time{}
 		r.at, r.lsn, r.txn = at, from, txn // nobody has got what was read since
 		_ = r.Close()                      // both ways go on from the position
 		if r.cfg.Passing {                 // whose slot has ended
-			return connector.Fetch{}, fmt.Errorf("changes of table %s: %w", r.cfg.Table, r.cfg.Server.explain(err))
+			return connector.Fetch{}, fmt.Errorf("read changes of table %s: %w", r.cfg.Table, r.cfg.Server.explain(err))
 		}
 		if err := r.trouble.Wait(ctx, r.cfg.Server.Log, "table "+string(r.cfg.Table), r.cfg.Server.explain(err)); err != nil {
-			return connector.Fetch{}, fmt.Errorf("changes of table %s: %w", r.cfg.Table, err)
+			return connector.Fetch{}, fmt.Errorf("read changes of table %s: %w", r.cfg.Table, err)
 		}
 	}
 }
@@ -340,15 +344,24 @@ func (r *captureReader) aside(ctx context.Context) (*pgconn.PgConn, error) {
 
 // Close ends the reader's connections. It can go on after that.
 func (r *captureReader) Close() error {
-	if r.stream != nil {
-		r.stream.close()
-		r.stream = nil
-	}
+	r.closeStream()
 	r.copying = nil
 	hangUp(r.side)
 	hangUp(r.keeper)
 	r.side, r.keeper = nil, nil
 	return nil
+}
+
+func (r *captureReader) closeStream() {
+	if r.stream != nil {
+		r.stream.close()
+		r.stream, r.changes.txn = nil, 0
+	}
+}
+
+// advanceDue reports whether the position has moved enough to deserve a checkpoint, which lets the slot advance.
+func (r *captureReader) advanceDue() bool {
+	return r.lsn > r.advanced+moveBytes || r.lsn > r.advanced && time.Since(r.advancedAt) >= moveEvery
 }
 
 // sequence is a number for a place of the log in dead letters.

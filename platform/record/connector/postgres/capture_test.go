@@ -142,7 +142,7 @@ func TestAPositionWhoseLogIsGoneIsDataLost(t *testing.T) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
-	refuses("has moved on")
+	refuses("has advanced")
 	anew := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name), Slot: "forgetful", OnDataLost: connector.SkipLoss}), old)
 	databasetest.Same(t, anew.Take(1), []string{`+{"n":1,"s":"a"}`})
 	if err := anew.Close(); err != nil {
@@ -151,7 +151,7 @@ func TestAPositionWhoseLogIsGoneIsDataLost(t *testing.T) {
 	for s.Rows(t, "SELECT active FROM pg_replication_slots WHERE slot_name = 'forgetful'")[0] == "t" {
 	}
 	s.Exec(t, "SELECT pg_drop_replication_slot('forgetful')")
-	refuses("the replication slot is gone")
+	refuses("the replication slot no longer exists")
 
 	skip := captureOf(t, CaptureConfig{Table: Name(name), Slot: "forgetful", OnDataLost: connector.SkipLoss})
 	f = databasetest.Follow(t, skip, old)
@@ -251,9 +251,12 @@ func TestAServerThatRestartsIsWaitedFor(t *testing.T) {
 func TestColumnsThatChangeAreNamed(t *testing.T) {
 	s := postgrestest.Shared(t)
 	name := s.Table(t, "n int PRIMARY KEY, gone int, s text")
-	f := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name)}), nil)
+	f := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name), Start: Latest}), nil)
 	s.Exec(t, "INSERT INTO "+name+" VALUES (1, 1, 'a'); ALTER TABLE "+name+" DROP gone, ADD more text, ALTER n TYPE bigint; INSERT INTO "+name+" VALUES (3000000000, 'b', 'c')")
 	databasetest.Same(t, f.Take(2), []string{`+{"n":1,"s":"a"}`, `+{"n":3000000000,"s":"b"}`})
+	for !f.Last.Drained {
+		f.Changes()
+	}
 	s.Exec(t, "ALTER TABLE "+name+" RENAME s TO text; INSERT INTO "+name+" VALUES (2, 'c')")
 	_, err := f.Next(f.Ctx)
 	for err == nil && f.Ctx.Err() == nil { // that the log has moved on is news as well
@@ -274,8 +277,8 @@ func TestThePositionMovesOnWithTheLogOfOthers(t *testing.T) {
 	}
 	before := f.Position()
 	s.Exec(t, "SELECT pg_logical_emit_message(false, 'test', repeat('x', 1000000)) FROM generate_series(1, 20)")
-	if more := f.Changes(); more != nil || string(f.Last.After) == string(before) {
-		t.Errorf("%q, behind %s: %s", more, before, f.Last.After)
+	if more := f.Changes(); more != nil || string(f.Last.After) == string(before) || !f.Last.Advanced {
+		t.Errorf("%q, behind %s: %+v", more, before, f.Last)
 	}
 }
 
@@ -288,11 +291,11 @@ func TestWhatCannotBeFollowedIsRefusedWithTheWayOut(t *testing.T) {
 		want string
 		cfg  CaptureConfig
 	}{
-		{"no primary key or unique index of (n)", CaptureConfig{Table: Name(plain)}},
+		{"no primary key or unique index on exactly (n)", CaptureConfig{Table: Name(plain)}},
 		{"REPLICA IDENTITY FULL", CaptureConfig{Table: Name(keyed), Key: []string{"s"}}},
 		{"ADD TABLE public." + keyed, CaptureConfig{Table: Name(keyed), Publication: "foreign_one"}},
 		{"have the table's owner run: CREATE PUBLICATION", CaptureConfig{Table: Name(keyed), Slot: "w", Server: Server{database.Server{User: "watcher"}}}},
-		{"there is no replication slot nowhere", CaptureConfig{Table: Name(keyed), Slot: "nowhere", Start: AtSlot}},
+		{"replication slot nowhere does not exist", CaptureConfig{Table: Name(keyed), Slot: "nowhere", Start: AtSlot}},
 	} {
 		if c.cfg.Server.User != "" {
 			c.cfg.Server = server(t)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -18,6 +19,8 @@ const (
 	// moveBytes is how far the log goes on without a change of the table until the position
 	// moves all the same, so that the server can forget that part: one of its files.
 	moveBytes = 16 << 20
+	// moveEvery is how often the position follows smaller amounts, because a slot also holds back VACUUM.
+	moveEvery = 10 * time.Second
 )
 
 // changes is what a reader knows of the log that it reads.
@@ -31,6 +34,9 @@ type changes struct {
 	given   int // of them, before the connection was made
 	values  [][]byte
 	before  [][]byte
+
+	afterRoot bool   // the previous message described the table
+	leaf      uint32 // the relation that was described directly after it; 0: none
 
 	// Values that stand apart and were not written again are not in the log. From the first row
 	// that lacks one on, the messages of a batch are kept until the table was asked for them all.
@@ -61,7 +67,7 @@ func (r *captureReader) follow(ctx context.Context, fetch *connector.Fetch) erro
 			return err
 		}
 		if r.stream.system != r.at.System {
-			return database.Unrecoverable(&connector.DataLost{Split: r.cfg.Slot, From: uint64(r.lsn), Reason: fmt.Sprintf("this is another server: its identifier is %s, not %s", r.stream.system, r.at.System)})
+			return database.Unrecoverable(&connector.DataLost{Split: r.cfg.Slot, From: uint64(r.lsn), Reason: fmt.Sprintf("the WAL position belongs to a different server: the system identifier is %s, expected %s", r.stream.system, r.at.System)})
 		}
 		c.columns, c.txn, r.drained = nil, 0, false
 	}
@@ -83,9 +89,11 @@ func (r *captureReader) follow(ctx context.Context, fetch *connector.Fetch) erro
 		idle := !r.stream.waits()
 		switch {
 		case rows >= database.MaxBatchRows || fetch.Bytes >= database.MaxBatchBytes || len(fetch.Rejected) >= database.MaxBatchRows:
-		case idle && (rows > 0 || len(fetch.Rejected) > 0 || r.skipped != nil):
+		case idle && (rows > 0 || len(fetch.Rejected) > 0 || r.skipped != nil || r.warning != ""):
 		case idle && c.txn == 0 && !r.drained && !r.stream.behind.Load():
-		case c.txn == 0 && r.lsn > r.told+moveBytes:
+		case c.txn == 0 && r.advanceDue():
+		case rows == 0 && len(fetch.Rejected) == 0 && (r.auditDue() || r.snapshotDue()):
+			return errAuditDue
 		default:
 			continue
 		}
@@ -109,6 +117,7 @@ func (r *captureReader) take(ctx context.Context, message []byte, at lsn, fetch 
 	if err := m.decode(message); err != nil {
 		return err
 	}
+	r.notePartition(m)
 	switch m.kind {
 	case msgBegin:
 		c.txn, c.at, c.n, c.given = m.lsn, m.at, 0, 0
@@ -142,7 +151,7 @@ func (r *captureReader) take(ctx context.Context, message []byte, at lsn, fetch 
 		return nil
 	}
 	if m.kind == msgTruncate {
-		if err := r.emptied(at); err != nil {
+		if err := r.rowsRemoved(at, "the table was emptied by TRUNCATE"); err != nil {
 			return err
 		}
 	} else {
@@ -155,6 +164,27 @@ func (r *captureReader) take(ctx context.Context, message []byte, at lsn, fetch 
 	}
 	r.txn, r.at.Rows = c.txn, c.n
 	return nil
+}
+
+// notePartition records the partitions that have changes, so that its loss is noticed even if it was created and
+// dropped between two catalog checks. Before a partition's first change, the server describes the root and then the partition.
+func (r *captureReader) notePartition(m *change) {
+	c := &r.changes
+	if r.table.relation != 'p' {
+		return
+	}
+	if c.leaf != 0 && m.relation == r.table.id && (m.kind == msgInsert || m.kind == msgUpdate) {
+		r.at.Catalog = r.at.Catalog.withPartition(c.leaf, m.named.name)
+	}
+	switch {
+	case m.kind == msgType:
+	case m.kind != msgRelation:
+		c.afterRoot, c.leaf = false, 0
+	case m.relation == r.table.id:
+		c.afterRoot, c.leaf = true, 0
+	case c.afterRoot:
+		c.afterRoot, c.leaf = false, m.relation
+	}
 }
 
 // learn finds the columns that are read in those that the log has from now on.
@@ -193,20 +223,9 @@ func (r *captureReader) learn(ctx context.Context, named *relation) error {
 		r.rows.Columns, r.rows.kinds = rows.Columns, rows.kinds
 	}
 	if c.kinds != nil {
-		r.cfg.Server.Log.Info("the table has changed", "table", r.cfg.Table, "columns", strings.Join(names, ", "))
+		r.cfg.Server.Log.Info("the table definition has changed", "table", r.cfg.Table, "columns", strings.Join(names, ", "))
 	}
 	c.columns, c.kinds = columns, kinds
-	return nil
-}
-
-// emptied is for a TRUNCATE, which does not say which rows there were.
-func (r *captureReader) emptied(at lsn) error {
-	lost := &connector.DataLost{Split: r.cfg.Slot, From: sequence(at), To: sequence(at), Reason: "the table was emptied by TRUNCATE, which does not say which rows are gone: they stay as they were"}
-	if r.cfg.OnDataLost != connector.SkipLoss {
-		return database.Unrecoverable(lost)
-	}
-	r.cfg.Server.Log.Warn("a TRUNCATE is passed over", "table", r.cfg.Table, "at", at)
-	r.skipped = lost
 	return nil
 }
 
@@ -271,7 +290,7 @@ func (r *captureReader) change(m *change, at lsn, more *missing, fetch *connecto
 
 func (r *captureReader) end(err error, values [][]byte, at lsn, kind batch.Kind, fetch *connector.Fetch) {
 	if err != nil {
-		fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, sequence(at), fmt.Sprintf("%s, log %s", r.table.name, at), err))
+		fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, sequence(at), fmt.Sprintf("%s, LSN %s", r.table.name, at), err))
 		return
 	}
 	r.rows.EndReadChange(r.changes.at, sequence(at), int32(r.changes.n), kind)

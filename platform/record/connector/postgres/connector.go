@@ -17,7 +17,7 @@ import (
 // Connector is the line of the table for reading and writing tables.
 var Connector = connector.Connector{
 	Name: "postgres",
-	Doc:  "Tables of PostgreSQL.",
+	Doc:  "PostgreSQL tables.",
 	Also: []string{"jdbc"},
 	Example: `
 CREATE TABLE clicks (customer INT, page STRING, at AS PROCTIME()) WITH ('connector' = 'topic', 'topic' = 'clicks');
@@ -56,10 +56,12 @@ var tables = database.Tables[ScanConfig, SinkConfig]{
 
 var scanSpec = connector.Spec{
 	Kind: "postgres source",
-	Doc:  "Reads a table once, and ends. What changes later comes by postgres-cdc; FOR SYSTEM_TIME AS OF PROCTIME() in SQL asks for the rows of a key, as they are then. A view is read in the order of its key. Values of any type have a place in a column of texts, as PostgreSQL writes them.",
+	Doc: "Reads a table once, as a bounded source. Use postgres-cdc to capture later changes. In SQL, a lookup join (FOR " +
+		"SYSTEM_TIME AS OF PROCTIME()) queries the current rows for each key. Views, partitioned tables and tables with child " +
+		"tables are read in key order. Any column type can be read as a string, in PostgreSQL's text format.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns of a view's key, with ; between them. In SQL it is the PRIMARY KEY."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns of a view, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
 		database.SplitsField,
 	}, connector.LookupFields, []connector.Field{database.DriverField}),
 }
@@ -73,9 +75,9 @@ func scanConfig(v connector.Values, rows *schema.Schema) (cfg ScanConfig, err er
 	case cfg.Table.Check() != nil:
 		return cfg, scanSpec.Fault("table", "%v", cfg.Table.Check())
 	case cfg.Splits < 1 || cfg.Splits > database.MaxSplits:
-		return cfg, scanSpec.Fault("splits", "there are 1 to %d", database.MaxSplits)
+		return cfg, scanSpec.Fault("splits", "must be between 1 and %d", database.MaxSplits)
 	case rows == nil:
-		return cfg, scanSpec.Fault("table", "name the columns too")
+		return cfg, scanSpec.Fault("table", "the columns must be declared")
 	}
 	if slices.ContainsFunc(cfg.Key, func(name string) bool { return rows.Index(name) < 0 }) {
 		cfg.Key = nil // a query reads other columns; most tables need no key
@@ -85,12 +87,15 @@ func scanConfig(v connector.Values, rows *schema.Schema) (cfg ScanConfig, err er
 
 var sinkSpec = connector.Spec{
 	Kind: "postgres sink",
-	Doc: "Writes a table. With exactly_once the rows of a checkpoint are one transaction for each task, which leaves its mark in a table of its own, so that it is never made twice. " +
-		"With a key, rows replace each other: INSERT … ON CONFLICT DO UPDATE, and DELETE for those that are no more. A row that the database refuses is a dead letter. A server that is away is waited for; after a minute the job restarts, which tries on. " +
-		"Texts fill columns of any type, such as uuid, jsonb or enums; lists fill arrays, and structs and maps jsonb.",
+	Doc: "Writes to a table. With exactly_once, each task commits the rows of a checkpoint in one transaction and records the " +
+		"checkpoint in a separate table, so that no transaction is repeated. With a key, the sink upserts with INSERT … ON " +
+		"CONFLICT DO UPDATE and removes retracted rows with DELETE. A row that the database rejects becomes a dead letter. If " +
+		"the database is unavailable, the sink retries for one minute. The job then restarts and keeps retrying. Strings can be " +
+		"written to columns of any type, such as uuid, jsonb or enums. Lists are written to arrays, and structs and maps to jsonb.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns by which rows replace each other, with ; between them. The table needs a primary key or a unique index of just these. In SQL it is the PRIMARY KEY."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
+			"columns. In SQL, declare a PRIMARY KEY instead."},
 		database.DeliveryField, database.MarksField, database.DriverField,
 	}),
 }
@@ -112,7 +117,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 // CDC is the line of the table for following changes.
 var CDC = connector.Connector{
 	Name: "postgres-cdc",
-	Doc:  "What changes in a table of PostgreSQL.",
+	Doc:  "Change data capture (CDC) from a PostgreSQL table.",
 	Example: `
 CREATE TABLE orders (id BIGINT, customer INT, amount DECIMAL(10, 2), PRIMARY KEY (id) NOT ENFORCED) WITH (
   'connector' = 'postgres-cdc', 'url' = 'postgres://localhost:5432/shop', 'table' = 'orders',
@@ -128,23 +133,27 @@ INSERT INTO sums SELECT customer, SUM(amount) FROM orders GROUP BY customer;`,
 
 var captureSpec = connector.Spec{
 	Kind: "postgres-cdc source",
-	Doc: "Reads the rows of a table, and then each INSERT, UPDATE and DELETE from the server's log (wal_level = logical), in the order of their transactions, once. " +
-		"Rows replace each other by their key, and Weir keeps the table; a change is as old as its transaction. The user needs the right of REPLICATION, and to read the table. " +
-		"A replication slot keeps the log until a checkpoint has it: while the pipeline stands still, the server's disk fills up. " +
-		"The slot is dropped with the pipeline, if the server that deletes it runs tasks and no savepoint needs it; else the server's log says so, and you do it, as after weir dev, which leaves its own: " +
-		"SELECT pg_drop_replication_slot('NAME'), of those in pg_replication_slots. max_slot_wal_keep_size bounds what a forgotten one costs. " +
-		"Large values that an UPDATE leaves alone are not in the log and are asked of the table, as they are by then, unless it has REPLICA IDENTITY FULL.",
+	Doc: "Takes an initial snapshot of a table, then reads each INSERT, UPDATE and DELETE from the WAL exactly once, in commit " +
+		"order. The output is an upsert stream, and Weir keeps the current rows in state. The event time of a change is its " +
+		"transaction's commit time. The server requires wal_level = logical, and the user requires the REPLICATION attribute and " +
+		"SELECT on the table. A replication slot retains the WAL until it has been checkpointed, so the database's disk fills up " +
+		"while the pipeline is stopped. The slot is dropped with its source or pipeline, provided that the Weir server has the " +
+		"worker role and no savepoint requires the slot. Otherwise the server logs a warning. In that case, and after weir dev, " +
+		"find the slot in pg_replication_slots and run SELECT pg_drop_replication_slot('NAME'). Set max_slot_wal_keep_size to " +
+		"limit the WAL that a forgotten slot retains. Unchanged TOAST values are not in the WAL, so their current value is read " +
+		"from the table unless it has REPLICA IDENTITY FULL.",
 	Fields: slices.Concat(address.Fields(), address.HostFields(), []connector.Field{
 		tableField,
-		{Name: "schema_name", Also: []string{"schema-name"}, Type: connector.Text, Public: true, Doc: "The table's schema, if table does not say it."},
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns of the table's primary key, with ; between them. In SQL it is the PRIMARY KEY."},
-		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Public: true, Doc: "The replication slot, if it shall have a name that you know. It is then this pipeline's alone: one that runs beside it needs another."},
-		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Public: true, Doc: "The publication with the table; it is made if it is missing. weir_ and the table's name if left out."},
-		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Initial), Doc: "Where to begin without a checkpoint.", Choices: []connector.Choice{
-			{Name: string(Initial), Doc: "with the rows that are there"}, {Name: string(Latest), Doc: "with what changes from now on"}, {Name: string(AtSlot), Doc: "where a slot stands that somebody has made"}}},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do when changes are gone, with the slot or by a TRUNCATE, which does not say what it deletes.", Default: string(connector.FailOnLoss),
-			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "the table is read anew, or the TRUNCATE passed over; rows that were deleted in between stay, and the pipeline's status warns of it"}}},
-		{Name: "plugin", Also: []string{"decoding.plugin.name"}, Type: connector.Text, Default: "pgoutput", Doc: "How the server writes changes.", Choices: []connector.Choice{{Name: "pgoutput", Doc: "its own way"}}},
+		{Name: "schema_name", Also: []string{"schema-name"}, Type: connector.Text, Public: true, Doc: "The table's schema, if the table option does not include it."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
+		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Public: true, Doc: "The name of the replication slot. By default, a name is generated for each source. Pipelines cannot share a slot."},
+		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Public: true, Doc: "The publication that contains the table. It is created if it does not exist. The default is weir_ followed by the table name."},
+		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
+			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: string(AtSlot), Doc: "read from the position of an existing replication slot"}}},
+		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do when changes are lost, because the replication slot, publication or table was replaced, or because TRUNCATE " +
+			"or the removal of a partition does not identify the rows that it deletes.", Default: string(connector.FailOnLoss),
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot, or skip the statement; rows deleted in the meantime remain in the results, and the pipeline status shows a warning"}}},
+		{Name: "plugin", Also: []string{"decoding.plugin.name"}, Type: connector.Text, Default: "pgoutput", Doc: "The logical decoding output plugin.", Choices: []connector.Choice{{Name: "pgoutput", Doc: "PostgreSQL's built-in plugin"}}},
 	}),
 }
 
@@ -167,13 +176,13 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	case cfg.Table.Check() != nil:
 		return cfg, captureSpec.Fault("table", "%v", cfg.Table.Check())
 	case cfg.Slot != "" && !slotName.MatchString(cfg.Slot):
-		return cfg, captureSpec.Fault("slot", "%q is no name of a slot: it has lower-case letters, digits and _, up to 63", cfg.Slot)
+		return cfg, captureSpec.Fault("slot", "invalid slot name %q: use at most 63 lowercase letters, digits and underscores", cfg.Slot)
 	case cfg.Slot == "" && cfg.Start == AtSlot:
-		return cfg, captureSpec.Fault("slot", "name the slot to begin at")
+		return cfg, captureSpec.Fault("slot", "a slot name is required with start = slot")
 	case rows == nil:
-		return cfg, captureSpec.Fault("table", "name the columns too")
+		return cfg, captureSpec.Fault("table", "the columns must be declared")
 	case len(cfg.Key) == 0:
-		return cfg, captureSpec.Fault("key", "name the columns of the table's primary key (PRIMARY KEY (…) NOT ENFORCED in SQL, key: in a pipeline file)")
+		return cfg, captureSpec.Fault("key", "the table's primary key columns are required (PRIMARY KEY (…) NOT ENFORCED in SQL, key: in a pipeline file)")
 	}
 	if _, err := batch.NewKeyer(rows, cfg.Key); err != nil {
 		return cfg, captureSpec.Fault("key", "%v", err)
@@ -210,5 +219,9 @@ func forgetCapture(ctx context.Context, env connector.Env, v connector.Values, o
 		server.Log.Warn("a replication slot with an explicit name is kept after its source was removed; drop it if no other source uses it", "slot", v.Text("slot"))
 		return nil
 	}
-	return server.dropSlot(ctx, cmp.Or(v.Text("slot"), slotOf(owner)))
+	slot := cmp.Or(v.Text("slot"), slotOf(owner))
+	if err := server.dropSlot(ctx, slot); err != nil {
+		return err
+	}
+	return server.releasePublications(ctx, slot)
 }

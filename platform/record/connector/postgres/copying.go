@@ -28,6 +28,9 @@ const patient = "; SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transactio
 
 // copyFrom begins to read a snapshot; empty: the table as it is now.
 func (r *captureReader) copyFrom(ctx context.Context, snapshot string) error {
+	if r.table.rowSecurity {
+		return database.Lasting(nil, "%s", r.rowSecurityText(r.table))
+	}
 	c, err := r.aside(ctx)
 	if err != nil {
 		return err
@@ -65,7 +68,7 @@ func (r *captureReader) copyNext(ctx context.Context, fetch *connector.Fetch) er
 		}
 		p.key.Note(values, r.rows.Key)
 		if err := r.rows.Row(values); err != nil {
-			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, sequence(r.lsn), fmt.Sprintf("%s, row with the key %s", r.table.name, p.key.Texts()), err))
+			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, sequence(r.lsn), fmt.Sprintf("%s, row with key %s", r.table.name, p.key.Texts()), err))
 		} else {
 			r.rows.EndReadChange(p.begun, sequence(r.lsn), int32(p.read), batch.Insert)
 		}

@@ -18,6 +18,7 @@ type decoder struct {
 	bytes bool               // the values are of bytea
 	json  *json.ValueDecoder // nil: they are no JSON that is taken apart
 	items *decoder           // of an array
+	round bool               // decimal places beyond the scale are rounded
 	room  []byte
 }
 
@@ -37,8 +38,8 @@ func newDecoder(t *schema.Type, k *kind) *decoder {
 }
 
 var (
-	errArray = errors.New("is no array")
-	errDeep  = errors.New("has other dimensions than the column")
+	errArray = errors.New("is not a valid array")
+	errDeep  = errors.New("has a different number of dimensions than the column")
 )
 
 // Append reads a value; nil is NULL. After an error the caller takes the row back.
@@ -55,6 +56,9 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 		return nil
 	case kind == schema.Binary:
 		return d.binary(to, text)
+	case d.round:
+		d.room = roundNumeric(d.room[:0], text, d.typ.Scale)
+		return database.AppendScalar(to, d.typ, d.room)
 	case !kind.Nested():
 		return database.AppendScalar(to, d.typ, text)
 	case d.json != nil:
@@ -70,14 +74,14 @@ func (d *decoder) binary(to *frame.ColumnBuilder, text []byte) error {
 	}
 	digits, ok := bytes.CutPrefix(text, []byte(`\x`))
 	if !ok {
-		return database.Wrong(text, "is no bytea in hexadecimal")
+		return database.Wrong(text, "is not a bytea value in hex format")
 	}
 	if size := hex.DecodedLen(len(digits)); cap(d.room) < size {
 		d.room = make([]byte, size)
 	}
 	n, err := hex.Decode(d.room[:cap(d.room)], digits)
 	if err != nil {
-		return database.Wrong(text, "is no bytea in hexadecimal")
+		return database.Wrong(text, "is not a bytea value in hex format")
 	}
 	to.AppendBytes(d.room[:n])
 	return nil

@@ -5,10 +5,11 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-var address = database.URL{Example: "postgres://db.example.com:5432/shop", Also: []string{"postgresql"}, Doc: "Flink's jdbc:postgresql://… is the same."}
+var address = database.URL{Example: "postgres://db.example.com:5432/shop", Also: []string{"postgresql"}, Doc: "Flink's jdbc:postgresql://… form is also accepted."}
 
 var tableField = connector.Field{Name: "table", Also: []string{"table-name"}, Type: connector.Text, Public: true, Required: true,
-	Doc: "The table: orders, or sales.orders with its schema. Names are exact; one with a dot in it stands in double quotes."}
+	Doc: "The table name, optionally qualified with its schema: orders or sales.orders. Names are case-sensitive. Enclose a name " +
+		"that contains a dot in double quotes."}
 
 // serverOf reads where the database is. The errors are *connector.FieldError.
 func serverOf(spec connector.Spec, v connector.Values) (Server, error) {

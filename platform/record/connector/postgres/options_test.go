@@ -36,15 +36,17 @@ func TestOptionsInFlinksWords(t *testing.T) {
 
 func TestWrongOptionsAreRefused(t *testing.T) {
 	for _, c := range []struct{ options, want string }{
-		{`"url":"db:5432/shop"`, "no address of a database"},
-		{`"url":"mysql://db/shop"`, "no address of a database"},
-		{`"url":"postgres://u:secret@db/shop"`, "has a password in it"},
-		{`"url":"postgres://db"`, "name the database"},
-		{`"url":"postgres://db/shop","username":""`, "who logs in"},
-		{`"url":"postgres://db/shop?options=-c"`, "no parameter options"},
-		{`"url":"postgres://u@db/shop","ca":"x"`, "write verify-full"},
-		{`"url":"postgres://u@db/shop","ca":"x","sslmode":"verify-full"`, "no certificate"},
-		{`"url":"postgres://u@db/shop","table":"a.b.c"`, "write it as orders"},
+		{`"url":"db:5432/shop"`, "invalid database URL"},
+		{`"url":"mysql://db/shop"`, "invalid database URL"},
+		{`"url":"postgres://u:secret@db/shop"`, "must not contain a password"},
+		{`"url":"postgres://db"`, "a database name is required"},
+		{`"url":"postgres://db/shop","username":""`, "a user name is required"},
+		{`"url":"postgres://db/shop?options=-c"`, "URL parameter options=-c is not supported"},
+		{`"url":"postgres://u@db/shop","ca":"x"`, "use verify-full"},
+		{`"url":"postgres://u@db/shop","ca":"x","sslmode":"verify-full"`, `"ca"`},
+		{`"url":"postgres://u@db/shop","certificate":"x","certificate_key":"y","sslmode":"disable"`, "requires TLS"},
+		{`"url":"postgres://u@db/shop","certificate":"x","certificate_key":"y"`, `"certificate"`},
+		{`"url":"postgres://u@db/shop","table":"a.b.c"`, "invalid table name"},
 		{`"url":"postgres://u@db/shop","key":"x"`, `"x"`},
 		{`"url":"postgres://u@db/shop"`, ""},
 	} {

@@ -19,7 +19,7 @@ func parseLSN(text string) (lsn, error) {
 	h, err := strconv.ParseUint(high, 16, 32)
 	l, err2 := strconv.ParseUint(low, 16, 32)
 	if err = errors.Join(err, err2); err != nil || !ok {
-		return 0, fmt.Errorf("%q is no place in a log", text)
+		return 0, fmt.Errorf("invalid LSN %q", text)
 	}
 	return lsn(h<<32 | l), nil
 }
@@ -30,6 +30,7 @@ const (
 	msgBegin    = 'B'
 	msgCommit   = 'C'
 	msgRelation = 'R'
+	msgType     = 'Y'
 	msgInsert   = 'I'
 	msgUpdate   = 'U'
 	msgDelete   = 'D'
@@ -71,7 +72,7 @@ type field struct {
 	unchanged bool   // it is large, stands apart, and was not written again
 }
 
-var errMessage = errors.New("a message of the log that is none")
+var errMessage = errors.New("invalid replication message")
 
 // cursor takes bytes apart; past their end it gives zeros and notes it.
 type cursor struct {

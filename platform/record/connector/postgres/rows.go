@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"slices"
+
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
@@ -20,7 +22,12 @@ func newRowReader(t *table, rows *schema.Schema, key []string) (*rowReader, erro
 		if err != nil {
 			return nil, err
 		}
-		r.Columns, r.kinds = append(r.Columns, newDecoder(&f.Type, c.kind)), append(r.kinds, c.kind.name)
+		d := newDecoder(&f.Type, c.kind)
+		for inner := d; inner != nil; inner = inner.items {
+			// Rounding a key would merge different rows.
+			inner.round = c.anyScale && inner.typ.Kind == schema.Decimal && !slices.Contains(key, f.Name)
+		}
+		r.Columns, r.kinds = append(r.Columns, d), append(r.kinds, c.kind.name)
 	}
 	return r, nil
 }

@@ -57,12 +57,12 @@ func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.
 	r := &scanReader{Scan: s}
 	var of int64
 	if _, err := fmt.Sscanf(split.ID, "%d/%d", &r.split, &of); err != nil || r.split < 0 || r.split >= of || of != int64(s.cfg.Splits) {
-		return nil, fmt.Errorf("%w: there is no split %q of %d", connector.ErrPermanent, split.ID, s.cfg.Splits)
+		return nil, fmt.Errorf("%w: unknown split %q for %d splits", connector.ErrPermanent, split.ID, s.cfg.Splits)
 	}
 	r.at.Page = r.split * stripePages
 	if after != nil {
 		if err := json.Unmarshal(after, &r.at); err != nil {
-			return nil, fmt.Errorf("%w: %s is no position: %w", connector.ErrPermanent, after, err)
+			return nil, fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
 		}
 	}
 	if err := s.cfg.Server.persist(ctx, "read table "+string(s.cfg.Table), func() error { return r.open(ctx) }); err != nil {
@@ -101,7 +101,7 @@ func (r *scanReader) open(ctx context.Context) error {
 		r.rows, err = newRowReader(r.table, r.cfg.Schema, r.cfg.Key)
 	}
 	if err == nil && !r.paged() && len(r.cfg.Key) == 0 {
-		err = database.Lasting(nil, "%s is no plain table, and is read in the order of its key: name that (PRIMARY KEY (…) NOT ENFORCED in SQL), and select its columns", r.table.name)
+		err = database.Lasting(nil, "%s is not a plain table, so it is read in key order; declare its key (PRIMARY KEY (…) NOT ENFORCED in SQL) and select the key columns", r.table.name)
 	}
 	if err != nil {
 		hangUp(c)
@@ -113,7 +113,9 @@ func (r *scanReader) open(ctx context.Context) error {
 
 // paged tells whether the rows have places. Those of views have none, nor have those of a
 // table of partitions as a whole: a key does for them, which one split reads.
-func (r *scanReader) paged() bool { return r.table.relation == 'r' || r.table.relation == 'm' }
+func (r *scanReader) paged() bool {
+	return r.table.relation == 'r' && !r.table.inherited || r.table.relation == 'm'
+}
 
 // Position is where the reader stands.
 func (r *scanReader) Position() connector.Position {

@@ -93,15 +93,16 @@ func query(ctx context.Context, c *pgconn.PgConn, sql string, parameters ...stri
 
 // The conditions of errors, by their codes in PostgreSQL's documentation.
 const (
-	wrongPassword   = "28P01"
-	notLetIn        = "28000"
-	noDatabase      = "3D000"
-	noRight         = "42501"
-	alreadyThere    = "42P07"
-	alreadyAnObject = "42710"
-	inUse           = "55006"
-	wrongState      = "55000"
-	tooFewSlots     = "53400"
+	wrongPassword    = "28P01"
+	notLetIn         = "28000"
+	noDatabase       = "3D000"
+	noRight          = "42501"
+	alreadyThere     = "42P07"
+	alreadyAnObject  = "42710"
+	inUse            = "55006"
+	wrongState       = "55000"
+	tooFewSlots      = "53400"
+	lockNotAvailable = "55P03"
 )
 
 func codeOf(err error) string {
@@ -123,13 +124,13 @@ func (s *Server) said(err error) error {
 	}
 	switch pg.Code {
 	case wrongPassword:
-		return database.Lasting(err, "the database at %s does not let user %q in: is the password right? (%s)", s.Address(), s.User, pg.Message)
+		return database.Lasting(err, "authentication failed at %s for user %q; check the password (%s)", s.Address(), s.User, pg.Message)
 	case notLetIn:
-		return database.Lasting(err, "the database at %s does not let user %q in: %s", s.Address(), s.User, pg.Message)
+		return database.Lasting(err, "the database at %s rejected the connection of user %q: %s", s.Address(), s.User, pg.Message)
 	case noDatabase:
-		return database.Lasting(err, "there is no database %q at %s", s.Database, s.Address())
+		return database.Lasting(err, "database %q does not exist at %s", s.Database, s.Address())
 	case noRight:
-		return database.Lasting(err, "user %q has no right to do that: %s", s.User, pg.Message)
+		return database.Lasting(err, "permission denied for user %q: %s", s.User, pg.Message)
 	}
 	text := pg.Message
 	for _, more := range []string{pg.Detail, pg.Hint} {
@@ -137,10 +138,11 @@ func (s *Server) said(err error) error {
 			text += ": " + more
 		}
 	}
-	if strings.HasPrefix(pg.Code, "42") || strings.HasPrefix(pg.Code, "0A") {
-		return database.Lasting(err, "the database at %s: %s", s.Address(), text)
+	standby := pg.Routine == "CheckLogicalDecodingRequirements" // during a failover, until it is promoted
+	if strings.HasPrefix(pg.Code, "42") || strings.HasPrefix(pg.Code, "0A") && !standby {
+		return database.Lasting(err, "database at %s: %s", s.Address(), text)
 	}
-	return &database.Fault{Text: fmt.Sprintf("the database at %s: %s (%s)", s.Address(), text, pg.Code), Err: err}
+	return &database.Fault{Text: fmt.Sprintf("database at %s: %s (%s)", s.Address(), text, pg.Code), Err: err}
 }
 
 // foreign does it for what the client says of a server that answers in another way than it should.
@@ -148,9 +150,9 @@ func (s *Server) said(err error) error {
 func (s *Server) foreign(err error) error {
 	switch text := err.Error(); {
 	case strings.Contains(text, "unknown message type"):
-		return database.Lasting(err, "what listens at %s does not speak as PostgreSQL does: is it the right port?", s.Address())
+		return database.Lasting(err, "the server at %s does not use the PostgreSQL protocol; check the port", s.Address())
 	case strings.Contains(text, "server refused TLS connection") && !s.PlainToo:
-		return database.Lasting(err, "the database at %s has no TLS: set sslmode to prefer, or have its server use TLS (ssl = on)", s.Address())
+		return database.Lasting(err, "the database at %s does not support TLS; set sslmode to prefer, or enable TLS on the server (ssl = on)", s.Address())
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func TestAServerThatIsAwayIsWaitedForButNotForEver(t *testing.T) {
 			t.Errorf("after %s: %v", time.Since(begun), err)
 		}
 		begun = time.Now()
-		if err := away(time.Hour); err == nil || err.Error() != "no server is reached at db:5432: no route to host" || time.Since(begun) > database.Patience {
+		if err := away(time.Hour); err == nil || err.Error() != "cannot connect to db:5432: no route to host" || time.Since(begun) > database.Patience {
 			t.Errorf("after %s: %v", time.Since(begun), err)
 		}
 	})
@@ -43,7 +43,7 @@ func TestAServerThatIsAwayIsWaitedForButNotForEver(t *testing.T) {
 func TestWhatIsNoDatabaseOrHasNoTLSIsSaidAtOnce(t *testing.T) {
 	secure := server(t)
 	secure.TLS = &tls.Config{InsecureSkipVerify: true} // as sslmode=require has it
-	if _, err := secure.connect(t.Context(), nil); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "has no TLS: set sslmode to prefer") {
+	if _, err := secure.connect(t.Context(), nil); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "does not support TLS; set sslmode to prefer") {
 		t.Error(err)
 	}
 	other := server(t)
@@ -55,7 +55,7 @@ func TestWhatIsNoDatabaseOrHasNoTLSIsSaidAtOnce(t *testing.T) {
 		}()
 		return ours, nil
 	}
-	if _, err := other.connect(t.Context(), nil); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "is it the right port?") {
+	if _, err := other.connect(t.Context(), nil); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "check the port") {
 		t.Error(err)
 	}
 }

@@ -178,15 +178,15 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		want string
 		say  func(*SinkConfig)
 	}{
-		{"no server is reached at 127.0.0.1:" + strconv.Itoa(int(nobody)), func(c *SinkConfig) { c.Server.Port = nobody }},
-		{"is the password right?", func(c *SinkConfig) { c.Server.Password = "x" }},
-		{`no database "shoe"`, func(c *SinkConfig) { c.Server.Database = "shoe" }},
-		{"sees no table Orders", func(c *SinkConfig) { c.Table = "Orders" }},
+		{"cannot connect to 127.0.0.1:" + strconv.Itoa(int(nobody)), func(c *SinkConfig) { c.Server.Port = nobody }},
+		{"check the password", func(c *SinkConfig) { c.Server.Password = "x" }},
+		{`database "shoe" does not exist`, func(c *SinkConfig) { c.Server.Database = "shoe" }},
+		{"table Orders does not exist", func(c *SinkConfig) { c.Table = "Orders" }},
 		{`no column "s": it has n`, func(c *SinkConfig) { c.Table = Name(narrow) }},
-		{"needs a value for its column more", func(c *SinkConfig) { c.Table = Name(needs) }},
-		{"column n is boolean", func(c *SinkConfig) { c.Table = Name(typed) }},
+		{"requires a value for column more", func(c *SinkConfig) { c.Table = Name(needs) }},
+		{"column n has type boolean", func(c *SinkConfig) { c.Table = Name(typed) }},
 		{"CREATE UNIQUE INDEX", func(c *SinkConfig) { c.Key = []string{"s"} }},
-		{"no right to INSERT", func(c *SinkConfig) { c.Server.User, c.Server.Password = "guest", "guest" }},
+		{"lacks the INSERT privilege", func(c *SinkConfig) { c.Server.User, c.Server.Password = "guest", "guest" }},
 	} {
 		cfg := SinkConfig{Server: server(t), Table: Name(name)}
 		c.say(&cfg)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
@@ -44,7 +45,7 @@ func (s *Server) copySlot(ctx context.Context, c *pgconn.PgConn, from, to string
 // one without any identity would also end its UPDATEs and DELETEs.
 func (t *table) checkIdentity(key []string) error {
 	if !t.keyed(key) {
-		return database.Lasting(nil, "table %s has no primary key or unique index of (%s) alone", t.name, strings.Join(key, ", "))
+		return database.Lasting(nil, "table %s has no primary key or unique index on exactly (%s)", t.name, strings.Join(key, ", "))
 	}
 	if t.identity == 'f' {
 		return nil
@@ -53,49 +54,15 @@ func (t *table) checkIdentity(key []string) error {
 		if t.identity == 'd' && x.primary || t.identity == 'i' && x.identity {
 			for _, c := range t.columns {
 				if slices.Contains(key, c.name) && !slices.Contains(x.columns, c.number) {
-					return database.Lasting(nil, "the log does not say %s of the rows that table %s loses: name its primary key as the key, or ALTER TABLE %s REPLICA IDENTITY FULL", c.name, t.name, t.name)
+					return database.Lasting(nil, "key column %s is not part of the replica identity of table %s; use the primary key as the key, or run ALTER TABLE %s "+
+						"REPLICA IDENTITY FULL", c.name, t.name, t.name)
 				}
 			}
 			return nil
 		}
 	}
-	return database.Lasting(nil, "the log would not say which rows table %s loses: give it a primary key, or ALTER TABLE %s REPLICA IDENTITY FULL", t.name, t.name)
-}
-
-// published tells whether there is the publication. One that is there must have the table.
-func (s *Server) published(ctx context.Context, c *pgconn.PgConn, publication string, t *table) (bool, error) {
-	rows, err := query(ctx, c, "SELECT p.pubupdate AND p.pubdelete AND p.pubinsert, EXISTS (SELECT FROM pg_publication_tables AS x WHERE x.pubname = p.pubname AND format('%I.%I', x.schemaname, x.tablename) = $2) "+
-		"FROM pg_publication AS p WHERE p.pubname = $1", publication, t.name)
-	switch {
-	case err != nil:
-		return false, s.explain(err)
-	case len(rows) == 0:
-		return false, nil
-	case string(rows[0][1]) != "t":
-		return true, database.Lasting(nil, "publication %s does not have the table: ALTER PUBLICATION %s ADD TABLE %s", publication, quote(publication), t.name)
-	case string(rows[0][0]) != "t":
-		return true, database.Lasting(nil, "publication %s leaves changes out: ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate')", publication, quote(publication))
-	}
-	return true, nil
-}
-
-// createPublication makes one. Whoever may not is told how somebody else makes the wanted one.
-func (s *Server) createPublication(ctx context.Context, c *pgconn.PgConn, publication, wanted string, t *table) error {
-	create := func(name string) string {
-		command := fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s", quote(name), t.name)
-		if t.relation == 'p' {
-			command += " WITH (publish_via_partition_root = true)"
-		}
-		return command
-	}
-	switch err := run(ctx, c, create(publication)); codeOf(err) {
-	case alreadyAnObject: // somebody was faster
-		return nil
-	case noRight:
-		return database.Lasting(err, "user %q cannot make a publication: %v; have the table's owner run: %s", s.User, err, create(wanted))
-	default:
-		return s.explain(err)
-	}
+	return database.Lasting(nil, "table %s has no replica identity, so the WAL cannot identify deleted rows; add a primary key, or run ALTER TABLE %s "+
+		"REPLICA IDENTITY FULL", t.name, t.name)
 }
 
 // slotWithin is when somebody should know why a slot is not there yet.
@@ -116,7 +83,7 @@ func (s *Server) createSlot(ctx context.Context, replica, c *pgconn.PgConn, slot
 		kind = "TEMPORARY LOGICAL"
 	}
 	defer time.AfterFunc(slotWithin, func() {
-		s.Log.Warn("a replication slot begins when all transactions have ended that run in the database: pg_stat_activity lists them", "slot", slot)
+		s.Log.Warn("creating the replication slot is waiting for running transactions to finish; see pg_stat_activity", "slot", slot)
 	}).Stop()
 	results, err := replica.Exec(ctx, fmt.Sprintf("CREATE_REPLICATION_SLOT %s %s pgoutput %s", quote(slot), kind, how)).ReadAll()
 	if err != nil {
@@ -137,27 +104,12 @@ func (s *Server) dropSlot(ctx context.Context, slot string) error {
 		return err
 	}
 	defer hangUp(c)
-	for {
+	for retry := (backoff.Policy{Initial: database.FirstRetry, Max: database.LongestWait}).Start(); ; {
 		_, err := query(ctx, c, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1", slot)
-		if codeOf(err) != inUse {
-			return s.explain(err)
-		}
-		select {
-		case <-time.After(database.FirstRetry):
-		case <-ctx.Done():
+		if codeOf(err) != inUse || !retry.Wait(ctx) {
 			return s.slotFault(slot, err)
 		}
 	}
-}
-
-// dropPublication drops one, if it is there.
-func (s *Server) dropPublication(ctx context.Context, publication string) error {
-	c, err := s.connect(ctx, nil)
-	if err != nil {
-		return err
-	}
-	defer hangUp(c)
-	return s.explain(run(ctx, c, "DROP PUBLICATION IF EXISTS "+quote(publication)))
 }
 
 func (s *Server) slotFault(slot string, err error) error {
@@ -167,13 +119,16 @@ func (s *Server) slotFault(slot string, err error) error {
 	}
 	switch pg.Code {
 	case inUse:
-		return &database.Fault{Text: fmt.Sprintf("the replication slot %s is read by somebody else: each pipeline needs one of its own (%s)", slot, pg.Message), Err: err}
+		return &database.Fault{Text: fmt.Sprintf("replication slot %s is in use by another client; each pipeline requires its own slot (%s)", slot, pg.Message), Err: err}
 	case wrongState:
-		return database.Lasting(err, "the server at %s keeps no log of changes (%s): ALTER SYSTEM SET wal_level = logical, and restart it", s.Address(), pg.Message)
+		if !strings.Contains(pg.Message, "wal_level") { // such as a database that does not accept connections yet
+			break
+		}
+		return database.Lasting(err, "logical decoding is disabled on the server at %s (%s); run ALTER SYSTEM SET wal_level = logical and restart it", s.Address(), pg.Message)
 	case tooFewSlots:
 		return database.Lasting(err, "the server at %s has no more replication slots: drop one that nobody reads (SELECT * FROM pg_replication_slots), or raise max_replication_slots", s.Address())
 	case noRight:
-		return database.Lasting(err, "user %q may not read the log (%s): ALTER ROLE %s REPLICATION", s.User, pg.Message, quote(s.User))
+		return database.Lasting(err, "user %q is not allowed to use replication (%s); run ALTER ROLE %s REPLICATION", s.User, pg.Message, quote(s.User))
 	}
 	return s.explain(err)
 }
@@ -186,11 +141,11 @@ func (s *Server) standing(ctx context.Context, c *pgconn.PgConn, slot string) (l
 	}
 	switch {
 	case len(rows) == 0:
-		return 0, &connector.DataLost{Split: slot, Reason: "the replication slot is gone, and with it the log of changes"}
+		return 0, &connector.DataLost{Split: slot, Reason: "the replication slot no longer exists, so its WAL is unavailable"}
 	case rows[0][1] == nil:
-		return 0, &connector.DataLost{Split: slot, Reason: "the server has dropped the log that the replication slot needs (max_slot_wal_keep_size)"}
+		return 0, &connector.DataLost{Split: slot, Reason: "the server has removed WAL that the replication slot requires (max_slot_wal_keep_size)"}
 	case string(rows[0][2]) != "pgoutput":
-		return 0, database.Lasting(nil, "the replication slot %s is of the plugin %s, and pgoutput is needed", slot, rows[0][2])
+		return 0, database.Lasting(nil, "replication slot %s uses the plugin %s, expected pgoutput", slot, rows[0][2])
 	}
 	return parseLSN(string(rows[0][0]))
 }

@@ -18,6 +18,7 @@ import (
 type statements struct {
 	link           *link
 	insert, remove string
+	byKey          string // joins the table, as t, with arrays of keys
 	columns        []*encoder
 	key            []int // columns of the schema; nil: rows are only added
 
@@ -30,7 +31,7 @@ type statements struct {
 func newStatements(l *link, rows *schema.Schema, key []string) (*statements, error) {
 	t := l.table
 	if t.relation == 'm' || t.relation == 'S' {
-		return nil, database.Lasting(nil, "%s is no table that takes rows", t.name)
+		return nil, database.Lasting(nil, "%s is not a writable table", t.name)
 	}
 	s := &statements{link: l}
 	var names, arrays, values, set []string
@@ -42,7 +43,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			return nil, err
 		}
 		if c.made {
-			return nil, database.Lasting(nil, "the database makes the values of column %s of table %s: leave it out", f.Name, t.name)
+			return nil, database.Lasting(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
 		}
 		if c.ordered {
 			insists = "OVERRIDING SYSTEM VALUE "
@@ -58,7 +59,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	}
 	for _, c := range t.columns {
 		if c.needed && rows.Index(c.name) < 0 {
-			return nil, database.Lasting(nil, "table %s needs a value for its column %s, which has no default", t.name, c.name)
+			return nil, database.Lasting(nil, "table %s requires a value for column %s, which has no default", t.name, c.name)
 		}
 	}
 	s.insert = fmt.Sprintf("INSERT INTO %s (%s) %sSELECT %s FROM unnest(%s) AS r(%s)", t.name, strings.Join(names, ", "), insists, strings.Join(values, ", "), strings.Join(arrays, ", "), numbered(len(names)))
@@ -66,7 +67,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		return s, nil
 	}
 	if !t.keyed(key) {
-		return nil, database.Lasting(nil, "table %s has no primary key or unique index of (%s) alone, by which rows could replace each other: CREATE UNIQUE INDEX ON %s (%s)", t.name, strings.Join(key, ", "), t.name, quoteAll(key))
+		return nil, database.Lasting(nil, "upserts into table %s require a primary key or unique index on exactly (%s); run CREATE UNIQUE INDEX ON %s (%s)", t.name, strings.Join(key, ", "), t.name, quoteAll(key))
 	}
 	s.insert += " ON CONFLICT (" + quoteAll(key) + ") DO "
 	if len(set) == 0 {
@@ -79,13 +80,14 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	for i, name := range key {
 		at := rows.Index(name)
 		if at < 0 {
-			return nil, database.Lasting(nil, "rows with the columns %s have no %s, which is of the key", rows, name)
+			return nil, database.Lasting(nil, "rows with the columns %s lack the key column %s", rows, name)
 		}
 		s.key = append(s.key, at)
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
 		same = append(same, fmt.Sprintf("t.%s = r.c%d%s", quote(name), i+1, strings.TrimPrefix(values[at], fmt.Sprintf("r.c%d", at+1))))
 	}
-	s.remove = fmt.Sprintf("DELETE FROM %s AS t USING unnest(%s) AS r(%s) WHERE %s", t.name, strings.Join(arrays, ", "), numbered(len(key)), strings.Join(same, " AND "))
+	s.byKey = fmt.Sprintf("unnest(%s) AS r(%s) WHERE %s", strings.Join(arrays, ", "), numbered(len(key)), strings.Join(same, " AND "))
+	s.remove = "DELETE FROM " + t.name + " AS t USING " + s.byKey
 	return s, nil
 }
 
@@ -145,10 +147,16 @@ func refusal(err error) error {
 	if !errors.As(err, &pg) || len(pg.Code) != 5 {
 		return nil
 	}
+	if strings.Contains(pg.Message, "to avoid wraparound") { // an outage, although it is reported as a size limit
+		return nil
+	}
 	switch pg.Code[:2] {
-	case "22", "23", "44", "54", "P0": // values, constraints, checks of views, sizes, triggers
+	case "21", "22", "23", "27", "44", "54", "P0": // keys that the table considers equal, values, constraints, checks of views, sizes, triggers
+	case "08", "25", "40", "53", "55", "57", "58", "XX": // outages and conflicts, even if a trigger raises them
+		return nil
 	default:
-		if pg.Code != noRight || !strings.Contains(pg.Message, "row-level security") {
+		raised := pg.Routine == "exec_stmt_raise" // by a trigger, with an error code of its own
+		if !raised && (pg.Code != noRight || !strings.Contains(pg.Message, "row-level security")) {
 			return nil
 		}
 	}
@@ -156,5 +164,9 @@ func refusal(err error) error {
 	if pg.Detail != "" {
 		text += ": " + pg.Detail
 	}
-	return errors.New("the database refuses the row: " + text)
+	why := errors.New("the database rejected the row: " + text)
+	if pg.Code == "23505" || pg.Code == "23503" || pg.Code == "23P01" { // unique, foreign key, exclusion
+		return database.Conflict{Err: why, Unique: pg.Code != "23503"}
+	}
+	return why
 }

@@ -24,7 +24,8 @@ const (
 	maxMessage   = 1 << 30 // PostgreSQL's own for a value
 	// reportEvery is how often the server hears that we live, and how far it may forget its log.
 	// It hangs up after a minute without, unless somebody has said otherwise.
-	reportEvery = 10 * time.Second
+	// Each report is answered, which lets an idle reader check the catalog.
+	reportEvery = time.Second
 	askEvery    = 200 * time.Millisecond // until all is read that was there at the start
 	// hurry is how soon after an answer only a server asks again that is shutting down.
 	hurry = time.Second
@@ -105,9 +106,9 @@ func (s *Server) follow(ctx context.Context, c *pgconn.PgConn, slot, publication
 	_ = f.conn.Close()
 	switch codeOf(err) {
 	case inUse:
-		return nil, &database.Fault{Text: fmt.Sprintf("the replication slot %s is read by somebody else: each pipeline needs one of its own (%v)", slot, err), Err: err}
+		return nil, &database.Fault{Text: fmt.Sprintf("replication slot %s is in use by another client; each pipeline requires its own slot (%v)", slot, err), Err: err}
 	case "42704":
-		return nil, database.Lasting(err, "the log cannot be read: %v", err)
+		return nil, database.Lasting(err, "cannot read the WAL: %v", err)
 	}
 	return nil, s.explain(err)
 }

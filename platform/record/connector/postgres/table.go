@@ -96,6 +96,8 @@ type column struct {
 	needed  bool // it has no default and takes no NULL
 	made    bool // the database makes its values
 	ordered bool // by the database, unless somebody insists
+	// anyScale is set for a numeric without a declared scale, whose values may have any number of decimal places.
+	anyScale bool
 }
 
 // table is one as the catalog has it.
@@ -109,7 +111,14 @@ type table struct {
 	rows     int64  // about; 0: not known
 	columns  []column
 	unique   []index
+
+	inherited   bool // it has child tables that are not partitions
+	rowSecurity bool // row-level security may hide rows from the user
 }
+
+// rowSecurityApplies is true unless the user bypasses row-level security on c or the policies allow every row.
+const rowSecurityApplies = "row_security_active(c.oid) AND NOT COALESCE((SELECT bool_or(polpermissive AND pg_get_expr(polqual, polrelid) = 'true') AND bool_and(polpermissive) FROM pg_policy " +
+	"WHERE polrelid = c.oid AND polcmd IN ('r', '*') AND EXISTS (SELECT FROM unnest(polroles) AS r WHERE CASE WHEN r = 0 THEN true ELSE pg_has_role(r, 'USAGE') END)), false)"
 
 // index is one that keeps rows apart.
 type index struct {
@@ -125,23 +134,26 @@ func (s *Server) describe(ctx context.Context, c *pgconn.PgConn, name Name) (*ta
 		return nil, database.Lasting(err, "%v", err)
 	}
 	rows, err := query(ctx, c, "SELECT c.oid::int8, c.relkind, c.relreplident, pg_relation_size(c.oid) / current_setting('block_size')::int8, "+
-		"format('%I.%I', n.nspname, c.relname), GREATEST(c.reltuples, 0)::int8 FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace WHERE c.oid = to_regclass($1)", quoted)
+		"format('%I.%I', n.nspname, c.relname), GREATEST(c.reltuples, 0)::int8, c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid), "+rowSecurityApplies+
+		" FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace WHERE c.oid = to_regclass($1)", quoted)
 	if err != nil {
 		return nil, s.explain(err)
 	}
 	if len(rows) == 0 {
-		return nil, database.Lasting(nil, "user %q sees no table %s in database %q at %s: names are exact, upper and lower case too", s.User, name, s.Database, s.Address())
+		return nil, database.Lasting(nil, "table %[2]s does not exist in database %[3]q at %[4]s, or user %[1]q has no access to it; names are case-sensitive", s.User, name, s.Database, s.Address())
 	}
 	t := &table{id: number(rows[0][0]), oid: string(rows[0][0]), relation: rows[0][1][0], identity: rows[0][2][0], name: string(rows[0][4])}
+	t.inherited, t.rowSecurity = isTrue(rows[0][6]), isTrue(rows[0][7])
 	t.pages, _ = strconv.ParseInt(string(rows[0][3]), 10, 64)
 	t.rows, _ = strconv.ParseInt(string(rows[0][5]), 10, 64)
-	rows, err = query(ctx, c, "SELECT a.attname, a.attnum, a.attnotnull AND NOT a.atthasdef AND a.attidentity = '', a.attgenerated <> '', a.attidentity = 'a', "+kindFields+
+	rows, err = query(ctx, c, "SELECT a.attname, a.attnum, a.attnotnull AND NOT a.atthasdef AND a.attidentity = '', a.attgenerated <> '', a.attidentity = 'a', "+
+		"'numeric'::regtype IN (b.oid, e.oid) AND a.atttypmod < 0 AND t.typtypmod < 0, "+kindFields+
 		" FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid "+kindJoins+" WHERE a.attrelid = $1::int8::oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum", t.oid)
 	if err != nil {
 		return nil, s.explain(err)
 	}
 	for _, v := range rows {
-		t.columns = append(t.columns, column{name: string(v[0]), number: int(number(v[1])), needed: v[2][0] == 't', made: v[3][0] == 't', ordered: v[4][0] == 't', kind: kindOf(v[5:])})
+		t.columns = append(t.columns, column{name: string(v[0]), number: int(number(v[1])), needed: v[2][0] == 't', made: v[3][0] == 't', ordered: v[4][0] == 't', anyScale: isTrue(v[5]), kind: kindOf(v[6:])})
 	}
 	rows, err = query(ctx, c, "SELECT indkey::text, indnkeyatts, indisprimary, indisreplident FROM pg_index "+
 		"WHERE indrelid = $1::int8::oid AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL", t.oid)
@@ -175,7 +187,7 @@ func (t *table) find(f *schema.Field) (*column, error) {
 	}
 	c := &t.columns[at]
 	if !c.kind.fits(&f.Type) {
-		return nil, database.Lasting(nil, "column %s is %s in table %s, and %s here", f.Name, c.kind.name, t.name, f.Type)
+		return nil, database.Lasting(nil, "column %s has type %s in table %s, which is incompatible with the declared type %s", f.Name, c.kind.name, t.name, f.Type)
 	}
 	return c, nil
 }

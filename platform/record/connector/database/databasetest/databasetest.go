@@ -101,6 +101,7 @@ type Follower struct {
 	Ctx     context.Context
 	Last    connector.Fetch
 	Skipped *connector.DataLost // the newest that any fetch told of
+	Warning string              // the newest that any fetch reported
 
 	t *testing.T
 }
@@ -133,6 +134,9 @@ func (f *Follower) Changes() (changes []string) {
 	}
 	if f.Last.Skipped != nil {
 		f.Skipped = f.Last.Skipped
+	}
+	if f.Last.Warning != "" {
+		f.Warning = f.Last.Warning
 	}
 	if b := f.Last.Batch; b != nil {
 		e := json.NewEncoder(b.Schema)

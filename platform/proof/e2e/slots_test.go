@@ -1,0 +1,71 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+)
+
+// A slot and its publication are dropped when a revision removes their source, and when the last savepoint
+// of a deleted pipeline is deleted. Until then the slot of a quiet table follows the WAL.
+func TestReplicationSlotsFollowTheirSources(t *testing.T) {
+	db := postgrestest.Shared(t)
+	kept, removed := db.Table(t, "id int PRIMARY KEY"), db.Table(t, "id int PRIMARY KEY")
+	w := alone(t)
+	weir := func(input string, args ...string) {
+		t.Helper()
+		if _, err := w.setup.Weir(t.Context(), strings.NewReader(input), args...); err != nil {
+			t.Fatal(err)
+		}
+	}
+	apply := func(tables ...string) {
+		t.Helper()
+		text := "SET 'execution.checkpointing.interval' = '200 ms';\n"
+		for _, table := range tables {
+			text += fmt.Sprintf("CREATE TABLE %[1]s (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'postgres-cdc', 'url' = '%[2]s', 'username' = '%[3]s', 'password' = '${secret:shop}', 'table' = '%[1]s');\n"+
+				"CREATE MATERIALIZED VIEW all_%[1]s AS SELECT * FROM %[1]s;\n", table, db.URL(), postgrestest.Admin)
+		}
+		file := filepath.Join(t.TempDir(), "slots.sql")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		weir("", "pipeline", "apply", file, "--allow-dropped-state")
+	}
+	await := func(query, want string) {
+		t.Helper()
+		for ctx := within(t, 3*time.Minute); db.Rows(t, query)[0] != want; {
+			select {
+			case <-ctx.Done():
+				t.Fatalf("%s: got %s, want %s", query, db.Rows(t, query), want)
+			case <-time.After(50 * time.Millisecond):
+			}
+		}
+	}
+	const slots = "pg_replication_slots WHERE starts_with(slot_name, 'weir_slots_')"
+	counts := fmt.Sprintf("SELECT (SELECT count(*) FROM pg_publication WHERE pubname IN ('weir_%s', 'weir_%s')), count(*) FROM %s", kept, removed, slots)
+	weir(postgrestest.Password, "secret", "set", "shop")
+	apply(kept, removed)
+	await("SELECT count(confirmed_flush_lsn) FROM "+slots, "2")
+
+	written := db.Rows(t, "SELECT pg_logical_emit_message(true, 'test', repeat('x', 20000000))")[0]
+	await("SELECT bool_and(confirmed_flush_lsn >= '"+written+"') FROM "+slots, "t")
+
+	apply(kept)
+	db.Exec(t, "INSERT INTO "+kept+" VALUES (1)")
+	await(counts, "1 1")
+
+	weir("", "savepoint", "create", "slots")
+	if err := w.client.Stop(t.Context(), "slots"); err != nil {
+		t.Fatal(err)
+	}
+	w.state(t, "slots", "stopped")
+	weir("", "pipeline", "delete", "slots", "--yes")
+	await(counts, "1 1")
+	weir("", "savepoint", "delete", "s1")
+	await(counts, "0 0")
+}

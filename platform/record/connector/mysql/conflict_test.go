@@ -1,0 +1,31 @@
+package mysql
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+)
+
+func TestForeignKeysAreStillCheckedAfterASwap(t *testing.T) {
+	s := mysqltest.Shared(t)
+	parent := s.Table(t, "n bigint PRIMARY KEY")
+	name := s.Table(t, "n bigint PRIMARY KEY, s char(1) UNIQUE, FOREIGN KEY (n) REFERENCES "+parent+" (n)")
+	s.Exec(t, "INSERT INTO "+parent+" VALUES (1), (2); INSERT INTO "+name+" VALUES (1, 'a'), (2, 'b')")
+	sink := sinkOf(t, SinkConfig{Table: Name(name), Key: []string{"n"}})
+	databasetest.Put(t, sink, 1, databasetest.Made(t, databasetest.Schema, `{"n":1,"s":"b"}`, `{"n":2,"s":"a"}`))
+	databasetest.Put(t, sink, 2, databasetest.Made(t, databasetest.Schema, `{"n":3,"s":"c"}`))
+	databasetest.Same(t, s.Rows(t, "SELECT n, s FROM "+name+" ORDER BY n"), []string{"1 b", "2 a"})
+}
+
+func TestUniqueValuesMoveBetweenRows(t *testing.T) {
+	s := mysqltest.Shared(t)
+	for _, columns := range []string{"s varchar(9) NOT NULL UNIQUE", "s varchar(9) UNIQUE, extra int DEFAULT 0"} {
+		for _, guarantee := range []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce} {
+			name := s.Table(t, "n bigint PRIMARY KEY, "+columns)
+			sink := sinkOf(t, SinkConfig{Table: Name(name), Key: []string{"n"}, Guarantee: guarantee})
+			databasetest.MoveUniqueValues(t, sink, func() []string { return s.Rows(t, "SELECT n, s FROM "+name+" ORDER BY n") })
+		}
+	}
+}

@@ -1,0 +1,240 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+)
+
+// auditEvery is how often a running source compares the catalog with the state in its position.
+const auditEvery = 3 * time.Second
+
+// errAuditDue interrupts reading the WAL at a point where no rows are pending.
+var errAuditDue = errors.New("the catalog check is due")
+
+// findings are the consequences of the differences between two catalog states.
+type findings struct {
+	lost    string   // changes were missed, and the slot cannot supply them
+	removed []string // rows were deleted without WAL records
+	changed []string // rows were added or modified without WAL records; a new snapshot corrects them
+	stale   bool     // a new snapshot may leave rows that no longer exist
+}
+
+// useTable checks that the WAL reports the changes of a table, and plans how its rows are read.
+func (r *captureReader) useTable(t *table) error {
+	if t.inherited {
+		return database.Lasting(nil, "table %s has child tables (INHERITS), whose changes are not published as changes of the parent; use declarative partitioning, or read the tables that have no children", t.name)
+	}
+	if err := t.checkIdentity(r.cfg.Key); err != nil {
+		return err
+	}
+	rows, err := newRowReader(t, r.cfg.Schema, r.cfg.Key)
+	if err != nil {
+		return err
+	}
+	if r.rows == nil {
+		r.rows = rows
+	}
+	r.rows.Columns, r.rows.kinds = rows.Columns, rows.kinds
+	if t.rowSecurity && (r.table == nil || !r.table.rowSecurity) {
+		r.warning = r.rowSecurityText(t)
+	}
+	r.table = t
+	return nil
+}
+
+func (r *captureReader) rowSecurityText(t *table) string {
+	user := r.cfg.Server.User
+	return fmt.Sprintf("row-level security hides rows of table %s from user %q, so snapshots and lookups of TOAST values are incomplete; run ALTER ROLE %s BYPASSRLS", t.name, user, quote(user))
+}
+
+const tableReplaced = "the table was replaced by another table with the same name"
+
+// inspect reads the catalog and compares it with the position. Unless wait is set, it fails with
+// lockNotAvailable instead of waiting for DDL to finish.
+func (r *captureReader) inspect(ctx context.Context, wait bool) (now *catalogState, f findings, err error) {
+	c, err := r.aside(ctx)
+	if err != nil {
+		return nil, f, err
+	}
+	begin := "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY" + patient
+	if !wait {
+		begin += "; SET LOCAL lock_timeout = '100ms'"
+	}
+	err = inTransaction(ctx, c, begin, func() error {
+		t, err := r.cfg.Server.describe(ctx, c, r.cfg.Table)
+		if err == nil {
+			err = r.useTable(t)
+		}
+		if err != nil {
+			return err
+		}
+		if t.oid != r.at.Table {
+			f.lost = tableReplaced
+			return nil
+		}
+		p, found, err := findPublication(ctx, c, r.publication, t)
+		if err != nil {
+			return err
+		}
+		if !found {
+			f.lost = fmt.Sprintf("publication %s was dropped", r.publication)
+			return nil
+		}
+		if err := p.check(t, r.cfg.Schema.Names()); err != nil {
+			return err
+		}
+		if now, err = readCatalog(ctx, c, t, r.cfg.Schema.Names(), &p); err != nil || r.at.Catalog == nil {
+			return err
+		}
+		return r.compare(ctx, now, p.truncates, &f)
+	})
+	return now, f, err
+}
+
+// compare finds what has happened to the table since the state in the position was read.
+func (r *captureReader) compare(ctx context.Context, now *catalogState, truncates bool, f *findings) error {
+	old := r.at.Catalog
+	if now.Publication.differs(old.Publication) {
+		f.lost = fmt.Sprintf("publication %s was altered or recreated, so it may have omitted changes", r.publication)
+		return nil
+	}
+	columns, rewritten := now.rewrittenColumns(old)
+	for _, name := range columns {
+		f.changed = append(f.changed, fmt.Sprintf("column %s was rewritten or replaced", name))
+		f.stale = f.stale || slices.Contains(r.cfg.Key, name)
+	}
+	for _, oid := range slices.Sorted(maps.Keys(old.Storage)) {
+		was := old.Storage[oid]
+		is, exists := now.Storage[oid]
+		switch {
+		case !exists:
+			f.removed = append(f.removed, fmt.Sprintf("partition %s was dropped or detached", was.Name))
+		case was.File == "" && is.Empty:
+			f.removed = append(f.removed, is.Name+" was emptied")
+		case was.File == "":
+		case is.Attached != was.Attached:
+			f.changed, f.stale = append(f.changed, fmt.Sprintf("partition %s was detached and attached again", is.Name)), true
+		case is.File == was.File, truncates && oid == r.table.oid, was.Empty && is.Empty && is.vacuumedEmpty:
+		case rewritten && !is.Empty:
+		default: // VACUUM FULL and CLUSTER also replace the file, but they keep old rows
+			kept, err := hasRowsBefore(ctx, r.side, r.table, oid, old.Horizon, "0")
+			if err != nil {
+				return err
+			}
+			if !kept && (!rewritten || !was.Empty) {
+				f.removed = append(f.removed, is.Name+" was emptied by TRUNCATE, or rewritten")
+			}
+		}
+	}
+	for _, oid := range slices.Sorted(maps.Keys(now.Storage)) {
+		is := now.Storage[oid]
+		if old.Storage[oid].File != "" || is.Empty {
+			continue
+		}
+		filled, err := hasRowsBefore(ctx, r.side, r.table, oid, is.Attached, is.attachCommand)
+		if err != nil {
+			return err
+		}
+		if filled {
+			f.changed = append(f.changed, fmt.Sprintf("partition %s was attached with existing rows", is.Name))
+		}
+	}
+	return nil
+}
+
+// audit looks for changes that the WAL does not report, and corrects them, skips them or fails.
+func (r *captureReader) audit(ctx context.Context, wait bool) error {
+	now, f, err := r.inspect(ctx, wait)
+	switch {
+	case !wait && codeOf(err) == lockNotAvailable:
+		r.audited = time.Now()
+		return nil
+	case err != nil:
+		return err
+	case f.lost != "":
+		return r.restart(ctx, &connector.DataLost{Reason: f.lost})
+	case len(f.removed) > 0:
+		if err := r.rowsRemoved(r.lsn, strings.Join(f.removed, ", ")); err != nil {
+			return err
+		}
+	}
+	if len(f.changed) > 0 {
+		r.correct(now.wal, &f)
+	}
+	r.at.Catalog, r.audited = now, time.Now()
+	return nil
+}
+
+// correct schedules a new snapshot. It has to wait until the WAL has been read up to the given position,
+// because earlier changes would overwrite its rows with outdated values.
+func (r *captureReader) correct(after lsn, f *findings) {
+	cause := fmt.Sprintf("table %s changed without WAL records (%s)", r.table.name, strings.Join(f.changed, ", "))
+	if r.cfg.Start != Initial {
+		r.warning = cause + "; the affected rows are not read again, because the source takes no snapshots"
+		return
+	}
+	r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", cause)
+	if r.at.SnapshotAfter = uint64(after); f.stale {
+		r.warning = cause + "; a new snapshot is taken, but rows whose key no longer exists remain in the results"
+	}
+}
+
+// snapshotDue reports whether a scheduled snapshot can start.
+func (r *captureReader) snapshotDue() bool {
+	return r.at.SnapshotAfter != 0 && uint64(r.lsn) >= r.at.SnapshotAfter && r.changes.txn == 0
+}
+
+// auditDue reports whether the catalog should be checked. A preview is too short-lived to need it.
+func (r *captureReader) auditDue() bool {
+	return !r.cfg.Passing && time.Since(r.audited) >= auditEvery
+}
+
+// maintain runs a due catalog check and starts a due snapshot. No rows may be pending.
+func (r *captureReader) maintain(ctx context.Context) error {
+	if r.auditDue() {
+		if err := r.audit(ctx, false); err != nil {
+			return err
+		}
+	}
+	if r.snapshotDue() {
+		r.closeStream()
+		r.at.Copying, r.at.SnapshotAfter = true, 0
+	}
+	return nil
+}
+
+// rowsRemoved applies on_data_lost to rows that were deleted without being named in the WAL.
+func (r *captureReader) rowsRemoved(at lsn, cause string) error {
+	lost := &connector.DataLost{Split: r.cfg.Slot, From: sequence(at), To: sequence(at), Reason: cause + "; the WAL does not identify the deleted rows, so they remain in the results"}
+	if r.cfg.OnDataLost != connector.SkipLoss {
+		lost.Reason += "; set on_data_lost = skip to continue"
+		return database.Unrecoverable(lost)
+	}
+	r.cfg.Server.Log.Warn("skipping rows that were deleted without WAL records", "table", r.cfg.Table, "at", at, "reason", cause)
+	r.skipped = lost
+	return nil
+}
+
+// restart applies on_data_lost to changes that the slot cannot supply: it fails, or starts over with a new slot.
+func (r *captureReader) restart(ctx context.Context, lost *connector.DataLost) error {
+	lost.Split, lost.From = r.cfg.Slot, uint64(r.lsn)
+	if r.cfg.OnDataLost != connector.SkipLoss {
+		lost.Reason += "; set on_data_lost = skip to take a new snapshot"
+		return database.Unrecoverable(lost)
+	}
+	r.cfg.Server.Log.Warn("changes were lost; taking a new snapshot", "table", r.cfg.Table, "error", lost)
+	r.closeStream()
+	r.skipped, r.txn = lost, 0
+	if err := r.publish(ctx, r.table); err != nil {
+		return err
+	}
+	return r.begin(ctx)
+}

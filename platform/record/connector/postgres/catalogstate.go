@@ -1,0 +1,134 @@
+package postgres
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/weirstream/weir/platform/record/connector/database"
+)
+
+// catalogState records the catalog facts whose change alters a table's rows without a trace in the WAL.
+// It is part of the position, so changes are also found after a restart. A value is never modified.
+type catalogState struct {
+	// Horizon is a transaction ID. All older transactions had ended when the state was read.
+	Horizon     string                  `json:"horizon"`
+	Publication publicationState        `json:"publication"`
+	Columns     map[string]columnState  `json:"columns"` // those that the source reads, by name
+	Storage     map[string]storageState `json:"storage"` // the table or its leaf partitions, by OID
+
+	wal lsn // the end of the WAL at that time
+}
+
+// columnState identifies a column's definition.
+type columnState struct {
+	Number  int      `json:"number"`
+	Version string   `json:"version"`          // xmin of the pg_attribute row
+	Labels  []string `json:"labels,omitempty"` // of an enum, in the order of their creation
+}
+
+// storageState identifies the file of a table or partition.
+type storageState struct {
+	Name     string `json:"name"`
+	File     string `json:"file,omitempty"`     // empty: the partition is only known from the WAL
+	Attached string `json:"attached,omitempty"` // the transaction that made it a partition
+	Empty    bool   `json:"empty,omitempty"`
+
+	attachCommand string // the command ID within Attached
+	vacuumedEmpty bool   // the statistics count zero rows, whereas TRUNCATE resets them to unknown
+}
+
+const columnStates = "SELECT a.attname, a.attnum, a.xmin::text, (SELECT json_agg(enumlabel ORDER BY e.oid) FROM pg_enum AS e WHERE enumtypid IN (t.oid, t.typbasetype, t.typelem)) " +
+	"FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid WHERE a.attrelid = $1::int8::oid AND a.attnum > 0 AND NOT a.attisdropped"
+
+// storageStates finds the leaves of the partition tree, each with the newest link on its path to the root.
+const storageStates = "WITH RECURSIVE tree(oid, linked, command) AS (SELECT $1::int8::oid, NULL::xid, NULL::cid UNION ALL " +
+	"SELECT i.inhrelid, CASE WHEN age(linked) < age(i.xmin) THEN linked ELSE i.xmin END, CASE WHEN age(linked) < age(i.xmin) THEN command ELSE i.cmin END FROM tree JOIN pg_inherits AS i ON i.inhparent = tree.oid) " +
+	"SELECT c.oid::text, c.oid::regclass::text, c.relfilenode::text, linked::text, command::text, pg_relation_size(c.oid) = 0, c.reltuples = 0, c.relkind = 'r' AND c.relpersistence = 'p' " +
+	"FROM tree JOIN pg_class AS c USING (oid) WHERE c.relkind <> 'p'"
+
+// readCatalog reads the state of a table. It must run in a REPEATABLE READ transaction.
+func readCatalog(ctx context.Context, c *pgconn.PgConn, t *table, columns []string, p *publication) (*catalogState, error) {
+	rows, err := query(ctx, c, "SELECT txid_snapshot_xmin(txid_current_snapshot()) % 4294967296, CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END")
+	if err != nil {
+		return nil, err
+	}
+	s := &catalogState{Horizon: string(rows[0][0]), Publication: p.publicationState, Columns: map[string]columnState{}, Storage: map[string]storageState{}}
+	if s.wal, err = parseLSN(string(rows[0][1])); err != nil {
+		return nil, err
+	}
+	if rows, err = query(ctx, c, columnStates, t.oid); err != nil {
+		return nil, err
+	}
+	for _, v := range rows {
+		if !slices.Contains(columns, string(v[0])) {
+			continue
+		}
+		column := columnState{Number: int(number(v[1])), Version: string(v[2])}
+		if v[3] != nil {
+			if err := json.Unmarshal(v[3], &column.Labels); err != nil {
+				return nil, err
+			}
+		}
+		s.Columns[string(v[0])] = column
+	}
+	if rows, err = query(ctx, c, storageStates, t.oid); err != nil {
+		return nil, err
+	}
+	for _, v := range rows {
+		if !isTrue(v[7]) {
+			return nil, database.Lasting(nil, "%s is an unlogged or foreign table, whose changes are not written to the WAL", v[1])
+		}
+		s.Storage[string(v[0])] = storageState{Name: string(v[1]), File: string(v[2]), Attached: string(v[3]), attachCommand: string(v[4]), Empty: isTrue(v[5]), vacuumedEmpty: isTrue(v[6])}
+	}
+	return s, nil
+}
+
+// withPartition returns a state that includes a partition for which the WAL has changes.
+func (s *catalogState) withPartition(oid uint32, name string) *catalogState {
+	id := strconv.FormatUint(uint64(oid), 10)
+	if _, known := s.Storage[id]; known {
+		return s
+	}
+	next := *s
+	next.Storage = maps.Clone(s.Storage)
+	next.Storage[id] = storageState{Name: name}
+	return &next
+}
+
+// rewrittenColumns returns the columns whose values may have changed since an earlier state: by
+// ALTER COLUMN TYPE, by renaming an enum label, or because another column took the name.
+func (s *catalogState) rewrittenColumns(old *catalogState) (names []string, tableRewritten bool) {
+	newFiles := false
+	for oid, was := range old.Storage {
+		if is, ok := s.Storage[oid]; ok && was.File != "" && is.File != was.File {
+			newFiles = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.Columns)) {
+		is := s.Columns[name]
+		was, known := old.Columns[name]
+		altered := known && newFiles && is.Version != was.Version
+		relabeled := len(is.Labels) < len(was.Labels) || !slices.Equal(is.Labels[:len(was.Labels)], was.Labels)
+		if altered || known && (is.Number != was.Number || relabeled) {
+			names = append(names, name)
+		}
+		tableRewritten = tableRewritten || altered
+	}
+	return names, tableRewritten
+}
+
+// hasRowsBefore reports whether a table or partition has a row that was written before the given command
+// of a transaction. It reads through the root table, on which the user has the SELECT privilege.
+func hasRowsBefore(ctx context.Context, c *pgconn.PgConn, t *table, oid, xid, command string) (bool, error) {
+	rows, err := query(ctx, c, "SELECT COALESCE(pg_get_partition_constraintdef($1::int8::oid), 'true')", oid)
+	if err != nil {
+		return false, err
+	}
+	rows, err = query(ctx, c, "SELECT EXISTS (SELECT FROM "+t.name+" WHERE ("+string(rows[0][0])+") AND tableoid = $1::int8::oid AND "+
+		"(age(xmin) > age($2::text::xid) OR xmin = $2::text::xid AND cmin::text::int8 < $3::int8))", oid, xid, command)
+	return err == nil && isTrue(rows[0][0]), err
+}

@@ -1,0 +1,30 @@
+package postgres
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+)
+
+func TestUniqueValuesMoveBetweenRows(t *testing.T) {
+	s := postgrestest.Shared(t)
+	for _, columns := range []string{"s varchar(9) NOT NULL UNIQUE", "s varchar(9) UNIQUE, extra int DEFAULT 0"} {
+		for _, guarantee := range []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce} {
+			name := s.Table(t, "n bigint PRIMARY KEY, "+columns)
+			sink := sinkOf(t, SinkConfig{Table: Name(name), Key: []string{"n"}, Guarantee: guarantee})
+			databasetest.MoveUniqueValues(t, sink, func() []string { return s.Rows(t, "SELECT n, s FROM "+name+" ORDER BY n") })
+		}
+	}
+}
+
+// The conflicting row is in one chunk of the transaction, and its replacement in a later one.
+func TestARetriedRowDoesNotOverwriteANewerOne(t *testing.T) {
+	s := postgrestest.Shared(t)
+	name := s.Table(t, "n bigint PRIMARY KEY, s text")
+	s.Exec(t, "CREATE UNIQUE INDEX ON "+name+" (s) WHERE n < 0; INSERT INTO "+name+" VALUES (-1, 'a')")
+	rejected := databasetest.Put(t, sinkOf(t, SinkConfig{Table: Name(name), Key: []string{"n"}}), 1, databasetest.Made(t, databasetest.Schema, `{"n":-2,"s":"a"}`),
+		databasetest.Rows(0, 10_000), databasetest.Made(t, databasetest.Schema, `{"n":-1,"s":"b"}`, `{"n":-2,"s":"c"}`))
+	databasetest.Same(t, append(rejected, s.Rows(t, "SELECT n, s FROM "+name+" WHERE n < 0 ORDER BY n")...), []string{"-2 c", "-1 b"})
+}

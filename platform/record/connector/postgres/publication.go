@@ -1,0 +1,217 @@
+package postgres
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/weirstream/weir/platform/record/connector/database"
+)
+
+// Sources that read the same table share a publication. The comment of a publication that Weir created
+// lists the slots that use it, so that it can be dropped with the last one.
+const (
+	usersPrefix = "Created by Weir for the replication slots:"
+	// lockPublications serializes changes to these lists. The key is "weir" in ASCII.
+	lockPublications = "SELECT pg_advisory_xact_lock(2003134834)"
+)
+
+// publicationState identifies a publication's definition. Changes are decoded with the definition that
+// was in effect when they were written, so a definition that was altered and restored may have lost some.
+type publicationState struct {
+	Name    string `json:"name"`
+	Version string `json:"version"` // OID and xmin of the pg_publication row
+	Owner   string `json:"owner"`
+	Member  string `json:"member,omitempty"` // OID of the table's pg_publication_rel row
+}
+
+// publication is a publication as it applies to one table.
+type publication struct {
+	publicationState
+	hasTable  bool
+	allRows   bool // it publishes INSERT, UPDATE and DELETE
+	truncates bool
+	comment   string
+	owned     bool
+
+	// These require PostgreSQL 15.
+	Columns   []string `json:"attnames"`
+	RowFilter string   `json:"rowfilter"`
+	// generated reports whether the server can publish generated columns (PostgreSQL 18).
+	generated bool
+}
+
+// findPublication looks a publication up and reports whether it exists.
+func findPublication(ctx context.Context, c *pgconn.PgConn, name string, t *table) (p publication, found bool, err error) {
+	rows, err := query(ctx, c, "SELECT p.oid::text || '/' || p.xmin::text, p.pubowner::text, (SELECT oid::text FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = $3::int8::oid), "+
+		"p.pubinsert AND p.pubupdate AND p.pubdelete, p.pubtruncate, obj_description(p.oid, 'pg_publication'), pg_has_role(p.pubowner, 'USAGE'), to_jsonb(p) ? 'pubgencols', "+
+		"(SELECT to_jsonb(x) FROM pg_publication_tables AS x WHERE x.pubname = p.pubname AND format('%I.%I', x.schemaname, x.tablename) = $2) "+
+		"FROM pg_publication AS p WHERE p.pubname = $1", name, t.name, t.oid)
+	if err != nil || len(rows) == 0 {
+		return p, false, err
+	}
+	v := rows[0]
+	if v[8] != nil {
+		err = json.Unmarshal(v[8], &p)
+	}
+	p.publicationState = publicationState{Name: name, Version: string(v[0]), Owner: string(v[1]), Member: string(v[2])}
+	p.allRows, p.truncates, p.comment, p.owned, p.generated, p.hasTable = isTrue(v[3]), isTrue(v[4]), string(v[5]), isTrue(v[6]), isTrue(v[7]), v[8] != nil
+	return p, true, err
+}
+
+func isTrue(text []byte) bool { return string(text) == "t" }
+
+// check rejects a publication that omits changes to the given columns.
+func (p *publication) check(t *table, columns []string) error {
+	name := quote(p.Name)
+	switch {
+	case !p.hasTable:
+		return database.Lasting(nil, "publication %s does not contain the table; run ALTER PUBLICATION %s ADD TABLE %s", p.Name, name, t.name)
+	case !p.allRows:
+		return database.Lasting(nil, "publication %s does not publish all operations; run ALTER PUBLICATION %s SET (publish = 'insert, update, delete, truncate')", p.Name, name)
+	case p.RowFilter != "":
+		return database.Lasting(nil, "publication %s has the row filter %s, so changes to other rows would be missed; use a publication without a row filter, and filter in the query", p.Name, p.RowFilter)
+	}
+	for _, c := range t.columns {
+		listed := p.Columns == nil || slices.Contains(p.Columns, c.name)
+		switch {
+		case !slices.Contains(columns, c.name):
+		case c.made && (!p.generated || !listed):
+			return database.Lasting(nil, "column %s of table %s is a generated column, which logical replication does not publish; remove it from the source and compute it in the query", c.name, t.name)
+		case !listed:
+			return database.Lasting(nil, "the column list of publication %s omits column %s of table %s; add the column to the publication or remove it from the source", p.Name, c.name, t.name)
+		}
+	}
+	return nil
+}
+
+// differs reports whether the definition has changed since an earlier state.
+func (p publicationState) differs(old publicationState) bool {
+	oid, _, _ := strings.Cut(p.Version, "/")
+	ownerChanged := p.Owner != old.Owner && strings.HasPrefix(old.Version, oid+"/")
+	return p.Name == old.Name && (p.Member != old.Member || p.Version != old.Version && !ownerChanged)
+}
+
+// publish creates the publication if it is missing, and registers the source's slot as one of its users.
+// A preview creates a private publication instead of a shared one.
+func (r *captureReader) publish(ctx context.Context, t *table) error {
+	c := r.side
+	return inTransaction(ctx, c, "BEGIN; "+lockPublications, func() error {
+		r.publication = r.cfg.Publication
+		p, found, err := findPublication(ctx, c, r.publication, t)
+		if err != nil {
+			return err
+		}
+		if !found {
+			if r.cfg.Passing && r.own != "" {
+				r.publication = r.own
+			}
+			if p, found, err = findPublication(ctx, c, r.publication, t); err == nil && !found {
+				err = r.cfg.Server.createPublication(ctx, c, r.publication, r.cfg.Publication, t)
+			}
+			if err == nil {
+				p, _, err = findPublication(ctx, c, r.publication, t)
+			}
+			if err != nil {
+				return err
+			}
+			p.comment = usersPrefix
+		}
+		users, managed := strings.CutPrefix(p.comment, usersPrefix)
+		if replaced := r.at.Table != "" && r.at.Table != t.oid; !p.hasTable && p.owned && (managed || replaced) {
+			if err := run(ctx, c, "ALTER PUBLICATION "+quote(r.publication)+" ADD TABLE "+t.name); err != nil {
+				return err
+			}
+			if p, _, err = findPublication(ctx, c, r.publication, t); err != nil {
+				return err
+			}
+		}
+		if err := p.check(t, r.cfg.Schema.Names()); err != nil {
+			return err
+		}
+		slots := strings.Fields(users)
+		if !managed || !p.owned || r.cfg.Passing || slices.Contains(slots, r.cfg.Slot) {
+			return nil
+		}
+		return setUsers(ctx, c, r.publication, append(slots, r.cfg.Slot))
+	})
+}
+
+// inTransaction runs do in a transaction that begin opens, and commits it if do succeeds.
+func inTransaction(ctx context.Context, c *pgconn.PgConn, begin string, do func() error) error {
+	err := run(ctx, c, begin)
+	if err == nil {
+		err = do()
+	}
+	if err != nil {
+		_ = run(ctx, c, "ROLLBACK") // fails only if the connection is lost
+		return err
+	}
+	return run(ctx, c, "COMMIT")
+}
+
+func setUsers(ctx context.Context, c *pgconn.PgConn, publication string, slots []string) error {
+	comment := usersPrefix + " " + strings.Join(slots, " ")
+	return run(ctx, c, "COMMENT ON PUBLICATION "+quote(publication)+" IS '"+strings.ReplaceAll(comment, "'", "''")+"'")
+}
+
+// createPublication creates a publication. Without the privilege, the error shows how to create the configured one.
+func (s *Server) createPublication(ctx context.Context, c *pgconn.PgConn, publication, configured string, t *table) error {
+	create := func(name string) string {
+		command := fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s", quote(name), t.name)
+		if t.relation == 'p' {
+			command += " WITH (publish_via_partition_root = true)"
+		}
+		return command
+	}
+	switch err := run(ctx, c, create(publication)); codeOf(err) {
+	case alreadyAnObject: // the next attempt finds it
+		return &database.Fault{Text: fmt.Sprintf("publication %s was created concurrently", publication), Err: err}
+	case noRight:
+		return database.Lasting(err, "user %q cannot create a publication: %v; have the table's owner run: %s", s.User, err, create(configured))
+	default:
+		return s.explain(err)
+	}
+}
+
+// dropPublication drops a publication if it exists.
+func (s *Server) dropPublication(ctx context.Context, publication string) error {
+	c, err := s.connect(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer hangUp(c)
+	return s.explain(run(ctx, c, "DROP PUBLICATION IF EXISTS "+quote(publication)))
+}
+
+// releasePublications removes a dropped slot from the publications that list it, and drops those without users.
+// A slot of Weir that no publication lists may use any of them, so they are kept while there is one.
+func (s *Server) releasePublications(ctx context.Context, slot string) error {
+	c, err := s.connect(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer hangUp(c)
+	return s.explain(inTransaction(ctx, c, "BEGIN; "+lockPublications, func() error {
+		unlisted, err := query(ctx, c, "SELECT slot_name FROM pg_replication_slots WHERE database = current_database() AND starts_with(slot_name, 'weir_') AND NOT temporary AND NOT EXISTS "+
+			"(SELECT FROM pg_publication AS p WHERE slot_name::text = ANY (string_to_array(obj_description(p.oid, 'pg_publication'), ' ')))")
+		if err != nil {
+			return err
+		}
+		rows, err := query(ctx, c, "SELECT pubname, obj_description(oid, 'pg_publication') FROM pg_publication WHERE starts_with(obj_description(oid, 'pg_publication'), $1) AND pg_has_role(pubowner, 'USAGE')", usersPrefix)
+		for i := 0; err == nil && i < len(rows); i++ {
+			name, users := string(rows[i][0]), strings.Fields(string(rows[i][1][len(usersPrefix):]))
+			others := slices.DeleteFunc(slices.Clone(users), func(user string) bool { return user == slot })
+			switch {
+			case len(others) == 0 && len(unlisted) == 0:
+				err = run(ctx, c, "DROP PUBLICATION "+quote(name))
+			case len(others) < len(users):
+				err = setUsers(ctx, c, name, others)
+			}
+		}
+		return err
+	}))
+}
