@@ -74,6 +74,7 @@ var owners = map[string]string{
 	"github.com/parquet-go/parquet-go":    "platform/record/format/parquet",
 	"github.com/jackc/pgx/v5/pgtype":      "platform/access/pgwire",
 	"github.com/jackc/pgx/v5/pgconn":      "platform/record/connector/postgres",
+	"github.com/go-mysql-org/go-mysql":    "platform/record/connector/mysql",
 	"github.com/go-sql-driver/mysql":      "platform/record/connector/mysql",
 	"github.com/ncruces/go-sqlite3":       "platform/record/connector/sqlite",
 	"github.com/rabbitmq/amqp091-go":      "platform/record/connector/rabbitmq",

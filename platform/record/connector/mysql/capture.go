@@ -61,22 +61,28 @@ func (s *Capture) Close() error { return nil }
 // server that wrote it.
 type position struct {
 	GTIDs  gtids  `json:"gtids,omitempty"`
-	Made   string `json:"made,omitempty"` // a gtidSet
+	Made   string `json:"made,omitempty"` // a GTID set
 	Server string `json:"server,omitempty"`
 	Spot   spot   `json:"spot,omitzero"`
 	Txn    string `json:"txn,omitempty"`
 	Rows   int    `json:"rows,omitempty"`
 	// Copying is how far the rows were read that were there at the start; nil: all were.
 	Copying json.RawMessage `json:"copying,omitempty"`
+	// Columns is the table's definition at this position; nil: unknown. It is replaced, never modified.
+	Columns []definition `json:"columns,omitempty"`
+	// Prepared lists the XA transactions whose outcome follows. It is replaced, never modified.
+	Prepared []prepared `json:"prepared,omitempty"`
+	// Resnapshot schedules a new snapshot for when the source has caught up.
+	Resnapshot bool `json:"resnapshot,omitempty"`
 }
 
 // Open starts to read behind a position.
 func (s *Capture) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	if split.ID != changesSplit {
-		return nil, fmt.Errorf("%w: there is no split %q", connector.ErrPermanent, split.ID)
+		return nil, fmt.Errorf("%w: unknown split %q", connector.ErrPermanent, split.ID)
 	}
 	r := &captureReader{Capture: s}
-	err := database.Persist(ctx, s.cfg.Server.Log, "open the changes of table "+string(s.cfg.Table), func() error {
+	err := database.Persist(ctx, s.cfg.Server.Log, "start CDC for table "+string(s.cfg.Table), func() error {
 		err := r.open(ctx, after)
 		if err != nil {
 			_ = r.Close()
@@ -101,8 +107,14 @@ type captureReader struct {
 	stream  *stream
 	changes changes
 
-	told    time.Time // when the last fetch was
-	drained bool      // the last fetch said so
+	side *conn // for lookups; nil until one is needed
+
+	advanced   spot // the position of the last fetch that requested a checkpoint
+	advancedAt time.Time
+	cascades   []string // the foreign keys that were reported
+	warning    string   // for the next fetch
+
+	drained bool // the last fetch said so
 	skipped *connector.DataLost
 	trouble database.Trouble
 }
@@ -111,7 +123,7 @@ func (r *captureReader) open(ctx context.Context, after connector.Position) erro
 	r.at = position{}
 	if after != nil {
 		if err := json.Unmarshal(after, &r.at); err != nil {
-			return fmt.Errorf("%w: %s is no position: %w", connector.ErrPermanent, after, err)
+			return fmt.Errorf("%w: invalid position %s: %w", connector.ErrPermanent, after, err)
 		}
 	}
 	server := &r.cfg.Server
@@ -126,11 +138,15 @@ func (r *captureReader) open(ctx context.Context, after connector.Position) erro
 	if err := r.describe(ctx, c); err != nil {
 		return err
 	}
+	if err := server.checkFilters(ctx, c, r.table); err != nil {
+		return err
+	}
+	r.advancedAt = time.Now()
 	if after == nil {
 		return r.begin(ctx, c)
 	}
 	if r.at.Server != r.master.id && !r.master.maria && r.at.Made == "" {
-		return r.lose(ctx, &connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("this is another server, whose log has other places: its server_uuid is %s, not %s", r.master.id, r.at.Server)})
+		return r.lose(ctx, &connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog position belongs to a different server: server_uuid is %s, expected %s", r.master.id, r.at.Server)})
 	}
 	r.at.Server = r.master.id
 	if r.at.Copying != nil {
@@ -146,15 +162,14 @@ func (r *captureReader) describe(ctx context.Context, c *conn) error {
 		return err
 	}
 	if !t.keyed(r.cfg.Key) {
-		return database.Lasting(nil, "table %s has no primary key or unique index of (%s) alone", t.name, strings.Join(r.cfg.Key, ", "))
+		return database.Lasting(nil, "table %s has no primary key or unique index on exactly (%s)", t.name, strings.Join(r.cfg.Key, ", "))
 	}
 	rows, columns, err := newRowReader(t, r.cfg.Schema, r.cfg.Key)
 	if err != nil {
 		return err
 	}
-	readers := make([]*reader, len(columns))
-	for i, c := range columns {
-		if readers[i], err = newReader(c); err != nil {
+	for _, c := range columns {
+		if err := c.checkCapturable(); err != nil {
 			return err
 		}
 	}
@@ -163,8 +178,8 @@ func (r *captureReader) describe(ctx context.Context, c *conn) error {
 	} else {
 		r.rows = rows
 	}
-	r.table, r.changes.readers = t, readers
-	return nil
+	r.table = t
+	return r.warnOfCascades(ctx, c)
 }
 
 // begin finds the first position. It makes sure that the log can be read before many rows are.
@@ -175,12 +190,16 @@ func (r *captureReader) begin(ctx context.Context, c *conn) error {
 		if err == nil {
 			r.at, err = server.position(ctx, c, r.master, spot)
 		}
+		if err == nil { // afterward, so that the binlog has any later DDL
+			err = r.describe(ctx, c)
+			r.at.Columns = r.table.definitions()
+		}
 		return err
 	}
 	if err := standing(ctx, c); err != nil {
 		return err
 	}
-	f, err := server.follow(ctx, r.master, r.at)
+	f, err := server.follow(ctx, r.master, r.at, r.captured)
 	if err != nil {
 		return err
 	}
@@ -199,7 +218,7 @@ func (r *captureReader) begin(ctx context.Context, c *conn) error {
 	// have the lock, and we for them: then it is.
 	if _, err := c.run(ctx, "LOCK TABLES "+r.table.name+" READ"); err != nil {
 		if n := numberOf(err); n == databaseDenied || n == tableDenied {
-			return database.Lasting(err, "user %q needs to lock the table for a moment, before its rows are read: %s", server.User, server.grant("LOCK TABLES", &table{name: quote(r.table.schema) + ".*"}))
+			return database.Lasting(err, "user %q must lock the table briefly before the initial snapshot; run %s", server.User, server.grant("LOCK TABLES", &table{name: quote(r.table.schema) + ".*"}))
 		}
 		return server.explain(err)
 	}
@@ -240,10 +259,9 @@ func (r *captureReader) copy(ctx context.Context, note func(context.Context, *co
 // lose is for changes that are gone: the job fails, or the table is read anew.
 func (r *captureReader) lose(ctx context.Context, lost *connector.DataLost) error {
 	if r.cfg.OnDataLost != connector.SkipLoss {
-		lost.Reason += "; with on_data_lost = skip the table is read anew"
-		return database.Unrecoverable(lost)
+		return r.lostChanges(lost)
 	}
-	r.cfg.Server.Log.Warn("changes were lost: the table is read anew", "table", r.cfg.Table, "error", lost)
+	r.cfg.Server.Log.Warn("changes were lost; taking a new snapshot", "table", r.cfg.Table, "error", lost)
 	c, err := r.cfg.Server.connect(ctx)
 	if err != nil {
 		return err
@@ -253,11 +271,16 @@ func (r *captureReader) lose(ctx context.Context, lost *connector.DataLost) erro
 	return r.begin(ctx, c)
 }
 
-// Position is where the reader stands.
-func (r *captureReader) Position() connector.Position {
+// syncGTIDs copies the GTIDs that have been read into the position.
+func (r *captureReader) syncGTIDs() {
 	if r.changes.made != nil {
 		r.at.Made = r.changes.made.String()
 	}
+}
+
+// Position is where the reader stands.
+func (r *captureReader) Position() connector.Position {
+	r.syncGTIDs()
 	p, err := json.Marshal(r.at)
 	if err != nil {
 		panic("mysql: positions are plain data: " + err.Error())
@@ -270,6 +293,13 @@ func (r *captureReader) Next(ctx context.Context) (connector.Fetch, error) {
 	for {
 		if err := ctx.Err(); err != nil {
 			return connector.Fetch{}, err
+		}
+		if r.snapshotDue() {
+			_ = r.Close()
+			if err := r.copy(ctx, nil); err != nil {
+				return connector.Fetch{}, err
+			}
+			r.at.Resnapshot = false
 		}
 		if r.copying != nil {
 			fetch, err := r.copying.Next(ctx)
@@ -305,14 +335,17 @@ func (r *captureReader) Next(ctx context.Context) (connector.Fetch, error) {
 			continue
 		}
 		if err := r.trouble.Wait(ctx, r.cfg.Server.Log, "table "+string(r.cfg.Table), r.cfg.Server.explain(err)); err != nil {
-			return connector.Fetch{}, fmt.Errorf("changes of table %s: %w", r.cfg.Table, err)
+			return connector.Fetch{}, fmt.Errorf("read changes of table %s: %w", r.cfg.Table, err)
 		}
 	}
 }
 
 func (r *captureReader) give(fetch connector.Fetch) connector.Fetch {
 	fetch.After, fetch.Skipped, r.skipped = r.Position(), r.skipped, nil
-	r.told, r.drained = time.Now(), fetch.Drained
+	fetch.Warning, r.warning, r.drained = r.warning, "", fetch.Drained
+	if fetch.Advanced = r.advanceDue() || fetch.Skipped != nil; fetch.Advanced {
+		r.advanced, r.advancedAt = r.changes.at, time.Now()
+	}
 	return fetch
 }
 
@@ -320,8 +353,9 @@ func (r *captureReader) give(fetch connector.Fetch) connector.Fetch {
 func (r *captureReader) Close() error {
 	if r.stream != nil {
 		r.stream.close()
-		r.stream, r.changes.made = nil, nil // the position has what was given
 	}
+	r.side.hangUp()
+	r.stream, r.side, r.changes.made = nil, nil, nil // the position has the GTIDs that were emitted
 	if r.copying != nil {
 		return r.copying.Close()
 	}

@@ -96,7 +96,9 @@ func TestTheLogHasValuesAsTheTableHas(t *testing.T) {
 			"id:binary,a:utf8?,b:utf8?,c:utf8?,d:utf8?,e:utf8?,f:utf8?,g:utf8?,h:utf8?",
 			"(x'01020000', 'a b', repeat('ж', 100), repeat('é', 300), 'Жизнь', 'a,d', repeat('x', 70000), 'bytes', 'Ω'), (x'00000000', '', '', '', '', '', '', '', ''), (x'01000000', NULL, NULL, NULL, NULL, 'b''c', NULL, NULL, NULL)"},
 		{"id int PRIMARY KEY, j json", "id:int32,j:utf8?", `(1, '{"a": [1, -70000, 5000000000, 18446744073709551615, 1.5, null, true, false, "é\\"\\n"], "b": {"": {}}, "c": []}'), (2, '"text"'), (3, '7'), (4, 'null'), ` +
-			`(5, concat('{"long": "', repeat('x', 70000), '", "more": [100000, 1]}')), (6, NULL)`},
+			`(5, concat('{"long": "', repeat('x', 70000), '", "more": [100000, 1]}')), (6, NULL), (7, '[20.0, 1234567.5, 1e15, 1e-7, -0.0, 6.02e23, "<a, b: & \\u2028>"]'), ` +
+			`(8, JSON_ARRAY(1.50, CAST('2024-02-29' AS date), CAST('2024-02-29 01:02:03' AS datetime), CAST('01:02:03' AS time)))`},
+		{`id int PRIMARY KEY, a time(2), b enum('x\\y', 'é') CHARACTER SET latin1, c bit(64)`, "id:int32,a:utf8?,b:utf8?,c:utf8?", "(1, '00:00:00', 1, x'ffffffffffffffff'), (2, '01:00:00', 2, 1)"},
 	} {
 		name, columns := s.Table(t, c.types), schema.MustParse(c.columns)
 		f := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name), Schema: columns, Key: []string{"id"}}), nil)
@@ -127,15 +129,11 @@ func TestWhatCannotBeFollowedIsRefusedWithTheWayOut(t *testing.T) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
-	open(CaptureConfig{Table: Name(plain)}, "no primary key or unique index of (n)")
+	open(CaptureConfig{Table: Name(plain)}, "no primary key or unique index on exactly (n)")
 	open(CaptureConfig{Table: Name(keyed), Server: watcher}, "REPLICATION SLAVE")
 	settings := []struct{ set, back, want string }{
 		{"binlog_format = 'MIXED'", "binlog_format = 'ROW'", "SET GLOBAL binlog_format = 'ROW'"},
 		{"binlog_row_image = 'MINIMAL'", "binlog_row_image = 'FULL'", "SET GLOBAL binlog_row_image = 'FULL'"},
-		{"binlog_transaction_compression = ON", "binlog_transaction_compression = OFF", "SET GLOBAL binlog_transaction_compression = OFF"},
-	}
-	if s.Maria() {
-		settings[2] = struct{ set, back, want string }{"log_bin_compress = ON", "log_bin_compress = OFF", "SET GLOBAL log_bin_compress = OFF"}
 	}
 	for _, c := range settings {
 		s.Exec(t, "SET GLOBAL "+c.set)
@@ -181,7 +179,7 @@ func TestChangesThatAreGoneAreDataLost(t *testing.T) {
 	}
 	s.Exec(t, "SET SESSION binlog_format = 'STATEMENT'; UPDATE "+name+" SET s = 'c'; SET SESSION binlog_format = 'ROW'")
 	at = f.Position()
-	refuses("has a UPDATE of the table")
+	refuses("has the statement \"UPDATE " + name)
 	s.Exec(t, "FLUSH BINARY LOGS; INSERT INTO "+name+" VALUES (3, 'd'); FLUSH BINARY LOGS")
 	for begun := time.Now(); len(s.Rows(t, "SHOW BINARY LOGS")) > 1; {
 		s.Exec(t, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")
@@ -189,7 +187,7 @@ func TestChangesThatAreGoneAreDataLost(t *testing.T) {
 			t.Fatal("the server keeps its log")
 		}
 	}
-	refuses("no longer has the log")
+	refuses("is no longer available")
 	f, _ = next(connector.SkipLoss)
 	databasetest.Same(t, f.Take(2), []string{`+{"n":2,"s":"c"}`, `+{"n":3,"s":"d"}`})
 }

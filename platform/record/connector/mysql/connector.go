@@ -14,7 +14,7 @@ import (
 // Connector is the line of the table for reading and writing tables.
 var Connector = connector.Connector{
 	Name: "mysql",
-	Doc:  "Tables of MySQL and MariaDB.",
+	Doc:  "MySQL and MariaDB tables.",
 	Also: []string{"mariadb"},
 	Example: `
 CREATE TABLE clicks (customer INT, page STRING, at AS PROCTIME()) WITH ('connector' = 'topic', 'topic' = 'clicks');
@@ -52,11 +52,11 @@ var tables = database.Tables[ScanConfig, SinkConfig]{
 	},
 }
 
-var address = database.URL{Example: "mysql://db.example.com:3306/shop", Also: []string{"mariadb"}, Doc: "Flink's jdbc:mysql://… is the same.",
+var address = database.URL{Example: "mysql://db.example.com:3306/shop", Also: []string{"mariadb"}, Doc: "Flink's jdbc:mysql://… form is also accepted.",
 	Ignored: []string{"useSSL", "useUnicode", "characterEncoding", "serverTimezone", "rewriteBatchedStatements", "allowPublicKeyRetrieval", "autoReconnect", "zeroDateTimeBehavior"}}
 
 var tableField = connector.Field{Name: "table", Also: []string{"table-name"}, Type: connector.Text, Public: true, Required: true,
-	Doc: "The table: orders, or sales.orders with its database. One with a dot in its name stands in double quotes."}
+	Doc: "The table name, optionally qualified with its database: orders or sales.orders. Enclose a name that contains a dot in double quotes."}
 
 func serverOf(spec connector.Spec, v connector.Values) (Server, error) {
 	s, err := address.Read(spec, v)
@@ -65,11 +65,14 @@ func serverOf(spec connector.Spec, v connector.Values) (Server, error) {
 
 var scanSpec = connector.Spec{
 	Kind: "mysql source",
-	Doc: "Reads a table once, in the order of its primary key, and ends. What changes later comes by mysql-cdc; FOR SYSTEM_TIME AS OF PROCTIME() in SQL asks for the rows of a key, as they are then. " +
-		"Values of any type have a place in a column of texts, and JSON in structs, lists and maps. The date 0000-00-00 is none, and costs its row unless the column is one of texts.",
+	Doc: "Reads a table once, in primary key order, as a bounded source. Use mysql-cdc to capture later changes. In SQL, a lookup " +
+		"join (FOR SYSTEM_TIME AS OF PROCTIME()) queries the current rows for each key. Any column type can be read as a string, " +
+		"and JSON can also be read as a struct, list or map. A row with the invalid date 0000-00-00 becomes a dead letter unless " +
+		"the column is read as a string.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "Columns that keep the rows apart, with ; between them, where the table has no primary key, such as a view. In SQL it is the PRIMARY KEY."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns that uniquely identify a row, separated by semicolons. Required for a view or a table without a primary " +
+			"key. In SQL, declare a PRIMARY KEY instead."},
 		database.SplitsField,
 	}, connector.LookupFields, []connector.Field{database.DriverField}),
 }
@@ -83,21 +86,24 @@ func scanConfig(v connector.Values, rows *schema.Schema) (cfg ScanConfig, err er
 	case cfg.Table.Check() != nil:
 		return cfg, scanSpec.Fault("table", "%v", cfg.Table.Check())
 	case cfg.Splits < 1 || cfg.Splits > database.MaxSplits:
-		return cfg, scanSpec.Fault("splits", "there are 1 to %d", database.MaxSplits)
+		return cfg, scanSpec.Fault("splits", "must be between 1 and %d", database.MaxSplits)
 	case rows == nil:
-		return cfg, scanSpec.Fault("table", "name the columns too")
+		return cfg, scanSpec.Fault("table", "the columns must be declared")
 	}
 	return cfg, nil
 }
 
 var sinkSpec = connector.Spec{
 	Kind: "mysql sink",
-	Doc: "Writes a table. With exactly_once the rows of a checkpoint are one transaction for each task, which leaves its mark in a table of its own, so that it is never made twice; the table's engine needs transactions, as InnoDB has them. " +
-		"With a key, rows replace each other: INSERT … ON DUPLICATE KEY UPDATE, and DELETE for those that are no more. A row that the database refuses is a dead letter. A server that is away is waited for; after a minute the job restarts, which tries on. " +
-		"Texts fill columns of any type; lists, structs and maps are written as JSON.",
+	Doc: "Writes to a table. With exactly_once, each task commits the rows of a checkpoint in one transaction and records the " +
+		"checkpoint in a separate table, so that no transaction is repeated. This requires a transactional storage engine such " +
+		"as InnoDB. With a key, the sink upserts with INSERT … ON DUPLICATE KEY UPDATE and removes retracted rows with DELETE. " +
+		"A row that the database rejects becomes a dead letter. If the database is unavailable, the sink retries for one minute. " +
+		"The job then restarts and keeps retrying. Strings can be written to columns of any type. Lists, structs and maps are written as JSON.",
 	Fields: slices.Concat(address.Fields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns by which rows replace each other, with ; between them. The table needs a primary key or a unique index of just these. In SQL it is the PRIMARY KEY."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The upsert key columns, separated by semicolons. The table must have a primary key or unique index on exactly these " +
+			"columns. In SQL, declare a PRIMARY KEY instead."},
 		database.DeliveryField, database.MarksField, database.DriverField,
 	}),
 }
@@ -119,7 +125,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 // CDC is the line of the table for following changes.
 var CDC = connector.Connector{
 	Name: "mysql-cdc",
-	Doc:  "What changes in a table of MySQL or MariaDB.",
+	Doc:  "Change data capture (CDC) from a MySQL or MariaDB table.",
 	Also: []string{"mariadb-cdc"},
 	Example: `
 CREATE TABLE orders (id BIGINT, customer INT, amount DECIMAL(10, 2), PRIMARY KEY (id) NOT ENFORCED) WITH (
@@ -134,21 +140,27 @@ INSERT INTO sums SELECT customer, SUM(amount) FROM orders GROUP BY customer;`,
 	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture},
 }
 
-const notNeeded = "Read because Flink's tables have it, and not needed."
+const notNeeded = "Accepted for compatibility with Flink and ignored."
 
 var captureSpec = connector.Spec{
 	Kind: "mysql-cdc source",
-	Doc: "Reads the rows of a table, and then each INSERT, UPDATE and DELETE from the server's binary log, in the order of their transactions, once. Rows replace each other by their key, and Weir keeps the table; a change is as old as its transaction, in seconds. " +
-		"The server needs binlog_format = ROW with whole rows, which is usual in MySQL and a setting in MariaDB, and the user the rights REPLICATION SLAVE, REPLICATION CLIENT and SELECT. " +
-		"Places in the log are GTIDs, so that another server can take over. In a MySQL whose gtid_mode is OFF they are places in the files of one server, and the right LOCK TABLES is needed, for a moment at the beginning. Nothing keeps the log for a pipeline that stands still: binlog_expire_logs_seconds says how long it may. " +
-		"What changes in an XA transaction comes when that is prepared. With binlog_row_metadata = FULL the log names columns, so that a table can be altered while it is followed from far behind.",
+	Doc: "Takes an initial snapshot of a table, then reads each INSERT, UPDATE and DELETE from the binlog exactly once, in commit " +
+		"order. The output is an upsert stream, and Weir keeps the current rows in state. The event time of a change is its " +
+		"transaction's timestamp, in whole seconds. The server requires binlog_format = ROW and binlog_row_image = FULL, which " +
+		"is the default in MySQL but must be configured in MariaDB. The user requires the REPLICATION SLAVE, REPLICATION CLIENT " +
+		"and SELECT privileges. Positions are GTIDs, so the source can continue after a failover. If gtid_mode is OFF in MySQL, " +
+		"positions are binlog file offsets of one server, and the user also requires LOCK TABLES to lock the table briefly " +
+		"before the snapshot. The server does not retain the binlog for a stopped pipeline, so resume it within " +
+		"binlog_expire_logs_seconds. The changes of an XA transaction are emitted when it commits. Set binlog_row_metadata = " +
+		"FULL if the table may be altered several times while the source is behind.",
 	Fields: slices.Concat(address.Fields(), address.HostFields(), []connector.Field{
 		tableField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns of the table's primary key, with ; between them. In SQL it is the PRIMARY KEY."},
-		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Initial), Doc: "Where to begin without a checkpoint.", Choices: []connector.Choice{
-			{Name: string(Initial), Doc: "with the rows that are there"}, {Name: string(Latest), Doc: "with what changes from now on"}, {Name: flinksLatest, Doc: "the same"}}},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do when changes are gone, with the log or by a TRUNCATE, which does not say what it deletes.", Default: string(connector.FailOnLoss),
-			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "the table is read anew, or the TRUNCATE passed over; rows that were deleted in between stay, and the pipeline's status warns of it"}}},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
+		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
+			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: flinksLatest, Doc: "Flink's name for latest"}}},
+		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do when changes are lost, because the binlog has expired or a statement such as TRUNCATE or DROP PARTITION does " +
+			"not identify the rows that it deletes.", Default: string(connector.FailOnLoss),
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot, or skip the statement; rows deleted in the meantime remain in the results, and the pipeline status shows a warning"}}},
 		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Doc: notNeeded},
 		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Doc: notNeeded},
 	}),
@@ -174,9 +186,9 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	case cfg.Table.Check() != nil:
 		return cfg, captureSpec.Fault("table", "%v", cfg.Table.Check())
 	case rows == nil:
-		return cfg, captureSpec.Fault("table", "name the columns too")
+		return cfg, captureSpec.Fault("table", "the columns must be declared")
 	case len(cfg.Key) == 0:
-		return cfg, captureSpec.Fault("key", "name the columns of the table's primary key (PRIMARY KEY (…) NOT ENFORCED in SQL, key: in a pipeline file)")
+		return cfg, captureSpec.Fault("key", "the table's primary key columns are required (PRIMARY KEY (…) NOT ENFORCED in SQL, key: in a pipeline file)")
 	}
 	if _, err := batch.NewKeyer(rows, cfg.Key); err != nil {
 		return cfg, captureSpec.Fault("key", "%v", err)

@@ -15,6 +15,8 @@ type master struct {
 	maria bool
 	id    string // which no other server has; of MySQL alone
 	gtids bool   // of MySQL: transactions have names
+
+	charsets map[uint64]string // by collation ID
 }
 
 // gtid names a transaction of MariaDB. Within a domain they stand in one order.
@@ -31,7 +33,7 @@ func (g gtid) MarshalText() ([]byte, error) { return []byte(g.String()), nil }
 // UnmarshalText reads it.
 func (g *gtid) UnmarshalText(text []byte) error {
 	if _, err := fmt.Sscanf(string(text), "%d-%d-%d", &g.domain, &g.server, &g.sequence); err != nil {
-		return fmt.Errorf("%q is no GTID: %w", text, err)
+		return fmt.Errorf("invalid GTID %q: %w", text, err)
 	}
 	return nil
 }
@@ -73,7 +75,7 @@ func parseGTIDs(text string) (gtids, error) {
 
 // master looks at whether the log says what becomes of rows.
 func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
-	rows, err := c.all(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'log_bin', 'binlog_format', 'binlog_row_image', 'server_uuid', 'gtid_mode', 'log_bin_compress', 'binlog_transaction_compression')")
+	rows, err := c.all(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'log_bin', 'binlog_format', 'binlog_row_image', 'server_uuid', 'gtid_mode')")
 	if err != nil {
 		return nil, s.explain(err)
 	}
@@ -84,17 +86,48 @@ func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
 	m := &master{maria: strings.Contains(set["version"], "MARIADB"), id: strings.ToLower(set["server_uuid"]), gtids: set["gtid_mode"] == "ON"}
 	switch {
 	case set["log_bin"] == "OFF":
-		return nil, database.Lasting(nil, "the server at %s keeps no log of changes: start it with log_bin = ON, binlog_format = ROW and a server_id", s.Address())
+		return nil, database.Lasting(nil, "the binlog is disabled on the server at %s; start it with log_bin = ON, binlog_format = ROW and a server_id", s.Address())
 	case set["binlog_format"] != "ROW" && set["binlog_format"] != "":
-		return nil, database.Lasting(nil, "the server at %s logs statements, not rows: SET GLOBAL binlog_format = 'ROW', and have those who write connect anew (it is %s)", s.Address(), set["binlog_format"])
+		return nil, database.Lasting(nil, "the server at %s has binlog_format = %s, but CDC requires ROW; run SET GLOBAL binlog_format = 'ROW' and reconnect the "+
+			"clients that write", s.Address(), set["binlog_format"])
 	case !strings.HasPrefix(set["binlog_row_image"], "FULL") && set["binlog_row_image"] != "":
-		return nil, database.Lasting(nil, "the server at %s logs parts of rows: SET GLOBAL binlog_row_image = 'FULL' (it is %s)", s.Address(), set["binlog_row_image"])
-	case set["log_bin_compress"] == "ON":
-		return nil, database.Lasting(nil, "the server at %s compresses its log: SET GLOBAL log_bin_compress = OFF", s.Address())
-	case set["binlog_transaction_compression"] == "ON":
-		return nil, database.Lasting(nil, "the server at %s compresses its log: SET GLOBAL binlog_transaction_compression = OFF", s.Address())
+		return nil, database.Lasting(nil, "the server at %s has binlog_row_image = %s, but CDC requires FULL; run SET GLOBAL binlog_row_image = 'FULL'", s.Address(), set["binlog_row_image"])
+	}
+	if rows, err = c.all(ctx, "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL"); err != nil {
+		return nil, s.explain(err)
+	}
+	m.charsets = make(map[uint64]string, len(rows))
+	for _, r := range rows {
+		id, _ := strconv.ParseUint(string(r[0]), 10, 64)
+		m.charsets[id] = string(r[1])
 	}
 	return m, nil
+}
+
+// checkFilters rejects a table whose database the server excludes from the binlog.
+func (s *Server) checkFilters(ctx context.Context, c *conn, t *table) error {
+	rows, err := binlogStatus(ctx, c)
+	if numberOf(err) == needsPrivilege { // MariaDB can be read without this privilege
+		return nil
+	}
+	if err != nil || len(rows) == 0 {
+		return s.explain(err)
+	}
+	listed := func(list []byte) bool {
+		return slices.ContainsFunc(strings.Split(string(list), ","), func(name string) bool { return strings.EqualFold(name, t.schema) })
+	}
+	if only, ignored := rows[0][2], rows[0][3]; len(only) > 0 && !listed(only) || len(only) == 0 && listed(ignored) {
+		return database.Lasting(nil, "the server at %s excludes database %s from the binlog; change its binlog_do_db and binlog_ignore_db options", s.Address(), t.schema)
+	}
+	return nil
+}
+
+func binlogStatus(ctx context.Context, c *conn) ([][][]byte, error) {
+	rows, err := c.all(ctx, "SHOW BINARY LOG STATUS")
+	if numberOf(err) == syntaxError { // before MySQL 8.2
+		return c.all(ctx, "SHOW MASTER STATUS")
+	}
+	return rows, err
 }
 
 // standing is where the log ends. In a transaction of MariaDB with a snapshot it is where that was taken.
@@ -108,12 +141,9 @@ func (s *Server) standing(ctx context.Context, c *conn, m *master) (at spot, err
 		at.At, err = strconv.ParseUint(string(rows[1][1]), 10, 64)
 		return at, err
 	}
-	rows, err := c.all(ctx, "SHOW BINARY LOG STATUS")
-	if numberOf(err) == syntaxError { // before 8.2
-		rows, err = c.all(ctx, "SHOW MASTER STATUS")
-	}
+	rows, err := binlogStatus(ctx, c)
 	if numberOf(err) == needsPrivilege {
-		return at, database.Lasting(err, "user %q may not see where the log ends: GRANT REPLICATION CLIENT, REPLICATION SLAVE ON *.* TO %s", s.User, text(s.User))
+		return at, database.Lasting(err, "user %q is not allowed to read the binlog position; run GRANT REPLICATION CLIENT, REPLICATION SLAVE ON *.* TO %s", s.User, text(s.User))
 	}
 	if err != nil || len(rows) == 0 {
 		return at, s.explain(err)
@@ -140,16 +170,15 @@ func (s *Server) position(ctx context.Context, c *conn, m *master, at spot) (p p
 	return p, err
 }
 
-// executed are the transactions that everybody sees; empty: there are none, or their names are not
-// understood.
+// executed are the transactions that everybody sees; empty: there are none.
 func (s *Server) executed(ctx context.Context, c *conn) (string, error) {
 	rows, err := c.all(ctx, "SELECT @@GLOBAL.gtid_executed")
 	if err != nil {
 		return "", s.explain(err)
 	}
 	set, err := parseGTIDSet(string(rows[0][0]))
-	if err != nil {
-		return "", nil //nolint:nilerr // places in files do as well
+	if err != nil || set == nil {
+		return "", err
 	}
 	return set.String(), nil
 }

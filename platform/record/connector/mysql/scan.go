@@ -73,7 +73,7 @@ func (o *ordered) Ask(ctx context.Context, after []string, split, splits int) (e
 	}
 	if after != nil {
 		if len(after) != len(o.key) {
-			return database.Lasting(nil, "the position %q is of another key than the table %s has", after, o.cfg.Table)
+			return database.Lasting(nil, "position %q does not match the key of table %s", after, o.cfg.Table)
 		}
 		where = append(where, o.behind(after))
 	}

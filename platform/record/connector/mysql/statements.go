@@ -48,7 +48,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			return nil, err
 		}
 		if c.made {
-			return nil, database.Lasting(nil, "the database makes the values of column %s of table %s: leave it out", f.Name, t.name)
+			return nil, database.Lasting(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
 		}
 		s.columns = append(s.columns, newEncoder(&f.Type, c))
 		if !slices.Contains(key, f.Name) {
@@ -57,7 +57,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	}
 	for _, c := range t.columns {
 		if c.needed && rows.Index(c.name) < 0 {
-			return nil, database.Lasting(nil, "table %s needs a value for its column %s, which has no default", t.name, c.name)
+			return nil, database.Lasting(nil, "table %s requires a value for column %s, which has no default", t.name, c.name)
 		}
 	}
 	s.insert = fmt.Sprintf("INSERT INTO %s (%s) VALUES ", t.name, quoteAll(rows.Names()))
@@ -65,12 +65,12 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		return s, nil
 	}
 	if !t.keyed(key) {
-		return nil, database.Lasting(nil, "table %s has no primary key or unique index of (%s) alone, by which rows could replace each other: CREATE UNIQUE INDEX weir ON %s (%s)", t.name, strings.Join(key, ", "), t.name, quoteAll(key))
+		return nil, database.Lasting(nil, "upserts into table %s require a primary key or unique index on exactly (%s); run CREATE UNIQUE INDEX weir ON %s (%s)", t.name, strings.Join(key, ", "), t.name, quoteAll(key))
 	}
 	for _, name := range key {
 		at := rows.Index(name)
 		if at < 0 {
-			return nil, database.Lasting(nil, "rows with the columns %s have no %s, which is of the key", rows, name)
+			return nil, database.Lasting(nil, "rows with the columns %s lack the key column %s", rows, name)
 		}
 		s.key, s.names = append(s.key, at), append(s.names, quote(name))
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
@@ -37,10 +38,10 @@ type stream struct {
 	in     *bufio.Reader
 	read   int    // bytes of the last packet, which are still in the buffer
 	room   []byte // for packets that are larger than it
-	log    log
+	parser *parser
 
-	file string // that is being read
-	end  spot   // of the log when the stream began
+	at  spot // after the last event
+	end spot // of the log when the stream began
 }
 
 // spot is a place in the log of one server.
@@ -62,7 +63,7 @@ func (s spot) before(o spot) bool {
 func (c *conn) takeOver() (net.Conn, error) {
 	field := reflect.ValueOf(c.Conn).Elem().FieldByName("netConn")
 	if !field.IsValid() || field.Type() != reflect.TypeFor[net.Conn]() {
-		return nil, errors.New("this version of the driver does not let go of its connections")
+		return nil, errors.New("this version of the MySQL driver does not expose its network connection")
 	}
 	return *(*net.Conn)(unsafe.Pointer(field.UnsafeAddr())), nil
 }
@@ -75,12 +76,12 @@ const (
 )
 
 // follow starts what the server sends of its log behind a position.
-func (s *Server) follow(ctx context.Context, m *master, from position) (*stream, error) {
+func (s *Server) follow(ctx context.Context, m *master, from position, wanted func(*replication.TableMapEvent) bool) (*stream, error) {
 	c, err := s.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
-	f := &stream{server: s, conn: c}
+	f := &stream{server: s, conn: c, parser: newParser(m.maria, wanted)}
 	start := spot{At: 4}
 	settings := fmt.Sprintf("SET @master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @master_heartbeat_period = %d, @source_heartbeat_period = %d", beatEvery, beatEvery)
 	if m.maria {
@@ -129,10 +130,7 @@ func dump(start spot, but string) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		set, err := made.encode()
-		if err != nil {
-			return nil, err
-		}
+		set := made.Encode()
 		packet = le.AppendUint32(le.AppendUint16(append(packet, commandDumpGTID), byGTID), us)
 		packet = le.AppendUint64(le.AppendUint32(packet, 0), 4) // in no file that we know
 		packet = append(le.AppendUint32(packet, uint32(len(set))), set...)
@@ -174,7 +172,7 @@ func (f *stream) packet() ([]byte, error) {
 		}
 		at := len(f.room)
 		if at+size > longestLog {
-			return nil, fmt.Errorf("%w: it is larger than %d MiB", errEvent, longestLog>>20)
+			return nil, fmt.Errorf("%w: it exceeds %d MiB", errEvent, longestLog>>20)
 		}
 		f.room = append(f.room, make([]byte, size)...)
 		if _, err := io.ReadFull(f.in, f.room[at:]); err != nil {
@@ -204,15 +202,20 @@ func (f *stream) next(ctx context.Context) (event, error) {
 	case packet[0] == 0xfe && len(packet) < 9:
 		return event{}, io.ErrUnexpectedEOF
 	}
-	e, err := f.log.decode(packet[1:])
-	if err == nil && e.kind == rotateEvent {
-		if len(e.body) < 8 {
-			return e, errEvent
-		}
-		f.file = string(e.body[8:])
+	e, err := f.parser.parse(packet[1:])
+	if err != nil {
+		return e, err
 	}
-	return e, err
+	if rotate, ok := e.Event.(*replication.RotateEvent); ok {
+		f.at = spot{string(rotate.NextLogName), rotate.Position}
+	} else if e.Header.LogPos > 0 {
+		f.at.At = uint64(e.Header.LogPos)
+	}
+	return e, nil
 }
+
+// behind reports whether events that existed when the stream began are still unread.
+func (f *stream) behind() bool { return f.at.before(f.end) }
 
 // fatal is the error by which a server ends a stream that it cannot go on with.
 const fatal = 1236
@@ -224,12 +227,12 @@ func (s *Server) refused(packet []byte) error {
 	}
 	number, text := binary.LittleEndian.Uint16(packet[1:]), string(packet[9:])
 	if number == fatal && !strings.Contains(text, "server_id") && !strings.Contains(text, "server_uuid") {
-		return database.Unrecoverable(&connector.DataLost{Split: changesSplit, Reason: "the server no longer has the log from there on: " + text})
+		return database.Unrecoverable(&connector.DataLost{Split: changesSplit, Reason: "the binlog at the stored position is no longer available: " + text})
 	}
 	if number == needsPrivilege || number == accessDenied {
-		return database.Lasting(nil, "user %q may not read the log: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO %s (%s)", s.User, "'"+s.User+"'", text)
+		return database.Lasting(nil, "user %q is not allowed to read the binlog; run GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO %s (%s)", s.User, "'"+s.User+"'", text)
 	}
-	return fmt.Errorf("the server ends its log: %s (%d)", text, number)
+	return fmt.Errorf("the server closed the binlog stream: %s (%d)", text, number)
 }
 
 // close hangs up.

@@ -131,7 +131,7 @@ func newDecoder(t *schema.Type, c *column) *decoder {
 	return d
 }
 
-var errBytes = errors.New("is no text in UTF-8: declare the column as bytes")
+var errBytes = errors.New("is not valid UTF-8; declare the column as bytes")
 
 // Append reads a value; nil is NULL. After an error the caller takes the row back.
 func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {

@@ -45,8 +45,26 @@ func Shared(t testing.TB) *Server {
 // Stop ends the shared server, if there is one, and deletes what it holds: TestMain does it.
 func Stop() { shared.Stop() }
 
-// mysqld is a program of MySQL's own, which Debian does not have.
+// mysqld is the MySQL server that the tests use instead of MariaDB; empty: they use MariaDB.
 var mysqld = os.Getenv("WEIR_MYSQLD")
+
+// Installed returns the path of the MySQL server in the repository's bin directory, for use as WEIR_MYSQLD.
+// Without one the test is skipped, but under CI it fails.
+func Installed(t testing.TB) string {
+	t.Helper()
+	dir, err := os.Getwd()
+	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if path, err := exec.LookPath(filepath.Join(dir, "bin", "mysql-server", "bin", "mysqld")); err == nil {
+			return path
+		}
+	}
+	const missing = "MySQL is not installed as bin/mysql-server/bin/mysqld"
+	if os.Getenv("CI") != "" {
+		t.Fatal(missing)
+	}
+	t.Skip(missing)
+	return ""
+}
 
 // Maria tells whether the server is MariaDB, where both differ.
 func (s *Server) Maria() bool { return mysqld == "" }

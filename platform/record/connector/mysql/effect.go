@@ -1,0 +1,205 @@
+package mysql
+
+import (
+	"slices"
+	"strings"
+)
+
+// effect is what a statement in the binlog does to the captured table.
+type effect struct {
+	unlogged bool // it changes rows without row events
+	altered  bool // it may change the table's definition
+	// reshaped is set if rows written before the statement cannot be decoded with the definition after it.
+	reshaped bool
+	replaced bool              // another table takes the name
+	filled   []string          // captured columns that get their values from elsewhere
+	retyped  map[string]string // the new types of captured columns
+}
+
+// subject is the captured table as a statement sees it.
+type subject struct {
+	schema, table string
+	columns       []string // that are captured
+	current       string   // the statement's default database
+}
+
+// named consumes a table name and reports whether it is the captured table.
+func (s *subject) named(ts *tokens) bool {
+	schema, table := s.current, ts.next().text
+	if ts.accept(".") {
+		schema, table = table, ts.next().text
+	}
+	return strings.EqualFold(schema, s.schema) && strings.EqualFold(table, s.table)
+}
+
+// mentioned reports whether any name in ts is the captured table.
+func (s *subject) mentioned(ts tokens) bool {
+	for len(ts) > 0 {
+		if s.named(&ts) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *subject) captures(column string) bool {
+	return slices.ContainsFunc(s.columns, func(c string) bool { return strings.EqualFold(c, column) })
+}
+
+// analyze determines the effect of a statement.
+func (s *subject) analyze(sql string) (e effect) {
+	ts := tokenize(sql)
+	if ts.accept("SET") { // MariaDB's SET STATEMENT ... FOR
+		_, ts, _ = ts.cut("FOR")
+	}
+	if ts.accept("WITH") {
+		prefix, _, _ := ts.cut("UPDATE", "DELETE")
+		ts = ts[len(prefix):]
+	}
+	switch verb := ts.next(); {
+	case verb.is("INSERT", "REPLACE", "TRUNCATE"):
+		ts.skip("LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "IGNORE", "INTO", "TABLE")
+		e.unlogged = s.named(&ts)
+	case verb.is("UPDATE", "DELETE"):
+		tables, _, _ := ts.cut("SET", "WHERE")
+		e.unlogged = s.mentioned(tables)
+	case verb.is("LOAD"):
+		_, ts, _ = ts.cut("TABLE")
+		e.unlogged = s.named(&ts)
+	case verb.is("DROP"), verb.is("CREATE") && ts.accept("OR") && ts.accept("REPLACE"):
+		switch kind := ts.next(); {
+		case kind.is("DATABASE", "SCHEMA"):
+			ts.skip("IF", "EXISTS")
+			e.unlogged = strings.EqualFold(ts.next().text, s.schema)
+		case kind.is("TABLE", "TABLES") && verb.is("DROP"):
+			e.unlogged = s.mentioned(ts)
+		case kind.is("TABLE"):
+			e.unlogged = s.named(&ts)
+		}
+		e.reshaped = e.unlogged
+	case verb.is("CREATE") && ts.accept("TABLE"):
+		ts.skip("IF", "NOT", "EXISTS")
+		e.altered = s.named(&ts)
+	case verb.is("RENAME") && ts.accept("TABLE", "TABLES"):
+		s.rename(ts, &e)
+	case verb.is("ALTER"):
+		s.alter(ts, &e)
+	}
+	e.reshaped = e.reshaped || e.replaced
+	e.altered = e.altered || e.reshaped
+	return e
+}
+
+func (s *subject) rename(ts tokens, e *effect) {
+	for ts.skip("IF", "EXISTS"); len(ts) > 0; ts.accept(",") {
+		if s.named(&ts) {
+			e.unlogged, e.reshaped, e.replaced = true, true, false
+		}
+		if _, ts, _ = ts.cut("TO"); s.named(&ts) {
+			e.unlogged, e.replaced = false, true
+		}
+	}
+}
+
+func (s *subject) alter(ts tokens, e *effect) {
+	ts.skip("ONLINE")
+	ignore := ts.accept("IGNORE") // deletes the rows that violate a new unique index
+	if !ts.accept("TABLE") {
+		return
+	}
+	ts.skip("IF", "EXISTS")
+	e.altered = s.named(&ts)
+	if ts.skip("NOWAIT"); ts.accept("WAIT") {
+		ts.next()
+	}
+	for len(ts) > 0 {
+		var clause tokens
+		clause, ts, _ = ts.cut(",")
+		_, other, exchanges := clause.cut("TABLE") // EXCHANGE PARTITION, CONVERT TABLE
+		_, _, unique := clause.cut("UNIQUE", "PRIMARY")
+		switch {
+		case exchanges && (e.altered || s.named(&other)), e.altered && ignore && unique:
+			e.unlogged = true
+		case e.altered:
+			s.clause(clause, e)
+		case clause.accept("RENAME") && !clause.accept("COLUMN", "INDEX", "KEY"):
+			clause.skip("TO", "AS")
+			e.replaced = s.named(&clause)
+		}
+	}
+}
+
+// notColumns follow ADD or DROP in clauses that leave the columns alone.
+var notColumns = []string{"INDEX", "KEY", "UNIQUE", "PRIMARY", "FOREIGN", "CONSTRAINT", "CHECK", "FULLTEXT", "SPATIAL", "PARTITION"}
+
+// clause analyzes one clause of an ALTER TABLE of the captured table.
+func (s *subject) clause(ts tokens, e *effect) {
+	verb := ts.next()
+	switch {
+	case verb.is("TRUNCATE", "DISCARD", "IMPORT"), verb.is("DROP") && ts.accept("PARTITION"):
+		e.unlogged = true
+		return
+	case verb.is("CONVERT"): // TO CHARACTER SET
+		e.reshaped = true
+		return
+	case !verb.is("ADD", "DROP", "MODIFY", "CHANGE", "RENAME"), ts.accept(notColumns...):
+		return
+	case verb.is("RENAME") && !ts.accept("COLUMN"):
+		if ts.skip("TO", "AS"); !s.named(&ts) {
+			e.unlogged, e.reshaped = true, true
+		}
+		return
+	}
+	ts.skip("COLUMN", "IF", "NOT", "EXISTS")
+	if verb.is("ADD") && ts.accept("(") {
+		for ; len(ts) > 0; _, ts, _ = ts.cut(",") {
+			if name := ts.next().text; s.captures(name) {
+				e.filled = append(e.filled, name)
+			}
+		}
+		return
+	}
+	from := ts.next().text
+	to := from
+	if verb.is("CHANGE", "RENAME") {
+		ts.skip("TO")
+		to = ts.next().text
+	}
+	_, _, moved := ts.cut("FIRST", "AFTER")
+	e.reshaped = e.reshaped || moved || verb.is("DROP") || !verb.is("ADD") && (s.captures(from) || s.captures(to))
+	switch {
+	case !s.captures(to), verb.is("DROP"):
+	case verb.is("ADD"), !strings.EqualFold(from, to):
+		e.filled = append(e.filled, to)
+	case !verb.is("RENAME"):
+		if e.retyped == nil {
+			e.retyped = map[string]string{}
+		}
+		e.retyped[to] = columnType(ts)
+	}
+}
+
+// columnType reads a type such as decimal(10,2).
+func columnType(ts tokens) string {
+	parts := []string{ts.next().text}
+	if len(ts) > 0 && ts[0].is("(") {
+		for len(ts) > 0 && parts[len(parts)-1] != ")" {
+			parts = append(parts, ts.next().text)
+		}
+	}
+	return strings.ToLower(strings.Join(parts, ""))
+}
+
+// losslessFamilies are groups of types between which a strict ALTER TABLE either keeps a value or fails.
+var losslessFamilies = [][]string{
+	{"tinyint", "smallint", "mediumint", "int", "integer", "bigint"},
+	{"char", "varchar", "tinytext", "text", "mediumtext", "longtext", "enum"},
+	{"varbinary", "tinyblob", "blob", "mediumblob", "longblob"},
+}
+
+// keepsValues reports whether changing a column to a type leaves its values as they are.
+func keepsValues(was *definition, to string) bool {
+	kind, _, _ := strings.Cut(to, "(")
+	old, _, _ := strings.Cut(was.Type, " ")
+	return old == to || slices.ContainsFunc(losslessFamilies, func(f []string) bool { return slices.Contains(f, was.Kind) && slices.Contains(f, kind) })
+}

@@ -1,0 +1,163 @@
+package mysql
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/replication"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+)
+
+// definition is a column as it was defined at a position of the binlog. It is stored in positions.
+type definition struct {
+	Name    string `json:"name"`
+	Kind    string `json:"kind"` // int, enum, ...
+	Type    string `json:"type"` // int unsigned, enum('a','b'), ...
+	Charset string `json:"charset,omitempty"`
+}
+
+func (t *table) definitions() []definition {
+	out := make([]definition, len(t.columns))
+	for i, c := range t.columns {
+		out[i] = definition{Name: c.name, Kind: c.kind, Type: c.full, Charset: c.chars}
+	}
+	return out
+}
+
+func indexOf(columns []definition, name string) int {
+	return slices.IndexFunc(columns, func(d definition) bool { return strings.EqualFold(d.Name, name) })
+}
+
+// logTypes lists the binlog types of the column types that are not stored as a kind of blob.
+var logTypes = map[string][]byte{
+	"tinyint": {gomysql.MYSQL_TYPE_TINY}, "smallint": {gomysql.MYSQL_TYPE_SHORT}, "mediumint": {gomysql.MYSQL_TYPE_INT24}, "int": {gomysql.MYSQL_TYPE_LONG}, "bigint": {gomysql.MYSQL_TYPE_LONGLONG},
+	"float": {gomysql.MYSQL_TYPE_FLOAT}, "double": {gomysql.MYSQL_TYPE_DOUBLE}, "decimal": {gomysql.MYSQL_TYPE_NEWDECIMAL}, "year": {gomysql.MYSQL_TYPE_YEAR}, "bit": {gomysql.MYSQL_TYPE_BIT},
+	"date": {gomysql.MYSQL_TYPE_DATE}, "time": {gomysql.MYSQL_TYPE_TIME, gomysql.MYSQL_TYPE_TIME2},
+	"datetime": {gomysql.MYSQL_TYPE_DATETIME, gomysql.MYSQL_TYPE_DATETIME2}, "timestamp": {gomysql.MYSQL_TYPE_TIMESTAMP, gomysql.MYSQL_TYPE_TIMESTAMP2},
+	"varchar": {gomysql.MYSQL_TYPE_VARCHAR, gomysql.MYSQL_TYPE_VAR_STRING}, "varbinary": {gomysql.MYSQL_TYPE_VARCHAR, gomysql.MYSQL_TYPE_VAR_STRING},
+	"char": {gomysql.MYSQL_TYPE_STRING}, "binary": {gomysql.MYSQL_TYPE_STRING}, "enum": {gomysql.MYSQL_TYPE_STRING}, "set": {gomysql.MYSQL_TYPE_STRING}, "json": {gomysql.MYSQL_TYPE_JSON},
+}
+
+// logged reports whether the binlog can store the column with the given type.
+func (d *definition) logged(kind byte) bool {
+	own, known := logTypes[d.Kind]
+	return !known && kind >= gomysql.MYSQL_TYPE_VECTOR || slices.Contains(own, kind)
+}
+
+// layout locates the captured columns in the row images of a table map.
+type layout struct {
+	source  []byte    // the table map without its table ID; nil: none has been read
+	columns []int     // the index of each captured column; -1: it did not exist yet
+	readers []*reader // nil where the index is -1
+}
+
+const tableIDBytes = 6
+
+// learn prepares the layout for the rows that follow a table map of the captured table.
+func (r *captureReader) learn(ctx context.Context, m *replication.TableMapEvent, body []byte) error {
+	if bytes.Equal(r.changes.layout.source, body[tableIDBytes:]) {
+		return nil
+	}
+	named, later := len(m.ColumnName) > 0, ""
+	if !named && !slices.EqualFunc(r.at.Columns, m.ColumnType, func(d definition, kind byte) bool { return d.logged(kind) }) {
+		var err error
+		if later, err = r.resolve(ctx); err != nil {
+			return err
+		}
+	}
+	l, ok, err := r.place(m)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		cause := "the table was altered without a binlog entry"
+		if later != "" {
+			cause = fmt.Sprintf("the table was altered again by %.200q before they were read", later)
+		}
+		return r.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
+			"the binlog has rows of table %s whose columns cannot be identified, because %s; SET GLOBAL binlog_row_metadata = 'FULL' prevents this in the future", r.table.name, cause)})
+	}
+	if slices.Contains(l.columns, -1) { // it is NULL if it was added later, and an error if it was dropped
+		if err := r.withConnection(ctx, func(c *conn) error { return r.describe(ctx, c) }); err != nil {
+			return err
+		}
+	}
+	l.source = body[tableIDBytes:]
+	r.changes.layout = l
+	return nil
+}
+
+// lostChanges returns the error for changes that cannot be read. With on_data_lost = skip, Next takes a new snapshot.
+func (r *captureReader) lostChanges(lost *connector.DataLost) error {
+	if r.cfg.OnDataLost != connector.SkipLoss {
+		lost.Reason += "; set on_data_lost = skip to take a new snapshot"
+	}
+	return database.Unrecoverable(lost)
+}
+
+// place finds the captured columns by their names in the table map, or else by their order in the stored definition.
+func (r *captureReader) place(m *replication.TableMapEvent) (l layout, ok bool, err error) {
+	defer recoverInvalid(&err)
+	columns := r.at.Columns
+	if len(m.ColumnName) > 0 {
+		columns = r.loggedDefinitions(m)
+	} else if columns == nil {
+		return l, false, nil
+	}
+	enums, sets := m.EnumStrValueMap(), m.SetStrValueMap()
+	for _, name := range r.cfg.Schema.Names() {
+		at := indexOf(columns, name)
+		if at < 0 || at >= len(m.ColumnType) {
+			l.columns, l.readers = append(l.columns, -1), append(l.readers, nil)
+			continue
+		}
+		if len(m.ColumnName) == 0 && !columns[at].logged(m.ColumnType[at]) {
+			return l, false, nil
+		}
+		values, err := newReader(&columns[at], m.ColumnType[at], m.ColumnMeta[at])
+		if err != nil {
+			return l, false, err
+		}
+		if logged := slices.Concat(enums[at], sets[at]); len(logged) > 0 {
+			for i, label := range logged {
+				converted, err := values.convert([]byte(label), 0)
+				if err != nil {
+					return l, false, err
+				}
+				logged[i] = string(converted)
+			}
+			values.labels = logged
+		}
+		l.columns, l.readers = append(l.columns, at), append(l.readers, values)
+	}
+	return l, true, nil
+}
+
+// loggedDefinitions derives the columns from a table map that was written with binlog_row_metadata = FULL.
+func (r *captureReader) loggedDefinitions(m *replication.TableMapEvent) []definition {
+	unsigned, collations, labelCollations := m.UnsignedMap(), m.CollationMap(), m.EnumSetCollationMap()
+	out := make([]definition, len(m.ColumnName))
+	for i, name := range m.ColumnNameString() {
+		if at := indexOf(r.at.Columns, name); at >= 0 && r.at.Columns[at].logged(m.ColumnType[i]) {
+			out[i] = r.at.Columns[at]
+			continue
+		}
+		d := definition{Name: name, Charset: r.master.charsets[collations[i]+labelCollations[i]]} // at most one is set
+		if c := r.table.column(name); c != nil && d.Charset == "" {
+			d.Charset = c.chars
+		}
+		if unsigned[i] {
+			d.Type = "unsigned"
+		}
+		if d.Charset == "binary" {
+			d.Kind = "binary"
+		}
+		out[i] = d
+	}
+	return out
+}

@@ -1,0 +1,159 @@
+package mysql
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/replication"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// image is a row of a row event.
+type image struct {
+	values  []any
+	omitted []int // columns that a session with a reduced binlog_row_image did not write
+}
+
+// rowEvent emits the rows of an event of the captured table.
+func (r *captureReader) rowEvent(ctx context.Context, e *replication.RowsEvent, partial bool, fetch *connector.Fetch) error {
+	c := &r.changes
+	kind, step := e.Type(), 1
+	if partial || kind == replication.EnumRowsEventTypeUpdate {
+		kind, step = replication.EnumRowsEventTypeUpdate, 2
+	}
+	if c.layout.source == nil || e.ColumnCount != e.Table.ColumnCount || len(e.Rows)%step != 0 {
+		return fmt.Errorf("%w: the rows do not match their table map", errEvent)
+	}
+	for i := 0; i < len(e.Rows); i += step {
+		if c.n++; c.n <= c.given {
+			continue
+		}
+		c.room = c.room[:0]
+		row := image{e.Rows[i], e.SkippedColumns[i]}
+		switch kind {
+		case replication.EnumRowsEventTypeDelete:
+			r.deliver(r.format(batch.Delete, row, &c.before), fetch)
+		case replication.EnumRowsEventTypeUpdate:
+			if err := r.update(ctx, row, image{e.Rows[i+1], e.SkippedColumns[i+1]}, partial, fetch); err != nil {
+				return err
+			}
+		default:
+			r.deliver(r.format(batch.Insert, row, &c.after), fetch)
+		}
+		if c.xa == nil || c.xa.Emitted {
+			r.at.Txn, r.at.Rows = c.txn, c.n
+		}
+	}
+	return nil
+}
+
+// update emits an UPDATE, preceded by a delete if it changes the key.
+func (r *captureReader) update(ctx context.Context, was, is image, partial bool, fetch *connector.Fetch) error {
+	c := &r.changes
+	is.omitted = slices.DeleteFunc(is.omitted, func(at int) bool { // an omitted column has not changed
+		is.values[at] = was.values[at]
+		return !slices.Contains(was.omitted, at)
+	})
+	before, after := r.format(batch.Delete, was, &c.before), r.format(batch.UpdateAfter, is, &c.after)
+	if slices.ContainsFunc(r.rows.Key, func(at int) bool { return string(before.Values[at]) != string(after.Values[at]) }) {
+		r.deliver(before, fetch)
+	}
+	if partial && c.layout.hasJSONDiff(is) {
+		current, err := r.lookUp(ctx, after.Values)
+		if err != nil || current == nil { // a later event deletes the row or changes its key
+			return err
+		}
+		after.Values, after.Error = current, ""
+	}
+	r.deliver(after, fetch)
+	return nil
+}
+
+// hasJSONDiff reports whether a captured column of a partial update holds a list of modifications, possibly an empty one.
+func (l *layout) hasJSONDiff(row image) bool {
+	for i, at := range l.columns {
+		if at >= 0 && l.readers[i].kind == gomysql.MYSQL_TYPE_JSON && row.values[at] != nil {
+			if _, whole := row.values[at].(string); !whole {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// lookUp returns the current row with the key of values, or nil. The locking read waits until the
+// transaction in the binlog is visible.
+func (r *captureReader) lookUp(ctx context.Context, values [][]byte) ([][]byte, error) {
+	var columns, conditions []string
+	for i, name := range r.cfg.Schema.Names() {
+		c := r.table.column(name)
+		if columns = append(columns, c.read()); slices.Contains(r.rows.Key, i) {
+			value := string(values[i])
+			if c.class == bytesOf {
+				value = hex.EncodeToString(values[i])
+			}
+			conditions = append(conditions, quote(c.name)+" = "+place{class: c.class}.literal(value))
+		}
+	}
+	if r.side == nil {
+		var err error
+		if r.side, err = r.cfg.Server.connect(ctx); err != nil {
+			return nil, err
+		}
+	}
+	rows, err := r.side.all(ctx, "SELECT "+strings.Join(columns, ", ")+" FROM "+r.table.name+" WHERE "+strings.Join(conditions, " AND ")+" LOCK IN SHARE MODE")
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	return rows[0], nil
+}
+
+// format returns the captured columns of a row as text, or only the key for a delete. The values are valid until the next row.
+func (r *captureReader) format(kind batch.Kind, row image, into *[][]byte) change {
+	c := &r.changes
+	ch := change{Kind: kind, Values: (*into)[:0]}
+	for i, at := range c.layout.columns {
+		var text []byte
+		var err error
+		switch {
+		case at < 0, kind == batch.Delete && !slices.Contains(r.rows.Key, i):
+		case slices.Contains(row.omitted, at):
+			err = errors.New("missing from the binlog; set binlog_row_image = 'FULL' in all sessions")
+		case row.values[at] != nil:
+			from := len(c.room)
+			c.room, err = c.layout.readers[i].append(slices.Grow(c.room, 1), row.values[at]) // an empty string must not be nil
+			text = slices.Clip(c.room[from:])
+		}
+		if ch.Values = append(ch.Values, text); err != nil && ch.Error == "" {
+			ch.Error = fmt.Sprintf("column %s: %v", c.layout.readers[i].name, err)
+		}
+	}
+	*into = ch.Values
+	return ch
+}
+
+// emit appends a change to the batch, or to the rejected records.
+func (r *captureReader) emit(ch change, fetch *connector.Fetch) {
+	c := &r.changes
+	var err error
+	switch {
+	case ch.Error != "":
+		err = errors.New(ch.Error)
+	case ch.Kind == batch.Delete:
+		err = r.rows.Gone(ch.Values)
+	default:
+		err = r.rows.Row(ch.Values)
+	}
+	sequence := c.file<<32 | c.at.At&(1<<32-1)
+	if err != nil {
+		fetch.Rejected = append(fetch.Rejected, r.rows.Reject(ch.Values, sequence, fmt.Sprintf("%s, binlog %s:%d", r.table.name, c.at.File, c.at.At), err))
+		return
+	}
+	r.rows.EndReadChange(c.time, sequence, int32(c.n), ch.Kind)
+}

@@ -1,0 +1,182 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+)
+
+// By default the binlog identifies columns only by their order, and ENUM labels only by their number. The
+// position therefore stores the table's definition. After DDL, the server's current definition replaces it,
+// but only if the rest of the binlog has no further DDL that would make it wrong for the rows in between.
+
+func (r *captureReader) subject(current []byte) *subject {
+	return &subject{schema: r.table.schema, table: r.table.bare, columns: r.cfg.Schema.Names(), current: string(current)}
+}
+
+// statement handles a statement that is not transaction control.
+func (r *captureReader) statement(ctx context.Context, sql string, current []byte) error {
+	c := &r.changes
+	e := r.subject(current).analyze(sql)
+	if e.unlogged {
+		if c.n++; c.n > c.given {
+			if err := r.unlogged(fmt.Sprintf("the binlog has the statement %.200q, which does not identify the rows that it changes", sql)); err != nil {
+				return err
+			}
+			r.at.Txn, r.at.Rows = c.txn, c.n
+		}
+	}
+	if !c.whole {
+		r.end()
+	}
+	if !e.altered {
+		return nil
+	}
+	rewritten := e.filled
+	for _, name := range slices.Sorted(maps.Keys(e.retyped)) {
+		if at := indexOf(r.at.Columns, name); at < 0 || !keepsValues(&r.at.Columns[at], e.retyped[name]) {
+			rewritten = append(rewritten, name)
+		}
+	}
+	if key := (subject{columns: r.cfg.Key}); e.replaced || len(rewritten) > 0 {
+		r.correct(fmt.Sprintf("the statement %.200q", sql), e.replaced || slices.ContainsFunc(rewritten, key.captures))
+	}
+	if c.layout.source = nil; e.reshaped {
+		r.at.Columns = nil
+	}
+	return r.tryResolve(ctx)
+}
+
+// unlogged applies on_data_lost to changes that have no row events.
+func (r *captureReader) unlogged(cause string) error {
+	lost := &connector.DataLost{Split: changesSplit, Reason: cause + "; the results keep the previous rows"}
+	if r.cfg.OnDataLost != connector.SkipLoss {
+		lost.Reason += "; set on_data_lost = skip to continue"
+		return database.Unrecoverable(lost)
+	}
+	r.cfg.Server.Log.Warn("skipping changes that have no row events", "table", r.cfg.Table, "at", r.changes.at, "reason", cause)
+	r.skipped = lost
+	return nil
+}
+
+// correct schedules a new snapshot for rows that may have changed without row events. Stale says that
+// rows may also have disappeared, which a snapshot does not show.
+func (r *captureReader) correct(cause string, stale bool) {
+	text := fmt.Sprintf("%s may have changed rows of table %s without row events", cause, r.table.name)
+	if r.cfg.Start == Latest {
+		r.warning = text + "; they are not read again, because the source takes no snapshots"
+		return
+	}
+	r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", text)
+	if r.at.Resnapshot = true; stale {
+		r.warning = text + "; a new snapshot is taken, but rows whose key no longer exists remain in the results"
+	}
+}
+
+// tryResolve updates the stored definition while the source is close to the DDL. If the table is unusable
+// at the moment, the error is left to the next row, because a migration may still be under way.
+func (r *captureReader) tryResolve(ctx context.Context) error {
+	if _, err := r.resolve(ctx); !errors.Is(err, connector.ErrPermanent) {
+		return err
+	}
+	return nil
+}
+
+// resolve stores the server's current definition in the position, unless it returns a later statement that prevents this.
+func (r *captureReader) resolve(ctx context.Context) (later string, err error) {
+	err = r.withConnection(ctx, func(c *conn) error {
+		// DDL holds its metadata lock until it is both in the binlog and visible, so these reads wait for it.
+		wait := "SELECT 1 FROM " + r.table.name + " LIMIT 0"
+		_, err := c.all(ctx, wait)
+		if err == nil {
+			err = r.describe(ctx, c)
+		}
+		if err == nil {
+			_, err = c.all(ctx, wait)
+		}
+		return r.cfg.Server.explain(err)
+	})
+	if err == nil {
+		later, err = r.laterReshaping(ctx)
+	}
+	if err == nil && later == "" {
+		r.at.Columns = r.table.definitions()
+	}
+	return later, err
+}
+
+// laterReshaping reads ahead to the end of the binlog and returns the first statement that reshapes the table.
+func (r *captureReader) laterReshaping(ctx context.Context) (string, error) {
+	r.syncGTIDs()
+	f, err := r.cfg.Server.follow(ctx, r.master, r.at, func(*replication.TableMapEvent) bool { return false })
+	if err != nil {
+		return "", err
+	}
+	defer f.close()
+	defer f.interrupt(ctx)()
+	for f.behind() {
+		e, err := f.next(ctx)
+		if err != nil {
+			return "", err
+		}
+		if q, ok := e.Event.(*replication.QueryEvent); ok && r.subject(q.Schema).analyze(string(q.Query)).reshaped {
+			return string(q.Query), nil
+		}
+	}
+	return "", nil
+}
+
+func (r *captureReader) withConnection(ctx context.Context, do func(*conn) error) error {
+	c, err := r.cfg.Server.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.hangUp()
+	return do(c)
+}
+
+// warnOfCascades reports foreign keys whose actions change captured rows. InnoDB does not write those changes to the binlog.
+func (r *captureReader) warnOfCascades(ctx context.Context, c *conn) error {
+	rows, err := c.all(ctx, "SHOW CREATE TABLE "+r.table.name) // information_schema hides foreign keys from users with only SELECT
+	if numberOf(err) == tableDenied {                          // the user has only column privileges
+		return nil
+	}
+	if err != nil {
+		return r.cfg.Server.explain(err)
+	}
+	names := r.subject(nil).cascades(string(rows[0][1]))
+	if len(names) > 0 && !slices.Equal(names, r.cascades) {
+		r.warning = fmt.Sprintf("table %s has foreign keys with CASCADE or SET NULL (%s); the binlog omits the changes that they make, so the results can keep deleted or outdated rows; "+
+			"delete or update the rows of this table explicitly", r.table.name, strings.Join(names, ", "))
+	}
+	r.cascades = names
+	return nil
+}
+
+// cascades returns the foreign keys of a CREATE TABLE statement that delete rows or change captured columns.
+func (s *subject) cascades(create string) (names []string) {
+	for line := range strings.Lines(create) {
+		ts := tokenize(line)
+		if !ts.accept("CONSTRAINT") {
+			continue
+		}
+		name := ts.next().text
+		columns, rest, _ := ts.cut("REFERENCES")
+		captured := slices.ContainsFunc(columns, func(t token) bool { return s.captures(t.text) })
+		for len(rest) > 0 {
+			_, rest, _ = rest.cut("ON")
+			if on, action := rest.next(), rest.next(); on.is("DELETE") && action.is("CASCADE") || captured && action.is("CASCADE", "SET") {
+				names = append(names, name)
+				break
+			}
+		}
+	}
+	return names
+}

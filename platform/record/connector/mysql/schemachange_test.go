@@ -1,0 +1,179 @@
+package mysql
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+)
+
+const rowOne = `{"n":1,"s":"a"}`
+
+// scenario is a captured table whose one row has been read. In its SQL, @@@ stands for the table.
+type scenario struct {
+	*databasetest.Follower
+	t       *testing.T
+	server  *mysqltest.Server
+	cfg     CaptureConfig
+	replica databasetest.Replica
+}
+
+func newScenario(t *testing.T, columns string) *scenario {
+	t.Helper()
+	s := &scenario{t: t, server: mysqltest.Shared(t), replica: databasetest.Replica{}}
+	s.cfg.Table = Name(s.server.Table(t, "n bigint PRIMARY KEY, "+columns))
+	s.exec("INSERT INTO @@@ (n, s) VALUES (1, 'a')")
+	s.Follower = databasetest.Follow(t, captureOf(t, s.cfg), nil)
+	s.replica.Await(s.Follower, rowOne)
+	s.replica.CatchUp(s.Follower)
+	return s
+}
+
+func (s *scenario) exec(sql string) {
+	s.t.Helper()
+	s.server.Exec(s.t, strings.ReplaceAll(sql, "@@@", string(s.cfg.Table)))
+}
+
+// whileStopped runs SQL between closing the reader and opening a new one at its position.
+func (s *scenario) whileStopped(sql string) {
+	s.t.Helper()
+	at := s.Position()
+	_ = s.Close()
+	s.exec(sql)
+	s.Follower = databasetest.Follow(s.t, captureOf(s.t, s.cfg), at)
+}
+
+func TestRowsAreDecodedWithTheDefinitionOfTheirTime(t *testing.T) {
+	for _, c := range []struct{ name, columns, sql string }{
+		{"enum label inserted", "s enum('a', 'b')", "INSERT INTO @@@ VALUES (2, 'b'); ALTER TABLE @@@ MODIFY s enum('a', 'c', 'b'); INSERT INTO @@@ VALUES (3, 'c')"},
+		{"columns reordered", "s char(1), x char(1)", "INSERT INTO @@@ VALUES (2, 'b', 'x'); ALTER TABLE @@@ MODIFY x char(1) AFTER n; INSERT INTO @@@ VALUES (3, 'x', 'c'); ALTER TABLE @@@ ADD y int"},
+		{"table swapped", "s char(1), x char(1)", "INSERT INTO @@@ VALUES (2, 'b', 'x'); CREATE TABLE @@@_new (n bigint PRIMARY KEY, x char(1), s char(1)); INSERT INTO @@@_new SELECT n, x, s FROM @@@; " +
+			"RENAME TABLE @@@ TO @@@_old, @@@_new TO @@@; INSERT INTO @@@ VALUES (3, 'x', 'c')"},
+		{"repeated DDL with full metadata", "s enum('a', 'b') CHARACTER SET latin1", "SET GLOBAL binlog_row_metadata = 'FULL'; ALTER TABLE @@@ MODIFY s enum('b', 'a') CHARACTER SET latin1; INSERT INTO @@@ VALUES (2, 'b'); " +
+			"ALTER TABLE @@@ MODIFY s enum('c', 'a', 'b') FIRST; INSERT INTO @@@ VALUES ('c', 3); SET GLOBAL binlog_row_metadata = DEFAULT"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newScenario(t, c.columns)
+			s.whileStopped(c.sql)
+			databasetest.Same(t, s.Take(2)[:2], []string{`+{"n":2,"s":"b"}`, `+{"n":3,"s":"c"}`})
+		})
+	}
+}
+
+func TestRowsBetweenTwoUnreadReorderingsStopTheSource(t *testing.T) {
+	s := newScenario(t, "s char(1), x char(1)")
+	s.whileStopped("ALTER TABLE @@@ MODIFY x char(1) AFTER n; INSERT INTO @@@ VALUES (2, 'x', 'b'); ALTER TABLE @@@ MODIFY x char(1) AFTER s")
+	s.Fails("MODIFY x char(1) AFTER s")
+	s.cfg.OnDataLost = connector.SkipLoss
+	s.whileStopped("DO 0")
+	s.replica.Await(s.Follower, rowOne, `{"n":2,"s":"b"}`)
+}
+
+func TestValuesChangedByDDLAreCorrectedByASnapshot(t *testing.T) {
+	s := newScenario(t, "s char(1), x char(1) DEFAULT 'x'")
+	s.exec("ALTER TABLE @@@ CHANGE s x char(1), CHANGE x s char(1)")
+	s.replica.Await(s.Follower, `{"n":1,"s":"x"}`)
+	s.replica.CatchUp(s.Follower) // the snapshot blocks DDL until it ends
+	s.exec("CREATE TABLE @@@_new LIKE @@@; INSERT INTO @@@_new (n, s) VALUES (1, 'y'); RENAME TABLE @@@ TO @@@_old, @@@_new TO @@@")
+	if s.replica.Await(s.Follower, `{"n":1,"s":"y"}`); !strings.Contains(s.Warning, "RENAME TABLE") {
+		t.Errorf("warning %q", s.Warning)
+	}
+}
+
+func TestADroppedPartitionStopsTheSource(t *testing.T) {
+	s := newScenario(t, "s text")
+	s.exec("ALTER TABLE @@@ PARTITION BY RANGE (n) (PARTITION low VALUES LESS THAN (5), PARTITION high VALUES LESS THAN MAXVALUE); ALTER TABLE @@@ DROP PARTITION low")
+	s.Fails("DROP PARTITION low")
+}
+
+func TestCascadingForeignKeysAreReported(t *testing.T) {
+	s := newScenario(t, "s text, parent bigint, other bigint")
+	s.exec("CREATE TABLE @@@_parent (n bigint PRIMARY KEY); ALTER TABLE @@@ ADD CONSTRAINT deletes FOREIGN KEY (parent) REFERENCES @@@_parent (n) ON DELETE CASCADE, " +
+		"ADD CONSTRAINT harmless FOREIGN KEY (other) REFERENCES @@@_parent (n) ON DELETE SET NULL")
+	for range 2 { // when it is added, and after a restart
+		for !strings.Contains(s.Warning, "SET NULL (deletes)") {
+			s.Changes()
+		}
+		s.whileStopped("DO 0")
+	}
+}
+
+func TestCompressedEventsAreRead(t *testing.T) {
+	s := newScenario(t, "s text")
+	long := strings.Repeat("x", 2000)
+	insert := "INSERT INTO @@@ (n, s) VALUES (2, '" + long + "'); "
+	if s.server.Maria() {
+		s.exec("ALTER TABLE @@@ ADD x varchar(300) COMPRESSED DEFAULT 'x' FIRST; SET GLOBAL log_bin_compress = ON; " + insert + "SET GLOBAL log_bin_compress = OFF")
+	} else {
+		s.exec("SET binlog_transaction_compression = ON; " + insert + "SET binlog_transaction_compression = OFF")
+	}
+	databasetest.Same(t, s.Take(1), []string{`+{"n":2,"s":"` + long + `"}`})
+	s.whileStopped("DELETE FROM @@@ WHERE n = 1")
+	databasetest.Same(t, s.Take(1), []string{`-{"n":1,"s":null}`})
+}
+
+func TestXARowsAreEmittedOnlyWhenCommitted(t *testing.T) {
+	s := newScenario(t, "s mediumtext")
+	s.exec("XA START 'no'; UPDATE @@@ SET s = 'x'; XA END 'no'; XA PREPARE 'no'; XA ROLLBACK 'no'; XA START 'one'; INSERT INTO @@@ VALUES (2, ''); XA END 'one'; XA COMMIT 'one' ONE PHASE")
+	databasetest.Same(t, s.Take(1), []string{`+{"n":2,"s":""}`})
+
+	session, err := s.Reader.(*captureReader).cfg.Server.connect(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer session.hangUp()
+	run := func(statements ...string) {
+		t.Helper()
+		for _, sql := range statements {
+			if _, err := session.run(t.Context(), sql); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	run("XA START 'yes'", "INSERT INTO "+string(s.cfg.Table)+" VALUES (3, ''), (4, NULL)", "XA END 'yes'", "XA PREPARE 'yes'")
+	s.exec("INSERT INTO @@@ VALUES (5, 'e')")
+	databasetest.Same(t, s.Take(1), []string{`+{"n":5,"s":"e"}`})
+	s.whileStopped("DO 0")
+	late := databasetest.Follow(t, captureOf(t, s.cfg), nil)
+	late.Take(3)
+	run("XA COMMIT 'yes'")
+	databasetest.Same(t, s.Take(2), []string{`+{"n":3,"s":""}`, `+{"n":4,"s":null}`})
+	databasetest.Replica{}.Await(late, rowOne, `{"n":2,"s":""}`, `{"n":3,"s":""}`, `{"n":4,"s":null}`, `{"n":5,"s":"e"}`)
+
+	s.exec("XA START 'big'; UPDATE @@@ SET s = repeat('x', 300000); XA END 'big'; XA PREPARE 'big'; XA ROLLBACK 'big'")
+	s.Fails("was rolled back after its rows had been emitted")
+}
+
+func TestAPositionWithoutColumnsIsResumed(t *testing.T) {
+	s := newScenario(t, "s text")
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(s.Position(), &fields); err != nil {
+		t.Fatal(err)
+	}
+	delete(fields, "columns")
+	released, err := json.Marshal(fields)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.exec("INSERT INTO @@@ VALUES (2, 'b'); ALTER TABLE @@@ ADD x int")
+	databasetest.Same(t, databasetest.Follow(t, captureOf(t, s.cfg), released).Take(1), []string{`+{"n":2,"s":"b"}`})
+}
+
+func TestPartialJSONAndTaggedGTIDs(t *testing.T) {
+	s := newScenario(t, "s text")
+	if s.server.Maria() || s.server.Rows(t, "SELECT @@gtid_mode")[0] != "ON" {
+		t.Skip("requires MySQL with GTIDs")
+	}
+	s.exec("SET gtid_next = 'AUTOMATIC:tag'; DELETE FROM @@@; SET gtid_next = 'AUTOMATIC'")
+	databasetest.Same(t, s.Take(1), []string{`-{"n":1,"s":null}`})
+	s.replica.CatchUp(s.Follower)
+	long := strings.Repeat("x", 200)
+	s.whileStopped(`ALTER TABLE @@@ MODIFY s json; INSERT INTO @@@ VALUES (1, '[1, 2, "` + long + `"]')`)
+	s.replica.Await(s.Follower, `{"n":1,"s":"[1, 2, \"`+long+`\"]"}`)
+	s.replica.CatchUp(s.Follower)
+	s.exec("SET binlog_row_value_options = 'PARTIAL_JSON'; UPDATE @@@ SET s = JSON_SET(s, '$[0]', 3, '$[1]', 4); SET binlog_row_value_options = ''")
+	databasetest.Same(t, s.Take(1), []string{`~{"n":1,"s":"[3, 4, \"` + long + `\"]"}`})
+}

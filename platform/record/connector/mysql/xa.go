@@ -1,0 +1,116 @@
+package mysql
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// An XA transaction's rows are in the binlog when it is prepared, and its outcome follows later as a
+// transaction of its own. Until then the rows are kept in the position.
+const (
+	// maxPreparedBytes bounds the rows that are kept. Larger transactions are emitted when they are
+	// prepared, and rolling one back is a loss of data.
+	maxPreparedBytes = 1 << 20
+	// maxPrepared bounds the transactions that are tracked.
+	maxPrepared = 4096
+	// changeOverhead is the approximate size of a stored change without its values.
+	changeOverhead = 32
+
+	mariaPreparedXA = 64 // a flag of MariaDB's GTID event
+)
+
+// change is a row of the changelog, as the text of its values.
+type change struct {
+	Kind   batch.Kind `json:"kind"`
+	Values [][]byte   `json:"values"`
+	Error  string     `json:"error,omitempty"` // why it becomes a dead letter
+}
+
+// prepared is an XA transaction whose outcome is not known yet.
+type prepared struct {
+	XID     string   `json:"xid"`
+	Columns []string `json:"columns,omitempty"` // the names of the values
+	Changes []change `json:"changes,omitempty"`
+	Bytes   int      `json:"bytes,omitempty"`
+	Emitted bool     `json:"emitted,omitempty"` // its rows were not held back
+}
+
+// deliver emits a change, or holds it back if it belongs to an XA transaction.
+func (r *captureReader) deliver(ch change, fetch *connector.Fetch) {
+	xa := r.changes.xa
+	if xa == nil || xa.Emitted {
+		r.emit(ch, fetch)
+		return
+	}
+	ch.Values = slices.Clone(ch.Values)
+	xa.Bytes += changeOverhead
+	for i, v := range ch.Values {
+		ch.Values[i] = bytes.Clone(v)
+		xa.Bytes += len(v)
+	}
+	xa.Changes = append(xa.Changes, ch)
+	if xa.Bytes > r.changes.xaRoom {
+		r.release(xa, fetch)
+	}
+}
+
+// beginXA starts holding back the changes of the current transaction, unless some were emitted before a restart.
+func (r *captureReader) beginXA() {
+	c := &r.changes
+	c.xa, c.xaRoom = &prepared{Emitted: c.given > 0}, maxPreparedBytes
+	for _, p := range r.at.Prepared {
+		c.xaRoom -= p.Bytes
+	}
+}
+
+// release emits the changes that were held back.
+func (r *captureReader) release(xa *prepared, fetch *connector.Fetch) {
+	for _, ch := range xa.Changes {
+		r.emit(ch, fetch)
+	}
+	xa.Changes, xa.Bytes, xa.Emitted = nil, 0, true
+}
+
+// prepareXA ends the first phase of the current transaction, which commits it if onePhase is set.
+func (r *captureReader) prepareXA(onePhase bool, fetch *connector.Fetch) {
+	xa := r.changes.xa
+	switch {
+	case xa == nil:
+	case onePhase, len(r.at.Prepared) >= maxPrepared:
+		r.release(xa, fetch)
+	default:
+		if len(xa.Changes) > 0 {
+			xa.Columns = r.cfg.Schema.Names()
+		}
+		r.at.Prepared = append(slices.Clip(r.at.Prepared), *xa)
+	}
+	r.end()
+}
+
+// finishXA handles XA COMMIT and XA ROLLBACK of a prepared transaction.
+func (r *captureReader) finishXA(xid string, commit bool, fetch *connector.Fetch) error {
+	defer r.end()
+	at := slices.IndexFunc(r.at.Prepared, func(p prepared) bool { return p.XID == xid })
+	if at < 0 {
+		if commit {
+			r.correct(fmt.Sprintf("XA transaction %s, which was prepared before the source started,", xid), true)
+		}
+		return nil
+	}
+	xa := r.at.Prepared[at]
+	r.at.Prepared = slices.Delete(slices.Clone(r.at.Prepared), at, at+1)
+	switch {
+	case !commit && xa.Emitted:
+		return r.unlogged(fmt.Sprintf("XA transaction %s was rolled back after its rows had been emitted, because they exceeded %d MiB", xid, maxPreparedBytes>>20))
+	case !commit:
+	case len(xa.Changes) > 0 && !slices.Equal(xa.Columns, r.cfg.Schema.Names()):
+		r.correct(fmt.Sprintf("XA transaction %s, which was prepared before the source's columns changed,", xid), true)
+	default:
+		r.release(&xa, fetch)
+	}
+	return nil
+}
