@@ -26,7 +26,7 @@ func (c *StartAttempt) apply(tx *txn) error {
 		return refuse(ErrStale, "%s: attempt %d does not follow %d", what, c.Attempt, job.Attempt)
 	}
 	if c.Revision != p.Current.Number {
-		return refuse(ErrStale, "%s: revision %d is not the current one, %d", what, c.Revision, p.Current.Number)
+		return refuse(ErrStale, "%s: revision %d is not the current revision %d", what, c.Revision, p.Current.Number)
 	}
 	if !slices.Contains(transitions[job.State], JobStarting) {
 		return &IllegalTransitionError{Pipeline: p.Name, From: job.State, To: JobStarting}
@@ -37,36 +37,36 @@ func (c *StartAttempt) apply(tx *txn) error {
 	}
 	widths := p.Current.Widths
 	if n := c.Slots.Len(); n != p.Current.Slots() {
-		return refuse(ErrInvalid, "%s: %d slots given, it needs %d", what, n, p.Current.Slots())
+		return refuse(ErrInvalid, "%s: %d slots were assigned, but %d are required", what, n, p.Current.Slots())
 	}
 	for _, epoch := range c.Slots.Workers() {
 		w, ok := tx.Worker(epoch)
 		if !ok {
-			return refuse(ErrStale, "%s: worker of epoch %d is gone; place it again", what, epoch)
+			return refuse(ErrStale, "%s: the worker with epoch %d is no longer registered; schedule the job again", what, epoch)
 		}
 		if n := len(c.Slots.Of(epoch)); n > w.Slots {
-			return refuse(ErrConflict, "%s: worker %s is given %d slots and has %d; place it again", what, w.ID, n, w.Slots)
+			return refuse(ErrConflict, "%s: worker %s was assigned %d slots but has %d; schedule the job again", what, w.ID, n, w.Slots)
 		}
 	}
 	if len(job.Regions) != len(widths) || job.Revision != c.Revision || len(c.Regions) == 0 {
 		if len(c.Regions) != 0 {
-			return refuse(ErrInvalid, "%s: the first attempt of a revision starts all regions", what)
+			return refuse(ErrInvalid, "%s: the first attempt of a revision must start all regions", what)
 		}
 		job.Regions = slices.Repeat([]uint64{c.Attempt}, len(widths))
 	}
 	for _, r := range c.Regions {
 		if r < 0 || r >= len(widths) {
-			return refuse(ErrInvalid, "%s: region %d of %d", what, r, len(widths))
+			return refuse(ErrInvalid, "%s: invalid region %d of %d", what, r, len(widths))
 		}
 		job.Regions[r] = c.Attempt
 	}
 	for r, attempt := range job.Regions {
 		if attempt == 0 {
-			return refuse(ErrInvalid, "%s: region %d is down and not among those that restart", what, r)
+			return refuse(ErrInvalid, "%s: region %d is down but is not being restarted", what, r)
 		}
 		for i := 0; attempt != c.Attempt && i < widths[r]; i++ {
 			if c.Slots.Worker(i) != job.Slots.Worker(i) {
-				return refuse(ErrInvalid, "%s: slot %d moves under region %d, which does not restart", what, i, r)
+				return refuse(ErrInvalid, "%s: slot %d cannot move, because region %d is not being restarted", what, i, r)
 			}
 		}
 	}
@@ -102,14 +102,14 @@ type SetJobState struct {
 }
 
 func (c *SetJobState) apply(tx *txn) error {
-	p, what, err := tx.need("move job of pipeline", c.UID)
+	p, what, err := tx.need("change job state of pipeline", c.UID)
 	if err != nil {
 		return err
 	}
 	next := p.clone()
 	job := &next.Job
 	if c.Attempt != job.Attempt {
-		return refuse(ErrStale, "%s to %s: attempt %d is over, %d is the newest", what, c.To, c.Attempt, job.Attempt)
+		return refuse(ErrStale, "%s to %s: attempt %d has ended; the current attempt is %d", what, c.To, c.Attempt, job.Attempt)
 	}
 	if c.To == JobStarting || c.To == JobDormant || !slices.Contains(transitions[job.State], c.To) {
 		return &IllegalTransitionError{Pipeline: p.Name, From: job.State, To: c.To}
@@ -118,14 +118,14 @@ func (c *SetJobState) apply(tx *txn) error {
 		return refuse(ErrUnpublished, "%s to %s: checkpoint %d", what, c.To, job.Last.ID)
 	}
 	if c.Rest && c.To != JobStopping {
-		return refuse(ErrInvalid, "%s to %s: only one that stops can rest then", what, c.To)
+		return refuse(ErrInvalid, "%s to %s: only a stopping job can go to sleep", what, c.To)
 	}
 	if c.Failures < 0 || c.RetryAt < 0 {
-		return refuse(ErrInvalid, "%s to %s: a negative number of failures or time", what, c.To)
+		return refuse(ErrInvalid, "%s to %s: the failure count and the time must not be negative", what, c.To)
 	}
 	for _, r := range c.Regions {
 		if r < 0 || r >= len(job.Regions) || c.To != JobRestarting {
-			return refuse(ErrInvalid, "%s to %s: region %d of %d goes down", what, c.To, r, len(job.Regions))
+			return refuse(ErrInvalid, "%s to %s: invalid failed region %d of %d", what, c.To, r, len(job.Regions))
 		}
 		job.Regions[r] = 0
 	}
@@ -165,7 +165,7 @@ func (c *ResetFailures) apply(tx *txn) error {
 		return err
 	}
 	if c.Attempt != p.Job.Attempt {
-		return refuse(ErrStale, "%s: attempt %d is over, %d is the newest", what, c.Attempt, p.Job.Attempt)
+		return refuse(ErrStale, "%s: attempt %d has ended; the current attempt is %d", what, c.Attempt, p.Job.Attempt)
 	}
 	if p.Job.Failures == 0 {
 		return nil
@@ -185,13 +185,13 @@ type PutToSleep struct {
 }
 
 func (c *PutToSleep) apply(tx *txn) error {
-	p, what, err := tx.need("put to sleep pipeline", c.UID)
+	p, what, err := tx.need("suspend idle pipeline", c.UID)
 	if err != nil {
 		return err
 	}
 	job := &p.Job
 	if c.Attempt != job.Attempt || job.Last == nil || job.Last.ID != c.Checkpoint || job.Last.NextTimer != c.NextTimer {
-		return refuse(ErrStale, "%s: attempt %d, checkpoint %d, timer %d changed meanwhile", what, c.Attempt, c.Checkpoint, c.NextTimer)
+		return refuse(ErrStale, "%s: attempt %d, checkpoint %d or timer %d changed concurrently", what, c.Attempt, c.Checkpoint, c.NextTimer)
 	}
 	if !slices.Contains(transitions[job.State], JobDormant) || p.Desired != DesiredRunning {
 		return &IllegalTransitionError{Pipeline: p.Name, From: job.State, To: JobDormant}

@@ -39,7 +39,7 @@ func (c *ReserveCheckpoints) apply(tx *txn) error {
 		return err
 	}
 	if c.Count < 1 || c.Count > MaxReservation {
-		return refuse(ErrInvalid, "%s: %d ids, choose 1 to %d", what, c.Count, MaxReservation)
+		return refuse(ErrInvalid, "%s: invalid count of %d IDs, expected 1 to %d", what, c.Count, MaxReservation)
 	}
 	next := p.clone()
 	next.Job.Reserved = Range{First: p.Job.Reserved.Last + 1, Last: p.Job.Reserved.Last + c.Count}
@@ -85,19 +85,19 @@ func (tx *txn) commit(at int64, c *Commit) error {
 	job := &p.Job
 	switch {
 	case c.Attempt != job.Attempt:
-		return refuse(ErrStale, "%s: checkpoint %d of attempt %d, attempt %d is the newest", what, c.ID, c.Attempt, job.Attempt)
+		return refuse(ErrStale, "%s: checkpoint %d belongs to attempt %d, but the current attempt is %d", what, c.ID, c.Attempt, job.Attempt)
 	case !job.State.HasTasks():
-		return refuse(ErrStale, "%s: checkpoint %d, the job is %s", what, c.ID, job.State)
+		return refuse(ErrStale, "%s: checkpoint %d cannot be committed while the job is %s", what, c.ID, job.State)
 	case c.ID <= job.Newest:
-		return refuse(ErrStale, "%s: checkpoint %d, %d is committed", what, c.ID, job.Newest)
+		return refuse(ErrStale, "%s: checkpoint %d is not newer than the committed checkpoint %d", what, c.ID, job.Newest)
 	case !job.Reserved.Contains(c.ID):
-		return refuse(ErrStale, "%s: checkpoint %d is not among the reserved %d to %d; another leader reserved them", what, c.ID, job.Reserved.First, job.Reserved.Last)
+		return refuse(ErrStale, "%s: checkpoint %d is outside the reserved range %d to %d, which another leader reserved", what, c.ID, job.Reserved.First, job.Reserved.Last)
 	case job.Unpublished():
-		return refuse(ErrUnpublished, "%s: checkpoint %d waits for %d", what, c.ID, job.Last.ID)
+		return refuse(ErrUnpublished, "%s: checkpoint %d must wait for checkpoint %d", what, c.ID, job.Last.ID)
 	case c.Manifest.IsZero():
 		return refuse(ErrInvalid, "%s: checkpoint %d has no manifest", what, c.ID)
 	case c.Revision != 0 && (c.Revision <= job.Revision || c.Revision > p.Current.Number):
-		return refuse(ErrInvalid, "%s: checkpoint %d leads from revision %d to %d, the newest is %d", what, c.ID, job.Revision, c.Revision, p.Current.Number)
+		return refuse(ErrInvalid, "%s: checkpoint %d switches from revision %d to %d, but the latest revision is %d", what, c.ID, job.Revision, c.Revision, p.Current.Number)
 	}
 	next := p.clone()
 	done := &next.Job
@@ -146,13 +146,13 @@ func (tx *txn) publish(c Publication) error {
 		return err
 	}
 	if c.ID > p.Job.Newest {
-		return refuse(ErrConflict, "%s: checkpoint %d is not committed, %d is", what, c.ID, p.Job.Newest)
+		return refuse(ErrConflict, "%s: checkpoint %d is not committed; the last committed checkpoint is %d", what, c.ID, p.Job.Newest)
 	}
 	if c.ID <= p.Job.Publish {
 		return nil
 	}
 	if p.Job.Last == nil || p.Job.Last.ID != c.ID {
-		return refuse(ErrStale, "%s: checkpoint %d was given up", what, c.ID)
+		return refuse(ErrStale, "%s: checkpoint %d was abandoned", what, c.ID)
 	}
 	next := p.clone()
 	next.Job.Publish, next.Job.Doubt = c.ID, ""
@@ -168,28 +168,28 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 		}
 	}
 	if p := from.Positions; p != PositionsKeep && (from.Savepoint == "" || p != PositionsStart && p != PositionsEnd) {
-		return refuse(ErrInvalid, "%s with positions %q: choose %s or %s, with a savepoint", what, p, PositionsStart, PositionsEnd)
+		return refuse(ErrInvalid, "%s with positions %q: use %s or %s together with a savepoint", what, p, PositionsStart, PositionsEnd)
 	}
 	if chosen == 0 {
 		return nil
 	}
 	job := &p.Job
 	if chosen > 1 {
-		return refuse(ErrInvalid, "%s: choose one of a checkpoint, a savepoint and no state", what)
+		return refuse(ErrInvalid, "%s: choose only one of a checkpoint, a savepoint or empty state", what)
 	}
 	if job.State.Active() || job.State == JobDormant {
-		return refuse(ErrConflict, "%s from another point: its job is %s; stop it first", what, p.Shown())
+		return refuse(ErrConflict, "%s from a different restore point: its job is %s; stop it first", what, p.Shown())
 	}
 	if job.Last != nil && from.Checkpoint == job.Last.ID {
 		return nil
 	}
 	if job.Last != nil && p.Current.Delivery == ExactlyOnce && !from.AllowDuplicates {
-		return refuse(ErrConflict, "%s from before checkpoint %d: its exactly-once sinks would show output twice; say --allow-duplicates if you accept that", what, job.Last.ID)
+		return refuse(ErrConflict, "%s from before checkpoint %d: its exactly-once sinks would write duplicates; use --allow-duplicates to accept that", what, job.Last.ID)
 	}
 	at := slices.IndexFunc(job.Retained, func(c Checkpoint) bool { return c.ID == from.Checkpoint })
 	switch {
 	case from.Checkpoint != 0 && at < 0:
-		return refuse(ErrNotFound, "%s: checkpoint %d is not retained; see the list of checkpoints", what, from.Checkpoint)
+		return refuse(ErrNotFound, "%s: checkpoint %d is not retained; list the checkpoints to see which are", what, from.Checkpoint)
 	case from.Checkpoint != 0:
 		back := job.Retained[at]
 		tx.result.Dropped = append(tx.result.Dropped, *job.Last)
@@ -200,7 +200,7 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 	case from.Savepoint != "":
 		sp, ok := tx.Savepoint(from.Savepoint)
 		if !ok || sp.Namespace != p.Namespace {
-			return refuse(ErrNotFound, "%s: savepoint %s; see the list of savepoints", what, from.Savepoint)
+			return refuse(ErrNotFound, "%s: savepoint %s; list the savepoints to see which exist", what, from.Savepoint)
 		}
 		job.Base = &Base{Savepoint: sp.ID, UID: sp.UID, Checkpoint: sp.Checkpoint, Manifest: sp.Manifest, Positions: from.Positions}
 	default:
@@ -221,11 +221,11 @@ func (p *Pipeline) decide(what string, d Doubt, from StartFrom) error {
 	case d != AssumePublished && d != PublishAgain:
 		return refuse(ErrInvalid, "%s: %q is neither %s nor %s", what, d, AssumePublished, PublishAgain)
 	case from != (StartFrom{}):
-		return refuse(ErrInvalid, "%s: a decision about the last checkpoint's output goes with a start from that one", what)
+		return refuse(ErrInvalid, "%s: a decision about the last checkpoint's output requires starting from that checkpoint", what)
 	case job.State.Active():
-		return refuse(ErrConflict, "%s: its job is %s and publishes by itself; only a job at rest takes a decision about output in doubt", what, job.State)
+		return refuse(ErrConflict, "%s: its job is %s and still publishes its output; in-doubt output can be resolved only while the job is not running", what, job.State)
 	case !job.Unpublished():
-		return refuse(ErrConflict, "%s: no output is in doubt; leave the decision out", what)
+		return refuse(ErrConflict, "%s: no output is in doubt; omit the decision", what)
 	}
 	job.Doubt = d
 	return nil

@@ -63,7 +63,7 @@ func (c *InitCluster) apply(tx *txn) error {
 		return err
 	}
 	if len(c.ExchangeKey) > MaxAddressBytes {
-		return refuse(ErrInvalid, "init cluster %s: a key of %d bytes, the limit is %d", c.ClusterID, len(c.ExchangeKey), MaxAddressBytes)
+		return refuse(ErrInvalid, "init cluster %s: the key has %d bytes, but the limit is %d", c.ClusterID, len(c.ExchangeKey), MaxAddressBytes)
 	}
 	if tx.Settings.ClusterID == c.ClusterID {
 		if tx.Settings.ExchangeKey != "" || c.ExchangeKey == "" {
@@ -74,7 +74,7 @@ func (c *InitCluster) apply(tx *txn) error {
 		return nil
 	}
 	if tx.Settings.ClusterID != "" {
-		return refuse(ErrExists, "init cluster %s: this data belongs to cluster %s; use another --data-dir", c.ClusterID, tx.Settings.ClusterID)
+		return refuse(ErrExists, "init cluster %s: the data directory belongs to cluster %s; use a different --data-dir", c.ClusterID, tx.Settings.ClusterID)
 	}
 	tx.Settings.ClusterID, tx.Settings.ExchangeKey, tx.Settings.Created = c.ClusterID, c.ExchangeKey, c.At
 	tx.changed(KindSettings, c.ClusterID)
@@ -107,33 +107,33 @@ type DeleteNamespace struct {
 
 func (c *DeleteNamespace) apply(tx *txn) error {
 	if c.Name == DefaultNamespace {
-		return refuse(ErrInvalid, "delete namespace %s: it always exists", c.Name)
+		return refuse(ErrInvalid, "delete namespace %s: this namespace cannot be deleted", c.Name)
 	}
 	if _, ok := tx.namespaces.get(c.Name); !ok {
 		return refuse(ErrNotFound, "delete namespace %s", c.Name)
 	}
 	for p := range tx.Pipelines(c.Name) {
-		return refuse(ErrInUse, "delete namespace %s: it holds pipeline %s; delete that first", c.Name, p.Name)
+		return refuse(ErrInUse, "delete namespace %s: it contains pipeline %s; delete the pipeline first", c.Name, p.Name)
 	}
 	for t := range tx.Topics(c.Name) {
-		return refuse(ErrInUse, "delete namespace %s: it holds topic %s; delete that first", c.Name, t.Name)
+		return refuse(ErrInUse, "delete namespace %s: it contains topic %s; delete the topic first", c.Name, t.Name)
 	}
 	for m := range tx.Modules(c.Name) {
-		return refuse(ErrInUse, "delete namespace %s: it holds module %s; delete that first", c.Name, m.Name)
+		return refuse(ErrInUse, "delete namespace %s: it contains module %s; delete the module first", c.Name, m.Name)
 	}
 	for p := range tx.Savepoints() {
 		if p.Namespace == c.Name {
-			return refuse(ErrInUse, "delete namespace %s: it holds savepoint %s; delete that first", c.Name, p.ID)
+			return refuse(ErrInUse, "delete namespace %s: it contains savepoint %s; delete the savepoint first", c.Name, p.ID)
 		}
 	}
 	for v := range tx.Secrets(c.Name) {
-		return refuse(ErrInUse, "delete namespace %s: it holds secret %s; delete that first", c.Name, v.Name)
+		return refuse(ErrInUse, "delete namespace %s: it contains secret %s; delete the secret first", c.Name, v.Name)
 	}
 	for t := range tx.Tables(c.Name) {
-		return refuse(ErrInUse, "delete namespace %s: it holds table %s; delete that first: weir sql -e 'DROP TABLE %s'", c.Name, t.Name, t.Name)
+		return refuse(ErrInUse, "delete namespace %s: it contains table %s; drop the table first: weir sql -e 'DROP TABLE %s'", c.Name, t.Name, t.Name)
 	}
 	if id, ok := tx.tokenOf(c.Name, c.At); ok {
-		return refuse(ErrInUse, "delete namespace %s: token %s is for it; revoke that first", c.Name, id)
+		return refuse(ErrInUse, "delete namespace %s: token %s is scoped to it; revoke the token first", c.Name, id)
 	}
 	tx.namespaces = tx.namespaces.without(c.Name)
 	tx.deleted(KindNamespace, c.Name)
@@ -157,7 +157,7 @@ func (c *RegisterWorker) apply(tx *txn) error {
 		return err
 	}
 	if c.Level < tx.Settings.Level {
-		return refuse(ErrOlder, "register worker %s of version %s: it knows level %d, the catalog is at %d; upgrade it", c.ID, c.Version, c.Level, tx.Settings.Level)
+		return refuse(ErrOlder, "register worker %s of version %s: it supports level %d, but the catalog is at level %d; upgrade the worker", c.ID, c.Version, c.Level, tx.Settings.Level)
 	}
 	if c.Slots < 1 || c.Slots > MaxSlots {
 		return refuse(ErrInvalid, "register worker %s with %d slots: choose 1 to %d", c.ID, c.Slots, MaxSlots)
@@ -189,7 +189,7 @@ type DrainWorker struct {
 func (c *DrainWorker) apply(tx *txn) error {
 	w, ok := tx.Worker(c.Epoch)
 	if !ok {
-		return refuse(ErrNotFound, "drain worker of epoch %d: it left or registered again", c.Epoch)
+		return refuse(ErrNotFound, "drain worker with epoch %d: it has left or registered again", c.Epoch)
 	}
 	if w.Draining {
 		return nil
@@ -212,7 +212,7 @@ type RemoveWorker struct {
 
 func (c *RemoveWorker) apply(tx *txn) error {
 	if _, ok := tx.Worker(c.Epoch); !ok {
-		return refuse(ErrNotFound, "remove worker of epoch %d: it left or registered again", c.Epoch)
+		return refuse(ErrNotFound, "remove worker with epoch %d: it has left or registered again", c.Epoch)
 	}
 	tx.workers = tx.workers.without(epochKey(c.Epoch))
 	tx.deleted(KindWorker, fmt.Sprint(c.Epoch))
@@ -287,7 +287,7 @@ func checkName(what, name string) error {
 		b := name[i]
 		ok := b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' || b >= '0' && b <= '9' || b == '_' || b == '-' && i > 0
 		if !ok {
-			return refuse(ErrInvalid, "%s name %q has %q at byte %d: use letters, digits, '_' and '-', beginning with no '-'", what, name, b, i)
+			return refuse(ErrInvalid, "%s name %q contains %q at byte %d: use letters, digits, '_' and '-', and do not start with '-'", what, name, b, i)
 		}
 	}
 	return nil
@@ -296,7 +296,7 @@ func checkName(what, name string) error {
 func checkLengths(what string, texts ...string) error {
 	for _, t := range texts {
 		if len(t) > MaxAddressBytes {
-			return refuse(ErrInvalid, "%s: a text of %d bytes, the limit is %d", what, len(t), MaxAddressBytes)
+			return refuse(ErrInvalid, "%s: a string has %d bytes, but the limit is %d", what, len(t), MaxAddressBytes)
 		}
 	}
 	return nil

@@ -106,7 +106,7 @@ func EncodeEntry(list ...Command) ([]byte, error) {
 		return nil, fmt.Errorf("encode entry: %w", err)
 	}
 	if len(b) >= MaxEntryBytes {
-		return nil, refuse(ErrTooLarge, "encode entry: %d bytes, the limit is %d; propose fewer at once", len(b)+1, MaxEntryBytes)
+		return nil, refuse(ErrTooLarge, "encode entry: it has %d bytes, but the limit is %d; propose fewer commands at a time", len(b)+1, MaxEntryBytes)
 	}
 	return append([]byte{EntryVersion}, b...), nil
 }
@@ -157,7 +157,7 @@ func unmarshal(b []byte, v any) error {
 		return err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("bytes after the end")
+		return errors.New("trailing bytes")
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 // thing and says the way out.
 var (
 	ErrNotFound = errors.New("not found")
-	ErrExists   = errors.New("exists already")
+	ErrExists   = errors.New("already exists")
 	ErrConflict = errors.New("conflict")
 	ErrInUse    = errors.New("in use")
 	ErrInvalid  = errors.New("invalid")
@@ -19,9 +19,9 @@ var (
 	ErrUnpublished = errors.New("not published yet")
 	ErrTooLarge    = errors.New("too large")
 	// ErrLimit refuses what a namespace may not have.
-	ErrLimit = errors.New("limit of the namespace")
+	ErrLimit = errors.New("namespace limit exceeded")
 	// ErrOlder refuses a process that does not know the catalog's level, and what needs a level that one does not know.
-	ErrOlder = errors.New("an older version")
+	ErrOlder = errors.New("version too old")
 	// ErrUnknownCommand and ErrNewer mean that another node runs a later version.
 	ErrUnknownCommand = errors.New("unknown command")
 	ErrNewer          = errors.New("written by a newer version")
@@ -35,7 +35,7 @@ type IllegalTransitionError struct {
 }
 
 func (e *IllegalTransitionError) Error() string {
-	return fmt.Sprintf("job of pipeline %s cannot go from %s to %s (allowed: %v)", e.Pipeline, e.From, e.To, Next(e.From))
+	return fmt.Sprintf("the job of pipeline %s cannot change from %s to %s (allowed: %v)", e.Pipeline, e.From, e.To, Next(e.From))
 }
 
 // Unwrap makes an illegal transition an ErrConflict.

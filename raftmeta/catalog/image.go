@@ -60,7 +60,7 @@ func EncodeImage(s *State) ([]byte, error) {
 func DecodeImage(b []byte) (*State, error) {
 	head := len(imageMagic) + 1
 	if len(b) < head+4 || string(b[:len(imageMagic)]) != imageMagic {
-		return nil, refuse(ErrDamaged, "decode image of %d bytes: it is no image of a catalog", len(b))
+		return nil, refuse(ErrDamaged, "decode image of %d bytes: not a catalog image", len(b))
 	}
 	if v := b[len(imageMagic)]; v != ImageVersion {
 		return nil, refuse(ErrNewer, "decode image of version %d: this build reads version %d; upgrade this node", v, ImageVersion)
@@ -108,7 +108,7 @@ func (im *image) state() (*State, error) {
 	}
 	for _, m := range im.Modules {
 		if len(m.Versions) == 0 {
-			return nil, refuse(ErrDamaged, "decode image: module %s has no version", m.Name)
+			return nil, refuse(ErrDamaged, "decode image: module %s has no versions", m.Name)
 		}
 	}
 	for _, p := range im.Pipelines {
@@ -131,12 +131,12 @@ func (im *image) state() (*State, error) {
 func load[V any](t *tree[*V], list []*V, key func(*V) string, err *error) {
 	for _, v := range list {
 		if v == nil {
-			*err = refuse(ErrDamaged, "decode image: an empty entry")
+			*err = refuse(ErrDamaged, "decode image: empty entry")
 			return
 		}
 		*t = t.with(key(v), v)
 	}
 	if t.len() != len(list) {
-		*err = refuse(ErrDamaged, "decode image: two entries with one key")
+		*err = refuse(ErrDamaged, "decode image: duplicate key")
 	}
 }

@@ -64,34 +64,34 @@ const HighestLevel = afterHighest - 1
 
 // brings says of each level, for people, what needs it.
 var brings = [afterHighest]string{
-	LevelReleased:   "what commit a1daa13 does",
-	LevelJoin:       "workers say which level they know when they join",
+	LevelReleased:   "the features of commit a1daa13",
+	LevelJoin:       "workers that report their supported level when they join",
 	LevelRelations:  "pipelines with expressions or SQL",
 	LevelConnectors: "pipelines with connectors other than topics and files",
 	LevelBroadcast:  "pipelines with broadcast inputs",
-	LevelChanges:    "pipelines that keep tables in topics, or read and write changes",
-	LevelSleep:      "pipelines that sleep while nothing happens",
-	LevelViews:      "pipelines with materialised views",
+	LevelChanges:    "pipelines that store tables in topics, or read and write changelogs",
+	LevelSleep:      "pipelines that sleep (scale to zero) while idle",
+	LevelViews:      "pipelines with materialized views",
 	LevelFormats:    "pipelines that read or write Avro, Parquet or Protobuf",
-	LevelOnce:       "pipelines of SQL over input that ends",
-	LevelLate:       "topics of dead letters without a stream before the first of them",
-	LevelTables:     "tables and views of SQL that last",
-	LevelSuccessors: "views that are built anew beside those that are read",
-	LevelWidth:      "pipelines whose parallelism follows their load",
-	LevelBeginnings: "topics whose records are built anew beside those that are read",
-	LevelFolds:      "pipelines with aggregates of modules that keep a state",
-	LevelRevisions:  "revisions that are kept, and new code without a pause",
-	LevelBuckets:    "pipelines that use buckets, or watch folders",
-	LevelReach:      "limits on the hosts and folders that connectors reach",
-	LevelUnborn:     "pipelines that sleep from their beginning",
-	LevelCanary:     "new code for a share of the keys",
-	LevelBehind:     "savepoints of pipelines that have not run their newest revision",
+	LevelOnce:       "SQL pipelines over bounded input",
+	LevelLate:       "dead-letter topics whose stream is created on first use",
+	LevelTables:     "persistent SQL tables and views",
+	LevelSuccessors: "views that are rebuilt while the current version is served",
+	LevelWidth:      "pipelines with autoscaling",
+	LevelBeginnings: "topics that are rebuilt while the current version is served",
+	LevelFolds:      "pipelines with stateful user-defined aggregate functions",
+	LevelRevisions:  "revision history and hot swaps",
+	LevelBuckets:    "pipelines that use object storage or watch directories",
+	LevelReach:      "limits on the hosts and directories that connectors can access",
+	LevelUnborn:     "pipelines that start asleep",
+	LevelCanary:     "canary deployments for a share of the keys",
+	LevelBehind:     "savepoints of pipelines that have not run their latest revision",
 }
 
 // Brings says what a level is for.
 func Brings(level int) string {
 	if level < 0 || level > HighestLevel {
-		return "what a later version does"
+		return "the features of a later version"
 	}
 	return brings[level]
 }
@@ -149,7 +149,7 @@ func (c *RaiseLevel) apply(tx *txn) error {
 	}
 	for w := range tx.Workers() {
 		if w.Epoch > c.Worker {
-			return refuse(ErrStale, "raise the catalog to level %d: worker %s has joined since the others were asked; ask again", c.Level, w.ID)
+			return refuse(ErrStale, "raise the catalog to level %d: worker %s joined after the levels were checked; retry", c.Level, w.ID)
 		}
 	}
 	tx.Settings.Level = c.Level
@@ -160,7 +160,7 @@ func (c *RaiseLevel) apply(tx *txn) error {
 // known refuses what a later version has raised: going on would be guessing.
 func known(level int) error {
 	if level > HighestLevel {
-		return refuse(ErrNewer, "the catalog is at level %d, this build knows %d; upgrade this node", level, HighestLevel)
+		return refuse(ErrNewer, "the catalog is at level %d, but this build supports level %d; upgrade this node", level, HighestLevel)
 	}
 	return nil
 }

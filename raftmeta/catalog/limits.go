@@ -54,7 +54,7 @@ func (c *SetLimits) apply(tx *txn) error {
 	what := "limit namespace " + c.Namespace
 	n, ok := tx.Namespace(c.Namespace)
 	if !ok {
-		return refuse(ErrNotFound, "%s: there is no such namespace", what)
+		return refuse(ErrNotFound, "%s: the namespace does not exist", what)
 	}
 	next := *n
 	change(&next.Limits.Slots, c.Limits.Slots)
@@ -67,10 +67,10 @@ func (c *SetLimits) apply(tx *txn) error {
 	change(&next.Limits.Folders, c.Limits.Folders)
 	l := next.Limits
 	if l.Slots < 0 || l.Pipelines < 0 || l.Modules < 0 || l.ModuleBytes < 0 || l.Guests.MemoryBytes < 0 {
-		return refuse(ErrInvalid, "%s: a limit below zero; 0 means no limit", what)
+		return refuse(ErrInvalid, "%s: a limit must not be negative; 0 means no limit", what)
 	}
 	if s := l.Guests.Share; s != 0 && (s < MinGuestShare || s > MaxGuestShare) {
-		return refuse(ErrInvalid, "%s: a guest-time of %d thousandths of a CPU; it is %d to %d, and 0 means no limit", what, s, MinGuestShare, MaxGuestShare)
+		return refuse(ErrInvalid, "%s: invalid guest-time of %d thousandths of a CPU; expected %d to %d, or 0 for no limit", what, s, MinGuestShare, MaxGuestShare)
 	}
 	if n.Limits == next.Limits {
 		return nil
@@ -160,7 +160,7 @@ func (tx *txn) within(what, namespace string, before Limits) error {
 		way                string
 	}{
 		{"pipelines", int64(limit.Pipelines), int64(before.Pipelines), int64(now.Pipelines), "delete one"},
-		{"slots", int64(limit.Slots), int64(before.Slots), int64(now.Slots), "stop a pipeline or lower a parallelism"},
+		{"slots", int64(limit.Slots), int64(before.Slots), int64(now.Slots), "stop a pipeline or reduce its parallelism"},
 		{"modules", int64(limit.Modules), int64(before.Modules), int64(now.Modules), "delete one"},
 		{"bytes", limit.ModuleBytes, before.ModuleBytes, now.ModuleBytes, "delete modules that no pipeline uses"},
 	} {
@@ -179,12 +179,12 @@ type LimitError struct {
 }
 
 func (e *LimitError) Error() string {
-	return fmt.Sprintf("%s: namespace %s would have %d %s, and its limit is %d", e.What, e.Namespace, e.Wanted, e.Limit, e.Is)
+	return fmt.Sprintf("%s: namespace %s would have %d %s, but its limit is %d", e.What, e.Namespace, e.Wanted, e.Limit, e.Is)
 }
 
 // Hint is the way out.
 func (e *LimitError) Hint() string {
-	return fmt.Sprintf("%s, or have an admin raise it: weir namespace limit %s --%s %d", e.way, e.Namespace, e.Limit, e.Wanted)
+	return fmt.Sprintf("%s, or ask an administrator to raise the limit: weir namespace limit %s --%s %d", e.way, e.Namespace, e.Limit, e.Wanted)
 }
 
 // Unwrap makes it an ErrLimit.

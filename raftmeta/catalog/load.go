@@ -62,13 +62,13 @@ func (l *Load) worst() *Load {
 func (l *Load) check(what string, byLoad bool) error {
 	switch {
 	case l == nil && byLoad:
-		return refuse(ErrInvalid, "%s: its load does not decide on its parallelism", what)
+		return refuse(ErrInvalid, "%s: autoscaling is not enabled for the pipeline", what)
 	case l == nil:
 		return nil
 	case l.Least < 1 || l.Most > jobgraph.MaxParallelism || l.Width < l.Least || l.Width > l.Most:
-		return refuse(ErrInvalid, "%s with parallelism %d of %d to %d: choose 1 to %d", what, l.Width, l.Least, l.Most, jobgraph.MaxParallelism)
+		return refuse(ErrInvalid, "%s with parallelism %d in the range %d to %d: choose 1 to %d", what, l.Width, l.Least, l.Most, jobgraph.MaxParallelism)
 	case len(l.Cause) > MaxCauseBytes:
-		return refuse(ErrInvalid, "%s: a cause of %d bytes, the limit is %d", what, len(l.Cause), MaxCauseBytes)
+		return refuse(ErrInvalid, "%s: the cause has %d bytes, but the limit is %d", what, len(l.Cause), MaxCauseBytes)
 	}
 	return nil
 }

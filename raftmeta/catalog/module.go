@@ -52,7 +52,7 @@ func (c *PushModule) apply(tx *txn) error {
 		return err
 	}
 	if c.Digest.IsZero() || c.Manifest.IsZero() || c.SizeBytes <= 0 {
-		return refuse(ErrInvalid, "%s: it needs a digest, a manifest and a size", what)
+		return refuse(ErrInvalid, "%s: a digest, a manifest and a size are required", what)
 	}
 	before := tx.usedBefore(c.Namespace)
 	next := &Module{Namespace: c.Namespace, Name: c.Name, Changed: tx.Revision}
@@ -64,7 +64,7 @@ func (c *PushModule) apply(tx *txn) error {
 		next.Versions = slices.DeleteFunc(slices.Clone(old.Versions), func(v ModuleVersion) bool { return v.Digest == c.Digest })
 	}
 	if len(next.Versions) >= MaxModuleVersions {
-		return refuse(ErrTooLarge, "%s: it keeps %d versions, the limit; delete old ones", what, MaxModuleVersions)
+		return refuse(ErrTooLarge, "%s: it has reached the limit of %d versions; delete old versions", what, MaxModuleVersions)
 	}
 	next.Versions = append(next.Versions, ModuleVersion{Digest: c.Digest, Manifest: c.Manifest, SizeBytes: c.SizeBytes, Pushed: c.At})
 	tx.modules = tx.modules.with(Key(c.Namespace, c.Name), next)
@@ -84,7 +84,7 @@ func (c *DeleteModule) apply(tx *txn) error {
 	what := "delete module " + c.Name
 	m, ok := tx.Module(c.Namespace, c.Name)
 	if !ok {
-		return refuse(ErrNotFound, "%s: see the list of modules", what)
+		return refuse(ErrNotFound, "%s: list the modules to see which exist", what)
 	}
 	if _, ok := m.Version(c.Digest); !ok && !c.Digest.IsZero() {
 		return refuse(ErrNotFound, "%s: it has no version %s", what, c.Digest.Short())
@@ -97,7 +97,8 @@ func (c *DeleteModule) apply(tx *txn) error {
 			return refuse(ErrInUse, "%s: pipeline %s uses version %s; apply a revision without it or delete the pipeline", what, user, v.Digest.Short())
 		}
 		if r, user := tx.keptFor(c.Namespace, v.Digest); r != nil && !tx.pushedElsewhere(c.Namespace, c.Name, v.Digest) {
-			return refuse(ErrInUse, "%s: one can go back to revision %d of pipeline %s, which uses version %s; it is kept until there are %d newer ones, or the pipeline is deleted",
+			return refuse(ErrInUse, "%s: revision %d of pipeline %s uses version %s and is retained for rollback until there are %d newer revisions or the "+
+				"pipeline is deleted",
 				what, r.Number(), user, v.Digest.Short(), MaxRevisions)
 		}
 	}

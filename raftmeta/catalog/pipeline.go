@@ -154,10 +154,10 @@ func (c *ApplyPipeline) apply(tx *txn) error {
 		return c.create(tx, what)
 	}
 	if c.Succeeds != nil {
-		return refuse(ErrExists, "%s: it would be another's successor, and is there already", what)
+		return refuse(ErrExists, "%s: it already exists and cannot become another pipeline's successor", what)
 	}
 	if c.Expect != 0 && c.Expect != old.Current.Number {
-		return refuse(ErrConflict, "%s: it is at revision %d, the change was made against %d; look at the difference again", what, old.Current.Number, c.Expect)
+		return refuse(ErrConflict, "%s: it is at revision %d, but the change is based on revision %d; review the diff again", what, old.Current.Number, c.Expect)
 	}
 	next := old.clone()
 	next.Current = c.Revision
@@ -200,7 +200,7 @@ func (c *ApplyPipeline) create(tx *txn, what string) error {
 		return refuse(ErrNotFound, "%s at revision %d: it was deleted", what, c.Expect)
 	}
 	if c.Revision.Canary != 0 {
-		return refuse(ErrInvalid, "%s: it is new, and has no code for the other keys", what)
+		return refuse(ErrInvalid, "%s: it is new and cannot have a canary, because there is no previous code for the other keys", what)
 	}
 	tx.counters.UID++
 	p := &Pipeline{
@@ -249,17 +249,17 @@ func (c *ApplyPipeline) check(tx *txn, what string) error {
 		return refuse(ErrInvalid, "%s: desired state %q is neither %s nor %s", what, c.Desired, DesiredRunning, DesiredStopped)
 	}
 	if len(c.Nonce) > MaxNonceBytes || checkNonce(c.Nonce) != nil {
-		return refuse(ErrInvalid, "%s: nonce of %d bytes: use at most %d lower-case letters and digits", what, len(c.Nonce), MaxNonceBytes)
+		return refuse(ErrInvalid, "%s: invalid nonce of %d bytes: use at most %d lowercase letters and digits", what, len(c.Nonce), MaxNonceBytes)
 	}
 	if len(c.By) > MaxByBytes {
-		return refuse(ErrInvalid, "%s: the name of who applies it has %d bytes, the limit is %d", what, len(c.By), MaxByBytes)
+		return refuse(ErrInvalid, "%s: the author's name has %d bytes, but the limit is %d", what, len(c.By), MaxByBytes)
 	}
 	r := &c.Revision
 	if r.Graph.IsZero() || r.Spec.IsZero() {
-		return refuse(ErrInvalid, "%s: it needs the digests of its graph and its specification", what)
+		return refuse(ErrInvalid, "%s: the digests of the graph and the specification are required", what)
 	}
 	if len(r.Widths) < 1 || len(r.Widths) > MaxRegions {
-		return refuse(ErrInvalid, "%s: it has %d regions, 1 to %d are allowed; split it at a topic", what, len(r.Widths), MaxRegions)
+		return refuse(ErrInvalid, "%s: it has %d regions, but 1 to %d are allowed; split it into pipelines that are connected by a topic", what, len(r.Widths), MaxRegions)
 	}
 	for _, w := range r.Widths {
 		if w < 1 || w > jobgraph.MaxParallelism {
@@ -270,29 +270,29 @@ func (c *ApplyPipeline) check(tx *txn, what string) error {
 		return refuse(ErrInvalid, "%s: delivery %q is neither %s nor %s", what, r.Delivery, ExactlyOnce, AtLeastOnce)
 	}
 	if r.FileSlots < 0 || r.FileSlots > jobgraph.MaxParallelism {
-		return refuse(ErrInvalid, "%s: its file asks for %d slots: choose 1 to %d", what, r.FileSlots, jobgraph.MaxParallelism)
+		return refuse(ErrInvalid, "%s: its file requests %d slots: choose 1 to %d", what, r.FileSlots, jobgraph.MaxParallelism)
 	}
 	if r.IntervalMs < 0 || r.PauseMs < 0 || r.TimeoutMs < 0 || r.MaxRestart < 0 || r.SleepMs < 0 {
-		return refuse(ErrInvalid, "%s: a negative number among its checkpoint, restart and sleep options", what)
+		return refuse(ErrInvalid, "%s: checkpoint, restart and sleep options must not be negative", what)
 	}
 	if r.Canary < 0 || r.Canary >= AllKeys {
-		return refuse(ErrInvalid, "%s: its new code is for %d of %d keys; choose fewer, and at least one", what, r.Canary, AllKeys)
+		return refuse(ErrInvalid, "%s: the canary covers %d of %d keys; choose at least one and fewer than all", what, r.Canary, AllKeys)
 	}
 	if r.Canary != 0 && c.From != (StartFrom{}) {
-		return refuse(ErrInvalid, "%s: it has a canary, which goes on from where the job is", what)
+		return refuse(ErrInvalid, "%s: a revision with a canary must continue from the job's current state", what)
 	}
 	if r.Retain < 0 || r.Retain > MaxRetained {
-		return refuse(ErrInvalid, "%s: it retains %d checkpoints, at most %d are kept; make savepoints to keep more", what, r.Retain, MaxRetained)
+		return refuse(ErrInvalid, "%s: it retains %d checkpoints, but the limit is %d; create savepoints to keep more", what, r.Retain, MaxRetained)
 	}
 	if len(r.Modules) > MaxModules {
-		return refuse(ErrTooLarge, "%s: it uses %d modules, the limit is %d; put several functions into one module", what, len(r.Modules), MaxModules)
+		return refuse(ErrTooLarge, "%s: it uses %d modules, but the limit is %d; combine several functions into one module", what, len(r.Modules), MaxModules)
 	}
 	if err := r.Load.check(what, c.ByLoad); err != nil {
 		return err
 	}
 	for i, d := range r.Modules {
 		if slices.Contains(r.Modules[:i], d) {
-			return refuse(ErrInvalid, "%s: module %s is named twice", what, d.Short())
+			return refuse(ErrInvalid, "%s: module %s is listed twice", what, d.Short())
 		}
 		if !tx.hasModule(c.Namespace, d) {
 			return refuse(ErrNotFound, "%s: namespace %s has no module %s; push it first", what, c.Namespace, d.Short())
@@ -350,7 +350,7 @@ func (c *DeletePipeline) apply(tx *txn) error {
 		return refuse(ErrInUse, "%s: its job is %s; stop it first", what, p.Job.State)
 	}
 	if next, ok := tx.Successor(p); ok {
-		return refuse(ErrInUse, "%s: pipeline %s is built to take its place; delete that one first", what, next.Name)
+		return refuse(ErrInUse, "%s: pipeline %s is being built to replace it; delete that pipeline first", what, next.Name)
 	}
 	if err := tx.goOn(what, p); err != nil {
 		return err
@@ -368,7 +368,7 @@ func (c *DeletePipeline) apply(tx *txn) error {
 func (s *State) need(what, uid string) (*Pipeline, string, error) {
 	p, ok := s.Pipeline(uid)
 	if !ok {
-		return nil, "", refuse(ErrNotFound, "%s %q: it was deleted or never was", what, uid[:min(len(uid), MaxNameBytes)])
+		return nil, "", refuse(ErrNotFound, "%s %q: it was deleted or never existed", what, uid[:min(len(uid), MaxNameBytes)])
 	}
 	return p, what + " " + p.Name, nil
 }
@@ -385,7 +385,8 @@ func (tx *txn) putWithin(what string, p *Pipeline) error {
 func (tx *txn) putPipeline(what string, p *Pipeline) error {
 	p.Changed = tx.Revision
 	if n := p.worstBytes(); n > MaxPipelineBytes {
-		return refuse(ErrTooLarge, "%s: its entry may grow to %d bytes, the limit is %d; use fewer modules or regions, a shorter name, or fewer and larger workers", what, n, MaxPipelineBytes)
+		return refuse(ErrTooLarge, "%s: its catalog entry may grow to %d bytes, but the limit is %d; use fewer modules or regions, a shorter name, or fewer "+
+			"and larger workers", what, n, MaxPipelineBytes)
 	}
 	tx.keep(p)
 	tx.changed(KindPipeline, p.UID)

@@ -139,7 +139,7 @@ func (tx *txn) revise(what string, old, next *Pipeline, c *ApplyPipeline) error 
 		}
 	}
 	if c.Alike && !slices.Equal(old.Current.Widths, next.Current.Widths) {
-		return refuse(ErrInvalid, "%s: it is said to differ in code alone, and has widths %v, which were %v", what, next.Current.Widths, old.Current.Widths)
+		return refuse(ErrInvalid, "%s: it is marked as a code-only change, but its parallelism is %v and was %v", what, next.Current.Widths, old.Current.Widths)
 	}
 	if _, ok := tx.PastRevision(old.UID, old.Current.first()); !ok {
 		tx.remember(&PastRevision{UID: old.UID, Revision: old.Current})
@@ -232,23 +232,23 @@ type TakeBack struct {
 }
 
 func (c *TakeBack) apply(tx *txn) error {
-	p, what, err := tx.need("take back the revision of pipeline", c.UID)
+	p, what, err := tx.need("roll back pipeline", c.UID)
 	if err != nil {
 		return err
 	}
 	switch {
 	case c.Attempt != p.Job.Attempt || c.Revision != p.Current.Number:
-		return refuse(ErrStale, "%s: attempt %d of revision %d, attempt %d and revision %d are the newest", what, c.Attempt, c.Revision, p.Job.Attempt, p.Current.Number)
+		return refuse(ErrStale, "%s: attempt %d of revision %d is outdated; the current ones are attempt %d and revision %d", what, c.Attempt, c.Revision, p.Job.Attempt, p.Current.Number)
 	case c.Error == nil:
-		return refuse(ErrInvalid, "%s: nothing says why", what)
+		return refuse(ErrInvalid, "%s: a reason is required", what)
 	case !p.OnTrial() && p.Current.Canary == 0:
-		return refuse(ErrConflict, "%s: revision %d has taken a checkpoint, or none before it ran well", what, c.Revision)
+		return refuse(ErrConflict, "%s: revision %d has already completed a checkpoint, or no earlier revision ran successfully", what, c.Revision)
 	case !slices.Contains(transitions[p.Job.State], JobRestarting):
 		return &IllegalTransitionError{Pipeline: p.Name, From: p.Job.State, To: JobRestarting}
 	}
 	before, ok := tx.PastRevision(p.UID, p.Current.Before)
 	if !ok {
-		return refuse(ErrNotFound, "%s: revision %d is not kept any more", what, p.Current.Before)
+		return refuse(ErrNotFound, "%s: revision %d is no longer retained", what, p.Current.Before)
 	}
 	reason := *c.Error
 	reason.Text = cut(reason.Text)

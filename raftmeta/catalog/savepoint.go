@@ -43,18 +43,18 @@ func (c *CreateSavepoint) apply(tx *txn) error {
 		return err
 	}
 	if len(c.Label) > MaxLabelBytes {
-		return refuse(ErrInvalid, "%s: a label of %d bytes, the limit is %d", what, len(c.Label), MaxLabelBytes)
+		return refuse(ErrInvalid, "%s: the label has %d bytes, but the limit is %d", what, len(c.Label), MaxLabelBytes)
 	}
 	last := p.Job.Last
 	if last == nil || last.ID != c.Checkpoint {
-		return refuse(ErrStale, "%s: checkpoint %d is not the last one; ask again", what, c.Checkpoint)
+		return refuse(ErrStale, "%s: checkpoint %d is not the latest; retry", what, c.Checkpoint)
 	}
 	if p.Job.Unpublished() {
 		return refuse(ErrUnpublished, "%s: checkpoint %d", what, last.ID)
 	}
 	of := tx.wrote(p)
 	if of == nil || p.Behind() && p.Job.State.Active() { // a moment later there is one of the new revision
-		return refuse(ErrConflict, "%s: checkpoint %d is of revision %d, %d is current; ask again when that runs", what, last.ID, last.Revision, p.Current.Number)
+		return refuse(ErrConflict, "%s: checkpoint %d belongs to revision %d, but the current revision is %d; retry when that revision is running", what, last.ID, last.Revision, p.Current.Number)
 	}
 	tx.counters.Savepoint++
 	s := &Savepoint{
@@ -102,14 +102,14 @@ func (c *ImportSavepoint) apply(tx *txn) error {
 		return err
 	}
 	if len(c.Label) > MaxLabelBytes {
-		return refuse(ErrInvalid, "%s: a label of %d bytes, the limit is %d", what, len(c.Label), MaxLabelBytes)
+		return refuse(ErrInvalid, "%s: the label has %d bytes, but the limit is %d", what, len(c.Label), MaxLabelBytes)
 	}
 	nonce, ok := strings.CutPrefix(c.UID, ImportPrefix)
 	if !ok || len(nonce) < 1 || len(nonce) > MaxNonceBytes || checkNonce(nonce) != nil {
-		return refuse(ErrInvalid, "%s: uid %q is not %s and up to %d lower-case letters and digits", what, c.UID[:min(len(c.UID), MaxNameBytes)], ImportPrefix, MaxNonceBytes)
+		return refuse(ErrInvalid, "%s: invalid uid %q: expected %s followed by up to %d lowercase letters and digits", what, c.UID[:min(len(c.UID), MaxNameBytes)], ImportPrefix, MaxNonceBytes)
 	}
 	if c.Checkpoint == 0 || c.Manifest.IsZero() || c.Graph.IsZero() || c.Spec.IsZero() {
-		return refuse(ErrInvalid, "%s: it needs a checkpoint and the digests of manifest, graph and specification", what)
+		return refuse(ErrInvalid, "%s: a checkpoint and the digests of the manifest, graph and specification are required", what)
 	}
 	for s := range tx.Savepoints() {
 		if s.UID == c.UID {
@@ -136,7 +136,7 @@ type DeleteSavepoint struct {
 
 func (c *DeleteSavepoint) apply(tx *txn) error {
 	if _, ok := tx.Savepoint(c.ID); !ok {
-		return refuse(ErrNotFound, "delete savepoint %s: see the list of savepoints", c.ID)
+		return refuse(ErrNotFound, "delete savepoint %s: list the savepoints to see which exist", c.ID)
 	}
 	for p := range tx.Pipelines("") {
 		if b := p.Job.Base; b != nil && b.Savepoint == c.ID {

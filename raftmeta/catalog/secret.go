@@ -41,10 +41,10 @@ func (c *SetSecret) apply(tx *txn) error {
 		return err
 	}
 	if len(c.Sealed) == 0 || c.Key == "" || len(c.Key) > MaxKeyIDBytes {
-		return refuse(ErrInvalid, "%s: it needs a sealed value and the id of its key", what)
+		return refuse(ErrInvalid, "%s: an encrypted value and the ID of its key are required", what)
 	}
 	if len(c.Sealed) > MaxSealedBytes {
-		return refuse(ErrTooLarge, "%s: %d bytes sealed, the limit is %d; keep large things in a module's asset or outside", what, len(c.Sealed), MaxSealedBytes)
+		return refuse(ErrTooLarge, "%s: the encrypted value has %d bytes, but the limit is %d; store large data in a module asset or an external system", what, len(c.Sealed), MaxSealedBytes)
 	}
 	next := &Secret{Namespace: c.Namespace, Name: c.Name, Key: c.Key, Sealed: c.Sealed, Created: c.At, Set: c.At, Changed: tx.Revision}
 	if old, ok := tx.Secret(c.Namespace, c.Name); ok {
@@ -55,7 +55,7 @@ func (c *SetSecret) apply(tx *txn) error {
 			count++
 		}
 		if count >= MaxSecrets {
-			return refuse(ErrTooLarge, "%s: namespace %s has %d, the limit; delete those that no pipeline uses", what, c.Namespace, count)
+			return refuse(ErrTooLarge, "%s: namespace %s has reached the limit of %d secrets; delete those that no pipeline uses", what, c.Namespace, count)
 		}
 	}
 	tx.secrets = tx.secrets.with(Key(c.Namespace, c.Name), next)
@@ -72,7 +72,7 @@ type DeleteSecret struct {
 
 func (c *DeleteSecret) apply(tx *txn) error {
 	if _, ok := tx.Secret(c.Namespace, c.Name); !ok {
-		return refuse(ErrNotFound, "delete secret %s: see the list of secrets", c.Name[:min(len(c.Name), MaxNameBytes)])
+		return refuse(ErrNotFound, "delete secret %s: list the secrets to see which exist", c.Name[:min(len(c.Name), MaxNameBytes)])
 	}
 	tx.secrets = tx.secrets.without(Key(c.Namespace, c.Name))
 	tx.deleted(KindSecret, Key(c.Namespace, c.Name))

@@ -106,14 +106,14 @@ func (s *Slots) UnmarshalJSON(text []byte) error {
 	for len(b) > 0 {
 		step, n := binary.Varint(b)
 		if n <= 0 {
-			return refuse(ErrDamaged, "decode slots: a broken worker epoch")
+			return refuse(ErrDamaged, "decode slots: invalid worker epoch")
 		}
 		count, m := binary.Uvarint(b[n:])
 		if m <= 0 || count == 0 || count > jobgraph.MaxParallelism {
-			return refuse(ErrDamaged, "decode slots: a broken count")
+			return refuse(ErrDamaged, "decode slots: invalid count")
 		}
 		if slots += int(count); slots > jobgraph.MaxParallelism {
-			return refuse(ErrDamaged, "decode slots: %d slots, the limit is %d", slots, jobgraph.MaxParallelism)
+			return refuse(ErrDamaged, "decode slots: %d slots exceed the limit of %d", slots, jobgraph.MaxParallelism)
 		}
 		last += uint64(step)
 		*s = append(*s, Run{Worker: last, Count: int(count)})

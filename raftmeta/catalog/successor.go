@@ -57,13 +57,13 @@ func (s *State) Successor(p *Pipeline) (*Pipeline, bool) {
 func (tx *txn) succeeds(what, namespace string, s *Succession) error {
 	old, ok := tx.Pipeline(s.UID)
 	if !ok || old.Namespace != namespace || old.Hidden() {
-		return refuse(ErrNotFound, "%s: the pipeline whose place it is to take is not there", what)
+		return refuse(ErrNotFound, "%s: the pipeline to replace does not exist", what)
 	}
 	if old.Current.Spec != s.Spec {
-		return refuse(ErrConflict, "%s: pipeline %s was changed meanwhile; look at the difference again", what, old.Name)
+		return refuse(ErrConflict, "%s: pipeline %s was changed concurrently; review the diff again", what, old.Name)
 	}
 	if other, ok := tx.Successor(old); ok {
-		return refuse(ErrExists, "%s: pipeline %s is built to take the place of %s already", what, other.Name, old.Name)
+		return refuse(ErrExists, "%s: pipeline %s is already being built to replace %s", what, other.Name, old.Name)
 	}
 	return nil
 }
@@ -89,28 +89,28 @@ type Renewal struct {
 }
 
 func (c *TakeOver) apply(tx *txn) error {
-	p, what, err := tx.need("hand a name over to pipeline", c.UID)
+	p, what, err := tx.need("switch over to pipeline", c.UID)
 	if err != nil {
 		return err
 	}
 	if p.Succeeds == nil {
-		return refuse(ErrConflict, "%s: it takes nobody's place", what)
+		return refuse(ErrConflict, "%s: it does not replace another pipeline", what)
 	}
 	old, ok := tx.Pipeline(p.Succeeds.UID)
 	switch {
 	case !ok:
-		return refuse(ErrNotFound, "%s: the pipeline that had it was deleted", what)
+		return refuse(ErrNotFound, "%s: the pipeline to replace was deleted", what)
 	case old.Current.Spec != p.Succeeds.Spec:
-		return refuse(ErrConflict, "%s: pipeline %s was changed meanwhile", what, old.Name)
+		return refuse(ErrConflict, "%s: pipeline %s was changed concurrently", what, old.Name)
 	case p.Job.Last == nil || p.Job.Last.ID < c.Checkpoint || old.lastID() != c.Behind:
-		return refuse(ErrStale, "%s: one of both is at another checkpoint now; look again", what)
+		return refuse(ErrStale, "%s: one of the two pipelines has advanced to another checkpoint; retry", what)
 	}
 	built := p.Succeeds
 	if !built.Graph.IsZero() && (p.Job.State.Active() || old.Job.State.Active() || p.Job.Unpublished() || old.Job.Unpublished()) {
-		return refuse(ErrStale, "%s: one of both does not stand still", what)
+		return refuse(ErrStale, "%s: one of the two pipelines is still running", what)
 	}
 	if built.Graph.IsZero() && len(c.Topics) > 0 {
-		return refuse(ErrInvalid, "%s: it has built no topic", what)
+		return refuse(ErrInvalid, "%s: it has not built any topic", what)
 	}
 	next, gone := p.clone(), old.clone()
 	next.Name, gone.Name = old.Name, p.Name
@@ -144,7 +144,7 @@ func (tx *txn) begin(what, namespace string, r Renewal) error {
 	from, there := tx.Topic(namespace, r.From)
 	switch {
 	case !ok || !there:
-		return refuse(ErrNotFound, "%s: topic %s or %s is gone", what, r.Topic, r.From)
+		return refuse(ErrNotFound, "%s: topic %s or %s no longer exists", what, r.Topic, r.From)
 	case t.Partitions != from.Partitions:
 		return refuse(ErrConflict, "%s: topics %s and %s have %d and %d partitions", what, r.Topic, r.From, t.Partitions, from.Partitions)
 	}
@@ -164,16 +164,16 @@ type Halt struct {
 }
 
 func (c *Halt) apply(tx *txn) error {
-	p, what, err := tx.need("make way for pipeline", c.UID)
+	p, what, err := tx.need("pause the predecessor of pipeline", c.UID)
 	if err != nil {
 		return err
 	}
 	if p.Succeeds == nil || p.Succeeds.Graph.IsZero() {
-		return refuse(ErrConflict, "%s: nothing has to stand still for it", what)
+		return refuse(ErrConflict, "%s: no pipeline has to be paused for it", what)
 	}
 	old, ok := tx.Pipeline(p.Succeeds.UID)
 	if !ok {
-		return refuse(ErrNotFound, "%s: the pipeline that has its name was deleted", what)
+		return refuse(ErrNotFound, "%s: the pipeline to replace was deleted", what)
 	}
 	tx.result.UID = p.UID
 	if c.GoOn {

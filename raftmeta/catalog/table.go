@@ -51,7 +51,7 @@ func (c *DefineTables) apply(tx *txn) error {
 		count++
 	}
 	if count > MaxTables {
-		return refuse(ErrTooLarge, "define tables: namespace %s would have %d, the limit is %d; drop some, or use another namespace", c.Namespace, count, MaxTables)
+		return refuse(ErrTooLarge, "define tables: namespace %s would have %d tables, but the limit is %d; drop some, or use another namespace", c.Namespace, count, MaxTables)
 	}
 	return nil
 }
@@ -63,10 +63,10 @@ func (tx *txn) defineTable(at int64, namespace string, c *TableChange) error {
 	what, key := "define table "+c.Name, Key(namespace, c.Name)
 	old, ok := tx.tables.get(key)
 	if ok != (c.Was != 0) || ok && old.Changed != c.Was {
-		return refuse(ErrStale, "%s: somebody else has changed it meanwhile; try again", what)
+		return refuse(ErrStale, "%s: it was changed concurrently; retry", what)
 	}
 	if len(c.Statement) > MaxTableBytes {
-		return refuse(ErrTooLarge, "%s: its statement has %d bytes, the limit is %d; describe only the columns that are used", what, len(c.Statement), MaxTableBytes)
+		return refuse(ErrTooLarge, "%s: its statement has %d bytes, but the limit is %d; declare only the columns that are used", what, len(c.Statement), MaxTableBytes)
 	}
 	switch {
 	case c.Statement == "" && !ok, ok && old.Statement == c.Statement && old.View == c.View:

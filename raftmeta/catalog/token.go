@@ -60,16 +60,16 @@ func (c *CreateToken) apply(tx *txn) error {
 		return err
 	}
 	if len(c.ID) > MaxTokenIDBytes || c.Hash.IsZero() {
-		return refuse(ErrInvalid, "%s: it needs an id of at most %d bytes and a hash", what, MaxTokenIDBytes)
+		return refuse(ErrInvalid, "%s: an ID of at most %d bytes and a hash are required", what, MaxTokenIDBytes)
 	}
 	switch c.Role {
 	case RoleAdmin, RoleDeploy, RoleRead:
 	case RoleWorker:
 		if c.Namespace != "" {
-			return refuse(ErrInvalid, "%s: a worker runs tasks of all namespaces; leave the namespace out", what)
+			return refuse(ErrInvalid, "%s: a worker runs tasks of all namespaces; omit the namespace", what)
 		}
 	default:
-		return refuse(ErrInvalid, "%s: there is no role %q; choose %s, %s, %s or %s", what, c.Role[:min(len(c.Role), MaxNameBytes)], RoleAdmin, RoleDeploy, RoleRead, RoleWorker)
+		return refuse(ErrInvalid, "%s: unknown role %q; choose %s, %s, %s or %s", what, c.Role[:min(len(c.Role), MaxNameBytes)], RoleAdmin, RoleDeploy, RoleRead, RoleWorker)
 	}
 	if c.Namespace != "" {
 		if err := tx.requireNamespace(what, c.Namespace); err != nil {
@@ -77,18 +77,18 @@ func (c *CreateToken) apply(tx *txn) error {
 		}
 	}
 	if len(c.Label) > MaxLabelBytes {
-		return refuse(ErrInvalid, "%s: a label of %d bytes, the limit is %d", what, len(c.Label), MaxLabelBytes)
+		return refuse(ErrInvalid, "%s: the label has %d bytes, but the limit is %d", what, len(c.Label), MaxLabelBytes)
 	}
 	if c.Expires != 0 && c.Expires <= c.At {
-		return refuse(ErrInvalid, "%s: it would have expired at %s; give it a time to live above zero", what, time.UnixMicro(c.Expires).UTC().Format(time.RFC3339))
+		return refuse(ErrInvalid, "%s: it would have expired at %s; use a TTL greater than zero", what, time.UnixMicro(c.Expires).UTC().Format(time.RFC3339))
 	}
 	if _, ok := tx.Token(c.ID); ok {
-		return refuse(ErrExists, "%s: draw another id", what)
+		return refuse(ErrExists, "%s: generate a different ID", what)
 	}
 	if tx.tokens.len() >= MaxTokens {
 		old := tx.oldestDeadToken(c.At)
 		if old == nil {
-			return refuse(ErrTooLarge, "%s: there are %d that are good, the limit; revoke those that nobody uses", what, MaxTokens)
+			return refuse(ErrTooLarge, "%s: the limit of %d valid tokens is reached; revoke unused tokens", what, MaxTokens)
 		}
 		tx.tokens = tx.tokens.without(old.ID)
 		tx.deleted(KindToken, old.ID)
@@ -119,7 +119,7 @@ type RevokeToken struct {
 func (c *RevokeToken) apply(tx *txn) error {
 	t, ok := tx.Token(c.ID)
 	if !ok {
-		return refuse(ErrNotFound, "revoke token %s: see the list of tokens", c.ID[:min(len(c.ID), MaxNameBytes)])
+		return refuse(ErrNotFound, "revoke token %s: list the tokens to see which exist", c.ID[:min(len(c.ID), MaxNameBytes)])
 	}
 	if t.Revoked != 0 {
 		return nil

@@ -89,7 +89,7 @@ func (c *CreateTopic) apply(tx *txn) error {
 		return err
 	}
 	if old, ok := tx.Topic(c.Namespace, c.Name); ok {
-		return refuse(ErrExists, "%s: it has %d partitions, made at %s; choose another name or delete it", what, old.Partitions,
+		return refuse(ErrExists, "%s: it has %d partitions and was created at %s; choose a different name or delete the topic", what, old.Partitions,
 			time.UnixMicro(old.Created).UTC().Format(time.RFC3339))
 	}
 	if c.Partitions < 1 || c.Partitions > MaxPartitions {
@@ -138,7 +138,7 @@ func (c *CreateTopic) apply(tx *txn) error {
 func (c *CreateTopic) incarnation(tx *txn, what string) (uint64, error) {
 	if c.Origin == "" {
 		if c.Incarnation != 0 || c.Above != 0 || c.Begins != nil {
-			return 0, refuse(ErrInvalid, "%s with an incarnation: only a restore from a backup brings one", what)
+			return 0, refuse(ErrInvalid, "%s with an incarnation: only a restore from a backup can set one", what)
 		}
 		tx.counters.Incarnation++
 		return tx.counters.Incarnation, nil
@@ -147,7 +147,7 @@ func (c *CreateTopic) incarnation(tx *txn, what string) (uint64, error) {
 		return 0, err
 	}
 	if c.Incarnation > MaxIncarnation || c.Above > MaxIncarnation {
-		return 0, refuse(ErrInvalid, "%s: its incarnation is above %d, which no cluster gives", what, uint64(MaxIncarnation))
+		return 0, refuse(ErrInvalid, "%s: its incarnation exceeds the maximum of %d", what, uint64(MaxIncarnation))
 	}
 	tx.counters.Incarnation = max(tx.counters.Incarnation, c.Above, c.Incarnation)
 	if c.Incarnation != 0 {
@@ -172,7 +172,7 @@ func (c *SetTopicRetention) apply(tx *txn) error {
 	what := "set retention of topic " + c.Name
 	t, ok := tx.Topic(c.Namespace, c.Name)
 	if !ok {
-		return refuse(ErrNotFound, "%s: see the list of topics", what)
+		return refuse(ErrNotFound, "%s: list the topics to see which exist", what)
 	}
 	if err := c.Retention.check(what); err != nil {
 		return err
@@ -198,10 +198,10 @@ type DeleteTopic struct {
 func (c *DeleteTopic) apply(tx *txn) error {
 	t, ok := tx.Topic(c.Namespace, c.Name)
 	if !ok {
-		return refuse(ErrNotFound, "delete topic %s: see the list of topics", c.Name)
+		return refuse(ErrNotFound, "delete topic %s: list the topics to see which exist", c.Name)
 	}
 	if c.Incarnation != 0 && c.Incarnation != t.Incarnation {
-		return refuse(ErrStale, "delete topic %s: it is incarnation %d now, not %d", c.Name, t.Incarnation, c.Incarnation)
+		return refuse(ErrStale, "delete topic %s: its current incarnation is %d, not %d", c.Name, t.Incarnation, c.Incarnation)
 	}
 	tx.topics, tx.subjects = tx.topics.without(Key(c.Namespace, c.Name)), tx.subjects.without(t.Subject)
 	tx.deleted(KindTopic, Key(c.Namespace, c.Name))
@@ -210,7 +210,7 @@ func (c *DeleteTopic) apply(tx *txn) error {
 
 func (r Retention) check(what string) error {
 	if r.MaxAgeMs < 0 || r.MaxBytes < 0 || r.MaxMessages < 0 {
-		return refuse(ErrInvalid, "%s: a bound below zero; 0 means no bound", what)
+		return refuse(ErrInvalid, "%s: a limit must not be negative; 0 means no limit", what)
 	}
 	return nil
 }

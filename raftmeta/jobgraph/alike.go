@@ -35,7 +35,7 @@ func Unlike(a, b *Graph, free Leeway) string {
 		return why + " is new"
 	}
 	if why := y.missing(x); why != "" {
-		return why + " is gone"
+		return why + " was removed"
 	}
 	for i := range y.Stages {
 		for j := range y.Stages[i].Operators {
@@ -49,7 +49,7 @@ func Unlike(a, b *Graph, free Leeway) string {
 			}
 		}
 	}
-	return "operators are connected in another way"
+	return "the connections between operators changed"
 }
 
 // missing names the first operator of another graph that this one does not have.
@@ -70,13 +70,13 @@ func unlike(old, now *Operator, was, is int) string {
 	case was != is:
 		return fmt.Sprintf("parallelism was %d, is %d", was, is)
 	case old.Kind != now.Kind:
-		return fmt.Sprintf("operator %s was a %s, is a %s", now.ID, old.Kind, now.Kind)
+		return fmt.Sprintf("operator %s changed from kind %s to %s", now.ID, old.Kind, now.Kind)
 	case !bytes.Equal(old.Config, now.Config):
-		return "operator " + now.ID + " has another configuration"
+		return "operator " + now.ID + " has a different configuration"
 	case !slices.Equal(old.Inputs, now.Inputs) || !slices.Equal(old.Outputs, now.Outputs):
-		return "operator " + now.ID + " has other columns"
+		return "operator " + now.ID + " has different columns"
 	case !slices.Equal(old.State, now.State) || Rekeyed(old.Key, now.Key):
-		return "operator " + now.ID + " has state of another shape"
+		return "operator " + now.ID + " has a different state layout"
 	}
 	return ""
 }

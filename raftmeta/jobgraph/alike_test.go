@@ -27,14 +27,14 @@ func TestGraphsAreAlikeThatDifferInTheCodeOfFunctions(t *testing.T) {
 		}, ""},
 		"another version":     {func(g *Graph) { g.Version = NamedTimers }, ""},
 		"spaces":              {func(g *Graph) { g.Stages[0].Operators[0].Config = json.RawMessage(`{ "topic": "t" }`) }, ""},
-		"another topic":       {func(g *Graph) { g.Stages[0].Operators[0].Config = json.RawMessage(`{"topic":"u"}`) }, "operator in has another configuration"},
+		"another topic":       {func(g *Graph) { g.Stages[0].Operators[0].Config = json.RawMessage(`{"topic":"u"}`) }, "operator in has a different configuration"},
 		"another parallelism": {func(g *Graph) { g.Stages[0].Parallelism = 3 }, "parallelism was 2, is 3"},
-		"another state":       {func(g *Graph) { g.Stages[0].Operators[2].State[0].Value = "1:n:int64,2:m:int64?" }, "operator f has state of another shape"},
-		"other columns":       {func(g *Graph) { g.Stages[0].Operators[0].Outputs = []string{"k:utf8"} }, "operator in has other columns"},
+		"another state":       {func(g *Graph) { g.Stages[0].Operators[2].State[0].Value = "1:n:int64,2:m:int64?" }, "operator f has a different state layout"},
+		"other columns":       {func(g *Graph) { g.Stages[0].Operators[0].Outputs = []string{"k:utf8"} }, "operator in has different columns"},
 		"one operator more":   {func(g *Graph) { g.Stages[0].Operators = append(g.Stages[0].Operators, Operator{ID: "g", Kind: "udf"}) }, "operator g is new"},
-		"one less":            {func(g *Graph) { g.Stages[0].Operators = g.Stages[0].Operators[:2] }, "operator f is gone"},
+		"one less":            {func(g *Graph) { g.Stages[0].Operators = g.Stages[0].Operators[:2] }, "operator f was removed"},
 		"another name":        {func(g *Graph) { g.Stages[0].Operators[2].ID = "g" }, "operator g is new"},
-		"another wire":        {func(g *Graph) { g.Stages[0].Operators[2].Upstream = []Port{{Operator: 0}} }, "operators are connected in another way"},
+		"another wire":        {func(g *Graph) { g.Stages[0].Operators[2].Upstream = []Port{{Operator: 0}} }, "the connections between operators changed"},
 	} {
 		if got := Unlike(was, graph(c.change), Leeway{"udf": Config, "calc": Config | Name}); got != c.want {
 			t.Errorf("%s: %q", name, got)

@@ -67,11 +67,11 @@ func diffOperator(old, o *Operator, existed bool) []Change {
 	newConfig, errNew := canonical(o.Config)
 	switch {
 	case old.Kind != o.Kind:
-		operator.Fate, operator.Why = Changed, fmt.Sprintf("kind was %s, is %s", old.Kind, o.Kind)
+		operator.Fate, operator.Why = Changed, fmt.Sprintf("kind changed from %s to %s", old.Kind, o.Kind)
 	case errOld != nil || errNew != nil || string(oldConfig) != string(newConfig):
-		operator.Fate, operator.Why = Changed, "its config differs"
+		operator.Fate, operator.Why = Changed, "its configuration changed"
 	case !slices.Equal(old.Inputs, o.Inputs) || !slices.Equal(old.Outputs, o.Outputs):
-		operator.Fate, operator.Why = Changed, "its schemas differ"
+		operator.Fate, operator.Why = Changed, "its schemas changed"
 	}
 	changes := []Change{operator}
 	rekeyed := Rekeyed(old.Key, o.Key)
@@ -81,7 +81,7 @@ func diffOperator(old, o *Operator, existed bool) []Change {
 		if at := slices.IndexFunc(old.State, func(s State) bool { return s.Name == st.Name }); at >= 0 {
 			change.Why = drift(&old.State[at], st)
 			if change.Why == "" && rekeyed {
-				change.Why = fmt.Sprintf("key was %v, is %v", old.Key, o.Key)
+				change.Why = fmt.Sprintf("key changed from %v to %v", old.Key, o.Key)
 			}
 			change.Fate = Kept
 			if change.Why != "" {
@@ -111,19 +111,19 @@ func Rekeyed(old, now [][]string) bool {
 func drift(old, now *State) string {
 	switch {
 	case old.Kind != now.Kind:
-		return fmt.Sprintf("kind was %s, is %s", old.Kind, now.Kind)
+		return fmt.Sprintf("kind changed from %s to %s", old.Kind, now.Kind)
 	case (old.Form == InPanes) != (now.Form == InPanes):
-		return fmt.Sprintf("form was %s, is %s", old.Form, now.Form)
+		return fmt.Sprintf("form changed from %s to %s", old.Form, now.Form)
 	case old.Width != now.Width:
-		return fmt.Sprintf("width was %d bytes, is %d", old.Width, now.Width)
+		return fmt.Sprintf("width changed from %d to %d bytes", old.Width, now.Width)
 	case old.Codec != now.Codec:
-		return fmt.Sprintf("codec was %s, is %s", old.Codec, now.Codec)
+		return fmt.Sprintf("codec changed from %s to %s", old.Codec, now.Codec)
 	case old.Key != now.Key:
-		return fmt.Sprintf("key was %s, is %s", old.Key, now.Key)
+		return fmt.Sprintf("key changed from %s to %s", old.Key, now.Key)
 	case old.Value != now.Value:
-		return fmt.Sprintf("value was %s, is %s", old.Value, now.Value)
+		return fmt.Sprintf("value changed from %s to %s", old.Value, now.Value)
 	case old.Version != now.Version:
-		return fmt.Sprintf("version was %d, is %d", old.Version, now.Version)
+		return fmt.Sprintf("version changed from %d to %d", old.Version, now.Version)
 	}
 	return ""
 }

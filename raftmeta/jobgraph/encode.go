@@ -14,7 +14,7 @@ import (
 const MaxGraphBytes = 16 << 20
 
 // ErrFormat says that bytes are no stored graph of a version this build reads.
-var ErrFormat = errors.New("not a job graph that this version reads")
+var ErrFormat = errors.New("not a job graph that this version supports")
 
 // Digest is the SHA-256 of a stored thing; blobs are named by it.
 type Digest [sha256.Size]byte
@@ -57,7 +57,7 @@ func (d *Digest) UnmarshalText(text []byte) error {
 		return nil
 	}
 	if len(text) != 2*sha256.Size || !bytes.Equal(bytes.ToLower(text), text) {
-		return fmt.Errorf("digest %q: want %d lower-case hexadecimal digits", clip(string(text)), 2*sha256.Size)
+		return fmt.Errorf("invalid digest %q: expected %d lowercase hexadecimal digits", clip(string(text)), 2*sha256.Size)
 	}
 	if _, err := hex.Decode(d[:], text); err != nil {
 		*d = Digest{}
@@ -109,7 +109,7 @@ func Decode(b []byte) (*Graph, error) {
 		return nil, fmt.Errorf("decode graph: %w: %w", ErrFormat, err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("decode graph: %w: bytes after its end", ErrFormat)
+		return nil, fmt.Errorf("decode graph: %w: trailing bytes", ErrFormat)
 	}
 	return g, nil
 }
@@ -135,7 +135,7 @@ func canonical(raw json.RawMessage) (json.RawMessage, error) {
 		return nil, err
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("bytes after the end of the value")
+		return nil, errors.New("trailing bytes after the value")
 	}
 	return marshal(v)
 }

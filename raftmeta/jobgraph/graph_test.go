@@ -48,55 +48,55 @@ func TestAGoodGraphIsValid(t *testing.T) {
 
 func TestEveryFaultOfAGraphIsNamed(t *testing.T) {
 	for text, spoil := range map[string]func(*Graph){
-		"has version 7":                      func(g *Graph) { g.Version = 7 },
-		"has no stage":                       func(g *Graph) { g.Stages = nil },
-		"has 257 stages":                     func(g *Graph) { g.Stages = make([]Stage, 257) },
-		"has 1025 edges":                     func(g *Graph) { g.Edges = make([]Edge, 1025) },
-		"has id 5":                           func(g *Graph) { g.Stages[1].ID = 5 },
-		`has the name "in"`:                  func(g *Graph) { g.Stages[1].Name = "in" },
-		"name of 0 bytes":                    func(g *Graph) { g.Stages[1].Name = "" },
-		"has parallelism 0":                  func(g *Graph) { g.Stages[1].Parallelism = 0 },
-		"has parallelism 257":                func(g *Graph) { g.Stages[1].Parallelism = 257 },
-		"has 0 operators":                    func(g *Graph) { g.Stages[2].Operators = nil },
-		"has the id of an operator of stage": func(g *Graph) { g.Stages[2].Operators[0].ID = "out" },
-		"has no kind":                        func(g *Graph) { g.Stages[2].Operators[0].Kind = "" },
-		"no JSON":                            func(g *Graph) { g.Stages[0].Operators[0].Config = []byte("{") },
-		"config of 262146 bytes": func(g *Graph) {
+		"has version 7":                           func(g *Graph) { g.Version = 7 },
+		"has no stage":                            func(g *Graph) { g.Stages = nil },
+		"has 257 stages":                          func(g *Graph) { g.Stages = make([]Stage, 257) },
+		"has 1025 edges":                          func(g *Graph) { g.Edges = make([]Edge, 1025) },
+		"has id 5":                                func(g *Graph) { g.Stages[1].ID = 5 },
+		`has the same name "in"`:                  func(g *Graph) { g.Stages[1].Name = "in" },
+		"name of 0 bytes":                         func(g *Graph) { g.Stages[1].Name = "" },
+		"has parallelism 0":                       func(g *Graph) { g.Stages[1].Parallelism = 0 },
+		"has parallelism 257":                     func(g *Graph) { g.Stages[1].Parallelism = 257 },
+		"has 0 operators":                         func(g *Graph) { g.Stages[2].Operators = nil },
+		"has the same id as an operator of stage": func(g *Graph) { g.Stages[2].Operators[0].ID = "out" },
+		"has no kind":                             func(g *Graph) { g.Stages[2].Operators[0].Kind = "" },
+		"not valid JSON":                          func(g *Graph) { g.Stages[0].Operators[0].Config = []byte("{") },
+		"configuration of 262146 bytes": func(g *Graph) {
 			g.Stages[0].Operators[0].Config = []byte(`"` + strings.Repeat("x", MaxConfigBytes) + `"`)
 		},
-		"has 1 inputs and 0 upstream ports":                 func(g *Graph) { g.Stages[2].Operators[0].Upstream = nil },
-		"does not stand before it":                          func(g *Graph) { g.Stages[1].Operators[0].Upstream[0].Operator = 1 },
-		`reads output 9 of operator "count"`:                func(g *Graph) { g.Stages[1].Operators[1].Upstream[0].Output = 9 },
-		"negative port":                                     func(g *Graph) { g.Stages[1].Operators[1].Upstream[0].Operator = -2 },
-		"has keys for 2 of 1 inputs":                        func(g *Graph) { g.Stages[1].Operators[0].Key = [][]string{{"k"}, {"k"}} },
-		`keeps its state in "attic"`:                        func(g *Graph) { g.Stages[1].Operators[0].Backend = "attic" },
-		"has keyed state":                                   func(g *Graph) { g.Stages[1].Operators[0].Key = nil },
-		"is broadcast in a graph of version 1":              func(g *Graph) { g.Stages[1].Operators[0].State[0].Kind = BroadcastState },
-		"is broadcast beside a key":                         func(g *Graph) { g.Version, g.Stages[1].Operators[0].State[0].Kind = Broadcasting, BroadcastState },
-		"has two states":                                    func(g *Graph) { o := &g.Stages[1].Operators[0]; o.State = append(o.State, o.State[0]) },
-		`has kind "pile"`:                                   func(g *Graph) { g.Stages[1].Operators[0].State[0].Kind = "pile" },
-		`has form "soft"`:                                   func(g *Graph) { g.Stages[1].Operators[0].State[0].Form = "soft" },
-		`renews its TTL on "tuesday"`:                       func(g *Graph) { g.Stages[1].Operators[0].State[0].TTLOn = "tuesday" },
-		"has a negative number":                             func(g *Graph) { g.Stages[1].Operators[0].State[0].TTLMs = -1 },
-		"goes from stage 0 to stage 9":                      func(g *Graph) { g.Edges[0].To = 9 },
-		"leaves operator 3":                                 func(g *Graph) { g.Edges[0].Operator = 3 },
-		"leaves output 3":                                   func(g *Graph) { g.Edges[0].Output = 3 },
-		"enters input -1":                                   func(g *Graph) { g.Edges[0].Input = -1 },
-		"carries":                                           func(g *Graph) { g.Edges[0].Schema = "x:utf8" },
-		`has partitioning "magic"`:                          func(g *Graph) { g.Edges[1].Partitioning = "magic" },
-		"0 key columns":                                     func(g *Graph) { g.Edges[0].Key = nil },
-		"forwards 2 tasks to 4":                             func(g *Graph) { g.Edges[0].Partitioning, g.Edges[0].Key = Forward, nil },
-		"stands twice":                                      func(g *Graph) { g.Edges = append(g.Edges, g.Edges[0]) },
-		"input 0 is fed by an edge: false":                  func(g *Graph) { g.Edges = g.Edges[:1] },
-		"input 1 is fed by an edge: true":                   func(g *Graph) { e := g.Edges[0]; e.Input = 1; g.Edges = append(g.Edges, e) },
-		"is a feedback edge from stage 1 to 2 by rebalance": func(g *Graph) { g.Edges[1].Feedback = true },
-		"is a feedback edge and durable": func(g *Graph) {
+		"has 1 inputs and 0 upstream ports":                   func(g *Graph) { g.Stages[2].Operators[0].Upstream = nil },
+		"does not precede it":                                 func(g *Graph) { g.Stages[1].Operators[0].Upstream[0].Operator = 1 },
+		`reads output 9 of operator "count"`:                  func(g *Graph) { g.Stages[1].Operators[1].Upstream[0].Output = 9 },
+		"negative port":                                       func(g *Graph) { g.Stages[1].Operators[1].Upstream[0].Operator = -2 },
+		"has keys for 2 of 1 inputs":                          func(g *Graph) { g.Stages[1].Operators[0].Key = [][]string{{"k"}, {"k"}} },
+		`uses unknown state backend "attic"`:                  func(g *Graph) { g.Stages[1].Operators[0].Backend = "attic" },
+		"has keyed state":                                     func(g *Graph) { g.Stages[1].Operators[0].Key = nil },
+		"is broadcast in a graph of version 1":                func(g *Graph) { g.Stages[1].Operators[0].State[0].Kind = BroadcastState },
+		"is combined with a key":                              func(g *Graph) { g.Version, g.Stages[1].Operators[0].State[0].Kind = Broadcasting, BroadcastState },
+		"has two states":                                      func(g *Graph) { o := &g.Stages[1].Operators[0]; o.State = append(o.State, o.State[0]) },
+		`has kind "pile"`:                                     func(g *Graph) { g.Stages[1].Operators[0].State[0].Kind = "pile" },
+		`has form "soft"`:                                     func(g *Graph) { g.Stages[1].Operators[0].State[0].Form = "soft" },
+		`renews its TTL on "tuesday"`:                         func(g *Graph) { g.Stages[1].Operators[0].State[0].TTLOn = "tuesday" },
+		"has a negative setting":                              func(g *Graph) { g.Stages[1].Operators[0].State[0].TTLMs = -1 },
+		"goes from stage 0 to stage 9":                        func(g *Graph) { g.Edges[0].To = 9 },
+		"starts at operator 3":                                func(g *Graph) { g.Edges[0].Operator = 3 },
+		"starts at output 3":                                  func(g *Graph) { g.Edges[0].Output = 3 },
+		"ends at input -1":                                    func(g *Graph) { g.Edges[0].Input = -1 },
+		"its upstream output produces":                        func(g *Graph) { g.Edges[0].Schema = "x:utf8" },
+		`has partitioning "magic"`:                            func(g *Graph) { g.Edges[1].Partitioning = "magic" },
+		"0 key columns":                                       func(g *Graph) { g.Edges[0].Key = nil },
+		"forwards 2 tasks to 4":                               func(g *Graph) { g.Edges[0].Partitioning, g.Edges[0].Key = Forward, nil },
+		"is a duplicate":                                      func(g *Graph) { g.Edges = append(g.Edges, g.Edges[0]) },
+		"input 0 is fed by an edge: false":                    func(g *Graph) { g.Edges = g.Edges[:1] },
+		"input 1 is fed by an edge: true":                     func(g *Graph) { e := g.Edges[0]; e.Input = 1; g.Edges = append(g.Edges, e) },
+		"is a feedback edge from stage 1 to 2 with rebalance": func(g *Graph) { g.Edges[1].Feedback = true },
+		"is both a feedback edge and durable": func(g *Graph) {
 			g.Edges = append(g.Edges, Edge{From: 1, To: 1, Partitioning: Hash, Key: []string{"k"}, Schema: rowSchema, Feedback: true, Durable: true})
 		},
-		"is fed by feedback edges alone": func(g *Graph) {
+		"is fed only by feedback edges": func(g *Graph) {
 			g.Edges[0] = Edge{From: 1, To: 1, Partitioning: Hash, Key: []string{"k"}, Schema: rowSchema, Feedback: true}
 		},
-		"is on, or behind, a cycle": func(g *Graph) {
+		"is part of a cycle": func(g *Graph) {
 			g.Edges = append(g.Edges, Edge{From: 1, To: 1, Partitioning: Hash, Key: []string{"k"}, Schema: rowSchema})
 		},
 	} {
@@ -197,13 +197,13 @@ func TestADiffSaysWhatStateIsKeptDroppedAndNew(t *testing.T) {
 	to.Stages[2].Operators[0].ID = "later"
 	to.Stages[0].Operators[0].Config = json.RawMessage(`{"topic":"other"}`)
 	got := fmt.Sprint(Diff(from, to))
-	want := "[{in  changed its config differs} {count  kept } {count n changed value was n:int64, is n:int64,sum:int64} {count m new } {out  kept } {later  new } {late  dropped }]"
+	want := "[{in  changed its configuration changed} {count  kept } {count n changed value changed from n:int64 to n:int64,sum:int64} {count m new } {out  kept } {later  new } {late  dropped }]"
 	if got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	rekeyed := keyed()
 	rekeyed.Stages[1].Operators[0].Key = [][]string{{"v"}}
-	if got := fmt.Sprint(Diff(from, rekeyed)); !strings.Contains(got, "{count n changed key was [[k]], is [[v]]}") {
+	if got := fmt.Sprint(Diff(from, rekeyed)); !strings.Contains(got, "{count n changed key changed from [[k]] to [[v]]}") {
 		t.Errorf("another key: %s", got)
 	}
 	wider := keyed()

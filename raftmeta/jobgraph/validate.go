@@ -68,16 +68,16 @@ func (v *validator) add(where, text, hint string) {
 func (v *validator) limits() {
 	g := v.g
 	if g.Version < FormatVersion || g.Version > newestVersion {
-		v.add("graph", fmt.Sprintf("has version %d, want %d to %d", g.Version, FormatVersion, newestVersion), "set Version to FormatVersion, or upgrade this process")
+		v.add("graph", fmt.Sprintf("has version %d, expected %d to %d", g.Version, FormatVersion, newestVersion), "set Version to FormatVersion, or upgrade this process")
 	}
 	if len(g.Stages) == 0 {
-		v.add("graph", "has no stage", "give it a source and a sink")
+		v.add("graph", "has no stages", "add a source and a sink")
 	}
 	if len(g.Stages) > MaxStages {
-		v.add("graph", fmt.Sprintf("has %d stages, the limit is %d", len(g.Stages), MaxStages), "split it at a topic into two pipelines")
+		v.add("graph", fmt.Sprintf("has %d stages, but the limit is %d", len(g.Stages), MaxStages), "split it into two pipelines that are connected by a topic")
 	}
 	if len(g.Edges) > MaxEdges {
-		v.add("graph", fmt.Sprintf("has %d edges, the limit is %d", len(g.Edges), MaxEdges), "split it at a topic into two pipelines")
+		v.add("graph", fmt.Sprintf("has %d edges, but the limit is %d", len(g.Edges), MaxEdges), "split it into two pipelines that are connected by a topic")
 	}
 }
 
@@ -88,18 +88,18 @@ func (v *validator) stages() {
 		s := &v.g.Stages[i]
 		where := fmt.Sprintf("stage %d", i)
 		if int(s.ID) != i {
-			v.add(where, fmt.Sprintf("has id %d", s.ID), "a stage's id is its index")
+			v.add(where, fmt.Sprintf("has id %d", s.ID), "a stage's id must equal its index")
 		}
 		v.id(where, "name", s.Name)
 		if first, ok := names[s.Name]; ok {
-			v.add(where, fmt.Sprintf("has the name %q of stage %d", s.Name, first), "names of stages are unique")
+			v.add(where, fmt.Sprintf("has the same name %q as stage %d", s.Name, first), "stage names must be unique")
 		}
 		names[s.Name] = i
 		if s.Parallelism < 1 || s.Parallelism > MaxParallelism {
 			v.add(where, fmt.Sprintf("has parallelism %d", s.Parallelism), fmt.Sprintf("choose 1 to %d, the number of key groups", MaxParallelism))
 		}
 		if len(s.Operators) == 0 || len(s.Operators) > MaxOperatorsPerStage {
-			v.add(where, fmt.Sprintf("has %d operators", len(s.Operators)), fmt.Sprintf("a stage has 1 to %d", MaxOperatorsPerStage))
+			v.add(where, fmt.Sprintf("has %d operators", len(s.Operators)), fmt.Sprintf("a stage must have 1 to %d", MaxOperatorsPerStage))
 		}
 		for j := range s.Operators {
 			v.operator(s, j, operators)
@@ -112,16 +112,16 @@ func (v *validator) operator(s *Stage, j int, seen map[string]string) {
 	where := fmt.Sprintf("stage %q operator %q", s.Name, o.ID)
 	v.id(where, "id", o.ID)
 	if other, ok := seen[o.ID]; ok {
-		v.add(where, fmt.Sprintf("has the id of an operator of stage %q", other), "state belongs to the id: give each operator its own")
+		v.add(where, fmt.Sprintf("has the same id as an operator of stage %q", other), "state is stored under the id, so each operator requires a unique one")
 	}
 	seen[o.ID] = s.Name
 	if o.Kind == "" {
-		v.add(where, "has no kind", "name an operator of the runtime's table")
+		v.add(where, "has no kind", "use an operator kind that the runtime provides")
 	}
 	if len(o.Config) > MaxConfigBytes {
-		v.add(where, fmt.Sprintf("has a config of %d bytes, the limit is %d", len(o.Config), MaxConfigBytes), "put large things into a module's assets")
+		v.add(where, fmt.Sprintf("has a configuration of %d bytes, but the limit is %d", len(o.Config), MaxConfigBytes), "move large data into module assets")
 	} else if len(o.Config) > 0 && !json.Valid(o.Config) {
-		v.add(where, "has a config that is no JSON", "")
+		v.add(where, "has a configuration that is not valid JSON", "")
 	}
 	if len(o.Upstream) != len(o.Inputs) {
 		v.add(where, fmt.Sprintf("has %d inputs and %d upstream ports", len(o.Inputs), len(o.Upstream)), "each input has one port; operator -1 is the stage's own input")
@@ -131,16 +131,16 @@ func (v *validator) operator(s *Stage, j int, seen map[string]string) {
 		case p.Output < 0 || p.Operator < -1:
 			v.add(where, fmt.Sprintf("input %d has a negative port", n), "")
 		case p.Operator >= j:
-			v.add(where, fmt.Sprintf("input %d reads operator %d, which does not stand before it", n, p.Operator), "order a chain from its head")
+			v.add(where, fmt.Sprintf("input %d reads operator %d, which does not precede it", n, p.Operator), "list the operators of a chain in data flow order")
 		case p.Operator >= 0 && p.Output >= len(s.Operators[p.Operator].Outputs):
 			v.add(where, fmt.Sprintf("input %d reads output %d of operator %q, which has %d", n, p.Output, s.Operators[p.Operator].ID, len(s.Operators[p.Operator].Outputs)), "")
 		}
 	}
 	if len(o.Key) != 0 && len(o.Key) != len(o.Inputs) {
-		v.add(where, fmt.Sprintf("has keys for %d of %d inputs", len(o.Key), len(o.Inputs)), "name the key columns of every input")
+		v.add(where, fmt.Sprintf("has keys for %d of %d inputs", len(o.Key), len(o.Inputs)), "specify the key columns of every input")
 	}
 	if o.Backend != InMemory && o.Backend != OnDisk {
-		v.add(where, fmt.Sprintf("keeps its state in %q", clip(string(o.Backend))), fmt.Sprintf("say %q, or nothing for memory", OnDisk))
+		v.add(where, fmt.Sprintf("uses unknown state backend %q", clip(string(o.Backend))), fmt.Sprintf("use %q, or leave it empty for memory", OnDisk))
 	}
 	v.states(where, o)
 }
@@ -149,44 +149,44 @@ func (v *validator) states(where string, o *Operator) {
 	names := make(map[string]bool)
 	for i := range o.State {
 		st := &o.State[i]
-		v.id(where, "name of a state", st.Name)
+		v.id(where, "state name", st.Name)
 		if names[st.Name] {
-			v.add(where, fmt.Sprintf("has two states %q", st.Name), "names of states are unique within an operator")
+			v.add(where, fmt.Sprintf("has two states named %q", st.Name), "state names must be unique within an operator")
 		}
 		names[st.Name] = true
 		if !slices.Contains(stateKinds, st.Kind) {
-			v.add(where, fmt.Sprintf("state %q has kind %q", st.Name, st.Kind), fmt.Sprintf("kinds are %q", stateKinds))
+			v.add(where, fmt.Sprintf("state %q has kind %q", st.Name, st.Kind), fmt.Sprintf("valid kinds are %q", stateKinds))
 		}
 		if st.Form != "" && !slices.Contains(stateForms, st.Form) {
-			v.add(where, fmt.Sprintf("state %q has form %q", st.Name, st.Form), fmt.Sprintf("forms are %q", stateForms))
+			v.add(where, fmt.Sprintf("state %q has form %q", st.Name, st.Form), fmt.Sprintf("valid forms are %q", stateForms))
 		}
 		switch {
 		case st.Form != InPanes:
 			if st.Width != 0 {
-				v.add(where, fmt.Sprintf("state %q has a width", st.Name), "only the form panes has one")
+				v.add(where, fmt.Sprintf("state %q has a width", st.Name), "only the panes form has a width")
 			}
 		case v.g.Version < Paned:
-			v.add(where, fmt.Sprintf("state %q is kept by panes in a graph of version %d", st.Name, v.g.Version), "set Version to Paned")
+			v.add(where, fmt.Sprintf("state %q is stored as panes in a graph of version %d", st.Name, v.g.Version), "set Version to Paned")
 		case o.Backend != InMemory:
-			v.add(where, fmt.Sprintf("state %q is kept by panes, which is in memory only", st.Name), "leave Backend empty")
+			v.add(where, fmt.Sprintf("state %q is stored as panes, which requires the memory backend", st.Name), "leave Backend empty")
 		case st.TTLMs != 0:
-			v.add(where, fmt.Sprintf("state %q is kept by panes and has a time to live", st.Name), "panes go when their windows have ended")
+			v.add(where, fmt.Sprintf("state %q is stored as panes and has a TTL", st.Name), "panes are removed when their windows end")
 		}
 		if !slices.Contains(ttlUpdates, st.TTLOn) {
-			v.add(where, fmt.Sprintf("state %q renews its TTL on %q", st.Name, st.TTLOn), "say write or read_write")
+			v.add(where, fmt.Sprintf("state %q renews its TTL on %q", st.Name, st.TTLOn), "use write or read_write")
 		}
 		if st.TTLMs < 0 || st.MaxBytes < 0 || st.Version < 0 {
-			v.add(where, fmt.Sprintf("state %q has a negative number", st.Name), "")
+			v.add(where, fmt.Sprintf("state %q has a negative setting", st.Name), "")
 		}
 		switch {
 		case st.Kind != BroadcastState:
 		case v.g.Version < Broadcasting:
 			v.add(where, fmt.Sprintf("state %q is broadcast in a graph of version %d", st.Name, v.g.Version), "set Version to Broadcasting")
 		case len(o.Key) > 0 || !o.Broadcasts():
-			v.add(where, fmt.Sprintf("state %q is broadcast beside a key or keyed state", st.Name), "keep it in an operator of its own")
+			v.add(where, fmt.Sprintf("broadcast state %q is combined with a key or keyed state", st.Name), "move it to a separate operator")
 		}
 		if len(o.Key) == 0 && st.Kind != BroadcastState {
-			v.add(where, fmt.Sprintf("has keyed state %q and no key", st.Name), "name the key columns of its inputs")
+			v.add(where, fmt.Sprintf("has keyed state %q but no key", st.Name), "specify the key columns of its inputs")
 		}
 	}
 }
@@ -204,36 +204,36 @@ func (v *validator) edges() {
 		where = fmt.Sprintf("edge %d from %q to %q", i, from.Name, to.Name)
 		switch {
 		case e.Operator < 0 || e.Operator >= len(from.Operators):
-			v.add(where, fmt.Sprintf("leaves operator %d of %d", e.Operator, len(from.Operators)), "")
+			v.add(where, fmt.Sprintf("starts at operator %d of %d", e.Operator, len(from.Operators)), "")
 			continue
 		case e.Output < 0 || e.Output >= len(from.Operators[e.Operator].Outputs):
-			v.add(where, fmt.Sprintf("leaves output %d of %d", e.Output, len(from.Operators[e.Operator].Outputs)), "")
+			v.add(where, fmt.Sprintf("starts at output %d of %d", e.Output, len(from.Operators[e.Operator].Outputs)), "")
 			continue
 		case e.Input < 0 || e.Input >= MaxEdges:
-			v.add(where, fmt.Sprintf("enters input %d", e.Input), "")
+			v.add(where, fmt.Sprintf("ends at input %d", e.Input), "")
 			continue
 		}
 		if out := from.Operators[e.Operator].Outputs[e.Output]; e.Schema != out {
-			v.add(where, fmt.Sprintf("carries %q, its output gives %q", clip(e.Schema), clip(out)), "an edge carries what its output gives")
+			v.add(where, fmt.Sprintf("has schema %q, but its upstream output produces %q", clip(e.Schema), clip(out)), "an edge must have the schema of its upstream output")
 		}
 		if !slices.Contains(partitionings, e.Partitioning) {
 			v.add(where, fmt.Sprintf("has partitioning %q", e.Partitioning), fmt.Sprintf("choose one of %q", partitionings))
 		}
 		if (e.Partitioning == Hash) != (len(e.Key) > 0) {
-			v.add(where, fmt.Sprintf("has partitioning %q and %d key columns", e.Partitioning, len(e.Key)), "hash needs a key, nothing else has one")
+			v.add(where, fmt.Sprintf("has partitioning %q and %d key columns", e.Partitioning, len(e.Key)), "hash partitioning requires a key, and no other partitioning accepts one")
 		}
 		if e.Partitioning == Forward && from.Parallelism != to.Parallelism {
-			v.add(where, fmt.Sprintf("forwards %d tasks to %d", from.Parallelism, to.Parallelism), "use rebalance, or one parallelism")
+			v.add(where, fmt.Sprintf("forwards %d tasks to %d", from.Parallelism, to.Parallelism), "use rebalance, or the same parallelism for both stages")
 		}
 		if e.Feedback && (e.From != e.To || e.Partitioning != Hash) {
-			v.add(where, fmt.Sprintf("is a feedback edge from stage %d to %d by %s", e.From, e.To, e.Partitioning), "it leads by hash to its own stage")
+			v.add(where, fmt.Sprintf("is a feedback edge from stage %d to %d with %s partitioning", e.From, e.To, e.Partitioning), "a feedback edge must lead to its own stage with hash partitioning")
 		}
 		if e.Feedback && e.Durable {
-			v.add(where, "is a feedback edge and durable", "what goes through a topic closes no cycle")
+			v.add(where, "is both a feedback edge and durable", "an edge through a topic cannot close a cycle")
 		}
 		key := fmt.Sprint(e.From, e.Operator, e.Output, e.To, e.Input)
 		if seen[key] {
-			v.add(where, "stands twice", "")
+			v.add(where, "is a duplicate", "")
 		}
 		seen[key] = true
 	}
@@ -252,7 +252,7 @@ func (v *validator) wiring() {
 			}
 		}
 		if feedback && !outside {
-			v.add(fmt.Sprintf("stage %q", s.Name), "is fed by feedback edges alone", "nothing would ever come in, and no barrier: give it an input from outside")
+			v.add(fmt.Sprintf("stage %q", s.Name), "is fed only by feedback edges", "it would never receive records or barriers: add an external input")
 		}
 		read := make(map[int]bool)
 		for j := range s.Operators {
@@ -264,12 +264,12 @@ func (v *validator) wiring() {
 		}
 		for n := range max(v.g.Inputs(s.ID), len(read)) {
 			if fed[n] != read[n] {
-				v.add(fmt.Sprintf("stage %q", s.Name), fmt.Sprintf("input %d is fed by an edge: %t, read by an operator: %t", n, fed[n], read[n]), "inputs are numbered from 0 without a gap")
+				v.add(fmt.Sprintf("stage %q", s.Name), fmt.Sprintf("input %d is fed by an edge: %t, read by an operator: %t", n, fed[n], read[n]), "inputs must be numbered consecutively from 0")
 			}
 		}
 		for n := range read {
 			if !fed[n] && n >= max(v.g.Inputs(s.ID), len(read)) {
-				v.add(fmt.Sprintf("stage %q", s.Name), fmt.Sprintf("reads input %d, which no edge feeds", n), "inputs are numbered from 0 without a gap")
+				v.add(fmt.Sprintf("stage %q", s.Name), fmt.Sprintf("reads input %d, which no edge feeds", n), "inputs must be numbered consecutively from 0")
 			}
 		}
 	}
@@ -302,7 +302,7 @@ func (v *validator) cycles() {
 	if done < len(v.g.Stages) {
 		for i, n := range waiting {
 			if n > 0 {
-				v.add(fmt.Sprintf("stage %q", v.g.Stages[i].Name), "is on, or behind, a cycle", "mark the edge that closes it as feedback")
+				v.add(fmt.Sprintf("stage %q", v.g.Stages[i].Name), "is part of a cycle or downstream of one", "mark the edge that closes it as feedback")
 				return
 			}
 		}
@@ -311,6 +311,6 @@ func (v *validator) cycles() {
 
 func (v *validator) id(where, what, id string) {
 	if id == "" || len(id) > MaxIDBytes {
-		v.add(where, fmt.Sprintf("has a %s of %d bytes", what, len(id)), fmt.Sprintf("1 to %d bytes", MaxIDBytes))
+		v.add(where, fmt.Sprintf("has a %s of %d bytes", what, len(id)), fmt.Sprintf("use 1 to %d bytes", MaxIDBytes))
 	}
 }

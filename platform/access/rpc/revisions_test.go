@@ -45,7 +45,7 @@ func TestRevisionsAreKeptWithWhatTheyChangedAndComeBackWithTheirModules(t *testi
 	}
 
 	text, _ := refused(t, connect.CodeFailedPrecondition, w.module.DeleteModule, &weirv1.DeleteModuleRequest{Name: "count_sum"})
-	if !strings.Contains(text, "one can go back to revision 1 of pipeline sums") {
+	if !strings.Contains(text, "revision 1 of pipeline sums uses version") {
 		t.Errorf("deleting what it used: %s", text)
 	}
 	back := call(t, w.pipeline.RollbackPipeline, &weirv1.RollbackPipelineRequest{Name: "sums"})

@@ -39,11 +39,11 @@ sinks:
 	weir("", "namespace", "limit", "team", "--slots", "3", "--pipelines", "2", "--bytes", "1KiB")
 	apply := func(want, file string) { t.Helper(); weir(want, "pipeline", "apply", file, "--namespace", "team") }
 	apply("", pipeline("a", 2))
-	apply("namespace team would have 4 slots, and its limit is 3", pipeline("b", 2))
-	apply("stop a pipeline or lower a parallelism, or have an admin raise it: weir namespace limit team --slots 4", pipeline("b", 2))
+	apply("namespace team would have 4 slots, but its limit is 3", pipeline("b", 2))
+	apply("stop a pipeline or reduce its parallelism, or ask an administrator to raise the limit: weir namespace limit team --slots 4", pipeline("b", 2))
 	apply("", pipeline("b", 1))
-	apply("namespace team would have 3 pipelines, and its limit is 2", pipeline("c", 1))
-	weir("bytes, and its limit is 1024", "module", "push", built.count, "--namespace", "team")
+	apply("namespace team would have 3 pipelines, but its limit is 2", pipeline("c", 1))
+	weir("bytes, but its limit is 1024", "module", "push", built.count, "--namespace", "team")
 
 	// Others are not held to it, and the way out that the text names is one.
 	weir("", "module", "push", built.count)

@@ -25,7 +25,7 @@ import (
 const MaxCompiled = 256
 
 // ErrRefused is wrapped by every refusal of an upload.
-var ErrRefused = errors.New("module refused")
+var ErrRefused = errors.New("module rejected")
 
 // Digest names a module by its content.
 type Digest [sha256.Size]byte
@@ -85,17 +85,17 @@ func (s *Store) Push(ctx context.Context, wasm []byte, assets ...frame.Asset) (P
 		if own := (*manifest.RefusalError)(nil); errors.As(err, &own) {
 			return out, fmt.Errorf("%w: %s", ErrRefused, own.Reason) // such as the line of a script
 		}
-		return out, fmt.Errorf("%w: its manifest: %w", ErrRefused, err)
+		return out, fmt.Errorf("%w: invalid manifest: %w", ErrRefused, err)
 	}
 	if module.Report().CopiesByLoop {
 		out.Warnings = append(out.Warnings, "the module copies memory byte by byte; build it with bulk memory (clang: -mbulk-memory) to make it faster")
 	}
 	out.ManifestDigest = sha256.Sum256(text)
 	if err := s.put(ctx, name(out.Digest.String()), whole); err != nil {
-		return out, fmt.Errorf("keep module: %w", err)
+		return out, fmt.Errorf("store module: %w", err)
 	}
 	if err := s.put(ctx, manifestName(out.Digest.String()), seal(text)); err != nil {
-		return out, fmt.Errorf("keep manifest: %w", err)
+		return out, fmt.Errorf("store manifest: %w", err)
 	}
 	e := &entry{module: module, manifest: out.Manifest}
 	e.once.Do(func() {})
@@ -117,7 +117,7 @@ func describe(ctx context.Context, m *wasmhost.Module, assets []frame.Asset) ([]
 		answers[i] = text
 	}
 	if !bytes.Equal(answers[0], answers[1]) {
-		return nil, errors.New("weir_describe gave two different answers: it must not depend on time, randomness or what ran before")
+		return nil, errors.New("weir_describe returned two different results: it must not depend on time, randomness or earlier calls")
 	}
 	return answers[0], nil
 }
@@ -241,7 +241,7 @@ func (s *Store) bundle(ctx context.Context, digest string) (wasm []byte, assets 
 		return nil, nil, err
 	}
 	if got := fmt.Sprintf("%x", sha256.Sum256(whole)); got != digest {
-		return nil, nil, fmt.Errorf("object %s is damaged: its digest is %.12s", name(digest), got)
+		return nil, nil, fmt.Errorf("object %s is corrupt: its digest is %.12s", name(digest), got)
 	}
 	return bundle.Decode(whole)
 }
@@ -255,7 +255,7 @@ func (s *Store) Manifest(ctx context.Context, digest string) (*manifest.Manifest
 	}
 	text, err := unseal(sealed)
 	if err != nil {
-		return nil, fmt.Errorf("object %s is damaged: %w", object, err)
+		return nil, fmt.Errorf("object %s is corrupt: %w", object, err)
 	}
 	return manifest.Parse(text)
 }
@@ -268,7 +268,7 @@ func seal(text []byte) []byte { return fmt.Appendf(nil, "%x\n%s", sha256.Sum256(
 func unseal(sealed []byte) ([]byte, error) {
 	sum, text, found := bytes.Cut(sealed, []byte{'\n'})
 	if !found || string(sum) != fmt.Sprintf("%x", sha256.Sum256(text)) {
-		return nil, errors.New("its digest is another")
+		return nil, errors.New("digest mismatch")
 	}
 	return text, nil
 }

@@ -155,7 +155,7 @@ func clockwise() []byte {
 
 func TestAModuleThatDescribesItselfDifferentlyEachTimeIsRefused(t *testing.T) {
 	_, err := New(host(t), memblob.New(memblob.Options{})).Push(t.Context(), clockwise())
-	if !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "two different answers") {
+	if !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "two different results") {
 		t.Fatalf("%v", err)
 	}
 }
@@ -191,7 +191,7 @@ func TestADamagedModuleOrManifestIsNamed(t *testing.T) {
 			object := folder + pushed.Digest.String()
 			spoil(t, blobs, object, change)
 			_, _, err := New(host(t), blobs).Module(t.Context(), pushed.Digest.String())
-			if err == nil || !strings.Contains(err.Error(), "object "+object+" is damaged") {
+			if err == nil || !strings.Contains(err.Error(), "object "+object+" is corrupt") {
 				t.Errorf("%s of %s: %v", name, folder, err)
 			}
 		}

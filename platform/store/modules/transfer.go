@@ -19,7 +19,7 @@ func (s *Store) Raw(ctx context.Context, digest string) (whole, text []byte, err
 		return nil, nil, fmt.Errorf("read manifest of module %.12s: %w", digest, err)
 	}
 	if text, err = unseal(sealed); err != nil {
-		return nil, nil, fmt.Errorf("object %s is damaged: %w", manifestName(digest), err)
+		return nil, nil, fmt.Errorf("object %s is corrupt: %w", manifestName(digest), err)
 	}
 	return whole, text, nil
 }
@@ -32,13 +32,13 @@ func (s *Store) Keep(ctx context.Context, whole, text []byte) (Digest, error) {
 		return digest, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	if _, err := manifest.Parse(text); err != nil {
-		return digest, fmt.Errorf("%w: its manifest: %w", ErrRefused, err)
+		return digest, fmt.Errorf("%w: invalid manifest: %w", ErrRefused, err)
 	}
 	if err := s.put(ctx, name(digest.String()), whole); err != nil {
-		return digest, fmt.Errorf("keep module: %w", err)
+		return digest, fmt.Errorf("store module: %w", err)
 	}
 	if err := s.put(ctx, manifestName(digest.String()), seal(text)); err != nil {
-		return digest, fmt.Errorf("keep manifest: %w", err)
+		return digest, fmt.Errorf("store manifest: %w", err)
 	}
 	return digest, nil
 }

@@ -97,7 +97,7 @@ func (s *blockStream) read() (err error) {
 		return nil
 	}
 	if errors.Is(err, errShort) || endsBefore(s.ctx, s.reader.store, s.segment.SegmentRef, blocks[s.at].offset+length) {
-		return s.damage(s.at, "the object ends too early")
+		return s.damage(s.at, "the object is truncated")
 	}
 	return fmt.Errorf("read segment of operator %s: %w", s.reader.operator, err)
 }

@@ -23,7 +23,7 @@ func readIndex(ctx context.Context, store blob.Store, operator string, s Segment
 	}
 	x, err := parseTail(tail, s.Length)
 	if err == nil && x.entries != uint64(s.Entries) {
-		err = fmt.Errorf("it has %d entries, the manifest says %d", x.entries, s.Entries)
+		err = fmt.Errorf("it has %d entries, but the manifest lists %d", x.entries, s.Entries)
 	}
 	if err != nil {
 		name, at := s.place()
@@ -140,7 +140,7 @@ func (c *cursor) readBlock(ctx context.Context, store blob.Store, r io.Reader, i
 	if _, err := io.ReadFull(r, block); err != nil {
 		ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 		if ended && endsBefore(ctx, store, c.ref, c.index.blocks[i].offset+int64(length)) {
-			return rawBlock{i, nil, c.damage(i, "the object ends too early")}
+			return rawBlock{i, nil, c.damage(i, "the object is truncated")}
 		}
 		return rawBlock{i, nil, fmt.Errorf("read segment of operator %s: %w", c.operator, err)}
 	}

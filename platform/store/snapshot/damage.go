@@ -24,7 +24,7 @@ func (e *DamageError) Error() string {
 		where += fmt.Sprintf(", block %d", e.Block)
 	}
 	return fmt.Sprintf("%s at byte %d: %s: %s", where, e.Offset, e.Reason,
-		"restore the file from a copy, or resume the pipeline from another checkpoint")
+		"restore the file from a backup, or resume the pipeline from another checkpoint")
 }
 
 // Unwrap makes it a state.ErrDamaged.

@@ -113,16 +113,16 @@ func DecodeManifest(b []byte) (*Manifest, Digest, error) {
 func decodeManifest(b []byte) (*Manifest, Digest, error) {
 	var digest Digest
 	if len(b) < 6+len(digest) || string(b[:4]) != manifestMagic {
-		return nil, digest, errors.New("it is no manifest")
+		return nil, digest, errors.New("not a checkpoint manifest")
 	}
 	body := b[:len(b)-len(digest)]
 	digest = sha256.Sum256(body)
 	if !bytes.Equal(digest[:], b[len(body):]) {
-		return nil, digest, errors.New("its digest is wrong")
+		return nil, digest, errors.New("digest mismatch")
 	}
 	d := decoder{b: body[4:], size: len(body)}
 	if v := d.u16(); v == 0 || v > manifestVersion {
-		return nil, digest, fmt.Errorf("it has version %d, known here is up to %d; upgrade this process", v, manifestVersion)
+		return nil, digest, fmt.Errorf("it has version %d, but this build supports up to version %d; upgrade this process", v, manifestVersion)
 	}
 	objects := decodeObjects(&d)
 	m := &Manifest{Meta: Meta{Pipeline: d.str(), Checkpoint: d.uvarint(), Attempt: d.uvarint(),
@@ -132,7 +132,7 @@ func decodeManifest(b []byte) (*Manifest, Digest, error) {
 		o := OperatorState{Operator: d.str(), Segments: d.segments(objects)}
 		o.Tasks = make([]TaskState, d.count(23))
 		for j := range o.Tasks {
-			o.Tasks[j] = TaskState{Task: d.limited("a task's number", maxTask), Attempt: d.uvarint(),
+			o.Tasks[j] = TaskState{Task: d.limited("task index", maxTask), Attempt: d.uvarint(),
 				Groups: d.groups(), Timers: d.timers(), Items: d.items(objects)}
 		}
 		m.Operators[i] = o
@@ -174,7 +174,7 @@ func WriteManifest(ctx context.Context, store blob.Store, m *Manifest) (name str
 func (m *Manifest) noteHeld(name string, encoded []byte) error {
 	again, _, err := decodeManifest(encoded)
 	if err != nil {
-		return fmt.Errorf("read manifest %s just written: %w", name, err)
+		return fmt.Errorf("read back manifest %s: %w", name, err)
 	}
 	again.hold(name)
 	*m = *again
@@ -198,7 +198,7 @@ func ReadManifest(ctx context.Context, store blob.Store, name string, want Diges
 	}
 	m, digest, err := decodeManifest(b)
 	if err == nil && digest != want {
-		err = fmt.Errorf("its digest is %s, the catalog's is %s", digest, want)
+		err = fmt.Errorf("its digest is %s, but the catalog expects %s", digest, want)
 	}
 	if err != nil {
 		return nil, &DamageError{Object: name, Block: -1, Reason: err.Error()}

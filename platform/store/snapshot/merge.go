@@ -151,12 +151,12 @@ func RunMerge(ctx context.Context, store blob.Store, id PartID, merges []Merge) 
 		output, err := w.merge(ctx, id, m)
 		if err != nil {
 			w.abort(err)
-			return nil, fmt.Errorf("merge %d segments of operator %s, key groups %s: %w", len(m.Inputs), m.Operator, m.Groups, err)
+			return nil, fmt.Errorf("compact %d segments of operator %s, key groups %s: %w", len(m.Inputs), m.Operator, m.Groups, err)
 		}
 		p.Merged = append(p.Merged, Merged{Merge: slim(m), Output: output})
 	}
 	if err := w.finish(p); err != nil {
-		return nil, fmt.Errorf("write merge %s: %w", id, err)
+		return nil, fmt.Errorf("write compacted object %s: %w", id, err)
 	}
 	return p, nil
 }

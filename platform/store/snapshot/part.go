@@ -83,28 +83,28 @@ func (p *Part) Marshal() []byte {
 func UnmarshalPart(b []byte) (*Part, error) {
 	p, err := unmarshalPart(b)
 	if err != nil {
-		return nil, fmt.Errorf("read part of a checkpoint: %w", err)
+		return nil, fmt.Errorf("read checkpoint part: %w", err)
 	}
 	return p, nil
 }
 
 func unmarshalPart(b []byte) (*Part, error) {
 	if len(b) < 10 || string(b[:4]) != partMagic {
-		return nil, errors.New("it is no part")
+		return nil, errors.New("not a checkpoint part")
 	}
 	sum := decoder{b: b[len(b)-4:]}
 	if sum.u32() != checksum(b[:len(b)-4]) {
-		return nil, errors.New("its checksum is wrong")
+		return nil, errors.New("checksum mismatch")
 	}
 	d := decoder{b: b[4 : len(b)-4]}
 	if v := d.u16(); v == 0 || v > partVersion {
-		return nil, fmt.Errorf("it has version %d, known here is up to %d; upgrade this process", v, partVersion)
+		return nil, fmt.Errorf("it has version %d, but this build supports up to version %d; upgrade this process", v, partVersion)
 	}
 	objects := decodeObjects(&d)
 	p := &Part{ID: PartID{Pipeline: d.str(), Checkpoint: d.uvarint(), Attempt: d.uvarint(), Worker: d.str()}}
 	p.Operators = make([]PartOperator, d.count(24))
 	for i := range p.Operators {
-		p.Operators[i] = PartOperator{Operator: d.str(), Task: d.limited("a task's number", maxTask),
+		p.Operators[i] = PartOperator{Operator: d.str(), Task: d.limited("task index", maxTask),
 			Groups: d.groups(), Timers: d.timers(), Segments: d.segments(objects), Items: d.items(objects)}
 	}
 	p.Merged = make([]Merged, d.count(8))

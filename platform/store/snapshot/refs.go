@@ -132,7 +132,7 @@ const (
 func (d *decoder) object(objects []string) string {
 	number := d.uvarint()
 	if number >= uint64(len(objects)) {
-		d.fail(fmt.Errorf("object %d of %d", number, len(objects)))
+		d.fail(fmt.Errorf("invalid reference to object %d of %d", number, len(objects)))
 		return ""
 	}
 	return objects[number]
@@ -152,10 +152,10 @@ func (d *decoder) extent(objects []string) (x Extent) {
 	case extentHeld:
 		x.Held, x.HeldAt, x.Length = d.object(objects), int64(d.uvarint()), int64(d.uvarint())
 	default:
-		d.fail(errors.New("an extent of a kind that is not known here"))
+		d.fail(errors.New("unknown extent kind"))
 	}
 	if x.Offset < 0 || x.Length < 0 || x.HeldAt < 0 {
-		d.fail(fmt.Errorf("an extent of %d bytes at %d", x.Length, x.Offset))
+		d.fail(fmt.Errorf("invalid extent of %d bytes at offset %d", x.Length, x.Offset))
 	}
 	return x
 }
@@ -165,7 +165,7 @@ func (e *encoder) groups(g Groups) { e.u16(g.First); e.u16(g.Last) }
 func (d *decoder) groups() Groups {
 	g := Groups{d.u16(), d.u16()}
 	if !g.valid() {
-		d.fail(fmt.Errorf("key groups %s", g))
+		d.fail(fmt.Errorf("invalid key groups %s", g))
 	}
 	return g
 }
@@ -184,7 +184,7 @@ func (d *decoder) segment(objects []string) SegmentRef {
 	s := SegmentRef{Extent: d.extent(objects), TailBytes: int64(d.uvarint()), Groups: d.groups(),
 		FirstHash: d.u64(), LastHash: d.u64(), Entries: int64(d.uvarint()), Checkpoint: d.uvarint()}
 	if s.TailBytes < footerBytes || s.TailBytes > min(s.Length, maxTailBytes) || s.Entries < 0 {
-		d.fail(fmt.Errorf("a segment of %d bytes with a tail of %d", s.Length, s.TailBytes))
+		d.fail(fmt.Errorf("invalid segment of %d bytes with a tail of %d bytes", s.Length, s.TailBytes))
 	}
 	return s
 }
@@ -225,7 +225,7 @@ func (d *decoder) items(objects []string) []ItemRef {
 		for j := range list[i].Chunks {
 			c := Chunk{Extent: d.extent(objects), CRC: d.u32()}
 			if c.Length > MaxChunkBytes {
-				d.fail(fmt.Errorf("a chunk of %d bytes, the limit is %d", c.Length, MaxChunkBytes))
+				d.fail(fmt.Errorf("a chunk has %d bytes, but the limit is %d", c.Length, MaxChunkBytes))
 			}
 			list[i].Chunks[j] = c
 		}

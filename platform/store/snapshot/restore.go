@@ -189,7 +189,7 @@ func OpenChunk(ctx context.Context, store blob.Store, c Chunk) ([]byte, error) {
 	}
 	if checksum(b) != c.CRC {
 		name, at := c.place()
-		return nil, &DamageError{Object: name, Block: -1, Offset: at, Reason: "the checksum of a chunk is wrong"}
+		return nil, &DamageError{Object: name, Block: -1, Offset: at, Reason: "chunk checksum mismatch"}
 	}
 	return b, nil
 }
@@ -248,7 +248,7 @@ func verifySegment(ctx context.Context, store blob.Store, operator string, s Seg
 		count++
 	}
 	if c.err == nil && count != s.Entries {
-		return c.damage(-1, fmt.Sprintf("it has %d entries, the manifest says %d", count, s.Entries))
+		return c.damage(-1, fmt.Sprintf("it has %d entries, but the manifest lists %d", count, s.Entries))
 	}
 	return c.err
 }

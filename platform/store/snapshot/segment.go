@@ -282,7 +282,7 @@ type blockRef struct {
 	timers      *timerSpans
 }
 
-var errSegment = errors.New("it is no segment of a version that is known here")
+var errSegment = errors.New("not a segment, or an unsupported segment version")
 
 // parseTail reads index and footer; the segment is length bytes long.
 func parseTail(tail []byte, length int64) (*segmentIndex, error) {
@@ -297,11 +297,11 @@ func parseTail(tail []byte, length int64) (*segmentIndex, error) {
 	case string(f.b) != footerMagic || version == 0 || version > segmentVersion:
 		return nil, errSegment
 	case sum != checksum(footer[:28]):
-		return nil, errors.New("the footer's checksum is wrong")
+		return nil, errors.New("footer checksum mismatch")
 	case uint64(indexLength) != uint64(len(index)) || offset != uint64(length)-uint64(len(tail)):
-		return nil, errors.New("the footer gives another place for the index")
+		return nil, errors.New("the footer contains an unexpected index offset")
 	case indexSum != checksum(index):
-		return nil, errors.New("the index's checksum is wrong")
+		return nil, errors.New("index checksum mismatch")
 	default:
 		x, err := parseIndex(index, int64(offset), version)
 		if err == nil {
@@ -321,8 +321,8 @@ func parseIndex(b []byte, end int64, version uint16) (*segmentIndex, error) {
 	at := int64(headerBytes)
 	for i := range x.blocks {
 		r := blockRef{first: d.u64(), last: d.u64(), offset: at}
-		r.length = d.limited("a block's length", blockHead+maxBlockBytes)
-		r.entries = d.limited("a block's number of entries", maxBlockBytes)
+		r.length = d.limited("block length", blockHead+maxBlockBytes)
+		r.entries = d.limited("block entry count", maxBlockBytes)
 		if version >= 2 {
 			r.timers = d.timerSpans()
 		}
@@ -336,7 +336,7 @@ func parseIndex(b []byte, end int64, version uint16) (*segmentIndex, error) {
 		return nil, err
 	}
 	if at != end {
-		return nil, errors.New("the blocks do not end where the index begins")
+		return nil, errors.New("the blocks do not end where the index starts")
 	}
 	return x, nil
 }
@@ -347,21 +347,21 @@ func openBlock(block, buf []byte) ([]byte, error) {
 		return nil, errShort
 	}
 	if binary.LittleEndian.Uint32(block) != checksum(block[4:]) {
-		return nil, errors.New("the block's checksum is wrong")
+		return nil, errors.New("block checksum mismatch")
 	}
 	length, body := binary.LittleEndian.Uint32(block[4:]), block[blockHead:]
 	if length > maxBlockBytes {
-		return nil, fmt.Errorf("the block has %d bytes, the limit is %d", length, maxBlockBytes)
+		return nil, fmt.Errorf("the block has %d bytes, but the limit is %d", length, maxBlockBytes)
 	}
 	switch block[8] {
 	case codecNone:
 		if int(length) != len(body) {
-			return nil, errors.New("the block has another length than it says")
+			return nil, errors.New("the block does not have its declared length")
 		}
 		return append(buf[:0], body...), nil
 	case codecS2:
 		if n, err := s2.DecodedLen(body); err != nil || n != int(length) {
-			return nil, errors.New("the block has another length than it says")
+			return nil, errors.New("the block does not have its declared length")
 		}
 		if cap(buf) < int(length) {
 			buf = make([]byte, length)
@@ -372,7 +372,7 @@ func openBlock(block, buf []byte) ([]byte, error) {
 		}
 		return raw, nil
 	}
-	return nil, fmt.Errorf("the block has codec %d, which is not known here", block[8])
+	return nil, fmt.Errorf("the block uses unknown codec %d", block[8])
 }
 
 // blockEntries reads the entries of a raw block, one at a time.
@@ -408,7 +408,7 @@ func (r *blockEntries) read(d *decoder) {
 	flags := d.u8()
 	number := d.uvarint()
 	if flags > entryKnownFlags || number >= uint64(len(r.states)) || r.fresh && flags&(entrySameHash|entrySameKey) != 0 {
-		d.fail(errors.New("an entry has flags or a state that are not known here"))
+		d.fail(errors.New("an entry has unknown flags or an unknown state"))
 		return
 	}
 	e := &r.entry
@@ -441,7 +441,7 @@ func (r *blockEntries) read(d *decoder) {
 func (d *decoder) shared(last []byte) []byte {
 	n := d.uvarint()
 	if n > uint64(len(last)) {
-		d.fail(errors.New("an entry shares more than there is"))
+		d.fail(errors.New("an entry's shared prefix is longer than the previous key"))
 		return last[:0]
 	}
 	return append(last[:n], d.bytes()...)

@@ -12,7 +12,7 @@ import (
 
 // ErrForgotten says that files do not tell any more what was deleted since a checkpoint: its
 // segments were merged with later ones down to the oldest.
-var ErrForgotten = errors.New("what was deleted since is not known any more")
+var ErrForgotten = errors.New("the deletions since that checkpoint are no longer recorded")
 
 // Since brings a loader that holds a range of an operator's state as it was at one checkpoint to
 // a later one of the same pipeline. It gets what has changed, tombstones included, as a backend
@@ -22,7 +22,7 @@ var ErrForgotten = errors.New("what was deleted since is not known any more")
 func Since(ctx context.Context, store blob.Store, had, now *Manifest, operator string, g Groups, to Loader) error {
 	last := had.Meta.Checkpoint
 	if now.Meta.Pipeline != had.Meta.Pipeline || now.Meta.Checkpoint < last {
-		return fmt.Errorf("bring state from checkpoint %d of %s to %d of %s: it does not follow", last, had.Meta.Pipeline, now.Meta.Checkpoint, now.Meta.Pipeline)
+		return fmt.Errorf("advance state from checkpoint %d of %s to checkpoint %d of %s: the target is not a successor", last, had.Meta.Pipeline, now.Meta.Checkpoint, now.Meta.Pipeline)
 	}
 	var before, after OperatorState
 	if o := had.Operator(operator); o != nil {
@@ -40,13 +40,13 @@ func Since(ctx context.Context, store blob.Store, had, now *Manifest, operator s
 		// than the checkpoint holds nothing that was not there.
 		news := slices.DeleteFunc(slices.Clone(u.live), func(s SegmentRef) bool { return s.Checkpoint <= last })
 		if len(news) == len(u.live) && before.alive(common) {
-			return fmt.Errorf("bring operator %s, key groups %s, from checkpoint %d to %d: %w", operator, common, last, now.Meta.Checkpoint, ErrForgotten)
+			return fmt.Errorf("advance operator %s, key groups %s, from checkpoint %d to %d: %w", operator, common, last, now.Meta.Checkpoint, ErrForgotten)
 		}
 		if len(news) == 0 {
 			continue
 		}
 		if err := mergeSegments(ctx, store, operator, news, common, func(e *state.Entry) error { return to.Load(*e) }); err != nil {
-			return fmt.Errorf("bring operator %s, key groups %s, from checkpoint %d to %d: %w", operator, common, last, now.Meta.Checkpoint, err)
+			return fmt.Errorf("advance operator %s, key groups %s, from checkpoint %d to %d: %w", operator, common, last, now.Meta.Checkpoint, err)
 		}
 	}
 	return nil

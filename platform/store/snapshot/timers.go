@@ -100,7 +100,7 @@ func (t *blockTimers) leastGap(times []int64) uint64 {
 func (d *decoder) timerSpans() *timerSpans {
 	t := noTimers
 	for kind := range timerKinds {
-		n := d.limited("a block's number of spans of timers", maxTimerSpans)
+		n := d.limited("block timer span count", maxTimerSpans)
 		if n == 0 {
 			continue
 		}
@@ -128,7 +128,7 @@ func (d *decoder) timerSpans() *timerSpans {
 func (d *decoder) later(than int64, least uint64) int64 {
 	by := d.uvarint()
 	if by < least || by > uint64(math.MaxInt64)-uint64(than) {
-		d.fail(errors.New("a block's spans of timers are out of order"))
+		d.fail(errors.New("the timer spans of a block are out of order"))
 		return than
 	}
 	return int64(uint64(than) + by)

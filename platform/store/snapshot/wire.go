@@ -11,7 +11,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
-var errShort = errors.New("it ends too early")
+var errShort = errors.New("unexpected end of data")
 
 // encoder appends to b. Numbers of fixed width are little-endian.
 type encoder struct{ b []byte }
@@ -111,7 +111,7 @@ func (d *decoder) varint() int64 {
 func (d *decoder) limited(what string, limit uint64) int {
 	v := d.uvarint()
 	if v > limit {
-		d.fail(fmt.Errorf("%s is %d, the limit is %d", what, v, limit))
+		d.fail(fmt.Errorf("%s is %d, but the limit is %d", what, v, limit))
 		return 0
 	}
 	return int(v)
@@ -141,7 +141,7 @@ func (d *decoder) str() string { return string(d.bytes()) }
 // end is the error, also that of bytes left over.
 func (d *decoder) end() error {
 	if d.err == nil && len(d.b) > 0 {
-		d.fail(fmt.Errorf("%d bytes follow its end", len(d.b)))
+		d.fail(fmt.Errorf("%d trailing bytes", len(d.b)))
 	}
 	return d.err
 }

@@ -44,7 +44,7 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 		o.Timers = *s.Timers
 	}
 	if !s.Groups.valid() {
-		return o, fmt.Errorf("key groups %s are no range within %s", s.Groups, AllGroups())
+		return o, fmt.Errorf("key groups %s are not a range within %s", s.Groups, AllGroups())
 	}
 	if s.Keyed != nil && s.Keyed.Len() > 0 {
 		sw, err := w.segment()
@@ -140,7 +140,7 @@ func (w *objectWriter) closeSegment(sw *segmentWriter, g Groups, checkpoint uint
 
 func (w *objectWriter) chunk(data []byte) (Chunk, error) {
 	if len(data) > MaxChunkBytes {
-		return Chunk{}, fmt.Errorf("a chunk of %d bytes is over the limit of %d; split it", len(data), MaxChunkBytes)
+		return Chunk{}, fmt.Errorf("a chunk of %d bytes exceeds the limit of %d; split it", len(data), MaxChunkBytes)
 	}
 	c := Chunk{Extent: Extent{Object: w.name, Offset: w.length, Length: int64(len(data))}, CRC: checksum(data)}
 	if len(data) <= smallChunkBytes {

@@ -60,7 +60,7 @@ func PanesOf(b Backend, id ID) (Panes, error) {
 	if p, can := b.(Paned); can {
 		return p.Panes(id)
 	}
-	return nil, fmt.Errorf("open state %d: this backend keeps no panes", id)
+	return nil, fmt.Errorf("open state %d: this backend does not support panes", id)
 }
 
 // MaxPaneWidth limits the fixed values of panes.

@@ -79,8 +79,8 @@ const (
 
 // Errors of this package that callers branch on.
 var (
-	ErrTooLarge = errors.New("state value is over its limit")
-	ErrDamaged  = errors.New("state segment is damaged")
+	ErrTooLarge = errors.New("state value exceeds the limit")
+	ErrDamaged  = errors.New("state segment is corrupt")
 )
 
 // Keys is a batch of canonical keys: key i is Bytes[Offsets[i]:Offsets[i+1]].

@@ -62,18 +62,18 @@ func TestEveryProblemHasItsPlaceAndAHint(t *testing.T) {
 	cases := []struct{ name, old, new, want string }{
 		{"an unknown field names the nearest", "    format: json\n    columns", "    fromat: json\n    columns", `line 9, column 5: unknown field "fromat" in source flights; did you mean "format"?`},
 		{"a wrong choice names the nearest", "exactly_once", "exactly_one", `line 23, column 16: "exactly_one" is not one of exactly_once, at_least_once; did you mean "exactly_once"?`},
-		{"a number out of range", "parallelism: 2", "parallelism: 0", `line 4, column 14: "0" is not a whole number of 1 to 256`},
+		{"a number out of range", "parallelism: 2", "parallelism: 0", `line 4, column 14: invalid value "0": expected an integer from 1 to 256`},
 		{"a backend that there is not", "parallelism: 2", "state: {backend: disc}", `line 4, column 18: "disc" is not one of memory, disk; did you mean "disk"?`},
 		{"a field of state that there is not", "parallelism: 2", "state: {backends: disk}", `line 4, column 9: unknown field "backends" in state; did you mean "backend"?`},
-		{"a word instead of the fields of state", "parallelism: 2", "state: disk", `line 4, column 8: state is a mapping of fields, found "disk"`},
-		{"a duration without a unit", "interval: 1s", "interval: 1", `line 5, column 24: "1" is not a duration; write it like 500ms, 10s or 5m`},
-		{"topic and file at once", "    topic: flights\n", "    topic: flights\n    file: x.jsonl\n", `line 8, column 5: source flights has both topic and file; keep one of them`},
-		{"an operator without input", "    input: flights\n", "", `line 14, column 5: operator alert has no input; add input: NAME of a source or an operator`},
-		{"a name twice", "  alert:\n", "  flights:\n", `line 13, column 3: the name "flights" stands twice; it stands first at line 7, column 3; choose another`},
-		{"a field twice", "parallelism: 2", "parallelism: 2\nparallelism: 3", `line 5, column 1: field "parallelism" stands twice in a pipeline; keep one`},
-		{"a bad name", "pipeline: flights", "pipeline: 1x", `line 2, column 11: "1x" cannot be a pipeline's name`},
+		{"a word instead of the fields of state", "parallelism: 2", "state: disk", `line 4, column 8: state must be a mapping, found "disk"`},
+		{"a duration without a unit", "interval: 1s", "interval: 1", `line 5, column 24: invalid duration "1"; use a value such as 500ms, 10s or 5m`},
+		{"topic and file at once", "    topic: flights\n", "    topic: flights\n    file: x.jsonl\n", `line 8, column 5: source flights has both topic and file; remove one of them`},
+		{"an operator without input", "    input: flights\n", "", `line 14, column 5: operator alert has no input; add input: NAME with the name of a source or an operator`},
+		{"a name twice", "  alert:\n", "  flights:\n", `line 13, column 3: duplicate name "flights"; it is first defined at line 7, column 3; choose a different name`},
+		{"a field twice", "parallelism: 2", "parallelism: 2\nparallelism: 3", `line 5, column 1: duplicate field "parallelism" in a pipeline; remove one of them`},
+		{"a bad name", "pipeline: flights", "pipeline: 1x", `line 2, column 11: invalid pipeline name: "1x"`},
 		{"broken YAML", "sources:", "sources: [", `line`},
-		{"no name", "pipeline: flights\n", "", `the field pipeline is missing`},
+		{"no name", "pipeline: flights\n", "", `the 'pipeline' field is missing`},
 	}
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -134,14 +134,14 @@ func TestFunctionsAreRead(t *testing.T) {
 		t.Fatalf("%+v", e)
 	}
 	for _, c := range []struct{ old, new, want string }{
-		{"{name: again, topic", "{topic", `line 9, column 15: the ingress "orders" stands twice`},
-		{"{field: order.no}", "order.no", `"order.no" is not where an id can come from; write id: key`},
-		{"{field: order.no}", "{}", `id names no field`},
-		{"topic: orders, to: com.example/cart}", "topic: orders}", "line 8, column 7: an ingress has no type to send to"},
-		{"{id: com.example/bills, topic: bills,", "{id: com.example/bills,", "an egress has no topic"},
-		{"{id: com.example/bills, ", "{", "an egress has no id"},
+		{"{name: again, topic", "{topic", `line 9, column 15: duplicate ingress "orders"`},
+		{"{field: order.no}", "order.no", `invalid id source "order.no"; use id: key`},
+		{"{field: order.no}", "{}", `id is missing the field name`},
+		{"topic: orders, to: com.example/cart}", "topic: orders}", "line 8, column 7: the ingress is missing the 'to' field"},
+		{"{id: com.example/bills, topic: bills,", "{id: com.example/bills,", "an egress requires a topic or a connector"},
+		{"{id: com.example/bills, ", "{", "the egress is missing the 'id' field"},
 		{"topic: bills", "tpoic: bills", `unknown field "tpoic" in an egress; did you mean "topic"?`},
-		{"config: {com.example/cart: {limit: 3}}", "config: 3", "config is a mapping from types"},
+		{"config: {com.example/cart: {limit: 3}}", "config: 3", "config must be a mapping from function types"},
 	} {
 		text := strings.Replace(app, c.old, c.new, 1)
 		if text == app {
@@ -194,11 +194,11 @@ func TestAFileIsReadAsEditorsSaveIt(t *testing.T) {
 
 func TestWhatOnlyLooksLikeYAMLIsNamed(t *testing.T) {
 	for old, c := range map[string][2]string{
-		"    topic: flights":  {"\ttopic: flights", "line 8 has a tab in column 1: write blanks"},
-		"pipeline: flights":   {"pipeline:\u00a0flights", "line 2 has a no-break space in column 10: write a plain blank"},
-		"pipeline: flights\n": {"pipeline: \u201cflights\u201d\n", `line 2 has a typographic quote in column 11: write "`},
-		"\npipeline":          {"```yaml\npipeline", "line 1 has a mark of Markdown in column 1: write nothing"},
-		"module: flights":     {"module: flights # f\xfcr", "line 3, column 1: the line is not in UTF-8; save the file with the encoding UTF-8"},
+		"    topic: flights":  {"\ttopic: flights", "line 8 contains a tab in column 1: replace it with spaces"},
+		"pipeline: flights":   {"pipeline:\u00a0flights", "line 2 contains a no-break space in column 10: replace it with a regular space"},
+		"pipeline: flights\n": {"pipeline: \u201cflights\u201d\n", `line 2 contains a typographic quote in column 11: replace it with "`},
+		"\npipeline":          {"```yaml\npipeline", "line 1 contains a Markdown code fence in column 1: replace it with nothing"},
+		"module: flights":     {"module: flights # f\xfcr", "line 3, column 1: the line is not valid UTF-8; save the file with UTF-8 encoding"},
 	} {
 		_, problems := Parse([]byte(strings.Replace(good, old, c[0], 1)))
 		if len(problems) == 0 || !strings.Contains(problems[0].Error(), c[1]) {
@@ -239,7 +239,7 @@ func TestSleepSaysAfterHowLong(t *testing.T) {
 			t.Errorf("%s is %v, %v, want %s", text, f, problems, want)
 		}
 	}
-	for text, want := range map[string]string{"soon": `"soon" is not when to sleep`, "{after: soon}": `"soon" is not a duration`, "{after: 5ms}": "cannot sleep after 5ms", "{for: 1s}": `unknown field "for" in sleep`} {
+	for text, want := range map[string]string{"soon": `invalid sleep setting "soon"`, "{after: soon}": `invalid duration "soon"`, "{after: 5ms}": "idle time of 5ms before sleep is too short", "{for: 1s}": `unknown field "for" in sleep`} {
 		if _, problems := Parse([]byte("pipeline: p\nsleep: " + text + "\n")); len(problems) != 1 || !strings.Contains(problems[0].Message, want) || problems[0].Pos.Line != 2 {
 			t.Errorf("%s gives %v, want %q", text, problems, want)
 		}

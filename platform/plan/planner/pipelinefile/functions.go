@@ -117,7 +117,7 @@ func (r *reader) functions(n *yaml.Node) *Functions {
 
 func (r *reader) remote(n *yaml.Node) Remote {
 	out := Remote{Pos: posOf(n)}
-	r.fields(n, "a remote", table{
+	r.fields(n, "a remote entry", table{
 		"types":           func(n *yaml.Node) { out.Types = r.texts(n) },
 		"url":             func(n *yaml.Node) { out.URL = r.text(n) },
 		"module":          func(n *yaml.Node) { out.Module = r.text(n) },
@@ -140,13 +140,13 @@ func (r *reader) remote(n *yaml.Node) Remote {
 		},
 	})
 	if len(out.Types) == 0 {
-		r.add(n, "a remote has no types", "add types: NAMESPACE/*, or a list of types")
+		r.add(n, "the remote entry is missing the 'types' field", "add types: NAMESPACE/*, or a list of types")
 	}
 	switch {
 	case out.URL.Value == "" && out.Module.Value == "":
-		r.add(n, "a remote has no url", "add url: http://HOST:PORT/PATH of the server of functions, or module: NAME of one that has them")
+		r.add(n, "the remote entry is missing the 'url' field", "add url: http://HOST:PORT/PATH for a function server, or module: NAME for a module that contains the functions")
 	case out.Module.Value != "" && (out.URL.Value != "" || out.MaxInFlight != 0 || out.ConnectTimeout+out.WriteTimeout+out.ReadTimeout != 0 || out.H2C || out.TLS != ClientTLS{}):
-		r.add(n, "a remote in a module has no connections", "leave url, max_in_flight, h2c, tls and the timeouts of connections out, or module")
+		r.add(n, "connection settings cannot be combined with 'module' in a remote entry", "remove either module, or url, max_in_flight, h2c, tls and the connection timeouts")
 	}
 	return out
 }
@@ -154,7 +154,7 @@ func (r *reader) remote(n *yaml.Node) Remote {
 func (r *reader) typeConfigs(n *yaml.Node) (out []TypeConfig) {
 	n = resolve(n)
 	if n.Kind != yaml.MappingNode {
-		r.add(n, "config is a mapping from types, found "+kindName(n), "")
+		r.add(n, "config must be a mapping from function types to configurations, found "+kindName(n), "")
 		return nil
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -166,7 +166,7 @@ func (r *reader) typeConfigs(n *yaml.Node) (out []TypeConfig) {
 func (r *reader) ingress(n *yaml.Node) Ingress {
 	in := Ingress{Pos: posOf(n)}
 	r.fields(n, "an ingress", table{
-		"name":      func(n *yaml.Node) { in.Name = r.name(n, "an ingress's name") },
+		"name":      func(n *yaml.Node) { in.Name = r.name(n, "ingress name") },
 		"topic":     func(n *yaml.Node) { in.Topic = r.text(n) },
 		"connector": func(n *yaml.Node) { in.Connector = r.text(n) },
 		"to":        func(n *yaml.Node) { in.To = r.texts(n) },
@@ -181,10 +181,10 @@ func (r *reader) ingress(n *yaml.Node) Ingress {
 	if in.Connector.Value == "" {
 		in.Places = nil
 	} else if in.Name.Value == "" {
-		r.add(n, "an ingress of a connector has no name", "add name: NAME; positions belong to it")
+		r.add(n, "an ingress with a connector requires a name", "add name: NAME; the read positions are stored under this name")
 	}
 	if len(in.To) == 0 {
-		r.add(n, "an ingress has no type to send to", "add to: NAMESPACE/NAME of a function")
+		r.add(n, "the ingress is missing the 'to' field", "add to: NAMESPACE/NAME with the target function type")
 	}
 	if in.Name.Value == "" {
 		in.Name = in.Topic
@@ -197,12 +197,12 @@ func (r *reader) idField(n *yaml.Node) (field Text) {
 	if n := resolve(n); n.Kind == yaml.MappingNode {
 		r.fields(n, "id", table{"field": func(n *yaml.Node) { field = r.text(n) }})
 		if field.Value == "" {
-			r.add(n, "id names no field", "write id: key, or id: {field: NAME}")
+			r.add(n, "id is missing the field name", "use id: key or id: {field: NAME}")
 		}
 		return field
 	}
 	if t := r.text(n); t.Value != "key" {
-		r.add(n, fmt.Sprintf("%q is not where an id can come from", t.Value), "write id: key for the record's key, or id: {field: NAME} for a field of its JSON")
+		r.add(n, fmt.Sprintf("invalid id source %q", t.Value), "use id: key for the record key, or id: {field: NAME} for a JSON field")
 	}
 	return Text{}
 }
@@ -217,7 +217,7 @@ func (r *reader) egress(n *yaml.Node) Egress {
 		"options":   func(n *yaml.Node) { e.Options, e.Places = r.json(n), places(n) },
 	})
 	if e.ID.Value == "" {
-		r.add(n, "an egress has no id", "add id: NAMESPACE/NAME, by which functions name it")
+		r.add(n, "the egress is missing the 'id' field", "add id: NAMESPACE/NAME, which functions use to address the egress")
 	}
 	if r.end(n, "an egress", e.Topic, e.Connector); e.Connector.Value == "" {
 		e.Places = nil
@@ -227,8 +227,9 @@ func (r *reader) egress(n *yaml.Node) Egress {
 
 // end wants a topic or a connector.
 func (r *reader) end(n *yaml.Node, what string, topic, connector Text) {
+	r.conflictingOptions(n, what)
 	if topic.Value == "" && connector.Value == "" {
-		r.add(n, what+" has no topic", "add topic: NAME, or connector: NAME with its options")
+		r.add(n, what+" requires a topic or a connector", "add topic: NAME, or connector: NAME with its options")
 	} else if topic.Value != "" {
 		r.either(n, what, "topic", topic, "connector", connector)
 	}
@@ -238,7 +239,7 @@ func (r *reader) end(n *yaml.Node, what string, topic, connector Text) {
 func (r *reader) list(n *yaml.Node, what string, part func(*yaml.Node)) {
 	n = resolve(n)
 	if n.Kind != yaml.SequenceNode {
-		r.add(n, fmt.Sprintf("%s is a list, found %s", what, kindName(n)), "begin each with a dash")
+		r.add(n, fmt.Sprintf("%s must be a list, found %s", what, kindName(n)), "start each item with a dash")
 		return
 	}
 	for _, c := range n.Content {
@@ -252,14 +253,14 @@ func (r *reader) uniqueIngress(f *Functions) {
 	seen := map[string]bool{}
 	for _, in := range f.Ingress {
 		if in.Name.Value != "" && seen[in.Name.Value] {
-			r.problems = append(r.problems, Problem{Pos: in.Name.Pos, Message: fmt.Sprintf("the ingress %q stands twice", in.Name.Value), Hint: "give one of them another name: NAME; positions belong to it"})
+			r.problems = append(r.problems, Problem{Pos: in.Name.Pos, Message: fmt.Sprintf("duplicate ingress %q", in.Name.Value), Hint: "give one of them a different name with name: NAME; the read positions are stored under this name"})
 		}
 		seen[in.Name.Value] = true
 	}
 	ids := map[string]bool{}
 	for _, e := range f.Egress {
 		if e.ID.Value != "" && ids[e.ID.Value] {
-			r.problems = append(r.problems, Problem{Pos: e.ID.Pos, Message: fmt.Sprintf("the egress %q stands twice", e.ID.Value), Hint: "choose another id"})
+			r.problems = append(r.problems, Problem{Pos: e.ID.Pos, Message: fmt.Sprintf("duplicate egress %q", e.ID.Value), Hint: "choose a different id"})
 		}
 		ids[e.ID.Value] = true
 	}

@@ -29,7 +29,7 @@ func (r *reader) state(n *yaml.Node, s *State) {
 func (r *reader) sleep(n *yaml.Node) time.Duration {
 	if n = resolve(n); n.Kind == yaml.ScalarNode {
 		if t := r.text(n); t.Value != "never" {
-			r.add(n, fmt.Sprintf("%q is not when to sleep", t.Value), "write {after: 10s}, or never")
+			r.add(n, fmt.Sprintf("invalid sleep setting %q", t.Value), "use {after: 10s} or never")
 		}
 		return NoLimit
 	}
@@ -38,7 +38,7 @@ func (r *reader) sleep(n *yaml.Node) time.Duration {
 		"after": func(n *yaml.Node) {
 			wrong := len(r.problems)
 			if after = r.duration(n); after < LeastSleepAfter && len(r.problems) == wrong {
-				r.add(n, fmt.Sprintf("a pipeline cannot sleep after %s", after), fmt.Sprintf("choose %s or more, or write sleep: never", LeastSleepAfter))
+				r.add(n, fmt.Sprintf("the idle time of %s before sleep is too short", after), fmt.Sprintf("use at least %s, or sleep: never", LeastSleepAfter))
 			}
 		},
 	})
@@ -143,8 +143,11 @@ func (r *reader) operator(name Text, n *yaml.Node) Operator {
 		"config":       func(n *yaml.Node) { o.Config = r.json(n) },
 	})
 	r.either(n, "operator "+name.Value, "function", o.Function, "kind", o.Kind)
+	if o.Kind.Value != "" {
+		r.emptyCondition(n, "operator "+name.Value)
+	}
 	if len(o.Inputs) == 0 {
-		r.add(n, fmt.Sprintf("operator %s has no input", name.Value), "add input: NAME of a source or an operator")
+		r.add(n, fmt.Sprintf("operator %s has no input", name.Value), "add input: NAME with the name of a source or an operator")
 	}
 	return o
 }
@@ -174,7 +177,7 @@ func (r *reader) input(name Text, n *yaml.Node) Input {
 		"broadcast": func(n *yaml.Node) { in.Broadcast = r.flag(n) },
 	})
 	if in.From.Value == "" {
-		r.add(n, "an input has no from", "add from: NAME of a source or an operator")
+		r.add(n, "the input is missing the 'from' field", "add from: NAME with the name of a source or an operator")
 	}
 	return in
 }
@@ -196,13 +199,14 @@ func (r *reader) sink(name Text, n *yaml.Node) Sink {
 	})
 	r.place(n, "sink "+name.Value, s.Topic, s.File, s.Connector)
 	if s.Input.Value == "" {
-		r.add(n, fmt.Sprintf("sink %s has no input", name.Value), "add input: NAME of a source or an operator")
+		r.add(n, fmt.Sprintf("sink %s has no input", name.Value), "add input: NAME with the name of a source or an operator")
 	}
 	return s
 }
 
 // place wants one of the fields that say where rows come from or go to.
 func (r *reader) place(n *yaml.Node, what string, topic, file, connector Text) {
+	r.conflictingOptions(n, what)
 	switch {
 	case connector.Value == "":
 		r.either(n, what, "topic", topic, "file", file)
@@ -219,7 +223,7 @@ func (r *reader) either(n *yaml.Node, what, nameA string, a Text, nameB string, 
 	case a.Value == "" && b.Value == "":
 		r.add(n, fmt.Sprintf("%s has neither %s nor %s", what, nameA, nameB), "add one of them")
 	case a.Value != "" && b.Value != "":
-		r.add(n, fmt.Sprintf("%s has both %s and %s", what, nameA, nameB), "keep one of them")
+		r.add(n, fmt.Sprintf("%s has both %s and %s", what, nameA, nameB), "remove one of them")
 	}
 }
 
@@ -228,7 +232,7 @@ func (r *reader) uniqueNames(f *File) {
 	seen := map[string]Pos{}
 	check := func(t Text) {
 		if at, ok := seen[t.Value]; ok {
-			r.problems = append(r.problems, Problem{Pos: t.Pos, Message: fmt.Sprintf("the name %q stands twice", t.Value), Hint: "it stands first at " + at.String() + "; choose another"})
+			r.problems = append(r.problems, Problem{Pos: t.Pos, Message: fmt.Sprintf("duplicate name %q", t.Value), Hint: "it is first defined at " + at.String() + "; choose a different name"})
 			return
 		}
 		seen[t.Value] = t.Pos
@@ -243,7 +247,7 @@ func (r *reader) uniqueNames(f *File) {
 	sinks := map[string]bool{}
 	for _, s := range f.Sinks {
 		if sinks[s.Name.Value] {
-			r.problems = append(r.problems, Problem{Pos: s.Name.Pos, Message: fmt.Sprintf("the name %q stands twice among sinks", s.Name.Value), Hint: "choose another"})
+			r.problems = append(r.problems, Problem{Pos: s.Name.Pos, Message: fmt.Sprintf("duplicate sink name %q", s.Name.Value), Hint: "choose a different name"})
 		}
 		sinks[s.Name.Value] = true
 	}

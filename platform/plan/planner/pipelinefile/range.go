@@ -56,9 +56,9 @@ func (r *reader) parallelism(n *yaml.Node, f *File) {
 	})
 	switch {
 	case own.Most == 0:
-		r.add(n, "parallelism has no max", "write it like {min: 1, max: 32}, or a number")
+		r.add(n, "parallelism is missing the 'max' field", "use a number, or a range such as {min: 1, max: 32}")
 	case own.Most < own.Least:
-		r.add(n, fmt.Sprintf("parallelism has a min of %d, above its max of %d", own.Least, own.Most), "")
+		r.add(n, fmt.Sprintf("the minimum parallelism %d is greater than the maximum %d", own.Least, own.Most), "")
 	default:
 		f.Follow(own)
 	}

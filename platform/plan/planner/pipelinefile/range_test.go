@@ -15,8 +15,8 @@ func TestParallelismIsANumberOrARange(t *testing.T) {
 		"{min: 2, max: 32}": {2, Range{2, 32}, ""},
 		"{max: 8}":          {1, Range{1, 8}, ""},
 		"{min: 3, max: 3}":  {3, Range{}, ""},
-		"{min: 2}":          {0, Range{}, "has no max"},
-		"{min: 9, max: 2}":  {0, Range{}, "min of 9, above its max of 2"},
+		"{min: 2}":          {0, Range{}, "is missing the 'max' field"},
+		"{min: 9, max: 2}":  {0, Range{}, "minimum parallelism 9 is greater than the maximum 2"},
 		"{max: 257}":        {0, Range{}, "1 to 256"},
 		"{maximum: 4}":      {0, Range{}, "unknown field"},
 	} {

@@ -27,7 +27,7 @@ func Parse(file []byte) (*File, []Problem) {
 
 func parse(text []byte) (*File, []Problem) {
 	if len(text) > MaxFileBytes {
-		return nil, []Problem{{Message: fmt.Sprintf("the file has %d bytes, the limit is %d", len(text), MaxFileBytes), Hint: "split the pipeline at a topic"}}
+		return nil, []Problem{{Message: fmt.Sprintf("the file has %d bytes, but the limit is %d", len(text), MaxFileBytes), Hint: "split the pipeline into several that are connected by topics"}}
 	}
 	var doc yaml.Node
 	dec := yaml.NewDecoder(bytes.NewReader(text))
@@ -43,14 +43,14 @@ func parse(text []byte) (*File, []Problem) {
 			break
 		}
 		if err != nil || len(next.Content) > 0 && next.Content[0].Tag != "!!null" { // a last --- begins an empty one
-			return nil, []Problem{{Message: "the file holds more than one document", Hint: "keep one pipeline a file"}}
+			return nil, []Problem{{Message: "the file contains more than one YAML document", Hint: "define one pipeline per file"}}
 		}
 	}
 	r := &reader{}
 	f := &File{}
 	r.fields(doc.Content[0], "a pipeline", table{
-		"pipeline":     func(n *yaml.Node) { f.Name = r.name(n, "a pipeline's name") },
-		"namespace":    func(n *yaml.Node) { f.Namespace = r.name(n, "a namespace") },
+		"pipeline":     func(n *yaml.Node) { f.Name = r.name(n, "pipeline name") },
+		"namespace":    func(n *yaml.Node) { f.Namespace = r.name(n, "namespace") },
 		"module":       func(n *yaml.Node) { f.Module = r.text(n) },
 		"parallelism":  func(n *yaml.Node) { r.parallelism(n, f) },
 		"errors":       func(n *yaml.Node) { f.Errors = r.policy(n) },
@@ -71,14 +71,14 @@ func parse(text []byte) (*File, []Problem) {
 		"functions": func(n *yaml.Node) { f.Functions = r.functions(n) },
 	})
 	if f.Name.Value == "" && len(r.problems) == 0 {
-		r.add(doc.Content[0], "the field pipeline is missing", "start with: pipeline: NAME")
+		r.add(doc.Content[0], "the 'pipeline' field is missing", "start with: pipeline: NAME")
 	}
 	n := len(f.Sources) + len(f.Operators) + len(f.Sinks)
 	if f.Functions != nil {
 		n += len(f.Functions.Ingress) + len(f.Functions.Egress)
 	}
 	if n > MaxParts {
-		r.add(doc.Content[0], fmt.Sprintf("%d sources, operators, sinks, ingresses and egresses, the limit is %d", n, MaxParts), "split the pipeline at a topic")
+		r.add(doc.Content[0], fmt.Sprintf("the pipeline has %d sources, operators, sinks, ingresses and egresses, but the limit is %d", n, MaxParts), "split the pipeline into several that are connected by topics")
 	}
 	r.uniqueNames(f)
 	return f, r.problems
@@ -101,7 +101,7 @@ func posOf(n *yaml.Node) Pos { return Pos{Line: n.Line, Column: n.Column} }
 func (r *reader) fields(n *yaml.Node, what string, known table) {
 	n = resolve(n)
 	if n.Kind != yaml.MappingNode {
-		r.add(n, fmt.Sprintf("%s is a mapping of fields, found %s", what, kindName(n)), "")
+		r.add(n, fmt.Sprintf("%s must be a mapping, found %s", what, kindName(n)), "")
 		return
 	}
 	seen := map[string]bool{}
@@ -112,7 +112,7 @@ func (r *reader) fields(n *yaml.Node, what string, known table) {
 		case !ok:
 			r.add(key, fmt.Sprintf("unknown field %q in %s", key.Value, what), nearest.Suggest(key.Value, keysOf(known)))
 		case seen[key.Value]:
-			r.add(key, fmt.Sprintf("field %q stands twice in %s", key.Value, what), "keep one")
+			r.add(key, fmt.Sprintf("duplicate field %q in %s", key.Value, what), "remove one of them")
 		default:
 			seen[key.Value] = true
 			read(value)
@@ -124,18 +124,18 @@ func (r *reader) fields(n *yaml.Node, what string, known table) {
 func (r *reader) each(n *yaml.Node, what string, part func(Text, *yaml.Node)) {
 	n = resolve(n)
 	if n.Kind != yaml.MappingNode {
-		r.add(n, fmt.Sprintf("%s is a mapping from names, found %s", what, kindName(n)), "")
+		r.add(n, fmt.Sprintf("%s must be a mapping from names to definitions, found %s", what, kindName(n)), "")
 		return
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		part(r.name(n.Content[i], "a name in "+what), n.Content[i+1])
+		part(r.name(n.Content[i], "name in "+what), n.Content[i+1])
 	}
 }
 
 func (r *reader) text(n *yaml.Node) Text {
 	n = resolve(n)
 	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
-		r.add(n, "a text is wanted here, found "+kindName(n), "")
+		r.add(n, "expected a string, found "+kindName(n), "")
 		return Text{Pos: posOf(n)}
 	}
 	return Text{Value: n.Value, Pos: posOf(n)}
@@ -144,7 +144,7 @@ func (r *reader) text(n *yaml.Node) Text {
 func (r *reader) name(n *yaml.Node, what string) Text {
 	t := r.text(n)
 	if t.Value != "" && !ValidName(t.Value) {
-		r.add(n, fmt.Sprintf("%q cannot be %s", t.Value, what), fmt.Sprintf("use letters, digits, _ and -, beginning with a letter, at most %d", MaxNameBytes))
+		r.add(n, fmt.Sprintf("invalid %[2]s: %[1]q", t.Value, what), fmt.Sprintf("use at most %d letters, digits, underscores and hyphens, starting with a letter", MaxNameBytes))
 	}
 	return t
 }
@@ -168,7 +168,7 @@ func (r *reader) count(n *yaml.Node, least, most int) int {
 	t := r.text(n)
 	v, err := strconv.Atoi(t.Value)
 	if err != nil || v < least || v > most {
-		r.add(n, fmt.Sprintf("%q is not a whole number of %d to %d", t.Value, least, most), "")
+		r.add(n, fmt.Sprintf("invalid value %q: expected an integer from %d to %d", t.Value, least, most), "")
 		return least
 	}
 	return v
@@ -178,7 +178,7 @@ func (r *reader) flag(n *yaml.Node) bool {
 	t := r.text(n)
 	v, err := strconv.ParseBool(t.Value)
 	if err != nil {
-		r.add(n, fmt.Sprintf("%q is neither true nor false", t.Value), "")
+		r.add(n, fmt.Sprintf("invalid boolean %q: expected true or false", t.Value), "")
 	}
 	return v
 }
@@ -187,7 +187,7 @@ func (r *reader) duration(n *yaml.Node) time.Duration {
 	t := r.text(n)
 	d, err := time.ParseDuration(t.Value)
 	if err != nil || d < 0 {
-		r.add(n, fmt.Sprintf("%q is not a duration", t.Value), "write it like 500ms, 10s or 5m")
+		r.add(n, fmt.Sprintf("invalid duration %q", t.Value), "use a value such as 500ms, 10s or 5m")
 	}
 	return d
 }
@@ -200,7 +200,7 @@ func (r *reader) limit(n *yaml.Node) time.Duration {
 	}
 	d, err := time.ParseDuration(t.Value)
 	if err != nil || d < time.Millisecond {
-		r.add(n, fmt.Sprintf("%q is no limit", t.Value), "write it like 10s, 5m or 24h, or none")
+		r.add(n, fmt.Sprintf("invalid limit %q", t.Value), "use a duration such as 10s, 5m or 24h, or none")
 	}
 	return d
 }
@@ -240,7 +240,7 @@ func (r *reader) json(n *yaml.Node) json.RawMessage {
 	}
 	b, err := json.Marshal(v)
 	if err != nil {
-		r.add(n, "it cannot be written as JSON: "+err.Error(), "use text keys only")
+		r.add(n, "the value cannot be converted to JSON: "+err.Error(), "use only strings as keys")
 	}
 	return b
 }

@@ -13,7 +13,7 @@ import (
 const storedFormat = 1
 
 // ErrStored is that of a stored plan which this build cannot use.
-var ErrStored = errors.New("the stored plan is damaged or another build's")
+var ErrStored = errors.New("the stored plan is corrupt or was written by another version")
 
 type stored struct {
 	Format int

@@ -12,7 +12,7 @@ import (
 func decode(file []byte) ([]byte, []Problem) {
 	text, err := charset.Text(file, "")
 	if err != nil {
-		return nil, []Problem{{Message: "it cannot be read: " + err.Error()}}
+		return nil, []Problem{{Message: "cannot read the file: " + err.Error()}}
 	}
 	if !utf8.Valid(text) {
 		line := 1
@@ -26,7 +26,7 @@ func decode(file []byte) ([]byte, []Problem) {
 			}
 			rest = rest[size:]
 		}
-		return nil, []Problem{{Pos: Pos{Line: line, Column: 1}, Message: "the line is not in UTF-8", Hint: "save the file with the encoding UTF-8"}}
+		return nil, []Problem{{Pos: Pos{Line: line, Column: 1}, Message: "the line is not valid UTF-8", Hint: "save the file with UTF-8 encoding"}}
 	}
 	return text, nil
 }
@@ -34,17 +34,17 @@ func decode(file []byte) ([]byte, []Problem) {
 // lookalikes are signs that stand in text copied from pages and word processors,
 // where a file needs the plain one.
 var lookalikes = []struct{ sign, name, plain string }{
-	{"\t", "a tab", "blanks"},
-	{"\u00a0", "a no-break space", "a plain blank"},
-	{"\u3000", "an ideographic space", "a plain blank"},
+	{"\t", "a tab", "spaces"},
+	{"\u00a0", "a no-break space", "a regular space"},
+	{"\u3000", "an ideographic space", "a regular space"},
 	{"\u201c", "a typographic quote", `"`},
 	{"\u201d", "a typographic quote", `"`},
 	{"\u201e", "a typographic quote", `"`},
 	{"\u2018", "a typographic quote", "'"},
 	{"\u2019", "a typographic quote", "'"},
-	{"\uff1a", "a wide colon", ":"},
-	{"\uff0c", "a wide comma", ","},
-	{"```", "a mark of Markdown", "nothing"},
+	{"\uff1a", "a full-width colon", ":"},
+	{"\uff0c", "a full-width comma", ","},
+	{"```", "a Markdown code fence", "nothing"},
 }
 
 // explain says of problems what only looks like YAML in their lines, or above them
@@ -65,7 +65,7 @@ func explain(text []byte, problems []Problem) []Problem {
 		}
 		for n := last; n >= max(first, 1); n-- {
 			if found := lookalike(lines[n-1]); found != "" {
-				p.Hint = fmt.Sprintf("line %d has %s", n, found)
+				p.Hint = fmt.Sprintf("line %d contains %s", n, found)
 				break
 			}
 		}
@@ -77,7 +77,7 @@ func lookalike(line string) string {
 	line, _, _ = strings.Cut(line, " #")
 	for _, l := range lookalikes {
 		if at := strings.Index(line, l.sign); at >= 0 {
-			return fmt.Sprintf("%s in column %d: write %s", l.name, utf8.RuneCountInString(line[:at])+1, l.plain)
+			return fmt.Sprintf("%s in column %d: replace it with %s", l.name, utf8.RuneCountInString(line[:at])+1, l.plain)
 		}
 	}
 	return ""

@@ -61,7 +61,7 @@ type Converted struct {
 func Convert(text []byte, pipeline string) (*Converted, []pipelinefile.Problem) {
 	c := &converter{out: &Converted{}, seen: map[string]pipelinefile.Pos{}}
 	if len(text) > MaxFileBytes {
-		c.problem(nil, "split the application", "a file of %d bytes, the limit is %d", len(text), MaxFileBytes)
+		c.problem(nil, "split the application", "the file has %d bytes, but the limit is %d", len(text), MaxFileBytes)
 		return nil, c.problems
 	}
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
@@ -76,7 +76,7 @@ func Convert(text []byte, pipeline string) (*Converted, []pipelinefile.Problem) 
 			break
 		}
 		if n == MaxDocuments {
-			c.problem(&doc, "split the application", "more than %d documents", MaxDocuments)
+			c.problem(&doc, "split the application", "the file contains more than %d documents", MaxDocuments)
 			break
 		}
 		if len(doc.Content) > 0 && doc.Content[0].Tag != "!!null" { // nothing but comments, or behind the last ---
@@ -84,7 +84,7 @@ func Convert(text []byte, pipeline string) (*Converted, []pipelinefile.Problem) 
 		}
 	}
 	if len(c.problems) == 0 && len(c.file.Functions.Remote) == 0 {
-		c.problem(nil, "add a document of the kind "+kindEndpoint2, "the file has no endpoint of functions")
+		c.problem(nil, "add a document of kind "+kindEndpoint2, "the file defines no function endpoint")
 	}
 	if len(c.problems) > 0 {
 		return nil, c.problems
@@ -92,13 +92,13 @@ func Convert(text []byte, pipeline string) (*Converted, []pipelinefile.Problem) 
 	c.file.Pipeline = pipeline
 	b, err := yaml.Marshal(&c.file)
 	if err != nil {
-		c.problem(nil, "", "write the pipeline's file: %v", err)
+		c.problem(nil, "", "write the pipeline file: %v", err)
 		return nil, c.problems
 	}
 	// What is left is what only the whole file shows.
 	if _, problems := pipelinefile.Parse(b); len(problems) > 0 {
 		for _, p := range problems {
-			c.problem(nil, p.Hint, "the pipeline's file that comes of it: %s", p.Message)
+			c.problem(nil, p.Hint, "the converted pipeline file is invalid: %s", p.Message)
 		}
 		return nil, c.problems
 	}
@@ -180,7 +180,7 @@ func posOf(n *yaml.Node) pipelinefile.Pos {
 func (c *converter) document(n *yaml.Node) {
 	var kind, spec *yaml.Node
 	if n = resolve(n); n.Kind != yaml.MappingNode {
-		c.problem(n, "each document has the fields kind and spec", "a document that is no mapping")
+		c.problem(n, "each document requires the fields kind and spec", "the document is not a mapping")
 		return
 	}
 	if version := node(n, "version"); version != nil {
@@ -189,7 +189,7 @@ func (c *converter) document(n *yaml.Node) {
 	}
 	c.fields(n, "a document", lenient, table{"kind": func(v *yaml.Node) { kind = v }, "spec": func(v *yaml.Node) { spec = v }})
 	if kind == nil || spec == nil {
-		c.problem(n, "each document has both", "a document without kind or spec")
+		c.problem(n, "each document requires both", "the document is missing kind or spec")
 		return
 	}
 	c.component(kind, c.text(kind), resolve(spec))
@@ -207,9 +207,9 @@ func (c *converter) component(kind *yaml.Node, name string, spec *yaml.Node) {
 	case read != nil:
 		read(spec)
 	case strings.HasPrefix(name, oldKafkaPrefix):
-		c.problem(kind, "write it as "+kindKafkaIn+" or "+kindKafkaOut, "%s is a kind of StateFun 2, which StateFun 3 does not read either", name)
+		c.problem(kind, "change the kind to "+kindKafkaIn+" or "+kindKafkaOut, "%s is a StateFun 2 kind, which StateFun 3 does not support either", name)
 	case strings.HasPrefix(name, oldKinesisPrefix):
-		c.problem(kind, "write it as "+kindStreamIn, "%s is a kind of StateFun 2, which StateFun 3 does not read either", name)
+		c.problem(kind, "change the kind to "+kindStreamIn, "%s is a StateFun 2 kind, which StateFun 3 does not support either", name)
 	case name != "":
 		hint := nearest.Suggest(name, []string{kindEndpoint1, kindEndpoint2, kindKafkaIn, kindKafkaOut, kindStreamIn, kindPlayIn, kindPlayOut, kindTopicIn, kindTopicOut})
 		c.problem(kind, hint, "unknown kind %q", name)

@@ -113,7 +113,7 @@ functions:
 	for _, w := range got.Warnings {
 		warned = append(warned, strings.Fields(w.Message)[0])
 	}
-	if want := []string{"pool_ttl", "pool_size", "payload_max_bytes", "no", "no"}; !slices.Equal(warned, want) || len(got.Topics) != 1 {
+	if want := []string{"pool_ttl", "pool_size", "payload_max_bytes", "playground", "playground"}; !slices.Equal(warned, want) || len(got.Topics) != 1 {
 		t.Errorf("%v %v", got.Warnings, got.Topics)
 	}
 	// What comes out is a pipeline file, to whoever reads those.
@@ -137,48 +137,48 @@ func TestWhatHasNoCounterpartIsRefusedByName(t *testing.T) {
 	for text, want := range map[string]string{
 		kafka("startupPosition: {type: earlyest}"):                                               `did you mean "earliest"?`,
 		kafka("startupPosition: {type: group-offsets}"):                                          "start group needs to know which",
-		kafka("startupPosition: {type: specific-offsets, offsets: [{names: 4}]}"):                `"names" is no partition`,
-		kafka("startupPosition: {type: date, date: yesterday}"):                                  `"yesterday" is no date`,
-		kafka("properties: [{ssl.truststore.location: /jks}]"):                                   "property ssl.truststore.location of Kafka's client cannot be carried over; write certificates as PEM",
-		kafka("properties: [{interceptor.classes: x.Y}]"):                                        "property interceptor.classes of Kafka's client cannot be carried over",
-		kafka("autoOffsetResetPosition: none"):                                                   `"none" is no autoOffsetResetPosition`,
-		"kind: io.statefun.kafka.v1/ingress\nspec: {id: a/in, address: 'k:9092'}\n":              "an ingress of kafka needs id and topics",
+		kafka("startupPosition: {type: specific-offsets, offsets: [{names: 4}]}"):                `invalid partition "names"`,
+		kafka("startupPosition: {type: date, date: yesterday}"):                                  `invalid date "yesterday"`,
+		kafka("properties: [{ssl.truststore.location: /jks}]"):                                   "Kafka client property ssl.truststore.location cannot be converted; provide certificates in PEM format",
+		kafka("properties: [{interceptor.classes: x.Y}]"):                                        "Kafka client property interceptor.classes cannot be converted",
+		kafka("autoOffsetResetPosition: none"):                                                   `invalid autoOffsetResetPosition "none"`,
+		"kind: io.statefun.kafka.v1/ingress\nspec: {id: a/in, address: 'k:9092'}\n":              "a kafka ingress requires id and topics",
 		"kind: io.statefun.kafka.v1/egress\nspec: {id: a/out}\n":                                 `option "brokers": it is required`,
-		"kind: io.statefun.kafka.v1/egress\nspec: {id: a/out, deliverySemantic: {type: once}}\n": `"once" is no type of a deliverySemantic`,
+		"kind: io.statefun.kafka.v1/egress\nspec: {id: a/out, deliverySemantic: {type: once}}\n": `invalid deliverySemantic type "once"`,
 		"kind: io.statefun.kinesis.v1/egress\nspec: {id: a/out}\n":                               "spec: {id: a/out, topics: [STREAM, …]}",
-		stream("awsCredentials: {type: profile, profileName: x}"):                                "a profile of the file's own cannot be carried over",
-		stream("startupPosition: {type: group-offsets}"):                                         "a stream of Kinesis has no group-offsets",
+		stream("awsCredentials: {type: profile, profileName: x}"):                                "an AWS profile in the file cannot be converted",
+		stream("startupPosition: {type: group-offsets}"):                                         "Kinesis streams do not support group-offsets",
 		stream("awsRegion: {type: spezific}"):                                                    `did you mean "specific"?`,
 		"kind: io.statefun.endpoint.v2/http\nspec: {}\n":                                         `did you mean "io.statefun.endpoints.v2/http"?`,
-		"version: '2.0'\nmodule: {}\n":                                                           `a module of version "2.0", and StateFun reads 3.0 alone`,
-		"version: '3.0'\nmodule: {meta: {type: embedded}, spec: {}}\n":                           `a module of the type "embedded"`,
-		"version: '3.0'\nmodule: {meta: {type: remote}, spec: {egresses: [{egress: {}}]}}\n":     "without meta: {type: …} or spec",
-		"kind: statefun.kafka.io/generic-egress\nspec: {id: a/out}\n":                            "write it as io.statefun.kafka.v1/ingress or io.statefun.kafka.v1/egress",
+		"version: '2.0'\nmodule: {}\n":                                                           `the module has version "2.0", but StateFun supports only 3.0`,
+		"version: '3.0'\nmodule: {meta: {type: embedded}, spec: {}}\n":                           `module type "embedded" is not supported`,
+		"version: '3.0'\nmodule: {meta: {type: remote}, spec: {egresses: [{egress: {}}]}}\n":     "missing meta: {type: …} or spec",
+		"kind: statefun.kafka.io/generic-egress\nspec: {id: a/out}\n":                            "change the kind to io.statefun.kafka.v1/ingress or io.statefun.kafka.v1/egress",
 		"kind: io.weir.topic.v1/egress\nspec: {id: a/b, topc: x}\n":                              `line 5, column 17: unknown field "topc" in io.weir.topic.v1/egress; did you mean "topic"?`,
-		"kind: io.weir.topic.v1/egress\nspec: {id: a, topic: x}\n":                               "an egress is named like a type",
-		"kind: io.weir.topic.v1/egress\nspec: {id: a/b, id: c/d}\n":                              `"id" stands twice`,
-		"kind: io.weir.topic.v1/egress\nspec: {id: [a], topic: x}\n":                             "a text is wanted",
-		in("topic: x"): "needs topic, valueType and targets",
-		in("topic: x, valueType: t, targets: a/b"):                                                                       "a list is wanted here",
+		"kind: io.weir.topic.v1/egress\nspec: {id: a, topic: x}\n":                               "an egress id has the form namespace/name",
+		"kind: io.weir.topic.v1/egress\nspec: {id: a/b, id: c/d}\n":                              `duplicate field "id"`,
+		"kind: io.weir.topic.v1/egress\nspec: {id: [a], topic: x}\n":                             "expected a string",
+		in("topic: x"): "requires topic, valueType and targets",
+		in("topic: x, valueType: t, targets: a/b"):                                                                       "expected a list",
 		in("topic: x, valueType: t, targets: [a/*]"):                                                                     "bad address",
-		in("topic: x, valueType: t, targets: [a/b], wrap: maybe"):                                                        "neither true nor false",
+		in("topic: x, valueType: t, targets: [a/b], wrap: maybe"):                                                        "invalid boolean",
 		in("topic: x, valueType: t, targets: [a/b], start: earlyest"):                                                    `did you mean "earliest"?`,
-		in("id: '!', topic: x, valueType: t, targets: [a/b]"):                                                            "cannot be the id",
-		in("topic: x, valueType: t, targets: [a/b]") + "---\n" + in("topic: x, valueType: t, targets: [a/b]"):            `the ingress "x" stands twice`,
+		in("id: '!', topic: x, valueType: t, targets: [a/b]"):                                                            "invalid ingress id",
+		in("topic: x, valueType: t, targets: [a/b]") + "---\n" + in("topic: x, valueType: t, targets: [a/b]"):            `duplicate ingress "x"`,
 		"kind: io.statefun.endpoints.v2/http\nspec: {functions: '*'}\n":                                                  "bad address",
-		"kind: io.statefun.endpoints.v2/http\nspec: {functions: a/*, urlPathTemplate: 'http://y/'}\n":                    `functions "a/*" stands in line 2 already`,
+		"kind: io.statefun.endpoints.v2/http\nspec: {functions: a/*, urlPathTemplate: 'http://y/'}\n":                    `functions "a/*" is already defined on line 2`,
 		"kind: io.statefun.endpoints.v2/http\nspec: {functions: b/*, urlPathTemplate: 'http://{function.namespace}/'}\n": "line 5, column 41: bad endpoint",
-		"kind: x\n":                             "without kind or spec",
-		"- a\n":                                 "no mapping",
-		v2("transport: {call: soon}"):           `"soon" is no duration`,
-		v2("transport: {timeouts: {call: 0s}}"): "not between a millisecond",
-		v2("transport: {timeouts: {call: 9999999999s}}"):         "not between a millisecond",
-		v2("maxNumBatchRequests: many"):                          "no number of messages",
+		"kind: x\n":                             "missing kind or spec",
+		"- a\n":                                 "not a mapping",
+		v2("transport: {call: soon}"):           `invalid duration "soon"`,
+		v2("transport: {timeouts: {call: 0s}}"): "out of range: expected 1 millisecond",
+		v2("transport: {timeouts: {call: 9999999999s}}"):         "out of range: expected 1 millisecond",
+		v2("maxNumBatchRequests: many"):                          "invalid message count",
 		v2("transport: {type: io.statefun.transports.v1/asinc}"): `did you mean "io.statefun.transports.v1/async"?`,
-		v2("transport: {trust_cacerts: 'classpath:ca.pem'}"):     "no classpath",
-		v2("transport: {trust_cacerts: 'https://x/ca.pem'}"):     "is not fetched",
+		v2("transport: {trust_cacerts: 'classpath:ca.pem'}"):     "classpath resources are not supported",
+		v2("transport: {trust_cacerts: 'https://x/ca.pem'}"):     "remote URLs are not supported",
 		v2("transport: {client_cert: /c}"):                       "stand together",
-		v2("transport: {client_key_password: /p}"):               "keys with a password",
+		v2("transport: {client_key_password: /p}"):               "password-protected keys",
 	} {
 		got, problems := Convert([]byte(endpoint+text), "p")
 		found := false
@@ -204,9 +204,9 @@ func TestWhatIsLeftOutIsSaid(t *testing.T) {
 		said = append(said, w.Error())
 	}
 	want := []string{
-		`line 3, column 1: field "more" of a document has no meaning here and is left out`,
-		`line 2, column 57: field "maxRetries" of an endpoint has no meaning here and is left out`,
-		`line 2, column 72: field "timeout" of an endpoint has no meaning here and is left out; did you mean "timeouts"?`,
+		`line 3, column 1: unknown field "more" in a document is ignored`,
+		`line 2, column 57: unknown field "maxRetries" in an endpoint is ignored`,
+		`line 2, column 72: unknown field "timeout" in an endpoint is ignored; did you mean "timeouts"?`,
 	}
 	if !slices.Equal(said, want) {
 		t.Errorf("%q\nwant %q", said, want)

@@ -53,14 +53,15 @@ func (c *converter) endpoint2(n *yaml.Node) {
 	transport["client_cert"] = func(v *yaml.Node) { r.TLS.Cert = c.path(v) }
 	transport["client_key"] = func(v *yaml.Node) { r.TLS.Key = c.path(v) }
 	transport["client_key_password"] = func(v *yaml.Node) {
-		c.problem(v, "write the key without one into a file of its own: openssl pkcs8 -provider legacy -provider default -in KEY -out KEY.plain (before OpenSSL 3 without the providers)", "keys with a password are not read")
+		c.problem(v, "write the unencrypted key to a separate file: openssl pkcs8 -provider legacy -provider default -in KEY -out KEY.plain "+
+			"(omit the providers before OpenSSL 3)", "password-protected keys are not supported")
 	}
 	ignored := func(what, instead string) func(*yaml.Node) {
-		return func(v *yaml.Node) { c.warn(v, instead, "%s of the transport is left out", what) }
+		return func(v *yaml.Node) { c.warn(v, instead, "%s in the transport settings is ignored", what) }
 	}
-	transport["pool_size"] = ignored("pool_size", "max_in_flight of the pipeline's file bounds requests, and connections with them")
-	transport["pool_ttl"] = ignored("pool_ttl", "a connection that nothing needs is given up after a minute")
-	transport["payload_max_bytes"] = ignored("payload_max_bytes", "requests have about 4 MiB at most, and answers 32 MiB")
+	transport["pool_size"] = ignored("pool_size", "max_in_flight in the pipeline file limits concurrent requests and therefore connections")
+	transport["pool_ttl"] = ignored("pool_ttl", "idle connections are closed after one minute")
+	transport["payload_max_bytes"] = ignored("payload_max_bytes", "requests are limited to about 4 MiB, and responses to 32 MiB")
 	known := c.endpoint(&r)
 	known["transport"] = func(v *yaml.Node) { c.fields(v, "transport", lenient, transport) }
 	c.fields(n, "an endpoint", lenient, known)
@@ -121,7 +122,7 @@ func (c *converter) batch(n *yaml.Node) int {
 	text := c.text(n)
 	v, err := strconv.ParseInt(text, 10, 32)
 	if err != nil {
-		c.problem(n, "", "%q is no number of messages", text)
+		c.problem(n, "", "invalid message count %q", text)
 	}
 	if v < 1 || v > maxBatch {
 		return maxBatch
@@ -137,9 +138,9 @@ func (c *converter) path(n *yaml.Node) string {
 	case !found || strings.Contains(scheme, "/"):
 		return text
 	case strings.EqualFold(scheme, "classpath"):
-		c.problem(n, "put the file onto the workers' machines, and write its path", "there is no classpath to find %s in", text)
+		c.problem(n, "copy the file to the worker machines and specify its path", "cannot load %s: classpath resources are not supported", text)
 	case !strings.EqualFold(scheme, "file"):
-		c.problem(n, "put the file onto the workers' machines, and write its path", "%s is not fetched", text)
+		c.problem(n, "copy the file to the worker machines and specify its path", "cannot load %s: remote URLs are not supported", text)
 	default:
 		if u, err := url.Parse(text); err == nil && u.Path != "" && (u.Host == "" || u.Host == "localhost") {
 			return u.Path
@@ -151,7 +152,7 @@ func (c *converter) path(n *yaml.Node) string {
 
 func (c *converter) addRemote(n *yaml.Node, r remote) {
 	if len(r.Types) == 0 || r.URL == "" {
-		c.problem(n, "", "an endpoint without functions or urlPathTemplate")
+		c.problem(n, "", "the endpoint is missing functions or urlPathTemplate")
 		return
 	}
 	if err := (endpoint.Config{URL: r.URL, CAFile: r.TLS.CA, CertFile: r.TLS.Cert, KeyFile: r.TLS.Key}).Check(); err != nil {

@@ -21,13 +21,13 @@ func (c *converter) kafkaIn(n *yaml.Node) {
 	start := begin{mode: "latest"}
 	var id string
 	var topics *yaml.Node
-	c.fields(n, "an ingress of Kafka", lenient, table{
+	c.fields(n, "a Kafka ingress", lenient, table{
 		"id":              func(v *yaml.Node) { id = c.text(v) },
 		"address":         func(v *yaml.Node) { with["brokers"] = c.text(v) },
 		"consumerGroupId": func(v *yaml.Node) { with["group"] = c.text(v) },
 		"autoOffsetResetPosition": func(v *yaml.Node) {
 			if with["start_otherwise"] = strings.ToLower(c.text(v)); with["start_otherwise"] != "earliest" && with["start_otherwise"] != "latest" {
-				c.problem(v, "write earliest or latest", "%q is no autoOffsetResetPosition", v.Value)
+				c.problem(v, "use earliest or latest", "invalid autoOffsetResetPosition %q", v.Value)
 			}
 		},
 		"startupPosition": func(v *yaml.Node) { start = c.begin(v) },
@@ -65,15 +65,15 @@ func (c *converter) begin(n *yaml.Node) begin {
 		"type": func(v *yaml.Node) {
 			modes := []string{"group-offsets", "earliest", "latest", "specific-offsets", "date"}
 			if b.mode = c.text(v); !slices.Contains(modes, b.mode) {
-				c.problem(v, nearest.Suggest(b.mode, modes), "%q is no type of a startupPosition", b.mode)
+				c.problem(v, nearest.Suggest(b.mode, modes), "invalid startupPosition type %q", b.mode)
 			}
 		},
 		"date": func(v *yaml.Node) { date = c.moment(v) },
 		"offsets": func(v *yaml.Node) {
-			c.pairs(v, "write them like [orders/0: 42]", func(key, value *yaml.Node) {
+			c.pairs(v, "use a list such as [orders/0: 42]", func(key, value *yaml.Node) {
 				at := strings.LastIndexByte(key.Value, '/')
 				if at < 0 {
-					c.problem(key, "write TOPIC/PARTITION: OFFSET", "%q is no partition", key.Value)
+					c.problem(key, "use TOPIC/PARTITION: OFFSET", "invalid partition %q", key.Value)
 					return
 				}
 				b.offsets[key.Value[:at]] = append(b.offsets[key.Value[:at]], key.Value[at+1:]+":"+c.text(value))
@@ -82,7 +82,7 @@ func (c *converter) begin(n *yaml.Node) begin {
 	})
 	if b.mode == "date" {
 		if b.mode = date; date == "" && len(c.problems) == 0 {
-			c.problem(n, "add date: 2020-02-01 04:15:00.000 +0000", "a startupPosition of the type date without one")
+			c.problem(n, "add date: 2020-02-01 04:15:00.000 +0000", "a startupPosition of type date requires a date")
 		}
 	}
 	return b
@@ -98,7 +98,7 @@ func (c *converter) moment(n *yaml.Node) string {
 			return at.UTC().Format(time.RFC3339Nano)
 		}
 	}
-	c.problem(n, "write it like 2020-02-01 04:15:00.000 +0000", "%q is no date", text)
+	c.problem(n, "use a value such as 2020-02-01 04:15:00.000 +0000", "invalid date %q", text)
 	return ""
 }
 
@@ -110,7 +110,7 @@ func (c *converter) pairs(n *yaml.Node, hint string, visit func(key, value *yaml
 	}
 	for _, one := range all {
 		if one = resolve(one); one.Kind != yaml.MappingNode {
-			c.problem(one, hint, "a mapping is wanted here")
+			c.problem(one, hint, "expected a mapping")
 			continue
 		}
 		for i := 0; i+1 < len(one.Content); i += 2 {
@@ -129,21 +129,21 @@ var tuning = []string{
 // properties are those of Kafka's client. What changes which records are read, or who may read
 // them, is carried over or refused.
 func (c *converter) properties(n *yaml.Node, with map[string]string) {
-	c.pairs(n, "write them like [isolation.level: read_committed]", func(key, value *yaml.Node) {
+	c.pairs(n, "use a list such as [isolation.level: read_committed]", func(key, value *yaml.Node) {
 		name, text := key.Value, c.text(value)
 		switch {
 		case name == "auto.offset.reset", name == "transaction.timeout.ms":
-			c.warn(key, "", "property %s has no effect in StateFun, which has a field for it", name)
+			c.warn(key, "", "property %s has no effect in StateFun, which has a dedicated field for it", name)
 		case name == "ssl.endpoint.identification.algorithm" && text == "https", strings.HasSuffix(name, "store.type") && text == "PEM":
 			// as it is here
 		case name == "flink.partition-discovery.interval-millis":
 			with["discover_every"] = text + "ms"
 		case strings.HasSuffix(name, "deserializer") || strings.HasSuffix(name, "serializer"):
-			c.warn(key, "", "property %s is left out: records come and go as they are", name)
+			c.warn(key, "", "property %s is ignored: records are read and written as raw bytes", name)
 		default:
 			for _, t := range tuning {
 				if strings.HasPrefix(name, t) {
-					c.warn(key, "", "property %s is left out: it has no counterpart, and changes no record", name)
+					c.warn(key, "", "property %s is ignored: it has no equivalent and does not affect records", name)
 					return
 				}
 			}
@@ -157,7 +157,7 @@ func (c *converter) properties(n *yaml.Node, with map[string]string) {
 				}
 				return
 			}
-			c.problem(key, kafkaInstead(name), "property %s of Kafka's client cannot be carried over", name)
+			c.problem(key, kafkaInstead(name), "Kafka client property %s cannot be converted", name)
 		}
 	})
 }
@@ -166,19 +166,19 @@ func (c *converter) properties(n *yaml.Node, with map[string]string) {
 func kafkaInstead(name string) string {
 	switch {
 	case strings.HasPrefix(name, "ssl.") && strings.Contains(name, "store"):
-		return "write certificates as PEM: ssl.truststore.certificates, ssl.keystore.certificate.chain and ssl.keystore.key, the key as ${secret:NAME}; " +
-			"keytool -exportcert -rfc gives them out of a key store"
+		return "provide certificates in PEM format with ssl.truststore.certificates, ssl.keystore.certificate.chain and " +
+			"ssl.keystore.key, and the key as ${secret:NAME}; keytool -exportcert -rfc exports certificates from a keystore"
 	case strings.HasPrefix(name, "sasl."):
-		return "log in by sasl.mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, with sasl.jaas.config"
+		return "authenticate with sasl.mechanism PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512 and sasl.jaas.config"
 	}
-	return "leave it out, or see the options: weir connector info kafka"
+	return "remove it, or list the supported options with: weir connector info kafka"
 }
 
 // kafkaOut writes to the topics that records name.
 func (c *converter) kafkaOut(n *yaml.Node) {
 	with := map[string]string{"topic_header": outbox.TopicHeader}
 	guarantee, id := "at_least_once", ""
-	c.fields(n, "an egress of Kafka", lenient, table{
+	c.fields(n, "a Kafka egress", lenient, table{
 		"id":         func(v *yaml.Node) { id = c.egressID(v) },
 		"address":    func(v *yaml.Node) { with["brokers"] = c.text(v) },
 		"properties": func(v *yaml.Node) { c.properties(v, with) },
@@ -190,7 +190,7 @@ func (c *converter) kafkaOut(n *yaml.Node) {
 						guarantee = "exactly_once"
 					case "at-least-once", "none": // nothing is lost on purpose
 					default:
-						c.problem(v, nearest.Suggest(kind, []string{"none", "at-least-once", "exactly-once"}), "%q is no type of a deliverySemantic", kind)
+						c.problem(v, nearest.Suggest(kind, []string{"none", "at-least-once", "exactly-once"}), "invalid deliverySemantic type %q", kind)
 					}
 				},
 				"transactionTimeout":       func(v *yaml.Node) { with["transaction_timeout"] = c.duration(v) },

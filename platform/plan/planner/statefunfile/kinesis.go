@@ -16,13 +16,13 @@ func (c *converter) kinesisIn(n *yaml.Node) {
 	start := begin{mode: "latest"}
 	var id string
 	var streams *yaml.Node
-	c.fields(n, "an ingress of Kinesis", lenient, table{
+	c.fields(n, "a Kinesis ingress", lenient, table{
 		"id":             func(v *yaml.Node) { id = c.text(v) },
 		"awsRegion":      func(v *yaml.Node) { c.region(v, with) },
 		"awsCredentials": func(v *yaml.Node) { c.credentials(v, with) },
 		"startupPosition": func(v *yaml.Node) {
 			if start = c.begin(v); start.mode == "group-offsets" || start.mode == "specific-offsets" {
-				c.problem(v, "write earliest, latest or date", "a stream of Kinesis has no %s", start.mode)
+				c.problem(v, "use earliest, latest or date", "Kinesis streams do not support %s", start.mode)
 			}
 		},
 		"streams": func(v *yaml.Node) { streams = v },
@@ -46,7 +46,7 @@ func (c *converter) region(n *yaml.Node, with map[string]string) {
 
 func (c *converter) credentials(n *yaml.Node, with map[string]string) {
 	profile := func(v *yaml.Node) {
-		c.problem(v, "set AWS_PROFILE for the server, or write the type basic with secretAccessKey: ${secret:NAME}", "a profile of the file's own cannot be carried over")
+		c.problem(v, "set AWS_PROFILE for the server, or use type basic with secretAccessKey: ${secret:NAME}", "an AWS profile in the file cannot be converted")
 	}
 	c.fields(n, "awsCredentials", lenient, table{
 		"type":            func(v *yaml.Node) { c.oneOf(v, "default", "basic", "profile") },
@@ -58,12 +58,12 @@ func (c *converter) credentials(n *yaml.Node, with map[string]string) {
 
 func (c *converter) oneOf(n *yaml.Node, all ...string) {
 	if text := c.text(n); !slices.Contains(all, text) {
-		c.problem(n, nearest.Suggest(text, all), "%q is no type here", text)
+		c.problem(n, nearest.Suggest(text, all), "invalid type %q", text)
 	}
 }
 
 // kinesisOut is refused: each record names its stream, and the connector writes one.
 func (c *converter) kinesisOut(n *yaml.Node) {
-	c.problem(n, "take kind: "+kindTopicOut+", spec: {id: "+orElse(child(n, "id"), "NAMESPACE/NAME")+", topics: [STREAM, …]} for the streams that records name, "+
-		"and a pipeline with the connector kinesis behind each topic", "an egress of Kinesis cannot be carried over, since each record names its stream")
+	c.problem(n, "use kind: "+kindTopicOut+", spec: {id: "+orElse(child(n, "id"), "NAMESPACE/NAME")+", topics: [STREAM, …]} for the streams that the records name, "+
+		"and add a pipeline that copies each topic to the kinesis connector", "a Kinesis egress cannot be converted, because each record names its own stream")
 }

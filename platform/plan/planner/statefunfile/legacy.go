@@ -28,17 +28,17 @@ var legacyKinds = map[string]string{
 // legacy reads a document of version 3.0.
 func (c *converter) legacy(n, version *yaml.Node) {
 	if text := c.text(version); text != legacyVersion {
-		c.problem(version, "write it anew as documents of kind and spec, as StateFun has it since 3.1", "a module of version %q, and StateFun reads %s alone", text, legacyVersion)
+		c.problem(version, "rewrite it as documents with kind and spec, the format since StateFun 3.1", "the module has version %q, but StateFun supports only %s", text, legacyVersion)
 		return
 	}
 	var spec *yaml.Node
-	c.fields(n, "a module's file", lenient, table{
+	c.fields(n, "a module file", lenient, table{
 		"version": func(*yaml.Node) {},
 		"module": func(v *yaml.Node) {
 			c.fields(v, "a module", lenient, table{
 				"meta": func(v *yaml.Node) {
 					if kind := child(v, "type"); !strings.EqualFold(kind, "remote") {
-						c.problem(v, "servers of functions are of the type remote", "a module of the type %q", kind)
+						c.problem(v, "function servers require type remote", "module type %q is not supported", kind)
 					}
 				},
 				"spec": func(v *yaml.Node) { spec = v },
@@ -46,10 +46,10 @@ func (c *converter) legacy(n, version *yaml.Node) {
 		},
 	})
 	if spec == nil {
-		c.problem(n, "", "a module without a spec")
+		c.problem(n, "", "the module is missing its spec")
 		return
 	}
-	c.fields(spec, "a module's spec", lenient, table{
+	c.fields(spec, "a module spec", lenient, table{
 		"endpoints": func(v *yaml.Node) { c.legacyList(v, "endpoint", "kind") },
 		"ingresses": func(v *yaml.Node) { c.legacyList(v, "ingress", "type") },
 		"egresses":  func(v *yaml.Node) { c.legacyList(v, "egress", "type") },
@@ -59,19 +59,19 @@ func (c *converter) legacy(n, version *yaml.Node) {
 // legacyList reads components of which the kind is called by a field of their meta.
 func (c *converter) legacyList(n *yaml.Node, what, kindField string) {
 	if n.Kind != yaml.SequenceNode {
-		c.problem(n, "", "a list is wanted here")
+		c.problem(n, "", "expected a list")
 		return
 	}
 	for _, item := range n.Content {
 		item = resolve(item)
 		component := node(item, what)
 		if component == nil {
-			c.problem(item, "", "a component without the field %s", what)
+			c.problem(item, "", "the component is missing the %s field", what)
 			continue
 		}
 		meta, spec := node(component, "meta"), node(component, "spec")
 		if meta == nil || spec == nil || node(meta, kindField) == nil {
-			c.problem(component, "", "a component without meta: {%s: …} or spec", kindField)
+			c.problem(component, "", "the component is missing meta: {%s: …} or spec", kindField)
 			continue
 		}
 		kind := node(meta, kindField)

@@ -29,7 +29,7 @@ func (c *converter) known(kind, option string) bool {
 // names.
 func (c *converter) routes(n, list *yaml.Node, unit, valueType, id, kind string, options func(name string) map[string]string) {
 	if id == "" || list == nil || list.Kind != yaml.SequenceNode || len(list.Content) == 0 {
-		c.problem(n, "", "an ingress of %s needs id and %ss", kind, unit)
+		c.problem(n, "", "a %s ingress requires id and %ss", kind, unit)
 		return
 	}
 	source, err := connectors.Source(kind)
@@ -44,17 +44,17 @@ func (c *converter) routes(n, list *yaml.Node, unit, valueType, id, kind string,
 	for _, route := range list.Content {
 		in := ingress{Connector: kind}
 		name := ""
-		c.fields(route, "one of the "+unit+"s", lenient, table{
+		c.fields(route, "an entry of "+unit+"s", lenient, table{
 			unit:      func(v *yaml.Node) { name = c.text(v) },
 			valueType: func(v *yaml.Node) { in.Typename = c.text(v) },
 			"targets": func(v *yaml.Node) { in.To = c.targets(v) },
 		})
 		if name == "" || in.Typename == "" || len(in.To) == 0 {
-			c.problem(route, "", "one of the %ss without %s, %s or targets", unit, unit, valueType)
+			c.problem(route, "", "each entry of %ss requires %s, %s and targets", unit, unit, valueType)
 			continue
 		}
 		in.Name = partName(id, name)
-		c.once(route, "an ingress", in.Name)
+		c.once(route, "ingress", in.Name)
 		in.Options = c.options(n, source.Spec, options(name), check)
 		c.file.Functions.Ingress = append(c.file.Functions.Ingress, in)
 	}
@@ -68,7 +68,7 @@ func (c *converter) give(n *yaml.Node, id, kind, guarantee string, with map[stri
 		return
 	}
 	if id == "" {
-		c.problem(n, "", "an egress of %s without an id", kind)
+		c.problem(n, "", "a %s egress requires an id", kind)
 		return
 	}
 	check := func(v connector.Values) error {
@@ -106,7 +106,7 @@ func parts(err error) []error {
 }
 
 func (c *converter) targets(v *yaml.Node) []string {
-	all := c.texts(v, "write them like [com.example/greeter]")
+	all := c.texts(v, "use a list such as [com.example/greeter]")
 	for i, to := range all {
 		if err := functions.CheckType(to); err != nil && to != "" {
 			c.problem(v.Content[i], "", "%v", err)
@@ -118,9 +118,9 @@ func (c *converter) targets(v *yaml.Node) []string {
 func (c *converter) egressID(v *yaml.Node) string {
 	id := c.text(v)
 	if err := functions.CheckType(id); err != nil && id != "" {
-		c.problem(v, "an egress is named like a type: namespace/name", "%v", err)
+		c.problem(v, "an egress id has the form namespace/name", "%v", err)
 	}
-	c.once(v, "an egress", id)
+	c.once(v, "egress", id)
 	return id
 }
 

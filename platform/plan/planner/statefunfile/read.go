@@ -25,7 +25,7 @@ const (
 // fields reads a mapping.
 func (c *converter) fields(n *yaml.Node, what string, how strictness, known table) {
 	if n = resolve(n); n.Kind != yaml.MappingNode {
-		c.problem(n, "", "%s is a mapping of fields", what)
+		c.problem(n, "", "%s must be a mapping", what)
 		return
 	}
 	seen := map[string]bool{}
@@ -34,7 +34,7 @@ func (c *converter) fields(n *yaml.Node, what string, how strictness, known tabl
 		read, ok := known[key.Value]
 		switch {
 		case seen[key.Value]:
-			c.problem(key, "keep one", "field %q stands twice in %s", key.Value, what)
+			c.problem(key, "remove one of them", "duplicate field %q in %s", key.Value, what)
 		case ok:
 			read(value)
 		default:
@@ -51,7 +51,7 @@ func (c *converter) fields(n *yaml.Node, what string, how strictness, known tabl
 			if !strings.HasPrefix(hint, "did you mean") {
 				hint = ""
 			}
-			c.warn(key, hint, "field %q of %s has no meaning here and is left out", key.Value, what)
+			c.warn(key, hint, "unknown field %q in %s is ignored", key.Value, what)
 		}
 		seen[key.Value] = true
 	}
@@ -59,7 +59,7 @@ func (c *converter) fields(n *yaml.Node, what string, how strictness, known tabl
 
 func (c *converter) text(n *yaml.Node) string {
 	if n = resolve(n); n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
-		c.problem(n, "", "a text is wanted here")
+		c.problem(n, "", "expected a string")
 		return ""
 	}
 	return n.Value
@@ -67,7 +67,7 @@ func (c *converter) text(n *yaml.Node) string {
 
 func (c *converter) texts(n *yaml.Node, hint string) (out []string) {
 	if n.Kind != yaml.SequenceNode {
-		c.problem(n, hint, "a list is wanted here")
+		c.problem(n, hint, "expected a list")
 		return nil
 	}
 	for _, v := range n.Content {
@@ -80,7 +80,7 @@ func (c *converter) flag(n *yaml.Node) bool {
 	text := c.text(n)
 	v, err := strconv.ParseBool(text)
 	if err != nil {
-		c.problem(n, "", "%q is neither true nor false", text)
+		c.problem(n, "", "invalid boolean %q: expected true or false", text)
 	}
 	return v
 }
@@ -92,7 +92,7 @@ func (c *converter) once(n *yaml.Node, what, name string) {
 	}
 	key := what + " " + name
 	if before, ok := c.seen[key]; ok {
-		c.problem(n, "", "%s %q stands in line %d already", what, name, before.Line)
+		c.problem(n, "", "%s %q is already defined on line %d", what, name, before.Line)
 		return
 	}
 	c.seen[key] = posOf(n)
@@ -110,10 +110,10 @@ func (c *converter) duration(n *yaml.Node) string {
 	unit, ok := units[label]
 	switch {
 	case !ok || at == 0:
-		c.problem(n, "write it like 10s or 2min", "%q is no duration", whole)
+		c.problem(n, "use a value such as 10s or 2min", "invalid duration %q", whole)
 		return ""
 	case strings.Trim(digits, "0") == "" || len(digits) > maxDurationDigits:
-		c.problem(n, "write it like 10s or 2min", "%q is not between a millisecond and %s days", whole, strings.Repeat("9", maxDurationDigits))
+		c.problem(n, "use a value such as 10s or 2min", "duration %q is out of range: expected 1 millisecond to %s days", whole, strings.Repeat("9", maxDurationDigits))
 		return ""
 	case unit == "d":
 		days, err := strconv.Atoi(digits)

@@ -11,23 +11,23 @@ import (
 
 // playIn is StateFun's server for messages over HTTP, which Weir has at its own port.
 func (c *converter) playIn(n *yaml.Node) {
-	c.fields(n, "a playground's ingress", lenient, table{"port": func(*yaml.Node) {}})
-	c.warn(n, "send by: curl -X PUT SERVER/v1/functions/NAMESPACE/NAME/ID with the same content type and body", "no server of its own: messages come to Weir's port")
+	c.fields(n, "a playground ingress", lenient, table{"port": func(*yaml.Node) {}})
+	c.warn(n, "send messages with: curl -X PUT SERVER/v1/functions/NAMESPACE/NAME/ID, using the same content type and body", "playground ingresses get no separate server: send messages to Weir's port")
 }
 
 func (c *converter) playOut(n *yaml.Node) {
-	c.fields(n, "a playground's egress", lenient, table{
+	c.fields(n, "a playground egress", lenient, table{
 		"port": func(*yaml.Node) {},
 		"topics": func(v *yaml.Node) {
-			for _, t := range c.texts(v, "write the names of topics: [greetings]") {
+			for _, t := range c.texts(v, "use a list of topic names, such as [greetings]") {
 				id := PlaygroundEgress + "/" + t
-				c.once(v, "an egress", id)
+				c.once(v, "egress", id)
 				c.file.Functions.Egress = append(c.file.Functions.Egress, egress{ID: id, Topic: t})
 				c.out.Topics = append(c.out.Topics, t)
 			}
 		},
 	})
-	c.warn(n, "read by: weir topic read NAME", "no server of its own: what functions give is in topics of the same names")
+	c.warn(n, "read them with: weir topic read NAME", "playground egresses get no separate server: function output is written to topics with the same names")
 }
 
 func (c *converter) topicIn(n *yaml.Node) {
@@ -36,9 +36,9 @@ func (c *converter) topicIn(n *yaml.Node) {
 		"id": func(v *yaml.Node) {
 			in.Name = strings.NewReplacer("/", "-", ".", "-").Replace(c.text(v))
 			if in.Name != "" && !pipelinefile.ValidName(in.Name) {
-				c.problem(v, "write a name, or namespace/name, of letters, digits, . _ and -", "%q cannot be the id of an ingress", v.Value)
+				c.problem(v, "use NAME or NAMESPACE/NAME, consisting of letters, digits, dots, underscores and hyphens", "invalid ingress id %q", v.Value)
 			}
-			c.once(v, "an ingress", in.Name)
+			c.once(v, "ingress", in.Name)
 		},
 		"topic":     func(v *yaml.Node) { in.Topic = c.text(v) },
 		"valueType": func(v *yaml.Node) { in.Typename = c.text(v) },
@@ -46,13 +46,13 @@ func (c *converter) topicIn(n *yaml.Node) {
 		"idField":   func(v *yaml.Node) { in.ID = map[string]string{"field": c.text(v)} },
 		"start": func(v *yaml.Node) {
 			if in.Start = c.text(v); in.Start != "earliest" && in.Start != "latest" {
-				c.problem(v, nearest.Suggest(in.Start, []string{"earliest", "latest"}), "%q is not where a topic can be begun", in.Start)
+				c.problem(v, nearest.Suggest(in.Start, []string{"earliest", "latest"}), "invalid start position %q", in.Start)
 			}
 		},
 		"targets": func(v *yaml.Node) { in.To = c.targets(v) },
 	})
 	if in.Topic == "" || in.Typename == "" || len(in.To) == 0 {
-		c.problem(n, "", "%s needs topic, valueType and targets", kindTopicIn)
+		c.problem(n, "", "%s requires topic, valueType and targets", kindTopicIn)
 		return
 	}
 	c.file.Functions.Ingress = append(c.file.Functions.Ingress, in)
@@ -67,7 +67,7 @@ func (c *converter) topicOut(n *yaml.Node) {
 		"topics": func(v *yaml.Node) { named = c.namedTopics(v) },
 	})
 	if e.ID == "" || e.Topic == "" && len(named) == 0 {
-		c.problem(n, "", "%s needs id, and topic or topics", kindTopicOut)
+		c.problem(n, "", "%s requires id and either topic or topics", kindTopicOut)
 		return
 	}
 	for _, t := range named {
@@ -81,7 +81,7 @@ func (c *converter) topicOut(n *yaml.Node) {
 // namedTopics reads the topics that records name: a list of those that are called
 // alike here, or a mapping to what they are called.
 func (c *converter) namedTopics(n *yaml.Node) (out []egress) {
-	const hint = "write the names of topics, [greetings], or what they are called here, {greetings.v1: greetings}"
+	const hint = "use a list of topic names, such as [greetings], or a mapping to Weir topic names, such as {greetings.v1: greetings}"
 	if n.Kind != yaml.MappingNode {
 		for _, t := range c.texts(n, hint) {
 			out = append(out, egress{ID: t, Topic: t})

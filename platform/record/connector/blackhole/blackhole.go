@@ -13,9 +13,9 @@ import (
 // Connector is the line of the table.
 var Connector = connector.Connector{
 	Name: "blackhole",
-	Doc:  "Throws rows away, to measure or to try out what stands before it.",
+	Doc:  "Discards all rows. Use it to benchmark or test the upstream part of a pipeline.",
 	Sink: &connector.SinkKind{
-		Spec: connector.Spec{Kind: "blackhole sink", Doc: "Takes all rows and keeps none."},
+		Spec: connector.Spec{Kind: "blackhole sink", Doc: "Accepts all rows and discards them."},
 		About: func(connector.Values, *schema.Schema) (connector.SinkTraits, error) {
 			return connector.SinkTraits{
 				Takes:      []connector.Mode{connector.Retract, connector.Append},

@@ -17,7 +17,7 @@ import (
 // Connector is the line of the table.
 var Connector = connector.Connector{
 	Name:   "datagen",
-	Doc:    "Made-up rows of any columns, for trying out and for measuring.",
+	Doc:    "Generates rows with any columns, for testing and benchmarking.",
 	Source: &connector.SourceKind{Spec: spec, About: about, Open: open},
 }
 
@@ -32,32 +32,34 @@ const (
 
 var spec = connector.Spec{
 	Kind: "datagen source",
-	Doc: "Makes rows by their numbers, the same ones for the same seed. Row n comes at the time of the first one and n / rows_per_second, whether somebody reads or not: " +
-		"after a pause the source makes up for it. That time is the row's own, and that of its columns of times. " +
-		"In a list the options of its elements are those of fields.NAME.element, in a map those of fields.NAME.key and fields.NAME.value, in a struct those of fields.NAME.MEMBER.",
+	Doc: "Generates rows deterministically from their row numbers and the seed. Row n is due n / rows_per_second seconds after " +
+		"the first row, whether or not the source is being read, so the source catches up after a pause. This time is the row's " +
+		"timestamp and the value of its time columns. For nested types, set options under fields.NAME.element (lists), " +
+		"fields.NAME.key and fields.NAME.value (maps), or fields.NAME.MEMBER (structs).",
 	Fields: []connector.Field{
 		{Name: "rows_per_second", Also: []string{"rows-per-second"}, Type: connector.Number, Default: "10000",
-			Doc: "How many rows come in a second, of all splits together; 0: as many as are taken, with times as of 10000."},
-		{Name: "number_of_rows", Also: []string{"number-of-rows"}, Type: connector.Number, Default: "0", Doc: "The source ends after so many; 0: it goes on, or ends with a sequence that has an end."},
-		{Name: "seed", Type: connector.Number, Default: "0", Doc: "Another seed makes other rows."},
-		{Name: "start_time", Type: connector.Text, Doc: "When the first row comes, such as 2026-01-02T15:04:05Z; when the source is first opened if left out."},
-		{Name: "splits", Also: []string{"scan.parallelism"}, Type: connector.Number, Default: "1", Doc: "How many tasks can share the work. With another number the source begins anew."},
-		{Name: "fields.#.kind", Type: connector.Text, Doc: "How a column gets its values; random if left out.", Choices: []connector.Choice{
-			{Name: random, Doc: "any of the range"}, {Name: sequence, Doc: "one after the other, from start to end"}}},
-		{Name: "fields.#.min", Type: connector.Value, Doc: "The least random number; the type's if left out, 0 for floats and decimals."},
-		{Name: "fields.#.max", Type: connector.Value, Doc: "The greatest random number; the type's if left out, 1 for floats."},
-		{Name: "fields.#.max_past", Also: []string{"fields.#.max-past"}, Type: connector.Duration, Doc: "How far random times may lie before the row's; 0 if left out."},
-		{Name: "fields.#.length", Type: connector.Number, Doc: "The length of random texts (100 if left out), lists and maps (3)."},
-		{Name: "fields.#.var_len", Also: []string{"fields.#.var-len"}, Type: connector.Flag, Doc: "Texts have any length from 1 to length."},
-		{Name: "fields.#.start", Type: connector.Value, Doc: "The first number of a sequence; 0 if left out."},
-		{Name: "fields.#.end", Type: connector.Value, Doc: "The last number of a sequence, with which the source ends."},
-		{Name: "fields.#.null_rate", Also: []string{"fields.#.null-rate"}, Type: connector.Value, Doc: "The part of values that are null, from 0 to 1; 0 if left out."},
+			Doc: "The number of rows per second across all splits. With 0, rows are generated as fast as they are consumed, with " +
+				"timestamps that correspond to a rate of 10000."},
+		{Name: "number_of_rows", Also: []string{"number-of-rows"}, Type: connector.Number, Default: "0", Doc: "The total number of rows. With 0, the source is unbounded unless a sequence has an end."},
+		{Name: "seed", Type: connector.Number, Default: "0", Doc: "The random seed. A different seed generates different rows."},
+		{Name: "start_time", Type: connector.Text, Doc: "The timestamp of the first row, such as 2026-01-02T15:04:05Z. Defaults to the time at which the source is first opened."},
+		{Name: "splits", Also: []string{"scan.parallelism"}, Type: connector.Number, Default: "1", Doc: "The number of splits, which limits the parallelism. Changing it restarts the source from the first row."},
+		{Name: "fields.#.kind", Type: connector.Text, Doc: "How the column's values are generated. Defaults to random.", Choices: []connector.Choice{
+			{Name: random, Doc: "random values within the range"}, {Name: sequence, Doc: "consecutive values from start to end"}}},
+		{Name: "fields.#.min", Type: connector.Value, Doc: "The minimum random value. Defaults to the minimum of the type, or 0 for floating-point and decimal types."},
+		{Name: "fields.#.max", Type: connector.Value, Doc: "The maximum random value. Defaults to the maximum of the type, or 1 for floating-point types."},
+		{Name: "fields.#.max_past", Also: []string{"fields.#.max-past"}, Type: connector.Duration, Doc: "The maximum amount by which random timestamps precede the row's timestamp. Defaults to 0."},
+		{Name: "fields.#.length", Type: connector.Number, Doc: "The length of random strings (default 100), lists and maps (default 3)."},
+		{Name: "fields.#.var_len", Also: []string{"fields.#.var-len"}, Type: connector.Flag, Doc: "Generate strings with random lengths from 1 to length."},
+		{Name: "fields.#.start", Type: connector.Value, Doc: "The first value of a sequence. Defaults to 0."},
+		{Name: "fields.#.end", Type: connector.Value, Doc: "The last value of a sequence. The source ends when it is reached."},
+		{Name: "fields.#.null_rate", Also: []string{"fields.#.null-rate"}, Type: connector.Value, Doc: "The fraction of values that are NULL, from 0 to 1. Defaults to 0."},
 	},
 }
 
 func about(v connector.Values, columns *schema.Schema) (connector.SourceTraits, error) {
 	if columns == nil {
-		return connector.SourceTraits{}, fmt.Errorf("%s: name the columns that it shall make", spec.Kind)
+		return connector.SourceTraits{}, fmt.Errorf("%s: declare the columns to generate", spec.Kind)
 	}
 	s, err := newSource(v, columns)
 	if err != nil {
@@ -88,7 +90,7 @@ func newSource(v connector.Values, columns *schema.Schema) (*source, error) {
 	s := &source{columns: columns, values: v, seed: uint64(v.Number("seed")), splits: uint64(v.Number("splits")), last: math.MaxInt64,
 		clock: clock{rate: uint64(v.Number("rows_per_second")), paced: true}}
 	if s.splits < 1 || s.splits > maxSplits {
-		return nil, spec.Fault("splits", "there are 1 to %d", maxSplits)
+		return nil, spec.Fault("splits", "must be between 1 and %d", maxSplits)
 	}
 	if n := uint64(v.Number("number_of_rows")); n > 0 {
 		s.last, s.ends = n, true
@@ -100,7 +102,7 @@ func newSource(v connector.Values, columns *schema.Schema) (*source, error) {
 	if text := v.Text("start_time"); text != "" {
 		at, err := time.Parse(time.RFC3339Nano, text)
 		if err != nil {
-			return nil, spec.Fault("start_time", "%q is no time: write it as 2026-01-02T15:04:05Z", text)
+			return nil, spec.Fault("start_time", "invalid timestamp %q: expected a value such as 2026-01-02T15:04:05Z", text)
 		}
 		s.start = at.UnixMicro()
 	}
@@ -132,7 +134,7 @@ type position struct {
 func (s *source) Open(_ context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	var i, of uint64
 	if _, err := fmt.Sscanf(split.ID, "%d/%d", &i, &of); err != nil || i >= of || of != s.splits {
-		return nil, fmt.Errorf("datagen: %w: there is no split %q of %d", connector.ErrPermanent, split.ID, s.splits)
+		return nil, fmt.Errorf("datagen: %w: split %q not found among %d splits", connector.ErrPermanent, split.ID, s.splits)
 	}
 	m, err := newMaker(s)
 	if err != nil {
@@ -142,7 +144,7 @@ func (s *source) Open(_ context.Context, split connector.Split, after connector.
 	if after != nil {
 		var p position
 		if err := json.Unmarshal(after, &p); err != nil || p.Row == nil || p.Rate == 0 {
-			return nil, fmt.Errorf("datagen: %w: position %.100q is none", connector.ErrPermanent, after)
+			return nil, fmt.Errorf("datagen: %w: invalid position %.100q", connector.ErrPermanent, after)
 		}
 		r.next = *p.Row
 		r.resume(*p.Row, clock{start: p.Start, rate: p.Rate})

@@ -238,19 +238,19 @@ func TestAnotherRateGoesOnFromTheTimeOfTheLastRow(t *testing.T) {
 
 func TestWhatCannotBeIsRefused(t *testing.T) {
 	for _, c := range []struct{ columns, options, want string }{
-		{"price:int64", `{"fields.prize.min":1}`, `there is no column "prize": did you mean "price"?`},
-		{"a:int64", `{"fields.a.length":1}`, "has no use for it"},
-		{"a:int64", `{"fields.a.min":"x"}`, "x is no whole number"},
+		{"price:int64", `{"fields.prize.min":1}`, `unknown column "prize": did you mean "price"?`},
+		{"a:int64", `{"fields.a.length":1}`, "does not apply to a column"},
+		{"a:int64", `{"fields.a.min":"x"}`, "invalid value x: expected an integer"},
 		{"a:int8", `{"fields.a.max":128}`, "from -128 to 127"},
 		{"a:int8", `{"fields.a.min":5,"fields.a.max":4}`, "from 5 to 127"},
-		{"a:float64", `{"fields.a.min":"NaN"}`, "no number"},
-		{"a:decimal(4,1)", `{"fields.a.max":1.25}`, "no decimal(4,1)"},
-		{"a:int64", `{"fields.a.null_rate":0.5}`, "add a ?"},
+		{"a:float64", `{"fields.a.min":"NaN"}`, "invalid number"},
+		{"a:decimal(4,1)", `{"fields.a.max":1.25}`, "expected a decimal(4,1)"},
+		{"a:int64", `{"fields.a.null_rate":0.5}`, "make it nullable"},
 		{"a:int64?", `{"fields.a.null_rate":1.5}`, "from 0 to 1"},
-		{"a:bool", `{"fields.a.kind":"sequence"}`, "counts nothing"},
-		{"a:utf8", `{"fields.a.length":99999999}`, "over the limit"},
-		{"a:list<utf8>", `{"fields.a.length":4000000}`, "over the limit of 4 MiB a row"},
-		{"a:int64", `{"splits":1000}`, "1 to 256"},
+		{"a:bool", `{"fields.a.kind":"sequence"}`, "cannot be a sequence"},
+		{"a:utf8", `{"fields.a.length":99999999}`, "exceeds the limit"},
+		{"a:list<utf8>", `{"fields.a.length":4000000}`, "exceed the limit of 4 MiB per row"},
+		{"a:int64", `{"splits":1000}`, "between 1 and 256"},
 		{"a:int64", `{"start_time":"noon"}`, "2026-01-02T15:04:05Z"},
 	} {
 		v, err := spec.Read(json.RawMessage(c.options))

@@ -55,7 +55,7 @@ func newMaker(s *source) (*maker, error) {
 		m.columns, m.width = append(m.columns, c), m.width+width
 	}
 	if m.width > maxRowBytes {
-		return nil, spec.Fault("fields", "a row has about %d MiB, the limit is %d: shorten its texts and lists", m.width>>20, maxRowBytes>>20)
+		return nil, spec.Fault("fields", "a row has about %d MiB, but the limit is %d MiB: reduce the length of its strings and lists", m.width>>20, maxRowBytes>>20)
 	}
 	for _, name := range s.values.Given() {
 		if path, ok := strings.CutPrefix(name, "fields."); ok && !m.used[name] {
@@ -69,15 +69,15 @@ func newMaker(s *source) (*maker, error) {
 func (m *maker) why(path string, columns *schema.Schema) string {
 	for _, f := range columns.Fields {
 		if strings.HasPrefix(path, f.Name+".") {
-			return "a column of type " + f.Type.String() + " that is made this way has no use for it"
+			return "does not apply to a column of type " + f.Type.String() + " with this kind of generator"
 		}
 	}
 	name := path[:strings.LastIndex(path, ".")]
-	why := "there is no column " + strconv.Quote(name)
+	why := "unknown column " + strconv.Quote(name)
 	if near := connector.Nearest(name, columns.Names()); near != "" {
 		return why + ": did you mean " + strconv.Quote(near) + "?"
 	}
-	return why + ": there are " + strings.Join(columns.Names(), ", ")
+	return why + ": the columns are " + strings.Join(columns.Names(), ", ")
 }
 
 // row makes a row.
@@ -103,10 +103,10 @@ func (m *maker) column(path string, seed uint64, t *schema.Type) (column, int, e
 	if text, ok := m.option(path + ".null_rate"); ok {
 		rate, err := strconv.ParseFloat(text, 64)
 		if err != nil || !(rate >= 0 && rate <= 1) {
-			return c, 0, spec.Fault(path+".null_rate", "%s is no number from 0 to 1", text)
+			return c, 0, spec.Fault(path+".null_rate", "invalid value %s: expected a number from 0 to 1", text)
 		}
 		if rate > 0 && !t.Nullable {
-			return c, 0, spec.Fault(path+".null_rate", "the column is %s, which is never null: add a ?", t)
+			return c, 0, spec.Fault(path+".null_rate", "the column has type %s, which is not nullable: make it nullable (append ? to the type in a pipeline file)", t)
 		}
 		if c.always = rate == 1; c.always {
 			c.nulls = 1

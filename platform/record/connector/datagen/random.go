@@ -46,7 +46,7 @@ func (m *maker) number(name string, otherwise, least, most int64) (int64, bool, 
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < least || n > most {
-		return 0, false, spec.Fault(name, "%s is no whole number from %d to %d", text, least, most)
+		return 0, false, spec.Fault(name, "invalid value %s: expected an integer from %d to %d", text, least, most)
 	}
 	return n, true, nil
 }
@@ -75,7 +75,7 @@ func (m *maker) float(name string, otherwise float64) (float64, error) {
 	}
 	v, err := strconv.ParseFloat(text, 64)
 	if err != nil || math.IsNaN(v) || math.IsInf(v, 0) {
-		return 0, spec.Fault(name, "%s is no number", text)
+		return 0, spec.Fault(name, "invalid number %s", text)
 	}
 	return v, nil
 }
@@ -115,7 +115,7 @@ func (m *maker) decimal(name string, otherwise int64, t *schema.Type) (int64, er
 	v, problem := scalar.ParseDecimal([]byte(text), t.Precision, t.Scale)
 	n, fits := v.Int64()
 	if problem != "" || !fits {
-		return 0, spec.Fault(name, "%s is no %s of up to %d digits", text, t, maxDigits)
+		return 0, spec.Fault(name, "invalid value %s: expected a %s with at most %d digits", text, t, maxDigits)
 	}
 	return n, nil
 }
@@ -134,7 +134,7 @@ func (m *maker) decimals(path string, seed uint64, t *schema.Type) (value, int, 
 		return nil, 0, err
 	}
 	if to < from {
-		return nil, 0, spec.Fault(path+".max", "it is less than min")
+		return nil, 0, spec.Fault(path+".max", "must not be less than min")
 	}
 	span := uint64(to) - uint64(from) + 1
 	return func(c *frame.ColumnBuilder, _, key uint64, _ int64) {
@@ -179,7 +179,7 @@ func (m *maker) length(path string, otherwise int64) (int, error) {
 	}
 	n := m.values.Number(name)
 	if n > maxRowBytes {
-		return 0, spec.Fault(name, "%d is over the limit of %d", n, maxRowBytes)
+		return 0, spec.Fault(name, "%d exceeds the limit of %d", n, maxRowBytes)
 	}
 	return int(n), nil
 }
@@ -258,7 +258,7 @@ func (m *maker) elements(path string, seed uint64, t *schema.Type) (value, int, 
 		return nil, 0, err
 	}
 	if width += more; n > 0 && width > maxRowBytes/n {
-		return nil, 0, spec.Fault(path+".length", "%d elements of %d bytes are over the limit of %d MiB a row", n, width, maxRowBytes>>20)
+		return nil, 0, spec.Fault(path+".length", "%d elements of %d bytes exceed the limit of %d MiB per row", n, width, maxRowBytes>>20)
 	}
 	isMap := t.Kind == schema.Map
 	return func(to *frame.ColumnBuilder, row, key uint64, at int64) {

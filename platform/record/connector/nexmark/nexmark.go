@@ -19,7 +19,7 @@ import (
 // Connector is the line of the table.
 var Connector = connector.Connector{
 	Name:   "nexmark",
-	Doc:    "The events of the Nexmark benchmark: persons, auctions and bids of an auction site.",
+	Doc:    "Generates the events of the Nexmark benchmark: the persons, auctions and bids of an auction site.",
 	Source: &connector.SourceKind{Spec: spec, About: about, Open: open},
 }
 
@@ -30,18 +30,19 @@ const maxSplits = 256
 
 var spec = connector.Spec{
 	Kind: "nexmark source",
-	Doc:  "Makes events by their numbers, always the same ones, as quickly as they are taken. Without columns it has all of its table.",
+	Doc: "Generates events deterministically from their event numbers, as fast as they are consumed. If no columns are declared, " +
+		"the source has all columns of the selected table.",
 	Fields: []connector.Field{
-		{Name: "table", Type: connector.Text, Doc: "Which events are rows.", Default: allEvents, Choices: []connector.Choice{
-			{Name: tableNames[person], Doc: "persons: one event in 50"},
-			{Name: tableNames[auction], Doc: "auctions: 3 in 50"},
-			{Name: tableNames[bid], Doc: "bids: 46 in 50"},
-			{Name: allEvents, Doc: "all, with event_type 0, 1 or 2 and a struct for each kind"},
+		{Name: "table", Type: connector.Text, Doc: "The kind of events to generate.", Default: allEvents, Choices: []connector.Choice{
+			{Name: tableNames[person], Doc: "persons: 1 of every 50 events"},
+			{Name: tableNames[auction], Doc: "auctions: 3 of every 50 events"},
+			{Name: tableNames[bid], Doc: "bids: 46 of every 50 events"},
+			{Name: allEvents, Doc: "all events, with event_type 0, 1 or 2 and one struct column per kind"},
 		}},
-		{Name: "events", Also: []string{"events.num"}, Type: connector.Number, Default: "0", Doc: "How many events there are, of all kinds; 0: no end."},
+		{Name: "events", Also: []string{"events.num"}, Type: connector.Number, Default: "0", Doc: "The total number of events of all kinds. With 0, the source is unbounded."},
 		{Name: "first_event", Type: connector.Number, Default: "0", Doc: "The number of the first event."},
-		{Name: "rate", Also: []string{"next-event.rate", "first-event.rate"}, Type: connector.Number, Default: "10000", Doc: "Events in a second of event time."},
-		{Name: "splits", Type: connector.Number, Default: "1", Doc: "How many tasks can share the work; with one, rows keep the order of the events."},
+		{Name: "rate", Also: []string{"next-event.rate", "first-event.rate"}, Type: connector.Number, Default: "10000", Doc: "The number of events per second of event time."},
+		{Name: "splits", Type: connector.Number, Default: "1", Doc: "The number of splits, which limits the parallelism. With one split, rows are in event order."},
 	},
 }
 
@@ -95,10 +96,10 @@ func newSource(v connector.Values, columns *schema.Schema) (*source, error) {
 	}
 	var errs []error
 	if s.rate < 1 {
-		errs = append(errs, spec.Fault("rate", "it is at least 1"))
+		errs = append(errs, spec.Fault("rate", "must be at least 1"))
 	}
 	if s.splits < 1 || s.splits > maxSplits {
-		errs = append(errs, spec.Fault("splits", "there are 1 to %d", maxSplits))
+		errs = append(errs, spec.Fault("splits", "must be between 1 and %d", maxSplits))
 	}
 	var err error
 	if s.kind < kinds {
@@ -126,7 +127,7 @@ func (s *source) chooseEvents() error {
 		case kind == kinds:
 			return unknown(f.Name, events)
 		case f.Type.Kind != schema.Struct || !f.Type.Nullable:
-			return spec.Fault("table", "its column %s is a struct that may be null, not %s", f.Name, f.Type)
+			return spec.Fault("table", "column %s must be a nullable struct, not %s", f.Name, f.Type)
 		default:
 			var err error
 			if s.members[kind], s.want[kind], err = choose(tables[kind], f.Type.Fields); err != nil {
@@ -156,13 +157,13 @@ type position struct {
 func (s *source) Open(_ context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	var i, of uint64
 	if _, err := fmt.Sscanf(split.ID, "%d/%d", &i, &of); err != nil || i >= of || of != s.splits {
-		return nil, fmt.Errorf("nexmark: %w: there is no split %q of %d", connector.ErrPermanent, split.ID, s.splits)
+		return nil, fmt.Errorf("nexmark: %w: split %q not found among %d splits", connector.ErrPermanent, split.ID, s.splits)
 	}
 	next := s.first + i
 	if after != nil {
 		var p position
 		if err := json.Unmarshal(after, &p); err != nil || p.Event == nil {
-			return nil, fmt.Errorf("nexmark: %w: position %.100q is none", connector.ErrPermanent, after)
+			return nil, fmt.Errorf("nexmark: %w: invalid position %.100q", connector.ErrPermanent, after)
 		}
 		next = *p.Event
 	}

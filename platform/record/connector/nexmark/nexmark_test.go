@@ -220,12 +220,12 @@ func TestTheSuiteHolds(t *testing.T) {
 
 func TestWhatCannotBeIsRefused(t *testing.T) {
 	for _, c := range []struct{ options, columns, want string }{
-		{`{"table":"bid"}`, "bider:int64", `no column "bider"`},
-		{`{"table":"bid"}`, "price:utf8", "price is int64, not utf8"},
-		{`{"table":"events"}`, "bid:int64", "bid is a struct"},
-		{`{"table":"events"}`, "bid:struct<prize:int64>?", `no column "prize"`},
+		{`{"table":"bid"}`, "bider:int64", `unknown column "bider"`},
+		{`{"table":"bid"}`, "price:utf8", "price must have type int64, not utf8"},
+		{`{"table":"events"}`, "bid:int64", "bid must be a nullable struct"},
+		{`{"table":"events"}`, "bid:struct<prize:int64>?", `unknown column "prize"`},
 		{`{"rate":0}`, "event_type:int32", "at least 1"},
-		{`{"splits":0}`, "event_type:int32", "1 to 256"},
+		{`{"splits":0}`, "event_type:int32", "between 1 and 256"},
 	} {
 		v, err := spec.Read(json.RawMessage(c.options))
 		if err != nil {

@@ -88,7 +88,7 @@ func choose(table *schema.Schema, columns []schema.Field) (out []wanted, mask ui
 }
 
 func unknown(name string, table *schema.Schema) error {
-	return spec.Fault("table", "it has no column %q: there are %v", name, table.Names())
+	return spec.Fault("table", "unknown column %q: the columns are %v", name, table.Names())
 }
 
 // fits tells whether a column can be read as a type. Events have their times in UTC, so
@@ -97,5 +97,5 @@ func fits(f schema.Field, want schema.Kind) error {
 	if f.Type.Kind == want || want == schema.Timestamp && f.Type.Kind == schema.DateTime {
 		return nil
 	}
-	return spec.Fault("table", "its column %s is %s, not %s", f.Name, want, f.Type.Kind)
+	return spec.Fault("table", "column %s must have type %s, not %s", f.Name, want, f.Type.Kind)
 }

@@ -24,11 +24,11 @@ var Connector = connector.Connector{
 
 var spec = connector.Spec{
 	Kind: "print sink",
-	Doc:  "Writes a line for each row; +I, -U, +U or -D stands before it where rows take back earlier ones.",
+	Doc:  "Writes one line per row. For a changelog, each line starts with +I, -U, +U or -D.",
 	Fields: []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "How a row is written.", Default: "json",
-			Choices: []connector.Choice{{Name: "json", Doc: "an object"}, {Name: "csv", Doc: "fields apart by commas"}}},
-		{Name: "prefix", Also: []string{"print-identifier"}, Type: connector.Text, Doc: "What every line begins with."},
+		{Name: "format", Type: connector.Text, Doc: "The output format.", Default: "json",
+			Choices: []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated fields"}}},
+		{Name: "prefix", Also: []string{"print-identifier"}, Type: connector.Text, Doc: "A prefix for every line."},
 	},
 }
 

@@ -48,7 +48,7 @@ func (s *Source) Open(_ context.Context, _ connector.Split, after connector.Posi
 	if len(after) > 0 {
 		n, err := strconv.Atoi(string(after))
 		if err != nil || n < 0 || n > len(s.rows) {
-			return nil, fmt.Errorf("%s is no position among %d rows", after, len(s.rows))
+			return nil, fmt.Errorf("invalid position %s: VALUES has %d rows", after, len(s.rows))
 		}
 		r.next = n
 	}

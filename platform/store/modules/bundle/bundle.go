@@ -37,9 +37,9 @@ const (
 
 var (
 	// ErrLimit refuses a bundle that is too large, or an asset whose name cannot be.
-	ErrLimit = errors.New("bundle refused")
+	ErrLimit = errors.New("bundle rejected")
 	// ErrDamaged says that bytes which begin as a bundle are none.
-	ErrDamaged = errors.New("damaged bundle")
+	ErrDamaged = errors.New("corrupt bundle")
 )
 
 // Encode gives the bundle's bytes: equal modules with equal assets give equal
@@ -69,10 +69,10 @@ func Encode(wasm []byte, assets []frame.Asset) ([]byte, error) {
 
 func check(wasm []byte, assets []frame.Asset) error {
 	if len(assets) > MaxAssets {
-		return fmt.Errorf("%w: %d assets, the limit is %d; put several into one file", ErrLimit, len(assets), MaxAssets)
+		return fmt.Errorf("%w: it has %d assets, but the limit is %d; combine several assets into one file", ErrLimit, len(assets), MaxAssets)
 	}
 	if len(wasm) > MaxModuleBytes {
-		return fmt.Errorf("%w: a module of %d bytes, the limit is %d; strip debug information", ErrLimit, len(wasm), MaxModuleBytes)
+		return fmt.Errorf("%w: the module has %d bytes, but the limit is %d; strip debug information", ErrLimit, len(wasm), MaxModuleBytes)
 	}
 	total := 0
 	for i, a := range assets {
@@ -80,10 +80,10 @@ func check(wasm []byte, assets []frame.Asset) error {
 			return err
 		}
 		if i > 0 && a.Name == assets[i-1].Name {
-			return fmt.Errorf("%w: two assets are named %s; give one of them another name: NAME=FILE", ErrLimit, a.Name)
+			return fmt.Errorf("%w: duplicate asset name %s; rename one of the assets with NAME=FILE", ErrLimit, a.Name)
 		}
 		if total += len(a.Data); total > MaxAssetsBytes {
-			return fmt.Errorf("%w: its assets have more than %d MiB, the limit; a function reads what is larger from a topic", ErrLimit, MaxAssetsBytes>>20)
+			return fmt.Errorf("%w: the assets exceed the limit of %d MiB; provide larger data to the function through a topic", ErrLimit, MaxAssetsBytes>>20)
 		}
 	}
 	return nil
@@ -92,11 +92,11 @@ func check(wasm []byte, assets []frame.Asset) error {
 // CheckName accepts parts between slashes, each of [A-Za-z0-9._-] and neither . nor ..
 func CheckName(name string) error {
 	if len(name) == 0 || len(name) > MaxNameBytes {
-		return fmt.Errorf("%w: an asset's name has %d bytes, 1 to %d are allowed", ErrLimit, len(name), MaxNameBytes)
+		return fmt.Errorf("%w: an asset name has %d bytes, expected 1 to %d", ErrLimit, len(name), MaxNameBytes)
 	}
 	for part := range strings.SplitSeq(name, "/") {
 		if part == "" || part == "." || part == ".." || strings.ContainsFunc(part, func(r rune) bool { return !nameRune(r) }) {
-			return fmt.Errorf("%w: asset name %q: use A-Z a-z 0-9 . _ - and slashes between parts", ErrLimit, name)
+			return fmt.Errorf("%w: invalid asset name %q: use A-Z a-z 0-9 . _ - and slashes as separators", ErrLimit, name)
 		}
 	}
 	return nil
@@ -121,7 +121,7 @@ func Decode(b []byte) (wasm []byte, assets []frame.Asset, err error) {
 	rest := b[headBytes+len(sizes)*entryBytes:]
 	take := func(n int) (part []byte) {
 		if err == nil && n > len(rest) {
-			err = fmt.Errorf("%w: %d bytes are left of %d that it promises", ErrDamaged, len(rest), n)
+			err = fmt.Errorf("%w: only %d of the declared %d bytes are present", ErrDamaged, len(rest), n)
 		}
 		if err != nil {
 			return nil
@@ -134,10 +134,10 @@ func Decode(b []byte) (wasm []byte, assets []frame.Asset, err error) {
 		assets = append(assets, frame.Asset{Name: string(take(s.name)), Data: take(s.data)})
 	}
 	if err == nil && len(rest) > 0 {
-		err = fmt.Errorf("%w: %d bytes behind its end", ErrDamaged, len(rest))
+		err = fmt.Errorf("%w: %d trailing bytes", ErrDamaged, len(rest))
 	}
 	if err == nil && !slices.IsSortedFunc(assets, func(a, b frame.Asset) int { return cmp.Compare(a.Name, b.Name) }) {
-		err = fmt.Errorf("%w: its assets are not in order", ErrDamaged)
+		err = fmt.Errorf("%w: the assets are not sorted", ErrDamaged)
 	}
 	if err == nil {
 		if wrong := check(wasm, assets); wrong != nil {
@@ -155,14 +155,14 @@ type entrySize struct{ name, data int }
 // index reads the part before the module.
 func index(b []byte) (module int, sizes []entrySize, err error) {
 	if len(b) < headBytes {
-		return 0, nil, fmt.Errorf("%w: it has %d bytes, its head %d", ErrDamaged, len(b), headBytes)
+		return 0, nil, fmt.Errorf("%w: it has %d bytes, but the header alone requires %d", ErrDamaged, len(b), headBytes)
 	}
 	n, m := binary.LittleEndian.Uint32(b[len(magic):]), binary.LittleEndian.Uint32(b[len(magic)+4:])
 	if n == 0 || n > MaxAssets || m > MaxModuleBytes {
-		return 0, nil, fmt.Errorf("%w: %d assets and a module of %d bytes", ErrDamaged, n, m)
+		return 0, nil, fmt.Errorf("%w: invalid header with %d assets and a module of %d bytes", ErrDamaged, n, m)
 	}
 	if len(b) < headBytes+int(n)*entryBytes {
-		return 0, nil, fmt.Errorf("%w: its index is cut", ErrDamaged)
+		return 0, nil, fmt.Errorf("%w: the index is truncated", ErrDamaged)
 	}
 	for i := range int(n) {
 		at := b[headBytes+i*entryBytes:]

@@ -48,14 +48,14 @@ func TestWhatIsAboveALimitIsRefusedByItsName(t *testing.T) {
 		many[i].Name = strings.Repeat("x", i+1)
 	}
 	for want, assets := range map[string][]frame.Asset{
-		"the limit is 64":           many,
-		"two assets are named a":    {{Name: "a"}, {Name: "a"}},
-		"more than 32 MiB":          {{Name: "a", Data: make([]byte, MaxAssetsBytes)}, {Name: "b", Data: []byte{1}}},
-		`asset name "../passwd"`:    {{Name: "../passwd"}},
-		`asset name "a//b"`:         {{Name: "a//b"}},
-		`asset name "with a space"`: {{Name: "with a space"}},
-		"has 0 bytes":               {{Name: ""}},
-		"has 129 bytes":             {{Name: strings.Repeat("n", MaxNameBytes+1)}},
+		"the limit is 64":            many,
+		"duplicate asset name a":     {{Name: "a"}, {Name: "a"}},
+		"exceed the limit of 32 MiB": {{Name: "a", Data: make([]byte, MaxAssetsBytes)}, {Name: "b", Data: []byte{1}}},
+		`asset name "../passwd"`:     {{Name: "../passwd"}},
+		`asset name "a//b"`:          {{Name: "a//b"}},
+		`asset name "with a space"`:  {{Name: "with a space"}},
+		"has 0 bytes":                {{Name: ""}},
+		"has 129 bytes":              {{Name: strings.Repeat("n", MaxNameBytes+1)}},
 	} {
 		if _, err := Encode([]byte("wasm"), assets); !errors.Is(err, ErrLimit) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q in it", err, want)

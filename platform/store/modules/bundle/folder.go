@@ -47,7 +47,7 @@ func Folder(dir string) ([]frame.Asset, error) {
 			return err
 		}
 		if total += info.Size(); total > MaxAssetsBytes || len(assets) == MaxAssets {
-			return fmt.Errorf("%w: folder %s holds more than %d files or %d MiB, the limits", ErrLimit, dir, MaxAssets, MaxAssetsBytes>>20)
+			return fmt.Errorf("%w: directory %s exceeds the limit of %d files or %d MiB", ErrLimit, dir, MaxAssets, MaxAssetsBytes>>20)
 		}
 		name, err := filepath.Rel(dir, path)
 		if err != nil {

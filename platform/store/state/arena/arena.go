@@ -81,7 +81,7 @@ func Open(opts state.Options) (*Backend, error) { return open(opts, newSource(tr
 
 func open(opts state.Options, from *source) (*Backend, error) {
 	if len(opts.Descriptors) > state.MaxStates {
-		return nil, fmt.Errorf("open state: %d states, the limit is %d; join some of them", len(opts.Descriptors), state.MaxStates)
+		return nil, fmt.Errorf("open state: %d states exceed the limit of %d; combine some of them", len(opts.Descriptors), state.MaxStates)
 	}
 	b := &Backend{
 		from: from, mem: newMemory(from), index: newIndex(from),
@@ -96,7 +96,7 @@ func open(opts state.Options, from *source) (*Backend, error) {
 	b.timers.init()
 	for i, d := range opts.Descriptors {
 		if _, twice := b.named[d.Name]; twice || d.Name == state.TimerState {
-			return nil, fmt.Errorf("open state: the name %q is taken; give each state a name of its own", d.Name)
+			return nil, fmt.Errorf("open state: duplicate name %q; give each state a unique name", d.Name)
 		}
 		b.named[d.Name] = state.ID(i)
 		s := stateOf{Descriptor: d}
@@ -115,7 +115,7 @@ func open(opts state.Options, from *source) (*Backend, error) {
 				return nil, fmt.Errorf("open state %s: %w", d.Name, err)
 			}
 		default:
-			return nil, fmt.Errorf("open state %s: no form %d", d.Name, d.Form)
+			return nil, fmt.Errorf("open state %s: unknown form %d", d.Name, d.Form)
 		}
 		if s.ttlMicros > 0 {
 			s.headBytes += expiryBytes

@@ -124,7 +124,7 @@ func (b *Backend) PutEntry(s state.Slot, id state.ID, key, value []byte) error {
 			d.Name, len(value), state.ErrTooLarge, state.MaxValueBytes)
 	}
 	if len(key) > state.MaxEntryKeyBytes {
-		return fmt.Errorf("write an entry of state %s with a key of %d bytes: %w of %d; use a shorter key, for instance a digest",
+		return fmt.Errorf("write an entry of state %s with a key of %d bytes: %w of %d; use a shorter key, such as a hash",
 			d.Name, len(key), state.ErrTooLarge, state.MaxEntryKeyBytes)
 	}
 	head := b.entriesHead(uint32(s), id)

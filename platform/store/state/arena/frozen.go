@@ -45,7 +45,7 @@ func (b *Backend) Freeze() state.Frozen {
 	b.endLoading()
 	b.settle()
 	if len(b.frozen) > 0 && b.tier == nil {
-		panic("arena: Freeze while the last generation is not released")
+		panic("arena: Freeze called before the previous generation was released")
 	}
 	f := &frozen{
 		generation: b.now, mem: b.mem, chunks: b.mem.chunks, slots: b.slots.parts, states: b.states,

@@ -60,7 +60,7 @@ func (p *panes) newBlock(in *pane) uint32 {
 		p.spare = p.spare[:n-1]
 	} else {
 		if len(p.blocks) == maxPaneBlocks {
-			panic("arena: more than 4 million blocks of panes in one task") // two gigabytes of one row each
+			panic("arena: more than 4 million pane blocks in one task") // two gigabytes of one row each
 		}
 		number = uint32(len(p.blocks))
 		p.blocks = append(p.blocks, paneBlock{})
@@ -177,7 +177,7 @@ func paneRoom(room int) int {
 			return i
 		}
 	}
-	panic("arena: a block of another size")
+	panic("arena: unexpected block size")
 }
 
 // take gives bytes of a block; what they hold is undefined.

@@ -86,11 +86,11 @@ func (b *Backend) loadPane(e *state.Entry, name string) error {
 	p := d.panes
 	switch {
 	case p == nil:
-		return fmt.Errorf("load state %s: it was kept by panes; give the new state another name", name)
+		return fmt.Errorf("load state %s: it was stored as panes; give the new state a different name", name)
 	case e.Tombstone:
 		return nil // nothing writes them
 	case len(e.Value) < p.width:
-		return fmt.Errorf("load state %s: a value of %d bytes where %d are kept now; give the new state another name", name, len(e.Value), p.width)
+		return fmt.Errorf("load state %s: a stored value has %d bytes, but %d are expected now; give the new state a different name", name, len(e.Value), p.width)
 	}
 	start, err := state.ParsePaneSub(e.Sub)
 	if err != nil || start < p.floor {

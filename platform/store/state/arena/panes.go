@@ -50,12 +50,12 @@ type pane struct {
 // of panes.
 const recentPanes = 8
 
-var errNoPanes = errors.New("it has another form")
+var errNoPanes = errors.New("the state has a different form")
 
 // Panes gives a state of form InPanes.
 func (b *Backend) Panes(id state.ID) (state.Panes, error) {
 	if int(id) >= len(b.states) || b.states[id].panes == nil {
-		return nil, fmt.Errorf("open state %d by panes: %w", id, errNoPanes)
+		return nil, fmt.Errorf("open state %d as panes: %w", id, errNoPanes)
 	}
 	return b.states[id].panes, nil
 }
@@ -63,10 +63,10 @@ func (b *Backend) Panes(id state.ID) (state.Panes, error) {
 func newPanes(b *Backend, id state.ID, d state.Descriptor) (*panes, error) {
 	width := d.Width
 	if d.TTLOn != state.TTLNever {
-		return nil, errors.New("panes have no time to live: they go when their windows have ended")
+		return nil, errors.New("panes do not support a TTL: they are removed when their windows end")
 	}
 	if width < 0 || width%8 != 0 || width > state.MaxPaneWidth {
-		return nil, fmt.Errorf("values of %d bytes: give a multiple of 8 up to %d", width, state.MaxPaneWidth)
+		return nil, fmt.Errorf("invalid value size of %d bytes: expected a multiple of 8 up to %d", width, state.MaxPaneWidth)
 	}
 	p := &panes{of: b, id: id, width: width, byStart: map[int64]*pane{}, floor: math.MinInt64}
 	p.memory.Stride = state.PaneHead + width
@@ -160,7 +160,7 @@ func (p *panes) pane(start int64) *pane {
 	in := p.byStart[start]
 	if in == nil {
 		if start < p.floor {
-			panic(fmt.Sprintf("arena: pane %d of state %s is asked for below its floor %d", start, p.of.states[p.id].Name, p.floor))
+			panic(fmt.Sprintf("arena: pane %d of state %s was requested below its floor %d", start, p.of.states[p.id].Name, p.floor))
 		}
 		in = &pane{start: start, index: p.pools.takeIndex(leastPaneIndex)}
 		p.held += int64(len(in.index)) * 8

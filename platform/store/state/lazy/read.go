@@ -150,14 +150,14 @@ func (b *Backend) read(from, to int, visit func(number int, e state.Entry) error
 		case errors.Is(err, state.ErrDamaged):
 			return err
 		case try >= maxTries:
-			return fmt.Errorf("tried %d times: %w", try, err)
+			return fmt.Errorf("failed after %d attempts: %w", try, err)
 		case errors.Is(err, blob.ErrNotFound):
 			if gone := b.reopen(reader, err); gone != nil {
 				return gone
 			}
 		}
 		if try > 1 {
-			b.options.Log.Warn("state cannot be read, and is tried again", "operator", b.options.Operator, "try", try, "error", err)
+			b.options.Log.Warn("reading state failed; retrying", "operator", b.options.Operator, "try", try, "error", err)
 			select {
 			case <-time.After(wait):
 			case <-b.ctx.Done():
@@ -194,7 +194,7 @@ func (b *Backend) reopen(was *snapshot.Reader, missing error) error {
 	case errors.Is(err, state.ErrDamaged):
 		return err
 	default: // it may have been swept as well: the next try asks again
-		b.options.Log.Warn("state is read from a newer checkpoint, which cannot be opened yet", "operator", b.options.Operator, "error", err)
+		b.options.Log.Warn("cannot open the newer checkpoint to read state from yet", "operator", b.options.Operator, "error", err)
 	}
 	return nil
 }
@@ -245,7 +245,7 @@ func (b *Backend) readUrgent(numbers []int) bool {
 	return true
 }
 
-var errStopped = errors.New("nobody takes it any more")
+var errStopped = errors.New("the restore was abandoned")
 
 // stretch reads neighbouring pieces and sends each when it is complete.
 func (b *Backend) stretch(from, to int) bool {

@@ -27,7 +27,7 @@ type fileSystem struct {
 // fail keeps the first reason.
 func (s *fileSystem) fail(err error) {
 	if errors.Is(err, syscall.ENOSPC) {
-		err = fmt.Errorf("%w; free some, or keep the state of fewer pipelines on disk", err)
+		err = fmt.Errorf("%w; free disk space, or use the disk backend for fewer pipelines", err)
 	}
 	s.failure.CompareAndSwap(nil, &err)
 }

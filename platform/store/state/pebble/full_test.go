@@ -98,7 +98,7 @@ func TestAFullDiskEndsTheTaskOnceWithItsReason(t *testing.T) {
 			s.on = smallDisk{vfs.Default, room}
 			options := state.Options{Descriptors: []state.Descriptor{{Name: "v", Form: state.Single}}}
 			b := open(t, s, options)
-			if err := fillUntilFailure(t, b, perBarrier); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "free some") {
+			if err := fillUntilFailure(t, b, perBarrier); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "free disk space") {
 				t.Errorf("the task ends with: %v", err)
 			}
 			began := time.Now()

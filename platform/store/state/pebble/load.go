@@ -52,7 +52,7 @@ func (b *Backend) loaded(err error) error {
 // Resolve.
 func (b *Backend) LoadLate(e state.Entry) error {
 	if b.used && b.loading == state.LoadChanged {
-		return fmt.Errorf("load state %s late: the backend's first checkpoint is to hold everything; load before the first Resolve", e.State)
+		return fmt.Errorf("load state %s lazily: the backend's first checkpoint must contain all state; load before the first Resolve", e.State)
 	}
 	return b.loaded(b.load(&e))
 }
@@ -69,7 +69,7 @@ func (b *Backend) load(e *state.Entry) error {
 			return err
 		}
 	case e.Sub != nil && d.form != state.Entries, e.Sub == nil && !e.Tombstone && d.form != state.Single:
-		return fmt.Errorf("load state %s: it was kept in another form (one value a key, or entries); give the new state another name", e.State)
+		return fmt.Errorf("load state %s: it was stored in a different form (one value per key, or entries); give the new state a different name", e.State)
 	}
 	if len(e.Value) > state.MaxValueBytes {
 		return fmt.Errorf("load state %s: an entry of %d bytes: %w of %d", e.State, len(e.Value), state.ErrTooLarge, state.MaxValueBytes)

@@ -91,16 +91,16 @@ func OpenStore(o StoreOptions) (*Store, error) {
 		o.MemoryBytes = DefaultMemoryBytes
 	}
 	if o.MemoryBytes < MinMemoryBytes {
-		return nil, fmt.Errorf("state memory of %d bytes: at least %d MiB are needed", o.MemoryBytes, MinMemoryBytes>>20)
+		return nil, fmt.Errorf("state memory of %d bytes is too small: at least %d MiB are required", o.MemoryBytes, MinMemoryBytes>>20)
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	if err := os.RemoveAll(o.Dir); err != nil {
-		return nil, fmt.Errorf("empty the state cache: %w", err)
+		return nil, fmt.Errorf("clear the state cache: %w", err)
 	}
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
-		return nil, fmt.Errorf("make the state cache: %w", err)
+		return nil, fmt.Errorf("create the state cache: %w", err)
 	}
 	cacheBytes, tableBytes := o.MemoryBytes/cacheShare, o.MemoryBytes/tableShare
 	return &Store{
@@ -113,7 +113,8 @@ func OpenStore(o StoreOptions) (*Store, error) {
 func (s *Store) admit() error {
 	if n := s.open.Add(1); n > s.most {
 		s.open.Add(-1)
-		return fmt.Errorf("open state on disk: %d operators of tasks have theirs here, and there is memory for no more; each needs %d MiB: start the worker with --state-memory %d or more, or add workers",
+		return fmt.Errorf("open state on disk: the state memory is exhausted by %d operator instances, each of which requires %d MiB: start the "+
+			"worker with --state-memory %d or more, or add workers",
 			s.most, MinBackendBytes>>20, n*MinBackendBytes>>20)
 	}
 	return nil
@@ -141,7 +142,7 @@ func (s *Store) filterBytes() int64 { return s.filters / max(1, s.open.Load()) }
 func (s *Store) remove(dir string) {
 	s.removing.Go(func() {
 		if err := os.RemoveAll(dir); err != nil {
-			s.log.Error("remove state on disk of a former attempt", "err", err)
+			s.log.Error("remove the on-disk state of a previous attempt", "err", err)
 		}
 	})
 }

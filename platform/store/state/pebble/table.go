@@ -97,7 +97,7 @@ func (t *table) readIndex(layout *sstable.Layout) error {
 		for rows.begin(data); rows.next(); {
 			at, _ := block.DecodeHandle(rows.value)
 			if at.Offset != end || at.Offset+at.Length > math.MaxUint32-block.TrailerLen {
-				return fmt.Errorf("table %s: a block from %d on, %d bytes, behind %d", t.name, at.Offset, at.Length, end)
+				return fmt.Errorf("table %s: unexpected block at offset %d with %d bytes after offset %d", t.name, at.Offset, at.Length, end)
 			}
 			end = at.Offset + at.Length + block.TrailerLen
 			t.ends, t.begins = append(t.ends, hashOf(rows.key)), append(t.begins, uint32(at.Offset))
@@ -169,7 +169,7 @@ func (t *table) read(buf *[]byte, h block.Handle) ([]byte, error) {
 		return nil, fmt.Errorf("read table %s: %w", t.name, err)
 	}
 	if kind := data[h.Length]; kind != 0 {
-		return nil, fmt.Errorf("read table %s: block %d is compressed, by %d", t.name, h.Offset, kind)
+		return nil, fmt.Errorf("read table %s: block %d uses unsupported compression %d", t.name, h.Offset, kind)
 	}
 	return data[:h.Length], nil
 }
