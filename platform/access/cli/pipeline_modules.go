@@ -29,7 +29,7 @@ func (a *app) readPipeline(ctx context.Context, path string) ([]byte, error) {
 	if err != nil || path == "-" {
 		return text, err
 	}
-	return frontend.Named(text, frontend.NameOf(path)), nil
+	return frontend.OfFile(text, path), nil
 }
 
 // pushNamed pushes the modules that a pipeline file names by paths which are

@@ -61,7 +61,7 @@ func open(ctx context.Context, path string, paths map[string]string) (*project, 
 	if err != nil {
 		return nil, fmt.Errorf("read pipeline: %w", err)
 	}
-	text = frontend.Named(text, frontend.NameOf(path))
+	text = frontend.OfFile(text, path)
 	f, problems := frontend.ParseOnce(text)
 	if len(problems) > 0 && !frontend.LeavesOut(text) {
 		return nil, &ProblemsError{path, problems}

@@ -5,7 +5,6 @@ package frontend
 import (
 	"bytes"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
@@ -16,15 +15,6 @@ import (
 
 // Topics are the tables that SQL has without CREATE TABLE; nil: there are none.
 type Topics = sqlfile.Topics
-
-// statement begins a text of SQL, behind blanks and comments. No field of a pipeline
-// file does.
-var statement = regexp.MustCompile(`(?is)^(\s|--[^\n]*\n|/\*.*?\*/)*(CREATE|SET|INSERT|SELECT|WITH|VALUES|EXECUTE|BEGIN|EXPLAIN|USE|DROP|ALTER|SHOW|DESCRIBE)\s`)
-
-// IsSQL tells whether a text is SQL.
-func IsSQL(text []byte) bool {
-	return statement.Match(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")))
-}
 
 // Parse reads a pipeline. Either there is a file or there are problems.
 func Parse(text []byte, topics Topics) (*pipelinefile.File, []pipelinefile.Problem) {
@@ -37,6 +27,8 @@ func Parse(text []byte, topics Topics) (*pipelinefile.File, []pipelinefile.Probl
 	}
 	begin := pipelinefile.Pos{Line: 1, Column: 1}
 	switch {
+	case script.Explain:
+		return nil, explained(script)
 	case script.Result != nil:
 		return nil, []pipelinefile.Problem{{Pos: begin, Message: "the rows of a SELECT go nowhere in a pipeline", Hint: "write INSERT INTO a table, or run the query by weir sql"}}
 	case script.File.Name.Value == "":
@@ -55,6 +47,9 @@ func ParseOnce(text []byte) (*pipelinefile.File, []pipelinefile.Problem) {
 	if len(problems) > 0 {
 		return nil, problems
 	}
+	if script.Explain {
+		return nil, explained(script)
+	}
 	for i := range script.File.Sinks {
 		if s := &script.File.Sinks[i]; s.Connector.Value == connectors.Result {
 			s.Connector.Value, s.File.Value, s.Format.Value, s.Guarantee.Value = "", "-", "json", string(connector.AtLeastOnce)
@@ -62,6 +57,14 @@ func ParseOnce(text []byte) (*pipelinefile.File, []pipelinefile.Problem) {
 		}
 	}
 	return script.File, nil
+}
+
+// explained rejects a script with EXPLAIN, whose statement must not be executed.
+func explained(script *sqlfile.Script) []pipelinefile.Problem {
+	return []pipelinefile.Problem{{
+		Pos: script.ExplainPos, Message: "EXPLAIN is not supported in a pipeline",
+		Hint: "show the plan with weir sql -f FILE, or remove EXPLAIN to run the statement",
+	}}
 }
 
 func plain(text []byte) string { return string(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))) }

@@ -165,7 +165,7 @@ func (*logical) apart(in port, c *calc.Config, more func(*expr.Node) string) (ke
 	}
 	rows := columns{in.node.outputs[in.output].schema}
 	for _, name := range way {
-		at := slices.IndexFunc(c.Columns, func(of calc.Column) bool { return kept(of.Value) == name })
+		at := slices.IndexFunc(c.Columns, func(of calc.Column) bool { return PreservedColumn(of.Value) == name })
 		if at >= 0 {
 			key = append(key, c.Columns[at].Name)
 			continue

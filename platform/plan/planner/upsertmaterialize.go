@@ -94,7 +94,7 @@ func wayOf(p port) ([]string, bool) {
 		return append(slices.Clone(n.key[0]), c.Number), c.Number != ""
 	case calc.Config:
 		return renamed(n, func(column string) string {
-			i := slices.IndexFunc(c.Columns, func(to calc.Column) bool { return kept(to.Value) == column })
+			i := slices.IndexFunc(c.Columns, func(to calc.Column) bool { return PreservedColumn(to.Value) == column })
 			if i < 0 {
 				return ""
 			}
@@ -115,8 +115,8 @@ func wayOf(p port) ([]string, bool) {
 	return nil, false
 }
 
-// kept is the column of which an expression keeps different values apart; empty: of none.
-func kept(n *expr.Node) string {
+// PreservedColumn returns the column whose values an expression passes on without loss, or "" if there is none.
+func PreservedColumn(n *expr.Node) string {
 	switch {
 	case n.Op == expr.OpColumn:
 		return n.Name
@@ -126,7 +126,7 @@ func kept(n *expr.Node) string {
 	from, to := n.Args[0].Type, n.Type
 	wider := from.Kind == to.Kind && from.Precision <= to.Precision && from.Scale == to.Scale || from.Kind.Integer() && to.Kind.Integer() && from.Kind < to.Kind
 	if n.Name == "REQUIRED" || n.Name == "CAST" && wider {
-		return kept(n.Args[0])
+		return PreservedColumn(n.Args[0])
 	}
 	return ""
 }

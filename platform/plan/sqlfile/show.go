@@ -1,6 +1,7 @@
 package sqlfile
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -108,7 +109,11 @@ func (r *reader) describe(s *syntax.Look) *syntax.Error {
 		}
 		return nil
 	}
-	if _, err := r.target(name); err != nil {
+	if own := r.tables[name.Text]; own != nil && own.definition != nil {
+		if invalid := (*syntax.Error)(nil); errors.As(r.bind(own), &invalid) {
+			return invalid
+		}
+	} else if _, err := r.target(name); err != nil {
 		return err
 	}
 	t := r.tables[name.Text]

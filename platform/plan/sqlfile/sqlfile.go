@@ -55,6 +55,8 @@ type Script struct {
 	Endless []pipelinefile.Text
 	// Explain: it is asked what the statement comes to.
 	Explain bool
+	// ExplainPos is the position of the last EXPLAIN.
+	ExplainPos pipelinefile.Pos
 	// Answer is what a statement about tables says; nil: there is none.
 	Answer *Answer
 	// Changes tells whether its rows may be taken back.
@@ -173,7 +175,7 @@ func (r *reader) statement(s syntax.Statement) {
 	case *syntax.Look:
 		err = r.look(s)
 	case *syntax.Explain:
-		r.script.Explain = true
+		r.script.Explain, r.script.ExplainPos = true, r.pos(s.At())
 		r.statement(s.What)
 	case *syntax.Other:
 		switch s.Words {

@@ -70,7 +70,7 @@ func (r *reader) Table(name string) (*query.Table, error) {
 		t.Source = t
 		r.tables[name] = t
 	}
-	if err := r.bind(t); err != nil {
+	if err := r.bindForUse(t); err != nil {
 		return nil, err
 	}
 	return &t.Table, nil
@@ -130,7 +130,7 @@ func (r *reader) with(name syntax.Name, options []syntax.Option) (*table, error)
 	if r.tables[own] == nil {
 		r.tables[own] = &table{definition: &d}
 	}
-	if err := r.bind(r.tables[own]); err != nil {
+	if err := r.bindForUse(r.tables[own]); err != nil {
 		return nil, err
 	}
 	return r.tables[own], nil
@@ -253,6 +253,15 @@ func (r *reader) bind(t *table) error {
 	}
 	t.bound = true
 	return t.connect(d)
+}
+
+// bindForUse binds a table that is read or written. A table that is only described, or copied with LIKE,
+// does not need columns.
+func (r *reader) bindForUse(t *table) error {
+	if err := r.bind(t); err != nil || t.definition == nil || len(t.read()) > 0 {
+		return err
+	}
+	return refuse(t.definition, "list them after the table name, such as (id BIGINT, name STRING)", "table %s has no physical columns, and its connector cannot infer them", t.Name)
 }
 
 func (r *reader) watermark(t *table, b *scalar.Binder, scope tableScope, w *syntax.Watermark) error {

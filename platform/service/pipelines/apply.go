@@ -238,16 +238,13 @@ func (p *planned) allowed(diff *weirv1.DiffPipelineResponse, drop bool) error {
 		case c.GetKind() == weirv1.StateChange_KIND_DROPPED && !drop:
 			empty, way := "", ""
 			if len(diff.GetBeginsEmpty()) > 0 {
-				empty = ", and " + strings.Join(diff.GetBeginsEmpty(), ", ") + " would begin empty"
-			}
-			if empty != "" {
-				way = "; --backfill builds them from their topics first, beside what is read"
+				empty, way = ", and "+strings.Join(diff.GetBeginsEmpty(), ", ")+" would start empty", ", or "+p.rebuildHint()
 			}
 			return problem.Hint(problem.Refuse(ErrRefused, "%s (%s) would be lost%s", where, c.GetWas(), empty),
-				"if it may go, add --allow-dropped-state%s; weir pipeline diff FILE shows all changes", way)
+				"add --allow-dropped-state to discard the state%s; weir pipeline diff FILE shows all changes", way)
 		}
 	}
-	return nil
+	return p.checkResults(drop)
 }
 
 // holdsState tells whether anything could be lost.

@@ -48,6 +48,9 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 	}
 	diff := p.diff()
 	diff.BeginsEmpty = append(diff.GetBeginsEmpty(), rewritten(p.oldGraph, p.Graph)...)
+	for _, r := range p.stale() {
+		diff.BeginsEmpty = append(diff.BeginsEmpty, r.name)
+	}
 	slices.Sort(diff.BeginsEmpty)
 	if diff.BeginsEmpty = slices.Compact(diff.GetBeginsEmpty()); len(diff.GetBeginsEmpty()) == 0 {
 		return nil, nil //nolint:nilnil // as above

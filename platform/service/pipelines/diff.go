@@ -34,6 +34,15 @@ func (p *planned) diff() *weirv1.DiffPipelineResponse {
 	p.unreadableStates(out.State)
 	out.Graph = graphLines(from, p.Graph)
 	out.BeginsEmpty = beginsEmpty(from, p.Graph, out.GetState())
+	for _, s := range p.stale() {
+		if s.added {
+			out.BeginsEmpty = append(out.BeginsEmpty, s.name)
+		} else if !slices.Contains(out.GetBeginsEmpty(), s.name) {
+			out.Graph = append(out.Graph, "~ "+s.String())
+		}
+	}
+	slices.Sort(out.BeginsEmpty)
+	out.BeginsEmpty = slices.Compact(out.GetBeginsEmpty())
 	out.Takeover = p.takeover()
 	if p.old != nil {
 		if was := time.Duration(p.old.Current.SleepMs) * time.Millisecond; was != p.sleep {

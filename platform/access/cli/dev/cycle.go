@@ -41,7 +41,7 @@ func (l *loop) try(ctx context.Context) (project, error) {
 	if err != nil {
 		return project{}, fmt.Errorf("read pipeline: %w", err)
 	}
-	whole, pushed, err := l.typed(ctx, frontend.Named(text, frontend.NameOf(l.options.Pipeline)))
+	whole, pushed, err := l.typed(ctx, frontend.OfFile(text, l.options.Pipeline))
 	if err != nil {
 		return project{}, err
 	}
