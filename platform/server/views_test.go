@@ -190,7 +190,7 @@ func TestAViewIsReadFromItsCheckpoints(t *testing.T) {
 			}
 			publish(700)
 			check()
-			if _, err := pipelines().ApplyPipeline(ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: viewsOf(t, "others", 1)})); err == nil || !strings.Contains(err.Error(), "pipeline sales has a materialised view") {
+			if _, err := pipelines().ApplyPipeline(ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: viewsOf(t, "others", 1)})); err == nil || !strings.Contains(err.Error(), "pipeline sales already has a materialized view") {
 				t.Errorf("another pipeline may have views of those names: %v", err)
 			}
 		})

@@ -104,7 +104,7 @@ func TestAPipelineThatCannotBePlannedIsRefusedWithFileAndLine(t *testing.T) {
 		"form":     {strings.Replace(sums, "operators:", "operatos:", 1), `p.yaml: line 7, column 1: unknown field "operatos" in a pipeline; did you mean "operators"?`},
 		"names":    {strings.Replace(sums, "function: count_sum", "function: count_sun", 1), `p.yaml: line 8, column 20: module count_sum has no function "count_sun"; did you mean "count_sum"?`},
 		"no yaml":  {"pipeline: [", "p.yaml: line 1"},
-		"two lost": {strings.ReplaceAll(sums, "input: in}", "input: inn}"), `p.yaml: line 8, column 38: there is no source or operator "inn"; did you mean "in"?`},
+		"two lost": {strings.ReplaceAll(sums, "input: in}", "input: inn}"), `p.yaml: line 8, column 38: unknown source or operator "inn"; did you mean "in"?`},
 	} {
 		_, err := run(t, c.text, map[string]string{"": ""})
 		var problems *ProblemsError

@@ -68,7 +68,7 @@ var codes = []struct {
 
 // missing are codes by how a problem of a text begins.
 var missing = []struct{ begins, code string }{
-	{"there is no table ", noTable}, {"there is no column ", noColumn}, {"there is no function ", noFunction},
+	{"unknown table ", noTable}, {"unknown column ", noColumn}, {"unknown function ", noFunction},
 }
 
 // errorOf makes an error a message. Asked is what was run, of the client's text.

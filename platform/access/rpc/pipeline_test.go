@@ -355,7 +355,7 @@ func TestAnotherCheckpointIsRefusedWithTheWayOutWhileTheJobHasTasks(t *testing.T
 	w := registered(t)
 	p := w.ran(t, "sums")
 	text, found := refused(t, connect.CodeFailedPrecondition, w.pipeline.ResumePipeline, &weirv1.ResumePipelineRequest{Name: "sums", FromCheckpoint: p.Job.Retained[0].ID, AllowDuplicates: true})
-	if len(found) != 1 || !strings.Contains(found[0].GetHint(), "weir pipeline stop sums") || !strings.Contains(text, "its job is ") {
+	if len(found) != 1 || !strings.Contains(found[0].GetHint(), "weir pipeline stop sums") || !strings.Contains(text, "the job is ") {
 		t.Errorf("%s %v", text, found)
 	}
 }

@@ -30,7 +30,7 @@ func TestDeadLettersThatAgeOutUnseenAreTold(t *testing.T) {
 	}
 	js, err := nats_js.New(w.conn)
 	must(t, err)
-	const dropped = "messages with dead letters were dropped"
+	const dropped = "dead-letter messages were dropped"
 	if _, err := js.Stream(t.Context(), letters.Stream); !errors.Is(err, nats_js.ErrStreamNotFound) {
 		t.Errorf("a topic without a letter has a stream: %v", err)
 	}
@@ -75,13 +75,13 @@ func TestATopicOfDeadLettersThatIsThereKeepsItsLimits(t *testing.T) {
 
 func TestATopicThatForgetsFasterThanCheckpointsComeIsWarnedOf(t *testing.T) {
 	w := registered(t)
-	const back = "a restart goes back to the last checkpoint"
+	const back = "a restart resumes from the last checkpoint"
 	if got := w.warnings(t, back); len(got) != 0 {
 		t.Errorf("without limits: %q", got)
 	}
 	short := uint64((2 * time.Second).Milliseconds())
 	call(t, w.topic.UpdateTopic, &weirv1.UpdateTopicRequest{Name: "numbers", MaxAgeMs: &short})
-	if got := w.warnings(t, back); len(got) != 1 || !strings.Contains(got[0], "topic numbers keeps records for 2s") || !strings.Contains(got[0], "weir topic set numbers --max-age") {
+	if got := w.warnings(t, back); len(got) != 1 || !strings.Contains(got[0], "topic numbers retains records for 2s") || !strings.Contains(got[0], "weir topic set numbers --max-age") {
 		t.Errorf("the status says %q", got)
 	}
 	if got := call(t, w.pipeline.ValidatePipeline, &weirv1.ValidatePipelineRequest{File: sums}).GetWarnings(); len(got) != 1 || !strings.Contains(got[0].GetMessage(), back) {

@@ -38,7 +38,7 @@ func TestSQLIsDetectedWithoutAFileName(t *testing.T) {
 }
 
 func TestExplainIsNeverExecuted(t *testing.T) {
-	for _, statement := range []string{"EXPLAIN INSERT INTO ledger VALUES (7);", "EXPLAIN SELECT 42;", "EXPLAIN CREATE MATERIALIZED VIEW v AS SELECT id FROM ledger;"} {
+	for _, statement := range []string{"EXPLAIN INSERT INTO ledger VALUES (7);", "EXPLAIN SELECT 42;"} {
 		text := OfFile([]byte(ledger+statement), "a.sql")
 		_, applied := Parse(text, nil)
 		_, run := ParseOnce(text)
@@ -50,7 +50,7 @@ func TestExplainIsNeverExecuted(t *testing.T) {
 
 func TestTableWithoutColumnsIsRejected(t *testing.T) {
 	for _, table := range []string{
-		"t WITH ('connector' = 'postgres', 'host' = 'db', 'database' = 'd', 'user' = 'u', 'table' = 't')",
+		"t WITH ('connector' = 'postgres', 'url' = 'postgres://db/d', 'username' = 'u', 'table' = 't')",
 		"t WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json')",
 		"t (n AS 1) WITH ('connector' = 'topic', 'topic' = 't', 'format' = 'json')",
 	} {

@@ -30,7 +30,7 @@ func Parse(text []byte, topics Topics) (*pipelinefile.File, []pipelinefile.Probl
 	case script.Explain:
 		return nil, explained(script)
 	case script.Result != nil:
-		return nil, []pipelinefile.Problem{{Pos: begin, Message: "the rows of a SELECT go nowhere in a pipeline", Hint: "write INSERT INTO a table, or run the query by weir sql"}}
+		return nil, []pipelinefile.Problem{{Pos: begin, Message: "a pipeline cannot contain a SELECT without a sink", Hint: "use INSERT INTO … SELECT …, or run the query with weir sql"}}
 	case script.File.Name.Value == "":
 		return nil, []pipelinefile.Problem{{Pos: begin, Message: "the pipeline has no name", Hint: "add SET 'pipeline.name' = '…';"}}
 	}

@@ -78,7 +78,7 @@ func Placed(text, completed []byte, problems []pipelinefile.Problem) []pipelinef
 		}
 		for at := min(p.Pos.Line, len(lines)); at > own; at-- {
 			if m := heading.FindStringSubmatch(lines[at-1]); m != nil {
-				p.Message = fmt.Sprintf("%s %s, which lasts: %s", strings.ToLower(m[1]), m[2], p.Message)
+				p.Message = fmt.Sprintf("persistent %s %s: %s", strings.ToLower(m[1]), m[2], p.Message)
 				break
 			}
 		}

@@ -62,7 +62,7 @@ func TestWhatIsWrongWithATableThatLastsNamesIt(t *testing.T) {
 		t.Fatal("it is taken")
 	}
 	p := frontend.Placed([]byte(text), []byte(whole), problems)[0]
-	if p.Pos != (pipelinefile.Pos{Line: 1, Column: 1}) || !strings.HasPrefix(p.Message, "view wrong, which lasts: there is no column nothing") {
+	if p.Pos != (pipelinefile.Pos{Line: 1, Column: 1}) || !strings.HasPrefix(p.Message, "persistent view wrong: unknown column nothing") {
 		t.Errorf("%+v", p)
 	}
 	own := []pipelinefile.Problem{{Pos: pipelinefile.Pos{Line: 3, Column: 2}, Message: "x"}}

@@ -45,7 +45,7 @@ func (l *logical) calls(n *node, in native.Input) {
 			continue
 		}
 		if err := udf.GivesValue(f); err != nil {
-			l.problem(call.Function.Pos, "read its rows by FROM "+f.Name+"(TABLE …), if it gives those", "function %s gives no value: %v", f.Name, err)
+			l.problem(call.Function.Pos, "if it is a table function, use FROM "+f.Name+"(TABLE …)", "function %s is not a scalar function: %v", f.Name, err)
 			continue
 		}
 		known, err := calleeOf(f)
@@ -152,7 +152,7 @@ func valuesOf(list schema.Type) []schema.Field {
 // columnsOf are those of the first schema, as SQL declares them.
 func columnsOf(schemas []*schema.Schema) (string, error) {
 	if len(schemas) == 0 {
-		return "", errors.New("there is none")
+		return "", errors.New("no schema is declared")
 	}
 	var out []string
 	for _, f := range schemas[0].Fields {
@@ -168,22 +168,22 @@ func columnsOf(schemas []*schema.Schema) (string, error) {
 // declared holds the types that a query has for a function against the module's. An
 // argument may become wider, and so may the value; a DECIMAL is rounded to what is declared.
 func (l *logical) declared(call pipelinefile.Call, f *callee, at *expr.Node) {
-	hint := "write CREATE FUNCTION "
+	hint := "use CREATE FUNCTION "
 	if call.Aggregate {
-		hint = "write CREATE AGGREGATE FUNCTION "
+		hint = "use CREATE AGGREGATE FUNCTION "
 	}
 	hint += f.Name + Declaration(f.Function, call.Aggregate)
 	if len(at.Args) != len(f.takes) {
-		l.problem(call.Function.Pos, hint, "function %s takes %d arguments, and the text says %d", f.Name, len(f.takes), len(at.Args))
+		l.problem(call.Function.Pos, hint, "function %s takes %d arguments, but is declared with %d", f.Name, len(f.takes), len(at.Args))
 		return
 	}
 	for i, a := range at.Args {
 		if !becomes(a.Type, f.takes[i]) {
-			l.problem(call.Function.Pos, hint, "function %s takes %s as its argument %d, and the text says %s", f.Name, f.takes[i].Plain(), i+1, a.Type.Plain())
+			l.problem(call.Function.Pos, hint, "function %s takes %s as argument %d, but is declared with %s", f.Name, f.takes[i].Plain(), i+1, a.Type.Plain())
 		}
 	}
 	if !becomes(f.gives, at.Type) {
-		l.problem(call.Function.Pos, hint, "function %s gives %s, and the text says %s", f.Name, f.gives.Plain(), at.Type.Plain())
+		l.problem(call.Function.Pos, hint, "function %s returns %s, but is declared to return %s", f.Name, f.gives.Plain(), at.Type.Plain())
 	}
 }
 

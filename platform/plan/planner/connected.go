@@ -136,22 +136,22 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 		if o := n.inputs[0].node.operator; o != nil && o.Relational {
 			of = "its query"
 		} else {
-			ways += "; or make the kind of a change a column, by a project with kind_column"
+			ways += "; or write the change kind as a column, using a project operator with kind_column"
 		}
-		l.problem(n.pos, ways, "sink %s would write the changes of %s without saying which of them take back earlier rows", n.name, of)
+		l.problem(n.pos, ways, "sink %s is append-only, but %s produces updates and retractions", n.name, of)
 	}
 	if s.Connector.Value == "" || len(traits.Guarantees) == 0 {
 		return // topics and folders take what the file says, and wholeFiles knows of others
 	}
 	n.chosen.Guarantee = traits.Guarantees[0]
 	if g := connector.Guarantee(s.Guarantee.Value); g != "" && !slices.Contains(traits.Guarantees, g) {
-		l.problem(s.Guarantee.Pos, fmt.Sprintf("write guarantee: %s", n.chosen.Guarantee), "sink %s: connector %s does not promise %s", n.name, kind, g)
+		l.problem(s.Guarantee.Pos, fmt.Sprintf("set guarantee: %s", n.chosen.Guarantee), "sink %s: connector %s does not support %s", n.name, kind, g)
 	}
 	if traits.Single && s.Parallelism == 0 && l.file.Follows != (pipelinefile.Range{}) {
 		n.parallelism = 1
 	}
 	if traits.Single && n.parallelism > 1 {
-		l.problem(n.pos, "add parallelism: 1", "sink %s writes to one place, and would have %d tasks", n.name, n.parallelism)
+		l.problem(n.pos, "add parallelism: 1", "sink %s supports only one task, but its parallelism is %d", n.name, n.parallelism)
 	}
 }
 
@@ -159,14 +159,14 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 func waysOut(spec connector.Spec, s *pipelinefile.Sink) string {
 	var ways []string
 	if f, _ := spec.Field("key"); f != nil && s.Key.Value == "" {
-		ways = append(ways, "name its key, whose newest row is written (PRIMARY KEY in SQL, key: in a pipeline file)")
+		ways = append(ways, "declare a key to write upserts (PRIMARY KEY in SQL, key: in a pipeline file)")
 	}
 	if f, _ := spec.Field("format"); f != nil {
 		if i := slices.IndexFunc(f.Choices, func(c connector.Choice) bool { return formats.TellsChanges(c.Name) }); i >= 0 {
-			ways = append(ways, "choose a format that says what a row does, such as "+f.Choices[i].Name)
+			ways = append(ways, "use a changelog format such as "+f.Choices[i].Name)
 		}
 	}
-	return strings.Join(append(ways, "aggregate in windows, whose results stay"), "; or ")
+	return strings.Join(append(ways, "use a window aggregation, whose results are append-only"), "; or ")
 }
 
 // question checks what an operator tells the connector that it asks, and names its secrets in full.
@@ -177,7 +177,7 @@ func (l *logical) question(n *node, config json.RawMessage) json.RawMessage {
 	}
 	kind, err := connectors.Find(c.Connector)
 	if err != nil || kind.Lookup == nil {
-		l.problem(n.pos, "", "connector %q cannot be asked for rows", c.Connector)
+		l.problem(n.pos, "", "connector %q does not support lookup joins", c.Connector)
 		return config
 	}
 	options := l.qualify(optionsOf(c.Options))

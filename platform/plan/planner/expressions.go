@@ -48,13 +48,13 @@ func expressions(raw json.RawMessage, inputs []native.Input) (native.Plan, bool,
 		return native.Plan{}, true, err
 	}
 	if w.KindColumn != "" {
-		return native.Plan{}, true, native.Refuse("put a second project behind this one", "kind_column does not go with expressions")
+		return native.Plan{}, true, native.Refuse("add a second project operator after this one", "kind_column cannot be combined with expressions")
 	}
 	in := inputs[0].Schema
 	var c calc.Config
 	if len(w.Where) > 0 && string(w.Where) != "null" {
 		if where == "" {
-			return native.Plan{}, true, native.Refuse(`write where: "delay > 30 AND origin = 'OSL'"`, "a list of predicates does not go with expressions")
+			return native.Plan{}, true, native.Refuse(`use an expression such as where: "delay > 30 AND origin = 'OSL'"`, "a list of predicates cannot be combined with expressions")
 		}
 		condition, err := Condition(where, in)
 		if err != nil {
@@ -96,7 +96,7 @@ func columnOf(raw json.RawMessage, in *schema.Schema) (calc.Column, error) {
 			return calc.Column{}, err
 		}
 		if c.As == "" {
-			return calc.Column{}, native.Refuse("add as: NAME", "the column %q has no name", c.Value)
+			return calc.Column{}, native.Refuse("add as: NAME", "the expression %q has no column name", c.Value)
 		}
 		value, err := expression(c.Value, in)
 		return calc.Column{Name: c.As, Value: value}, err
@@ -106,7 +106,7 @@ func columnOf(raw json.RawMessage, in *schema.Schema) (calc.Column, error) {
 		return calc.Column{}, err
 	}
 	if c.Cast != "" {
-		return calc.Column{}, native.Refuse(fmt.Sprintf(`write {value: "CAST(%s AS BIGINT)", as: %s}`, c.Column, c.Column), "column %s: cast does not go with expressions", c.Column)
+		return calc.Column{}, native.Refuse(fmt.Sprintf(`use {value: "CAST(%s AS BIGINT)", as: %s}`, c.Column, c.Column), "column %s: cast cannot be combined with expressions", c.Column)
 	}
 	at := in.Index(c.Column)
 	if at < 0 {
@@ -146,10 +146,10 @@ type columns struct{ *schema.Schema }
 func (c columns) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	at := c.Index(parts[0].Text)
 	if len(parts) > 1 {
-		return nil, &syntax.Error{Span: parts[1].Span, Message: "parts of nested values are not read yet", Hint: "unpack the value in a function"}
+		return nil, &syntax.Error{Span: parts[1].Span, Message: "nested field access is not supported here", Hint: "extract the field in a function"}
 	}
 	if at < 0 {
-		return nil, &syntax.Error{Span: parts[0].Span, Message: fmt.Sprintf("there is no column %q", parts[0].Text), Hint: nearest.Suggest(parts[0].Text, c.Names())}
+		return nil, &syntax.Error{Span: parts[0].Span, Message: fmt.Sprintf("unknown column %q", parts[0].Text), Hint: nearest.Suggest(parts[0].Text, c.Names())}
 	}
 	n, err := c.field(at)
 	if err != nil {

@@ -21,7 +21,7 @@ const castPrefix = "cast."
 func (l *logical) fit(pos pipelinefile.Pos, from port, n *node, input int) port {
 	f, out := n.function, from.node.outputs[from.output]
 	if out.changelog && !n.module.Manifest.Needs(f, abi.CapabilityChangelog) {
-		l.problem(pos, fmt.Sprintf("let %s emit updates, or write the function for changes", portName(from)), "%s gives changes that take back earlier rows, and function %s does not read what kind of change a row is", portName(from), f.Name)
+		l.problem(pos, fmt.Sprintf("set emit: updates on %s, or change the function to handle a changelog", portName(from)), "%s produces retractions, but function %s does not read the change kind of its rows", portName(from), f.Name)
 	}
 	name := portName(from)
 	if n.operator.Relational {
@@ -35,7 +35,7 @@ func (l *logical) fit(pos pipelinefile.Pos, from port, n *node, input int) port 
 		w := want.Fields[i]
 		at := have.Index(w.Name)
 		if at < 0 {
-			l.problem(pos, nearest.Suggest(w.Name, have.Names()), "input %s of function %s wants the column %s:%s, which %s does not have", f.Inputs[input].Name, f.Name, w.Name, w.Type, name)
+			l.problem(pos, nearest.Suggest(w.Name, have.Names()), "input %s of function %s requires column %s:%s, which %s does not have", f.Inputs[input].Name, f.Name, w.Name, w.Type, name)
 			continue
 		}
 		h := have.Fields[at].Type
@@ -46,7 +46,7 @@ func (l *logical) fit(pos pipelinefile.Pos, from port, n *node, input int) port 
 		case project.Widens(h, w.Type):
 			casts[w.Name] = w.Type.String()
 		default:
-			l.problem(pos, fmt.Sprintf("declare the column as %s in the source, or change the function%s", w.Type, digits(n.module.Manifest, w.Type)), "input %s of function %s wants the column %s as %s, %s has it as %s", f.Inputs[input].Name, f.Name, w.Name, w.Type, name, h)
+			l.problem(pos, fmt.Sprintf("declare the column as %s in the source, or change the function%s", w.Type, digits(n.module.Manifest, w.Type)), "input %s of function %s requires column %s as %s, but in %s it is %s", f.Inputs[input].Name, f.Name, w.Name, w.Type, name, h)
 		}
 	}
 	if len(casts) == 0 || len(l.problems) > problems {
@@ -60,7 +60,7 @@ func digits(m *manifest.Manifest, t schema.Type) string {
 	if !strings.HasPrefix(m.SDK, "go/") || !strings.Contains(t.String(), "decimal(38,9)") {
 		return ""
 	}
-	return ": a decimal's digits stand in the tag of its field, as in `weir:\"price,decimal(10,2)\"`"
+	return ": the precision and scale of a decimal are set in its field tag, as in `weir:\"price,decimal(10,2)\"`"
 }
 
 // cast makes a projection that widens the named columns and keeps all others,

@@ -33,11 +33,11 @@ func (l *logical) folds(n *node, config json.RawMessage, in native.Input) json.R
 			continue
 		}
 		if err := udf.Aggregates(f); err != nil {
-			l.problem(call.Function.Pos, "leave WITH STATE out", "function %s: %v", f.Name, err)
+			l.problem(call.Function.Pos, "remove WITH STATE", "function %s: %v", f.Name, err)
 			continue
 		}
 		n.modules = append(n.modules, m.Digest)
-		hint := "write CREATE AGGREGATE FUNCTION " + f.Name + Declaration(f, true)
+		hint := "use CREATE AGGREGATE FUNCTION " + f.Name + Declaration(f, true)
 		for i := range c.Calls {
 			of := &c.Calls[i]
 			if of.Fn != call.Name {
@@ -47,17 +47,17 @@ func (l *logical) folds(n *node, config json.RawMessage, in native.Input) json.R
 			takes, gives := f.Signature().Inputs[0].Fields[1].Type.Elem, f.Signature().Outputs[0].Fields[1].Type
 			at := in.Schema.Index(of.Column)
 			if at < 0 || !expr.Alike(&in.Schema.Fields[at].Type, takes) {
-				l.problem(call.Function.Pos, hint, "function %s takes %s, and the text says something else", f.Name, shown(*takes))
+				l.problem(call.Function.Pos, hint, "function %s takes %s, which does not match its declaration", f.Name, shown(*takes))
 				continue
 			}
 			if t, err := of.Type.Columns(); err != nil || !expr.Alike(&t, &gives) {
-				l.problem(call.Function.Pos, hint, "function %s gives %s, and the text says %s", f.Name, shown(gives), of.Type.Plain())
+				l.problem(call.Function.Pos, hint, "function %s returns %s, but is declared to return %s", f.Name, shown(gives), of.Type.Plain())
 			}
 			if c.Changes && !f.Aggregate.Removes {
-				l.problem(call.Function.Pos, "give it Remove, or a query whose rows stay", "function %s cannot take rows back, and these may be", f.Name)
+				l.problem(call.Function.Pos, "implement Remove, or use an append-only input", "function %s does not support retractions, but its input contains them", f.Name)
 			}
 			if n.operator.Kind.Value == sessionagg.Kind && !f.Aggregate.Merges {
-				l.problem(call.Function.Pos, "give it Merge, or group by another window", "function %s cannot merge parts of a group, which sessions are made of", f.Name)
+				l.problem(call.Function.Pos, "implement Merge, or use another type of window", "function %s cannot merge accumulators, which session windows require", f.Name)
 			}
 		}
 	}

@@ -105,18 +105,18 @@ func (l *logical) application() {
 	}
 	for _, n := range l.nodes {
 		if n.name == FunctionsStage {
-			l.problem(n.pos, "choose another", "the name %s is that of the pipeline's functions", n.name)
+			l.problem(n.pos, "choose another name", "the name %s is reserved for the pipeline's stateful functions", n.name)
 		}
 	}
 	if most := pipelinefile.MaxNameBytes - len(messagesSuffix); len(l.file.Name.Value) > most {
-		l.problem(l.file.Name.Pos, "choose a shorter one", "the name of a pipeline with functions has at most %d bytes, since its topics are called after it: %q has %d", most, l.file.Name.Value, len(l.file.Name.Value))
+		l.problem(l.file.Name.Pos, "choose a shorter name", "the name of a pipeline with stateful functions is limited to %d bytes because its topics are named after it: %q has %d", most, l.file.Name.Value, len(l.file.Name.Value))
 	}
 	modules := f.Modules
 	if len(modules) == 0 && l.file.Module.Value != "" {
 		modules = []pipelinefile.Text{l.file.Module}
 	}
 	if len(modules) == 0 && len(f.Remote) == 0 {
-		l.problem(f.Pos, "add modules: [NAME] to functions, or module: NAME to the pipeline", "functions names no module")
+		l.problem(f.Pos, "add modules: [NAME] to functions, or module: NAME to the pipeline", "functions does not specify a module")
 	}
 	complete := len(l.problems) == 0
 	for _, name := range modules {
@@ -152,13 +152,13 @@ func (l *logical) typesOf(a *application, name pipelinefile.Text) bool {
 		}
 		found = true
 		if at := slices.IndexFunc(a.types, func(t statefulType) bool { return t.name == f.Type }); at >= 0 {
-			l.problem(name.Pos, "leave one of the modules out, or give one of the types another name", "modules %s and %s both have the type %s", a.types[at].module.Name, m.Name, f.Type)
+			l.problem(name.Pos, "remove one of the modules, or rename one of the types", "modules %s and %s both define the type %s", a.types[at].module.Name, m.Name, f.Type)
 			continue
 		}
 		a.types = append(a.types, statefulType{name: f.Type, module: m, function: f})
 	}
 	if !found {
-		l.problem(name.Pos, "its functions are for operators:", "module %s has no stateful function", m.Name)
+		l.problem(name.Pos, "its functions can be used as operators:", "module %s has no stateful function", m.Name)
 	}
 	return found
 }
@@ -185,7 +185,7 @@ func (l *logical) chooseTypes(a *application) {
 	for _, wanted := range a.Types {
 		if !slices.ContainsFunc(all, func(t statefulType) bool { return t.name == wanted.Value }) {
 			names := (&application{types: all}).typeNames()
-			l.problem(wanted.Pos, nearest.Suggest(wanted.Value, names), "no module of the functions has the type %q", wanted.Value)
+			l.problem(wanted.Pos, nearest.Suggest(wanted.Value, names), "none of the listed modules defines the function type %q", wanted.Value)
 		}
 	}
 }
@@ -195,12 +195,12 @@ func (l *logical) typeConfigs(a *application) {
 		if at, ok := l.findType(a, c.Type); ok && at < len(a.types) {
 			a.types[at].config = c.Config
 		} else if ok {
-			l.problem(c.Type.Pos, "configure its server", "type %s is remote, and takes no config from here", c.Type.Value)
+			l.problem(c.Type.Pos, "set the configuration on its server", "type %s is a remote function and does not accept config", c.Type.Value)
 		}
 	}
 	for _, server := range a.HTTP.Allow {
 		if err := fetch.CheckServer(server.Value); err != nil {
-			l.problem(server.Pos, "write host, host:port or http://host:port", "%v", err)
+			l.problem(server.Pos, "use host, host:port or http://host:port", "%v", err)
 		}
 	}
 	for i := range a.types {
@@ -209,7 +209,7 @@ func (l *logical) typeConfigs(a *application) {
 			if t.function.Outputs[k].Name == functions.RequestsName && len(a.HTTP.Allow) == 0 {
 				l.warnings = append(l.warnings, pipelinefile.Problem{
 					Pos: a.Pos, Hint: "add http: {allow: [HOST]} to functions",
-					Message: fmt.Sprintf("function %s asks for calls over HTTP, and no server is allowed: each is answered with an error", t.name),
+					Message: fmt.Sprintf("function %s makes HTTP calls, but no host is allowed, so every call will fail", t.name),
 				})
 			}
 		}
@@ -222,19 +222,19 @@ func (l *logical) remote(a *application, i int) bool {
 	before := len(l.problems)
 	for _, t := range r.Types {
 		if err := functions.CheckPattern(t.Value); err != nil {
-			l.problem(t.Pos, "write a type, or NAMESPACE/* for all of a namespace", "%v", err)
+			l.problem(t.Pos, "use a type name, or NAMESPACE/* for all types in a namespace", "%v", err)
 		} else if len(t.Value) > jobgraph.MaxIDBytes-len(remotePrefix) {
-			l.problem(t.Pos, "", "a remote type has %d bytes, the limit is %d", len(t.Value), jobgraph.MaxIDBytes-len(remotePrefix))
+			l.problem(t.Pos, "", "a remote type name has %d bytes, the limit is %d", len(t.Value), jobgraph.MaxIDBytes-len(remotePrefix))
 		}
 		for k := range a.Remote[:i+1] {
 			for _, other := range a.Remote[k].Types {
 				if other.Pos != t.Pos && other.Value == t.Value {
-					l.problem(t.Pos, "take it out of one of them", "type %s is at two remotes", t.Value)
+					l.problem(t.Pos, "remove it from one of them", "type %s is listed under two remotes", t.Value)
 				}
 			}
 		}
 		if slices.ContainsFunc(a.types, func(own statefulType) bool { return own.name == t.Value && a.takes(own) }) {
-			l.problem(t.Pos, "take it out, or leave the function of the module out by types:", "type %s is a module's, too", t.Value)
+			l.problem(t.Pos, "remove it, or exclude the module's function with types:", "type %s is also defined by a module", t.Value)
 		}
 	}
 	if r.Module.Value != "" {
@@ -253,11 +253,11 @@ func (l *logical) remoteModule(r *pipelinefile.Remote) {
 	}
 	f := m.Manifest.Function(remote.ModuleFunction)
 	if f == nil {
-		l.problem(r.Module.Pos, "declare how it replies by reqreply.Handle of the SDK for Go; a module whose functions weir.Stateful declares stands in modules:", "module %s does not speak StateFun's protocol: it has no function %s", m.Name, remote.ModuleFunction)
+		l.problem(r.Module.Pos, "declare the handler with reqreply.Handle from the Go SDK; list a module that uses weir.Stateful under modules: instead", "module %s does not implement the StateFun protocol: it has no function %s", m.Name, remote.ModuleFunction)
 		return
 	}
 	if s := f.Signature(); len(s.Inputs) != 1 || len(s.Outputs) != 1 || !s.Inputs[0].Equal(remote.ModuleRequest) || !s.Outputs[0].Equal(remote.ModuleReply) || s.Key != nil {
-		l.problem(r.Module.Pos, "declare it by reqreply.Handle of the SDK for Go", "function %s of module %s has other columns than requests and replies", remote.ModuleFunction, m.Name)
+		l.problem(r.Module.Pos, "declare it with reqreply.Handle from the Go SDK", "function %s of module %s does not have the columns of StateFun requests and replies", remote.ModuleFunction, m.Name)
 	}
 }
 
@@ -276,7 +276,7 @@ func (l *logical) findType(a *application, name pipelinefile.Text) (int, bool) {
 		at = slices.IndexFunc(names, func(p string) bool { return functions.Covers([]string{p}, name.Value) })
 	}
 	if at < 0 {
-		l.problem(name.Pos, nearest.Suggest(name.Value, names), "the pipeline's functions have no type %q", name.Value)
+		l.problem(name.Pos, nearest.Suggest(name.Value, names), "the pipeline has no function type %q", name.Value)
 	}
 	return at, at >= 0
 }
@@ -306,9 +306,9 @@ func (l *logical) ingress(a *application, in *pipelinefile.Ingress) {
 
 func (l *logical) egress(e *pipelinefile.Egress) {
 	if err := functions.CheckEgress(e.ID.Value); err != nil {
-		l.problem(e.ID.Pos, "an egress is named like a type: namespace/name", "egress %q: %v", e.ID.Value, err)
+		l.problem(e.ID.Pos, "name an egress like a type: namespace/name", "egress %q: %v", e.ID.Value, err)
 	} else if len(e.ID.Value) > maxEgressBytes {
-		l.problem(e.ID.Pos, "", "the id of an egress has %d bytes, the limit is %d", len(e.ID.Value), maxEgressBytes)
+		l.problem(e.ID.Pos, "", "an egress ID has %d bytes, the limit is %d", len(e.ID.Value), maxEgressBytes)
 	}
 	if e.Connector.Value == "" {
 		l.topic(e.Topic)
@@ -329,10 +329,10 @@ func (l *logical) carries(part string, name pipelinefile.Text, kind string, spec
 	switch {
 	case name.Value == "":
 	case kind == connectors.Topic:
-		l.problem(name.Pos, "write topic: NAME", "%s: a topic of Weir needs no connector", part)
+		l.problem(name.Pos, "use topic: NAME", "%s: a Weir topic does not take a connector", part)
 		return false
 	case spec.Fields != nil && !spec.Has("format"):
-		l.problem(name.Pos, "put a topic, and a pipeline of its own, in between", "%s: connector %s has rows, and no records with bytes", part, kind)
+		l.problem(name.Pos, "connect it through a topic and a separate pipeline", "%s: connector %s handles rows, not raw records", part, kind)
 		return false
 	}
 	return true

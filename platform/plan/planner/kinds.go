@@ -40,11 +40,11 @@ type span struct{ time.Duration }
 func (s *span) UnmarshalJSON(b []byte) error {
 	var text string
 	if err := json.Unmarshal(b, &text); err != nil {
-		return native.Refuse("write it like 10s, 5m or 1h", "%s is no duration", b)
+		return native.Refuse("use a duration such as 10s, 5m or 1h", "invalid duration %s", b)
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 {
-		return native.Refuse("write it like 10s, 5m or 1h", "%q is no duration", text)
+		return native.Refuse("use a duration such as 10s, 5m or 1h", "invalid duration %q", text)
 	}
 	s.Duration = d
 	return nil
@@ -81,15 +81,15 @@ func windowKind(raw json.RawMessage, inputs []native.Input, key []string) (strin
 		return "", nil, err
 	}
 	if len(inputs) != 1 || len(key) == 0 {
-		return "", nil, native.Refuse("add key: [COLUMN]", "a window has one input and a key")
+		return "", nil, native.Refuse("add key: [COLUMN]", "a window operator requires one input and a key")
 	}
 	in := inputs[0].Schema
 	kind, known := windowNames[w.Window]
 	if !known {
-		return "", nil, native.Refuse(nearest.Suggest(w.Window, []string{"tumbling", "sliding", "cumulating", "session"}), "there is no window %q", w.Window)
+		return "", nil, native.Refuse(nearest.Suggest(w.Window, []string{"tumbling", "sliding", "cumulating", "session"}), "unknown window type %q", w.Window)
 	}
 	if w.Late != "" && w.Late != "drop" && w.Late != "output" {
-		return "", nil, native.Refuse("write drop or output", "late: there is no %q", w.Late)
+		return "", nil, native.Refuse("use drop or output", "late: invalid value %q", w.Late)
 	}
 	separator := ","
 	if kind == "session" {
@@ -103,9 +103,9 @@ func windowKind(raw json.RawMessage, inputs []native.Input, key []string) (strin
 	if kind == "session" {
 		switch {
 		case w.Gap.Duration == 0:
-			return "", nil, native.Refuse("add gap: 30m", "a session ends after a gap, and none is given")
+			return "", nil, native.Refuse("add gap: 30m", "a session window requires a gap")
 		case w.Time == "" || w.Time == processing || w.Late == "output":
-			return "", nil, native.Refuse("add time: COLUMN", "sessions go by a column of event time, and drop what is late")
+			return "", nil, native.Refuse("add time: COLUMN", "session windows require an event-time column, and always drop late rows")
 		}
 		as[2] = "window_time"
 		return sessionagg.Kind, sessionagg.Config{Time: w.Time, Gap: w.Gap.Microseconds(), Calls: calls, Zone: w.Zone, As: as}, nil
@@ -126,7 +126,7 @@ const processing = "processing"
 // aggregatesOf gives integers that are summed a BIGINT, and means a DOUBLE, as kind aggregate does.
 func aggregatesOf(list []writtenAggregate, in *schema.Schema, separator string) ([]aggfunc.Call, error) {
 	if len(list) == 0 {
-		return nil, native.Refuse("add aggregates: [{fn: count, as: n}]", "there is nothing to aggregate")
+		return nil, native.Refuse("add aggregates: [{fn: count, as: n}]", "no aggregates are specified")
 	}
 	var out []aggfunc.Call
 	for _, a := range list {
@@ -137,10 +137,10 @@ func aggregatesOf(list []writtenAggregate, in *schema.Schema, separator string) 
 				names = append(names, strings.ToLower(name))
 			}
 			slices.Sort(names)
-			return nil, native.Refuse(nearest.Suggest(a.Fn, names), "there is no aggregate %q", a.Fn)
+			return nil, native.Refuse(nearest.Suggest(a.Fn, names), "unknown aggregate function %q", a.Fn)
 		}
 		if a.As == "" {
-			return nil, native.Refuse("add as: NAME", "the aggregate %s has no name", a.Fn)
+			return nil, native.Refuse("add as: NAME", "aggregate %s has no column name", a.Fn)
 		}
 		arg := sqltype.Type{}
 		if a.Column != "" {
@@ -153,7 +153,7 @@ func aggregatesOf(list []writtenAggregate, in *schema.Schema, separator string) 
 				return nil, native.Refuse("", "column %s: %v", a.Column, err)
 			}
 		} else if fn != "COUNT" {
-			return nil, native.Refuse("add column: NAME", "%s wants a column", a.Fn)
+			return nil, native.Refuse("add column: NAME", "%s requires a column", a.Fn)
 		}
 		t, err := aggfunc.TypeOf(fn, arg, true)
 		if err != nil {
@@ -204,11 +204,11 @@ func deduplicateKind(raw json.RawMessage, inputs []native.Input, key []string) (
 		return "", nil, err
 	}
 	if len(inputs) != 1 || len(key) == 0 {
-		return "", nil, native.Refuse("add key: [COLUMN]", "a deduplication has one input and a key")
+		return "", nil, native.Refuse("add key: [COLUMN]", "a deduplicate operator requires one input and a key")
 	}
 	c := rank.Config{First: 1, Last: 1, TTLMs: w.TTL.Milliseconds(), LastWins: w.Keep == "last"}
 	if w.Keep != "" && w.Keep != "first" && w.Keep != "last" {
-		return "", nil, native.Refuse("write first or last", "keep: there is no %q", w.Keep)
+		return "", nil, native.Refuse("use first or last", "keep: invalid value %q", w.Keep)
 	}
 	if w.By != "" {
 		c.Order = []ordering.By{{Column: w.By, Descending: w.Keep == "last"}}
@@ -227,7 +227,7 @@ func topKind(raw json.RawMessage, inputs []native.Input, key []string) (string, 
 		return "", nil, err
 	}
 	if len(inputs) != 1 || len(key) == 0 || w.N < 1 || len(w.By) == 0 {
-		return "", nil, native.Refuse("write it like key: [shop] and config: {n: 3, by: [{column: amount, descending: true}]}", "the top of a group has one input, a key, a number and an order")
+		return "", nil, native.Refuse("for example, key: [shop] and config: {n: 3, by: [{column: amount, descending: true}]}", "a top operator requires one input, a key, n and by")
 	}
 	return rank.Kind, rank.Config{First: 1, Last: w.N, Order: w.By, Number: w.Place, TTLMs: w.TTL.Milliseconds()}, nil
 }
@@ -262,7 +262,7 @@ func joinKind(raw json.RawMessage, inputs []native.Input, key []string) (string,
 		return "", nil, err
 	}
 	if len(inputs) != 2 || len(key) == 0 {
-		return "", nil, native.Refuse("", "a join has two inputs and a key")
+		return "", nil, native.Refuse("", "a join requires two inputs and a key")
 	}
 	if w.Type == "" {
 		w.Type = equijoin.Inner
@@ -284,7 +284,7 @@ func joinKind(raw json.RawMessage, inputs []native.Input, key []string) (string,
 		return equijoin.Kind, c, nil
 	}
 	if w.TTL.Duration > 0 {
-		return "", nil, native.Refuse("leave ttl out", "rows of a join by time go once nothing can match them")
+		return "", nil, native.Refuse("remove ttl", "an interval join does not take a TTL: it drops rows when they can no longer match")
 	}
 	near := equijoin.IntervalConfig{
 		Join: c.Join, RightKey: c.RightKey, RightPrefix: c.RightPrefix, Condition: c.Condition,

@@ -51,7 +51,7 @@ func TestWindowsStayInMemoryWhereOtherStateIsOnDisk(t *testing.T) {
 			t.Errorf("%s keeps its state in %q, want %q", id, op.Backend, want)
 		}
 	}
-	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0].Message, "windows of made") {
+	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0].Message, "window state of made") {
 		t.Errorf("warnings: %v", p.Warnings)
 	}
 }
@@ -63,7 +63,7 @@ func TestChangesNeedASinkThatTakesThem(t *testing.T) {
 		`{kind: join, inputs: [visits, orders], key: [user], config: {type: left, right_prefix: order_}}`,
 	} {
 		_, problems := plan(t, world(t, ""), visits, "  made: "+operator, "made")
-		if len(problems) != 1 || !strings.Contains(problems[0].Message, "take back earlier rows") {
+		if len(problems) != 1 || !strings.Contains(problems[0].Message, "produces updates and retractions") {
 			t.Errorf("%s: %v", operator, problems)
 		}
 	}
@@ -73,10 +73,10 @@ func TestWhatIsWrongWithAKindIsSaidWithAWayOut(t *testing.T) {
 	for operator, want := range map[string]string{
 		`{kind: window, input: visits, key: [user], config: {window: tumblin, size: 1m, aggregates: [{fn: count, as: n}]}}`: "did you mean",
 		`{kind: window, input: visits, key: [user], config: {window: tumbling, aggregates: [{fn: count, as: n}]}}`:          "longer than nothing",
-		`{kind: window, input: visits, key: [user], config: {window: tumbling, size: soon}}`:                                "no duration",
+		`{kind: window, input: visits, key: [user], config: {window: tumbling, size: soon}}`:                                "invalid duration",
 		`{kind: window, input: visits, config: {window: tumbling, size: 1m, aggregates: [{fn: count, as: n}]}}`:             "add key",
 		`{kind: join, inputs: [visits, orders], key: [user], config: {type: left}}`:                                         "right_prefix",
-		`{kind: join, inputs: [visits, orders], key: [user], config: {where: "amount > ponts", right_prefix: order_}}`:      "no column",
+		`{kind: join, inputs: [visits, orders], key: [user], config: {where: "amount > ponts", right_prefix: order_}}`:      "unknown column",
 	} {
 		_, problems := plan(t, world(t, ""), visits, "  made: "+operator, "made")
 		if len(problems) == 0 || !strings.Contains(problems[0].Error(), want) {

@@ -113,7 +113,7 @@ func resolve(f *pipelinefile.File, w World, scale Scale) *logical {
 	}
 	for _, n := range l.nodes {
 		if n.name == deadLetterStage {
-			l.problem(n.pos, "choose another", "the name %s is that of the sink of dead letters", n.name)
+			l.problem(n.pos, "choose another name", "the name %s is reserved for the dead-letter sink", n.name)
 		}
 		l.node(n)
 	}
@@ -128,7 +128,7 @@ func resolve(f *pipelinefile.File, w World, scale Scale) *logical {
 		l.problem(pipelinefile.Pos{Line: 1, Column: 1}, "add sources:", "the pipeline has no source")
 	}
 	if len(f.Sinks) == 0 && !slices.ContainsFunc(f.Operators, func(o pipelinefile.Operator) bool { return o.Relational && o.Kind.Value == view.Kind }) {
-		l.problem(pipelinefile.Pos{Line: 1, Column: 1}, "add sinks:", "the pipeline has no sink: its results would go nowhere")
+		l.problem(pipelinefile.Pos{Line: 1, Column: 1}, "add sinks:", "the pipeline has no sink")
 	}
 	return l
 }
@@ -170,7 +170,7 @@ func (l *logical) node(n *node) {
 		return
 	}
 	if n.busy {
-		l.problem(n.pos, "cycles are for functions that send messages; break this one by a topic", "operator %s reads, by way of others, from itself", n.name)
+		l.problem(n.pos, "only stateful functions can form cycles; route this one through a topic", "operator %s is part of a cycle", n.name)
 		n.done = true
 		return
 	}
@@ -193,11 +193,11 @@ func (l *logical) source(n *node) {
 	format := s.Format.Value
 	switch {
 	case s.Columns.Value == "" && format != "" && format != "raw":
-		l.problem(n.pos, "add columns: name:type,…", "source %s has the format %s and no columns", n.name, format)
+		l.problem(n.pos, "add columns: name:type,…", "source %s uses format %s, which requires columns", n.name, format)
 	case s.Columns.Value != "":
 		parsed, err := schema.Parse(s.Columns.Value)
 		if err != nil {
-			l.problem(s.Columns.Pos, "write them like name:utf8,size:int64?", "columns of source %s: %v", n.name, err)
+			l.problem(s.Columns.Pos, "use the form name:utf8,size:int64?", "columns of source %s: %v", n.name, err)
 			break
 		}
 		columns = parsed
@@ -219,7 +219,7 @@ func (l *logical) source(n *node) {
 		case i < 0:
 			l.problem(c.Pos, nearest.Suggest(c.Value, columns.Names()), "event_time: source %s has no column %q", n.name, c.Value)
 		case columns.Fields[i].Type.Kind != schema.Timestamp:
-			l.problem(c.Pos, "declare it as timestamp", "event_time: column %s is %s", c.Value, columns.Fields[i].Type)
+			l.problem(c.Pos, "declare it as timestamp", "event_time: column %s has type %s", c.Value, columns.Fields[i].Type)
 		}
 	}
 	n.outputs = []output{{schema: columns, changelog: traits.Mode != connector.Append}}
@@ -233,11 +233,11 @@ func (l *logical) source(n *node) {
 
 func (l *logical) topic(t pipelinefile.Text) {
 	if _, ok := l.world.Topic(t.Value); !ok {
-		hint := fmt.Sprintf("make it by: weir topic create %s --partitions 8", t.Value)
+		hint := fmt.Sprintf("create it with: weir topic create %s --partitions 8", t.Value)
 		if near := nearest.Suggest(t.Value, l.world.TopicNames()); strings.HasPrefix(near, "did you mean") {
 			hint = near + " or " + hint
 		}
-		l.problem(t.Pos, hint, "there is no topic %q", t.Value)
+		l.problem(t.Pos, hint, "topic %q not found", t.Value)
 	}
 }
 
@@ -252,7 +252,7 @@ func (l *logical) operator(n *node) {
 		name = l.file.Module
 	}
 	if name.Value == "" {
-		l.problem(n.pos, "add module: NAME to it or to the pipeline", "operator %s names a function and no module", n.name)
+		l.problem(n.pos, "add module: NAME to the operator or to the pipeline", "operator %s specifies a function but no module", n.name)
 		return
 	}
 	m, ok := l.module(name)
@@ -273,7 +273,7 @@ func (l *logical) operator(n *node) {
 		n.outputs = append(n.outputs, out)
 	}
 	if len(o.Key) > 0 {
-		l.problem(o.Key[0].Pos, "leave key out; to key by another column, name it so upstream", "function %s says its own key", f.Name)
+		l.problem(o.Key[0].Pos, "remove key; to key by another column, rename that column upstream", "function %s declares its own key", f.Name)
 	}
 	l.functionInputs(n, f)
 	l.gives(n)
@@ -298,11 +298,11 @@ func (l *logical) module(name pipelinefile.Text) (Module, bool) {
 		if pipelinefile.IsModuleFile(name.Value) {
 			file = name.Value
 		}
-		hint := "push it by: weir module push " + file
+		hint := "push it with: weir module push " + file
 		if others := nearest.Suggest(ModuleName(name.Value), l.world.ModuleNames()); strings.HasPrefix(others, "did you mean") {
 			hint = others + " or " + hint
 		}
-		l.problem(name.Pos, hint, "there is no module %q", ModuleName(name.Value))
+		l.problem(name.Pos, hint, "module %q not found", ModuleName(name.Value))
 	}
 	return m, ok
 }
@@ -327,11 +327,11 @@ func (l *logical) functionInputs(n *node, f *manifest.Function) {
 			}
 		}
 		if i >= len(f.Inputs) {
-			l.problem(in.From.Pos, "its inputs are "+strings.Join(names, ", "), "function %s takes no more than %d inputs", f.Name, len(f.Inputs))
+			l.problem(in.From.Pos, "its inputs are "+strings.Join(names, ", "), "function %s takes at most %d inputs", f.Name, len(f.Inputs))
 			continue
 		}
 		if in.Broadcast && !f.Inputs[i].Broadcast {
-			l.problem(in.From.Pos, "declare it by weir.Broadcast, or leave broadcast out", "input %s of function %s is not broadcast", f.Inputs[i].Name, f.Name)
+			l.problem(in.From.Pos, "declare it with weir.Broadcast, or remove broadcast", "input %s of function %s is not a broadcast input", f.Inputs[i].Name, f.Name)
 		}
 		from, ok := l.port(in.From)
 		if !ok {
@@ -341,7 +341,7 @@ func (l *logical) functionInputs(n *node, f *manifest.Function) {
 	}
 	for i := range n.inputs {
 		if n.inputs[i].node == nil && len(l.problems) == 0 {
-			l.problem(n.pos, "add it to inputs", "input %s of function %s is not wired", f.Inputs[i].Name, f.Name)
+			l.problem(n.pos, "add it to inputs", "input %s of function %s is not connected", f.Inputs[i].Name, f.Name)
 		}
 		if f.Keyed() {
 			n.key = append(n.key, f.Inputs[i].Key)
@@ -390,8 +390,8 @@ func (l *logical) wholeFiles(s *pipelinefile.Sink) {
 	if s.Guarantee.Value != "" {
 		pos = s.Guarantee.Pos
 	}
-	l.problem(pos, fmt.Sprintf("write guarantee: %s, or a folder, which ends in /", connector.AtLeastOnce),
-		"sink %s: %s needs a folder, in which each file appears whole, and %s is written as output comes", s.Name.Value, connector.ExactlyOnce, s.File.Value)
+	l.problem(pos, fmt.Sprintf("set guarantee: %s, or use a directory (a path that ends in /)", connector.AtLeastOnce),
+		"sink %s: %s requires a directory, where files appear atomically, but %s is written continuously", s.Name.Value, connector.ExactlyOnce, s.File.Value)
 }
 
 // port finds what others read by "name" or "name.output".
@@ -418,7 +418,7 @@ func (l *logical) output(t pipelinefile.Text) (port, bool) {
 		for known := range l.byName {
 			names = append(names, known)
 		}
-		l.problem(t.Pos, nearest.Suggest(name, names), "there is no source or operator %q", name)
+		l.problem(t.Pos, nearest.Suggest(name, names), "unknown source or operator %q", name)
 		return port{}, false
 	}
 	l.node(n)

@@ -32,16 +32,16 @@ func (l *logical) native(n *node) {
 			kinds = append(kinds, k)
 		}
 		slices.Sort(kinds)
-		l.problem(o.Kind.Pos, orElse(nearest.Suggest(o.Kind.Value, kinds), "use a function of a module"), "there is no operator kind %q", o.Kind.Value)
+		l.problem(o.Kind.Pos, orElse(nearest.Suggest(o.Kind.Value, kinds), "use a function from a module"), "unknown operator kind %q", o.Kind.Value)
 		return
 	}
 	for _, in := range o.Inputs {
 		if in.Name.Value != "" {
-			l.problem(in.Name.Pos, "list them as inputs: [a, b]", "inputs of a %s have no names, only an order", o.Kind.Value)
+			l.problem(in.Name.Pos, "list them as inputs: [a, b]", "the inputs of a %s operator are positional and cannot be named", o.Kind.Value)
 			return
 		}
 		if in.Broadcast {
-			l.problem(in.From.Pos, "leave broadcast out", "an operator of kind %s has no broadcast inputs: functions of modules have", o.Kind.Value)
+			l.problem(in.From.Pos, "remove broadcast", "an operator of kind %s cannot have broadcast inputs; only functions can", o.Kind.Value)
 			return
 		}
 		from, ok := l.port(in.From)

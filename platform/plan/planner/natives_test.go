@@ -98,13 +98,13 @@ func TestProblemsOfNativeOperatorsHaveAPlaceAndAHint(t *testing.T) {
 	const sums = `  sums: {module: m, function: sums, input: counts}`
 	const counts = `  counts: {kind: aggregate, input: rows, key: [k], config: {emit: changelog, aggregates: [{fn: count, as: v}, {fn: avg, column: f, as: f}]}}` + "\n"
 	for _, c := range []struct{ operators, sink, message, hint string }{
-		{`  counts: {kind: agregate, input: rows}`, "counts", `no operator kind "agregate"`, "aggregate"},
+		{`  counts: {kind: agregate, input: rows}`, "counts", `unknown operator kind "agregate"`, "aggregate"},
 		{`  counts: {kind: aggregate, input: rows, config: {aggregates: [{fn: count, as: n}]}}`, "counts", "operator counts: an aggregate is kept per key", "add key:"},
-		{`  few: {kind: project, input: rows, config: {columns: [{column: v, cast: int8}]}}`, "few", "cannot be cast to int8 without loss", "only widens"},
-		{`  both: {kind: join, inputs: {left: rows, right: rows}, key: [k]}`, "both", "have no names", "inputs: [a, b]"},
-		{counts, "counts", "sink out would write the changes of counts", "kind_column"},
-		{counts + sums, "sums", "function sums does not read what kind of change a row is", "emit updates"},
-		{`  few: {kind: project, input: rows, config: {columns: [k, {column: v, as: f}, {column: f, as: v}]}}` + "\n" + `  sums: {module: m, function: sums, input: few}`, "sums", "wants the column v as int64, few has it as float32", "declare the column"},
+		{`  few: {kind: project, input: rows, config: {columns: [{column: v, cast: int8}]}}`, "few", "cannot be cast to int8 without loss", "only widening casts"},
+		{`  both: {kind: join, inputs: {left: rows, right: rows}, key: [k]}`, "both", "cannot be named", "inputs: [a, b]"},
+		{counts, "counts", "sink out is append-only, but counts produces updates", "kind_column"},
+		{counts + sums, "sums", "function sums does not read the change kind of its rows", "emit: updates"},
+		{`  few: {kind: project, input: rows, config: {columns: [k, {column: v, as: f}, {column: f, as: v}]}}` + "\n" + `  sums: {module: m, function: sums, input: few}`, "sums", "requires column v as int64, but in few it is float32", "declare the column"},
 	} {
 		_, problems := plan(t, world(t, ""), rowsSource, c.operators, c.sink)
 		if len(problems) == 0 || !strings.Contains(problems[0].Message, c.message) || !strings.Contains(problems[0].Hint, c.hint) || problems[0].Pos.Line < 5 {

@@ -136,8 +136,8 @@ func (l *logical) remember(n *node) *node {
 	}
 	key, known := l.apart(n.inputs[0], &all, more)
 	if !known || len(key) == 0 {
-		l.problem(n.pos, "compute it before the rows are counted or joined, or GROUP BY what tells the rows apart",
-			"a function that gives another value each time, such as the clock, is asked of rows that change, and nothing says which of them is which")
+		l.problem(n.pos, "compute the value before the aggregation or join, or GROUP BY a unique key of the rows",
+			"a non-deterministic function, such as CURRENT_TIMESTAMP, cannot be applied to an updating input without a unique key")
 		return n
 	}
 	if len(all.Columns) > len(c.Columns) {

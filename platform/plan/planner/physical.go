@@ -87,14 +87,14 @@ func (p *physical) backend() {
 			case len(op.Key) == 0:
 			case isPaned(op):
 				keyed = true
-				p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: chosen.Pos, Message: fmt.Sprintf("the windows of %s are kept in memory all the same", op.ID)})
+				p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: chosen.Pos, Message: fmt.Sprintf("the window state of %s is always stored in memory", op.ID)})
 			default:
 				op.Backend, keyed = jobgraph.OnDisk, true
 			}
 		}
 	}
 	if !keyed {
-		p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: chosen.Pos, Message: "no operator has a key, so there is no state to keep on disk", Hint: "leave state out"})
+		p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: chosen.Pos, Message: "no operator is keyed, so there is no state to store on disk", Hint: "remove the state setting"})
 	}
 }
 
@@ -181,7 +181,7 @@ func (p *physical) edge(n *node, input int, from port, to place) {
 		if n.parallelism == 1 {
 			break // every task's rows keep their order into the only one there is
 		}
-		p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: n.pos, Message: fmt.Sprintf("%s has another parallelism than %s: rows are dealt out and lose their order", n.name, portName(from)), Hint: "give both one parallelism to keep it"})
+		p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: n.pos, Message: fmt.Sprintf("%s has a different parallelism than %s, so rows are rebalanced and lose their order", n.name, portName(from)), Hint: "use the same parallelism for both to preserve the order"})
 	}
 	p.plan.Graph.Edges = append(p.plan.Graph.Edges, e)
 }

@@ -46,18 +46,18 @@ func TestAQueryCallsAFunctionOfAModule(t *testing.T) {
 
 func TestWhatAQueryGetsWrongAboutAFunctionIsTold(t *testing.T) {
 	for _, c := range []struct{ function, from, message string }{
-		{strings.Replace(returns, "BIGINT", "INT", 1), "sums(TABLE events)", "line 3, column 75: function sums gives column total as int64, and RETURNS has it as int32?"},
-		{strings.Replace(returns, "total", "sum", 1), "sums(TABLE events)", "there is no column total"},
-		{strings.Replace(returns, "k STRING", "K STRING", 1), "(SELECT K AS k, total FROM sums(TABLE events))", "function sums gives no column K"},
+		{strings.Replace(returns, "BIGINT", "INT", 1), "sums(TABLE events)", "line 3, column 75: function sums returns column total as int64, but RETURNS declares int32?"},
+		{strings.Replace(returns, "total", "sum", 1), "sums(TABLE events)", "unknown column total"},
+		{strings.Replace(returns, "k STRING", "K STRING", 1), "(SELECT K AS k, total FROM sums(TABLE events))", "function sums does not return a column K"},
 		{strings.Replace(returns, "#sums", "#sum", 1), "sums(TABLE events)", `module m has no function "sum"; did you mean "sums"`},
-		{strings.Replace(returns, "#sums", "", 1), "sums(TABLE events)", "write AS 'module.wasm#function'"},
-		{strings.Replace(returns, "WASM", "JAVA", 1), "sums(TABLE events)", "functions in JAVA are not there"},
-		{"RETURNS INT LANGUAGE WASM AS 'm#sums'", "sums(TABLE events)", "sums gives a value, not rows; call it in an expression"},
-		{returns, "sums(TABLE (SELECT k, COUNT(*) AS v FROM events GROUP BY k))", "some of these may be taken back"},
-		{returns, "sums(TABLE events PARTITION BY k)", "says by itself which rows belong together"},
-		{returns, "sums(5)", "sums takes tables"},
-		{returns, "sum(TABLE events)", `there is no function SUM that gives rows; did you mean "SUMS"`},
-		{returns, "sums(TABLE (SELECT k FROM events))", "wants the column v:int64"},
+		{strings.Replace(returns, "#sums", "", 1), "sums(TABLE events)", "add AS 'module.wasm#function'"},
+		{strings.Replace(returns, "WASM", "JAVA", 1), "sums(TABLE events)", "function language JAVA is not supported"},
+		{"RETURNS INT LANGUAGE WASM AS 'm#sums'", "sums(TABLE events)", "sums is a scalar function, not a table function; call it in an expression"},
+		{returns, "sums(TABLE (SELECT k, COUNT(*) AS v FROM events GROUP BY k))", "this input contains retractions"},
+		{returns, "sums(TABLE events PARTITION BY k)", "declares its own partitioning key"},
+		{returns, "sums(5)", "the arguments of sums must be tables"},
+		{returns, "sum(TABLE events)", `unknown function SUM: expected a table function; did you mean "SUMS"`},
+		{returns, "sums(TABLE (SELECT k FROM events))", "requires column v:int64"},
 	} {
 		_, problems := queried(t, c.function, c.from)
 		var got []string
@@ -159,20 +159,20 @@ func TestAnAggregateOfAModuleStandsWhereOthersDo(t *testing.T) {
 
 func TestWhatAQueryGetsWrongAboutAValueIsTold(t *testing.T) {
 	const query = "SELECT fee(d, k, v) FROM sales"
-	const hint = "write CREATE FUNCTION fee(`amount` DECIMAL(38, 9), `land` STRING, `n` BIGINT) RETURNS DECIMAL(38, 9)"
+	const hint = "use CREATE FUNCTION fee(`amount` DECIMAL(38, 9), `land` STRING, `n` BIGINT) RETURNS DECIMAL(38, 9)"
 	for _, c := range []struct{ function, query, message string }{
-		{strings.Replace(feeOf, "land STRING", "land INT", 1), strings.Replace(query, "k", "v", 1), "function fee takes STRING as its argument 2, and the text says INT; " + hint},
-		{strings.Replace(feeOf, ", n INT", "", 1), strings.Replace(query, ", v", "", 1), "function fee takes 3 arguments, and the text says 2; " + hint},
-		{strings.Replace(feeOf, "RETURNS DECIMAL(10, 2)", "RETURNS STRING", 1), "SELECT CAST(fee(d, k, v) AS DECIMAL(10, 2)) FROM sales", "function fee gives DECIMAL(38, 9), and the text says STRING"},
-		{strings.Replace(feeOf, "#fee", "#sums", 1), query, "function sums gives no value: it has a key"},
-		{strings.Replace(feeOf, "RETURNS DECIMAL(10, 2)", "", 1), query, "function fee does not say what it gives"},
-		{feeOf, "SELECT fee(d, k) FROM sales", "fee takes 3 arguments, not 2"},
+		{strings.Replace(feeOf, "land STRING", "land INT", 1), strings.Replace(query, "k", "v", 1), "function fee takes STRING as argument 2, but is declared with INT; " + hint},
+		{strings.Replace(feeOf, ", n INT", "", 1), strings.Replace(query, ", v", "", 1), "function fee takes 3 arguments, but is declared with 2; " + hint},
+		{strings.Replace(feeOf, "RETURNS DECIMAL(10, 2)", "RETURNS STRING", 1), "SELECT CAST(fee(d, k, v) AS DECIMAL(10, 2)) FROM sales", "function fee returns DECIMAL(38, 9), but is declared to return STRING"},
+		{strings.Replace(feeOf, "#fee", "#sums", 1), query, "function sums is not a scalar function: it has a key"},
+		{strings.Replace(feeOf, "RETURNS DECIMAL(10, 2)", "", 1), query, "function fee has no RETURNS clause"},
+		{feeOf, "SELECT fee(d, k) FROM sales", "fee takes 3 arguments, got 2"},
 		{feeOf, "SELECT fee(d, v, v) FROM sales", "argument 2 of the function is INT, not STRING; CAST it"},
 		{feeOf, "SELECT a.d FROM sales a LEFT JOIN sales b ON a.k = b.k AND fee(a.d, b.k, 1) > 1", "compute it in a query in brackets"},
-		{"AGGREGATE FUNCTION mean(x STRING, w INT) RETURNS DOUBLE LANGUAGE WASM AS 'm.wasm#mean'", "SELECT CAST(mean(k, v) AS DECIMAL(10, 2)) FROM sales", "write CREATE AGGREGATE FUNCTION mean(`x` DOUBLE, `w` INT) RETURNS DOUBLE"},
-		{"AGGREGATE " + feeOf, "SELECT fee(d, k) FROM sales", "fee takes 3 arguments, not 2"},
-		{"AGGREGATE " + feeOf, "SELECT fee(d, k, v) FROM sales", "function fee takes 3 arguments, and the text says 1"},
-		{"AGGREGATE FUNCTION f RETURNS INT LANGUAGE WASM AS 'm#fee'", query, "an aggregate takes arguments, and gives a value"},
+		{"AGGREGATE FUNCTION mean(x STRING, w INT) RETURNS DOUBLE LANGUAGE WASM AS 'm.wasm#mean'", "SELECT CAST(mean(k, v) AS DECIMAL(10, 2)) FROM sales", "use CREATE AGGREGATE FUNCTION mean(`x` DOUBLE, `w` INT) RETURNS DOUBLE"},
+		{"AGGREGATE " + feeOf, "SELECT fee(d, k) FROM sales", "fee takes 3 arguments, got 2"},
+		{"AGGREGATE " + feeOf, "SELECT fee(d, k, v) FROM sales", "function fee takes 3 arguments, but is declared with 1"},
+		{"AGGREGATE FUNCTION f RETURNS INT LANGUAGE WASM AS 'm#fee'", query, "an aggregate function must take arguments and return a scalar value"},
 	} {
 		_, problems := asked(t, c.function, c.query)
 		if !strings.Contains(problems, c.message) {

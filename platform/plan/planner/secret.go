@@ -30,18 +30,18 @@ func (l *logical) checkSecrets(at optionsAt, options map[string]any) {
 		f, _ := at.spec.Field(name)
 		pos := at.option(name)
 		if ok && !secrets.HasRef(text) && f != nil && f.Type == connector.Secret {
-			l.problem(pos, "set it by weir secret set NAME, and write ${secret:NAME}", "option %q is a secret, which does not stand in a file", name)
+			l.problem(pos, "store it with weir secret set NAME, and use ${secret:NAME}", "option %q is a secret and must not be written in a file", name)
 		}
 		if !ok || !secrets.HasRef(text) {
 			continue
 		}
 		if f != nil && f.Public {
-			l.problem(pos, "put the value itself there, or the secret into another option", "option %q cannot have a secret: its value shows in positions and status", name)
+			l.problem(pos, "use a literal value, or move the secret to another option", "option %q cannot reference a secret because its value appears in positions and status", name)
 			continue
 		}
 		_, err := secrets.Expand(text, func(namespace, secret string) (string, error) {
 			if namespace == l.namespace() && !l.world.HasSecret(secret) {
-				l.problem(pos, "make it by: weir secret set "+secret, "there is no secret %q", secret)
+				l.problem(pos, "create it with: weir secret set "+secret, "secret %q not found", secret)
 			}
 			return "", nil
 		})

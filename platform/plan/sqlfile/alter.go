@@ -13,7 +13,7 @@ import (
 )
 
 // lastingHint is the way out where a text wants to change what it has not made.
-const lastingHint = "one that lasts is changed by a text without queries: weir sql -e \"…\""
+const lastingHint = "to change a persistent table or view, run the statement without any query: weir sql -e \"…\""
 
 // alter changes a table or a view of the text.
 func (r *reader) alter(s *syntax.Alter) *syntax.Error {
@@ -41,9 +41,9 @@ func (r *reader) alter(s *syntax.Alter) *syntax.Error {
 	case s.IfPresent:
 		return nil
 	case s.View:
-		return refuse(name, lastingHint, "this text has made no view %s", name.Text)
+		return refuse(name, lastingHint, "view %s is not defined in this script", name.Text)
 	}
-	return refuse(name, lastingHint, "this text has made no table %s", name.Text)
+	return refuse(name, lastingHint, "table %s is not defined in this script", name.Text)
 }
 
 // AlteredView is a view after ALTER VIEW.
@@ -55,7 +55,7 @@ func AlteredView(v *syntax.CreateView, s *syntax.Alter) (*syntax.CreateView, *sy
 	case *syntax.Ask:
 		next.Columns, next.Query, next.Text = nil, c.Query, c.Text
 	default:
-		return nil, refuse(s, "ALTER TABLE does that to a table", "%s is a view", last(v.Name))
+		return nil, refuse(s, "use ALTER TABLE for a table", "%s is a view", last(v.Name))
 	}
 	return &next, nil
 }
@@ -80,7 +80,7 @@ func Altered(t *syntax.CreateTable, s *syntax.Alter) (*syntax.CreateTable, *synt
 	case *syntax.SetOptions:
 		return &next, a.set(c)
 	}
-	return nil, refuse(s, "", "this is no change of a table")
+	return nil, refuse(s, "", "this change is not supported for a table")
 }
 
 // altering is a table that is being changed.
@@ -107,7 +107,7 @@ func (a *altering) rename(from, to syntax.Name) *syntax.Error {
 		return err
 	}
 	if a.at(to.Text) >= 0 {
-		return refuse(to, "", "table %s has a column %s already", last(a.Name), to.Text)
+		return refuse(to, "", "table %s already has a column %s", last(a.Name), to.Text)
 	}
 	a.Columns[at].Name.Text = to.Text
 	for _, list := range [][]syntax.Name{a.Key, a.Folders} {
@@ -125,7 +125,7 @@ func (a *altering) put(c *syntax.Put) *syntax.Error {
 		at := a.at(column.Name.Text)
 		switch {
 		case !c.Instead && at >= 0:
-			return refuse(column.Name, "write MODIFY", "table %s has a column %s already", last(a.Name), column.Name.Text)
+			return refuse(column.Name, "use MODIFY", "table %s already has a column %s", last(a.Name), column.Name.Text)
 		case c.Instead:
 			var err *syntax.Error
 			if at, err = a.column(column.Name); err != nil {
@@ -168,9 +168,9 @@ func (a *altering) put(c *syntax.Put) *syntax.Error {
 func (a *altering) fits(at syntax.Node, what string, there, instead bool) *syntax.Error {
 	switch {
 	case there && !instead:
-		return refuse(at, "write MODIFY", "table %s has a %s already", last(a.Name), what)
+		return refuse(at, "use MODIFY", "table %s already has a %s", last(a.Name), what)
 	case !there && instead:
-		return refuse(at, "write ADD", "table %s has no %s", last(a.Name), what)
+		return refuse(at, "use ADD", "table %s has no %s", last(a.Name), what)
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (a *altering) fits(at syntax.Node, what string, there, instead bool) *synta
 func (a *altering) take(s *syntax.Alter, c *syntax.Take) *syntax.Error {
 	switch {
 	case c.Key && len(a.Key) == 0:
-		return refuse(s, "", "table %s has no key", last(a.Name))
+		return refuse(s, "", "table %s has no primary key", last(a.Name))
 	case c.Watermark && a.Watermark == nil:
 		return refuse(s, "", "table %s has no watermark", last(a.Name))
 	case c.Key:

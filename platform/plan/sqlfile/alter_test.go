@@ -16,26 +16,26 @@ func TestATableIsAlteredInFlinksWords(t *testing.T) {
 		{"ADD COLUMN city STRING COMMENT 'where'", was + ",city"},
 		{"ADD (city STRING FIRST, zip INT NOT NULL AFTER city)", "city,zip," + was},
 		{"ADD twice AS price + price AFTER price", "id*,price,twice=,at~,total="},
-		{"ADD price INT", "table orders has a column price already; write MODIFY"},
-		{"ADD PRIMARY KEY (price) NOT ENFORCED", "table orders has a key already; write MODIFY"},
-		{"ADD WATERMARK FOR at AS at", "table orders has a watermark already; write MODIFY"},
+		{"ADD price INT", "table orders already has a column price; use MODIFY"},
+		{"ADD PRIMARY KEY (price) NOT ENFORCED", "table orders already has a key; use MODIFY"},
+		{"ADD WATERMARK FOR at AS at", "table orders already has a watermark; use MODIFY"},
 		{"MODIFY price DECIMAL(12, 2) FIRST", "price,id*,at~,total="},
 		{"MODIFY (PRIMARY KEY (price) NOT ENFORCED, WATERMARK FOR at AS at)", "id,price*,at~,total="},
 		{"MODIFY city STRING", "table orders has no column city"},
 		{"DROP total", "id*,price,at~"},
 		{"DROP (total, price)", "id*,at~"},
-		{"DROP price", "there is no column price"},
+		{"DROP price", "unknown column price"},
 		{"DROP WATERMARK", "id*,price,at,total="},
 		{"DROP PRIMARY KEY", "id,price,at~,total="},
 		{"DROP CONSTRAINT pk", "id,price,at~,total="},
 		{"RENAME id TO number", "number*,price,at~,total="},
-		{"RENAME id TO price", "table orders has a column price already"},
-		{"RENAME price TO cost", "there is no column price"}, // total is computed of it
+		{"RENAME id TO price", "table orders already has a column price"},
+		{"RENAME price TO cost", "unknown column price"}, // total is computed of it
 		{"SET ('topic' = 'others')", was},
 		{"SET ('topc' = 'others')", "topc"},
 		{"RESET ('format', 'topic')", "topic"},
 		{"RESET ('topc')", "table orders has no option 'topc'"},
-		{"TRUNCATE", "want RENAME, ADD, MODIFY, DROP, SET or RESET"},
+		{"TRUNCATE", "expected RENAME, ADD, MODIFY, DROP, SET or RESET"},
 	} {
 		got := ""
 		script, problems := sqlfile.ParseOnce("test", orders+"ALTER TABLE orders "+c.alter+";\nDESCRIBE orders", nil)
@@ -63,9 +63,9 @@ func TestADefinitionMayStandBehindItsUse(t *testing.T) {
 	for sql, want := range map[string]string{
 		"DESCRIBE dear; CREATE VIEW dear AS SELECT id FROM orders; " + orders:                                   "[[id BIGINT NOT NULL]]",
 		"DESCRIBE more; CREATE TABLE more (n INT) LIKE orders; " + orders:                                       "[[id BIGINT NOT NULL key] [price DECIMAL(10, 2) ] [at TIMESTAMP_LTZ(3) event time] [total DECIMAL(21, 2) computed] [n INT ]]",
-		"CREATE VIEW v AS SELECT * FROM v; DESCRIBE v":                                                          "view v reads itself",
-		"CREATE VIEW a AS SELECT * FROM b; CREATE VIEW b AS SELECT * FROM a; DESCRIBE a":                        "there is no table a",
-		orders + "CREATE VIEW v AS SELECT id FROM orders; ALTER VIEW v AS SELECT * FROM v; DESCRIBE v":          "view v reads itself",
+		"CREATE VIEW v AS SELECT * FROM v; DESCRIBE v":                                                          "view v references itself",
+		"CREATE VIEW a AS SELECT * FROM b; CREATE VIEW b AS SELECT * FROM a; DESCRIBE a":                        "unknown table a",
+		orders + "CREATE VIEW v AS SELECT id FROM orders; ALTER VIEW v AS SELECT * FROM v; DESCRIBE v":          "view v references itself",
 		orders + "CREATE VIEW v AS SELECT id FROM orders; ALTER VIEW v AS SELECT price FROM orders; DESCRIBE v": "[[price DECIMAL(10, 2)]]",
 	} {
 		script, problems := sqlfile.ParseOnce("test", sql, nil)
@@ -88,7 +88,7 @@ func TestViewsOverViewsHaveABound(t *testing.T) {
 		with += fmt.Sprintf(", v%d AS (%s)", i+1, query)
 	}
 	for _, sql := range []string{views + "SELECT * FROM v20", with + " SELECT * FROM v20"} {
-		if _, problems := sqlfile.ParseOnce("test", sql, nil); !strings.Contains(fmt.Sprint(problems), "read more than 1000 times") {
+		if _, problems := sqlfile.ParseOnce("test", sql, nil); !strings.Contains(fmt.Sprint(problems), "expanded more than 1000 times") {
 			t.Errorf("%.200v", problems)
 		}
 	}

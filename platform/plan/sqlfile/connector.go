@@ -41,7 +41,7 @@ var starts = map[string]string{"earliest-offset": "earliest", "latest-offset": "
 func (t *table) connect(d *syntax.CreateTable) error {
 	kind := t.options["connector"]
 	if kind == "" {
-		return refuse(d, "add WITH ('connector' = 'topic', 'topic' = '…', 'format' = 'json')", "table %s does not say where its rows are", t.Name)
+		return refuse(d, "add WITH ('connector' = 'topic', 'topic' = '…', 'format' = 'json')", "table %s is missing the 'connector' option", t.Name)
 	}
 	at := func(option string) syntax.Node {
 		if column, ok := strings.CutPrefix(option, "metadata."); ok {
@@ -64,7 +64,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 	t.connector, t.with = c, map[string]string{}
 	if len(d.Folders) > 0 && c.Name != connectors.File {
 		if c.Sink == nil || !c.Sink.Spec.Has("partition") {
-			return refuse(d.Folders[0], "leave PARTITIONED BY out", "files alone stand in folders that columns name")
+			return refuse(d.Folders[0], "remove PARTITIONED BY", "this connector does not support PARTITIONED BY")
 		}
 		t.with["partition"] = strings.Join(t.folders, ";")
 		for _, name := range t.folders { // rows have these columns too
@@ -84,7 +84,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 			continue
 		case says != nil:
 			if !slices.Contains(says, o.Value) {
-				return refuse(o, "leave it out", "%s = %q is not what Weir does", name, o.Value)
+				return refuse(o, "remove the option", "%s = %q is not supported", name, o.Value)
 			}
 			continue
 		case name == "scan.startup.mode" && starts[o.Value] != "":
@@ -97,7 +97,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 			continue
 		case name == "scan.bounded.mode":
 			if o.Value != "latest-offset" && o.Value != "unbounded" {
-				return refuse(o, "write latest-offset or unbounded", "there is no bound %q", o.Value)
+				return refuse(o, "use latest-offset or unbounded", "unsupported bounded mode %q", o.Value)
 			}
 			t.with["bounded"] = fmt.Sprint(o.Value == "latest-offset")
 			continue
@@ -327,14 +327,14 @@ func (t *table) asked(fields []query.Field, c *lookupjoin.Config) error {
 // sink makes a sink write the table.
 func (t *table) sink(s *pipelinefile.Sink, at syntax.Node) *syntax.Error {
 	if t.kept != "" {
-		return refuse(at, "", "view %s is written by its pipeline alone", t.Name)
+		return refuse(at, "", "cannot insert into materialized view %s", t.Name)
 	}
 	if t.connector == nil {
 		s.Topic, s.Format = text(t.options["topic"]), text(t.options["format"])
 		return nil
 	}
 	if t.connector.Sink == nil {
-		return refuse(at, "", "table %s can only be read: there is no sink %s", t.Name, t.connector.Name)
+		return refuse(at, "", "table %s is read-only: connector %s has no sink", t.Name, t.connector.Name)
 	}
 	s.Connector, s.Topic, s.File, s.Format, s.Key, s.Options = t.place(t.connector.Sink.Spec, t.written())
 	s.Replaces = len(t.Key) > 0

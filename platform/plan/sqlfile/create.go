@@ -24,12 +24,12 @@ func (r *reader) create(s *syntax.CreateTable) *syntax.Error {
 		from := s.Like[len(s.Like)-1]
 		like := r.tables[from.Text]
 		if like == nil || like.definition == nil {
-			return refuse(from, orElse(nearest.Suggest(from.Text, r.Names()), "CREATE TABLE describes one"), "there is no table %s to be like", from.Text)
+			return refuse(from, orElse(nearest.Suggest(from.Text, r.Names()), "define it with CREATE TABLE"), "unknown table %s in LIKE", from.Text)
 		}
 		s = Merged(s, like.definition)
 	}
 	if taken && s.String() != old.definition.String() {
-		return refuse(s.Name[len(s.Name)-1], "write CREATE OR REPLACE TABLE, or DROP TABLE before", "there is a table %s already", name)
+		return refuse(s.Name[len(s.Name)-1], "use CREATE OR REPLACE TABLE, or DROP TABLE first", "table %s already exists", name)
 	}
 	r.forget(name)
 	r.tables[name] = &table{definition: s}
@@ -48,7 +48,7 @@ func (r *reader) createAs(s *syntax.CreateTable) *syntax.Error {
 	}
 	parsed, errs := syntax.Parse("CREATE TABLE t (" + strings.Join(columns, ", ") + ")")
 	if len(errs) > 0 {
-		return refuse(s.Query, "CAST it", "a column of the query cannot stand in a table: %s", errs[0].Message)
+		return refuse(s.Query, "add an explicit CAST", "a column of the query has a type that a table cannot store: %s", errs[0].Message)
 	}
 	made := *s
 	made.Query, made.Columns = nil, nil
@@ -126,7 +126,7 @@ func (r *reader) drop(s *syntax.Drop) *syntax.Error {
 		if s.What != "FUNCTION" {
 			hint = lastingHint
 		}
-		return refuse(name, hint, "this text has made no %s %s", what[s.What], name.Text)
+		return refuse(name, hint, "%s %s is not defined in this script", what[s.What], name.Text)
 	}
 	return nil
 }

@@ -23,15 +23,15 @@ func (r *reader) function(s *syntax.CreateFunction) *syntax.Error {
 	module, name, ok := strings.Cut(s.As.Text, "#")
 	switch {
 	case s.Language.Text != "" && !strings.EqualFold(s.Language.Text, "WASM"):
-		return refuse(s.Language, "build a module of it, and write LANGUAGE WASM", "functions in %s are not there", strings.ToUpper(s.Language.Text))
+		return refuse(s.Language, "compile the function to a Wasm module, and use LANGUAGE WASM", "function language %s is not supported", strings.ToUpper(s.Language.Text))
 	case !ok || module == "" || name == "":
-		return refuse(s, "write AS 'module.wasm#function'", "function %s does not say which one of which module it is", s.Name.Text)
+		return refuse(s, "add AS 'module.wasm#function'", "function %s must name a module and a function in it", s.Name.Text)
 	case len(s.Columns) == 0 && s.Gives == nil:
-		return refuse(s, "push the module, which knows; or write (argument TYPE, …) RETURNS TYPE behind its name, or RETURNS TABLE (column TYPE, …)", "function %s does not say what it gives, and there is no such function of module %s here", s.Name.Text, module)
+		return refuse(s, "push the module, or declare the signature after the name: (argument TYPE, …) RETURNS TYPE, or RETURNS TABLE (column TYPE, …)", "function %s has no RETURNS clause, and was not found in module %s", s.Name.Text, module)
 	case s.Aggregate && (s.Gives == nil || len(s.Takes) == 0):
-		return refuse(s, "write (argument TYPE, …) RETURNS TYPE", "an aggregate takes arguments, and gives a value")
+		return refuse(s, "use (argument TYPE, …) RETURNS TYPE", "an aggregate function must take arguments and return a scalar value")
 	case len(s.Columns) > 0 && len(s.Takes) > 0:
-		return refuse(s.Takes[0], "leave its arguments out", "function %s gives a table, and so takes tables", s.Name.Text)
+		return refuse(s.Takes[0], "remove the argument list", "function %s returns a table, so its arguments are tables and cannot be declared", s.Name.Text)
 	}
 	f := &query.Function{Name: s.Name.Text, Module: module, Function: name, At: s.As}
 	if s.Gives != nil {
@@ -48,7 +48,7 @@ func (r *reader) function(s *syntax.CreateFunction) *syntax.Error {
 		}
 	}
 	if s.Time != nil && f.Time == "" {
-		return refuse(s.Time, "name a TIMESTAMP column of RETURNS TABLE", "a watermark follows a time, and %s gives no time %s", f.Name, s.Time.Text)
+		return refuse(s.Time, "use a TIMESTAMP column of RETURNS TABLE", "a watermark requires a timestamp, but %s returns no timestamp column %s", f.Name, s.Time.Text)
 	}
 	r.functions[strings.ToUpper(s.Name.Text)] = f
 	return nil

@@ -40,7 +40,7 @@ func (o *options) apply(f *pipelinefile.File) {
 var settings = map[string]func(o *options, value string) (hint string){
 	"table.local-time-zone": func(o *options, v string) string {
 		if _, err := time.LoadLocation(v); err != nil || v == "" {
-			return "write a zone like Europe/Oslo or UTC"
+			return "use a time zone such as Europe/Oslo or UTC"
 		}
 		o.zone = v
 		return ""
@@ -48,21 +48,21 @@ var settings = map[string]func(o *options, value string) (hint string){
 	"execution.runtime-mode": func(o *options, v string) string {
 		o.once = strings.EqualFold(v, "batch")
 		if !o.once && !strings.EqualFold(v, "streaming") {
-			return "say batch or streaming"
+			return "use batch or streaming"
 		}
 		return ""
 	},
 	"pipeline.name": func(o *options, v string) string {
 		o.name = v
 		if !pipelinefile.ValidName(v) {
-			return "use letters, digits, _ and -, beginning with a letter"
+			return "use letters, digits, _ and -, starting with a letter"
 		}
 		return ""
 	},
 	"parallelism.default": func(o *options, v string) string {
 		r, ok := pipelinefile.ParseRange(v)
 		if !ok {
-			return "write a number of 1 to 256; or a least and a most, between which load decides, like 1..32"
+			return "use a number from 1 to 256, or a range for autoscaling, such as 1..32"
 		}
 		o.parallelism = r
 		return ""
@@ -80,7 +80,7 @@ var settings = map[string]func(o *options, value string) (hint string){
 	"table.exec.sink.not-null-enforcer": func(o *options, v string) string {
 		o.dropsNull = strings.EqualFold(v, "drop")
 		if !o.dropsNull && !strings.EqualFold(v, "error") {
-			return "say error or drop"
+			return "use error or drop"
 		}
 		return ""
 	},
@@ -96,14 +96,14 @@ var settings = map[string]func(o *options, value string) (hint string){
 		}
 		d, ok := span(v)
 		if o.sleep = d; !ok || d < pipelinefile.LeastSleepAfter {
-			return "say never, or after how long: 1 s or more"
+			return "use never, or a duration of at least 1 s"
 		}
 		return ""
 	},
 	"state.backend.type": func(o *options, v string) string {
 		o.backend = map[string]string{"hashmap": pipelinefile.Memory, "memory": pipelinefile.Memory, "rocksdb": pipelinefile.Disk, "disk": pipelinefile.Disk}[strings.ToLower(v)]
 		if o.backend == "" {
-			return "say memory or disk"
+			return "use memory or disk"
 		}
 		return ""
 	},
@@ -113,7 +113,7 @@ func wrongSpan(ok bool) string {
 	if ok {
 		return ""
 	}
-	return "write it like 10 s, 5 min or 24 h"
+	return "use a duration such as 10 s, 5 min or 24 h"
 }
 
 // span reads a duration as Flink writes it, or as Go does.
@@ -138,7 +138,7 @@ func span(v string) (time.Duration, bool) {
 func (r *reader) set(s *syntax.Set) *syntax.Error {
 	apply, ok := settings[s.Option.Key]
 	if instead := idles(s.Option.Key); !ok && instead != "" {
-		r.script.Warnings = append(r.script.Warnings, pipelinefile.Problem{Pos: r.pos(s.Option.Span), Message: "'" + s.Option.Key + "' has no effect: " + instead, Hint: "leave it out"})
+		r.script.Warnings = append(r.script.Warnings, pipelinefile.Problem{Pos: r.pos(s.Option.Span), Message: "'" + s.Option.Key + "' has no effect: " + instead, Hint: "remove the setting"})
 		return nil
 	}
 	if !ok {
@@ -146,10 +146,10 @@ func (r *reader) set(s *syntax.Set) *syntax.Error {
 		for n := range settings {
 			names = append(names, n)
 		}
-		return refuse(s.Option, nearest.Suggest(s.Option.Key, names), "there is no option '%s'", s.Option.Key)
+		return refuse(s.Option, nearest.Suggest(s.Option.Key, names), "unknown option '%s'", s.Option.Key)
 	}
 	if hint := apply(&r.options, s.Option.Value); hint != "" {
-		return refuse(s.Option, hint, "'%s' is no value of %s", s.Option.Value, s.Option.Key)
+		return refuse(s.Option, hint, "invalid value '%s' for %s", s.Option.Value, s.Option.Key)
 	}
 	return nil
 }

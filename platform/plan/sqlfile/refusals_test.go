@@ -8,22 +8,22 @@ import (
 // What people bring from Flink and what is not there is refused by its name, with a way out.
 func TestStatementsOfFlinkAreRefusedByNameWithAWayOut(t *testing.T) {
 	for sql, want := range map[string]string{
-		"CREATE CATALOG c WITH ('type' = 'x')":                                 "CREATE CATALOG is not there; a server has one",
-		"CREATE DATABASE IF NOT EXISTS d":                                      "CREATE DATABASE is not there; a namespace is a database",
-		"CREATE TEMPORARY SYSTEM FUNCTION f AS 'com.example.F'":                "CREATE SYSTEM FUNCTION is not there; write CREATE FUNCTION",
-		"CREATE MATERIALIZED TABLE t FRESHNESS = INTERVAL '1' DAY AS SELECT 1": "CREATE MATERIALIZED TABLE is not there; write CREATE MATERIALIZED VIEW",
-		"INSERT OVERWRITE t SELECT 1":                                          "INSERT OVERWRITE is not there; a sink only adds",
-		"UPDATE t SET a = 1":                                                   "UPDATE is not there; records stay",
-		"DELETE FROM t":                                                        "DELETE is not there; records stay",
-		"SHOW JOBS":                                                            "SHOW JOBS is not there; weir pipeline list",
-		"STOP JOB 'x' WITH SAVEPOINT":                                          "STOP JOB is not there; weir pipeline stop",
-		"ADD JAR 'x.jar'":                                                      "ADD JAR is not there; functions come from modules",
-		"EXPLAIN ESTIMATED_COST SELECT 1":                                      "EXPLAIN has no details to choose; write EXPLAIN alone",
-		"SELECT * FROM t TABLESAMPLE BERNOULLI (10)":                           "TABLESAMPLE is not there; write WHERE RAND()",
-		"WITH RECURSIVE r AS (SELECT 1) SELECT * FROM r":                       "WITH RECURSIVE is not there; write as many steps",
-		"CREATE TABLE t (a INT, PRIMARY KEY (a)) WITH ('connector' = 'topic')": "nobody checks that a key is there once; write PRIMARY KEY … NOT ENFORCED",
-		"SHOW TABLES FROM other":                                               "SHOW TABLES shows those of the namespace; weir sql --namespace",
-		"FROBNICATE t":                                                         "no statement begins with FROBNICATE",
+		"CREATE CATALOG c WITH ('type' = 'x')":                                 "CREATE CATALOG is not supported; a server has a single catalog",
+		"CREATE DATABASE IF NOT EXISTS d":                                      "CREATE DATABASE is not supported; namespaces take the place of databases",
+		"CREATE TEMPORARY SYSTEM FUNCTION f AS 'com.example.F'":                "CREATE SYSTEM FUNCTION is not supported; use CREATE FUNCTION",
+		"CREATE MATERIALIZED TABLE t FRESHNESS = INTERVAL '1' DAY AS SELECT 1": "CREATE MATERIALIZED TABLE is not supported; use CREATE MATERIALIZED VIEW",
+		"INSERT OVERWRITE t SELECT 1":                                          "INSERT OVERWRITE is not supported; empty the destination",
+		"UPDATE t SET a = 1":                                                   "UPDATE is not supported; records are immutable",
+		"DELETE FROM t":                                                        "DELETE is not supported; records are immutable",
+		"SHOW JOBS":                                                            "SHOW JOBS is not supported; use weir pipeline list",
+		"STOP JOB 'x' WITH SAVEPOINT":                                          "STOP JOB is not supported; use weir pipeline stop",
+		"ADD JAR 'x.jar'":                                                      "ADD JAR is not supported; user-defined functions are Wasm modules",
+		"EXPLAIN ESTIMATED_COST SELECT 1":                                      "EXPLAIN options are not supported; use plain EXPLAIN",
+		"SELECT * FROM t TABLESAMPLE BERNOULLI (10)":                           "TABLESAMPLE is not supported; use WHERE RAND()",
+		"WITH RECURSIVE r AS (SELECT 1) SELECT * FROM r":                       "WITH RECURSIVE is not supported; write out a fixed number of steps",
+		"CREATE TABLE t (a INT, PRIMARY KEY (a)) WITH ('connector' = 'topic')": "key constraints cannot be enforced; use PRIMARY KEY (…) NOT ENFORCED",
+		"SHOW TABLES FROM other":                                               "SHOW TABLES supports only the current namespace; select another namespace with weir sql --namespace",
+		"FROBNICATE t":                                                         "unknown statement FROBNICATE",
 	} {
 		_, problems := Parse("p", sql, nil)
 		if len(problems) == 0 {
@@ -39,7 +39,7 @@ func TestStatementsOfFlinkAreRefusedByNameWithAWayOut(t *testing.T) {
 func TestOptionsThatOnlyMakeFlinkFastAreWarnedOf(t *testing.T) {
 	s, problems := Parse("p", `SET 'table.exec.mini-batch.enabled' = 'true';
 		CREATE TABLE a (x INT) WITH ('connector' = 'datagen'); CREATE TABLE b (x INT) WITH ('connector' = 'blackhole'); INSERT INTO b SELECT x FROM a`, nil)
-	if len(problems) > 0 || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0].Message, "has no effect: rows that wait are taken together") {
+	if len(problems) > 0 || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0].Message, "has no effect: rows are always processed in batches") {
 		t.Errorf("%v, %+v", problems, s)
 	}
 }
@@ -53,7 +53,7 @@ func TestATableIsMadeOfAQuery(t *testing.T) {
 	}
 	_, again := Parse("p", `CREATE TABLE a (x INT) WITH ('connector' = 'datagen');
 		CREATE TABLE b WITH ('connector' = 'blackhole') AS SELECT x, x + 1 AS y FROM a; INSERT INTO b SELECT x, x, x FROM a`, nil)
-	if len(again) != 1 || !strings.Contains(again[0].Message, "3 columns for the 2 of b") {
+	if len(again) != 1 || !strings.Contains(again[0].Message, "the query returns 3 columns, but 2 are required for table b") {
 		t.Errorf("a second query with other columns: %v", again)
 	}
 }

@@ -50,7 +50,7 @@ func TestRulesOfChangesAndTime(t *testing.T) {
 			`SELECT window_end, COUNT(*) AS n FROM TABLE(TUMBLE((SELECT moves.at, call FROM moves JOIN calls ON id = who AND calls.at BETWEEN moves.at AND moves.at + INTERVAL '30' SECOND),
 				DESCRIPTOR(at), INTERVAL '1' MINUTE)) GROUP BY window_start, window_end`, `"2026-03-01T10:01:00", 2`},
 		{"time does not outlive a join without bounds",
-			"SELECT COUNT(*) AS n FROM TABLE(TUMBLE((SELECT moves.at FROM moves JOIN calls ON id = who), DESCRIPTOR(at), INTERVAL '1' MINUTE)) GROUP BY window_start, window_end", "no watermark follows at"},
+			"SELECT COUNT(*) AS n FROM TABLE(TUMBLE((SELECT moves.at FROM moves JOIN calls ON id = who), DESCRIPTOR(at), INTERVAL '1' MINUTE)) GROUP BY window_start, window_end", "column at is not a time attribute: it has no watermark"},
 		{"the best of rows that change is chosen from all",
 			"SELECT id, points FROM (SELECT id, points, ROW_NUMBER() OVER (ORDER BY points DESC) AS place FROM " + strings.Replace(newest, "FROM moves", "FROM moves WHERE points <> 4", 1) + ") WHERE place = 1", "2, 5"},
 		{"a bound in time does not end rows that may still change",

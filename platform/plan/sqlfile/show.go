@@ -38,7 +38,7 @@ func fits(name, pattern string) bool {
 
 func (r *reader) answer(s *syntax.Look) *syntax.Error {
 	if r.script.Answer != nil || len(r.outputs) > 0 {
-		return refuse(s, "ask one after the other", "there are two questions")
+		return refuse(s, "run them separately", "only one statement in a script can return rows")
 	}
 	switch s.What {
 	case "CATALOGS", "CURRENT CATALOG", "DATABASES", "CURRENT DATABASE":
@@ -62,15 +62,15 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 		}
 		return nil
 	case "FUNCTIONS":
-		r.script.Answer = &Answer{Columns: []string{"function", "arguments", "what it gives", "example"}}
+		r.script.Answer = &Answer{Columns: []string{"function", "arguments", "description", "example"}}
 		for _, f := range expr.Functions() {
 			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{f.Name, f.Args, f.Doc, f.Example + " = " + f.Answer})
 		}
 		for _, name := range slices.Sorted(maps.Keys(aggfunc.Functions)) {
-			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, "value", aggfunc.Functions[name].Doc, "an aggregate"})
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, "value", aggfunc.Functions[name].Doc, "aggregate function"})
 		}
 		for _, name := range slices.Sorted(maps.Keys(r.functions)) {
-			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, "", "What its module says.", ""})
+			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, "", "User-defined function.", ""})
 		}
 		return nil
 	case "USER FUNCTIONS":
@@ -80,7 +80,7 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 		}
 		return nil
 	case "SETTINGS":
-		r.script.Answer = &Answer{Columns: []string{"option", "what it takes"}}
+		r.script.Answer = &Answer{Columns: []string{"option", "values"}}
 		for _, name := range slices.Sorted(maps.Keys(settings)) {
 			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name, settings[name](&options{}, "")})
 		}
@@ -118,7 +118,7 @@ func (r *reader) describe(s *syntax.Look) *syntax.Error {
 	}
 	t := r.tables[name.Text]
 	if s.What == "CREATE" && t.kept != "" {
-		return refuse(name, "DESCRIBE has its columns", "the query of view %s stands in its pipeline's text", name.Text)
+		return refuse(name, "use DESCRIBE to see its columns", "the query of materialized view %s is stored in the script of its pipeline", name.Text)
 	}
 	if s.What == "CREATE" {
 		r.script.Answer = &Answer{Columns: []string{"statement"}, Rows: [][]string{{t.text()}}}

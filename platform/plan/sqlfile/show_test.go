@@ -58,7 +58,7 @@ func TestWhatIsWrongIsToldAtOnceAndWhere(t *testing.T) {
 	for _, p := range problems {
 		got = append(got, p.Error())
 	}
-	for _, want := range []string{"line 3, column 13: there is no table ordrs", "line 4, column 8: there is no column prise; did you mean", "line 5, column 17", "line 6, column 22: STATE_TTL is about the tables of its own FROM"} {
+	for _, want := range []string{"line 3, column 13: unknown table ordrs", "line 4, column 8: unknown column prise; did you mean", "line 5, column 17", "line 6, column 22: STATE_TTL refers to"} {
 		if !strings.Contains(strings.Join(got, "\n"), want) {
 			t.Errorf("want %q in\n%s", want, strings.Join(got, "\n"))
 		}

@@ -19,7 +19,7 @@ INSERT INTO b SELECT n FROM a;`
 		}
 	}
 	for _, value := range []string{"soon", "10 ms", ""} {
-		if _, problems := sqlfile.Parse("p", "SET 'pipeline.sleep' = '"+value+"';"+text, nil); len(problems) != 1 || problems[0].Hint != "say never, or after how long: 1 s or more" {
+		if _, problems := sqlfile.Parse("p", "SET 'pipeline.sleep' = '"+value+"';"+text, nil); len(problems) != 1 || problems[0].Hint != "use never, or a duration of at least 1 s" {
 			t.Errorf("%q: %v", value, problems)
 		}
 	}

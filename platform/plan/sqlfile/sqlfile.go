@@ -213,7 +213,7 @@ func (r *reader) show(s *syntax.Show) *syntax.Error {
 		return err
 	}
 	if r.script.Result != nil {
-		return refuse(s, "run them one after the other, or write INSERT INTO", "there are two queries whose rows are to be shown")
+		return refuse(s, "run them separately, or use INSERT INTO", "only one query in a script can return rows")
 	}
 	r.script.Result = query.DistinctNames(rows.Visible())
 	r.outputs = append(r.outputs, output{rows: rows, at: s})
@@ -282,7 +282,7 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 				return nil, refuse(c, "", "table %s has no column %s", t.Name, c.Text)
 			}
 			if slices.ContainsFunc(chosen, func(o query.Field) bool { return o.Name == f.Name }) {
-				return nil, refuse(c, "", "column %s of %s is given twice", f.Name, t.Name)
+				return nil, refuse(c, "", "column %s of table %s is specified more than once", f.Name, t.Name)
 			}
 			chosen = append(chosen, *f)
 		}
@@ -290,13 +290,13 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 	}
 	given := rows.Visible()
 	if len(given) != len(targets) {
-		return nil, refuse(s.Query, "", "%d columns for the %d of %s", len(given), len(targets), t.Name)
+		return nil, refuse(s.Query, "", "the query returns %d columns, but %d are required for table %s", len(given), len(targets), t.Name)
 	}
 	var present []*expr.Node
 	for i, f := range targets {
 		from := given[i].Type
 		if !storable(from, f.Type) {
-			return nil, refuse(s.Query, "CAST it", "column %s of %s is %s, and gets %s", f.Name, t.Name, f.Type.Plain(), from.Plain())
+			return nil, refuse(s.Query, "add an explicit CAST", "column %s of table %s has type %s, but the query returns %s", f.Name, t.Name, f.Type.Plain(), from.Plain())
 		}
 		n, err := expr.Cast(expr.Column(given[i].ID, from), f.Type.Or(from.Nullable), r.zone())
 		if err != nil {
@@ -331,7 +331,7 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 		v := values[f.Name]
 		if v == nil {
 			if !f.Type.Nullable {
-				return nil, refuse(s, "", "column %s of %s is NOT NULL and gets no value", f.Name, t.Name)
+				return nil, refuse(s, "", "column %s of table %s is NOT NULL, but no value is given", f.Name, t.Name)
 			}
 			v = expr.NullOf(f.Type)
 		}
@@ -367,12 +367,12 @@ func (r *reader) zone() string {
 func (r *reader) wayOn() string {
 	for name, v := range r.views {
 		if v.Materialized {
-			return "a server keeps the view: weir pipeline apply FILE.sql; to see what it would hold, add SELECT * FROM " + name
+			return "create the view on a server with weir pipeline apply FILE.sql; to preview its rows, add SELECT * FROM " + name
 		}
 	}
 	for _, t := range r.tables {
 		if t.definition != nil {
-			return "add INSERT INTO … SELECT …; or have its tables last, for other texts: weir sql -f FILE.sql"
+			return "add INSERT INTO … SELECT …, or create the tables as persistent tables with weir sql -f FILE.sql"
 		}
 	}
 	return "add INSERT INTO … SELECT …, or a SELECT"
@@ -384,7 +384,7 @@ func (r *reader) finish() {
 		return
 	}
 	if len(r.outputs) == 0 {
-		r.problems = append(r.problems, pipelinefile.Problem{Pos: pipelinefile.Pos{Line: 1, Column: 1}, Message: "the text asks for nothing", Hint: r.wayOn()})
+		r.problems = append(r.problems, pipelinefile.Problem{Pos: pipelinefile.Pos{Line: 1, Column: 1}, Message: "the script contains no query", Hint: r.wayOn()})
 		return
 	}
 	r.script.Once = r.options.once

@@ -34,7 +34,7 @@ func TestStateIsReadAsOfACheckpointOrASavepoint(t *testing.T) {
 			t.Errorf("%s reads %+v: %v", sql, *got, problems)
 		}
 	}
-	if _, problems := ParseOnce("q", "SELECT key FROM STATE('sales', 'counter') FOR SYSTEM_TIME AS OF NOW()", &asked{}); len(problems) == 0 || !strings.Contains(problems[0].Hint, "FOR SYSTEM_TIME AS OF the number") {
+	if _, problems := ParseOnce("q", "SELECT key FROM STATE('sales', 'counter') FOR SYSTEM_TIME AS OF NOW()", &asked{}); len(problems) == 0 || !strings.Contains(problems[0].Hint, "FOR SYSTEM_TIME AS OF with a checkpoint number") {
 		t.Errorf("a time is taken: %v", problems)
 	}
 }

@@ -114,7 +114,7 @@ func (r *reader) ByClock(t *query.Table) *query.Table {
 func (r *reader) with(name syntax.Name, options []syntax.Option) (*table, error) {
 	old := r.tables[name.Text]
 	if old == nil || old.definition == nil {
-		return nil, refuse(name, "CREATE TABLE describes it", "a topic that is read as it is has no options")
+		return nil, refuse(name, "define the table with CREATE TABLE", "the OPTIONS hint is not supported for a topic without a table definition")
 	}
 	d := *old.definition
 	d.Options = slices.Clone(d.Options)
@@ -140,7 +140,7 @@ func (r *reader) with(name syntax.Name, options []syntax.Option) (*table, error)
 func (r *reader) State(pipeline, operator, at string) (*query.Table, error) {
 	kept, ok := r.topics.(Kept)
 	if !ok {
-		return nil, errors.New("state is read by weir sql alone")
+		return nil, errors.New("STATE is available only in weir sql")
 	}
 	fields, err := kept.State(pipeline, operator, at)
 	if err != nil {
@@ -175,7 +175,7 @@ func (r *reader) target(name syntax.Name) (*table, *syntax.Error) {
 		return nil, refused
 	}
 	if err != nil || found == nil {
-		return nil, refuse(name, orElse(nearest.Suggest(name.Text, r.Names()), "CREATE TABLE describes one"), "there is no table %s to write to", name.Text)
+		return nil, refuse(name, orElse(nearest.Suggest(name.Text, r.Names()), "define it with CREATE TABLE"), "unknown table %s", name.Text)
 	}
 	return r.tables[name.Text], nil
 }
@@ -198,7 +198,7 @@ func (r *reader) bind(t *table) error {
 	for _, c := range d.Columns {
 		f := query.Field{Name: c.Name.Text}
 		if scope[f.Name] != nil {
-			return refuse(c.Name, "", "there are two columns %s", f.Name)
+			return refuse(c.Name, "", "column %s is specified more than once", f.Name)
 		}
 		if c.Value == nil {
 			typ, err := scalar.Type(c.Type)
@@ -231,14 +231,14 @@ func (r *reader) bind(t *table) error {
 	}
 	for _, k := range d.Key {
 		if scope[k.Text] == nil {
-			return refuse(k, "", "the key names no column %s", k.Text)
+			return refuse(k, "", "unknown column %s in PRIMARY KEY", k.Text)
 		}
 		t.Key = append(t.Key, k.Text)
 		t.field(k.Text).Type.Nullable = false
 	}
 	for _, f := range d.Folders {
 		if t.field(f.Text) == nil || t.field(f.Text).Value != nil {
-			return refuse(f, nearest.Suggest(f.Text, scope.names()), "there is no column %s to name folders by", f.Text)
+			return refuse(f, nearest.Suggest(f.Text, scope.names()), "unknown column %s in PARTITIONED BY", f.Text)
 		}
 		t.folders = append(t.folders, f.Text)
 		t.metadata[f.Text] = metadata{of: "folder"}
@@ -267,17 +267,17 @@ func (r *reader) bindForUse(t *table) error {
 func (r *reader) watermark(t *table, b *scalar.Binder, scope tableScope, w *syntax.Watermark) error {
 	at := scope[w.Column.Text]
 	if at == nil {
-		return refuse(w.Column, nearest.Suggest(w.Column.Text, scope.names()), "there is no column %s", w.Column.Text)
+		return refuse(w.Column, nearest.Suggest(w.Column.Text, scope.names()), "unknown column %s", w.Column.Text)
 	}
 	if !at.Type.Kind.Instant() {
-		return refuse(w.Column, "declare it TIMESTAMP(3) or TIMESTAMP_LTZ(3)", "a watermark follows a time, and %s is %s", w.Column.Text, at.Type.Plain())
+		return refuse(w.Column, "declare it as TIMESTAMP(3) or TIMESTAMP_LTZ(3)", "a watermark requires a timestamp column, but %s has type %s", w.Column.Text, at.Type.Plain())
 	}
 	mark, err := b.Bind(w.Value)
 	if err != nil {
 		return err
 	}
 	if mark.Type.Kind != at.Type.Kind {
-		return refuse(w.Value, "", "the watermark is %s, and %s is %s", mark.Type.Plain(), w.Column.Text, at.Type.Plain())
+		return refuse(w.Value, "", "the watermark expression has type %s, but column %s has type %s", mark.Type.Plain(), w.Column.Text, at.Type.Plain())
 	}
 	t.Time, t.time, t.Watermark = w.Column.Text, at, mark
 	return nil
@@ -299,10 +299,10 @@ func (s tableScope) names() []string {
 func (s tableScope) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	n := s[parts[0].Text]
 	if n == nil {
-		return nil, refuse(parts[0], nearest.Suggest(parts[0].Text, s.names()), "there is no column %s", parts[0].Text)
+		return nil, refuse(parts[0], nearest.Suggest(parts[0].Text, s.names()), "unknown column %s", parts[0].Text)
 	}
 	if len(parts) > 1 {
-		return nil, refuse(parts[1], "unpack the value in a function", "parts of nested values are not read yet")
+		return nil, refuse(parts[1], "extract the field in the query instead", "nested field access is not supported in a table definition")
 	}
 	return n, nil
 }
@@ -355,7 +355,7 @@ func (t *table) source(fields []query.Field, once bool) (pipelinefile.Source, er
 		s.Format = text(t.options["format"])
 	} else {
 		if t.connector.Source == nil {
-			return s, fmt.Errorf("table %s can only be written: there is no source %s", t.Name, t.connector.Name)
+			return s, fmt.Errorf("table %s is write-only: connector %s has no source", t.Name, t.connector.Name)
 		}
 		s.Connector, s.Topic, s.File, s.Format, s.Key, s.Options = t.place(t.connector.Source.Spec, fields)
 		if len(t.Key) == 0 {
@@ -428,7 +428,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		})
 		made, err := t.source(s.columns, r.options.once)
 		if err != nil {
-			return refuse(t.at(), "leave the column out", "%v", err)
+			return refuse(t.at(), "remove the column", "%v", err)
 		}
 		t.watermarks.apply(&made.EventTime, r.options.idle)
 		r.script.File.Sources = append(r.script.File.Sources, made)

@@ -16,9 +16,9 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	name := s.Name[len(s.Name)-1]
 	switch {
 	case !pipelinefile.ValidName(name.Text):
-		return refuse(name, "use letters, digits, _ and -, beginning with a letter", "%q cannot be the name of a materialised view", name.Text)
+		return refuse(name, "use letters, digits, _ and -, starting with a letter", "invalid materialized view name %q", name.Text)
 	case r.views[name.Text] != nil || r.tables[name.Text] != nil:
-		return refuse(name, "give one of them another name", "there is a table or a view %s already", name.Text)
+		return refuse(name, "rename one of them", "a table or view named %s already exists", name.Text)
 	}
 	r.views[name.Text] = s
 	rows, err := r.query(s.Query)
@@ -27,7 +27,7 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	}
 	columns := query.DistinctNames(rows.Visible())
 	if len(s.Columns) > 0 && len(s.Columns) != len(columns) {
-		return refuse(s.Columns[0], "", "%d names for %d columns", len(s.Columns), len(columns))
+		return refuse(s.Columns[0], "", "%d column names given for %d columns", len(s.Columns), len(columns))
 	}
 	if r.options.asks {
 		return nil

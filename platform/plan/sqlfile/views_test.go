@@ -56,11 +56,11 @@ func TestViewsOfATextHaveTheirNames(t *testing.T) {
 	const revenue = "CREATE MATERIALIZED VIEW revenue (town, total) AS SELECT city, SUM(amount) FROM sales GROUP BY city;"
 	for sql, want := range map[string]string{
 		revenue + "CREATE MATERIALIZED VIEW best AS SELECT town FROM revenue WHERE total > 100": "[revenue best]",
-		revenue + revenue: "there is a table or a view revenue already",
-		"CREATE MATERIALIZED VIEW sales AS SELECT city FROM sales":              "there is a table or a view sales already",
-		"CREATE MATERIALIZED VIEW `a b` AS SELECT city FROM sales":              "cannot be the name",
-		"CREATE MATERIALIZED VIEW v (a, b) AS SELECT city FROM sales":           "2 names for 1 columns",
-		"CREATE MATERIALIZED VIEW v AS SELECT town FROM sales":                  "there is no column town",
+		revenue + revenue: "a table or view named revenue already exists",
+		"CREATE MATERIALIZED VIEW sales AS SELECT city FROM sales":              "a table or view named sales already exists",
+		"CREATE MATERIALIZED VIEW `a b` AS SELECT city FROM sales":              "invalid materialized view name",
+		"CREATE MATERIALIZED VIEW v (a, b) AS SELECT city FROM sales":           "2 column names given for 1 columns",
+		"CREATE MATERIALIZED VIEW v AS SELECT town FROM sales":                  "unknown column town",
 		"CREATE MATERIALIZED VIEW v AS SELECT city, city AS c, city FROM sales": "[v]",
 	} {
 		script, problems := sqlfile.Parse("test", sales+sql, nil)

@@ -287,7 +287,7 @@ SET 'pipeline.name' = 'asked';
 	if err := w.client.Stop(t.Context(), "stopped"); err != nil {
 		t.Fatal(err)
 	}
-	if err := apply(one("plain", "named", "named", 1), 500); err == nil || !strings.Contains(err.Error(), "nothing to try") {
+	if err := apply(one("plain", "named", "named", 1), 500); err == nil || !strings.Contains(err.Error(), "nothing to test") {
 		t.Errorf("the same file: %v", err)
 	}
 	w.pushGuest(t, "names.txt", "joan karen")
@@ -296,14 +296,14 @@ SET 'pipeline.name' = 'asked';
 		canary     uint32
 		want       string
 	}{
-		{"a new pipeline", one("fresh", "named", "named", 1), 500, "it is new"},
+		{"a new pipeline", one("fresh", "named", "named", 1), 500, "the pipeline is new"},
 		{"a function without a key", one("plain", "named", "named", 1), 500, "function named cannot have a canary: it has no key"},
 		{"another parallelism", one("plain", "named", "named", 2), 500, "parallelism was 1, is 2"},
 		{"another operator", one("plain", "other", "named", 1), 500, "operator other is new"},
-		{"one that is stopped", one("stopped", "named", "named", 1), 500, "it is stopped"},
-		{"a condition of SQL", query(2), 500, "a canary differs in the code of functions with keys alone"},
+		{"one that is stopped", one("stopped", "named", "named", 1), 500, "the pipeline is stopped"},
+		{"a condition of SQL", query(2), 500, "a canary can only change the code of keyed functions"},
 		{"other options", strings.Replace(one("plain", "named", "named", 1), "sources:", "sleep: never\nsources:", 1), 500, "another sleep:"},
-		{"all keys", one("plain", "named", "named", 1), 10_000, "10000 of 10000 keys"},
+		{"all keys", one("plain", "named", "named", 1), 10_000, "10000 in 10000 keys"},
 	} {
 		if err := apply(c.file, c.canary); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)

@@ -85,7 +85,7 @@ func TestOutputInDoubtStopsTheJobUntilTheUserDecides(t *testing.T) {
 			if len(got) != len(want) {
 				t.Errorf("%d rows, want %d: what was in doubt is there too", len(got), len(want))
 			}
-			if _, err := w.setup.Weir(t.Context(), nil, "pipeline", "resume", "doubt", c.flag); err == nil || !strings.Contains(err.Error(), "none of its output is in doubt") {
+			if _, err := w.setup.Weir(t.Context(), nil, "pipeline", "resume", "doubt", c.flag); err == nil || !strings.Contains(err.Error(), "there is no in-doubt output") {
 				t.Errorf("deciding again where nothing is in doubt: %v", err)
 			}
 		})

@@ -258,7 +258,7 @@ func TestFunctionsAreSentToCalledAndShown(t *testing.T) {
 	a.verify()
 	// Another pipeline may not have a type of this one.
 	_, err = a.client.Apply(t.Context(), fmt.Sprintf(functionFile, "other", 1, "test/right, test/late", "shop-counts"))
-	if connect.CodeOf(err) != connect.CodeInvalidArgument || !strings.Contains(err.Error(), "pipeline shop has the functions of type test/right already") {
+	if connect.CodeOf(err) != connect.CodeInvalidArgument || !strings.Contains(err.Error(), "pipeline shop already runs function type test/right") {
 		t.Errorf("a type twice: %v", err)
 	}
 	// A pipeline takes its topics with it: another of its name is not given its messages.
@@ -377,7 +377,7 @@ func (a *application) parked(t *testing.T, wanted bool) {
 	if _, err := a.client.Await(within(t, patience), a.name, what, func(s *weirv1.PipelineStatus) bool {
 		said := false
 		for _, w := range s.GetWarnings() {
-			said = said || strings.HasPrefix(w, "messages to 3 addresses wait for a type") || !wanted && strings.Contains(w, "wait for a type")
+			said = said || strings.HasPrefix(w, "messages to 3 addresses are on hold") || !wanted && strings.Contains(w, "does not have their function type")
 		}
 		return said == wanted && s.Pipeline.State == "running"
 	}); err != nil {

@@ -98,7 +98,7 @@ func TestASavepointGoesOnInAnotherPipelineAnotherParallelismAndAnotherCluster(t 
 		}
 	}
 	again := fmt.Sprintf(savedPipeline, "first", 2, "sums", "first")
-	a.refusedWeir(t, "only one that is at rest can start elsewhere", again, "pipeline", "apply", "-", "--from-savepoint", made.ID)
+	a.refusedWeir(t, "must be stopped first", again, "pipeline", "apply", "-", "--from-savepoint", made.ID)
 	a.mustWeir(t, "", "pipeline", "stop", "first")
 	a.refusedWeir(t, "--allow-duplicates", again, "pipeline", "apply", "-", "--from-savepoint", made.ID)
 	// One of the pipeline at rest is where it goes on anyway.
@@ -111,7 +111,7 @@ func TestASavepointGoesOnInAnotherPipelineAnotherParallelismAndAnotherCluster(t 
 	a.state(t, "first", "running")
 	a.mustWeir(t, "", "pipeline", "stop", "first")
 	a.mustWeir(t, "", "pipeline", "delete", "first")
-	a.refusedWeir(t, `savepoint "s99": there is none of that id`, again, "pipeline", "apply", "-", "--from-savepoint", "s99")
+	a.refusedWeir(t, `savepoint "s99" not found`, again, "pipeline", "apply", "-", "--from-savepoint", "s99")
 	other := fmt.Sprintf(savedPipeline, "other", 2, "totals", "first")
 	a.refusedWeir(t, "would be lost", other, "pipeline", "apply", "-", "--from-savepoint", made.ID)
 	if diff := a.mustWeir(t, other, "pipeline", "diff", "-", "--from-savepoint", made.ID); !strings.Contains(diff, "dropped") {
@@ -152,7 +152,7 @@ func TestASavepointGoesOnInAnotherPipelineAnotherParallelismAndAnotherCluster(t 
 	}
 	in, out = b.topic(t, "saved-in", 8), b.topic(t, "saved-there-out", 8)
 	there := fmt.Sprintf(savedPipeline, "there", 5, "sums", "there")
-	b.refusedWeir(t, "do not hold here: the savepoint was made in cluster", there, "pipeline", "apply", "-", "--from-savepoint", "s2")
+	b.refusedWeir(t, "are not valid here: the savepoint was created in cluster", there, "pipeline", "apply", "-", "--from-savepoint", "s2")
 	b.mustWeir(t, there, "pipeline", "apply", "-", "--from-savepoint", "s2", "--positions", "start")
 	if err := newCounts(b.nc, in, "saved-in", 8).feed(t.Context(), savedKeys, 2); err != nil {
 		t.Fatal(err)

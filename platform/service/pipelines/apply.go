@@ -104,7 +104,7 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 	state := s.view()
 	now, ok := state.Pipeline(result.UID)
 	if !ok {
-		return nil, problem.Refuse(catalog.ErrConflict, "apply pipeline %s: it was deleted again meanwhile", name)
+		return nil, problem.Refuse(catalog.ErrConflict, "apply pipeline %s: the pipeline was deleted concurrently", name)
 	}
 	return &weirv1.ApplyPipelineResponse{Pipeline: s.message(state, now), Unchanged: result.Unchanged, Diff: diff, Warnings: Problems(p.Warnings)}, nil
 }
@@ -121,7 +121,7 @@ func (s *Service) change(ctx context.Context, p *planned, c *catalog.ApplyPipeli
 	}
 	if p.functionsReturn() {
 		if err := s.dropTopics(ctx, p.namespace, c.Name); err != nil {
-			return catalog.Result{}, fmt.Errorf("apply pipeline %s: drop what its functions were sent before: %w", c.Name, err)
+			return catalog.Result{}, fmt.Errorf("apply pipeline %s: delete earlier messages to its functions: %w", c.Name, err)
 		}
 	}
 	if p.old != nil {
@@ -140,7 +140,7 @@ func (s *Service) enter(ctx context.Context, p *planned, c *catalog.ApplyPipelin
 		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
 	}
 	if err := s.letSleep(ctx, p); err != nil {
-		return catalog.Result{}, fmt.Errorf("apply pipeline %s: let it sleep: %w", c.Name, err)
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: enable sleep: %w", c.Name, err)
 	}
 	if err := s.sign(ctx, p, c); err != nil {
 		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
@@ -154,8 +154,8 @@ func (s *Service) enter(ctx context.Context, p *planned, c *catalog.ApplyPipelin
 	}
 	if err := together( // each waits for the disk, several times
 		func() error { return s.makeTopics(ctx, p, len(commands) == 1) },
-		func() error { return about("keep its graph", s.keepPlan(ctx, p)) },
-		func() error { return about("keep its file", s.keep(ctx, objects.File(p.spec), p.text)) },
+		func() error { return about("store job graph", s.keepPlan(ctx, p)) },
+		func() error { return about("store pipeline file", s.keep(ctx, objects.File(p.spec), p.text)) },
 	); err != nil {
 		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
 	}
@@ -234,7 +234,7 @@ func (p *planned) allowed(diff *weirv1.DiffPipelineResponse, drop bool) error {
 			continue
 		case c.GetKind() == weirv1.StateChange_KIND_INCOMPATIBLE:
 			return problem.Hint(problem.Refuse(ErrRefused, "%s was %s and cannot be read as %s", where, c.GetWas(), c.GetNow()),
-				"keep the old shape, or give the state or the operator another name and drop the old one with --allow-dropped-state")
+				"keep the old schema, or rename the state or the operator and discard the old state with --allow-dropped-state")
 		case c.GetKind() == weirv1.StateChange_KIND_DROPPED && !drop:
 			empty, way := "", ""
 			if len(diff.GetBeginsEmpty()) > 0 {

@@ -108,10 +108,10 @@ func (s *Service) FollowLoad(ctx context.Context) {
 				continue
 			}
 			free -= max(to.Width-width, 0)
-			level, text := slog.LevelInfo, fmt.Sprintf("parallelism goes from %d to %d: %s", width, to.Width, to.Why)
+			level, text := slog.LevelInfo, fmt.Sprintf("scaling from parallelism %d to %d: %s", width, to.Width, to.Why)
 			if err := s.resize(ctx, p, to); err != nil {
 				f.rests = time.Now().Add(refusedRest)
-				level, text = slog.LevelWarn, fmt.Sprintf("parallelism stays at %d, though load asks for %d: %v", width, to.Width, err)
+				level, text = slog.LevelWarn, fmt.Sprintf("parallelism stays at %d although the load requires %d: %v", width, to.Width, err)
 			}
 			if ctx.Err() == nil {
 				s.options.Logs.Add(catalog.Key(p.Namespace, p.Name), logbook.Line{Time: s.options.Clock(), Level: level, Text: text})
@@ -141,7 +141,7 @@ func (s *Service) wanted(ctx context.Context, state *catalog.State, p *catalog.P
 	}
 	if status, _ := s.options.Jobs.Status(p.UID); status.Waiting != "" && time.Duration(s.now()-status.Lacks)*time.Microsecond >= lacksFor {
 		if free = scheduler.Free(state); load.Least <= free && free < load.Width {
-			return scheduler.Resize{Width: free, Why: fmt.Sprintf("no more than %d slots are free", free)}
+			return scheduler.Resize{Width: free, Why: fmt.Sprintf("only %d slots are free", free)}
 		}
 	}
 	return scheduler.Resize{}
@@ -238,13 +238,13 @@ func (s *Service) resize(ctx context.Context, old *catalog.Pipeline, to schedule
 	}
 	revision := p.revision()
 	if revision.Load == nil {
-		return fmt.Errorf("its file names no range: %w", catalog.ErrConflict)
+		return fmt.Errorf("its file does not specify a parallelism range: %w", catalog.ErrConflict)
 	}
 	revision.Load.Since, revision.Load.Cause = s.now(), to.Why[:min(len(to.Why), catalog.MaxCauseBytes)]
 	s.naming.RLock()
 	defer s.naming.RUnlock()
 	if err := s.keepPlan(ctx, p); err != nil {
-		return fmt.Errorf("keep its graph: %w", err)
+		return fmt.Errorf("store job graph: %w", err)
 	}
 	_, err = s.options.Node.Propose(ctx, &catalog.ApplyPipeline{
 		At: s.now(), Namespace: old.Namespace, Name: old.Name, Revision: revision, Expect: old.Current.Number, ByLoad: true,
@@ -301,7 +301,7 @@ func (p *planned) widest(file *pipelinefile.File, w *world) error {
 }
 
 // errMoved says that load has changed a parallelism while a file was planned for the one before.
-var errMoved = errors.New("its parallelism has changed meanwhile")
+var errMoved = errors.New("was rescaled concurrently")
 
 // moved tells that from a revision of somebody else's.
 func (s *Service) moved(old *catalog.Pipeline, err error) error {
@@ -318,7 +318,7 @@ func whoseWidth(l *catalog.Load) string {
 	if l == nil {
 		return "fixed"
 	}
-	return fmt.Sprintf("%d to %d by load", l.Least, l.Most)
+	return fmt.Sprintf("autoscaled from %d to %d", l.Least, l.Most)
 }
 
 func followsLoad(l *catalog.Load) *weirv1.FollowedLoad {

@@ -34,14 +34,14 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 	}
 	name := p.File.Name.Value
 	if p.old.Hidden() {
-		return nil, problem.Hint(problem.Refuse(ErrRefused, "apply pipeline %s: it belongs to a change of another pipeline", name), "give the file another pipeline name")
+		return nil, problem.Hint(problem.Refuse(ErrRefused, "apply pipeline %s: the name is in use by the backfill of another pipeline", name), "choose another pipeline name")
 	}
 	if next, ok := s.view().Successor(p.old); ok && p.old.Current.Spec != p.spec {
 		if next.Current.Spec == p.spec {
 			return &weirv1.ApplyPipelineResponse{Pipeline: s.message(s.view(), next), Unchanged: true, Diff: p.diff()}, nil
 		}
-		return nil, problem.Hint(problem.Refuse(ErrRefused, "apply pipeline %s: pipeline %s is being built to take its place", name, next.Name),
-			"weir pipeline status %[1]s tells how far it is; to give it up: weir pipeline stop %[1]s, then weir pipeline delete %[1]s", next.Name)
+		return nil, problem.Hint(problem.Refuse(ErrRefused, "apply pipeline %s: a backfill is in progress in pipeline %s", name, next.Name),
+			"weir pipeline status %[1]s shows its progress; to cancel it, run weir pipeline stop %[1]s, then weir pipeline delete %[1]s", next.Name)
 	}
 	if !r.GetBackfill() {
 		return nil, nil //nolint:nilnil // as above
@@ -56,7 +56,7 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 		return nil, nil //nolint:nilnil // as above
 	}
 	if r.GetStopped() || r.GetFromSavepoint() != "" {
-		return nil, problem.Refuse(catalog.ErrInvalid, "apply pipeline %s: a backfill begins at once, and with no state", name)
+		return nil, problem.Refuse(catalog.ErrInvalid, "apply pipeline %s: --backfill cannot be combined with --stopped or --from-savepoint", name)
 	}
 	if err := buildable(p); err != nil {
 		return nil, err
@@ -98,7 +98,7 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 	state := s.view()
 	now, ok := state.Pipeline(result.UID)
 	if !ok {
-		return nil, problem.Refuse(catalog.ErrConflict, "apply pipeline %s: what was to take its place was deleted again meanwhile", name)
+		return nil, problem.Refuse(catalog.ErrConflict, "apply pipeline %s: the backfill pipeline was deleted concurrently", name)
 	}
 	return &weirv1.ApplyPipelineResponse{Pipeline: s.message(state, now), Diff: diff, Warnings: Problems(p.Warnings)}, nil
 }
@@ -106,10 +106,10 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 // buildable refuses to build what others would see twice, or what cannot be compared.
 func buildable(p *planned) error {
 	refuse := func(hint, format string, args ...any) error {
-		return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, hint, "a backfill builds views and topics from topics alone, and "+format, args...)
+		return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, hint, "a backfill can only rebuild views and topics from topics, but "+format, args...)
 	}
 	if p.Messages != "" || len(typesOf(p.oldGraph)) > 0 {
-		return refuse("--allow-dropped-state lets what has changed begin empty", "this pipeline has stateful functions, or had some")
+		return refuse("use --allow-dropped-state to apply the change without the earlier input", "this pipeline has or had stateful functions")
 	}
 	for i := range p.Graph.Stages {
 		for j := range p.Graph.Stages[i].Operators {
@@ -117,9 +117,9 @@ func buildable(p *planned) error {
 			kind, _ := connection(o)
 			switch {
 			case o.Kind == sink.Kind && kind != connectors.Topic:
-				return refuse("give what is written there a pipeline of its own; or --allow-dropped-state, which lets what has changed begin empty", "sink %s would write all results to %s again", o.ID, endpoint(o))
+				return refuse("move that sink to a separate pipeline, or use --allow-dropped-state to apply the change without the earlier input", "sink %s would write all results to %s again", o.ID, endpoint(o))
 			case o.Kind == source.Kind && kind != connectors.Topic:
-				return refuse("--allow-dropped-state lets what has changed begin empty", "source %s reads %s", o.ID, endpoint(o))
+				return refuse("use --allow-dropped-state to apply the change without the earlier input", "source %s reads %s", o.ID, endpoint(o))
 			}
 		}
 	}
@@ -130,9 +130,9 @@ func buildable(p *planned) error {
 func (s *Service) standing(p *catalog.Pipeline) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	text := "it is built to take the name of another pipeline when it has come as far"
+	text := "backfill in progress; this pipeline replaces the original when it has caught up"
 	if old, ok := s.view().Pipeline(p.Succeeds.UID); ok && old.Name != p.Name { // else they change names at this moment
-		text = fmt.Sprintf("it is built to take the name %s when it has come as far as the pipeline that has it", old.Name)
+		text = fmt.Sprintf("backfill in progress; this pipeline replaces %s when it has caught up", old.Name)
 	}
 	if short := s.short[p.UID]; short != "" {
 		text += ": " + short

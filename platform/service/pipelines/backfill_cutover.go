@@ -33,9 +33,9 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline, ends m
 	halted := old.Desired == catalog.DesiredStopped
 	switch {
 	case halted && (!atRest(old) || old.Job.Unpublished()):
-		return fmt.Sprintf("pipeline %s comes to a stand for it", old.Name), nil
+		return fmt.Sprintf("waiting for pipeline %s to pause for the cutover", old.Name), nil
 	case !halted && p.Desired == catalog.DesiredStopped:
-		return "it is stopped", nil
+		return "the backfill is stopped", nil
 	}
 	built, err := s.graph(ctx, p.Current.Graph)
 	if err != nil {
@@ -72,9 +72,9 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline, ends m
 		if p.Desired == catalog.DesiredRunning {
 			_, err = s.options.Node.Propose(ctx, &catalog.SetDesired{At: s.now(), UID: p.UID, Desired: catalog.DesiredStopped})
 		}
-		return "it comes to a stand itself", err
+		return "the backfill is pausing for the cutover", err
 	case p.Job.Last == nil:
-		return "it has no checkpoint", nil
+		return "the backfill has no checkpoint", nil
 	}
 	return s.exchange(ctx, p, old, built)
 }
@@ -99,7 +99,7 @@ func (s *Service) arrived(ctx context.Context, p *catalog.Pipeline, built *jobgr
 			there, err = jetstream.Reached(ctx, s.options.Topics.Conn(), topics.Convert(t), hold, here.Positions)
 		}
 		if err != nil || !there {
-			return "topic " + here.Topic + " is not read as far", err
+			return "topic " + here.Topic + " has not caught up", err
 		}
 	}
 	return "", nil
@@ -158,10 +158,10 @@ func (s *Service) exchange(ctx context.Context, p, old *catalog.Pipeline, built 
 	for topic, from := range detours(plain, built) {
 		t, ok := s.topic(topic)
 		if !ok {
-			return "topic " + topic + " is gone", nil
+			return "topic " + topic + " was deleted", nil
 		}
 		if reader, err := s.beginner(ctx, t); err != nil || reader != "" {
-			return fmt.Sprintf("pipeline %s still reads what topic %s began with", reader, t.Name), err
+			return fmt.Sprintf("pipeline %s is still reading the previous backfill of topic %s", reader, t.Name), err
 		}
 		end, err := jetstream.End(ctx, s.options.Topics.Conn(), topics.Convert(t))
 		if err != nil {

@@ -92,7 +92,7 @@ func origin(g *jobgraph.Graph, id string) string {
 // both pipelines write.
 func (s *Service) renewable(ctx context.Context, p *planned) ([]*catalog.Topic, error) {
 	refuse := func(hint, format string, args ...any) ([]*catalog.Topic, error) {
-		return nil, misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, hint, "what is written to topics cannot be built anew: "+format, args...)
+		return nil, misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, hint, "cannot backfill the output topics: "+format, args...)
 	}
 	state := s.view()
 	var out []*catalog.Topic
@@ -105,13 +105,13 @@ func (s *Service) renewable(ctx context.Context, p *planned) ([]*catalog.Topic, 
 		namespace, name, _ := strings.Cut(key, "/")
 		t, ok := state.Topic(namespace, name)
 		if !ok {
-			return nil, fmt.Errorf("topic %s is gone: %w", key, catalog.ErrNotFound)
+			return nil, fmt.Errorf("topic %s was deleted: %w", key, catalog.ErrNotFound)
 		}
 		if namespace != p.namespace {
-			return refuse("apply it there", "topic %s belongs to another namespace", key)
+			return refuse("apply the pipeline in that namespace", "topic %s belongs to another namespace", key)
 		}
 		if slices.Contains(reads, key) {
-			return refuse("read a topic of its own", "the pipeline also reads topic %s", name)
+			return refuse("use different topics for input and output", "the pipeline also reads topic %s", name)
 		}
 		users, err := s.Users(ctx, namespace, name)
 		if err != nil {
@@ -119,7 +119,7 @@ func (s *Service) renewable(ctx context.Context, p *planned) ([]*catalog.Topic, 
 		}
 		for _, other := range users.Writers {
 			if other != p.File.Name.Value {
-				return refuse("give one of them a topic of its own", "pipeline %s writes topic %s too, and would be missing in it", other, name)
+				return refuse("write to a separate topic from each pipeline", "pipeline %s also writes to topic %s, and its records would be lost", other, name)
 			}
 		}
 		out = append(out, t)
@@ -130,13 +130,13 @@ func (s *Service) renewable(ctx context.Context, p *planned) ([]*catalog.Topic, 
 	twice := slices.Sorted(slices.Values(topicsOf(p.oldGraph).reads))
 	for i := range twice {
 		if i > 0 && twice[i] == twice[i-1] {
-			return refuse("--allow-dropped-state lets what has changed begin empty", "the pipeline reads topic %s at several places, which may differ", twice[i])
+			return refuse("use --allow-dropped-state to apply the change without the earlier input", "the pipeline reads topic %s with several sources, whose positions may differ", twice[i])
 		}
 	}
 	for i := range p.Graph.Stages {
 		o := &p.Graph.Stages[i].Operators[0] // a source heads its stage
 		if at := startOf(o); at == string(jetstream.Latest) || at == "end" {
-			return refuse("leave 'start' out for that", "source %s begins at the end of its topic", o.ID)
+			return refuse("remove the 'start' option", "source %s starts at the end of its topic", o.ID)
 		}
 	}
 	return out, nil
@@ -168,7 +168,7 @@ func (s *Service) build(ctx context.Context, p *planned, old *catalog.Pipeline, 
 		name := t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix), pipelinefile.MaxNameBytes-len(suffix))] + suffix
 		made, err := s.options.Topics.CreateBeginning(ctx, t, name)
 		if err != nil {
-			return fmt.Errorf("make a topic beside %s: %w", t.Name, err)
+			return fmt.Errorf("create backfill topic for %s: %w", t.Name, err)
 		}
 		to[catalog.Key(t.Namespace, t.Name)] = catalog.Key(made.Namespace, made.Name)
 	}
@@ -285,5 +285,5 @@ func refuseBuilt(what string, p *catalog.Pipeline) error {
 	if p.Succeeds == nil || p.Succeeds.Graph.IsZero() {
 		return nil
 	}
-	return problem.Hint(problem.Refuse(ErrRefused, "%s pipeline %s: it is built to take the name of another", what, p.Name), "wait until it has it: weir pipeline status %s", p.Name)
+	return problem.Hint(problem.Refuse(ErrRefused, "%s pipeline %s: it is a backfill in progress", what, p.Name), "wait until the backfill completes: weir pipeline status %s", p.Name)
 }

@@ -57,7 +57,7 @@ func (s *Service) Succeed(ctx context.Context) {
 		if time.Since(swept) >= beginningsEvery {
 			swept = time.Now()
 			if err := s.sweepBeginnings(ctx); err != nil && ctx.Err() == nil {
-				s.options.Topics.Log().Warn("topics that others began with were not all deleted; the next try is in a minute", "error", err)
+				s.options.Topics.Log().Warn("failed to delete some unused backfill topics; retrying in one minute", "error", err)
 			}
 		}
 	}
@@ -85,13 +85,13 @@ func (s *Service) succeed(ctx context.Context, state *catalog.State, p *catalog.
 	}
 	old, ok := state.Pipeline(p.Succeeds.UID)
 	if !ok {
-		return "the pipeline that had the name is gone", nil
+		return "the original pipeline was deleted", nil
 	}
 	if !p.Succeeds.Graph.IsZero() {
 		return s.handOver(ctx, p, old, known.ends)
 	}
 	if p.Shown() != catalog.JobRunning || p.Job.Last == nil {
-		return "it has no checkpoint yet, or does not run", nil
+		return "the backfill is not running or has no checkpoint yet", nil
 	}
 	c := &catalog.TakeOver{At: s.now(), UID: p.UID, Checkpoint: p.Job.Last.ID}
 	if old.Job.Last != nil {
@@ -137,7 +137,7 @@ func (s *Service) behind(ctx context.Context, p, old *catalog.Pipeline, ends map
 					return "", fmt.Errorf("partition %s of topic %s: %w", partition, there.Topic, err)
 				}
 				if !covers {
-					return fmt.Sprintf("partition %s of topic %s is not read as far", partition, there.Topic), nil
+					return fmt.Sprintf("partition %s of topic %s has not caught up", partition, there.Topic), nil
 				}
 			}
 		}
@@ -147,7 +147,7 @@ func (s *Service) behind(ctx context.Context, p, old *catalog.Pipeline, ends map
 			continue
 		}
 		if past, err := s.past(ctx, p, here, ends); err != nil || !past {
-			return "what topic " + here.Topic + " had is not read yet", err
+			return "the backlog of topic " + here.Topic + " has not been read yet", err
 		}
 	}
 	return "", nil
@@ -172,7 +172,7 @@ func (s *Service) past(ctx context.Context, p *catalog.Pipeline, here Reading, e
 	namespace, name, _ := strings.Cut(here.Topic, "/")
 	found, ok := s.view().Topic(namespace, name)
 	if !ok {
-		return false, fmt.Errorf("topic %s is gone: %w", here.Topic, catalog.ErrNotFound)
+		return false, fmt.Errorf("topic %s was deleted: %w", here.Topic, catalog.ErrNotFound)
 	}
 	topic, conn, key := topics.Convert(found), s.options.Topics.Conn(), p.UID+" "+here.Topic
 	if _, looked := ends[key]; !looked {

@@ -24,13 +24,13 @@ import (
 var onlyCode = jobgraph.Leeway{udf.Kind: jobgraph.Config}
 
 // wayOut is for whoever may not have a canary.
-const wayOut = "without --canary it is applied for all keys"
+const wayOut = "omit --canary to apply the change to all keys"
 
 // applyCanary gives the new code of a file that is applied to some of the keys.
 func (s *Service) applyCanary(ctx context.Context, p *planned, r *weirv1.ApplyPipelineRequest) error {
 	what := "apply pipeline " + p.File.Name.Value
 	if r.GetStopped() || r.GetBackfill() || r.GetFromSavepoint() != "" {
-		return problem.Refuse(catalog.ErrInvalid, "%s: a canary takes over from code that runs, so nothing else is said with it: no --stopped, --backfill or --from-savepoint", what)
+		return problem.Refuse(catalog.ErrInvalid, "%s: --canary cannot be combined with --stopped, --backfill or --from-savepoint", what)
 	}
 	return s.giveCanary(ctx, p, what, int(r.GetCanary()))
 }
@@ -38,7 +38,7 @@ func (s *Service) applyCanary(ctx context.Context, p *planned, r *weirv1.ApplyPi
 // giveCanary has a plan's new code be for a share of the keys, and the others keep what they have.
 func (s *Service) giveCanary(ctx context.Context, p *planned, what string, share int) error {
 	if share < 1 || share >= catalog.AllKeys {
-		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: a canary for %d of %d keys", what, share, catalog.AllKeys), "choose 0.01%% to 99.99%%; %s", wayOut)
+		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: invalid canary share of %d in %d keys", what, share, catalog.AllKeys), "choose 0.01%% to 99.99%%; %s", wayOut)
 	}
 	if err := s.underCanary(p, what); err != nil {
 		return err
@@ -48,10 +48,10 @@ func (s *Service) giveCanary(ctx context.Context, p *planned, what string, share
 		return err
 	}
 	if why := jobgraph.Unlike(under, p.Graph, onlyCode); why != "" {
-		return problem.Hint(problem.Refuse(ErrRefused, "%s: a canary differs in the code of functions with keys alone, and %s", what, why), "%s", wayOut)
+		return problem.Hint(problem.Refuse(ErrRefused, "%s: a canary can only change the code of keyed functions, but %s", what, why), "%s", wayOut)
 	}
 	if why := otherOptions(&p.old.Current, p.revision()); why != "" {
-		return problem.Hint(problem.Refuse(ErrRefused, "%s: a canary differs in the code of functions with keys alone, and its file has another %s", what, why), "%s", wayOut)
+		return problem.Hint(problem.Refuse(ErrRefused, "%s: a canary can only change the code of keyed functions, but the file changes %s", what, why), "%s", wayOut)
 	}
 	changed := 0
 	for _, c := range jobgraph.Diff(under, p.Graph) {
@@ -69,11 +69,11 @@ func (s *Service) giveCanary(ctx context.Context, p *planned, what string, share
 		changed++
 	}
 	if changed == 0 {
-		hint := "change the code of a function first, or its config"
+		hint := "change the code or the config of a function first"
 		if p.old.Current.Canary != 0 {
-			hint = "weir pipeline rollback " + p.old.Name + " takes the canary back that is there"
+			hint = "weir pipeline rollback " + p.old.Name + " rolls back the current canary"
 		}
-		return problem.Hint(problem.Refuse(ErrRefused, "%s: its functions have the code that runs: there is nothing to try", what), "%s", hint)
+		return problem.Hint(problem.Refuse(ErrRefused, "%s: the function code is unchanged, so there is nothing to test", what), "%s", hint)
 	}
 	p.canary = share
 	for _, d := range p.old.Current.Modules {
@@ -87,17 +87,17 @@ func (s *Service) giveCanary(ctx context.Context, p *planned, what string, share
 // underCanary refuses where no code is at work that the other keys could keep.
 func (s *Service) underCanary(p *planned, what string) error {
 	if p.old == nil {
-		return problem.Hint(problem.Refuse(ErrRefused, "%s: it is new, and there is no code that the other keys could keep", what), "%s", wayOut)
+		return problem.Hint(problem.Refuse(ErrRefused, "%s: the pipeline is new, so there is no existing code for the other keys", what), "%s", wayOut)
 	}
 	if _, ok := s.view().Successor(p.old); ok || p.old.Hidden() {
-		return problem.Refuse(ErrRefused, "%s: it is part of a change that is under way", what)
+		return problem.Refuse(ErrRefused, "%s: a backfill is in progress", what)
 	}
 	if !runs(p.old) || p.old.Desired != catalog.DesiredRunning {
-		return problem.Hint(problem.Refuse(ErrRefused, "%s: it is %s, and a canary takes over from code that runs", what, p.old.Shown()), "weir pipeline resume %s first; or %s", p.old.Name, wayOut)
+		return problem.Hint(problem.Refuse(ErrRefused, "%s: the pipeline is %s, but a canary requires a running pipeline", what, p.old.Shown()), "run weir pipeline resume %s first, or %s", p.old.Name, wayOut)
 	}
 	if p.old.OnTrial() && p.old.Current.Canary == 0 {
-		return problem.Hint(problem.Refuse(ErrRefused, "%s: revision %d has taken no checkpoint yet, so nobody knows whether it works", what, p.old.Current.Shown(p.old.Current.Number)),
-			"try again in a moment; weir pipeline status %s shows when there is one", p.old.Name)
+		return problem.Hint(problem.Refuse(ErrRefused, "%s: revision %d has not completed a checkpoint yet, so it is not known to work", what, p.old.Current.Shown(p.old.Current.Number)),
+			"retry shortly; weir pipeline status %s shows the latest checkpoint", p.old.Name)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func setCanary(now *jobgraph.Operator, share int, others *jobgraph.Operator) err
 		return fmt.Errorf("read the configuration of function %s: %w", now.ID, err)
 	}
 	if err := json.Unmarshal(others.Config, &canary.Others); err != nil {
-		return fmt.Errorf("read the configuration that function %s had: %w", now.ID, err)
+		return fmt.Errorf("read the previous configuration of function %s: %w", now.ID, err)
 	}
 	c.Canary = canary
 	b, err := json.Marshal(c)
@@ -259,13 +259,13 @@ func canaryLine(old, now *jobgraph.Operator) string {
 	after, others := without(now)
 	switch same := values(before, after) == ""; {
 	case is == nil && same:
-		return "all keys get the code that " + shareText(was.Share) + " had"
+		return "the canary for " + shareText(was.Share) + " of the keys is promoted to all keys"
 	case is == nil && values(stays, after) == "":
-		return "the " + shareText(was.Share) + " of the keys that had other code get that of the others"
+		return "the " + shareText(was.Share) + " of the keys return from the canary to the stable code"
 	case is == nil:
 		return values(stays, after)
 	case was != nil && same:
-		return fmt.Sprintf("new code was for %s of the keys, is for %s", shareText(was.Share), shareText(is.Share))
+		return fmt.Sprintf("canary share changes from %s to %s of the keys", shareText(was.Share), shareText(is.Share))
 	}
 	return fmt.Sprintf("for %s of the keys, %s", shareText(is.Share), values(others, after))
 }

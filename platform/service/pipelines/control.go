@@ -40,12 +40,12 @@ func (s *Service) Resume(ctx context.Context, r *weirv1.ResumePipelineRequest) (
 	if last := p.Job.Last; from.Checkpoint == 0 || last != nil && from.Checkpoint == last.ID {
 		from = catalog.StartFrom{} // where it starts anyway
 	} else if !from.AllowDuplicates {
-		return nil, problem.Hint(problem.Refuse(ErrRefused, "resume pipeline %s from checkpoint %d: what it published after that appears twice", p.Name, from.Checkpoint),
-			"add --allow-duplicates if readers can bear it, or leave the checkpoint out")
+		return nil, problem.Hint(problem.Refuse(ErrRefused, "resume pipeline %s from checkpoint %d: output published after that checkpoint would be duplicated", p.Name, from.Checkpoint),
+			"add --allow-duplicates if consumers tolerate duplicates, or resume without a checkpoint ID")
 	}
 	if from != (catalog.StartFrom{}) && !atRest(p) {
-		err := problem.Refuse(ErrRefused, "resume pipeline %s from checkpoint %d: its job is %s, and only one that is at rest can start elsewhere", p.Name, from.Checkpoint, p.Shown())
-		return nil, problem.Hint(err, "weir pipeline stop %s returns when it has stopped; then call again", p.Name)
+		err := problem.Refuse(ErrRefused, "resume pipeline %s from checkpoint %d: the job is %s, and must be stopped first", p.Name, from.Checkpoint, p.Shown())
+		return nil, problem.Hint(err, "run weir pipeline stop %s, which waits until the job has stopped, then retry", p.Name)
 	}
 	doubt, err := doubtOf(r, p)
 	if err != nil {
@@ -53,7 +53,7 @@ func (s *Service) Resume(ctx context.Context, r *weirv1.ResumePipelineRequest) (
 	}
 	now, err := s.desire(ctx, p, &catalog.SetDesired{Desired: catalog.DesiredRunning, From: from, Doubt: doubt})
 	if from.Checkpoint != 0 && errors.Is(err, catalog.ErrNotFound) {
-		err = problem.Hint(err, "weir checkpoint list %s shows those that are kept", p.Name)
+		err = problem.Hint(err, "weir checkpoint list %s shows the retained checkpoints", p.Name)
 	}
 	if err != nil {
 		return nil, err
@@ -66,11 +66,11 @@ func doubtOf(r *weirv1.ResumePipelineRequest, p *catalog.Pipeline) (catalog.Doub
 	d, ok := doubts[r.GetDoubt()]
 	switch {
 	case !ok:
-		return "", problem.Refuse(ErrRefused, "resume pipeline %s: unknown decision %d about output in doubt", p.Name, r.GetDoubt())
+		return "", problem.Refuse(ErrRefused, "resume pipeline %s: unknown decision %d for in-doubt output", p.Name, r.GetDoubt())
 	case d != "" && p.Job.State.Active():
-		return "", problem.Hint(problem.Refuse(ErrRefused, "resume pipeline %s: its job is %s and publishes by itself", p.Name, p.Job.State), "leave the decision out")
+		return "", problem.Hint(problem.Refuse(ErrRefused, "resume pipeline %s: the job is %s and publishes its output automatically", p.Name, p.Job.State), "omit --assume-published and --publish-again")
 	case d != "" && !p.Job.Unpublished():
-		return "", problem.Hint(problem.Refuse(ErrRefused, "resume pipeline %s: none of its output is in doubt", p.Name), "leave the decision out")
+		return "", problem.Hint(problem.Refuse(ErrRefused, "resume pipeline %s: there is no in-doubt output", p.Name), "omit --assume-published and --publish-again")
 	}
 	return d, nil
 }
@@ -89,7 +89,7 @@ func (s *Service) desire(ctx context.Context, p *catalog.Pipeline, c *catalog.Se
 	state := s.view()
 	now, ok := state.Pipeline(p.UID)
 	if !ok {
-		return nil, problem.Refuse(catalog.ErrConflict, "pipeline %s was deleted meanwhile", p.Name)
+		return nil, problem.Refuse(catalog.ErrConflict, "pipeline %s was deleted concurrently", p.Name)
 	}
 	return s.message(state, now), nil
 }
@@ -130,7 +130,7 @@ func (s *Service) remove(ctx context.Context, p *catalog.Pipeline) error {
 	}
 	if s.options.Deleted != nil {
 		if err := s.options.Deleted(ctx, p.UID); err != nil {
-			return problem.Hint(fmt.Errorf("pipeline %s is deleted, some of its files are not: %w", p.Name, err), "they take only space; weir doctor tells about the disk")
+			return problem.Hint(fmt.Errorf("pipeline %s was deleted, but some of its files were not: %w", p.Name, err), "the files only use disk space; weir doctor checks the storage")
 		}
 	}
 	return nil

@@ -31,9 +31,9 @@ func (s *Service) DeleteLetters(ctx context.Context, r *weirv1.DeleteDeadLetters
 	ids = slices.Compact(ids)
 	switch {
 	case len(ids) > MaxReplayIDs:
-		return nil, problem.Refuse(catalog.ErrInvalid, "%s: %d ids, the limit is %d; name a reason, or up to which", what, len(ids), MaxReplayIDs)
+		return nil, problem.Refuse(catalog.ErrInvalid, "%s: %d IDs exceed the limit of %d; select by reason or by highest ID instead", what, len(ids), MaxReplayIDs)
 	case len(ids) == 0 && r.GetUpTo() == 0:
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: neither ids are named, nor up to which", what), "name the newest id that you have seen")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: specify IDs, or the highest ID to delete", what), "specify the newest ID that you have reviewed")
 	case len(ids) > 0:
 		if err := s.missing(ctx, p, ids, what); err != nil {
 			return nil, err
@@ -65,7 +65,7 @@ func (s *Service) DeleteLetters(ctx context.Context, r *weirv1.DeleteDeadLetters
 	})
 	if err == nil && out.Letters > 0 {
 		if runs := len(b.done) + len(b.gone); runs > maxIDRuns {
-			return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "%s: those that are replayed or deleted would stand in %d places, the limit is %d", what, runs, maxIDRuns), "delete those between them too")
+			return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "%s: replayed and deleted dead letters would form %d separate ranges, the limit is %d", what, runs, maxIDRuns), "also delete the dead letters between them")
 		}
 		err = b.append(ctx, &note{Done: b.done, Gone: b.gone})
 	}

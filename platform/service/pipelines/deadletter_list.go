@@ -31,7 +31,7 @@ func (s *Service) DeadLetters(ctx context.Context, r *weirv1.ListDeadLettersRequ
 	}
 	l := &letterList{request: r, limit: int(cmp.Or(r.GetLimit(), DefaultLetters)), reasons: map[string]*weirv1.DeadLetterReason{}}
 	if l.limit > MaxLetters {
-		return nil, problem.Refuse(catalog.ErrInvalid, "list dead letters of pipeline %s: %d at once, the limit is %d; go on after the last id of each list", p.Name, l.limit, MaxLetters)
+		return nil, problem.Refuse(catalog.ErrInvalid, "list dead letters of pipeline %s: page size %d exceeds the limit of %d; continue after the last ID of each page", p.Name, l.limit, MaxLetters)
 	}
 	if l.seen, err = s.lettersEnd(ctx, p); err == nil {
 		l.note, err = s.lettersNote(ctx, p)
@@ -43,7 +43,7 @@ func (s *Service) DeadLetters(ctx context.Context, r *weirv1.ListDeadLettersRequ
 		return nil, fmt.Errorf("list dead letters of pipeline %s: %w", p.Name, err)
 	}
 	if err := s.sawLetters(ctx, p, l.seen); err != nil {
-		return nil, fmt.Errorf("list dead letters of pipeline %s: note that they were seen: %w", p.Name, err)
+		return nil, fmt.Errorf("list dead letters of pipeline %s: mark as seen: %w", p.Name, err)
 	}
 	return l.answer(), nil
 }

@@ -164,7 +164,7 @@ func (s *Service) missing(ctx context.Context, p *catalog.Pipeline, ids []uint64
 	}
 	if len(missing) > 0 {
 		const most = 10
-		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s: there is no letter %s", what, trimmed(missing, most)), "weir deadletter list %s shows the ids", p.Name)
+		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s: dead letter %s not found", what, trimmed(missing, most)), "weir deadletter list %s shows the IDs", p.Name)
 	}
 	return nil
 }

@@ -178,19 +178,19 @@ func incompatible(old, now *shape) string {
 	a, b := &old.state, &now.state
 	switch {
 	case old.input != now.input:
-		return "positions in one do not hold in the other"
+		return "positions in one input are not valid in the other"
 	case a.Kind != b.Kind:
-		return "it is of another kind"
+		return "the state kind differs"
 	case a.Codec != b.Codec:
-		return "it is written by another codec"
+		return "the codec differs"
 	case a.Key != b.Key:
-		return "its entries have another key"
+		return "the key type of its entries differs"
 	case jobgraph.Rekeyed(old.key, now.key):
-		return "the operator has another key"
+		return "the key of the operator differs"
 	case a.Value == b.Value && a.Version == b.Version:
 		return ""
 	case a.Codec != manifest.CodecRow:
-		return "only its module could read the old form"
+		return "the old encoding cannot be migrated"
 	}
 	was, err := row.Parse(a.Value)
 	if err != nil {

@@ -90,8 +90,8 @@ func TestStateIsKeptWhereItsOldFormCanBeRead(t *testing.T) {
 		"a field more":                {old, value("row", "1:a:int32,2:b:utf8?", 0), true},
 		"a field renamed and widened": {old, value("row", "1:c:int64", 0), true},
 		"an id with another meaning":  {old, value("row", "1:a:utf8", 0), false},
-		"another codec":               {old, value("opaque", "", 0), false},
-		"another kind":                {old, list, false},
+		"the codec differs":           {old, value("opaque", "", 0), false},
+		"the state kind differs":      {old, list, false},
 		"another key":                 {old, rekeyed, false},
 		"a later version of a codec":  {value("opaque", "", 1), value("opaque", "", 2), false},
 	} {

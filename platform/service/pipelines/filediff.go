@@ -34,7 +34,7 @@ func fileLines(was, is string) (out []string) {
 	}
 	out = slices.DeleteFunc(out, func(line string) bool { return strings.TrimSpace(line[1:]) == "" })
 	if more := len(out) - maxChangedLines; more > 0 {
-		out = append(out[:maxChangedLines], fmt.Sprintf("and %d lines more", more))
+		out = append(out[:maxChangedLines], fmt.Sprintf("and %d more lines", more))
 	}
 	return out
 }

@@ -23,7 +23,7 @@ func TestTheDifferenceOfAFileIsItsLines(t *testing.T) {
 		"two that are apart":        {"a\nb\nc\nd\ne\n", "a\nB\nc\nd\ne\nf\n", []string{"- b", "+ B", "+ f"}},
 		"one that moved":            {"a\nb\nc\n", "b\nc\na\n", []string{"- a", "+ a"}},
 		"blank lines":               {"a\nb\n", "a\n\nb\n", nil},
-		"more than people may read": {long("x"), long("y"), append(strings.Split("- "+strings.ReplaceAll(strings.TrimSpace(long("x")), "\n", "\n- "), "\n"), "and 30 lines more")},
+		"more than people may read": {long("x"), long("y"), append(strings.Split("- "+strings.ReplaceAll(strings.TrimSpace(long("x")), "\n", "\n- "), "\n"), "and 30 more lines")},
 	} {
 		if got := fileLines(c.was, c.is); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

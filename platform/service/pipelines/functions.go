@@ -56,7 +56,7 @@ func (s *Service) letterEntry(p *planned) catalog.Command {
 func (s *Service) makeTopics(ctx context.Context, p *planned, letters bool) error {
 	if p.DeadLetters != "" && letters {
 		if _, err := s.options.Topics.CreateSystem(ctx, p.namespace, p.DeadLetters, topics.SystemDeadLetters, *s.options.Letters); err != nil {
-			return fmt.Errorf("make its topic of dead letters: %w", err)
+			return fmt.Errorf("create dead-letter topic: %w", err)
 		}
 	}
 	if p.Messages == "" {
@@ -64,7 +64,7 @@ func (s *Service) makeTopics(ctx context.Context, p *planned, letters bool) erro
 	}
 	for _, t := range ownTopics(p.File.Name.Value) {
 		if _, err := s.options.Topics.CreateSystem(ctx, p.namespace, t.name, t.system, catalog.Retention{MaxAgeMs: t.keep.Milliseconds()}); err != nil {
-			return fmt.Errorf("make topic %s of its functions: %w", t.name, err)
+			return fmt.Errorf("create topic %s for stateful functions: %w", t.name, err)
 		}
 	}
 	return nil
@@ -105,8 +105,8 @@ func functionTopics(state *catalog.State, p *planned) error {
 	}
 	for _, t := range ownTopics(p.File.Name.Value) {
 		if found, ok := state.Topic(p.namespace, t.name); ok && found.System != t.system {
-			return misplaced(p.File, p.File.Name.Pos, "give the pipeline another name, or delete the topic",
-				"the functions of pipeline %s need the topic %s for themselves, and somebody else made one of that name", p.File.Name.Value, t.name)
+			return misplaced(p.File, p.File.Name.Pos, "rename the pipeline, or delete the topic",
+				"the stateful functions of pipeline %s require the topic name %s, but a topic with that name already exists", p.File.Name.Value, t.name)
 		}
 	}
 	return nil
@@ -143,8 +143,8 @@ func (s *Service) typesFree(ctx context.Context, state *catalog.State, p *planne
 	if err != nil || other == "" {
 		return err
 	}
-	return misplaced(p.File, typePos(p.File, taken), fmt.Sprintf("take it out of one of them by types:, or delete the other: weir pipeline delete %s", other),
-		"pipeline %s has the functions of type %s already", other, taken)
+	return misplaced(p.File, typePos(p.File, taken), fmt.Sprintf("exclude the type from one of them with types:, or delete the other pipeline: weir pipeline delete %s", other),
+		"pipeline %s already runs function type %s", other, taken)
 }
 
 // typeTaken finds another pipeline of the namespace that has one of a graph's types; empty if none has.

@@ -30,7 +30,7 @@ func (p *planned) takeover() string {
 		return ""
 	}
 	if why := jobgraph.Unlike(p.oldGraph, p.Graph, mayDiffer); why != "" {
-		return "tasks stop for a moment, and begin anew: " + why
+		return "tasks restart briefly: " + why
 	}
-	return "tasks run on: what is new takes over behind a barrier"
+	return "hot swap: tasks keep running and switch at a barrier"
 }

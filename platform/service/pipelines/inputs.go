@@ -23,8 +23,8 @@ func (p *planned) inputsInPlace(operator string, was, now *manifest.Function) er
 			continue
 		}
 		in := &p.File.Operators[at].Inputs[i]
-		return misplaced(p.File, in.From.Pos, fmt.Sprintf("say which gets what: inputs: {%s: %s, …}", was.Inputs[i].Name, in.From.Value),
-			"%s was for the input %s of function %s, and would be for %s: the function has its inputs in another order now", in.From.Value, was.Inputs[i].Name, now.Name, now.Inputs[i].Name)
+		return misplaced(p.File, in.From.Pos, fmt.Sprintf("connect the inputs by name: inputs: {%s: %s, …}", was.Inputs[i].Name, in.From.Value),
+			"%s was connected to input %s of function %s, and would now be connected to %s because the order of the inputs changed", in.From.Value, was.Inputs[i].Name, now.Name, now.Inputs[i].Name)
 	}
 	return nil
 }

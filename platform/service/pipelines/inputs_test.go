@@ -43,7 +43,7 @@ func TestInputsThatChangePlacesUnderAFileAreRefused(t *testing.T) {
 		want string
 	}{
 		"nothing changes":             {file(), graph("a", "b"), function("left", "right"), ""},
-		"they change places":          {file(), graph("a", "b"), function("right", "left"), "a was for the input left of function join, and would be for right"},
+		"they change places":          {file(), graph("a", "b"), function("right", "left"), "a was connected to input left of function join, and would now be connected to right"},
 		"the file changes them, too":  {file(), graph("b", "a"), function("right", "left"), ""},
 		"the file says which is what": {file("right", "left"), graph("a", "b"), function("right", "left"), ""},
 		"one has another name":        {file(), graph("a", "b"), function("left", "other"), ""},

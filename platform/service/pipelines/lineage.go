@@ -167,6 +167,9 @@ func (l *lineage) expression(n *expr.Node, functions map[string]udf.Config) stri
 	if column := planner.PreservedColumn(n); column != "" {
 		return l.columns[column]
 	}
+	if n.Op == expr.OpCall && n.Name == "REQUIRED" { // the check of a NOT NULL column
+		return l.expression(n.Args[0], functions)
+	}
 	name := n.Name
 	if f, ok := functions[name]; ok {
 		name = f.Module + "#" + f.Function

@@ -145,9 +145,9 @@ type ProblemsError struct {
 }
 
 func (e *ProblemsError) Error() string {
-	text := fmt.Sprintf("the pipeline file has %d problems, the first: %s", len(e.Problems), e.Problems[0].Error())
+	text := fmt.Sprintf("the pipeline file has %d errors, the first: %s", len(e.Problems), e.Problems[0].Error())
 	if len(e.Problems) == 1 {
-		text = "the pipeline file is refused: " + e.Problems[0].Error()
+		text = "invalid pipeline file: " + e.Problems[0].Error()
 	}
 	return text
 }
@@ -165,8 +165,8 @@ func (s *Service) view() *catalog.State { return s.options.Node.View() }
 func (s *Service) find(what, namespace, name string) (*catalog.Pipeline, error) {
 	p, ok := s.view().PipelineNamed(topics.Namespace(namespace), name)
 	if !ok {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s pipeline %q: there is no such pipeline in namespace %s", what, name, topics.Namespace(namespace)),
-			"weir pipeline list shows those that there are; weir pipeline apply FILE makes one")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s pipeline %q: no such pipeline in namespace %s", what, name, topics.Namespace(namespace)),
+			"weir pipeline list shows the existing pipelines; weir pipeline apply FILE creates one")
 	}
 	return p, nil
 }
@@ -228,26 +228,28 @@ func errorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 	base := p.Job.Base
 	switch {
 	case strings.Contains(e.Text, dataLost) && p.Job.Last == nil && base != nil:
-		return fmt.Sprintf("to keep the state and read topics from the first record that is there: weir pipeline apply FILE --from-savepoint %s --positions start (weir pipeline status %s --file > FILE has the file)",
+		return fmt.Sprintf("to keep the state and read topics from their earliest records, run weir pipeline apply FILE --from-savepoint %s "+
+			"--positions start (weir pipeline status %s --file > FILE saves the file)",
 			base.Savepoint, p.Name)
 	case strings.Contains(e.Text, dataLost):
-		return fmt.Sprintf("to read on behind what is gone: options: {on_data_lost: skip} at the source, weir pipeline apply FILE; "+
-			"or start where records still are: weir checkpoint list %s, then weir pipeline resume %s --from-checkpoint ID --allow-duplicates", p.Name, p.Name)
+		return fmt.Sprintf("to skip the lost records, set options: {on_data_lost: skip} on the source and run weir pipeline apply FILE; or resume "+
+			"from a checkpoint whose records still exist: weir checkpoint list %s, then weir pipeline resume %s --from-checkpoint ID "+
+			"--allow-duplicates", p.Name, p.Name)
 	case strings.Contains(e.Text, connector.ErrInDoubt.Error()):
-		return fmt.Sprintf("look into the topic whether the output of that checkpoint is there, then: weir pipeline resume %s --assume-published (leaves it out: lost if it is not there) "+
-			"or --publish-again (publishes it: twice if it is there)", p.Name)
+		return fmt.Sprintf("check whether the topic contains the output of that checkpoint, then run weir pipeline resume %s with "+
+			"--assume-published (skips the output, which is lost if it is missing) or --publish-again (duplicates it if it is present)", p.Name)
 	case strings.Contains(e.Text, connector.ErrUnpublishable.Error()):
-		return fmt.Sprintf("to leave out what is refused, and publish the rest: weir pipeline resume %s --assume-published", p.Name)
+		return fmt.Sprintf("to skip the rejected output and publish the rest, run weir pipeline resume %s --assume-published", p.Name)
 	case strings.Contains(e.Text, "weir namespace limit "):
-		return fmt.Sprintf("when an admin has raised the limit: weir pipeline resume %s", p.Name)
+		return fmt.Sprintf("after an administrator has raised the limit, run weir pipeline resume %s", p.Name)
 	case e.Class == catalog.ErrorUser:
-		return fmt.Sprintf("correct the function, the file or the data, then: weir pipeline apply FILE, or weir pipeline resume %s", p.Name)
+		return fmt.Sprintf("fix the function, the file or the data, then run weir pipeline apply FILE or weir pipeline resume %s", p.Name)
 	case p.Job.State == catalog.JobFailed:
-		return fmt.Sprintf("it restarted as often as it may; when the cause is gone: weir pipeline resume %s", p.Name)
+		return fmt.Sprintf("the restart limit was reached; fix the cause, then run weir pipeline resume %s", p.Name)
 	case e.Class == catalog.ErrorBug:
-		return fmt.Sprintf("this is a fault of Weir; weir pipeline logs %s has the evidence, please report it", p.Name)
+		return fmt.Sprintf("this is a bug in Weir; please report it with the output of weir pipeline logs %s", p.Name)
 	}
-	return fmt.Sprintf("it restarts by itself; weir pipeline logs %s and weir doctor tell more", p.Name)
+	return fmt.Sprintf("the pipeline restarts automatically; see weir pipeline logs %s and weir doctor for details", p.Name)
 }
 
 func stamp(micros int64) *timestamppb.Timestamp {
@@ -272,7 +274,7 @@ func (s *Service) List(ctx context.Context, r *weirv1.ListPipelinesRequest) (*we
 	out, state := &weirv1.ListPipelinesResponse{}, s.view()
 	for p := range state.Pipelines(topics.Namespace(r.GetNamespace())) {
 		if len(out.Pipelines) == MaxListed {
-			return nil, problem.Refuse(catalog.ErrTooLarge, "list pipelines: namespace %s has more than %d, the limit of a list; use several namespaces", topics.Namespace(r.GetNamespace()), MaxListed)
+			return nil, problem.Refuse(catalog.ErrTooLarge, "list pipelines: namespace %s has more than %d pipelines, the limit for one list; use several namespaces", topics.Namespace(r.GetNamespace()), MaxListed)
 		}
 		m := s.message(state, p)
 		s.asleep(ctx, p, m)
@@ -288,7 +290,7 @@ func (s *Service) object(ctx context.Context, name string, want catalog.Digest) 
 		return nil, err
 	}
 	if sha256.Sum256(b) != [sha256.Size]byte(want) {
-		return nil, fmt.Errorf("object %s is damaged: its digest is another; restore it from a backup, or apply the file again", name)
+		return nil, fmt.Errorf("object %s is corrupt: digest mismatch; restore it from a backup, or apply the file again", name)
 	}
 	return b, nil
 }

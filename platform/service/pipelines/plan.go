@@ -72,7 +72,7 @@ func (s *Service) planText(ctx context.Context, namespace, text string) (*planne
 	p := &planned{namespace: topics.Namespace(namespace), text: []byte(text)}
 	if own := file.Namespace; own.Value != "" {
 		if namespace != "" && namespace != catalog.DefaultNamespace && namespace != own.Value {
-			return nil, misplaced(file, own.Pos, "take one of them away", "the file is for the namespace %s, the call for %s", own.Value, namespace)
+			return nil, misplaced(file, own.Pos, "remove one of the two settings", "the file specifies namespace %s, but the request specifies %s", own.Value, namespace)
 		}
 		if caller := auth.From(ctx); !caller.Sees(own.Value) {
 			return nil, misplaced(file, own.Pos, "remove the namespace from the file, or use another token", "the file is for namespace %s, but the token is for namespace %s", own.Value, caller.Namespace)
@@ -82,7 +82,7 @@ func (s *Service) planText(ctx context.Context, namespace, text string) (*planne
 	file.Namespace.Value = p.namespace
 	state := s.view()
 	if _, ok := state.Namespace(p.namespace); !ok {
-		return nil, misplaced(file, file.Namespace.Pos, "create it first: weir namespace create "+p.namespace, "there is no namespace %q", p.namespace)
+		return nil, misplaced(file, file.Namespace.Pos, "create it first: weir namespace create "+p.namespace, "namespace %q not found", p.namespace)
 	}
 	if err := s.recall(ctx, state, p, file.Name.Value); err != nil {
 		return nil, err
@@ -181,11 +181,11 @@ func deadLetterTopic(state *catalog.State, p *planned) error {
 	t, ok := state.Topic(p.namespace, p.DeadLetters)
 	switch {
 	case ok && t.Layout != catalog.LayoutFrames:
-		return misplaced(p.File, p.File.DeadLetters.Pos, "name another with dead_letters:, which is made by itself",
-			"dead letters go to topic %s, whose layout is %s; they need frames", t.Name, t.Layout)
+		return misplaced(p.File, p.File.DeadLetters.Pos, "set dead_letters: to a new topic name; the topic is created automatically",
+			"dead-letter topic %s has layout %s, but the frames layout is required", t.Name, t.Layout)
 	case !pipelinefile.ValidName(p.DeadLetters):
-		return misplaced(p.File, p.File.DeadLetters.Pos, fmt.Sprintf("use letters, digits, _ and -, beginning with a letter, at most %d", pipelinefile.MaxNameBytes),
-			"%q cannot be a topic", p.DeadLetters)
+		return misplaced(p.File, p.File.DeadLetters.Pos, fmt.Sprintf("use letters, digits, _ and -, starting with a letter, up to %d characters", pipelinefile.MaxNameBytes),
+			"invalid topic name %q", p.DeadLetters)
 	}
 	return nil
 }

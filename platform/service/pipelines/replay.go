@@ -29,7 +29,7 @@ import (
 // time do no harm either: one of them is told.
 
 // errNoOrigin says that a letter's record came from no topic.
-var errNoOrigin = errors.New("its record came from no topic")
+var errNoOrigin = errors.New("its record did not come from a topic")
 
 // Replay publishes dead letters to the topics they came from: those that could
 // not be decoded as they were, refused rows as JSON, and messages that functions
@@ -44,7 +44,7 @@ func (s *Service) Replay(ctx context.Context, r *weirv1.ReplayDeadLettersRequest
 	what := "replay dead letters of pipeline " + p.Name
 	ids := slices.Clone(r.GetIds())
 	if len(ids) > MaxReplayIDs {
-		return nil, problem.Refuse(catalog.ErrInvalid, "%s: %d ids, the limit is %d; name none to replay all", what, len(ids), MaxReplayIDs)
+		return nil, problem.Refuse(catalog.ErrInvalid, "%s: %d IDs exceed the limit of %d; omit the IDs to replay all", what, len(ids), MaxReplayIDs)
 	}
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
@@ -141,7 +141,7 @@ func (s *Service) openReplay(ctx context.Context, p *catalog.Pipeline, letters *
 	}
 	n, err := readNote(b.entry.Data)
 	if err != nil {
-		return nil, fmt.Errorf("entry %d of its journal: %w", b.entry.Sequence, err)
+		return nil, fmt.Errorf("journal entry %d: %w", b.entry.Sequence, err)
 	}
 	b.done, b.gone = n.Done, n.Gone
 	return b, b.publish(ctx, n, doubt)
@@ -158,23 +158,23 @@ func (b *replay) add(ctx context.Context, l *letter) error {
 		topic = b.messages
 	}
 	if topic == "" || topic == b.messages && message == nil {
-		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "letter %d: %w", l.id, errNoOrigin),
-			"publish it yourself: weir deadletter show ... -o value; then go on behind it: --all --after %d", l.id)
+		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w", l.id, errNoOrigin),
+			"publish it manually with weir deadletter show ... -o value, then continue with --all --after %d", l.id)
 	}
 	if l.decoded && l.value == nil {
-		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "letter %d goes without its record, which was too large for it", l.id),
-			"publish the record yourself, from where the letter says that it stands; then go on behind it: --all --after %d", l.id)
+		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "dead letter %d does not contain its record, which was too large", l.id),
+			"publish the record manually from the position in the dead letter, then continue with --all --after %d", l.id)
 	}
 	if l.key == nil && l.decoded && message == nil {
 		if err := b.findKey(ctx, l); err != nil {
-			return fmt.Errorf("letter %d: %w", l.id, err)
+			return fmt.Errorf("dead letter %d: %w", l.id, err)
 		}
 	}
 	size := len(l.key) + len(l.value) + rowBytes
 	room := b.journal.MaxBytes() - noteBytes - (len(b.done)+len(b.gone))*runBytes
 	if size > room {
-		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "letter %d has %d bytes, the limit is %d", l.id, size, room),
-			"publish it yourself: weir deadletter show ... -o value; then go on behind it: --all --after %d", l.id)
+		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "dead letter %d has %d bytes, the limit is %d", l.id, size, room),
+			"publish it manually with weir deadletter show ... -o value, then continue with --all --after %d", l.id)
 	}
 	if b.count >= replayBatch || b.size+size > min(replayBytes, room) {
 		if err := b.flush(ctx); err != nil {
@@ -261,7 +261,7 @@ func (b *replay) flush(ctx context.Context) error {
 		return nil
 	}
 	if runs := len(b.done) + len(b.gone); runs > maxIDRuns {
-		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "letters that were replayed or deleted stand in %d places, the limit is %d", runs, maxIDRuns), "replay or delete those between them too: --all")
+		return problem.Hint(problem.Refuse(catalog.ErrTooLarge, "replayed and deleted dead letters form %d separate ranges, the limit is %d", runs, maxIDRuns), "also replay or delete the dead letters between them with --all")
 	}
 	n := &note{Done: b.done, Gone: b.gone}
 	for _, name := range slices.Sorted(maps.Keys(b.rows)) {
@@ -301,11 +301,11 @@ func (b *replay) append(ctx context.Context, n *note) error {
 		return err
 	}
 	if most := b.journal.MaxBytes(); len(data) > most {
-		return problem.Refuse(catalog.ErrTooLarge, "a note of %d bytes, the limit is %d: raise max_payload of the NATS server", len(data), most)
+		return problem.Refuse(catalog.ErrTooLarge, "a replay journal entry has %d bytes, the limit is %d: raise max_payload on the NATS server", len(data), most)
 	}
 	sequence, err := b.journal.Append(ctx, b.entry.Sequence, data)
 	if errors.Is(err, jetstream.ErrOvertaken) {
-		return problem.Hint(problem.Refuse(catalog.ErrConflict, "somebody else replays dead letters of this pipeline"), "call again: what was replayed is left out")
+		return problem.Hint(problem.Refuse(catalog.ErrConflict, "another replay of this pipeline's dead letters is in progress"), "retry; dead letters that were already replayed are skipped")
 	}
 	if err != nil {
 		return err
@@ -345,8 +345,8 @@ func (b *replay) publish(ctx context.Context, n *note, doubt connector.Doubt) er
 			continue // the topic is gone, or another one by now
 		}
 		if hopeless {
-			return problem.Hint(fmt.Errorf("a replay that ended in its middle: %w: %w", err, ErrRefused),
-				"look into topic %s which records are there, and name the letters of those that are missing: weir deadletter replay PIPELINE ID...", part.Topic)
+			return problem.Hint(fmt.Errorf("recover an interrupted replay: %w: %w", err, ErrRefused),
+				"check which records topic %s contains, and replay the missing ones: weir deadletter replay PIPELINE ID...", part.Topic)
 		}
 		if err != nil {
 			return err
@@ -362,7 +362,7 @@ func (b *replay) sink(topic string) (*jetstream.Sink, error) {
 	}
 	t, ok := b.service.options.Topics.Topic(b.namespace, topic)
 	if !ok {
-		return nil, problem.Refuse(catalog.ErrNotFound, "topic %s, where records came from, is gone; make it again", topic)
+		return nil, problem.Refuse(catalog.ErrNotFound, "source topic %s was deleted; create it again", topic)
 	}
 	s, err := jetstream.NewSink(b.service.options.Topics.Conn(), jetstream.SinkConfig{Topic: t, Schema: b.schemaOf(topic), Raw: topic != b.messages, Guarantee: connector.ExactlyOnce})
 	if err == nil {

@@ -58,7 +58,7 @@ func (n *note) encode() ([]byte, error) {
 	return out, nil
 }
 
-var errNote = errors.New("damaged note of a replay")
+var errNote = errors.New("corrupt replay journal entry")
 
 func readNote(data []byte) (*note, error) {
 	line, rest, _ := bytes.Cut(data, []byte{'\n'})

@@ -34,8 +34,8 @@ func (s *Service) Rescale(ctx context.Context, r *weirv1.RescalePipelineRequest)
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "rescale pipeline %s to %d", old.Name, n), "choose a parallelism of 1 to %d", jobgraph.MaxParallelism)
 	}
 	if l := old.Current.Load; l != nil {
-		return nil, problem.Hint(problem.Refuse(ErrRefused, "rescale pipeline %s: its parallelism follows its load, from %d to %d", old.Name, l.Least, l.Most),
-			"to decide yourself, write a number as parallelism into its file, or another min and max, then: weir pipeline apply FILE")
+		return nil, problem.Hint(problem.Refuse(ErrRefused, "rescale pipeline %s: it is autoscaled from %d to %d", old.Name, l.Least, l.Most),
+			"set a fixed parallelism, or another min and max, in its file, then run weir pipeline apply FILE")
 	}
 	p, own, kept, err := s.planRescale(ctx, old, n, r.GetOperator())
 	if err != nil {
@@ -58,7 +58,7 @@ func (s *Service) Rescale(ctx context.Context, r *weirv1.RescalePipelineRequest)
 	s.naming.RLock()
 	defer s.naming.RUnlock()
 	if err := s.keepPlan(ctx, p); err != nil {
-		return nil, fmt.Errorf("rescale pipeline %s: keep its graph: %w", old.Name, err)
+		return nil, fmt.Errorf("rescale pipeline %s: store job graph: %w", old.Name, err)
 	}
 	c := &catalog.ApplyPipeline{At: s.now(), Namespace: old.Namespace, Name: old.Name, Revision: revision, Expect: old.Current.Number}
 	if err := s.sign(ctx, p, c); err != nil {
@@ -71,7 +71,7 @@ func (s *Service) Rescale(ctx context.Context, r *weirv1.RescalePipelineRequest)
 	state := s.view()
 	now, ok := state.Pipeline(result.UID)
 	if !ok {
-		return nil, problem.Refuse(catalog.ErrConflict, "rescale pipeline %s: it was deleted meanwhile", old.Name)
+		return nil, problem.Refuse(catalog.ErrConflict, "rescale pipeline %s: the pipeline was deleted concurrently", old.Name)
 	}
 	out.Pipeline = s.message(state, now)
 	return out, nil
@@ -153,13 +153,13 @@ func scaleTo(file *pipelinefile.File, now *jobgraph.Graph, n int, operator strin
 		switch {
 		case n == 0:
 		case operator == id && single && n > 1 && width == 1:
-			err = problem.Hint(problem.Refuse(ErrRefused, "sink %s writes one file, which one task writes", id), "give it a folder: a path that ends in /")
+			err = problem.Hint(problem.Refuse(ErrRefused, "sink %s writes a single file and cannot have more than one task", id), "write to a directory (a path that ends in /)")
 		case operator == id, operator == "" && own == 0 && !(single && width == 1):
 			scale[id] = n
 		case operator == "" && own != 0 && width != n:
-			kept = append(kept, fmt.Sprintf("%s stays at %d: the file gives it a parallelism of its own; --operator %s changes it", id, width, id))
+			kept = append(kept, fmt.Sprintf("%s stays at %d because the file sets its parallelism; use --operator %s to change it", id, width, id))
 		case operator == "" && single && n > 1:
-			kept = append(kept, id+" stays at 1: it writes one file, which one task writes")
+			kept = append(kept, id+" stays at 1 because it writes a single file")
 		}
 	}
 	for i := range file.Sources {
@@ -179,7 +179,7 @@ func scaleTo(file *pipelinefile.File, now *jobgraph.Graph, n int, operator strin
 		}
 	}
 	if operator != "" && !slices.Contains(ids, operator) {
-		return nil, nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "it has no operator %q", operator), "it has %s", strings.Join(ids, ", "))
+		return nil, nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "unknown operator %q", operator), "its operators are %s", strings.Join(ids, ", "))
 	}
 	return scale, kept, err
 }

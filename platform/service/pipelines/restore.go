@@ -41,10 +41,10 @@ func (s *Service) Definition(ctx context.Context, r *catalog.Revision) (graph, f
 // KeepDefinition takes what Definition gave elsewhere. The caller holds Naming until the catalog names both.
 func (s *Service) KeepDefinition(ctx context.Context, graph, file []byte) error {
 	if err := s.keep(ctx, objects.Graph(jobgraph.DigestOf(graph)), graph); err != nil {
-		return fmt.Errorf("keep graph: %w", err)
+		return fmt.Errorf("store job graph: %w", err)
 	}
 	if err := s.keep(ctx, objects.File(jobgraph.DigestOf(file)), file); err != nil {
-		return fmt.Errorf("keep pipeline file: %w", err)
+		return fmt.Errorf("store pipeline file: %w", err)
 	}
 	return nil
 }

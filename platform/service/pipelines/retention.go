@@ -38,8 +38,9 @@ func (s *Service) forgetful(state *catalog.State, reads []string, interval time.
 		}
 		if kept := time.Duration(t.Retention.MaxAgeMs) * time.Millisecond; kept > 0 && kept < needed {
 			warnings = append(warnings, pipelinefile.Problem{
-				Message: fmt.Sprintf("topic %s keeps records for %s, and a restart goes back to the last checkpoint, which may be %s old: what has aged out since is lost then (data_lost)", t.Name, kept, interval),
-				Hint:    fmt.Sprintf("weir topic set %s --max-age %s, or more; or a shorter checkpoint.interval", t.Name, 2*needed),
+				Message: fmt.Sprintf("topic %s retains records for %s, but a restart resumes from the last checkpoint, which may be %s old; records that "+
+					"expire in between are lost (data_lost)", t.Name, kept, interval),
+				Hint: fmt.Sprintf("run weir topic set %s --max-age %s (or longer), or shorten checkpoint.interval", t.Name, 2*needed),
 			})
 		}
 	}

@@ -98,7 +98,7 @@ func (s *Service) Revisions(ctx context.Context, r *weirv1.ListRevisionsRequest)
 }
 
 func notKept(what string, p *catalog.Pipeline, revision uint64) error {
-	return problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s pipeline %s: revision %d is not kept; the last %d are", what, p.Name, revision, catalog.MaxRevisions),
+	return problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s pipeline %s: revision %d is not retained; only the last %d revisions are", what, p.Name, revision, catalog.MaxRevisions),
 		"weir pipeline revisions %s shows them", p.Name)
 }
 
@@ -143,7 +143,7 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 		if ok {
 			name = next.Name
 		}
-		return nil, problem.Hint(problem.Refuse(ErrRefused, "roll back pipeline %s: it is part of a change that is under way", old.Name), "weir pipeline status %s tells how far it is", name)
+		return nil, problem.Hint(problem.Refuse(ErrRefused, "roll back pipeline %s: a backfill is in progress", old.Name), "weir pipeline status %s shows its progress", name)
 	}
 	to, err := earlier(s.view(), old, r.GetRevision())
 	if err != nil {
@@ -164,7 +164,7 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 	state := s.view()
 	now, ok := state.Pipeline(result.UID)
 	if !ok {
-		return nil, problem.Refuse(catalog.ErrConflict, "roll back pipeline %s: it was deleted meanwhile", old.Name)
+		return nil, problem.Refuse(catalog.ErrConflict, "roll back pipeline %s: the pipeline was deleted concurrently", old.Name)
 	}
 	return &weirv1.RollbackPipelineResponse{Pipeline: s.message(state, now), Revision: to.Number(), Unchanged: result.Unchanged, Diff: diff, Warnings: Problems(p.Warnings)}, nil
 }
@@ -173,16 +173,16 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 func earlier(state *catalog.State, p *catalog.Pipeline, number uint64) (*catalog.PastRevision, error) {
 	for _, k := range slices.Backward(pastRevisions(state, p)) {
 		if number == k.Number() && k.Revision.Canary != 0 && !p.Current.Covers(number) {
-			return nil, problem.Hint(problem.Refuse(ErrRefused, "roll back pipeline %s: revision %d was for %s of the keys, and the others had code of before", p.Name, number, shareText(k.Revision.Canary)),
-				"weir pipeline revisions %s --file %d shows its file; apply that, with --canary or without", p.Name, number)
+			return nil, problem.Hint(problem.Refuse(ErrRefused, "roll back pipeline %s: revision %d was a canary for %s of the keys", p.Name, number, shareText(k.Revision.Canary)),
+				"weir pipeline revisions %s --file %d prints its file; apply that file, with or without --canary", p.Name, number)
 		}
 		if number == k.Number() || number == 0 && k.Failed == nil && !p.Current.Covers(k.Number()) && k.Revision.Canary == 0 {
 			return k, nil
 		}
 	}
 	if number == 0 {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "roll back pipeline %s: no revision before the current one is kept", p.Name),
-			"apply the file of then: weir pipeline apply FILE")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "roll back pipeline %s: no earlier revision is retained", p.Name),
+			"apply the earlier file: weir pipeline apply FILE")
 	}
 	return nil, notKept("roll back", p, number)
 }

@@ -27,27 +27,27 @@ func (s *Service) startFrom(ctx context.Context, p *planned, r *weirv1.ApplyPipe
 	case from.Savepoint == "" && at == "":
 		return catalog.StartFrom{}, nil
 	case from.Savepoint == "":
-		return from, problem.Hint(problem.Refuse(catalog.ErrInvalid, "apply pipeline %s with positions and no savepoint", p.File.Name.Value), "name one with --from-savepoint ID, or say start: at the source in the file")
+		return from, problem.Hint(problem.Refuse(catalog.ErrInvalid, "apply pipeline %s: --positions requires a savepoint", p.File.Name.Value), "add --from-savepoint ID, or set start: on the source in the file")
 	case at == positionsKeep || at == "":
 	case at == string(catalog.PositionsStart), at == string(catalog.PositionsEnd):
 		from.Positions, p.elsewhere = catalog.Positions(at), true
 	default:
-		return from, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: positions %q", what, at), "choose %s, %s or %s", positionsKeep, catalog.PositionsStart, catalog.PositionsEnd)
+		return from, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: invalid positions %q", what, at), "choose %s, %s or %s", positionsKeep, catalog.PositionsStart, catalog.PositionsEnd)
 	}
 	if err := s.compareWith(ctx, p, from.Savepoint); err != nil {
 		return from, err
 	}
 	if p.old != nil {
 		if !atRest(p.old) {
-			return from, problem.Hint(problem.Refuse(ErrRefused, "%s: its job is %s, and only one that is at rest can start elsewhere", what, p.old.Shown()),
-				"weir pipeline stop %s returns when it has stopped; then call again", p.old.Name)
+			return from, problem.Hint(problem.Refuse(ErrRefused, "%s: the job is %s, and must be stopped first", what, p.old.Shown()),
+				"run weir pipeline stop %s, which waits until the job has stopped, then retry", p.old.Name)
 		}
 		if last := p.old.Job.Last; last != nil && p.savepoint.UID == p.old.UID && p.savepoint.Checkpoint == last.ID && from.Positions == catalog.PositionsKeep {
 			return catalog.StartFrom{}, nil // it goes on from there by itself
 		}
 		if p.old.Job.Last != nil && !from.AllowDuplicates {
-			return from, problem.Hint(problem.Refuse(ErrRefused, "%s: it has state of its own, up to checkpoint %d, which would go, and what it published behind the savepoint would appear twice", what, p.old.Job.Last.ID),
-				"add --allow-duplicates if both is meant, or give the file another pipeline name")
+			return from, problem.Hint(problem.Refuse(ErrRefused, "%s: its current state, up to checkpoint %d, would be discarded, and output published after the savepoint would be duplicated", what, p.old.Job.Last.ID),
+				"add --allow-duplicates to accept both, or use another pipeline name")
 		}
 	}
 	return from, s.checkPositions(ctx, p, what, from.Positions)
@@ -57,16 +57,16 @@ func (s *Service) startFrom(ctx context.Context, p *planned, r *weirv1.ApplyPipe
 func (s *Service) compareWith(ctx context.Context, p *planned, id string) error {
 	sp, ok := s.view().Savepoint(id)
 	if !ok || sp.Namespace != p.namespace {
-		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "savepoint %q: there is none of that id in namespace %s", id, p.namespace), "weir savepoint list shows those that there are")
+		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "savepoint %q not found in namespace %s", id, p.namespace), "weir savepoint list shows the existing savepoints")
 	}
 	graph, err := s.graph(ctx, sp.Graph)
 	if err != nil {
-		return problem.Hint(problem.Refuse(catalog.ErrDamaged, "savepoint %s: the graph of its revision %d: %w", id, sp.Revision, err), "import it from an export, or take another savepoint")
+		return problem.Hint(problem.Refuse(catalog.ErrDamaged, "savepoint %s: read job graph of revision %d: %w", id, sp.Revision, err), "import it from an export, or use another savepoint")
 	}
 	digest := snapshot.Digest(sp.Manifest)
 	m, err := snapshot.ReadManifest(ctx, s.options.Blobs, snapshot.SavepointName(sp.UID, sp.Checkpoint, digest), digest)
 	if err != nil {
-		return problem.Hint(problem.Refuse(catalog.ErrDamaged, "savepoint %s: %w", id, err), "import it from an export, or take another savepoint")
+		return problem.Hint(problem.Refuse(catalog.ErrDamaged, "savepoint %s: %w", id, err), "import it from an export, or use another savepoint")
 	}
 	p.savepoint, p.saved, p.oldGraph = sp, m, graph
 	if err := s.make(ctx, s.view(), p, s.kept(ctx, p.File, p.text, sp.Graph, sp.Spec)); err != nil {
@@ -90,13 +90,13 @@ func (s *Service) checkPositions(ctx context.Context, p *planned, what string, p
 		case len(items) == 0:
 			continue // it begins where the file says
 		case policy == catalog.PositionsEnd && kind != connectors.Topic:
-			return problem.Hint(problem.Refuse(ErrRefused, "%s: source %s reads %s, which has no end to begin at", what, o.ID, endpoint(o)), "say --positions %s or %s", positionsKeep, catalog.PositionsStart)
+			return problem.Hint(problem.Refuse(ErrRefused, "%s: source %s reads %s, which does not support starting at the end", what, o.ID, endpoint(o)), "use --positions %s or %s", positionsKeep, catalog.PositionsStart)
 		case policy != catalog.PositionsKeep || kind != connectors.Topic:
 			continue
 		}
 		if why := s.foreign(ctx, state, p.savepoint, at.Topic, items); why != "" {
-			return problem.Hint(problem.Refuse(ErrRefused, "%s: its positions in topic %s do not hold here: %s", what, at.Topic, why),
-				"--positions start reads each topic from its first record, --positions end what comes from now on; state is kept either way")
+			return problem.Hint(problem.Refuse(ErrRefused, "%s: its positions in topic %s are not valid here: %s", what, at.Topic, why),
+				"--positions start reads each topic from its first record, and --positions end reads only new records; both keep the state")
 		}
 	}
 	return nil
@@ -108,9 +108,9 @@ func (s *Service) foreign(ctx context.Context, state *catalog.State, sp *catalog
 	t, ok := state.Topic(namespace, name)
 	switch {
 	case sp.Cluster != "" && sp.Cluster != state.Settings.ClusterID && (!ok || t.Origin != sp.Cluster):
-		return fmt.Sprintf("the savepoint was made in cluster %s, this is %s", sp.Cluster, state.Settings.ClusterID)
+		return fmt.Sprintf("the savepoint was created in cluster %s, but this cluster is %s", sp.Cluster, state.Settings.ClusterID)
 	case !ok:
-		return "there is no such topic"
+		return "the topic does not exist"
 	}
 	for _, item := range items {
 		b, err := snapshot.OpenItem(ctx, s.options.Blobs, item)
@@ -126,7 +126,7 @@ func (s *Service) foreign(ctx context.Context, state *catalog.State, sp *catalog
 			return "split " + item.Key + " cannot be read"
 		}
 		if n := stored.Position.Incarnation; n != t.Incarnation && (t.Begins == nil || n != t.Begins.Incarnation) {
-			return fmt.Sprintf("they are of its incarnation %d, it was made anew since as %d", n, t.Incarnation)
+			return fmt.Sprintf("they belong to incarnation %d of the topic, which has since been recreated as incarnation %d", n, t.Incarnation)
 		}
 	}
 	return ""
@@ -145,7 +145,7 @@ func (p *planned) unsavedRows() []*weirv1.StateChange {
 		if len(p.saved.Items(o.Operator, sink.KindWriterState)) == 0 {
 			continue
 		}
-		c := &weirv1.StateChange{Operator: o.Operator, State: unsaved, Was: "rows that are in no file yet", Kind: weirv1.StateChange_KIND_DROPPED}
+		c := &weirv1.StateChange{Operator: o.Operator, State: unsaved, Was: "rows not yet written to a file", Kind: weirv1.StateChange_KIND_DROPPED}
 		if _, now, ok := p.Graph.Operator(o.Operator); ok && now.Kind == sink.Kind {
 			c.Kind, c.Now = weirv1.StateChange_KIND_KEPT, c.Was
 		}

@@ -39,7 +39,7 @@ func TestFunctionsAreRescaledTogetherAndIngressesByThemselves(t *testing.T) {
 			}
 		}
 	}
-	if _, _, err := scaleTo(f, now.Graph, 5, "a/count"); err == nil || !strings.Contains(err.Error(), `no operator "a/count"`) {
+	if _, _, err := scaleTo(f, now.Graph, 5, "a/count"); err == nil || !strings.Contains(err.Error(), `unknown operator "a/count"`) {
 		t.Errorf("one type alone: %v", err)
 	}
 }

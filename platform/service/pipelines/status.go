@@ -52,7 +52,7 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetPipelineRequest) (*weirv
 	file, err := s.object(ctx, objects.File(p.Current.Spec), p.Current.Spec)
 	g, failed := s.Graph(ctx, p)
 	if err = errors.Join(err, failed); err != nil { // that is when people look
-		out.Status.Warnings = append(out.Status.Warnings, "its file and its graph cannot be read now: "+firstLine(err)+"; weir doctor looks at the store")
+		out.Status.Warnings = append(out.Status.Warnings, "cannot read the pipeline file and job graph: "+firstLine(err)+"; run weir doctor to check the storage")
 		return out, nil
 	}
 	out.File, out.Graph = string(file), Operators(g)
@@ -89,7 +89,7 @@ func (s *Service) Watch(ctx context.Context, r *weirv1.WatchPipelineRequest, sen
 	for moved := true; ; {
 		p, ok := s.view().Pipeline(uid)
 		if !ok {
-			return problem.Refuse(catalog.ErrNotFound, "watch pipeline %s: it was deleted", name)
+			return problem.Refuse(catalog.ErrNotFound, "watch pipeline %s: the pipeline was deleted", name)
 		}
 		if moved || p.Job.State.HasTasks() {
 			if err := send(&weirv1.WatchPipelineResponse{Status: s.status(ctx, p)}); err != nil {
@@ -156,13 +156,14 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 	}
 	out.CheckpointProblem = s.CheckpointProblem(p)
 	if why := s.WaitsFor(p); why != "" {
-		out.Warnings = append(out.Warnings, "it waits to start: "+why)
+		out.Warnings = append(out.Warnings, "waiting to start: "+why)
 	}
 	if p.Succeeds != nil {
 		out.Warnings = append(out.Warnings, s.standing(p))
 	}
 	if failed, ok := s.view().TakenBack(p); ok {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("revision %d was taken back %s, since %s, and the one before runs again: %s; correct it, then: weir pipeline apply FILE",
+		out.Warnings = append(out.Warnings, fmt.Sprintf("revision %d was rolled back %s because %s, and the previous revision is running again: %s; fix the cause, then run weir "+
+			"pipeline apply FILE",
 			failed.Number(), time.UnixMicro(failed.Failed.At).UTC().Format(time.RFC3339), whyBack(failed), s.reason(ctx, failed.Failed)))
 	}
 	if u, err := s.usesOf(ctx, p); err == nil {
@@ -171,7 +172,8 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 		}
 	}
 	if n := s.LettersDropped(ctx, p); n > 0 {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("%d messages with dead letters were dropped by the limits of their topic before anybody saw them: weir deadletter list %s shows those that are left, and takes this warning back; weir topic set lets the topic keep more", n, p.Name))
+		out.Warnings = append(out.Warnings, fmt.Sprintf("%d dead-letter messages were dropped by the retention limits of their topic before they were viewed: weir deadletter "+
+			"list %s shows the remaining ones and clears this warning; weir topic set raises the limits", n, p.Name))
 	}
 	s.numbers(p, out)
 	s.addStalledLag(ctx, p, out)
@@ -189,7 +191,7 @@ func outside(m *cluster.OperatorNumbers) string {
 	case source.Kind:
 		return "source " + m.ID + " cannot read"
 	case lookupjoin.Kind:
-		return m.ID + " cannot look rows up"
+		return m.ID + " cannot perform lookups"
 	}
 	return ""
 }
@@ -213,7 +215,7 @@ func (s *Service) CheckpointProblem(p *catalog.Pipeline) string {
 	if took < slowCheckpoint {
 		return ""
 	}
-	return fmt.Sprintf("checkpoint %d has taken %s so far; it waits for %s", status.Checkpoint, took.Round(time.Second), status.HeldBy)
+	return fmt.Sprintf("checkpoint %d has been running for %s and is waiting for %s", status.Checkpoint, took.Round(time.Second), status.HeldBy)
 }
 
 // slowCheckpoint is when a checkpoint under way is worth a word.
@@ -257,14 +259,14 @@ func (s *Service) numbers(p *catalog.Pipeline, out *weirv1.PipelineStatus) {
 			}
 			waits(m, out)
 			if away := outside(m); away != "" {
-				out.Warnings = append(out.Warnings, fmt.Sprintf("%s since %s, and tries again: %s", away, time.UnixMicro(m.ProblemSince).UTC().Format(time.RFC3339), m.Problem))
+				out.Warnings = append(out.Warnings, fmt.Sprintf("%s since %s, and is retrying: %s", away, time.UnixMicro(m.ProblemSince).UTC().Format(time.RFC3339), m.Problem))
 			} else if m.Kind == source.Kind && m.Problem != "" {
 				out.Warnings = append(out.Warnings, fmt.Sprintf("source %s, %s: %s", m.ID, time.UnixMicro(m.ProblemMicros).UTC().Format(time.RFC3339), m.Problem))
 			}
 		}
 	}
 	if f := out.Functions; f.GetQuarantined() > 0 {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("the calls of %d functions fail, and their messages wait: weir function quarantine list shows which. Newest reason: %s", f.Quarantined, f.Problem))
+		out.Warnings = append(out.Warnings, fmt.Sprintf("calls to %d functions are failing, and their messages are on hold; see weir function quarantine list. Latest error: %s", f.Quarantined, f.Problem))
 	}
 	refused := uint64(0)
 	for _, o := range out.Operators {
@@ -275,7 +277,8 @@ func (s *Service) numbers(p *catalog.Pipeline, out *weirv1.PipelineStatus) {
 			o.Watermark = timestamppb.New(time.UnixMicro(w))
 		}
 		if o.Kind == parked.Kind && o.StateKeys > 0 {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("messages to %d addresses wait for a type that the pipeline does not have; they are delivered when a revision brings it: weir state dump %s %s shows them", o.StateKeys, p.Name, o.Operator))
+			out.Warnings = append(out.Warnings, fmt.Sprintf("messages to %d addresses are on hold because the pipeline does not have their function type; they are delivered when a "+
+				"revision adds it. weir state dump %s %s shows them", o.StateKeys, p.Name, o.Operator))
 		}
 		switch {
 		case o.Kind == source.Kind:
@@ -287,7 +290,7 @@ func (s *Service) numbers(p *catalog.Pipeline, out *weirv1.PipelineStatus) {
 	}
 	out.Warnings = append(out.Warnings, eventTimeWarnings(out.Operators, tasks)...)
 	if refused > 0 && refused >= out.RecordsIn/manyRefused {
-		out.Warnings = append(out.Warnings, fmt.Sprintf("%d of %d records were refused, and are dead letters: weir deadletter list %s says why", refused, max(out.RecordsIn, refused), p.Name))
+		out.Warnings = append(out.Warnings, fmt.Sprintf("%d of %d records were rejected as dead letters; weir deadletter list %s shows the reasons", refused, max(out.RecordsIn, refused), p.Name))
 	}
 }
 

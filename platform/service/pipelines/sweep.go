@@ -22,7 +22,7 @@ func (s *Service) Sweep(ctx context.Context, now time.Time) (deleted []string, e
 	for _, folder := range []string{objects.Graphs, objects.Plans, objects.Files, objects.Failures} {
 		for info, err := range s.options.Blobs.List(ctx, folder) {
 			if err != nil {
-				return nil, fmt.Errorf("sweep pipeline definitions: %w", err)
+				return nil, fmt.Errorf("garbage-collect pipeline definitions: %w", err)
 			}
 			names = append(names, info.Name)
 		}
@@ -44,7 +44,7 @@ func (s *Service) Sweep(ctx context.Context, now time.Time) (deleted []string, e
 		gone, err := s.discard(ctx, name)
 		if err != nil {
 			orphans[name] = since
-			return deleted, fmt.Errorf("sweep pipeline definitions: %w", err)
+			return deleted, fmt.Errorf("garbage-collect pipeline definitions: %w", err)
 		}
 		if gone {
 			deleted = append(deleted, name)

@@ -29,7 +29,7 @@ func (s *Service) adoptTimers(ctx context.Context, p *planned, o *jobgraph.Opera
 	if p.oldGraph != nil {
 		if _, old, ok := p.oldGraph.Operator(o.ID); ok && old.Kind == udf.Kind {
 			if err := json.Unmarshal(old.Config, &was); err != nil {
-				return fmt.Errorf("read the configuration that operator %s had: %w", o.ID, err)
+				return fmt.Errorf("read the previous configuration of operator %s: %w", o.ID, err)
 			}
 			if err := s.timersLike(ctx, p, o.ID, &was, &now); err != nil {
 				return err
@@ -70,7 +70,7 @@ func (s *Service) timersLike(ctx context.Context, p *planned, operator string, w
 		return nil // one timer has no order
 	case was.Timers == nil: // a savepoint may be of a module that is not here
 		p.lost = append(p.lost, &weirv1.StateChange{Operator: operator, State: "timers", Kind: weirv1.StateChange_KIND_DROPPED,
-			Was: "set by module " + was.Module + ", which is not here to tell their names: push it, and they are kept"})
+			Was: "set by module " + was.Module + ", which is required to resolve their names; push it to keep them"})
 		stored = make([]manifest.Timer, abi.MaxTimers)
 	default:
 		for _, name := range was.Timers {
@@ -86,14 +86,14 @@ func (s *Service) timersLike(ctx context.Context, p *planned, operator string, w
 	var lost []manifest.Timer
 	now.Timers, lost = udf.AdoptTimers(stored, f.Timers)
 	for _, t := range lost {
-		p.lost = append(p.lost, &weirv1.StateChange{Operator: operator, State: t.Name, Kind: weirv1.StateChange_KIND_DROPPED, Was: "timer of " + clockOf(t.Kind)})
+		p.lost = append(p.lost, &weirv1.StateChange{Operator: operator, State: t.Name, Kind: weirv1.StateChange_KIND_DROPPED, Was: "timer in " + clockOf(t.Kind)})
 	}
 	return nil
 }
 
 func clockOf(k manifest.TimerKind) string {
 	if k == manifest.ProcessingTime {
-		return "the clock"
+		return "processing time"
 	}
 	return "event time"
 }

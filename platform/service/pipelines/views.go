@@ -78,15 +78,15 @@ func (s *Service) viewsFree(ctx context.Context, state *catalog.State, p *planne
 	}
 	for _, v := range mine {
 		if t, ok := state.Table(p.namespace, v.Name); ok {
-			return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, "give one of them another name; SHOW TABLES in weir sql lists them", "a table or a view %s was made to last", t.Name)
+			return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, "rename one of them; SHOW TABLES in weir sql lists the existing names", "a persistent table or view named %s already exists", t.Name)
 		}
 	}
 	other, taken, err := s.viewTaken(ctx, state, p.namespace, p.File.Name.Value, p.Graph)
 	if err != nil || other == "" {
 		return err
 	}
-	return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, fmt.Sprintf("give it another name, or delete the other: weir pipeline delete %s", other),
-		"pipeline %s has a materialised view %s already", other, taken)
+	return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, fmt.Sprintf("rename the view, or delete the other pipeline: weir pipeline delete %s", other),
+		"pipeline %s already has a materialized view %s", other, taken)
 }
 
 // viewTaken finds another pipeline of the namespace that has a view of a graph's; empty if none has.

@@ -100,7 +100,7 @@ func TestTablesLast(t *testing.T) {
 	// A text with a query has tables of its own, and changes no other.
 	u.wants("CREATE TABLE orders (city STRING) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json'); SELECT * FROM orders ORDER BY city", "city\nOslo\nRome")
 	u.wants("CREATE TEMPORARY TABLE t (city STRING) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json'); SELECT COUNT(*) AS n FROM t", "n\n2")
-	u.wants("DROP TABLE orders; SELECT 1", "this text has made no table orders", "weir sql -e")
+	u.wants("DROP TABLE orders; SELECT 1", "table orders is not defined in this script", "weir sql -e")
 
 	// ALTER TABLE, in Flink's words.
 	u.wants("ALTER TABLE orders ADD (tax AS price / 5 AFTER price, at TIMESTAMP_LTZ(3) METADATA FROM 'timestamp' FIRST)", "changed table orders")
@@ -109,11 +109,11 @@ func TestTablesLast(t *testing.T) {
 	u.wants("ALTER TABLE orders DROP (tax, at)", "changed")
 	u.wants("ALTER TABLE orders RENAME city TO town", "changed")
 	u.wants("DESCRIBE orders", "id INT\nprice DECIMAL(10, 2)\ntown STRING\ndouble_price")
-	u.wants("ALTER TABLE orders DROP price", "after this change: there is no column price")
-	u.wants("ALTER TABLE orders ADD id INT", "table orders has a column id already", "write MODIFY")
+	u.wants("ALTER TABLE orders DROP price", "after this change: unknown column price")
+	u.wants("ALTER TABLE orders ADD id INT", "table orders already has a column id", "use MODIFY")
 	u.wants("ALTER TABLE orders SET ('formt' = 'json')", "after this change:", "formt")
 	u.wants("ALTER TABLE orders RESET ('topc')", "table orders has no option 'topc'", "topic")
-	u.wants("ALTER TABLE orders RENAME TO sales", "table orders is called sales now", "view dear cannot be read any more: there is no table orders")
+	u.wants("ALTER TABLE orders RENAME TO sales", "table orders is called sales now", "view dear cannot be read any more: persistent view dear: unknown table orders")
 	u.wants("ALTER VIEW dear AS SELECT id FROM sales", "changed view dear")
 	u.wants("SELECT * FROM dear ORDER BY id", "1\n2")
 	u.wants("CREATE TABLE more (n INT) LIKE sales", "made table more")
@@ -121,7 +121,7 @@ func TestTablesLast(t *testing.T) {
 
 	// All of a text or nothing of it, and no secret that stands in it.
 	u.wants("CREATE TABLE fine (a INT) WITH ('connector' = 'blackhole');\nCREATE TABLE bad (a INTT) WITH ('connector' = 'blackhole')", "query:2:21:")
-	u.wants("SELECT * FROM fine", "there is no table fine")
+	u.wants("SELECT * FROM fine", "unknown table fine")
 	const kafka = "CREATE TABLE k (a INT) WITH ('connector' = 'kafka', 'topic' = 't', 'brokers' = 'localhost:1', 'format' = 'json', 'security' = 'SASL_SSL', 'username' = 'me', 'password' = '%s')"
 	u.wants(fmt.Sprintf(kafka, "hunter2"), "option 'password' is a secret", "weir secret set")
 	u.wants(fmt.Sprintf(kafka, "${secret:pw}"), "made table k")
@@ -232,7 +232,7 @@ func TestAPipelineKeepsTheTablesThatItWasPlannedWith(t *testing.T) {
 		t.Errorf("the difference does not name the other topic: %s", got)
 	}
 	u.wants("DROP TABLE orders", "view cities cannot be read any more")
-	if got := u.weir("pipeline", "apply", file); !strings.Contains(got, "view cities, which lasts: there is no table orders") {
+	if got := u.weir("pipeline", "apply", file); !strings.Contains(got, "persistent view cities: unknown table orders") {
 		t.Errorf("it is applied without its table: %s", got)
 	}
 	if status() != was {

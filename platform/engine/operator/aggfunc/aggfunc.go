@@ -129,20 +129,20 @@ type call struct {
 // New makes the set for the rows of a schema. With changes rows may be taken back.
 func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 	if len(calls) > MaxCalls {
-		return nil, fmt.Errorf("%d aggregates, the limit is %d: split the query by a view", len(calls), MaxCalls)
+		return nil, fmt.Errorf("%d aggregates exceed the limit of %d: split the query with a view", len(calls), MaxCalls)
 	}
 	s := &Set{width: rowsBytes}
 	for i, c := range calls {
 		at := -1
 		if c.Column != "" {
 			if at = in.Index(c.Column); at < 0 {
-				return nil, fmt.Errorf("aggregate %s: there is no column %q", c.Fn, c.Column)
+				return nil, fmt.Errorf("aggregate %s: unknown column %q", c.Fn, c.Column)
 			}
 		}
 		out := call{offset: s.width, filter: -1, over: at}
 		if c.Filter != "" {
 			if out.filter = in.Index(c.Filter); out.filter < 0 {
-				return nil, fmt.Errorf("aggregate %s: there is no column %q", c.Fn, c.Filter)
+				return nil, fmt.Errorf("aggregate %s: unknown column %q", c.Fn, c.Filter)
 			}
 		}
 		f, err := functionOf(&c, byte(i), at, in, changes)
@@ -239,7 +239,7 @@ func (s *Set) Refuses(columns []frame.Column, row int) string {
 			continue
 		}
 		if n := len(text) + bytes.Count(text, zero); n > MaxValueBytes { // a zero takes two bytes in a key
-			return fmt.Sprintf("%s of a text of %d bytes: the limit is %d, shorten it by LEFT", s.nameOver(at), n, MaxValueBytes)
+			return fmt.Sprintf("%s: a string of %d bytes exceeds the limit of %d; shorten it with LEFT", s.nameOver(at), n, MaxValueBytes)
 		}
 	}
 	return ""

@@ -89,7 +89,7 @@ func (s *Set) Folds() bool { return len(s.folds) > 0 }
 func (s *Set) Bind(ctx *operator.Context, folders Folders) (err error) {
 	for _, f := range s.folds {
 		if folders == nil {
-			return fmt.Errorf("aggregate %s: functions of modules are not there in this place", f.call.Fn)
+			return fmt.Errorf("aggregate %s: user-defined functions are not available in this mode", f.call.Fn)
 		}
 		if f.folder, err = folders.Open(ctx, f.call); err != nil {
 			return err
@@ -180,7 +180,7 @@ func (f *folded) pack(dst []byte, count int64, next Folded) ([]byte, string) {
 	case next.Why != "":
 		return dst, next.Why
 	case len(next.State) > MaxStateBytes:
-		return dst, fmt.Sprintf("%s: its state of a group has %d bytes, the limit is %d", f.call.Fn, len(next.State), MaxStateBytes)
+		return dst, fmt.Sprintf("%s: the accumulator of a group has %d bytes, the limit is %d", f.call.Fn, len(next.State), MaxStateBytes)
 	}
 	dst = binary.LittleEndian.AppendUint64(dst[:0], uint64(count))
 	dst = binary.AppendUvarint(dst, uint64(len(next.State)))
@@ -217,7 +217,7 @@ func (f *folded) try(r *Rows) (refused []Refused, err error) {
 		refused = append(refused, h.refused...)
 	}
 	if len(failed) > 0 && len(refused) == 0 {
-		return nil, fault{fmt.Sprintf("%s fails for rows together that it takes one by one", f.call.Fn)}
+		return nil, fault{fmt.Sprintf("%s fails on a batch of rows that it accepts individually", f.call.Fn)}
 	}
 	f.tried = len(refused) == 0
 	return refused, nil
@@ -300,7 +300,7 @@ func (f *folded) merge(m *merging) error {
 	case err != nil:
 		return err
 	case why != "":
-		return fault{"merge two parts of a group: " + why}
+		return fault{"merge accumulators: " + why}
 	}
 	return m.shelves.Put(m.group, f.id, f.bytes)
 }
@@ -322,7 +322,7 @@ func (f fault) Error() string { return f.text }
 // UserFault says that only the function's author can mend it.
 func (fault) UserFault() bool { return true }
 
-var errDistinct = errors.New("an aggregate of a module does not tell equal values apart")
+var errDistinct = errors.New("user-defined aggregates do not support DISTINCT")
 
 // Choose leaves rows out for which functions of modules fail, and says whether there were any.
 func Choose(s *Set, r *Rows, b *batch.Batch, refuse func(why string, b *batch.Batch, row int) error) (refused bool, err error) {

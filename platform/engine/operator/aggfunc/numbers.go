@@ -34,7 +34,7 @@ func functionOf(c *Call, id byte, at int, in *schema.Schema, changes bool) (func
 		return countValues{at}, nil
 	}
 	if at < 0 {
-		return nil, fmt.Errorf("%s wants a column", c.Fn)
+		return nil, fmt.Errorf("%s requires a column", c.Fn)
 	}
 	if c.Outside() {
 		return newFolded(c, id, at)
@@ -65,7 +65,7 @@ func functionOf(c *Call, id byte, at int, in *schema.Schema, changes bool) (func
 	case "FIRST_VALUE", "LAST_VALUE", "LISTAGG", "SINGLE_VALUE", "ARRAY_AGG", "COLLECT", "PERCENTILE":
 		return newList(c, id, at, t, changes), nil
 	}
-	return nil, fmt.Errorf("there is no aggregate %s: upgrade this process", c.Fn)
+	return nil, fmt.Errorf("unknown aggregate function %s: upgrade this process", c.Fn)
 }
 
 // countRows is COUNT(*).
@@ -308,7 +308,7 @@ func (s sumExactly) write(acc []byte, _ Shelves, _ uint32, out *frame.ColumnBuil
 }
 
 // errMerge is a mistake of the planner: windows take rows that are never taken back.
-var errMerge = fmt.Errorf("parts of windows over changes cannot be merged")
+var errMerge = fmt.Errorf("window accumulators with retractions cannot be merged")
 
 // deviation is a variance or its root. It keeps the number, the sum and the sum of squares.
 type deviation struct {

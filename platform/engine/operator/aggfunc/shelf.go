@@ -259,7 +259,7 @@ func (l *list) write(_ []byte, s Shelves, g uint32, out *frame.ColumnBuilder) er
 	case n == 0:
 		out.AppendNull()
 	case l.fn == "SINGLE_VALUE" && n > 1:
-		return fmt.Errorf("a query that stands for one value gave %d rows", n)
+		return fmt.Errorf("a scalar subquery returned %d rows", n)
 	case l.fn == "LISTAGG":
 		out.AppendString(text.String())
 	default:

@@ -49,22 +49,22 @@ func text(t sqltype.Type) (sqltype.Type, bool) {
 
 // Functions are all that there are, by their names. It must not be changed.
 var Functions = map[string]Function{
-	"COUNT":        {"COUNT", "How many rows there are, or how many have a value.", count},
-	"SUM":          {"SUM", "The sum; integers wrap around.", sumOf},
-	"AVG":          {"AVG", "The mean, in the type of the values: that of integers is cut to an integer.", meanOf},
-	"MIN":          {"MIN", "The least value.", ordered},
-	"MAX":          {"MAX", "The greatest value.", ordered},
-	"VAR_POP":      {"VAR_POP", "The variance of all rows.", meanOf},
-	"VAR_SAMP":     {"VAR_SAMP", "The variance estimated from a sample.", sampleOf},
-	"STDDEV_POP":   {"STDDEV_POP", "The standard deviation of all rows.", meanOf},
-	"STDDEV_SAMP":  {"STDDEV_SAMP", "The standard deviation estimated from a sample.", sampleOf},
-	"FIRST_VALUE":  {"FIRST_VALUE", "The first value that came.", same},
-	"LAST_VALUE":   {"LAST_VALUE", "The last value that came.", same},
-	"LISTAGG":      {"LISTAGG", "All texts, joined by a comma or the separator given.", text},
-	"ARRAY_AGG":    {"ARRAY_AGG", "An array of all values, in the order in which they came.", arrayOf},
-	"COLLECT":      {"COLLECT", "A multiset of all values: each with how often it is there.", multisetOf},
-	"PERCENTILE":   {"PERCENTILE", "The value below which a fraction of the rows lies, between two rows if need be.", percentileOf},
-	"SINGLE_VALUE": {"SINGLE_VALUE", "The only value; an error if there are two.", single},
+	"COUNT":        {"COUNT", "The number of rows, or of non-NULL values.", count},
+	"SUM":          {"SUM", "The sum. Integer sums wrap around on overflow.", sumOf},
+	"AVG":          {"AVG", "The mean, in the type of the argument. The mean of integers is truncated.", meanOf},
+	"MIN":          {"MIN", "The minimum value.", ordered},
+	"MAX":          {"MAX", "The maximum value.", ordered},
+	"VAR_POP":      {"VAR_POP", "The population variance.", meanOf},
+	"VAR_SAMP":     {"VAR_SAMP", "The sample variance.", sampleOf},
+	"STDDEV_POP":   {"STDDEV_POP", "The population standard deviation.", meanOf},
+	"STDDEV_SAMP":  {"STDDEV_SAMP", "The sample standard deviation.", sampleOf},
+	"FIRST_VALUE":  {"FIRST_VALUE", "The first value, in arrival order.", same},
+	"LAST_VALUE":   {"LAST_VALUE", "The last value, in arrival order.", same},
+	"LISTAGG":      {"LISTAGG", "All strings, joined with a comma or the given separator.", text},
+	"ARRAY_AGG":    {"ARRAY_AGG", "An array of all values, in arrival order.", arrayOf},
+	"COLLECT":      {"COLLECT", "A multiset of all values with their counts.", multisetOf},
+	"PERCENTILE":   {"PERCENTILE", "The value at the given fraction of the sorted rows, with linear interpolation.", percentileOf},
+	"SINGLE_VALUE": {"SINGLE_VALUE", "The only value. Fails if there is more than one row.", single},
 }
 
 func arrayOf(t sqltype.Type) (sqltype.Type, bool) {
@@ -92,11 +92,11 @@ const Approximate = "APPROX_COUNT_DISTINCT"
 func TypeOf(fn string, arg sqltype.Type, keyed bool) (sqltype.Type, error) {
 	f, ok := Functions[fn]
 	if !ok {
-		return arg, fmt.Errorf("there is no aggregate %s", fn)
+		return arg, fmt.Errorf("unknown aggregate function %s", fn)
 	}
 	t, ok := f.Result(arg)
 	if !ok {
-		return t, fmt.Errorf("%s does not take %s", fn, arg.Plain())
+		return t, fmt.Errorf("%s does not support type %s", fn, arg.Plain())
 	}
 	if !keyed && fn != "COUNT" && fn != "COLLECT" {
 		t = t.Null()

@@ -37,7 +37,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(key) > 0 {
-		return native.Plan{}, native.Refuse("", "a calc has one input and no key")
+		return native.Plan{}, native.Refuse("", "a calc operator requires one input and no key")
 	}
 	return c.Plan(inputs[0], nil)
 }
@@ -62,13 +62,13 @@ func (c *Config) output() (*schema.Schema, error) {
 	for i, col := range c.Columns {
 		t, err := col.Value.Type.Columns()
 		if err != nil {
-			return nil, native.Refuse("CAST it", "column %s: %v", col.Name, err)
+			return nil, native.Refuse("add an explicit CAST", "column %s: %v", col.Name, err)
 		}
 		fields[i] = schema.Field{Name: col.Name, Type: t}
 	}
 	s, err := schema.New(fields...)
 	if err != nil {
-		return nil, native.Refuse("rename it by AS", "the result has %v", err)
+		return nil, native.Refuse("rename it with AS", "the result has %v", err)
 	}
 	return s, nil
 }
@@ -128,7 +128,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != 1 {
-		return fmt.Errorf("a calc has one input, not %d", len(ctx.Inputs))
+		return fmt.Errorf("a calc operator requires one input, got %d", len(ctx.Inputs))
 	}
 	var err error
 	if o.out, err = c.output(); err != nil {
@@ -141,7 +141,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 // Follows implements operator.Successor: rows are made of rows, and of nothing else.
 func (o *Operator) Follows(before operator.Operator, _ json.RawMessage) error {
 	if _, ok := before.(*Operator); !ok {
-		return fmt.Errorf("the one before is a %T", before)
+		return fmt.Errorf("the previous operator is a %T", before)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(key) == 0 {
-		return native.Plan{}, native.Refuse("", "the newest rows are of one input, by a key")
+		return native.Plan{}, native.Refuse("", "changelog normalization requires one input and a key")
 	}
 	in := inputs[0].Schema
 	if _, err := batch.NewKeyer(in, key); err != nil {
@@ -65,7 +65,7 @@ func New() *Operator { return &Operator{} }
 func (o *Operator) Open(ctx *operator.Context) error {
 	o.ctx, o.Output = ctx, ctx.Output
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
-		return fmt.Errorf("the newest rows are of one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("changelog normalization requires one keyed input, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	var err error
 	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
@@ -121,7 +121,7 @@ func (o *Operator) upsert(b *batch.Batch, row int, slot state.Slot) error {
 		}
 	}
 	if len(o.row) > state.MaxValueBytes {
-		return o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and a table keeps at most %d of one: read fewer columns", len(o.row), state.MaxValueBytes), b, row)
+		return o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and the limit for a table with a primary key is %d: select fewer columns", len(o.row), state.MaxValueBytes), b, row)
 	}
 	kind := batch.Insert
 	if known {
@@ -134,7 +134,7 @@ func (o *Operator) upsert(b *batch.Batch, row int, slot state.Slot) error {
 		kind = batch.UpdateAfter
 	}
 	if err := o.ctx.State.Put(slot, held, o.row); err != nil {
-		return fmt.Errorf("keep the row of a key: %w", err)
+		return fmt.Errorf("store the row of a key: %w", err)
 	}
 	if partial >= 0 {
 		return o.emit(o.row, b.Time(row), kind)

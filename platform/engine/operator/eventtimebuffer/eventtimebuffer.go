@@ -64,7 +64,7 @@ type Queue struct {
 // New makes the queue of an operator's only input.
 func New(ctx *operator.Context, o Options) (*Queue, error) {
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
-		return nil, fmt.Errorf("rows wait of one keyed input, not of %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return nil, fmt.Errorf("an event-time buffer requires one keyed input, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	in := ctx.Inputs[0]
 	q := &Queue{options: o, ctx: ctx, Format: packed.New(in)}
@@ -111,7 +111,7 @@ func (q *Queue) Put(b *batch.Batch) error {
 		}
 		binary.LittleEndian.PutUint64(number, next)
 		if err := s.PutEntry(slot, q.options.Rows, q.key, q.row); err != nil {
-			return fmt.Errorf("keep a row that waits: %w", err)
+			return fmt.Errorf("store a buffered row: %w", err)
 		}
 		if q.clock != nil {
 			q.clock.Arm(s, slot, 0, b, row)
@@ -122,7 +122,7 @@ func (q *Queue) Put(b *batch.Batch) error {
 
 func (q *Queue) refuses(b *batch.Batch, row int) string {
 	if len(q.key) > state.MaxEntryKeyBytes || len(q.row) > state.MaxValueBytes {
-		return "the row is too long to be kept: select fewer columns, or order by shorter ones"
+		return "the row is too large to store: select fewer columns, or order by shorter ones"
 	}
 	if q.options.Refuses != nil {
 		return q.options.Refuses(b, row)

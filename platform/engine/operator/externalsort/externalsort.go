@@ -50,7 +50,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(key) != 1 {
-		return native.Plan{}, native.Refuse("", "a sort has one input, and a key that all rows share")
+		return native.Plan{}, native.Refuse("", "a sort requires one input and a constant key")
 	}
 	c.Changes, c.First = inputs[0].Changelog, max(c.First, 1)
 	out, _, err := c.build(inputs[0].Schema)
@@ -100,7 +100,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
-		return fmt.Errorf("a sort has one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("a sort requires one keyed input, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	out, order, err := o.config.build(ctx.Inputs[0])
 	if err != nil {
@@ -126,7 +126,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		o.now.bytes = o.format.Append(o.now.bytes, b.Columns, row)
 		if n := o.now.end(o.config.Changes, batch.TakesBack(b.Kind(row))); n > maxRow {
 			o.now.drop()
-			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes with its place in the order, and a sort takes at most %d: read fewer columns", n, maxRow), b, row); err != nil {
+			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes including its sort key, and the limit for a sort is %d: select fewer columns", n, maxRow), b, row); err != nil {
 				return err
 			}
 		}
@@ -158,7 +158,7 @@ func (o *Operator) EndOfInput(int) error {
 			return true, nil
 		}
 		if err := o.format.Read(row, o.out.Rows, 0); err != nil {
-			return false, fmt.Errorf("read a row that was sorted: %w", err)
+			return false, fmt.Errorf("read a sorted row: %w", err)
 		}
 		if o.config.Number != "" {
 			o.out.Column(o.format.Len()).AppendInt64(number)

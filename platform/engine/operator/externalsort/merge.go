@@ -18,7 +18,7 @@ const (
 	blockBytes = 64 << 10
 )
 
-var errRun = errors.New("damaged run of sorted rows")
+var errRun = errors.New("corrupt run of sorted rows")
 
 // keep puts what was gathered in order and gives it to the state.
 func (o *Operator) keep() error {
@@ -30,7 +30,7 @@ func (o *Operator) keep() error {
 	number := uint32(0)
 	flush := func() error {
 		if err := o.ctx.State.Put(o.slot(o.runs, number), blocks, block); err != nil {
-			return fmt.Errorf("keep sorted rows: %w", err)
+			return fmt.Errorf("store sorted rows: %w", err)
 		}
 		block, number = block[:0], number+1
 		return nil

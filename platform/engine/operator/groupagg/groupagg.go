@@ -50,7 +50,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(key) == 0 {
-		return native.Plan{}, native.Refuse("", "a group has one input and a key")
+		return native.Plan{}, native.Refuse("", "an aggregation requires one input and a key")
 	}
 	c.Changes = c.Changes || inputs[0].Changelog
 	for i := range c.Calls {
@@ -159,7 +159,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
-		return fmt.Errorf("a group has one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("an aggregation requires one keyed input, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	in := ctx.Inputs[0]
 	out, set, err := o.config.build(in, ctx.Key[0])

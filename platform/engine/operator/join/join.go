@@ -50,7 +50,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != sides || len(ctx.Key) != sides || ctx.State == nil {
-		return fmt.Errorf("a join has two keyed inputs, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("a join requires two keyed inputs, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	ttl, err := o.config.ttl()
 	if err != nil {
@@ -107,23 +107,23 @@ func (o *Operator) row(input int, b *batch.Batch, r int, slot state.Slot) error 
 	own := &o.layout.sides[input]
 	o.stored = own.appendRow(o.stored[:0], b.Columns, r, b.Time(r))
 	if n := len(o.stored); n > state.MaxValueBytes { // also of one that is taken back: it was never kept
-		return o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and a join keeps at most %d of one: leave columns out upstream", n, state.MaxValueBytes), b, r)
+		return o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and the limit for a join is %d: remove columns upstream", n, state.MaxValueBytes), b, r)
 	}
 	kind := b.Kind(r)
 	if kind == batch.Insert || kind == batch.UpdateAfter {
 		if err := o.ctx.State.AppendEntry(slot, state.ID(input), o.stored); err != nil {
-			return fmt.Errorf("keep a row of the %s input: %w", sideNames[input], err)
+			return fmt.Errorf("store a row of the %s input: %w", sideNames[input], err)
 		}
 		return o.match(input, b, r, slot, kind)
 	}
 	if !o.config.Retracting[input] {
-		return &native.RowError{Text: fmt.Sprintf("a row of the %s input takes back an earlier one, but the input was planned as inserts only; apply the pipeline again, so that the planner sees that it is a changelog", sideNames[input])}
+		return &native.RowError{Text: fmt.Sprintf("the %s input contains a retraction, but was planned as append-only; apply the pipeline again so that it is planned as a changelog", sideNames[input])}
 	}
 	if !o.takeBack(input, slot) {
 		if o.expiring {
 			return nil // its time to live is over: so are its matches
 		}
-		return o.ctx.Refuse(fmt.Sprintf("a row of the %s input takes back one that was never there; the input is no consistent changelog", sideNames[input]), b, r)
+		return o.ctx.Refuse(fmt.Sprintf("the %s input retracts a row that was never inserted, so it is not a consistent changelog", sideNames[input]), b, r)
 	}
 	return o.match(input, b, r, slot, kind)
 }

@@ -222,7 +222,7 @@ func TestOutputOfLongRowsIsCut(t *testing.T) {
 }
 
 func TestATakenBackRowThatNeverCameFailsTheJob(t *testing.T) {
-	for changelog, want := range map[bool]string{true: "was never there", false: "apply the pipeline again"} {
+	for changelog, want := range map[bool]string{true: "was never inserted", false: "apply the pipeline again"} {
 		o := operatortest.Open(t, small(`{"right_prefix":"r_"}`, changelog), operatortest.KeepRows)
 		err := o.Try(right, operatortest.Of(1, int64(1), "a").As(batch.Delete))
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -255,14 +255,14 @@ func TestConfigurationsThatCannotWorkAreRefusedWithTheWayOut(t *testing.T) {
 		key    []string
 		want   string
 	}{
-		{`{}`, inputs("k:int64", "k:int64,v:utf8")[:1], []string{"k"}, "two inputs, not 1"},
+		{`{}`, inputs("k:int64", "k:int64,v:utf8")[:1], []string{"k"}, "two inputs, got 1"},
 		{`{}`, inputs("k:int64", "k:int64,v:utf8"), nil, "add key:"},
 		{`{}`, inputs("k:int64", "j:int64,v:utf8"), []string{"k"}, `the right input has no key column "k"; its columns are j, v`},
-		{`{"right_key":["k","v"]}`, inputs("k:int64", "k:int64,v:utf8"), []string{"k"}, "right_key has 2 columns, the key 1"},
-		{`{}`, inputs("k:int64", "k:utf8,v:utf8"), []string{"k"}, "are never equal"},
+		{`{"right_key":["k","v"]}`, inputs("k:int64", "k:int64,v:utf8"), []string{"k"}, "right_key has 2 columns, but key has 1"},
+		{`{}`, inputs("k:int64", "k:utf8,v:utf8"), []string{"k"}, "have different types"},
 		{`{}`, inputs("k:int64,v:utf8", "k:int64,v:utf8"), []string{"k"}, "set right_prefix"},
-		{`{}`, inputs("k:int64,l:list<int64>", "k:int64,v:utf8"), []string{"k"}, "which a join does not keep"},
-		{`{"ttl":"soon"}`, inputs("k:int64", "k:int64,v:utf8"), []string{"k"}, "write it like 90m"},
+		{`{}`, inputs("k:int64,l:list<int64>", "k:int64,v:utf8"), []string{"k"}, "which a join cannot store"},
+		{`{"ttl":"soon"}`, inputs("k:int64", "k:int64,v:utf8"), []string{"k"}, "use a duration such as 90m"},
 		{`{"kind":"left"}`, inputs("k:int64", "k:int64,v:utf8"), []string{"k"}, "unknown field"},
 	} {
 		_, err := Plan(json.RawMessage(c.config), c.inputs, c.key)

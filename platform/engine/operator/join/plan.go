@@ -46,9 +46,9 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	}
 	switch {
 	case len(inputs) != sides:
-		return native.Plan{}, native.Refuse("write inputs: [left, right]", "a join has two inputs, not %d", len(inputs))
+		return native.Plan{}, native.Refuse("use inputs: [left, right]", "a join requires two inputs, got %d", len(inputs))
 	case len(key) == 0:
-		return native.Plan{}, native.Refuse("add key: [column, …]", "a join is made by key, and no key is given")
+		return native.Plan{}, native.Refuse("add key: [column, …]", "a join requires a key")
 	}
 	c.Retracting = [sides]bool{inputs[left].Changelog, inputs[right].Changelog}
 	ttl, err := c.ttl()
@@ -80,7 +80,7 @@ func (c *Config) ttl() (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(c.TTL)
 	if err != nil || d < time.Millisecond {
-		return 0, native.Refuse("write it like 90m or 24h, at least 1ms", "ttl: %q is no duration", c.TTL)
+		return 0, native.Refuse("use a duration such as 90m or 24h, at least 1ms", "ttl: invalid duration %q", c.TTL)
 	}
 	return d, nil
 }
@@ -113,7 +113,7 @@ func (s *side) shape() string {
 
 func (c *Config) layout(l, r *schema.Schema, keys [][]string) (*layout, error) {
 	if len(keys[left]) != len(keys[right]) {
-		return nil, native.Refuse("name as many of the right as of the left", "right_key has %d columns, the key %d", len(keys[right]), len(keys[left]))
+		return nil, native.Refuse("list the same number of columns for both inputs", "right_key has %d columns, but key has %d", len(keys[right]), len(keys[left]))
 	}
 	out := &layout{}
 	var fields []schema.Field
@@ -132,7 +132,7 @@ func (c *Config) layout(l, r *schema.Schema, keys [][]string) (*layout, error) {
 				continue
 			}
 			if f.Type.Kind.Nested() {
-				return nil, native.Refuse("leave it out by a project upstream, or flatten it", "column %s of the %s input is %s, which a join does not keep", f.Name, sideNames[s], f.Type)
+				return nil, native.Refuse("remove it with a project operator upstream, or flatten it", "column %s of the %s input has type %s, which a join cannot store", f.Name, sideNames[s], f.Type)
 			}
 			d.columns, d.fields = append(d.columns, i), append(d.fields, f)
 			if s == right {
@@ -144,12 +144,12 @@ func (c *Config) layout(l, r *schema.Schema, keys [][]string) (*layout, error) {
 	for i := range keys[left] {
 		a, b := l.Fields[out.sides[left].keys[i]], r.Fields[out.sides[right].keys[i]]
 		if !a.Type.Kind.Keyable() || !comparable(a.Type.Kind, b.Type.Kind) {
-			return nil, native.Refuse("make them one type upstream", "the key columns %s:%s and %s:%s are never equal", a.Name, a.Type, b.Name, b.Type)
+			return nil, native.Refuse("cast them to the same type upstream", "the key columns %s:%s and %s:%s have different types", a.Name, a.Type, b.Name, b.Type)
 		}
 	}
 	var err error
 	if out.out, err = schema.New(fields...); err != nil {
-		return nil, native.Refuse("rename one by a project upstream, or set right_prefix", "the output has %v", err)
+		return nil, native.Refuse("rename one with a project operator upstream, or set right_prefix", "the output has %v", err)
 	}
 	return out, nil
 }

@@ -97,7 +97,7 @@ func (o *Operator) release(slot state.Slot) error {
 	for _, list := range [][]eventtimebuffer.Entry{old, fresh} {
 		for i := range list {
 			if err := o.queue.Format.Read(list[i].Row, o.read.Rows, 0); err != nil {
-				return fmt.Errorf("read a row of a pattern: %w", err)
+				return fmt.Errorf("read a MATCH_RECOGNIZE row: %w", err)
 			}
 			o.read.EndRow(batch.NoTime)
 		}
@@ -124,7 +124,7 @@ func (o *Operator) keep(slot state.Slot, old, fresh []eventtimebuffer.Entry, liv
 	}
 	for _, e := range fresh[max(first-len(old), 0):] {
 		if err := s.PutEntry(slot, rows, e.Key, e.Row); err != nil {
-			return fmt.Errorf("keep a row of a pattern: %w", err)
+			return fmt.Errorf("store a MATCH_RECOGNIZE row: %w", err)
 		}
 	}
 	for i := range live {
@@ -135,7 +135,7 @@ func (o *Operator) keep(slot state.Slot, old, fresh []eventtimebuffer.Entry, liv
 		return nil
 	}
 	if err := s.Put(slot, runs, appendRuns(nil, live)); err != nil {
-		return fmt.Errorf("keep the runs of a pattern, %d: %w", len(live), err)
+		return fmt.Errorf("store %d partial matches: %w", len(live), err)
 	}
 	return nil
 }
@@ -230,7 +230,7 @@ func (o *Operator) finish(b *batch.Batch, row int, live, done []run) ([]run, err
 type errSkip struct{}
 
 func (errSkip) Error() string {
-	return "a pattern would find the same match for ever: AFTER MATCH SKIP TO names the row that the match begins with"
+	return "AFTER MATCH SKIP TO refers to the first row of the match, which would cause an infinite loop"
 }
 
 // UserFault marks the error for whoever decides about restarts.

@@ -85,7 +85,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(key) == 0 || inputs[0].Changelog || len(c.Pattern) == 0 {
-		return native.Plan{}, native.Refuse("", "a pattern is looked for in one input, whose rows stay, with a key")
+		return native.Plan{}, native.Refuse("", "MATCH_RECOGNIZE requires one append-only input and a key")
 	}
 	out, refs, err := c.build(inputs[0].Schema, key)
 	if err != nil {
@@ -116,7 +116,7 @@ func (c *Config) build(in *schema.Schema, key []string) (out, refs *schema.Schem
 		} else {
 			at := in.Index(r.Column)
 			if at < 0 {
-				return nil, nil, native.Refuse("", "there is no column %s", r.Column)
+				return nil, nil, native.Refuse("", "unknown column %s", r.Column)
 			}
 			t = in.Fields[at].Type
 		}

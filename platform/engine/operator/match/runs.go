@@ -31,7 +31,7 @@ func appendRuns(dst []byte, runs []run) []byte {
 	return dst
 }
 
-var errRuns = errors.New("damaged runs of a pattern")
+var errRuns = errors.New("corrupt partial matches")
 
 func readRuns(b []byte) ([]run, error) {
 	bad := false

@@ -84,7 +84,7 @@ func (o *Operator) keepRow(slot state.Slot, b *batch.Batch, row int) error {
 	}
 	why := o.set.Refuses(b.Columns, row)
 	if len(place)+ordering.NumberBytes > state.MaxEntryKeyBytes || len(l.row) > state.MaxValueBytes {
-		why = "the row is too long to be kept: select fewer columns, or order by shorter ones"
+		why = "the row is too large to store: select fewer columns, or order by shorter ones"
 	}
 	if why != "" {
 		return o.ctx.Refuse(why, b, row)
@@ -94,7 +94,7 @@ func (o *Operator) keepRow(slot state.Slot, b *batch.Batch, row int) error {
 	binary.LittleEndian.PutUint64(number, next)
 	l.key = ordering.Numbered(place, int64(next), false)
 	if err := s.PutEntry(slot, rowsWaiting, l.key, l.row); err != nil {
-		return fmt.Errorf("keep a row of OVER: %w", err)
+		return fmt.Errorf("store an OVER window row: %w", err)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (o *Operator) difference(before, after []eventtimebuffer.Entry) error {
 
 func (o *Operator) tell(row []byte, kind batch.Kind) error {
 	if err := o.live.result.Read(row, o.out.Rows, 0); err != nil {
-		return fmt.Errorf("read a result of OVER: %w", err)
+		return fmt.Errorf("read an OVER window result: %w", err)
 	}
 	if o.out.EndChange(batch.NoTime, kind); o.out.Len() >= maxRows {
 		return o.flush()
@@ -157,7 +157,7 @@ func (o *Operator) results(all []eventtimebuffer.Entry) ([][]byte, error) {
 	}
 	for i := range all {
 		if err := o.live.rows.Read(all[i].Row, o.rows.Rows, 0); err != nil {
-			return nil, fmt.Errorf("read a row of OVER: %w", err)
+			return nil, fmt.Errorf("read an OVER window row: %w", err)
 		}
 		o.rows.EndRow(batch.NoTime)
 	}

@@ -69,7 +69,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(key) == 0 || inputs[0].Changelog && !c.Live {
-		return native.Plan{}, native.Refuse("", "OVER has one input, whose rows stay, and a key")
+		return native.Plan{}, native.Refuse("", "an OVER window requires one append-only input and a key")
 	}
 	out, set, err := c.build(inputs[0].Schema)
 	if err != nil {
@@ -98,10 +98,10 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 
 func (c *Config) build(in *schema.Schema) (*schema.Schema, *aggfunc.Set, error) {
 	if c.Live && c.Time != "" {
-		return nil, nil, native.Refuse("", "results come as the watermark passes, or at once")
+		return nil, nil, native.Refuse("", "an OVER window cannot both wait for the watermark and emit updates immediately")
 	}
 	if c.Time != "" && (c.Following != 0 || c.ToLast || c.Skips != 0) {
-		return nil, nil, native.Refuse("", "a frame of rows without an end goes up to the row itself")
+		return nil, nil, native.Refuse("", "in streaming mode, a window frame must end at CURRENT ROW")
 	}
 	set, err := aggfunc.New(c.Calls, in, c.Preceding >= 0)
 	if err != nil {
@@ -115,7 +115,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, *aggfunc.Set, error) 
 		}
 		for _, column := range []string{p.Column, p.Default} {
 			if column != "" && in.Index(column) < 0 {
-				return nil, nil, native.Refuse("", "%s: there is no column %s", p.Fn, column)
+				return nil, nil, native.Refuse("", "%s: unknown column %s", p.Fn, column)
 			}
 		}
 		fields = append(fields, schema.Field{Name: p.As, Type: t})

@@ -21,11 +21,11 @@ func (p *predicate) constant(t schema.Type, value json.RawMessage) scalar.Proble
 	switch t.Kind {
 	case schema.Bool:
 		if json.Unmarshal(value, &p.truth) != nil {
-			return "is neither true nor false"
+			return "is not a boolean"
 		}
 	case schema.Utf8, schema.Binary:
 		if !isText {
-			return "is no string"
+			return "is not a string"
 		}
 		p.text = number
 	case schema.Decimal:

@@ -56,9 +56,9 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	}
 	switch {
 	case len(inputs) != 1:
-		return native.Plan{}, native.Refuse("name one", "a project has one input, not %d", len(inputs))
+		return native.Plan{}, native.Refuse("specify one input", "a project operator requires one input, got %d", len(inputs))
 	case len(key) > 0:
-		return native.Plan{}, native.Refuse("leave key out", "a project keeps no state and has no key")
+		return native.Plan{}, native.Refuse("remove key", "a project operator is stateless and does not take a key")
 	}
 	out, _, err := c.build(inputs[0].Schema)
 	if err != nil {
@@ -92,11 +92,12 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, []int, error) {
 		if col.Cast != "" {
 			to, err := schema.ParseType(col.Cast)
 			if err != nil {
-				return nil, nil, native.Refuse("write a type like int64 or utf8?", "cast of column %s: %v", col.Column, err)
+				return nil, nil, native.Refuse("use a type such as int64 or utf8?", "cast of column %s: %v", col.Column, err)
 			}
 			if !Widens(f.Type, to) {
-				return nil, nil, native.Refuse("a project only widens: int8 to int16 to int32 to int64, float32 to float64, to more digits of a decimal, to nullable; for anything else write a function",
-					"column %s is %s, which cannot be cast to %s without loss", col.Column, f.Type, to)
+				return nil, nil, native.Refuse("a project operator supports only widening casts: int8 to int16 to int32 to int64, float32 to float64, to a larger "+
+					"decimal, and to nullable; use a function for other casts",
+					"column %s has type %s, which cannot be cast to %s without loss", col.Column, f.Type, to)
 			}
 			f.Type = to
 		}
@@ -107,7 +108,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, []int, error) {
 	}
 	out, err := schema.New(fields...)
 	if err != nil {
-		return nil, nil, native.Refuse("rename it by as:", "the output has %v", err)
+		return nil, nil, native.Refuse("rename it with as:", "the output has %v", err)
 	}
 	return out, from, nil
 }

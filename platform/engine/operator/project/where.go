@@ -46,7 +46,7 @@ type predicate struct {
 
 func compile(where []Predicate, in *schema.Schema) ([]predicate, error) {
 	if len(where) > MaxPredicates {
-		return nil, native.Refuse("use two operators", "there are %d predicates, the limit is %d", len(where), MaxPredicates)
+		return nil, native.Refuse("split them between two operators", "%d predicates exceed the limit of %d", len(where), MaxPredicates)
 	}
 	var out []predicate
 	for _, w := range where {
@@ -59,20 +59,20 @@ func compile(where []Predicate, in *schema.Schema) ([]predicate, error) {
 		switch {
 		case w.Op == isNull || w.Op == notNull:
 			if len(w.Value) > 0 {
-				return nil, native.Refuse("leave the value out", "where: %s of column %s compares with nothing", w.Op, w.Column)
+				return nil, native.Refuse("remove the value", "where: %s on column %s does not take a value", w.Op, w.Column)
 			}
 			p.nulls = w.Op
 		case p.wants == 0:
-			return nil, native.Refuse("the operators are =, !=, <, <=, >, >=, is_null, not_null", "where: the operator %q is unknown", w.Op)
+			return nil, native.Refuse("the operators are =, !=, <, <=, >, >=, is_null, not_null", "where: unknown operator %q", w.Op)
 		case len(w.Value) == 0 || string(w.Value) == "null":
-			return nil, native.Refuse("to find nulls say is_null or not_null", "where: %s %s compares with no value, which is never true", w.Column, w.Op)
+			return nil, native.Refuse("use is_null or not_null to test for null", "where: %s %s has no value to compare with, so it is never true", w.Column, w.Op)
 		case t.Kind.Nested():
-			return nil, native.Refuse("compare it in a function", "where: column %s is %s, which has no order", w.Column, t)
+			return nil, native.Refuse("compare it in a function", "where: column %s has type %s, which is not comparable", w.Column, t)
 		case t.Kind == schema.Bool && p.wants != equal && w.Op != "!=":
-			return nil, native.Refuse("say = or !=", "where: column %s is bool, which has no order", w.Column)
+			return nil, native.Refuse("use = or !=", "where: column %s has type bool, which cannot be ordered", w.Column)
 		default:
 			if problem := p.constant(t, w.Value); problem != "" {
-				return nil, native.Refuse("", "where: column %s is %s, and %s %s", w.Column, t, w.Value, problem)
+				return nil, native.Refuse("", "where: column %s has type %s, but %s %s", w.Column, t, w.Value, problem)
 			}
 		}
 		out = append(out, p)

@@ -94,7 +94,7 @@ func (o *Operator) takeFew(b *batch.Batch, slot state.Slot, wanted []int32) erro
 		p.to = len(f.bytes)
 		if size, most := p.to-from, state.MaxValueBytes/int(o.last)-fewHead; size > most {
 			f.bytes = f.bytes[:from]
-			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes with its place, and of the first %d rows each has at most %d: select fewer columns", size, o.last, most), b, int(row)); err != nil {
+			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes including its sort key, and the limit per row of a top-%d query is %d: select fewer columns", size, o.last, most), b, int(row)); err != nil {
 				return err
 			}
 			continue
@@ -119,7 +119,7 @@ func (o *Operator) takeFew(b *batch.Batch, slot state.Slot, wanted []int32) erro
 		f.value = append(f.value, f.bytes[p.from:p.to]...)
 	}
 	if err := o.ctx.State.Put(slot, rows, f.value); err != nil {
-		return fmt.Errorf("keep the rows of a rank: %w", err)
+		return fmt.Errorf("store top-N rows: %w", err)
 	}
 	if o.config.once() {
 		return nil

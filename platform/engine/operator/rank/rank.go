@@ -58,7 +58,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(groupKey) == 0 {
-		return native.Plan{}, native.Refuse("", "a rank has one input and a key")
+		return native.Plan{}, native.Refuse("", "a top-N operator requires one input and a key")
 	}
 	c.Changes = inputs[0].Changelog
 	c.First = max(c.First, 1)
@@ -135,7 +135,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
-		return fmt.Errorf("a rank has one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("a top-N operator requires one keyed input, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	in := ctx.Inputs[0]
 	out, order, err := o.config.build(in)
@@ -204,7 +204,7 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 	for _, row := range wanted {
 		number++
 		if !o.place(b, int(row), number) {
-			if err := o.ctx.Refuse(fmt.Sprintf("its order takes more than %d bytes: order by fewer or shorter columns", state.MaxEntryKeyBytes), b, int(row)); err != nil {
+			if err := o.ctx.Refuse(fmt.Sprintf("the sort key exceeds %d bytes: order by fewer or shorter columns", state.MaxEntryKeyBytes), b, int(row)); err != nil {
 				return err
 			}
 			continue
@@ -217,7 +217,7 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 			continue // it can never be wanted
 		}
 		if err := o.ctx.State.PutEntry(slot, rows, o.key, o.row); err != nil {
-			return fmt.Errorf("keep a row of a rank: %w", err)
+			return fmt.Errorf("store a top-N row: %w", err)
 		}
 		if !cut {
 			continue
@@ -337,7 +337,7 @@ const maxRows = 4096
 
 func (o *Operator) emit(row []byte, number int, kind batch.Kind) error {
 	if err := o.format.Read(row, o.out.Rows, 0); err != nil {
-		return fmt.Errorf("read a row of a rank: %w", err)
+		return fmt.Errorf("read a top-N row: %w", err)
 	}
 	if o.config.Number != "" {
 		o.out.Column(o.format.Len()).AppendInt64(int64(number))

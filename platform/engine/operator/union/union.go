@@ -18,12 +18,12 @@ const Kind = "union"
 // Plan checks that the inputs are alike.
 func Plan(_ json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) < 2 || len(key) > 0 {
-		return native.Plan{}, native.Refuse("", "a union has several inputs and no key")
+		return native.Plan{}, native.Refuse("", "a union requires several inputs and no key")
 	}
 	p := native.Plan{Config: struct{}{}, Output: inputs[0].Schema}
 	for _, in := range inputs {
 		if !in.Schema.Equal(p.Output) {
-			return native.Plan{}, native.Refuse("", "a union of %s and %s", p.Output, in.Schema)
+			return native.Plan{}, native.Refuse("", "the inputs of a union have different columns: %s and %s", p.Output, in.Schema)
 		}
 		p.Changelog = p.Changelog || in.Changelog
 	}
@@ -42,7 +42,7 @@ func New() *Operator { return &Operator{} }
 // Open counts the inputs.
 func (o *Operator) Open(ctx *operator.Context) error {
 	if len(ctx.Inputs) == 0 {
-		return fmt.Errorf("a union without inputs")
+		return fmt.Errorf("the union has no inputs")
 	}
 	o.Output, o.merger = ctx.Output, element.NewMerger(len(ctx.Inputs))
 	return nil

@@ -40,7 +40,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(key) > 0 {
-		return native.Plan{}, native.Refuse("", "unnest has one input and no key")
+		return native.Plan{}, native.Refuse("", "UNNEST requires one input and no key")
 	}
 	out, _, err := c.build(inputs[0].Schema)
 	return native.Plan{Config: c, Output: out, Changelog: inputs[0].Changelog}, err
@@ -49,7 +49,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 func (c *Config) build(in *schema.Schema) (*schema.Schema, int, error) {
 	at := in.Index(c.Column)
 	if at < 0 || in.Fields[at].Type.Kind != schema.List && in.Fields[at].Type.Kind != schema.Map {
-		return nil, 0, native.Refuse("", "there is no column %s with a list or a map", c.Column)
+		return nil, 0, native.Refuse("", "ARRAY or MAP column %s not found", c.Column)
 	}
 	t := &in.Fields[at].Type
 	parts := []schema.Type{*t.Child(0)}
@@ -66,7 +66,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, int, error) {
 		}
 	}
 	if len(parts) != len(c.As) {
-		return nil, 0, native.Refuse("", "%d names for the %d parts of %s", len(c.As), len(parts), c.Column)
+		return nil, 0, native.Refuse("", "%d column names given for the %d fields of %s", len(c.As), len(parts), c.Column)
 	}
 	fields := append([]schema.Field{}, in.Fields...)
 	for i, p := range parts {

@@ -42,7 +42,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 {
-		return native.Plan{}, native.Refuse("", "a view has one input")
+		return native.Plan{}, native.Refuse("", "a view requires one input")
 	}
 	in := inputs[0].Schema
 	if c.Counted = len(key) == 0; c.Counted {
@@ -53,7 +53,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		}
 	}
 	if len(key) == 0 {
-		return native.Plan{}, native.Refuse("add a column with a number or a text", "view %s has no column by which its rows could be kept", c.Name)
+		return native.Plan{}, native.Refuse("add a numeric or STRING column", "view %s has no column that can be used as a key", c.Name)
 	}
 	l, err := newLayout(in, key)
 	if err != nil {

@@ -42,7 +42,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
-		return fmt.Errorf("a view has one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("a view requires one keyed input, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	var err error
 	if o.layout, err = newLayout(ctx.Inputs[0], ctx.Key[0]); err != nil {
@@ -124,10 +124,10 @@ func (o *Operator) count(b *batch.Batch) error {
 
 func (o *Operator) put(slot state.Slot, value []byte, b *batch.Batch, row int) error {
 	if len(value) > state.MaxValueBytes {
-		return o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and a view keeps at most %d of one: select fewer columns", len(value), state.MaxValueBytes), b, row)
+		return o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and the limit for a view is %d: select fewer columns", len(value), state.MaxValueBytes), b, row)
 	}
 	if err := o.ctx.State.Put(slot, held, value); err != nil {
-		return fmt.Errorf("keep a row of view %s: %w", o.config.Name, err)
+		return fmt.Errorf("store a row of view %s: %w", o.config.Name, err)
 	}
 	return nil
 }

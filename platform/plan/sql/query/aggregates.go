@@ -40,7 +40,7 @@ func aggregated(e syntax.Expr) (found bool) {
 func refuseAggregates(e syntax.Expr, where, hint string) {
 	walk(e, func(e syntax.Expr) bool {
 		if c, ok := e.(*syntax.Call); ok && aggregateOf(c) != "" {
-			fail(c, hint, "%s stands before the rows are grouped, so it has no %s", where, c.Name.Text)
+			fail(c, hint, "%s is evaluated before grouping and cannot contain the aggregate function %s", where, c.Name.Text)
 		}
 		return true
 	})
@@ -60,7 +60,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		if len(args) == 2 {
 			n := must(inner.Bind(args[1]))
 			if n.Op != expr.OpConstant || !n.Type.Kind.Text() {
-				fail(args[1], "", "the separator is a text in quotes")
+				fail(args[1], "", "the separator must be a string literal")
 			}
 			call.Separator, args = n.Value.Text, args[:1]
 		}
@@ -72,7 +72,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		text += fmt.Sprint(call.Fractions, call.Several)
 		if len(args) == 3 {
 			if times = must(inner.Bind(args[2])); !times.Type.Kind.Integer() {
-				fail(args[2], "", "a row stands for a whole number of rows, and this is %s", times.Type.Plain())
+				fail(args[2], "", "the frequency must be an integer, got %s", times.Type.Plain())
 			}
 		}
 		args = args[:1]
@@ -80,23 +80,23 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 	_, star := first(args).(*syntax.Star)
 	switch {
 	case star && call.Distinct:
-		fail(c, "count SELECT DISTINCT * in brackets", "%s(DISTINCT *) counts nothing", c.Name.Text)
+		fail(c, "use SELECT COUNT(*) FROM (SELECT DISTINCT * FROM …)", "%s(DISTINCT *) is not supported", c.Name.Text)
 	case fn == "COUNT" && (star || len(args) == 0):
 	case len(args) != 1:
-		fail(c, "", "%s takes one value", fn)
+		fail(c, "", "%s takes one argument", fn)
 	default:
-		refuseAggregates(args[0], fn, "aggregate in a query in brackets first")
+		refuseAggregates(args[0], fn, "compute the inner aggregate in a subquery")
 		n := must(inner.Bind(args[0]))
 		arg = n.Type
 		if arg.Kind == sqltype.Null {
-			fail(args[0], "CAST(NULL AS a type)", "a bare NULL has no type")
+			fail(args[0], "use CAST(NULL AS type)", "cannot determine the type of NULL")
 		}
 		if fn == "COUNT" && !call.Distinct && !arg.Nullable {
 			break // it counts rows
 		}
 		if call.Distinct && arg.Kind.Nested() {
 			if fn != "COUNT" {
-				fail(c, "aggregate what SELECT DISTINCT gives, in brackets", "%s(DISTINCT …) does not tell values of %s apart", c.Name.Text, arg.Plain())
+				fail(c, "aggregate the result of a SELECT DISTINCT subquery", "%s(DISTINCT …) does not support type %s", c.Name.Text, arg.Plain())
 			}
 			n = g.b.call(c, "JSON_STRING", n) // by which they are told apart
 		}
@@ -124,7 +124,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 	}
 	t, err := aggfunc.TypeOf(fn, arg, len(g.keys) > 0 || fn == "LISTAGG" && !g.b.Options.Once) // a group that is there has a text
 	if err != nil {
-		fail(c, "CAST it", "%v", err)
+		fail(c, "add an explicit CAST", "%v", err)
 	}
 	t.Nullable = t.Nullable || call.Filter != "" && fn != "COUNT"
 	if call.Several {
@@ -155,7 +155,7 @@ func (g *groups) fractions(e syntax.Expr) (list []float64, several bool) {
 	}
 	cast, err := expr.Cast(n, to, "")
 	if err != nil || cast.Op != expr.OpConstant || cast.Value.Null {
-		fail(e, "write it like 0.5 or ARRAY[0.5, 0.9]", "PERCENTILE wants a number from 0 to 1 that stands there")
+		fail(e, "use a value such as 0.5 or ARRAY[0.5, 0.9]", "PERCENTILE requires a constant between 0 and 1")
 	}
 	parts := cast.Value.Parts
 	if !several {
@@ -163,7 +163,7 @@ func (g *groups) fractions(e syntax.Expr) (list []float64, several bool) {
 	}
 	for _, p := range parts {
 		if p.Null || p.Real < 0 || p.Real > 1 {
-			fail(e, "", "PERCENTILE wants numbers from 0 to 1")
+			fail(e, "", "PERCENTILE requires values between 0 and 1")
 		}
 		list = append(list, p.Real)
 	}

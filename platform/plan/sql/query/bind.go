@@ -203,7 +203,7 @@ func (s *scope) own(parts []syntax.Name) (*expr.Node, []syntax.Name, *syntax.Err
 				continue
 			}
 			if t.natural || found != nil && found.ID != c.ID {
-				return nil, nil, &syntax.Error{Span: parts[0].Span, Message: fmt.Sprintf("the column %s is in several tables", parts[0].Text), Hint: "write the table before it, as in " + s.tables[len(s.tables)-1].name + "." + parts[0].Text}
+				return nil, nil, &syntax.Error{Span: parts[0].Span, Message: fmt.Sprintf("column reference %s is ambiguous", parts[0].Text), Hint: "qualify it with a table name, as in " + s.tables[len(s.tables)-1].name + "." + parts[0].Text}
 			}
 			found = c
 		}
@@ -229,9 +229,9 @@ func (s *scope) unknown(parts []syntax.Name) *syntax.Error {
 		for _, t := range s.tables {
 			names = append(names, t.name)
 		}
-		return &syntax.Error{Span: parts[0].Span, Message: fmt.Sprintf("there is no table %s here", parts[0].Text), Hint: nearest.Suggest(parts[0].Text, names)}
+		return &syntax.Error{Span: parts[0].Span, Message: fmt.Sprintf("unknown table %s in this scope", parts[0].Text), Hint: nearest.Suggest(parts[0].Text, names)}
 	}
-	return &syntax.Error{Span: last.Span, Message: fmt.Sprintf("there is no column %s", last.Text), Hint: nearest.Suggest(last.Text, names)}
+	return &syntax.Error{Span: last.Span, Message: fmt.Sprintf("unknown column %s", last.Text), Hint: nearest.Suggest(last.Text, names)}
 }
 
 // calc computes columns over a relation. Columns that are passed on keep what is known of them.

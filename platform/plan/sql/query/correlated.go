@@ -101,7 +101,7 @@ func (b *Binder) pull(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 	}
 	for _, in := range r.Op.Inputs() {
 		if _, conditions := b.pull(at, in); len(conditions) > 0 {
-			fail(at, "write it as a join", "a query in brackets speaks of the query around it below an order or a window")
+			fail(at, "rewrite the subquery as a join", "a correlated subquery cannot reference the outer query below an ORDER BY or a window")
 		}
 	}
 	return r, nil
@@ -136,7 +136,7 @@ func (b *Binder) pullJoin(at syntax.Node, r *Relation, op *Join) (*Relation, []*
 	for i, side := range []**Relation{&own.Left, &own.Right} {
 		in, found := b.pull(at, *side)
 		if len(found) > 0 && op.Kind != "inner" && (i == 1) != (op.Kind == "right") {
-			fail(at, "write it as a join", "a query in brackets speaks of the query around it on the side of a join that may lack rows")
+			fail(at, "rewrite the subquery as a join", "a correlated subquery cannot reference the outer query on the nullable side of an outer join")
 		}
 		*side, conditions = in, append(conditions, found...)
 	}
@@ -147,7 +147,7 @@ func (b *Binder) pullJoin(at syntax.Node, r *Relation, op *Join) (*Relation, []*
 			continue
 		}
 		if op.Kind != "inner" {
-			fail(at, "write it in WHERE", "a query in brackets speaks of the query around it in the condition of an outer join")
+			fail(at, "move the condition to WHERE", "a correlated subquery cannot reference the outer query in the condition of an outer join")
 		}
 		conditions = append(conditions, c)
 	}
@@ -223,7 +223,7 @@ func (b *Binder) each(at syntax.Node, expressions []*expr.Node) *each {
 				from = b.around.Find(strings.TrimPrefix(name, outerPrefix))
 			}
 			if from == nil {
-				fail(at, "write it as a join", "a query in brackets aggregates by a condition on a query that is not the next around it")
+				fail(at, "rewrite the subquery as a join", "a subquery with an aggregate can only reference the immediately enclosing query")
 			}
 			value, around := from.node(), expr.Column(name, from.Type)
 			if from.Type.Kind.Nested() { // it is found by its text

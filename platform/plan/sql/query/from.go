@@ -20,7 +20,7 @@ func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 		return one, &scope{outer: outer}
 	case *syntax.TableName:
 		if t.AsOf != nil {
-			fail(t.AsOf, "write it behind JOIN", "FOR SYSTEM_TIME AS OF wants rows to say at which time")
+			fail(t.AsOf, "use it on the right side of a JOIN", "FOR SYSTEM_TIME AS OF is only supported in a temporal or lookup join")
 		}
 		r := b.named(t)
 		return b.renamed(t, r, t.As, t.Columns, t.Parts[len(t.Parts)-1].Text, outer)
@@ -37,7 +37,7 @@ func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 	case *syntax.Join:
 		return b.join(t, outer)
 	}
-	fail(t, "", "this cannot stand behind FROM")
+	fail(t, "", "this expression is not supported in FROM")
 	return nil, nil
 }
 
@@ -49,7 +49,7 @@ func (b *Binder) renamed(at syntax.Node, r *Relation, as *syntax.Name, columns [
 	if len(columns) > 0 {
 		seen := r.Visible()
 		if len(columns) != len(seen) {
-			fail(columns[0], "", "%d names for %d columns", len(columns), len(seen))
+			fail(columns[0], "", "%d column names given for %d columns", len(columns), len(seen))
 		}
 		copied := *r
 		copied.Columns = slices.Clone(r.Columns)
@@ -102,7 +102,7 @@ func (b *Binder) named(t *syntax.TableName) *Relation {
 	}
 	if v := b.Views[name.Text]; v != nil && len(t.Options) == 0 {
 		if b.within[v] {
-			fail(name, "", "view %s reads itself", name.Text)
+			fail(name, "", "view %s references itself", name.Text)
 		}
 		if b.within == nil {
 			b.within = map[*syntax.CreateView]bool{}
@@ -131,9 +131,9 @@ func (b *Binder) named(t *syntax.TableName) *Relation {
 		}
 		hint := nearest.Suggest(name.Text, names)
 		if hint == "" {
-			hint = "CREATE TABLE describes one"
+			hint = "define it with CREATE TABLE"
 		}
-		fail(name, hint, "there is no table %s", name.Text)
+		fail(name, hint, "unknown table %s", name.Text)
 	}
 	return b.scan(table)
 }
@@ -144,7 +144,7 @@ const MaxReads = 1000
 
 func (b *Binder) commonTable(c *commonTable) *Relation {
 	if b.reads++; b.reads > MaxReads {
-		fail(c.query.Name, "keep a part of it by CREATE MATERIALIZED VIEW", "views and tables of WITH are read more than %d times, with all that stands in them", MaxReads)
+		fail(c.query.Name, "store an intermediate result with CREATE MATERIALIZED VIEW", "views and WITH queries are expanded more than %d times, including nested references", MaxReads)
 	}
 	if b.read == nil {
 		b.read = map[*syntax.CommonTable]bool{}
@@ -210,8 +210,8 @@ func Rename(n *expr.Node, names map[string]string) *expr.Node {
 // windowKinds are the functions that give windows, and what they want.
 var windowKinds = map[string]string{
 	"TUMBLE":   "TUMBLE(TABLE t, DESCRIPTOR(time), INTERVAL '10' MINUTES)",
-	"HOP":      "HOP(TABLE t, DESCRIPTOR(time), INTERVAL '5' MINUTES, INTERVAL '10' MINUTES), the slide before the size",
-	"CUMULATE": "CUMULATE(TABLE t, DESCRIPTOR(time), INTERVAL '10' MINUTES, INTERVAL '1' DAYS), the step before the size",
+	"HOP":      "HOP(TABLE t, DESCRIPTOR(time), INTERVAL '5' MINUTES, INTERVAL '10' MINUTES), with the slide before the size",
+	"CUMULATE": "CUMULATE(TABLE t, DESCRIPTOR(time), INTERVAL '10' MINUTES, INTERVAL '1' DAYS), with the step before the size",
 	"SESSION":  "SESSION(TABLE t PARTITION BY key, DESCRIPTOR(time), INTERVAL '5' MINUTES)",
 }
 
@@ -228,7 +228,7 @@ func (b *Binder) tableCall(t *syntax.TableCall, outer *scope) *Relation {
 		for name := range b.Functions {
 			known = append(known, name)
 		}
-		fail(t.Name, orElse(nearest.Suggest(t.Name.Text, known), "CREATE FUNCTION names one of a module"), "there is no function %s that gives rows", t.Name.Text)
+		fail(t.Name, orElse(nearest.Suggest(t.Name.Text, known), "declare a function of a module with CREATE FUNCTION"), "unknown function %s: expected a table function", t.Name.Text)
 	}
 	w := windowArguments{names: map[string]int{"data": 0, "timecol": 1, "gap": 2, "slide": 2, "step": 2, "size": 3, "offset": 4}}
 	if t.Name.Text == "TUMBLE" {
@@ -236,7 +236,7 @@ func (b *Binder) tableCall(t *syntax.TableCall, outer *scope) *Relation {
 	}
 	args := w.order(t)
 	if len(args) < 3 || args[0] == nil || args[0].Table == nil || args[1] == nil || len(args[1].Descriptor) != 1 {
-		fail(t, "write it like "+form, "%s wants a table, the column of its time and spans", t.Name.Text)
+		fail(t, "use "+form, "%s requires a table, a time column and intervals", t.Name.Text)
 	}
 	r, s := b.from(args[0].Table, outer)
 	return b.windowed(t, r, s, args, form)
@@ -245,7 +245,7 @@ func (b *Binder) tableCall(t *syntax.TableCall, outer *scope) *Relation {
 // apply calls a function of a module.
 func (b *Binder) apply(t *syntax.TableCall, f *Function, outer *scope) *Relation {
 	if f.Value != nil {
-		fail(t.Name, "call it in an expression: SELECT "+f.Name+"(…)", "%s gives a value, not rows", f.Name)
+		fail(t.Name, "call it in an expression: SELECT "+f.Name+"(…)", "%s is a scalar function, not a table function", f.Name)
 	}
 	op := &Apply{Function: f}
 	out := &Relation{Bounded: true, Op: op}
@@ -253,13 +253,13 @@ func (b *Binder) apply(t *syntax.TableCall, f *Function, outer *scope) *Relation
 		a := &t.Args[i]
 		switch {
 		case a.Table == nil:
-			fail(a, "write "+f.Name+"(TABLE t); what else it is to know, it reads from columns or its configuration", "%s takes tables", f.Name)
+			fail(a, "write "+f.Name+"(TABLE t), and pass other parameters as columns or in its configuration", "the arguments of %s must be tables", f.Name)
 		case len(a.Partition) > 0:
-			fail(a.Partition[0], "leave PARTITION BY out", "function %s says by itself which rows belong together", f.Name)
+			fail(a.Partition[0], "remove PARTITION BY", "function %s declares its own partitioning key", f.Name)
 		}
 		in, _ := b.from(a.Table, outer)
 		if in.Changes {
-			fail(a, "give it the rows before they are aggregated or joined", "%s takes rows that stay, and some of these may be taken back", f.Name)
+			fail(a, "call the function before the aggregation or join", "%s requires an append-only input, but this input contains retractions", f.Name)
 		}
 		name := ""
 		if a.Name != nil {
@@ -268,7 +268,7 @@ func (b *Binder) apply(t *syntax.TableCall, f *Function, outer *scope) *Relation
 		seen := map[string]bool{}
 		for _, c := range in.Visible() {
 			if seen[c.Name] {
-				fail(a, "rename one by AS", "two columns are called %s, and %s finds them by name", c.Name, f.Name)
+				fail(a, "rename one of them with AS", "column name %s is duplicated, and %s looks up columns by name", c.Name, f.Name)
 			}
 			seen[c.Name] = true
 		}
@@ -276,7 +276,7 @@ func (b *Binder) apply(t *syntax.TableCall, f *Function, outer *scope) *Relation
 		out.Bounded = out.Bounded && in.Bounded
 	}
 	if len(op.In) == 0 {
-		fail(t, "write "+f.Name+"(TABLE t)", "%s takes tables, and gets none", f.Name)
+		fail(t, "write "+f.Name+"(TABLE t)", "%s requires at least one table argument", f.Name)
 	}
 	for _, c := range f.Columns {
 		out.Columns = append(out.Columns, Column{ID: b.id(c.Name), Name: c.Name, Type: c.Type, Time: c.Name == f.Time})
@@ -317,12 +317,12 @@ func (b *Binder) windowed(t *syntax.TableCall, r *Relation, s *scope, args []*sy
 	time := must(s.Column(args[1].Descriptor[:1]))
 	b.timeOf(args[1].Descriptor[0], r, time, t.Name.Text)
 	if r.Changes {
-		fail(t, "take the windows of the table before its changes", "windows over rows that may be taken back are not there yet")
+		fail(t, "apply the window to an append-only table, before any aggregation or outer join", "window table functions are not supported on an updating input")
 	}
 	var spans []int64
 	for _, a := range args[2:] {
 		if a == nil || a.Value == nil {
-			fail(t, "write it like "+form, "%s lacks a span", t.Name.Text)
+			fail(t, "use "+form, "%s is missing an interval argument", t.Name.Text)
 		}
 		spans = append(spans, b.span(a.Value, s))
 	}
@@ -331,7 +331,7 @@ func (b *Binder) windowed(t *syntax.TableCall, r *Relation, s *scope, args []*sy
 		for _, p := range args[0].Partition {
 			k := must(b.binder(s).Bind(p))
 			if k.Op != expr.OpColumn {
-				fail(p, "compute it in a query in brackets", "PARTITION BY wants columns")
+				fail(p, "compute the expression in a subquery", "PARTITION BY supports only column names")
 			}
 			keys = append(keys, k.Name)
 		}
@@ -344,7 +344,7 @@ func (b *Binder) windowed(t *syntax.TableCall, r *Relation, s *scope, args []*sy
 func (b *Binder) timeOf(at syntax.Node, r *Relation, time *expr.Node, what string) {
 	c := r.Find(time.Name)
 	if c == nil || !c.Type.Kind.Instant() {
-		fail(at, "name a TIMESTAMP column", "%s wants a column with a time, and this is %s", what, time.Type.Plain())
+		fail(at, "use a TIMESTAMP or TIMESTAMP_LTZ column", "%s requires a timestamp column, got %s", what, time.Type.Plain())
 	}
 	if c.Now && !c.Time && !b.Options.Once {
 		b.byClock(at, r)
@@ -352,7 +352,7 @@ func (b *Binder) timeOf(at syntax.Node, r *Relation, time *expr.Node, what strin
 		return
 	}
 	if !c.Time && !b.Options.Once {
-		fail(at, "add WATERMARK FOR "+c.Name+" AS "+c.Name+" to the table; a time does not survive joins and aggregates without windows", "no watermark follows %s", c.Name)
+		fail(at, "add WATERMARK FOR "+c.Name+" AS "+c.Name+" to the table; regular joins and non-windowed aggregations do not preserve time attributes", "column %s is not a time attribute: it has no watermark", c.Name)
 	}
 }
 
@@ -367,7 +367,7 @@ func (b *Binder) byClock(at syntax.Node, r *Relation) {
 			op.Table = b.Catalog.ByClock(op.Table)
 			return
 		}
-		fail(at, "take the windows of the table, and join or group after them", "windows by the clock are those of a table's rows as they come")
+		fail(at, "apply the window to the table first, then join or aggregate", "processing-time windows can only be applied directly to a table")
 	}
 }
 
@@ -375,7 +375,7 @@ func (b *Binder) byClock(at syntax.Node, r *Relation) {
 func (b *Binder) span(e syntax.Expr, s *scope) int64 {
 	n := must(b.binder(s).Bind(e))
 	if n.Op != expr.OpConstant || n.Type.Kind != sqltype.Millis || n.Value.Null {
-		fail(e, "write it like INTERVAL '10' MINUTE", "a span of time is wanted, fixed and without months")
+		fail(e, "use an interval such as INTERVAL '10' MINUTE", "expected a constant day-time interval")
 	}
 	return n.Value.Int
 }
@@ -390,16 +390,16 @@ func (b *Binder) windows(at syntax.Node, in *Relation, kind string, time *expr.N
 		op.Slide, op.Size = spans[0], spans[1]
 		spans = spans[1:]
 	default:
-		fail(at, "write it like "+windowKinds[strings.ToUpper(kind)], "%d spans are not what %s wants", len(spans), strings.ToUpper(kind))
+		fail(at, "use "+windowKinds[strings.ToUpper(kind)], "wrong number of intervals (%d) for %s", len(spans), strings.ToUpper(kind))
 	}
 	if len(spans) == 2 {
 		op.Offset = spans[1]
 	}
 	switch {
 	case op.Size <= 0 || kind != "tumble" && op.Slide <= 0:
-		fail(at, "", "a window is longer than nothing")
+		fail(at, "", "window intervals must be positive")
 	case kind == "cumulate" && op.Size%op.Slide != 0:
-		fail(at, "change one of them", "the size of the windows is no multiple of their step")
+		fail(at, "change the size or the step", "the window size must be a multiple of the step")
 	}
 	out := &Relation{Columns: slices.Clone(in.Columns), Changes: in.Changes, Bounded: in.Bounded, Op: op}
 	out.Window = b.windowColumns(out, time.Type)
@@ -419,7 +419,7 @@ func (b *Binder) windowColumns(r *Relation, time sqltype.Type) *Window {
 // sessions stands for sessions until what is asked of them is known: see group.
 func (b *Binder) sessions(at syntax.Node, in *Relation, time string, gap int64, keys []string) *Relation {
 	if gap <= 0 {
-		fail(at, "", "the gap between sessions is longer than nothing")
+		fail(at, "", "the session gap must be positive")
 	}
 	out := &Relation{Columns: slices.Clone(in.Columns), Changes: in.Changes, Bounded: in.Bounded, Op: &Sessions{In: in, Time: time, Gap: gap, Keys: keys}}
 	out.Window = b.windowColumns(out, in.Find(time).Type)

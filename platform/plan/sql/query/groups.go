@@ -69,9 +69,9 @@ func (b *Binder) groupBy(s *syntax.Select, in *Relation, names *scope) *groups {
 
 // key adds an expression of GROUP BY and gives its number.
 func (g *groups) key(e syntax.Expr) int {
-	refuseAggregates(e, "GROUP BY", "aggregate in a query in brackets")
+	refuseAggregates(e, "GROUP BY", "compute the aggregate in a subquery")
 	if l, ok := e.(*syntax.Literal); ok && l.Kind == "NUMBER" {
-		fail(l, "name the column", "GROUP BY %s groups by a constant", l.Text)
+		fail(l, "use the column name", "GROUP BY %s groups by a constant", l.Text)
 	}
 	n := must(g.binder().Bind(e))
 	text := n.String()
@@ -96,7 +96,7 @@ func (g *groups) binder() *scalar.Binder {
 		text := syntax.Text(e)
 		if g.queries[text] == nil {
 			if _, ok := g.in.Op.(*Sessions); ok {
-				fail(e, "write FROM TABLE("+windowKinds["SESSION"]+")", "a query cannot stand in an aggregate of GROUP BY SESSION")
+				fail(e, "use FROM TABLE("+windowKinds["SESSION"]+")", "subqueries are not supported in an aggregate with GROUP BY SESSION")
 			}
 			if g.queries == nil {
 				g.queries = map[string]*expr.Node{}
@@ -165,13 +165,13 @@ func (g *groups) apart(n *expr.Node) string {
 // groupWindow is GROUP BY TUMBLE(time, size) and its kin: the older way to write windows.
 func (g *groups) groupWindow(c *syntax.Call) {
 	if g.window != nil {
-		fail(c, "", "rows are grouped by one window")
+		fail(c, "", "GROUP BY supports only one window")
 	}
 	if c.Name.Text == "CUMULATE" {
-		fail(c, "write FROM TABLE("+windowKinds[c.Name.Text]+")", "CUMULATE is no function of GROUP BY")
+		fail(c, "use FROM TABLE("+windowKinds[c.Name.Text]+")", "CUMULATE is not supported in GROUP BY")
 	}
 	if len(c.Args) < 2 {
-		fail(c, "write it like "+c.Name.Text+"(time, INTERVAL '10' MINUTE)", "%s wants a time and a span", c.Name.Text)
+		fail(c, "use "+c.Name.Text+"(time, INTERVAL '10' MINUTE)", "%s requires a time column and an interval", c.Name.Text)
 	}
 	time := must(g.b.binder(g.inner).Bind(c.Args[0]))
 	g.b.timeOf(c.Args[0], g.in, time, c.Name.Text)
@@ -230,7 +230,7 @@ func (g *groups) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		}
 	}
 	if c, ok := e.(*syntax.Column); ok {
-		fail(c, "add it to GROUP BY, or take MAX or another aggregate of it", "%s is not the same for all rows of a group", c.Parts[len(c.Parts)-1].Text)
+		fail(c, "add it to GROUP BY, or use an aggregate function such as MAX", "column %s must appear in GROUP BY or be used in an aggregate function", c.Parts[len(c.Parts)-1].Text)
 	}
 	return nil, nil
 }
@@ -256,7 +256,7 @@ func (g *groups) column(at syntax.Node, n *expr.Node) *expr.Node {
 			return g.keyNode(k)
 		}
 	}
-	fail(at, "name the columns", "* of rows that are grouped: %s is no key", n.Name)
+	fail(at, "list the columns explicitly", "* includes column %s, which does not appear in GROUP BY", n.Name)
 	return nil
 }
 
@@ -264,10 +264,10 @@ func (g *groups) windowPart(c *syntax.Call) *expr.Node {
 	for suffix, part := range windowParts {
 		if kind, ok := strings.CutSuffix(c.Name.Text, suffix); ok && windowKinds[kind] != "" {
 			if g.window == nil {
-				fail(c, "add GROUP BY "+kind+"(…)", "%s without such a window", c.Name.Text)
+				fail(c, "add GROUP BY "+kind+"(…)", "%s requires a matching window in GROUP BY", c.Name.Text)
 			}
 			if g.windowText(c) != g.of {
-				fail(c, "write what stands in GROUP BY", "%s is of another window than that of the groups", c.Name.Text)
+				fail(c, "use the same arguments as in GROUP BY", "the arguments of %s do not match the window in GROUP BY", c.Name.Text)
 			}
 			n := g.in.Find(part(g.window)).node()
 			if suffix == "_ROWTIME" {
@@ -425,7 +425,7 @@ func (g *groups) ofSessions(s *Sessions) *Relation {
 	}
 	for _, k := range g.keys {
 		if k.column.Type.Kind.Nested() {
-			fail(syntax.Span{}, "group by a part of it", "sessions cannot be told apart by %s", k.column.Type.Plain())
+			fail(syntax.Span{}, "group by one of its fields or elements", "session windows cannot be partitioned by a value of type %s", k.column.Type.Plain())
 		}
 		if !inWindow(k.column.ID) {
 			op.Keys = append(op.Keys, k.column.ID)

@@ -30,7 +30,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 	both := &scope{tables: append(slices.Clone(ls.tables), rs.tables...), outer: outer}
 	for _, a := range ls.tables {
 		if a.name != "" && slices.ContainsFunc(rs.tables, func(b visible) bool { return b.name == a.name }) {
-			fail(t.Right, "give one of them another name by AS", "two tables are called %s", a.name)
+			fail(t.Right, "give one of them an alias with AS", "table name %s is specified more than once", a.name)
 		}
 	}
 	kind := map[string]string{"INNER": "inner", "CROSS": "inner", "LEFT": "left", "RIGHT": "right", "FULL": "full"}[t.Kind]
@@ -47,7 +47,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 		parts = append(parts, b.call(name, "=", must(ls.Column([]syntax.Name{name})), must(rs.Column([]syntax.Name{name}))))
 	}
 	if t.On != nil {
-		refuseAggregates(t.On, "ON", "aggregate in a query in brackets, and join that")
+		refuseAggregates(t.On, "ON", "compute the aggregate in a subquery, and join the subquery")
 		b.around = l
 		on := b.binder(both)
 		on.Before = func(e syntax.Expr) (*expr.Node, *syntax.Error) { // of the rows on the left
@@ -134,7 +134,7 @@ func (b *Binder) merged(t *syntax.Join, out *Relation, ls, rs, both *scope, shar
 func (b *Binder) joined(at syntax.Node, kind string, l, r *Relation, parts []*expr.Node) *Relation {
 	if (l.Changes || r.Changes) && slices.ContainsFunc(parts, func(p *expr.Node) bool { return !p.Pure() }) {
 		if !b.Options.Once {
-			fail(at, "make it a column of one side, in a query in brackets", "a join of rows that change cannot depend on what is another value each time, such as the clock")
+			fail(at, "compute the value as a column of one input, in a subquery", "the condition of a join of updating inputs cannot contain a non-deterministic function, such as CURRENT_TIMESTAMP")
 		}
 		l, r = b.settled(l, nil), b.settled(r, nil)
 	}

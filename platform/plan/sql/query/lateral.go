@@ -60,7 +60,7 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 	at := must(b.binder(ls).Bind(right.AsOf))
 	now := at.Op == expr.OpCall && at.Name == "PROCTIME" || at.Op == expr.OpColumn && l.Find(at.Name).Now
 	if !now && (at.Op != expr.OpColumn || !l.Find(at.Name).Time) || l.Changes || t.Kind != "INNER" && t.Kind != "LEFT" {
-		fail(right.AsOf, "name the column that WATERMARK follows, or one that is PROCTIME()", "FOR SYSTEM_TIME AS OF wants the time of rows that stay")
+		fail(right.AsOf, "use the column that has the WATERMARK, or a PROCTIME() column", "FOR SYSTEM_TIME AS OF requires a time attribute of an append-only input")
 	}
 	plain := *right
 	plain.AsOf = nil
@@ -70,7 +70,7 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 			return b.asked(t, right, l, r, ls, rs, outer)
 		}
 		if !r.Bounded && !b.Options.Once {
-			fail(right, "set 'scan.bounded.mode' = 'latest-offset' for the table, or name the time of the rows in place of PROCTIME()", "rows are looked up in a table that ends, and %s goes on", right.Parts[len(right.Parts)-1].Text)
+			fail(right, "set 'scan.bounded.mode' = 'latest-offset' for the table, or use an event-time attribute instead of PROCTIME()", "a lookup join requires a bounded table, but %s is unbounded", right.Parts[len(right.Parts)-1].Text)
 		}
 		return b.timed(t, &Versions{Keep: t.Kind == "LEFT"}, l, r, ls, rs, outer, nil)
 	}
@@ -85,7 +85,7 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 		}
 	}
 	if len(key) == 0 || op.Times[1] == "" {
-		fail(right, "add PRIMARY KEY (…) NOT ENFORCED and WATERMARK to the table, or name a view of the newest row of each key", "versions want a table with a key and a time")
+		fail(right, "add PRIMARY KEY (…) NOT ENFORCED and a WATERMARK to the table, or use a view that deduplicates to the latest row per key", "a temporal join requires a versioned table with a primary key and an event-time attribute")
 	}
 	return b.timed(t, op, l, r, ls, rs, outer, key)
 }
@@ -93,12 +93,12 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 // asked joins rows with what a table has for their keys when they come.
 func (b *Binder) asked(t *syntax.Join, right *syntax.TableName, l, r *Relation, ls, rs, outer *scope) (*Relation, *scope) {
 	if _, plain := r.Op.(*Scan); !plain {
-		fail(right, "leave them out, and compute them behind the join", "rows are looked up in a table as it is, without columns that are computed or have other names")
+		fail(right, "remove them, and compute them after the join", "the table of a lookup join cannot have computed or renamed columns")
 	}
 	r.Bounded = true // it holds nobody up
 	out, both := b.timed(t, &Versions{Keep: t.Kind == "LEFT", Asks: true}, l, r, ls, rs, outer, nil)
 	if _, plain := out.Op.(*Versions).Right.Op.(*Scan); !plain {
-		fail(t.On, "give the other side the column's type by CAST", "rows are looked up by columns of the table as they are")
+		fail(t.On, "CAST the other side to the type of the column", "the keys of a lookup join must be unmodified columns of the lookup table")
 	}
 	return out, both
 }
@@ -117,11 +117,11 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 	}
 	for _, k := range key {
 		if !slices.ContainsFunc(keys[1], func(n *expr.Node) bool { return n.Op == expr.OpColumn && n.Name == k }) {
-			fail(t.On, "compare "+r.Find(k).Name+" by =", "the join has to name the whole key of the table")
+			fail(t.On, "compare "+r.Find(k).Name+" with =", "the join condition must cover the whole primary key of the table")
 		}
 	}
 	if len(keys[0]) == 0 {
-		fail(t.On, "compare a column of each by =", "rows are looked up by a key")
+		fail(t.On, "compare a column of each table with =", "a lookup join requires an equality condition")
 	}
 	op.Left, op.Keys[0] = b.keyed(l, keys[0])
 	op.Right, op.Keys[1] = b.keyed(r, keys[1])
@@ -138,7 +138,7 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 // unnest gives each row once for each element of one of its columns.
 func (b *Binder) unnest(t *syntax.Join, call *syntax.TableCall, l *Relation, ls, outer *scope) (*Relation, *scope) {
 	if len(call.Args) != 1 || call.Args[0].Value == nil || t.Kind != "CROSS" && t.Kind != "LEFT" && t.Kind != "INNER" {
-		fail(call, "write CROSS JOIN UNNEST(column) AS t (name), or LEFT JOIN … ON TRUE", "UNNEST takes one list")
+		fail(call, "use CROSS JOIN UNNEST(column) AS t (name), or LEFT JOIN … ON TRUE", "UNNEST takes one argument")
 	}
 	n := must(b.binder(ls).Bind(call.Args[0].Value))
 	in, columns := b.keyed(l, []*expr.Node{n})
@@ -160,7 +160,7 @@ func (b *Binder) unnest(t *syntax.Join, call *syntax.TableCall, l *Relation, ls,
 			}
 		}
 	default:
-		fail(call.Args[0].Value, "", "%s has no elements to give as rows", n.Type.Plain())
+		fail(call.Args[0].Value, "", "cannot UNNEST a value of type %s", n.Type.Plain())
 	}
 	out := &Relation{Changes: in.Changes, Bounded: in.Bounded, Window: in.Window, Op: op, Columns: slices.Clone(in.Columns)}
 	elements := &Relation{}

@@ -13,7 +13,7 @@ func (b *Binder) living(s *syntax.Select, outer *scope) (*Relation, *scope) {
 	b.selecting = s
 	for _, o := range s.Lifetimes {
 		if !names(s.From, o.Key) {
-			fail(o, "name a table by its alias, if it has one", "STATE_TTL is about the tables of its own FROM, and %s is none", o.Key)
+			fail(o, "if the table has an alias, use the alias", "STATE_TTL refers to %s, which is not a table in the FROM clause of this query", o.Key)
 		}
 	}
 	return b.from(s.From, outer)
@@ -30,7 +30,7 @@ func (b *Binder) lifetime(s *syntax.Select, t syntax.Table) int64 {
 		}
 		d, ok := b.Options.Span(o.Value)
 		if !ok {
-			fail(o, "write it like 10 s, 5 min or 24 h", "'%s' is no span of time", o.Value)
+			fail(o, "use a duration such as 10 s, 5 min or 24 h", "invalid duration '%s'", o.Value)
 		}
 		return max(int64(d/time.Millisecond), 1)
 	}

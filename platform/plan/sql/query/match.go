@@ -30,10 +30,10 @@ func (b *Binder) match(t *syntax.Match, outer *scope) *Relation {
 	in, rows := b.from(t.Of, outer)
 	in = b.settled(in, nil)
 	if t.AllRows {
-		fail(t, "write ONE ROW PER MATCH", "ALL ROWS PER MATCH is not there yet")
+		fail(t, "use ONE ROW PER MATCH", "ALL ROWS PER MATCH is not supported")
 	}
 	if in.Changes {
-		fail(t, "", "a pattern wants rows that stay")
+		fail(t, "", "MATCH_RECOGNIZE requires an append-only input")
 	}
 	m := &matcher{b: b, rows: rows}
 	op := &Match{}
@@ -44,11 +44,11 @@ func (b *Binder) match(t *syntax.Match, outer *scope) *Relation {
 	in, op.Keys = b.keyed(in, partition)
 	m.in, op.In = in, in
 	if len(t.Order) == 0 {
-		fail(t, "add ORDER BY the column that WATERMARK follows", "a pattern wants rows in the order of their time")
+		fail(t, "add ORDER BY with the column that has the WATERMARK", "MATCH_RECOGNIZE requires ORDER BY on a time attribute")
 	}
 	time := must(b.binder(rows).Bind(t.Order[0].By))
 	if time.Op != expr.OpColumn || t.Order[0].Descending {
-		fail(t.Order[0].By, "", "a pattern follows rows in the order of their time first")
+		fail(t.Order[0].By, "", "the first ORDER BY column of MATCH_RECOGNIZE must be a time attribute in ascending order")
 	}
 	b.timeOf(t.Order[0].By, in, time, "MATCH_RECOGNIZE")
 	m.time = time.Name
@@ -56,7 +56,7 @@ func (b *Binder) match(t *syntax.Match, outer *scope) *Relation {
 	for _, by := range b.sorts(t.Order[1:], func(e syntax.Expr) string {
 		n := must(b.binder(rows).Bind(e))
 		if n.Op != expr.OpColumn {
-			fail(e, "compute it in a query in brackets before MATCH_RECOGNIZE", "rows of one time are ordered by columns")
+			fail(e, "compute the expression in a subquery before MATCH_RECOGNIZE", "ORDER BY in MATCH_RECOGNIZE supports only column names")
 		}
 		return n.Name
 	}) {
@@ -70,7 +70,7 @@ func (b *Binder) match(t *syntax.Match, outer *scope) *Relation {
 		out.Columns = append(out.Columns, c)
 	}
 	if len(t.Measures) == 0 {
-		fail(t, "add MEASURES", "the pattern does not say what to give of a match")
+		fail(t, "add a MEASURES clause", "MATCH_RECOGNIZE has no output columns")
 	}
 	for _, it := range t.Measures {
 		n := m.bind(it.Value)
@@ -104,7 +104,7 @@ func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
 		e := match.Element{Variable: number(p.Name), Least: p.Least, Most: p.Most}
 		e.Greedy = !p.Reluctant && p.Most != 1 && p.Least != p.Most
 		if e.Greedy && i == len(t.Pattern)-1 {
-			fail(p, "end the pattern with a variable that comes once, or write "+p.Name.Text+"+?", "the end of the pattern would never be known")
+			fail(p, "end the pattern with a variable that has no quantifier, or use "+p.Name.Text+"+?", "a pattern cannot end with a greedy quantifier")
 		}
 		spec.Pattern = append(spec.Pattern, e)
 	}
@@ -112,7 +112,7 @@ func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
 	for _, d := range t.Define {
 		at := slices.Index(m.variables, d.Name.Text)
 		if at < 0 {
-			fail(d.Name, "", "the pattern has no variable %s", d.Name.Text)
+			fail(d.Name, "", "unknown pattern variable %s", d.Name.Text)
 		}
 		n, err := m.binder().Condition(d.Condition, "DEFINE")
 		spec.Defines[at] = must(n, err)
@@ -125,7 +125,7 @@ func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
 		spec.Skip = map[string]string{"PAST LAST ROW": match.PastLastRow, "TO NEXT ROW": match.ToNextRow, "TO FIRST": match.ToFirst, "TO LAST": match.ToLast}[s.Where]
 		if s.Variable.Text != "" {
 			if spec.SkipTo = slices.Index(m.variables, s.Variable.Text); spec.SkipTo < 0 {
-				fail(s.Variable, "", "the pattern has no variable %s", s.Variable.Text)
+				fail(s.Variable, "", "unknown pattern variable %s", s.Variable.Text)
 			}
 		}
 	}
@@ -181,7 +181,7 @@ func (m *matcher) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	case "FIRST", "LAST":
 		return m.nth(c, strings.ToLower(name))
 	case "PREV", "NEXT", "CLASSIFIER", "MATCH_NUMBER", "MATCH_PROCTIME":
-		fail(c.Name, "LAST(x, 1) is the value of the row before the last of its variable", "%s is not there yet", name)
+		fail(c.Name, "use LAST(x, 1) for the previous row of a variable", "%s is not supported", name)
 	case "MATCH_ROWTIME":
 		t := m.in.Find(m.time).Type
 		n := m.reference(match.Reference{Kind: match.Last, Variable: -1, Column: m.time}, t.Null())
@@ -200,13 +200,13 @@ func (m *matcher) nth(c *syntax.Call, kind string) (*expr.Node, *syntax.Error) {
 	if len(c.Args) == 2 {
 		n, ok := integer(must(m.b.binder(m.rows).Bind(c.Args[1])))
 		if !ok || n < 0 {
-			fail(c.Args[1], "", "the distance is a whole number")
+			fail(c.Args[1], "", "the offset must be an integer constant")
 		}
 		offset = int(n)
 	}
 	column, ok := first(c.Args).(*syntax.Column)
 	if !ok || len(c.Args) > 2 {
-		fail(c, "", "%s takes a column of a variable, and a distance", c.Name.Text)
+		fail(c, "", "%s takes a column of a pattern variable and an optional offset", c.Name.Text)
 	}
 	return m.value(kind, column.Parts, offset)
 }
@@ -214,7 +214,7 @@ func (m *matcher) nth(c *syntax.Call, kind string) (*expr.Node, *syntax.Error) {
 // aggregate is over all rows of the one variable that the argument names.
 func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 	if c.Distinct {
-		fail(c, "", "%s(DISTINCT …) is not there over a pattern", c.Name.Text)
+		fail(c, "", "%s(DISTINCT …) is not supported in MATCH_RECOGNIZE", c.Name.Text)
 	}
 	r := match.Reference{Kind: match.Aggregate, Variable: -1}
 	call := aggfunc.Call{Fn: fn, Distinct: c.Distinct, Separator: ","}
@@ -229,11 +229,11 @@ func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 		n := must(m.rows.Column(parts))
 		call.Column, arg = n.Name, n.Type
 	default:
-		fail(a, "compute it in a query in brackets before MATCH_RECOGNIZE", "%s over a pattern takes a column", fn)
+		fail(a, "compute the expression in a subquery before MATCH_RECOGNIZE", "the argument of %s in MATCH_RECOGNIZE must be a column", fn)
 	}
 	t, err := aggfunc.TypeOf(fn, arg, false)
 	if err != nil {
-		fail(c, "CAST it", "%v", err)
+		fail(c, "add an explicit CAST", "%v", err)
 	}
 	call.Type, call.As = t, "v"
 	r.Call = &call

@@ -87,17 +87,17 @@ func (x *selection) window(w *syntax.Over, above []string) *syntax.Over {
 	name := w.Name.Text
 	named := x.windows[name]
 	if named == nil || slices.Contains(above, name) {
-		fail(w.Name, "add WINDOW "+name+" AS (…)", "there is no window %s", name)
+		fail(w.Name, "add WINDOW "+name+" AS (…)", "unknown window %s", name)
 	}
 	of := *x.window(named, append(above, name))
 	more := w.Frame != "" || len(w.Order) > 0
 	switch {
 	case len(w.Partition) > 0:
-		fail(w, "write the whole window", "a window that begins with %s has its PARTITION BY", name)
+		fail(w, "write out the complete window definition", "cannot override the PARTITION BY clause of window %s", name)
 	case len(w.Order) > 0 && len(of.Order) > 0:
-		fail(w, "write the whole window", "window %s has an order already", name)
+		fail(w, "write out the complete window definition", "cannot override the ORDER BY clause of window %s", name)
 	case more && of.Frame != "":
-		fail(w, "write the whole window", "window %s has a frame, so nothing can be added to it", name)
+		fail(w, "write out the complete window definition", "cannot extend window %s because it has a frame clause", name)
 	}
 	if len(w.Order) > 0 {
 		of.Order = w.Order
@@ -126,7 +126,7 @@ func (x *selection) frame(o *over, w *syntax.Over) {
 		return
 	}
 	if !x.Options.Once && (w.From.Following || w.To != syntax.Bound{}) {
-		fail(w, "run it over input that ends", "a frame of rows without an end goes up to the row itself")
+		fail(w, "end the frame at CURRENT ROW, or run the query in batch mode", "in streaming mode, a window frame must end at CURRENT ROW")
 	}
 	o.frame = Frame{}
 	switch from := x.distance(o, &w.From); {
@@ -143,7 +143,7 @@ func (x *selection) frame(o *over, w *syntax.Over) {
 	o.frame.ToLast = w.To.Unbounded && w.To.Following
 	if w.From.Unbounded && w.From.Following || w.To.Unbounded && !w.To.Following || o.frame.Skips > 0 && !o.frame.ToLast && o.frame.Skips > o.frame.Following ||
 		o.frame.Preceding >= 0 && !o.frame.ToLast && -o.frame.Preceding+o.frame.Skips > o.frame.Following {
-		fail(w, "write the earlier end first", "no row is ever in this frame")
+		fail(w, "put the earlier bound first", "the window frame starts after it ends")
 	}
 }
 
@@ -158,10 +158,10 @@ func (x *selection) distance(o *over, b *syntax.Bound) int64 {
 		return whole
 	}
 	if o.rows {
-		fail(b.By, "", "a frame of rows wants a number of them")
+		fail(b.By, "", "a ROWS frame requires an integer offset")
 	}
 	if n.Op != expr.OpConstant || n.Type.Kind != sqltype.Millis || n.Value.Int < 0 || len(o.order) != 1 || !o.order[0].Type.Kind.Temporal() {
-		fail(b.By, "write it like INTERVAL '10' MINUTE", "a frame of time wants an interval")
+		fail(b.By, "use an interval such as INTERVAL '10' MINUTE", "a RANGE frame requires an interval offset")
 	}
 	if o.order[0].Type.Kind == sqltype.Date {
 		return n.Value.Int / (24 * 3600 * 1e6)
@@ -172,7 +172,7 @@ func (x *selection) distance(o *over, b *syntax.Bound) int64 {
 func (x *selection) arguments(o *over) {
 	args := o.at.Args
 	if p, ok := placeFunctions[o.fn]; ok && p.ranks && !slices.ContainsFunc(o.order, func(n *expr.Node) bool { return n.Op != expr.OpConstant }) {
-		fail(o.at, "add ORDER BY to the window", "%s numbers rows by an order, and there is none", o.fn)
+		fail(o.at, "add ORDER BY to the window", "%s requires ORDER BY in its window", o.fn)
 	}
 	if p, ok := placeFunctions[o.fn]; ok {
 		o.typ = sqltype.Of(p.result)
@@ -185,18 +185,18 @@ func (x *selection) arguments(o *over) {
 				n, ok = integer(x.bind(args[0]))
 			}
 			if !ok || n < 1 {
-				fail(o.at, "", "NTILE wants a number of parts")
+				fail(o.at, "", "NTILE requires a positive number of buckets")
 			}
 			o.offset = n
 		default:
 			if len(args) > 0 {
-				fail(args[0], "", "%s takes no value", o.fn)
+				fail(args[0], "", "%s takes no arguments", o.fn)
 			}
 		}
 		return
 	}
 	if _, ok := aggfunc.Functions[o.fn]; !ok {
-		fail(o.at.Name, "", "%s does not go with OVER", o.at.Name.Text)
+		fail(o.at.Name, "", "%s cannot be used with OVER", o.at.Name.Text)
 	}
 	o.distinct = o.at.Distinct || o.at.Name.Text == aggfunc.Approximate
 	arg := sqltype.Type{}
@@ -204,11 +204,11 @@ func (x *selection) arguments(o *over) {
 		o.arg = x.bind(args[0])
 		arg = o.arg.Type
 	} else if o.fn != "COUNT" {
-		fail(o.at, "", "%s wants a value", o.fn)
+		fail(o.at, "", "%s requires an argument", o.fn)
 	}
 	t, err := aggfunc.TypeOf(o.fn, arg, true)
 	if err != nil {
-		fail(o.at, "CAST it", "%v", err)
+		fail(o.at, "add an explicit CAST", "%v", err)
 	}
 	o.typ = t
 	if f := o.frame; (f.Skips > 0 || f.Following < 0) && o.fn != "COUNT" {
@@ -216,23 +216,23 @@ func (x *selection) arguments(o *over) {
 	}
 	switch {
 	case o.at.Filter != nil:
-		fail(o.at.Filter, "give the function CASE WHEN … THEN value END", "FILTER does not go with OVER")
+		fail(o.at.Filter, "use CASE WHEN … THEN value END as the argument", "FILTER is not supported with OVER")
 	case o.distinct && x.Options.Once:
-		fail(o.at, "count in a query of its own, and join it", "DISTINCT goes with OVER in streaming alone")
+		fail(o.at, "compute the aggregate in a subquery, and join the subquery", "DISTINCT with OVER is supported only in streaming mode")
 	}
 }
 
 // neighbour is LAG(x, distance, default) and LEAD.
 func (x *selection) neighbour(o *over, args []syntax.Expr) {
 	if len(args) < 1 || len(args) > 3 {
-		fail(o.at, "", "%s takes a value, a distance and a default", o.fn)
+		fail(o.at, "", "%s takes a value, an optional offset and an optional default", o.fn)
 	}
 	o.arg, o.offset = x.bind(args[0]), 1
 	o.typ = o.arg.Type.Null()
 	if len(args) > 1 {
 		n, ok := integer(x.bind(args[1]))
 		if !ok || n < 0 {
-			fail(args[1], "", "the distance is a whole number")
+			fail(args[1], "", "the offset must be an integer constant")
 		}
 		o.offset = n
 	}

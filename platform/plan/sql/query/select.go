@@ -47,7 +47,7 @@ func (b *Binder) query(q *syntax.Query, outer *scope) *Relation {
 func position(at *syntax.Literal, n *expr.Node, columns int) int {
 	number, whole := integer(n)
 	if !whole || number < 1 || number > int64(columns) {
-		fail(at, "", "there is no column %s to order by", at.Text)
+		fail(at, "", "unknown column %s in ORDER BY", at.Text)
 	}
 	return int(number) - 1
 }
@@ -75,7 +75,7 @@ func (b *Binder) body(body syntax.Body, outer *scope) *Relation {
 	case *syntax.SetOperation:
 		return b.setOperation(body, outer)
 	}
-	fail(body, "", "this is no query")
+	fail(body, "", "expected a query")
 	return nil
 }
 
@@ -85,18 +85,18 @@ func (b *Binder) values(v *syntax.Values, outer *scope) *Relation {
 	var rows [][]*expr.Node
 	for _, row := range v.Rows {
 		if len(row) != len(v.Rows[0]) {
-			fail(row[0], "", "a row has %d values, the first has %d", len(row), len(v.Rows[0]))
+			fail(row[0], "", "this row has %d values, but the first row has %d", len(row), len(v.Rows[0]))
 		}
 		var nodes []*expr.Node
 		for i, e := range row {
 			n := must(b.binder(&scope{outer: outer}).Bind(e))
 			if n.Type.Kind == sqltype.Null {
-				fail(e, "CAST(NULL AS a type)", "a bare NULL has no type")
+				fail(e, "use CAST(NULL AS type)", "cannot determine the type of NULL")
 			}
 			if len(rows) > 0 {
 				common, ok := sqltype.Common(r.Columns[i].Type, n.Type)
 				if !ok {
-					fail(e, "", "%s stands where the rows before have %s", n.Type.Plain(), r.Columns[i].Type.Plain())
+					fail(e, "", "type %s does not match type %s of the previous rows", n.Type.Plain(), r.Columns[i].Type.Plain())
 				}
 				r.Columns[i].Type = common
 			} else {
@@ -145,13 +145,13 @@ func (b *Binder) setOperation(o *syntax.SetOperation, outer *scope) *Relation {
 	l, r := b.body(o.Left, outer), b.body(o.Right, outer)
 	ls, rs := l.Visible(), r.Visible()
 	if len(ls) != len(rs) {
-		fail(o.Right, "", "%s of %d and of %d columns", o.Kind, len(ls), len(rs))
+		fail(o.Right, "", "both inputs of %s must have the same number of columns, got %d and %d", o.Kind, len(ls), len(rs))
 	}
 	out := &Relation{Changes: l.Changes || r.Changes, Bounded: l.Bounded && r.Bounded}
 	for i := range ls {
 		common, ok := sqltype.Common(ls[i].Type, rs[i].Type)
 		if !ok || (ls[i].Type.Kind == sqltype.Date) != (rs[i].Type.Kind == sqltype.Date) && common.Kind.Temporal() {
-			fail(o.Right, "CAST one of them", "column %d is %s on one side and %s on the other", i+1, ls[i].Type.Plain(), rs[i].Type.Plain())
+			fail(o.Right, "CAST one of them", "column %d has incompatible types %s and %s", i+1, ls[i].Type.Plain(), rs[i].Type.Plain())
 		}
 		out.Columns = append(out.Columns, Column{ID: b.id(ls[i].Name), Name: ls[i].Name, Type: common, Time: ls[i].Time && rs[i].Time})
 	}
@@ -248,7 +248,7 @@ func (b *Binder) ordered(q *syntax.Query, r *Relation, order []Sort) *Relation {
 		}
 		n, ok := integer(must(b.binder(&scope{}).Bind(e)))
 		if !ok || n < 0 {
-			fail(e, "", "%s wants a whole number that is not negative", what)
+			fail(e, "", "%s requires a non-negative integer", what)
 		}
 		return n
 	}
@@ -261,7 +261,7 @@ func (b *Binder) ordered(q *syntax.Query, r *Relation, order []Sort) *Relation {
 		rank.Last = skip + limit
 	} else if !b.Options.Once {
 		if len(order) > 0 && (order[0].Descending || !r.Find(order[0].Column).Time) || !r.Bounded {
-			fail(q.Order[0].By, "add LIMIT", "rows without an end can be ordered by their time alone")
+			fail(q.Order[0].By, "add LIMIT", "ORDER BY without LIMIT is not supported on an unbounded input")
 		}
 		rank.AtEnd = true
 	}

@@ -37,7 +37,7 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 	defer func(before *Relation) { b.around = before }(b.around)
 	in, names := b.living(s, outer)
 	if s.Where != nil {
-		refuseAggregates(s.Where, "WHERE", "filter the result by HAVING, or aggregate in a query in brackets")
+		refuseAggregates(s.Where, "WHERE", "use HAVING, or compute the aggregate in a subquery")
 		in = b.where(in, names, s.Where)
 	}
 	b.around = in
@@ -122,7 +122,7 @@ func (x *selection) storable(s *syntax.Select, it *item) {
 		at = it.value
 	}
 	if it.node.Type.Kind == sqltype.Null {
-		fail(at, "CAST(NULL AS a type)", "a bare NULL has no type")
+		fail(at, "use CAST(NULL AS type)", "cannot determine the type of NULL")
 	}
 }
 
@@ -180,11 +180,11 @@ func numbered(items []item) []item {
 // fields are those of a row, for row.*.
 func (x *selection) fields(star *syntax.Star) []item {
 	if len(star.Table) == 0 {
-		fail(star, "", "there is no table for *")
+		fail(star, "", "* does not match any table")
 	}
 	row := must(x.names.Column(star.Table))
 	if row.Type.Kind != sqltype.Row {
-		fail(star, "", "%s is no row, so it has no fields for *", row.Type.Plain())
+		fail(star, "", "cannot expand * because %s is not a ROW", row.Type.Plain())
 	}
 	var out []item
 	for _, f := range row.Type.Fields {
@@ -251,7 +251,7 @@ func (x *selection) project(s *syntax.Select, in *Relation, items []item, order 
 			return id
 		}
 		if s.Distinct {
-			fail(e, "select it", "the rows of SELECT DISTINCT are ordered by what is selected")
+			fail(e, "add the expression to the select list", "with SELECT DISTINCT, ORDER BY expressions must appear in the select list")
 		}
 		return add("", sorted[i])
 	})

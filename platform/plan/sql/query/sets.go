@@ -15,7 +15,7 @@ const maxSets = 256
 func (g *groups) grouping(c *syntax.Call) {
 	sets := g.setsOf(c)
 	if n := len(sets) * max(len(g.sets), 1); n > maxSets {
-		fail(c, "", "%d groupings, the limit is %d", n, maxSets)
+		fail(c, "", "%d grouping sets exceed the limit of %d", n, maxSets)
 	}
 	if g.sets == nil {
 		g.sets = sets
@@ -58,7 +58,7 @@ func (g *groups) setsOf(c *syntax.Call) (out [][]int) {
 		return out
 	}
 	if len(parts) > 8 {
-		fail(c, "write the sets that you need", "CUBE of %d columns has more than %d groupings", len(parts), maxSets)
+		fail(c, "list the required sets with GROUPING SETS", "CUBE of %d columns exceeds the limit of %d grouping sets", len(parts), maxSets)
 	}
 	for mask := 1<<len(parts) - 1; mask >= 0; mask-- {
 		set := []int{}
@@ -125,12 +125,12 @@ func (g *groups) groupingOf(c *syntax.Call) *expr.Node {
 		text := must(g.b.binder(g.inner).Bind(a)).String()
 		at := slices.IndexFunc(g.keys, func(k key) bool { return k.text == text })
 		if at < 0 {
-			fail(a, "", "%s asks for what rows are not grouped by", c.Name.Text)
+			fail(a, "", "the arguments of %s must be grouping expressions", c.Name.Text)
 		}
 		keys = append(keys, at)
 	}
 	if len(keys) == 0 || len(keys) > 62 {
-		fail(c, "", "%s wants 1 to 62 keys", c.Name.Text)
+		fail(c, "", "%s requires 1 to 62 arguments", c.Name.Text)
 	}
 	long := sqltype.Of(sqltype.BigInt)
 	if len(g.sets) == 0 {

@@ -13,21 +13,22 @@ type Stateful interface {
 
 // state reads STATE('pipeline', 'operator') and FOR SYSTEM_TIME AS OF behind it.
 func (b *Binder) state(t *syntax.TableCall) *Relation {
-	const form = "write STATE('pipeline', 'operator'), and behind it FOR SYSTEM_TIME AS OF the number of a checkpoint, or 's1' for a savepoint"
+	const form = "use STATE('pipeline', 'operator'), optionally followed by FOR SYSTEM_TIME AS OF with a checkpoint number, or a " +
+		"savepoint ID such as 's1'"
 	var names [3]string
 	if len(t.Args) < 2 || len(t.Args) > len(names) {
-		fail(t, form, "STATE wants a pipeline and an operator")
+		fail(t, form, "STATE requires a pipeline name and an operator name")
 	}
 	for i := range t.Args {
 		l, ok := t.Args[i].Value.(*syntax.Literal)
 		if !ok || l.Kind != "TEXT" && (l.Kind != "NUMBER" || i < 2) {
-			fail(t.Args[i], form, "STATE wants names in quotes")
+			fail(t.Args[i], form, "the arguments of STATE must be string literals")
 		}
 		names[i] = l.Text
 	}
 	catalog, ok := b.Catalog.(Stateful)
 	if !ok {
-		fail(t, "", "state is read by weir sql alone")
+		fail(t, "", "STATE is available only in weir sql")
 	}
 	table, err := catalog.State(names[0], names[1], names[2])
 	if err != nil {

@@ -97,7 +97,7 @@ func (b *Binder) compared(e *syntax.In, r *Relation, bind func(syntax.Expr) *exp
 		by = "="
 	}
 	if len(values) != len(columns) || len(values) > 1 && by != "=" {
-		fail(e, "", "%d values are compared with %d columns", len(values), len(columns))
+		fail(e, "", "cannot compare %d values with a subquery of %d columns", len(values), len(columns))
 	}
 	var out []*expr.Node
 	for i, v := range values {
@@ -204,7 +204,7 @@ func (b *Binder) single(names *scope, q *syntax.Subquery) single {
 	r := b.query(q.Query, names)
 	columns := r.Visible()
 	if len(columns) != 1 {
-		fail(q, "", "a query that stands for one value has %d columns", len(columns))
+		fail(q, "", "a scalar subquery must return one column, got %d", len(columns))
 	}
 	value := columns[0]
 	_, fn := resultOf(r, value.ID)

@@ -65,9 +65,9 @@ func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	case *syntax.In:
 		return b.in(e)
 	case *syntax.Subquery:
-		return nil, refuse(e, "write it as a join", "a query cannot stand here yet")
+		return nil, refuse(e, "rewrite the subquery as a join", "subqueries are not supported here")
 	case *syntax.Star:
-		return nil, refuse(e, "", "* stands only in a list of columns and in COUNT(*)")
+		return nil, refuse(e, "", "* is allowed only in a select list and in COUNT(*)")
 	case *syntax.Field:
 		return b.part(e)
 	case *syntax.Items:
@@ -78,14 +78,14 @@ func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		n, err := b.made(e, e.Kind, args...)
 		return folded(n, err)
 	}
-	return nil, refuse(e, "", "this expression has no meaning here")
+	return nil, refuse(e, "", "this expression is not allowed here")
 }
 
 // Condition binds an expression that is TRUE or not.
 func (b *Binder) Condition(e syntax.Expr, what string) (*expr.Node, *syntax.Error) {
 	n, err := b.Bind(e)
 	if err == nil && n.Type.Kind != sqltype.Boolean && n.Type.Kind != sqltype.Null {
-		err = refuse(e, "compare it with something", "%s wants a condition, and this is %s", what, n.Type.Plain())
+		err = refuse(e, "add a comparison", "the argument of %s must be BOOLEAN, got %s", what, n.Type.Plain())
 	}
 	return n, err
 }
@@ -135,9 +135,9 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 	}
 	switch {
 	case e.Over != nil:
-		return nil, refuse(e, "", "%s with OVER is not there yet", name)
+		return nil, refuse(e, "", "%s with OVER is not supported here", name)
 	case e.Filter != nil, e.Distinct:
-		return nil, refuse(e, "", "%s is no aggregate, so it takes neither DISTINCT nor FILTER", name)
+		return nil, refuse(e, "", "DISTINCT and FILTER are not allowed because %s is not an aggregate function", name)
 	}
 	args, refused := b.all(e.Args)
 	if refused != nil {
@@ -163,7 +163,7 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 
 func (b *Binder) invoke(e *syntax.Call, f *Function, args []*expr.Node) (*expr.Node, *syntax.Error) {
 	if len(args) != len(f.Takes) {
-		return nil, refuse(e, "", "%s takes %d arguments, not %d", f.Title, len(f.Takes), len(args))
+		return nil, refuse(e, "", "%s takes %d arguments, got %d", f.Title, len(f.Takes), len(args))
 	}
 	n, err := expr.Invoke(f.Name, f.Varies, f.Gives, f.Takes, b.Zone, args...)
 	if err != nil {
@@ -230,12 +230,12 @@ func (b *Binder) refusedCall(e *syntax.Call, err error) *syntax.Error {
 	}
 	hint := nearest.Suggest(e.Name.Text, names)
 	if !strings.HasPrefix(hint, "did you mean") {
-		hint = "SHOW FUNCTIONS lists them"
+		hint = "SHOW FUNCTIONS lists the available functions"
 	}
 	if here := otherDialects[strings.ToUpper(e.Name.Text)]; here != "" {
-		hint = "it is called " + here + " here"
+		hint = "use " + here + " instead"
 	}
-	return refuse(e.Name, hint, "there is no function %s", e.Name.Text)
+	return refuse(e.Name, hint, "unknown function %s", e.Name.Text)
 }
 
 // otherDialects are names that functions have elsewhere.
@@ -298,7 +298,7 @@ func (b *Binder) caseOf(e *syntax.Case) (*expr.Node, *syntax.Error) {
 // in makes a = x OR a = y of a IN (x, y).
 func (b *Binder) in(e *syntax.In) (*expr.Node, *syntax.Error) {
 	if e.Query != nil {
-		return nil, refuse(e, "write it as a join", "IN with a query is not there yet")
+		return nil, refuse(e, "rewrite the subquery as a join", "IN with a subquery is not supported here")
 	}
 	value, err := b.Bind(e.Value)
 	if err != nil {

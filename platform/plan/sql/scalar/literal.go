@@ -20,7 +20,7 @@ func literal(e *syntax.Literal) (*expr.Node, *syntax.Error) {
 	case "BYTES":
 		b, err := hex.DecodeString(e.Text)
 		if err != nil {
-			return nil, refuse(e, "write two hexadecimal digits a byte", "X'%s' is no list of bytes", e.Text)
+			return nil, refuse(e, "use two hexadecimal digits per byte", "invalid binary literal X'%s'", e.Text)
 		}
 		return expr.Literal(sqltype.Type{Kind: sqltype.Binary, Precision: len(b)}, expr.Constant{Text: string(b)}), nil
 	case "BOOLEAN":
@@ -35,14 +35,14 @@ func literal(e *syntax.Literal) (*expr.Node, *syntax.Error) {
 		return interval(e)
 	}
 	if _, decimals, _ := strings.Cut(e.Text, "."); len(decimals) > maxTimePrecision {
-		return nil, refuse(e, "leave out what is behind the microseconds", "'%s' has more than %d digits behind the second", e.Text, maxTimePrecision)
+		return nil, refuse(e, "remove the digits beyond microseconds", "'%s' has more than %d fractional digits", e.Text, maxTimePrecision)
 	}
 	to := map[string]sqltype.Type{"DATE": sqltype.Of(sqltype.Date), "TIME": sqltype.TimeOf(sqltype.Time, fraction(e.Text)), "TIMESTAMP": sqltype.TimeOf(sqltype.Timestamp, fraction(e.Text))}[e.Kind]
 	if n, err := expr.Cast(expr.Text(e.Text), to, ""); err == nil && n.Op == expr.OpConstant && !n.Value.Null && (e.Kind == "TIME" || dayExists(e.Text)) {
 		return n, nil
 	}
 	example := map[string]string{"DATE": "2024-02-29", "TIME": "13:45:59", "TIMESTAMP": "2024-02-29 13:45:59"}[e.Kind]
-	return nil, refuse(e, "write it like "+e.Kind+" '"+example+"'", "'%s' is no %s", e.Text, e.Kind)
+	return nil, refuse(e, "use the form "+e.Kind+" '"+example+"'", "'%s' is not a valid %s", e.Text, e.Kind)
 }
 
 // dayExists tells whether the month has the day: a literal is no 30 February, though CAST takes one.
@@ -63,7 +63,7 @@ func number(e *syntax.Literal) (*expr.Node, *syntax.Error) {
 	if strings.ContainsAny(e.Text, "eE") {
 		v, err := strconv.ParseFloat(e.Text, 64)
 		if err != nil {
-			return nil, refuse(e, "", "%s is too large for a DOUBLE", e.Text)
+			return nil, refuse(e, "", "%s is out of range for DOUBLE", e.Text)
 		}
 		return expr.Literal(sqltype.Of(sqltype.Double), expr.Constant{Real: v}), nil
 	}
@@ -75,20 +75,20 @@ func number(e *syntax.Literal) (*expr.Node, *syntax.Error) {
 		return expr.Integer(v), nil
 	}
 	if _, err := strconv.ParseInt(strings.Replace(e.Text, ".", "", 1), 10, 64); err != nil {
-		return nil, refuse(e, "write CAST('"+e.Text+"' AS DECIMAL(38, 2)), or an exponent for a DOUBLE", "%s has more digits than a number that stands there can have", e.Text)
+		return nil, refuse(e, "use CAST('"+e.Text+"' AS DECIMAL(38, 2)), or add an exponent for a DOUBLE", "numeric literal %s has too many digits", e.Text)
 	}
 	digits := max(len(strings.TrimLeft(whole, "0")), 1)
 	if point && whole == "" {
 		digits = 0
 	}
 	if digits+len(decimals) > sqltype.MaxPrecision {
-		return nil, refuse(e, "write it with an exponent as a DOUBLE", "%s has more than %d digits", e.Text, sqltype.MaxPrecision)
+		return nil, refuse(e, "add an exponent to make it a DOUBLE", "%s has more than %d digits", e.Text, sqltype.MaxPrecision)
 	}
 	t := sqltype.DecimalOf(digits+len(decimals), len(decimals))
 	if n, err := expr.Cast(expr.Text(e.Text), t, ""); err == nil && n.Op == expr.OpConstant && !n.Value.Null {
 		return n, nil
 	}
-	return nil, refuse(e, "", "%s is no number", e.Text)
+	return nil, refuse(e, "", "invalid number %s", e.Text)
 }
 
 // interval reads '5' DAY, '1-2' YEAR TO MONTH and '1 02:03:04.5' DAY TO SECOND.
@@ -99,17 +99,17 @@ func interval(e *syntax.Literal) (*expr.Node, *syntax.Error) {
 	from, to, ranged := strings.Cut(e.Unit, " TO ")
 	first, ok := expr.ParseUnit(from)
 	if !ok {
-		return nil, refuse(e, "use YEAR, MONTH, DAY, HOUR, MINUTE or SECOND", "an interval has no unit %s", from)
+		return nil, refuse(e, "use YEAR, MONTH, DAY, HOUR, MINUTE or SECOND", "invalid interval unit %s", from)
 	}
 	last := first
 	if ranged {
 		if last, ok = expr.ParseUnit(to); !ok {
-			return nil, refuse(e, "use MONTH, HOUR, MINUTE or SECOND", "an interval has no unit %s", to)
+			return nil, refuse(e, "use MONTH, HOUR, MINUTE or SECOND", "invalid interval unit %s", to)
 		}
 	}
 	months, micros, ok := expr.ParseInterval(text, first, last)
 	if !ok {
-		return nil, refuse(e, "write it like INTERVAL '5' MINUTE or INTERVAL '1 02:03:04' DAY TO SECOND", "'%s' is no interval of %s", e.Text, e.Unit)
+		return nil, refuse(e, "use a form such as INTERVAL '5' MINUTE or INTERVAL '1 02:03:04' DAY TO SECOND", "'%s' is not a valid %s interval", e.Text, e.Unit)
 	}
 	t, v := sqltype.Of(sqltype.Millis), micros-micros%1000 // it has milliseconds at most
 	if first == expr.Year || first == expr.Month || first == expr.Quarter {

@@ -24,7 +24,7 @@ func Type(t syntax.Type) (sqltype.Type, *syntax.Error) {
 		for n := range kinds {
 			names = append(names, n)
 		}
-		return sqltype.Type{}, refuse(t, nearest.Suggest(t.Name, names), "there is no type %s", t.Name)
+		return sqltype.Type{}, refuse(t, nearest.Suggest(t.Name, names), "unknown type %s", t.Name)
 	}
 	out := sqltype.Type{Kind: kind, Nullable: !t.NotNull}
 	given := func(i, otherwise int) int {
@@ -45,7 +45,7 @@ func Type(t syntax.Type) (sqltype.Type, *syntax.Error) {
 	case kind == sqltype.Decimal:
 		out.Precision, out.Scale, most = given(0, 10), given(1, 0), sqltype.MaxPrecision
 		if out.Scale > out.Precision {
-			return out, refuse(t, "", "a DECIMAL of %d digits cannot have %d behind the point", out.Precision, out.Scale)
+			return out, refuse(t, "", "a DECIMAL with precision %d cannot have scale %d", out.Precision, out.Scale)
 		}
 	case kind == sqltype.Time:
 		out.Precision, most = given(0, 0), maxTimePrecision
@@ -56,9 +56,9 @@ func Type(t syntax.Type) (sqltype.Type, *syntax.Error) {
 	}
 	if len(t.Precision) > 0 && (most == 0 || out.Precision > most || out.Precision < 1 && !kind.Temporal()) {
 		if most == 0 {
-			return out, refuse(t, "leave the brackets out", "%s has no length", t.Name)
+			return out, refuse(t, "remove the parentheses", "type %s does not take a length", t.Name)
 		}
-		return out, refuse(t, "", "%s(%d): it has 1 to %d digits or characters", t.Name, out.Precision, most)
+		return out, refuse(t, "", "invalid type %s(%d): the length or precision must be between 1 and %d", t.Name, out.Precision, most)
 	}
 	return nested(t, out)
 }

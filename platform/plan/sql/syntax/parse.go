@@ -29,7 +29,7 @@ func (e *Error) Error() string {
 // that several are found at once.
 func Parse(s string) ([]Statement, []*Error) {
 	if len(s) > MaxTextBytes {
-		return nil, []*Error{{Message: fmt.Sprintf("the text has %d bytes, the limit is %d", len(s), MaxTextBytes), Hint: "split it into several pipelines"}}
+		return nil, []*Error{{Message: fmt.Sprintf("the script has %d bytes, the limit is %d", len(s), MaxTextBytes), Hint: "split it into several pipelines"}}
 	}
 	p := &parser{source: s, tokens: lex(s)}
 	var out []Statement
@@ -99,7 +99,7 @@ func guarded[T any](p *parser, f func() T) (out T, err *Error) {
 // deeper bounds how far productions call each other.
 func (p *parser) deeper() func() {
 	if p.depth++; p.depth > MaxDepth {
-		panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("more than %d parts stand in each other", MaxDepth), Hint: "name a part of the query by WITH or a view"})
+		panic(&Error{Span: p.here().Span, Message: fmt.Sprintf("nesting is deeper than %d levels", MaxDepth), Hint: "move part of the query into a WITH clause or a view"})
 	}
 	return func() { p.depth-- }
 }
@@ -168,21 +168,21 @@ func (p *parser) expect(list ...string) {
 
 func (p *parser) unexpected(want string) *Error {
 	t := p.here()
-	e := &Error{Span: t.Span, Message: "want " + want + ", have "}
+	e := &Error{Span: t.Span, Message: "expected " + want + ", found "}
 	switch t.kind {
 	case atEnd:
-		e.Message += "the end"
+		e.Message += "the end of the input"
 	case text:
-		e.Message += "the text '" + clip(t.text) + "'"
+		e.Message += "the string '" + clip(t.text) + "'"
 	case broken:
-		e.Message = map[string]string{"'": "this text has no closing quote", "`": "this name has no closing backquote", `"`: "double quotes have no meaning: texts stand in single quotes, and names in backquotes"}[t.text]
+		e.Message = map[string]string{"'": "unterminated string literal", "`": "unterminated quoted identifier", `"`: "double quotes are not supported: use single quotes for strings and backquotes for identifiers"}[t.text]
 		if e.Message == "" {
-			e.Message = "nothing in SQL begins with " + strings.ToValidUTF8(t.text, "?")
+			e.Message = "unexpected character " + strings.ToValidUTF8(t.text, "?")
 		}
 	default:
 		e.Message += clip(t.text)
-		if t.kind == word && reserved[t.upper] && strings.HasPrefix(want, "a name") {
-			e.Hint = "it is a word of SQL: write `" + t.text + "` in backquotes"
+		if t.kind == word && reserved[t.upper] && strings.HasPrefix(want, "the name") {
+			e.Hint = "this is a reserved word: write `" + t.text + "` in backquotes"
 		}
 	}
 	return e
@@ -207,7 +207,7 @@ func (p *parser) skip() {
 func (p *parser) name(what string) Name {
 	t := p.here()
 	if t.kind != quoted && (t.kind != word || reserved[t.upper]) {
-		panic(p.unexpected("a name of " + what))
+		panic(p.unexpected("the name of " + what))
 	}
 	p.at++
 	return Name{t.Span, t.text}

@@ -97,7 +97,7 @@ func (p *parser) keys() (out []Option) {
 	for {
 		t := p.here()
 		if t.kind != text {
-			panic(p.unexpected("the name of an option in single quotes"))
+			panic(p.unexpected("an option name in single quotes"))
 		}
 		p.at++
 		if out = append(out, Option{Span: t.Span, Key: t.text}); !p.eat(",") {

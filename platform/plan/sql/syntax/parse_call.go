@@ -85,7 +85,7 @@ func (p *parser) call() Expr {
 // as f(ARRAY_AGG(ROW(x, y))). As elsewhere, rows do not count where an argument is NULL.
 func (f *CreateFunction) over(c *Call) Expr {
 	if len(c.Args) != len(f.Takes) || len(c.Args) == 0 {
-		panic(&Error{Span: c.Span, Message: fmt.Sprintf("%s takes %d arguments, not %d", f.Name.Text, len(f.Takes), len(c.Args))})
+		panic(&Error{Span: c.Span, Message: fmt.Sprintf("%s takes %d arguments, got %d", f.Name.Text, len(f.Takes), len(c.Args))})
 	}
 	gathered := *c
 	gathered.Name.Text = "ARRAY_AGG"
@@ -106,9 +106,9 @@ func (f *CreateFunction) over(c *Call) Expr {
 	if f.State {
 		switch {
 		case c.Over != nil:
-			panic(&Error{Span: c.Span, Message: f.Name.Text + " keeps a state, and is not there OVER rows", Hint: "group by a window, or have the function take an array of all values"})
+			panic(&Error{Span: c.Span, Message: f.Name.Text + " is a stateful aggregate and cannot be used with OVER", Hint: "group by a window, or change the function to take an array of all values"})
 		case c.Distinct:
-			panic(&Error{Span: c.Span, Message: f.Name.Text + " keeps a state, and takes no DISTINCT", Hint: "aggregate SELECT DISTINCT … in brackets"})
+			panic(&Error{Span: c.Span, Message: f.Name.Text + " is a stateful aggregate and does not support DISTINCT", Hint: "aggregate the result of a SELECT DISTINCT subquery"})
 		}
 		gathered.Fold = f
 		return &gathered

@@ -374,7 +374,7 @@ func (p *parser) caseOf(from Span) Expr {
 		conditions := p.exprs() // CASE x WHEN a, b THEN
 		p.expect("THEN")
 		if len(conditions) > 1 && out.Operand == nil {
-			panic(p.unexpected("one condition behind WHEN"))
+			panic(p.unexpected("one condition after WHEN"))
 		}
 		then := p.expr()
 		for _, c := range conditions {
@@ -409,7 +409,7 @@ func (p *parser) interval(from Span) Expr {
 	}
 	t := p.here()
 	if t.kind != text && t.kind != number {
-		panic(p.unexpected("a text such as '5' behind INTERVAL"))
+		panic(p.unexpected("a string such as '5' after INTERVAL"))
 	}
 	p.at++
 	unit := p.unit().(*Literal).Text
@@ -431,7 +431,7 @@ func (p *parser) precision() []int {
 	for {
 		n, err := strconv.Atoi(p.here().text)
 		if p.here().kind != number || err != nil {
-			panic(p.unexpected("a whole number"))
+			panic(p.unexpected("an integer"))
 		}
 		p.at++
 		out = append(out, n)

@@ -25,7 +25,7 @@ func (p *parser) hints() []Option {
 				p.at++
 			}
 		default:
-			panic(&Error{Span: t.Span, Message: "there is no hint " + clip(t.text) + " behind SELECT", Hint: "STATE_TTL('table' = '1 d') is one; OPTIONS stand behind a table's name"})
+			panic(&Error{Span: t.Span, Message: "unknown hint " + clip(t.text) + " after SELECT", Hint: "STATE_TTL('table' = '1 d') is supported here; put OPTIONS after a table name"})
 		}
 		p.eat(",")
 	}
@@ -38,7 +38,7 @@ func (p *parser) hint() []Option {
 		return nil
 	}
 	if !p.is("OPTIONS") {
-		panic(p.unexpected("OPTIONS, the only hint behind a table"))
+		panic(p.unexpected("OPTIONS, the only supported table hint"))
 	}
 	p.at++
 	all := p.options()

@@ -77,7 +77,7 @@ func (p *parser) skipTo(from Span) *SkipTo {
 func (p *parser) patternPart() PatternPart {
 	from := p.here().Span
 	if p.is("(") || p.is("|") || p.is("{") || p.is("^") || p.is("$") || p.is("PERMUTE") {
-		panic(&Error{Span: from, Message: "a pattern is a list of variables; it has no groups, alternatives or exclusions yet", Hint: "write variables with +, *, ? or {n,m} behind them"})
+		panic(&Error{Span: from, Message: "groups, alternatives and exclusions are not supported in a pattern", Hint: "list variables, each optionally followed by +, *, ? or {n,m}"})
 	}
 	part := PatternPart{Name: p.name("a variable"), Least: 1, Most: 1}
 	loop := true
@@ -112,12 +112,12 @@ func (p *parser) times() (least, most int) {
 	least, given := number()
 	if !p.eat(",") {
 		if !given || least == 0 {
-			panic(p.unexpected("how often the variable comes"))
+			panic(p.unexpected("a repetition count"))
 		}
 		return least, least
 	}
 	if most, given = number(); given && (most < max(least, 1) || least == 0 && most > 1) {
-		panic(p.unexpected("a number that is not less than the first, which is above 0"))
+		panic(p.unexpected("a positive upper bound that is not less than the lower bound"))
 	}
 	return least, most
 }

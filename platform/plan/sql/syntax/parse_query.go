@@ -9,7 +9,7 @@ func (p *parser) query() *Query {
 	q := &Query{}
 	if p.eat("WITH") {
 		if p.is("RECURSIVE") && p.ahead(1).kind == word && !p.ahead(1).is("AS") {
-			panic(&Error{Span: p.here().Span, Message: "WITH RECURSIVE is not there", Hint: "write as many steps as there may be, or a function of a module"})
+			panic(&Error{Span: p.here().Span, Message: "WITH RECURSIVE is not supported", Hint: "write out a fixed number of steps, or use a user-defined function"})
 		}
 		for {
 			t := CommonTable{Name: p.name("a table")}
@@ -107,7 +107,7 @@ func (p *parser) simple() Body {
 		t.Span = from.to(p.last())
 		return &Select{queryBody: queryBody{t.Span}, Items: []Item{{Value: &Star{expression: expression{t.Span}}}}, From: t}
 	}
-	panic(p.unexpected("SELECT, VALUES or a query in brackets"))
+	panic(p.unexpected("SELECT, VALUES or a query in parentheses"))
 }
 
 func (p *parser) selection(from Span) Body {
@@ -220,7 +220,7 @@ func (p *parser) item() Item {
 func (p *parser) alias(what string) *Name {
 	t := p.here()
 	if p.is("TABLESAMPLE") {
-		panic(&Error{Span: t.Span, Message: "TABLESAMPLE is not there", Hint: "write WHERE RAND() < 0.1"})
+		panic(&Error{Span: t.Span, Message: "TABLESAMPLE is not supported", Hint: "use WHERE RAND() < 0.1"})
 	}
 	if p.eat("AS") || t.kind == quoted || t.kind == word && !reserved[t.upper] {
 		n := p.name(what)
@@ -356,7 +356,7 @@ func (p *parser) named(r *relation, from Span) {
 func (p *parser) tableCall(lateral bool) *TableCall {
 	t := p.here()
 	if t.kind != word {
-		panic(p.unexpected("a function that gives rows"))
+		panic(p.unexpected("a table function"))
 	}
 	p.at++
 	c := &TableCall{Name: Name{t.Span, t.upper}, Lateral: lateral}

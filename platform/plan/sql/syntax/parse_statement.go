@@ -15,7 +15,7 @@ func (p *parser) statement() Statement {
 	case p.eat("EXPLAIN"):
 		_ = p.eat("PLAN", "FOR") || p.eat("CHANGELOG_MODE")
 		if p.is("ESTIMATED_COST") || p.is("JSON_EXECUTION_PLAN") || p.is("PLAN_ADVICE") || p.is(",") {
-			panic(&Error{Span: p.here().Span, Message: "EXPLAIN has no details to choose", Hint: "write EXPLAIN alone: it says which rows may change, too"})
+			panic(&Error{Span: p.here().Span, Message: "EXPLAIN options are not supported", Hint: "use plain EXPLAIN, which also shows the changelog mode"})
 		}
 		s := p.statement()
 		return &Explain{at(), s}
@@ -63,7 +63,7 @@ func (p *parser) statement() Statement {
 // filter reads what is left of SHOW: whose, and which of them.
 func (p *parser) filter(l *Look) {
 	if l.What != "COLUMNS" && (p.is("FROM") || p.is("IN")) {
-		panic(&Error{Span: p.here().Span, Message: "SHOW " + l.What + " shows those of the namespace", Hint: "weir sql --namespace NAME asks another one"})
+		panic(&Error{Span: p.here().Span, Message: "SHOW " + l.What + " supports only the current namespace", Hint: "select another namespace with weir sql --namespace NAME"})
 	}
 	l.Not = p.is("NOT") && p.ahead(1).is("LIKE") && p.eat("NOT")
 	if p.eat("LIKE") {
@@ -126,7 +126,7 @@ func (p *parser) option() Option {
 	p.expect("=")
 	v := p.here()
 	if v.kind != text {
-		panic(p.unexpected("the option's value in single quotes"))
+		panic(p.unexpected("an option value in single quotes"))
 	}
 	p.at++
 	return Option{t.Span.to(v.Span), t.text, v.text}
@@ -168,7 +168,7 @@ func (p *parser) create(from Span) Statement {
 			t.Folders = p.names("a column")
 		}
 		if p.is("DISTRIBUTED") {
-			panic(&Error{Span: p.here().Span, Message: p.here().upper + " BY is not there yet", Hint: "leave it out"})
+			panic(&Error{Span: p.here().Span, Message: p.here().upper + " BY is not supported", Hint: "remove the clause"})
 		}
 		if p.eat("WITH") {
 			if p.is("(") && p.ahead(1).is(")") {
@@ -211,7 +211,7 @@ func (p *parser) like(t *CreateTable) {
 		what := p.here().upper
 		if how != "INCLUDING" && how != "EXCLUDING" && how != "OVERWRITING" || p.here().kind != word {
 			p.at--
-			panic(p.unexpected("INCLUDING, EXCLUDING or OVERWRITING and what"))
+			panic(p.unexpected("INCLUDING, EXCLUDING or OVERWRITING, followed by a feature"))
 		}
 		p.at++
 		if how == "EXCLUDING" {
@@ -296,7 +296,7 @@ func (p *parser) function(from Span) *CreateFunction {
 // notEnforced has to stand behind a key.
 func (p *parser) notEnforced() {
 	if !p.eat("NOT", "ENFORCED") {
-		panic(&Error{Span: p.last(), Message: "nobody checks that a key is there once", Hint: "write PRIMARY KEY … NOT ENFORCED"})
+		panic(&Error{Span: p.last(), Message: "key constraints cannot be enforced", Hint: "use PRIMARY KEY (…) NOT ENFORCED"})
 	}
 }
 
@@ -306,7 +306,7 @@ func (p *parser) element(t *CreateTable) {
 	switch {
 	case p.eat("WATERMARK", "FOR"):
 		if t.Watermark != nil {
-			panic(&Error{Span: from, Message: "there is a second WATERMARK", Hint: "a table has one"})
+			panic(&Error{Span: from, Message: "multiple WATERMARK definitions are not allowed", Hint: "keep only one of them"})
 		}
 		w := &Watermark{Column: p.name("a column")}
 		p.expect("AS")

@@ -78,6 +78,6 @@ func (p *parser) zone(t *Type) {
 		t.Name = "TIMESTAMP_LTZ"
 	case p.eat("WITHOUT", "TIME", "ZONE"):
 	case p.is("WITH") && p.ahead(1).is("TIME"):
-		panic(&Error{Span: p.here().Span, Message: "a time with a zone of its own is no type here", Hint: "use TIMESTAMP_LTZ"})
+		panic(&Error{Span: p.here().Span, Message: "TIMESTAMP WITH TIME ZONE is not supported", Hint: "use TIMESTAMP_LTZ"})
 	}
 }

@@ -87,15 +87,15 @@ func TestWhatIsNoChangeIsRefusedWithTheReason(t *testing.T) {
 		{"changelog-json", `{"op":"c","data":{"id":1}}`, "+I, -U, +U and -D"},
 		{"changelog-json", `{"op":"+I"}`, "no data"},
 		{"maxwell-json", `{"type":"table-create"}`, "insert, update and delete"},
-		{"maxwell-json", `{"type":"update","data":{"id":1}}`, "what the row was before"},
-		{"canal-json", `{"type":"INSERT","data":{"id":1}}`, "no list"},
-		{"canal-json", `{"type":"UPDATE","data":[{"id":1},{"id":2}],"old":[{"size":2}]}`, "what the row was before"},
+		{"maxwell-json", `{"type":"update","data":{"id":1}}`, "no before image"},
+		{"canal-json", `{"type":"INSERT","data":{"id":1}}`, "must be arrays"},
+		{"canal-json", `{"type":"UPDATE","data":[{"id":1},{"id":2}],"old":[{"size":2}]}`, "no before image"},
 	} {
 		if got, err := read(t, c.name, c.value); got != "" || err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s %s: %s %v, want %q", c.name, c.value, got, err, c.want)
 		}
 	}
-	if _, err := NewEncoder("canal-json", rows); err == nil || !strings.Contains(err.Error(), "only read") {
+	if _, err := NewEncoder("canal-json", rows); err == nil || !strings.Contains(err.Error(), "read-only") {
 		t.Error(err)
 	}
 }

@@ -59,7 +59,7 @@ type Decoder struct {
 func NewDecoder(name string, rows *schema.Schema, o format.Options) (*Decoder, error) {
 	s, ok := styles[name]
 	if !ok {
-		return nil, fmt.Errorf("format %s tells of no changes", name)
+		return nil, fmt.Errorf("format %s is not a changelog format", name)
 	}
 	values, err := json.NewDecoder(rows, o)
 	if err != nil {
@@ -73,7 +73,7 @@ func NewDecoder(name string, rows *schema.Schema, o format.Options) (*Decoder, e
 }
 
 // errChanges is never seen: whoever has a format.Changes calls DecodeChanges.
-var errChanges = errors.New("the record may be several rows")
+var errChanges = errors.New("a changelog record can contain several rows")
 
 // Decode implements format.Decoder.
 func (d *Decoder) Decode(*batch.Builder, *format.Record) error { return errChanges }
@@ -153,7 +153,7 @@ func refuse(text string, args ...any) error {
 	return &format.Error{Reason: fmt.Sprintf(text, args...)}
 }
 
-const wholeRows = "the record does not say what the row was before: have whole rows logged, as by REPLICA IDENTITY FULL, or name the table's key"
+const wholeRows = "the record has no before image: log whole rows (REPLICA IDENTITY FULL in PostgreSQL), or declare the table's primary key"
 
 func (d *Decoder) debezium(b *batch.Builder) error {
 	d.logical.load(d.parts[connect])
@@ -181,9 +181,9 @@ func (d *Decoder) debezium(b *batch.Builder) error {
 	case `"m"`: // a message that is about no row
 		return nil
 	case "":
-		return refuse("the record has no op: Debezium writes c, r, u or d there")
+		return refuse("the record has no op field; expected c, r, u or d")
 	default:
-		return refuse("the op %.20s is no change of a row: there are c, r, u and d", d.parts[op])
+		return refuse("unknown op %.20s; the supported values are c, r, u and d", d.parts[op])
 	}
 	return refuse(wholeRows)
 }
@@ -191,7 +191,7 @@ func (d *Decoder) debezium(b *batch.Builder) error {
 func (d *Decoder) changelog(b *batch.Builder) error {
 	image := d.parts[after]
 	if image == nil {
-		return refuse("the record has no data")
+		return refuse("the record has no data field")
 	}
 	switch string(d.parts[op]) {
 	case `"+I"`:
@@ -203,7 +203,7 @@ func (d *Decoder) changelog(b *batch.Builder) error {
 	case `"-D"`:
 		return d.gone(b, image, batch.Delete)
 	}
-	return refuse("the op %.20s is none of +I, -U, +U and -D", d.parts[op])
+	return refuse("unknown op %.20s; the supported values are +I, -U, +U and -D", d.parts[op])
 }
 
 func (d *Decoder) maxwell(b *batch.Builder) error {
@@ -212,7 +212,7 @@ func (d *Decoder) maxwell(b *batch.Builder) error {
 		return nil
 	case `"insert"`, `"bootstrap-insert"`, `"update"`, `"delete"`:
 	default:
-		return refuse("the type %.40s is no change of a row: there are insert, update and delete", d.parts[op])
+		return refuse("unknown type %.40s; the supported values are insert, update and delete", d.parts[op])
 	}
 	return d.image(b, d.parts[after], d.parts[before])
 }
@@ -224,7 +224,7 @@ func (d *Decoder) canal(b *batch.Builder) error {
 	case `"TRUNCATE"`:
 		return format.Truncated(d.skipTruncate)
 	case "":
-		return refuse("the record has no type: Canal writes INSERT, UPDATE or DELETE there")
+		return refuse("the record has no type field; expected INSERT, UPDATE or DELETE")
 	default: // a change of the table and not of its rows
 		return nil
 	}
@@ -254,7 +254,7 @@ func elements(list []byte) (out [][]byte, err error) {
 		return nil, nil
 	}
 	if list[0] != '[' {
-		return nil, refuse("the rows are no list")
+		return nil, refuse("the data and old fields must be arrays")
 	}
 	var c json.Cutter
 	for rest := bytes.TrimLeft(list[1:], " \t\r\n"); rest[0] != ']'; rest = bytes.TrimLeft(rest, ", \t\r\n") {
@@ -271,7 +271,7 @@ func elements(list []byte) (out [][]byte, err error) {
 // values of the columns that are others now.
 func (d *Decoder) image(b *batch.Builder, row, old []byte) error {
 	if row == nil || row[0] != '{' {
-		return refuse("the record has no data")
+		return refuse("the record has no data field")
 	}
 	kind := bytes.ToLower(d.parts[op])
 	switch {

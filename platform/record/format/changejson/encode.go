@@ -32,7 +32,7 @@ var frames = map[string][4][2]string{
 func NewEncoder(name string, rows *schema.Schema) (*Encoder, error) {
 	f, ok := frames[name]
 	if !ok {
-		return nil, fmt.Errorf("format %s is only read: write debezium-json or changelog-json", name)
+		return nil, fmt.Errorf("format %s is read-only: use debezium-json or changelog-json for sinks", name)
 	}
 	return &Encoder{rows: json.NewEncoder(rows), around: f}, nil
 }

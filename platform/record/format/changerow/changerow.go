@@ -41,7 +41,7 @@ func NewDecoder(rows *schema.Schema, keyColumns []string, open func(*schema.Sche
 	for _, name := range keyColumns {
 		at := rows.Index(name)
 		if at < 0 {
-			return nil, fmt.Errorf("the key names %q, which is no column", name)
+			return nil, fmt.Errorf("unknown key column %q", name)
 		}
 		d.key = append(d.key, at)
 	}
@@ -59,12 +59,12 @@ func NewDecoder(rows *schema.Schema, keyColumns []string, open func(*schema.Sche
 	return d, err
 }
 
-var errChanges = errors.New("the record may be several rows")
+var errChanges = errors.New("a changelog record can contain several rows")
 
 // Decode implements format.Decoder. Whoever has a format.Changes calls DecodeChanges.
 func (d *Decoder) Decode(*batch.Builder, *format.Record) error { return errChanges }
 
-const wholeRows = "the record does not say what the row was before: have whole rows logged, as by REPLICA IDENTITY FULL, or name the table's key"
+const wholeRows = "the record has no before image: log whole rows (REPLICA IDENTITY FULL in PostgreSQL), or declare the table's primary key"
 
 // DecodeChanges implements format.Changes. A record without a value follows one that deletes,
 // so that the log may forget both.
@@ -117,7 +117,7 @@ func (d *Decoder) changes(b *batch.Builder, envelope []frame.Column) error {
 	case "m": // a message that is about no row
 		return nil
 	default:
-		return &format.Error{Reason: fmt.Sprintf("the op %.20q is no change of a row: there are c, r, u and d", what)}
+		return &format.Error{Reason: fmt.Sprintf("unknown op %.20q; the supported values are c, r, u and d", what)}
 	}
 	return &format.Error{Reason: wholeRows}
 }

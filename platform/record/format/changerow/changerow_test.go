@@ -25,7 +25,7 @@ func TestEnvelopesBecomeChanges(t *testing.T) {
 		{"id", `{"op":"t"}`, "truncated"},
 		{"id", `{"op":"d","before":{"id":1}}`, `3{"id":1,"name":"","note":null}`}, // of what is gone the key counts
 		{"", `{"op":"d","before":{"id":1,"name":"a"}}`, `3{"id":1,"name":"a","note":null}`},
-		{"", `{"op":"m"}`, ``}, {"", ``, ``}, {"", `{"op":"x"}`, "there are c, r, u and d"}, {"", `{`, "not JSON"},
+		{"", `{"op":"m"}`, ``}, {"", ``, ``}, {"", `{"op":"x"}`, "the supported values are c, r, u and d"}, {"", `{`, "not JSON"},
 	} {
 		var key []string
 		if c.key != "" {

@@ -43,16 +43,16 @@ func newSpec(rows *schema.Schema, columns []string, form Form) (spec, error) {
 		at := rows.Index(name)
 		switch {
 		case at < 0:
-			return s, fmt.Errorf("the key names %q, and the columns are %s", name, strings.Join(rows.Names(), ", "))
+			return s, fmt.Errorf("unknown key column %q; the columns are %s", name, strings.Join(rows.Names(), ", "))
 		case !rows.Fields[at].Type.Kind.Keyable():
-			return s, fmt.Errorf("column %s is %s, which is no key", name, rows.Fields[at].Type)
+			return s, fmt.Errorf("column %s has type %s, which cannot be used as a key", name, rows.Fields[at].Type)
 		case slices.Contains(s.index, at):
-			return s, fmt.Errorf("the key names %s twice", name)
+			return s, fmt.Errorf("key column %s is listed twice", name)
 		}
 		s.index, fields = append(s.index, at), append(fields, rows.Fields[at])
 	}
 	if !s.json && len(columns) != 1 {
-		return s, fmt.Errorf("a raw key is of one column, and there are %d: write it as json", len(columns))
+		return s, fmt.Errorf("a raw key must have one column, got %d: use the json key format", len(columns))
 	}
 	var err error
 	s.keys, err = schema.New(fields...)
@@ -165,7 +165,7 @@ func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.K
 // read fills the one row of d.key.
 func (d *Decoder) read(key []byte) error {
 	if key == nil {
-		return &format.Error{Reason: "the record has neither value nor key"}
+		return &format.Error{Reason: "the record has neither a value nor a key"}
 	}
 	if object, ok := d.asObject(key); ok {
 		d.record.Value = object
@@ -181,7 +181,7 @@ func (d *Decoder) read(key []byte) error {
 		d.text = append(json.AppendString(append(d.text[:0], '{'), []byte(d.keys.Fields[0].Name)), ':')
 		if bare(typ.Kind) {
 			if !plain(key) {
-				return &format.Error{Column: d.keys.Fields[0].Name, Reason: fmt.Sprintf("the record's key %.40q is no %s", key, typ)}
+				return &format.Error{Column: d.keys.Fields[0].Name, Reason: fmt.Sprintf("the record's key %.40q is not a valid %s", key, typ)}
 			}
 			d.text = append(d.text, key...)
 		} else {
@@ -191,7 +191,7 @@ func (d *Decoder) read(key []byte) error {
 		d.record.Value = d.text
 	}
 	if err := d.object.Decode(d.key, &d.record); err != nil {
-		return &format.Error{Reason: "the record's key, of a row that is gone: " + err.Error()}
+		return &format.Error{Reason: "invalid tombstone key: " + err.Error()}
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, er
 		return native.Plan{}, err
 	}
 	if len(in) != inputs || len(key) == 0 || len(key) != len(c.RightKey) || in[rows].Changelog {
-		return native.Plan{}, native.Refuse("", "rows are looked up by equal keys, and the rows have to stay")
+		return native.Plan{}, native.Refuse("", "a lookup join requires equality keys and an append-only left input")
 	}
 	out, err := native.Beside(in[rows].Schema, in[table].Schema, c.Keep)
 	if err != nil {
@@ -111,7 +111,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != inputs || len(ctx.Key) != inputs || ctx.State == nil {
-		return fmt.Errorf("a lookup has two keyed inputs, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("a lookup join requires two keyed inputs, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	out, err := native.Beside(ctx.Inputs[rows], ctx.Inputs[table], o.config.Keep)
 	if err != nil {
@@ -155,7 +155,7 @@ func (o *Operator) Process(input int, b *batch.Batch) error {
 		row := b.Row(i)
 		o.row = o.formats[input].Append(o.row[:0], b.Columns, row)
 		if len(o.row) > state.MaxValueBytes {
-			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and a join keeps at most %d of one: select fewer columns", len(o.row), state.MaxValueBytes), b, row); err != nil {
+			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and the limit for a join is %d: select fewer columns", len(o.row), state.MaxValueBytes), b, row); err != nil {
 				return err
 			}
 			continue
@@ -170,7 +170,7 @@ func (o *Operator) Process(input int, b *batch.Batch) error {
 			continue
 		}
 		if err := s.AppendEntry(slot, state.ID(input), o.row); err != nil {
-			return fmt.Errorf("keep a row of a lookup: %w", err)
+			return fmt.Errorf("store a lookup join row: %w", err)
 		}
 	}
 	return operator.Flush(o.ctx.Output, o.out)
@@ -290,14 +290,14 @@ func (o *Operator) join(slot state.Slot, row []byte) error {
 func (o *Operator) append(to *batch.Builder, row, held []byte) error {
 	n := o.formats[rows].Len()
 	if err := o.formats[rows].Read(row, to.Rows, 0); err != nil {
-		return fmt.Errorf("read a row of a lookup: %w", err)
+		return fmt.Errorf("read a lookup join row: %w", err)
 	}
 	if held == nil {
 		for i := range o.formats[table].Len() {
 			to.Column(n + i).AppendNull()
 		}
 	} else if err := o.formats[table].Read(held, to.Rows, n); err != nil {
-		return fmt.Errorf("read a row of the table of a lookup: %w", err)
+		return fmt.Errorf("read a row of the lookup table: %w", err)
 	}
 	to.EndRow(batch.NoTime)
 	if to == o.out && to.Len() >= rowsAtOnce {
@@ -318,7 +318,7 @@ func (o *Operator) fits(row, held []byte) (bool, error) {
 	o.condition.Load(b, o.ctx.Clock())
 	holds := len(o.condition.Filter(o.holds, o.selected[:0])) > 0
 	if failed := o.condition.Failed(); len(failed) > 0 { // such a pair is none
-		return false, o.ctx.Refuse("the condition of a join: "+failed[0].Text, b, 0)
+		return false, o.ctx.Refuse("join condition: "+failed[0].Text, b, 0)
 	}
 	return holds, nil
 }

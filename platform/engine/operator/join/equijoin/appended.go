@@ -57,7 +57,7 @@ func (o *Operator) takeAppended(input int, b *batch.Batch) error {
 		from := 0
 		for _, to := range a.ends {
 			if err := o.ctx.State.AppendEntry(slot, own.id, a.chunk[from:to]); err != nil {
-				return fmt.Errorf("keep rows of a join: %w", err)
+				return fmt.Errorf("store join rows: %w", err)
 			}
 			from = to
 		}
@@ -110,7 +110,7 @@ func (o *Operator) meetAll(input int, slot state.Slot, b *batch.Batch, rows []in
 }
 
 func tooLong(n int) string {
-	return fmt.Sprintf("the row has %d bytes, and a join keeps at most %d of one: select fewer columns", n, state.MaxValueBytes-headBytes)
+	return fmt.Sprintf("the row has %d bytes, and the limit for a join is %d: select fewer columns", n, state.MaxValueBytes-headBytes)
 }
 
 // rowsOf appends views of the rows that a side has of a key.
@@ -136,7 +136,7 @@ func (o *Operator) meet(input int, columns []frame.Column, row int, with []byte)
 		o.out.Column(own+i).AppendFrom(&columns[i], row)
 	}
 	if err := o.sides[1-input].format.Read(with, o.out.Rows, other); err != nil {
-		return fmt.Errorf("read a row of a join: %w", err)
+		return fmt.Errorf("read a join row: %w", err)
 	}
 	return o.met()
 }

@@ -35,19 +35,19 @@ type IntervalConfig struct {
 
 func (c *IntervalConfig) schemas(l, r *schema.Schema) (*schema.Schema, error) {
 	if c.Join == Semi || c.Join == Anti {
-		return nil, native.Refuse("", "a join by time is no %s join", c.Join)
+		return nil, native.Refuse("", "an interval join cannot be a %s join", c.Join)
 	}
 	for i, s := range [sides]*schema.Schema{l, r} {
 		at := s.Index(c.Times[i])
 		if at < 0 {
-			return nil, native.Refuse("", "there is no column %q", c.Times[i])
+			return nil, native.Refuse("", "unknown column %q", c.Times[i])
 		}
 		if k := s.Fields[at].Type.Kind; k != schema.Timestamp && k != schema.DateTime {
-			return nil, native.Refuse("", "column %s is %s, and a join by time wants times", c.Times[i], s.Fields[at].Type)
+			return nil, native.Refuse("", "column %s has type %s, but an interval join requires timestamps", c.Times[i], s.Fields[at].Type)
 		}
 	}
 	if c.From > c.To {
-		return nil, native.Refuse("", "no two times lie so far apart: the range ends before it begins")
+		return nil, native.Refuse("", "the time range of the interval join ends before it starts")
 	}
 	pair, _, err := (&Config{Join: c.Join, RightPrefix: c.RightPrefix}).schemas(l, r)
 	return pair, err
@@ -60,7 +60,7 @@ func PlanInterval(raw json.RawMessage, inputs []native.Input, key []string) (nat
 		return native.Plan{}, err
 	}
 	if len(inputs) != sides || len(key) == 0 || len(key) != len(c.RightKey) || inputs[0].Changelog || inputs[1].Changelog {
-		return native.Plan{}, native.Refuse("", "a join by time has two inputs, whose rows stay, and equally many key columns of both")
+		return native.Plan{}, native.Refuse("", "an interval join requires two append-only inputs with the same number of key columns")
 	}
 	out, err := c.schemas(inputs[0].Schema, inputs[1].Schema)
 	if err != nil {
@@ -108,7 +108,7 @@ func (o *Interval) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != sides || len(ctx.Key) != sides || ctx.State == nil {
-		return fmt.Errorf("a join has two keyed inputs, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("a join requires two keyed inputs, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	out, err := o.config.schemas(ctx.Inputs[0], ctx.Inputs[1])
 	if err != nil {
@@ -213,7 +213,7 @@ func (o *Interval) write(s *side, slot state.Slot, at int64, e *stored) error {
 		o.value = append(o.value, e.row...)
 	}
 	if err := o.ctx.State.PutEntry(slot, s.id, o.key, o.value); err != nil {
-		return fmt.Errorf("keep a row of a join: %w", err)
+		return fmt.Errorf("store a join row: %w", err)
 	}
 	return nil
 }

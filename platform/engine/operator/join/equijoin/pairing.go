@@ -73,7 +73,7 @@ func (p *pairing) chosen(b *batch.Batch, sel []int32) ([]int32, error) {
 	}
 	sel = p.condition.Filter(p.holds, sel)
 	for _, f := range p.condition.Failed() {
-		if err := p.refuse("the condition of a join: "+f.Text, b, int(f.Row)); err != nil {
+		if err := p.refuse("join condition: "+f.Text, b, int(f.Row)); err != nil {
 			return nil, err
 		}
 		sel = slices.DeleteFunc(sel, func(row int32) bool { return row == f.Row })
@@ -91,7 +91,7 @@ func (p *pairing) pair(out *batch.Builder, l, r []byte) error {
 				out.Column(first + c).AppendNull()
 			}
 		} else if err := p.sides[i].format.Read(row, out.Rows, first); err != nil {
-			return fmt.Errorf("read a row of a join: %w", err)
+			return fmt.Errorf("read a join row: %w", err)
 		}
 		first += n
 	}

@@ -49,7 +49,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != sides || len(key) == 0 || len(key) != len(c.RightKey) {
-		return native.Plan{}, native.Refuse("", "a join has two inputs and equally many key columns of both")
+		return native.Plan{}, native.Refuse("", "a join requires two inputs with the same number of key columns")
 	}
 	c.Changes = [sides]bool{inputs[0].Changelog, inputs[1].Changelog}
 	pair, out, err := c.schemas(inputs[0].Schema, inputs[1].Schema)
@@ -96,7 +96,7 @@ func (c *Config) Pair(l, r *schema.Schema) (*schema.Schema, error) {
 // schemas gives the columns that the condition sees, and those of the output.
 func (c *Config) schemas(l, r *schema.Schema) (pair, out *schema.Schema, err error) {
 	if !slices.Contains([]string{Inner, Left, Right, Full, Semi, Anti}, c.Join) {
-		return nil, nil, native.Refuse("upgrade this process", "there is no join %q", c.Join)
+		return nil, nil, native.Refuse("upgrade this process", "unknown join type %q", c.Join)
 	}
 	var fields []schema.Field
 	for side, s := range [sides]*schema.Schema{l, r} {
@@ -109,7 +109,7 @@ func (c *Config) schemas(l, r *schema.Schema) (pair, out *schema.Schema, err err
 		}
 	}
 	if pair, err = schema.New(fields...); err != nil {
-		return nil, nil, native.Refuse("set right_prefix, such as right_", "the columns of both sides: %v", err)
+		return nil, nil, native.Refuse("set right_prefix, such as right_", "combine the columns of both inputs: %v", err)
 	}
 	if c.leftOnly() {
 		return pair, l, nil

@@ -46,7 +46,7 @@ func (c *Config) output(rows *schema.Schema) (wanted, out *schema.Schema, err er
 		return nil, nil, err
 	}
 	if len(c.As) != wanted.Len() {
-		return nil, nil, fmt.Errorf("%d names for %d columns", len(c.As), wanted.Len())
+		return nil, nil, fmt.Errorf("%d column names given for %d columns", len(c.As), wanted.Len())
 	}
 	fields := make([]schema.Field, len(c.As))
 	for i, name := range c.As {
@@ -67,7 +67,7 @@ func Plan(raw json.RawMessage, in []native.Input, _ []string) (native.Plan, erro
 		return native.Plan{}, err
 	}
 	if len(in) != 1 || len(c.Key) == 0 || len(c.Key) != len(c.RightKey) || in[0].Changelog {
-		return native.Plan{}, native.Refuse("", "rows are asked for by equal keys, and the rows that come have to stay")
+		return native.Plan{}, native.Refuse("", "a lookup join requires equality keys and an append-only input")
 	}
 	if _, err := batch.NewKeyer(in[0].Schema, c.Key); err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
@@ -124,7 +124,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if o.deps.Open == nil {
-		return errors.New("there is nobody here who asks other systems")
+		return errors.New("lookup joins are not available in this mode")
 	}
 	wanted, out, err := o.config.output(ctx.Inputs[0])
 	if err != nil {
@@ -204,7 +204,7 @@ func (o *Operator) answer(b *batch.Batch) error {
 			o.asked[key].wrong = unread.Why.Error()
 		}
 	} else if err != nil {
-		return fmt.Errorf("ask for %d keys: %w", question.Len(), err)
+		return fmt.Errorf("look up %d keys: %w", question.Len(), err)
 	}
 	if rows == nil {
 		return nil
@@ -255,7 +255,7 @@ func (o *Operator) append(to *batch.Builder, b *batch.Batch, row int, held []byt
 			to.Column(n + i).AppendNull()
 		}
 	} else if err := o.format.Read(held, to.Rows, n); err != nil {
-		return fmt.Errorf("read an answer: %w", err)
+		return fmt.Errorf("read a lookup result: %w", err)
 	}
 	to.EndRow(b.Time(row))
 	if to == o.out && to.Len() >= rowsAtOnce {
@@ -276,7 +276,7 @@ func (o *Operator) fits(b *batch.Batch, row int, held []byte) (bool, error) {
 	o.condition.Load(p, o.ctx.Clock())
 	holds := len(o.condition.Filter(o.holds, o.selected[:0])) > 0
 	if failed := o.condition.Failed(); len(failed) > 0 { // such a pair is none
-		return false, o.ctx.Refuse("the condition of a join: "+failed[0].Text, p, 0)
+		return false, o.ctx.Refuse("join condition: "+failed[0].Text, p, 0)
 	}
 	return holds, nil
 }

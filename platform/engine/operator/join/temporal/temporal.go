@@ -55,7 +55,7 @@ func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, er
 		return native.Plan{}, err
 	}
 	if len(in) != inputs || len(key) == 0 || len(key) != len(c.RightKey) || in[left].Changelog {
-		return native.Plan{}, native.Refuse("", "rows are joined with versions by equal keys, and the rows have to stay")
+		return native.Plan{}, native.Refuse("", "a temporal join requires equality keys and an append-only left input")
 	}
 	out, err := native.Beside(in[left].Schema, in[right].Schema, c.Keep)
 	if err != nil {
@@ -102,7 +102,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != inputs || len(ctx.Key) != inputs || ctx.State == nil {
-		return fmt.Errorf("versions have two keyed inputs, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("a temporal join requires two keyed inputs, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	out, err := native.Beside(ctx.Inputs[left], ctx.Inputs[right], o.config.Keep)
 	if err != nil {
@@ -143,7 +143,7 @@ func (o *Operator) Process(input int, b *batch.Batch) error {
 	for i, slot := range o.slots {
 		row := b.Row(i)
 		if b.Columns[o.times[input]].Null(row) {
-			if err := o.ctx.Refuse("it has no time to join by", b, row); err != nil {
+			if err := o.ctx.Refuse("the time attribute of the temporal join is NULL", b, row); err != nil {
 				return err
 			}
 			continue
@@ -166,13 +166,13 @@ func (o *Operator) Process(input int, b *batch.Batch) error {
 			o.row = o.formats[right].Append(append(o.row[:0], holdsByte(kind)), b.Columns, row)
 		}
 		if len(o.row) > state.MaxValueBytes {
-			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and a join keeps at most %d of one: select fewer columns", len(o.row), state.MaxValueBytes), b, row); err != nil {
+			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, and the limit for a join is %d: select fewer columns", len(o.row), state.MaxValueBytes), b, row); err != nil {
 				return err
 			}
 			continue
 		}
 		if err := s.PutEntry(slot, id, o.key, o.row); err != nil {
-			return fmt.Errorf("keep a row of a join with versions: %w", err)
+			return fmt.Errorf("store a temporal join row: %w", err)
 		}
 	}
 	return nil
@@ -245,7 +245,7 @@ func (o *Operator) join(row, version []byte) error {
 func (o *Operator) append(row, version []byte) error {
 	n := o.formats[left].Len()
 	if err := o.formats[left].Read(row, o.out.Rows, 0); err != nil {
-		return fmt.Errorf("read a row of a join with versions: %w", err)
+		return fmt.Errorf("read a temporal join row: %w", err)
 	}
 	if version == nil {
 		for i := range o.formats[right].Len() {
