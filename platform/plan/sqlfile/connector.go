@@ -95,6 +95,12 @@ func (t *table) connect(d *syntax.CreateTable) error {
 				return err
 			}
 			continue
+		case name == "sink.parallelism":
+			r, ok := pipelinefile.ParseRange(o.Value)
+			if t.sinkParallelism = r.Least; !ok || r.Least != r.Most {
+				return refuse(o, "use a number from 1 to 256", "invalid value '%s' for %s", o.Value, name)
+			}
+			continue
 		case name == "scan.bounded.mode":
 			if o.Value != "latest-offset" && o.Value != "unbounded" {
 				return refuse(o, "use latest-offset or unbounded", "unsupported bounded mode %q", o.Value)
@@ -355,7 +361,7 @@ func (t *table) sink(s *pipelinefile.Sink, at syntax.Node) *syntax.Error {
 		return refuse(at, "", "table %s: %v", t.Name, err)
 	}
 	s.Guarantee = text(string(traits.Guarantees[0]))
-	if traits.Single {
+	if s.Parallelism = t.sinkParallelism; traits.Single {
 		s.Parallelism = 1
 	}
 	return nil

@@ -1,7 +1,6 @@
 package sqlfile
 
 import (
-	"strconv"
 	"strings"
 	"time"
 
@@ -19,7 +18,7 @@ type options struct {
 	dropsNull   bool  // rows without a value for a column that is NOT NULL are left out
 	name        string
 	parallelism pipelinefile.Range
-	interval    time.Duration
+	checkpoint  pipelinefile.Checkpoint
 	backend     string
 	sleep       time.Duration // as in pipelinefile.File
 	idle        time.Duration // the idle timeout of tables that do not set their own
@@ -31,7 +30,7 @@ func (o *options) apply(f *pipelinefile.File) {
 		f.Name = text(o.name)
 	}
 	f.Follow(o.parallelism)
-	f.Checkpoint.Interval = o.interval
+	f.Checkpoint = o.checkpoint
 	f.State.Backend = text(o.backend)
 	f.SleepAfter = o.sleep
 }
@@ -39,8 +38,9 @@ func (o *options) apply(f *pipelinefile.File) {
 // settings are the options of SET, under the names that Flink gives them where it has them.
 var settings = map[string]func(o *options, value string) (hint string){
 	"table.local-time-zone": func(o *options, v string) string {
+		v = zoneName(v)
 		if _, err := time.LoadLocation(v); err != nil || v == "" {
-			return "use a time zone such as Europe/Oslo or UTC"
+			return "use a time zone such as Europe/Oslo, UTC, or a whole-hour offset such as GMT+08:00"
 		}
 		o.zone = v
 		return ""
@@ -86,7 +86,17 @@ var settings = map[string]func(o *options, value string) (hint string){
 	},
 	"execution.checkpointing.interval": func(o *options, v string) string {
 		d, ok := span(v)
-		o.interval = d
+		o.checkpoint.Interval = d
+		return wrongSpan(ok)
+	},
+	"execution.checkpointing.min-pause": func(o *options, v string) string {
+		d, ok := span(v)
+		o.checkpoint.MinPause = d
+		return wrongSpan(ok)
+	},
+	"execution.checkpointing.timeout": func(o *options, v string) string {
+		d, ok := span(v)
+		o.checkpoint.Timeout = d
 		return wrongSpan(ok)
 	},
 	"pipeline.sleep": func(o *options, v string) string { // Weir's own
@@ -114,25 +124,6 @@ func wrongSpan(ok bool) string {
 		return ""
 	}
 	return "use a duration such as 10 s, 5 min or 24 h"
-}
-
-// span reads a duration as Flink writes it, or as Go does.
-func span(v string) (time.Duration, bool) {
-	v = strings.ReplaceAll(strings.TrimSpace(v), " ", "")
-	for _, unit := range []struct{ long, short string }{{"min", "m"}, {"sec", "s"}, {"day", "d"}, {"days", "d"}} {
-		if n, ok := strings.CutSuffix(v, unit.long); ok {
-			v = n + unit.short
-		}
-	}
-	if n, ok := strings.CutSuffix(v, "d"); ok {
-		days, err := strconv.Atoi(n)
-		return time.Duration(days) * 24 * time.Hour, err == nil && days >= 0
-	}
-	if n, err := strconv.Atoi(v); err == nil { // milliseconds
-		return time.Duration(n) * time.Millisecond, n >= 0
-	}
-	d, err := time.ParseDuration(v)
-	return d, err == nil && d >= 0
 }
 
 func (r *reader) set(s *syntax.Set) *syntax.Error {

@@ -79,7 +79,7 @@ func (l *lowering) over(r *query.Relation, op *query.Over) *place {
 	out := in.with(results)
 	c := over.Config{Rows: op.Rows, Preceding: op.Preceding, Skips: op.Skips, Following: op.Following, ToLast: op.ToLast, Calls: calls(op.Calls, r, in, out)}
 	if op.Time != "" {
-		c.Time = in.names[op.Time]
+		c.Time, c.Then = in.names[op.Time], l.orders(op.Then, in)
 	} else {
 		c.Order = l.orders(op.Order, in)
 	}

@@ -165,7 +165,7 @@ func pruneOver(out *query.Relation, op *query.Over, w wanted) *query.Relation {
 	n.Places = slices.DeleteFunc(slices.Clone(op.Places), func(p query.Place) bool { return !w[p.ID] })
 	results := out.Columns[len(op.In.Columns):]
 	in := w.without(results).add(op.Keys...).add(op.Time)
-	for _, o := range op.Order {
+	for _, o := range slices.Concat(op.Order, op.Then) {
 		in.add(o.Column)
 	}
 	for _, c := range n.Calls {

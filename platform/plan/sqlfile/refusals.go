@@ -91,6 +91,14 @@ var idle = []struct{ prefix, instead string }{
 	{"restart-strategy", "pipelines restart automatically"},
 	{"execution.attached", "weir pipeline apply always returns immediately"},
 	{"execution.checkpointing.mode", "checkpoints are always exactly-once"},
+	{"execution.checkpointing.max-concurrent-checkpoints", "one checkpoint runs at a time"},
+	{"execution.checkpointing.tolerable-failed-checkpoints", "a failed checkpoint restarts the job"},
+	{"execution.checkpointing.externalized-checkpoint-retention", "checkpoints are retained until the pipeline is deleted"},
+	{"execution.checkpointing.dir", "the server stores checkpoints in --data-dir or --store"},
+	{"execution.checkpointing.incremental", "checkpoints are always incremental"},
+	{"table.exec.sink.upsert-materialize", "upserts are materialized whenever the sink's key requires it"},
+	{"table.dynamic-table-options.enabled", "OPTIONS hints are always enabled"},
+	{"table.dml-sync", "weir run always waits for the job, and weir pipeline apply never does"},
 	{"execution.checkpointing.unaligned", "checkpoints are always aligned"},
 }
 

@@ -40,6 +40,8 @@ type table struct {
 	folders   []string             // columns that stand in the names of folders
 	replaces  []string             // the key by which its rows replace each other; nil: they do not
 	needs     []string             // columns that its connector reads by
+
+	sinkParallelism int // 0: that of the pipeline
 }
 
 // Table implements query.Catalog.

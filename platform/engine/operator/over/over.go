@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/eventtimebuffer"
+	"github.com/weirstream/weir/platform/engine/operator/ordering"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
@@ -53,7 +54,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	var err error
 	o.queue, err = eventtimebuffer.New(ctx, eventtimebuffer.Options{
-		Time: o.config.Time, Order: o.config.Order, Rows: rowsWaiting, Next: nextNumber,
+		Time: o.config.Time, Then: o.config.Then, Order: o.config.Order, Rows: rowsWaiting, Next: nextNumber,
 		Refuses: func(b *batch.Batch, row int) string { return o.set.Refuses(b.Columns, row) },
 	})
 	if err != nil {
@@ -94,12 +95,23 @@ func (o *Operator) release(slot state.Slot) error {
 	if len(fresh) == 0 {
 		return nil
 	}
-	old := eventtimebuffer.Read(o.ctx.State, &o.cursor, slot, inFrame, nil)
+	old := eventtimebuffer.Read(o.ctx.State, &o.cursor, slot, inFrame, o.leaving(fresh))
 	left, err := o.compute(slot, old, fresh)
 	if err != nil {
 		return err
 	}
 	return o.keepFrame(slot, old, fresh, left)
+}
+
+// leaving returns the highest sort key of a stored row that can leave the frame of the fresh rows, or nil if all
+// stored rows are required. The other rows of a RANGE frame are already in the accumulator, and reading them for
+// each new row would take quadratic time.
+func (o *Operator) leaving(fresh []eventtimebuffer.Entry) []byte {
+	c := &o.config
+	if c.Time == "" || c.Rows || c.Preceding < 0 || len(c.Places) > 0 {
+		return nil
+	}
+	return ordering.OfTime(ordering.TimeOf(fresh[len(fresh)-1].Place()) - c.Preceding)
 }
 
 // keepFrame stores what the next rows need, when the first rows have left the frame.

@@ -44,6 +44,8 @@ type Config struct {
 	// Empty: all rows wait for the end of the input, and are ordered by Order.
 	Time  string        `json:"time,omitempty"`
 	Order []ordering.By `json:"order,omitempty"`
+	// Then orders rows that have the same Time.
+	Then []ordering.By `json:"then,omitempty"`
 	// Rows: the frame counts rows; else it reaches back in time, and rows of one place
 	// count for each other.
 	Rows bool `json:"rows,omitempty"`

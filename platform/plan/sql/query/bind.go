@@ -148,6 +148,8 @@ type visible struct {
 	merged map[string]bool
 	// natural: they are those of a NATURAL JOIN, whose bare name is ambiguous, as Flink has it.
 	natural bool
+	// scalar is set for an UNNEST with one column and no column list, whose alias also names that column.
+	scalar bool
 }
 
 func scopeOf(r *Relation, name string, outer *scope) *scope {
@@ -174,6 +176,11 @@ func (s *scope) find(parts []syntax.Name) (*expr.Node, []syntax.Name, *syntax.Er
 		if c, rest, err := s.outer.find(parts); err == nil {
 			c.Name = outerPrefix + c.Name
 			return c, rest, nil
+		}
+	}
+	for i := range s.tables {
+		if t := &s.tables[i]; t.scalar && t.name == parts[0].Text {
+			return t.columns[0].node(), parts[1:], nil
 		}
 	}
 	return nil, nil, s.unknown(parts)

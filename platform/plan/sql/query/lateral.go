@@ -175,6 +175,7 @@ func (b *Binder) unnest(t *syntax.Join, call *syntax.TableCall, l *Relation, ls,
 		elements.Columns = append(elements.Columns, c)
 	}
 	named, rs := b.renamed(call, elements, call.As, call.Columns, "", outer)
+	rs.tables[0].scalar = len(call.Columns) == 0 && len(named.Columns) == 1
 	out.Columns = append(out.Columns, named.Columns...)
 	both := &scope{tables: append(slices.Clone(ls.tables), rs.tables...), outer: outer}
 	if t.On == nil {

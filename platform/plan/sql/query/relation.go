@@ -116,7 +116,8 @@ type (
 		Frame
 		Calls  []Call
 		Places []Place
-		Live   bool // results come at once and are corrected
+		Live   bool   // results come at once and are corrected
+		Then   []Sort // orders rows that have the same Time
 	}
 	// Match finds rows that follow each other as a pattern says. Columns in the
 	// specification have ids.

@@ -260,8 +260,17 @@ func (b *Binder) ordered(q *syntax.Query, r *Relation, order []Sort) *Relation {
 	if limit > 0 {
 		rank.Last = skip + limit
 	} else if !b.Options.Once {
-		if len(order) > 0 && (order[0].Descending || !r.Find(order[0].Column).Time) || !r.Bounded {
-			fail(q.Order[0].By, "add LIMIT", "ORDER BY without LIMIT is not supported on an unbounded input")
+		byTime := len(order) > 0 && !order[0].Descending && r.Find(order[0].Column).Time
+		switch {
+		case len(order) > 0 && !byTime:
+			fail(q.Order[0].By, "add LIMIT", "in streaming mode, ORDER BY without LIMIT must start with a time attribute in ascending order")
+		case r.Bounded:
+		case q.Skip != nil:
+			fail(q.Skip, "add LIMIT", "OFFSET without LIMIT is not supported on an unbounded input")
+		case r.Changes:
+			fail(q.Order[0].By, "add LIMIT", "ORDER BY without LIMIT is not supported on an updating input")
+		default: // an OVER window without functions emits its rows in order as the watermark passes them
+			return &Relation{Columns: r.Columns, Op: &Over{In: r, Time: order[0].Column, Then: order[1:], Rows: true, Frame: Frame{Preceding: -1}}}
 		}
 		rank.AtEnd = true
 	}

@@ -10,7 +10,7 @@ func (p *parser) statement() Statement {
 	case p.is("SELECT"), p.is("WITH"), p.is("VALUES"), p.is("TABLE"), p.is("("):
 		q := p.query()
 		return &Show{at(), q}
-	case p.eat("INSERT", "INTO"):
+	case p.eat("INSERT", "INTO"), p.eat("EXECUTE", "INSERT", "INTO"):
 		return p.insert(from)
 	case p.eat("EXPLAIN"):
 		_ = p.eat("PLAN", "FOR") || p.eat("CHANGELOG_MODE")

@@ -43,6 +43,9 @@ func (p *parser) typ() Type {
 		for {
 			n := p.name("a field")
 			field := ColumnDefinition{Name: n, Type: p.typ()}
+			if p.here().kind == text { // the description of the field
+				p.at++
+			}
 			field.Span = n.to(p.last())
 			if t.Fields = append(t.Fields, field); !p.eat(",") {
 				break
@@ -57,6 +60,8 @@ func (p *parser) typ() Type {
 		switch {
 		case p.eat("NOT", "NULL"):
 			t.NotNull = true
+		case p.is("NULL") && !p.ahead(1).is("ON"): // NULL ON belongs to a JSON function
+			p.at++
 		case p.is("ARRAY") || p.is("MULTISET"): // INT ARRAY is ARRAY<INT>
 			t = Type{Name: p.advance().upper, Of: []Type{t}}
 		default:

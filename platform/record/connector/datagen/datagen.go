@@ -8,6 +8,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -65,7 +67,13 @@ func about(v connector.Values, columns *schema.Schema) (connector.SourceTraits, 
 	if err != nil {
 		return connector.SourceTraits{}, err
 	}
-	return connector.SourceTraits{Bounded: s.ends}, nil
+	traits := connector.SourceTraits{Bounded: s.ends}
+	for _, f := range columns.Fields { // a column with options is never pruned: it may end the source
+		if slices.ContainsFunc(v.Given(), func(name string) bool { return strings.HasPrefix(name, "fields."+f.Name+".") }) {
+			traits.Needs = append(traits.Needs, f.Name)
+		}
+	}
+	return traits, nil
 }
 
 func open(_ context.Context, _ connector.Env, v connector.Values, columns *schema.Schema) (connector.Source, error) {

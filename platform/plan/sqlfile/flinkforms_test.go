@@ -1,0 +1,76 @@
+package sqlfile
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestDurationsInFlinkSyntax(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"1 hour": time.Hour, "30 Seconds": 30 * time.Second, "2 days": 48 * time.Hour, "5 min": 5 * time.Minute, "250": 250 * time.Millisecond,
+		"10 millis": 10 * time.Millisecond, "1.5 min": 90 * time.Second, "1h30m": 90 * time.Minute, "500us": 500 * time.Microsecond, "0": 0,
+	} {
+		if got, ok := span(text); got != want || !ok {
+			t.Errorf("%q is %v (%t), want %v", text, got, ok, want)
+		}
+	}
+	for _, text := range []string{"", "hour", "-1 s", "1 fortnight", "1.5", "999999999999 d"} {
+		if got, ok := span(text); ok {
+			t.Errorf("%q is accepted as %v", text, got)
+		}
+	}
+}
+
+func TestTimeZoneAsAnOffset(t *testing.T) {
+	for text, hours := range map[string]int{"GMT+08:00": 8, "GMT-11:00": -11, "GMT+00:00": 0, "GMT+10:00": 10} {
+		zone, err := time.LoadLocation(zoneName(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, offset := time.Unix(0, 0).In(zone).Zone(); offset != hours*3600 {
+			t.Errorf("%s has an offset of %d s", text, offset)
+		}
+	}
+}
+
+func TestFlinkSettingsAndOptionsReachThePipeline(t *testing.T) {
+	s, problems := Parse("p", `SET 'execution.checkpointing.timeout' = '10 min'; SET 'table.dml-sync' = 'true';
+		CREATE TABLE a (n INT NULL, r ROW<x INT 'a description'>, tags ARRAY<STRING>, m INT)
+		WITH ('connector' = 'datagen', 'fields.m.kind' = 'sequence', 'fields.m.end' = '3');
+		CREATE TABLE b (tag STRING) WITH ('connector' = 'blackhole', 'sink.parallelism' = '2');
+		EXECUTE INSERT INTO b SELECT tag FROM a CROSS JOIN UNNEST(tags) AS tag`, nil)
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	if f := s.File; f.Checkpoint.Timeout != 10*time.Minute || f.Sinks[0].Parallelism != 2 || len(s.Warnings) != 1 {
+		t.Errorf("checkpoint settings %+v, sink parallelism %d, warnings %v", f.Checkpoint, f.Sinks[0].Parallelism, s.Warnings)
+	}
+	if columns := s.File.Sources[0].Columns.Value; columns != "tags:list<utf8?>?,m:int32?" {
+		t.Errorf("the source reads %s, want the selected column and the one that ends it", columns)
+	}
+}
+
+func TestOrderByOnAnUnboundedInput(t *testing.T) {
+	const tables = `CREATE TABLE a (id INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'topic', 'topic' = 'a');
+		CREATE TABLE o (id INT) WITH ('connector' = 'blackhole'); INSERT INTO o SELECT id FROM a `
+	s, problems := Parse("p", tables+"ORDER BY ts, id DESC", nil)
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	var sorts []string
+	for _, o := range s.File.Operators {
+		if o.Kind.Value == "over" && o.Parallelism == 1 {
+			sorts = append(sorts, string(o.Config))
+		}
+	}
+	if want := `{"time":"ts","then":[{"column":"id","descending":true}],"rows":true,"preceding":-1}`; !slices.Equal(sorts, []string{want}) {
+		t.Errorf("sort operators %v, want %s", sorts, want)
+	}
+	for clause, want := range map[string]string{"ORDER BY id": "time attribute", "ORDER BY ts DESC": "ascending", "OFFSET 1 ROWS": "OFFSET without LIMIT"} {
+		if _, problems := Parse("p", tables+clause, nil); len(problems) != 1 || !strings.Contains(problems[0].Message, want) {
+			t.Errorf("%s: %v, want an error about %s", clause, problems, want)
+		}
+	}
+}
