@@ -187,7 +187,7 @@ func TestARescaleOfOneOperatorKeepsTheOthersAndTheFileRulesAtTheNextApply(t *tes
 
 	for want, args := range map[string][]string{
 		`needs 200 slots`:                  {"--parallelism", "200"},
-		`unknown operator "nothing"`:        {"--parallelism", "2", "--operator", "nothing"},
+		`unknown operator "nothing"`:       {"--parallelism", "2", "--operator", "nothing"},
 		`choose a parallelism of 1 to 256`: {"--parallelism", "257"},
 	} {
 		_, err := w.setup.Weir(within(t, patience), nil, append([]string{"pipeline", "rescale", "onealone"}, args...)...)
