@@ -75,7 +75,10 @@ func (c *mixed) led(binary string) {
 }
 
 func TestAClusterIsUpgradedAndTakenBackProcessByProcess(t *testing.T) {
-	r := released(t)
+	eachRelease(t, upgradeAndDowngradeCluster)
+}
+
+func upgradeAndDowngradeCluster(t *testing.T, r *release) {
 	now := today(t)
 	dir := t.TempDir()
 	cluster, err := e2e.NewCluster(e2e.ClusterSetup{

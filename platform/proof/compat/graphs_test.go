@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -19,21 +18,34 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// releasedGraphs lets the released planner plan the files of its own golden tests.
-func releasedGraphs(ctx context.Context, source, to string) error {
-	program, err := os.ReadFile(filepath.Join("testdata", "graphs.go.txt"))
+// releasedGraphs runs the released planner on the release's own test inputs and writes the job graphs into dir.
+func releasedGraphs(ctx context.Context, commit, source, dir string) error {
+	const platform = `"github.com/weirstream/weir/platform/`
+	if commit == firstRelease {
+		return runInRelease(ctx, source, "graphs", dir, strings.NewReplacer(`"RELEASED/`, platform))
+	}
+	layout := strings.NewReplacer(
+		`"RELEASED/connector`, platform+"record/connector", `"RELEASED/`, platform+"plan/", `"/planner/testdata"`, `"/plan/planner/testdata"`)
+	if err := runInRelease(ctx, source, "graphs", dir, layout); err != nil {
+		return err
+	}
+	return runInRelease(ctx, source, "sqlgraphs", dir, layout)
+}
+
+// runInRelease compiles testdata/NAME.go.txt inside the released source and stores its output as NAME.json in outDir.
+func runInRelease(ctx context.Context, source, name, outDir string, layout *strings.Replacer) error {
+	program, err := os.ReadFile(filepath.Join("testdata", name+".go.txt"))
 	if err != nil {
 		return err
 	}
-	program = bytes.ReplaceAll(program, []byte(`"RELEASED/`), []byte(`"github.com/weirstream/weir/platform/`))
-	dir := filepath.Join(source, "platform", "graphs")
+	dir := filepath.Join(source, "platform", name)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(dir, "main.go"), program, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(layout.Replace(string(program))), 0o644); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "go", "run", "./platform/graphs")
+	cmd := exec.CommandContext(ctx, "go", "run", "./platform/"+name)
 	cmd.Dir = source
 	var problems strings.Builder
 	cmd.Stderr = &problems
@@ -41,7 +53,7 @@ func releasedGraphs(ctx context.Context, source, to string) error {
 	if err != nil {
 		return fmt.Errorf("plan with the released planner: %w: %s", err, problems.String())
 	}
-	return os.WriteFile(to, out, 0o644)
+	return os.WriteFile(filepath.Join(outDir, name+".json"), out, 0o644)
 }
 
 // plannerWorld is what the released planner's tests know of topics and modules.
@@ -73,7 +85,11 @@ func (w *plannerWorld) TopicNames() []string { return w.Topics }
 // A graph's digest decides whether an applied file is unchanged, and the ids in it
 // name what holds state. So both come from the release, its files and its graphs.
 func TestReleasedPipelinesHaveTheGraphsThatTheyHad(t *testing.T) {
-	text, err := os.ReadFile(released(t).graphs)
+	eachRelease(t, comparePipelineGraphs)
+}
+
+func comparePipelineGraphs(t *testing.T, r *release) {
+	text, err := os.ReadFile(r.graphs)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,18 +113,25 @@ func TestReleasedPipelinesHaveTheGraphsThatTheyHad(t *testing.T) {
 			if len(problems) > 0 {
 				t.Fatalf("the file is refused: %v", problems)
 			}
-			got, err := jobgraph.Encode(plan.Graph)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if string(got) != p.Graph {
-				at := 0
-				for at < min(len(got), len(p.Graph)) && got[at] == p.Graph[at] {
-					at++
-				}
-				at = max(0, at-60)
-				t.Errorf("its graph differs\n got …%.200s\nwant …%.200s", got[at:], p.Graph[at:])
-			}
+			sameGraph(t, plan.Graph, p.Graph)
 		})
 	}
+}
+
+// sameGraph compares a job graph with its released encoding and shows the first difference.
+func sameGraph(t *testing.T, graph *jobgraph.Graph, want string) {
+	t.Helper()
+	got, err := jobgraph.Encode(graph)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if string(got) == want {
+		return
+	}
+	at := 0
+	for at < min(len(got), len(want)) && got[at] == want[at] {
+		at++
+	}
+	at = max(0, at-60)
+	t.Errorf("the job graph differs\n got …%.200s\nwant …%.200s", got[at:], want[at:])
 }

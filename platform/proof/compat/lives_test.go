@@ -9,7 +9,10 @@ import (
 
 // A catalog that needs nothing new can go back to the released program too.
 func TestBothProgramsTakeTurnsOverOneFolder(t *testing.T) {
-	r := released(t)
+	eachRelease(t, alternateVersions)
+}
+
+func alternateVersions(t *testing.T, r *release) {
 	now := today(t)
 	s := newSite(t)
 	s.serve(r.binary)

@@ -6,7 +6,10 @@ import (
 )
 
 func TestTodaysProgramGoesOnWhereTheReleasedOneStopped(t *testing.T) {
-	r := released(t)
+	eachRelease(t, resumeAfterUpgrade)
+}
+
+func resumeAfterUpgrade(t *testing.T, r *release) {
 	s := newSite(t)
 	s.serve(r.binary)
 	s.open(r, shop())
@@ -26,7 +29,10 @@ func TestTodaysProgramGoesOnWhereTheReleasedOneStopped(t *testing.T) {
 
 // The released command line is also the released client of the API in Go.
 func TestTheReleasedCommandLineWorksWithTodaysServer(t *testing.T) {
-	r := released(t)
+	eachRelease(t, useReleasedCLI)
+}
+
+func useReleasedCLI(t *testing.T, r *release) {
 	s := newSite(t)
 	s.serve(today(t))
 	s.Binary = r.binary // of commands, from here on

@@ -1,7 +1,7 @@
-// Package compat holds today's code against the program that was released, whose
-// commit stands in .ci/released: what that one stored, planned, built and says to
-// others goes on working. The program is built from the repository's history, and
-// some of what it stored is in testdata, so that this is held where the history is not.
+// Package compat tests today's code against the released versions, whose commits are listed in .ci/released: the data
+// they stored, the job graphs they planned, the modules their SDKs built and their clients must keep working. Each
+// release is built from the repository's history. Some data of the first release is also stored in testdata, so that
+// it is tested in a clone without history.
 package compat
 
 import (
@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/proof/e2e"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
 // release is the released program with modules that its SDK built. It is made from
@@ -27,6 +28,8 @@ type release struct {
 	commands string
 	inC      []string // modules by that for C
 	graphs   string   // what its planner makes of its own golden files, see graphs_test.go
+
+	sqlGraphs string // the job graphs of its SQL cases; see sqlgraphs_test.go
 }
 
 // modulesInC stand in the released source as they were built.
@@ -35,42 +38,62 @@ var modulesInC = []string{"sdk/c/bench/count_sum.wasm", "examples/02-durations/c
 // errNotHere says that a clone does not reach back to the release.
 var errNotHere = errors.New("this clone does not have the released commit; fetch the whole history (git fetch --unshallow)")
 
-var releaseOnce = sync.OnceValues(func() (*release, error) {
+// firstRelease predates SQL and today's package layout.
+const firstRelease = "a1daa134d3c07fbe70cfc8afece30f57b73ed8bc"
+
+// releasedCommits returns the commits of all releases, oldest first.
+func releasedCommits(t *testing.T) []string {
+	t.Helper()
 	root, err := e2e.Root()
 	if err != nil {
-		return nil, err
+		t.Fatal(err)
 	}
-	commit, err := releasedCommit(root)
+	text, err := os.ReadFile(filepath.Join(root, ".ci", "released"))
 	if err != nil {
-		return nil, err
+		t.Fatal(err)
+	}
+	return strings.Fields(string(text))
+}
+
+// eachRelease runs test as a subtest for every release.
+func eachRelease(t *testing.T, test func(*testing.T, *release)) {
+	for _, commit := range releasedCommits(t) {
+		t.Run(commit[:7], func(t *testing.T) { test(t, released(t, commit)) })
+	}
+}
+
+// eachSQLRelease runs test as a subtest for every release that supports SQL.
+func eachSQLRelease(t *testing.T, test func(*testing.T, *release)) {
+	for _, commit := range releasedCommits(t) {
+		if commit != firstRelease {
+			t.Run(commit[:7], func(t *testing.T) { test(t, released(t, commit)) })
+		}
+	}
+}
+
+// released returns a release and builds it on first use. If the clone lacks the commit, the test is skipped, or fails in CI.
+func released(t *testing.T, commit string) *release {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: released versions are not built")
+	}
+	root, err := e2e.Root()
+	if err != nil {
+		t.Fatal(err)
 	}
 	dir := filepath.Join(root, "bin", "released-"+commit[:7])
 	r := &release{
 		binary: filepath.Join(dir, "weir"), guest: filepath.Join(dir, "benchguest.wasm"),
 		commands: filepath.Join(dir, "commandguest.wasm"), graphs: filepath.Join(dir, "graphs.json"),
+		sqlGraphs: filepath.Join(dir, "sqlgraphs.json"),
 	}
 	for _, file := range modulesInC {
 		r.inC = append(r.inC, filepath.Join(dir, filepath.Base(file)))
 	}
 	if _, err := os.Stat(dir); err == nil {
-		return r, nil
+		return r
 	}
-	return r, buildRelease(context.Background(), root, commit, dir)
-})
-
-// releasedCommit is the commit that today's code has to go on from.
-func releasedCommit(root string) (string, error) {
-	text, err := os.ReadFile(filepath.Join(root, ".ci", "released"))
-	return strings.TrimSpace(string(text)), err
-}
-
-// released gives the release. Without it a test is left out on a machine, and fails in CI.
-func released(t *testing.T) *release {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("-short: nothing is held against the released program")
-	}
-	r, err := releaseOnce()
+	err = buildRelease(t.Context(), root, commit, dir)
 	if errors.Is(err, errNotHere) && os.Getenv("CI") == "" {
 		t.Skip(err)
 	}
@@ -126,7 +149,7 @@ func buildRelease(ctx context.Context, root, commit, dir string) error {
 			return err
 		}
 	}
-	if err := releasedGraphs(ctx, source, filepath.Join(aside, "graphs.json")); err != nil {
+	if err := releasedGraphs(ctx, commit, source, aside); err != nil {
 		return err
 	}
 	if err := os.Rename(aside, dir); err != nil && !errors.Is(err, os.ErrExist) { // somebody else was quicker
@@ -171,6 +194,7 @@ func TestMain(m *testing.M) {
 			return 1
 		}
 		defer os.RemoveAll(folder)
+		defer postgrestest.Stop()
 		return m.Run()
 	}())
 }

@@ -3,7 +3,9 @@ package compat
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -71,6 +73,12 @@ func (s *site) serve(binary string, env ...string) {
 			s.t.Fatal(err)
 		}
 		s.t.Cleanup(s.nc.Close)
+	}
+	if len(env) == 0 { // the client does not buffer requests while it reconnects
+		s.await("the NATS client to reconnect", func() (bool, string) {
+			err := s.nc.FlushTimeout(time.Second)
+			return err == nil && s.nc.IsConnected(), fmt.Sprint(err)
+		})
 	}
 }
 
@@ -173,5 +181,19 @@ func pause(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
+	}
+}
+
+// worker starts a worker process with one slot that joins the site's server.
+func (s *site) worker(name, binary string) {
+	s.t.Helper()
+	token := strings.TrimSpace(s.weir("", "token", "create", "--role", "worker"))
+	m := &e2e.Member{
+		Name: name, Binary: binary, Env: []string{"WEIR_TOKEN=" + token}, Log: filepath.Join(s.Dir, name+".log"),
+		Args: []string{"worker", "--join", s.URL(), "--data-dir", filepath.Join(s.Dir, name), "--slots", "1", "--id", name},
+	}
+	s.t.Cleanup(m.Kill)
+	if err := m.Start(s.t.Context()); err != nil {
+		s.t.Fatal(err)
 	}
 }

@@ -42,7 +42,7 @@ func TestStoreWhatTheReleaseLeaves(t *testing.T) {
 	if !*store {
 		t.Skip("only with -store")
 	}
-	r := released(t)
+	r := released(t, firstRelease)
 	s := newSite(t)
 	s.serve(r.binary)
 	s.open(r, shop())
