@@ -50,6 +50,7 @@ tasks:
       - task: guests
       - task: python
       - task: typescript
+      - task: released:sdks
       - task: test:go
       - task: lint
       - task: types
@@ -143,6 +144,13 @@ tasks:
     generates: ['bin/javascript.wasm']
     cmds:
       - sh .ci/typescript.sh build
+
+  released:sdks:
+    desc: Build the script runtimes of the latest release, for the SDK compatibility test
+    cmds:
+      - |
+        if [ -e bin/python.wasm ] && [ -e bin/javascript.wasm ]; then sh .ci/released-sdks.sh
+        else echo "the released SDKs are not tested: the script runtimes are missing"; fi
 
   test:go:
     desc: Tests of the platform
@@ -273,7 +281,7 @@ tasks:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run FraudAlerts -args -payments {{.PAYMENTS | default 100000}}
 
   bench:
-    desc: Measure what docs/benchmarks.md reports, in about 12 minutes (nothing else should run)
+    desc: Measure what docs/internals/benchmarks.md reports, in about 12 minutes (nothing else should run)
     deps: [build, python, rust, typescript, 'guests:bench', 'bench:remote']
     cmds:
       - go run ./platform/proof/bench {{.CLI_ARGS}}
@@ -338,6 +346,19 @@ tasks:
       - go run ./abi/abigen -lang c -out sdk/c/weir.h
       - go run ./abi/abigen -lang rust -out sdk/rust/src/abi.rs
       - go run ./abi/abigen -lang java -out sdk/java/src/main/java/weir/runtime/Abi.java
+
+  docs:
+    desc: Regenerate the CLI, connector and SQL function references, and the benchmark chart
+    cmds:
+      - go test -count 1 -run 'IsCurrent|AreCurrent|IsUpToDate' . ./platform/record/connector/all ./platform/plan/sql/scalar -args -rewrite
+
+  docs:screenshots:
+    desc: Regenerate the console screenshots in docs/images (needs Node.js and Chromium)
+    deps: [build]
+    dir: web
+    cmds:
+      - npm ci --no-progress
+      - npm run screenshots
 
   fuzz:
     desc: 'Fuzz every decoder for a while: task fuzz TIME=30s'

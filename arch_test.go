@@ -16,7 +16,7 @@ import (
 const module = "github.com/weirstream/weir/"
 
 // rules say, by folder, which folders of ours a package below it may import. The
-// longest prefix that matches a package counts. docs/architecture.md tells why.
+// longest prefix that matches a package counts. docs/internals/architecture.md tells why.
 var rules = map[string][]string{
 	"abi":               {"abi"},
 	"wasmhost":          {"wasmhost", "abi"},
@@ -30,7 +30,7 @@ var rules = map[string][]string{
 
 // layers are the packages of platform, lowest first: a package imports only
 // packages of lower layers, or below its own folder. The wings stand in the order
-// of docs/architecture.md, so that the folder of a package says what it may touch.
+// of docs/internals/architecture.md, so that the folder of a package says what it may touch.
 var layers = []string{
 	"platform/api",
 

@@ -53,14 +53,16 @@ func TestRelativeLinksOfAllPagesLeadSomewhere(t *testing.T) {
 	}
 }
 
-// columns is how wide a line may be, for people who read pages as text. Rows of tables
-// cannot be wrapped.
+// columns is how wide a line may be, for people who read pages as text. Table rows and
+// code blocks cannot be wrapped.
 const columns = 120
 
 func TestPagesAreWrapped(t *testing.T) {
 	eachPage(t, func(page, text string) {
+		fenced := false
 		for n, line := range strings.Split(text, "\n") {
-			if width := utf8.RuneCountInString(line); width > columns && !strings.HasPrefix(line, "|") {
+			fenced = fenced != strings.HasPrefix(line, "```")
+			if width := utf8.RuneCountInString(line); width > columns && !fenced && !strings.HasPrefix(line, "|") {
 				t.Errorf("%s:%d has %d columns, and %d are allowed", page, n+1, width, columns)
 			}
 		}
@@ -78,12 +80,12 @@ func TestNoPageNamesAMachine(t *testing.T) {
 }
 
 func TestEveryMetricIsExplained(t *testing.T) {
-	source, operations := read(t, "platform/base/metrics/names.go"), read(t, "docs/operations.md")
+	source, operations := read(t, "platform/base/metrics/names.go"), read(t, "docs/reference/metrics.md")
 	names := map[string]bool{}
 	for _, m := range metric.FindAllStringSubmatch(source, -1) {
 		names[m[1]] = true
 		if !strings.Contains(operations, "`"+m[1]+"`") {
-			t.Errorf("docs/operations.md does not explain the metric %s", m[1])
+			t.Errorf("docs/reference/metrics.md does not explain the metric %s", m[1])
 		}
 	}
 	if len(names) < 10 {
@@ -91,39 +93,22 @@ func TestEveryMetricIsExplained(t *testing.T) {
 	}
 	for _, m := range regexp.MustCompile("`(weir_[a-z_]+)`").FindAllStringSubmatch(operations, -1) {
 		if !names[m[1]] {
-			t.Errorf("docs/operations.md explains %s, which is no metric", m[1])
+			t.Errorf("docs/reference/metrics.md explains %s, which is no metric", m[1])
 		}
 	}
 }
 
-func TestEveryCommandAndFlagIsExplained(t *testing.T) {
-	page := read(t, "docs/cli.md")
-	server := read(t, "docs/operations.md")
-	seen := 0
-	var walk func(path []string)
-	walk = func(path []string) {
-		help := helpOf(t, path)
-		name := strings.Join(append([]string{"weir"}, path...), " ")
-		if len(path) > 0 {
-			seen++
-			if !strings.Contains(page, name) {
-				t.Errorf("docs/cli.md does not have the command %s", name)
-			}
-		}
-		if name == "weir server" {
-			for _, m := range regexp.MustCompile(`(?m)^ +(?:-[a-z], )?(--[a-z-]+)`).FindAllStringSubmatch(help, -1) {
-				if !strings.Contains(server+page, "`"+m[1]) {
-					t.Errorf("docs/operations.md does not have the flag %s", m[1])
-				}
-			}
-		}
-		for _, sub := range subcommands(help) {
-			walk(append(path[:len(path):len(path)], sub))
-		}
+func TestEveryServerFlagIsExplained(t *testing.T) {
+	page := read(t, "docs/reference/server-flags.md")
+	own, _, _ := strings.Cut(helpOf(t, []string{"server"}), "\nGlobal Flags:")
+	flags := regexp.MustCompile(`(?m)^ +(?:-[a-z], )?(--[a-z-]+)`).FindAllStringSubmatch(own, -1)
+	if len(flags) < 30 {
+		t.Fatalf("only %d flags were found in the help text", len(flags))
 	}
-	walk(nil)
-	if seen < 30 {
-		t.Fatalf("only %d commands were seen: help is written in another way", seen)
+	for _, m := range flags {
+		if m[1] != "--help" && !strings.Contains(page, "`"+m[1]+"`") {
+			t.Errorf("docs/reference/server-flags.md does not describe the flag %s", m[1])
+		}
 	}
 }
 

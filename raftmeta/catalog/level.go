@@ -9,7 +9,7 @@ import (
 // does not know, and would differ from the others where Apply gives another result.
 // So what is new exists from a level on, which is raised once every process of the
 // cluster knows it. A level that has landed keeps its number and its meaning for ever;
-// docs/operations.md has them all.
+// docs/reference/compatibility.md has them all.
 const (
 	// LevelReleased is what commit a1daa13 reads. It stands in no image and in no entry.
 	LevelReleased = iota

@@ -18,32 +18,32 @@ import (
 	"github.com/weirstream/weir/platform/access/local"
 )
 
-// behaviours are the folders of cases, as docs/functions.md has them.
+// behaviours are the folders of cases, as docs/functions/language-support.md has them.
 var behaviours = []struct{ folder, title string }{
-	{"rows", "rows of all types"},
-	{"nested", "lists, structs and maps in rows"},
-	{"columns", "whole columns"},
-	{"fee", "values for queries"},
-	{"span", "values of groups, from all their rows"},
-	{"mean", "values of groups, from a state"},
-	{"value", "a value for each key, with a time to live"},
-	{"items", "lists of any size"},
-	{"entries", "maps of any size"},
-	{"keys", "keys of several columns"},
-	{"event_timer", "timers of event time"},
-	{"processing_timer", "timers of the clock"},
-	{"side", "side outputs"},
-	{"inputs", "several inputs"},
-	{"broadcast", "broadcast inputs"},
-	{"changelog", "changelogs"},
-	{"messages", "functions with an address"},
-	{"settings", "configuration"},
-	{"files", "assets"},
-	{"logs", "logs"},
-	{"refusals", "errors that undo their row"},
-	{"traps", "crashes that name their line"},
-	{"endless", "loops without end that name their line"},
-	{"graph", "a pipeline in the module"},
+	{"rows", "All column types"},
+	{"nested", "Lists, structs and maps"},
+	{"columns", "Vectorized handlers"},
+	{"fee", "Scalar functions"},
+	{"span", "Aggregate functions over arrays"},
+	{"mean", "Aggregate functions with an accumulator"},
+	{"value", "Value state with a TTL"},
+	{"items", "List state"},
+	{"entries", "Map state"},
+	{"keys", "Composite keys"},
+	{"event_timer", "Event-time timers"},
+	{"processing_timer", "Processing-time timers"},
+	{"side", "Side outputs"},
+	{"inputs", "Multiple inputs"},
+	{"broadcast", "Broadcast inputs"},
+	{"changelog", "Changelogs"},
+	{"messages", "Stateful functions"},
+	{"settings", "Configuration"},
+	{"files", "Assets"},
+	{"logs", "Logging"},
+	{"refusals", "Errors that undo a row"},
+	{"traps", "Source lines for crashes"},
+	{"endless", "Source lines for infinite loops"},
+	{"graph", "Pipelines declared in the module"},
 }
 
 func TestEveryLanguageDoesTheSame(t *testing.T) {
@@ -273,7 +273,7 @@ func TestThePageSaysWhatEachLanguageHas(t *testing.T) {
 	}
 	table.WriteString("\n|---|" + strings.Repeat("---|", len(languages)) + "\n")
 	for _, b := range behaviours {
-		table.WriteString("| [" + b.title + "](../sdk/conformance/cases/" + b.folder + ") |")
+		table.WriteString("| [" + b.title + "](../../sdk/conformance/cases/" + b.folder + ") |")
 		for _, l := range languages {
 			if l.has(b.folder) {
 				table.WriteString(" yes |")
@@ -283,8 +283,8 @@ func TestThePageSaysWhatEachLanguageHas(t *testing.T) {
 		}
 		table.WriteByte('\n')
 	}
-	if page := string(read(t, "../../docs/functions.md")); !strings.Contains(page, table.String()) {
-		t.Errorf("docs/functions.md does not have this table:\n%s", table.String())
+	if page := string(read(t, "../../docs/functions/language-support.md")); !strings.Contains(page, table.String()) {
+		t.Errorf("docs/functions/language-support.md does not have this table:\n%s", table.String())
 	}
 	folders, err := os.ReadDir("cases")
 	if err != nil {

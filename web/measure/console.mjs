@@ -1,6 +1,6 @@
 // What the console costs who opens it, and the server while it stays open:
 //   npm run measure -- http://127.0.0.1:7070 PID-OF-THE-SERVER
-// The server should have a pipeline, and nothing to do but to answer (docs/benchmarks.md has the figures).
+// The server should have a pipeline, and nothing to do but to answer (docs/internals/benchmarks.md has the figures).
 import { readFileSync } from 'node:fs'
 import { chromium } from 'playwright-core'
 

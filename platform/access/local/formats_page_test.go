@@ -17,9 +17,9 @@ import (
 // example matches what stands in a page between the fences of SQL and YAML.
 var example = regexp.MustCompile("(?s)```(sql|yaml)\n(.*?)```")
 
-// The examples of docs/formats.md run, over files of the formats that they are about.
+// The examples of docs/connectors/formats.md run, over files of the formats that they are about.
 func TestExamplesOfThePageOfFormatsRun(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/formats.md")
+	page, err := os.ReadFile("../../../docs/connectors/formats.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -235,7 +235,7 @@ func CheckRaft(node *raftmeta.Node) Check {
 			}
 			if !m.Silent.IsZero() {
 				silent = append(silent, Finding{Error, fmt.Sprintf("controller %s at %s has not answered for %s", m.ID, m.Address, time.Since(m.Silent).Round(time.Second)),
-					"start it again, or put another in its place: docs/operations.md, Controllers that are lost"})
+					"start it again, or put another in its place: docs/operate/controller-recovery.md"})
 			}
 		}
 		text := fmt.Sprintf("leader %s, %d of %d members vote, revision %d, level %d of %d", leader, voters, len(members), node.View().Revision, node.View().Settings.Level, catalog.HighestLevel)

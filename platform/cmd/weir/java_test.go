@@ -53,7 +53,7 @@ func TestThePageOfJavaIsTrue(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	page, err := os.ReadFile("../../../docs/java.md")
+	page, err := os.ReadFile("../../../docs/functions/java.md")
 	if err != nil {
 		t.Fatal(err)
 	}

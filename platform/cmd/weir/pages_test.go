@@ -16,11 +16,11 @@ var pages = []struct {
 	unit               string // what runs the project's own tests
 	edited             bool   // another test follows the edit: dev_test.go, or that of the npm package
 }{
-	{"getting-started.md", "go", "main.go", "go test", true},
-	{"c.md", "c", "main.c", "", false},
-	{"python.md", "python", "clicks.py", "pytest", false},
-	{"typescript.md", "typescript", "clicks.ts", "npm test", true},
-	{"rust.md", "rust", "src/lib.rs", "cargo test", false},
+	{"get-started/first-function.md", "go", "main.go", "go test", true},
+	{"functions/c.md", "c", "main.c", "", false},
+	{"functions/python.md", "python", "clicks.py", "pytest", false},
+	{"functions/typescript.md", "typescript", "clicks.ts", "npm test", true},
+	{"functions/rust.md", "rust", "src/lib.rs", "cargo test", false},
 }
 
 var (

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -24,17 +24,13 @@ type source struct {
 	changed bool
 }
 
-var (
-	versionTag = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z]+(\.[0-9A-Za-z]+)*)?$`)
-	// area is what our commits begin with: "server: it starts".
-	area = regexp.MustCompile(`^([a-z0-9][a-z0-9 ,/_.-]{0,30}): +(.+)$`)
-)
+var versionTag = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z]+(\.[0-9A-Za-z]+)*)?$`)
 
 func sourceOf(ctx context.Context, root string) (s source, err error) {
 	if shallow, err := git(ctx, root, "rev-parse", "--is-shallow-repository"); err != nil {
 		return s, err
 	} else if shallow == "true" {
-		return s, errors.New("this clone has a part of the history only, and version and changes come from it: git fetch --unshallow --tags")
+		return s, errors.New("the version is derived from the git history, but this clone is shallow: run git fetch --unshallow --tags")
 	}
 	head, err := git(ctx, root, "log", "-1", "--format=%H %ct")
 	if err != nil {
@@ -79,55 +75,14 @@ func sourceOf(ctx context.Context, root string) (s source, err error) {
 	return s, nil
 }
 
-// writeChanges writes the subjects of all commits, newest release first, by what they are about.
-func writeChanges(ctx context.Context, w io.Writer, root string, s source) error {
-	log, err := git(ctx, root, "log", "--decorate=short", "--decorate-refs=refs/tags/v*", "--date=format-local:%Y-%m-%d", "--format=%D%x1f%cd%x1f%s")
+// writeChanges writes the release's changelog, which is the upgrade notes of the manual.
+func writeChanges(w io.Writer, root string) error {
+	notes, err := os.ReadFile(filepath.Join(root, "docs", "operate", "upgrade-notes.md"))
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(w, "# Changes")
-	title, day, areas := s.version, s.when.Format(time.DateOnly), map[string][]string{}
-	section := func() {
-		if len(areas) == 0 {
-			return
-		}
-		fmt.Fprintf(w, "\n## %s (%s)\n", title, day)
-		for _, about := range slices.Sorted(maps.Keys(areas)) {
-			fmt.Fprintf(w, "\n### %s\n\n", about)
-			for _, text := range areas[about] {
-				fmt.Fprintf(w, "- %s\n", text)
-			}
-		}
-		clear(areas)
-	}
-	for i, line := range strings.Split(log, "\n") {
-		refs, rest, _ := strings.Cut(line, "\x1f")
-		date, subject, ok := strings.Cut(rest, "\x1f")
-		if !ok {
-			continue
-		}
-		if tag := released(refs); tag != "" && i > 0 {
-			section()
-			title, day = strings.TrimPrefix(tag, "v"), date
-		}
-		about := "other"
-		if m := area.FindStringSubmatch(subject); m != nil {
-			about, subject = m[1], m[2]
-		}
-		areas[about] = append(areas[about], strings.ReplaceAll(subject, "<", "&lt;"))
-	}
-	section()
-	return nil
-}
-
-// released finds the version among a commit's tags, which git writes as "tag: v1.2.3, tag: other".
-func released(refs string) string {
-	for ref := range strings.SplitSeq(refs, ", ") {
-		if tag := strings.TrimPrefix(ref, "tag: "); versionTag.MatchString(tag) {
-			return tag
-		}
-	}
-	return ""
+	_, err = w.Write(notes)
+	return err
 }
 
 func git(ctx context.Context, root string, args ...string) (string, error) {

@@ -47,6 +47,7 @@ func newRepository(t *testing.T) *repository {
 	} {
 		r.write(name, text)
 	}
+	r.write("docs/operate/upgrade-notes.md", "# Upgrade notes\n")
 	if err := os.CopyFS(filepath.Join(r.root, "platform/packaging/linux"), os.DirFS("../linux")); err != nil {
 		t.Fatal(err)
 	}
@@ -94,7 +95,7 @@ func (r *repository) source() source {
 	return s
 }
 
-func TestVersionAndChangesComeFromTheHistory(t *testing.T) {
+func TestVersionComesFromTheHistoryAndChangesFromTheUpgradeNotes(t *testing.T) {
 	r := newRepository(t)
 	is := func(want string) {
 		t.Helper()
@@ -119,39 +120,10 @@ func TestVersionAndChangesComeFromTheHistory(t *testing.T) {
 	r.git("tag", "v1.1.0")
 
 	var text bytes.Buffer
-	if err := writeChanges(t.Context(), &text, r.root, r.source()); err != nil {
+	if err := writeChanges(&text, r.root); err != nil {
 		t.Fatal(err)
 	}
-	// Each call of git is of the day after the one before.
-	want := `# Changes
-
-## 1.1.0 (2026-01-23)
-
-### sql
-
-- it is quick
-
-## 1.1.0-rc.1 (2026-01-19)
-
-### other
-
-- A &lt;b> for the server
-
-### server, cli
-
-- they stop
-
-### sql
-
-- sums are exact
-
-## 1.0.0 (2026-01-08)
-
-### server
-
-- it starts
-`
-	if text.String() != want {
+	if want := "# Upgrade notes\n"; text.String() != want {
 		t.Errorf("changes:\n%s\nwant:\n%s", text.String(), want)
 	}
 

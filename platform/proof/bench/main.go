@@ -1,4 +1,4 @@
-// Command bench measures what docs/benchmarks.md reports, each figure with its
+// Command bench measures what docs/internals/benchmarks.md reports, each figure with its
 // baseline in the same run, through the product as it is: a server in this
 // process, its API, topics in its embedded NATS. It must not know shortcuts.
 package main

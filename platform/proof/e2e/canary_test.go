@@ -314,12 +314,12 @@ SET 'pipeline.name' = 'asked';
 	}
 }
 
-// canaryHeading begins what docs/revisions.md says of canaries.
-const canaryHeading = "## New code for some of the keys"
+// canaryHeading begins what docs/operate/updates.md says of canaries.
+const canaryHeading = "## Canary deployments"
 
 // The commands of that part can be typed one after the other, and the status looks as it says.
 func TestThePageOfCanariesIsTrue(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/revisions.md")
+	page, err := os.ReadFile("../../../docs/operate/updates.md")
 	if err != nil {
 		t.Fatal(err)
 	}

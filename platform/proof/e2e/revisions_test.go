@@ -204,10 +204,10 @@ sinks:
 	}
 }
 
-// What docs/revisions.md shows is what happens.
+// What docs/operate/updates.md shows is what happens.
 func TestThePageOfRevisionsIsTrue(t *testing.T) {
 	w := alone(t)
-	page, err := os.ReadFile("../../../docs/revisions.md")
+	page, err := os.ReadFile("../../../docs/operate/updates.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-/* A stateful function that counts and passes each message on to another address: what docs/benchmarks.md measures for C.
+/* A stateful function that counts and passes each message on to another address: what docs/internals/benchmarks.md measures for C.
  * A message is the state of a random number generator (u64), the number of addresses (u64), and padding. */
 #define WEIR_IMPLEMENTATION
 #include "../weir.h"

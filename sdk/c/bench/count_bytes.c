@@ -1,4 +1,4 @@
-/* Counts the records of a key: what docs/benchmarks.md measures from Kafka to Kafka. */
+/* Counts the records of a key: what docs/internals/benchmarks.md measures from Kafka to Kafka. */
 #define WEIR_IMPLEMENTATION
 #include "../weir.h"
 

@@ -1,4 +1,4 @@
-/* Count and sum per key, and a stateless map: what docs/benchmarks.md measures for C. */
+/* Count and sum per key, and a stateless map: what docs/internals/benchmarks.md measures for C. */
 #define WEIR_IMPLEMENTATION
 #include "../weir.h"
 

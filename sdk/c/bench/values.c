@@ -1,4 +1,4 @@
-/* The length of a hypotenuse, by columns: what docs/benchmarks.md measures for functions that give values. */
+/* The length of a hypotenuse, by columns: what docs/internals/benchmarks.md measures for functions that give values. */
 #define WEIR_IMPLEMENTATION
 #include "../weir.h"
 

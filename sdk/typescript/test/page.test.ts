@@ -1,4 +1,4 @@
-// The steps of docs/typescript.md, in a shell, as they stand there.
+// The steps of docs/functions/typescript.md, in a shell, as they stand there.
 import assert from "node:assert/strict"
 import { type ChildProcess, spawn, spawnSync } from "node:child_process"
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -28,7 +28,7 @@ const freePort = () =>
   })
 
 test("the page holds what it promises", { skip, timeout: 600_000 }, async () => {
-  const page = readFileSync(join(root, "docs/typescript.md"), "utf8")
+  const page = readFileSync(join(root, "docs/functions/typescript.md"), "utf8")
   const steps = [...page.matchAll(/^ {4}(\S.*?)(?: +#.*)?$/gm)].map(([, step]) => step ?? "")
   const port = await freePort()
   const env = {

@@ -57,7 +57,7 @@ func (m many) Entries() iter.Seq[state.Entry] {
 }
 
 var (
-	restartKeys = flag.Int("restart.keys", 2_000_000, "keys of BenchmarkRestart; docs/benchmarks.md has 35 million on disk")
+	restartKeys = flag.Int("restart.keys", 2_000_000, "keys of BenchmarkRestart; docs/internals/benchmarks.md has 35 million on disk")
 	restartOnly = flag.String("restart.only", "", "arena or disk; empty: both")
 	restartMiB  = flag.Int64("restart.memory", pebble.DefaultMemoryBytes>>20, "MiB of memory for state on disk")
 )

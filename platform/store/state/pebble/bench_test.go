@@ -29,9 +29,9 @@ import (
 
 // The settings of BenchmarkUpdates.
 var (
-	benchKeys   = flag.Int("disk.keys", 2_000_000, "keys; docs/benchmarks.md has 10 million")
+	benchKeys   = flag.Int("disk.keys", 2_000_000, "keys; docs/internals/benchmarks.md has 10 million")
 	benchTime   = flag.Duration("disk.time", 10*time.Second, "how long a way of choosing keys is measured, behind a fifth of that")
-	benchMemory = flag.Int64("disk.memory", 64, "MiB for both backends; docs/benchmarks.md has 256")
+	benchMemory = flag.Int64("disk.memory", 64, "MiB for both backends; docs/internals/benchmarks.md has 256")
 	benchEvery  = flag.Duration("disk.checkpoint", 10*time.Second, "from one checkpoint to the next")
 )
 

@@ -9,7 +9,7 @@ import (
 )
 
 // alarm sends itself each message again when it is due, and then tells the outside:
-// what docs/benchmarks.md measures for delayed messages. A message is when it is due
+// what docs/internals/benchmarks.md measures for delayed messages. A message is when it is due
 // (u64, microseconds since 1970) and whether it has waited (u8).
 var (
 	alarm = weir.Stateful("bench.weir/alarm")

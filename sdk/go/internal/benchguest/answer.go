@@ -5,7 +5,7 @@ import (
 )
 
 // answer counts its calls and gives each its own message back: what
-// docs/benchmarks.md measures for request and reply.
+// docs/internals/benchmarks.md measures for request and reply.
 var (
 	answer   = weir.Stateful("bench.weir/answer")
 	answered = weir.ValueOf[int64](answer, "n")

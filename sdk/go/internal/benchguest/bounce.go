@@ -9,7 +9,7 @@ import (
 )
 
 // bounce counts and passes each message on to another address: what
-// docs/benchmarks.md measures for functions. A message is the state of a random
+// docs/internals/benchmarks.md measures for functions. A message is the state of a random
 // number generator (u64), the number of addresses (u64), and padding.
 var (
 	bounce  = weir.Stateful("bench.weir/bounce")

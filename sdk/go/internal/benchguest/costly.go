@@ -10,7 +10,7 @@ import (
 const costlyRounds = 5_000
 
 // costly counts as count_sum does, and has much to do for each record: what
-// docs/benchmarks.md measures for a load that one task cannot cope with.
+// docs/internals/benchmarks.md measures for a load that one task cannot cope with.
 var (
 	costly        = weir.Keyed("costly", "key")
 	costlyRecords = weir.In[Record](costly, "in")

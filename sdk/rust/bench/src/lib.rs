@@ -1,4 +1,4 @@
-//! What docs/benchmarks.md measures for Rust: the twins of sdk/c/bench.
+//! What docs/internals/benchmarks.md measures for Rust: the twins of sdk/c/bench.
 
 #[derive(weir::Row)]
 struct Record<'a> {

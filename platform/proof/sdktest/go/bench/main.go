@@ -1,5 +1,5 @@
 // Command bench is a server of functions with the unchanged Go SDK, as
-// docs/benchmarks.md measures remote functions.
+// docs/internals/benchmarks.md measures remote functions.
 package main
 
 import (
