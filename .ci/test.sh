@@ -1,0 +1,22 @@
+#!/bin/sh
+# Runs the tests that need only Go: no root, no system packages, no external servers.
+set -eu
+cd "$(dirname "$0")/.."
+export CGO_ENABLED=0
+unset CI # with CI set, a missing tool fails a test instead of skipping it
+
+# These packages start external servers or many processes, or need other toolchains.
+slow='/platform/proof/(e2e|compat|sdktest)$|/platform/cmd/weir$|/sdk/conformance$|/platform/access/kubernetes$'
+slow="$slow|/connector/(elastic|iceberg|kafka|kinesis|mqtt|mysql|postgres|rabbitmq|redis)\$"
+packages=$(go list ./...)
+
+status=0
+# shellcheck disable=SC2046 # one word per package
+go test -p "$(($(getconf _NPROCESSORS_ONLN) + 1))" -timeout 40m $(echo "$packages" | grep -vE "$slow") || status=1
+go -C sdk/go test ./... || status=1
+
+echo
+echo 'Not run here: the linter, type checkers, fuzzing, the console, the SDKs other than Go, and these packages:'
+echo "$packages" | grep -E "$slow" | sed 's|^github.com/weirstream/weir/|  |'
+echo 'To install what they need and run everything: go tool task test'
+exit $status
