@@ -76,10 +76,10 @@ test('the root leads to the pipelines, and a click to one of them as it runs', a
   await page.goto(url)
   await accessible('pipelines')
   await page.getByRole('link', { name: 'durations', exact: true }).click()
-  await page.getByRole('region', { name: 'Graph of the job' }).getByRole('button', { name: /to durations/ }).waitFor()
+  await page.getByRole('region', { name: 'Job graph' }).getByRole('button', { name: /to durations/ }).waitFor()
   await page.locator('.head .state', { hasText: /running|asleep/ }).waitFor()
-  await page.getByRole('region', { name: 'What holds it' }).getByText(/durations (has nothing to do|keeps up|sleeps|is starting)/).waitFor()
-  await page.getByText('Records a second').waitFor()
+  await page.getByRole('region', { name: 'Diagnosis' }).locator('p').first().waitFor()
+  await page.getByText('Throughput (records/s)').waitFor()
   assert.match(await page.title(), /^durations · /)
   await accessible('pipeline')
   await page.goBack()
@@ -89,21 +89,22 @@ test('the root leads to the pipelines, and a click to one of them as it runs', a
 })
 
 test('an operator of the graph opens its tasks', async () => {
-  await page.getByRole('region', { name: 'Graph of the job' }).getByRole('button', { name: /function/ }).first().click()
-  await page.getByRole('region', { name: /^Tasks of/ }).getByText('Keeps').waitFor()
+  await page.getByRole('region', { name: 'Job graph' }).getByRole('button', { name: /function/ }).first().click()
+  await page.getByRole('region', { name: /^Tasks of/ }).getByText('Keyed state').waitFor()
   await accessible('tasks')
   await page.getByRole('button', { name: 'All operators' }).click()
 })
 
 test('each part of a pipeline shows itself, and has an address', async () => {
   for (const [part, shows] of [
+    ['results', 'Topic durations'],
     ['checkpoints', 'Create savepoint'],
     ['state', 'Read'],
-    ['logs', 'From level'],
-    ['dead letters', /could be handled|in all/],
+    ['logs', 'Minimum level'],
+    ['dead letters', /No dead letters|\d+ total/],
     ['history', 'New revision'],
     ['revisions', 'current'],
-    ['definition', 'Nothing would change.'],
+    ['definition', 'No changes.'],
   ]) {
     await page.getByRole('button', { name: part }).click()
     await page.locator('main').getByText(shows).first().waitFor()
@@ -122,27 +123,28 @@ async function write(label, text) {
 test('a change of the definition is checked while it is written, and names whom it would replace', async () => {
   const file = readFileSync(join(dir, 'pipeline.yaml'), 'utf8').replace(/^module:.*$/m, 'module: durations')
   await write('Pipeline file', file.replace('sources:', 'sorces:'))
-  await page.getByText('did you mean "sources"?').first().waitFor()
+  await page.getByRole('alert').filter({ hasText: '"sources"' }).first().waitFor()
   assert.equal(await page.locator('main').getByRole('button', { name: /Apply|Replace|Create/ }).first().isDisabled(), true)
   await write('Pipeline file', file.replace('sources:', 'parallelism: 2\nsources:'))
-  await page.getByRole('region', { name: 'Difference of the text' }).getByText('parallelism: 2').waitFor()
+  await page.getByRole('region', { name: 'Definition diff' }).getByText('parallelism: 2').waitFor()
   assert.equal(await page.getByRole('button', { name: 'Replace durations' }).isDisabled(), false)
 })
 
 test('topics, modules, functions, SQL, access and the cluster have their pages', async () => {
   for (const [place, shows] of [
     ['/n/default/topics', 'durations'],
-    ['/n/default/topics/events', 'Looked at'],
+    ['/n/default/topics/events', 'Scanned'],
     ['/n/default/topics/events?show=about', 'Last sequence'],
     ['/n/default/modules', 'durations'],
     ['/n/default/modules/durations', 'Digest'],
-    ['/n/default/functions', 'No pipeline of this namespace has stateful functions.'],
-    ['/n/default/new', 'Keep a count by key'],
+    ['/n/default/functions', 'This namespace has no stateful functions.'],
+    ['/n/default/new', 'Count by key'],
+    ['/n/default/views', 'No views yet'],
     ['/n/default/sql', 'Save as pipeline'],
     ['/cluster', 'connected'],
-    ['/access', 'from the beginning'],
+    ['/access', 'built in'],
     ['/access?show=audit', 'ApplyPipeline'],
-    ['/nowhere', 'Nothing is here'],
+    ['/nowhere', 'Page not found'],
   ]) {
     await page.goto(`${url}/console${place}`)
     await page.locator('main').getByText(shows).first().waitFor()
@@ -169,15 +171,69 @@ test('a question is answered, and its faults stand where they were made', async 
   await page.getByText(/Line 1, column 8/).waitFor()
 })
 
+test('a sorted result shows its first rows with every digit, and can be exported', async () => {
+  const digits = (/** @type {string} */ name) => `(VALUES (0), (1), (2), (3), (4), (5), (6), (7), (8), (9), (10)) AS ${name} (n)`
+  await page.goto(`${url}/console/n/default/sql`)
+  await write('Query', `SELECT 9007199254740993 + a.n + 11 * b.n + 121 * c.n AS id, CAST('123456789012345678.90' AS DECIMAL(20, 2)) AS amount, '=1+1' AS note FROM ${['a', 'b', 'c'].map(digits).join(', ')} ORDER BY id`)
+  await page.getByRole('button', { name: 'Run', exact: true }).click()
+  await page.getByText('1,331 rows, showing the first 300').waitFor()
+  assert.deepEqual(await page.getByRole('region', { name: 'Rows' }).locator('tbody tr').first().locator('td').allInnerTexts(), ['9007199254740993', '123456789012345678.90', '=1+1'])
+  const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Export CSV' }).click()])
+  const lines = readFileSync(await download.path(), 'utf8').trimEnd().split('\r\n')
+  assert.deepEqual([lines.length, lines[1]], [1332, `9007199254740993,123456789012345678.90,"'=1+1"`])
+})
+
+test('the table browser lists columns and previews a table', async () => {
+  await page.goto(`${url}/console/n/default/sql`)
+  const tables = page.getByRole('region', { name: 'Tables' })
+  await tables.getByRole('button', { name: 'events', exact: true }).click()
+  await tables.getByRole('list', { name: 'Columns of events' }).getByText('kind').waitFor()
+  await tables.getByRole('button', { name: 'Preview events' }).click()
+  await page.getByRole('region', { name: 'Rows' }).getByRole('columnheader', { name: /^kind/ }).waitFor()
+  await accessible('the table browser')
+})
+
+test('an empty namespace shows results after two clicks', async () => {
+  run('namespace', 'create', 'first')
+  await page.goto(`${url}/console/n/first/pipelines`)
+  await page.getByRole('link', { name: 'Try a pipeline with generated data' }).click()
+  await page.getByRole('button', { name: 'Create sample-orders' }).click()
+  const coffee = page.getByRole('region', { name: 'Rows of sample_revenue' }).getByRole('cell', { name: 'coffee' })
+  await coffee.waitFor()
+  await accessible('results')
+  await page.getByRole('button', { name: 'overview' }).click()
+  await page.getByLabel('Time range').selectOption('Last 5 minutes')
+  assert.equal(new URL(page.url()).searchParams.get('over'), '5m')
+  await page.getByRole('navigation', { name: 'Main' }).getByRole('link', { name: 'Views' }).click()
+  await page.getByRole('button', { name: 'sample_revenue' }).click()
+  await coffee.waitFor()
+  await accessible('views')
+  run('--namespace', 'first', 'pipeline', 'stop', 'sample-orders')
+})
+
+test('the function template follows the manifest, and its missing topics are created', async () => {
+  await page.goto(`${url}/console/n/first/modules`)
+  await page.locator('input[type=file]').setInputFiles(join(root, 'examples', '02-durations', 'c', 'durations.wasm'))
+  await page.getByText('Pushed durations').waitFor()
+  await page.goto(`${url}/console/n/first/new`)
+  await page.getByRole('button', { name: /Function from a module/ }).click()
+  await page.getByRole('button', { name: /^Create missing topics: events, / }).click()
+  await page.getByRole('button', { name: 'Create durations-durations' }).click()
+  await page.getByRole('group', { name: 'Outputs' }).waitFor()
+  run('--namespace', 'first', 'topic', 'publish', 'events', '--file', join(root, 'examples', '02-durations', 'testdata', 'day', 'input.jsonl'), '--key', 'id')
+  await page.getByRole('region', { name: 'Records' }).waitFor()
+  run('--namespace', 'first', 'pipeline', 'stop', 'durations-durations')
+})
+
 test('a plan is a graph, and a part of it with a map where it is large', async () => {
-  const graph = page.getByRole('region', { name: 'Graph of the job' })
+  const graph = page.getByRole('region', { name: 'Job graph' })
   const branch = (/** @type {number} */ i) => `SELECT CONCAT(kind, '${i}'), COUNT(*) FROM events GROUP BY CONCAT(kind, '${i}')`
   await page.goto(`${url}/console/n/default/sql?show=plan`)
   await write('Query', branch(0))
   await graph.getByText('from events').waitFor()
-  assert.equal(await graph.getByRole('img', { name: 'All of the graph' }).count(), 0)
+  assert.equal(await graph.getByRole('img', { name: 'Graph overview' }).count(), 0)
   await write('Query', Array.from({ length: 20 }, (_, i) => branch(i)).join(' UNION ALL '))
-  await graph.getByRole('img', { name: 'All of the graph' }).waitFor()
+  await graph.getByRole('img', { name: 'Graph overview' }).waitFor()
   await graph.getByText('from events').first().waitFor()
   await accessible('a large plan')
 })
@@ -193,10 +249,10 @@ test('a function is reached from the list', async () => {
 
 test('the messages of an address show as they come', async () => {
   await page.goto(`${url}/console/n/default/functions/bench.weir/bounce?id=ann`)
-  await page.getByText(/None since this page began to look|messages show here once/).waitFor()
+  await page.getByText(/No messages since this page|Messages appear here once/).waitFor()
   await page.getByRole('button', { name: 'Send', exact: true }).click() // {}, which is too short for it
-  await page.getByRole('region', { name: 'Messages of the address' }).getByRole('button', { name: /refused: a message is 16/ }).click()
-  await page.getByText('Copy the value').waitFor()
+  await page.getByRole('region', { name: 'Messages', exact: true }).getByRole('button', { name: /rejected: .*16/ }).click()
+  await page.getByText('Copy value').waitFor()
   await accessible('the messages of an address')
 })
 
@@ -208,14 +264,14 @@ test('what waits for an address shows in its mailbox', async () => {
   run('pipeline', 'apply', 'late.yaml')
   run('function', 'send', 'late/one/ann', '--json', '{"hello":"ann"}')
   await page.goto(`${url}/console/n/default/functions/late/one?id=ann`)
-  const mailbox = page.getByRole('region', { name: 'Mailbox of the address' })
+  const mailbox = page.getByRole('region', { name: 'Mailbox' })
   for (const end = Date.now() + limitMs; !(await mailbox.isVisible()) && Date.now() < end; await page.waitForTimeout(500)) {
     await page.reload() // until a checkpoint has the message
     await page.getByRole('heading', { name: 'Messages', exact: true }).waitFor()
-    await page.getByText(/The newest checkpoint holds nothing|message waits/).first().waitFor()
+    await page.getByText(/The latest checkpoint has no state|queued message/).first().waitFor()
   }
-  await mailbox.getByRole('button', { name: 'got from outside' }).click()
-  await page.getByText('Copy the value').waitFor()
+  await mailbox.getByRole('button', { name: 'received from ingress' }).click()
+  await page.getByText('Copy value').waitFor()
   await accessible('the mailbox of an address')
   run('pipeline', 'delete', 'late', '--yes')
   silent.closeAllConnections()
@@ -237,9 +293,9 @@ test('a record that is published is found, and shown in whole', async () => {
   await page.getByRole('button', { name: 'Publish', exact: true }).click()
   await page.getByText('1 published').waitFor()
   await page.getByRole('button', { name: 'records' }).click()
-  await page.getByLabel('Record contains').fill('BY":"Hand')
+  await page.getByLabel('Search records').fill('BY":"Hand')
   await page.getByRole('region', { name: 'Records' }).getByRole('button', { name: /hand/ }).click()
-  await page.getByText('Copy the value').waitFor()
+  await page.getByText('Copy value').waitFor()
   await accessible('a record')
 })
 
@@ -247,7 +303,7 @@ test('the keyboard reaches and does everything', async () => {
   await page.goto(`${url}/console/n/default/pipelines`)
   await page.getByRole('link', { name: 'durations', exact: true }).waitFor()
   await page.keyboard.press('Tab')
-  assert.equal(await page.evaluate(() => document.activeElement?.textContent), 'To the content')
+  assert.equal(await page.evaluate(() => document.activeElement?.textContent), 'Skip to content')
   await page.keyboard.press('/')
   await page.getByRole('option', { name: /^durations pipeline/ }).waitFor()
   await accessible('the way to anything')
@@ -264,11 +320,11 @@ test('a server that is gone is missed once, and found again', async () => {
   await page.goto(`${url}/console/n/default/pipelines`)
   await page.getByRole('link', { name: 'durations', exact: true }).waitFor()
   await page.route('**/weir.v1.*/**', (route) => route.abort())
-  await page.getByText('The server does not answer').waitFor()
+  await page.getByText('The server is not responding').waitFor()
   assert.equal(await page.getByRole('alert').count(), 1)
   await page.getByRole('link', { name: 'durations', exact: true }).waitFor()
   await page.unroute('**/weir.v1.*/**')
-  await page.getByText('The server does not answer').waitFor({ state: 'detached' })
+  await page.getByText('The server is not responding').waitFor({ state: 'detached' })
 })
 
 test('a page whose files are gone, as after an upgrade, is loaded anew', async () => {

@@ -22,7 +22,7 @@ const queries = new QueryClient({
 
 applyTheme()
 const root = document.getElementById('root')
-if (!root) throw new Error('the page has no element #root')
+if (!root) throw new Error('element #root not found')
 createRoot(root).render(
   <StrictMode>
     <QueryClientProvider client={queries}>

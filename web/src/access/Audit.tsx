@@ -26,22 +26,22 @@ export function Audit() {
   return (
     <>
       <div className="controls">
-        <Search label="Entry contains" value={wanted} set={setWanted} />
-        <span className="dim">what was changed within a day by this server</span>
+        <Search label="Filter by text" value={wanted} set={setWanted} />
+        <span className="dim">Changes made through this server in the last 24 hours</span>
       </div>
-      <Show view={viewOf(list, (l) => l.length === 0)} empty="Nobody has changed anything.">
+      <Show view={viewOf(list, (l) => l.length === 0)} empty="No changes recorded.">
         {(l) => (
           <Table
-            caption="Changes"
+            caption="Audit log"
             rows={l.filter((e) => has(`${e.who} ${e.method} ${e.namespace} ${e.target} ${e.outcome}`, wanted)).slice(0, shown)}
             rowKey={(e) => `${e.time?.seconds}.${e.time?.nanos} ${e.who} ${e.method} ${e.target}`}
             columns={[
               { name: 'Time', cell: (e) => moment(e.time) },
-              { name: 'Who', cell: (e) => e.who || 'nobody known' },
-              { name: 'Did', cell: (e) => `${e.method}${e.count > 1 ? ` × ${e.count}` : ''}` },
-              { name: 'To', cell: (e) => [e.namespace, e.target].filter(Boolean).join('/') },
+              { name: 'Caller', cell: (e) => e.who || 'unknown' },
+              { name: 'Action', cell: (e) => `${e.method}${e.count > 1 ? ` × ${e.count}` : ''}` },
+              { name: 'Target', cell: (e) => [e.namespace, e.target].filter(Boolean).join('/') },
               { name: 'Outcome', cell: (e) => <span className={e.outcome === 'ok' ? 'good' : 'bad'}>{e.outcome}</span> },
-              { name: 'From', cell: (e) => e.forwardedFor || e.remote },
+              { name: 'Client address', cell: (e) => e.forwardedFor || e.remote },
             ]}
           />
         )}

@@ -11,7 +11,7 @@ export function Limits({ of, done }: { of: Namespace; done: () => void }) {
   return (
     <form className="card tasks" onSubmit={(e) => e.preventDefault()} aria-label={`Limits of ${of.name}`}>
       <h2>Limits of {of.name}</h2>
-      <p className="dim">An empty field is no limit. What is there already stays; only growth is refused.</p>
+      <p className="dim">Leave a field empty to remove its limit. Existing resources are kept; only requests that increase usage are rejected.</p>
       <div className="controls" style={{ alignItems: 'end' }}>
         {limitFields.map((f) => (
           <label key={f.name} className="field">
@@ -23,7 +23,7 @@ export function Limits({ of, done }: { of: Namespace; done: () => void }) {
       <div className="controls">
         <Act label="Save" tone="primary" disabled={!limits} act={() => system.setNamespaceLimits({ name: of.name, limits })} done={done} />
         <button type="button" onClick={done}>
-          Leave it
+          Cancel
         </button>
       </div>
     </form>

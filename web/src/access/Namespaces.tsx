@@ -29,9 +29,9 @@ export function Namespaces() {
               { name: 'Pipelines', number: true, cell: (n) => <Use of={n} limit="pipelines" /> },
               { name: 'Slots', number: true, cell: (n) => <Use of={n} limit="slots" /> },
               { name: 'Modules', number: true, cell: (n) => <Use of={n} limit="modules" /> },
-              { name: 'Their size', number: true, cell: (n) => <Use of={n} limit="moduleBytes" /> },
+              { name: 'Module storage', number: true, cell: (n) => <Use of={n} limit="moduleBytes" /> },
               { name: 'Topics', number: true, cell: (n) => n.topics },
-              { name: 'Created', cell: (n) => ago(n.created) || 'from the beginning' },
+              { name: 'Created', cell: (n) => ago(n.created) || 'built in' },
               {
                 name: '',
                 cell: (n) => (

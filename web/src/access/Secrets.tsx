@@ -34,7 +34,7 @@ export function Secrets() {
         </label>
         <Act label="Set" disabled={!name || !value} act={() => secrets.setSecret({ namespace, name, value: new TextEncoder().encode(value) })} done={() => setValue('')} />
       </form>
-      <Show view={viewOf(list, (l) => l.secrets.length === 0)} empty="There is none. A pipeline uses one as ${secret:NAME}.">
+      <Show view={viewOf(list, (l) => l.secrets.length === 0)} empty="No secrets. Reference a secret in a pipeline as ${secret:NAME}.">
         {(l) => (
           <Table
             caption="Secrets"
@@ -42,9 +42,9 @@ export function Secrets() {
             rowKey={(s) => s.name}
             columns={[
               { name: 'Name', cell: (s) => <code>{s.name}</code> },
-              { name: 'Set', cell: (s) => ago(s.set) },
+              { name: 'Updated', cell: (s) => ago(s.set) },
               { name: 'Created', cell: (s) => ago(s.created) },
-              { name: '', cell: (s) => <Act label="Delete" tone="danger" sure="Pipelines that use it do not start any more." act={() => secrets.deleteSecret({ namespace, name: s.name })} /> },
+              { name: '', cell: (s) => <Act label="Delete" tone="danger" sure="Pipelines that use this secret will fail to start." act={() => secrets.deleteSecret({ namespace, name: s.name })} /> },
             ]}
           />
         )}

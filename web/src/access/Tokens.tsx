@@ -14,7 +14,7 @@ const dayMs = 86_400_000
 function standing(t: Token): [name: string, tone: string] {
   if (t.revoked) return [`revoked ${ago(t.revoked)}`, 'rest']
   if (t.expires && timestampMs(t.expires) < Date.now()) return ['expired', 'rest']
-  return [t.expires ? `until ${moment(t.expires)}` : 'good for ever', 'good']
+  return [t.expires ? `expires ${moment(t.expires)}` : 'never expires', 'good']
 }
 
 /** Tokens are what calls carry. The secret of one is told once. */
@@ -48,19 +48,19 @@ export function Tokens() {
           </select>
         </label>
         <label>
-          For <input value={label} placeholder="who or what" onChange={(e) => setLabel(e.target.value)} />
+          Label <input value={label} placeholder="owner or purpose" onChange={(e) => setLabel(e.target.value)} />
         </label>
         <label>
-          Days <input type="number" min={0} value={days} onChange={(e) => setDays(e.target.valueAsNumber || 0)} />
+          Expires in (days) <input type="number" min={0} value={days} onChange={(e) => setDays(e.target.valueAsNumber || 0)} />
         </label>
         <Act label="Create token" act={create} done={() => setLabel('')} />
       </form>
       {bearer && (
         <p role="status" className="card tasks">
-          Keep it now, it is not shown again: <code>{bearer}</code>
+          Copy this token now. It will not be shown again: <code>{bearer}</code>
         </p>
       )}
-      <Show view={viewOf(list, (l) => l.tokens.length === 0)} empty="There is none.">
+      <Show view={viewOf(list, (l) => l.tokens.length === 0)} empty="No tokens.">
         {(l) => (
           <Table
             caption="Tokens"
@@ -68,12 +68,12 @@ export function Tokens() {
             rowKey={(t) => t.id}
             columns={[
               { name: 'Token', cell: (t) => <code>{t.id}</code> },
-              { name: 'For', cell: (t) => t.label },
+              { name: 'Label', cell: (t) => t.label },
               { name: 'Role', cell: (t) => t.role },
               { name: 'Namespace', cell: (t) => t.namespace || 'all' },
               { name: 'State', cell: (t) => <span className={`state ${standing(t)[1]}`}>{standing(t)[0]}</span> },
               { name: 'Created', cell: (t) => ago(t.created) },
-              { name: '', cell: (t) => !t.revoked && <Act label="Revoke" tone="danger" sure="Calls with it are refused at once." act={() => tokens.revokeToken({ id: t.id })} /> },
+              { name: '', cell: (t) => !t.revoked && <Act label="Revoke" tone="danger" sure="Requests that use this token are rejected immediately." act={() => tokens.revokeToken({ id: t.id })} /> },
             ]}
           />
         )}

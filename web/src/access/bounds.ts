@@ -18,11 +18,11 @@ export const limitFields: readonly Field[] = [
   { name: 'slots', shown: 'Slots' },
   { name: 'pipelines', shown: 'Pipelines' },
   { name: 'modules', shown: 'Modules' },
-  { name: 'moduleBytes', shown: 'Their size, MiB', unit: mib },
-  { name: 'guestShare', shown: 'Functions’ time, CPUs a worker', unit: 1000 },
-  { name: 'guestMemory', shown: 'Functions’ memory, MiB a worker', unit: mib },
-  { name: 'hosts', shown: 'Hosts that connectors reach', text: '*.example.com, 10.0.0.0/8' },
-  { name: 'folders', shown: 'Folders that they reach', text: '/data/team-a' },
+  { name: 'moduleBytes', shown: 'Module storage (MiB)', unit: mib },
+  { name: 'guestShare', shown: 'Function CPU (cores per worker)', unit: 1000 },
+  { name: 'guestMemory', shown: 'Function memory (MiB per worker)', unit: mib },
+  { name: 'hosts', shown: 'Allowed hosts', text: '*.example.com, 10.0.0.0/8' },
+  { name: 'folders', shown: 'Allowed directories', text: '/data/team-a' },
 ]
 
 /** written gives limits as people write them. */

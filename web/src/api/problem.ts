@@ -9,7 +9,7 @@ export interface Problem {
 
 /** problemOf reads the server's words; an error without any gives its own. */
 export function problemOf(err: unknown): Problem {
-  if (isGone(err)) return { text: 'The server does not answer.', hint: 'It may be restarting: this page asks again by itself.' }
+  if (isGone(err)) return { text: 'The server is not responding.', hint: 'It may be restarting. This page retries automatically.' }
   const e = ConnectError.from(err)
   const [detail] = e.findDetails(ProblemSchema)
   return { text: e.rawMessage, hint: detail?.hint ?? '' }

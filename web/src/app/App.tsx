@@ -16,6 +16,7 @@ const NewPipeline = later(() => import('../pipelines/NewPipeline'))
 const Topics = later(() => import('../topics/Topics'))
 const TopicPage = later(() => import('../topics/TopicPage'))
 const Sql = later(() => import('../sql/Sql'))
+const Views = later(() => import('../views/Views'))
 const Modules = later(() => import('../modules/Modules'))
 const ModulePage = later(() => import('../modules/ModulePage'))
 const Functions = later(() => import('../functions/Functions'))
@@ -32,6 +33,7 @@ export function App() {
       <Route path="/n/:namespace/new">{within(<NewPipeline />)}</Route>
       <Route path="/n/:namespace/topics/:name">{within(<TopicPage />)}</Route>
       <Route path="/n/:namespace/topics">{within(<Topics />)}</Route>
+      <Route path="/n/:namespace/views">{within(<Views />)}</Route>
       <Route path="/n/:namespace/sql">{within(<Sql />)}</Route>
       <Route path="/n/:namespace/modules/:name">{within(<ModulePage />)}</Route>
       <Route path="/n/:namespace/modules">{within(<Modules />)}</Route>
@@ -48,10 +50,10 @@ export function App() {
 }
 
 function Nowhere() {
-  useTitle('Nothing is here')
+  useTitle('Page not found')
   return (
     <>
-      <h1>Nothing is here</h1>
+      <h1>Page not found</h1>
       <p>
         <Link href={at('default', 'pipelines')}>All pipelines</Link>
       </p>
@@ -64,7 +66,7 @@ function within(page: ReactNode): ReactNode {
   return (
     <div className="shell">
       <a className="skip" href="#content">
-        To the content
+        Skip to content
       </a>
       <Navigation />
       <main id="content" tabIndex={-1}>

@@ -16,7 +16,7 @@ export function Gone() {
   }, [gone, queries])
   return gone ? (
     <p className="gone" role="alert">
-      The server does not answer. What you see is what it said last; this page goes on by itself.
+      The server is not responding. The data shown may be out of date. Reconnecting automatically.
     </p>
   ) : null
 }

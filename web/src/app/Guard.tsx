@@ -32,9 +32,9 @@ class Catch extends Component<Props, State> {
     if (this.state.broken === undefined) return this.props.children
     return (
       <>
-        <ProblemBox problem={{ text: 'This page cannot be shown.', hint: this.state.broken }} />
+        <ProblemBox problem={{ text: 'This page failed to load.', hint: this.state.broken }} />
         <button type="button" onClick={() => location.reload()}>
-          Load it anew
+          Reload
         </button>
       </>
     )

@@ -67,8 +67,8 @@ export function Jump({ namespace, close }: { namespace: string; close: () => voi
   return (
     <dialog ref={box} className="jumps" aria-label="Go to" onClose={close} onClick={(e) => e.target === box.current && close()}>
       <input
-        aria-label="Name of a pipeline, a topic or a function"
-        placeholder="A pipeline, a topic, a function …"
+        aria-label="Pipeline, topic or function name"
+        placeholder="Search pipelines, topics and functions …"
         role="combobox"
         aria-expanded={goals.length > 0}
         aria-controls="goals"
@@ -88,7 +88,7 @@ export function Jump({ namespace, close }: { namespace: string; close: () => voi
         }}
       />
       {goals.length > 0 ? (
-        <ul id="goals" role="listbox" aria-label="Found">
+        <ul id="goals" role="listbox" aria-label="Search results">
           {goals.map((g, i) => (
             <li key={`${g.kind} ${g.name}`} id={`goal-${i}`} role="option" aria-selected={i === chosen} onClick={() => leave(g)}>
               {g.name} <span className="dim">{g.kind}</span>
@@ -96,7 +96,7 @@ export function Jump({ namespace, close }: { namespace: string; close: () => voi
           ))}
         </ul>
       ) : (
-        <p className="dim">{all.isPending ? 'Looking …' : 'Nothing has such a name.'}</p>
+        <p className="dim">{all.isPending ? 'Searching …' : 'No matches.'}</p>
       )}
     </dialog>
   )

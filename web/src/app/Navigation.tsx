@@ -11,6 +11,7 @@ import { setTheme, useTheme, type Theme } from './theme'
 const sections: [name: string, shown: string, icon: Picture][] = [
   ['pipelines', 'Pipelines', 'pipelines'],
   ['topics', 'Topics', 'topics'],
+  ['views', 'Views', 'views'],
   ['sql', 'SQL', 'sql'],
   ['functions', 'Functions', 'functions'],
   ['modules', 'Modules', 'modules'],
@@ -64,7 +65,7 @@ export function Navigation() {
       <footer>
         <span>{version.data?.version}</span>
         <div>
-          <button type="button" className="icon" title={`Colours: ${theme}`} aria-label={`Colours: ${theme}`} onClick={() => setTheme(next[theme])}>
+          <button type="button" className="icon" title={`Theme: ${theme}`} aria-label={`Theme: ${theme}`} onClick={() => setTheme(next[theme])}>
             <Icon name={theme === 'system' ? 'screen' : theme === 'dark' ? 'moon' : 'sun'} />
           </button>
           {signedIn && (

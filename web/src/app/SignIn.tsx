@@ -38,7 +38,7 @@ export function SignIn() {
           void queries.resetQueries()
         }}
       >
-        <label htmlFor="token">{how.data ? 'Or by a token' : 'Token'}</label>
+        <label htmlFor="token">{how.data ? 'Or use a token' : 'Token'}</label>
         <input id="token" type="password" autoComplete="off" autoFocus={!how.data} value={value} onChange={(e) => setValue(e.target.value)} />
         <button type="submit" className={how.data ? undefined : 'primary'} disabled={value.trim() === ''}>
           Sign in
@@ -46,11 +46,11 @@ export function SignIn() {
       </form>
       {before && (
         <p role="alert" className="bad">
-          The server did not accept the token of before.
+          The server rejected the token.
         </p>
       )}
       <p className="dim small">
-        An admin makes one by <code>weir token create --role read</code>. It is kept until this tab is closed.
+        An administrator can create a token with <code>weir token create --role read</code>. The token is stored until you close this tab.
       </p>
     </main>
   )

@@ -28,7 +28,7 @@ export default function Cluster() {
     <>
       <h1>Cluster</h1>
       <h2>Workers</h2>
-      <Show view={viewOf(running, (w) => w.workers.length === 0)} empty="No worker: nothing can run. Start one by: weir worker --join URL">
+      <Show view={viewOf(running, (w) => w.workers.length === 0)} empty="No workers are registered, so pipelines cannot run. Start one with: weir worker --join URL">
         {(w) => <Workers list={w.workers} />}
       </Show>
       <h2>Controllers</h2>
@@ -40,7 +40,7 @@ export default function Cluster() {
             rowKey={(x) => x.id}
             columns={[
               { name: 'Controller', cell: (x) => x.id },
-              { name: 'State', cell: (x) => (x.silentSince ? <span className="state bad">silent since {ago(x.silentSince)}</span> : <span className="state good">{x.leads ? 'leads' : x.voter ? 'votes' : 'follows'}</span>) },
+              { name: 'State', cell: (x) => (x.silentSince ? <span className="state bad">unreachable, last seen {ago(x.silentSince)}</span> : <span className="state good">{x.leads ? 'leader' : x.voter ? 'follower' : 'non-voter'}</span>) },
               { name: 'Address', className: 'second', cell: (x) => x.url },
               { name: 'Version', cell: (x) => x.version },
             ]}
@@ -48,11 +48,11 @@ export default function Cluster() {
         )}
       </Show>
       <div className="head" style={{ marginTop: 24 }}>
-        <h2>Doctor</h2>
+        <h2>Health checks</h2>
         {checks.dataUpdatedAt > 0 && <span className="dim small">as of {moment(timestampFromMs(checks.dataUpdatedAt)).slice(11)}</span>}
         <div className="end">
           <button type="button" disabled={checks.isFetching} onClick={() => void checks.refetch()}>
-            {checks.isFetching ? 'Looking …' : 'Look again'}
+            {checks.isFetching ? 'Checking …' : 'Run checks again'}
           </button>
         </div>
       </div>
@@ -68,10 +68,10 @@ function Findings({ list }: { list: Finding[] }) {
       rows={[...list].sort((a, b) => severities[a.severity][2] - severities[b.severity][2])}
       rowKey={(f) => `${f.check}: ${f.text}`}
       columns={[
-        { name: 'Finding', cell: (f) => <span className={`state ${severities[f.severity][1]}`}>{severities[f.severity][0]}</span> },
-        { name: 'Of', className: 'second', cell: (f) => f.check },
+        { name: 'Status', cell: (f) => <span className={`state ${severities[f.severity][1]}`}>{severities[f.severity][0]}</span> },
+        { name: 'Check', className: 'second', cell: (f) => f.check },
         {
-          name: 'What',
+          name: 'Details',
           cell: (f) => (
             <>
               {f.text}

@@ -22,9 +22,9 @@ export function Workers({ list }: { list: Worker[] }) {
       rowKey={(x) => x.id}
       columns={[
         { name: 'Worker', opens: true, cell: (x) => x.id },
-        { name: 'State', width: '124px', className: 'state-column', cell: (x) => <span className={`state ${x.connected ? (x.draining ? 'hot' : 'good') : 'bad'}`}>{x.connected ? (x.draining ? 'draining' : 'connected') : x.lost ? 'lost' : 'silent'}</span> },
+        { name: 'State', width: '124px', className: 'state-column', cell: (x) => <span className={`state ${x.connected ? (x.draining ? 'hot' : 'good') : 'bad'}`}>{x.connected ? (x.draining ? 'draining' : 'connected') : x.lost ? 'lost' : 'unreachable'}</span> },
         { name: 'Slots', width: '172px', className: 'part', cell: (x) => <Part used={x.used} of={x.slots} said={`${x.used} of ${x.slots}`} /> },
-        { name: 'Processors', width: '172px', className: 'second', cell: (x) => x.processors > 0 && <Part used={x.processorsUsed} of={x.processors} said={`${x.processorsUsed.toFixed(1)} of ${x.processors}`} /> },
+        { name: 'CPU', width: '172px', className: 'second', cell: (x) => x.processors > 0 && <Part used={x.processorsUsed} of={x.processors} said={`${x.processorsUsed.toFixed(1)} of ${x.processors}`} /> },
         {
           name: 'Memory',
           width: '246px',
@@ -64,11 +64,11 @@ function About({ worker: x }: { worker: Worker }) {
       <Facts
         facts={[
           ['Address', x.address],
-          ['Machine', x.node],
+          ['Node', x.node],
           ['Joined', ago(x.registered)],
           ['Lost', x.lost && `${ago(x.lost)}: ${x.lostReason}`],
           [
-            x.lost ? 'Ran' : 'Runs',
+            x.lost ? 'Last pipelines' : 'Pipelines',
             x.pipelines.length > 0 &&
               x.pipelines.map((p, i) => (
                 <span key={p}>
@@ -79,9 +79,9 @@ function About({ worker: x }: { worker: Worker }) {
           ],
         ]}
       />
-      {!x.draining && !x.lost && <Act label="Drain" sure="Its tasks move to others, if there is room." act={() => workers.drainWorker({ id: x.id })} />}
+      {!x.draining && !x.lost && <Act label="Drain" sure="Tasks move to other workers that have free slots." act={() => workers.drainWorker({ id: x.id })} />}
       {x.connected ? (
-        <Show view={viewOf(log, (l) => l.lines.length === 0)} empty="It has logged nothing.">
+        <Show view={viewOf(log, (l) => l.lines.length === 0)} empty="No log entries.">
           {(l) => (
             <div className="log card" style={{ height: 'auto', maxHeight: '45vh' }} tabIndex={0} role="log" aria-label={`Log of ${x.id}`}>
               <Lines lines={l.lines.toReversed()} />
@@ -90,8 +90,8 @@ function About({ worker: x }: { worker: Worker }) {
         </Show>
       ) : (
         <p className="dim">
-          {x.lost ? 'Its tasks went to others, if there was room. Look after its machine, and start it again by the same name.' : 'It does not answer.'} Its log is where its standard error
-          goes.
+          {x.lost ? 'Tasks were moved to other workers with free slots. Check the machine and restart the worker with the same name.' : 'The worker is not responding.'} Its log is
+          written to standard error.
         </p>
       )}
     </>

@@ -15,7 +15,7 @@ test('a slow rate keeps its tenths', () => {
 })
 
 test('a ratio beyond its bounds is shown at them', () => {
-  expect([-0.1, 0.456, 1.2].map(percent)).toEqual(['0 %', '46 %', '100 %'])
+  expect([-0.1, 0.456, 1.2].map(percent)).toEqual(['0%', '46%', '100%'])
 })
 
 test('a duration has the unit that it is read in', () => {

@@ -31,7 +31,7 @@ export function rate(perSecond: number): string {
 }
 
 export function percent(ratio: number): string {
-  return `${Math.round(Math.min(Math.max(ratio, 0), 1) * 100)} %`
+  return `${Math.round(Math.min(Math.max(ratio, 0), 1) * 100)}%`
 }
 
 export function duration(ms: number): string {

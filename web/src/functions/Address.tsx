@@ -33,14 +33,14 @@ export function Address({ namespace, type, id, typenames }: { namespace: string;
         <h3>{id}</h3>
         {set && (
           <span className="bad">
-            set aside: {count(set.messages)} messages wait, as {set.reason}
+            Quarantined with {count(set.messages)} queued messages: {set.reason}
           </span>
         )}
         <label className="end">
-          <input type="checkbox" checked={live} onChange={(e) => setLive(e.target.checked)} /> as its task has it now, not committed
+          <input type="checkbox" checked={live} onChange={(e) => setLive(e.target.checked)} /> Read live (uncommitted) state
         </label>
       </div>
-      <Show view={viewOf(held, (of) => of.entries.length === 0)} empty={live ? 'It holds nothing.' : 'The newest checkpoint holds nothing for it.'}>
+      <Show view={viewOf(held, (of) => of.entries.length === 0)} empty={live ? 'This address has no state.' : 'The latest checkpoint has no state for this address.'}>
         {(of) => <StateTable entries={of.entries} />}
       </Show>
       {held.data && held.data.waiting > 0n && <Mailbox namespace={namespace} waiting={held.data.waiting} messages={held.data.mailbox} />}
@@ -94,7 +94,7 @@ function Talk({ namespace, type, id, typenames }: { namespace: string; type: str
         Send
       </button>
       {failed && <ProblemBox problem={problemOf(failed)} />}
-      {send.data && <p role="status">Stored: it is delivered once.</p>}
+      {send.data && <p role="status">Message stored. It will be delivered exactly once.</p>}
       {call.data && (
         <pre role="status" className="wide">
           {call.data.typename}

@@ -35,7 +35,7 @@ export function Addresses({ namespace, pipeline, type, id, choose }: { namespace
         }}
       >
         <label>
-          Id <input value={wanted} placeholder="acct-7" onChange={(e) => want(e.target.value)} />
+          ID <input value={wanted} placeholder="acct-7" onChange={(e) => want(e.target.value)} />
         </label>
         <button type="submit" className="primary" disabled={wanted.trim() === ''}>
           Show
@@ -43,12 +43,12 @@ export function Addresses({ namespace, pipeline, type, id, choose }: { namespace
         {known.data && known.data.ids.length > 0 && (
           <span className="dim small">
             {ids.length} of {known.data.ids.length}
-            {known.data.more && ', the first of more'}
+            {known.data.more && '; the list is incomplete'}
           </span>
         )}
       </form>
       {ids.length > 0 && (
-        <div className="chips" role="group" aria-label="Addresses that hold something">
+        <div className="chips" role="group" aria-label="Addresses with state">
           {ids.slice(0, shown).map((x) => (
             <button
               key={x}
@@ -62,7 +62,7 @@ export function Addresses({ namespace, pipeline, type, id, choose }: { namespace
               {x}
             </button>
           ))}
-          {ids.length > shown && <span className="dim">and {ids.length - shown} more: type a part of the id</span>}
+          {ids.length > shown && <span className="dim">and {ids.length - shown} more; type part of an ID to filter</span>}
         </div>
       )}
     </>

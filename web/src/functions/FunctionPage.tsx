@@ -37,11 +37,11 @@ export default function FunctionPage() {
             <Facts
               facts={[
                 ['Pipeline', <Link key="pipeline" href={at(namespace, 'pipelines', f.function?.pipeline ?? '')}>{f.function?.pipeline}</Link>],
-                ['Runs', f.function?.remote || f.function?.module],
+                ['Implementation', f.function?.remote || f.function?.module],
                 ['Parallelism', String(f.parallelism)],
-                ['State', f.states.map((s) => `${s.name} (${s.kind})`).join(', ') || 'declared when it first runs, or none'],
-                ['Messages from', f.ingress.map((i) => i.topic).join(', ') || 'other functions, and calls'],
-                ['Checkpoint', ago(f.lastCheckpoint)],
+                ['State', f.states.map((s) => `${s.name} (${s.kind})`).join(', ') || 'none, or declared on first invocation'],
+                ['Ingress', f.ingress.map((i) => i.topic).join(', ') || 'other functions and API calls'],
+                ['Last checkpoint', ago(f.lastCheckpoint)],
               ]}
             />
             <h2>Addresses</h2>

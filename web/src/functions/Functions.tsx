@@ -19,21 +19,21 @@ export default function Functions() {
       <div className="head">
         <h1>Stateful functions</h1>
         <div className="end">
-          <Search label="Type contains" value={wanted} set={setWanted} />
+          <Search label="Filter by type" value={wanted} set={setWanted} />
         </div>
       </div>
-      <Show view={viewOf(list, (l) => l.functions.length === 0)} empty="No pipeline of this namespace has stateful functions.">
+      <Show view={viewOf(list, (l) => l.functions.length === 0)} empty="This namespace has no stateful functions.">
         {(l) => (
           <>
             <Table
-              caption="Types of functions"
+              caption="Function types"
               rows={l.functions.filter((f) => has(f.type, wanted))}
               rowKey={(f) => f.type}
               columns={[
                 { name: 'Type', cell: (f) => <Link href={at(namespace, 'functions', ...f.type.split('/'))}>{f.type}</Link> },
                 { name: 'Pipeline', cell: (f) => <Link href={at(namespace, 'pipelines', f.pipeline)}>{f.pipeline}</Link> },
                 { name: 'State', cell: (f) => <State name={f.state} /> },
-                { name: 'Runs', cell: (f) => f.remote || (f.module && `${f.module}, ${f.function}`) },
+                { name: 'Implementation', cell: (f) => f.remote || (f.module && `${f.module}, ${f.function}`) },
               ]}
             />
             <h2>Quarantine</h2>

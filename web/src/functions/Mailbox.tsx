@@ -8,14 +8,14 @@ export function Mailbox({ namespace, waiting, messages }: { namespace: string; w
   return (
     <>
       <h3>
-        Mailbox: {count(waiting)} {waiting === 1n ? 'message waits' : 'messages wait'}
+        Mailbox: {count(waiting)} {waiting === 1n ? 'queued message' : 'queued messages'}
       </h3>
       <OpenTable
-        caption="Mailbox of the address"
+        caption="Mailbox"
         rows={messages}
         rowKey={(e) => String(e.number)}
         columns={[
-          { name: 'What', width: '34%', opens: true, cell: (e) => <What event={e} /> },
+          { name: 'Event', width: '34%', opens: true, cell: (e) => <What event={e} /> },
           { name: 'Type name', width: '22%', className: 'second', cell: (e) => e.typename },
           { name: 'Value', className: 'second mono', cell: (e) => text(e.value) },
         ]}

@@ -11,24 +11,24 @@ export function Quarantine({ namespace, type = '' }: { namespace: string; type?:
   const list = useQuery({ queryKey: ['quarantine', namespace, type], queryFn: () => functions.listQuarantine({ namespace, type }) })
   const tell = (f: { type: string; id: string }, action: QuarantineAction) => () => functions.controlQuarantine({ namespace, type: f.type, id: f.id, action })
   return (
-    <Show view={viewOf(list, (l) => l.functions.length === 0)} empty="No address is set aside.">
+    <Show view={viewOf(list, (l) => l.functions.length === 0)} empty="No quarantined addresses.">
       {(l) => (
         <Table
-          caption="Addresses that are set aside"
+          caption="Quarantined addresses"
           rows={l.functions}
           rowKey={(f) => `${f.type}/${f.id}`}
           columns={[
             { name: 'Address', cell: (f) => `${f.type}/${f.id}` },
             { name: 'Reason', cell: (f) => f.reason },
             { name: 'Since', cell: (f) => ago(f.since) },
-            { name: 'Tries', number: true, cell: (f) => f.tries },
-            { name: 'Waiting', number: true, cell: (f) => count(f.messages) },
+            { name: 'Attempts', number: true, cell: (f) => f.tries },
+            { name: 'Queued messages', number: true, cell: (f) => count(f.messages) },
             {
               name: '',
               cell: (f) => (
                 <>
-                  <Act label="Try again" act={tell(f, QuarantineAction.RELEASE)} />
-                  <Act label="Give up" tone="danger" sure="What waits for it becomes dead letters." act={tell(f, QuarantineAction.DROP)} />
+                  <Act label="Retry" act={tell(f, QuarantineAction.RELEASE)} />
+                  <Act label="Drop messages" tone="danger" sure="The queued messages become dead letters." act={tell(f, QuarantineAction.DROP)} />
                 </>
               ),
             },

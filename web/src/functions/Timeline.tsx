@@ -13,12 +13,12 @@ const kept = 500 // events on the page
 
 const words: Record<Kind, [what: string, tone: string]> = {
   [Kind.UNSPECIFIED]: ['', ''],
-  [Kind.RECEIVED]: ['got from', ''],
+  [Kind.RECEIVED]: ['received from', ''],
   [Kind.SENT]: ['sent to', ''],
-  [Kind.DELAYED]: ['will send to', 'dim'],
-  [Kind.CANCELED]: ['took back from', 'dim'],
-  [Kind.EGRESS]: ['gave to', ''],
-  [Kind.REFUSED]: ['refused', 'bad'],
+  [Kind.DELAYED]: ['scheduled for', 'dim'],
+  [Kind.CANCELED]: ['canceled for', 'dim'],
+  [Kind.EGRESS]: ['sent to egress', ''],
+  [Kind.REFUSED]: ['rejected', 'bad'],
 }
 
 /** Timeline has the messages of an address, the newest first, from when the page was opened on. */
@@ -41,16 +41,16 @@ export function Timeline({ namespace, type, id }: { namespace: string; type: str
         {(w) =>
           w.events.length === 0 ? (
             <p className="dim">
-              {w.since ? 'None since this page began to look. They show here as they come.' : `Its pipeline is ${w.state}: messages show here once it has tasks.`}
+              {w.since ? 'No messages since this page was opened. New messages appear here.' : `The pipeline is ${w.state}. Messages appear here once it is running.`}
             </p>
           ) : (
             <OpenTable
-              caption="Messages of the address"
+              caption="Messages"
               rows={w.events}
               rowKey={(e) => String(e.number)}
               columns={[
                 { name: 'Time', width: '9em', cell: (e) => moment(e.time).slice(11) },
-                { name: 'What', width: '34%', opens: true, cell: (e) => <What event={e} /> },
+                { name: 'Event', width: '34%', opens: true, cell: (e) => <What event={e} /> },
                 { name: 'Type name', width: '22%', className: 'second', cell: (e) => e.typename },
                 { name: 'Value', className: 'second mono', cell: (e) => text(e.value) },
               ]}
@@ -67,8 +67,8 @@ export function Timeline({ namespace, type, id }: { namespace: string; type: str
 /** What says what a message is to the address, and whose it is besides. */
 export function What({ event: e }: { event: FunctionEvent }) {
   const [what, tone] = words[e.kind]
-  if (e.kind === Kind.REFUSED) return <span className={tone}>refused: {e.reason}</span>
-  const other = e.type === '' ? 'outside' : e.type === 'io.weir/call' ? 'a call' : e.id === '' ? e.type : `${e.type}/${e.id}`
+  if (e.kind === Kind.REFUSED) return <span className={tone}>rejected: {e.reason}</span>
+  const other = e.type === '' ? 'ingress' : e.type === 'io.weir/call' ? 'an API call' : e.id === '' ? e.type : `${e.type}/${e.id}`
   return (
     <span className={tone}>
       {what} {other}
@@ -90,7 +90,7 @@ export function Whole({ namespace, event: e }: { namespace: string; event: Funct
         </p>
       )}
       {e.reason && <p className="bad">{e.reason}</p>}
-      {cut && <p className="dim">The first {bytes(e.value?.length ?? 0)} of it:</p>}
+      {cut && <p className="dim">Showing the first {bytes(e.value?.length ?? 0)}:</p>}
       <Content recordKey={undefined} value={text(e.value)} size={Number(e.valueBytes)} />
     </>
   )

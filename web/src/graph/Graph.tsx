@@ -77,7 +77,7 @@ function Flow({ graph, live, chosen = '', choose }: Props) {
     void flow.setViewport({ zoom: readable, x: edge - Math.max(0, x - size.width) * readable, y: tall / 2 - (y + size.height / 2) * readable })
   }, [all, whole, tall, flow])
   return (
-    <section className="card graph" aria-label="Graph of the job">
+    <section className="card graph" aria-label="Job graph">
       <div style={{ height }}>
         <ReactFlow
           nodes={shown}
@@ -97,7 +97,7 @@ function Flow({ graph, live, chosen = '', choose }: Props) {
           proOptions={{ hideAttribution: true }}
         >
           <Controls showInteractive={false} position="top-right" onFitView={whole} />
-          {!all && <MiniMap pannable style={{ width: 130, height: 100 }} position="bottom-right" ariaLabel="All of the graph" nodeColor={(n) => colours[toneOf((n as OperatorNode).data.status, 0)]} />}
+          {!all && <MiniMap pannable style={{ width: 130, height: 100 }} position="bottom-right" ariaLabel="Graph overview" nodeColor={(n) => colours[toneOf((n as OperatorNode).data.status, 0)]} />}
         </ReactFlow>
       </div>
       <Legend folded={graph.filter((o) => isInner(o) && !isLetters(o.operator)).length} every={every !== ''} setEvery={(on) => setEvery(on ? 'all' : '')} live={live !== undefined} />

@@ -7,25 +7,25 @@ export function Legend({ folded, every, setEvery, live }: { folded: number; ever
         <>
           <span>
             <i className="work" />
-            at work
+            Active
           </span>
           <span>
             <i className="hot" />
-            has all it can do
+            Busy (bottleneck)
           </span>
           <span>
             <i className="held" />
-            waits for those behind it
+            Backpressured
           </span>
           <span>
             <i className="rest" />
-            has nothing to do
+            Idle
           </span>
         </>
       )}
       {folded > 0 && (
         <label>
-          <input type="checkbox" checked={every} onChange={(e) => setEvery(e.target.checked)} /> {folded} inner {folded === 1 ? 'operator' : 'operators'}
+          <input type="checkbox" checked={every} onChange={(e) => setEvery(e.target.checked)} /> Show {folded} internal {folded === 1 ? 'operator' : 'operators'}
         </label>
       )}
     </div>

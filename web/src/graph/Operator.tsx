@@ -14,7 +14,7 @@ export function toneOf(o: OperatorStatus | undefined, flow: number): 'hot' | 'he
   return flow > 0 || o.busyRatio >= 0.005 ? 'work' : 'rest'
 }
 
-const whats: Record<string, string> = { udf: 'function', remote: 'functions at a server', dispatch: 'hands out messages', equijoin: 'join', interval_join: 'join by time' }
+const whats: Record<string, string> = { udf: 'function', remote: 'remote functions', dispatch: 'message dispatch', equijoin: 'join', interval_join: 'interval join' }
 
 /** Operator is a node of the graph. */
 export function Operator({ data: { node, status, rates, chosen, down, plan, choose } }: NodeProps<OperatorNode>) {
@@ -32,12 +32,12 @@ export function Operator({ data: { node, status, rates, chosen, down, plan, choo
       {status ? (
         <div className="numbers">
           <b>{rate(flow)}</b>
-          {status.lagRecords > 0n && ` · ${count(status.lagRecords)} behind`}
+          {status.lagRecords > 0n && ` · lag ${count(status.lagRecords)}`}
           {tone === 'hot' && ` · busy ${percent(status.busyRatio)}`}
-          {tone === 'held' && ` · held up ${percent(status.backpressuredRatio)}`}
+          {tone === 'held' && ` · backpressure ${percent(status.backpressuredRatio)}`}
         </div>
       ) : (
-        <div className="numbers">{plan ? node.state.length > 0 && `keeps ${node.state.join(', ')}` : 'at rest'}</div>
+        <div className="numbers">{plan ? node.state.length > 0 && `state: ${node.state.join(', ')}` : 'not running'}</div>
       )}
       {status && <Load busy={status.busyRatio} held={status.backpressuredRatio} />}
       <Handle type="source" position={down ? Position.Bottom : Position.Right} isConnectable={false} />

@@ -30,7 +30,7 @@ export default function ModulePage() {
                 ['Digest', <code key="digest">{m.module?.digest}</code>],
                 ['Size', bytes(m.module?.sizeBytes ?? 0n)],
                 ['Pushed', moment(m.module?.pushed)],
-                ['Used by', m.usedBy.length ? m.usedBy.map((p) => <Link key={p} href={at(namespace, 'pipelines', p)}>{`${p} `}</Link>) : 'no pipeline'],
+                ['Used by', m.usedBy.length ? m.usedBy.map((p) => <Link key={p} href={at(namespace, 'pipelines', p)}>{`${p} `}</Link>) : 'no pipelines'],
                 ['Assets', m.assets.map((a) => `${a.name} (${bytes(a.sizeBytes)})`).join(', ')],
               ]}
             />
@@ -41,10 +41,10 @@ export default function ModulePage() {
               rowKey={(f) => f.name}
               columns={[
                 { name: 'Name', cell: (f) => f.type ?? f.name },
-                { name: 'Takes', cell: (f) => (f.inputs ?? []).map((i) => <Shape key={i.name} name={i.name} columns={i.columns} by={i.key} />) },
-                { name: 'Gives', cell: (f) => (f.outputs ?? []).map((o) => <Shape key={o.name} name={o.name} columns={o.columns} />) },
-                { name: 'Keeps', cell: (f) => (f.state ?? []).map((s) => `${s.name} (${s.kind})`).join(', ') },
-                { name: '', cell: (f) => f.doc },
+                { name: 'Inputs', cell: (f) => (f.inputs ?? []).map((i) => <Shape key={i.name} name={i.name} columns={i.columns} by={i.key} />) },
+                { name: 'Outputs', cell: (f) => (f.outputs ?? []).map((o) => <Shape key={o.name} name={o.name} columns={o.columns} />) },
+                { name: 'State', cell: (f) => (f.state ?? []).map((s) => `${s.name} (${s.kind})`).join(', ') },
+                { name: 'Description', cell: (f) => f.doc },
               ]}
             />
           </>
@@ -58,7 +58,7 @@ function Shape({ name, columns = '', by = [] }: { name: string; columns?: string
   return (
     <div>
       {name} <code>{columns.replaceAll(',', ', ')}</code>
-      {by.length > 0 && ` by ${by.join(', ')}`}
+      {by.length > 0 && ` keyed by ${by.join(', ')}`}
     </div>
   )
 }

@@ -16,7 +16,7 @@ export default function Modules() {
     <>
       <h1>Modules</h1>
       <Upload namespace={namespace} />
-      <Show view={viewOf(list, (l) => l.modules.length === 0)} empty="No module yet. A module is a WebAssembly file with functions in it.">
+      <Show view={viewOf(list, (l) => l.modules.length === 0)} empty="No modules yet. A module is a WebAssembly file that contains functions.">
         {(l) => (
           <Table
             caption="Modules"
@@ -24,7 +24,7 @@ export default function Modules() {
             rowKey={(m) => m.name}
             columns={[
               { name: 'Name', cell: (m) => <Link href={at(namespace, 'modules', m.name)}>{m.name}</Link> },
-              { name: 'Newest version', cell: (m) => <code>{m.digest.slice(0, 19)}</code> },
+              { name: 'Latest version', cell: (m) => <code>{m.digest.slice(0, 19)}</code> },
               { name: 'Versions', number: true, cell: (m) => m.versions.length },
               { name: 'Size', number: true, cell: (m) => bytes(m.sizeBytes) },
               { name: 'Pushed', cell: (m) => ago(m.pushed) },

@@ -12,7 +12,7 @@ export function Upload({ namespace }: { namespace: string }) {
   const [over, setOver] = useState(false)
   const push = useMutation({
     mutationFn: async (file: File) => {
-      if (file.size > mostBytes) throw new Error(`${file.name} has ${file.size} bytes, the limit is ${mostBytes}`)
+      if (file.size > mostBytes) throw new Error(`${file.name} is ${file.size} bytes, which exceeds the limit of ${mostBytes} bytes`)
       return modules.pushModule({ namespace, name: file.name.replace(/\.wasm$/, ''), wasm: new Uint8Array(await file.arrayBuffer()) })
     },
     onSuccess: () => queries.invalidateQueries(),
@@ -36,13 +36,13 @@ export function Upload({ namespace }: { namespace: string }) {
           take(e.dataTransfer.files)
         }}
       >
-        {push.isPending ? 'Checking and compiling …' : 'Push a module: drop a .wasm file here, or choose one '}
+        {push.isPending ? 'Validating and compiling …' : 'To upload a module, drop a .wasm file here or choose one. '}
         <input type="file" accept=".wasm" disabled={push.isPending} onChange={(e) => take(e.target.files)} />
       </label>
       {push.isError && <ProblemBox problem={problemOf(push.error)} />}
       {push.data && (
         <p role="status">
-          {push.data.unchanged ? 'This version was there already' : `Pushed ${push.data.module?.name}`}: {push.data.functions.join(', ')}
+          {push.data.unchanged ? 'This version already exists' : `Pushed ${push.data.module?.name}`}: {push.data.functions.join(', ')}
           {push.data.warnings.map((w) => (
             <span key={w} className="warning">
               {w}

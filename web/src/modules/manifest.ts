@@ -3,7 +3,8 @@ export interface ModuleFunction {
   name: string
   type?: string
   doc?: string
-  inputs?: { name: string; columns?: string; key?: string[] }[]
+  inputs?: { name: string; columns?: string; key?: string[]; broadcast?: boolean }[]
+  aggregate?: unknown
   outputs?: { name: string; columns?: string }[]
   state?: { name: string; kind: string; form: string }[]
 }

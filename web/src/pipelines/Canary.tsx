@@ -5,7 +5,7 @@ import { some } from './Operators'
 
 /** shareOf is a part of the keys, which the API counts of 10,000. */
 export function shareOf(keys: number): string {
-  return `${keys / 100}% of the keys`
+  return `${keys / 100}% of keys`
 }
 
 function each(n: CodeNumbers): string {
@@ -26,7 +26,7 @@ export function Canary({ operators }: { operators: OperatorStatus[] }) {
     o.canary && o.others
       ? [
           { operator: o.operator, code: 'canary', numbers: o.canary },
-          { operator: o.operator, code: 'others', numbers: o.others },
+          { operator: o.operator, code: 'baseline', numbers: o.others },
         ]
       : [],
   )
@@ -40,10 +40,10 @@ export function Canary({ operators }: { operators: OperatorStatus[] }) {
         rowKey={(r) => `${r.operator} ${r.code}`}
         columns={[
           { name: 'Function', cell: (r) => r.operator },
-          { name: 'Code', cell: (r) => r.code },
+          { name: 'Version', cell: (r) => r.code },
           { name: 'Records', number: true, cell: (r) => count(r.numbers.records) },
-          { name: 'Dead', number: true, cell: (r) => some(r.numbers.deadLetters) },
-          { name: 'A record takes', number: true, cell: (r) => each(r.numbers) },
+          { name: 'Dead letters', number: true, cell: (r) => some(r.numbers.deadLetters) },
+          { name: 'Time per record', number: true, cell: (r) => each(r.numbers) },
         ]}
       />
     </>

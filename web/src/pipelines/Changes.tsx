@@ -8,7 +8,7 @@ const kinds: Record<Kind, [text: string, tone: string]> = {
   [Kind.KEPT]: ['kept', 'good'],
   [Kind.NEW]: ['new', 'good'],
   [Kind.DROPPED]: ['dropped', 'bad'],
-  [Kind.INCOMPATIBLE]: ['cannot be read any more', 'bad'],
+  [Kind.INCOMPATIBLE]: ['incompatible', 'bad'],
 }
 
 /** Changes are what applying a text would do: to the text, to the job, and to what it keeps. */
@@ -18,29 +18,29 @@ export function Changes({ diff, lines }: { diff: DiffPipelineResponse; lines: Pa
     <>
       {lines.length > 0 && (
         <>
-          <h2>What changes in {diff.name}</h2>
+          <h2>Changes to {diff.name}</h2>
           <TextDifference parts={lines} />
         </>
       )}
       {diff.exists && diff.graph.length > 0 && (
         <>
-          <h2>What that does to its job</h2>
+          <h2>Job graph changes</h2>
           <pre>{diff.graph.join('\n')}</pre>
         </>
       )}
       {state.length > 0 && (
         <>
-          <h2>What becomes of its state</h2>
+          <h2>State changes</h2>
           <Table
-            caption="What becomes of state"
+            caption="State changes"
             rows={state}
             rowKey={(s) => `${s.operator}.${s.state}`}
             columns={[
               { name: 'Operator', cell: (s) => s.operator },
               { name: 'State', cell: (s) => s.state },
-              { name: 'Becomes', cell: (s) => <span className={kinds[s.kind][1]}>{kinds[s.kind][0]}</span> },
-              { name: 'Was', cell: (s) => s.was },
-              { name: 'Would be', cell: (s) => s.now },
+              { name: 'Change', cell: (s) => <span className={kinds[s.kind][1]}>{kinds[s.kind][0]}</span> },
+              { name: 'Before', cell: (s) => s.was },
+              { name: 'After', cell: (s) => s.now },
             ]}
           />
         </>

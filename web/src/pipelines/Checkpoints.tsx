@@ -20,16 +20,16 @@ export default function Checkpoints({ namespace, name }: { namespace: string; na
     <>
       <div className="head">
         <h2>Savepoints</h2>
-        <span className="dim">stay until they are deleted, and can be started from anywhere</span>
+        <span className="dim">Savepoints are kept until you delete them, and you can start a pipeline from one.</span>
         <div className="end">
           <Act label="Create savepoint" act={() => savepoints.createSavepoint({ namespace, pipeline: name })} />
         </div>
       </div>
-      <Show view={viewOf(saved, (k) => k.savepoints.length === 0)} empty="None is kept.">
+      <Show view={viewOf(saved, (k) => k.savepoints.length === 0)} empty="No savepoints.">
         {(k) => <Savepoints namespace={namespace} name={name} list={k.savepoints} />}
       </Show>
       <h2>Checkpoints</h2>
-      <Show view={viewOf(kept, (l) => l.checkpoints.length === 0)} empty="No checkpoint yet.">
+      <Show view={viewOf(kept, (l) => l.checkpoints.length === 0)} empty="No checkpoints yet.">
         {(l) => <List kept={l.checkpoints} past={past.data?.checkpoints ?? []} />}
       </Show>
     </>
@@ -50,7 +50,7 @@ function List({ kept, past }: { kept: Checkpoint[]; past: Checkpoint[] }) {
         { name: 'Checkpoint', cell: (c) => String(c.id) },
         { name: 'Committed', cell: (c) => <span title={moment(c.committed)}>{ago(c.committed)}</span> },
         {
-          name: 'Took',
+          name: 'Duration',
           cell: (c) =>
             c.durationMs > 0 && (
               <span className="line" style={{ flexWrap: 'nowrap' }}>
@@ -61,11 +61,11 @@ function List({ kept, past }: { kept: Checkpoint[]; past: Checkpoint[] }) {
               </span>
             ),
         },
-        { name: 'New', number: true, cell: (c) => (c.sizeBytes ? bytes(c.sizeBytes) : '') },
-        { name: 'In all', number: true, cell: (c) => bytes(c.totalBytes) },
-        { name: 'Output', cell: (c) => (c.published ? 'visible' : <span className="hot">on its way</span>) },
+        { name: 'Incremental size', number: true, cell: (c) => (c.sizeBytes ? bytes(c.sizeBytes) : '') },
+        { name: 'Full size', number: true, cell: (c) => bytes(c.totalBytes) },
+        { name: 'Output', cell: (c) => (c.published ? 'published' : <span className="hot">pending</span>) },
         { name: 'Revision', number: true, cell: (c) => String(c.revision) },
-        { name: 'Files', cell: (c) => (files.has(c.id) ? 'kept' : <span className="dim">gone</span>) },
+        { name: 'Files', cell: (c) => (files.has(c.id) ? 'retained' : <span className="dim">deleted</span>) },
       ]}
     />
   )
@@ -88,10 +88,10 @@ function Savepoints({ namespace, name, list }: { namespace: string; name: string
           cell: (s) => (
             <span className="line">
               <Link className="button" href={`${at(namespace, 'new')}?copy=${encodeURIComponent(name)}&savepoint=${encodeURIComponent(s.id)}`}>
-                Start from it
+                Start from savepoint
               </Link>
               <Act label="Export" act={() => save(`${s.id}.savepoint`, savepoints.exportSavepoint({ namespace, id: s.id }))} />
-              <Act label="Delete" tone="danger" sure={`Delete ${s.id} for good?`} act={() => savepoints.deleteSavepoint({ namespace, id: s.id })} />
+              <Act label="Delete" tone="danger" sure={`Permanently delete ${s.id}?`} act={() => savepoints.deleteSavepoint({ namespace, id: s.id })} />
             </span>
           ),
         },

@@ -9,11 +9,11 @@ export function Controls({ namespace, name, status }: { namespace: string; name:
   const [, go] = useLocation()
   const p = status.pipeline
   const rests = p?.desired === 'stopped' || p?.state === 'failed' || p?.state === 'finished'
-  if (!rests) return <Act label="Stop" sure="It takes a last checkpoint and can be resumed." act={() => pipelines.stopPipeline({ namespace, name })} />
+  if (!rests) return <Act label="Stop" sure="The pipeline takes a final checkpoint and can be resumed later." act={() => pipelines.stopPipeline({ namespace, name })} />
   return (
     <>
       <Act label="Resume" tone="primary" act={() => pipelines.resumePipeline({ namespace, name })} />
-      <Act label="Delete" tone="danger" sure={`Delete ${name} with its state for good?`} act={() => pipelines.deletePipeline({ namespace, name })} done={() => go(at(namespace, 'pipelines'))} />
+      <Act label="Delete" tone="danger" sure={`Permanently delete ${name} and its state?`} act={() => pipelines.deletePipeline({ namespace, name })} done={() => go(at(namespace, 'pipelines'))} />
     </>
   )
 }

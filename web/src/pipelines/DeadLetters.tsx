@@ -24,7 +24,7 @@ export default function DeadLetters({ namespace, name }: { namespace: string; na
     placeholderData: keepPreviousData,
   })
   return (
-    <Show view={viewOf(list, (l) => l.reasons.length === 0)} empty="Every record could be handled.">
+    <Show view={viewOf(list, (l) => l.reasons.length === 0)} empty="No dead letters.">
       {(l) => (
         <>
           <Reasons reasons={l.reasons} chosen={reason} choose={setReason} />
@@ -38,7 +38,7 @@ export default function DeadLetters({ namespace, name }: { namespace: string; na
             newest={before > 0n ? () => setBefore(0n) : undefined}
             all={
               <label>
-                <input type="checkbox" checked={!open} onChange={(e) => setDone(e.target.checked ? 'too' : '')} /> those that were replayed too
+                <input type="checkbox" checked={!open} onChange={(e) => setDone(e.target.checked ? 'too' : '')} /> Include replayed records
               </label>
             }
           />
@@ -63,7 +63,7 @@ function Letters({ namespace, name, reason, list, older, newest, all }: Props) {
   const ids = list.letters.filter((d) => chosen.has(d.id)).map((d) => d.id)
   const last = list.letters[0]?.id ?? 0n
   const some = ids.length > 0
-  const which = some ? `${ids.length} selected` : reason ? 'all of this reason' : 'all'
+  const which = some ? `${ids.length} selected` : reason ? 'all with this reason' : 'all'
   const toggle = (id: bigint) =>
     choose((old) => {
       const next = new Set(old)
@@ -74,13 +74,13 @@ function Letters({ namespace, name, reason, list, older, newest, all }: Props) {
   return (
     <>
       <div className="controls">
-        <span className="dim">{count(list.total)} in all</span>
+        <span className="dim">{count(list.total)} total</span>
         {all}
-        <Act label={`Replay ${which}`} tone="primary" disabled={list.total === 0n} sure="They are published to their topics once more." act={() => pipelines.replayDeadLetters({ namespace, name, ids, reason: some ? '' : reason })} done={() => choose(new Set())} />
-        <Act label={`Delete ${which}`} tone="danger" disabled={list.total === 0n} sure="They are gone for good." act={() => pipelines.deleteDeadLetters({ namespace, name, ids, reason: some ? '' : reason, upTo: some ? 0n : last })} done={() => choose(new Set())} />
+        <Act label={`Replay ${which}`} tone="primary" disabled={list.total === 0n} sure="The records are published to their source topics again." act={() => pipelines.replayDeadLetters({ namespace, name, ids, reason: some ? '' : reason })} done={() => choose(new Set())} />
+        <Act label={`Delete ${which}`} tone="danger" disabled={list.total === 0n} sure="The records are deleted permanently." act={() => pipelines.deleteDeadLetters({ namespace, name, ids, reason: some ? '' : reason, upTo: some ? 0n : last })} done={() => choose(new Set())} />
       </div>
       {list.letters.length === 0 ? (
-        <p className="empty">None is left.</p>
+        <p className="empty">No matching dead letters.</p>
       ) : (
         <OpenTable
           caption="Dead letters"
@@ -112,12 +112,12 @@ function Letters({ namespace, name, reason, list, older, newest, all }: Props) {
       <div className="controls">
         {newest && (
           <button type="button" onClick={newest}>
-            The newest
+            Newest
           </button>
         )}
         {list.letters.length >= 100 && (
           <button type="button" onClick={older}>
-            Older ones
+            Older
           </button>
         )}
       </div>

@@ -8,6 +8,7 @@ import { at } from '../app/place'
 import { spoken } from '../editor/spoken'
 import { ProblemBox } from '../ui/view'
 import { Changes } from './Changes'
+import { CreateTopics } from './CreateTopics'
 import { losing, useChecked } from './useChecked'
 
 const Editor = later(() => import('../editor/Editor'))
@@ -18,10 +19,12 @@ interface Props {
   /** The pipeline whose file it is; none for a new one. */
   of?: string
   savepoint?: string
+  /** The tab of the pipeline's page to open after it was applied. */
+  tab?: string
 }
 
 /** Definition is a pipeline's text, to read and to change. What a change would do is said before it does it, with the name of whom it does it to. */
-export default function Definition({ namespace, file, of = '', savepoint = '' }: Props) {
+export default function Definition({ namespace, file, of = '', savepoint = '', tab }: Props) {
   const [text, setText] = useState(file)
   const [allowDroppedState, allow] = useState(false)
   const [backfill, setBackfill] = useState(false)
@@ -33,7 +36,7 @@ export default function Definition({ namespace, file, of = '', savepoint = '' }:
     mutationFn: () => pipelines.applyPipeline({ namespace, file: text, allowDroppedState, fromSavepoint: savepoint, backfill }),
     onSuccess: async ({ pipeline }) => {
       await queries.invalidateQueries()
-      if (pipeline) go(at(namespace, 'pipelines', pipeline.name))
+      if (pipeline) go(at(namespace, 'pipelines', pipeline.name) + (tab ? `?show=${tab}` : ''))
     },
   })
   const another = diff !== undefined && diff.exists && diff.name !== of
@@ -51,23 +54,24 @@ export default function Definition({ namespace, file, of = '', savepoint = '' }:
         <button type="button" className="primary" disabled={blocked} onClick={() => apply.mutate()}>
           {apply.isPending ? 'Applying …' : verb}
         </button>
+        <CreateTopics namespace={namespace} problems={found.checked?.problems ?? []} />
         {another && (
           <label className="hot">
-            <input type="checkbox" checked={sure === diff.name} onChange={(e) => setSure(e.target.checked ? diff.name : '')} /> There is a pipeline {diff.name}: give it this text
+            <input type="checkbox" checked={sure === diff.name} onChange={(e) => setSure(e.target.checked ? diff.name : '')} /> Pipeline {diff.name} already exists: replace its definition
           </label>
         )}
         {losing(diff) && (
           <label>
-            <input type="checkbox" checked={allowDroppedState} onChange={(e) => allow(e.target.checked)} /> State may be dropped
+            <input type="checkbox" checked={allowDroppedState} onChange={(e) => allow(e.target.checked)} /> Allow state to be dropped
           </label>
         )}
         {diff && diff.beginsEmpty.length > 0 && (
           <label>
-            <input type="checkbox" checked={backfill} onChange={(e) => setBackfill(e.target.checked)} /> Build {diff.beginsEmpty.join(', ')} anew from the topics first
+            <input type="checkbox" checked={backfill} onChange={(e) => setBackfill(e.target.checked)} /> Backfill {diff.beginsEmpty.join(', ')} from the topics first
           </label>
         )}
         <span className="dim" role="status">
-          {found.checking ? 'Checking …' : same ? 'Nothing would change.' : found.checked && found.checked.problems.length > 0 ? `${found.checked.problems.length} to be mended` : ''}
+          {found.checking ? 'Checking …' : same ? 'No changes.' : found.checked && found.checked.problems.length > 0 ? `${found.checked.problems.length} ${found.checked.problems.length === 1 ? 'error' : 'errors'}` : ''}
         </span>
       </div>
       {apply.error && <ProblemBox problem={problemOf(apply.error)} />}

@@ -12,9 +12,9 @@ import { recordIn } from './recordIn'
 export default function Happened({ namespace, name }: { namespace: string; name: string }) {
   const past = useQuery({ queryKey: ['history', namespace, name, 60], queryFn: () => observe.getHistory({ namespace, name, minutes: 60 }), refetchInterval: 10_000 })
   return (
-    <Show view={viewOf(past, (h) => h.events.length === 0)} empty="Nothing has happened to it within the last day.">
+    <Show view={viewOf(past, (h) => h.events.length === 0)} empty="No events in the last 24 hours.">
       {(h) => (
-        <ol className="events card" aria-label="What happened">
+        <ol className="events card" aria-label="Events">
           {h.events.map((e, i) => (
             <Event key={`${e.kind}/${e.time?.seconds}/${i}`} namespace={namespace} event={e} />
           ))}
@@ -41,7 +41,7 @@ function Event({ namespace, event: e }: { namespace: string; event: HistoryEvent
         {record && (
           <>
             {' '}
-            <Link href={`${at(namespace, 'topics', record.topic)}?before=${record.sequence}&partition=${record.partition}`}>The record</Link>
+            <Link href={`${at(namespace, 'topics', record.topic)}?before=${record.sequence}&partition=${record.partition}`}>View record</Link>
           </>
         )}
       </p>

@@ -5,7 +5,7 @@ export const much = { busy: 0.8, held: 0.4 }
 
 /** Load is how tasks spend their time: at work, or waiting for those that take what they give. */
 export function Load({ busy, held }: { busy: number; held: number }) {
-  const says = `at work ${percent(busy)}, waits for others ${percent(held)}`
+  const says = `busy ${percent(busy)}, backpressured ${percent(held)}`
   return (
     <span className="load" role="img" aria-label={says} title={says}>
       <span className={busy >= much.busy ? 'hot' : 'work'} style={{ width: `${busy * 100}%` }} />

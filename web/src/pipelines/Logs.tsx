@@ -56,18 +56,18 @@ export default function Logs({ namespace, name }: { namespace: string; name: str
     <>
       <div className="controls">
         <label>
-          From level{' '}
+          Minimum level{' '}
           <select value={least} onChange={(e) => setLeast(e.target.value)}>
             {levels.map((l) => (
               <option key={l}>{l}</option>
             ))}
           </select>
         </label>
-        <Search label="Line contains" value={wanted} set={setWanted} />
+        <Search label="Filter by text" value={wanted} set={setWanted} />
       </div>
       {problem && <ProblemBox problem={problem} />}
-      <div className="log card" ref={end} tabIndex={0} role="log" aria-label="Log of the pipeline">
-        {shown.length === 0 && <p className="dim">Nothing was said yet.</p>}
+      <div className="log card" ref={end} tabIndex={0} role="log" aria-label="Pipeline log">
+        {shown.length === 0 && <p className="dim">No log entries.</p>}
         <Lines lines={shown} from={lines.length - shown.length} />
       </div>
     </>

@@ -10,9 +10,10 @@ import { Show, viewOf } from '../ui/view'
 import { eventKinds } from './eventKinds'
 
 const spans: [value: string, name: string, minutes: number][] = [
-  ['1h', 'an hour', 60],
-  ['6h', '6 hours', 360],
-  ['24h', 'a day', 1440],
+  ['5m', 'Last 5 minutes', 5],
+  ['1h', 'Last hour', 60],
+  ['6h', 'Last 6 hours', 360],
+  ['24h', 'Last 24 hours', 1440],
 ]
 
 /** Metrics are the last hours of a pipeline, which the server keeps, with marks for what happened to it. */
@@ -28,14 +29,14 @@ export default function Metrics({ namespace, name }: { namespace: string; name: 
   return (
     <>
       <div className="head" style={{ margin: '16px 0 8px' }}>
-        <h2>Over time</h2>
+        <h2>Metrics</h2>
         {past.data && (
           <span className="dim small">
-            {count(past.data.dayRead)} read, {count(past.data.dayWritten)} written in 24 h
+            {count(past.data.dayRead)} read, {count(past.data.dayWritten)} written in the last 24 hours
           </span>
         )}
         <div className="end">
-          <select aria-label="Span of time" value={span} onChange={(e) => choose(e.target.value)}>
+          <select aria-label="Time range" value={span} onChange={(e) => choose(e.target.value)}>
             {spans.map(([value, text]) => (
               <option key={value} value={value}>
                 {text}
@@ -61,17 +62,17 @@ function Plots({ past }: { past: GetHistoryResponse }) {
       }),
       flow: [line('read', 'accent', past.read), line('written', 'held', past.written)],
       behind: [line('records', 'accent', past.lag)],
-      checkpoints: [line('the slowest', 'accent', past.checkpointMs)],
-      work: [line('busiest', 'accent', past.busy), line('held up', 'held', past.held)],
+      checkpoints: [line('slowest', 'accent', past.checkpointMs)],
+      work: [line('busy', 'accent', past.busy), line('backpressured', 'held', past.held)],
     }
   }, [past])
   const all = { times, marks }
   return (
     <div className="plots">
-      <TimePlot {...all} name="Records a second" lines={flow} show={(v) => rate(v).replace('/s', '')} top={1} />
-      <TimePlot {...all} name="Waiting to be read" lines={behind} show={count} top={10} />
-      <TimePlot {...all} name="Time at work" lines={work} show={percent} top={1} />
-      <TimePlot {...all} name="Checkpoints took" lines={checkpoints} show={duration} top={20} />
+      <TimePlot {...all} name="Throughput (records/s)" lines={flow} show={(v) => rate(v).replace('/s', '')} top={1} />
+      <TimePlot {...all} name="Lag" lines={behind} show={count} top={10} />
+      <TimePlot {...all} name="Utilization" lines={work} show={percent} top={1} />
+      <TimePlot {...all} name="Checkpoint duration" lines={checkpoints} show={duration} top={20} />
     </div>
   )
 }

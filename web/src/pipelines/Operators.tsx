@@ -24,16 +24,16 @@ export function Operators({ live, choose }: { live: Live; choose: (operator: str
             ),
           },
           { name: 'Tasks', number: true, cell: (o) => o.tasks },
-          { name: 'Work', cell: (o) => <Load busy={o.busyRatio} held={o.backpressuredRatio} /> },
-          { name: 'In', number: true, cell: (o) => <Counter total={o.recordsIn} perSecond={live.rates.get(o.operator)?.in} /> },
-          { name: 'Out', number: true, cell: (o) => <Counter total={o.recordsOut} perSecond={live.rates.get(o.operator)?.out} /> },
-          { name: 'Behind', number: true, cell: (o) => some(o.lagRecords) },
+          { name: 'Utilization', cell: (o) => <Load busy={o.busyRatio} held={o.backpressuredRatio} /> },
+          { name: 'Records in', number: true, cell: (o) => <Counter total={o.recordsIn} perSecond={live.rates.get(o.operator)?.in} /> },
+          { name: 'Records out', number: true, cell: (o) => <Counter total={o.recordsOut} perSecond={live.rates.get(o.operator)?.out} /> },
+          { name: 'Lag', number: true, cell: (o) => some(o.lagRecords) },
           { name: 'Keys', number: true, cell: (o) => some(o.stateKeys) },
-          { name: 'State', number: true, cell: (o) => (o.stateBytes > 0n ? bytes(o.stateBytes) : '') },
+          { name: 'State size', number: true, cell: (o) => (o.stateBytes > 0n ? bytes(o.stateBytes) : '') },
           { name: 'Timers', number: true, cell: (o) => some(o.timers) },
-          { name: 'Late', number: true, cell: (o) => some(o.lateRecords) },
-          { name: 'Dead', number: true, cell: (o) => some(o.deadLetters) },
-          { name: 'Event time', number: true, cell: (o) => eventTime(behind(o.watermark)) },
+          { name: 'Late records', number: true, cell: (o) => some(o.lateRecords) },
+          { name: 'Dead letters', number: true, cell: (o) => some(o.deadLetters) },
+          { name: 'Watermark', number: true, cell: (o) => eventTime(behind(o.watermark)) },
         ]}
       />
     </>
@@ -46,7 +46,7 @@ export function some(n: bigint): string {
 }
 
 export function eventTime(ms: number | undefined): string {
-  return ms === undefined ? '' : ms < 0 ? 'ahead' : `${duration(ms)} ago`
+  return ms === undefined ? '' : ms < 0 ? 'in the future' : `${duration(ms)} ago`
 }
 
 function Counter({ total, perSecond }: { total: bigint; perSecond: number | undefined }) {

@@ -25,9 +25,9 @@ export function Overview({ namespace, name, live, graph }: { namespace: string; 
       <Facts
         facts={[
           ['Parallelism', p && <Width pipeline={p} />],
-          ['Checkpoint', last ? `${ago(last.committed)}, ${last.durationMs ? `in ${duration(last.durationMs)}, ` : ''}${bytes(last.totalBytes)}` : 'none yet'],
+          ['Last checkpoint', last ? `${ago(last.committed)}, ${last.durationMs ? `took ${duration(last.durationMs)}, ` : ''}${bytes(last.totalBytes)}` : 'none yet'],
           ['Revision', p && `${p.revision}, applied ${ago(p.updated)}`],
-          ['Canary', p?.canary && `${shareOf(p.canary.share)}, the others have revision ${p.canary.others}`],
+          ['Canary', p?.canary && `${shareOf(p.canary.share)}; the other keys use revision ${p.canary.others}`],
           ['Restarts', p && p.restarts > 0n && String(p.restarts)],
         ]}
       />

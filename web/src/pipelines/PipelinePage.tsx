@@ -14,6 +14,7 @@ import { Overview } from './Overview'
 import { useStatus } from './useStatus'
 import { Why } from './Why'
 
+const Results = later(() => import('./Results'))
 const DeadLetters = later(() => import('./DeadLetters'))
 const Happened = later(() => import('./Happened'))
 const Revisions = later(() => import('./Revisions'))
@@ -22,7 +23,7 @@ const StateBrowser = later(() => import('./StateBrowser'))
 const Logs = later(() => import('./Logs'))
 const Definition = later(() => import('./Definition'))
 
-const parts = ['overview', 'dead letters', 'history', 'revisions', 'checkpoints', 'state', 'logs', 'definition'] as const
+const parts = ['overview', 'results', 'dead letters', 'history', 'revisions', 'checkpoints', 'state', 'logs', 'definition'] as const
 
 export default function PipelinePage() {
   const namespace = useNamespace()
@@ -62,6 +63,7 @@ function Pipeline({ namespace, name, live }: { namespace: string; name: string; 
       <Why namespace={namespace} name={name} />
       <Tabs names={parts} chosen={part} choose={show} notes={{ 'dead letters': dead > 0n && count(dead) }} />
       {part === 'overview' && <Show view={viewOf(whole)}>{(w) => <Overview namespace={namespace} name={name} live={live} graph={w.graph} />}</Show>}
+      {part === 'results' && <Show view={viewOf(whole)}>{(w) => <Results namespace={namespace} graph={w.graph} />}</Show>}
       {part === 'dead letters' && <DeadLetters namespace={namespace} name={name} />}
       {part === 'history' && <Happened namespace={namespace} name={name} />}
       {part === 'revisions' && <Revisions namespace={namespace} name={name} />}

@@ -17,10 +17,10 @@ import { choose, groupOf, groups, type Group, type Order } from './standings'
 const columns: { order?: Order; name: string; width?: string; className?: string }[] = [
   { order: 'name', name: 'Name', className: 'name' },
   { order: 'state', name: 'State', width: '108px', className: 'state-column' },
-  { order: 'read', name: 'Read', width: '76px', className: 'number' },
+  { order: 'read', name: 'Throughput', width: '104px', className: 'number' },
   { name: 'Last hour', width: '116px', className: 'second' },
-  { order: 'behind', name: 'Behind', width: '76px', className: 'number' },
-  { order: 'dead', name: 'Dead, 24 h', width: '92px', className: 'number second' },
+  { order: 'behind', name: 'Lag', width: '76px', className: 'number' },
+  { order: 'dead', name: 'Dead letters (24 h)', width: '148px', className: 'number second' },
   { order: 'checkpoint', name: 'Checkpoint', width: '112px', className: 'number third' },
   { name: 'Problem', className: 'second' },
 ]
@@ -40,7 +40,7 @@ export function Pipelines() {
       <div className="head">
         <h1>Pipelines</h1>
         <div className="end">
-          <Search label="Name contains" value={wanted} set={setWanted} />
+          <Search label="Filter by name" value={wanted} set={setWanted} />
           <Link href={at(namespace, 'new')} className="button primary">
             New pipeline
           </Link>
@@ -71,7 +71,7 @@ function List({ namespace, all, wanted, group }: { namespace: string; all: Stand
   const narrow = useNarrow(1180)
   const phone = useNarrow()
   const numbers = columns.length - 2 - (phone ? 4 : narrow ? 1 : 0)
-  if (rows.length === 0) return <p className="empty">No pipeline is like that.</p>
+  if (rows.length === 0) return <p className="empty">No pipelines match the filter.</p>
   return (
     <div className="scroll lines" style={{ marginTop: 12 }}>
       <table aria-rowcount={rows.length + 1}>
@@ -106,9 +106,14 @@ function List({ namespace, all, wanted, group }: { namespace: string; all: Stand
 function Begin({ namespace }: { namespace: string }) {
   return (
     <>
-      <p>No pipeline runs in this namespace.</p>
+      <p>This namespace has no pipelines yet.</p>
       <p>
-        <Link href={at(namespace, 'new')}>Write one here</Link>, ask a question in <Link href={at(namespace, 'sql')}>SQL</Link>, or begin a project by{' '}
+        <Link href={`${at(namespace, 'new')}?template=generated`} className="button primary">
+          Try a pipeline with generated data
+        </Link>
+      </p>
+      <p>
+        You can also <Link href={at(namespace, 'new')}>start from another template</Link>, run a query in <Link href={at(namespace, 'sql')}>SQL</Link>, or create a project with{' '}
         <code>weir init --lang go my-pipeline</code>.
       </p>
     </>

@@ -17,8 +17,8 @@ export function Reasons({ reasons, chosen, choose }: { reasons: DeadLetterReason
         rows={chosen ? reasons.filter((r) => r.reason === chosen) : reasons.slice(0, more > 0 ? few : undefined)}
         rowKey={(r) => r.reason}
         columns={[
-          { name: 'Letters', number: true, cell: (r) => count(r.letters) },
-          { name: 'Open', number: true, cell: (r) => (r.open > 0n ? <b className="hot">{count(r.open)}</b> : <span className="good">done</span>) },
+          { name: 'Records', number: true, cell: (r) => count(r.letters) },
+          { name: 'Not replayed', number: true, cell: (r) => (r.open > 0n ? <b className="hot">{count(r.open)}</b> : <span className="good">0</span>) },
           {
             name: 'Reason',
             cell: (r) => (
@@ -28,7 +28,7 @@ export function Reasons({ reasons, chosen, choose }: { reasons: DeadLetterReason
             ),
           },
           { name: 'Operator', className: 'second', cell: (r) => r.operator },
-          { name: 'Newest', number: true, className: 'second', cell: (r) => ago(r.newest) },
+          { name: 'Last seen', number: true, className: 'second', cell: (r) => ago(r.newest) },
           {
             name: '',
             cell: (r) =>
@@ -42,7 +42,7 @@ export function Reasons({ reasons, chosen, choose }: { reasons: DeadLetterReason
       />
       {more > 0 && (
         <button type="button" className="quiet small" onClick={() => setEvery(true)}>
-          {more} more reasons
+          Show {more} more
         </button>
       )}
     </>

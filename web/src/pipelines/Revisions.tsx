@@ -16,9 +16,9 @@ function partsOf(changes: readonly string[]): Part[] {
 }
 
 function summary(r: PipelineRevision): string {
-  if (r.failed) return `taken back: ${r.failed}`
-  if (r.again > 0n) return `revision ${r.again} once more`
-  if (r.canary > 0) return `for ${shareOf(r.canary)}`
+  if (r.failed) return `rolled back: ${r.failed}`
+  if (r.again > 0n) return `rollback to revision ${r.again}`
+  if (r.canary > 0) return `canary on ${shareOf(r.canary)}`
   const lines = r.changes.filter((c) => /^[+~-]/.test(c))
   return lines.length > 0 ? `${lines.length} ${lines.length === 1 ? 'line' : 'lines'}: ${lines[0] ?? ''}` : ''
 }
@@ -27,7 +27,7 @@ function summary(r: PipelineRevision): string {
 export default function Revisions({ namespace, name }: { namespace: string; name: string }) {
   const list = useQuery({ queryKey: ['revisions', namespace, name], queryFn: () => pipelines.listRevisions({ namespace, name }), refetchInterval: 15_000 })
   return (
-    <Show view={viewOf(list, (l) => l.revisions.length === 0)} empty="None is kept.">
+    <Show view={viewOf(list, (l) => l.revisions.length === 0)} empty="No revisions.">
       {(l) => (
         <OpenTable
           caption="Revisions"
@@ -36,9 +36,9 @@ export default function Revisions({ namespace, name }: { namespace: string; name
           columns={[
             { name: 'Revision', width: '100px', className: 'number', cell: (r) => String(r.revision) },
             { name: 'Applied', width: '130px', cell: (r) => <span title={moment(r.applied)}>{ago(r.applied)}</span> },
-            { name: 'State', width: '120px', cell: (r) => <span className={`state ${r.failed ? 'bad' : r.current ? 'good' : 'rest'}`}>{r.failed ? 'taken back' : r.current ? 'current' : 'earlier'}</span> },
-            { name: 'By', width: '14%', className: 'second', cell: (r) => r.by },
-            { name: 'Changes', opens: true, cell: (r) => summary(r) || <span className="dim">look at it</span> },
+            { name: 'State', width: '120px', cell: (r) => <span className={`state ${r.failed ? 'bad' : r.current ? 'good' : 'rest'}`}>{r.failed ? 'rolled back' : r.current ? 'current' : 'previous'}</span> },
+            { name: 'Applied by', width: '14%', className: 'second', cell: (r) => r.by },
+            { name: 'Changes', opens: true, cell: (r) => summary(r) || <span className="dim">show details</span> },
           ]}
         >
           {(r) => (
@@ -50,8 +50,8 @@ export default function Revisions({ namespace, name }: { namespace: string; name
                   ['Modules', r.modules.map((m) => m.slice(0, m.indexOf(':') + 13)).join(', ')],
                 ]}
               />
-              {r.changes.length > 0 ? <TextDifference parts={partsOf(r.changes)} /> : <p className="dim">What it changed is not known.</p>}
-              {!r.current && r.canary === 0 && <Act label={`Go back to revision ${r.revision}`} sure="It is applied again, with the modules of then." act={() => pipelines.rollbackPipeline({ namespace, name, revision: r.revision })} />}
+              {r.changes.length > 0 ? <TextDifference parts={partsOf(r.changes)} /> : <p className="dim">No diff is available for this revision.</p>}
+              {!r.current && r.canary === 0 && <Act label={`Roll back to revision ${r.revision}`} sure="The revision is applied again with its original module versions." act={() => pipelines.rollbackPipeline({ namespace, name, revision: r.revision })} />}
             </>
           )}
         </OpenTable>

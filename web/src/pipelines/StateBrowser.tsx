@@ -41,7 +41,7 @@ export default function StateBrowser({ namespace, name, graph }: { namespace: st
         ? gather(state.getState({ namespace, pipeline: name, operator, key, live }))
         : gather(state.dumpState({ namespace, pipeline: name, operator, limit: most })),
   })
-  if (keeping.length === 0 && !chosen) return <p className="empty">No operator of this pipeline keeps anything.</p>
+  if (keeping.length === 0 && !chosen) return <p className="empty">This pipeline has no stateful operators.</p>
   return (
     <>
       <form
@@ -60,11 +60,11 @@ export default function StateBrowser({ namespace, name, graph }: { namespace: st
           </select>
         </label>
         <label>
-          Key <input value={key} placeholder="all" onChange={(e) => setKey(e.target.value)} />
+          Key <input value={key} placeholder="all keys" onChange={(e) => setKey(e.target.value)} />
         </label>
         {key && (
           <label>
-            <input type="checkbox" checked={live} onChange={(e) => setLive(e.target.checked)} /> as its task has it now
+            <input type="checkbox" checked={live} onChange={(e) => setLive(e.target.checked)} /> Read live (uncommitted) state
           </label>
         )}
         <button type="submit" className="primary" disabled={!operator || read.isPending}>
@@ -75,10 +75,10 @@ export default function StateBrowser({ namespace, name, graph }: { namespace: st
       {read.data && (
         <>
           <p className="dim">
-            {read.data.origin?.live ? 'Not committed, as of' : `Checkpoint ${read.data.origin?.checkpoint ?? ''} of`} {moment(read.data.origin?.taken)}, by {read.data.origin?.key}
-            {read.data.more && `; the first ${read.data.entries.length} entries`}
+            {read.data.origin?.live ? 'Uncommitted state as of' : `Checkpoint ${read.data.origin?.checkpoint ?? ''}, taken`} {moment(read.data.origin?.taken)}, keyed by {read.data.origin?.key}
+            {read.data.more && `; showing the first ${read.data.entries.length} entries`}
           </p>
-          {read.data.entries.length === 0 ? <p className="empty">It holds nothing.</p> : <StateTable entries={read.data.entries} />}
+          {read.data.entries.length === 0 ? <p className="empty">No state entries.</p> : <StateTable entries={read.data.entries} />}
         </>
       )}
     </>

@@ -29,13 +29,13 @@ export function Tasks({ namespace, name, id, operator, close }: { namespace: str
         <Facts
           facts={[
             ['Topic', operator.topic],
-            ['Reads', operator.inputs.map((i) => `${i.operator}${i.key.length ? ` by ${i.key.join(', ')}` : ''}`).join('; ')],
-            ['Gives', operator.columns && <code>{operator.columns.replaceAll(',', ', ')}</code>],
-            ['Keeps', operator.state.join(', ')],
+            ['Inputs', operator.inputs.map((i) => `${i.operator}${i.key.length ? ` keyed by ${i.key.join(', ')}` : ''}`).join('; ')],
+            ['Output columns', operator.columns && <code>{operator.columns.replaceAll(',', ', ')}</code>],
+            ['Keyed state', operator.state.join(', ')],
           ]}
         />
       )}
-      <Show view={viewOf(list, (l) => l.tasks.length === 0)} empty="It has no tasks now.">
+      <Show view={viewOf(list, (l) => l.tasks.length === 0)} empty="No tasks are running.">
         {(l) => <List tasks={l.tasks} />}
       </Show>
     </section>
@@ -55,7 +55,7 @@ function List({ tasks }: { tasks: TaskStatus[] }) {
         rowKey={(t) => String(t.task)}
         columns={[
           { name: 'Task', number: true, cell: (t) => t.task },
-          { name: 'Work', cell: (t) => <Load busy={t.numbers?.busyRatio ?? 0} held={t.numbers?.backpressuredRatio ?? 0} /> },
+          { name: 'Utilization', cell: (t) => <Load busy={t.numbers?.busyRatio ?? 0} held={t.numbers?.backpressuredRatio ?? 0} /> },
           {
             name: 'Records',
             cell: (t) => {
@@ -70,11 +70,11 @@ function List({ tasks }: { tasks: TaskStatus[] }) {
               )
             },
           },
-          { name: 'Behind', number: true, cell: (t) => some(t.numbers?.lagRecords ?? 0n) },
-          { name: 'Event time', number: true, cell: (t) => eventTime(behind(t.numbers?.watermark)) },
+          { name: 'Lag', number: true, cell: (t) => some(t.numbers?.lagRecords ?? 0n) },
+          { name: 'Watermark', number: true, cell: (t) => eventTime(behind(t.numbers?.watermark)) },
           { name: 'Keys', number: true, cell: (t) => some(t.numbers?.stateKeys ?? 0n) },
-          { name: 'State', number: true, cell: (t) => (t.numbers?.stateBytes ? bytes(t.numbers.stateBytes) : '') },
-          { name: 'Dead', number: true, cell: (t) => some(t.numbers?.deadLetters ?? 0n) },
+          { name: 'State size', number: true, cell: (t) => (t.numbers?.stateBytes ? bytes(t.numbers.stateBytes) : '') },
+          { name: 'Dead letters', number: true, cell: (t) => some(t.numbers?.deadLetters ?? 0n) },
           { name: 'Worker', cell: (t) => t.worker },
           { name: 'Problem', cell: (t) => <span className="bad">{t.problem}</span> },
         ]}

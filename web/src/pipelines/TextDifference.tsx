@@ -5,7 +5,7 @@ const signs: Record<Part['kind'], string> = { added: '+ ', removed: '− ', same
 /** TextDifference shows line by line what becomes of a text. */
 export function TextDifference({ parts }: { parts: readonly Part[] }) {
   return (
-    <div className="card diff" tabIndex={0} role="region" aria-label="Difference of the text">
+    <div className="card diff" tabIndex={0} role="region" aria-label="Definition diff">
       {parts.map((l, i) => (
         <div key={i} className={l.kind}>
           {signs[l.kind]}

@@ -9,11 +9,11 @@ export function Waiting({ functions: f }: { functions: FunctionsStatus }) {
     <>
       <Facts
         facts={[
-          ['Between functions', bytes(f.loopBytes)],
-          ['For servers', `${count(f.messagesWaiting)} messages, ${count(f.requestsInFlight)} requests under way`],
-          ['Delayed, of the last checkpoint', count(f.delayed)],
-          ['For a type that is missing', f.parked > 0n && `${count(f.parked)} addresses`],
-          ['In quarantine', f.quarantined > 0n && `${count(f.quarantined)} addresses`],
+          ['In flight between functions', bytes(f.loopBytes)],
+          ['Remote functions', `${count(f.messagesWaiting)} messages queued, ${count(f.requestsInFlight)} requests in flight`],
+          ['Delayed messages (last checkpoint)', count(f.delayed)],
+          ['Waiting for an unknown function type', f.parked > 0n && `${count(f.parked)} addresses`],
+          ['Quarantined', f.quarantined > 0n && `${count(f.quarantined)} addresses`],
         ]}
       />
       {f.problem && <ProblemBox problem={{ text: `${ago(f.problemTime)}: ${f.problem}`, hint: '' }} />}

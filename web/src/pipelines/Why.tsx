@@ -22,11 +22,11 @@ export function Why({ namespace, name }: { namespace: string; name: string }) {
   return (
     <Show view={viewOf(causes)}>
       {(list) => (
-        <section className={`why ${toneOf(list[0]?.reason ?? '')}`} aria-label="What holds it">
+        <section className={`why ${toneOf(list[0]?.reason ?? '')}`} aria-label="Diagnosis">
           {list.map((c) => (
             <div key={`${c.reason} ${c.operator}`}>
               <p>
-                {c.text} {c.since && <span className="dim">It began {ago(c.since)}.</span>}
+                {c.text} {c.since && <span className="dim">Started {ago(c.since)}.</span>}
               </p>
               {c.hint && <p className="hint">{c.hint}</p>}
             </div>

@@ -12,7 +12,7 @@ export function Width({ pipeline: p }: { pipeline: Pipeline }) {
     const { least, most, cause, since } = p.follows
     return (
       <span title={cause}>
-        {now}, by load from {least} to {most}
+        {now} (autoscaling from {least} to {most})
         {cause && (
           <span className="dim">
             {' '}
@@ -37,7 +37,7 @@ export function Width({ pipeline: p }: { pipeline: Pipeline }) {
       <input type="number" aria-label="Parallelism" min={1} max={256} autoFocus value={next} onChange={(e) => set(e.target.valueAsNumber || 1)} />
       <Act label="Rescale" tone="primary" disabled={next === p.parallelism} act={() => pipelines.rescalePipeline({ namespace: p.namespace, name: p.name, parallelism: next })} done={() => set(undefined)} />
       <button type="button" onClick={() => set(undefined)}>
-        Leave it
+        Cancel
       </button>
     </span>
   )

@@ -6,7 +6,7 @@ export const eventKinds: Record<Kind, [name: string, tone: string]> = {
   [Kind.REVISION]: ['New revision', 'good'],
   [Kind.RESTART]: ['Restarted', 'hot'],
   [Kind.FAILED]: ['Failed', 'bad'],
-  [Kind.WIDTH]: ['Other width', 'good'],
+  [Kind.WIDTH]: ['Rescaled', 'good'],
   [Kind.STOPPED]: ['Stopped', 'rest'],
   [Kind.RESUMED]: ['Resumed', 'good'],
   [Kind.FINISHED]: ['Finished', 'good'],

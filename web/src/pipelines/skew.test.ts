@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { skewOf } from './skew'
 
 test('a task with twice its share is named', () => {
-  expect(skewOf([1000, 9000, 1000, 1000])).toMatch(/^Task 1 has 75 % of all records/)
+  expect(skewOf([1000, 9000, 1000, 1000])).toMatch(/^Data skew: task 1 processes 75% of all records/)
 })
 
 test('what is even, alone or little says nothing', () => {

@@ -7,5 +7,5 @@ export function skewOf(records: readonly number[]): string {
   const all = records.reduce((a, b) => a + b, 0)
   const most = Math.max(...records, 0)
   if (records.length < 2 || all < few || most < (2 * all) / records.length) return ''
-  return `Task ${records.indexOf(most)} has ${percent(most / all)} of all records: keys that many records have, or few keys.`
+  return `Data skew: task ${records.indexOf(most)} processes ${percent(most / all)} of all records. The cause is a hot key or too few distinct keys.`
 }

@@ -40,8 +40,8 @@ test('a problem is its reason', () => {
   expect(brief('slots: 3 are missing')).toBe('slots: 3 are missing')
 })
 
-test('what lacks something is held up, whatever its state is called', () => {
-  expect(['created', 'running', 'failed'].map((state) => groupOf({ state, asleep: false, waiting: 'needs 200 slots' }))).toEqual(['held up', 'held up', 'failed'])
+test('what lacks something is blocked, whatever its state is called', () => {
+  expect(['created', 'running', 'failed'].map((state) => groupOf({ state, asleep: false, waiting: 'needs 200 slots' }))).toEqual(['blocked', 'blocked', 'failed'])
   expect(rests({ state: 'created', error: '', waiting: 'needs 200 slots' })).toBe(true)
   expect(rests({ state: 'running', error: '', waiting: 'it cannot write' })).toBe(false)
 })

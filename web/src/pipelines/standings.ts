@@ -3,10 +3,10 @@ import type { Standing } from '../api/gen/weir/v1/observe_pb'
 import { has } from '../ui/Search'
 
 /** Group is what a list of pipelines is narrowed down to. */
-export type Group = 'all' | 'failed' | 'restarting' | 'held up' | 'running' | 'asleep' | 'stopped' | 'finished'
+export type Group = 'all' | 'failed' | 'restarting' | 'blocked' | 'running' | 'asleep' | 'stopped' | 'finished'
 
 /** groups are in the order in which they want somebody. */
-export const groups: readonly Group[] = ['all', 'failed', 'restarting', 'held up', 'running', 'asleep', 'stopped', 'finished']
+export const groups: readonly Group[] = ['all', 'failed', 'restarting', 'blocked', 'running', 'asleep', 'stopped', 'finished']
 
 export function groupOf(s: Pick<Standing, 'state' | 'asleep' | 'waiting'>): Group {
   switch (s.state) {
@@ -15,7 +15,7 @@ export function groupOf(s: Pick<Standing, 'state' | 'asleep' | 'waiting'>): Grou
     case 'finished':
       return s.state
   }
-  if (s.waiting) return 'held up'
+  if (s.waiting) return 'blocked'
   if (s.asleep) return 'asleep'
   switch (s.state) {
     case 'created':

@@ -26,6 +26,7 @@ interface Props {
   top?: number
 }
 
+const tickSeconds = [60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800, 21_600, 43_200] // the labels have no seconds
 const near = 6 // pixels from a mark
 
 /** TimePlot draws lines over time. The pointer reads them, in all plots of the page at once. */
@@ -51,7 +52,7 @@ export function TimePlot({ name, times, lines, marks, show, top = 0 }: Props) {
         cursor: { sync: { key: 'time' }, y: false, points: { size: 6 }, drag: { x: false, y: false } },
         scales: { y: { range: (_, _low, high) => [0, Math.max(high * 1.08, top, 1e-6)] } },
         axes: [
-          { ...axis, grid: { show: false }, size: 22, space: 70, values: (_, ticks) => ticks.map(clock) },
+          { ...axis, grid: { show: false }, size: 22, space: 70, incrs: tickSeconds, values: (_, ticks) => ticks.map(clock) },
           { ...axis, size: 52, space: 34, values: (_, ticks) => ticks.map((v) => latest.current.show(v)) },
         ],
         series: [{}, ...lines.map((l, i) => ({ stroke: colourOf(l.colour), width: 1.6, points: { show: false }, ...(i === 0 && { fill: `${colourOf(l.colour, 0.12)}` }) }))],

@@ -38,12 +38,12 @@ export function Save({ namespace, text, plan }: { namespace: string; text: strin
         make.mutate(name)
       }}
     >
-      <input autoFocus aria-label="Name of the view" placeholder="Name of the view" pattern="[a-zA-Z][a-zA-Z0-9_]*" required value={name} onChange={(e) => setName(e.target.value)} />
+      <input autoFocus aria-label="View name" placeholder="View name" pattern="[a-zA-Z][a-zA-Z0-9_]*" required value={name} onChange={(e) => setName(e.target.value)} />
       <button type="submit" className="primary" disabled={make.isPending}>
-        Go on
+        Continue
       </button>
       <button type="button" onClick={() => setName(undefined)}>
-        Leave it
+        Cancel
       </button>
       {make.error && <ProblemBox problem={problemOf(make.error)} />}
     </form>

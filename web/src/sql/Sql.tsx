@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query'
 import { Suspense, useEffect, useState } from 'react'
 import { placesOf, problemOf } from '../api/problem'
 import { later } from '../app/later'
-import { useNamespace } from '../app/place'
+import { useFilter, useNamespace } from '../app/place'
 import { useTitle } from '../app/title'
 import { useRested } from '../pipelines/useChecked'
 import { Tabs, useTab } from '../ui/Tabs'
@@ -12,6 +12,7 @@ import { Rows } from './Rows'
 import { all } from './run'
 import { Save } from './Save'
 import { asWritten, explained } from './statements'
+import { previewOf, TableBrowser } from './TableBrowser'
 import { useAnswer } from './useAnswer'
 
 const Editor = later(() => import('../editor/Editor'))
@@ -27,7 +28,8 @@ export default function Sql() {
 }
 
 function Desk({ namespace }: { namespace: string }) {
-  const [text, setText] = useState(() => localStorage.getItem(key(namespace)) ?? 'SHOW TABLES')
+  const [table] = useFilter('table')
+  const [text, setText] = useState(() => (table ? previewOf(table) : (localStorage.getItem(key(namespace)) ?? 'SHOW TABLES')))
   const [part, show] = useTab(parts)
   const answer = useAnswer(namespace)
   useEffect(() => localStorage.setItem(key(namespace), text), [namespace, text])
@@ -50,11 +52,14 @@ function Desk({ namespace }: { namespace: string }) {
     <>
       <div className="head">
         <h1>SQL</h1>
-        <span className="dim">over topics and views of {namespace}</span>
+        <span className="dim">Query the topics, tables and views in {namespace}</span>
       </div>
-      <Suspense fallback={<div className="card editor" />}>
-        <Editor label="Query" value={text} change={setText} language="sql" problems={problems} tables={tables} submit={start} />
-      </Suspense>
+      <div className="workbench">
+        <Suspense fallback={<div className="card editor" />}>
+          <Editor label="Query" value={text} change={setText} language="sql" problems={problems} tables={tables} submit={start} />
+        </Suspense>
+        <TableBrowser namespace={namespace} preview={(table) => start(previewOf(table))} />
+      </div>
       <div className="controls">
         <button type="button" className="primary" disabled={text.trim() === ''} onClick={() => start(text)}>
           Run
@@ -64,10 +69,10 @@ function Desk({ namespace }: { namespace: string }) {
         </button>
         {answer.running && (
           <button type="button" onClick={answer.stop}>
-            End
+            Stop
           </button>
         )}
-        <span className="dim small">Ctrl-Enter runs it</span>
+        <span className="dim small">Ctrl+Enter to run</span>
         <Save namespace={namespace} text={text} plan={plan.data} />
       </div>
       {plan.error && problems.length === 0 && !answer.problem && <ProblemBox problem={problemOf(plan.error)} />}
@@ -81,7 +86,7 @@ function Desk({ namespace }: { namespace: string }) {
           <Graph graph={plan.data.graph} />
         </Suspense>
       ) : (
-        <p className="empty">Nothing runs for this text.</p>
+        <p className="empty">This statement has no query plan.</p>
       ))}
     </>
   )

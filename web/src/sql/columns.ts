@@ -19,8 +19,8 @@ export async function columnsOf(namespace: string, table: string): Promise<Colum
   })
 }
 
-/** tablesOf lists what a query can read. */
-export async function tablesOf(namespace: string): Promise<string[]> {
-  const { rows } = await all(namespace, 'SHOW TABLES')
+/** tablesOf lists everything that a query can read, or only the views. */
+export async function tablesOf(namespace: string, kind: 'TABLES' | 'VIEWS' = 'TABLES'): Promise<string[]> {
+  const { rows } = await all(namespace, `SHOW ${kind}`)
   return rows.map((row) => (JSON.parse(row) as string[])[0] ?? '')
 }

@@ -12,12 +12,15 @@ export interface Answer {
   graph: GraphOperator[]
   /** Rows may take others back. */
   changes: boolean
+  /** The query is continuous. */
+  follows: boolean
   total: number
 }
 
-export const most = 1000 // rows that are kept
+const newestRows = 1000 // kept of a continuous query
+const firstRows = 100_000 // kept of a bounded query, for export
 
-const nothing: Answer = { columns: [], rows: [], notes: [], refused: 0n, reason: '', graph: [], changes: false, total: 0 }
+const nothing: Answer = { columns: [], rows: [], notes: [], refused: 0n, reason: '', graph: [], changes: false, follows: false, total: 0 }
 
 // What a row does, as the API numbers it.
 const takesBack = new Set([1, 3])
@@ -33,7 +36,12 @@ export function apply(rows: string[], more: readonly string[], kinds: Uint8Array
     const old = out.lastIndexOf(row)
     if (old >= 0) out.splice(old, 1)
   })
-  return out.slice(-most)
+  return out.slice(-newestRows)
+}
+
+/** append adds rows of a bounded query. The first ones are kept, because the result may be sorted. */
+export function append(rows: string[], more: readonly string[], limit = firstRows): string[] {
+  return more.length === 0 || rows.length >= limit ? rows : rows.concat(more.slice(0, limit - rows.length))
 }
 
 /** run asks a query and tells what has come, from time to time, until it ends. */
@@ -42,12 +50,13 @@ export async function run(namespace: string, sql: string, follow: boolean, signa
   for await (const a of query.run({ namespace, sql, follow }, { signal })) {
     so = {
       columns: a.columns.length > 0 ? a.columns : so.columns,
-      rows: a.rows.length > 0 ? apply(so.rows, a.rows, a.kinds) : so.rows,
+      rows: follow ? apply(so.rows, a.rows, a.kinds) : append(so.rows, a.rows),
       notes: [...so.notes, ...a.notes],
       refused: a.refused > 0n ? a.refused : so.refused,
       reason: a.reason || so.reason,
       graph: a.graph.length > 0 ? a.graph : so.graph,
       changes: so.changes || a.changes,
+      follows: follow,
       total: so.total + a.rows.length,
     }
     tell(so)

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { apply } from './run'
+import { append, apply } from './run'
 import { asWritten, explained, lastStatement } from './statements'
 
 test('the last statement begins behind semicolons that are no part of a text or comment', () => {
@@ -19,6 +19,10 @@ test('what explains itself is left as it is', () => {
 test('a problem of the explained text stands where it was written', () => {
   const at = (line: number, column: number) => asWritten('SET x;\n SELECT a\nFROM b', { line, column })
   expect([at(2, 17), at(2, 2), at(3, 6), at(1, 5)]).toEqual([{ line: 2, column: 9 }, { line: 2, column: 2 }, { line: 3, column: 6 }, { line: 1, column: 5 }])
+})
+
+test('a bounded result keeps its first rows', () => {
+  expect([['[1]', '[2]'], ['[3]', '[4]'], ['[5]']].reduce((rows, more) => append(rows, more, 3), [])).toEqual(['[1]', '[2]', '[3]'])
 })
 
 test('rows that are taken back go, one for each', () => {

@@ -10,16 +10,16 @@ export function About({ info: t }: { info: GetTopicResponse }) {
     <>
       <Facts
         facts={[
-          ['Layout', t.topic?.layout === Layout.RECORDS ? 'one record a message' : 'frames of many records'],
+          ['Layout', t.topic?.layout === Layout.RECORDS ? 'one record per message' : 'frames (batches of records)'],
           ['Stream', <code key="stream">{t.topic?.stream}</code>],
           ['Sequences', `${t.firstSequence} to ${t.lastSequence}`],
-          ['Copies', String(t.replicas)],
+          ['Replicas', String(t.replicas)],
           ['Created', moment(t.topic?.created)],
         ]}
       />
       {t.publishExample && (
         <>
-          <h2>By a plain NATS client</h2>
+          <h2>Publishing with a NATS client</h2>
           <pre>{t.publishExample}</pre>
         </>
       )}

@@ -21,7 +21,7 @@ export function Publish({ namespace, name, readers }: { namespace: string; name:
     <form className="card tasks" onSubmit={(e) => e.preventDefault()} aria-label="Publish a record">
       <div className="controls" style={{ alignItems: 'end' }}>
         <label className="field">
-          Key, if it has one
+          Key (optional)
           <input value={key} onChange={(e) => setKey(e.target.value)} />
         </label>
         {byForm && form.map((f) => <Input key={f.name} field={f} value={typed[f.name] ?? ''} change={(v) => type({ ...typed, [f.name]: v })} />)}

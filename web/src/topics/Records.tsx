@@ -33,13 +33,13 @@ export function Records({ namespace, name, partitions }: { namespace: string; na
   return (
     <>
       <div className="controls">
-        <Search label="Record contains" value={contains} set={setContains} wait />
-        <Search label="Key is" value={key} set={setKey} wait />
+        <Search label="Search records" value={contains} set={setContains} wait />
+        <Search label="Filter by key" value={key} set={setKey} wait />
         <select aria-label="Partition" value={partition} onChange={(e) => setPartition(e.target.value)}>
-          <option value="">all partitions</option>
+          <option value="">All partitions</option>
           {Array.from({ length: partitions }, (_, i) => (
             <option key={i} value={i}>
-              partition {i}
+              Partition {i}
             </option>
           ))}
         </select>
@@ -49,7 +49,7 @@ export function Records({ namespace, name, partitions }: { namespace: string; na
         </label>
         {!follow && (
           <button type="button" disabled={found.isFetching} onClick={() => void found.refetch()}>
-            Look again
+            Refresh
           </button>
         )}
       </div>
@@ -59,17 +59,17 @@ export function Records({ namespace, name, partitions }: { namespace: string; na
         <>
           {found.error && <ProblemBox problem={problemOf(found.error)} />}
           {records.length > 0 && <RecordTable records={records} />}
-          {last && records.length === 0 && <p className="empty">{last.before > 0n ? 'None so far.' : looked > 0n ? 'No record is like that.' : 'No record yet.'}</p>}
+          {last && records.length === 0 && <p className="empty">{last.before > 0n ? 'No matches so far.' : looked > 0n ? 'No matching records.' : 'No records yet.'}</p>}
           {last && (
             <div className="controls">
               {found.hasNextPage && (
                 <button type="button" disabled={found.isFetchingNextPage} onClick={() => void found.fetchNextPage()}>
-                  {found.isFetchingNextPage ? 'Looking …' : 'Look further back'}
+                  {found.isFetchingNextPage ? 'Searching …' : 'Search older records'}
                 </button>
               )}
               <span className="dim" role="status">
-                Looked at {count(looked)} {looked === 1n ? 'record' : 'records'}
-                {last.before > 0n ? `, back to ${ago(last.backTo)}` : ': all that there are'}
+                Scanned {count(looked)} {looked === 1n ? 'record' : 'records'}
+                {last.before > 0n ? `, back to ${ago(last.backTo)}` : ' (the entire topic)'}
               </span>
             </div>
           )}

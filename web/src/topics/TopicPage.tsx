@@ -45,17 +45,17 @@ function Topic({ namespace, name, info: t }: { namespace: string; name: string; 
         </h1>
         <div className="end">
           <Link className="button" href={`${at(namespace, 'new')}?topic=${encodeURIComponent(name)}`}>
-            New pipeline from it
+            Create pipeline
           </Link>
-          <Act label="Delete" tone="danger" sure={`Delete ${name} with all its records for good?`} act={() => topics.deleteTopic({ namespace, name })} done={() => go(at(namespace, 'topics'))} />
+          <Act label="Delete" tone="danger" sure={`Permanently delete ${name} and all its records?`} act={() => topics.deleteTopic({ namespace, name })} done={() => go(at(namespace, 'topics'))} />
         </div>
       </div>
       <Facts
         facts={[
           ['Messages', `${count(t.messages)}, ${bytes(t.bytes)}`],
-          ['Kept', kept(Number(t.topic?.maxAgeMs), Number(t.topic?.maxBytes))],
+          ['Retention', kept(Number(t.topic?.maxAgeMs), Number(t.topic?.maxBytes))],
           ['Partitions', String(t.topic?.partitions)],
-          ['Read by', t.readBy.length ? links(t.readBy) : 'nobody'],
+          ['Read by', t.readBy.length ? links(t.readBy) : 'no pipelines'],
           ['Written by', t.writtenBy.length ? links(t.writtenBy) : 'clients'],
         ]}
       />

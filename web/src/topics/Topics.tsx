@@ -30,23 +30,23 @@ export default function Topics() {
       <div className="head">
         <h1>Topics</h1>
         <div className="end">
-          <Search label="Name contains" value={wanted} set={setWanted} />
+          <Search label="Filter by name" value={wanted} set={setWanted} />
           <button type="button" className="primary" onClick={() => make(!making)} aria-expanded={making}>
             New topic
           </button>
         </div>
       </div>
       {making && <Create namespace={namespace} done={() => make(false)} />}
-      <Show view={viewOf(list, (l) => l.topics.length === 0)} empty="No topic yet: records live in topics.">
+      <Show view={viewOf(list, (l) => l.topics.length === 0)} empty="No topics yet. Create a topic to store records.">
         {() => (
           <>
           <Chips
-            label="Whose topics"
+            label="Topic type"
             chosen={whose}
             choose={choose}
             chips={[
-              { value: 'people', name: 'Yours', count: own.length },
-              { value: 'pipelines', name: 'Made by pipelines', count: all.length - own.length },
+              { value: 'people', name: 'User topics', count: own.length },
+              { value: 'pipelines', name: 'Internal topics', count: all.length - own.length },
             ]}
           />
           <div className="scroll lines" style={{ marginTop: 12 }}>
@@ -62,7 +62,7 @@ export default function Topics() {
                     Layout
                   </th>
                   <th scope="col" className="second" style={{ width: '22%' }}>
-                    Kept
+                    Retention
                   </th>
                   <th scope="col" style={{ width: 130 }}>
                     Created

@@ -46,5 +46,12 @@ export function valueOf(f: Field, typed: string): unknown {
 
 /** recordOf is the record of a form. */
 export function recordOf(fields: readonly Field[], typed: Readonly<Record<string, string>>): string {
-  return JSON.stringify(Object.fromEntries(fields.map((f) => [f.name, valueOf(f, typed[f.name] ?? '')])))
+  const members = fields.flatMap((f) => {
+    const input = typed[f.name] ?? ''
+    const value = valueOf(f, input)
+    if (value === undefined) return []
+    // Nested values are copied as typed, so that the numbers in them keep every digit.
+    return `${JSON.stringify(f.name)}:${typeof value === 'object' ? input.trim() : JSON.stringify(value)}`
+  })
+  return `{${members.join(',')}}`
 }

@@ -31,7 +31,7 @@ export function Act({ label, sure, tone, disabled, act, done }: {
             {label}
           </button>
           <button type="button" onClick={() => setAsking(false)}>
-            Leave it
+            Cancel
           </button>
         </>
       ) : (

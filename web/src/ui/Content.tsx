@@ -1,9 +1,9 @@
 import { bytes, text } from '../format/format'
-import { Json, parsed } from './Json'
+import { Json, parsedExactly } from './Json'
 
 /** Content is a record in whole: its key, headers, and its value, folded if it is JSON. */
 export function Content({ recordKey, value, headers = {}, size }: { recordKey: Uint8Array | undefined; value: string; headers?: Record<string, Uint8Array>; size: number }) {
-  const json = parsed(value)
+  const json = parsedExactly(value)
   const named = Object.entries(headers)
   return (
     <>
@@ -15,7 +15,7 @@ export function Content({ recordKey, value, headers = {}, size }: { recordKey: U
         )}
         <span>{bytes(size)}</span>
         <button type="button" className="quiet" onClick={() => void navigator.clipboard.writeText(value)}>
-          Copy the value
+          Copy value
         </button>
       </div>
       {named.length > 0 && (
@@ -28,7 +28,7 @@ export function Content({ recordKey, value, headers = {}, size }: { recordKey: U
           ))}
         </dl>
       )}
-      {json === undefined ? <pre style={{ whiteSpace: 'pre-wrap', margin: 0 }}>{value || 'nothing'}</pre> : <Json value={json} />}
+      {json === undefined ? <pre style={{ whiteSpace: 'pre-wrap', margin: 0 }}>{value || '(empty)'}</pre> : <Json value={json} />}
     </>
   )
 }

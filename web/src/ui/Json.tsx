@@ -9,14 +9,31 @@ export function parsed(text: string): unknown {
   }
 }
 
+/** ExactNumber is a JSON number as it was written. A JavaScript number would round it. */
+class ExactNumber {
+  readonly digits: string
+
+  constructor(digits: string) {
+    this.digits = digits
+  }
+}
+
+/** parsedExactly is like parsed, but keeps every digit of the numbers for Json to show. */
+export function parsedExactly(text: string): unknown {
+  if (parsed(text) === undefined) return undefined
+  const numbers: string[] = []
+  const indexed = text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g, (token) => (token.startsWith('"') ? token : String(numbers.push(token) - 1)))
+  return JSON.parse(indexed, (_, value: unknown) => (typeof value === 'number' ? new ExactNumber(numbers[value] ?? '') : value))
+}
+
 /** Json shows a value, with all but its first levels folded. */
 export function Json({ value, name, depth = 0 }: { value: unknown; name?: string | undefined; depth?: number }) {
   const label = name !== undefined && <span className="name">{name}: </span>
-  if (typeof value !== 'object' || value === null) {
+  if (typeof value !== 'object' || value === null || value instanceof ExactNumber) {
     return (
       <div className={depth === 0 ? 'json' : undefined}>
         {label}
-        <span className={typeof value === 'string' ? 'text' : 'plain'}>{typeof value === 'string' ? value : JSON.stringify(value)}</span>
+        <span className={typeof value === 'string' ? 'text' : 'plain'}>{typeof value === 'string' ? value : value instanceof ExactNumber ? value.digits : JSON.stringify(value)}</span>
       </div>
     )
   }

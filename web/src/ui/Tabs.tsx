@@ -10,7 +10,7 @@ export function useTab<T extends string>(names: readonly [T, ...T[]]): [T, (name
 /** Tabs choose a part of a page. Notes stand behind the names, such as how many wait there. */
 export function Tabs<T extends string>({ names, chosen, choose, notes = {} }: { names: readonly T[]; chosen: T; choose: (name: T) => void; notes?: Partial<Record<T, ReactNode>> }) {
   return (
-    <div className="tabs" role="group" aria-label="Parts of this page">
+    <div className="tabs" role="group" aria-label="Page sections">
       {names.map((name) => (
         <button key={name} type="button" aria-pressed={name === chosen} onClick={() => choose(name)}>
           {name}

@@ -1,1 +1,0 @@
-import{_ as e,h as t}from"./index-aRGa9dIA.js";function n(n,r){return[n&&e(n),r&&t(r)].filter(Boolean).join(`, `)||`for ever`}export{n as t};

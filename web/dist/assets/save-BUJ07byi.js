@@ -1,0 +1,1 @@
+async function e(e,n){let r=[];for await(let{data:e}of n)r.push(e);t(e,new Blob(r))}function t(e,t){let n=URL.createObjectURL(t),r=document.createElement(`a`);r.href=n,r.download=e,r.click(),URL.revokeObjectURL(n)}export{e as n,t};
