@@ -14,7 +14,7 @@ var (
 	ErrClosed         = errors.New("node is closed")
 	// ErrDamaged means that stored bytes are not what was written, or cannot be applied.
 	ErrDamaged = errors.New("damaged")
-	ErrOptions = errors.New("bad options")
+	ErrOptions = errors.New("invalid options")
 )
 
 // NotLeaderError names the leader, as far as it is known.
@@ -25,9 +25,9 @@ type NotLeaderError struct {
 
 func (e *NotLeaderError) Error() string {
 	if e.Leader == "" {
-		return "propose: not the leader, and none is known; try again"
+		return "propose: not the leader, and no leader is known; retry"
 	}
-	return fmt.Sprintf("propose: not the leader; that is node %s at %s", e.Leader, e.Address)
+	return fmt.Sprintf("propose: not the leader; the leader is node %s at %s", e.Leader, e.Address)
 }
 
 func (e *NotLeaderError) Unwrap() error { return ErrNotLeader }

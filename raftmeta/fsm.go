@@ -156,11 +156,11 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	defer r.Close()
 	b, err := io.ReadAll(r)
 	if err != nil {
-		return m.stop(fmt.Errorf("restore image: %w", err))
+		return m.stop(fmt.Errorf("restore snapshot: %w", err))
 	}
 	state, err := catalog.DecodeImage(b)
 	if err != nil {
-		return m.stop(fmt.Errorf("restore image: %w: %w", ErrDamaged, err))
+		return m.stop(fmt.Errorf("restore snapshot: %w: %w", ErrDamaged, err))
 	}
 	m.mu.Lock()
 	m.history = nil
@@ -180,7 +180,7 @@ func (i *image) Persist(sink raft.SnapshotSink) error {
 	}
 	if err != nil {
 		_ = sink.Cancel() // the first error is the one that counts
-		return fmt.Errorf("write image %s: %w", sink.ID(), err)
+		return fmt.Errorf("write snapshot %s: %w", sink.ID(), err)
 	}
 	return sink.Close()
 }

@@ -18,11 +18,11 @@ func (n *Node) Image(ctx context.Context) error {
 	select {
 	case err := <-done:
 		if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-			return fmt.Errorf("write image: %w", err)
+			return fmt.Errorf("write snapshot: %w", err)
 		}
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("write image: %w", ctx.Err())
+		return fmt.Errorf("write snapshot: %w", ctx.Err())
 	}
 }
 
@@ -37,7 +37,7 @@ func (n *Node) imageIfGrown() {
 	n.spawn(func() {
 		defer n.imaging.Store(false)
 		if err := n.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) {
-			n.options.Logger.Warn("write image", "error", err)
+			n.options.Logger.Warn("write snapshot", "error", err)
 		}
 	})
 }

@@ -43,7 +43,7 @@ func (e *JoinError) Unwrap() error { return ErrJoin }
 
 // Hint is the way out.
 func (e *JoinError) Hint() string {
-	return fmt.Sprintf("start it on an empty data folder with --node-id %s --raft-listen %s --await-join, see its log, then add it again", e.ID, e.Address)
+	return fmt.Sprintf("start the controller on an empty data directory with --node-id %s --raft-listen %s --await-join, check its log, then add it again", e.ID, e.Address)
 }
 
 // AddVoter adds a node that was opened with StartJoin, or changes a voter's address.
@@ -52,7 +52,7 @@ func (e *JoinError) Hint() string {
 // it falls silent before, it is taken out again.
 func (n *Node) AddVoter(ctx context.Context, id, address string) error {
 	if n.options.Bind == "" && n.options.Transport == nil {
-		return fmt.Errorf("add controller %s: %w: this node has no Raft address; start it with one", id, ErrOptions)
+		return fmt.Errorf("add controller %s: %w: this node has no Raft address; restart it with --raft-listen", id, ErrOptions)
 	}
 	if !n.Leads() {
 		return n.notLeader()
@@ -90,7 +90,7 @@ func (n *Node) meet(ctx context.Context, id, address string, member bool) error 
 	}
 	asker, ok := n.transport.(raft.WithPreVote)
 	if !ok {
-		return refuse(nil, "this transport cannot ask it")
+		return refuse(nil, "this transport cannot query the controller")
 	}
 	request := &raft.RequestPreVoteRequest{RPCHeader: n.header(), Term: n.Term(), LastLogIndex: n.raft.LastIndex(), LastLogTerm: n.Term()}
 	answer := new(raft.RequestPreVoteResponse)
@@ -99,11 +99,11 @@ func (n *Node) meet(ctx context.Context, id, address string, member bool) error 
 	})
 	switch {
 	case err != nil:
-		return refuse(err, "no controller answers there")
+		return refuse(err, "no controller responds at that address")
 	case string(answer.ID) != id:
-		return refuse(nil, "the controller that answers there is %s", answer.ID)
+		return refuse(nil, "the controller at that address is %s", answer.ID)
 	case !answer.Granted && !member:
-		return refuse(nil, "it does not wait to join, but has a catalog of its own")
+		return refuse(nil, "the controller has its own catalog and is not waiting to join")
 	}
 	return nil
 }
@@ -135,13 +135,13 @@ func (n *Node) catchUp(ctx context.Context, id, address string) error {
 		case err == nil && has >= last && n.introduced(id, address):
 			return nil
 		case ctx.Err() != nil:
-			reason, err = "given up while it was caught up", ctx.Err()
+			reason, err = "canceled while the controller was catching up", ctx.Err()
 		case time.Since(heard) > joinSilence:
-			reason = fmt.Sprintf("it fell silent for %s while it was caught up; if its log says so, upgrade it", joinSilence)
+			reason = fmt.Sprintf("the controller did not respond for %s while catching up; check its log, which may ask for an upgrade", joinSilence)
 		case has >= last && time.Since(moved) > joinSilence:
-			reason = "it has the catalog's log and does not say its addresses; its own log may say why"
+			reason = "the controller received the Raft log but has not registered its addresses; check its log"
 		case time.Since(moved) > joinStall:
-			reason = fmt.Sprintf("it came no further than to entry %d of %d of the catalog's log for %s", has, last, joinStall)
+			reason = fmt.Sprintf("replication has been stuck at Raft log entry %d of %d for %s", has, last, joinStall)
 		}
 		if reason != "" {
 			return &JoinError{ID: id, Address: address, Reason: reason, Cause: err}

@@ -38,9 +38,9 @@ func TestANodeThatIsNotWhatWasSaidChangesNothing(t *testing.T) {
 	}
 	write(t, ctx, []*Node{settled}, 7)
 	for i, c := range []struct{ address, want string }{
-		{freePort(t), "no controller answers there"},
-		{waiting.options.Bind, "the controller that answers there is c"},
-		{settled.options.Bind, "a catalog of its own"},
+		{freePort(t), "no controller responds at that address"},
+		{waiting.options.Bind, "the controller at that address is c"},
+		{settled.options.Bind, "its own catalog"},
 	} {
 		err := first.AddVoter(ctx, "b", c.address)
 		var refusal *JoinError
@@ -73,7 +73,7 @@ func TestANodeThatFallsSilentWhileItIsCaughtUpGetsNoVote(t *testing.T) {
 		}()
 		begun := time.Now()
 		err := first.AddVoter(context.Background(), "b", "b")
-		if !errors.Is(err, ErrJoin) || !strings.Contains(err.Error(), "fell silent") {
+		if !errors.Is(err, ErrJoin) || !strings.Contains(err.Error(), "did not respond") {
 			t.Errorf("it was added: %v", err)
 		}
 		if took := time.Since(begun); took > 2*joinSilence {
@@ -96,7 +96,7 @@ func TestANodeThatDoesNotUnderstandTheLevelGetsNoVote(t *testing.T) {
 		if err := errors.Join(first.Ready(within(t)), first.Raise(t.Context(), catalog.LevelJoin)); err != nil {
 			t.Fatal(err)
 		}
-		if err := first.AddVoter(t.Context(), "b", "b"); !errors.Is(err, ErrJoin) || !strings.Contains(err.Error(), "does not say its addresses") {
+		if err := first.AddVoter(t.Context(), "b", "b"); !errors.Is(err, ErrJoin) || !strings.Contains(err.Error(), "has not registered its addresses") {
 			t.Errorf("it was added: %v", err)
 		}
 		deciding(t, first, 0)

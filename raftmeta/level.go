@@ -38,7 +38,7 @@ func (n *Node) Raise(ctx context.Context, level int) error {
 			err = outcomes[0].Err
 		}
 		if err == nil {
-			n.options.Logger.Info("the catalog was raised: older versions cannot join any more", "level", level, "for", catalog.Brings(level))
+			n.options.Logger.Info("the catalog level was raised; older versions can no longer join", "level", level, "for", catalog.Brings(level))
 		}
 		if !errors.Is(err, catalog.ErrStale) || try == raiseTries {
 			return err
@@ -51,7 +51,7 @@ func (n *Node) within(commands []catalog.Command) error {
 	at := n.View().Settings.Level
 	for _, c := range commands {
 		if need := catalog.Needs(c); need > at {
-			return fmt.Errorf("propose %s: it needs level %d of the catalog (%s), which is at %d: %w", catalog.Name(c), need, catalog.Brings(need), at, catalog.ErrOlder)
+			return fmt.Errorf("propose %s: requires catalog level %d (%s), but the catalog is at level %d: %w", catalog.Name(c), need, catalog.Brings(need), at, catalog.ErrOlder)
 		}
 	}
 	return nil

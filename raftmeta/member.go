@@ -22,7 +22,7 @@ const (
 )
 
 // ErrMajority is wrapped by *MajorityError.
-var ErrMajority = errors.New("it would take the majority away")
+var ErrMajority = errors.New("the cluster would lose its quorum")
 
 // Member is a node of the cluster as Raft has it.
 type Member struct {
@@ -63,7 +63,7 @@ type MajorityError struct {
 }
 
 func (e *MajorityError) Error() string {
-	return fmt.Sprintf("remove controller %s: %s would stay and does not answer: nothing could be decided any more", e.ID, strings.Join(e.Silent, ", "))
+	return fmt.Sprintf("remove controller %s: the cluster would lose its quorum because %s is not responding", e.ID, strings.Join(e.Silent, ", "))
 }
 
 // Unwrap makes it an ErrMajority.
@@ -71,7 +71,7 @@ func (e *MajorityError) Unwrap() error { return ErrMajority }
 
 // Hint is the way out.
 func (e *MajorityError) Hint() string {
-	return fmt.Sprintf("remove %s first, or start it again", e.Silent[0])
+	return fmt.Sprintf("remove or restart %s first", e.Silent[0])
 }
 
 // RemoveMember removes a node, dead or alive, if a majority of those that stay answers.
@@ -90,7 +90,7 @@ func (n *Node) RemoveMember(ctx context.Context, id string) error {
 	if id == n.options.NodeID && len(members) > 1 {
 		err := n.HandOver(ctx)
 		if err == nil && n.Leads() {
-			err = fmt.Errorf("remove controller %s: it leads, and no other takes over: %w", id, ErrMajority)
+			err = fmt.Errorf("remove controller %s: it is the leader, and leadership transfer failed: %w", id, ErrMajority)
 		}
 		if err == nil {
 			err = n.notLeader()
@@ -162,7 +162,7 @@ func (e *RemovedError) Error() string {
 
 // Hint is the way out.
 func (e *RemovedError) Hint() string {
-	return fmt.Sprintf("ask another controller; to take this one in again, start it with --await-join, then: weir controller add %s %s", e.ID, e.Address)
+	return fmt.Sprintf("use another controller; to add this one again, start it with --await-join and run: weir controller add %s %s", e.ID, e.Address)
 }
 
 // Removed gives a *RemovedError if this node was removed. It knows by the last entry that it
@@ -193,7 +193,7 @@ func (n *Node) HandOver(ctx context.Context) error {
 				continue
 			}
 			asked = true
-			err = n.await(ctx, "hand over leadership to "+m.ID, n.raft.LeadershipTransferToServer(raft.ServerID(m.ID), raft.ServerAddress(m.Address)))
+			err = n.await(ctx, "transfer leadership to "+m.ID, n.raft.LeadershipTransferToServer(raft.ServerID(m.ID), raft.ServerAddress(m.Address)))
 			if err == nil {
 				return n.succeeded(ctx)
 			}

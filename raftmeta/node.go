@@ -137,7 +137,7 @@ func restore(images *raft.FileSnapshotStore, m *machine, log *store) error {
 	}
 	_, r, err := images.Open(list[0].ID)
 	if err != nil {
-		return fmt.Errorf("open image %s: %w: %w; restore a backup", list[0].ID, ErrDamaged, err)
+		return fmt.Errorf("open snapshot %s: %w: %w; restore a backup", list[0].ID, ErrDamaged, err)
 	}
 	if err := m.Restore(r); err != nil {
 		return err

@@ -270,11 +270,11 @@ func TestAnImageIsWrittenWhenTheLogHasGrownAndEndsIt(t *testing.T) {
 func TestOptionsThatCannotWorkAreRefused(t *testing.T) {
 	dir := t.TempDir()
 	for name, o := range map[string]Options{
-		"no id":               {DataDir: dir},
-		"no directory":        {NodeID: "a"},
-		"two voters":          {NodeID: "a", DataDir: dir, Bind: "x:1", Peers: []Peer{{"a", "x:1"}, {"b", "x:2"}}},
-		"not among its peers": {NodeID: "a", DataDir: dir, Bind: "x:1", Peers: []Peer{{"b", "x:2"}}},
-		"three without port":  {NodeID: "a", DataDir: dir, Peers: []Peer{{"a", "x:1"}, {"b", "x:2"}, {"c", "x:3"}}},
+		"no id":                          {DataDir: dir},
+		"no directory":                   {NodeID: "a"},
+		"two voters":                     {NodeID: "a", DataDir: dir, Bind: "x:1", Peers: []Peer{{"a", "x:1"}, {"b", "x:2"}}},
+		"missing from the list of peers": {NodeID: "a", DataDir: dir, Bind: "x:1", Peers: []Peer{{"b", "x:2"}}},
+		"three without port":             {NodeID: "a", DataDir: dir, Peers: []Peer{{"a", "x:1"}, {"b", "x:2"}, {"c", "x:3"}}},
 	} {
 		if _, err := Open(within(t), o); !errors.Is(err, ErrOptions) {
 			t.Errorf("%s: %v", name, err)

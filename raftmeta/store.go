@@ -254,7 +254,7 @@ func encodeRecord(log *raft.Log) []byte {
 
 func decodeRecord(index uint64, b []byte, log *raft.Log) error {
 	if len(b) < recordHead || recordSum(index, b) != binary.LittleEndian.Uint32(b) {
-		return fmt.Errorf("read raft log entry %d: %w: its checksum does not fit; restore a backup", index, ErrDamaged)
+		return fmt.Errorf("read raft log entry %d: %w: checksum mismatch; restore a backup", index, ErrDamaged)
 	}
 	size := uint64(binary.LittleEndian.Uint32(b[21:]))
 	if uint64(len(b)-recordHead) < size {

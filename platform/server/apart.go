@@ -17,15 +17,16 @@ const apartHint = "start every controller with the same --nats and --blob"
 func (s *process) apart() string {
 	var own []string
 	if s.nats != nil {
-		own = append(own, "the log (--nats)")
+		own = append(own, "NATS server (--nats)")
 	}
 	if s.options.BlobURL == "" {
-		own = append(own, "the objects (--blob)")
+		own = append(own, "object store (--blob)")
 	}
 	if len(own) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("each controller has %s for itself: topics and state are lost to the others when another leads, and for good with the machine", strings.Join(own, " and "))
+	return fmt.Sprintf("each controller has its own %s: topics and state become unavailable when the leader changes, and are lost permanently "+
+		"if the machine fails", strings.Join(own, " and "))
 }
 
 // warnApart says at the start what the doctor says later.

@@ -71,10 +71,10 @@ func (s *process) firstToken(ctx context.Context) error {
 	if err := writePrivate(file, []byte(t.Reveal()+"\n")); err != nil {
 		return fmt.Errorf("write the first token: %w", err)
 	}
-	if _, err := s.node.Propose(ctx, &catalog.CreateToken{At: now, ID: t.ID, Role: catalog.RoleAdmin, Hash: t.Hash(), Label: "the first, in " + firstTokenFile}); err != nil {
-		return fmt.Errorf("enter the first token: %w", err)
+	if _, err := s.node.Propose(ctx, &catalog.CreateToken{At: now, ID: t.ID, Role: catalog.RoleAdmin, Hash: t.Hash(), Label: "initial token, in " + firstTokenFile}); err != nil {
+		return fmt.Errorf("register the first token: %w", err)
 	}
-	s.log().Info("there was no admin's token: one was made", "file", file, "token", t.ID)
+	s.log().Info("created an admin token because none existed", "file", file, "token", t.ID)
 	return nil
 }
 
@@ -90,7 +90,7 @@ func (s *process) givenTokens(ctx context.Context, now int64) error {
 		role, token, _ := strings.Cut(strings.TrimSpace(line), " ")
 		t, err := auth.ParseToken(strings.TrimSpace(token))
 		if err != nil {
-			return fmt.Errorf("line %d of %s: %w; write ROLE TOKEN", i+1, s.options.FirstTokens, err)
+			return fmt.Errorf("line %d of %s: %w; expected ROLE TOKEN", i+1, s.options.FirstTokens, err)
 		}
 		if _, there := s.node.View().Token(t.ID); !there {
 			enter = append(enter, &catalog.CreateToken{At: now, ID: t.ID, Role: catalog.Role(role), Hash: t.Hash(), Label: "of " + filepath.Base(s.options.FirstTokens)})
@@ -98,7 +98,7 @@ func (s *process) givenTokens(ctx context.Context, now int64) error {
 	}
 	isAdmin := func(c *catalog.CreateToken) bool { return c.Role == catalog.RoleAdmin }
 	if !slices.ContainsFunc(enter, isAdmin) {
-		return fmt.Errorf("%s has no admin's token that is new: without one nobody could make others", s.options.FirstTokens)
+		return fmt.Errorf("%s contains no new admin token, which is required to create other tokens", s.options.FirstTokens)
 	}
 	for _, last := range []bool{false, true} {
 		for _, c := range enter {
@@ -106,11 +106,11 @@ func (s *process) givenTokens(ctx context.Context, now int64) error {
 				continue
 			}
 			if _, err := s.node.Propose(ctx, c); err != nil {
-				return fmt.Errorf("enter a first token: %w", err)
+				return fmt.Errorf("register an initial token: %w", err)
 			}
 		}
 	}
-	s.log().Info("the first tokens were entered", "file", s.options.FirstTokens, "tokens", len(enter))
+	s.log().Info("registered the initial tokens", "file", s.options.FirstTokens, "tokens", len(enter))
 	return nil
 }
 

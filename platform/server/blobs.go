@@ -87,7 +87,7 @@ func (s *process) openStore(ctx context.Context) (store blob.Store, distant bool
 		return store, false, nil
 	}
 	if err := blob.Probe(ctx, store); err != nil {
-		return nil, false, errors.Join(fmt.Errorf("the blob store %s does not work: %w", shownURL(address), err), store.Close())
+		return nil, false, errors.Join(fmt.Errorf("the blob store %s is not usable: %w", shownURL(address), err), store.Close())
 	}
 	return store, true, nil
 }
@@ -100,9 +100,10 @@ func (s *process) throughControllers() blob.Store {
 func (s *process) openThroughControllers(ctx context.Context, address string) (blob.Store, bool, error) {
 	far := s.throughControllers()
 	if _, err := far.Stat(ctx, "weir-probe/none"); !errors.Is(err, blob.ErrNotFound) {
-		return nil, false, fmt.Errorf("the controllers keep objects at %s, which is not on this machine, and do not hand them out: %w; are they of this version? A store that all reach, by --blob, does without", shownURL(address), err)
+		return nil, false, fmt.Errorf("the controllers store objects at %s, which is not on this machine, and do not serve them: %w; check that they run this "+
+			"version, or use a shared object store with --blob", shownURL(address), err)
 	}
-	s.log().Info("objects come through the controllers' port, for their folder is not on this machine", "store", shownURL(address))
+	s.log().Info("accessing objects through the controllers, because their directory is not on this machine", "store", shownURL(address))
 	return far, true, nil
 }
 
@@ -146,17 +147,17 @@ func (s *process) blobNumbers() (out metrics.Blobs) {
 func (s *process) checkServed() rpc.Check {
 	return rpc.Check{Name: "objects", Do: func(context.Context) ([]rpc.Finding, error) {
 		if s.served == nil {
-			return []rpc.Finding{{Severity: rpc.OK, Text: "every process reaches the store by itself"}}, nil
+			return []rpc.Finding{{Severity: rpc.OK, Text: "every process accesses the object store directly"}}, nil
 		}
 		var bytes uint64
 		for _, n := range s.served.Numbers() {
 			bytes += n.Bytes
 		}
 		if bytes == 0 {
-			return []rpc.Finding{{Severity: rpc.OK, Text: "no worker needs this controller to reach " + shownURL(s.blobURL())}}, nil
+			return []rpc.Finding{{Severity: rpc.OK, Text: "no worker depends on this controller to access " + shownURL(s.blobURL())}}, nil
 		}
-		return []rpc.Finding{{Severity: rpc.OK, Text: fmt.Sprintf("workers that do not see %s reach it through this controller's port: %d MiB since it started", shownURL(s.blobURL()), bytes>>20),
-			Hint: "a bucket, by --blob, takes that off this machine"}}, nil
+		return []rpc.Finding{{Severity: rpc.OK, Text: fmt.Sprintf("workers without direct access to %s use this controller as a proxy: %d MiB since it started", shownURL(s.blobURL()), bytes>>20),
+			Hint: "use a bucket (--blob) to take this load off the controller"}}, nil
 	}}
 }
 

@@ -13,7 +13,7 @@ func TestAStoreThatDoesNotWorkIsSaidAtTheStart(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	bucket := s3test.New(t)
 	for address, want := range map[string]string{
-		bucket.URL("absent", "x"): "the blob store s3://absent/x does not work: try a write: put object weir-probe/",
+		bucket.URL("absent", "x"): "the blob store s3://absent/x is not usable: try a write: put object weir-probe/",
 		"ftp://host/x":            `scheme "ftp" is not known`,
 		"file://x":                "file:///FOLDER",
 	} {

@@ -48,7 +48,7 @@ func (s *process) findTopic(ctx context.Context, namespace, name string) (jetstr
 	}
 	t, ok := s.topics.Topic(namespace, name)
 	if !ok {
-		return t, fmt.Errorf("there is no topic %s in namespace %s: %w", name, namespace, connector.ErrPermanent)
+		return t, fmt.Errorf("topic %s not found in namespace %s: %w", name, namespace, connector.ErrPermanent)
 	}
 	return t, nil
 }
@@ -60,7 +60,7 @@ func (s *process) askTopic(ctx context.Context, namespace, name string) (jetstre
 	t, err := s.client.FindTopic(ctx, namespace, name)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
-		return jetstream.Topic{}, fmt.Errorf("there is no topic %s in namespace %s: %w", name, namespace, connector.ErrPermanent)
+		return jetstream.Topic{}, fmt.Errorf("topic %s not found in namespace %s: %w", name, namespace, connector.ErrPermanent)
 	case err != nil:
 		return jetstream.Topic{}, fmt.Errorf("look up topic %s: %w", name, err)
 	}

@@ -10,7 +10,7 @@ import (
 func (s *process) checks() []rpc.Check {
 	hint := "start the server with --durability strict"
 	if s.nats == nil {
-		hint = "give the outside NATS sync_interval: always, or the streams three copies: nats stream edit STREAM --replicas 3"
+		hint = "set sync_interval: always on the external NATS server, or use three replicas per stream: nats stream edit STREAM --replicas 3"
 	}
 	return []rpc.Check{
 		rpc.CheckDisk(s.options.DataDir),

@@ -14,7 +14,7 @@ import (
 // deletes it: with gigabytes in it that may take the disk longer than all else of a start.
 func leaveBehind(dir, former string) error {
 	if err := os.MkdirAll(former, 0o755); err != nil {
-		return fmt.Errorf("make a folder for what is to be deleted: %w", err)
+		return fmt.Errorf("create a directory for files to delete: %w", err)
 	}
 	to, err := os.MkdirTemp(former, "")
 	if err == nil {

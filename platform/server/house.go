@@ -45,7 +45,7 @@ func (s *process) keepHouse(ctx context.Context) {
 				err = s.found(ctx)
 			}
 			if err != nil {
-				s.log().Warn("the new leader did not get everything in order and tries again", "error", err)
+				s.log().Warn("initialization of the new leader failed; retrying", "error", err)
 				continue
 			}
 			led = true
@@ -53,7 +53,7 @@ func (s *process) keepHouse(ctx context.Context) {
 		if now := s.options.Clock(); now.Sub(looked) >= definitionsEvery {
 			looked = now
 			if _, err := s.pipelines.Sweep(ctx, now); err != nil && !errors.Is(err, context.Canceled) {
-				s.log().Warn("graphs and files of old revisions stay for now", "error", err)
+				s.log().Warn("cannot delete the job graphs and files of old revisions; will retry", "error", err)
 			}
 		}
 		view := s.node.View()
@@ -64,7 +64,7 @@ func (s *process) keepHouse(ctx context.Context) {
 		done := s.sweepPipelines(ctx, view, swept)
 		err := left.sweep(ctx, view)
 		if err != nil && !errors.Is(err, context.Canceled) {
-			s.log().Warn("files that nothing in the catalog names stay for now", "error", err)
+			s.log().Warn("cannot delete unreferenced files; will retry", "error", err)
 		}
 		if clean = nil; done && err == nil {
 			clean = view
@@ -107,7 +107,7 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 			case err == nil:
 				swept[p.UID] = mark
 			case !errors.Is(err, context.Canceled):
-				s.log().Warn("files of old checkpoints stay for now", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
+				s.log().Warn("cannot delete the files of old checkpoints; will retry", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
 			}
 		})
 	}

@@ -79,7 +79,7 @@ func (s *process) serve() error {
 	}
 	s.tasks.Go(func() {
 		if err := serve(s.listener); err != nil && !errors.Is(err, http.ErrServerClosed) {
-			s.log().Error("the HTTP port ended", "error", err)
+			s.log().Error("the HTTP server stopped", "error", err)
 		}
 	})
 	return nil

@@ -74,7 +74,7 @@ func (s *process) lead(ctx, running context.Context) error {
 // awaitJoin waits until an operator has added this controller, however long that takes.
 func (s *process) awaitJoin(ctx context.Context) error {
 	said := time.AfterFunc(sayAfter, func() {
-		s.log().Info("this controller waits to be added", "by", fmt.Sprintf("weir controller add %s %s", s.options.NodeID, s.options.RaftListen))
+		s.log().Info("this controller is waiting to be added to the cluster", "by", fmt.Sprintf("weir controller add %s %s", s.options.NodeID, s.options.RaftListen))
 	})
 	defer said.Stop()
 	return s.node.Ready(ctx)
@@ -102,7 +102,7 @@ func (s *process) handOver() {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverLimit)
 	defer cancel()
 	if err := s.node.HandOver(ctx); err != nil {
-		s.log().Warn("leadership was not handed over; the others choose a leader by themselves", "error", err)
+		s.log().Warn("leadership transfer failed; the other controllers will elect a leader", "error", err)
 	}
 }
 
@@ -130,10 +130,10 @@ func (s *process) found(ctx context.Context) error {
 		return err
 	}
 	if err := s.mark(); err != nil {
-		return fmt.Errorf("mark the folder of objects: %w", err)
+		return fmt.Errorf("mark the object directory: %w", err)
 	}
 	if err := s.topics.Reconcile(ctx); err != nil {
-		s.log().Warn("topics were not all reconciled with their streams", "error", err)
+		s.log().Warn("some topics could not be reconciled with their streams", "error", err)
 	}
 	return nil
 }
@@ -149,7 +149,7 @@ func (s *process) announce(ctx context.Context) {
 		known, ok := s.node.View().Node(me.ID)
 		if !ok || known.HTTPAddress != me.HTTPAddress || known.RaftAddress != me.RaftAddress || known.Version != me.Version {
 			if err := s.announceOnce(ctx, me); err != nil && ctx.Err() == nil {
-				s.log().Debug("the catalog does not know this controller's addresses yet", "error", err)
+				s.log().Debug("this controller's addresses are not registered in the catalog yet", "error", err)
 			}
 		}
 		select {

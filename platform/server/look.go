@@ -42,7 +42,7 @@ func (s *process) look(ctx context.Context, q statereader.Question) (runtime.Loo
 func (s *process) askWorker(ctx context.Context, epoch uint64, method, path string, body io.Reader, answer any) error {
 	w, ok := s.node.View().Worker(epoch)
 	if !ok {
-		return fmt.Errorf("worker of epoch %d is gone", epoch)
+		return fmt.Errorf("the worker with epoch %d is no longer registered", epoch)
 	}
 	r, err := http.NewRequestWithContext(ctx, method, w.Address+path, body)
 	if err != nil {
@@ -53,21 +53,21 @@ func (s *process) askWorker(ctx context.Context, epoch uint64, method, path stri
 	defer client.CloseIdleConnections()
 	resp, err := client.Do(r)
 	if err != nil {
-		return fmt.Errorf("ask worker %s: %w", w.ID, err)
+		return fmt.Errorf("query worker %s: %w", w.ID, err)
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxLookBytes))
 	switch {
 	case err != nil:
 	case resp.StatusCode == http.StatusNotFound:
-		err = fmt.Errorf("its version %s does not answer this: upgrade it", w.Version)
+		err = fmt.Errorf("version %s does not support this request; upgrade the worker", w.Version)
 	case resp.StatusCode != http.StatusOK:
 		err = errors.New(strings.TrimSpace(string(text)))
 	default:
 		err = json.Unmarshal(text, answer)
 	}
 	if err != nil {
-		return fmt.Errorf("ask worker %s: %w", w.ID, err)
+		return fmt.Errorf("query worker %s: %w", w.ID, err)
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func (s *process) newOperator(kind string) (operator.Operator, error) {
 			kinds = append(kinds, k)
 		}
 		slices.Sort(kinds)
-		return nil, fmt.Errorf("no operator kind %q in this version; there are %v", kind, kinds)
+		return nil, fmt.Errorf("operator kind %q is not supported by this version; supported kinds are %v", kind, kinds)
 	}
 	return build(), nil
 }
@@ -71,7 +71,7 @@ func (s *process) openDisk(running context.Context) error {
 	}
 	s.tasks.Go(func() {
 		if err := discard(running, former); err != nil && running.Err() == nil {
-			s.log().Warn("state of a former process was not deleted; the next start tries again", "folder", former, "error", err)
+			s.log().Warn("cannot delete the state left by a previous process; will retry at the next start", "folder", former, "error", err)
 		}
 	})
 	var err error

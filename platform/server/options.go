@@ -138,7 +138,7 @@ func (o *Options) has(r Role) bool { return slices.Contains(o.Roles, r) }
 
 func (o Options) normalize() (Options, error) {
 	if o.DataDir == "" {
-		return o, errors.New("a server needs a data directory: name one with --data-dir")
+		return o, errors.New("a data directory is required: specify --data-dir")
 	}
 	dir, err := filepath.Abs(o.DataDir)
 	if err != nil {
@@ -149,12 +149,12 @@ func (o Options) normalize() (Options, error) {
 		o.Listen = "127.0.0.1:7070"
 	}
 	if _, _, err := net.SplitHostPort(o.Listen); err != nil {
-		return o, fmt.Errorf("--listen %s: %w; write it like 127.0.0.1:7070", o.Listen, err)
+		return o, fmt.Errorf("invalid --listen %s: %w; expected an address such as 127.0.0.1:7070", o.Listen, err)
 	}
 	if o.Postgres != "" {
 		host, port, err := net.SplitHostPort(o.Postgres)
 		if err != nil {
-			return o, fmt.Errorf("--postgres %s: %w; write it like :7432 or 127.0.0.1:7432", o.Postgres, err)
+			return o, fmt.Errorf("invalid --postgres %s: %w; expected an address such as :7432 or 127.0.0.1:7432", o.Postgres, err)
 		}
 		if host == "" {
 			host, _, _ = net.SplitHostPort(o.Listen)
@@ -169,7 +169,7 @@ func (o Options) normalize() (Options, error) {
 		o.Durability = Interval
 	}
 	if o.Durability != Interval && o.Durability != Strict {
-		return o, fmt.Errorf("--durability %s: choose %s or %s", o.Durability, Interval, Strict)
+		return o, fmt.Errorf("invalid --durability %s: expected %s or %s", o.Durability, Interval, Strict)
 	}
 	if o.NodeID == "" {
 		o.NodeID = "node-1"
@@ -182,22 +182,22 @@ func (o Options) normalize() (Options, error) {
 	}
 	for _, r := range o.Roles {
 		if !slices.Contains(Roles, r) {
-			return o, fmt.Errorf("--role %s: choose among %v", r, Roles)
+			return o, fmt.Errorf("invalid --role %s: expected one of %v", r, Roles)
 		}
 	}
 	switch {
 	case o.Postgres != "" && !o.has(RoleController):
-		return o, errors.New("--postgres is for a controller: it has the catalog of tables")
+		return o, errors.New("--postgres requires the controller role, because controllers store the table catalog")
 	case o.has(RoleController) && len(o.Join) > 0:
-		return o, errors.New("--join is for a process that is no controller; a controller finds the others by --peers")
+		return o, errors.New("--join cannot be used with the controller role; controllers find each other with --peers")
 	case !o.has(RoleController) && len(o.Join) == 0:
-		return o, fmt.Errorf("a process of role %v needs a controller: name one with --join http://HOST:PORT", o.Roles)
+		return o, fmt.Errorf("a process with role %v requires a controller: specify --join http://HOST:PORT", o.Roles)
 	}
 	if o.EagerBytes == 0 {
 		o.EagerBytes = DefaultEagerBytes
 	}
 	if o.StateBytes != 0 && o.StateBytes < pebble.MinMemoryBytes {
-		return o, fmt.Errorf("--state-memory %d: at least %d MiB are needed", o.StateBytes>>20, pebble.MinMemoryBytes>>20)
+		return o, fmt.Errorf("invalid --state-memory %d: the minimum is %d MiB", o.StateBytes>>20, pebble.MinMemoryBytes>>20)
 	}
 	for _, address := range o.MetricsTo {
 		if err := push.Check(address); err != nil {

@@ -35,6 +35,6 @@ func (s *process) servePostgres() error {
 		return fmt.Errorf("listen on %s: %w; choose another --postgres", s.options.Postgres, err)
 	}
 	s.postgres = pgwire.Serve(l, o)
-	s.log().Info("Postgres's clients are answered", "address", l.Addr().String())
+	s.log().Info("listening for PostgreSQL clients", "address", l.Addr().String())
 	return nil
 }

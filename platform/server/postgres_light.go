@@ -8,5 +8,5 @@ func (s *process) servePostgres() error {
 	if s.options.Postgres == "" {
 		return nil
 	}
-	return errors.New("--postgres: this program was built with -tags light and has no port for Postgres's clients: build it without")
+	return errors.New("--postgres is not available because this binary was built with -tags light; rebuild without that tag")
 }

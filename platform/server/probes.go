@@ -13,9 +13,9 @@ const (
 )
 
 var (
-	errEnding    = errors.New("it is ending")
-	errNotJoined = errors.New("it has not joined the cluster yet")
-	errNoLeader  = errors.New("no controller leads")
+	errEnding    = errors.New("shutting down")
+	errNotJoined = errors.New("not joined to the cluster yet")
+	errNoLeader  = errors.New("no controller is the leader")
 )
 
 func (s *process) probes(mux *http.ServeMux) {

@@ -136,10 +136,10 @@ func (s *process) ask(ctx context.Context) error {
 			return err
 		}
 		if tries == askedInVain {
-			s.log().Warn("no controller answers yet; this process tries on", "join", strings.Join(s.options.Join, ","), "error", err)
+			s.log().Warn("no controller is reachable yet; retrying", "join", strings.Join(s.options.Join, ","), "error", err)
 		}
 		if !backoff.Sleep(ctx, askRetry) {
-			return fmt.Errorf("no controller at %s has answered within %s: %w; is a server running there, and is this its API's address?", strings.Join(s.options.Join, ", "), startLimit, err)
+			return fmt.Errorf("no controller at %s responded within %s: %w; check that a server is running and that this is its API address", strings.Join(s.options.Join, ", "), startLimit, err)
 		}
 	}
 }
@@ -148,7 +148,7 @@ func (s *process) ask(ctx context.Context) error {
 func (s *process) reachNATS() (*nats.Conn, error) {
 	conn, err := nats.Connect("nats://weir", append(embednats.Patient("weir"), nats.SetCustomDialer(&natsDialer{s}), nats.SkipHostLookup())...)
 	if err != nil {
-		return nil, fmt.Errorf("connect to the log through the controller: %w", err)
+		return nil, fmt.Errorf("connect to NATS through the controller: %w", err)
 	}
 	return conn, nil
 }

@@ -70,7 +70,7 @@ func (a *scrapers) admit(r *http.Request) (status int, why string) {
 		if a.knows(who, admittedAlone) {
 			return http.StatusOK, ""
 		}
-		return http.StatusServiceUnavailable, fmt.Sprintf("no controller says whether the token is good: %v", err)
+		return http.StatusServiceUnavailable, fmt.Sprintf("no controller is available to verify the token: %v", err)
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode/100 != 2 {

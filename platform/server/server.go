@@ -142,7 +142,7 @@ func (s *process) start(parent context.Context) error {
 	var err error
 	// The port is bound first: a port in use should be known before anything is written.
 	if s.listener, err = net.Listen("tcp", s.options.Listen); err != nil {
-		return fmt.Errorf("listen on %s: %w; another server may run there: choose another --listen", s.options.Listen, err)
+		return fmt.Errorf("listen on %s: %w; if another server uses this address, choose a different --listen", s.options.Listen, err)
 	}
 	if err := s.openSecurity(); err != nil {
 		return err
@@ -289,7 +289,7 @@ var ErrInUse = errors.New("the data directory is in use")
 // claim keeps two servers out of one data directory.
 func (s *process) claim() error {
 	if err := os.MkdirAll(s.options.DataDir, 0o755); err != nil {
-		return fmt.Errorf("make data directory: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
 	lock, err := lockFile(filepath.Join(s.options.DataDir, "lock"))
 	if err != nil {
@@ -382,7 +382,7 @@ func (s *process) Close() error {
 		s.agent.Close()
 		s.goodbye()
 		if err := s.usage.Close(); err != nil {
-			s.log().Warn("what pipelines used in the last seconds is not stored", "error", err)
+			s.log().Warn("cannot store the most recent resource usage of pipelines", "error", err)
 		}
 	}
 	s.tracer.Close()
@@ -430,8 +430,8 @@ func (s *process) goodbye() {
 	}
 	ctx, done := context.WithTimeout(context.Background(), leaveLimit)
 	defer done()
-	if err := s.leader().Leave(ctx, s.session.Epoch(), "it ended in order"); err != nil {
-		s.log().Debug("the leader was not told that this worker ends", "error", err)
+	if err := s.leader().Leave(ctx, s.session.Epoch(), "graceful shutdown"); err != nil {
+		s.log().Debug("cannot notify the leader that this worker is shutting down", "error", err)
 	}
 }
 

@@ -92,16 +92,17 @@ func (s *process) durability(d catalog.Delivery) []string {
 	}
 	if s.nats == nil {
 		if topic := s.topics.Single(context.Background()); topic != "" {
-			return []string{fmt.Sprintf("one server of the outside NATS keeps topic %s alone: exactly once holds through its power loss only if it syncs always; see weir doctor", topic)}
+			return []string{fmt.Sprintf("topic %s has a single replica on the external NATS server: exactly-once delivery survives a power failure only with "+
+				"sync_interval: always; see weir doctor", topic)}
 		}
 		return nil
 	}
 	if s.options.Durability != Strict {
 		slow := ""
 		if took := s.nats.Unsynced(); took > 2*embednats.DefaultSyncInterval {
-			slow = fmt.Sprintf(", but this disk is slow: a power cut would have taken up to the last %s within these two minutes", took.Round(10*time.Millisecond))
+			slow = fmt.Sprintf(", but this disk is slow (in the last two minutes, a power failure could have lost up to %s of data)", took.Round(10*time.Millisecond))
 		}
-		return []string{"the log is synced every 100 ms" + slow + ": exactly once holds through the death of processes, and through a power cut with --durability strict"}
+		return []string{"topics are synced to disk every 100 ms" + slow + ": exactly-once delivery survives process crashes; surviving a power failure requires --durability strict"}
 	}
 	return nil
 }
@@ -117,7 +118,7 @@ func (s *process) forget(ctx context.Context, uid string) error {
 func (s *process) makeSavepoint(ctx context.Context, uid, label string) (id string, err error) {
 	if p, ok := s.node.View().Pipeline(uid); ok && p.Behind() && !p.Job.State.Active() {
 		if err := s.node.Raise(ctx, catalog.LevelBehind); err != nil && !errors.Is(err, catalog.ErrOlder) {
-			return "", fmt.Errorf("make savepoint: %w", err)
+			return "", fmt.Errorf("create savepoint: %w", err)
 		}
 	}
 	return s.controller.Savepoint(ctx, uid, label)

@@ -20,7 +20,7 @@ func (s *process) signIn() (http.Handler, error) {
 		return nil, nil //nolint:nilnil // as the field of rpc.Deps has it
 	}
 	if !s.gated {
-		return nil, errors.New("--oidc-issuer is for a server that asks for tokens: start it with --auth on")
+		return nil, errors.New("--oidc-issuer requires authentication: start the server with --auth on")
 	}
 	return signin.New(s.options.SignIn, signin.Deps{
 		Issue: s.issue, End: s.endToken, Clock: s.options.Clock, Log: s.log().With("part", "sign-in"),

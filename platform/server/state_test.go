@@ -108,7 +108,7 @@ sinks:
 		{[]string{"state", "get", "sums", "sums", "1", "--savepoint", "s99"}, []string{`"s99"`, "weir savepoint list"}, cli.ExitNotFound},
 		{[]string{"state", "get", "other", "sums", "1", "--savepoint", id}, []string{"it belongs to pipeline sums"}, cli.ExitRefused},
 		{[]string{"state", "get", "sums", "sums", "1", "--savepoint", id, "--checkpoint", "1"}, []string{"mutually exclusive"}, cli.ExitUsage},
-		{[]string{"state", "get", "sums", "sums", "1", "--live"}, []string{"read from  running tasks of revision 1, at ", "uncommitted", `{"count":3,"sum":60}`}, cli.ExitOK},
+		{[]string{"state", "get", "sums", "sums", "1", "--live"}, []string{"read from  running tasks of revision 1 at ", "uncommitted", `{"count":3,"sum":60}`}, cli.ExitOK},
 		{[]string{"state", "get", "sums", "sums", "1", "--live", "-o", "json"}, []string{`"live": true`, `"checkpoint": null`, `"sum": 60`}, cli.ExitOK},
 		{[]string{"state", "get", "sums", "sums", "2", "--live"}, []string{`key "2" currently has no state in operator sums`}, cli.ExitNotFound},
 		{[]string{"state", "get", "sums", "sums", "1", "--live", "--savepoint", id}, []string{"--live cannot be combined"}, cli.ExitUsage},

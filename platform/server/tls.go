@@ -23,14 +23,14 @@ func openTLS(o *Options) (*tlsfiles.Keeper, error) {
 		return nil, nil
 	}
 	if o.TLS.Cert == "" {
-		return nil, fmt.Errorf("--tls-client-ca: a server that knows its callers by certificates needs one itself; name --tls-cert and --tls-key")
+		return nil, fmt.Errorf("--tls-client-ca requires a server certificate: specify --tls-cert and --tls-key")
 	}
 	k, err := tlsfiles.Open(o.TLS, o.Log.With("part", "tls"))
 	if err != nil {
 		return nil, err
 	}
 	if until := k.State().Expires; until.Before(o.Clock()) {
-		o.Log.Warn("the server's certificate has expired: nobody will trust it until it is renewed", "file", o.TLS.Cert, "expired", until)
+		o.Log.Warn("the server certificate has expired; clients will reject it until it is renewed", "file", o.TLS.Cert, "expired", until)
 	}
 	return k, nil
 }
@@ -61,14 +61,14 @@ func (s *process) raftTLS() (*raftmeta.TLS, error) {
 func checkTLS(k *tlsfiles.Keeper, clock func() time.Time) rpc.Check {
 	return rpc.Check{Name: "tls", Do: func(context.Context) ([]rpc.Finding, error) {
 		if k == nil {
-			return []rpc.Finding{{Severity: rpc.OK, Text: "not used"}}, nil
+			return []rpc.Finding{{Severity: rpc.OK, Text: "not enabled"}}, nil
 		}
 		state := k.State()
 		var found []rpc.Finding
 		if state.Problem != nil {
-			found = append(found, rpc.Finding{Severity: rpc.Error, Text: "new files are not used: " + state.Problem.Error(), Hint: "put whole files in their place; they are looked at every few seconds"})
+			found = append(found, rpc.Finding{Severity: rpc.Error, Text: "cannot load the new TLS files: " + state.Problem.Error(), Hint: "replace them with valid files; they are checked every few seconds"})
 		}
-		const hint = "renew the file of --tls-cert; it is used without a restart"
+		const hint = "renew the certificate in --tls-cert; it is reloaded without a restart"
 		until := state.Expires.UTC().Format(time.RFC3339)
 		switch left := state.Expires.Sub(clock()); {
 		case left <= 0:
@@ -76,7 +76,7 @@ func checkTLS(k *tlsfiles.Keeper, clock func() time.Time) rpc.Check {
 		case left < renewWithin:
 			found = append(found, rpc.Finding{Severity: rpc.Warning, Text: "the certificate expires at " + until, Hint: hint})
 		case len(found) == 0:
-			found = []rpc.Finding{{Severity: rpc.OK, Text: "the certificate is good until " + until}}
+			found = []rpc.Finding{{Severity: rpc.OK, Text: "the certificate is valid until " + until}}
 		}
 		return found, nil
 	}}

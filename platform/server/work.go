@@ -79,7 +79,7 @@ func (s *process) exchange(w http.ResponseWriter, r *http.Request) {
 func (s *process) ofCluster(w http.ResponseWriter, r *http.Request) bool {
 	key := s.exchangeKey()
 	if key != "" && subtle.ConstantTimeCompare([]byte(r.Header.Get("Authorization")), []byte(key)) != 1 {
-		http.Error(w, "this worker exchanges records with processes of its own cluster only", http.StatusForbidden)
+		http.Error(w, "this worker only exchanges records with processes in its own cluster", http.StatusForbidden)
 		return false
 	}
 	return true
@@ -164,13 +164,13 @@ func (s *process) Drain(patience time.Duration, abandon <-chan struct{}, say fun
 		case <-tick.C:
 			continue
 		case <-ctx.Done():
-			s.log().Warn("left before others took every task over; the jobs restart from their last checkpoint", "jobs", jobs)
+			s.log().Warn("the worker stopped before all of its tasks were moved; the jobs restart from their last checkpoint", "jobs", jobs)
 		}
 		break
 	}
 	last, done := context.WithTimeout(context.Background(), leaveLimit)
 	defer done()
-	if err := leader.Leave(last, epoch, "it left"); err != nil && !errors.Is(err, cluster.ErrUnknownWorker) {
+	if err := leader.Leave(last, epoch, "the worker left the cluster"); err != nil && !errors.Is(err, cluster.ErrUnknownWorker) {
 		return fmt.Errorf("leave: %w", err)
 	}
 	return nil

@@ -36,7 +36,8 @@ const (
 func CheckNATS(conn *nats.Conn, trouble func() string, space func() (used, limit int64)) Check {
 	return Check{Name: "nats", Do: func(ctx context.Context) ([]Finding, error) {
 		if text := trouble(); text != "" {
-			return []Finding{{Error, text, "free space in the data directory, or let topics keep less: weir topic set NAME --max-age or --max-bytes; no restart is needed"}}, nil
+			return []Finding{{Error, text, "free up space in the data directory, or reduce topic retention with weir topic set NAME --max-age or --max-bytes; no " +
+				"restart is required"}}, nil
 		}
 		version := conn.ConnectedServerVersion()
 		if err := embednats.CheckVersion(version); err != nil {
@@ -48,7 +49,7 @@ func CheckNATS(conn *nats.Conn, trouble func() string, space func() (used, limit
 		}
 		account, err := js.AccountInfo(ctx)
 		if err != nil {
-			return []Finding{{Error, "JetStream does not answer: " + err.Error(), "turn JetStream on for Weir's account, and look at the NATS server's log"}}, nil
+			return []Finding{{Error, "JetStream is not responding: " + err.Error(), "enable JetStream for Weir's account, and check the NATS server's log"}}, nil
 		}
 		text := fmt.Sprintf("version %s, %d streams, %d bytes stored", version, account.Streams, account.Store)
 		limit := account.Limits.MaxStore
@@ -58,7 +59,8 @@ func CheckNATS(conn *nats.Conn, trouble func() string, space func() (used, limit
 		if limit > 0 {
 			text += fmt.Sprintf(" of %d", limit)
 			if account.Store > uint64(limit)/100*fullPercent {
-				return []Finding{{Warning, text, "behind the limit all topics refuse messages: let them keep less (weir topic set NAME --max-age or --max-bytes), delete some, or raise the limit, of the embedded NATS by --log-max-bytes"}}, nil
+				return []Finding{{Warning, text, "at the limit, all topics reject writes: reduce retention (weir topic set NAME --max-age or --max-bytes), delete topics, " +
+					"or raise the limit (--log-max-bytes for the embedded NATS server)"}}, nil
 			}
 		}
 		return []Finding{{OK, text, ""}}, nil
@@ -85,20 +87,21 @@ func CheckTopics(node *raftmeta.Node, conn *nats.Conn, embedded bool) Check {
 			if err == nil || len(found) >= maxFindingsShown {
 				continue
 			}
-			f := Finding{Error, fmt.Sprintf("topic %s: %v", name, err), "undo the change of its stream, or delete the topic and make it anew"}
+			f := Finding{Error, fmt.Sprintf("topic %s: %v", name, err), "revert the change to the stream, or delete and recreate the topic"}
 			if errors.Is(err, jetstream.ErrNoTopic) {
-				f.Hint = "restore the stream from a backup; or restart the server, which makes an empty one, and pipelines that read it will say what is lost"
+				f.Hint = "restore the stream from a backup, or restart the server to create an empty stream; pipelines that read the topic will " +
+					"then report the data loss"
 			}
 			found = append(found, f)
 		}
 		if !embedded && len(single) > 0 {
-			found = append(found, Finding{Warning, some(single) + ": one server keeps it, and its disk is all that there is", "give the stream more copies, if the log has three servers: nats stream edit STREAM --replicas 3"})
+			found = append(found, Finding{Warning, some(single) + ": only one replica, so a disk failure loses the data", "if the NATS cluster has three servers, add replicas: nats stream edit STREAM --replicas 3"})
 		}
 		if len(behind) > 0 {
-			found = append(found, Finding{Warning, some(behind) + ": a copy is out of reach or not up to date", "look after the servers of the NATS cluster: nats server report jetstream"})
+			found = append(found, Finding{Warning, some(behind) + ": a replica is unreachable or lagging", "check the servers of the NATS cluster: nats server report jetstream"})
 		}
 		if len(found) == 0 {
-			found = []Finding{{OK, fmt.Sprintf("%d topics, each with a fitting stream", count), ""}}
+			found = []Finding{{OK, fmt.Sprintf("%d topics, each with a matching stream", count), ""}}
 		}
 		return found, nil
 	}}
@@ -127,9 +130,9 @@ func CheckBlobs(blobs blob.Store, where string) Check {
 	return Check{Name: "blobs", Do: func(ctx context.Context) ([]Finding, error) {
 		begun := time.Now()
 		if err := blob.Probe(ctx, blobs); err != nil {
-			return []Finding{{Error, fmt.Sprintf("%s: %v", where, err), "until it works no checkpoint completes, and output of exactly-once sinks stands still"}}, nil
+			return []Finding{{Error, fmt.Sprintf("%s: %v", where, err), "until the store is available, checkpoints cannot complete and exactly-once sinks produce no output"}}, nil
 		}
-		return []Finding{{OK, fmt.Sprintf("%s takes a write, a read and a delete, in %s", where, time.Since(begun).Round(time.Millisecond)), ""}}, nil
+		return []Finding{{OK, fmt.Sprintf("%s completed a write, a read and a delete in %s", where, time.Since(begun).Round(time.Millisecond)), ""}}, nil
 	}}
 }
 
@@ -162,13 +165,13 @@ func CheckCheckpoints(node *raftmeta.Node, blobs blob.Store, manifestName func(u
 			}
 			if err != nil && len(found) < maxFindingsShown {
 				found = append(found, Finding{Error, fmt.Sprintf("checkpoint %d of pipeline %s: %v", p.Job.Last.ID, catalog.Key(p.Namespace, p.Name), err),
-					"while the pipeline runs, its next checkpoint may mend it; else resume from an older one: weir checkpoint list " + p.Name})
+					"if the pipeline is running, its next checkpoint may fix this; otherwise resume from an older checkpoint: weir checkpoint list " + p.Name})
 			}
 		}
 		if len(found) == 0 {
-			text := fmt.Sprintf("the last checkpoints of %d pipelines are whole", count)
+			text := fmt.Sprintf("the latest checkpoints of %d pipelines are intact", count)
 			if skipped > 0 {
-				text += fmt.Sprintf("; %d more were not read: at most %d pipelines and %d MiB are", skipped, verifyPipelines, int64(verifyBytes)>>20)
+				text += fmt.Sprintf("; %d more were skipped because the check is limited to %d pipelines and %d MiB", skipped, verifyPipelines, int64(verifyBytes)>>20)
 			}
 			found = []Finding{{OK, text, ""}}
 		}
@@ -193,13 +196,13 @@ func CheckPipelines(node *raftmeta.Node, problem, waitsFor func(*catalog.Pipelin
 				if p.Job.Error != nil {
 					text += ": " + p.Job.Error.Text
 				}
-				found = append(found, Finding{Error, text, "weir pipeline status " + p.Name + " says what to do"})
+				found = append(found, Finding{Error, text, "weir pipeline status " + p.Name + " shows how to fix it"})
 			}
 			if why := waitsFor(p); why != "" {
-				found = append(found, Finding{Error, fmt.Sprintf("pipeline %s waits to start: %s", name, why), "it starts by itself as soon as there is room"})
+				found = append(found, Finding{Error, fmt.Sprintf("pipeline %s is waiting to start: %s", name, why), "the pipeline starts automatically when capacity is available"})
 			}
 			if why := problem(p); why != "" {
-				found = append(found, Finding{Error, fmt.Sprintf("pipeline %s: %s", name, why), "its output stands still until checkpoints complete; weir why " + p.Name + " tells what holds it"})
+				found = append(found, Finding{Error, fmt.Sprintf("pipeline %s: %s", name, why), "output is delayed until checkpoints complete; weir why " + p.Name + " shows the cause"})
 			}
 		}
 		if len(found) == 0 {
@@ -213,7 +216,7 @@ func CheckPipelines(node *raftmeta.Node, problem, waitsFor func(*catalog.Pipelin
 func CheckRaft(node *raftmeta.Node) Check {
 	return Check{Name: "catalog", Do: func(context.Context) ([]Finding, error) {
 		if err := node.Err(); err != nil {
-			return []Finding{{Error, "this node's catalog has stopped: " + err.Error(), "restart the server; if it comes again, restore a backup"}}, nil
+			return []Finding{{Error, "this node's catalog has stopped: " + err.Error(), "restart the server; if the error recurs, restore a backup"}}, nil
 		}
 		var removed *raftmeta.RemovedError
 		if errors.As(node.Removed(), &removed) {
@@ -221,7 +224,8 @@ func CheckRaft(node *raftmeta.Node) Check {
 		}
 		leader, _ := node.Leader()
 		if leader == "" {
-			return []Finding{{Error, "no leader is known: nothing can be changed and no checkpoint committed", "start the other controllers, or look whether they reach each other; if a majority is lost for good: weir controller recover --help"}}, nil
+			return []Finding{{Error, "no leader is known: changes and checkpoints cannot be committed", "start the other controllers, or check that they can reach each other; if a majority is permanently lost, see weir " +
+				"controller recover --help"}}, nil
 		}
 		members, err := node.Members()
 		if err != nil {
@@ -234,13 +238,13 @@ func CheckRaft(node *raftmeta.Node) Check {
 				voters++
 			}
 			if !m.Silent.IsZero() {
-				silent = append(silent, Finding{Error, fmt.Sprintf("controller %s at %s has not answered for %s", m.ID, m.Address, time.Since(m.Silent).Round(time.Second)),
-					"start it again, or put another in its place: docs/operate/controller-recovery.md"})
+				silent = append(silent, Finding{Error, fmt.Sprintf("controller %s at %s has not responded for %s", m.ID, m.Address, time.Since(m.Silent).Round(time.Second)),
+					"restart or replace the controller; see docs/operate/controller-recovery.md"})
 			}
 		}
-		text := fmt.Sprintf("leader %s, %d of %d members vote, revision %d, level %d of %d", leader, voters, len(members), node.View().Revision, node.View().Settings.Level, catalog.HighestLevel)
+		text := fmt.Sprintf("leader %s, %d of %d members are voters, revision %d, level %d of %d", leader, voters, len(members), node.View().Revision, node.View().Settings.Level, catalog.HighestLevel)
 		if voters == 2 {
-			return append(silent, Finding{Warning, text, "with two voters the loss of either stops the cluster: add a third, or keep one"}), nil
+			return append(silent, Finding{Warning, text, "with two voters, losing either one stops the cluster: add a third voter or remove one"}), nil
 		}
 		return append(silent, Finding{OK, text, ""}), nil
 	}}
@@ -251,11 +255,12 @@ func CheckWorkers(node *raftmeta.Node, lost func() []controller.Lost) Check {
 	return Check{Name: "workers", Do: func(context.Context) ([]Finding, error) {
 		var found []Finding
 		for _, l := range lost() {
-			text := fmt.Sprintf("worker %s on %s is lost since %s: %s", l.ID, l.Node, l.At.UTC().Format(time.RFC3339), l.Reason)
+			text := fmt.Sprintf("worker %s on %s was lost at %s: %s", l.ID, l.Node, l.At.UTC().Format(time.RFC3339), l.Reason)
 			if len(l.Held) > 0 {
-				text += "; it had tasks of " + named(l.Held)
+				text += "; it was running tasks of " + named(l.Held)
 			}
-			found = append(found, Finding{Warning, text, "see after its machine, and start it again by the same --id; its tasks run elsewhere, if there was room: weir pipeline list"})
+			found = append(found, Finding{Warning, text, "check the machine and restart the worker with the same --id; its tasks were moved to other workers if slots were free " +
+				"(see weir pipeline list)"})
 		}
 		if len(found) == 0 {
 			count := 0
@@ -283,8 +288,8 @@ func CheckClock(node *raftmeta.Node, clock func() time.Time) Check {
 		}
 		now := clock()
 		if ahead := time.UnixMicro(newest).Sub(now); ahead > clockTolerance {
-			return []Finding{{Error, fmt.Sprintf("the clock stands %s before what the catalog recorded last", ahead.Round(time.Second)),
-				"set the clock (NTP); timers and windows by processing time wait until it has caught up"}}, nil
+			return []Finding{{Error, fmt.Sprintf("the system clock is %s behind the latest timestamp in the catalog", ahead.Round(time.Second)),
+				"synchronize the clock (NTP); processing-time timers and windows are delayed until it catches up"}}, nil
 		}
 		return []Finding{{OK, now.UTC().Format(time.RFC3339), ""}}, nil
 	}}
@@ -310,19 +315,19 @@ func CheckExposure(ports []Port) Check {
 			open++
 			switch {
 			case !p.Authenticates:
-				found = append(found, Finding{Warning, fmt.Sprintf("%s %s is open to the network and has no authentication: anyone who reaches it can do everything", p.Flag, p.Address),
-					"use loopback, or a network that only these servers share"})
+				found = append(found, Finding{Warning, fmt.Sprintf("%s %s is open to the network and has no authentication: every client has full access", p.Flag, p.Address),
+					"listen on loopback, or on a private network for these servers"})
 			case !p.Encrypts:
-				found = append(found, Finding{Warning, fmt.Sprintf("%s %s is open to the network without TLS: tokens can be read on the way", p.Flag, p.Address),
-					"see that a proxy before it speaks TLS and that nobody gets around it"})
+				found = append(found, Finding{Warning, fmt.Sprintf("%s %s is open to the network without TLS: tokens can be intercepted", p.Flag, p.Address),
+					"make sure that a proxy terminates TLS and cannot be bypassed"})
 			}
 		}
 		switch {
 		case len(found) > 0:
 		case open == 0:
-			found = []Finding{{OK, "only this machine reaches the server", ""}}
+			found = []Finding{{OK, "the server is only reachable from this machine", ""}}
 		default:
-			found = []Finding{{OK, "what is open to the network asks for a token and speaks TLS", ""}}
+			found = []Finding{{OK, "all ports that are open to the network use authentication and TLS", ""}}
 		}
 		return found, nil
 	}}
@@ -336,7 +341,7 @@ func CheckDurability(warnings func() []string, hint string) Check {
 			found = append(found, Finding{Warning, w, hint})
 		}
 		if len(found) == 0 {
-			found = []Finding{{OK, "what is acknowledged is on the disk", ""}}
+			found = []Finding{{OK, "acknowledged writes are synced to disk", ""}}
 		}
 		return found, nil
 	}}

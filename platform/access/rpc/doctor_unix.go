@@ -20,12 +20,12 @@ func CheckDisk(dir string) Check {
 	return Check{Name: "disk", Do: func(context.Context) ([]Finding, error) {
 		var st unix.Statfs_t
 		if err := unix.Statfs(dir, &st); err != nil {
-			return nil, fmt.Errorf("look at %s: %w", dir, err)
+			return nil, fmt.Errorf("check free space in %s: %w", dir, err)
 		}
 		free := st.Bavail * uint64(st.Bsize)
 		f := Finding{OK, fmt.Sprintf("%d MiB free in %s", free>>20, dir), ""}
 		if free < littleSpace {
-			f.Severity, f.Hint = Warning, "free space, or let topics keep less (weir topic set NAME --max-age or --max-bytes): without space no checkpoint completes"
+			f.Severity, f.Hint = Warning, "free up disk space, or reduce topic retention (weir topic set NAME --max-age or --max-bytes); checkpoints fail when the disk is full"
 		}
 		if free < veryLittleSpace {
 			f.Severity = Error

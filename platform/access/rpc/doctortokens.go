@@ -32,17 +32,17 @@ func CheckTokens(view func() *catalog.State, clock func() time.Time) Check {
 			if t.Label != "" {
 				name += " (" + t.Label + ")"
 			}
-			f := Finding{Warning, fmt.Sprintf("token %s, by which workers join, ends at %s", name, ends.UTC().Format(time.RFC3339)),
-				"start its workers with another, one after the other: weir token create --role worker; then weir token revoke " + t.ID}
+			f := Finding{Warning, fmt.Sprintf("worker token %s expires at %s", name, ends.UTC().Format(time.RFC3339)),
+				"create a new token with weir token create --role worker, restart the workers with it one at a time, then run weir token revoke " + t.ID}
 			if !t.Live(now.UnixMicro()) {
-				f.Severity, f.Text = Error, fmt.Sprintf("token %s, by which workers join, expired at %s: workers that had it have ended", name, ends.UTC().Format(time.RFC3339))
+				f.Severity, f.Text = Error, fmt.Sprintf("worker token %s expired at %s; the workers that used it have stopped", name, ends.UTC().Format(time.RFC3339))
 			}
 			if len(found) < maxFindingsShown {
 				found = append(found, f)
 			}
 		}
 		if len(found) == 0 {
-			found = []Finding{{OK, fmt.Sprintf("%d of workers, none of which ends soon", count), ""}}
+			found = []Finding{{OK, fmt.Sprintf("%d worker tokens, none about to expire", count), ""}}
 		}
 		return found, nil
 	}}

@@ -28,7 +28,7 @@ import (
 	"github.com/weirstream/weir/scheduler"
 )
 
-var errNoLeader = errors.New("no leader is known yet; wait a moment and call again")
+var errNoLeader = errors.New("no leader is known yet; retry in a moment")
 
 // codes maps what an error wraps to a code; the first that fits counts.
 var codes = []struct {
@@ -99,9 +99,9 @@ func wire(err error) error {
 	case errors.As(err, &bad):
 		attach(out, pipelines.Problems(bad.Problems)...)
 	case errors.As(err, &lost):
-		attach(out, &weirv1.Problem{Message: lost.Reason, Hint: "read on behind it: weir topic info shows the first sequence that is there"})
+		attach(out, &weirv1.Problem{Message: lost.Reason, Hint: "resume reading after the gap; weir topic info shows the first available sequence number"})
 	case errors.Is(err, raftmeta.ErrUnknownOutcome):
-		attach(out, &weirv1.Problem{Message: err.Error(), Hint: "it may have taken effect or not: see what there is (list, status), then repeat the command if it is still needed"})
+		attach(out, &weirv1.Problem{Message: err.Error(), Hint: "the request may or may not have taken effect; check the current state (list, status), then repeat the command if necessary"})
 	default:
 		if hint, ok := problem.HintOf(err); ok {
 			attach(out, &weirv1.Problem{Message: err.Error(), Hint: hint})
@@ -158,7 +158,7 @@ func (i refusals) WrapStreamingClient(next connect.StreamingClientFunc) connect.
 }
 
 // errClosing ends streams.
-var errClosing = errors.New("the server is shutting down; call again when it is back")
+var errClosing = errors.New("the server is shutting down; retry when it is available again")
 
 // WrapStreamingHandler implements connect.Interceptor.
 func (i refusals) WrapStreamingHandler(next connect.StreamingHandlerFunc) connect.StreamingHandlerFunc {
@@ -184,5 +184,5 @@ func (i refusals) WrapStreamingHandler(next connect.StreamingHandlerFunc) connec
 
 // recovered makes an error of a panic: one call must not take the server down.
 func recovered(_ context.Context, spec connect.Spec, _ http.Header, value any) error {
-	return connect.NewError(connect.CodeInternal, fmt.Errorf("%s: a fault of Weir: %v\n%s", spec.Procedure, value, debug.Stack()))
+	return connect.NewError(connect.CodeInternal, fmt.Errorf("%s: internal error: %v\n%s", spec.Procedure, value, debug.Stack()))
 }

@@ -126,7 +126,7 @@ func messageOf(w http.ResponseWriter, r *http.Request, kind string) (*weirv1.Fun
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, functions.MaxValueBytes))
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
-		return nil, fmt.Errorf("the body has more than %d bytes, the limit of a message: %w", functions.MaxValueBytes, catalog.ErrTooLarge)
+		return nil, fmt.Errorf("the request body exceeds the message size limit of %d bytes: %w", functions.MaxValueBytes, catalog.ErrTooLarge)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the body: %w", err)
@@ -153,7 +153,7 @@ func messageOf(w http.ResponseWriter, r *http.Request, kind string) (*weirv1.Fun
 		}
 	}
 	if m.GetTypename() == functions.JSONTypename && !json.Valid(body) {
-		return nil, fmt.Errorf("the body is called JSON and is none: %w", catalog.ErrInvalid)
+		return nil, fmt.Errorf("the content type is JSON, but the body is not valid JSON: %w", catalog.ErrInvalid)
 	}
 	return m, nil
 }
@@ -173,14 +173,14 @@ func (h *functionPages) call(w http.ResponseWriter, r *http.Request, namespace s
 	if text := r.URL.Query().Get("timeout"); text != "" {
 		d, err := time.ParseDuration(text)
 		if err != nil || d < time.Millisecond {
-			return fmt.Errorf("timeout %q: write it like 500ms or 5s: %w", text, catalog.ErrInvalid)
+			return fmt.Errorf("invalid timeout %q: expected a duration such as 500ms or 5s: %w", text, catalog.ErrInvalid)
 		}
 		q.TimeoutMs = uint32(min(d, 2*gateway.MaxTimeout).Milliseconds())
 	}
 	if text := r.URL.Query().Get("committed"); text != "" {
 		var err error
 		if q.Committed, err = strconv.ParseBool(text); err != nil {
-			return fmt.Errorf("committed %q: write true or false: %w", text, catalog.ErrInvalid)
+			return fmt.Errorf("invalid value %q for committed: expected true or false: %w", text, catalog.ErrInvalid)
 		}
 	}
 	a, err := h.gateway.Call(traced(r.Context(), r.Header), q)

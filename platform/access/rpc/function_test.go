@@ -107,16 +107,16 @@ func TestMessagesAndCallsGoOverPlainHTTP(t *testing.T) {
 		{"an answer without a value", "POST", "com.example/echo/a?namespace=team", deploy, plain, "", "nothing", 204, "", "io.weir/bytes", ""},
 		{"no answer", "POST", "com.example/echo/silent?namespace=team&timeout=50ms", deploy, "", "", "1", 504, `"code":"deadline_exceeded"`, "", "application/json"},
 		{"no such type", "PUT", "com.example/ech/a?namespace=team", deploy, "", "", "1", 404, "did you mean com.example/echo?", "", "application/json"},
-		{"JSON that is none", "PUT", "com.example/echo/a?namespace=team", deploy, "application/json", "", "{", 400, "is called JSON and is none", "", ""},
-		{"a timeout that is none", "POST", "com.example/echo/a?namespace=team&timeout=soon", deploy, "", "", "1", 400, "write it like 500ms or 5s", "", ""},
-		{"committed or not", "POST", "com.example/echo/a?namespace=team&committed=perhaps", deploy, "", "", "1", 400, "write true or false", "", ""},
+		{"JSON that is none", "PUT", "com.example/echo/a?namespace=team", deploy, "application/json", "", "{", 400, "is not valid JSON", "", ""},
+		{"a timeout that is none", "POST", "com.example/echo/a?namespace=team&timeout=soon", deploy, "", "", "1", 400, "such as 500ms or 5s", "", ""},
+		{"committed or not", "POST", "com.example/echo/a?namespace=team&committed=perhaps", deploy, "", "", "1", 400, "expected true or false", "", ""},
 		{"too long", "POST", "com.example/echo/a?namespace=team&timeout=6m", deploy, "", "", "1", 400, "the limit is 5m", "", ""},
-		{"too large", "PUT", "com.example/echo/a?namespace=team", deploy, "", "", strings.Repeat("1", functions.MaxValueBytes+1), 413, "1048576 bytes, the limit", "", ""},
+		{"too large", "PUT", "com.example/echo/a?namespace=team", deploy, "", "", strings.Repeat("1", functions.MaxValueBytes+1), 413, "size limit of 1048576 bytes", "", ""},
 		{"no id", "PUT", "com.example/echo/?namespace=team", deploy, "", "", "1", 400, "an id of 0 bytes", "", ""},
 		{"another method", "GET", "com.example/echo/a?namespace=team", deploy, "", "", "", 405, "", "", ""},
 		{"nobody", "PUT", "com.example/echo/a?namespace=team", "", "", "", "1", 401, "", "", ""},
-		{"a reader", "PUT", "com.example/echo/a?namespace=team", reader, "", "", "1", 403, "a message to a function needs deploy", "", ""},
-		{"another namespace's", "PUT", "com.example/echo/a?namespace=team", elsewhere, "", "", "1", 403, "is for namespace default, and the call is about namespace team", "", ""},
+		{"a reader", "PUT", "com.example/echo/a?namespace=team", reader, "", "", "1", 403, "sending a message to a function requires deploy", "", ""},
+		{"another namespace's", "PUT", "com.example/echo/a?namespace=team", elsewhere, "", "", "1", 403, "is restricted to namespace default, but the request is for namespace team", "", ""},
 	} {
 		r, err := http.NewRequestWithContext(t.Context(), c.method, g.url+"/v1/functions/"+c.path, strings.NewReader(c.body))
 		must(t, err)

@@ -117,7 +117,7 @@ func (g *Gate) known(header, remote, path string) (auth.Principal, error) {
 	if limited != nil {
 		return p, limited
 	}
-	g.log.Warn("a call was refused", "remote", address, "path", path, "reason", err)
+	g.log.Warn("request rejected", "remote", address, "path", path, "reason", err)
 	return p, err
 }
 

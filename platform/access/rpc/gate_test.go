@@ -92,13 +92,13 @@ func TestEachWayOfNotBeingLetInHasItsSentence(t *testing.T) {
 			want  string
 			make  *weirv1.CreateTopicRequest
 		}{
-			{"", connect.CodeUnauthenticated, "the call brought none", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
-			{"hunter2", connect.CodeUnauthenticated, "is none", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
-			{stranger, connect.CodeUnauthenticated, "knows no such token", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
-			{reader, connect.CodePermissionDenied, "has the role read, and CreateTopic needs deploy", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
+			{"", connect.CodeUnauthenticated, "the request has none", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
+			{"hunter2", connect.CodeUnauthenticated, "malformed token", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
+			{stranger, connect.CodeUnauthenticated, "unknown token", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
+			{reader, connect.CodePermissionDenied, "has the role read, but CreateTopic requires deploy", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
 			{worker, connect.CodePermissionDenied, "has the role worker", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
-			{deployer, connect.CodePermissionDenied, "is for namespace team, and the call is about namespace default", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
-			{deployer, connect.CodePermissionDenied, "about namespace other", &weirv1.CreateTopicRequest{Namespace: "other", Name: "t", Partitions: 1}},
+			{deployer, connect.CodePermissionDenied, "is restricted to namespace team, but the request is for namespace default", &weirv1.CreateTopicRequest{Name: "t", Partitions: 1}},
+			{deployer, connect.CodePermissionDenied, "the request is for namespace other", &weirv1.CreateTopicRequest{Namespace: "other", Name: "t", Partitions: 1}},
 		} {
 			g.as(c.token, protocol)
 			text, problems := refused(t, c.code, g.topic.CreateTopic, c.make)
@@ -109,7 +109,7 @@ func TestEachWayOfNotBeingLetInHasItsSentence(t *testing.T) {
 	}
 	g.as(deployer)
 	call(t, g.topic.CreateTopic, &weirv1.CreateTopicRequest{Namespace: "team", Name: "t", Partitions: 1})
-	if text, _ := refused(t, connect.CodePermissionDenied, g.system.Doctor, &weirv1.DoctorRequest{}); !strings.Contains(text, "about the whole cluster") {
+	if text, _ := refused(t, connect.CodePermissionDenied, g.system.Doctor, &weirv1.DoctorRequest{}); !strings.Contains(text, "applies to the whole cluster") {
 		t.Errorf("the doctor: %s", text)
 	}
 	if list := call(t, g.system.ListNamespaces, &weirv1.ListNamespacesRequest{}).GetNamespaces(); len(list) != 1 || list[0].GetName() != "team" {
@@ -215,10 +215,10 @@ func TestHealthIsOpenAndMetricsAreARoleFurther(t *testing.T) {
 		text        string
 	}{
 		{"/healthz", "", 200, "ok"},
-		{"/metrics", "", 401, "brought none"},
-		{"/metrics", worker, 403, "needs read"},
+		{"/metrics", "", 401, "the request has none"},
+		{"/metrics", worker, 403, "requires read"},
 		{"/metrics", reader, 200, "weir_up 1"},
-		{"/nothing", reader, 403, "needs admin"},
+		{"/nothing", reader, 403, "requires admin"},
 	} {
 		if status, text := get(c.path, c.token); status != c.status || !strings.Contains(text, c.text) {
 			t.Errorf("%s: %d %s", c.path, status, text)

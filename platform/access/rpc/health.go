@@ -30,7 +30,7 @@ func (h *healthHandler) status(service string) (healthv1.HealthCheckResponse_Ser
 func (h *healthHandler) Check(_ context.Context, r *connect.Request[healthv1.HealthCheckRequest]) (*connect.Response[healthv1.HealthCheckResponse], error) {
 	status, known := h.status(r.Msg.GetService())
 	if !known {
-		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("there is no service %q", r.Msg.GetService()))
+		return nil, connect.NewError(connect.CodeNotFound, fmt.Errorf("unknown service %q", r.Msg.GetService()))
 	}
 	return connect.NewResponse(&healthv1.HealthCheckResponse{Status: status}), nil
 }

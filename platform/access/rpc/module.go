@@ -59,7 +59,7 @@ func (h *moduleHandler) push(ctx context.Context, r *weirv1.PushModuleRequest) (
 		return nil, fmt.Errorf("%s: %w: %w", what, modules.ErrRefused, err)
 	}
 	if n := len(wasm); n == 0 || n > MaxModuleBytes {
-		return nil, fmt.Errorf("%s: %w: it has %d bytes, 1 to %d are allowed; strip debug information", what, modules.ErrRefused, n, MaxModuleBytes)
+		return nil, fmt.Errorf("%s: %w: the module has %d bytes, expected 1 to %d; strip debug information to reduce its size", what, modules.ErrRefused, n, MaxModuleBytes)
 	}
 	// Asked before the module is compiled: a name that cannot be would be refused after all that work.
 	if _, ok := h.node.View().Namespace(namespace); !ok {
@@ -78,7 +78,7 @@ func (h *moduleHandler) push(ctx context.Context, r *weirv1.PushModuleRequest) (
 	}
 	m, ok := h.node.View().Module(namespace, r.GetName())
 	if !ok {
-		return nil, fmt.Errorf("%s: it was deleted again meanwhile: %w", what, catalog.ErrConflict)
+		return nil, fmt.Errorf("%s: the module was deleted concurrently: %w", what, catalog.ErrConflict)
 	}
 	out := &weirv1.PushModuleResponse{Module: moduleMessage(m, m.Latest()), Unchanged: result.Unchanged, Warnings: pushed.Warnings}
 	for i := range pushed.Manifest.Functions {
@@ -103,18 +103,18 @@ func (h *moduleHandler) find(what, namespace, name string) (*catalog.Module, cat
 	name, version, pinned := strings.Cut(name, "@")
 	m, ok := h.node.View().Module(topics.Namespace(namespace), name)
 	if !ok {
-		return nil, catalog.ModuleVersion{}, fmt.Errorf("%s module %q: there is no such module in namespace %s: %w", what, name, topics.Namespace(namespace), catalog.ErrNotFound)
+		return nil, catalog.ModuleVersion{}, fmt.Errorf("%s module %q: no such module in namespace %s: %w", what, name, topics.Namespace(namespace), catalog.ErrNotFound)
 	}
 	if !pinned {
 		return m, m.Latest(), nil
 	}
 	d, err := jobgraph.ParseDigest(strings.TrimPrefix(version, "sha256:"))
 	if err != nil {
-		return nil, catalog.ModuleVersion{}, fmt.Errorf("%s module %s: %w: %w; write NAME@sha256:<64 digits>", what, name, err, catalog.ErrInvalid)
+		return nil, catalog.ModuleVersion{}, fmt.Errorf("%s module %s: %w: %w; expected NAME@sha256:<64 digits>", what, name, err, catalog.ErrInvalid)
 	}
 	v, ok := m.Version(d)
 	if !ok {
-		return nil, catalog.ModuleVersion{}, fmt.Errorf("%s module %s: it has no version %s: %w", what, name, d.Short(), catalog.ErrNotFound)
+		return nil, catalog.ModuleVersion{}, fmt.Errorf("%s module %s: version %s does not exist: %w", what, name, d.Short(), catalog.ErrNotFound)
 	}
 	return m, v, nil
 }
@@ -152,7 +152,7 @@ func (h *moduleHandler) list(_ context.Context, r *weirv1.ListModulesRequest) (*
 	out := &weirv1.ListModulesResponse{}
 	for m := range h.node.View().Modules(topics.Namespace(r.GetNamespace())) {
 		if len(out.Modules) == maxModules {
-			return nil, fmt.Errorf("list modules: there are more than %d, the limit of a list; use several namespaces: %w", maxModules, catalog.ErrTooLarge)
+			return nil, fmt.Errorf("list modules: the result exceeds the limit of %d entries; split the modules across namespaces: %w", maxModules, catalog.ErrTooLarge)
 		}
 		out.Modules = append(out.Modules, moduleMessage(m, m.Latest()))
 	}
@@ -198,11 +198,11 @@ func (h *moduleHandler) usersHint(m *catalog.Module, version catalog.Digest) str
 		}
 	}
 	if len(users) == 0 {
-		return "try again: the pipeline that used it has gone"
+		return "retry; the pipeline that used the module has been deleted"
 	}
 	names := strings.Join(users, ", ")
 	if more > 0 {
 		names += fmt.Sprintf(" and %d more", more)
 	}
-	return fmt.Sprintf("used by %s: apply files without it (weir pipeline apply FILE), or weir pipeline delete %s", names, users[0])
+	return fmt.Sprintf("used by %s: apply versions that do not use the module (weir pipeline apply FILE), or run weir pipeline delete %s", names, users[0])
 }

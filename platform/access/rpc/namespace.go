@@ -45,7 +45,7 @@ func (h *systemHandler) createNamespace(ctx context.Context, r *weirv1.CreateNam
 	state := h.deps.Node.View()
 	n, ok := state.Namespace(r.GetName())
 	if !ok {
-		return nil, fmt.Errorf("create namespace %s: it was deleted again meanwhile: %w", r.GetName(), catalog.ErrConflict)
+		return nil, fmt.Errorf("create namespace %s: the namespace was deleted concurrently: %w", r.GetName(), catalog.ErrConflict)
 	}
 	return &weirv1.CreateNamespaceResponse{Namespace: namespaceMessage(state, n)}, nil
 }
@@ -91,7 +91,7 @@ func (h *systemHandler) listNamespaces(ctx context.Context, _ *weirv1.ListNamesp
 			continue
 		}
 		if len(out.Namespaces) == maxNamespaces {
-			return nil, fmt.Errorf("list namespaces: there are more than %d, the limit of a list; delete empty ones: %w", maxNamespaces, catalog.ErrTooLarge)
+			return nil, fmt.Errorf("list namespaces: the result exceeds the limit of %d entries; delete empty namespaces: %w", maxNamespaces, catalog.ErrTooLarge)
 		}
 		out.Namespaces = append(out.Namespaces, namespaceMessage(state, n))
 	}
@@ -101,7 +101,7 @@ func (h *systemHandler) listNamespaces(ctx context.Context, _ *weirv1.ListNamesp
 func (h *systemHandler) deleteNamespace(ctx context.Context, r *weirv1.DeleteNamespaceRequest) (*weirv1.DeleteNamespaceResponse, error) {
 	if _, err := h.deps.Node.Propose(ctx, &catalog.DeleteNamespace{At: time.Now().UnixMicro(), Name: r.GetName()}); err != nil {
 		if errors.Is(err, catalog.ErrInUse) {
-			err = problem.Hint(err, "see all it holds: weir topic list --namespace %s, and weir module list and weir pipeline list alike", r.GetName())
+			err = problem.Hint(err, "list its contents with weir topic list --namespace %s, and likewise with weir module list and weir pipeline list", r.GetName())
 		}
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (h *systemHandler) setNamespaceLimits(ctx context.Context, r *weirv1.SetNam
 	c := &catalog.SetLimits{At: time.Now().UnixMicro(), Namespace: r.GetName()}
 	if l := r.GetLimits(); l != nil {
 		if n := max(l.GetModuleBytes(), l.GetGuestMemory()); n > math.MaxInt64 {
-			return nil, fmt.Errorf("limit namespace %s: %d bytes are more than any limit: %w", r.GetName(), n, catalog.ErrInvalid)
+			return nil, fmt.Errorf("limit namespace %s: %d bytes is out of range: %w", r.GetName(), n, catalog.ErrInvalid)
 		}
 		c.Limits = catalog.LimitChange{Slots: as[int](l.Slots), Pipelines: as[int](l.Pipelines), Modules: as[int](l.Modules), ModuleBytes: as[int64](l.ModuleBytes),
 			GuestShare: as[int](l.GuestShare), GuestMemory: as[int64](l.GuestMemory)}
@@ -129,7 +129,7 @@ func (h *systemHandler) setNamespaceLimits(ctx context.Context, r *weirv1.SetNam
 	state := h.deps.Node.View()
 	n, ok := state.Namespace(r.GetName())
 	if !ok {
-		return nil, fmt.Errorf("limit namespace %s: it was deleted meanwhile: %w", r.GetName(), catalog.ErrConflict)
+		return nil, fmt.Errorf("limit namespace %s: the namespace was deleted concurrently: %w", r.GetName(), catalog.ErrConflict)
 	}
 	return &weirv1.SetNamespaceLimitsResponse{Namespace: namespaceMessage(state, n)}, nil
 }

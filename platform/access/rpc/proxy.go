@@ -1,7 +1,9 @@
 package rpc
 
 import (
+	"crypto/tls"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httputil"
 	"strings"
@@ -61,12 +63,16 @@ func Proxy(way *rpcretry.Way) http.Handler {
 		if errors.Is(err, rpcretry.ErrNowhere) || rpcretry.NotSent(err) {
 			w.Header().Set(rpcretry.Header, "1")
 		}
+		if untrusted := (*tls.CertificateVerificationError)(nil); errors.As(err, &untrusted) { // the call was not sent
+			err = problem.Hint(fmt.Errorf("cannot forward the request to the leader: %w", untrusted), "start the controllers with --tls-ca FILE, where FILE contains the cluster's CA certificate; see weir doctor")
+		}
 		refusal := connect.NewError(connect.CodeUnavailable, err)
 		switch hint, ok := problem.HintOf(err); {
 		case errors.Is(err, rpcretry.ErrCut):
-			attach(refusal, &weirv1.Problem{Message: err.Error(), Hint: "see what there is (list, status), then repeat the command if it is still needed"})
+			attach(refusal, &weirv1.Problem{Message: err.Error(), Hint: "check the current state (list, status), then repeat the command if necessary"})
 		case errors.Is(err, rpcretry.ErrNowhere):
-			attach(refusal, &weirv1.Problem{Message: err.Error(), Hint: "a majority of the controllers has to be up: weir doctor tells more; if it is lost for good: weir controller recover --help"})
+			attach(refusal, &weirv1.Problem{Message: err.Error(), Hint: "a majority of the controllers must be running; run weir doctor for details. If a majority is permanently lost, see weir " +
+				"controller recover --help"})
 		case ok:
 			attach(refusal, &weirv1.Problem{Message: err.Error(), Hint: hint})
 		}

@@ -40,3 +40,16 @@ func TestOnlyCallsThatMayBeDoneTwiceAreRepeatedWhenALeaderDiesOverThem(t *testin
 		next.Close()
 	}
 }
+
+func TestProxyExplainsAnUntrustedLeaderCertificate(t *testing.T) {
+	leader := httptest.NewTLSServer(http.NotFoundHandler())
+	defer leader.Close()
+	proxy := Proxy(&rpcretry.Way{Next: &http.Transport{}, Target: func() (string, error) { return leader.URL, nil }})
+	response := httptest.NewRecorder()
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, weirv1connect.TopicServiceCreateTopicProcedure, strings.NewReader("{}"))
+	request.Header.Set("Content-Type", "application/json")
+	proxy.ServeHTTP(response, request)
+	if got := response.Body.String(); !strings.Contains(got, "cannot forward the request to the leader") || !strings.Contains(got, "unknown authority") {
+		t.Errorf("got %s", got)
+	}
+}

@@ -45,7 +45,7 @@ func (h *secretHandler) OpenSecret(ctx context.Context, r *connect.Request[weirv
 func (h *secretHandler) set(ctx context.Context, r *weirv1.SetSecretRequest) (*weirv1.SetSecretResponse, error) {
 	namespace := topics.Namespace(r.GetNamespace())
 	if !utf8.Valid(r.GetValue()) {
-		return nil, fmt.Errorf("set secret %s: its value is not UTF-8; encode bytes as base64 if what uses it can read that: %w", r.GetName(), secrets.ErrValue)
+		return nil, fmt.Errorf("set secret %s: the value is not valid UTF-8; encode binary data as base64 if its consumer supports that: %w", r.GetName(), secrets.ErrValue)
 	}
 	if err := h.shared(); err != nil {
 		return nil, err
@@ -63,7 +63,7 @@ func (h *secretHandler) set(ctx context.Context, r *weirv1.SetSecretRequest) (*w
 	}
 	known, ok := h.node.View().Secret(namespace, r.GetName())
 	if !ok {
-		return nil, fmt.Errorf("set secret %s: it was deleted again meanwhile: %w", r.GetName(), catalog.ErrConflict)
+		return nil, fmt.Errorf("set secret %s: the secret was deleted concurrently: %w", r.GetName(), catalog.ErrConflict)
 	}
 	return &weirv1.SetSecretResponse{Secret: secretMessage(known)}, nil
 }
@@ -79,8 +79,8 @@ func (h *secretHandler) shared() error {
 		return err
 	}
 	if len(members) > 1 {
-		return problem.Hint(fmt.Errorf("%d controllers need one key of secrets: %w", len(members), secrets.ErrKey),
-			"make a file by: openssl rand -base64 32, give it to all controllers, and start them with --secrets-key-file FILE")
+		return problem.Hint(fmt.Errorf("all %d controllers must share one secrets key: %w", len(members), secrets.ErrKey),
+			"create a key file with openssl rand -base64 32, copy it to all controllers, and start them with --secrets-key-file FILE")
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func secretMessage(s *catalog.Secret) *weirv1.Secret {
 func OpenSecret(state *catalog.State, ring *secrets.Ring, namespace, name string) ([]byte, error) {
 	known, ok := state.Secret(namespace, name)
 	if !ok {
-		return nil, fmt.Errorf("there is no secret %s in namespace %s: %w", name, namespace, catalog.ErrNotFound)
+		return nil, fmt.Errorf("secret %s not found in namespace %s: %w", name, namespace, catalog.ErrNotFound)
 	}
 	key, err := ring.Key()
 	if err != nil {
@@ -123,7 +123,7 @@ func CheckSecrets(node *raftmeta.Node, ring *secrets.Ring) Check {
 		for s := range node.View().Secrets("") {
 			count++
 			if _, err := OpenSecret(node.View(), ring, s.Namespace, s.Name); err != nil && len(found) < maxFindingsShown {
-				found = append(found, Finding{Error, fmt.Sprintf("namespace %s: %v", s.Namespace, err), "give this controller the key that the secret was sealed with, or set the secret again"})
+				found = append(found, Finding{Error, fmt.Sprintf("namespace %s: %v", s.Namespace, err), "start this controller with the key that encrypted the secret, or set the secret again"})
 			}
 		}
 		members, err := node.Members()
@@ -131,11 +131,11 @@ func CheckSecrets(node *raftmeta.Node, ring *secrets.Ring) Check {
 			return found, err
 		}
 		if ring.Own() && len(members) > 1 && count > 0 {
-			found = append(found, Finding{Warning, fmt.Sprintf("%d controllers have each a key of their own: after a change of the leader, secrets cannot be opened", len(members)),
-				"copy secrets.key of the one that sealed them to all, and start them with --secrets-key-file"})
+			found = append(found, Finding{Warning, fmt.Sprintf("the %d controllers each have their own secrets key, so secrets cannot be decrypted after a leader change", len(members)),
+				"copy secrets.key from the controller that encrypted the secrets to all controllers, and start them with --secrets-key-file"})
 		}
 		if len(found) == 0 {
-			found = []Finding{{OK, fmt.Sprintf("%d secrets, each of which opens", count), ""}}
+			found = []Finding{{OK, fmt.Sprintf("%d secrets, all of which can be decrypted", count), ""}}
 		}
 		return found, nil
 	}}

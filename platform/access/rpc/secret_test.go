@@ -51,12 +51,12 @@ func TestAControllerWithAnotherKeySaysSo(t *testing.T) {
 	other, err := secrets.OpenRing(file, "")
 	must(t, err)
 	found, err := rpc.CheckSecrets(g.node, other).Do(t.Context())
-	if err != nil || len(found) != 1 || found[0].Severity != rpc.Error || !strings.Contains(found[0].Text, "sealed with key") {
+	if err != nil || len(found) != 1 || found[0].Severity != rpc.Error || !strings.Contains(found[0].Text, "encrypted with key") {
 		t.Errorf("%v, %v", found, err)
 	}
 	none, err := secrets.OpenRing("", filepath.Join(t.TempDir(), "none"))
 	must(t, err)
-	if found, err = rpc.CheckSecrets(g.node, none).Do(t.Context()); err != nil || len(found) != 1 || !strings.Contains(found[0].Text, "has no key of secrets") {
+	if found, err = rpc.CheckSecrets(g.node, none).Do(t.Context()); err != nil || len(found) != 1 || !strings.Contains(found[0].Text, "has no secrets key") {
 		t.Errorf("%v, %v", found, err)
 	}
 }

@@ -65,10 +65,10 @@ func examine(ctx context.Context, c Check) []Finding {
 	defer cancel()
 	found, err := c.Do(ctx)
 	if err != nil {
-		found = append(found, Finding{Severity: Error, Text: fmt.Sprintf("the check could not be made: %v", err), Hint: "look at the server's log, then call again"})
+		found = append(found, Finding{Severity: Error, Text: fmt.Sprintf("the check could not be run: %v", err), Hint: "check the server log, then retry"})
 	}
 	if len(found) == 0 {
-		found = []Finding{{Severity: OK, Text: "nothing to find fault with"}}
+		found = []Finding{{Severity: OK, Text: "no problems found"}}
 	}
 	return found
 }

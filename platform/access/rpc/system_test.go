@@ -196,7 +196,7 @@ func TestTheDoctorWarnsOfPortsThatOthersReach(t *testing.T) {
 	for port, want := range map[rpc.Port]string{
 		{Authenticates: true}:                 "without TLS",
 		{Encrypts: true}:                      "no authentication",
-		{Authenticates: true, Encrypts: true}: "asks for a token and speaks TLS",
+		{Authenticates: true, Encrypts: true}: "use authentication and TLS",
 	} {
 		port.Flag, port.Address = "--listen", ":7070"
 		found, err := rpc.CheckExposure([]rpc.Port{port}).Do(t.Context())
@@ -211,7 +211,7 @@ func TestTheDoctorNamesPipelinesThatFindNoSlots(t *testing.T) {
 	nothing := func(*catalog.Pipeline) string { return "" }
 	for want, waitsFor := range map[string]func(*catalog.Pipeline) string{
 		"1 pipelines": nothing,
-		"pipeline default/sums waits to start: needs 4 slots": func(*catalog.Pipeline) string { return "needs 4 slots" },
+		"pipeline default/sums is waiting to start: needs 4 slots": func(*catalog.Pipeline) string { return "needs 4 slots" },
 	} {
 		found, err := rpc.CheckPipelines(w.node, nothing, waitsFor).Do(t.Context())
 		if err != nil || len(found) != 1 || found[0].Text != want || (found[0].Severity == rpc.OK) != (want == "1 pipelines") {

@@ -36,7 +36,7 @@ func (h *tokenHandler) RevokeToken(ctx context.Context, r *connect.Request[weirv
 func (h *tokenHandler) create(ctx context.Context, r *weirv1.CreateTokenRequest) (*weirv1.CreateTokenResponse, error) {
 	ttl := time.Duration(r.GetTtlMs()) * time.Millisecond
 	if r.GetTtlMs() < 0 || r.GetTtlMs() > maxTTL.Milliseconds() {
-		return nil, fmt.Errorf("create token: a time to live of %d ms; choose up to a hundred years, or 0 for ever: %w", r.GetTtlMs(), catalog.ErrInvalid)
+		return nil, fmt.Errorf("create token: invalid TTL of %d ms; use at most 100 years, or 0 for no expiration: %w", r.GetTtlMs(), catalog.ErrInvalid)
 	}
 	t, known, err := CreateToken(ctx, h.node, catalog.CreateToken{Role: catalog.Role(r.GetRole()), Namespace: r.GetNamespace(), Label: r.GetLabel()}, ttl)
 	if err != nil {
@@ -58,7 +58,7 @@ func CreateToken(ctx context.Context, node *raftmeta.Node, c catalog.CreateToken
 	}
 	known, ok := node.View().Token(t.ID)
 	if !ok {
-		return t, nil, fmt.Errorf("create token %s: it is gone again: %w", t.ID, catalog.ErrConflict)
+		return t, nil, fmt.Errorf("create token %s: the token was deleted concurrently: %w", t.ID, catalog.ErrConflict)
 	}
 	return t, known, nil
 }
@@ -76,7 +76,7 @@ func (h *tokenHandler) list(ctx context.Context, _ *weirv1.ListTokensRequest) (*
 func (h *tokenHandler) revoke(ctx context.Context, r *weirv1.RevokeTokenRequest) (*weirv1.RevokeTokenResponse, error) {
 	t, ok := h.node.View().Token(r.GetId())
 	if !ok || !auth.From(ctx).Sees(t.Namespace) {
-		return nil, problem.Hint(fmt.Errorf("revoke token %s: there is no such token: %w", r.GetId(), catalog.ErrNotFound), "weir token list shows those that there are; the id stands between the underscores of a token")
+		return nil, problem.Hint(fmt.Errorf("revoke token %s: no such token: %w", r.GetId(), catalog.ErrNotFound), "weir token list shows existing tokens; the ID is the part of a token between the underscores")
 	}
 	if _, err := h.node.Propose(ctx, &catalog.RevokeToken{At: time.Now().UnixMicro(), ID: t.ID}); err != nil {
 		return nil, err

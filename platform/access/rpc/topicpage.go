@@ -51,7 +51,7 @@ func (h *topicPages) store(w http.ResponseWriter, r *http.Request, namespace, to
 	id := r.Header.Get(headerKey)
 	if name := r.URL.Query().Get("id_header"); name != "" {
 		if id = r.Header.Get(name); id == "" {
-			return false, fmt.Errorf("the request has no header %s, by which it would be known again: %w", name, catalog.ErrInvalid)
+			return false, fmt.Errorf("the request is missing header %s, which is required for deduplication: %w", name, catalog.ErrInvalid)
 		}
 	}
 	key, err := recordKey(r)
@@ -60,7 +60,7 @@ func (h *topicPages) store(w http.ResponseWriter, r *http.Request, namespace, to
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxRequestBytes))
 	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
-		return false, fmt.Errorf("the body has more than %d bytes, the limit of a request: %w", MaxRequestBytes, catalog.ErrTooLarge)
+		return false, fmt.Errorf("the request body exceeds the limit of %d bytes: %w", MaxRequestBytes, catalog.ErrTooLarge)
 	}
 	if err != nil {
 		return false, fmt.Errorf("read the body: %w", err)

@@ -46,14 +46,14 @@ func TestARecordIsTakenOverPlainHTTPOnce(t *testing.T) {
 		{"another", "hooks?namespace=team", deploy, `{"n":2}`, []string{"Idempotency-Key", "b"}, 200, stored},
 		{"one known by another header", "hooks?namespace=team&id_header=x-delivery", deploy, `{"n":3}`, []string{"X-Delivery", "c"}, 200, stored},
 		{"that one again", "hooks?namespace=team&id_header=x-delivery", deploy, `{"n":3}`, []string{"X-Delivery", "c"}, 200, again},
-		{"one without the header", "hooks?namespace=team&id_header=x-delivery", deploy, `{"n":3}`, nil, 400, "has no header x-delivery"},
+		{"one without the header", "hooks?namespace=team&id_header=x-delivery", deploy, `{"n":3}`, nil, 400, "is missing header x-delivery"},
 		{"one without a key", "hooks?namespace=team", deploy, ``, nil, 200, stored},
 		{"a long key", "hooks?namespace=team", deploy, ``, []string{"Idempotency-Key", strings.Repeat("k", 257)}, 400, "257 bytes, the limit is 256"},
 		{"no such topic", "hoks?namespace=team", deploy, ``, nil, 404, "hoks"},
 		{"too large", "hooks?namespace=team", deploy, strings.Repeat("x", 9<<20), nil, 413, "limit"},
 		{"nobody", "hooks?namespace=team", "", ``, nil, 401, ""},
-		{"a reader", "hooks?namespace=team", reader, ``, nil, 403, "a record for a topic needs deploy"},
-		{"another namespace's", "hooks?namespace=team", elsewhere, ``, nil, 403, "is for namespace default"},
+		{"a reader", "hooks?namespace=team", reader, ``, nil, 403, "publishing to a topic requires deploy"},
+		{"another namespace's", "hooks?namespace=team", elsewhere, ``, nil, 403, "is restricted to namespace default"},
 	} {
 		if status, text := post(c.path, c.token, c.body, c.headers...); status != c.status || !strings.Contains(text, c.want) {
 			t.Errorf("%s: status %d: %s", c.name, status, text)

@@ -82,7 +82,7 @@ func (h *workerHandler) ReadWorkerLog(ctx context.Context, r *connect.Request[we
 func (h *workerHandler) worker(what, id string) (*catalog.Worker, error) {
 	w, ok := h.View().WorkerNamed(id)
 	if !ok {
-		return nil, problem.Hint(fmt.Errorf("%s worker %q: there is no such worker: %w", what, id, catalog.ErrNotFound), "weir worker list shows those that there are")
+		return nil, problem.Hint(fmt.Errorf("%s worker %q: no such worker: %w", what, id, catalog.ErrNotFound), "weir worker list shows the registered workers")
 	}
 	return w, nil
 }
@@ -131,7 +131,7 @@ func (h *workerHandler) ListControllers(ctx context.Context, r *connect.Request[
 func (h *workerHandler) AddController(ctx context.Context, r *connect.Request[weirv1.AddControllerRequest]) (*connect.Response[weirv1.AddControllerResponse], error) {
 	return unary(ctx, r, func(ctx context.Context, q *weirv1.AddControllerRequest) (*weirv1.AddControllerResponse, error) {
 		if q.GetId() == "" || q.GetRaftAddress() == "" {
-			return nil, fmt.Errorf("add controller: it needs an id and a Raft address: %w", catalog.ErrInvalid)
+			return nil, fmt.Errorf("add controller: an ID and a Raft address are required: %w", catalog.ErrInvalid)
 		}
 		return &weirv1.AddControllerResponse{}, h.Node.AddVoter(ctx, q.GetId(), q.GetRaftAddress())
 	})
@@ -144,7 +144,7 @@ func (h *workerHandler) RemoveController(ctx context.Context, r *connect.Request
 			return nil, err
 		}
 		if !slices.ContainsFunc(members, func(m raftmeta.Member) bool { return m.ID == q.GetId() }) {
-			return nil, problem.Hint(fmt.Errorf("remove controller %q: it is no member: %w", q.GetId(), catalog.ErrNotFound), "weir controller list shows those that there are")
+			return nil, problem.Hint(fmt.Errorf("remove controller %q: not a member of the cluster: %w", q.GetId(), catalog.ErrNotFound), "weir controller list shows the members")
 		}
 		if err := h.Node.RemoveMember(ctx, q.GetId()); err != nil {
 			return nil, err

@@ -100,7 +100,7 @@ func (h *Handler) leave(w http.ResponseWriter, r *http.Request) {
 	if f.Challenge = q.Get("challenge"); f.Challenge != "" {
 		port, err := strconv.ParseUint(q.Get("port"), 10, 16)
 		if err != nil {
-			h.refuse(w, http.StatusBadRequest, fmt.Errorf("port %q is none", q.Get("port")))
+			h.refuse(w, http.StatusBadRequest, fmt.Errorf("invalid port %q", q.Get("port")))
 			return
 		}
 		f.CLI, f.Port, f.CLIState = true, uint16(port), q.Get("state")
@@ -126,17 +126,17 @@ func (h *Handler) comeBack(w http.ResponseWriter, r *http.Request) {
 	}
 	q := r.URL.Query()
 	if err != nil || f.Until < h.d.Clock().Unix() || !same(f.State, q.Get("state")) {
-		h.refuse(w, http.StatusBadRequest, fmt.Errorf("this sign-in was not begun in this browser within the last %d minutes: begin again", int(flowLasts.Minutes())))
+		h.refuse(w, http.StatusBadRequest, fmt.Errorf("this sign-in was not started in this browser within the last %d minutes; start again", int(flowLasts.Minutes())))
 		return
 	}
 	http.SetCookie(w, &http.Cookie{Name: cookieName, Path: Path, MaxAge: -1, HttpOnly: true, SameSite: http.SameSiteLaxMode})
 	if said := q.Get("error"); said != "" {
-		h.refuse(w, http.StatusForbidden, fmt.Errorf("the identity provider refuses: %s %s", said, q.Get("error_description")))
+		h.refuse(w, http.StatusForbidden, fmt.Errorf("the identity provider rejected the sign-in: %s %s", said, q.Get("error_description")))
 		return
 	}
 	person, err := h.ask(r, f, q.Get("code"))
 	if err != nil {
-		h.d.Log.Warn("somebody who signed in was refused", "error", err)
+		h.d.Log.Warn("sign-in rejected", "error", err)
 		h.refuse(w, http.StatusForbidden, err)
 		return
 	}
@@ -170,18 +170,18 @@ func (h *Handler) ask(r *http.Request, f flow, code string) (Person, error) {
 	ctx := h.context(r.Context())
 	answer, err := h.client(r, p).Exchange(ctx, code, oauth2.VerifierOption(f.Verifier))
 	if err != nil {
-		return Person{}, fmt.Errorf("the identity provider does not take its own code back: %w", err)
+		return Person{}, fmt.Errorf("exchange the authorization code with the identity provider: %w", err)
 	}
 	raw, ok := answer.Extra("id_token").(string)
 	if !ok {
-		return Person{}, fmt.Errorf("the identity provider gave no id_token: it speaks OAuth, but not OpenID Connect")
+		return Person{}, fmt.Errorf("the identity provider returned no id_token; it must support OpenID Connect, not only OAuth")
 	}
 	t, err := p.Verifier(&oidc.Config{ClientID: h.o.ClientID, Now: h.d.Clock}).Verify(ctx, raw)
 	if err != nil {
-		return Person{}, fmt.Errorf("the identity provider's token is not good: %w", err)
+		return Person{}, fmt.Errorf("invalid ID token: %w", err)
 	}
 	if !same(t.Nonce, f.Nonce) {
-		return Person{}, fmt.Errorf("the identity provider's token is of another sign-in")
+		return Person{}, fmt.Errorf("the ID token belongs to a different sign-in attempt")
 	}
 	claims := map[string]any{}
 	if err := t.Claims(&claims); err != nil {
@@ -213,7 +213,7 @@ func (h *Handler) redeem(w http.ResponseWriter, r *http.Request) {
 	var g grant
 	err := h.unseal(forGrant, strings.TrimSpace(r.PostFormValue("code")), &g)
 	if err != nil || g.Until < h.d.Clock().Unix() || !same(g.Challenge, ChallengeOf(r.PostFormValue("verifier"))) {
-		http.Error(w, fmt.Sprintf("the code is not good, or older than %d minutes: begin again", int(grantLasts.Minutes())), http.StatusForbidden)
+		http.Error(w, fmt.Sprintf("the code is invalid or older than %d minutes; start again", int(grantLasts.Minutes())), http.StatusForbidden)
 		return
 	}
 	token, expires, err := h.d.Issue(r.Context(), g.Person, h.o.Lasts)

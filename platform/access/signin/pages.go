@@ -35,5 +35,5 @@ func enter(w http.ResponseWriter, token, to string) {
 }
 
 func showCode(w http.ResponseWriter, code string) {
-	show(w, http.StatusOK, "code", page{Title: "Nearly there", Text: code})
+	show(w, http.StatusOK, "code", page{Title: "Almost done", Text: code})
 }

@@ -10,7 +10,7 @@ import (
 	"errors"
 )
 
-var errSeal = errors.New("it is of another cluster, or was changed")
+var errSeal = errors.New("the value was modified or comes from another cluster")
 
 // seal packs a value so that only a controller of this cluster reads or makes it. What is sealed for one purpose is good
 // for no other.

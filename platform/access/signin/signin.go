@@ -95,26 +95,26 @@ func New(o Options, d Deps) (*Handler, error) {
 	issuer, err := url.Parse(o.Issuer)
 	switch {
 	case err != nil || issuer.Host == "" || issuer.Scheme != "https" && !loopback(issuer.Hostname()):
-		return nil, fmt.Errorf("--oidc-issuer %s: it is an https:// address, as the provider's own page names it", o.Issuer)
+		return nil, fmt.Errorf("invalid --oidc-issuer %s: expected the https:// issuer URL of the identity provider", o.Issuer)
 	case o.ClientID == "":
-		return nil, errors.New("--oidc-client is missing: the id under which the provider knows Weir")
+		return nil, errors.New("--oidc-client is required: set it to Weir's client ID at the identity provider")
 	case len(o.Roles) == 0:
-		return nil, errors.New("--oidc-role is missing: without one nobody may do anything; write GROUP=read, GROUP=deploy@NAMESPACE or *=read")
+		return nil, errors.New("--oidc-role is required to grant users access; use GROUP=read, GROUP=deploy@NAMESPACE or *=read")
 	}
 	if o.PublicURL != "" {
 		if u, err := url.Parse(o.PublicURL); err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-			return nil, fmt.Errorf("--public-url %s: write it like https://weir.example.com", o.PublicURL)
+			return nil, fmt.Errorf("invalid --public-url %s: expected a URL such as https://weir.example.com", o.PublicURL)
 		}
 	}
 	for _, text := range o.Roles {
 		at := strings.LastIndexByte(text, '=') // a group's name may have one
 		if at < 1 {
-			return nil, fmt.Errorf("--oidc-role %s: write GROUP=ROLE or GROUP=ROLE@NAMESPACE", text)
+			return nil, fmt.Errorf("invalid --oidc-role %s: expected GROUP=ROLE or GROUP=ROLE@NAMESPACE", text)
 		}
 		r := rule{group: text[:at]}
 		r.role, r.namespace, _ = strings.Cut(text[at+1:], "@")
 		if !slices.Contains([]string{"admin", "deploy", "read"}, r.role) {
-			return nil, fmt.Errorf("--oidc-role %s: there is no role %q for people; choose admin, deploy or read", text, r.role)
+			return nil, fmt.Errorf("invalid --oidc-role %s: role %q cannot be assigned to users; use admin, deploy or read", text, r.role)
 		}
 		h.rules = append(h.rules, r)
 	}
@@ -137,7 +137,7 @@ func (h *Handler) known() (*oidc.Provider, error) {
 		// The context stays with the provider, which fetches new keys by its client.
 		p, err := oidc.NewProvider(h.context(context.Background()), h.o.Issuer)
 		if err != nil {
-			return nil, fmt.Errorf("the identity provider does not answer as one: %w", err)
+			return nil, fmt.Errorf("OpenID Connect discovery failed: %w", err)
 		}
 		h.provider = p
 	}
@@ -186,9 +186,10 @@ func (h *Handler) person(subject string, claims map[string]any) (Person, error) 
 		}
 	}
 	if len(groups) == 0 {
-		return p, fmt.Errorf("%s is known, but the provider's token names no groups under %s: ask for them there, or by --oidc-scope, or name another claim by --oidc-groups", p.Name, h.o.Claim)
+		return p, fmt.Errorf("%s is authenticated, but the identity provider returned no groups in claim %s; enable the claim at the provider, "+
+			"request it with --oidc-scope, or select another claim with --oidc-groups", p.Name, h.o.Claim)
 	}
-	return p, fmt.Errorf("%s is known, but none of their groups has a role here", p.Name)
+	return p, fmt.Errorf("%s is authenticated, but none of their groups is mapped to a role", p.Name)
 }
 
 // groupsOf finds a list of names, or one name, where dots lead into objects: realm_access.roles. A claim whose own name

@@ -241,23 +241,23 @@ func (a Access) Admit(p Principal, path string) error {
 	}
 	name := path[strings.LastIndexByte(path, '/')+1:]
 	if strings.HasPrefix(path, FunctionsPath) {
-		name = "a message to a function"
+		name = "sending a message to a function"
 	}
 	if strings.HasPrefix(path, TopicsPath) {
-		name = "a record for a topic"
+		name = "publishing to a topic"
 	}
 	for _, r := range a.Roles {
 		if r != p.Role {
 			continue
 		}
 		if a.Scope == Everywhere && p.Namespace != "" {
-			return &Refusal{ErrDenied, fmt.Sprintf("token %s is for namespace %s, and %s is about the whole cluster", p.ID, p.Namespace, name),
-				"use a token that was made without --namespace"}
+			return &Refusal{ErrDenied, fmt.Sprintf("token %s is restricted to namespace %s, but %s applies to the whole cluster", p.ID, p.Namespace, name),
+				"use a token that was created without --namespace"}
 		}
 		return nil
 	}
-	return &Refusal{ErrDenied, fmt.Sprintf("token %s has the role %s, and %s needs %s", p.ID, p.Role, name, a.Roles[0]),
-		"use a token of that role: weir token create --role " + string(a.Roles[0])}
+	return &Refusal{ErrDenied, fmt.Sprintf("token %s has the role %s, but %s requires %s", p.ID, p.Role, name, a.Roles[0]),
+		"use a token with that role: weir token create --role " + string(a.Roles[0])}
 }
 
 // AdmitNamespace refuses a call about a namespace that is not the caller's.
@@ -276,6 +276,6 @@ func (a Access) AdmitNamespace(p Principal, namespace string) error {
 	if namespace == p.Namespace {
 		return nil
 	}
-	return &Refusal{ErrDenied, fmt.Sprintf("token %s is for namespace %s, and the call is about %s", p.ID, p.Namespace, about),
-		fmt.Sprintf("call with --namespace %s or WEIR_NAMESPACE, or use another token", p.Namespace)}
+	return &Refusal{ErrDenied, fmt.Sprintf("token %s is restricted to namespace %s, but the request is for %s", p.ID, p.Namespace, about),
+		fmt.Sprintf("pass --namespace %s or set WEIR_NAMESPACE, or use another token", p.Namespace)}
 }

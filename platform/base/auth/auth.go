@@ -15,7 +15,7 @@ import (
 var (
 	ErrUnauthenticated = errors.New("not authenticated")
 	ErrDenied          = errors.New("not permitted")
-	ErrThrottled       = errors.New("too many wrong tokens")
+	ErrThrottled       = errors.New("too many invalid tokens")
 	// ErrExposed refuses a server that would be open to the network without protection.
 	ErrExposed = errors.New("open to the network")
 )

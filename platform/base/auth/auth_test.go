@@ -49,13 +49,13 @@ func TestATokenIsKnownByItsSecretAndByNothingElse(t *testing.T) {
 	mixed := Prefix + other.ID + "_" + reader.Reveal()[len(Prefix)+idChars+1:]
 	expiredID := Prefix + expired.ID + "_" + reader.Reveal()[len(Prefix)+idChars+1:]
 	for header, want := range map[string]string{
-		"":                                "the call brought none",
-		"Basic dXNlcjpwYXNz":              "in a way that this server does not know",
-		"Bearer hunter2":                  "what was given as a token is none",
-		"Bearer " + reader.Reveal() + "a": "what was given as a token is none",
-		"Bearer " + mixed:                 "knows no such token",
-		"Bearer " + expiredID:             "knows no such token", // its end is not told to who does not hold it
-		"Bearer " + NewToken().Reveal():   "knows no such token",
+		"":                                "the request has none",
+		"Basic dXNlcjpwYXNz":              "unsupported authorization scheme",
+		"Bearer hunter2":                  "malformed token",
+		"Bearer " + reader.Reveal() + "a": "malformed token",
+		"Bearer " + mixed:                 "unknown token",
+		"Bearer " + expiredID:             "unknown token", // its end is not told to who does not hold it
+		"Bearer " + NewToken().Reveal():   "unknown token",
 		"Bearer " + expired.Reveal():      "expired at 2026-03-01T12:00:00Z",
 		"Bearer " + revoked.Reveal():      "was revoked at 2026-03-01T11:00:00Z",
 	} {
@@ -128,7 +128,7 @@ func TestRolesMayWhatTheTableOfTheManualSays(t *testing.T) {
 		}
 	}
 	err := AccessTo(topics+"Publish").Admit(Principal{ID: "k3", Role: catalog.RoleRead}, topics+"Publish")
-	if want := "token k3 has the role read, and Publish needs deploy"; err == nil || err.Error() != want {
+	if want := "token k3 has the role read, but Publish requires deploy"; err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
 }
@@ -145,12 +145,12 @@ func TestATokenOfANamespaceStaysInIt(t *testing.T) {
 		want      string
 	}{
 		{publish, team, "team", ""},
-		{publish, team, "other", "token k3 is for namespace team, and the call is about namespace other"},
-		{publish, team, "", "token k3 is for namespace team, and the call is about namespace default"},
+		{publish, team, "other", "token k3 is restricted to namespace team, but the request is for namespace other"},
+		{publish, team, "", "token k3 is restricted to namespace team, but the request is for namespace default"},
 		{publish, home, "", ""},
 		{publish, everywhere, "other", ""},
 		{create, team, "team", ""},
-		{create, team, "", "token k3 is for namespace team, and the call is about all namespaces"},
+		{create, team, "", "token k3 is restricted to namespace team, but the request is for all namespaces"},
 		{create, everywhere, "", ""},
 	} {
 		err := c.access.AdmitNamespace(c.who, c.namespace)
@@ -172,7 +172,7 @@ func TestWrongTokensAreCountedByAddressAndForgivenWithTime(t *testing.T) {
 	}
 	err := l.Fail("10.0.0.1", now)
 	var refusal *Refusal
-	if !errors.Is(err, ErrThrottled) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint(), "again in 3s") {
+	if !errors.Is(err, ErrThrottled) || !errors.As(err, &refusal) || !strings.Contains(refusal.Hint(), "retry in 3s") {
 		t.Fatalf("one too many: %v", err)
 	}
 	if err := l.Fail("10.0.0.2", now); err != nil {

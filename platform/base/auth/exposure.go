@@ -40,7 +40,7 @@ func (p Protection) Decide() (on bool, err error) {
 	switch p.Mode {
 	case ModeAuto, ModeOn, ModeOff:
 	default:
-		return false, &Refusal{ErrExposed, fmt.Sprintf("there is no --auth %s", p.Mode), "write --auth on or --auth off"}
+		return false, &Refusal{ErrExposed, fmt.Sprintf("invalid value for --auth: %s", p.Mode), "use --auth on or --auth off"}
 	}
 	if !Exposed(p.Listen) {
 		return p.Mode == ModeOn, nil
@@ -50,12 +50,12 @@ func (p Protection) Decide() (on bool, err error) {
 		flag = "--listen"
 	}
 	if p.Mode != ModeOn {
-		return false, &Refusal{ErrExposed, fmt.Sprintf("%s %s is open to the network, where whoever reaches it could do everything", flag, p.Listen),
-			"add --auth on (the first token is written to admin.token in the data folder), or listen on 127.0.0.1"}
+		return false, &Refusal{ErrExposed, fmt.Sprintf("%s %s is open to the network without authentication, which gives every client full access", flag, p.Listen),
+			"add --auth on (the first token is written to admin.token in the data directory), or listen on 127.0.0.1"}
 	}
 	if !p.TLS && !p.PlainHTTP {
-		return false, &Refusal{ErrExposed, fmt.Sprintf("%s %s is open to the network without TLS, where tokens could be read on the way", flag, p.Listen),
-			"add --tls-cert and --tls-key, or --plain-http if a proxy before it speaks TLS"}
+		return false, &Refusal{ErrExposed, fmt.Sprintf("%s %s is open to the network without TLS, so tokens could be intercepted", flag, p.Listen),
+			"add --tls-cert and --tls-key, or --plain-http if a proxy terminates TLS"}
 	}
 	return true, nil
 }

@@ -43,8 +43,8 @@ func (l *Limiter) Fail(address string, now time.Time) error {
 	}
 	full = full.Add(failureRefill)
 	if wait := full.Sub(now) - failuresBurst*failureRefill; wait > 0 {
-		return &Refusal{ErrThrottled, fmt.Sprintf("%s brought too many wrong tokens", address),
-			fmt.Sprintf("correct the token, then call again in %s", (wait + time.Second - 1).Truncate(time.Second))}
+		return &Refusal{ErrThrottled, fmt.Sprintf("too many invalid tokens from %s", address),
+			fmt.Sprintf("correct the token, then retry in %s", (wait + time.Second - 1).Truncate(time.Second))}
 	}
 	l.failures[address] = failures{full}
 	return nil

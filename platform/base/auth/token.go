@@ -60,8 +60,8 @@ func (t Token) GoString() string { return t.String() }
 
 // ParseToken reads the text of a token.
 func ParseToken(text string) (Token, error) {
-	malformed := &Refusal{ErrUnauthenticated, "what was given as a token is none",
-		fmt.Sprintf("a token begins with %s and has %d characters; it may have been cut in copying", Prefix, tokenChars)}
+	malformed := &Refusal{ErrUnauthenticated, "malformed token",
+		fmt.Sprintf("a token starts with %s and has %d characters; check that it was copied completely", Prefix, tokenChars)}
 	rest, ok := strings.CutPrefix(text, Prefix)
 	if !ok || len(text) != tokenChars || rest[idChars] != '_' {
 		return Token{}, malformed
@@ -85,12 +85,12 @@ type Lookup func(id string) (*catalog.Token, bool)
 // expired or revoked is said only to who knows its secret.
 func Identify(header string, find Lookup, now time.Time) (Principal, error) {
 	if header == "" {
-		return Principal{}, &Refusal{ErrUnauthenticated, "this server wants a token, and the call brought none",
-			"give one by WEIR_TOKEN or --token, or sign in by weir login; an admin makes tokens: weir token create"}
+		return Principal{}, &Refusal{ErrUnauthenticated, "this server requires a token, but the request has none",
+			"set WEIR_TOKEN, pass --token, or sign in with weir login; an admin can create tokens with weir token create"}
 	}
 	scheme, text, ok := strings.Cut(header, " ")
 	if !ok || !strings.EqualFold(scheme, "Bearer") {
-		return Principal{}, &Refusal{ErrUnauthenticated, "the call authenticates in a way that this server does not know",
+		return Principal{}, &Refusal{ErrUnauthenticated, "unsupported authorization scheme",
 			"send the header Authorization: Bearer TOKEN"}
 	}
 	given, err := ParseToken(strings.TrimSpace(text))
@@ -103,8 +103,8 @@ func Identify(header string, find Lookup, now time.Time) (Principal, error) {
 	}
 	hash := given.Hash()
 	if same := subtle.ConstantTimeCompare(hash[:], known.Hash[:]) == 1; !same || !ok {
-		return Principal{}, &Refusal{ErrUnauthenticated, "this server knows no such token",
-			"it may be of another cluster, or from long ago; weir token list shows the ids of those that there are"}
+		return Principal{}, &Refusal{ErrUnauthenticated, "unknown token",
+			"the token may belong to another cluster or may have been deleted; weir token list shows the IDs of existing tokens"}
 	}
 	if err := Good(known, now); err != nil {
 		return Principal{}, err
@@ -114,7 +114,7 @@ func Identify(header string, find Lookup, now time.Time) (Principal, error) {
 
 // Good refuses a token that is over.
 func Good(t *catalog.Token, now time.Time) error {
-	const hint = "ask an admin for another: weir token create"
+	const hint = "ask an admin for a new token: weir token create"
 	switch at := now.UnixMicro(); {
 	case t.Revoked != 0:
 		return &Refusal{ErrUnauthenticated, fmt.Sprintf("token %s was revoked at %s", t.ID, moment(t.Revoked)), hint}

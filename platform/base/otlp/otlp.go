@@ -70,11 +70,11 @@ func Open(address, path string, o Options) (*Client, error) {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%q is no address of a collector: %w", address, err)
+		return nil, fmt.Errorf("invalid collector address %q: %w", address, err)
 	case u.Scheme != "otlp+http" && u.Scheme != "otlp+https":
-		return nil, fmt.Errorf("%q is no address of a collector: write otlp+http://HOST:4318 or otlp+https://HOST", address)
+		return nil, fmt.Errorf("invalid collector address %q: expected otlp+http://HOST:4318 or otlp+https://HOST", address)
 	case u.Hostname() == "":
-		return nil, fmt.Errorf("%q names no host: write %s://HOST:%s", address, u.Scheme, Port)
+		return nil, fmt.Errorf("address %q has no host: expected %s://HOST:%s", address, u.Scheme, Port)
 	}
 	shown := *u
 	shown.User, shown.RawQuery = nil, ""

@@ -48,16 +48,16 @@ func TestAServerWithTokensLetsInWhoBringsAGoodOne(t *testing.T) {
 	}
 	defer func() { p.Kill() }()
 	admin := firstToken(t, s)
-	s.as(t, "", "the call brought none", "topic", "list")
-	s.as(t, admin[:len(admin)-1], "is none", "topic", "list")
+	s.as(t, "", "the request has none", "topic", "list")
+	s.as(t, admin[:len(admin)-1], "malformed token", "topic", "list")
 	s.as(t, admin, "", "namespace", "create", "team")
 	s.as(t, admin, "", "topic", "create", "flights")
 	reader := s.as(t, admin, "", "token", "create", "--role", "read")
 	deployer := s.as(t, admin, "", "token", "create", "--role", "deploy", "--namespace", "team")
 	short := s.as(t, admin, "", "token", "create", "--role", "read", "--ttl", "1ms")
 	s.as(t, reader, "", "topic", "list")
-	s.as(t, reader, "has the role read, and DeleteTopic needs deploy", "topic", "delete", "flights")
-	s.as(t, deployer, "the call is about namespace default", "topic", "delete", "flights")
+	s.as(t, reader, "has the role read, but DeleteTopic requires deploy", "topic", "delete", "flights")
+	s.as(t, deployer, "the request is for namespace default", "topic", "delete", "flights")
 	s.as(t, deployer, "", "topic", "create", "flights", "--namespace", "team")
 	for ctx := within(t, patience); ; {
 		if pause(ctx, 2*time.Millisecond) != nil {

@@ -91,11 +91,11 @@ func TestTopicsOnAFullDiskTakeRecordsAgainWithoutARestart(t *testing.T) {
 	}
 	feed.Allow(1)
 	refuses := func(s *weirv1.PipelineStatus) bool {
-		return slices.ContainsFunc(s.Warnings, func(w string) bool { return strings.Contains(w, "streams refuse messages") })
+		return slices.ContainsFunc(s.Warnings, func(w string) bool { return strings.Contains(w, "streams have been rejecting messages") })
 	}
 	w.waitFor(t, "kept", "to say that streams refuse messages", refuses)
 	report, err := w.setup.Weir(t.Context(), nil, "doctor")
-	if err == nil || !strings.Contains(report, "no space left") || !strings.Contains(report, "no restart is needed") {
+	if err == nil || !strings.Contains(report, "no space left") || !strings.Contains(report, "no restart is required") {
 		t.Errorf("the doctor says %q, %v", report, err)
 	}
 	if err := os.Remove(filler); err != nil {

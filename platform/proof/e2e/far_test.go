@@ -35,7 +35,7 @@ func TestAWorkerWithoutTheFolderOfObjectsLosesAndDoublesNothingThroughDeaths(t *
 	if err := far.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if text := logOf(t, far); !strings.Contains(text, "objects come through the controllers' port") {
+	if text := logOf(t, far); !strings.Contains(text, "accessing objects through the controllers") {
 		t.Fatalf("it sees the folder:\n%s", text)
 	}
 	_, streams := w.applyChaos(t)

@@ -231,7 +231,7 @@ sinks:
 		t.Errorf("controllers:\n%s", list)
 	}
 	out, err := r.setup.Weir(within(t, patience), nil, "--server", r.URLs[other], "doctor")
-	if all := fmt.Sprint(out, err); !strings.Contains(all, "has not answered for") {
+	if all := fmt.Sprint(out, err); !strings.Contains(all, "has not responded for") {
 		t.Errorf("the doctor says nothing of it:\n%s", all)
 	}
 }

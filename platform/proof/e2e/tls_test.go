@@ -28,8 +28,8 @@ func TestAServerOverTLSSaysWhatIsWrongAndFollowsItsFiles(t *testing.T) {
 	secure := func(ca, cert, key string) []string {
 		return []string{"--server", "https://" + s.Listen, "--tls-ca", ca, "--tls-cert", cert, "--tls-key", key, "topic", "list"}
 	}
-	s.as(t, token, "its certificate expired at", secure(ours.File, mine, myKey)...)
-	s.as(t, token, "write https://", "topic", "list")
+	s.as(t, token, "the server certificate expired at", secure(ours.File, mine, myKey)...)
+	s.as(t, token, "use https://", "topic", "list")
 
 	// A renewal that is only half there changes nothing; a whole one is used without a restart.
 	if err := os.Remove(key); err != nil {
@@ -41,14 +41,14 @@ func TestAServerOverTLSSaysWhatIsWrongAndFollowsItsFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if strings.Contains(string(log), "the old ones stay") {
+		if strings.Contains(string(log), "previous ones remain in use") {
 			break
 		}
 		if pause(ctx, pollEvery) != nil {
 			t.Fatal("the log does not say that a file is gone")
 		}
 	}
-	s.as(t, token, "its certificate expired at", secure(ours.File, mine, myKey)...)
+	s.as(t, token, "the server certificate expired at", secure(ours.File, mine, myKey)...)
 	ours.Issue(cert, key, time.Now().Add(time.Hour))
 	for {
 		if _, err = s.Weir(ctx, nil, append([]string{"--token", token}, secure(ours.File, mine, myKey)...)...); err == nil {
@@ -59,8 +59,8 @@ func TestAServerOverTLSSaysWhatIsWrongAndFollowsItsFiles(t *testing.T) {
 		}
 	}
 
-	s.as(t, token, "signed by nobody that is trusted here", secure(theirs.File, mine, myKey)...)
-	s.as(t, token, "it wants a certificate of the caller", secure(ours.File, "", "")...)
-	s.as(t, token, "does not trust who signed the caller's certificate", secure(ours.File, other, otherKey)...)
-	s.as(t, "", "the call brought none", secure(ours.File, mine, myKey)...)
+	s.as(t, token, "signed by an unknown authority", secure(theirs.File, mine, myKey)...)
+	s.as(t, token, "requires a client certificate", secure(ours.File, "", "")...)
+	s.as(t, token, "does not trust the issuer of the client certificate", secure(ours.File, other, otherKey)...)
+	s.as(t, "", "the request has none", secure(ours.File, mine, myKey)...)
 }

@@ -49,8 +49,8 @@ func TestAWorkerNeedsATokenOfItsRoleToJoin(t *testing.T) {
 	s, admin := gated(t)
 	reader := s.as(t, admin, "", "token", "create", "--role", "read")
 	for token, want := range map[string][]string{
-		"":     {"the call brought none", "weir token create"},
-		reader: {"has the role read, and About needs worker", "weir token create --role worker"},
+		"":     {"the request has none", "weir token create"},
+		reader: {"has the role read, but About requires worker", "weir token create --role worker"},
 	} {
 		m := worker(t, s, "stranger", token)
 		err := m.Start(t.Context())
@@ -96,7 +96,7 @@ func TestAWorkersMetricsAreForThoseWhoMayReadAControllers(t *testing.T) {
 	for _, c := range []struct {
 		token, want string
 		status      int
-	}{{"", "the call brought none", 401}, {token, "has the role worker", 403}, {reader, "go_goroutines", 200}} {
+	}{{"", "the request has none", 401}, {token, "has the role worker", 403}, {reader, "go_goroutines", 200}} {
 		if status, text := read(c.token); status != c.status || !strings.Contains(text, c.want) {
 			t.Errorf("status %d, want %d and %q: %.300s", status, c.status, c.want, text)
 		}
@@ -194,7 +194,7 @@ func TestAGatewayPassesCallsOnWithTheirTokens(t *testing.T) {
 	front := s
 	front.Listen = address
 	front.as(t, admin, "", "topic", "create", "through")
-	front.as(t, "", "the call brought none", "topic", "list")
+	front.as(t, "", "the request has none", "topic", "list")
 	if list := s.as(t, admin, "", "topic", "list"); !strings.Contains(list, "through") {
 		t.Errorf("%s", list)
 	}

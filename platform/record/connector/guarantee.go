@@ -74,7 +74,7 @@ const (
 // Validate refuses other words than the two.
 func (g Guarantee) Validate() error {
 	if g != ExactlyOnce && g != AtLeastOnce {
-		return fmt.Errorf("guarantee %q: choose %s or %s", g, ExactlyOnce, AtLeastOnce)
+		return fmt.Errorf("invalid guarantee %q: expected %s or %s", g, ExactlyOnce, AtLeastOnce)
 	}
 	return nil
 }

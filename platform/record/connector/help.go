@@ -15,10 +15,10 @@ const (
 func (c *Connector) Help() string {
 	text := c.Name + ": " + c.Doc
 	if len(c.Also) > 0 {
-		text += " Also called " + strings.Join(c.Also, ", ") + "."
+		text += " Aliases: " + strings.Join(c.Also, ", ") + "."
 	}
 	if c.Lookup != nil {
-		text += " It can be asked for the rows of a key."
+		text += " Supports lookup joins."
 	}
 	var b strings.Builder
 	b.WriteString(wrap(text, helpWidth, "") + "\n")
@@ -37,12 +37,12 @@ func (c *Connector) Help() string {
 func (s Spec) help(b *strings.Builder, direction string) {
 	fmt.Fprintf(b, "\nAs a %s\n%s\n", direction, wrap(s.Doc, helpWidth, "  "))
 	for _, f := range s.Fields {
-		fmt.Fprintf(b, "\n  %s  (%s", strings.ReplaceAll(f.Name, AnyName, "NAME"), f.Type)
+		fmt.Fprintf(b, "\n  %s  (%s", strings.ReplaceAll(f.Name, AnyName, "NAME"), f.Type.Name())
 		switch {
 		case f.Required:
-			b.WriteString(", needed")
+			b.WriteString(", required")
 		case f.Default != "":
-			b.WriteString(", " + f.Default + " if left out")
+			b.WriteString(", default " + f.Default)
 		}
 		b.WriteString(")\n" + wrap(f.Doc, helpWidth, "      ") + "\n")
 		for _, c := range f.Choices {
@@ -53,7 +53,7 @@ func (s Spec) help(b *strings.Builder, direction string) {
 			b.WriteString(wrap(text, helpWidth, "        ") + "\n")
 		}
 		if len(f.Also) > 0 {
-			b.WriteString(wrap("Also "+strings.ReplaceAll(strings.Join(f.Also, ", "), AnyName, "NAME")+".", helpWidth, "      ") + "\n")
+			b.WriteString(wrap("Aliases: "+strings.ReplaceAll(strings.Join(f.Also, ", "), AnyName, "NAME")+".", helpWidth, "      ") + "\n")
 		}
 	}
 }

@@ -20,7 +20,7 @@ func (s Spec) Read(options json.RawMessage) (Values, error) {
 	given := map[string]json.RawMessage{}
 	if len(bytes.TrimSpace(options)) > 0 {
 		if err := json.Unmarshal(options, &given); err != nil {
-			return v, fmt.Errorf("%s: options are no object: %w", s.Kind, err)
+			return v, fmt.Errorf("%s: options must be an object: %w", s.Kind, err)
 		}
 	}
 	given, errs := settle(s, given, func(raw json.RawMessage) (inner map[string]json.RawMessage) {
@@ -64,7 +64,7 @@ func (s Spec) Read(options json.RawMessage) (Values, error) {
 		}
 	}
 	for _, f := range missing {
-		errs = append(errs, s.fault(f.Name, "it is required: "+f.Doc))
+		errs = append(errs, s.fault(f.Name, "this option is required: "+f.Doc))
 	}
 	slices.Sort(v.given)
 	return v, errors.Join(errs...)
@@ -89,9 +89,9 @@ func (s Spec) near(name string) string {
 // unknown says that there is no such option, and which one was meant.
 func (s Spec) unknown(near string) string {
 	if near != "" {
-		return fmt.Sprintf("there is no such option: did you mean %q?", near)
+		return fmt.Sprintf("unknown option; did you mean %q?", near)
 	}
-	return "there is no such option: there are " + strings.Join(s.names(), ", ")
+	return "unknown option; valid options are " + strings.Join(s.names(), ", ")
 }
 
 // Settle gives options their own names, and those with dots in them one level:
@@ -123,7 +123,7 @@ func settle[V any](s Spec, given map[string]V, members func(V) map[string]V) (ma
 			}
 		}
 		if _, twice := out[name]; twice {
-			errs = append(errs, s.fault(option, fmt.Sprintf("it is another name of %q, which is there too: keep one", name)))
+			errs = append(errs, s.fault(option, fmt.Sprintf("this is an alias of %q, which is also set; remove one of them", name)))
 			return
 		}
 		out[name] = v
@@ -162,7 +162,7 @@ func (v Values) set(name string, f *Field, raw json.RawMessage) (why string) {
 	switch f.Type {
 	case Text, Secret:
 		if !isText {
-			return fmt.Sprintf("%s is no text", raw)
+			return fmt.Sprintf("expected a string, got %s", raw)
 		}
 		if names := choiceNames(f.Choices); f.Choices != nil && !slices.Contains(names, text) {
 			why = fmt.Sprintf("%q is not one of %s", text, strings.Join(names, ", "))
@@ -177,14 +177,14 @@ func (v Values) set(name string, f *Field, raw json.RawMessage) (why string) {
 		case isText:
 			v.texts[name] = text
 		case raw[0] == '{' || raw[0] == '[' || string(raw) == "null":
-			return fmt.Sprintf("%.40s is no single value", raw)
+			return fmt.Sprintf("expected a scalar value, got %.40s", raw)
 		default:
 			v.texts[name] = string(raw)
 		}
 	case Flag:
 		var flag bool
 		if json.Unmarshal(raw, &flag) != nil {
-			return fmt.Sprintf("%s is neither true nor false", raw)
+			return fmt.Sprintf("expected true or false, got %s", raw)
 		}
 		v.numbers[name] = 0
 		if flag {
@@ -193,7 +193,7 @@ func (v Values) set(name string, f *Field, raw json.RawMessage) (why string) {
 	case Number:
 		n, ok := whole(raw)
 		if !ok {
-			return fmt.Sprintf("%s is no whole number from 0 on", raw)
+			return fmt.Sprintf("expected a non-negative integer, got %s", raw)
 		}
 		v.numbers[name] = n
 	case Size:
@@ -202,16 +202,16 @@ func (v Values) set(name string, f *Field, raw json.RawMessage) (why string) {
 			n, ok = parseSize(text)
 		}
 		if !ok {
-			return fmt.Sprintf("%s is no size: write it as \"64KiB\" or \"8MiB\"", raw)
+			return fmt.Sprintf("invalid size %s: expected a value such as \"64KiB\" or \"8MiB\"", raw)
 		}
 		v.numbers[name] = n
 	case Duration:
 		if !isText {
-			return fmt.Sprintf("%s is no duration: write it as \"10s\" or \"5m\"", raw)
+			return fmt.Sprintf("invalid duration %s: expected a value such as \"10s\" or \"5m\"", raw)
 		}
 		d, err := time.ParseDuration(text)
 		if err != nil || d < 0 {
-			return fmt.Sprintf("%q is no duration: write it as \"10s\" or \"5m\"", text)
+			return fmt.Sprintf("invalid duration %q: expected a value such as \"10s\" or \"5m\"", text)
 		}
 		v.numbers[name] = int64(d)
 	}

@@ -24,6 +24,19 @@ const (
 	Secret   FieldType = "secret"   // a text of which a file holds references only, such as ${secret:NAME}
 )
 
+// Name returns the name of the type as shown to users.
+func (t FieldType) Name() string {
+	switch t {
+	case Text:
+		return "string"
+	case Flag:
+		return "boolean"
+	case Number:
+		return "integer"
+	}
+	return string(t)
+}
+
 // AnyName in a field's name stands for one name or several with dots between them,
 // so that fields.#.min is an option of each column.
 const AnyName = "#"

@@ -27,18 +27,18 @@ func TestOptionsAreReadWithDefaults(t *testing.T) {
 
 func TestEveryMistakeInOptionsIsReportedWithAWayOut(t *testing.T) {
 	for options, want := range map[string][]string{
-		`{}`:                                    {`"topic": it is required: Where.`},
-		`{"topic":1}`:                           {"1 is no text"},
+		`{}`:                                    {`"topic": this option is required: Where.`},
+		`{"topic":1}`:                           {"expected a string, got 1"},
 		`{"topic":"t","format":"jsno"}`:         {`"jsno" is not one of json, csv: did you mean "json"?`},
-		`{"topic":"t","formta":"csv"}`:          {`there is no such option: did you mean "format"?`},
-		`{"topic":"t","colour":1}`:              {"there are topic, format, bounded, limit, wait"},
-		`{"topic":"t","bounded":"yes"}`:         {"neither true nor false"},
-		`{"topic":"t","limit":1.5}`:             {"no whole number"},
-		`{"topic":"t","limit":-1}`:              {"no whole number"},
-		`{"topic":"t","wait":10}`:               {`write it as "10s"`},
-		`{"topic":"t","wait":"ten"}`:            {`write it as "10s"`},
-		`[]`:                                    {"no object"},
-		`{"topik":"t","wait":"x","bounded":[]}`: {`"topik": there is no such option: did you mean "topic"?`, "wait", "bounded"},
+		`{"topic":"t","formta":"csv"}`:          {`unknown option; did you mean "format"?`},
+		`{"topic":"t","colour":1}`:              {"valid options are topic, format, bounded, limit, wait"},
+		`{"topic":"t","bounded":"yes"}`:         {"expected true or false"},
+		`{"topic":"t","limit":1.5}`:             {"expected a non-negative integer"},
+		`{"topic":"t","limit":-1}`:              {"expected a non-negative integer"},
+		`{"topic":"t","wait":10}`:               {`such as "10s"`},
+		`{"topic":"t","wait":"ten"}`:            {`such as "10s"`},
+		`[]`:                                    {"must be an object"},
+		`{"topik":"t","wait":"x","bounded":[]}`: {`"topik": unknown option; did you mean "topic"?`, "wait", "bounded"},
 	} {
 		_, err := spec.Read(json.RawMessage(options))
 		for _, w := range want {
@@ -60,7 +60,7 @@ func TestTheNearestNameIsFoundWithinTwoTypos(t *testing.T) {
 
 func TestHelpNamesEveryOption(t *testing.T) {
 	help := (&Connector{Name: "test", Doc: "For tests.", Source: &SourceKind{Spec: spec}}).Help()
-	for _, want := range []string{"test: For tests.\n", "  topic  (text, needed)\n      Where.\n", "  format  (text, json if left out)\n      How.\n        json\n        csv\n", "  wait  (duration, 2s if left out)\n"} {
+	for _, want := range []string{"test: For tests.\n", "  topic  (string, required)\n      Where.\n", "  format  (string, default json)\n      How.\n        json\n        csv\n", "  wait  (duration, default 2s)\n"} {
 		if !strings.Contains(help, want) {
 			t.Errorf("%q is not in\n%s", want, help)
 		}

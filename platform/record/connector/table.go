@@ -60,8 +60,8 @@ const (
 // LookupFields are among the options of each connector that can be asked.
 var LookupFields = []Field{
 	{Name: CacheRows, Also: []string{"lookup.partial-cache.max-rows", "lookup.cache.max-rows"}, Type: Number, Default: "10000",
-		Doc: "Where rows are looked up (FOR SYSTEM_TIME AS OF PROCTIME() in SQL): how many answers each task keeps; 0: none."},
-	{Name: CacheFor, Also: []string{"lookup.partial-cache.expire-after-write", "lookup.cache.ttl"}, Type: Duration, Default: "10s", Doc: "For how long: an answer is at most that old."},
+		Doc: "The maximum number of lookup results that each task caches in a lookup join (FOR SYSTEM_TIME AS OF PROCTIME()). 0 disables the cache."},
+	{Name: CacheFor, Also: []string{"lookup.partial-cache.expire-after-write", "lookup.cache.ttl"}, Type: Duration, Default: "10s", Doc: "How long a lookup result is cached."},
 }
 
 // SourceKind is a connector's reading half.

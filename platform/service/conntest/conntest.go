@@ -140,7 +140,7 @@ func (t *trial) run(ctx context.Context, hide func(string) string) {
 	text := connector.Plain(err)
 	if errors.Is(err, context.DeadlineExceeded) {
 		// Many try again for longer than anybody waits here, and tell their log why.
-		text = fmt.Sprintf("there was no answer within %s", patience)
+		text = fmt.Sprintf("no response within %s", patience)
 		if heard := t.log.last(); heard != "" {
 			text += ": " + heard
 		}
@@ -162,7 +162,7 @@ func (t *trial) reach(ctx context.Context) error {
 		return err
 	}
 	defer s.Close()
-	t.said.Saw = "it can be written"
+	t.said.Saw = "writable"
 	if s, ok := s.(connector.Trier); ok {
 		t.said.Saw, err = s.Try(ctx)
 		return err
@@ -203,6 +203,6 @@ func (t *trial) question(ctx context.Context) error {
 	if found != nil {
 		found.Release()
 	}
-	t.said.Saw = "it answers"
+	t.said.Saw = "lookup succeeded"
 	return err
 }

@@ -67,16 +67,16 @@ func TestConnectorsAreTriedAndNothingIsWritten(t *testing.T) {
 	}{
 		{operatorOf(t, "good", source.Kind, "file", map[string]any{"path": good}), "3 records were read", "", 3},
 		{operatorOf(t, "misspelt", source.Kind, "file", map[string]any{"path": misspelt}), "3 records were read, without a value for city", "", 3},
-		{operatorOf(t, "empty", source.Kind, "file", map[string]any{"path": empty}), "no records for now", "", 0},
+		{operatorOf(t, "empty", source.Kind, "file", map[string]any{"path": empty}), "no records are available yet", "", 0},
 		{operatorOf(t, "made", source.Kind, "datagen", nil), "3 records were read", "", 3},
 		{operatorOf(t, "bad", source.Kind, "file", map[string]any{"path": bad}), "", "bad.jsonl:1 cannot be read: column \"n\"", 0},
 		{operatorOf(t, "missing", source.Kind, "file", map[string]any{"path": filepath.Join(dir, "none")}), "", "no such file", 0},
-		{operatorOf(t, "folder", sink.Kind, "file", map[string]any{"path": out}), "the folder will be made", "", 0},
+		{operatorOf(t, "folder", sink.Kind, "file", map[string]any{"path": out}), "the directory will be created", "", 0},
 		{operatorOf(t, "no-folder", sink.Kind, "file", map[string]any{"path": good + "/x/"}), "", "not a directory", 0},
 		{operatorOf(t, "list", source.Kind, "http", map[string]any{"url": list.URL, "every": "1h"}), "2 records were read", "", 2},
 		{operatorOf(t, "away", source.Kind, "http", map[string]any{"url": away.URL, "every": "1h"}), "", "connection refused", 0},
-		{operatorOf(t, "web", sink.Kind, "http", map[string]any{"url": web.URL, "token": "right"}), "answers", "", 0},
-		{operatorOf(t, "stranger", sink.Kind, "http", map[string]any{"url": web.URL, "token": "wrong"}), "", "lets nobody in", 0},
+		{operatorOf(t, "web", sink.Kind, "http", map[string]any{"url": web.URL, "token": "right"}), "is reachable", "", 0},
+		{operatorOf(t, "stranger", sink.Kind, "http", map[string]any{"url": web.URL, "token": "wrong"}), "", "rejected the token or headers", 0},
 	} {
 		s := New(Options{
 			Plan: func(context.Context, string, string) (string, *jobgraph.Graph, error) {

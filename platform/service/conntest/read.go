@@ -53,7 +53,7 @@ func (t *trial) read(ctx context.Context) error {
 	case err != nil:
 		return err
 	case n == 0:
-		t.said.Saw = "it answers, and has no records for now"
+		t.said.Saw = "connected; no records are available yet"
 	case n == 1:
 		t.said.Saw = "a record was read"
 	default:
@@ -72,7 +72,7 @@ func (t *trial) forget(ctx context.Context, owner string) {
 	ctx, cancel := context.WithTimeout(ctx, forgetLimit)
 	defer cancel()
 	if err := connectors.Forget(ctx, t.env, t.Connector, t.Options, owner); err != nil {
-		t.env.Log.Warn("what a trial has made in another system stays there", "connector", t.Connector, "error", err)
+		t.env.Log.Warn("cannot remove the resources that the connection test created in the external system", "connector", t.Connector, "error", err)
 	}
 }
 

@@ -61,10 +61,10 @@ func (o Options) Validate() error {
 		return errors.New("embedded nats: no data directory: set DataDir")
 	}
 	if o.SyncInterval < 0 {
-		return fmt.Errorf("embedded nats: sync interval %s is negative: leave it out for %s", o.SyncInterval, DefaultSyncInterval)
+		return fmt.Errorf("embedded nats: sync interval %s is negative; omit it to use %s", o.SyncInterval, DefaultSyncInterval)
 	}
 	if o.MaxStoreBytes < 0 {
-		return fmt.Errorf("embedded nats: max store %d is negative: leave it out for no limit", o.MaxStoreBytes)
+		return fmt.Errorf("embedded nats: max store %d is negative; omit it for no limit", o.MaxStoreBytes)
 	}
 	if o.Listen != "" {
 		if _, _, err := hostPort(o.Listen); err != nil {
@@ -77,7 +77,7 @@ func (o Options) Validate() error {
 func hostPort(listen string) (string, int, error) {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {
-		return "", 0, fmt.Errorf("embedded nats: listen address %q: %w: write host:port, such as 127.0.0.1:4222", listen, err)
+		return "", 0, fmt.Errorf("embedded nats: invalid listen address %q: %w: expected host:port, such as 127.0.0.1:4222", listen, err)
 	}
 	n, err := strconv.Atoi(port)
 	if err != nil || n < 0 || n > 65535 {
@@ -107,7 +107,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	opts := serverOptions(o)
 	s, err := server.NewServer(opts)
 	if err != nil {
-		return nil, fmt.Errorf("make embedded nats server in %s: %w", o.DataDir, err)
+		return nil, fmt.Errorf("create embedded nats server in %s: %w", o.DataDir, err)
 	}
 	log := newLogger(o.Log)
 	s.SetLoggerV2(log, false, false, false)
@@ -139,7 +139,7 @@ func awaitReady(ctx context.Context, s *server.Server, log *logger) error {
 		case why := <-log.fatal:
 			return errors.New(why)
 		case <-ctx.Done():
-			return fmt.Errorf("not ready after %s: see its log for the cause (a full disk, a directory in use, a port taken)", readyWait)
+			return fmt.Errorf("not ready after %s; see the log for the cause, such as a full disk or a directory or port in use", readyWait)
 		default:
 		}
 		if ready && s.JetStreamEnabled() {

@@ -135,10 +135,10 @@ func TestOptionsAreRefusedWithAWayOut(t *testing.T) {
 		want string
 	}{
 		{Options{}, "set DataDir"},
-		{Options{DataDir: "d", Listen: "4222"}, "write host:port"},
+		{Options{DataDir: "d", Listen: "4222"}, "expected host:port"},
 		{Options{DataDir: "d", Listen: "h:99999"}, "0..65535"},
-		{Options{DataDir: "d", SyncInterval: -1}, "leave it out"},
-		{Options{DataDir: "d", MaxStoreBytes: -1}, "leave it out"},
+		{Options{DataDir: "d", SyncInterval: -1}, "omit it"},
+		{Options{DataDir: "d", MaxStoreBytes: -1}, "omit it"},
 	} {
 		if err := c.o.Validate(); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: %v, want %q", c.o, err, c.want)

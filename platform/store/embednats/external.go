@@ -44,7 +44,7 @@ func ConnectExternal(url, name string, login Login, extra ...nats.Option) (*nats
 	}
 	nc, err := nats.Connect(url, slices.Concat(Patient(name), opts, extra)...)
 	if errors.Is(err, nats.ErrAuthorization) && !login.any() && !HasLogin(url) {
-		err = fmt.Errorf("%w: it wants a login: give one by --nats-creds or WEIR_NATS_LOGIN", err)
+		err = fmt.Errorf("%w: the server requires credentials; specify --nats-creds or WEIR_NATS_LOGIN", err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("connect to nats %s: %w", Public(url), err)
@@ -66,7 +66,7 @@ func CheckVersion(version string) error {
 	for i := range want {
 		if have[i] != want[i] {
 			if have[i] < want[i] {
-				return fmt.Errorf("nats server %s is older than %s: upgrade it, or leave --nats out to use the embedded one", version, MinVersion)
+				return fmt.Errorf("nats server %s is older than %s; upgrade it, or omit --nats to use the embedded server", version, MinVersion)
 			}
 			break
 		}

@@ -44,7 +44,7 @@ func (l *logger) mark(why string) {
 
 // unsynced treats a file that could not be synced as the server does: its stream has taken a write error.
 func (l *logger) unsynced(err error) {
-	l.log.Error("messages may not be on the disk", "error", err)
+	l.log.Error("messages may not have been synced to disk", "error", err)
 	l.mark(err.Error())
 }
 

@@ -23,7 +23,7 @@ type Login struct {
 }
 
 // errLogin marks a login that cannot be used.
-var errLogin = errors.New("login for NATS")
+var errLogin = errors.New("invalid NATS credentials")
 
 func (l Login) any() bool { return l.File != "" || l.Text != "" }
 
@@ -33,7 +33,7 @@ func (l Login) options() ([]nats.Option, error) {
 		out = append(out, nats.RootCAs(l.CA))
 	}
 	if (l.Cert == "") != (l.Key == "") {
-		return nil, fmt.Errorf("%w: a certificate and its key go together", errLogin)
+		return nil, fmt.Errorf("%w: a certificate and its key must be specified together", errLogin)
 	}
 	if l.Cert != "" {
 		out = append(out, nats.ClientCert(l.Cert, l.Key))
@@ -65,7 +65,7 @@ func (l Login) options() ([]nats.Option, error) {
 		return nil, fmt.Errorf("%w: %w", errLogin, err)
 	}
 	if text = strings.TrimSpace(text); text == "" || strings.ContainsAny(text, "\r\n") {
-		return nil, fmt.Errorf("%w: it is neither credentials (.creds), nor the seed of an nkey, nor one line with USER:PASSWORD or a token", errLogin)
+		return nil, fmt.Errorf("%w: expected a .creds file, an nkey seed, or one line with USER:PASSWORD or a token", errLogin)
 	}
 	if !strings.Contains(text, ":") {
 		return append(out, nats.TokenHandler(func() string {
@@ -110,7 +110,8 @@ func checkURLs(urls string) error {
 			server = "nats://" + server
 		}
 		if u, err := url.Parse(server); err != nil || u.Hostname() == "" {
-			return fmt.Errorf("%q is no address of a NATS server: write nats://HOST:PORT; what a URL gives another meaning in a login is written %%XX there, or the login in a file", Public(server))
+			return fmt.Errorf("invalid NATS server address %q: expected nats://HOST:PORT; percent-encode (%%XX) special characters in credentials, or "+
+				"put the credentials in a file", Public(server))
 		}
 	}
 	return nil

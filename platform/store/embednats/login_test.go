@@ -62,9 +62,9 @@ func TestALoginOpensAnOutsideNATSWhereverItStands(t *testing.T) {
 		{"an nkey", "nats://" + byKey, Login{File: file(t, nkeySeed+"\n")}, ""},
 		{"none", "nats://" + byName, Login{}, "--nats-creds"},
 		{"a wrong one", "nats://weir:guess@" + byName, Login{}, "Authorization Violation"},
-		{"an empty file", "nats://" + byName, Login{File: file(t, "\n")}, "neither credentials"},
+		{"an empty file", "nats://" + byName, Login{File: file(t, "\n")}, "expected a .creds file"},
 		{"no file", "nats://" + byName, Login{File: "/nowhere/login"}, "no such file"},
-		{"a URL that is none", "nats://weir:gu%ess#@" + byName, Login{}, "write nats://HOST:PORT"},
+		{"a URL that is none", "nats://weir:gu%ess#@" + byName, Login{}, "expected nats://HOST:PORT"},
 	} {
 		nc, err := ConnectExternal(c.url, "test", c.login)
 		if err == nil {

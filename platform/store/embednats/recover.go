@@ -71,7 +71,7 @@ func (r *recovery) trouble() string {
 	if r.why == "" {
 		return ""
 	}
-	return fmt.Sprintf("streams refuse messages since %s: %s; they take them again by themselves when %d KiB can be written to %s",
+	return fmt.Sprintf("streams have been rejecting messages since %s: %s; they recover automatically when %d KiB can be written to %s",
 		r.since.UTC().Format(time.RFC3339), r.why, probeBytes>>10, r.config.StoreDir)
 }
 
@@ -102,9 +102,9 @@ func (r *recovery) run(ctx context.Context) {
 		case <-watch.C:
 			switch {
 			case !r.server.JetStreamEnabled():
-				r.set("JetStream has turned itself off")
+				r.set("JetStream disabled itself")
 			case r.roomier():
-				r.set("they had taken all that they might of the disk")
+				r.set("the storage limit was reached")
 			default:
 				continue
 			}
@@ -130,7 +130,7 @@ func (r *recovery) run(ctx context.Context) {
 			if err == nil {
 				break
 			}
-			r.log.log.Debug("streams still refuse messages", "error", err)
+			r.log.log.Debug("streams are still rejecting messages", "error", err)
 		}
 		last = time.Now()
 		r.set("")
@@ -162,7 +162,7 @@ func (r *recovery) again() error {
 	if err := r.server.EnableJetStream(&config); err != nil {
 		return fmt.Errorf("start JetStream: %w", err)
 	}
-	r.log.log.Warn("streams take messages again: JetStream was restarted", "after", time.Since(r.began()).Round(time.Millisecond))
+	r.log.log.Warn("JetStream was restarted and streams accept messages again", "after", time.Since(r.began()).Round(time.Millisecond))
 	return nil
 }
 
@@ -170,11 +170,11 @@ func (r *recovery) again() error {
 func (r *recovery) say() (done func(), err error) {
 	nc, err := nats.Connect("", nats.InProcessServer(r.server))
 	if err != nil {
-		return nil, fmt.Errorf("tell clients that streams come back: %w", err)
+		return nil, fmt.Errorf("notify clients that streams are recovering: %w", err)
 	}
 	if _, err := restarting.Say(nc); err != nil {
 		nc.Close()
-		return nil, fmt.Errorf("tell clients that streams come back: %w", err)
+		return nil, fmt.Errorf("notify clients that streams are recovering: %w", err)
 	}
 	return nc.Close, nil
 }

@@ -160,7 +160,7 @@ func TestTopicsLeaveATenthOfTheDiskAndSaySoWhenTheyHaveTheRest(t *testing.T) {
 	if used, limit := s.Space(); used < 13<<20 || used > 15<<20 || limit > 15<<20 {
 		t.Errorf("%d bytes are taken, %d may be", used, limit)
 	}
-	if text := s.Trouble(); !strings.Contains(text, "all that they may take") {
+	if text := s.Trouble(); !strings.Contains(text, "reached their storage limit") {
 		t.Errorf("it says %q", text)
 	}
 	if err := syscall.Mount("", dir, "", syscall.MS_REMOUNT, "size=32m"); err != nil {

@@ -16,7 +16,7 @@ type Stream struct {
 func (s *Server) Streams() (map[string]Stream, error) {
 	detail, err := s.server.JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Config: true})
 	if err != nil {
-		return nil, fmt.Errorf("look at the streams: %w", err)
+		return nil, fmt.Errorf("list streams: %w", err)
 	}
 	streams := make(map[string]Stream, len(detail.Streams))
 	for _, one := range detail.Streams {

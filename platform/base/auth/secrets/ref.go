@@ -19,7 +19,7 @@ func HasRef(text string) bool { return strings.Contains(text, refBegin) }
 func Qualify(text, namespace string) (qualified string, names []string, err error) {
 	qualified, err = replace(text, func(name string) (string, error) {
 		if name == "" || strings.ContainsAny(name, "/${}") {
-			return "", fmt.Errorf("%q is no name of a secret: write %sNAME%s; a secret belongs to the pipeline's namespace", name, refBegin, refEnd)
+			return "", fmt.Errorf("invalid secret name %q: use %sNAME%s, where NAME is a secret in the pipeline's namespace", name, refBegin, refEnd)
 		}
 		names = append(names, name)
 		return refBegin + namespace + "/" + name + refEnd, nil
@@ -49,7 +49,7 @@ func replace(text string, with func(ref string) (string, error)) (string, error)
 		}
 		ref, after, closed := strings.Cut(rest, refEnd)
 		if !closed {
-			return "", fmt.Errorf("a reference to a secret has no end: write %sNAME%s", refBegin, refEnd)
+			return "", fmt.Errorf("unterminated secret reference: use %sNAME%s", refBegin, refEnd)
 		}
 		value, err := with(ref)
 		if err != nil {

@@ -42,7 +42,7 @@ func (r *Ring) Key() (*Key, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.key == nil {
-		return nil, fmt.Errorf("this controller has no key of secrets; give all controllers the same --secrets-key-file: %w", ErrKey)
+		return nil, fmt.Errorf("this controller has no secrets key; start all controllers with the same --secrets-key-file: %w", ErrKey)
 	}
 	return r.key, nil
 }

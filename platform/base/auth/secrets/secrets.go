@@ -29,11 +29,11 @@ const KeyBytes = 32
 
 var (
 	// ErrKey says that a value was sealed with another key than this process has.
-	ErrKey = errors.New("sealed with another key")
+	ErrKey = errors.New("encrypted with a different key")
 	// ErrDamaged says that a sealed value is not what was sealed under that name.
 	ErrDamaged = errors.New("damaged")
 	// ErrValue refuses a value.
-	ErrValue = errors.New("not a value of a secret")
+	ErrValue = errors.New("invalid secret value")
 )
 
 // Key seals and opens. Printing one shows its id.
@@ -51,7 +51,7 @@ func (k *Key) String() string { return "key " + k.id }
 // NewKey makes a key of its bytes.
 func NewKey(b []byte) (*Key, error) {
 	if len(b) != KeyBytes {
-		return nil, fmt.Errorf("a key of %d bytes; %d are needed", len(b), KeyBytes)
+		return nil, fmt.Errorf("the key has %d bytes, expected %d", len(b), KeyBytes)
 	}
 	block, err := aes.NewCipher(b)
 	if err != nil {
@@ -69,11 +69,11 @@ func NewKey(b []byte) (*Key, error) {
 func ReadKey(file string) (*Key, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("read key of secrets: %w", err)
+		return nil, fmt.Errorf("read secrets key: %w", err)
 	}
 	b, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(b) != KeyBytes {
-		return nil, fmt.Errorf("key of secrets %s: it is not %d bytes in base64; make one by: openssl rand -base64 %d", file, KeyBytes, KeyBytes)
+		return nil, fmt.Errorf("invalid secrets key %s: expected %d bytes in base64; create one with: openssl rand -base64 %d", file, KeyBytes, KeyBytes)
 	}
 	return NewKey(b)
 }
@@ -86,7 +86,7 @@ func GenerateKey(file string) (*Key, error) {
 	draft := file + ".new"
 	f, err := os.OpenFile(draft, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("write key of secrets: %w", err)
+		return nil, fmt.Errorf("write secrets key: %w", err)
 	}
 	_, err = f.WriteString(base64.StdEncoding.EncodeToString(b[:]) + "\n")
 	err = errors.Join(err, f.Sync(), f.Close())
@@ -98,7 +98,7 @@ func GenerateKey(file string) (*Key, error) {
 		return ReadKey(file)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("write key of secrets: %w", err)
+		return nil, fmt.Errorf("write secrets key: %w", err)
 	}
 	return NewKey(b[:])
 }
@@ -115,7 +115,7 @@ func GenerateKey(file string) (*Key, error) {
 // Seal encrypts a value.
 func (k *Key) Seal(namespace, name string, value []byte) ([]byte, error) {
 	if len(value) < MinValueBytes || len(value) > MaxValueBytes {
-		return nil, fmt.Errorf("secret %s has %d bytes; %d to %d are kept: %w", name, len(value), MinValueBytes, MaxValueBytes, ErrValue)
+		return nil, fmt.Errorf("secret %s has %d bytes, expected %d to %d: %w", name, len(value), MinValueBytes, MaxValueBytes, ErrValue)
 	}
 	nonce := make([]byte, k.aead.NonceSize(), k.aead.NonceSize()+len(value)+k.aead.Overhead())
 	rand.Read(nonce)
@@ -125,7 +125,8 @@ func (k *Key) Seal(namespace, name string, value []byte) ([]byte, error) {
 // Open decrypts what Seal made with the key of that id.
 func (k *Key) Open(namespace, name, keyID string, sealed []byte) ([]byte, error) {
 	if keyID != k.id {
-		return nil, fmt.Errorf("secret %s is sealed with key %s, and this server has key %s; give all controllers the same --secrets-key-file, or set the secret again: %w", name, keyID, k.id, ErrKey)
+		return nil, fmt.Errorf("secret %s is encrypted with key %s, but this server has key %s; start all controllers with the same --secrets-key-file, "+
+			"or set the secret again: %w", name, keyID, k.id, ErrKey)
 	}
 	n := k.aead.NonceSize()
 	if len(sealed) < n {

@@ -15,7 +15,7 @@ var protocols = []string{"h2", "http/1.1"}
 // have authorities for them. Protocols are those of ALPN; none means those of HTTP.
 func (k *Keeper) ServerConfig(alpn ...string) (*tls.Config, error) {
 	if k.files.Cert == "" {
-		return nil, fmt.Errorf("who listens needs a certificate and its key: %w", ErrFiles)
+		return nil, fmt.Errorf("a TLS listener requires a certificate and its key: %w", ErrFiles)
 	}
 	if len(alpn) == 0 {
 		alpn = protocols

@@ -15,12 +15,12 @@ import (
 // alerts are what the other side says by TLS of the certificate that it was shown,
 // in the words of crypto/tls, which has no type for them.
 var alerts = []struct{ says, text, hint string }{
-	{"certificate required", "it wants a certificate of the caller, and none was shown", "name one: --tls-cert FILE --tls-key FILE, or WEIR_TLS_CERT and WEIR_TLS_KEY"},
-	{"expired certificate", "it says that the caller's certificate has expired", "renew the file of --tls-cert"},
-	{"unknown certificate authority", "it does not trust who signed the caller's certificate", "use a certificate of an authority in the server's --tls-client-ca"},
-	{"bad certificate", "it does not accept the caller's certificate", "use a certificate for clients of an authority in the server's --tls-client-ca"},
-	{"unsupported certificate", "it does not accept this kind of certificate of a caller", "use a certificate for clients (extended key usage: client authentication)"},
-	{"protocol version not supported", "it speaks no version of TLS that this program does", "version 1.2 or later is needed"},
+	{"certificate required", "the server requires a client certificate, but none was sent", "specify one with --tls-cert FILE --tls-key FILE, or WEIR_TLS_CERT and WEIR_TLS_KEY"},
+	{"expired certificate", "the server reports that the client certificate has expired", "renew the certificate in --tls-cert"},
+	{"unknown certificate authority", "the server does not trust the issuer of the client certificate", "use a certificate issued by a CA in the server's --tls-client-ca"},
+	{"bad certificate", "the server rejected the client certificate", "use a client certificate issued by a CA in the server's --tls-client-ca"},
+	{"unsupported certificate", "the server does not support this type of client certificate", "use a client certificate (extended key usage: client authentication)"},
+	{"protocol version not supported", "the server supports none of this program's TLS versions", "TLS 1.2 or later is required"},
 }
 
 // Problem is why two sides could not agree on a connection, with what to do.
@@ -76,33 +76,33 @@ func Explain(host string, err error) *Problem {
 	var remote *net.OpError
 	switch {
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && invalid.Cert != nil:
-		const hint = "renew it: a server of Weir uses new files without a restart; if it is good, look at this machine's clock"
+		const hint = "renew the certificate, which a Weir server reloads without a restart; if it is valid, check this machine's clock"
 		if from := invalid.Cert.NotBefore; time.Now().Before(from) {
-			return say(hint, "its certificate is not valid before %s", from.UTC().Format(time.RFC3339))
+			return say(hint, "the server certificate is not valid before %s", from.UTC().Format(time.RFC3339))
 		}
-		return say(hint, "its certificate expired at %s", invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
+		return say(hint, "the server certificate expired at %s", invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
 	case errors.As(err, &invalid):
-		return say("the server needs a certificate for servers; its chain may be incomplete", "its certificate is not valid: %v", invalid)
+		return say("check that the certificate allows server authentication and that its chain is complete", "the server certificate is invalid: %v", invalid)
 	case errors.As(err, &unknown):
-		return say("if it is the right one, name its authority's certificate: --tls-ca FILE or WEIR_TLS_CA", "its certificate is signed by nobody that is trusted here")
+		return say("if this is the intended server, specify its CA certificate with --tls-ca FILE or WEIR_TLS_CA", "the server certificate is signed by an unknown authority")
 	case errors.As(err, &name):
-		return say("call it by a name that its certificate has, or add this one", "its certificate is for %s", namesOf(name.Certificate))
+		return say("connect by a host name that the certificate lists, or add this name to the certificate", "the server certificate is only valid for %s", namesOf(name.Certificate))
 	case errors.As(err, &header) && strings.HasPrefix(string(header.RecordHeader[:]), "HTTP"), strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
-		return say("write http://, or start it with --tls-cert and --tls-key", "it speaks no TLS")
+		return say("use http://, or start the server with --tls-cert and --tls-key", "the server does not use TLS")
 	case errors.As(err, &remote) && remote.Op == "remote error":
 		for _, a := range alerts {
 			if strings.Contains(remote.Err.Error(), a.says) {
 				return say(a.hint, "%s", a.text)
 			}
 		}
-		return say("the other side's log has more", "it ended the handshake: %v", remote.Err)
+		return say("see the server's log for details", "the server aborted the TLS handshake: %v", remote.Err)
 	}
 	return nil
 }
 
 // SpeaksTLS says that a side was called without TLS and wants it.
 func SpeaksTLS(host string) *Problem {
-	return &Problem{host + ": it speaks TLS, and was called without", "write https:// before its address", nil}
+	return &Problem{host + ": the server requires TLS, but the request used plain HTTP", "use https:// in the server address", nil}
 }
 
 // namesOf lists what a certificate is for.
@@ -112,7 +112,7 @@ func namesOf(c *x509.Certificate) string {
 		names = append(names, ip.String())
 	}
 	if len(names) == 0 {
-		return "no name at all"
+		return "an empty list of host names"
 	}
 	return strings.Join(names, ", ")
 }

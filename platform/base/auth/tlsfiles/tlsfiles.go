@@ -27,7 +27,7 @@ const (
 )
 
 // ErrFiles is wrapped by what is wrong with files.
-var ErrFiles = errors.New("files of TLS")
+var ErrFiles = errors.New("invalid TLS files")
 
 // Files name PEM files. A server needs Cert and Key; with CA it wants certificates of
 // its clients, signed by one in there. A client trusts those in CA, or what the
@@ -59,7 +59,7 @@ type loaded struct {
 // Open reads the files for the first time. Log may be nil.
 func Open(f Files, log *slog.Logger) (*Keeper, error) {
 	if (f.Cert == "") != (f.Key == "") {
-		return nil, fmt.Errorf("a certificate and its key go together; name both or neither: %w", ErrFiles)
+		return nil, fmt.Errorf("a certificate and its key must be specified together: %w", ErrFiles)
 	}
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
@@ -100,11 +100,11 @@ func (k *Keeper) Refresh() {
 	k.seen = seen
 	k.problem = err
 	if err != nil {
-		k.log.Error("new files of TLS are not used; the old ones stay", "reason", err)
+		k.log.Error("cannot load the new TLS files; the previous ones remain in use", "reason", err)
 		return
 	}
 	k.now = now
-	k.log.Info("new files of TLS are used", "until", now.expires())
+	k.log.Info("reloaded the TLS files", "until", now.expires())
 }
 
 func sameBytes(a, b [3][]byte) bool {
@@ -168,7 +168,7 @@ func (k *Keeper) read() (seen [3][]byte, l loaded, err error) {
 	if k.files.CA != "" {
 		l.pool = x509.NewCertPool()
 		if !l.pool.AppendCertsFromPEM(seen[2]) {
-			return seen, l, fmt.Errorf("authorities %s: no certificate in PEM is in it: %w", k.files.CA, ErrFiles)
+			return seen, l, fmt.Errorf("CA file %s contains no PEM certificate: %w", k.files.CA, ErrFiles)
 		}
 	}
 	return seen, l, nil
@@ -180,7 +180,7 @@ func readFile(name string) ([]byte, error) {
 		return nil, err
 	}
 	if info.Size() > maxFileBytes {
-		return nil, fmt.Errorf("%s has %d bytes, the limit of a file of TLS is %d", name, info.Size(), maxFileBytes)
+		return nil, fmt.Errorf("%s has %d bytes; the limit for a TLS file is %d", name, info.Size(), maxFileBytes)
 	}
 	return os.ReadFile(name)
 }

@@ -92,14 +92,14 @@ func TestWhoeverIsNotTrustedIsToldWhy(t *testing.T) {
 		client    tlsfiles.Files
 		want      string
 	}{
-		{"an expired server", expired, tlsfiles.Files{CA: ours.File}, "its certificate expired at " + soon.Add(-2*time.Hour).UTC().Format(time.RFC3339)},
-		{"a server of another authority", plain, tlsfiles.Files{CA: theirs.File}, "signed by nobody that is trusted here"},
-		{"a server that the system does not trust", plain, tlsfiles.Files{}, "signed by nobody that is trusted here"},
-		{"a server under another name", strings.Replace(plain, "127.0.0.1", "localhost.localdomain", 1), tlsfiles.Files{CA: ours.File}, "its certificate is for localhost, 127.0.0.1"},
-		{"no certificate of the client", mutual, tlsfiles.Files{CA: ours.File}, "it wants a certificate of the caller"},
-		{"an expired client", mutual, tlsfiles.Files{CA: ours.File, Cert: oldCert, Key: oldKey}, "caller's certificate has expired"},
-		{"a client of another authority", mutual, tlsfiles.Files{CA: ours.File, Cert: theirCert, Key: theirKey}, "does not trust who signed the caller's certificate"},
-		{"a server without TLS", "https://" + l.Addr().String(), tlsfiles.Files{CA: ours.File}, "it speaks no TLS"},
+		{"an expired server", expired, tlsfiles.Files{CA: ours.File}, "the server certificate expired at " + soon.Add(-2*time.Hour).UTC().Format(time.RFC3339)},
+		{"a server of another authority", plain, tlsfiles.Files{CA: theirs.File}, "signed by an unknown authority"},
+		{"a server that the system does not trust", plain, tlsfiles.Files{}, "signed by an unknown authority"},
+		{"a server under another name", strings.Replace(plain, "127.0.0.1", "localhost.localdomain", 1), tlsfiles.Files{CA: ours.File}, "is only valid for localhost, 127.0.0.1"},
+		{"no certificate of the client", mutual, tlsfiles.Files{CA: ours.File}, "requires a client certificate"},
+		{"an expired client", mutual, tlsfiles.Files{CA: ours.File, Cert: oldCert, Key: oldKey}, "client certificate has expired"},
+		{"a client of another authority", mutual, tlsfiles.Files{CA: ours.File, Cert: theirCert, Key: theirKey}, "does not trust the issuer of the client certificate"},
+		{"a server without TLS", "https://" + l.Addr().String(), tlsfiles.Files{CA: ours.File}, "does not use TLS"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			client := open(t, c.client, io.Discard)
@@ -162,7 +162,7 @@ func TestNewFilesAreUsedAndBrokenOnesAreNot(t *testing.T) {
 	copyFile(t, key+".old", key)
 	k.Refresh()
 	k.Refresh()
-	if got := served(); !got.Equal(soon) || k.State().Problem == nil || strings.Count(log.String(), "old ones stay") != 1 {
+	if got := served(); !got.Equal(soon) || k.State().Problem == nil || strings.Count(log.String(), "previous ones remain in use") != 1 {
 		t.Fatalf("a broken pair is served until %s, %v, and the log says\n%s", got, k.State().Problem, log.String())
 	}
 	must(t, os.Remove(key))
@@ -192,10 +192,10 @@ func TestFilesThatAreNoneAreNamed(t *testing.T) {
 	cert, key := ours.Pair(soon)
 	_, otherKey := ours.Pair(soon)
 	for want, f := range map[string]tlsfiles.Files{
-		"go together":       {Cert: cert},
-		"no such file":      {Cert: cert + ".none", Key: key},
-		"does not match":    {Cert: cert, Key: otherKey},
-		"no certificate in": {CA: key},
+		"must be specified together": {Cert: cert},
+		"no such file":               {Cert: cert + ".none", Key: key},
+		"does not match":             {Cert: cert, Key: otherKey},
+		"no PEM certificate":         {CA: key},
 	} {
 		if _, err := tlsfiles.Open(f, nil); !errors.Is(err, tlsfiles.ErrFiles) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %q", f, err, want)

@@ -104,12 +104,12 @@ func Find(kind string) (*connector.Connector, error) {
 		}
 	}
 	if leftOut[kind] {
-		return nil, fmt.Errorf("connector %q is not in this program, which was built with -tags light: build it without", kind)
+		return nil, fmt.Errorf("connector %q is not available because this binary was built with -tags light; rebuild without that tag", kind)
 	}
 	if near := connector.Nearest(kind, Kinds()); near != "" {
 		return nil, fmt.Errorf("unknown connector %q: did you mean %q?", kind, near)
 	}
-	return nil, fmt.Errorf("unknown connector %q: have %s", kind, strings.Join(Kinds(), ", "))
+	return nil, fmt.Errorf("unknown connector %q: available connectors are %s", kind, strings.Join(Kinds(), ", "))
 }
 
 // find gives any connector that a graph may have.
@@ -162,7 +162,7 @@ func HasSchema(kind string, reads bool, options map[string]any) bool {
 func Source(kind string) (*connector.SourceKind, error) {
 	c, err := find(kind)
 	if err == nil && c.Source == nil {
-		err = fmt.Errorf("connector %q has no source", kind)
+		err = fmt.Errorf("connector %q cannot be used as a source", kind)
 	}
 	if err != nil {
 		return nil, err
@@ -174,7 +174,7 @@ func Source(kind string) (*connector.SourceKind, error) {
 func Sink(kind string) (*connector.SinkKind, error) {
 	c, err := find(kind)
 	if err == nil && c.Sink == nil {
-		err = fmt.Errorf("connector %q has no sink", kind)
+		err = fmt.Errorf("connector %q cannot be used as a sink", kind)
 	}
 	if err != nil {
 		return nil, err
@@ -269,7 +269,7 @@ func Forget(ctx context.Context, env Environment, kind string, options json.RawM
 func OpenLookup(ctx context.Context, env Environment, kind string, options json.RawMessage, key []string, rows *schema.Schema) (connector.Lookup, error) {
 	c, err := find(kind)
 	if err == nil && c.Lookup == nil {
-		err = fmt.Errorf("connector %q cannot be asked for rows", kind)
+		err = fmt.Errorf("connector %q does not support lookup joins", kind)
 	}
 	if err != nil {
 		return nil, mistake{err}

@@ -182,12 +182,12 @@ func TestAWrongConnectorOrOptionIsRefusedWithTheNearestName(t *testing.T) {
 	env := environment(t)
 	for _, c := range []struct{ kind, options, want string }{
 		{"topik", `{}`, `did you mean "topic"?`},
-		{"pulsar", `{}`, "have topic, file"},
+		{"pulsar", `{}`, "available connectors are topic, file"},
 		{"topic", `{"topic":"f","fromat":"json"}`, `did you mean "format"?`},
-		{"topic", `{"topic":"f","start":"yesterday"}`, "write earliest, latest, a sequence"},
+		{"topic", `{"topic":"f","start":"yesterday"}`, "expected earliest, latest, a sequence"},
 		{"topic", `{"topic":"nowhere"}`, "look up topic nowhere"},
 		{"topic", `{"topic":"f","format":"columns"}`, `"columns" is not one of`},
-		{"file", `{}`, `"path": it is required`},
+		{"file", `{}`, `"path": this option is required`},
 		{"file", `{"path":"x","decimal":","}`, "decimal"},
 	} {
 		if _, err := OpenSource(t.Context(), env, c.kind, json.RawMessage(c.options), rows); err == nil || !strings.Contains(err.Error(), c.want) {

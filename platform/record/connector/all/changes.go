@@ -15,20 +15,21 @@ import (
 
 // writtenChanges and readChanges are the formats of records that tell of changes.
 var (
-	writtenChanges = []connector.Choice{{Name: "debezium-json", Doc: "changes as Debezium tells of them"}, {Name: "changelog-json", Doc: "rows, each with what it does"}}
-	readChanges    = append(slices.Clone(writtenChanges), connector.Choice{Name: "maxwell-json", Doc: "Maxwell's changes"}, connector.Choice{Name: "canal-json", Doc: "Canal's changes"})
+	writtenChanges = []connector.Choice{{Name: "debezium-json", Doc: "Debezium change events"}, {Name: "changelog-json", Doc: "rows with their change type"}}
+	readChanges    = append(slices.Clone(writtenChanges), connector.Choice{Name: "maxwell-json", Doc: "Maxwell change events"}, connector.Choice{Name: "canal-json", Doc: "Canal change events"})
 	readFormats    = slices.Concat(formatNames, readChanges)
 	writeFormats   = slices.Concat(formatNames, writtenChanges)
 )
 
 // keyFormat says how a record's key is written.
 var keyFormat = connector.Field{Name: "key_format", Also: []string{"key.format"}, Type: connector.Text,
-	Doc:     "How the key is written; raw for one column and json for several if left out.",
-	Choices: []connector.Choice{{Name: string(rowkey.Raw), Doc: "the text of the column"}, {Name: string(rowkey.JSON), Doc: "an object with the columns of the key"}}}
+	Doc:     "The format of the record key. The default is raw for one key column and json for several.",
+	Choices: []connector.Choice{{Name: string(rowkey.Raw), Doc: "the column's value as a string"}, {Name: string(rowkey.JSON), Doc: "a JSON object with the key columns"}}}
 
 // readKeyFields are the options by which a log is read as a table.
 var readKeyFields = []connector.Field{
-	{Name: "key", Type: connector.Text, Public: true, Doc: "The column by which a record replaces the one before it, or several with ; between them: the topic is read as a table. A record without a value says that its key is gone."},
+	{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. If set, the topic is read as an upsert stream: a record replaces the previous " +
+		"record with the same key, and a record without a value deletes the key."},
 	keyFormat,
 }
 
@@ -42,7 +43,7 @@ func readModeOf(spec connector.Spec, v connector.Values, rows *schema.Schema, tr
 	case len(traits.Key) == 0:
 		return nil
 	case rows == nil:
-		return spec.Fault("key", "name the columns too")
+		return spec.Fault("key", "the columns must be declared")
 	}
 	traits.Mode = connector.Upsert
 	return checkKey(spec, v, rows, traits.Key)

@@ -20,7 +20,7 @@ import (
 
 var fileConnector = connector.Connector{
 	Name: File,
-	Doc:  "Files of the server or of a bucket of S3, and standard input and output.",
+	Doc:  "Reads and writes files on the server or in S3, and standard input and output.",
 	Also: []string{"filesystem"},
 	Example: `
 CREATE TABLE landed (city STRING, amount INT) WITH (
@@ -81,13 +81,13 @@ func aboutFileSink(v connector.Values, rows *schema.Schema) (connector.SinkTrait
 	}
 	if !strings.HasSuffix(v.Text("path"), "/") {
 		if err == nil && formats.IsTable(formatOf(v)) {
-			err = fileSink.Fault("path", "a file of %s is written whole: name a folder, which ends in /", formatOf(v))
+			err = fileSink.Fault("path", "format %s requires a directory; end the path with /", formatOf(v))
 		}
 		if err == nil && len(partition) > 0 {
-			err = fileSink.Fault("partition", "only a folder has others in it: end the path in /")
+			err = fileSink.Fault("partition", "partitioning requires a directory; end the path with /")
 		}
 		if err == nil && (v.Has("compression") || v.Has("success_after")) {
-			err = fileSink.Fault("path", "compression and success_after are for whole files: name a folder, which ends in /")
+			err = fileSink.Fault("path", "compression and success_after require a directory; end the path with /")
 		}
 		traits.Single, traits.Guarantees = true, traits.Guarantees[1:]
 	}
@@ -95,7 +95,7 @@ func aboutFileSink(v connector.Values, rows *schema.Schema) (connector.SinkTrait
 		traits.Single = true
 	}
 	if err == nil && v.Has("compression") && formats.IsTable(formatOf(v)) {
-		err = fileSink.Fault("compression", "files of %s are compressed anyway", formatOf(v))
+		err = fileSink.Fault("compression", "%s files are already compressed", formatOf(v))
 	}
 	return traits, err
 }
@@ -115,13 +115,13 @@ func partitionOf(v connector.Values, rows *schema.Schema) (own *schema.Schema, p
 		at := rows.Index(name)
 		switch {
 		case at < 0:
-			return nil, nil, fileSink.Fault("partition", "there is no column %q: there are %s", name, strings.Join(rows.Names(), ", "))
+			return nil, nil, fileSink.Fault("partition", "column %q not found; the columns are %s", name, strings.Join(rows.Names(), ", "))
 		case by != "":
 			if err := by.Check(&rows.Fields[at].Type); err != nil {
 				return nil, nil, fileSink.Fault("partition", "%v", err)
 			}
 		case !rows.Fields[at].Type.Kind.Keyable():
-			return nil, nil, fileSink.Fault("partition", "column %s is %s, which names no folder", name, rows.Fields[at].Type)
+			return nil, nil, fileSink.Fault("partition", "column %s has type %s, which cannot be used for partitioning", name, rows.Fields[at].Type)
 		}
 		partition = append(partition, file.Part{Column: at, By: by})
 	}
@@ -132,7 +132,7 @@ func partitionOf(v connector.Values, rows *schema.Schema) (own *schema.Schema, p
 		}
 	}
 	if len(fields) == 0 {
-		return nil, nil, fileSink.Fault("partition", "files need a column too")
+		return nil, nil, fileSink.Fault("partition", "at least one column must not be a partition column")
 	}
 	own, err = schema.New(fields...)
 	return own, partition, err
@@ -140,34 +140,42 @@ func partitionOf(v connector.Values, rows *schema.Schema) (own *schema.Schema, p
 
 var fileSource = connector.Spec{
 	Kind: "file source",
-	Doc: "Reads JSON lines, CSV or plain lines, as they are or packed by gzip or zstd, Parquet, or containers of Avro. With watch it goes on with the new files of a folder: each is read once, by its name, " +
-		"and one that cannot be read is a dead letter. Names that begin with a dot or an underscore are passed over; a file that is written slowly has such a name until it is whole.",
+	Doc: "Reads JSON Lines, CSV or plain text (optionally compressed with gzip or zstd), Parquet, or Avro container files. With " +
+		"watch, the source keeps reading new files in a directory: each file name is read once, and an unreadable file becomes a " +
+		"dead letter. Names that start with a dot or an underscore are skipped, so use such a name while a file is being written.",
 	Fields: slices.Concat([]connector.Field{
-		{Name: "path", Type: connector.Text, Public: true, Doc: "A file, a folder, a pattern such as logs/*.jsonl, each also of a bucket (s3://BUCKET/logs/), or - for standard input.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "How to decode what they hold; by the name's ending if left out, else json.", Choices: slices.Concat(readFormats, tableFormats)},
+		{Name: "path", Type: connector.Text, Public: true, Doc: "A file, a directory or a pattern such as logs/*.jsonl, either local (optionally as a file:// URI) or in a bucket " +
+			"(s3://BUCKET/logs/). Use - for standard input.", Required: true},
+		{Name: "format", Type: connector.Text, Doc: "The file format. By default it is inferred from the file extension, falling back to json.", Choices: slices.Concat(readFormats, tableFormats)},
 		schemaField,
-		{Name: "header", Type: connector.Text, Doc: "Whether the first line of CSV names the fields.", Default: "yes", Choices: yesNo},
-		{Name: "watch", Also: []string{"source.monitor-interval"}, Type: connector.Duration, Doc: "How often to look for new files in a folder, such as 10s; what is there is read and no more if left out."},
-		{Name: "settle", Type: connector.Duration, Default: "2s", Doc: "With watch: a file on a disk that was changed more recently is still being written."},
-		{Name: "in_order", Type: connector.Flag, Doc: "With watch: names of new files sort behind all earlier ones, as those do that begin with their time. Then Weir remembers one name, not 8 bytes for each file, and lists a large bucket from there on."},
-		{Name: "splits", Type: connector.Number, Default: "1", Doc: "With watch: how many tasks can share the folder. With one, files are read in the order of their names."},
+		{Name: "header", Type: connector.Text, Doc: "Whether the first line of a CSV file is a header. If this option is omitted, a first line that names no column and is a " +
+			"valid row is read as data.", Default: "yes", Choices: yesNo},
+		{Name: "watch", Also: []string{"source.monitor-interval"}, Type: connector.Duration, Doc: "How often to check a directory for new files, such as 10s. If omitted, the source reads the existing files and finishes."},
+		{Name: "settle", Type: connector.Duration, Default: "2s", Doc: "With watch, a local file is read only after it has been unmodified for this long."},
+		{Name: "in_order", Type: connector.Flag, Doc: "With watch, declares that new file names sort after all earlier ones, as names that start with a timestamp do. Weir " +
+			"then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
+		{Name: "splits", Type: connector.Number, Default: "1", Doc: "With watch, the number of tasks that can read the directory in parallel. With 1, files are read in name order."},
 	}, bucketFields, readFields, []connector.Field{fileMetadata}),
 }
 
 var fileSink = connector.Spec{
 	Kind: "file sink",
-	Doc:  "Writes files that appear whole in a folder, or to one file or standard output as they come.",
+	Doc:  "Writes files to a directory, where each file appears atomically, or appends to a single file or standard output.",
 	Fields: slices.Concat([]connector.Field{
-		{Name: "path", Type: connector.Text, Public: true, Doc: "A folder, which ends in /, also of a bucket (s3://BUCKET/out/); or a file, or - for standard output, both with at_least_once.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "How to write rows; by the name's ending if left out, else json.", Choices: slices.Concat(writeFormats, tableFormats)},
+		{Name: "path", Type: connector.Text, Public: true, Doc: "A directory: a path that ends with /, a file:// URI, or a bucket prefix (s3://BUCKET/out/). With at_least_once, it can " +
+			"also be a single file, or - for standard output.", Required: true},
+		{Name: "format", Type: connector.Text, Doc: "The file format. By default it is inferred from the file extension, falling back to json.", Choices: slices.Concat(writeFormats, tableFormats)},
 		schemaField,
-		{Name: "header", Type: connector.Text, Doc: "Whether CSV begins with the names of the fields.", Default: "yes", Choices: yesNo},
-		{Name: "partition", Type: connector.Text, Doc: "The column that names folders in the folder, COLUMN=value/, or several with ; between them, outermost first. Files do not have it. Of a time year(at), month(at), day(at) and hour(at) make folders too, such as at_day=2026-01-02/."},
-		{Name: "roll_bytes", Type: connector.Size, Doc: "A file in a folder is closed at this size.", Default: "8MiB"},
-		{Name: "roll_interval", Type: connector.Duration, Doc: "A file in a folder is closed at this age.", Default: "10s"},
-		{Name: "compression", Type: connector.Text, Doc: "How lines in a folder are packed; not at all if left out.", Choices: []connector.Choice{{Name: string(file.Gzip)}, {Name: string(file.Zstd)}}},
+		{Name: "header", Type: connector.Text, Doc: "Whether CSV files start with a header line.", Default: "yes", Choices: yesNo},
+		{Name: "partition", Type: connector.Text, Doc: "The partition columns, separated by semicolons, outermost first. Each creates directories named COLUMN=value/ and is " +
+			"not stored in the files. For a time column, use year(at), month(at), day(at) or hour(at), which create directories such " +
+			"as at_day=2026-01-02/."},
+		{Name: "roll_bytes", Type: connector.Size, Doc: "The size at which a file in a directory is rolled.", Default: "8MiB"},
+		{Name: "roll_interval", Type: connector.Duration, Doc: "The age at which a file in a directory is rolled.", Default: "10s"},
+		{Name: "compression", Type: connector.Text, Doc: "The compression of text files in a directory. By default they are not compressed.", Choices: []connector.Choice{{Name: string(file.Gzip)}, {Name: string(file.Zstd)}}},
 		{Name: "success_after", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration,
-			Doc: "A folder that has got no rows for so long is given an empty file _SUCCESS, and every one is at the end of the input. The sink then has one task. None is written if left out."},
+			Doc: "Writes an empty _SUCCESS file to a directory that has received no rows for this long, and to every directory at the end " +
+				"of the input. The sink then runs as a single task. By default no such file is written."},
 	}, bucketFields, writeFields),
 }
 

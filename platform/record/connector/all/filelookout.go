@@ -31,7 +31,7 @@ func (l fileLookout) News(ctx context.Context, of []*connector.Left) ([]bool, er
 			news[i], err = known.News(ctx)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("look for new files in %s: %w", left.Options.Text("path"), err)
+			return nil, fmt.Errorf("check for new files in %s: %w", left.Options.Text("path"), err)
 		}
 	}
 	return news, nil

@@ -23,7 +23,7 @@ const (
 
 var historyConnector = connector.Connector{
 	Name: historyName,
-	Doc:  "Files of what was, and then what comes in a topic.",
+	Doc:  "Hybrid source: reads historical files, then switches to a live topic.",
 	Example: `
 CREATE TABLE clicks (city STRING, at TIMESTAMP(3)) WITH (
   'connector' = 'history', 'time' = 'at', 'until' = '2026-01-02T00:00:00Z',
@@ -47,14 +47,16 @@ INSERT INTO counts SELECT city, COUNT(*) FROM clicks GROUP BY city;`,
 
 var historySource = connector.Spec{
 	Kind: "history source",
-	Doc: "Reads files to their end, and then goes on with a topic of this cluster or of Kafka. A row counts by its time: if that is before until it is taken from the files, else from the topic. So none comes twice, " +
-		"and none is missing as long as the files have all of before, and the topic still has all since. Rows of the topic wait until all files are read and in a checkpoint, and event time goes by the files until then.",
+	Doc: "Reads files to the end, then switches to a Weir or Kafka topic. Rows with a time before until are taken from the files, " +
+		"and all others from the topic. No row is duplicated, and none is missed as long as the files cover everything before " +
+		"until and the topic retains everything since. The topic is read only after all files have been read and checkpointed; " +
+		"until then, the files determine event time.",
 	Fields: []connector.Field{
-		{Name: "until", Type: connector.Text, Public: true, Required: true, Doc: "The moment: 2026-01-02T00:00:00Z."},
-		{Name: "time", Type: connector.Text, Public: true, Required: true, Doc: "The column of rows' times, which files and topic both have. A row without one is taken from both."},
-		{Name: filesPrefix + connector.AnyName, Type: connector.Value, Doc: "Options of the connector file: files.path, files.format, files.endpoint, and so on."},
-		{Name: "live.connector", Type: connector.Text, Public: true, Default: Topic, Doc: "Where rows come from then, such as kafka."},
-		{Name: livePrefix + connector.AnyName, Type: connector.Value, Doc: "Options of that connector: live.topic, live.format, and so on."},
+		{Name: "until", Type: connector.Text, Public: true, Required: true, Doc: "The switchover time, such as 2026-01-02T00:00:00Z."},
+		{Name: "time", Type: connector.Text, Public: true, Required: true, Doc: "The time column, which both the files and the topic must have. Rows with a NULL time are taken from both."},
+		{Name: filesPrefix + connector.AnyName, Type: connector.Value, Doc: "Options of the file connector, such as files.path, files.format and files.endpoint."},
+		{Name: "live.connector", Type: connector.Text, Public: true, Default: Topic, Doc: "The connector for live data, such as kafka."},
+		{Name: livePrefix + connector.AnyName, Type: connector.Value, Doc: "Options of the live connector, such as live.topic and live.format."},
 	},
 }
 
@@ -69,17 +71,17 @@ type halves struct {
 func historyOf(v connector.Values, rows *schema.Schema) (h halves, err error) {
 	at, err := time.Parse(time.RFC3339Nano, v.Text("until"))
 	if err != nil {
-		return h, historySource.Fault("until", "%q: write a time such as 2026-01-02T00:00:00Z", v.Text("until"))
+		return h, historySource.Fault("until", "invalid time %q: expected a value such as 2026-01-02T00:00:00Z", v.Text("until"))
 	}
 	h.until = at.UnixMicro()
 	if rows == nil {
-		return h, historySource.Fault("time", "name the columns too")
+		return h, historySource.Fault("time", "the columns must be declared")
 	}
 	if h.column = rows.Index(v.Text("time")); h.column < 0 {
-		return h, historySource.Fault("time", "there is no column %q: there are %s", v.Text("time"), strings.Join(rows.Names(), ", "))
+		return h, historySource.Fault("time", "column %q not found; the columns are %s", v.Text("time"), strings.Join(rows.Names(), ", "))
 	}
 	if kind := rows.Fields[h.column].Type.Kind; kind != schema.Timestamp && kind != schema.DateTime {
-		return h, historySource.Fault("time", "column %s is %s, and no time", v.Text("time"), rows.Fields[h.column].Type)
+		return h, historySource.Fault("time", "column %s has type %s, expected a timestamp", v.Text("time"), rows.Fields[h.column].Type)
 	}
 	// The table of connectors would refer to itself.
 	kinds := slices.Concat([]connector.Connector{topicConnector}, heavy)
@@ -87,7 +89,7 @@ func historyOf(v connector.Values, rows *schema.Schema) (h halves, err error) {
 		return c.Source != nil && (c.Name == v.Text("live.connector") || slices.Contains(c.Also, v.Text("live.connector")))
 	})
 	if i < 0 {
-		return h, historySource.Fault("live.connector", "a history goes on with a topic, and not with %q: choose topic or kafka", v.Text("live.connector"))
+		return h, historySource.Fault("live.connector", "connector %q is not supported for live data; use topic or kafka", v.Text("live.connector"))
 	}
 	h.live = kinds[i].Source
 	if h.files, err = half(filesPrefix, fileSource, v); err != nil {
@@ -101,7 +103,7 @@ func historyOf(v connector.Values, rows *schema.Schema) (h halves, err error) {
 	}
 	traits, err := h.live.About(h.then, rows)
 	if err == nil && traits.Mode != connector.Append {
-		err = historySource.Fault("live.connector", "rows that replace or take back others have no history in files")
+		err = historySource.Fault("live.connector", "the live source must be append-only")
 	}
 	return h, inner(livePrefix, err)
 }
@@ -128,7 +130,7 @@ func hiddenAll(prefix string, spec connector.Spec, v connector.Values) error {
 	for _, name := range v.Given() {
 		option, ok := strings.CutPrefix(name, prefix)
 		if f, _ := spec.Field(option); ok && f != nil && f.Type == connector.Secret && !strings.Contains(v.Text(name), hidden) {
-			return historySource.Fault(name, "it is a secret, which does not stand in a file: weir secret set NAME, and write ${secret:NAME}")
+			return historySource.Fault(name, "this option is a secret and cannot be written in the file; run weir secret set NAME and use ${secret:NAME}")
 		}
 	}
 	return nil
@@ -159,7 +161,7 @@ func openHistory(ctx context.Context, env connector.Env, v connector.Values, row
 	}
 	after, err := h.live.Open(ctx, env, h.then, rows)
 	if err != nil {
-		return nil, fmt.Errorf("what comes after the history: %w", err)
+		return nil, fmt.Errorf("open the live source: %w", err)
 	}
 	return hybrid.New(hybrid.Config{Past: before, Live: after, Column: h.column, Until: h.until, NATS: env.Ours.(Environment).NATS, Log: env.Log}), nil
 }

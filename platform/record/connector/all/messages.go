@@ -47,7 +47,7 @@ var httpConnector = func() connector.Connector {
 
 func readMessages(k messaging.Kind) *connector.SourceKind {
 	spec := connector.Spec{Kind: k.Name + " source", Doc: k.Source.Doc, Fields: slices.Concat(k.Source.Fields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "How to decode messages; json, or raw where the columns are those of a plain byte stream.", Choices: slices.Concat(readFormats, bareFormats)},
+		{Name: "format", Type: connector.Text, Doc: "The message format. The default is json, or raw if the columns are those of a raw byte stream.", Choices: slices.Concat(readFormats, bareFormats)},
 		schemaField, messageField}, readFields)}
 	return &connector.SourceKind{
 		Spec: spec,
@@ -78,7 +78,7 @@ func readMessages(k messaging.Kind) *connector.SourceKind {
 
 func writeMessages(k messaging.Kind) *connector.SinkKind {
 	spec := connector.Spec{Kind: k.Name + " sink", Doc: k.Sink.Doc, Fields: slices.Concat(k.Sink.Fields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "How to write messages; json, or raw where the columns are those of a plain byte stream.", Choices: slices.Concat(writeFormats, bareFormats)},
+		{Name: "format", Type: connector.Text, Doc: "The message format. The default is json, or raw if the columns are those of a raw byte stream.", Choices: slices.Concat(writeFormats, bareFormats)},
 		schemaField, messageField}, writeFields)}
 	column := func(v connector.Values, rows *schema.Schema) (int, error) {
 		name := v.Text(routeBy)
@@ -87,7 +87,7 @@ func writeMessages(k messaging.Kind) *connector.SinkKind {
 		}
 		at := rows.Index(name)
 		if at < 0 || rows.Fields[at].Type.Kind.Nested() {
-			return at, spec.Fault(routeBy, "there is no column %q with single values", name)
+			return at, spec.Fault(routeBy, "column %q does not exist or does not have a scalar type", name)
 		}
 		return at, nil
 	}

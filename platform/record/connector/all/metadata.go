@@ -10,14 +10,14 @@ import (
 const metadataPrefix = "metadata."
 
 var (
-	readMetadata = connector.Field{Name: metadataPrefix + connector.AnyName, Type: connector.Text, Doc: "What the column has of a record beside its value. Such columns stand behind the others.",
-		Choices: []connector.Choice{{Name: "key"}, {Name: "timestamp"}, {Name: "headers"}, {Name: "topic"}, {Name: "partition"}, {Name: "offset", Doc: "of a topic of this cluster, the message's sequence"}}}
-	writtenMetadata = connector.Field{Name: metadataPrefix + connector.AnyName, Type: connector.Text, Doc: "What a record has of the column beside its value. Such columns stand behind the others.",
+	readMetadata = connector.Field{Name: metadataPrefix + connector.AnyName, Type: connector.Text, Doc: "The record metadata to read into the column. Metadata columns must come after all other columns.",
+		Choices: []connector.Choice{{Name: "key"}, {Name: "timestamp"}, {Name: "headers"}, {Name: "topic"}, {Name: "partition"}, {Name: "offset", Doc: "for a Weir topic, the message's sequence number"}}}
+	writtenMetadata = connector.Field{Name: metadataPrefix + connector.AnyName, Type: connector.Text, Doc: "The record metadata to set from the column. Metadata columns must come after all other columns.",
 		Choices: []connector.Choice{{Name: "timestamp"}, {Name: "headers"}}}
 )
 
-var fileMetadata = connector.Field{Name: metadataPrefix + connector.AnyName, Type: connector.Text, Doc: "What the column has of the file that the row is in. Such columns stand behind the others.",
-	Choices: []connector.Choice{{Name: string(file.MetaPath)}, {Name: string(file.MetaName)}, {Name: string(file.MetaSize)}, {Name: string(file.MetaTime)}, {Name: string(file.MetaFolder), Doc: "the value in the name of a folder: COLUMN=value/"}}}
+var fileMetadata = connector.Field{Name: metadataPrefix + connector.AnyName, Type: connector.Text, Doc: "The file metadata to read into the column. Metadata columns must come after all other columns.",
+	Choices: []connector.Choice{{Name: string(file.MetaPath)}, {Name: string(file.MetaName)}, {Name: string(file.MetaSize)}, {Name: string(file.MetaTime)}, {Name: string(file.MetaFolder), Doc: "the value from a partition directory named COLUMN=value/"}}}
 
 // metadataOf finds the columns that are a topic's metadata, and gives the others.
 func metadataOf(spec connector.Spec, v connector.Values, rows *schema.Schema) (own *schema.Schema, of []jetstream.Metadata, err error) {
@@ -36,7 +36,7 @@ func behind[M ~string](spec connector.Spec, v connector.Values, rows *schema.Sch
 		m := M(v.Text(option))
 		switch {
 		case m == "" && of != nil:
-			return nil, nil, spec.Fault(metadataPrefix+rows.Fields[first].Name, "the column stands before %s: put it behind those of the value", f.Name)
+			return nil, nil, spec.Fault(metadataPrefix+rows.Fields[first].Name, "this metadata column comes before column %s; move it after all value columns", f.Name)
 		case m == "":
 			continue
 		case of == nil:
@@ -51,7 +51,7 @@ func behind[M ~string](spec connector.Spec, v connector.Values, rows *schema.Sch
 		return rows, nil, nil
 	}
 	if first == 0 {
-		return nil, nil, spec.Fault(metadataPrefix+rows.Fields[0].Name, "a record needs a column for its value too")
+		return nil, nil, spec.Fault(metadataPrefix+rows.Fields[0].Name, "at least one column must not be a metadata column")
 	}
 	own, err = schema.New(rows.Fields[:first]...)
 	return own, of, err

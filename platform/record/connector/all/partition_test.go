@@ -97,7 +97,7 @@ func TestFoldersHavePartitions(t *testing.T) {
 			t.Errorf("%s: have %v, want %v", name, got, want)
 		}
 	}
-	for with, why := range map[string]string{`"path":"x.csv","partition":"city"`: "end the path in /", `"path":"x/","partition":"town"`: `no column "town"`, `"path":"x/","partition":"city;x;day"`: "files need a column too"} {
+	for with, why := range map[string]string{`"path":"x.csv","partition":"city"`: "end the path with /", `"path":"x/","partition":"town"`: `column "town" not found`, `"path":"x/","partition":"city;x;day"`: "must not be a partition column"} {
 		v, err := fileSink.Read(json.RawMessage("{" + with + "}"))
 		if err != nil {
 			t.Fatal(err)

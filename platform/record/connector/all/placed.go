@@ -13,9 +13,9 @@ import (
 
 var valuesConnector = connector.Connector{
 	Name: Values,
-	Doc:  "Rows that stand in a query.",
+	Doc:  "Literal rows in a query.",
 	Source: &connector.SourceKind{
-		Spec: connector.Spec{Kind: "values source", Doc: "Rows that stand in a query.", Fields: []connector.Field{
+		Spec: connector.Spec{Kind: "values source", Doc: "Literal rows in a query.", Fields: []connector.Field{
 			{Name: "rows", Type: connector.Text, Public: true, Doc: "The rows, as JSON.", Required: true}}},
 		About: func(connector.Values, *schema.Schema) (connector.SourceTraits, error) {
 			return connector.SourceTraits{Bounded: true}, nil
@@ -30,12 +30,12 @@ var valuesConnector = connector.Connector{
 	},
 }
 
-var viewConnector = kept(View, "The rows of a materialised view.", connector.Field{Name: "view", Type: connector.Text, Public: true, Doc: "Its name.", Required: true})
+var viewConnector = kept(View, "The rows of a materialized view.", connector.Field{Name: "view", Type: connector.Text, Public: true, Doc: "The view name.", Required: true})
 
-var stateConnector = kept(State, "What an operator of a pipeline keeps.",
+var stateConnector = kept(State, "The state of a pipeline's operator.",
 	connector.Field{Name: "pipeline", Type: connector.Text, Public: true, Doc: "The pipeline.", Required: true},
 	connector.Field{Name: "operator", Type: connector.Text, Public: true, Doc: "The operator.", Required: true},
-	connector.Field{Name: "at", Type: connector.Text, Public: true, Doc: "A checkpoint or a savepoint; empty: the last checkpoint."})
+	connector.Field{Name: "at", Type: connector.Text, Public: true, Doc: "A checkpoint or a savepoint. The default is the latest checkpoint."})
 
 // kept is a source of what stands in checkpoints, which the service of queries opens itself.
 func kept(name, doc string, fields ...connector.Field) connector.Connector {
@@ -45,30 +45,30 @@ func kept(name, doc string, fields ...connector.Field) connector.Connector {
 			return connector.SourceTraits{Bounded: true}, nil
 		},
 		Open: func(context.Context, connector.Env, connector.Values, *schema.Schema) (connector.Source, error) {
-			return nil, mistake{errors.New("it is read by queries alone: weir sql")}
+			return nil, mistake{errors.New("this source is only available in queries; use weir sql")}
 		},
 	}}
 }
 
 var resultConnector = connector.Connector{
 	Name: Result,
-	Doc:  "Hands rows to whoever asked for them.",
+	Doc:  "Returns rows to the client that runs the query.",
 	Sink: &connector.SinkKind{
-		Spec: connector.Spec{Kind: "result", Doc: "Hands rows to whoever asked for them."},
+		Spec: connector.Spec{Kind: "result", Doc: "Returns rows to the client that runs the query."},
 		About: func(connector.Values, *schema.Schema) (connector.SinkTraits, error) {
 			return connector.SinkTraits{Takes: []connector.Mode{connector.Retract, connector.Append}, Guarantees: []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce}}, nil
 		},
 		Open: func(context.Context, connector.Env, connector.Values, *schema.Schema, connector.SinkPlan) (connector.Sink, error) {
-			return nil, mistake{errors.New("nobody waits for the rows of this query: run it by weir sql")}
+			return nil, mistake{errors.New("query results can only be returned to a client; run the query with weir sql")}
 		},
 	},
 }
 
 var repliesConnector = connector.Connector{
 	Name: Replies,
-	Doc:  "Answers calls of functions where their callers wait.",
+	Doc:  "Sends the replies of function calls to their callers.",
 	Sink: &connector.SinkKind{
-		Spec: connector.Spec{Kind: "replies", Doc: "Answers calls of functions where their callers wait."},
+		Spec: connector.Spec{Kind: "replies", Doc: "Sends the replies of function calls to their callers."},
 		About: func(connector.Values, *schema.Schema) (connector.SinkTraits, error) {
 			return connector.SinkTraits{Takes: []connector.Mode{connector.Append}, Guarantees: []connector.Guarantee{connector.AtLeastOnce}}, nil
 		},
@@ -78,7 +78,7 @@ var repliesConnector = connector.Connector{
 
 func openReplies(_ context.Context, env connector.Env, _ connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
 	if plan.Guarantee != connector.AtLeastOnce {
-		return nil, mistake{fmt.Errorf("answers come at once: the guarantee is %s", connector.AtLeastOnce)}
+		return nil, mistake{fmt.Errorf("replies are sent immediately, so the guarantee must be %s", connector.AtLeastOnce)}
 	}
 	s, err := replies.New(env.Ours.(Environment).NATS, rows)
 	if err != nil {

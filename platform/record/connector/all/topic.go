@@ -20,7 +20,7 @@ import (
 
 var topicConnector = connector.Connector{
 	Name: Topic,
-	Doc:  "Topics of this cluster.",
+	Doc:  "Reads and writes topics in this cluster.",
 	Source: &connector.SourceKind{
 		Spec:  topicSource,
 		About: aboutTopicSource,
@@ -62,33 +62,33 @@ func aboutTopicSink(v connector.Values, rows *schema.Schema) (connector.SinkTrai
 const columnsFormat = "columns"
 
 // formatNames are the formats of text as choices.
-var formatNames = []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "fields apart by commas"}, {Name: "raw", Doc: "the bytes as they are"}}
+var formatNames = []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated values"}, {Name: "raw", Doc: "unmodified bytes"}}
 
 var yesNo = []connector.Choice{{Name: "yes"}, {Name: "no"}}
 
 // formatFields are the options of formats that any connector passes on.
 var formatFields = []connector.Field{
-	{Name: "time_unit", Type: connector.Text, Doc: "What timestamps that are numbers count.", Choices: []connector.Choice{
+	{Name: "time_unit", Type: connector.Text, Doc: "The unit of numeric timestamps.", Choices: []connector.Choice{
 		{Name: "s", Doc: "seconds"}, {Name: "ms", Doc: "milliseconds"}, {Name: "us", Doc: "microseconds"}, {Name: "ns", Doc: "nanoseconds"}}},
-	{Name: "null", Type: connector.Text, Doc: "The text that stands for null in CSV, empty if left out; and in JSON where no text belongs."},
-	{Name: "delimiter", Type: connector.Text, Doc: "What separates the fields of CSV; if left out, what a header shows, else a comma."},
+	{Name: "null", Type: connector.Text, Doc: "The string that represents NULL in CSV (empty by default), and in JSON for non-string columns."},
+	{Name: "delimiter", Type: connector.Text, Doc: "The CSV field delimiter. By default it is detected from the header, falling back to a comma."},
 }
 
 // readFields are those of sources, which decode.
 var readFields = append(slices.Clone(formatFields),
-	connector.Field{Name: "encoding", Type: connector.Text, Doc: "The encoding of text that is not in UTF-8, such as windows-1252."},
-	connector.Field{Name: "fields", Type: connector.Text, Doc: "What the fields of CSV are called, with ; between the names, where no header says it; the columns in their order if left out."},
-	connector.Field{Name: "any_text", Type: connector.Flag, Doc: "A column of text takes any value of JSON, as it is written."},
-	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Doc: "In JSON and CSV, a value that does not fit its column is null, if that may be; else the record is a dead letter."},
+	connector.Field{Name: "encoding", Type: connector.Text, Doc: "The character encoding of text that is not UTF-8, such as windows-1252."},
+	connector.Field{Name: "fields", Type: connector.Text, Doc: "The names of the CSV fields, separated by semicolons, for data without a header. The default is the columns in their declared order."},
+	connector.Field{Name: "any_text", Type: connector.Flag, Doc: "Allows a string column to accept any JSON value, as its JSON text."},
+	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Doc: "In JSON and CSV, reads an invalid value as NULL if its column is nullable. Otherwise the record becomes a dead letter."},
 	connector.Field{Name: "on_truncate", Type: connector.Text, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",
 		Choices: []connector.Choice{{Name: "fail", Doc: "the job fails"}, {Name: "skip", Doc: "the event is ignored, and the deleted rows remain in results"}}},
-	connector.Field{Name: "decimal", Type: connector.Text, Doc: "What stands before the fraction of CSV's numbers; another sign may stand between thousands.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
-	connector.Field{Name: "dates", Type: connector.Text, Doc: "The order of CSV's dates whose year stands last, such as 31/12/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "the day first"}, {Name: "mdy", Doc: "the month first"}}},
+	connector.Field{Name: "decimal", Type: connector.Text, Doc: "The decimal separator of numbers in CSV. If set, numbers may also contain thousands separators.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
+	connector.Field{Name: "dates", Type: connector.Text, Doc: "The field order of CSV dates that end with the year, such as 31/12/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "day first"}, {Name: "mdy", Doc: "month first"}}},
 )
 
 // writeFields are those of sinks, which encode.
 var writeFields = append(slices.Clone(formatFields),
-	connector.Field{Name: "spreadsheet", Type: connector.Flag, Doc: "Write CSV to be opened in a spreadsheet: with a byte-order mark, and a ' before texts that it would take for formulas."},
+	connector.Field{Name: "spreadsheet", Type: connector.Flag, Doc: "Writes CSV for spreadsheets: adds a byte-order mark, and prefixes strings that look like formulas with '."},
 )
 
 // headerOf writes the names of fields as the header that they would have.
@@ -121,29 +121,30 @@ func formatOptions(v connector.Values) format.Options {
 
 var topicSource = connector.Spec{
 	Kind: "topic source",
-	Doc:  "Reads a topic; typed columns are found by name, other records are decoded by the format.",
+	Doc:  "Reads a topic. Typed columns are matched by name; other records are decoded with the format.",
 	Fields: append([]connector.Field{
 		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "How to decode records; json, or raw where the columns are those of a plain byte stream.", Choices: slices.Concat(readFormats, bareFormats)},
+		{Name: "format", Type: connector.Text, Doc: "The record format. The default is json, or raw if the columns are those of a raw byte stream.", Choices: slices.Concat(readFormats, bareFormats)},
 		schemaField, messageField,
-		{Name: "start", Type: connector.Text, Public: true, Doc: "Where to begin without a checkpoint: earliest, latest, a sequence, or a time (RFC 3339).", Default: "earliest"},
-		{Name: "bounded", Type: connector.Flag, Doc: "End behind what was there at the start."},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do when records that should follow are gone.", Default: string(connector.FailOnLoss),
-			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "it reads on; the pipeline's status warns of it"}}},
+		{Name: "start", Type: connector.Text, Public: true, Doc: "Where to start reading if there is no checkpoint: earliest, latest, a sequence number, or a time (RFC 3339).", Default: "earliest"},
+		{Name: "bounded", Type: connector.Flag, Doc: "Stops after reading the records that existed at startup."},
+		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if unread records have been deleted.", Default: string(connector.FailOnLoss),
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "reading continues, and the pipeline status shows a warning"}}},
 	}, slices.Concat(readKeyFields, readFields, []connector.Field{readMetadata})...),
 }
 
 var topicSink = connector.Spec{
 	Kind: "topic sink",
-	Doc:  "Writes a topic, in its layout.",
+	Doc:  "Writes to a topic, using the topic's layout.",
 	Fields: append([]connector.Field{
 		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "How to write records; columns if left out, or json where the layout is records.", Choices: slices.Concat([]connector.Choice{{Name: columnsFormat, Doc: "typed frames"}}, writeFormats, bareFormats)},
+		{Name: "format", Type: connector.Text, Doc: "The record format. The default is columns, or json if the topic's layout is records.", Choices: slices.Concat([]connector.Choice{{Name: columnsFormat, Doc: "typed frames"}}, writeFormats, bareFormats)},
 		schemaField, messageField,
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The column that is the records' key, or several with ; between them; without one they go round robin. Rows that change are written as the newest of their key, and as a record without a value once there is none."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. Without a key, records are distributed round-robin. An updating stream is " +
+			"written as upserts, and a delete as a record without a value."},
 		keyFormat,
-		{Name: "codec", Type: connector.Text, Doc: "How frames are compressed.", Default: frame.CodecNone.String(),
-			Choices: []connector.Choice{{Name: frame.CodecNone.String(), Doc: "not at all"}, {Name: frame.CodecS2.String(), Doc: "quickly"}, {Name: frame.CodecZstd.String(), Doc: "more, and slower"}}},
+		{Name: "codec", Type: connector.Text, Doc: "The compression codec for frames.", Default: frame.CodecNone.String(),
+			Choices: []connector.Choice{{Name: frame.CodecNone.String(), Doc: "no compression"}, {Name: frame.CodecS2.String(), Doc: "quickly"}, {Name: frame.CodecZstd.String(), Doc: "smaller but slower"}}},
 	}, append(slices.Clone(writeFields), writtenMetadata)...),
 }
 
@@ -195,7 +196,7 @@ func ParseStart(text string) (jetstream.Start, error) {
 	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
 		return jetstream.Start{Kind: jetstream.AtTime, Time: at}, nil
 	}
-	return jetstream.Start{}, fmt.Errorf("start %q: write earliest, latest, a sequence from 1 on, or a time such as 2026-01-02T15:04:05Z", text)
+	return jetstream.Start{}, fmt.Errorf("invalid start %q: expected earliest, latest, a sequence number of at least 1, or a time such as 2026-01-02T15:04:05Z", text)
 }
 
 func openTopicSink(ctx context.Context, e connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {

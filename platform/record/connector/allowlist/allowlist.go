@@ -43,7 +43,7 @@ type rule struct {
 func Parse(namespace, hosts, folders string) (*Limits, error) {
 	l := &Limits{namespace: namespace, hosts: hosts, folders: folders}
 	if len(hosts)+len(folders) > MaxListBytes {
-		return nil, fmt.Errorf("the lists have more than %d bytes, which is the limit: allow a domain or a network instead of each host", MaxListBytes)
+		return nil, fmt.Errorf("the lists exceed the limit of %d bytes; allow a domain or a network instead of individual hosts", MaxListBytes)
 	}
 	for text := range strings.SplitSeq(hosts, ",") {
 		if hosts == "" || hosts == None {
@@ -60,7 +60,7 @@ func Parse(namespace, hosts, folders string) (*Limits, error) {
 			break
 		}
 		if text = strings.TrimSpace(text); !filepath.IsAbs(text) {
-			return nil, fmt.Errorf("folder %q: write its whole path, such as /data/team-a", text)
+			return nil, fmt.Errorf("invalid directory %q: expected an absolute path, such as /data/team-a", text)
 		}
 		l.roots = append(l.roots, filepath.Clean(text))
 	}
@@ -68,7 +68,7 @@ func Parse(namespace, hosts, folders string) (*Limits, error) {
 }
 
 func parseRule(text string) (r rule, err error) {
-	bad := fmt.Errorf("host %q: write db.example.com, *.example.com, 10.1.2.3 or 10.0.0.0/8, and :5432 behind it for one port", text)
+	bad := fmt.Errorf("invalid host %q: expected db.example.com, *.example.com, 10.1.2.3 or 10.0.0.0/8, optionally followed by a port such as :5432", text)
 	host := text
 	if h, port, err := net.SplitHostPort(text); err == nil {
 		n, err := strconv.ParseUint(port, 10, 16)
@@ -167,7 +167,7 @@ func (r *Refusal) Hint() string {
 	if r.Is == None {
 		list = r.Missing
 	}
-	return fmt.Sprintf("an admin can allow it: weir namespace limit %s --%s '%s'", r.Namespace, r.Limit, list)
+	return fmt.Sprintf("an admin can allow access with: weir namespace limit %s --%s '%s'", r.Namespace, r.Limit, list)
 }
 
 // Unwrap tells whoever decides about restarts that another one does not help.

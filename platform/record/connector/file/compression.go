@@ -43,5 +43,5 @@ func (c Compression) pack(text []byte) ([]byte, error) {
 		defer z.Close()
 		return z.EncodeAll(text, nil), nil
 	}
-	return nil, fmt.Errorf("there is no compression %q", c)
+	return nil, fmt.Errorf("unknown compression %q", c)
 }

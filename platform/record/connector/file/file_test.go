@@ -418,7 +418,7 @@ func TestOneFileAndStandardOutputAreWrittenAsOutputComes(t *testing.T) {
 func TestAnExactlyOnceSinkNeedsAFolder(t *testing.T) {
 	for _, path := range []string{Stdio, t.TempDir() + "/x.jsonl"} {
 		_, err := NewSink(SinkConfig{Path: path, Schema: rowSchema, NewEncoder: func() (format.Encoder, error) { return nil, nil }})
-		if err == nil || !strings.Contains(err.Error(), "end the path in /") {
+		if err == nil || !strings.Contains(err.Error(), "end the path with /") {
 			t.Error(err)
 		}
 	}

@@ -60,7 +60,7 @@ func parseLanePosition(p connector.Position) (lanePosition, error) {
 		return out, fmt.Errorf("position %.100q: %w", p, err)
 	}
 	if len(out.Files)%nameBytes != 0 || out.Read < 0 {
-		return out, fmt.Errorf("position %.100q: it is damaged", p)
+		return out, fmt.Errorf("position %.100q is corrupt", p)
 	}
 	return out, nil
 }
@@ -101,7 +101,7 @@ func (s *Source) openLane(ctx context.Context, id string, after connector.Positi
 	l := &lane{source: s, ctx: ctx, names: map[uint64]struct{}{}}
 	var ok bool
 	if l.number, l.of, ok = parseLane(id); !ok {
-		return nil, fmt.Errorf("file source %s: split %q is no lane", s.cfg.Path, id)
+		return nil, fmt.Errorf("file source %s: invalid split %q for a watched directory", s.cfg.Path, id)
 	}
 	if after == nil {
 		return l, nil
@@ -144,7 +144,7 @@ func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 		}
 		if len(l.found) == 0 {
 			if err := l.look(ctx); err != nil {
-				if err = l.away(ctx, "look for new files", err); err != nil {
+				if err = l.away(ctx, "list new files", err); err != nil {
 					return connector.Fetch{}, err
 				}
 				continue
@@ -213,7 +213,7 @@ func (l *lane) step(ctx context.Context) (_ connector.Fetch, ok bool, err error)
 	}
 	name, begun := at.Name, at.At != nil
 	if gone(err) && !begun {
-		l.source.cfg.Log.Info("a file was gone before it was read", "file", name)
+		l.source.cfg.Log.Info("a file was deleted before it was read", "file", name)
 		return f, false, l.leave() // one that comes by this name is new
 	}
 	if lost := (*connector.DataLost)(nil); errors.Is(err, connector.ErrPermanent) && !bucket.Refused(err) || errors.As(err, &lost) {
@@ -277,7 +277,8 @@ func (l *lane) done() error {
 		l.mu.Unlock()
 	}
 	if len(l.names) > maxRead {
-		return fmt.Errorf("%w: more than %d files of %s were read, which is all that is remembered: watch another folder, or set in_order if new names sort last", connector.ErrPermanent, maxRead, l.source.cfg.Path)
+		return fmt.Errorf("%w: more than %d files have been read from %s, which is the most that can be tracked; watch another directory, or set "+
+			"in_order if new file names sort last", connector.ErrPermanent, maxRead, l.source.cfg.Path)
 	}
 	return l.leave()
 }
@@ -309,7 +310,7 @@ func (l *lane) Keep(short connector.Position) (connector.Position, error) {
 		return short, err
 	}
 	if p.Read*nameBytes > len(l.read) {
-		return nil, fmt.Errorf("position %.100q is of another reader", short)
+		return nil, fmt.Errorf("position %.100q belongs to another reader", short)
 	}
 	p.Files, p.Read = l.read[:p.Read*nameBytes], 0
 	l.kept = [2]connector.Position{short, p.encode()}

@@ -39,12 +39,12 @@ func (m Metadata) Check(t *schema.Type) error {
 	case MetaTime:
 		want, ok = "TIMESTAMP_LTZ(3)", t.Kind == schema.Timestamp
 	case MetaFolder:
-		want, ok = "a single value", !t.Kind.Nested()
+		want, ok = "a scalar type", !t.Kind.Nested()
 	default:
-		return fmt.Errorf("files have no %q: there are %s, %s, %s, %s and %s", m, MetaPath, MetaName, MetaSize, MetaTime, MetaFolder)
+		return fmt.Errorf("unknown file metadata %q: expected %s, %s, %s, %s or %s", m, MetaPath, MetaName, MetaSize, MetaTime, MetaFolder)
 	}
 	if !ok {
-		return fmt.Errorf("%s is %s, and the column is %s", m, want, t)
+		return fmt.Errorf("metadata %s requires %s, but the column is %s", m, want, t)
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func folderValue(b *batch.Builder, i int, name string) error {
 		}
 		if noPartition[text] {
 			if !f.Type.Nullable {
-				return fmt.Errorf("the folder %s has no value for column %s, which is not nullable", folder, f.Name)
+				return fmt.Errorf("directory %s has no value for column %s, which is not nullable", folder, f.Name)
 			}
 			b.Column(i).AppendNull()
 			return nil
@@ -128,12 +128,12 @@ func folderValue(b *batch.Builder, i int, name string) error {
 		}
 		value := batch.NewBuilder(one)
 		if err := d.Decode(value, &format.Record{Value: []byte(`"` + strings.ReplaceAll(text, `"`, `""`) + `"`)}); err != nil {
-			return fmt.Errorf("the folder %s: %w", folder, err)
+			return fmt.Errorf("directory %s: %w", folder, err)
 		}
 		b.Column(i).AppendFrom(&value.Rows.Columns()[0], 0)
 		return nil
 	}
-	return fmt.Errorf("%s lies in no folder %s=…", name, f.Name)
+	return fmt.Errorf("%s is not in a partition directory %s=…", name, f.Name)
 }
 
 // describe appends the metadata of a file to the rows that were read of it.

@@ -85,7 +85,7 @@ func (o *object) failed(err error) error {
 // Seek implements io.Seeker, from the beginning alone.
 func (o *object) Seek(offset int64, whence int) (int64, error) {
 	if whence != io.SeekStart {
-		return 0, errors.New("a file of a bucket is sought from its beginning")
+		return 0, errors.New("an object in a bucket only supports seeking from the start")
 	}
 	err := o.Close()
 	o.at = offset
@@ -115,14 +115,14 @@ func (s *Source) onDisk(ctx context.Context, name string) (*os.File, error) {
 	defer from.Close()
 	to, err := os.CreateTemp("", "weir-object-*")
 	if err != nil {
-		return nil, fmt.Errorf("copy it here: %w", err)
+		return nil, fmt.Errorf("download to a temporary file: %w", err)
 	}
 	_ = os.Remove(to.Name()) // it goes with the process, wherever files that are open can be removed
 	if _, err = io.Copy(to, from); err == nil {
 		_, err = to.Seek(0, io.SeekStart)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("copy it here: %w", err), to.Close())
+		return nil, errors.Join(fmt.Errorf("download to a temporary file: %w", err), to.Close())
 	}
 	return to, nil
 }
@@ -131,7 +131,7 @@ func (s *Source) onDisk(ctx context.Context, name string) (*os.File, error) {
 func (s *Source) objects(ctx context.Context) ([]connector.Split, error) {
 	names, _, err := s.inBucket(ctx, "", func(string) bool { return true }, maxFiles+1)
 	if err == nil && len(names) == 0 {
-		err = fmt.Errorf("%w: nothing there matches", connector.ErrPermanent)
+		err = fmt.Errorf("%w: no objects match", connector.ErrPermanent)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("file source %s%s: %w", s.cfg.Bucket.Root(), s.cfg.Path, lasting(err))

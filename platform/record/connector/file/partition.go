@@ -49,7 +49,7 @@ func (p *partitioned) open(ctx context.Context, name string) (*folder, error) {
 		return f, nil
 	}
 	if len(p.folders) >= maxFolders {
-		return nil, fmt.Errorf("write to %s: %w: files are open in %d folders: partition by columns with fewer values, or shorten roll_interval", p.sink.cfg.Path, connector.ErrPermanent, maxFolders)
+		return nil, fmt.Errorf("write to %s: %w: files are open in %d partitions; partition by columns with fewer distinct values, or reduce roll_interval", p.sink.cfg.Path, connector.ErrPermanent, maxFolders)
 	}
 	w, err := p.sink.below(name).Open(ctx, p.id)
 	if err != nil {
@@ -256,7 +256,7 @@ func (p *partitioned) State() []byte {
 	return state
 }
 
-var errState = errors.New("the state of open files is damaged")
+var errState = errors.New("the state of in-progress files is corrupt")
 
 // Restore takes open files back.
 func (p *partitioned) Restore(state []byte) error {
@@ -302,7 +302,7 @@ func (s *Sink) publishAll(ctx context.Context, t connector.Transaction, names []
 	}
 	for i, name := range names {
 		if !filepath.IsLocal(name) {
-			return fmt.Errorf("%w: %q is no name of a file", connector.ErrPermanent, name)
+			return fmt.Errorf("%w: invalid file name %q", connector.ErrPermanent, name)
 		}
 		content := t.Chunks[i : i+1]
 		if path.Base(name) == SuccessName {

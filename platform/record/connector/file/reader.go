@@ -33,7 +33,7 @@ func parsePosition(data connector.Position) (position, error) {
 		return p, fmt.Errorf("position %.100q: %w", data, err)
 	}
 	if p.Offset < 0 || p.Line < 0 {
-		return p, fmt.Errorf("position %.100q: it is negative", data)
+		return p, fmt.Errorf("position %.100q is negative", data)
 	}
 	return p, nil
 }
@@ -91,7 +91,7 @@ func (r *reader) start(from position) error {
 	var in io.Reader
 	if r.file == nil {
 		if from.Offset > 0 {
-			return fmt.Errorf("%w: standard input cannot be read again from byte %d: run anew, or read from a file", connector.ErrPermanent, from.Offset)
+			return fmt.Errorf("%w: cannot resume standard input at byte %d; start over, or read from a file", connector.ErrPermanent, from.Offset)
 		}
 		r.pump = newPump(r.cfg.Stdin)
 		in = r.pump
@@ -128,7 +128,7 @@ func (r *reader) unpack() (io.Reader, error) {
 		return nil, err
 	}
 	if of := tables[string(head[:n])]; of != "" {
-		return nil, fmt.Errorf("%w: it is no text: set format to %s", connector.ErrPermanent, of)
+		return nil, fmt.Errorf("%w: not a text file; set format to %s", connector.ErrPermanent, of)
 	}
 	in := io.MultiReader(bytes.NewReader(head[:n]), r.file)
 	switch {
@@ -203,7 +203,7 @@ func (r *reader) skip(to position) error {
 
 func (r *reader) lost(at position, size int64) error {
 	return &connector.DataLost{Split: r.name, From: uint64(size), To: uint64(at.Offset),
-		Reason: fmt.Sprintf("the file has %d bytes and was read up to byte %d: it was cut or replaced", size, at.Offset)}
+		Reason: fmt.Sprintf("the file has %d bytes but was already read up to byte %d: it was truncated or replaced", size, at.Offset)}
 }
 
 // Next gives the next records as one batch.

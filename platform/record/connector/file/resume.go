@@ -59,7 +59,7 @@ func (s *Sink) mend(f *os.File) (empty bool, err error) {
 		return false, err
 	}
 	if s.cfg.Log != nil {
-		s.cfg.Log.Warn("the last line of a file has no end, as a killed process leaves it: it is cut, and its record written again",
+		s.cfg.Log.Warn("truncating an incomplete last line, probably left by a crash; its record will be written again",
 			"file", s.cfg.Path, "bytes", info.Size()-whole, "line", string(rest[:min(len(rest), maxShown)]))
 	}
 	return whole == 0, f.Truncate(whole)
@@ -83,7 +83,7 @@ func (s *Sink) sameHeader(old io.Reader) error {
 		return nil // perhaps half of it
 	}
 	line, _, _ := bytes.Cut(bytes.TrimRight(first, "\x00"), []byte{'\n'})
-	return fmt.Errorf("%w: it begins with %q and not with the names of the columns, %q: move it away, or give the sink another file",
+	return fmt.Errorf("%w: the file starts with %q instead of the header %q; move the file, or choose another path for the sink",
 		connector.ErrPermanent, line, s.cfg.Header)
 }
 
@@ -91,7 +91,7 @@ func (s *Sink) sameHeader(old io.Reader) error {
 func (s *Sink) wholeLines(old io.ReaderAt, size int64) (int64, error) {
 	for window := int64(tailBytes); ; window *= 2 {
 		if window > maxTailBytes {
-			return 0, fmt.Errorf("%w: its last %d MiB are one line: it is no file of lines, give the sink another one", connector.ErrPermanent, maxTailBytes>>20)
+			return 0, fmt.Errorf("%w: the last %d MiB contain no line break, so this is not a line-based file; choose another path for the sink", connector.ErrPermanent, maxTailBytes>>20)
 		}
 		from := max(size-window, 0)
 		tail := make([]byte, size-from)

@@ -56,7 +56,7 @@ func TestAFileKeepsWhatItHasWhenItsSinkStartsAgain(t *testing.T) {
 
 func TestRowsAreNotWrittenBelowTheNamesOfOtherColumns(t *testing.T) {
 	_, err := appended(t, "a,b\n1,2\n", SinkConfig{Header: "a,b,c"})
-	if !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), `it begins with "a,b" and not with the names of the columns, "a,b,c"`) {
+	if !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), `the file starts with "a,b" instead of the header "a,b,c"`) {
 		t.Error(err)
 	}
 }

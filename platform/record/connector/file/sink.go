@@ -84,9 +84,9 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 	}
 	switch {
 	case cfg.Path == "" && cfg.Bucket == nil:
-		return nil, fmt.Errorf("file sink: %w: no path: give a folder, a file, or - for standard output", connector.ErrPermanent)
+		return nil, fmt.Errorf("file sink: %w: path is required: specify a directory, a file, or - for standard output", connector.ErrPermanent)
 	case cfg.Schema == nil || cfg.NewEncoder == nil && cfg.NewTable == nil:
-		return nil, fmt.Errorf("file sink %s: %w: no columns or no format", cfg.Path, connector.ErrPermanent)
+		return nil, fmt.Errorf("file sink %s: %w: columns and a format are required", cfg.Path, connector.ErrPermanent)
 	}
 	if cfg.RollBytes <= 0 {
 		cfg.RollBytes = DefaultRollBytes
@@ -108,11 +108,11 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 		s.folder = cfg.Path != Stdio && (strings.HasSuffix(cfg.Path, "/") || err == nil && info.IsDir())
 	}
 	if cfg.Guarantee == connector.ExactlyOnce && !s.folder {
-		return nil, fmt.Errorf("file sink %s: %w: %s needs a folder, in which each file appears whole: end the path in /, or write guarantee: %s",
+		return nil, fmt.Errorf("file sink %s: %w: %s requires a directory, where files are created atomically; end the path with /, or set guarantee: %s",
 			cfg.Path, connector.ErrPermanent, connector.ExactlyOnce, connector.AtLeastOnce)
 	}
 	if (cfg.NewTable != nil || len(cfg.Partition) > 0 || cfg.Bucket != nil || cfg.Compression != Plain || cfg.SuccessAfter > 0) && !s.folder {
-		return nil, fmt.Errorf("file sink %s: %w: such a file is written whole: name a folder, which ends in /", cfg.Path, connector.ErrPermanent)
+		return nil, fmt.Errorf("file sink %s: %w: these options require a directory; end the path with /", cfg.Path, connector.ErrPermanent)
 	}
 	return s, nil
 }
@@ -126,7 +126,7 @@ func (s *Sink) Open(_ context.Context, id connector.WriterID) (connector.Writer,
 	}
 	if len(s.cfg.Partition) > 0 || s.cfg.SuccessAfter > 0 {
 		if s.cfg.SuccessAfter > 0 && id.Task != 0 {
-			return nil, fmt.Errorf("open writer %s: %w: one task says when a folder is whole: set parallelism 1", id, connector.ErrPermanent)
+			return nil, fmt.Errorf("open writer %s: %w: success_after requires a single task; set the parallelism to 1", id, connector.ErrPermanent)
 		}
 		return &partitioned{sink: s, id: id, folders: map[string]*folder{}}, nil
 	}
@@ -141,7 +141,7 @@ func (s *Sink) Open(_ context.Context, id connector.WriterID) (connector.Writer,
 		return w, nil
 	}
 	if id.Task != 0 {
-		return nil, fmt.Errorf("open writer %s: %w: %s is one file, which one task writes: set parallelism 1, or give a folder", id, connector.ErrPermanent, s.cfg.Path)
+		return nil, fmt.Errorf("open writer %s: %w: %s is a single file, which only one task can write; set the parallelism to 1, or specify a directory", id, connector.ErrPermanent, s.cfg.Path)
 	}
 	w.out = s.cfg.Stdout
 	empty := true

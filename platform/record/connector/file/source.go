@@ -75,9 +75,9 @@ type Source struct {
 func NewSource(cfg SourceConfig) (*Source, error) {
 	switch {
 	case cfg.Path == "" && cfg.Bucket == nil:
-		return nil, fmt.Errorf("file source: %w: no path: give a file, a pattern, or - for standard input", connector.ErrPermanent)
+		return nil, fmt.Errorf("file source: %w: path is required: specify a file, a pattern, or - for standard input", connector.ErrPermanent)
 	case cfg.Schema == nil || cfg.NewDecoder == nil && cfg.Rows == nil:
-		return nil, fmt.Errorf("file source %s: %w: no columns or no format: declare both", cfg.Path, connector.ErrPermanent)
+		return nil, fmt.Errorf("file source %s: %w: columns and a format are required", cfg.Path, connector.ErrPermanent)
 	}
 	if cfg.Records == nil {
 		cfg.Records = cfg.Schema
@@ -117,7 +117,7 @@ func (s *Source) Splits(ctx context.Context) ([]connector.Split, error) {
 		if _, err := s.cfg.Files.Stat(s.cfg.Path); errors.Is(err, connector.ErrPermanent) {
 			return nil, fmt.Errorf("file source: %w", err)
 		} else if err != nil {
-			return nil, fmt.Errorf("file source: nothing matches %s: %w", s.cfg.Path, lasting(err))
+			return nil, fmt.Errorf("file source: no files match %s: %w", s.cfg.Path, lasting(err))
 		}
 		names = []string{s.cfg.Path}
 	}
@@ -131,7 +131,7 @@ func (s *Source) Splits(ctx context.Context) ([]connector.Split, error) {
 // splits makes each file one.
 func (s *Source) splits(names []string) ([]connector.Split, error) {
 	if len(names) > maxFiles {
-		return nil, fmt.Errorf("file source: %w: %d files match %s, the limit is %d: read them in several runs, or watch the folder", connector.ErrPermanent, len(names), s.cfg.Path, maxFiles)
+		return nil, fmt.Errorf("file source: %w: %d files match %s, but the limit is %d; read them in several runs, or set watch", connector.ErrPermanent, len(names), s.cfg.Path, maxFiles)
 	}
 	splits := make([]connector.Split, len(names))
 	for i, n := range names {
@@ -170,7 +170,7 @@ func (s *Source) Close() error { return nil }
 func lasting(err error) error {
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader):
-		return fmt.Errorf("%w: its compressed data is damaged or cut: fetch the file again: %w", connector.ErrPermanent, err)
+		return fmt.Errorf("%w: the compressed data is corrupt or truncated; replace the file: %w", connector.ErrPermanent, err)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, blob.ErrNotFound), bucket.Refused(err):
 		return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 	}

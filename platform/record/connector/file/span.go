@@ -34,10 +34,10 @@ func (s Span) Check(t *schema.Type) error {
 	}) bool {
 		return k.name == s
 	}) {
-		return fmt.Errorf("there is no span %q: there are year, month, day and hour", s)
+		return fmt.Errorf("unknown time partition %q: expected year, month, day or hour", s)
 	}
 	if t.Kind != schema.Timestamp && t.Kind != schema.DateTime && (t.Kind != schema.Date32 || s == "hour") {
-		return fmt.Errorf("a column that is %s has no %s", t, s)
+		return fmt.Errorf("a column of type %s cannot be partitioned by %s", t, s)
 	}
 	return nil
 }

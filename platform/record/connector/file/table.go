@@ -30,7 +30,7 @@ type tableReader struct {
 
 func (s *Source) openTable(ctx context.Context, name string, after connector.Position) (*tableReader, error) {
 	if name == Stdio && s.cfg.Bucket == nil {
-		return nil, fmt.Errorf("%w: such a file is not read from its beginning to its end: name it instead of -", connector.ErrPermanent)
+		return nil, fmt.Errorf("%w: this format cannot be read from standard input; specify a file instead of -", connector.ErrPermanent)
 	}
 	var place format.Place
 	if after != nil {
@@ -38,7 +38,7 @@ func (s *Source) openTable(ctx context.Context, name string, after connector.Pos
 			return nil, fmt.Errorf("position %.100q: %w", after, err)
 		}
 		if place.Block < 0 || place.Row < 0 || place.Rows < place.Row {
-			return nil, fmt.Errorf("position %.100q: it is no place in a file", after)
+			return nil, fmt.Errorf("invalid file position %.100q", after)
 		}
 	}
 	f, err := s.onDisk(ctx, name)
@@ -119,7 +119,7 @@ func (w *writer) keep(b *batch.Batch) error {
 	if b.Kinds != nil {
 		for i := range b.Len() {
 			if b.Kind(b.Row(i)) != batch.Insert {
-				return fmt.Errorf("write to %s: %w: such files have no place for updates and deletes", w.sink.cfg.Path, connector.ErrPermanent)
+				return fmt.Errorf("write to %s: %w: this format does not support updates and deletes", w.sink.cfg.Path, connector.ErrPermanent)
 			}
 		}
 	}

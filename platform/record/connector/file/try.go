@@ -18,7 +18,7 @@ func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 			}
 			break
 		}
-		return "the bucket can be listed; whether files can be made there shows with the first", nil
+		return "the bucket can be listed; write access is only verified by the first upload", nil
 	}
 	if s.cfg.Path == Stdio {
 		return "standard output of the server", nil
@@ -30,26 +30,26 @@ func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	if !s.folder {
 		f, err := s.cfg.Files.OpenFile(path, os.O_WRONLY, 0) // without creating it
 		if err == nil {
-			return "the file is there, and grows", f.Close()
+			return "the file exists and will be appended to", f.Close()
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
 		parent := filepath.Dir(path)
 		if info, err := os.Stat(parent); err != nil || !info.IsDir() {
-			return "", fmt.Errorf("there is no folder %s for the file", parent)
+			return "", fmt.Errorf("the file's directory %s does not exist", parent)
 		}
-		return "the file will be made", writable(parent)
+		return "the file will be created", writable(parent)
 	}
-	saw = "the folder is there"
+	saw = "the directory exists"
 	for at := filepath.Clean(path); ; at = filepath.Dir(at) {
 		info, err := os.Stat(at)
 		if errors.Is(err, fs.ErrNotExist) {
-			saw = "the folder will be made"
+			saw = "the directory will be created"
 			continue
 		}
 		if err == nil && !info.IsDir() {
-			err = fmt.Errorf("%s is a file, and no folder", at)
+			err = fmt.Errorf("%s is a file, not a directory", at)
 		}
 		if err == nil {
 			err = writable(at)

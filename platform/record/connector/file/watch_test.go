@@ -145,7 +145,7 @@ func TestAFileThatCannotBeReadCostsItself(t *testing.T) {
 		where.put("c.jsonl", jsonLines(2, 4))
 		s := where.source(SourceConfig{Watch: time.Hour})
 		rows, rejected, at := readSome(t, s, laneID(0, 1), nil, 100)
-		if !slices.Equal(rows, wantRows(0, 4)) || len(rejected) != 1 || !strings.HasSuffix(rejected[0].Position, "b.jsonl") || !strings.Contains(rejected[0].Reason, "damaged") {
+		if !slices.Equal(rows, wantRows(0, 4)) || len(rejected) != 1 || !strings.HasSuffix(rejected[0].Position, "b.jsonl") || !strings.Contains(rejected[0].Reason, "corrupt") {
 			t.Errorf("%s: %v %v", name, rows, rejected)
 		}
 		if rows, rejected, _ := readSome(t, s, laneID(0, 1), at, 100); len(rows)+len(rejected) > 0 {
@@ -184,7 +184,7 @@ func TestAFileThatIsStillWrittenIsLeftAlone(t *testing.T) {
 
 func TestAFolderThatIsNotThereIsNamed(t *testing.T) {
 	_, err := sourceOf(t, "json", SourceConfig{Path: t.TempDir() + "/none", Watch: time.Second}).Splits(t.Context())
-	if err == nil || !strings.Contains(err.Error(), "there is no folder") {
+	if err == nil || !strings.Contains(err.Error(), "the directory to watch") {
 		t.Error(err)
 	}
 }

@@ -67,7 +67,7 @@ func (w *writer) Write(b *batch.Batch) error {
 			continue
 		}
 		if b.Kind(row) != batch.Insert {
-			return fmt.Errorf("write to %s: %w: lines have no place for updates and deletes", w.sink.cfg.Path, connector.ErrPermanent)
+			return fmt.Errorf("write to %s: %w: this format does not support updates and deletes", w.sink.cfg.Path, connector.ErrPermanent)
 		}
 		w.open = append(w.encoder.Append(w.open, b.Columns, row), '\n')
 	}
@@ -79,7 +79,7 @@ func (w *writer) Write(b *batch.Batch) error {
 
 func (w *writer) bounded() error {
 	if len(w.open) > MaxOpenBytes {
-		return fmt.Errorf("write to %s: %w: %d MiB wait for a checkpoint: shorten its interval", w.sink.cfg.Path, connector.ErrPermanent, MaxOpenBytes>>20)
+		return fmt.Errorf("write to %s: %w: %d MiB are buffered until the next checkpoint; reduce the checkpoint interval", w.sink.cfg.Path, connector.ErrPermanent, MaxOpenBytes>>20)
 	}
 	return nil
 }
@@ -175,7 +175,7 @@ func (w *writer) State() []byte {
 // Restore takes the open file of this writer, or of one that is no more, back.
 func (w *writer) Restore(state []byte) error {
 	if w.out != nil {
-		return fmt.Errorf("restore writer %s: %s is written as output comes and has no state", w.id, w.sink.cfg.Path)
+		return fmt.Errorf("restore writer %s: %s is written directly and has no state", w.id, w.sink.cfg.Path)
 	}
 	if h := w.sink.cfg.Header; h != "" && len(w.open) > 0 && len(state) > len(h) && string(state[:len(h)]) == h {
 		state = state[len(h)+1:]
@@ -212,7 +212,7 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 		return nil
 	}
 	if meta.Name == "" || meta.Name != filepath.Base(meta.Name) {
-		return fmt.Errorf("publish transaction %d of %s: %w: %q is no name of a file", t.Checkpoint, t.Writer, connector.ErrPermanent, meta.Name)
+		return fmt.Errorf("publish transaction %d of %s: %w: invalid file name %q", t.Checkpoint, t.Writer, connector.ErrPermanent, meta.Name)
 	}
 	if err := s.create(ctx, meta.Name, t.Chunks); err != nil {
 		return fmt.Errorf("publish transaction %d of %s: %w", t.Checkpoint, t.Writer, err)

@@ -18,7 +18,7 @@ import (
 // Connector is the line of the table.
 var Connector = connector.Connector{
 	Name: "http",
-	Doc:  "Web servers that send events or answers, or take rows as JSON.",
+	Doc:  "Reads server-sent events or polls an HTTP endpoint, and sends rows as JSON.",
 	Example: `
 CREATE TABLE orders (id BIGINT, amount DOUBLE) WITH (
   'connector' = 'http', 'url' = 'https://example.com/orders?after={after}', 'every' = '10 s'
@@ -37,21 +37,22 @@ const (
 
 var spec = connector.Spec{
 	Kind: "http sink",
-	Doc: "Sends what has gathered while the request before was answered. Each request has a header Idempotency-Key of its own, which stays while it is tried again: " +
-		"if the server is away or answers 408, 425, 429 or 5xx. What it refuses by 400, 409, 413 or 422 is halved until the rows at fault are found, which become dead letters. " +
-		"Any other answer fails the job. After a restart rows may come again, in other requests.",
+	Doc: "Sends rows in batches, collecting the next batch while the previous request is in flight. A request is retried with the " +
+		"same Idempotency-Key header if the server is unreachable or responds with 408, 425, 429 or 5xx. A batch that is " +
+		"rejected with 400, 409, 413 or 422 is split until the offending rows are found, and those rows become dead letters. Any " +
+		"other error status fails the job. After a restart, rows may be sent again in different requests.",
 	Fields: []connector.Field{
-		{Name: "url", Type: connector.Text, Required: true, Doc: "Where requests go."},
-		{Name: "method", Type: connector.Text, Default: http.MethodPost, Doc: "How they are made.",
+		{Name: "url", Type: connector.Text, Required: true, Doc: "The URL to send requests to."},
+		{Name: "method", Type: connector.Text, Default: http.MethodPost, Doc: "The HTTP method.",
 			Choices: []connector.Choice{{Name: http.MethodPost}, {Name: http.MethodPut}, {Name: http.MethodPatch}}},
-		{Name: "body", Type: connector.Text, Default: list, Doc: "What a request holds.", Choices: []connector.Choice{
-			{Name: list, Doc: "a JSON list of rows"}, {Name: lines, Doc: "a row a line"}, {Name: row, Doc: "one row"}}},
-		{Name: "token", Type: connector.Secret, Doc: "Says who is sending, by Authorization: Bearer."},
-		{Name: "headers.#", Type: connector.Text, Doc: "A header of every request."},
-		{Name: "batch_rows", Type: connector.Number, Default: "500", Doc: "How many rows a request has at most."},
-		{Name: "batch_size", Type: connector.Size, Default: "1MiB", Doc: "How large a request is at most, but for a row that is larger alone."},
-		{Name: "timeout", Type: connector.Duration, Default: "10s", Doc: "How long an answer may take."},
-		{Name: "retry_for", Type: connector.Duration, Default: "30s", Doc: "For how long a request is tried again; then the job restarts, which tries on."},
+		{Name: "body", Type: connector.Text, Default: list, Doc: "The format of the request body.", Choices: []connector.Choice{
+			{Name: list, Doc: "a JSON array of rows"}, {Name: lines, Doc: "one JSON row per line"}, {Name: row, Doc: "one row per request"}}},
+		{Name: "token", Type: connector.Secret, Doc: "A bearer token for the Authorization header."},
+		{Name: "headers.#", Type: connector.Text, Doc: "A header to add to every request."},
+		{Name: "batch_rows", Type: connector.Number, Default: "500", Doc: "The maximum number of rows per request."},
+		{Name: "batch_size", Type: connector.Size, Default: "1MiB", Doc: "The maximum size of a request. A larger row is sent on its own."},
+		{Name: "timeout", Type: connector.Duration, Default: "10s", Doc: "The response timeout."},
+		{Name: "retry_for", Type: connector.Duration, Default: "30s", Doc: "How long to retry a request. The job then restarts and keeps retrying."},
 	},
 }
 
@@ -61,13 +62,13 @@ const maxSize = 64 << 20
 func about(v connector.Values, _ *schema.Schema) (connector.SinkTraits, error) {
 	traits := connector.SinkTraits{Takes: []connector.Mode{connector.Append}, Guarantees: []connector.Guarantee{connector.AtLeastOnce}}
 	if n := v.Number("batch_rows"); n < 1 {
-		return traits, spec.Fault("batch_rows", "a request has at least 1")
+		return traits, spec.Fault("batch_rows", "must be at least 1")
 	}
 	if n := v.Number("batch_size"); n < 1 || n > maxSize {
-		return traits, spec.Fault("batch_size", "it is up to %d MiB", maxSize>>20)
+		return traits, spec.Fault("batch_size", "must be between 1 byte and %d MiB", maxSize>>20)
 	}
 	if v.Duration("timeout") <= 0 {
-		return traits, spec.Fault("timeout", "an answer takes some time")
+		return traits, spec.Fault("timeout", "must be greater than zero")
 	}
 	if _, err := requestHeader(spec, v); err != nil {
 		return traits, err
@@ -78,7 +79,7 @@ func about(v connector.Values, _ *schema.Schema) (connector.SinkTraits, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return traits, spec.Fault("url", "it is no address of a web server, such as https://example.com/rows") // it may hold what nobody should read
+		return traits, spec.Fault("url", "expected an HTTP or HTTPS URL, such as https://example.com/rows") // it may hold what nobody should read
 	}
 	return traits, nil
 }
@@ -89,7 +90,7 @@ func open(_ context.Context, env connector.Env, v connector.Values, rows *schema
 	}
 	u, err := url.Parse(v.Text("url"))
 	if err != nil {
-		return nil, fmt.Errorf("http sink: %w: the url cannot be read", connector.ErrPermanent)
+		return nil, fmt.Errorf("http sink: %w: invalid url", connector.ErrPermanent)
 	}
 	s := &sink{
 		rows: rows, method: v.Text("method"), url: u.String(), host: u.Scheme + "://" + u.Host, body: v.Text("body"), header: http.Header{},

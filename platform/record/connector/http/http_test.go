@@ -161,7 +161,7 @@ func TestOnlyTheRowsThatAServerRefusesAreLeftOut(t *testing.T) {
 		if got := r.Of.Columns[0].IntAt(r.Row); got != want || r.Of.Origin.Sequences[r.Row] != uint64(want) {
 			t.Errorf("row %d is refused, want %d", got, want)
 		}
-		if text := r.Why.Error(); !strings.HasSuffix(text, " answers 422 no thanks") || strings.Contains(text, "secret") {
+		if text := r.Why.Error(); !strings.HasSuffix(text, " responded with 422 no thanks") || strings.Contains(text, "secret") {
 			t.Errorf("because %s", text)
 		}
 	}
@@ -284,13 +284,13 @@ func TestAWrongAddressOrTokenFailsTheJob(t *testing.T) {
 
 func TestWhatCannotBeIsRefused(t *testing.T) {
 	for options, want := range map[string]string{
-		`{"url":"ftp://x/"}`:                          `"url": it is no address`,
-		`{"url":"http://"}`:                           `"url": it is no address`,
-		`{"url":"http://x/","batch_rows":0}`:          `"batch_rows": a request has at least 1`,
-		`{"url":"http://x/","batch_size":"1 GB"}`:     `"batch_size": it is up to 64 MiB`,
+		`{"url":"ftp://x/"}`:                          `"url": expected an HTTP or HTTPS URL`,
+		`{"url":"http://"}`:                           `"url": expected an HTTP or HTTPS URL`,
+		`{"url":"http://x/","batch_rows":0}`:          `"batch_rows": must be at least 1`,
+		`{"url":"http://x/","batch_size":"1 GB"}`:     `"batch_size": must be between 1 byte and 64 MiB`,
 		`{"url":"http://x/","timeout":"0s"}`:          `"timeout"`,
-		`{"url":"http://x/%zz","body":"list"}`:        `"url": it is no address`,
-		`{"url":"http://user:pass@host:port/secret"}`: `"url": it is no address`,
+		`{"url":"http://x/%zz","body":"list"}`:        `"url": expected an HTTP or HTTPS URL`,
+		`{"url":"http://user:pass@host:port/secret"}`: `"url": expected an HTTP or HTTPS URL`,
 	} {
 		if _, err := writerOf(t, nil, options); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v, want %q", options, err, want)

@@ -23,16 +23,17 @@ import (
 
 // Reading is the source, but for the options of formats.
 var Reading = messaging.Reading{
-	Doc: "Follows server-sent events, or asks again and again. Events are read once, if the server goes on behind a Last-Event-ID. An answer that is a list gives a row for each of its members, and any other answer is one; " +
-		"what is the same as before gives none. With {after} in the url an answer need not have what was read: it stands for the value of a field in the last row.",
+	Doc: "Reads server-sent events, or polls a URL. Each event is read once if the server supports Last-Event-ID. When polling, a " +
+		"JSON array produces one row per element and any other response produces one row; an unchanged response produces none. " +
+		"To fetch only new rows, put {after} in the URL: it is replaced by the value of a field in the last row.",
 	Fields: []connector.Field{
-		{Name: "url", Type: connector.Text, Required: true, Doc: "What to read, such as https://example.com/orders?after={after}."},
-		{Name: "every", Type: connector.Duration, Doc: "How often to ask. Without it the server sends events (text/event-stream)."},
-		{Name: "after", Type: connector.Text, Default: "id", Doc: "The field whose value {after} stands for; empty before there is one."},
-		{Name: "items", Type: connector.Text, Doc: "The field that has the list, where an answer is an object around it; with dots for fields of fields."},
-		{Name: "token", Type: connector.Secret, Doc: "Says who is asking, by Authorization: Bearer."},
-		{Name: "headers.#", Type: connector.Text, Doc: "A header of every request."},
-		{Name: "timeout", Type: connector.Duration, Default: "10s", Doc: "How long an answer may take; of events, until the first."},
+		{Name: "url", Type: connector.Text, Required: true, Doc: "The URL to read, such as https://example.com/orders?after={after}."},
+		{Name: "every", Type: connector.Duration, Doc: "The polling interval. If omitted, the source reads server-sent events (text/event-stream)."},
+		{Name: "after", Type: connector.Text, Default: "id", Doc: "The field whose value replaces {after}. The value is empty until the first row is read."},
+		{Name: "items", Type: connector.Text, Doc: "The field that contains the array of rows, if the response is an object. Use dots for nested fields."},
+		{Name: "token", Type: connector.Secret, Doc: "A bearer token for the Authorization header."},
+		{Name: "headers.#", Type: connector.Text, Doc: "A header to add to every request."},
+		{Name: "timeout", Type: connector.Duration, Default: "10s", Doc: "The response timeout. For server-sent events, it applies until the stream starts."},
 	},
 	Open: openReading,
 }
@@ -64,16 +65,16 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 	case strings.Contains(a.url, "${secret:"): // it is looked at when the secret is in its place
 		u = &url.URL{}
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
-		return "", nil, spec.Fault("url", "it is no address of a web server, such as https://example.com/orders") // it may hold what nobody should read
+		return "", nil, spec.Fault("url", "expected an HTTP or HTTPS URL, such as https://example.com/orders") // it may hold what nobody should read
 	}
 	if !v.Has("every") && strings.Contains(a.url, placeholder) {
-		return "", nil, spec.Fault("url", "%s has a value where a server is asked again and again: say how often (every: 10s)", placeholder)
+		return "", nil, spec.Fault("url", "%s is only available when polling; set a polling interval (every: 10s)", placeholder)
 	}
 	if v.Has("every") && a.every < leastEvery {
-		return "", nil, spec.Fault("every", "ask every %s at most", leastEvery)
+		return "", nil, spec.Fault("every", "must be at least %s", leastEvery)
 	}
 	if a.timeout <= 0 {
-		return "", nil, spec.Fault("timeout", "an answer takes some time")
+		return "", nil, spec.Fault("timeout", "must be greater than zero")
 	}
 	if text := v.Text("items"); text != "" {
 		a.items = strings.Split(text, ".")
@@ -93,7 +94,7 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 				return nil, err
 			}
 			if connector.WhoOf(ctx).Once && p.lacking != "" { // somebody waits to hear what is wrong
-				return nil, database.Lasting(nil, "its answer has no field %s: items names the way to the list", p.lacking)
+				return nil, database.Lasting(nil, "the response has no field %s; set items to the path of the array", p.lacking)
 			}
 			return p, nil
 		}
@@ -105,7 +106,7 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 func (a *asker) ask(ctx context.Context, at string, more ...string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, at, http.NoBody)
 	if err != nil {
-		return nil, fmt.Errorf("%s: make a request: %w", a.host, connector.ErrPermanent)
+		return nil, fmt.Errorf("%s: create request: %w", a.host, connector.ErrPermanent)
 	}
 	r.Header = a.header.Clone()
 	for i := 0; i < len(more); i += 2 {
@@ -118,14 +119,14 @@ func (a *asker) ask(ctx context.Context, at string, more ...string) (*http.Respo
 		err = whole.Err // which has the url in it
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the request: %w", err) // an EOF of the connection is none of the input
+		return nil, fmt.Errorf("send request: %w", err) // an EOF of the connection is none of the input
 	}
 	if answer.StatusCode < 300 || answer.StatusCode == http.StatusNotModified {
 		return answer, nil
 	}
 	defer answer.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxReason))
-	said := fmt.Errorf("it answers %d %s", answer.StatusCode, strings.Join(strings.Fields(string(text)), " "))
+	said := fmt.Errorf("the server responded with %d %s", answer.StatusCode, strings.Join(strings.Fields(string(text)), " "))
 	if meaning(answer.StatusCode) == later {
 		return nil, said
 	}
@@ -153,7 +154,7 @@ func (a *asker) events(ctx context.Context, place string) (messaging.Inbox, erro
 	if kind := answer.Header.Get("Content-Type"); answer.StatusCode == http.StatusOK && !strings.HasPrefix(kind, "text/event-stream") {
 		end()
 		_ = answer.Body.Close()
-		return nil, database.Lasting(nil, "it answers with %q, not with events: say how often to ask (every: 10s)", kind)
+		return nil, database.Lasting(nil, "the response has content type %q instead of text/event-stream; to poll the URL, set an interval (every: 10s)", kind)
 	}
 	return &events{asker: a, end: end, body: answer.Body, lines: bufio.NewReaderSize(answer.Body, 64<<10), place: place}, nil
 }
@@ -189,7 +190,7 @@ func (e *events) Receive(ctx context.Context) (messaging.Message, error) {
 				e.data = append(e.data, '\n')
 			}
 			if e.data, some = append(e.data, value...), true; len(e.data) > maxEvent {
-				return messaging.Message{}, database.Lasting(nil, "%s has sent an event of more than %d MiB", e.host, maxEvent>>20)
+				return messaging.Message{}, database.Lasting(nil, "%s sent an event larger than %d MiB", e.host, maxEvent>>20)
 			}
 		case "id":
 			if id := string(value); validHeaderValue(id) { // it is sent back as Last-Event-ID
@@ -289,7 +290,7 @@ func (p *poller) poll(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("%s: %w", p.host, err)
 	case len(body) > maxPolled:
-		return database.Lasting(nil, "%s answers with more than %d MiB: ask for less at a time", p.host, maxPolled>>20)
+		return database.Lasting(nil, "the response from %s exceeds %d MiB; request fewer rows at a time", p.host, maxPolled>>20)
 	}
 	p.tag = answer.Header.Get("ETag")
 	if !follows {

@@ -87,10 +87,10 @@ func TestWhatCannotBeReadIsSaid(t *testing.T) {
 		fmt.Fprint(w, "{}")
 	}))
 	for _, c := range []struct{ options, want string }{
-		{`"url":"example.com"`, "no address of a web server"},
-		{`"url":"` + url + `","every":"1ms"`, "ask every 100ms at most"},
-		{`"url":"` + url + `/no"`, "answers 404"},
-		{`"url":"` + url + `"`, "say how often to ask"},
+		{`"url":"example.com"`, "expected an HTTP or HTTPS URL"},
+		{`"url":"` + url + `","every":"1ms"`, "must be at least 100ms"},
+		{`"url":"` + url + `/no"`, "responded with 404"},
+		{`"url":"` + url + `"`, "set an interval"},
 	} {
 		s, err := sourceOf(t, c.options)
 		if err == nil {
@@ -136,9 +136,9 @@ func TestWhoTriesHearsWhatIsWrongWithTheAnswer(t *testing.T) {
 	for options, want := range map[string]string{
 		`"url":"` + url + `/list","every":"1h","items":"data.items"`: "",
 		`"url":"` + url + `/list","every":"1h","items":"data.itms"`:  "no field itms",
-		`"url":"` + url + `/lst","every":"1h"`:                       "it answers 404",
-		`"url":"` + url + `/list"`:                                   "not with events: say how often to ask",
-		`"url":"` + url + `/list?from={after}"`:                      "say how often (every: 10s)",
+		`"url":"` + url + `/lst","every":"1h"`:                       "responded with 404",
+		`"url":"` + url + `/list"`:                                   "instead of text/event-stream; to poll",
+		`"url":"` + url + `/list?from={after}"`:                      "set a polling interval (every: 10s)",
 	} {
 		s, err := sourceOf(t, options)
 		if err == nil {

@@ -68,7 +68,7 @@ func (g *gate) restore(reading map[string]connector.Position) error {
 	defer g.mu.Unlock()
 	for id := range reading {
 		if !g.left[id] {
-			return fmt.Errorf("%w: the history was being read by %s, and its splits stay as they are until it is through", connector.ErrPermanent, id)
+			return fmt.Errorf("%w: the historical files were being read by split %s; the number of splits cannot change until they have been read completely", connector.ErrPermanent, id)
 		}
 	}
 	for id := range g.left {
@@ -138,7 +138,7 @@ func (g *gate) join(nc *nats.Conn, group string) error {
 	g.nc, g.subject, g.done = nc, subjects+hex.EncodeToString([]byte(group)), make(chan struct{})
 	var err error
 	if g.others, err = nc.Subscribe(g.subject, func(m *nats.Msg) { g.hear(m.Data) }); err != nil {
-		return fmt.Errorf("join the tasks that read the history: %w", err)
+		return fmt.Errorf("subscribe to the other tasks of the history source: %w", err)
 	}
 	g.telling.Go(func() {
 		every := time.NewTicker(sayEvery)

@@ -124,7 +124,7 @@ func (s *Source) Own(owner string) {
 // Join implements connector.Grouped.
 func (s *Source) Join(group string) error {
 	if s.cfg.NATS == nil {
-		return fmt.Errorf("%w: without a server one task reads a history: set parallelism 1", connector.ErrPermanent)
+		return fmt.Errorf("%w: without a server, a history source requires a single task; set the parallelism to 1", connector.ErrPermanent)
 	}
 	if err := s.gate.join(s.cfg.NATS, group); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 // Connector is the line of the table.
 var Connector = connector.Connector{
 	Name: "sqlite",
-	Doc:  "Tables in files of SQLite.",
+	Doc:  "Reads, looks up and writes tables in SQLite database files.",
 	Example: `
 CREATE TABLE clicks (customer INT, page STRING, at AS PROCTIME()) WITH ('connector' = 'topic', 'topic' = 'clicks');
 CREATE TABLE customers (id INT, name STRING) WITH (
@@ -49,25 +49,27 @@ var tables = database.Tables[ScanConfig, SinkConfig]{
 }
 
 var fileFields = []connector.Field{
-	{Name: "path", Type: connector.Text, Required: true, Public: true, Doc: "The file, on the machine where the task runs: in a cluster, each worker needs it in the same place."},
-	{Name: "table", Type: connector.Text, Required: true, Public: true, Doc: "The table, or a view to read."},
+	{Name: "path", Type: connector.Text, Required: true, Public: true, Doc: "The database file on the machine that runs the task. In a cluster, it must have the same path on every worker."},
+	{Name: "table", Type: connector.Text, Required: true, Public: true, Doc: "The table name. A source can also read a view."},
 }
 
 func fileOf(spec connector.Spec, v connector.Values) (File, error) {
 	path := v.Text("path")
 	if strings.HasPrefix(path, "file:") || strings.HasPrefix(path, ":") {
-		return File{}, spec.Fault("path", "%q is no path of a file, such as /data/shop.db", path)
+		return File{}, spec.Fault("path", "invalid path %q: expected a file path, such as /data/shop.db", path)
 	}
 	return File{Path: path}, nil
 }
 
 var sourceSpec = connector.Spec{
 	Kind: "sqlite source",
-	Doc: "Reads a table once, in the order of its rows' numbers, and ends. Others can write it meanwhile; a row that they change may come as it was or as it is. " +
-		"FOR SYSTEM_TIME AS OF PROCTIME() in SQL asks for the rows of a key, as they are then. In a column of times, whole numbers are seconds since 1970; structs, lists and maps are JSON.",
+	Doc: "Reads a table once in rowid order, as a bounded source. Other programs can write to the table during the scan; a row " +
+		"that they change may be read in either version. A lookup join (FOR SYSTEM_TIME AS OF PROCTIME()) reads the current rows " +
+		"for each key. Integers in a timestamp column are seconds since 1970. Structs, lists and maps are stored as JSON.",
 	Fields: slices.Concat(fileFields, []connector.Field{
-		{Name: "key", Type: connector.Text, Public: true, Doc: "Columns that keep the rows apart, with ; between them, where the table has no primary key and its rows no numbers, such as a view. In SQL it is the PRIMARY KEY."},
-		{Name: "splits", Type: connector.Number, Default: "1", Doc: "How many tasks can share the work."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns that uniquely identify a row, separated by semicolons. Required if the table has neither a primary key nor " +
+			"a rowid, such as a view. In SQL, declare a PRIMARY KEY instead."},
+		{Name: "splits", Type: connector.Number, Default: "1", Doc: "The number of splits that can be read in parallel."},
 	}, connector.LookupFields),
 }
 
@@ -78,20 +80,23 @@ func scanConfig(v connector.Values, rows *schema.Schema) (cfg ScanConfig, err er
 	cfg.Schema, cfg.Table, cfg.Key, cfg.Splits = rows, v.Text("table"), connector.KeyColumns(v.Text("key"), rows), int(v.Number("splits"))
 	switch {
 	case cfg.Splits < 1 || cfg.Splits > database.MaxSplits:
-		return cfg, sourceSpec.Fault("splits", "there are 1 to %d", database.MaxSplits)
+		return cfg, sourceSpec.Fault("splits", "must be between 1 and %d", database.MaxSplits)
 	case rows == nil:
-		return cfg, sourceSpec.Fault("table", "name the columns too")
+		return cfg, sourceSpec.Fault("table", "the columns must be declared")
 	}
 	return cfg, nil
 }
 
 var sinkSpec = connector.Spec{
 	Kind: "sqlite sink",
-	Doc: "Writes a table, by one task. The file and the table are made if they are missing. With exactly_once the rows of a checkpoint are one transaction, which leaves its mark in a table of its own, so that it is never made twice. " +
-		"With a key, rows replace each other: INSERT … ON CONFLICT DO UPDATE, and DELETE for those that are no more. A row that the database refuses is a dead letter. " +
-		"Programs that have locked the file are waited for; after a minute the job restarts, which tries on. Decimals, dates and times are texts; structs, lists and maps are JSON.",
+	Doc: "Writes a table with a single task, creating the file and the table if necessary. With exactly_once, the rows of each " +
+		"checkpoint are written in one transaction, which is recorded in a separate table so that it is never repeated. With a " +
+		"key, rows are upserted with INSERT … ON CONFLICT DO UPDATE and removed with DELETE. A row that the database rejects " +
+		"becomes a dead letter. If another program has locked the file, the sink waits for one minute; the job then restarts and " +
+		"keeps retrying. Decimals, dates and times are stored as text, and structs, lists and maps as JSON.",
 	Fields: slices.Concat(fileFields, []connector.Field{
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The columns by which rows replace each other, with ; between them. A table that is there needs a primary key or a unique index of just these. In SQL it is the PRIMARY KEY."},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The upsert key columns, separated by semicolons. An existing table requires a primary key or unique index on exactly " +
+			"these columns. In SQL, declare a PRIMARY KEY instead."},
 		database.DeliveryField, database.MarksField,
 	}),
 }

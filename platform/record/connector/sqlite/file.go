@@ -60,9 +60,9 @@ func (f *File) open(ctx context.Context, make bool) (*conn, error) {
 	info, err := f.Files.Stat(path)
 	switch {
 	case err == nil && info.IsDir():
-		return nil, database.Lasting(nil, "%s is a folder, and no file of SQLite", f.Path)
+		return nil, database.Lasting(nil, "%s is a directory, not a SQLite database", f.Path)
 	case errors.Is(err, fs.ErrNotExist) && !make:
-		return nil, database.Lasting(err, "there is no file %s on the machine of this task", f.Path)
+		return nil, database.Lasting(err, "file %s does not exist on the machine that runs this task", f.Path)
 	}
 	flags := sqlite3.OPEN_READWRITE | sqlite3.OPEN_URI // which options cannot have: tests say by one what the disk does
 	if make {
@@ -140,15 +140,15 @@ func (f *File) explain(err error) error {
 	case sqlite3.INTERRUPT:
 		return context.Canceled
 	case sqlite3.FULL, sqlite3.IOERR:
-		return &database.Fault{Text: fmt.Sprintf("the disk of %s: %v", f.Path, err), Err: err}
+		return &database.Fault{Text: fmt.Sprintf("disk error on %s: %v", f.Path, err), Err: err}
 	case sqlite3.NOTADB:
-		return database.Lasting(err, "%s is no database of SQLite, or is encrypted", f.Path)
+		return database.Lasting(err, "%s is not a SQLite database, or is encrypted", f.Path)
 	case sqlite3.CORRUPT:
-		return database.Lasting(err, "%s is damaged: %v", f.Path, err)
+		return database.Lasting(err, "%s is corrupt: %v", f.Path, err)
 	case sqlite3.CANTOPEN, sqlite3.PERM, sqlite3.AUTH:
-		return database.Lasting(err, "%s cannot be opened, nor made: %v", f.Path, err)
+		return database.Lasting(err, "cannot open or create %s: %v", f.Path, err)
 	case sqlite3.READONLY:
-		return database.Lasting(err, "%s, or its folder, cannot be written by Weir: %v", f.Path, err)
+		return database.Lasting(err, "Weir has no permission to write to %s or its directory: %v", f.Path, err)
 	}
 	return database.Lasting(err, "%s: %v", f.Path, err)
 }

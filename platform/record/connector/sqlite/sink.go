@@ -49,9 +49,9 @@ func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	}
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
 		if info, err := os.Stat(filepath.Dir(path)); err != nil || !info.IsDir() {
-			return "", database.Lasting(err, "there is no folder %s for the file", filepath.Dir(path))
+			return "", database.Lasting(err, "the file's directory %s does not exist", filepath.Dir(path))
 		}
-		return "the file comes with the first rows", nil
+		return "the file will be created with the first rows", nil
 	}
 	c, err := s.cfg.File.open(ctx, false)
 	if err != nil {
@@ -63,9 +63,9 @@ func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 		return "", s.cfg.File.explain(err)
 	}
 	if t == nil {
-		return "the file is there, and the table comes with the first rows", nil
+		return "the file exists; the table will be created with the first rows", nil
 	}
-	return fmt.Sprintf("the table is there, with the columns %s", strings.Join(t.columns, ", ")), (&link{cfg: s.cfg, table: t}).fits(s.cfg.Schema)
+	return fmt.Sprintf("the table exists with columns %s", strings.Join(t.columns, ", ")), (&link{cfg: s.cfg, table: t}).fits(s.cfg.Schema)
 }
 
 // link is a connection of a sink.
@@ -111,11 +111,11 @@ func (l *link) fits(rows *schema.Schema) error {
 	}
 	for _, name := range l.table.needed {
 		if !has(rows.Names(), name) {
-			return database.Lasting(nil, "table %s needs a value for its column %s, which has no default", l.table.name, name)
+			return database.Lasting(nil, "table %s requires a value for column %s, which has no default", l.table.name, name)
 		}
 	}
 	if key := l.cfg.Key; len(key) > 0 && !l.table.keyed(key) {
-		return database.Lasting(nil, "table %s has no primary key or unique index of (%s) alone, by which rows could replace each other: CREATE UNIQUE INDEX weir ON %s (%s)",
+		return database.Lasting(nil, "table %s has no primary key or unique index on exactly (%s), which upserts require: CREATE UNIQUE INDEX weir ON %s (%s)",
 			l.table.name, strings.Join(key, ", "), quote(l.table.name), database.QuoteAll(key, quote))
 	}
 	return nil
@@ -144,7 +144,7 @@ func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements
 	for _, name := range l.cfg.Key {
 		at := rows.Index(name)
 		if at < 0 {
-			return nil, database.Lasting(nil, "rows with the columns %s have no %s, which is of the key", rows, name)
+			return nil, database.Lasting(nil, "the columns %s do not include key column %s", rows, name)
 		}
 		s.key, where = append(s.key, at), append(where, quote(name)+" = ?")
 	}
@@ -193,7 +193,7 @@ func (l *link) Refusal(err error) error {
 	if errors.As(err, &fault) {
 		err = fault.Err
 	}
-	return errors.New("the database refuses the row: " + message(err))
+	return errors.New("the database rejected the row: " + message(err))
 }
 
 // statements write rows of one schema.

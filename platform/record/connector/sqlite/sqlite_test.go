@@ -261,11 +261,11 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		say  func(*SinkConfig)
 	}{
 		{`no column "s": it has n`, func(c *SinkConfig) { c.Table = "narrow" }},
-		{"needs a value for its column more", func(c *SinkConfig) { c.Table = "needs" }},
+		{"requires a value for column more", func(c *SinkConfig) { c.Table = "needs" }},
 		{"CREATE UNIQUE INDEX", func(c *SinkConfig) { c.Key = []string{"s"} }},
-		{"is no database of SQLite", func(c *SinkConfig) { c.File.Path = other }},
-		{"is a folder", func(c *SinkConfig) { c.File.Path = filepath.Dir(other) }},
-		{"cannot be opened, nor made", func(c *SinkConfig) { c.File.Path = filepath.Join(filepath.Dir(other), "none", "x.db") }},
+		{"is not a SQLite database", func(c *SinkConfig) { c.File.Path = other }},
+		{"is a directory", func(c *SinkConfig) { c.File.Path = filepath.Dir(other) }},
+		{"cannot open or create", func(c *SinkConfig) { c.File.Path = filepath.Join(filepath.Dir(other), "none", "x.db") }},
 		{"not here", func(c *SinkConfig) {
 			c.File.Files.Authorize = func(string) (connector.Location, error) {
 				return connector.Location{}, fmt.Errorf("not here: %w", connector.ErrPermanent)
@@ -281,11 +281,11 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		if _, err := s.Open(t.Context(), connector.WriterID{}); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v, want %q", err, c.want)
 		}
-		if _, err := s.Try(t.Context()); err == nil || !strings.Contains(err.Error(), c.want) && !strings.Contains(err.Error(), "there is no folder") {
+		if _, err := s.Try(t.Context()); err == nil || !strings.Contains(err.Error(), c.want) && !strings.Contains(err.Error(), "the file's directory") {
 			t.Errorf("tried: %v, want %q", err, c.want)
 		}
 	}
-	for want, cfg := range map[string]ScanConfig{"there is no file": {File: File{Path: other + ".db", Log: quiet}}, "has no table missing: it has narrow, needs, t": {File: d.File, Table: "missing"}} {
+	for want, cfg := range map[string]ScanConfig{"does not exist on the machine": {File: File{Path: other + ".db", Log: quiet}}, "has no table missing; its tables are narrow, needs, t": {File: d.File, Table: "missing"}} {
 		cfg.Schema, cfg.Splits = databasetest.Schema, 1
 		if _, err := NewScan(cfg).Open(t.Context(), connector.Split{ID: "0/1"}, nil); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
@@ -295,7 +295,7 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Connector.Sink.About(v, databasetest.Schema); err == nil || !strings.Contains(err.Error(), "no path of a file") {
+	if _, err := Connector.Sink.About(v, databasetest.Schema); err == nil || !strings.Contains(err.Error(), "expected a file path") {
 		t.Error(err)
 	}
 }

@@ -96,7 +96,7 @@ type decoder struct {
 	json *json.ValueDecoder // nil: the value has no parts
 }
 
-var errBytes = errors.New("is no text in UTF-8: declare the column as bytes")
+var errBytes = errors.New("is not valid UTF-8; declare the column as BYTES")
 
 // Append reads a value; nil is NULL. After an error the caller takes the row back.
 func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {

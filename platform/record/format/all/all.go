@@ -63,7 +63,7 @@ var formats = []entry{
 			return d, nil
 		},
 		func(*schema.Schema, format.Options) (format.Encoder, error) {
-			return nil, errors.New("format debezium-avro-confluent can be read alone: write avro-confluent with a key")
+			return nil, errors.New("format debezium-avro-confluent is read-only; to write changes, use avro-confluent with a key")
 		}},
 	changes("debezium-json"), changes("changelog-json"), changes("maxwell-json"), changes("canal-json"),
 }
@@ -137,15 +137,16 @@ func is(name string, what traits) bool {
 func (f *entry) checkOptions(o format.Options) error {
 	if f.is&hasSchema == 0 {
 		if o.Schema != "" || o.Message != "" {
-			return fmt.Errorf("format %s has no options schema and message: its records say themselves what they hold, or the columns do", f.name)
+			return fmt.Errorf("format %s does not support the options schema and message", f.name)
 		}
 		return nil
 	}
 	if o.Message != "" && f.is&isDerived != 0 {
-		return fmt.Errorf("format %s has no option message: its schema is that of the record", f.name)
+		return fmt.Errorf("format %s does not support the option message, because its schema describes a single record type", f.name)
 	}
 	if o.Encoding != "" || o.NullGiven || o.Delimiter != "" || o.Decimal != "" || o.Dates != "" || o.Spreadsheet || o.AnyText || o.Lenient {
-		return fmt.Errorf("format %s has no options encoding, null, delimiter, decimal, dates, spreadsheet, any_text and ignore_bad_values: they are for text", f.name)
+		return fmt.Errorf("format %s does not support the options encoding, null, delimiter, decimal, dates, spreadsheet, any_text and "+
+			"ignore_bad_values, which apply to text formats", f.name)
 	}
 	return nil
 }
@@ -240,5 +241,5 @@ func find(name string) (*entry, error) {
 			return &formats[i], nil
 		}
 	}
-	return nil, fmt.Errorf("unknown format %q: have %v", name, Names())
+	return nil, fmt.Errorf("unknown format %q: available formats are %v", name, Names())
 }

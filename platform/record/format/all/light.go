@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-var errLight = errors.New("format parquet is not in this program, which was built with -tags light: build it without")
+var errLight = errors.New("format parquet is not available because this binary was built with -tags light; rebuild without that tag")
 
 // parquetTable knows such files, and refuses them.
 var parquetTable = table{parquetName, "PAR1",

@@ -49,7 +49,7 @@ func IsTable(name string) bool { return findTable(name) != nil }
 // CheckTable refuses options that mean nothing for files that have their columns themselves.
 func CheckTable(name string, o format.Options) error {
 	if o.Schema != "" && !HasSchema(name) {
-		return fmt.Errorf("format %s has no option schema: its files have their columns themselves", name)
+		return fmt.Errorf("format %s does not support the option schema, because its files contain their own schema", name)
 	}
 	return (&entry{name: name, is: hasSchema | isDerived}).checkOptions(o)
 }

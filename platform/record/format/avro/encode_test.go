@@ -129,7 +129,7 @@ func TestARecordOfAnOlderOrNewerSchemaIsResolved(t *testing.T) {
 		{"town:utf8", `"int"`, `[{"name":"town","type":"string","aliases":["city"]}]`, "0261" + "02", `{"town":"a"}`},
 		{"n:utf8", `{"type":"enum","name":"e","symbols":["A","B"]}`, `[{"name":"n","type":{"type":"enum","name":"e","symbols":["A","?"],"default":"?"}}]`, "0261" + "02", `{"n":"?"}`},
 		{"n:int32", `"string"`, "", "", `its schema 7 does not fit: column "n": the records have string, which is no int32 (byte 0)`},
-		{"cty:utf8", `"int"`, "", "", `its schema 7 does not fit: column "cty": the records have no such field, and it is not nullable: did you mean "city"? (byte 0)`},
+		{"cty:utf8", `"int"`, "", "", `its schema 7 does not fit: column "cty" is not nullable, but the records have no such field: did you mean "city"? (byte 0)`},
 		{"n:int8", `"int"`, "", "0261" + "8002", `column "n": 128 is out of range of int8 (byte 9)`},
 	} {
 		s := schema.MustParse(c.columns)

@@ -117,7 +117,7 @@ func find(name string) (*known, error) {
 			return &encodings[i], nil
 		}
 	}
-	return nil, fmt.Errorf("unknown encoding %q: have %s", name, strings.Join(Names(), ", "))
+	return nil, fmt.Errorf("unknown encoding %q: supported encodings are %s", name, strings.Join(Names(), ", "))
 }
 
 // plain takes away what the spellings of a name differ in: CP-1252, windows_1252

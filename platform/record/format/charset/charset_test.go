@@ -78,13 +78,13 @@ func (p *pausing) Read(b []byte) (int, error) {
 
 func TestFilesThatAreNoTextAreRefusedWithAWayOut(t *testing.T) {
 	for file, want := range map[string]string{
-		"\xff\xfe\x00\x00{\x00\x00\x00": "UTF-32: save it as UTF-8", "\x00\x00\xfe\xff\x00\x00\x00{": "UTF-32: save it as UTF-8", "PK\x03\x04abc": "save the sheet as CSV UTF-8",
+		"\xff\xfe\x00\x00{\x00\x00\x00": "UTF-32; save the file as UTF-8", "\x00\x00\xfe\xff\x00\x00\x00{": "UTF-32; save the file as UTF-8", "PK\x03\x04abc": "save the sheet as CSV UTF-8",
 	} {
 		if _, err := Text([]byte(file), ""); !errors.Is(err, ErrNoText) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", file, err)
 		}
 	}
-	if err := Check("latin-99"); err == nil || !strings.Contains(err.Error(), "have utf-8") {
+	if err := Check("latin-99"); err == nil || !strings.Contains(err.Error(), "supported encodings are utf-8") {
 		t.Error(err)
 	}
 }

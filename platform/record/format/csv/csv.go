@@ -72,7 +72,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 	d.layout = &d.own
 	if o.TimeUnit != format.NoUnit {
 		if d.unit, d.units = o.TimeUnit.Scale(); !d.units {
-			return nil, fmt.Errorf("time unit %q is not known: write s, ms, us or ns", o.TimeUnit)
+			return nil, fmt.Errorf("unknown time unit %q: expected s, ms, us or ns", o.TimeUnit)
 		}
 	}
 	if o.Header != "" {
@@ -90,14 +90,14 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 func check(s *schema.Schema, o format.Options) (delimiter byte, err error) {
 	for i := range s.Fields {
 		if s.Fields[i].Type.Kind.Nested() {
-			return 0, fmt.Errorf("column %q is %s, which CSV cannot hold: use format json", s.Fields[i].Name, s.Fields[i].Type)
+			return 0, fmt.Errorf("column %q has type %s, which CSV does not support; use format json", s.Fields[i].Name, s.Fields[i].Type)
 		}
 	}
 	if o.Decimal != "" && o.Decimal != "." && o.Decimal != "," {
-		return 0, fmt.Errorf("decimal %q is neither a point nor a comma", o.Decimal)
+		return 0, fmt.Errorf("invalid decimal separator %q: expected a period or a comma", o.Decimal)
 	}
 	if o.Dates != "" && o.Dates != dayFirst && o.Dates != monthFirst {
-		return 0, fmt.Errorf("dates %q is neither %s nor %s", o.Dates, dayFirst, monthFirst)
+		return 0, fmt.Errorf("invalid date order %q: expected %s or %s", o.Dates, dayFirst, monthFirst)
 	}
 	return CheckDelimiter(o.Delimiter)
 }
@@ -110,7 +110,7 @@ func CheckDelimiter(text string) (byte, error) {
 	case text == `\t` || text == "tab":
 		return '\t', nil
 	case len(text) != 1 || strings.ContainsAny(text, "\"\r\n"):
-		return 0, fmt.Errorf("delimiter %q is not one plain character", text)
+		return 0, fmt.Errorf("invalid delimiter %q: expected a single character other than a quote or line break", text)
 	}
 	return text[0], nil
 }

@@ -87,10 +87,10 @@ func TestRefusalsNameColumnAndWhatWasFound(t *testing.T) {
 		{"a quote within", "a:utf8", `x"y`, `a quote within a field: put the field in quotes and double the quote (byte 1)`, format.Options{}},
 		{"two rows", "a:utf8", "x\ny", `a line end outside quotes: one record is one row (byte 1)`, format.Options{}},
 		{"an integer time without a unit", "a:timestamp", "1000", `column "a": "1000" is not an RFC 3339 time like 2006-01-02T15:04:05Z (byte 0)`, format.Options{}},
-		{"a nested column", "a:list<int32>", "", `column "a" is list<int32>, which CSV cannot hold: use format json`, format.Options{}},
+		{"a nested column", "a:list<int32>", "", `column "a" has type list<int32>, which CSV does not support; use format json`, format.Options{}},
 		{"a header without a needed column", "a:int32,b:int32", "", `the header has no field "b", whose column is not nullable: it has a`, format.Options{Header: "a"}},
 		{"a header with a column twice", "a:int32", "", `the header names column "a" twice`, format.Options{Header: "a,a"}},
-		{"a delimiter of two characters", "a:int32", "", `delimiter "||" is not one plain character`, format.Options{Delimiter: "||"}},
+		{"a delimiter of two characters", "a:int32", "", `invalid delimiter "||": expected a single character other than a quote or line break`, format.Options{Delimiter: "||"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := decodeOne(t, c.columns, c.row, c.o)

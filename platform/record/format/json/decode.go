@@ -32,7 +32,7 @@ type Decoder struct {
 // NewDecoder makes a decoder of a schema's columns.
 func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 	if o.Delimiter != "" || o.Decimal != "" || o.Dates != "" || o.Header != "" {
-		return nil, errors.New("format json has no options delimiter, decimal, dates and header; they are csv's")
+		return nil, errors.New("format json does not support the CSV options delimiter, decimal, dates and header")
 	}
 	d := &Decoder{root: newObject(s.Fields, ""), anyText: o.AnyText, lenient: o.Lenient}
 	if o.NullGiven {
@@ -40,7 +40,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 	}
 	if o.TimeUnit != format.NoUnit {
 		if d.unit, d.units = o.TimeUnit.Scale(); !d.units {
-			return nil, fmt.Errorf("time unit %q is not known: write s, ms, us or ns", o.TimeUnit)
+			return nil, fmt.Errorf("unknown time unit %q: expected s, ms, us or ns", o.TimeUnit)
 		}
 	}
 	return d, nil

@@ -32,7 +32,7 @@ func fieldsOf(of *pq.Column, level int) ([]schema.Field, error) {
 
 func typeOf(c *pq.Column, repeated bool, level int) (t schema.Type, err error) {
 	if level > schema.MaxLevels {
-		return t, fmt.Errorf("it has more than %d levels", schema.MaxLevels)
+		return t, fmt.Errorf("the type is nested more than %d levels deep", schema.MaxLevels)
 	}
 	if repeated {
 		of, err := typeOf(c, false, level+1)
@@ -52,14 +52,14 @@ func groupOf(c *pq.Column, level int) (schema.Type, error) {
 	case *pqformat.ListType:
 		e, err := element(c)
 		if err != nil {
-			return schema.Type{}, fmt.Errorf("it %w", err)
+			return schema.Type{}, fmt.Errorf("the type %w", err)
 		}
 		of, err := typeOf(e, false, level+1)
 		return schema.ListOf(of), err
 	case *pqformat.MapType:
 		k, v, err := entries(c)
 		if err != nil {
-			return schema.Type{}, fmt.Errorf("it %w", err)
+			return schema.Type{}, fmt.Errorf("the type %w", err)
 		}
 		key, err := typeOf(k, false, level+1)
 		if err != nil {
@@ -81,7 +81,7 @@ func scalarOf(c *pq.Column) (schema.Type, error) {
 	switch l := logical(c).(type) {
 	case *pqformat.DecimalType:
 		if l.Precision < 1 || l.Precision > schema.MaxPrecision || l.Scale < 0 || l.Scale > l.Precision {
-			return schema.Type{}, fmt.Errorf("decimals have up to %d digits, and this one %d", schema.MaxPrecision, l.Precision)
+			return schema.Type{}, fmt.Errorf("the maximum decimal precision is %d, but the column has precision %d", schema.MaxPrecision, l.Precision)
 		}
 		return schema.DecimalOf(int(l.Precision), int(l.Scale)), nil
 	case *pqformat.DateType:

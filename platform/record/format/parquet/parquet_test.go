@@ -149,10 +149,10 @@ func TestARowThatDoesNotFitCostsItself(t *testing.T) {
 	same(t, "lists", got, want)
 	for columns, why := range map[string]string{
 		"nte:utf8":        `did you mean "note"?`,
-		"id:utf8":         `column "id": the file has INT`,
-		"lines:int32":     `the file has a list, which is no int32`,
-		"parent:utf8":     `the file has a struct, which is no utf8`,
-		"deep:list<bool>": `column "deep[]": the file has a list, which is no bool`,
+		"id:utf8":         `column "id": the file contains INT`,
+		"lines:int32":     `the file contains a list, which cannot be read as int32`,
+		"parent:utf8":     `the file contains a struct, which cannot be read as utf8`,
+		"deep:list<bool>": `column "deep[]": the file contains a list, which cannot be read as bool`,
 	} {
 		if _, err := f.Rows(schema.MustParse(columns), format.Options{}, format.Place{}); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %v, want %s", columns, err, why)

@@ -121,7 +121,7 @@ func logical(c *pq.Column) pqformat.LogicalTypeValue {
 // the repeated field itself.
 func element(list *pq.Column) (e *pq.Column, err error) {
 	if len(list.Columns()) != 1 || !list.Columns()[0].Repeated() {
-		return nil, errors.New("is a list of another form than the specification has")
+		return nil, errors.New("is a list that does not follow the Parquet specification")
 	}
 	r := list.Columns()[0]
 	if r.Leaf() || len(r.Columns()) != 1 || r.Name() == "array" || r.Name() == list.Name()+"_tuple" || r.Columns()[0].Repeated() {
@@ -133,7 +133,7 @@ func element(list *pq.Column) (e *pq.Column, err error) {
 // entries gives the key and the value of a map.
 func entries(m *pq.Column) (key, value *pq.Column, err error) {
 	if len(m.Columns()) != 1 || !m.Columns()[0].Repeated() || len(m.Columns()[0].Columns()) != 2 {
-		return nil, nil, errors.New("is a map of another form than the specification has")
+		return nil, nil, errors.New("is a map that does not follow the Parquet specification")
 	}
 	e := m.Columns()[0].Columns()
 	return e[0], e[1], nil
@@ -150,7 +150,7 @@ func (p *planner) value(of *pq.Column, name string, c *schema.Type, path string)
 		}
 	}()
 	no := func(have string) (node, error) {
-		return n, fmt.Errorf("column %q: the file has %s, which is no %s", path, have, c)
+		return n, fmt.Errorf("column %q: the file contains %s, which cannot be read as %s", path, have, c)
 	}
 	if of.Repeated() && name != "" { // a list without a group around it
 		if c.Kind != schema.List {

@@ -19,7 +19,7 @@ import (
 const Magic = "PAR1"
 
 // errDamaged tells of a file whose bytes are not what they were.
-var errDamaged = errors.New("the file is damaged or cut")
+var errDamaged = errors.New("the file is corrupt or truncated")
 
 // Table is a file of Parquet.
 type Table struct{ file *pq.File }
@@ -48,7 +48,7 @@ func ReadTable(f format.Sized) (_ *Table, err error) {
 	defer guard(&err)
 	file, err := pq.OpenFile(f, f.Size(), pq.SkipPageIndex(true), pq.SkipBloomFilters(true), readCodecs())
 	if err != nil {
-		return nil, fmt.Errorf("it is no whole file of Parquet: %w", err)
+		return nil, fmt.Errorf("not a complete Parquet file: %w", err)
 	}
 	return &Table{file}, nil
 }

@@ -56,7 +56,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 		f := &s.Fields[i]
 		part := PartOf(s, i)
 		if part < 0 {
-			return nil, fmt.Errorf("format raw has no column %q: it has %s", f.Name, raw)
+			return nil, fmt.Errorf("format raw has no column %q; its columns are %s", f.Name, raw)
 		}
 		want := raw.Fields[part].Type
 		want.Nullable = f.Type.Nullable // fewer nulls are checked row by row
@@ -64,7 +64,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 			want.Kind = schema.Utf8
 		}
 		if !f.Type.Equal(&want) {
-			return nil, fmt.Errorf("column %q is %s, want %s", f.Name, f.Type, raw.Fields[part].Type)
+			return nil, fmt.Errorf("column %q has type %s, expected %s", f.Name, f.Type, raw.Fields[part].Type)
 		}
 		d.parts = append(d.parts, part)
 	}
@@ -135,7 +135,7 @@ func NewEncoder(s *schema.Schema, o format.Options) (*Encoder, error) {
 		i = 0
 	}
 	if i < 0 || !s.Fields[i].Type.Kind.VarLen() {
-		return nil, fmt.Errorf("format raw writes a column value of type binary or utf8, have %s", s)
+		return nil, fmt.Errorf("format raw requires a column named value of type binary or utf8, but the columns are %s", s)
 	}
 	return &Encoder{i}, nil
 }

@@ -44,8 +44,8 @@ func TestRecordsPassThroughAsTheyAre(t *testing.T) {
 
 func TestWhatRawCannotHoldIsRefused(t *testing.T) {
 	for columns, want := range map[string]string{
-		"x:int32":   `format raw has no column "x": it has key:binary?,value:binary?,ts:timestamp,headers:map<utf8,binary>?`,
-		"key:int32": `column "key" is int32, want binary?`,
+		"x:int32":   `format raw has no column "x"; its columns are key:binary?,value:binary?,ts:timestamp,headers:map<utf8,binary>?`,
+		"key:int32": `column "key" has type int32, expected binary?`,
 	} {
 		if _, err := NewDecoder(schema.MustParse(columns), format.Options{}); err == nil || err.Error() != want {
 			t.Errorf("%s: %v", columns, err)

@@ -62,7 +62,7 @@ func (r *Reader) findLineEnd() error {
 		mark, asItStands := r.text.AsItStands()
 		r.offset = int64(mark)
 		if !asItStands && r.o.Encoding == "" {
-			r.notes = append(r.notes, "its text is in UTF-16")
+			r.notes = append(r.notes, "the encoding is UTF-16")
 		}
 		return nil
 	}
@@ -164,7 +164,7 @@ func (r *Reader) header(row, text []byte) error {
 	}
 	if err != nil {
 		if n := r.laterHeader(len(row)); n > 0 {
-			return fmt.Errorf("line %d (%q) does not name the columns, but line %d does: delete what stands above it", r.number+1, clip(text), n)
+			return fmt.Errorf("line %d (%q) is not a header, but line %d is; delete the lines above the header", r.number+1, clip(text), n)
 		}
 		if r.o.Header == HeaderIfNamed && !h.IsHeader(r.o.Schema) || r.o.Header == HeaderUnlessData && r.isData(text) {
 			r.blankRows = r.o.Schema.Len() == 1 && r.o.Schema.Fields[0].Type.Nullable
@@ -181,7 +181,7 @@ func (r *Reader) header(row, text []byte) error {
 		r.padding = string([]byte{h.Delimiter, ' '})
 	}
 	if h.Found && h.Delimiter != ',' {
-		r.notes = append(r.notes, fmt.Sprintf("its fields are separated by %q", h.Delimiter))
+		r.notes = append(r.notes, fmt.Sprintf("the delimiter is %q", h.Delimiter))
 	}
 	if r.o.Schema != nil && len(h.Names) == 1 {
 		columns, err := h.Columns(r.o.Schema)

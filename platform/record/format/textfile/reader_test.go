@@ -173,28 +173,28 @@ func TestWhatCannotBeReadNamesItsCause(t *testing.T) {
 	for _, c := range []struct {
 		name, kind, text, want string
 	}{
-		{"a title above the header", "csv", "People of 1843\n\nid,name,size\n1,Ada,5\n", `line 1 ("People of 1843") does not name the columns, but line 3 does: delete what stands above it`},
-		{"group names above the header", "csv", "who,,how\nid;name;size\n", `line 1 ("who,,how") does not name the columns, but line 2 does: delete what stands above it`},
+		{"a title above the header", "csv", "People of 1843\n\nid,name,size\n1,Ada,5\n", `line 1 ("People of 1843") is not a header, but line 3 is; delete the lines above the header`},
+		{"group names above the header", "csv", "who,,how\nid;name;size\n", `line 1 ("who,,how") is not a header, but line 2 is; delete the lines above the header`},
 		{"a header without a column that is needed", "csv", "name,size\nAda,5\n", `line 1: the header has no field "id", whose column is not nullable: it has name, size; if the file has no header, set header to no`},
-		{"UTF-32", "json", "\xff\xfe\x00\x00{\x00\x00\x00", "it is in UTF-32: save it as UTF-8"},
-		{"a workbook", "csv", "PK\x03\x04\x14", "it is an Excel workbook or a ZIP archive: save the sheet as CSV UTF-8"},
+		{"UTF-32", "json", "\xff\xfe\x00\x00{\x00\x00\x00", "the encoding is UTF-32; save the file as UTF-8"},
+		{"a workbook", "csv", "PK\x03\x04\x14", "this is an Excel workbook or a ZIP archive; save the sheet as CSV UTF-8"},
 	} {
 		_, err := open(t, strings.NewReader(c.text), Options{Format: c.kind, Schema: people, Header: WithHeader}).Next()
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %s", c.name, err, c.want)
 		}
 	}
-	if _, err := New(nil, Options{Encoding: "klingon"}); err == nil || !strings.Contains(err.Error(), `unknown encoding "klingon": have utf-8, utf-16le`) {
+	if _, err := New(nil, Options{Encoding: "klingon"}); err == nil || !strings.Contains(err.Error(), `unknown encoding "klingon": supported encodings are utf-8, utf-16le`) {
 		t.Error(err)
 	}
 }
 
 // Whoever publishes a file does not know its columns.
 func TestATitleIsNoHeader(t *testing.T) {
-	const hint = `: delete it if it is a title, or say what separates the fields; if the file has no header, set header to no`
+	const hint = `; delete it if it is a title, or specify the delimiter; if the file has no header, set header to no`
 	for text, want := range map[string]string{
-		"People of 1843,,\n,,\nid,name,size\n1,Ada,5\n": `line 1: "People of 1843,," names 1 of the 3 fields that line 3 has` + hint,
-		"# 2026-01-05\nid;name;size\n1;Ada;5\n":         `line 1: "# 2026-01-05" names 1 of the 3 fields that line 3 has` + hint,
+		"People of 1843,,\n,,\nid,name,size\n1,Ada,5\n": `line 1: "People of 1843,," has 1 of the 3 fields in line 3` + hint,
+		"# 2026-01-05\nid;name;size\n1;Ada;5\n":         `line 1: "# 2026-01-05" has 1 of the 3 fields in line 3` + hint,
 		"id,name,\n1,Ada,a note\n":                      "",
 		"text\nas it is; today\n\"one, two, three\"\n":  "",
 		"id,name,,,\n1,Ada,,,\n":                        "",
@@ -234,7 +234,7 @@ func TestWhatTheBeginningShowsIsToldToTheDecoderAndTheLog(t *testing.T) {
 	if got, want := r.Said(), (format.Options{Header: "id\tname\tsize", Delimiter: "\t", DelimiterFound: true}); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
-	if got := r.Notes(); !slices.Equal(got, []string{`its fields are separated by '\t'`}) {
+	if got := r.Notes(); !slices.Equal(got, []string{`the delimiter is '\t'`}) {
 		t.Errorf("%q", got)
 	}
 }

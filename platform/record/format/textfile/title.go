@@ -73,7 +73,7 @@ func (r *Reader) title(h csv.Head, text []byte, from int) (err error) {
 			others[i] = n
 		}
 		if fields > 2*named {
-			err = fmt.Errorf("%q names %d of the %d fields that line %d has: delete it if it is a title, or say what separates the fields", clip(text), named, fields, line)
+			err = fmt.Errorf("%q has %d of the %d fields in line %d; delete it if it is a title, or specify the delimiter", clip(text), named, fields, line)
 		}
 		return err == nil
 	})

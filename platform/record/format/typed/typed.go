@@ -239,5 +239,5 @@ func NoField(column string, names []string) error {
 	if hint := nearest.Suggest(column, names); hint != "" {
 		near = ": " + hint
 	}
-	return fmt.Errorf("column %q: the records have no such field, and it is not nullable%s", column, near)
+	return fmt.Errorf("column %q is not nullable, but the records have no such field%s", column, near)
 }
