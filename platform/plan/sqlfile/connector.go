@@ -153,7 +153,9 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 			with["metadata."+f.Name] = of
 		}
 	}
-	if names := t.recorded(); spec.Has("fields") && with["format"] == "csv" && (t.connector.Name != connectors.File || with["header"] == "no") && len(fields) < len(names)+len(t.metadata) {
+	// Flink's files, which are named by URI, have no header. Plain paths get no names, so that their job graphs are stable.
+	headerless := with["header"] == "no" || with["header"] == "" && strings.HasPrefix(with["path"], "file:/")
+	if names := t.recorded(); spec.Has("fields") && with["format"] == "csv" && (t.connector.Name != connectors.File || headerless) && len(fields) < len(names)+len(t.metadata) {
 		with["fields"] = strings.Join(names, ";") // the query reads some of them, and no header says which is which
 	}
 	return spec.Options(with)

@@ -199,12 +199,22 @@ func (r *Reader) isData(line []byte) bool {
 		return false
 	}
 	o.Delimiter, o.Lenient = string([]byte{delimiter}), false
+	names := s.Names()
+	if o.Header != "" { // the options name all fields, of which the columns may be a subset
+		declared, err := csv.ReadHead([]byte(o.Header), s, o)
+		if err != nil {
+			return false
+		}
+		names = declared.Names
+	}
 	h, err := csv.ReadHead(line, s, o)
-	if err != nil || len(h.Names) != s.Len() {
+	if err != nil || len(h.Names) != len(names) {
 		return false
 	}
-	if columns, err := h.Columns(s); err != nil || slices.Max(columns) >= 0 {
-		return false
+	for _, field := range h.Names {
+		if slices.ContainsFunc(names, func(name string) bool { return csv.Fold(name) == csv.Fold(field) }) {
+			return false
+		}
 	}
 	d, err := csv.NewDecoder(s, o)
 	return err == nil && d.Decode(batch.NewBuilder(s), &format.Record{Value: line}) == nil
