@@ -69,6 +69,8 @@ var owners = map[string]string{
 	"go.yaml.in/yaml/v3":                  "platform/plan/planner",
 	"github.com/prometheus/client_golang": "platform/base/metrics",
 	"github.com/cockroachdb/pebble/v2":    "platform/store/state/pebble",
+	"github.com/aws/aws-sdk-go-v2":        "platform/store/blob/awsconfig",
+	"github.com/Azure/azure-sdk-for-go":   "platform/store/blob/bucket",
 	"github.com/minio/minio-go/v7":        "platform/store/blob/bucket",
 	"github.com/twmb/franz-go":            "platform/record/connector/kafka",
 	"github.com/parquet-go/parquet-go":    "platform/record/format/parquet",
@@ -134,16 +136,17 @@ func TestPureCoresImportNoOneElse(t *testing.T) {
 }
 
 // seconds are folders that need an engine for something that has nothing to do with its owner's work.
-var seconds = map[string]string{
-	"github.com/twmb/franz-go": "platform/record/connector/registry", // its schema registry client
-	"go.yaml.in/yaml/v3":       "platform/access/cli",                // files with flags
-	"golang.org/x/oauth2":      "platform/access/signin",             // people, where the bucket has machines
+var seconds = map[string][]string{
+	"github.com/aws/aws-sdk-go-v2": {"platform/record/connector/kinesis"},                         // the Kinesis client
+	"github.com/twmb/franz-go":     {"platform/record/connector/registry"},                        // its schema registry client
+	"go.yaml.in/yaml/v3":           {"platform/access/cli"},                                       // files with flags
+	"golang.org/x/oauth2":          {"platform/access/signin", "platform/record/connector/kafka"}, // user sign-in and OAUTHBEARER
 }
 
 func TestOneFolderOwnsEachEngine(t *testing.T) {
 	eachImport(t, func(file, pkg, imported string, test bool) {
 		for engine, owner := range owners {
-			if !test && within(imported, engine) && !within(pkg, owner) && !within(pkg, seconds[engine]) {
+			if !test && within(imported, engine) && !within(pkg, owner) && longest(pkg, seconds[engine]) == "" {
 				t.Errorf("%s: only %s may import %s", file, owner, engine)
 			}
 		}

@@ -38,7 +38,6 @@ var connectors = slices.Concat([]connector.Connector{
 	natsConnector,
 	rabbitmqConnector,
 	mqttConnector,
-	kinesisConnector,
 	httpConnector,
 	printer.Connector,
 	blackhole.Connector,

@@ -72,16 +72,17 @@ func bucketOf(env connector.Env, v connector.Values) (*bucket.Files, string, err
 	if !remote {
 		return nil, key, nil
 	}
-	files, err := openBucket(env, v, name, nil)
+	files, err := openBucket(env, v, name, nil, false)
 	return files, key, err
 }
 
 var errNothingLent = errors.New("the namespace has limits, so the server lends it no credentials of its own: set access_key and secret_key")
 
 // openBucket opens a bucket. What the options leave out may be lent by somebody who knows it, under Iceberg's names.
-func openBucket(env connector.Env, v connector.Values, name string, lent map[string]string) (*bucket.Files, error) {
+// With unsigned, no credentials are loaded, because the caller has the requests signed elsewhere.
+func openBucket(env connector.Env, v connector.Values, name string, lent map[string]string, unsigned bool) (*bucket.Files, error) {
 	access := bucket.Access{
-		Region: cmp.Or(v.Text("region"), lent["s3.region"], lent["client.region"]), Endpoint: cmp.Or(v.Text("endpoint"), lent["s3.endpoint"]), Anonymous: v.Flag("anonymous"),
+		Region: cmp.Or(v.Text("region"), lent["s3.region"], lent["client.region"]), Endpoint: cmp.Or(v.Text("endpoint"), lent["s3.endpoint"]), Anonymous: unsigned || v.Flag("anonymous"),
 		KeyID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token"),
 	}
 	if access.KeyID == "" && !access.Anonymous {

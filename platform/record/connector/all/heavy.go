@@ -18,6 +18,7 @@ var heavy = []connector.Connector{
 	mysql.Connector,
 	mysql.CDC,
 	icebergConnector,
+	kinesisConnector,
 	redis.Connector,
 }
 

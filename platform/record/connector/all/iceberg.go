@@ -15,6 +15,8 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/iceberg"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
+	"github.com/weirstream/weir/platform/store/blob/awsconfig"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
@@ -31,6 +33,9 @@ INSERT INTO lake SELECT city, at FROM clicks;`,
 	Sink: &connector.SinkKind{Spec: icebergSink, About: aboutIceberg, Open: openIceberg},
 }
 
+// catalogPrefix starts the names of the TLS options for the catalog.
+const catalogPrefix = "catalog_"
+
 var icebergSink = connector.Spec{
 	Kind: "iceberg sink",
 	Doc: "Adds rows to a table, exactly once: a commit makes a snapshot, and with it the number of the checkpoint in a property of the table. Other programs may write to it at the same time. " +
@@ -45,11 +50,14 @@ var icebergSink = connector.Spec{
 		{Name: "scope", Type: connector.Text, Default: "catalog", Doc: "What the token is for; Polaris wants PRINCIPAL_ROLE:ALL."},
 		{Name: "signing", Also: []string{"rest.signing-name"}, Type: connector.Text, Doc: "Amazon's catalogs want requests signed, by access_key or the server's own credentials: say which one it is.", Choices: []connector.Choice{
 			{Name: "glue", Doc: "https://glue.REGION.amazonaws.com/iceberg, whose warehouse is the account's number"}, {Name: "s3tables", Doc: "https://s3tables.REGION.amazonaws.com/iceberg, whose warehouse is the table bucket's ARN"}}},
+		{Name: "access_delegation", Also: []string{"header.X-Iceberg-Access-Delegation"}, Type: connector.Text, Default: iceberg.VendedCredentials,
+			Doc: "How the catalog is asked to grant access to the table's storage, unless access_key or anonymous is set.", Choices: []connector.Choice{
+				{Name: iceberg.VendedCredentials, Doc: "temporary credentials for S3, Google Cloud Storage (gs://) or Azure Data Lake Storage (abfss://)"}, {Name: iceberg.RemoteSigning, Doc: "the catalog signs each S3 request"}}},
 		{Name: "path", Also: []string{"location"}, Type: connector.Text, Public: true, Doc: "Without a catalog the folder that is the table: s3://BUCKET/clicks/, or one of the server's. With one where a new table is, if the catalog shall not decide."},
 		{Name: "partition", Type: connector.Text, Doc: "By what a new table is partitioned: columns, year(at), month(at), day(at), hour(at), bucket(16, id) or truncate(4, name), with ; between them."},
 		{Name: "commit_interval", Type: connector.Duration, Default: "1m", Doc: "How long rows wait at most; each commit makes a file for each partition, and a snapshot. 0s: each checkpoint is one."},
 		{Name: "commit_bytes", Type: connector.Size, Default: "64MiB", Doc: "They wait no longer once there are so many of them, as they are in memory."},
-	}, bucketFields),
+	}, tlsoptions.PrefixedFields(catalogPrefix, "For the catalog."), bucketFields),
 }
 
 func aboutIceberg(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
@@ -75,7 +83,10 @@ func icebergConfig(v connector.Values, rows *schema.Schema) (cfg iceberg.Config,
 		}
 		cfg.Catalog = &iceberg.Catalog{
 			Address: address, Warehouse: v.Text("warehouse"), Table: v.Text("table"), Credential: v.Text("credential"), Token: v.Text("token"),
-			TokenServer: v.Text("token_server"), Scope: v.Text("scope"), Lends: v.Text("access_key") == "" && !v.Flag("anonymous"),
+			TokenServer: v.Text("token_server"), Scope: v.Text("scope"),
+		}
+		if v.Text("access_key") == "" && !v.Flag("anonymous") {
+			cfg.Catalog.Delegation = v.Text("access_delegation")
 		}
 	}
 	if !remote && cfg.Location != "" {
@@ -98,32 +109,53 @@ func icebergConfig(v connector.Values, rows *schema.Schema) (cfg iceberg.Config,
 // catalogTimeout is how long a catalog may take to answer.
 const catalogTimeout = time.Minute
 
-func openIceberg(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema, _ connector.SinkPlan) (connector.Sink, error) {
+func openIceberg(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema, _ connector.SinkPlan) (connector.Sink, error) {
 	cfg, err := icebergConfig(v, rows)
 	if err != nil {
 		return nil, mistake{err}
 	}
 	cfg.Files = env.Files
 	cfg.Bucket = func(name string, lent map[string]string) (*bucket.Files, error) {
-		return openBucket(env, v, name, lent)
+		return openBucket(env, v, name, lent, cfg.Catalog != nil && cfg.Catalog.Delegation != "" && iceberg.SignsRemotely(lent))
 	}
+	cfg.Limits = bucket.Limits{Dial: env.Dial, Proxy: env.Proxy}
 	if service := v.Text("signing"); cfg.Catalog != nil && service != "" {
-		access := bucket.Access{Region: v.Text("region"), KeyID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token")}
-		if env.Guest && access.KeyID == "" {
-			return nil, mistake{errNothingLent}
+		if cfg.Catalog.Sign, err = catalogSigner(ctx, env, v, service); err != nil {
+			return nil, mistake{err}
 		}
-		signer, err := bucket.NewSigner(service, access, bucket.Limits{Dial: env.Dial, Proxy: env.Proxy})
-		if err != nil {
-			return nil, mistake{fmt.Errorf("iceberg sink: %w", err)}
-		}
-		cfg.Catalog.Sign = signer.Sign
 	}
 	if cfg.Catalog != nil {
+		secure, err := tlsoptions.PrefixedConfig(icebergSink, v, catalogPrefix)
+		if err != nil {
+			return nil, mistake{err}
+		}
 		cfg.Catalog.Client = &http.Client{
 			Timeout:       catalogTimeout,
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // another place would get the token
-			Transport:     &http.Transport{Proxy: env.Proxy, DialContext: env.Dial, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: 10 * time.Second},
+			Transport:     &http.Transport{Proxy: env.Proxy, DialContext: env.Dial, TLSClientConfig: secure, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: 10 * time.Second},
 		}
 	}
 	return iceberg.NewSink(cfg), nil
+}
+
+// catalogSigner returns a function that signs requests to an AWS catalog service.
+func catalogSigner(ctx context.Context, env connector.Env, v connector.Values, service string) (func(context.Context, *http.Request, []byte) error, error) {
+	o := awsconfig.Options{Region: v.Text("region"), KeyID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token"), Dial: env.Dial, Proxy: env.Proxy}
+	if env.Guest && o.KeyID == "" {
+		return nil, errNothingLent
+	}
+	cfg, err := awsconfig.Load(ctx, o)
+	if err != nil {
+		return nil, fmt.Errorf("iceberg sink: %w", err)
+	}
+	if !cfg.RegionKnown {
+		return nil, icebergSink.Fault("region", "signing requires a region")
+	}
+	return func(ctx context.Context, r *http.Request, body []byte) error {
+		err := cfg.Sign(ctx, service, r, body, time.Now())
+		if awsconfig.Denied(err) {
+			return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
+		}
+		return err
+	}, nil
 }

@@ -4,15 +4,12 @@ package all
 
 import (
 	"context"
-	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/kafka"
-	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/raw"
@@ -35,7 +32,7 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 		Spec: kafkaSource,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			traits := connector.SourceTraits{Bounded: v.Flag("bounded")}
-			_, err := kafkaSourceConfig(v)
+			_, err := kafkaSourceConfig(connector.Env{}, v)
 			own := rows
 			if err == nil {
 				own, _, err = metadataOf(kafkaSource, v, rows)
@@ -59,32 +56,6 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 		About: aboutKafkaSink,
 		Open:  openKafkaSink,
 	},
-}
-
-// The values of the option security, as Kafka names them.
-const (
-	plaintext     = "PLAINTEXT"
-	ssl           = "SSL"
-	saslPlaintext = "SASL_PLAINTEXT"
-	saslSSL       = "SASL_SSL"
-)
-
-var brokersField = connector.Field{Name: "brokers", Also: []string{"properties.bootstrap.servers"}, Type: connector.Text, Public: true, Required: true,
-	Doc: "Some of the cluster's brokers, such as kafka-1:9092,kafka-2:9092."}
-
-// kafkaFields are the options of both directions.
-var kafkaFields = []connector.Field{
-	{Name: "security", Also: []string{"properties.security.protocol"}, Type: connector.Text, Default: plaintext, Doc: "How connections are made.", Choices: []connector.Choice{
-		{Name: plaintext, Doc: "as they are"}, {Name: ssl, Doc: "with TLS"}, {Name: saslPlaintext, Doc: "with a password"}, {Name: saslSSL, Doc: "with TLS and a password"}}},
-	{Name: "mechanism", Also: []string{"properties.sasl.mechanism"}, Type: connector.Text, Default: kafka.Plain, Doc: "How the password is shown to the brokers.",
-		Choices: []connector.Choice{{Name: kafka.Plain}, {Name: kafka.Scram256}, {Name: kafka.Scram512}}},
-	{Name: "username", Type: connector.Text, Doc: "Who logs in."},
-	{Name: "password", Type: connector.Secret, Doc: "The password."},
-	{Name: "jaas", Also: []string{"properties.sasl.jaas.config"}, Type: connector.Secret,
-		Doc: `Both as Kafka's own clients have them: org.apache.kafka.common.security.plain.PlainLoginModule required username="me" password="${secret:NAME}";`},
-	{Name: "ca", Also: []string{"properties.ssl.truststore.certificates"}, Type: connector.Text, Doc: "Certificates of who signs those of the brokers, as PEM; those that the server's machine trusts if left out."},
-	{Name: "certificate", Also: []string{"properties.ssl.keystore.certificate.chain"}, Type: connector.Text, Doc: "A certificate to log in by, as PEM, with those that it needs behind it."},
-	{Name: "certificate_key", Also: []string{"properties.ssl.keystore.key"}, Type: connector.Secret, Doc: "Its key, as PEM."},
 }
 
 var kafkaSource = connector.Spec{
@@ -139,56 +110,8 @@ var kafkaSink = connector.Spec{
 
 const atLeastOnce = "at-least-once"
 
-func kafkaCluster(spec connector.Spec, v connector.Values) (c kafka.Cluster, err error) {
-	for _, broker := range strings.Split(v.Text("brokers"), ",") {
-		if broker = strings.TrimSpace(broker); broker == "" || strings.Contains(broker, "/") {
-			return c, spec.Fault("brokers", "%q is no broker's address: write them as kafka-1:9092,kafka-2:9092", broker)
-		}
-		c.Brokers = append(c.Brokers, broker)
-	}
-	security := v.Text("security")
-	if security == ssl || security == saslSSL {
-		if c.TLS, err = tlsoptions.Config(spec, v); err != nil {
-			return c, err
-		}
-	} else if v.Has("ca") || v.Has("certificate") {
-		return c, spec.Fault("security", "certificates are of TLS: write %s or %s", ssl, saslSSL)
-	}
-	if security == saslPlaintext || security == saslSSL {
-		c.Mechanism, c.Username, c.Password = v.Text("mechanism"), v.Text("username"), v.Text("password")
-		if login := v.Text("jaas"); login != "" {
-			if c.Username+c.Password != "" {
-				return c, spec.Fault("jaas", "it has a username and a password, and they are there too: keep one")
-			}
-			if c.Username, c.Password = jaasLogin(login); strings.Contains(login, hidden) && c.Username == "" {
-				return c, nil // the whole text is a secret that is not in its place yet
-			}
-		}
-		if c.Username == "" || c.Password == "" {
-			return c, spec.Fault("username", "%s needs a username and a password", security)
-		}
-	} else if v.Has("username") || v.Has("password") || v.Has("jaas") {
-		return c, spec.Fault("security", "nobody logs in by %s: write %s, or %s without TLS", security, saslSSL, saslPlaintext)
-	}
-	return c, nil
-}
-
-var jaasWord = regexp.MustCompile(`(username|password)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s;"']+))`)
-
-// jaasLogin finds the login in a text in which Java's clients have it.
-func jaasLogin(text string) (username, password string) {
-	for _, m := range jaasWord.FindAllStringSubmatch(text, -1) {
-		if value := m[2] + m[3] + m[4]; m[1] == "username" {
-			username = value
-		} else {
-			password = value
-		}
-	}
-	return username, password
-}
-
-func kafkaSourceConfig(v connector.Values) (cfg kafka.SourceConfig, err error) {
-	if cfg.Cluster, err = kafkaCluster(kafkaSource, v); err != nil {
+func kafkaSourceConfig(env connector.Env, v connector.Values) (cfg kafka.SourceConfig, err error) {
+	if cfg.Cluster, err = kafkaCluster(kafkaSource, env, v); err != nil {
 		return cfg, err
 	}
 	cfg.Topic, cfg.Group, cfg.Bounded = v.Text("topic"), v.Text("group"), v.Flag("bounded")
@@ -205,11 +128,11 @@ func kafkaSourceConfig(v connector.Values) (cfg kafka.SourceConfig, err error) {
 }
 
 func openKafkaSource(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
-	cfg, err := kafkaSourceConfig(v)
+	cfg, err := kafkaSourceConfig(env, v)
 	if err != nil {
 		return nil, mistake{err}
 	}
-	cfg.Dial, cfg.Log, cfg.Schema = env.Dial, env.Log, rows
+	cfg.Schema = rows
 	cfg.Hear = func(reason string) { connector.Tell(ctx, reason) }
 	if rows, cfg.Metadata, err = metadataOf(kafkaSource, v, rows); err != nil {
 		return nil, mistake{err}
@@ -253,7 +176,7 @@ func aboutKafkaSink(v connector.Values, rows *schema.Schema) (connector.SinkTrai
 			}
 		}
 	}
-	_, err := kafkaSinkConfig(v)
+	_, err := kafkaSinkConfig(connector.Env{}, v)
 	if err == nil {
 		err = checkRegistry(kafkaSink, v)
 	}
@@ -263,8 +186,8 @@ func aboutKafkaSink(v connector.Values, rows *schema.Schema) (connector.SinkTrai
 	return traits, err
 }
 
-func kafkaSinkConfig(v connector.Values) (cfg kafka.SinkConfig, err error) {
-	if cfg.Cluster, err = kafkaCluster(kafkaSink, v); err != nil {
+func kafkaSinkConfig(env connector.Env, v connector.Values) (cfg kafka.SinkConfig, err error) {
+	if cfg.Cluster, err = kafkaCluster(kafkaSink, env, v); err != nil {
 		return cfg, err
 	}
 	cfg.Topic, cfg.TopicHeader, cfg.Compression = v.Text("topic"), v.Text("topic_header"), v.Text("compression")
@@ -282,12 +205,12 @@ func kafkaSinkConfig(v connector.Values) (cfg kafka.SinkConfig, err error) {
 }
 
 func openKafkaSink(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
-	cfg, err := kafkaSinkConfig(v)
+	cfg, err := kafkaSinkConfig(env, v)
 	if err != nil {
 		return nil, mistake{err}
 	}
 	cfg.Hear = func(reason string) { connector.Tell(ctx, reason) }
-	cfg.Dial, cfg.Log, cfg.Schema, cfg.Guarantee, cfg.Mode = env.Dial, env.Log, rows, plan.Guarantee, plan.Mode
+	cfg.Schema, cfg.Guarantee, cfg.Mode = rows, plan.Guarantee, plan.Mode
 	if key := connector.KeyColumns(v.Text("key"), rows); len(key) > 0 {
 		if cfg.NewKey, err = maker(func() (*rowkey.Encoder, error) {
 			return rowkey.NewEncoder(rows, key, rowkey.Form(v.Text("key_format")))

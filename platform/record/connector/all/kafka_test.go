@@ -4,6 +4,7 @@ package all
 
 import (
 	"encoding/json"
+	"errors"
 	"strings"
 	"testing"
 
@@ -37,18 +38,22 @@ func about(t *testing.T, with map[string]string) (connector.SourceTraits, connec
 
 func TestOptionsOfKafkaThatDoNotFitTogetherAreRefused(t *testing.T) {
 	for want, with := range map[string]map[string]string{
-		"":                                {"properties.security.protocol": "SASL_SSL", "username": "u", "password": "${secret:default/p}", "ca": "${secret:default/ca}"},
-		"nobody logs in by SSL":           {"security": "SSL", "username": "u"},
-		"needs a username and a password": {"security": "SASL_SSL", "username": "u"},
-		"certificates are of TLS":         {"ca": "x"},
-		"there is no certificate in it":   {"security": "SSL", "ca": "x"},
-		"go together":                     {"security": "SSL", "certificate": "x"},
-		"needs to know which":             {"scan.startup.mode": "group-offsets"},
-		"write earliest, latest, group":   {"start": "yesterday"},
-		"write 1s or more":                {"transaction_timeout": "1 ms"},
-		"keep one":                        {"security": "SASL_SSL", "username": "u", "properties.sasl.jaas.config": `x required username="me" password="${secret:default/p}";`},
-		"write PARTITION:OFFSET":          {"scan.startup.mode": "specific-offsets"},
-		"the format raw alone":            {"topic_header": "h", "format": "json"},
+		"":                               {"properties.security.protocol": "SASL_SSL", "username": "u", "password": "${secret:default/p}", "ca": "${secret:default/ca}"},
+		"SSL does not use a user name":   {"security": "SSL", "username": "u"},
+		"requires username and password": {"security": "SASL_SSL", "username": "u"},
+		"certificates require TLS":       {"ca": "x"},
+		"there is no certificate in it":  {"security": "SSL", "ca": "x"},
+		"go together":                    {"security": "SSL", "certificate": "x"},
+		"needs to know which":            {"scan.startup.mode": "group-offsets"},
+		"write earliest, latest, group":  {"start": "yesterday"},
+		"write 1s or more":               {"transaction_timeout": "1 ms"},
+		"either token or token_server":   {"security": "SASL_SSL", "mechanism": "OAUTHBEARER"},
+		"and mechanism AWS_MSK_IAM":      {"security": "SASL_SSL", "access_key": "k"},
+		"or JAAS options":                {"security": "SASL_SSL", "mechanism": "AWS_MSK_IAM", "jaas": `x required awsRoleArn="${secret:default/r}";`},
+		"use an https:// URL":            {"format": "avro-confluent", "registry": "http://registry", "registry_ca": "x"},
+		"but not both":                   {"security": "SASL_SSL", "username": "u", "properties.sasl.jaas.config": `x required username="me" password="${secret:default/p}";`},
+		"write PARTITION:OFFSET":         {"scan.startup.mode": "specific-offsets"},
+		"the format raw alone":           {"topic_header": "h", "format": "json"},
 	} {
 		if _, _, err := about(t, with); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v, want %q", with, err, want)
@@ -58,12 +63,35 @@ func TestOptionsOfKafkaThatDoNotFitTogetherAreRefused(t *testing.T) {
 		`org.apache.kafka.common.security.plain.PlainLoginModule required username="me" password="a b=c;";`: "me a b=c;",
 		"x required username=me password='p';": "me p", "${secret:default/login}": " ",
 	} {
-		if user, password := jaasLogin(text); user+" "+password != want {
-			t.Errorf("%s: %q %q", text, user, password)
+		if o := jaasOptions(text); o["username"]+" "+o["password"] != want {
+			t.Errorf("%s: %q", text, o)
 		}
 	}
 	_, traits, err := about(t, map[string]string{"sink.delivery-guarantee": "at-least-once", "key": rows.Fields[0].Name})
 	if err != nil || len(traits.Guarantees) != 1 || traits.Guarantees[0] != connector.AtLeastOnce || len(traits.Takes) != 2 {
 		t.Errorf("%+v, %v", traits, err)
+	}
+}
+
+func TestKafkaClustersDoNotShareALookout(t *testing.T) {
+	place := func(brokers, topic string) string {
+		v, err := kafkaSource.Read(marshal(t, map[string]any{"brokers": brokers, "topic": topic}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return kafkaPlace(connector.Env{}, v)
+	}
+	if place("a:9092", "t") == place("b:9092", "t") || place("a:9092", "t") != place("a:9092", "u") {
+		t.Error("sources must share a lookout exactly if they have the same brokers")
+	}
+}
+
+func TestANamespaceWithLimitsCannotUseTheServersIAMIdentity(t *testing.T) {
+	v, err := kafkaSource.Read(marshal(t, map[string]any{"brokers": "a:9098", "topic": "t", "security": saslSSL, "mechanism": "AWS_MSK_IAM"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := kafkaCluster(kafkaSource, connector.Env{Guest: true}, v); !errors.Is(err, errNothingLent) {
+		t.Error(err)
 	}
 }

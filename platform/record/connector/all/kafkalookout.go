@@ -10,16 +10,17 @@ import (
 )
 
 // kafkaPlace is a cluster and who asks it.
-func kafkaPlace(_ connector.Env, v connector.Values) string { return placeOf(v, kafkaFields, "topic") }
+func kafkaPlace(_ connector.Env, v connector.Values) string {
+	return placeOf(v, append([]connector.Field{brokersField}, kafkaFields...), "")
+}
 
 type kafkaLookout struct{ *kafka.Lookout }
 
 func openKafkaLookout(_ context.Context, env connector.Env, v connector.Values) (connector.Lookout, error) {
-	c, err := kafkaCluster(kafkaSource, v)
+	c, err := kafkaCluster(kafkaSource, env, v)
 	if err != nil {
 		return nil, mistake{err}
 	}
-	c.Dial, c.Log = env.Dial, env.Log
 	l, err := kafka.NewLookout(c)
 	if err != nil {
 		return nil, mistake{err}

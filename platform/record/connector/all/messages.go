@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/http"
-	"github.com/weirstream/weir/platform/record/connector/kinesis"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/connector/mqtt"
 	"github.com/weirstream/weir/platform/record/connector/nats"
@@ -35,7 +34,6 @@ var (
 	natsConnector     = messages(nats.Kind)
 	rabbitmqConnector = messages(rabbitmq.Kind)
 	mqttConnector     = messages(mqtt.Kind)
-	kinesisConnector  = messages(kinesis.Kind)
 )
 
 // httpConnector is the posting sink with a source of messages.

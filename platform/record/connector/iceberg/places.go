@@ -7,7 +7,9 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -24,6 +26,8 @@ type OpenBucket func(name string, lent map[string]string) (*bucket.Files, error)
 type places struct {
 	bucket OpenBucket
 	local  connector.Files
+	limits bucket.Limits                                                      // for Google and Azure storage
+	sign   func(r *http.Request, region string, lent map[string]string) error // nil without access delegation
 
 	mu   sync.Mutex
 	lent map[string]string
@@ -39,24 +43,24 @@ func (p *places) lend(lent map[string]string) {
 	}
 }
 
-// split gives the bucket and the key of a location, or the path on this machine.
-func split(location string) (name, rest string, err error) {
+// split returns the scheme, the bucket and the key of a location. For a local file, name is empty and rest is its path.
+func split(location string) (scheme, name, rest string, err error) {
 	scheme, rest, found := strings.Cut(location, ":")
 	switch {
 	case !found || strings.HasPrefix(location, "/"):
-		return "", location, nil
+		return "", "", location, nil
 	case scheme == "file":
-		return "", "/" + strings.TrimLeft(rest, "/"), nil
-	case scheme == "s3" || scheme == "s3a" || scheme == "s3n":
+		return "", "", "/" + strings.TrimLeft(rest, "/"), nil
+	case slices.Contains([]string{"s3", "s3a", "s3n", "gs", "abfs", "abfss", "wasb", "wasbs"}, scheme):
 		if name, rest, _ = strings.Cut(strings.TrimPrefix(rest, "//"), "/"); name != "" {
-			return name, rest, nil
+			return scheme, name, rest, nil
 		}
 	}
-	return "", "", fmt.Errorf("%w: the table has files at %s://…: only those in buckets of S3 and in folders are written", connector.ErrPermanent, scheme)
+	return "", "", "", fmt.Errorf("%w: table locations with the scheme %s:// are not supported: expected s3://, gs://, abfss:// or a local directory", connector.ErrPermanent, scheme)
 }
 
 func (p *places) of(location string) (*bucket.Files, string, error) {
-	name, rest, err := split(location)
+	scheme, name, rest, err := split(location)
 	if err != nil {
 		return nil, "", err
 	}
@@ -65,15 +69,15 @@ func (p *places) of(location string) (*bucket.Files, string, error) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	files := p.open[name]
+	files := p.open[scheme+name]
 	if files == nil {
-		if files, err = p.bucket(name, p.lent); err != nil {
+		if files, err = p.openStorage(scheme, name); err != nil {
 			return nil, "", fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 		}
 		if p.open == nil {
 			p.open = map[string]*bucket.Files{}
 		}
-		p.open[name] = files
+		p.open[scheme+name] = files
 	}
 	return files, rest, nil
 }

@@ -28,9 +28,9 @@ type Catalog struct {
 	Scope             string
 	// Sign signs requests, for catalogs that want that in place of a token; nil: they do not.
 	Sign func(ctx context.Context, r *http.Request, body []byte) error
-	// Lends: the catalog is asked for the keys of buckets.
-	Lends  bool
-	Client *http.Client
+	// Delegation is VendedCredentials or RemoteSigning, or empty if the sink has its own storage credentials.
+	Delegation string
+	Client     *http.Client
 }
 
 // rest is a catalog that speaks Iceberg's REST protocol.
@@ -50,7 +50,11 @@ type rest struct {
 
 func newRest(cfg Catalog, location string, files *places) *rest {
 	parts := strings.Split(cfg.Table, ".")
-	return &rest{cfg: cfg, location: location, namespace: parts[:len(parts)-1], table: parts[len(parts)-1], files: files}
+	r := &rest{cfg: cfg, location: location, namespace: parts[:len(parts)-1], table: parts[len(parts)-1], files: files}
+	if cfg.Delegation != "" {
+		files.sign = r.signRemotely
+	}
+	return r
 }
 
 // answer is a catalog's refusal.
@@ -197,8 +201,8 @@ func (r *rest) ask(ctx context.Context, method, address string, body, into any) 
 		if body != nil {
 			req.Header.Set("Content-Type", "application/json")
 		}
-		if r.cfg.Lends {
-			req.Header.Set("X-Iceberg-Access-Delegation", "vended-credentials")
+		if r.cfg.Delegation != "" {
+			req.Header.Set("X-Iceberg-Access-Delegation", r.cfg.Delegation)
 		}
 		if r.cfg.Sign != nil {
 			err = r.cfg.Sign(ctx, req, text)

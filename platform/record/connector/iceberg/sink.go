@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
 // Config says what a sink writes to.
@@ -30,6 +31,7 @@ type Config struct {
 	Location string // of the table; with a catalog that of a new one, or empty
 	Parts    []Part // by which a new table is partitioned
 	Bucket   OpenBucket
+	Limits   bucket.Limits   // for Google and Azure storage
 	Files    connector.Files // the local file system
 	// Rows wait until there are so many bytes of them, or so much time is over: each commit makes a file and a snapshot.
 	CommitEvery time.Duration
@@ -49,7 +51,7 @@ type Sink struct {
 
 // NewSink makes a sink. It connects when it is first used.
 func NewSink(cfg Config) *Sink {
-	s := &Sink{cfg: cfg, files: &places{bucket: cfg.Bucket, local: cfg.Files}}
+	s := &Sink{cfg: cfg, files: &places{bucket: cfg.Bucket, limits: cfg.Limits, local: cfg.Files}}
 	if cfg.Catalog != nil {
 		s.name, s.catalog = "table "+cfg.Catalog.Table, newRest(*cfg.Catalog, cfg.Location, s.files)
 	} else {

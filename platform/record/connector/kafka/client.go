@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -18,18 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
-)
-
-// The ways to log in.
-const (
-	Plain    = "PLAIN"
-	Scram256 = "SCRAM-SHA-256"
-	Scram512 = "SCRAM-SHA-512"
 )
 
 // Limits of what brokers may take.
@@ -51,6 +44,9 @@ type Cluster struct {
 	Mechanism string      // empty: nobody logs in
 	Username  string
 	Password  string
+	OAuth     OAuth
+	AWS       AWSKeys
+	Proxy     func(*http.Request) (*url.URL, error) // for requests to identity services; may be nil
 	Log       *slog.Logger
 	Hear      func(reason string) // why no broker is reached, and an empty text once one is again; nil: nobody wants to know
 }
@@ -99,18 +95,6 @@ func (c Cluster) connect(topic string, more ...kgo.Opt) (*client, error) {
 	}
 	cl.admin = kadm.NewClient(cl.Client)
 	return cl, nil
-}
-
-func (c Cluster) mechanism() (sasl.Mechanism, error) {
-	switch c.Mechanism {
-	case Plain:
-		return plain.Auth{User: c.Username, Pass: c.Password}.AsMechanism(), nil
-	case Scram256:
-		return scram.Auth{User: c.Username, Pass: c.Password}.AsSha256Mechanism(), nil
-	case Scram512:
-		return scram.Auth{User: c.Username, Pass: c.Password}.AsSha512Mechanism(), nil
-	}
-	return nil, fmt.Errorf("mechanism %q: choose %s, %s or %s", c.Mechanism, Plain, Scram256, Scram512)
 }
 
 func (c *client) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -213,7 +197,7 @@ func (c *client) ask(ctx context.Context, question func(context.Context) error) 
 			return err
 		}
 		again := kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions) // the one before is being ended
-		if unknown := errors.Is(err, kerr.UnknownTopicOrPartition); !again || unknown || sleep(bounded, retryEvery) != nil {
+		if unknown := errors.Is(err, kerr.UnknownTopicOrPartition); !again || unknown || !backoff.Sleep(bounded, retryEvery) {
 			if unknown && c.topic != "" {
 				return fmt.Errorf("there is no topic %q at %s: %s (%w)", c.topic, strings.Join(c.cluster.Brokers, ", "), c.meant(bounded), err)
 			}
@@ -233,20 +217,11 @@ func (c *client) meant(ctx context.Context) string {
 	return "it has to be made first"
 }
 
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // explain says what an error means to whoever wrote the options.
 func (c *client) explain(err error) error {
-	who := "without a username"
-	if c.cluster.Mechanism != "" {
-		who = fmt.Sprintf("as user %q", c.cluster.Username)
+	who := "the client"
+	if c.cluster.Username != "" {
+		who = fmt.Sprintf("user %q", c.cluster.Username)
 	}
 	brokers := strings.Join(c.cluster.Brokers, ", ")
 	var all *kadm.ShardErrors
@@ -255,12 +230,12 @@ func (c *client) explain(err error) error {
 	}
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return fmt.Errorf("the brokers at %s let nobody in %s by %s: is the password right? %w", brokers, who, c.cluster.Mechanism, err)
+		return fmt.Errorf("the brokers at %s rejected %s (mechanism %s): check the credentials: %w", brokers, who, c.cluster.Mechanism, err)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return fmt.Errorf("the brokers at %s do not know the mechanism %s: %w", brokers, c.cluster.Mechanism, err)
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed),
 		errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
-		return fmt.Errorf("%s there is no right to do that%s: %w", who, prefixed(" with topic ", c.topic), err)
+		return fmt.Errorf("%s is not authorized for this operation%s: %w", who, prefixed(" on topic ", c.topic), err)
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID):
 		if c.topic == "" {
 			return fmt.Errorf("there is no such topic at %s: %w", brokers, err)

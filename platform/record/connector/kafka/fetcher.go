@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/weirstream/weir/platform/base/backoff"
 )
 
 // fetcher asks brokers for what follows in the partitions that are read, and hands it to their
@@ -81,6 +82,8 @@ func (fd *feed) close() {
 	delete(fd.feeds, fd.partition)
 }
 
+var locateRetry = backoff.Policy{Initial: retryEvery, Max: time.Second}
+
 // locate finds the brokers that lead partitions. The lock is held.
 func (f *fetcher) locate() {
 	if f.locating || f.ctx.Err() != nil {
@@ -88,7 +91,7 @@ func (f *fetcher) locate() {
 	}
 	f.locating = true
 	f.wait.Go(func() {
-		for !f.located() && sleep(f.ctx, retryEvery) == nil {
+		for retry := locateRetry.Start(); !f.located() && retry.Wait(f.ctx); {
 		}
 	})
 }
@@ -171,7 +174,7 @@ func (f *fetcher) run(broker int32, more chan struct{}) {
 		}
 		if err != nil {
 			f.lost(asked)
-			_ = sleep(f.ctx, retryEvery)
+			backoff.Sleep(f.ctx, retryEvery)
 			continue
 		}
 		f.take(got.(*kmsg.FetchResponse), asked)

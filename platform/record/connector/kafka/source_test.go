@@ -215,9 +215,9 @@ func TestPasswordsAndRightsAreNeededWhereBrokersAskForThem(t *testing.T) {
 	for _, c := range []struct{ mechanism, user, password, want string }{
 		{Plain, kafkatest.Admin, kafkatest.AdminPassword, ""},
 		{Scram512, kafkatest.Admin, kafkatest.AdminPassword, ""},
-		{Scram256, kafkatest.User, kafkatest.UserPassword, "there is no right"},
-		{Plain, kafkatest.Admin, "no-5ecret", "is the password right?"},
-		{Scram512, "nobody", "no-5ecret", "is the password right?"},
+		{Scram256, kafkatest.User, kafkatest.UserPassword, "is not authorized"},
+		{Plain, kafkatest.Admin, "no-5ecret", "check the credentials"},
+		{Scram512, "nobody", "no-5ecret", "check the credentials"},
 	} {
 		cfg := cluster(t)
 		cfg.Brokers, cfg.TLS, cfg.Mechanism, cfg.Username, cfg.Password = []string{b.Secure}, &tls.Config{RootCAs: roots}, c.mechanism, c.user, c.password

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/weirstream/weir/platform/base/backoff"
 )
 
 // traits are what a topic says of the records that it takes, and where its partitions are.
@@ -182,7 +183,7 @@ func (t *topics) make(ctx context.Context, name string) (of *traits, err error) 
 		if _, err := req.RequestWith(bounded, t.client.Client); err != nil && bounded.Err() == nil {
 			return nil, t.client.explain(err)
 		}
-		if of, err = t.fresh(ctx, name); !errors.Is(err, kerr.UnknownTopicOrPartition) || sleep(bounded, retryEvery) != nil {
+		if of, err = t.fresh(ctx, name); !errors.Is(err, kerr.UnknownTopicOrPartition) || !backoff.Sleep(bounded, retryEvery) {
 			return of, err
 		}
 	}

@@ -1,259 +1,226 @@
 package kinesis
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"strings"
+	"slices"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awsmiddleware "github.com/aws/aws-sdk-go-v2/aws/middleware"
+	sdk "github.com/aws/aws-sdk-go-v2/service/kinesis"
+	"github.com/aws/aws-sdk-go-v2/service/kinesis/types"
+	"github.com/aws/smithy-go"
+	smithyendpoints "github.com/aws/smithy-go/endpoints"
+	"github.com/aws/smithy-go/middleware"
+
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
-// answerFor bounds a request with its answer.
-const answerFor = 30 * time.Second
-
-// client makes the requests that a stream takes.
+// client makes the requests for one stream. It does not retry.
 type client struct {
-	service *bucket.Service
-	target  target
+	api    *sdk.Client
+	target target
 }
 
-// refusal is an answer that is none.
-type refusal struct {
-	status  int
-	kind    string // such as ResourceNotFoundException
-	message string
+// regionalEndpoints sends every request to the region's endpoint, which namespaces list in their allowed hosts,
+// instead of to a host name that is derived from the account.
+type regionalEndpoints struct{}
+
+// ResolveEndpoint implements sdk.EndpointResolverV2.
+func (regionalEndpoints) ResolveEndpoint(ctx context.Context, p sdk.EndpointParameters) (smithyendpoints.Endpoint, error) {
+	return sdk.NewDefaultEndpointResolverV2().ResolveEndpoint(ctx, sdk.EndpointParameters{Region: p.Region, Endpoint: p.Endpoint, UseFIPS: p.UseFIPS, UseDualStack: p.UseDualStack})
 }
 
-func (r *refusal) Error() string { return fmt.Sprintf("%s: %s", r.kind, r.message) }
-
-// Is tells whether only another configuration helps.
-func (r *refusal) Is(target error) bool {
-	if target != connector.ErrPermanent {
-		return false
-	}
-	switch r.kind {
-	case "ResourceNotFoundException", "AccessDeniedException", "UnrecognizedClientException", "InvalidSignatureException", "IncompleteSignatureException",
-		"MissingAuthenticationTokenException", "InvalidClientTokenId", "ValidationException", "KMSAccessDeniedException", "KMSNotFoundException", "KMSDisabledException":
-		return true
-	}
-	return false
-}
-
-// isKind tells whether an error is a refusal of a kind.
-func isKind(err error, kinds ...string) bool {
-	var r *refusal
-	if !errors.As(err, &r) {
-		return false
-	}
-	for _, k := range kinds {
-		if r.kind == k {
-			return true
-		}
-	}
-	return false
-}
-
+// Error codes of Kinesis.
 const (
-	tooMuch     = "ProvisionedThroughputExceededException"
-	tooOften    = "LimitExceededException"
-	oldIterator = "ExpiredIteratorException"
-	badArgument = "InvalidArgumentException"
+	throughputExceeded = "ProvisionedThroughputExceededException"
+	limitExceeded      = "LimitExceededException"
+	expiredIterator    = "ExpiredIteratorException"
+	invalidArgument    = "InvalidArgumentException"
 )
 
-// call makes a request and reads its answer.
-func (c *client) call(ctx context.Context, action string, ask, answer any) error {
-	_, err := c.callAt(ctx, action, ask, answer)
-	return err
+// hasCode reports whether err is an error response with one of the codes.
+func hasCode(err error, codes ...string) bool {
+	api, ok := errors.AsType[smithy.APIError](err)
+	return ok && slices.Contains(codes, api.ErrorCode())
 }
 
-// callAt also gives the time at which Kinesis has answered, by its own clock.
-func (c *client) callAt(ctx context.Context, action string, ask, answer any) (at time.Time, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerFor)
-	defer cancel()
-	body, err := json.Marshal(ask)
-	if err != nil {
-		return at, err
+// explain adds a hint to an error and marks it as permanent if retrying cannot help.
+func (c *client) explain(err error) error {
+	switch {
+	case hasCode(err, "ResourceNotFoundException"):
+		err = fmt.Errorf("stream %s not found: %w", c.target, err)
+	case hasCode(err, "AccessDeniedException", "AccessDenied"):
+		err = fmt.Errorf("access to stream %s was denied: %w", c.target, err)
+	case hasCode(err, "UnrecognizedClientException", "InvalidSignatureException", "InvalidClientTokenId", "IncompleteSignatureException"):
+		err = fmt.Errorf("authentication failed: check access_key and secret_key: %w", err)
+	case !hasCode(err, "MissingAuthenticationTokenException", "ValidationException", "KMSAccessDeniedException", "KMSNotFoundException", "KMSDisabledException"):
+		return err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, c.service.URL, bytes.NewReader(body))
-	if err != nil {
-		return at, err
-	}
-	req.Header.Set("Content-Type", "application/x-amz-json-1.1")
-	req.Header.Set("X-Amz-Target", "Kinesis_20131202."+action)
-	resp, err := c.service.Do(req, body)
-	if err != nil {
-		return at, fmt.Errorf("ask Kinesis at %s: %w", c.service.URL, err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return at, fmt.Errorf("ask Kinesis at %s: %w", c.service.URL, err)
-	}
-	if resp.StatusCode != http.StatusOK {
-		return at, c.explain(refusalOf(resp, text))
-	}
-	if at, err = http.ParseTime(resp.Header.Get("Date")); err != nil {
-		at = time.Now()
-	}
-	if answer == nil || len(text) == 0 {
-		return at, nil
-	}
-	if err := json.Unmarshal(text, answer); err != nil {
-		return at, fmt.Errorf("Kinesis at %s answers %.100q to %s: %w", c.service.URL, text, action, err) //nolint:staticcheck // a name
-	}
-	return at, nil
+	return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 }
 
-func refusalOf(resp *http.Response, text []byte) *refusal {
-	var told struct {
-		Type    string `json:"__type"`
-		Message string `json:"message"`
-		Capital string `json:"Message"`
+// serverTime returns the time of a response on the server's clock, in whole seconds.
+func serverTime(m middleware.Metadata) time.Time {
+	if at, ok := awsmiddleware.GetServerTime(m); ok && !at.IsZero() {
+		return at
 	}
-	_ = json.Unmarshal(text, &told) // whoever it is that answers
-	r := &refusal{status: resp.StatusCode, kind: told.Type, message: told.Message + told.Capital}
-	if told.Message == told.Capital {
-		r.message = told.Message
-	}
-	if at := strings.LastIndexByte(r.kind, '#'); at >= 0 { // com.amazonaws.kinesis.v20131202#…
-		r.kind = r.kind[at+1:]
-	}
-	if r.kind == "" {
-		r.kind, r.message = resp.Status, fmt.Sprintf("%.200s", text)
-	}
-	return r
+	return time.Now()
 }
 
-// explain says what a refusal means to whoever wrote the options.
-func (c *client) explain(r *refusal) error {
-	switch r.kind {
-	case "ResourceNotFoundException":
-		return fmt.Errorf("there is no stream %s at %s: %w", c.target, c.service.URL, r)
-	case "AccessDeniedException":
-		return fmt.Errorf("the key has no right to do that with stream %s: %w", c.target, r)
-	case "UnrecognizedClientException", "InvalidSignatureException", "InvalidClientTokenId", "IncompleteSignatureException":
-		return fmt.Errorf("Kinesis at %s does not know the key: are access_key and secret_key right? %w", c.service.URL, r) //nolint:staticcheck // a name
+// optional returns nil for an empty string, which omits a request parameter.
+func optional(s string) *string {
+	if s == "" {
+		return nil
 	}
-	return r
+	return &s
 }
 
-// shardInfo is a shard as Kinesis lists it.
+// streamLimits are the settings of a stream that affect its clients.
+type streamLimits struct {
+	retention   time.Duration
+	recordBytes int // including the partition key
+}
+
+// defaultLimits are the lowest settings that a stream can have.
+var defaultLimits = streamLimits{retention: 24 * time.Hour, recordBytes: 1 << 20}
+
+// limits returns the stream's settings. The permission to describe the stream is optional: without it, and on
+// compatible servers that lack the operation, the defaults apply.
+func (c *client) limits(ctx context.Context) (streamLimits, error) {
+	l := defaultLimits
+	out, err := c.api.DescribeStreamSummary(ctx, &sdk.DescribeStreamSummaryInput{StreamName: optional(c.target.StreamName), StreamARN: optional(c.target.StreamARN)})
+	if err != nil {
+		var response interface{ HTTPStatusCode() int }
+		if !errors.As(err, &response) || response.HTTPStatusCode() == 0 || connector.TransientStatus(response.HTTPStatusCode()) || hasCode(err, limitExceeded) {
+			return l, c.explain(err)
+		}
+	} else if s := out.StreamDescriptionSummary; s != nil {
+		l.retention = max(l.retention, time.Duration(aws.ToInt32(s.RetentionPeriodHours))*time.Hour)
+		l.recordBytes = max(l.recordBytes, int(aws.ToInt32(s.MaxRecordSizeInKiB))<<10)
+	}
+	return l, nil
+}
+
+// shardInfo describes a shard.
 type shardInfo struct {
-	ID                  string `json:"ShardId"`
-	Parent              string `json:"ParentShardId"`
-	Adjacent            string `json:"AdjacentParentShardId"` // the other one, if it was merged
-	SequenceNumberRange struct{ EndingSequenceNumber string }
+	ID       string
+	Parent   string
+	Adjacent string // the second parent of a merged shard
+	Closed   bool   // it was split or merged
 }
 
-func (s *shardInfo) closed() bool { return s.SequenceNumberRange.EndingSequenceNumber != "" }
-
-// listing is all shards of a stream that still have records.
+// listing holds the shards of a stream that are within its retention period.
 type listing struct {
 	shards []shardInfo
-	at     time.Time // by Kinesis's clock
+	at     time.Time // on the server's clock
 }
 
 func (c *client) shards(ctx context.Context) (l listing, err error) {
-	ask := map[string]any{}
-	for {
-		if ask["NextToken"] == nil {
-			if c.target.StreamName != "" {
-				ask["StreamName"] = c.target.StreamName
-			} else {
-				ask["StreamARN"] = c.target.StreamARN
-			}
+	for in := (&sdk.ListShardsInput{StreamName: optional(c.target.StreamName), StreamARN: optional(c.target.StreamARN)}); ; {
+		page, err := c.api.ListShards(ctx, in)
+		if err != nil {
+			return l, c.explain(err)
 		}
-		var page struct {
-			Shards    []shardInfo
-			NextToken string
+		if l.at.IsZero() {
+			l.at = serverTime(page.ResultMetadata)
 		}
-		if l.at, err = c.callAt(ctx, "ListShards", ask, &page); err != nil {
-			return l, err
+		for _, s := range page.Shards {
+			l.shards = append(l.shards, shardInfo{
+				ID: aws.ToString(s.ShardId), Parent: aws.ToString(s.ParentShardId), Adjacent: aws.ToString(s.AdjacentParentShardId),
+				Closed: s.SequenceNumberRange != nil && aws.ToString(s.SequenceNumberRange.EndingSequenceNumber) != "",
+			})
 		}
-		l.shards = append(l.shards, page.Shards...)
-		if page.NextToken == "" {
+		if aws.ToString(page.NextToken) == "" {
 			return l, nil
 		}
-		ask = map[string]any{"NextToken": page.NextToken}
+		in = &sdk.ListShardsInput{NextToken: page.NextToken, StreamARN: in.StreamARN}
 	}
 }
 
-// iterator gives what records are asked by, from a place in a shard on.
+// iterator returns a shard iterator. If the position names a record, the iterator starts at that record, so that the
+// caller can tell whether it has expired.
 func (c *client) iterator(ctx context.Context, shard string, from place) (string, error) {
-	ask := struct {
-		target
-		ShardID   string   `json:"ShardId"`
-		Type      string   `json:"ShardIteratorType"`
-		After     string   `json:"StartingSequenceNumber,omitempty"`
-		Timestamp *float64 `json:",omitempty"`
-	}{target: c.target, ShardID: shard, Type: "TRIM_HORIZON"}
+	in := &sdk.GetShardIteratorInput{
+		StreamName: optional(c.target.StreamName), StreamARN: optional(c.target.StreamARN), ShardId: &shard, ShardIteratorType: types.ShardIteratorTypeTrimHorizon,
+	}
 	switch {
 	case from.latest:
-		ask.Type = "LATEST"
+		in.ShardIteratorType = types.ShardIteratorTypeLatest
 	case from.After != "":
-		ask.Type, ask.After = "AFTER_SEQUENCE_NUMBER", from.After
+		in.ShardIteratorType, in.StartingSequenceNumber = types.ShardIteratorTypeAtSequenceNumber, &from.After
 	case from.Millis != 0:
-		seconds := float64(from.Millis) / 1000
-		ask.Type, ask.Timestamp = "AT_TIMESTAMP", &seconds
+		in.ShardIteratorType, in.Timestamp = types.ShardIteratorTypeAtTimestamp, new(time.UnixMilli(from.Millis))
 	}
-	var got struct{ ShardIterator string }
-	err := c.call(ctx, "GetShardIterator", ask, &got)
-	return got.ShardIterator, err
+	out, err := c.api.GetShardIterator(ctx, in)
+	if err != nil {
+		return "", c.explain(err)
+	}
+	return aws.ToString(out.ShardIterator), nil
 }
 
-// record is one as Kinesis gives it.
+// record is a Kinesis record.
 type record struct {
-	SequenceNumber              string
-	ApproximateArrivalTimestamp float64 // seconds
-	Data                        []byte
-	PartitionKey                string
+	SequenceNumber string
+	ArrivalMillis  int64
+	Data           []byte
+	PartitionKey   string
 }
 
-type records struct {
-	Records            []record
-	NextShardIterator  string // empty: the shard has ended
-	MillisBehindLatest int64
+// page is a response to GetRecords.
+type page struct {
+	records []record
+	next    string    // empty at the end of a closed shard
+	behind  bool      // the shard has more records
+	at      time.Time // on the server's clock
 }
 
-// most is how many records Kinesis gives at most.
-const most = 10_000
+// maxRecords is the most that GetRecords returns.
+const maxRecords = 10_000
 
-func (c *client) records(ctx context.Context, iterator string) (got records, err error) {
-	err = c.call(ctx, "GetRecords", map[string]any{"ShardIterator": iterator, "Limit": most}, &got)
-	return got, err
+func (c *client) records(ctx context.Context, iterator string) (page, error) {
+	out, err := c.api.GetRecords(ctx, &sdk.GetRecordsInput{ShardIterator: &iterator, Limit: aws.Int32(maxRecords), StreamARN: optional(c.target.StreamARN)})
+	if err != nil {
+		return page{}, c.explain(err)
+	}
+	p := page{records: make([]record, len(out.Records)), next: aws.ToString(out.NextShardIterator), at: serverTime(out.ResultMetadata)}
+	p.behind = p.next != "" && aws.ToInt64(out.MillisBehindLatest) > 0
+	for i := range out.Records {
+		r := &out.Records[i]
+		arrival := aws.ToTime(r.ApproximateArrivalTimestamp).Round(time.Millisecond)
+		p.records[i] = record{aws.ToString(r.SequenceNumber), arrival.UnixMilli(), r.Data, aws.ToString(r.PartitionKey)}
+	}
+	return p, nil
 }
 
+// entry is a record to be written.
 type entry struct {
 	Data         []byte
 	PartitionKey string
 }
 
-// put writes records, and tells which of them were not taken: an empty text is a success.
+// put writes records. For each record it returns the reason for its rejection, or an empty string.
 func (c *client) put(ctx context.Context, all []entry) (failed []string, err error) {
-	ask := struct {
-		target
-		Records []entry
-	}{c.target, all}
-	var got struct {
-		Records []struct{ ErrorCode, ErrorMessage string }
+	in := &sdk.PutRecordsInput{StreamName: optional(c.target.StreamName), StreamARN: optional(c.target.StreamARN), Records: make([]types.PutRecordsRequestEntry, len(all))}
+	for i := range all {
+		in.Records[i] = types.PutRecordsRequestEntry{Data: all[i].Data, PartitionKey: &all[i].PartitionKey}
+		if all[i].Data == nil { // the SDK treats nil as a missing parameter
+			in.Records[i].Data = []byte{}
+		}
 	}
-	if err := c.call(ctx, "PutRecords", ask, &got); err != nil {
-		return nil, err
+	out, err := c.api.PutRecords(ctx, in)
+	if err != nil {
+		return nil, c.explain(err)
 	}
-	if len(got.Records) != len(all) {
-		return nil, fmt.Errorf("Kinesis answers for %d of %d records", len(got.Records), len(all)) //nolint:staticcheck // a name
+	if len(out.Records) != len(all) {
+		return nil, fmt.Errorf("the PutRecords response has %d results for %d records", len(out.Records), len(all))
 	}
 	failed = make([]string, len(all))
-	for i, r := range got.Records {
-		if r.ErrorCode != "" {
-			failed[i] = r.ErrorCode + ": " + r.ErrorMessage
+	for i, r := range out.Records {
+		if code := aws.ToString(r.ErrorCode); code != "" {
+			failed[i] = code + ": " + aws.ToString(r.ErrorMessage)
 		}
 	}
 	return failed, nil

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/format"
@@ -36,6 +37,10 @@ type place struct {
 	Millis int64  `json:"at,omitempty"`    // without a record: it begins at that time; 0: at the first
 	Parts  int    `json:"parts,omitempty"` // of the record behind it that were given
 	Ended  bool   `json:"ended,omitempty"`
+	// Arrived is the arrival time of the record After, and Checked a time at which the shard had no later record.
+	// Both are in milliseconds, or 0 if unknown. See cursor.
+	Arrived int64 `json:"arrived,omitempty"`
+	Checked int64 `json:"checked,omitempty"`
 
 	latest bool // it begins now, which is at that time for whoever goes on from here
 }
@@ -51,13 +56,15 @@ type inbox struct {
 	wait   sync.WaitGroup
 	woken  chan struct{} // something has changed
 
-	mu      sync.Mutex
-	shards  map[string]*shard
-	broken  error
-	held    time.Time // since when records wait for older ones of other shards; zero: none do
-	current *shard    // whose record is being given
-	until   float64   // it is gone on with up to there, since another one has its next record then
-	rest    []part    // of the record at hand
+	mu       sync.Mutex
+	shards   map[string]*shard
+	broken   error
+	held     time.Time           // since when records wait for older ones of other shards; zero: none do
+	current  *shard              // whose record is being given
+	until    int64               // it is gone on with up to there, since another one has its next record then
+	rest     []part              // of the record at hand
+	gap      *connector.DataLost // skipped and not reported yet
+	advanced bool                // an idle shard has a position that Place has not returned yet
 }
 
 // shard is one of the stream. The inbox's lock guards what changes.
@@ -96,10 +103,10 @@ func openInbox(ctx context.Context, c *client, cfg reading, from string) (*inbox
 		p, known := at[info.ID]
 		switch {
 		case known || from != "" || cfg.start == startEarliest: // a new one is read from its first record
-		case cfg.start == startLatest && info.closed():
+		case cfg.start == startLatest && info.Closed:
 			p.Ended = true
 		case cfg.start == startLatest:
-			p.Millis, p.latest = all.at.UnixMilli(), true
+			p.Millis, p.Checked, p.latest = all.at.UnixMilli(), all.at.Truncate(checkInterval).UnixMilli(), true
 		default:
 			p.Millis = max(cfg.from.UnixMilli(), 1)
 		}
@@ -110,11 +117,9 @@ func openInbox(ctx context.Context, c *client, cfg reading, from string) (*inbox
 		if p.Ended {
 			continue // and forgotten by Kinesis
 		}
-		lost := &connector.DataLost{Split: id, Reason: "the shard is gone, which was not read to its end: its records are older than the stream keeps them"}
-		if !cfg.skipLoss {
-			return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, lost)
+		if err := b.lose(&connector.DataLost{Split: id, Reason: "the shard expired before it was read to its end"}); err != nil {
+			return nil, err
 		}
-		cfg.log.Warn("records were lost and are skipped", "error", lost)
 	}
 	b.ctx, b.stop = context.WithCancel(context.WithoutCancel(ctx))
 	b.mu.Lock()
@@ -129,7 +134,7 @@ func openInbox(ctx context.Context, c *client, cfg reading, from string) (*inbox
 
 // add notes a shard. The lock is held, or nobody else is there.
 func (b *inbox) add(info *shardInfo, p place) {
-	s := &shard{id: info.ID, place: p, behind: true, ends: info.closed(), taken: make(chan struct{}, 1)}
+	s := &shard{id: info.ID, place: p, behind: true, ends: info.Closed, taken: make(chan struct{}, 1)}
 	for _, parent := range []string{info.Parent, info.Adjacent} {
 		if parent != "" {
 			s.parents = append(s.parents, parent)
@@ -193,67 +198,70 @@ func (b *inbox) changed(ctx context.Context) error {
 	return nil
 }
 
-// pause waits; false: the inbox is closed.
-func (b *inbox) pause(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-b.ctx.Done():
-		return false
-	}
-}
+// failsFor is how long a shard may be unreadable before the inbox reports the error.
+const failsFor = time.Minute
 
-// Patience with a shard that cannot be read.
-const (
-	failsFor  = time.Minute
-	longPause = 5 * time.Second
-)
+var readRetry = backoff.Policy{Initial: leastPoll, Max: 5 * time.Second}
 
 // read fetches a shard until its end.
 func (b *inbox) read(s *shard, from place) {
-	iterator, pause := "", leastPoll
-	for {
-		var got records
-		var err error
-		if iterator == "" {
-			iterator, err = b.client.iterator(b.ctx, s.id, from)
-		}
-		if err == nil {
-			got, err = b.client.records(b.ctx, iterator)
+	c := &cursor{client: b.client, shard: s.id, at: from}
+	for retry := readRetry.Start(); ; {
+		before, started := c.at, time.Now()
+		got, lost, err := c.next(b.ctx)
+		if lost != nil {
+			err = b.lose(lost)
 		}
 		var all listing
-		if err == nil && got.NextShardIterator == "" { // it has ended: others go on where it did
-			all, err = b.client.shards(b.ctx)
+		if err == nil && got.next == "" { // the shard is closed: find its children
+			if all, err = b.client.shards(b.ctx); err != nil {
+				c.at, c.at.latest = before, false // the page is fetched again
+			}
 		}
 		if err != nil {
-			if iterator = ""; !b.trouble(s, err) || !b.pause(pause) {
+			if !b.trouble(s, err) || !retry.Wait(b.ctx) {
 				return
 			}
-			pause = min(2*pause, longPause)
 			continue
 		}
-		iterator, pause = got.NextShardIterator, leastPoll
-		if n := len(got.Records); n > 0 {
-			from = place{After: got.Records[n-1].SequenceNumber}
-		}
-		behind, closed := got.MillisBehindLatest > 0 && iterator != "", iterator == ""
-		if over := b.fetched(s, got.Records, behind, closed, all); over || !b.room(s) {
+		retry.Reset()
+		if over := b.fetched(s, got, c.at.Checked, all); over || !b.room(s) {
 			return
 		}
-		if !behind {
-			pause = b.cfg.poll
+		pause := b.cfg.poll
+		if got.behind {
+			pause = leastPoll - time.Since(started) // a shard allows five reads per second
 		}
-		if len(got.Records) == 0 || !behind {
-			if !b.pause(pause) {
-				return
-			}
+		if !backoff.Sleep(b.ctx, pause) {
+			return
 		}
-		pause = leastPoll
 	}
 }
 
+// lose returns a permanent error for lost records, or records the loss if the configuration skips it.
+func (b *inbox) lose(lost *connector.DataLost) error {
+	if !b.cfg.skipLoss {
+		return fmt.Errorf("%w: %w", connector.ErrPermanent, lost)
+	}
+	b.cfg.log.Warn("skipping lost records", "error", lost)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.gap, b.advanced = lost, true
+	return nil
+}
+
+// TakeGap implements messaging.GapReporter.
+func (b *inbox) TakeGap() *connector.DataLost {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	gap := b.gap
+	b.gap = nil
+	return gap
+}
+
 // fetched takes in what a shard has told. It tells whether there is no more to ask.
-func (b *inbox) fetched(s *shard, more []record, behind, closed bool, all listing) bool {
+func (b *inbox) fetched(s *shard, got page, checked int64, all listing) bool {
+	behind, closed := got.behind, got.next == ""
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	defer b.wake()
@@ -265,7 +273,10 @@ func (b *inbox) fetched(s *shard, more []record, behind, closed bool, all listin
 	if closed {
 		b.forget(all)
 	}
-	s.waiting = append(s.waiting, more...)
+	if s.waiting = append(s.waiting, got.records...); len(s.waiting) == 0 && checked > s.place.Checked {
+		b.advanced = b.advanced || checked > s.place.Arrived
+		s.place.Checked = checked
+	}
 	if !s.failing.IsZero() {
 		connector.Tell(b.ctx, "")
 	}
@@ -314,7 +325,7 @@ func (b *inbox) trouble(s *shard, err error) bool {
 	if b.ctx.Err() != nil {
 		return false
 	}
-	if isKind(err, tooMuch, tooOften, oldIterator) {
+	if hasCode(err, throughputExceeded, limitExceeded, expiredIterator) {
 		return true // others read it too, or nobody took what came for minutes
 	}
 	b.mu.Lock()
@@ -324,7 +335,7 @@ func (b *inbox) trouble(s *shard, err error) bool {
 		s.failing = time.Now()
 	}
 	switch {
-	case isKind(err, badArgument): // such as the place of another stream of that name
+	case hasCode(err, invalidArgument): // such as the place of another stream of that name
 		b.broken = fmt.Errorf("%w: shard %s: %w", connector.ErrPermanent, s.id, err)
 	case errors.Is(err, connector.ErrPermanent), time.Since(s.failing) > failsFor:
 		b.broken = fmt.Errorf("shard %s: %w", s.id, err)
@@ -344,21 +355,21 @@ const (
 // choose gives the shard whose record is the oldest. Nil: there is none, or an older one is on its way.
 // The lock is held.
 func (b *inbox) choose() *shard {
-	if s := b.current; s != nil && (b.rest != nil || len(s.waiting) > 0 && s.waiting[0].ApproximateArrivalTimestamp <= b.until) {
+	if s := b.current; s != nil && (b.rest != nil || len(s.waiting) > 0 && s.waiting[0].ArrivalMillis <= b.until) {
 		return s
 	}
 	var first *shard
-	until, holds := math.Inf(1), false
+	until, holds := int64(math.MaxInt64)-evenly.Milliseconds(), false
 	for _, s := range b.shards {
 		if len(s.waiting) == 0 {
 			holds = holds || s.begun && !s.over && s.behind && s.failing.IsZero()
 			continue
 		}
-		at := s.waiting[0].ApproximateArrivalTimestamp
+		at := s.waiting[0].ArrivalMillis
 		if first != nil {
-			until = min(until, max(at, first.waiting[0].ApproximateArrivalTimestamp))
+			until = min(until, max(at, first.waiting[0].ArrivalMillis))
 		}
-		if first == nil || at < first.waiting[0].ApproximateArrivalTimestamp {
+		if first == nil || at < first.waiting[0].ArrivalMillis {
 			first = s
 		}
 	}
@@ -371,7 +382,7 @@ func (b *inbox) choose() *shard {
 	case time.Since(b.held) < holdFor:
 		return nil
 	}
-	b.current, b.until = first, until+evenly.Seconds()
+	b.current, b.until = first, until+evenly.Milliseconds()
 	return first
 }
 
@@ -395,9 +406,13 @@ func (b *inbox) Receive(ctx context.Context) (messaging.Message, error) {
 		for _, s := range b.shards {
 			over = over && (s.place.Ended || s.over && len(s.waiting) == 0)
 		}
+		advanced := b.advanced
 		b.mu.Unlock()
 		if err == nil && over {
 			err = io.EOF
+		}
+		if err == nil && advanced {
+			err = messaging.ErrAdvanced
 		}
 		if err == nil {
 			err = b.changed(ctx)
@@ -416,12 +431,12 @@ func (b *inbox) give(s *shard) messaging.Message {
 		b.rest = b.rest[min(s.place.Parts, len(b.rest)-1):]
 	}
 	p := b.rest[0]
-	m := messaging.Message{Record: format.Record{Key: []byte(p.key), Value: p.data, TimeMicros: int64(r.ApproximateArrivalTimestamp * 1e6)}}
+	m := messaging.Message{Record: format.Record{Key: []byte(p.key), Value: p.data, TimeMicros: r.ArrivalMillis * 1000}}
 	if b.rest = b.rest[1:]; len(b.rest) > 0 {
 		s.place.Parts++
 		return m
 	}
-	b.rest, s.place = nil, place{After: r.SequenceNumber}
+	b.rest, s.place = nil, after(r)
 	*r = record{} // its memory is the caller's now
 	s.waiting = s.waiting[1:]
 	b.end(s)
@@ -436,6 +451,7 @@ func (b *inbox) give(s *shard) messaging.Message {
 func (b *inbox) Place() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.advanced = false
 	at := make(map[string]place, len(b.shards))
 	for id, s := range b.shards {
 		at[id] = s.place

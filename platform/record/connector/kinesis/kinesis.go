@@ -1,16 +1,18 @@
-// Package kinesis is the connector to streams of Amazon Kinesis, over its JSON protocol. It must
+// Package kinesis is the connector to streams of Amazon Kinesis. It must
 // not know formats, nor when a checkpoint is taken.
 package kinesis
 
 import (
 	"context"
-
 	"fmt"
+	"net/url"
 	"time"
 
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
+	sdk "github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
-	"github.com/weirstream/weir/platform/store/blob/bucket"
+	"github.com/weirstream/weir/platform/store/blob/awsconfig"
 )
 
 // Kind is the connector.
@@ -33,15 +35,16 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 			{Name: "start", Also: []string{"scan.stream.initpos", "source.init.position"}, Type: connector.Text, Public: true, Default: startLatest, Doc: "Where to begin without a checkpoint: earliest, latest, or a time (RFC 3339)."},
 			{Name: "bounded", Type: connector.Flag, Doc: "End where nothing is left to read."},
 			{Name: "poll", Also: []string{"scan.shard.getrecords.intervalmillis"}, Type: connector.Duration, Default: "500ms", Doc: "How often to ask a shard of which everything is read. Kinesis allows all readers of a shard together five times a second."},
-			{Name: "on_data_lost", Type: connector.Text, Default: string(connector.FailOnLoss), Doc: "What to do when a shard is gone that was not read to its end.",
-				Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "it reads on, and the log warns of it"}}},
+			{Name: "on_data_lost", Type: connector.Text, Default: string(connector.FailOnLoss), Doc: "What to do if records may have expired before they were read.",
+				Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
 		}, access...),
 		Open: openSource,
 	},
 	Sink: &messaging.Writing{
-		Doc: "Writes a record for each row, in batches. What the stream refuses for the moment is sent again by itself, so a key's records keep their order but where the stream is too slow.",
+		Doc: "Writes one record per row, in batches, and retries throttled records. Records can be as large as the stream's maximum record size (1 MiB without the kinesis:DescribeStreamSummary permission).",
 		Fields: append([]connector.Field{
 			{Name: "route_by", Also: []string{"partition_key"}, Type: connector.Text, Public: true, Doc: "The column whose value is the partition key, which chooses the shard; without one records are spread."},
+			{Name: "preserve_order", Type: connector.Flag, Default: "true", Doc: "Keep the order of the records of each partition key by sending at most one of them per request. Set it to false for higher throughput if there are few keys and their order does not matter."},
 		}, access...),
 		Open: openSink,
 	},
@@ -66,8 +69,8 @@ const (
 
 // target names a stream as requests do.
 type target struct {
-	StreamName string `json:",omitempty"`
-	StreamARN  string `json:",omitempty"`
+	StreamName string
+	StreamARN  string
 }
 
 func (t target) String() string { return t.StreamName + t.StreamARN }
@@ -83,16 +86,35 @@ func targetOf(spec connector.Spec, v connector.Values) (target, error) {
 	return t, nil
 }
 
-func connect(env connector.Env, v connector.Values, t target) (*client, error) {
-	a := bucket.Access{Region: v.Text("region"), Endpoint: v.Text("endpoint"), KeyID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token")}
-	if env.Guest && a.KeyID == "" {
-		return nil, fmt.Errorf("%w: the namespace has limits, so the server lends it no credentials of its own: set access_key and secret_key", connector.ErrPermanent)
+func connect(ctx context.Context, env connector.Env, v connector.Values, t target) (*client, error) {
+	o := awsconfig.Options{
+		Region: v.Text("region"), KeyID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token"),
+		NoMachineRole: !v.Flag("machine_role"), Dial: env.Dial, Proxy: env.Proxy,
 	}
-	s, err := bucket.OpenService("kinesis", a, v.Flag("machine_role"), bucket.Limits{Dial: env.Dial, Proxy: env.Proxy})
+	if env.Guest && o.KeyID == "" {
+		return nil, fmt.Errorf("%w: a namespace with limits cannot use the server's credentials: set access_key and secret_key", connector.ErrPermanent)
+	}
+	if stream, err := arn.Parse(t.StreamARN); err == nil && o.Region == "" {
+		o.Region = stream.Region
+	}
+	cfg, err := awsconfig.Load(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 	}
-	return &client{service: s, target: t}, nil
+	api := sdk.NewFromConfig(cfg.Config, func(o *sdk.Options) {
+		o.EndpointResolverV2 = regionalEndpoints{}
+		if endpoint := v.Text("endpoint"); endpoint != "" {
+			o.BaseEndpoint = &endpoint
+		}
+	})
+	if endpoint := api.Options().BaseEndpoint; endpoint != nil {
+		if u, err := url.Parse(*endpoint); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+			return nil, fmt.Errorf("%w: invalid endpoint URL %q", connector.ErrPermanent, *endpoint)
+		}
+	} else if !cfg.RegionKnown {
+		return nil, fmt.Errorf("%w: no region is configured: set the region option", connector.ErrPermanent)
+	}
+	return &client{api: api, target: t}, nil
 }
 
 func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
@@ -115,7 +137,7 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 		return "", nil, spec.Fault("poll", "a shard may be asked five times a second: write %s or more", leastPoll)
 	}
 	return "stream " + t.String(), func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
-		c, err := connect(env, v, t)
+		c, err := connect(ctx, env, v, t)
 		if err != nil {
 			return nil, err
 		}
@@ -129,13 +151,17 @@ func openSink(spec connector.Spec, env connector.Env, v connector.Values) (strin
 		return "", nil, err
 	}
 	return "stream " + t.String(), func(ctx context.Context) (messaging.Outbox, error) {
-		c, err := connect(env, v, t)
+		c, err := connect(ctx, env, v, t)
 		if err != nil {
 			return nil, err
 		}
 		if _, err := c.shards(ctx); err != nil { // a wrong name shows before the first row
 			return nil, err
 		}
-		return &outbox{client: c}, nil
+		limits, err := c.limits(ctx)
+		if err != nil { // an outage must not turn large rows into dead letters
+			limits.recordBytes = maxRecordBytes
+		}
+		return &outbox{client: c, recordBytes: limits.recordBytes, ordered: v.Flag("preserve_order")}, nil
 	}, nil
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	sdk "github.com/aws/aws-sdk-go-v2/service/kinesis"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -26,6 +27,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	_ = os.Setenv("AWS_EC2_METADATA_DISABLED", "true") // no test may contact the metadata service
 	code := m.Run()
 	kinesistest.Shared.Stop()
 	os.Exit(code)
@@ -39,11 +41,13 @@ func stream(t *testing.T, shards int) *client {
 	t.Helper()
 	env := connector.Env{Dial: new(net.Dialer).DialContext, Log: slog.New(slog.DiscardHandler)}
 	name := fmt.Sprintf("s%d", time.Now().UnixNano())
-	c, err := connect(env, options(t, Kind.Source.Fields, "http://"+kinesistest.Shared.Shared(t).Address(), name), target{StreamName: name})
+	c, err := connect(t.Context(), env, options(t, Kind.Source.Fields, "http://"+kinesistest.Shared.Shared(t).Address(), name), target{StreamName: name})
 	if err != nil {
 		t.Fatal(err)
 	}
-	do(t, c, "CreateStream", map[string]any{"StreamName": name, "ShardCount": shards})
+	if _, err := c.api.CreateStream(t.Context(), &sdk.CreateStreamInput{StreamName: &name, ShardCount: new(int32(shards))}); err != nil {
+		t.Fatal(err)
+	}
 	for len(list(t, c)) < shards {
 		time.Sleep(10 * time.Millisecond)
 	}
@@ -68,13 +72,6 @@ func options(t *testing.T, fields []connector.Field, endpoint, stream string, mo
 	return v
 }
 
-func do(t *testing.T, c *client, action string, ask map[string]any) {
-	t.Helper()
-	if err := c.call(t.Context(), action, ask, nil); err != nil {
-		t.Fatal(action, err)
-	}
-}
-
 func list(t *testing.T, c *client) []shardInfo {
 	t.Helper()
 	l, err := c.shards(t.Context())
@@ -87,7 +84,7 @@ func list(t *testing.T, c *client) []shardInfo {
 // put writes values from..to, with as many keys as there are tens.
 func put(t *testing.T, c *client, from, to int) {
 	t.Helper()
-	o := &outbox{client: c}
+	o := &outbox{client: c, ordered: true}
 	for i := from; i < to; i++ {
 		if err := o.Send(t.Context(), fmt.Sprint("key", i%10), fmt.Append(nil, i)); err != nil {
 			t.Fatal(err)
@@ -119,6 +116,10 @@ func take(t *testing.T, b *inbox, n int) (values []int) {
 		m, err := b.Receive(ctx)
 		if errors.Is(err, io.EOF) {
 			break
+		}
+		if errors.Is(err, messaging.ErrAdvanced) {
+			b.Place()
+			continue
 		}
 		if err != nil {
 			t.Fatalf("after %d records: %v", len(values), err)
@@ -173,11 +174,15 @@ func TestShardsSplitAndMergeWhileTheyAreRead(t *testing.T) {
 	place := b.Place()
 
 	split := list(t, c)[0].ID
-	do(t, c, "SplitShard", map[string]any{"StreamName": c.target.StreamName, "ShardToSplit": split, "NewStartingHashKey": "42535295865117307932921825928971026431"})
+	if _, err := c.api.SplitShard(t.Context(), &sdk.SplitShardInput{StreamName: &c.target.StreamName, ShardToSplit: &split, NewStartingHashKey: new("42535295865117307932921825928971026431")}); err != nil {
+		t.Fatal(err)
+	}
 	halves := came(t, c, 2, split)
 	put(t, c, 100, 200)
 	got = append(got, take(t, b, 140)...)
-	do(t, c, "MergeShards", map[string]any{"StreamName": c.target.StreamName, "ShardToMerge": halves[0], "AdjacentShardToMerge": halves[1]})
+	if _, err := c.api.MergeShards(t.Context(), &sdk.MergeShardsInput{StreamName: &c.target.StreamName, ShardToMerge: &halves[0], AdjacentShardToMerge: &halves[1]}); err != nil {
+		t.Fatal(err)
+	}
 	came(t, c, 1, halves[0])
 	put(t, c, 200, 300)
 	same(t, "through a split and a merge", append(got, take(t, b, 100)...), 0, 300)
@@ -266,14 +271,14 @@ func TestRecordsThatWerePutTogetherComeApart(t *testing.T) {
 
 func TestWhatIsWrongWithAStreamIsSaid(t *testing.T) {
 	c := stream(t, 1)
-	unknown := &client{service: c.service, target: target{StreamName: "nowhere"}}
-	if _, err := unknown.shards(t.Context()); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "there is no stream nowhere") {
+	unknown := &client{api: c.api, target: target{StreamName: "nowhere"}}
+	if _, err := unknown.shards(t.Context()); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "stream nowhere not found") {
 		t.Error(err)
 	}
 	if _, err := openInbox(t.Context(), c, reading{}, "x"); !errors.Is(err, connector.ErrPermanent) {
 		t.Error(err)
 	}
-	if _, err := openInbox(t.Context(), c, reading{}, `{"shardId-000000000077":{"after":"1"}}`); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "the shard is gone") {
+	if _, err := openInbox(t.Context(), c, reading{}, `{"shardId-000000000077":{"after":"1"}}`); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "the shard expired") {
 		t.Error(err)
 	}
 	spec := connector.Spec{Kind: "kinesis source", Fields: Kind.Source.Fields}

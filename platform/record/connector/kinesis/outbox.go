@@ -6,32 +6,40 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/backoff"
 )
 
-// Limits of Kinesis.
 const (
-	putRecords  = 500
-	putBytes    = 5 << 20
-	recordBytes = 1 << 20 // of a record with its key
-	keyRunes    = 256
+	putRecords     = 500     // per request
+	putBytes       = 5 << 20 // per request, unless a single record is larger
+	keyRunes       = 256
+	maxRecordBytes = 10 << 20 // the highest limit that a stream can have
 )
 
-// outbox collects records until they are worth a request.
+// putRetry applies while the stream rejects records. After its timeout the connection counts as broken.
+var putRetry = backoff.Policy{Initial: 50 * time.Millisecond, Max: 2 * time.Second, Timeout: time.Minute}
+
+// outbox batches records into PutRecords requests.
 type outbox struct {
-	client  *client
+	client      *client
+	recordBytes int // the stream's limit, including the partition key
+	// ordered puts at most one record per partition key into a request, because Kinesis stores the records of a
+	// request in any order and can reject some of them.
+	ordered bool
 	waiting []entry
 	bytes   int
 }
 
-// Most is what a record may have beside its key.
-func (o *outbox) Most() int { return recordBytes - 4*keyRunes }
+// Most returns the size limit of a record without its key.
+func (o *outbox) Most() int { return o.recordBytes - 4*keyRunes }
 
-// Send takes a record.
+// Send adds a record to the batch.
 func (o *outbox) Send(ctx context.Context, key string, value []byte) error {
 	switch runes := []rune(key); {
 	case key == "":
 		key = strconv.FormatUint(rand.Uint64(), 36)
-	case len(runes) > keyRunes: // the beginning still chooses one shard for one key
+	case len(runes) > keyRunes: // the prefix still maps a key to one shard
 		key = string(runes[:keyRunes])
 	}
 	if size := len(key) + len(value); len(o.waiting) == putRecords || o.bytes+size > putBytes {
@@ -44,47 +52,56 @@ func (o *outbox) Send(ctx context.Context, key string, value []byte) error {
 	return nil
 }
 
-// How long a stream may refuse records before the connection counts as broken.
-const (
-	refusedFor = time.Minute
-	firstPause = 50 * time.Millisecond
-	lastPause  = 2 * time.Second
-)
-
-// Confirm sends what waits. Of a request some records may be refused for the moment, because
-// their shard is too slow: these alone are sent again.
+// Confirm writes the batch. Records that a throttled shard rejects are sent again; the others are not.
 func (o *outbox) Confirm(ctx context.Context) error {
-	begun, pause := time.Now(), firstPause
-	for len(o.waiting) > 0 {
-		failed, err := o.client.put(ctx, o.waiting)
-		if err != nil && !isKind(err, tooMuch, tooOften) {
+	for retry := putRetry.Start(); len(o.waiting) > 0; {
+		request, later := o.split()
+		failed, err := o.client.put(ctx, request)
+		if err != nil && !hasCode(err, throughputExceeded, limitExceeded) {
 			return err
 		}
 		if err == nil {
-			left, why := o.waiting[:0], ""
-			for i, e := range o.waiting {
-				if failed[i] != "" {
-					left, why = append(left, e), failed[i]
+			var rejected []entry
+			for i, why := range failed {
+				if why != "" {
+					rejected = append(rejected, request[i])
+					err = fmt.Errorf("the stream rejected %d records, the last one with %s", len(rejected), why)
 				}
 			}
-			if o.waiting = left; len(left) == 0 {
-				break
+			if len(rejected) < len(request) {
+				retry.Reset()
 			}
-			err = fmt.Errorf("%d records are refused, the last because of %s", len(left), why)
+			o.waiting = append(rejected, later...)
 		}
-		if time.Since(begun) > refusedFor {
+		if err == nil {
+			continue
+		}
+		if retry.Expired() {
 			return err
 		}
-		select {
-		case <-time.After(pause/2 + rand.N(pause)):
-		case <-ctx.Done():
+		if delay := retry.Next(); !backoff.Sleep(ctx, delay/2+rand.N(delay)) {
 			return ctx.Err()
 		}
-		pause = min(2*pause, lastPause)
 	}
 	o.bytes = 0
 	return nil
 }
 
-// Close has nothing to end.
+// split divides the batch into the next request and the records that must wait for it.
+func (o *outbox) split() (request, later []entry) {
+	if !o.ordered {
+		return o.waiting, nil
+	}
+	keys := make(map[string]bool, len(o.waiting))
+	for _, e := range o.waiting {
+		if keys[e.PartitionKey] {
+			later = append(later, e)
+		} else {
+			keys[e.PartitionKey], request = true, append(request, e)
+		}
+	}
+	return request, later
+}
+
+// Close implements messaging.Outbox.
 func (o *outbox) Close() {}

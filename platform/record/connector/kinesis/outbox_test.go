@@ -8,13 +8,14 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"sync"
 	"testing"
 
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// A stream that refuses every third record, and now and then all of them, gets each once.
+// A stream that refuses every third record, and now and then all of them, gets each once, and those of a key in order.
 func TestOnlyWhatIsRefusedIsSentAgain(t *testing.T) {
 	var mu sync.Mutex
 	var got []string
@@ -28,13 +29,13 @@ func TestOnlyWhatIsRefusedIsSentAgain(t *testing.T) {
 		}
 		if calls++; calls == 2 {
 			w.WriteHeader(http.StatusBadRequest)
-			fmt.Fprintf(w, `{"__type":%q,"message":"slow down"}`, tooMuch)
+			fmt.Fprintf(w, `{"__type":%q,"message":"slow down"}`, throughputExceeded)
 			return
 		}
 		answers := make([]map[string]string, len(ask.Records))
-		for i, e := range ask.Records {
+		for i, e := range slices.Backward(ask.Records) { // the order within a request is undefined
 			if i%3 == 1 && calls < 5 {
-				answers[i] = map[string]string{"ErrorCode": tooMuch, "ErrorMessage": "slow down"}
+				answers[i] = map[string]string{"ErrorCode": throughputExceeded, "ErrorMessage": "slow down"}
 				continue
 			}
 			answers[i] = map[string]string{"SequenceNumber": "1", "ShardId": "shardId-000000000000"}
@@ -44,7 +45,7 @@ func TestOnlyWhatIsRefusedIsSentAgain(t *testing.T) {
 	}))
 	t.Cleanup(srv.Close)
 	env := connector.Env{Dial: new(net.Dialer).DialContext, Log: slog.New(slog.DiscardHandler)}
-	c, err := connect(env, options(t, Kind.Sink.Fields, srv.URL, "s"), target{StreamName: "s"})
+	c, err := connect(t.Context(), env, options(t, Kind.Sink.Fields, srv.URL, "s"), target{StreamName: "s"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,6 +53,14 @@ func TestOnlyWhatIsRefusedIsSentAgain(t *testing.T) {
 	var want []string
 	for i := range 700 {
 		want = append(want, fmt.Sprint(i))
+	}
+	last := map[int]int{}
+	for _, text := range got {
+		n, _ := strconv.Atoi(text)
+		if n < last[n%10] {
+			t.Errorf("record %d was stored after record %d of the same key", n, last[n%10])
+		}
+		last[n%10] = n
 	}
 	slices.Sort(got)
 	if slices.Sort(want); !slices.Equal(got, want) {

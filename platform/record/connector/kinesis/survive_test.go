@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 	"github.com/weirstream/weir/platform/record/connector/kinesis/kinesistest"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/connector/messaging/messagetest"
 )
 
@@ -21,6 +22,10 @@ func TestAWayFromStreamToStreamSurvivesItsProcessesAndOutages(t *testing.T) {
 			m, err := b.Receive(t.Context())
 			if errors.Is(err, io.EOF) {
 				return all
+			}
+			if errors.Is(err, messaging.ErrAdvanced) {
+				b.Place()
+				continue
 			}
 			if err != nil {
 				t.Fatal(err)

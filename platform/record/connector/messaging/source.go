@@ -51,6 +51,10 @@ type GapReporter interface {
 	TakeGap() *connector.DataLost
 }
 
+// ErrAdvanced is returned by the Receive method of a Placed inbox whose position has changed without a message.
+// The new position is checkpointed, and reading continues.
+var ErrAdvanced = errors.New("the position advanced without a message")
+
 // From is where an inbox begins.
 type From struct {
 	Place string // of the last message that was taken; empty: where the configuration says
@@ -212,6 +216,9 @@ func (r *reader) next(ctx context.Context, fetch *connector.Fetch) error {
 	}
 	for r.rows.Len() < database.MaxBatchRows && len(fetch.Rejected) < database.MaxBatchRows && fetch.Bytes < database.MaxBatchBytes {
 		m, err := r.inbox.Receive(ctx)
+		if fetch.Advanced = errors.Is(err, ErrAdvanced); fetch.Advanced {
+			break
+		}
 		if connector.AtEnd(err) && fetch.Bytes > 0 {
 			break // which it says again
 		}

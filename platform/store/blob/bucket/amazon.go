@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/signer"
 )
 
@@ -27,8 +26,10 @@ type amazon struct {
 	wire
 	bucket url.URL // without a slash at its end
 	region string
-	keys   *credentials.Credentials
+	keys   func(context.Context) (amazonKeys, error)
 }
+
+const unsignedPayload = "UNSIGNED-PAYLOAD"
 
 // at is the URL of a key, or of the bucket itself if that is empty.
 func (a *amazon) at(key string, query url.Values) *url.URL {
@@ -43,18 +44,18 @@ func (a *amazon) at(key string, query url.Values) *url.URL {
 
 // show signs a request. The content is signed too where nothing else protects it.
 func (a *amazon) show(r *http.Request, c content) error {
-	keys, err := a.keys.GetWithContext(&credentials.CredContext{Client: a.client, Context: r.Context()})
+	keys, err := a.keys(r.Context())
 	if err != nil {
 		return fmt.Errorf("%w: %w", errAccess, err)
 	}
-	digest := "UNSIGNED-PAYLOAD"
+	digest := unsignedPayload
 	if r.URL.Scheme == "http" || len(c) == 0 {
 		h := sha256.New()
 		_, _ = io.Copy(h, c.reader()) // neither fails
 		digest = hex.EncodeToString(h.Sum(nil))
 	}
 	r.Header.Set("X-Amz-Content-Sha256", digest)
-	signed := signer.SignV4(*r, keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken, a.region)
+	signed := signer.SignV4(*r, keys.id, keys.secret, keys.session, a.region)
 	r.Header, r.URL = signed.Header, signed.URL
 	return nil
 }

@@ -1,17 +1,20 @@
+//go:build !light
+
 package bucket
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
 // bare takes everything out of the environment by which Amazon's tools know somebody,
@@ -24,7 +27,8 @@ func bare(t *testing.T, files map[string]string) {
 		}
 	}
 	home := t.TempDir()
-	t.Setenv("HOME", home)
+	t.Setenv("AWS_CONFIG_FILE", filepath.Join(home, ".aws", "config"))
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(home, ".aws", "credentials"))
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true") // no test asks a machine
 	for name, text := range files {
 		path := filepath.Join(home, name)
@@ -47,6 +51,7 @@ func roles(t *testing.T) string {
 		case r.URL.Path == "/container" && r.Header.Get("Authorization") == "pod":
 			fmt.Fprintf(w, said, "container")
 		case r.URL.Path == "/latest/api/token":
+			w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "300")
 			fmt.Fprint(w, "session")
 		case r.URL.Path == "/latest/meta-data/iam/security-credentials/" && r.Header.Get("X-Aws-Ec2-Metadata-Token") == "session":
 			fmt.Fprint(w, "role")
@@ -86,8 +91,6 @@ web_identity_token_file = TOKEN
 role_arn = arn:codes
 source_profile = default
 mfa_serial = arn:device
-[profile login]
-login_session = arn:login
 [profile loop]
 role_arn = arn:loop
 source_profile = loop2
@@ -102,7 +105,7 @@ credential_source = EcsContainer
 func TestCredentialsOfS3AreFoundWhereAmazonsToolsFindThem(t *testing.T) {
 	address := roles(t)
 	token := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(token, []byte("pod\n"), 0o600); err != nil {
+	if err := os.WriteFile(token, []byte("pod"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	files := map[string]string{
@@ -129,12 +132,11 @@ func TestCredentialsOfS3AreFoundWhereAmazonsToolsFindThem(t *testing.T) {
 		{"a container", "", container, nil, "container"},
 		{"a role by a container", "profile=container", container, files, "arn:inner by container"},
 		{"a machine", "", map[string]string{"AWS_EC2_METADATA_DISABLED": "", "AWS_EC2_METADATA_SERVICE_ENDPOINT": address}, nil, "machine"},
-		{"nobody", "", nil, nil, "there are no credentials: set AWS_ACCESS_KEY_ID"},
+		{"nobody", "", nil, nil, "no AWS credentials found: set AWS_ACCESS_KEY_ID"},
 		{"nobody, and that is meant", "anonymous=true", nil, nil, ""},
-		{"a profile that is not there", "profile=none", nil, files, "there is no profile none"},
+		{"a profile that is not there", "profile=none", nil, files, "failed to get shared config profile, none"},
 		{"a role that wants codes", "profile=codes", nil, files, "aws configure export-credentials"},
-		{"a profile of aws login", "profile=login", nil, files, "aws configure export-credentials --profile login"},
-		{"roles in a ring", "profile=loop", nil, files, "more than 8 roles"},
+		{"roles in a ring", "profile=loop", nil, files, "failed to load assume role"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bare(t, c.files)
@@ -146,12 +148,23 @@ func TestCredentialsOfS3AreFoundWhereAmazonsToolsFindThem(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			s, err := OpenS3(t.Context(), u, quick)
+			t.Setenv("AWS_DEFAULTS_MODE", "standard") // must not replace the dialer
+			limits, dialed := quick, new(atomic.Bool)
+			limits.Dial = func(ctx context.Context, network, to string) (net.Conn, error) {
+				if "http://"+to != address {
+					return nil, fmt.Errorf("unexpected connection to %s", to)
+				}
+				dialed.Store(true)
+				return new(net.Dialer).DialContext(ctx, network, to)
+			}
+			s, err := OpenS3(t.Context(), u, limits)
 			got := ""
 			if err == nil {
-				var v credentials.Value
-				v, err = s.cloud.(*amazon).keys.GetWithContext(&credentials.CredContext{Client: http.DefaultClient})
-				got = v.AccessKeyID
+				var v amazonKeys
+				v, err = s.cloud.(*amazon).keys(t.Context())
+				if got = v.id; v.session != "" && !dialed.Load() {
+					t.Error("temporary credentials were fetched without the dialer")
+				}
 			}
 			if err != nil {
 				got = err.Error()
@@ -197,6 +210,38 @@ func TestABucketOfS3IsWhereItsURLAndTheEnvironmentSay(t *testing.T) {
 		}
 		if got := s.cloud.(*amazon).bucket; got.String() != c.want {
 			t.Errorf("%s %v: %s, want %s", c.address, c.env, got.String(), c.want)
+		}
+	}
+}
+
+func TestOnlyARejectionBySTSIsPermanent(t *testing.T) {
+	for _, c := range []struct {
+		status    int
+		code      string
+		permanent bool
+	}{
+		{http.StatusServiceUnavailable, "ServiceUnavailable", false},
+		{http.StatusBadRequest, "Throttling", false},
+		{http.StatusBadRequest, "IDPCommunicationError", false},
+		{http.StatusBadRequest, "ExpiredTokenException", false},
+		{http.StatusForbidden, "AccessDenied", true},
+	} {
+		sts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(c.status)
+			_, _ = fmt.Fprintf(w, "<ErrorResponse><Error><Code>%s</Code></Error></ErrorResponse>", c.code)
+		}))
+		t.Cleanup(sts.Close)
+		bare(t, map[string]string{".aws/config": "pod"})
+		t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", os.Getenv("AWS_CONFIG_FILE"))
+		t.Setenv("AWS_CONFIG_FILE", filepath.Join(t.TempDir(), "none"))
+		t.Setenv("AWS_ROLE_ARN", "arn:pod")
+		t.Setenv("AWS_ENDPOINT_URL_STS", sts.URL)
+		files, err := OpenFiles("b", Access{Endpoint: sts.URL}, quick)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := files.Stat(t.Context(), "k"); err == nil || Refused(err) != c.permanent || !strings.Contains(err.Error(), c.code) {
+			t.Errorf("%s: permanent is %t: %v", c.code, Refused(err), err)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"iter"
 	"net/http"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/store/blob"
 )
 
@@ -77,8 +78,8 @@ func (s *Store) put(ctx context.Context, name string, r io.Reader) (blob.Info, e
 		if source.rewind() != nil {
 			return blob.Info{}, s.describe("put object", name, err) // whoever has the content may begin again
 		}
-		if err := pause(ctx, s.limits.Backoff); err != nil {
-			return blob.Info{}, fmt.Errorf("put object %s: %w", name, err)
+		if !backoff.Sleep(ctx, s.limits.Backoff) {
+			return blob.Info{}, fmt.Errorf("put object %s: %w", name, ctx.Err())
 		}
 	}
 }

@@ -3,6 +3,9 @@ package bucket
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
@@ -126,12 +129,11 @@ func TestAKeysFileOfGoogleIsGoodForAsLongAsTheStoreIsOpen(t *testing.T) {
 	}))
 	defer tokens.Close()
 	dir := t.TempDir()
-	certificate(t, filepath.Join(dir, "pair.pem"))
-	pair, err := os.ReadFile(filepath.Join(dir, "pair.pem"))
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, private := pem.Decode(pair)
+	private := pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})
 	about, err := json.Marshal(map[string]string{"type": "service_account", "client_email": "ann@example.com", "private_key": string(private), "token_uri": tokens.URL})
 	if err != nil {
 		t.Fatal(err)
@@ -151,6 +153,42 @@ func TestAKeysFileOfGoogleIsGoodForAsLongAsTheStoreIsOpen(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "/", nil)
 		if err := s.cloud.(*googleCloud).show(r, nil); err != nil || r.Header.Get("Authorization") != "Bearer of ann" {
 			t.Errorf("%q, %v", r.Header.Get("Authorization"), err)
+		}
+	}
+}
+
+func TestFilesWithVendedCredentials(t *testing.T) {
+	for name, c := range map[string]struct {
+		server http.Handler
+		open   func(address string) (*Files, error)
+	}{
+		"Google": {newGoogleServer(), func(address string) (*Files, error) { return OpenGCSFiles("weir", address, "vended", quick) }},
+		"Azure": {newAzureServer(), func(address string) (*Files, error) {
+			return OpenAzureFiles("weir", address+"/acc", "sig=vended", quick)
+		}},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("Authorization") != "Bearer vended" && r.URL.Query().Get("sig") != "vended" {
+				t.Errorf("%s: %s %s has no credentials", name, r.Method, r.URL)
+			}
+			c.server.ServeHTTP(w, r)
+		}))
+		t.Cleanup(server.Close)
+		files, err := c.open(server.URL)
+		if err == nil {
+			err = files.Create(t.Context(), "t/data/a.parquet", []byte("rows"))
+		}
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		if got, err := blob.ReadRange(t.Context(), files.store, "t/data/a.parquet", 0, -1); err != nil || string(got) != "rows" {
+			t.Errorf("%s: %q, %v", name, got, err)
+		}
+		if err := files.Remove(t.Context(), "t/data/a.parquet"); err != nil {
+			t.Error(name, err)
+		}
+		if _, err := files.Stat(t.Context(), "t/data/a.parquet"); !errors.Is(err, blob.ErrNotFound) {
+			t.Errorf("%s: after removal: %v", name, err)
 		}
 	}
 }

@@ -41,11 +41,15 @@ func missingBucket(err error) bool {
 
 var (
 	errNoBucket = errors.New("there is no such bucket")
-	errAccess   = errors.New("no credentials")
+	errAccess   = errors.New("credentials are unavailable")
+	errDenied   = errors.New("the identity service denied the request")
 )
 
 // full are the words of stores that have no more space.
 var full = map[string]bool{"XMinioStorageFull": true, "QuotaExceeded": true, "InsufficientCapacity": true}
+
+// expired are the codes of rejections that end when credentials are renewed or a clock is corrected.
+var expired = map[string]bool{"ExpiredToken": true, "TokenRefreshRequired": true, "RequestTimeTooSkewed": true}
 
 // refused is an error that stays until somebody changes the configuration, the bucket or its rights.
 type refused struct{ error }
@@ -60,7 +64,7 @@ func (s *Store) describe(verb, name string, err error) error {
 	said := s.explain(verb, name, err)
 	var no *refusal
 	st := status(err)
-	if missingBucket(err) || errors.Is(err, errAccess) || st == http.StatusUnauthorized || st == http.StatusForbidden || errors.As(err, &no) && no.region != "" {
+	if missingBucket(err) || errors.Is(err, errDenied) || st == http.StatusUnauthorized || st == http.StatusForbidden && !expired[code(err)] || errors.As(err, &no) && no.region != "" {
 		return refused{said}
 	}
 	return said

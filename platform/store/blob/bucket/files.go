@@ -8,11 +8,8 @@ import (
 	"io"
 	"iter"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
-
-	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
 // Access says how a bucket is reached that is somebody else's. What is left out comes from
@@ -28,7 +25,7 @@ type Access struct {
 // has Weir's own.
 type Files struct {
 	store  *Store
-	amazon *amazon
+	amazon *amazon // nil for other providers, which support neither List nor Replace
 }
 
 // File is what a bucket tells of an object.
@@ -42,15 +39,10 @@ type File struct {
 func OpenFiles(bucket string, access Access, limits Limits) (*Files, error) {
 	limits = limits.normalize()
 	root := "s3://" + bucket
-	query := url.Values{}
-	for name, value := range map[string]string{"region": access.Region, "endpoint": access.Endpoint} {
-		if value != "" {
-			query.Set(name, value)
-		}
-	}
-	s, err := amazonSettingsOf(query)
+	s := amazonSettings{region: access.Region, endpoint: access.Endpoint}
+	a, err := s.connect(context.Background(), access, limits)
 	if errors.Is(err, errNoRegion) {
-		err = errors.New("its region is not known: set region")
+		err = errors.New("no region is configured: set the region option")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", root, err)
@@ -59,18 +51,8 @@ func OpenFiles(bucket string, access Access, limits Limits) (*Files, error) {
 	if access.PathStyle != nil {
 		s.pathStyle = *access.PathStyle
 	}
-	a := &amazon{wire: wire{client: limits.client(), limits: limits}, region: s.region}
-	a.sign, a.judge = a.show, a.refusal
 	if a.bucket, err = s.bucketURL(bucket); err != nil {
 		return nil, fmt.Errorf("open %s: %w", root, err)
-	}
-	switch {
-	case access.KeyID != "" || access.Anonymous:
-		a.keys = credentials.NewStaticV4(access.KeyID, access.Secret, access.Session)
-	default:
-		if a.keys, err = s.keys(); err != nil {
-			return nil, fmt.Errorf("open %s: %w", root, err)
-		}
 	}
 	say := words{access: "set access_key and secret_key", rights: "list, read and write", region: "set region to "}
 	return &Files{&Store{cloud: a, limits: limits, where: root, say: say}, a}, nil
@@ -82,6 +64,10 @@ func (f *Files) Root() string { return f.store.where + "/" }
 // List gives the files whose keys begin so, in the order of their keys, from behind one on.
 func (f *Files) List(ctx context.Context, prefix, after string) iter.Seq2[File, error] {
 	return func(yield func(File, error) bool) {
+		if f.amazon == nil {
+			yield(File{}, fmt.Errorf("list files in %s: %w", f.Root(), errors.ErrUnsupported))
+			return
+		}
 		for next := ""; ; {
 			page, more, err := f.amazon.listBehind(ctx, prefix, after, next)
 			if err != nil {
@@ -102,7 +88,7 @@ func (f *Files) List(ctx context.Context, prefix, after string) iter.Seq2[File, 
 
 // Stat describes a file.
 func (f *Files) Stat(ctx context.Context, key string) (File, error) {
-	o, err := f.amazon.stat(ctx, key)
+	o, err := f.store.cloud.stat(ctx, key)
 	if err != nil {
 		return File{}, f.store.describe("look at", key, err)
 	}
@@ -126,6 +112,9 @@ func (f *Files) Create(ctx context.Context, key string, content []byte) error {
 
 // Replace writes a file, whether or not there is one.
 func (f *Files) Replace(ctx context.Context, key string, b []byte) error {
+	if f.amazon == nil {
+		return fmt.Errorf("replace a file in %s: %w", f.Root(), errors.ErrUnsupported)
+	}
 	c := content{b}
 	h := f.amazon.writing(newToken())
 	h.Set("Content-Md5", c.md5())
@@ -138,7 +127,7 @@ func (f *Files) Replace(ctx context.Context, key string, b []byte) error {
 
 // Remove deletes a file; that there is none is no error.
 func (f *Files) Remove(ctx context.Context, key string) error {
-	if err := f.amazon.remove(ctx, key); err != nil && status(err) != http.StatusNotFound {
+	if err := f.store.cloud.remove(ctx, key); err != nil && status(err) != http.StatusNotFound {
 		return f.store.describe("delete", key, err)
 	}
 	return nil

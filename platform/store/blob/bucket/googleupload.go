@@ -47,11 +47,12 @@ func (u *googleUpload) part(ctx context.Context, _ int, b []byte, last bool) err
 	if last {
 		total = strconv.FormatInt(end, 10)
 	}
+	retry := u.limits.retry()
 	for at, try := u.sent, 0; ; try++ {
 		kept, done, err := u.say(ctx, 1, fmt.Sprintf("bytes %d-%d/%s", at, end-1, total), b[at-u.sent:])
 		if err != nil && passes(err, nil) && ctx.Err() == nil && try+1 < u.limits.Attempts {
-			if err := pause(ctx, u.limits.delay(try)); err != nil {
-				return err
+			if !pause(ctx, &retry) {
+				return ctx.Err()
 			}
 			kept, done, err = u.say(ctx, u.limits.Attempts, "bytes */"+total, nil)
 		}

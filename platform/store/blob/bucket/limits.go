@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/url"
@@ -160,14 +159,4 @@ func (b *boundedBody) Close() error {
 	err := b.inner.Close()
 	b.cancel(nil)
 	return err
-}
-
-// delay is the pause after a try, of which the first is 0; half of it is random, so
-// that those who were refused together do not come back together.
-func (l Limits) delay(try int) time.Duration {
-	d := maxBackoff
-	if try < 16 {
-		d = min(l.Backoff<<try, maxBackoff)
-	}
-	return d/2 + rand.N(d/2+1)
 }

@@ -14,6 +14,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	_ = os.Setenv("AWS_EC2_METADATA_DISABLED", "true") // no test may contact the metadata service
 	code := m.Run()
 	miniotest.Stop()
 	os.Exit(code)

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +10,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-
-	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
 // amazonOptions are the parameters of s3:// URLs.
@@ -18,38 +17,40 @@ const amazonOptions = "region, endpoint, s3ForcePathStyle, profile, role, anonym
 
 // OpenS3 opens s3://BUCKET/PREFIX. Of the query it knows amazonOptions. Credentials
 // come from the environment, as for every program that uses S3.
-func OpenS3(_ context.Context, u *url.URL, limits Limits) (*Store, error) {
+func OpenS3(ctx context.Context, u *url.URL, limits Limits) (*Store, error) {
 	limits = limits.normalize()
 	s, err := amazonSettingsOf(u.Query())
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", where(u), err)
 	}
 	if strings.HasSuffix(u.Host, "--x-s3") {
-		return nil, fmt.Errorf("open %s: a directory bucket (S3 Express) lists its objects in no order: use a general purpose bucket", where(u))
+		return nil, fmt.Errorf("open %s: directory buckets (S3 Express) are not supported because their listings are unordered: use a general purpose bucket", where(u))
 	}
-	a := &amazon{wire: wire{client: limits.client(), limits: limits}, region: s.region}
-	a.sign, a.judge = a.show, a.refusal
-	if a.bucket, err = s.bucketURL(u.Host); err != nil {
+	a, err := s.connect(ctx, Access{Anonymous: s.anonymous}, limits)
+	if err == nil {
+		a.bucket, err = s.bucketURL(u.Host)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", where(u), err)
 	}
-	if s.anonymous {
-		a.keys = credentials.NewStaticV4("", "", "")
-	} else if a.keys, err = s.keys(); err != nil {
-		return nil, fmt.Errorf("open %s: %w", where(u), err)
-	}
-	return open(u, limits, a, "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or give the machine a role")
+	return open(u, limits, a, "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or assign a role to the machine")
 }
 
-var errNoRegion = errors.New("its region is not known: add ?region=NAME, or set AWS_REGION")
+var errNoRegion = errors.New("no region is configured: add ?region=NAME, or set AWS_REGION")
 
-// amazonSettings are what a URL, the environment and the profile say, in this order.
+// amazonSettings are the parameters of a URL. connect adds the defaults from the environment and the profile.
 type amazonSettings struct {
-	region, endpoint, role string
-	named                  bool // the URL names the profile
-	profile                profile
-
+	region, endpoint, role, profile       string
 	anonymous, pathStyle, dualStack, fips bool
-	withoutMachine                        bool // the role of where the process runs is not asked for
+}
+
+// amazonKeys are the credentials that sign a request. Without an ID the request is anonymous.
+type amazonKeys struct{ id, secret, session string }
+
+// amazonDefaults are the settings from the environment and the profile. The strings may be empty.
+type amazonDefaults struct {
+	region, endpoint string
+	keys             func(context.Context) (amazonKeys, error)
 }
 
 func amazonSettingsOf(q url.Values) (s amazonSettings, err error) {
@@ -62,7 +63,7 @@ func amazonSettingsOf(q url.Values) (s amazonSettings, err error) {
 		defer q.Del(name)
 		return q.Get(name)
 	}
-	region, endpoint, name := take("region"), take("endpoint"), take("profile")
+	s.region, s.endpoint, s.profile = take("region"), take("endpoint"), take("profile")
 	if s.role = take("role"); s.role != "" && !strings.HasPrefix(s.role, "arn:") {
 		return s, fmt.Errorf("role=%s: write its whole name, arn:…", s.role)
 	}
@@ -73,33 +74,32 @@ func amazonSettingsOf(q url.Values) (s amazonSettings, err error) {
 	for unknown := range q {
 		return s, fmt.Errorf("unknown parameter %q; known are %s", unknown, amazonOptions)
 	}
-	s.named = name != ""
-	if s.profile, err = findProfile(name); err != nil {
-		return s, err
-	}
-	s.dualStack = s.dualStack || said("AWS_USE_DUALSTACK_ENDPOINT")
-	s.fips = s.fips || said("AWS_USE_FIPS_ENDPOINT")
-	s.endpoint = firstOf(endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), s.profile.value("endpoint_url"))
-	if endpoint == "" && said("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") {
-		s.endpoint = ""
-	}
-	s.region = firstOf(region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), s.profile.value("region"))
-	if s.region == "" && s.endpoint != "" {
-		s.region = "us-east-1" // signatures need one; what is not Amazon's takes any
-	}
-	if s.region == "" {
-		return s, errNoRegion
-	}
 	return s, nil
 }
 
-func firstOf(texts ...string) string {
-	for _, t := range texts {
-		if t != "" {
-			return t
-		}
+// connect completes the settings and returns a client whose bucket is still to be set. It makes no request.
+func (s *amazonSettings) connect(ctx context.Context, access Access, limits Limits) (*amazon, error) {
+	s.dualStack = s.dualStack || said("AWS_USE_DUALSTACK_ENDPOINT")
+	s.fips = s.fips || said("AWS_USE_FIPS_ENDPOINT")
+	defaults, err := loadAmazon(ctx, s, access, limits)
+	if err != nil {
+		return nil, err
 	}
-	return ""
+	if !said("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") {
+		s.endpoint = cmp.Or(s.endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), defaults.endpoint)
+	}
+	if s.region = defaults.region; s.region == "" && s.endpoint != "" {
+		s.region = "us-east-1" // signatures need one; compatible servers accept any
+	}
+	if s.region == "" {
+		return nil, errNoRegion
+	}
+	a := &amazon{wire: wire{client: limits.client(), limits: limits}, region: s.region, keys: defaults.keys}
+	if access.Anonymous && access.KeyID == "" {
+		a.keys = func(context.Context) (amazonKeys, error) { return amazonKeys{}, nil }
+	}
+	a.sign, a.judge = a.show, a.refusal
+	return a, nil
 }
 
 // said tells whether a variable says yes.
@@ -113,7 +113,7 @@ func said(variable string) bool {
 func (s *amazonSettings) bucketURL(bucket string) (url.URL, error) {
 	endpoint := s.endpoint
 	if endpoint == "" {
-		endpoint = "https://" + s.host("s3")
+		endpoint = "https://" + s.host()
 	} else if !strings.Contains(endpoint, "://") {
 		endpoint = "https://" + endpoint
 	}
@@ -135,9 +135,9 @@ var domains = map[string]string{
 	"cn-": "amazonaws.com.cn", "us-iso-": "c2s.ic.gov", "us-isob-": "sc2s.sgov.gov", "eu-isoe-": "cloud.adc-e.uk", "us-isof-": "csp.hci.ic.gov", "eusc-": "amazonaws.eu",
 }
 
-// host is that of one of Amazon's services.
-func (s *amazonSettings) host(service string) string {
-	domain := "amazonaws.com"
+// host returns the host name of S3 in the region.
+func (s *amazonSettings) host() string {
+	service, domain := "s3", "amazonaws.com"
 	for prefix, d := range domains {
 		if strings.HasPrefix(s.region, prefix) {
 			domain = d
@@ -146,7 +146,7 @@ func (s *amazonSettings) host(service string) string {
 	if s.fips {
 		service += "-fips"
 	}
-	if s.dualStack && strings.HasPrefix(service, "s3") {
+	if s.dualStack {
 		service += ".dualstack"
 	}
 	return service + "." + s.region + "." + domain

@@ -49,11 +49,9 @@ func OpenAzure(_ context.Context, u *url.URL, limits Limits) (*Store, error) {
 	case service.RawQuery != "":
 		a.identify = func(*http.Request) error { return nil }
 	default:
-		tokens, err := newAzureTokens(a.client)
-		if err != nil {
+		if a.identify, err = azureBearer(a.client); err != nil {
 			return nil, fmt.Errorf("open %s: %w", where(u), err)
 		}
-		a.identify = tokens.identify
 	}
 	return open(u, limits, a, "set AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY, or AZURE_STORAGE_SAS_TOKEN, or AZURE_STORAGE_CONNECTION_STRING, or give the machine an identity")
 }

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,7 @@ func (w *wire) fetch(ctx context.Context, r request, offset int64) (found, error
 	if err != nil {
 		return found{}, err
 	}
-	f := found{body: resp.Body, size: resp.ContentLength}
+	f := found{body: resp.Body, size: resp.ContentLength, version: cmp.Or(resp.Header.Get("X-Goog-Generation"), resp.Header.Get("Etag"))}
 	if _, total, partial := strings.Cut(resp.Header.Get("Content-Range"), "/"); partial {
 		f.size, err = strconv.ParseInt(total, 10, 64)
 	} else if offset > 0 {

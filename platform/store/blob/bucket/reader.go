@@ -2,10 +2,10 @@ package bucket
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"time"
 )
 
 // reader reads a range and opens the rest of it again when a connection breaks.
@@ -17,13 +17,18 @@ type reader struct {
 	left   int64 // bytes still to come; -1 until the size is known
 	tries  int
 	body   io.ReadCloser // nil if nothing is to come
+	first  *found        // the first response; a resumed read must return the same version
 }
 
 // found is the beginning of a range.
 type found struct {
-	body io.ReadCloser
-	size int64 // of the whole object
+	body    io.ReadCloser
+	size    int64  // of the whole object
+	version string // its ETag or generation, if the provider reports one
 }
+
+// errReplaced prevents a read from joining parts of two versions of an object.
+var errReplaced = errors.New("the object was replaced while it was being read")
 
 // open opens what is left of the range.
 func (r *reader) open() error {
@@ -32,10 +37,19 @@ func (r *reader) open() error {
 	}
 	f, err := r.store.cloud.get(r.ctx, r.store.prefix+r.name, r.offset, r.left)
 	if err != nil && status(err) == http.StatusRequestedRangeNotSatisfiable {
+		if r.first != nil {
+			return errReplaced
+		}
 		return r.openEmpty()
 	}
 	if err != nil {
 		return r.store.describe("get object", r.name, err)
+	}
+	if r.first == nil {
+		r.first = &f
+	} else if f.version != r.first.version || f.size != r.first.size {
+		_ = f.body.Close()
+		return errReplaced
 	}
 	// A provider that is asked for more than there is gives what there is.
 	if there := f.size - r.offset; r.left < 0 || r.left > there {
@@ -84,15 +98,14 @@ func (r *reader) Read(p []byte) (int, error) {
 func (r *reader) again(cause error) error {
 	_ = r.body.Close() // it is broken
 	r.body = nil
-	for wait := r.store.limits.Backoff; r.tries > 1 && r.ctx.Err() == nil; wait = min(2*wait, maxBackoff) {
+	for retry := r.store.limits.retry(); r.tries > 1 && retry.Wait(r.ctx); {
 		r.tries--
-		select {
-		case <-time.After(wait):
-		case <-r.ctx.Done():
-			continue
-		}
 		if cause = r.open(); cause == nil {
 			return nil
+		}
+		if errors.Is(cause, errReplaced) {
+			r.left = 0
+			return fmt.Errorf("read object %s at offset %d: %w", r.name, r.offset, cause)
 		}
 	}
 	r.left = 0

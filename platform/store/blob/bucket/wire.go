@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"slices"
-	"time"
+
+	"github.com/weirstream/weir/platform/base/backoff"
 )
 
 // maxAnswerBytes bounds answers that are no object: a page of a listing is the largest.
@@ -95,6 +97,7 @@ func (w *wire) open(ctx context.Context, r request) (out *http.Response, err err
 }
 
 func (w *wire) try(ctx context.Context, r request, read func(*http.Response) error) error {
+	retry := w.limits.retry()
 	for try := 0; ; try++ {
 		err := w.once(ctx, r, read)
 		switch {
@@ -105,8 +108,8 @@ func (w *wire) try(ctx context.Context, r request, read func(*http.Response) err
 		case try+1 >= w.limits.Attempts, !passes(err, r.again):
 			return err
 		}
-		if err := pause(ctx, w.limits.delay(try)); err != nil {
-			return err
+		if !pause(ctx, &retry) {
+			return ctx.Err()
 		}
 	}
 }
@@ -152,13 +155,14 @@ func passes(err error, again []string) bool {
 	return slices.Contains(again, no.code)
 }
 
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+// retry starts the backoff for one request.
+func (l Limits) retry() backoff.Backoff {
+	return backoff.Policy{Initial: l.Backoff, Max: maxBackoff}.Start()
+}
+
+// pause waits for the next attempt and returns false if ctx is done first. Half of the delay is random, so that clients
+// that were throttled together do not retry together.
+func pause(ctx context.Context, retry *backoff.Backoff) bool {
+	half := retry.Next() / 2
+	return backoff.Sleep(ctx, half+rand.N(half+1))
 }

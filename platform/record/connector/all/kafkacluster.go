@@ -1,0 +1,143 @@
+//go:build !light
+
+package all
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/kafka"
+	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
+)
+
+// The values of the security option, as Kafka names them.
+const (
+	plaintext     = "PLAINTEXT"
+	ssl           = "SSL"
+	saslPlaintext = "SASL_PLAINTEXT"
+	saslSSL       = "SASL_SSL"
+)
+
+var brokersField = connector.Field{Name: "brokers", Also: []string{"properties.bootstrap.servers"}, Type: connector.Text, Public: true, Required: true,
+	Doc: "A comma-separated list of bootstrap brokers, such as kafka-1:9092,kafka-2:9092."}
+
+// kafkaFields are the connection options of sources and sinks.
+var kafkaFields = []connector.Field{
+	{Name: "security", Also: []string{"properties.security.protocol"}, Type: connector.Text, Default: plaintext, Doc: "The security protocol.", Choices: []connector.Choice{
+		{Name: plaintext, Doc: "no encryption or authentication"}, {Name: ssl, Doc: "TLS"}, {Name: saslPlaintext, Doc: "SASL authentication without TLS"}, {Name: saslSSL, Doc: "SASL authentication over TLS"}}},
+	{Name: "mechanism", Also: []string{"properties.sasl.mechanism"}, Type: connector.Text, Default: kafka.Plain, Doc: "The SASL mechanism.", Choices: []connector.Choice{
+		{Name: kafka.Plain}, {Name: kafka.Scram256}, {Name: kafka.Scram512},
+		{Name: kafka.OAuthBearer, Doc: "OAuth 2.0, with token or token_server"}, {Name: kafka.MSKIAM, Doc: "IAM access control of Amazon MSK"}}},
+	{Name: "username", Type: connector.Text, Doc: "The SASL user name, or the OAuth client ID."},
+	{Name: "password", Type: connector.Secret, Doc: "The SASL password, or the OAuth client secret."},
+	{Name: "jaas", Also: []string{"properties.sasl.jaas.config"}, Type: connector.Secret,
+		Doc: `The credentials as a JAAS configuration: org.apache.kafka.common.security.plain.PlainLoginModule required username="me" password="${secret:NAME}"; ` +
+			"For OAUTHBEARER it can contain clientId, clientSecret, scope and extension_NAME."},
+	{Name: "token", Type: connector.Secret, Doc: "For OAUTHBEARER: a fixed access token."},
+	{Name: "token_server", Also: []string{"properties.sasl.oauthbearer.token.endpoint.url"}, Type: connector.Text, Doc: "For OAUTHBEARER: the URL of the token endpoint, which issues tokens for username and password (client credentials grant)."},
+	{Name: "scope", Type: connector.Text, Doc: "For OAUTHBEARER: the scopes to request, separated by spaces."},
+	{Name: "access_key", Type: connector.Text, Doc: "For AWS_MSK_IAM: the access key ID. Defaults to the server's AWS credentials."},
+	{Name: "secret_key", Type: connector.Secret, Doc: "For AWS_MSK_IAM: the secret access key."},
+	{Name: "session_token", Type: connector.Secret, Doc: "For AWS_MSK_IAM: the session token of temporary credentials."},
+	{Name: "ca", Also: []string{"properties.ssl.truststore.certificates"}, Type: connector.Text, Doc: "The CA certificates that verify the brokers, in PEM format. Defaults to the system's CA certificates."},
+	{Name: "certificate", Also: []string{"properties.ssl.keystore.certificate.chain"}, Type: connector.Text, Doc: "The client certificate, followed by any intermediate certificates, in PEM format."},
+	{Name: "certificate_key", Also: []string{"properties.ssl.keystore.key"}, Type: connector.Secret, Doc: "The private key of the client certificate, in PEM format."},
+}
+
+// mechanismOptions lists the options that apply to only one SASL mechanism.
+var mechanismOptions = []struct{ option, mechanism string }{
+	{"token", kafka.OAuthBearer}, {"token_server", kafka.OAuthBearer}, {"scope", kafka.OAuthBearer},
+	{"access_key", kafka.MSKIAM}, {"secret_key", kafka.MSKIAM}, {"session_token", kafka.MSKIAM},
+}
+
+// kafkaCluster reads the connection options. While a pipeline is only validated, env is the zero value.
+func kafkaCluster(spec connector.Spec, env connector.Env, v connector.Values) (c kafka.Cluster, err error) {
+	c.Dial, c.Proxy, c.Log = env.Dial, env.Proxy, env.Log
+	for broker := range strings.SplitSeq(v.Text("brokers"), ",") {
+		if broker = strings.TrimSpace(broker); broker == "" || strings.Contains(broker, "/") {
+			return c, spec.Fault("brokers", "invalid broker address %q: expected a list such as kafka-1:9092,kafka-2:9092", broker)
+		}
+		c.Brokers = append(c.Brokers, broker)
+	}
+	security := v.Text("security")
+	if security == ssl || security == saslSSL {
+		if c.TLS, err = tlsoptions.Config(spec, v); err != nil {
+			return c, err
+		}
+	} else if v.Has("ca") || v.Has("certificate") {
+		return c, spec.Fault("security", "certificates require TLS: use %s or %s", ssl, saslSSL)
+	}
+	if security == saslPlaintext || security == saslSSL {
+		c.Mechanism = v.Text("mechanism")
+	} else if v.Has("username") || v.Has("password") || v.Has("jaas") {
+		return c, spec.Fault("security", "%s does not use a user name or password: use %s, or %s without TLS", security, saslSSL, saslPlaintext)
+	}
+	for _, o := range mechanismOptions {
+		if v.Has(o.option) && c.Mechanism != o.mechanism {
+			return c, spec.Fault(o.option, "this option requires security %s and mechanism %s", saslSSL, o.mechanism)
+		}
+	}
+	switch c.Mechanism {
+	case "":
+	case kafka.MSKIAM:
+		err = readIAM(&c, spec, env, v)
+	default:
+		err = readLogin(&c, spec, v)
+	}
+	return c, err
+}
+
+func readIAM(c *kafka.Cluster, spec connector.Spec, env connector.Env, v connector.Values) error {
+	c.AWS = kafka.AWSKeys{ID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token")}
+	switch {
+	case v.Has("username") || v.Has("password") || len(jaasOptions(v.Text("jaas"))) > 0:
+		return spec.Fault("mechanism", "%s does not support a user name, a password or JAAS options: set access_key and secret_key", kafka.MSKIAM)
+	case (c.AWS.ID == "") != (c.AWS.Secret == ""):
+		return spec.Fault("secret_key", "access_key and secret_key must be set together")
+	case env.Guest && c.AWS.ID == "":
+		return errNothingLent
+	}
+	return nil
+}
+
+func readLogin(c *kafka.Cluster, spec connector.Spec, v connector.Values) error {
+	c.Username, c.Password = v.Text("username"), v.Text("password")
+	jaas := jaasOptions(v.Text("jaas"))
+	username, password := cmp.Or(jaas["username"], jaas["clientId"]), cmp.Or(jaas["password"], jaas["clientSecret"])
+	if login := v.Text("jaas"); login != "" {
+		if c.Username+c.Password != "" {
+			return spec.Fault("jaas", "set either jaas, or username and password, but not both")
+		}
+		if c.Username, c.Password = username, password; strings.Contains(login, hidden) && username == "" {
+			return nil // the whole configuration is a secret that has not been resolved yet
+		}
+	}
+	if c.Mechanism == kafka.OAuthBearer {
+		c.OAuth = kafka.OAuth{Token: v.Text("token"), TokenServer: v.Text("token_server"), Scopes: strings.Fields(cmp.Or(v.Text("scope"), jaas["scope"])), Extensions: map[string]string{}}
+		for option, value := range jaas {
+			if name, ok := strings.CutPrefix(option, "extension_"); ok {
+				c.OAuth.Extensions[name] = value
+			}
+		}
+		if (c.OAuth.Token == "") == (c.OAuth.TokenServer == "") {
+			return spec.Fault("token_server", "%s requires either token or token_server", kafka.OAuthBearer)
+		}
+	}
+	if c.OAuth.Token == "" && (c.Username == "" || c.Password == "") {
+		return spec.Fault("username", "%s requires username and password", v.Text("security"))
+	}
+	return nil
+}
+
+var jaasOption = regexp.MustCompile(`(\w+)\s*=\s*(?:"([^"]*)"|'([^']*)'|([^\s;"']+))`)
+
+// jaasOptions returns the options of a JAAS login module configuration.
+func jaasOptions(text string) map[string]string {
+	options := map[string]string{}
+	for _, m := range jaasOption.FindAllStringSubmatch(text, -1) {
+		options[m[1]] = m[2] + m[3] + m[4]
+	}
+	return options
+}

@@ -1,0 +1,97 @@
+package kafka
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/aws"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/weirstream/weir/platform/store/blob/awsconfig"
+)
+
+// The SASL mechanisms.
+const (
+	Plain       = "PLAIN"
+	Scram256    = "SCRAM-SHA-256"
+	Scram512    = "SCRAM-SHA-512"
+	OAuthBearer = "OAUTHBEARER"
+	MSKIAM      = "AWS_MSK_IAM"
+)
+
+// OAuth configures OAUTHBEARER. With a token server, the cluster's Username and Password are the client ID and secret.
+type OAuth struct {
+	Token       string // a fixed token, or empty
+	TokenServer string
+	Scopes      []string
+	Extensions  map[string]string
+}
+
+// AWSKeys configures AWS_MSK_IAM. Without an ID, the server's own AWS credentials are used.
+type AWSKeys struct{ ID, Secret, Session string }
+
+func (c Cluster) mechanism() (sasl.Mechanism, error) {
+	switch c.Mechanism {
+	case Plain:
+		return plain.Auth{User: c.Username, Pass: c.Password}.AsMechanism(), nil
+	case Scram256:
+		return scram.Auth{User: c.Username, Pass: c.Password}.AsSha256Mechanism(), nil
+	case Scram512:
+		return scram.Auth{User: c.Username, Pass: c.Password}.AsSha512Mechanism(), nil
+	case OAuthBearer:
+		return c.oauthMechanism(), nil
+	case MSKIAM:
+		return c.iamMechanism()
+	}
+	return nil, fmt.Errorf("unknown SASL mechanism %q: expected %s, %s, %s, %s or %s", c.Mechanism, Plain, Scram256, Scram512, OAuthBearer, MSKIAM)
+}
+
+// oauthMechanism uses the fixed token, or obtains tokens with the client credentials grant.
+func (c Cluster) oauthMechanism() sasl.Mechanism {
+	if c.OAuth.Token != "" {
+		return oauth.Auth{Token: c.OAuth.Token, Extensions: c.OAuth.Extensions}.AsMechanism()
+	}
+	grant := &clientcredentials.Config{ClientID: c.Username, ClientSecret: c.Password, TokenURL: c.OAuth.TokenServer, Scopes: c.OAuth.Scopes}
+	client := &http.Client{
+		Timeout:       dialFor,
+		Transport:     &http.Transport{DialContext: c.Dial, Proxy: c.Proxy, DisableKeepAlives: true},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the target would receive the secret
+	}
+	var mu sync.Mutex
+	var token *oauth2.Token
+	var renewAt time.Time
+	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if !time.Now().Before(renewAt) {
+			fresh, err := grant.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+			if err != nil && !token.Valid() {
+				return oauth.Auth{}, fmt.Errorf("get an OAuth token: %w", err)
+			}
+			if err == nil { // a session ends with its token, so renew halfway
+				token, renewAt = fresh, time.Now().Add(max(time.Until(fresh.Expiry), 0)/2)
+			}
+		}
+		return oauth.Auth{Token: token.AccessToken, Extensions: c.OAuth.Extensions}, nil
+	})
+}
+
+// iamMechanism authenticates to Amazon MSK. The signing region comes from the broker's host name, or from AWS_REGION.
+func (c Cluster) iamMechanism() (sasl.Mechanism, error) {
+	cfg, err := awsconfig.Load(context.Background(), awsconfig.Options{KeyID: c.AWS.ID, Secret: c.AWS.Secret, Session: c.AWS.Session, Dial: c.Dial, Proxy: c.Proxy})
+	if err != nil {
+		return nil, err
+	}
+	return aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
+		keys, err := cfg.Keys(ctx)
+		return aws.Auth{AccessKey: keys.AccessKeyID, SecretKey: keys.SecretAccessKey, SessionToken: keys.SessionToken, UserAgent: "weir"}, err
+	}), nil
+}
