@@ -13,8 +13,8 @@ func TestAStoreThatDoesNotWorkIsSaidAtTheStart(t *testing.T) {
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
 	bucket := s3test.New(t)
 	for address, want := range map[string]string{
-		bucket.URL("absent", "x"): "the blob store s3://absent/x is not usable: try a write: put object weir-probe/",
-		"ftp://host/x":            `scheme "ftp" is not known`,
+		bucket.URL("absent", "x"): "the blob store s3://absent/x is not usable: test write: put object weir-probe/",
+		"ftp://host/x":            `unknown scheme "ftp"`,
 		"file://x":                "file:///FOLDER",
 	} {
 		_, err := launch(t.Context(), Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", BlobURL: address})

@@ -13,7 +13,7 @@ import (
 // Errors that callers branch on.
 var (
 	ErrNotFound = errors.New("object not found")
-	ErrExists   = errors.New("object exists") // names are never reused
+	ErrExists   = errors.New("object already exists") // names are never reused
 	ErrFull     = errors.New("no space left for objects")
 )
 

@@ -13,7 +13,7 @@ import (
 const MaxNameBytes = 512
 
 // ErrName is a name that CheckName refuses.
-var ErrName = errors.New("object name is not valid")
+var ErrName = errors.New("invalid object name")
 
 // CheckName accepts one or more parts between slashes, each of [A-Za-z0-9._-]
 // and not beginning with a dot: such names mean the same in every store, and a
@@ -24,11 +24,11 @@ func CheckName(name string) error {
 	}
 	for part := range strings.SplitSeq(name, "/") {
 		if part == "" || part[0] == '.' {
-			return fmt.Errorf("%w: %q has a part that is empty or begins with a dot", ErrName, name)
+			return fmt.Errorf("%w: %q has a path segment that is empty or starts with a dot", ErrName, name)
 		}
 		for i := range len(part) {
 			if !nameByte(part[i]) {
-				return fmt.Errorf("%w: %q has a byte %q; use A-Z a-z 0-9 . _ -", ErrName, name, part[i])
+				return fmt.Errorf("%w: %q contains the character %q; use only A-Z a-z 0-9 . _ -", ErrName, name, part[i])
 			}
 		}
 	}

@@ -18,19 +18,19 @@ func Probe(ctx context.Context, s Store) (err error) {
 	_, _ = rand.Read(content) // never fails, see crypto/rand
 	name := probeFolder + "/" + hex.EncodeToString(content)
 	if _, err := PutBytes(ctx, s, name, content); err != nil {
-		return fmt.Errorf("try a write: %w", err)
+		return fmt.Errorf("test write: %w", err)
 	}
 	defer func() {
 		if derr := s.Delete(ctx, name); derr != nil {
-			err = errors.Join(err, fmt.Errorf("try a delete: %w", derr))
+			err = errors.Join(err, fmt.Errorf("test delete: %w", derr))
 		}
 	}()
 	got, err := ReadRange(ctx, s, name, 0, -1)
 	if err != nil {
-		return fmt.Errorf("try a read: %w", err)
+		return fmt.Errorf("test read: %w", err)
 	}
 	if !bytes.Equal(got, content) {
-		return fmt.Errorf("object %s was written and reads back as something else", name)
+		return fmt.Errorf("object %s was read back with different content than was written", name)
 	}
 	return nil
 }

@@ -136,7 +136,7 @@ func TestWhatHasNoCounterpartIsRefusedByName(t *testing.T) {
 	in := func(spec string) string { return "kind: io.weir.topic.v1/ingress\nspec: {" + spec + "}\n" }
 	for text, want := range map[string]string{
 		kafka("startupPosition: {type: earlyest}"):                                               `did you mean "earliest"?`,
-		kafka("startupPosition: {type: group-offsets}"):                                          "start group needs to know which",
+		kafka("startupPosition: {type: group-offsets}"):                                          "this option is required if start is group",
 		kafka("startupPosition: {type: specific-offsets, offsets: [{names: 4}]}"):                `invalid partition "names"`,
 		kafka("startupPosition: {type: date, date: yesterday}"):                                  `invalid date "yesterday"`,
 		kafka("properties: [{ssl.truststore.location: /jks}]"):                                   "Kafka client property ssl.truststore.location cannot be converted; provide certificates in PEM format",

@@ -13,13 +13,13 @@ import (
 
 // bucketFields say how a bucket is reached. Their other names are those of Flink, Iceberg and Amazon's tools.
 var bucketFields = []connector.Field{
-	{Name: "endpoint", Also: []string{"s3.endpoint"}, Type: connector.Text, Doc: "Of a bucket that is not Amazon's, where its server is: http://minio:9000, https://ACCOUNT.r2.cloudflarestorage.com."},
-	{Name: "region", Also: []string{"s3.region", "client.region"}, Type: connector.Text, Doc: "The bucket's region; what AWS_REGION says to the server if left out. R2 calls it auto."},
-	{Name: "access_key", Also: []string{"s3.access-key", "s3.access-key-id", "aws_access_key_id"}, Type: connector.Text, Doc: "The id of the key that opens the bucket. Without one the server's own credentials do, found as Amazon's tools find them."},
-	{Name: "secret_key", Also: []string{"s3.secret-key", "s3.secret-access-key", "aws_secret_access_key"}, Type: connector.Secret, Doc: "The key itself."},
-	{Name: "session_token", Also: []string{"s3.session-token", "aws_session_token"}, Type: connector.Secret, Doc: "What belongs to a key that is good for some hours only."},
-	{Name: "anonymous", Type: connector.Flag, Doc: "The bucket is open to everybody."},
-	{Name: "path_style", Also: []string{"s3.path.style.access", "s3.path-style-access"}, Type: connector.Flag, Doc: "Whether the bucket's name stands behind the endpoint's, rather than before it; so it does at any endpoint that is named, if left out."},
+	{Name: "endpoint", Also: []string{"s3.endpoint"}, Type: connector.Text, Doc: "The endpoint of an S3-compatible service, such as http://minio:9000 or https://ACCOUNT.r2.cloudflarestorage.com."},
+	{Name: "region", Also: []string{"s3.region", "client.region"}, Type: connector.Text, Doc: "The region of the bucket. Defaults to the server's AWS_REGION. For Cloudflare R2, use auto."},
+	{Name: "access_key", Also: []string{"s3.access-key", "s3.access-key-id", "aws_access_key_id"}, Type: connector.Text, Doc: "The access key ID. Defaults to the server's own credentials, found through the standard AWS credential chain."},
+	{Name: "secret_key", Also: []string{"s3.secret-key", "s3.secret-access-key", "aws_secret_access_key"}, Type: connector.Secret, Doc: "The secret access key."},
+	{Name: "session_token", Also: []string{"s3.session-token", "aws_session_token"}, Type: connector.Secret, Doc: "The session token of temporary credentials."},
+	{Name: "anonymous", Type: connector.Flag, Doc: "Access a public bucket without credentials."},
+	{Name: "path_style", Also: []string{"s3.path.style.access", "s3.path-style-access"}, Type: connector.Flag, Doc: "Put the bucket name in the URL path instead of the host name. Defaults to true for a custom endpoint."},
 }
 
 // splitBucket takes s3://BUCKET/KEY apart. Hadoop's schemes are the same.
@@ -39,26 +39,26 @@ func checkPlace(spec connector.Spec, v connector.Values) error {
 	reads := spec.Has("watch")
 	switch {
 	case remote && name == "":
-		return spec.Fault("path", "it names no bucket: write s3://BUCKET/FOLDER/")
+		return spec.Fault("path", "the bucket name is missing: expected s3://BUCKET/DIRECTORY/")
 	case !remote && strings.Contains(path, "://"):
-		return spec.Fault("path", "files are on the server's disks, or in a bucket: s3://BUCKET/FOLDER/")
+		return spec.Fault("path", "unsupported scheme: expected a path on the server or s3://BUCKET/DIRECTORY/")
 	case remote && !reads && !strings.HasSuffix(path, "/"):
-		return spec.Fault("path", "a bucket takes whole files: name a folder, which ends in /")
+		return spec.Fault("path", "objects in a bucket cannot be appended to: specify a directory, ending in /")
 	case remote && v.Text("access_key") != "" && v.Text("secret_key") == "":
-		return spec.Fault("secret_key", "it belongs to access_key")
+		return spec.Fault("secret_key", "this option is required with access_key")
 	case reads && v.Duration("watch") > 0 && path == file.Stdio:
-		return spec.Fault("watch", "standard input has no new files")
+		return spec.Fault("watch", "standard input cannot be watched for new files")
 	case reads && v.Flag("in_order") && v.Number("splits") > 1:
-		return spec.Fault("in_order", "one task reads what is in order: leave splits out")
+		return spec.Fault("in_order", "in_order requires a single task: remove the splits option")
 	case reads && v.Number("splits") > maxLanes:
-		return spec.Fault("splits", "at most %d tasks share a folder", maxLanes)
+		return spec.Fault("splits", "at most %d tasks can share a directory", maxLanes)
 	}
 	if remote {
 		return nil
 	}
 	for _, f := range bucketFields {
 		if v.Has(f.Name) {
-			return spec.Fault(f.Name, "it is for a bucket, and the path is of the server's disks: write s3://BUCKET/FOLDER/")
+			return spec.Fault(f.Name, "this option applies only to buckets, but the path is local: use s3://BUCKET/DIRECTORY/")
 		}
 	}
 	return nil
@@ -76,7 +76,7 @@ func bucketOf(env connector.Env, v connector.Values) (*bucket.Files, string, err
 	return files, key, err
 }
 
-var errNothingLent = errors.New("the namespace has limits, so the server lends it no credentials of its own: set access_key and secret_key")
+var errNothingLent = errors.New("a namespace with limits cannot use the server's credentials: set access_key and secret_key")
 
 // openBucket opens a bucket. What the options leave out may be lent by somebody who knows it, under Iceberg's names.
 // With unsigned, no credentials are loaded, because the caller has the requests signed elsewhere.

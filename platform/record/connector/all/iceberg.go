@@ -22,7 +22,7 @@ import (
 
 var icebergConnector = connector.Connector{
 	Name: icebergName,
-	Doc:  "Tables of Apache Iceberg, in a bucket or a folder, with or without a catalog.",
+	Doc:  "Apache Iceberg tables in object storage or a local directory, with or without a REST catalog.",
 	Example: `
 CREATE TABLE clicks (city STRING, at TIMESTAMP_LTZ(3)) WITH ('connector' = 'datagen', 'rows-per-second' = '100');
 CREATE TABLE lake (city STRING, at TIMESTAMP_LTZ(3)) WITH (
@@ -38,25 +38,29 @@ const catalogPrefix = "catalog_"
 
 var icebergSink = connector.Spec{
 	Kind: "iceberg sink",
-	Doc: "Adds rows to a table, exactly once: a commit makes a snapshot, and with it the number of the checkpoint in a property of the table. Other programs may write to it at the same time. " +
-		"The table is made if there is none; one that is there keeps its columns and partitions, and may have columns that the rows lack. Format version 2 is written, with files of Parquet.",
+	Doc: "Appends rows to a table exactly once. Each commit creates a snapshot and records the checkpoint number in a table " +
+		"property. Other engines can write to the table concurrently. The table is created if it does not exist. An existing " +
+		"table keeps its schema and partitioning, and can have optional columns that the sink does not write. The sink writes " +
+		"format version 2 with Parquet data files.",
 	Fields: slices.Concat([]connector.Field{
-		{Name: "catalog", Also: []string{"uri"}, Type: connector.Text, Public: true, Doc: "Where a catalog is that speaks Iceberg's REST protocol, as Polaris, Nessie and Lakekeeper do: http://catalog:8181/api/catalog."},
-		{Name: "table", Type: connector.Text, Public: true, Doc: "The table there, with its namespace: shop.clicks."},
-		{Name: "warehouse", Type: connector.Text, Public: true, Doc: "Which of the catalog's, if it has several."},
-		{Name: "credential", Type: connector.Secret, Doc: "An id and a secret, ID:SECRET, for which the catalog gives a token (OAuth2)."},
-		{Name: "token", Type: connector.Secret, Doc: "Or a token itself."},
-		{Name: "token_server", Also: []string{"oauth2-server-uri"}, Type: connector.Text, Doc: "Who gives tokens, if not the catalog: https://login.example.com/oauth2/token."},
-		{Name: "scope", Type: connector.Text, Default: "catalog", Doc: "What the token is for; Polaris wants PRINCIPAL_ROLE:ALL."},
-		{Name: "signing", Also: []string{"rest.signing-name"}, Type: connector.Text, Doc: "Amazon's catalogs want requests signed, by access_key or the server's own credentials: say which one it is.", Choices: []connector.Choice{
-			{Name: "glue", Doc: "https://glue.REGION.amazonaws.com/iceberg, whose warehouse is the account's number"}, {Name: "s3tables", Doc: "https://s3tables.REGION.amazonaws.com/iceberg, whose warehouse is the table bucket's ARN"}}},
+		{Name: "catalog", Also: []string{"uri"}, Type: connector.Text, Public: true, Doc: "The URL of an Iceberg REST catalog, such as Polaris, Nessie or Lakekeeper: http://catalog:8181/api/catalog."},
+		{Name: "table", Type: connector.Text, Public: true, Doc: "The name of the table in the catalog, including its namespace: shop.clicks."},
+		{Name: "warehouse", Type: connector.Text, Public: true, Doc: "The warehouse, if the catalog has several."},
+		{Name: "credential", Type: connector.Secret, Doc: "The OAuth 2.0 client credentials, as ID:SECRET, which are exchanged for a token."},
+		{Name: "token", Type: connector.Secret, Doc: "A bearer token, as an alternative to credential."},
+		{Name: "token_server", Also: []string{"oauth2-server-uri"}, Type: connector.Text, Doc: "The OAuth 2.0 token endpoint, such as https://login.example.com/oauth2/token. Defaults to the catalog's own endpoint."},
+		{Name: "scope", Type: connector.Text, Default: "catalog", Doc: "The OAuth 2.0 scope. Polaris requires PRINCIPAL_ROLE:ALL."},
+		{Name: "signing", Also: []string{"rest.signing-name"}, Type: connector.Text, Doc: "The AWS service for which catalog requests are signed (SigV4), using access_key or the server's own credentials.", Choices: []connector.Choice{
+			{Name: "glue", Doc: "https://glue.REGION.amazonaws.com/iceberg; the warehouse is the account ID"}, {Name: "s3tables", Doc: "https://s3tables.REGION.amazonaws.com/iceberg; the warehouse is the ARN of the table bucket"}}},
 		{Name: "access_delegation", Also: []string{"header.X-Iceberg-Access-Delegation"}, Type: connector.Text, Default: iceberg.VendedCredentials,
 			Doc: "How the catalog is asked to grant access to the table's storage, unless access_key or anonymous is set.", Choices: []connector.Choice{
 				{Name: iceberg.VendedCredentials, Doc: "temporary credentials for S3, Google Cloud Storage (gs://) or Azure Data Lake Storage (abfss://)"}, {Name: iceberg.RemoteSigning, Doc: "the catalog signs each S3 request"}}},
-		{Name: "path", Also: []string{"location"}, Type: connector.Text, Public: true, Doc: "Without a catalog the folder that is the table: s3://BUCKET/clicks/, or one of the server's. With one where a new table is, if the catalog shall not decide."},
-		{Name: "partition", Type: connector.Text, Doc: "By what a new table is partitioned: columns, year(at), month(at), day(at), hour(at), bucket(16, id) or truncate(4, name), with ; between them."},
-		{Name: "commit_interval", Type: connector.Duration, Default: "1m", Doc: "How long rows wait at most; each commit makes a file for each partition, and a snapshot. 0s: each checkpoint is one."},
-		{Name: "commit_bytes", Type: connector.Size, Default: "64MiB", Doc: "They wait no longer once there are so many of them, as they are in memory."},
+		{Name: "path", Also: []string{"location"}, Type: connector.Text, Public: true, Doc: "Without a catalog, the table's directory: s3://BUCKET/clicks/ or a directory on the server. With a catalog, the " +
+			"location of a new table; by default the catalog chooses it."},
+		{Name: "partition", Type: connector.Text, Doc: "The partitioning of a new table, separated by semicolons: column names, year(at), month(at), day(at), hour(at), " +
+			"bucket(16, id) or truncate(4, name)."},
+		{Name: "commit_interval", Type: connector.Duration, Default: "1m", Doc: "The longest time that rows are buffered. Each commit creates a snapshot and one file per partition. 0s commits at every checkpoint."},
+		{Name: "commit_bytes", Type: connector.Size, Default: "64MiB", Doc: "Commit early once the buffered rows take up this much memory."},
 	}, tlsoptions.PrefixedFields(catalogPrefix, "For the catalog."), bucketFields),
 }
 
@@ -72,14 +76,14 @@ func icebergConfig(v connector.Values, rows *schema.Schema) (cfg iceberg.Config,
 	_, _, remote := splitBucket(cfg.Location)
 	switch address := v.Text("catalog"); {
 	case address == "" && cfg.Location == "":
-		return cfg, fault("catalog", "name a catalog and a table there, or the folder that is the table (path)")
+		return cfg, fault("catalog", "set catalog and table, or set path to the table's directory")
 	case address == "" && v.Has("table"):
-		return cfg, fault("table", "it is in a catalog: name that too, or leave it out")
+		return cfg, fault("table", "this option requires the catalog option")
 	case address != "" && !strings.Contains(strings.Trim(v.Text("table"), "."), "."):
-		return cfg, fault("table", "name it with its namespace: shop.clicks")
+		return cfg, fault("table", "the table name must include its namespace, such as shop.clicks")
 	case address != "":
 		if u, err := url.Parse(address); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-			return cfg, fault("catalog", "it is no address of a web server, such as http://catalog:8181")
+			return cfg, fault("catalog", "invalid URL: expected a URL such as http://catalog:8181")
 		}
 		cfg.Catalog = &iceberg.Catalog{
 			Address: address, Warehouse: v.Text("warehouse"), Table: v.Text("table"), Credential: v.Text("credential"), Token: v.Text("token"),
@@ -91,7 +95,7 @@ func icebergConfig(v connector.Values, rows *schema.Schema) (cfg iceberg.Config,
 	}
 	if !remote && cfg.Location != "" {
 		if strings.Contains(cfg.Location, "://") {
-			return cfg, fault("path", "tables are in buckets, s3://BUCKET/FOLDER/, or in folders of the server")
+			return cfg, fault("path", "unsupported scheme: expected s3://BUCKET/DIRECTORY/ or a directory on the server")
 		}
 		if cfg.Location, err = filepath.Abs(cfg.Location); err != nil {
 			return cfg, err

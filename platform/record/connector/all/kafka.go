@@ -18,7 +18,7 @@ import (
 
 var kafkaConnector = connector.Connector{
 	Name: kafkaName,
-	Doc:  "Topics of Apache Kafka, and of what speaks its protocol.",
+	Doc:  "Topics in Apache Kafka and Kafka-compatible systems.",
 	Also: []string{"upsert-kafka"},
 	Example: `
 CREATE TABLE orders (id BIGINT, country STRING, amount DOUBLE) WITH (
@@ -60,25 +60,28 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 
 var kafkaSource = connector.Spec{
 	Kind: "kafka source",
-	Doc: "Reads a topic by its partitions, also those that are added while it runs, and finds its place again by the pipeline's own checkpoints. Rows have the times of their records. " +
-		"The format raw has columns for a record's key, value, ts and headers; the other formats pass over records without a value.",
-	Fields: slices.Concat([]connector.Field{brokersField, {Name: "topic", Type: connector.Text, Public: true, Required: true, Doc: "The topic."}}, kafkaFields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "How to decode records; json, or raw where the columns are those of a plain byte stream.", Choices: slices.Concat(readFormats, bareFormats, framedFormats, framedChanges)},
+	Doc: "Reads all partitions of a topic, including those added later, and resumes from the offsets in the pipeline's " +
+		"checkpoints. A row's timestamp is the record's timestamp. The raw format provides the columns key, value, ts and " +
+		"headers. The other formats skip records without a value.",
+	Fields: slices.Concat([]connector.Field{brokersField, {Name: "topic", Type: connector.Text, Public: true, Required: true, Doc: "The name of the topic."}}, kafkaFields, []connector.Field{
+		{Name: "format", Type: connector.Text, Doc: "The record format. Defaults to json, or to raw if the columns are those of a plain byte stream.", Choices: slices.Concat(readFormats, bareFormats, framedFormats, framedChanges)},
 		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(kafka.Earliest),
-			Doc: "Where to begin without a checkpoint: earliest, latest, group (behind what the group has committed), offsets, or a time (RFC 3339). Partitions that are added later are read from their beginning."},
+			Doc: "Where to start if there is no checkpoint: earliest, latest, group (the consumer group's committed offsets), offsets, or " +
+				"an RFC 3339 timestamp. Partitions that are added later are read from the beginning."},
 		{Name: "start_offsets", Also: []string{"scan.startup.specific-offsets"}, Type: connector.Text, Public: true,
-			Doc: "With start offsets: of each partition the first record, such as 0:42;1:300. Others begin as with group."},
-		{Name: "start_otherwise", Also: []string{"properties.auto.offset.reset"}, Type: connector.Text, Default: string(kafka.Earliest), Doc: "Where to begin if the group or the offsets name no place, or one where nothing is left.",
+			Doc: "If start is offsets: the first offset to read in each partition, such as 0:42;1:300. Other partitions start as with group."},
+		{Name: "start_otherwise", Also: []string{"properties.auto.offset.reset"}, Type: connector.Text, Default: string(kafka.Earliest), Doc: "Where to start if a partition has no committed or specified offset, or if that offset is out of range.",
 			Choices: []connector.Choice{{Name: string(kafka.Earliest)}, {Name: string(kafka.Latest)}}},
-		{Name: "start_millis", Also: []string{"scan.startup.timestamp-millis"}, Type: connector.Number, Doc: "With Flink's start timestamp: the time, in milliseconds since 1970."},
+		{Name: "start_millis", Also: []string{"scan.startup.timestamp-millis"}, Type: connector.Number, Doc: "If start is timestamp, as in Flink: the start time in milliseconds since the Unix epoch."},
 		{Name: "group", Also: []string{"properties.group.id"}, Type: connector.Text, Public: true,
-			Doc: "Where each checkpoint commits how far it has come, for tools to see. Pipelines with one group do not share the work."},
-		{Name: "bounded", Type: connector.Flag, Doc: "End behind what was there at the start."},
-		{Name: "isolation", Also: []string{"properties.isolation.level"}, Type: connector.Text, Default: readCommitted, Doc: "Which records of transactions are read.", Choices: []connector.Choice{
-			{Name: readCommitted, Doc: "those that were committed"}, {Name: "read_uncommitted", Doc: "all, at once"}}},
-		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do when records that should follow are gone.", Default: string(connector.FailOnLoss),
-			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "it reads on; the pipeline's status warns of it"}}},
-		{Name: "discover_every", Also: []string{"scan.topic-partition-discovery.interval"}, Type: connector.Duration, Default: "30s", Doc: "How often to look for new partitions; 0s: never."},
+			Doc: "The consumer group to which offsets are committed at each checkpoint, for monitoring. Pipelines with the same group do " +
+				"not divide the partitions among themselves."},
+		{Name: "bounded", Type: connector.Flag, Doc: "Stop at the end offsets that the partitions had when the source started."},
+		{Name: "isolation", Also: []string{"properties.isolation.level"}, Type: connector.Text, Default: readCommitted, Doc: "The isolation level for transactional records.", Choices: []connector.Choice{
+			{Name: readCommitted, Doc: "read only committed records"}, {Name: "read_uncommitted", Doc: "read all records immediately"}}},
+		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if records were deleted before they were read.", Default: string(connector.FailOnLoss),
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
+		{Name: "discover_every", Also: []string{"scan.topic-partition-discovery.interval"}, Type: connector.Duration, Default: "30s", Doc: "How often to check for new partitions. 0s disables partition discovery."},
 	}, readKeyFields, registryFields, readFields, []connector.Field{readMetadata}),
 }
 
@@ -86,24 +89,28 @@ const readCommitted = "read_committed"
 
 var kafkaSink = connector.Spec{
 	Kind: "kafka sink",
-	Doc: "Writes a topic. With exactly_once each checkpoint's rows of a task are one transaction, which readers with the isolation read_committed see whole, and once; " +
-		"it leaves its mark in a consumer group of the same name. That needs the right to write with transactional ids, and to read in groups, that begin with the prefix. " +
-		"Records are as old as their writing, but for those of the format raw that have a ts; a null value is a tombstone there.",
+	Doc: "Writes to a topic. With exactly_once, each task writes one transaction per checkpoint, which read_committed consumers " +
+		"see atomically and exactly once. The transaction also records the checkpoint number in a consumer group named after its " +
+		"transactional ID. This requires Write permission on transactional IDs and Read permission on groups that start with " +
+		"transactional_id_prefix. A record's timestamp is the time of writing, unless the raw format provides a ts column. In " +
+		"the raw format, a null value is a tombstone.",
 	Fields: slices.Concat([]connector.Field{brokersField,
-		{Name: "topic", Type: connector.Text, Public: true, Doc: "The topic; it may be left out where each record names one."},
+		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of the topic. Optional if topic_header is set."},
 		{Name: "topic_header", Type: connector.Text, Public: true,
-			Doc: "With the format raw: the header by which a record names its topic, in place of topic. It is not written. A topic that is not there is made if the brokers do that (auto.create.topics.enable); else its records are dead letters."},
+			Doc: "For the raw format: the header that selects each record's topic, overriding the topic option. The header itself is not " +
+				"written. A missing topic is created if the brokers allow it (auto.create.topics.enable); otherwise its records become dead letters."},
 	}, kafkaFields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "How to write records; json, or raw where the columns are those of a plain byte stream.", Choices: slices.Concat(formatNames, bareFormats, framedFormats)},
-		{Name: "key", Type: connector.Text, Public: true, Doc: "The column that is the records' key, or several with ; between them. It chooses their partition as Kafka's own clients do. Rows that change are written as the newest of their key, and as a record without a value once there is none."},
+		{Name: "format", Type: connector.Text, Doc: "The record format. Defaults to json, or to raw if the columns are those of a plain byte stream.", Choices: slices.Concat(formatNames, bareFormats, framedFormats)},
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The key column, or several separated by semicolons. The key determines the partition in the same way as in Kafka's Java " +
+			"client. An updating stream is written as upserts, with a tombstone for each delete."},
 		keyFormat,
-		{Name: "compression", Also: []string{"properties.compression.type"}, Type: connector.Text, Default: "none", Doc: "How batches of records are compressed.",
+		{Name: "compression", Also: []string{"properties.compression.type"}, Type: connector.Text, Default: "none", Doc: "The compression codec for record batches.",
 			Choices: []connector.Choice{{Name: "none"}, {Name: "gzip"}, {Name: "snappy"}, {Name: "lz4"}, {Name: "zstd"}}},
-		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The guarantee in SQL; a pipeline file has a field for it.",
+		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee, for use in SQL. A pipeline file has its own field for it.",
 			Choices: []connector.Choice{{Name: "exactly-once"}, {Name: atLeastOnce}}},
-		{Name: "transactional_id_prefix", Also: []string{"sink.transactional-id-prefix"}, Type: connector.Text, Public: true, Default: "weir-", Doc: "What the names of transactions and of their groups begin with."},
+		{Name: "transactional_id_prefix", Also: []string{"sink.transactional-id-prefix"}, Type: connector.Text, Public: true, Default: "weir-", Doc: "The prefix of transactional IDs and of their consumer groups."},
 		{Name: "transaction_timeout", Also: []string{"properties.transaction.timeout.ms"}, Type: connector.Duration, Default: "1m",
-			Doc: "When brokers give a transaction up that nobody ends; until then readers of the topic may wait for it."},
+			Doc: "The time after which the brokers abort an unfinished transaction. Until then, it can block read_committed consumers of the topic."},
 		subjectField,
 	}, registryFields, writeFields),
 }
@@ -122,7 +129,7 @@ func kafkaSourceConfig(env connector.Env, v connector.Values) (cfg kafka.SourceC
 	}
 	cfg.Start.Latest = v.Text("start_otherwise") == string(kafka.Latest)
 	if cfg.Start.Kind == kafka.AtGroup && cfg.Group == "" {
-		return cfg, kafkaSource.Fault("group", "start %s needs to know which", kafka.AtGroup)
+		return cfg, kafkaSource.Fault("group", "this option is required if start is %s", kafka.AtGroup)
 	}
 	return cfg, nil
 }
@@ -192,14 +199,14 @@ func kafkaSinkConfig(env connector.Env, v connector.Values) (cfg kafka.SinkConfi
 	}
 	cfg.Topic, cfg.TopicHeader, cfg.Compression = v.Text("topic"), v.Text("topic_header"), v.Text("compression")
 	if cfg.Topic == "" && cfg.TopicHeader == "" {
-		return cfg, kafkaSink.Fault("topic", "it is required, unless topic_header says where each record names its own")
+		return cfg, kafkaSink.Fault("topic", "this option is required unless topic_header is set")
 	}
 	if cfg.TopicHeader != "" && v.Has("format") && v.Text("format") != "raw" {
-		return cfg, kafkaSink.Fault("topic_header", "records have headers in the format raw alone")
+		return cfg, kafkaSink.Fault("topic_header", "this option requires the raw format, the only one with headers")
 	}
 	cfg.Prefix, cfg.TransactionTimeout = v.Text("transactional_id_prefix"), v.Duration("transaction_timeout")
 	if cfg.TransactionTimeout < time.Second {
-		return cfg, kafkaSink.Fault("transaction_timeout", "a transaction takes some time: write 1s or more")
+		return cfg, kafkaSink.Fault("transaction_timeout", "the timeout must be at least 1s")
 	}
 	return cfg, nil
 }

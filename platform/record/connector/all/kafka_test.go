@@ -38,22 +38,22 @@ func about(t *testing.T, with map[string]string) (connector.SourceTraits, connec
 
 func TestOptionsOfKafkaThatDoNotFitTogetherAreRefused(t *testing.T) {
 	for want, with := range map[string]map[string]string{
-		"":                               {"properties.security.protocol": "SASL_SSL", "username": "u", "password": "${secret:default/p}", "ca": "${secret:default/ca}"},
-		"SSL does not use a user name":   {"security": "SSL", "username": "u"},
-		"requires username and password": {"security": "SASL_SSL", "username": "u"},
-		"certificates require TLS":       {"ca": "x"},
-		"there is no certificate in it":  {"security": "SSL", "ca": "x"},
-		"go together":                    {"security": "SSL", "certificate": "x"},
-		"needs to know which":            {"scan.startup.mode": "group-offsets"},
-		"write earliest, latest, group":  {"start": "yesterday"},
-		"write 1s or more":               {"transaction_timeout": "1 ms"},
-		"either token or token_server":   {"security": "SASL_SSL", "mechanism": "OAUTHBEARER"},
-		"and mechanism AWS_MSK_IAM":      {"security": "SASL_SSL", "access_key": "k"},
-		"or JAAS options":                {"security": "SASL_SSL", "mechanism": "AWS_MSK_IAM", "jaas": `x required awsRoleArn="${secret:default/r}";`},
-		"use an https:// URL":            {"format": "avro-confluent", "registry": "http://registry", "registry_ca": "x"},
-		"but not both":                   {"security": "SASL_SSL", "username": "u", "properties.sasl.jaas.config": `x required username="me" password="${secret:default/p}";`},
-		"write PARTITION:OFFSET":         {"scan.startup.mode": "specific-offsets"},
-		"the format raw alone":           {"topic_header": "h", "format": "json"},
+		"":                                 {"properties.security.protocol": "SASL_SSL", "username": "u", "password": "${secret:default/p}", "ca": "${secret:default/ca}"},
+		"SSL does not use a user name":     {"security": "SSL", "username": "u"},
+		"requires username and password":   {"security": "SASL_SSL", "username": "u"},
+		"certificates require TLS":         {"ca": "x"},
+		"there is no certificate in it":    {"security": "SSL", "ca": "x"},
+		"go together":                      {"security": "SSL", "certificate": "x"},
+		"required if start is group":       {"scan.startup.mode": "group-offsets"},
+		"expected earliest, latest, group": {"start": "yesterday"},
+		"at least 1s":                      {"transaction_timeout": "1 ms"},
+		"either token or token_server":     {"security": "SASL_SSL", "mechanism": "OAUTHBEARER"},
+		"and mechanism AWS_MSK_IAM":        {"security": "SASL_SSL", "access_key": "k"},
+		"or JAAS options":                  {"security": "SASL_SSL", "mechanism": "AWS_MSK_IAM", "jaas": `x required awsRoleArn="${secret:default/r}";`},
+		"use an https:// URL":              {"format": "avro-confluent", "registry": "http://registry", "registry_ca": "x"},
+		"but not both":                     {"security": "SASL_SSL", "username": "u", "properties.sasl.jaas.config": `x required username="me" password="${secret:default/p}";`},
+		"expected PARTITION:OFFSET":        {"scan.startup.mode": "specific-offsets"},
+		"requires the raw format":          {"topic_header": "h", "format": "json"},
 	} {
 		if _, _, err := about(t, with); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v, want %q", with, err, want)

@@ -10,14 +10,16 @@ import (
 // What connectors have in common where records are written by a schema.
 
 var (
-	bareFormats  = []connector.Choice{{Name: "avro", Doc: "Avro, without anything before the record"}, {Name: "protobuf", Doc: "a message of Protobuf"}}
-	tableFormats = []connector.Choice{{Name: "avro", Doc: "Avro's container files"}, {Name: "parquet"}}
+	bareFormats  = []connector.Choice{{Name: "avro", Doc: "Avro binary encoding without a header"}, {Name: "protobuf", Doc: "a Protobuf message"}}
+	tableFormats = []connector.Choice{{Name: "avro", Doc: "Avro object container files"}, {Name: "parquet"}}
 )
 
 var schemaField = connector.Field{Name: "schema", Type: connector.Text,
-	Doc: "The schema by which records are written. Of Avro it is JSON, and the one that the columns make if left out; where records and files have their own, it names fields and defaults to read by. Of Protobuf it is the text of the .proto file, or a set of descriptors in base 64."}
+	Doc: "The record schema. For Avro, a JSON schema; by default it is derived from the columns. If records or files carry their " +
+		"own Avro schema, this is the reader schema, which supplies field names and defaults. For Protobuf, the text of the " +
+		".proto file or a Base64-encoded descriptor set."}
 
-var messageField = connector.Field{Name: "message", Also: []string{"protobuf.message-class-name"}, Type: connector.Text, Doc: "Which of the messages that a schema of Protobuf has; needed if it has several."}
+var messageField = connector.Field{Name: "message", Also: []string{"protobuf.message-class-name"}, Type: connector.Text, Doc: "The Protobuf message type. Required if the schema defines several."}
 
 // checkRead holds the schema of a format against the columns, as far as it is known.
 func checkRead(spec connector.Spec, v connector.Values, name string, rows *schema.Schema) error {

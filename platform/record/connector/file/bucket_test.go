@@ -143,7 +143,7 @@ func TestTheSuitesHoldInABucket(t *testing.T) {
 	})
 	t.Run("refused", func(t *testing.T) {
 		s := sinkOf(t, SinkConfig{Path: "out/", Bucket: inBucket(t, "wrong", nil), RollBytes: 1})
-		if _, err := s.Try(t.Context()); err == nil || !strings.Contains(err.Error(), "refuses these credentials") {
+		if _, err := s.Try(t.Context()); err == nil || !strings.Contains(err.Error(), "rejected the credentials") {
 			t.Error(err)
 		}
 	})
@@ -184,7 +184,7 @@ func TestWhatIsWrongWithABucketIsSaidInASentence(t *testing.T) {
 		files *bucket.Files
 		want  string
 	}{
-		{filesOf(t, server, "wrong", nil), "refuses these credentials"},
+		{filesOf(t, server, "wrong", nil), "rejected the credentials"},
 		{filesOf(t, server, s3test.Secret, nil), "no objects match"},
 	} {
 		_, err := sourceOf(t, "json", SourceConfig{Path: "none/", Bucket: c.files}).Splits(t.Context())

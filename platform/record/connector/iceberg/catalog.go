@@ -24,7 +24,7 @@ type change struct {
 }
 
 var (
-	errNoTable  = errors.New("there is no such table")
+	errNoTable  = errors.New("table not found")
 	errConflict = errors.New("the commit conflicted with a concurrent commit")
 	errReplaced = errors.New("the table was dropped and recreated during the commit")
 )

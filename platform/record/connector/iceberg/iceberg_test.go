@@ -597,12 +597,12 @@ func TestWhatDoesNotFitATableIsSaidBeforeARowIsWritten(t *testing.T) {
 	put(t, sinkOf(t, Config{Location: root}, "id:int64,small:int32?,at:timestamp?,price:decimal(9,2)?,of:struct<x:int32?>?", ""), 1, `{"id":1}`)
 	for columns, why := range map[string]string{
 		"id:int64,smal:int32":         `no column "smal": did you mean "small"?`,
-		"small:int32":                 `wants a value for "id" in each row`,
-		"id:int64?":                   `column "id" may be null`,
-		"id:int64,small:int64":        `column "small" is int64, and the table has int`,
-		"id:int64,at:datetime":        `is TIMESTAMP_LTZ in SQL`,
-		"id:int64,price:decimal(9,3)": `the table has decimal(9, 2)`,
-		"id:int64,of:struct<x:utf8>":  `column "of.x" is utf8`,
+		"small:int32":                 `requires column "id"`,
+		"id:int64?":                   `column "id" is nullable`,
+		"id:int64,small:int64":        `column "small" has type int64, but the table's column has type int`,
+		"id:int64,at:datetime":        `use TIMESTAMP_LTZ in SQL`,
+		"id:int64,price:decimal(9,3)": `column has type decimal(9, 2)`,
+		"id:int64,of:struct<x:utf8>":  `column "of.x" has type utf8`,
 	} {
 		s := sinkOf(t, Config{Location: root}, columns, "")
 		_, err := s.Open(t.Context(), writerID)
@@ -616,7 +616,7 @@ func TestWhatDoesNotFitATableIsSaidBeforeARowIsWritten(t *testing.T) {
 	put(t, sinkOf(t, Config{Location: root}, "price:decimal(7,2),small:int8,id:int16", ""), 2, `{"id":2,"small":3,"price":1.50}`)
 	s := sinkOf(t, Config{Location: root}, "id:int64", "")
 	same(t, "narrower types", visible(t, s, "id:int64,small:int32?,price:decimal(9,2)?"), []string{`{"id":1,"small":null,"price":null}`, `{"id":2,"small":3,"price":1.50}`})
-	if saw, err := s.Try(t.Context()); err != nil || saw != "the table is there, with 2 rows" {
+	if saw, err := s.Try(t.Context()); err != nil || saw != "the table exists and has 2 rows" {
 		t.Error(saw, err)
 	}
 	server := newServer(t, "file:///nowhere")
@@ -627,7 +627,7 @@ func TestWhatDoesNotFitATableIsSaidBeforeARowIsWritten(t *testing.T) {
 	for _, c := range []struct {
 		catalog *Catalog
 		why     string
-	}{{wrong, "refuses the credential: status 401 invalid_client: who is that?"}, {away, "NoSuchWarehouse"}} {
+	}{{wrong, "rejected the credential: status 401 invalid_client: who is that?"}, {away, "NoSuchWarehouse"}} {
 		if _, err := sinkOf(t, Config{Catalog: c.catalog}, "id:int64", "").Open(t.Context(), writerID); err == nil || !strings.Contains(err.Error(), c.why) {
 			t.Errorf("%v, want %s", err, c.why)
 		}

@@ -72,10 +72,11 @@ const formatVersion = 2
 func readMetadata(text []byte) (*metadata, error) {
 	m := &metadata{}
 	if err := json.Unmarshal(text, m); err != nil {
-		return nil, fmt.Errorf("the table's metadata cannot be read: %w", err)
+		return nil, fmt.Errorf("invalid table metadata: %w", err)
 	}
 	if m.Version != formatVersion {
-		return nil, fmt.Errorf("%w: the table has format version %d, and only %d is written: make another table, or upgrade one of version 1 by the table property format-version", connector.ErrPermanent, m.Version, formatVersion)
+		return nil, fmt.Errorf("%w: the table uses format version %d, but only version %d is supported: use another table, or upgrade a version 1 table "+
+			"with the format-version table property", connector.ErrPermanent, m.Version, formatVersion)
 	}
 	if m.Current != nil && *m.Current < 0 { // as there is none in files of old
 		m.Current = nil
@@ -97,14 +98,14 @@ func (m *metadata) current() *snapshot {
 func (m *metadata) schema(id int) (s tableSchema, text json.RawMessage, err error) {
 	for _, text := range m.Schemas {
 		if err := json.Unmarshal(text, &s); err != nil {
-			return s, nil, fmt.Errorf("%w: the table's schema: %w", connector.ErrPermanent, err)
+			return s, nil, fmt.Errorf("%w: invalid table schema: %w", connector.ErrPermanent, err)
 		}
 		if s.ID == id {
 			return s, text, nil
 		}
 		s = tableSchema{}
 	}
-	return s, nil, fmt.Errorf("%w: the table has no schema %d any more", connector.ErrPermanent, id)
+	return s, nil, fmt.Errorf("%w: schema %d no longer exists in the table", connector.ErrPermanent, id)
 }
 
 func (m *metadata) spec(id int) (*spec, error) {
@@ -113,7 +114,7 @@ func (m *metadata) spec(id int) (*spec, error) {
 			return &m.Specs[i], nil
 		}
 	}
-	return nil, fmt.Errorf("%w: the table has no partition spec %d any more", connector.ErrPermanent, id)
+	return nil, fmt.Errorf("%w: partition spec %d no longer exists in the table", connector.ErrPermanent, id)
 }
 
 // folder is where files of a kind go: data, metadata.

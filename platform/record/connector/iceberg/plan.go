@@ -70,10 +70,10 @@ func planOf(rows *schema.Schema, m *metadata) (*plan, error) {
 		if at := slices.IndexFunc(of.Fields, func(c column) bool { return c.ID == f.Source }); at >= 0 {
 			by.at, by.source = rows.Index(of.Fields[at].Name), of.Fields[at].Type
 		} else if by.name != void {
-			return nil, fmt.Errorf("%w: the table is partitioned by %s, which is no column of its own: such tables are not written", connector.ErrPermanent, f.Name)
+			return nil, fmt.Errorf("%w: partition field %s is not based on a top-level column, which is not supported", connector.ErrPermanent, f.Name)
 		}
 		if !by.takes(by.source) {
-			return nil, fmt.Errorf("%w: the table is partitioned by %s of a %s: such tables are not written", connector.ErrPermanent, f.Transform, by.source)
+			return nil, fmt.Errorf("%w: the partition transform %s is not supported for a column of type %s", connector.ErrPermanent, f.Transform, by.source)
 		}
 		p.parts, p.of.Types = append(p.parts, by), append(p.of.Types, by.result(by.source))
 	}
@@ -149,7 +149,7 @@ func (p *plan) divide(rows []byte) (map[string][]byte, error) {
 			of[key] = some[:0]
 		}
 		if len(partitions) > maxPartitions {
-			return fmt.Errorf("%w: the rows of one commit belong to more than %d partitions, which is a file for each: partition by what has fewer values, or by time", connector.ErrPermanent, maxPartitions)
+			return fmt.Errorf("%w: a single commit would write to more than %d partitions: partition by a column with fewer distinct values, or by time", connector.ErrPermanent, maxPartitions)
 		}
 		return nil
 	})

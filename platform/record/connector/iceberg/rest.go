@@ -91,7 +91,7 @@ func (r *rest) send(req *http.Request, into any) error {
 		if known := (*url.Error)(nil); errors.As(err, &known) {
 			err = known.Err // it has the URL, whose query may be nobody's business
 		}
-		return fmt.Errorf("%s does not answer: %w", req.URL.Host, err)
+		return fmt.Errorf("%s is unreachable: %w", req.URL.Host, err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes))
@@ -118,7 +118,7 @@ func (r *rest) send(req *http.Request, into any) error {
 		return nil
 	}
 	if err := json.Unmarshal(text, into); err != nil {
-		return fmt.Errorf("%w: its answer is none of Iceberg's REST protocol: does %s name a catalog? %w", connector.ErrPermanent, r.cfg.Address, err)
+		return fmt.Errorf("%w: invalid response: check that %s is the URL of an Iceberg REST catalog: %w", connector.ErrPermanent, r.cfg.Address, err)
 	}
 	return nil
 }
@@ -166,9 +166,9 @@ func (r *rest) freshToken(ctx context.Context) (string, error) {
 	}
 	if err := r.send(req, &got); err != nil {
 		if s := statusOf(err); s == http.StatusBadRequest || s == http.StatusUnauthorized || s == http.StatusForbidden {
-			return "", fmt.Errorf("%w: %s refuses the credential: %w", connector.ErrPermanent, req.URL.Host, err)
+			return "", fmt.Errorf("%w: %s rejected the credential: %w", connector.ErrPermanent, req.URL.Host, err)
 		}
-		return "", fmt.Errorf("ask %s for a token: %w", req.URL.Host, err)
+		return "", fmt.Errorf("request a token from %s: %w", req.URL.Host, err)
 	}
 	r.token, r.until = got.Token, time.Time{}
 	if got.Seconds > 0 {
@@ -225,11 +225,11 @@ func (r *rest) ask(ctx context.Context, method, address string, body, into any) 
 func (r *rest) explain(err error) error {
 	switch statusOf(err) {
 	case http.StatusUnauthorized:
-		return fmt.Errorf("%w: the catalog does not know who asks: set credential or token: %w", connector.ErrPermanent, err)
+		return fmt.Errorf("%w: authentication with the catalog failed: check the credential or token option: %w", connector.ErrPermanent, err)
 	case http.StatusForbidden:
-		return fmt.Errorf("%w: the catalog forbids it: whoever asks has to read, create and write tables there: %w", connector.ErrPermanent, err)
+		return fmt.Errorf("%w: the catalog denied access: the client needs permission to read, create and write tables: %w", connector.ErrPermanent, err)
 	case http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusNotAcceptable, http.StatusUnprocessableEntity:
-		return fmt.Errorf("%w: the catalog refuses it: %w", connector.ErrPermanent, err)
+		return fmt.Errorf("%w: the catalog rejected the request: %w", connector.ErrPermanent, err)
 	}
 	return err
 }
@@ -250,7 +250,7 @@ func (r *rest) at(ctx context.Context, path string) (string, error) {
 	}
 	if err := r.ask(ctx, http.MethodGet, address+"/v1/config"+query, nil, &told); err != nil {
 		if statusOf(err) == http.StatusNotFound {
-			return "", fmt.Errorf("%w: there is no catalog at %s, or no warehouse %q in it: %w", connector.ErrPermanent, r.cfg.Address, r.cfg.Warehouse, err)
+			return "", fmt.Errorf("%w: no catalog was found at %s, or it has no warehouse %q: %w", connector.ErrPermanent, r.cfg.Address, r.cfg.Warehouse, err)
 		}
 		return "", err
 	}
@@ -400,7 +400,7 @@ func (r *rest) commit(ctx context.Context, to *metadata, c *change) error {
 			return errConflict
 		}
 	case http.StatusNotFound:
-		return fmt.Errorf("%w: the table is gone: %w", connector.ErrPermanent, err)
+		return fmt.Errorf("%w: the table no longer exists: %w", connector.ErrPermanent, err)
 	}
 	return err
 }

@@ -92,7 +92,7 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	m, err := s.catalog.load(ctx)
 	if errors.Is(err, errNoTable) {
-		return "there is no such table yet: it will be made", nil
+		return "the table does not exist yet and will be created", nil
 	}
 	if err == nil {
 		_, err = planOf(s.cfg.Schema, m)
@@ -104,7 +104,7 @@ func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	if now := m.current(); now != nil && now.Summary["total-records"] != "" {
 		rows = now.Summary["total-records"] + " rows"
 	}
-	return "the table is there, with " + rows, nil
+	return "the table exists and has " + rows, nil
 }
 
 // Publish makes a committed transaction a part of a snapshot. The mark that this leaves is in the table if and only if
@@ -272,7 +272,7 @@ func (s *Sink) manifests(ctx context.Context, m *metadata, snap *snapshot, files
 			all, err = readList(text)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("read the list of snapshot %d: %w", before.ID, err)
+			return nil, fmt.Errorf("read the manifest list of snapshot %d: %w", before.ID, err)
 		}
 	}
 	uuid := newUUID()

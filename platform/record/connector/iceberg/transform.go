@@ -56,22 +56,23 @@ func ParseParts(text string, rows *schema.Schema) ([]Part, error) {
 			if width, column, two := strings.Cut(p.Column, ","); two {
 				n, err := strconv.ParseInt(strings.TrimSpace(width), 10, 32)
 				if err != nil || n < 1 {
-					return nil, fmt.Errorf("%q: write %s(16, COLUMN)", one, p.by.name)
+					return nil, fmt.Errorf("invalid partition transform %q: expected a form such as %s(16, COLUMN)", one, p.by.name)
 				}
 				p.by.width, p.Column = n, column
 			}
 			p.Column = strings.TrimSpace(p.Column)
 		}
 		if wide := p.by.name == bucketed || p.by.name == truncate; wide != (p.by.width > 0) || !slices.Contains([]string{identity, bucketed, truncate, year, month, day, hour}, p.by.name) {
-			return nil, fmt.Errorf("%q: write a column, or year(COLUMN), month(COLUMN), day(COLUMN), hour(COLUMN), bucket(N, COLUMN) or truncate(N, COLUMN)", one)
+			return nil, fmt.Errorf("invalid partition field %q: expected a column name, year(COLUMN), month(COLUMN), day(COLUMN), hour(COLUMN), bucket(N, "+
+				"COLUMN) or truncate(N, COLUMN)", one)
 		}
 		if rows != nil {
 			at := rows.Index(p.Column)
 			if at < 0 {
-				return nil, fmt.Errorf("there is no column %q: there are %s", p.Column, strings.Join(rows.Names(), ", "))
+				return nil, fmt.Errorf("column %q not found; the available columns are %s", p.Column, strings.Join(rows.Names(), ", "))
 			}
 			if source := typeFor(&rows.Fields[at].Type, new(int)); !p.by.takes(source) {
-				return nil, fmt.Errorf("%q: a column that is %s is not partitioned so", one, rows.Fields[at].Type)
+				return nil, fmt.Errorf("the partition transform in %q is not supported for a column of type %s", one, rows.Fields[at].Type)
 			}
 		}
 		parts = append(parts, p)

@@ -104,7 +104,7 @@ func (t *typ) UnmarshalJSON(b []byte) error {
 	case n.Type == mapType && n.Key != nil && n.Value != nil:
 		t.Parts = []column{{n.KeyID, "key", true, *n.Key}, {n.ValueID, "value", n.ValueRequired, *n.Value}}
 	default:
-		return fmt.Errorf("a type %q is not known", n.Type)
+		return fmt.Errorf("unknown Iceberg type %q", n.Type)
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func fit(fields []schema.Field, of []column, path string) (in []schema.Field, id
 			if near := connector.Nearest(f.Name, have); near != "" {
 				return nil, nil, fmt.Errorf("the table has no column %q: did you mean %q?", path+f.Name, near)
 			}
-			return nil, nil, fmt.Errorf("the table has no column %q, it has %s: add it there first, or leave it out", path+f.Name, strings.Join(have, ", "))
+			return nil, nil, fmt.Errorf("the table has no column %q (its columns are %s): add the column to the table, or remove it from the sink", path+f.Name, strings.Join(have, ", "))
 		}
 		t, id, err := fitType(&f.Type, to, path+f.Name)
 		if err != nil {
@@ -167,7 +167,7 @@ func fit(fields []schema.Field, of []column, path string) (in []schema.Field, id
 	}
 	for i := range of {
 		if c := &of[i]; c.Required && !hasField(fields, c.Name) {
-			return nil, nil, fmt.Errorf("the table wants a value for %q in each row: give a column of that name", path+c.Name)
+			return nil, nil, fmt.Errorf("the table requires column %q: add a column with that name to the sink", path+c.Name)
 		}
 	}
 	return in, ids, nil
@@ -185,7 +185,7 @@ func hasField(fields []schema.Field, name string) bool {
 func fitType(t *schema.Type, to *column, path string) (in schema.Type, id parquet.ID, err error) {
 	id.Number = to.ID
 	if t.Nullable && to.Required {
-		return in, id, fmt.Errorf("column %q may be null, and the table wants a value in each row: declare it NOT NULL", path)
+		return in, id, fmt.Errorf("column %q is nullable, but the table requires a value: declare it NOT NULL", path)
 	}
 	k, ok := t.Kind, false
 	switch to.Type.Name {
@@ -238,7 +238,7 @@ func fitType(t *schema.Type, to *column, path string) (in schema.Type, id parque
 		}
 	}
 	if !ok {
-		return in, id, fmt.Errorf("column %q is %s, and the table has %s there%s", path, t, to.Type, hints[to.Type.Name])
+		return in, id, fmt.Errorf("column %q has type %s, but the table's column has type %s%s", path, t, to.Type, hints[to.Type.Name])
 	}
 	in.Nullable = !to.Required
 	return in, id, err
@@ -246,6 +246,6 @@ func fitType(t *schema.Type, to *column, path string) (in schema.Type, id parque
 
 // hints say which type of SQL is meant, where two are alike.
 var hints = map[string]string{
-	"timestamptz": ": a moment is TIMESTAMP_LTZ in SQL, timestamp in a pipeline file",
-	"timestamp":   ": a time on the wall is TIMESTAMP in SQL, datetime in a pipeline file",
+	"timestamptz": ": use TIMESTAMP_LTZ in SQL, or timestamp in a pipeline file",
+	"timestamp":   ": use TIMESTAMP in SQL, or datetime in a pipeline file",
 }

@@ -36,7 +36,7 @@ func (w *writer) Write(b *batch.Batch) error {
 	if b.Kinds != nil {
 		for i := range b.Len() {
 			if b.Kind(b.Row(i)) != batch.Insert {
-				return fmt.Errorf("write to %s: %w: rows are only added, and these take others back", w.sink.name, connector.ErrPermanent)
+				return fmt.Errorf("write to %s: %w: the sink is append-only, but its input contains updates or deletes", w.sink.name, connector.ErrPermanent)
 			}
 		}
 	}
@@ -44,7 +44,7 @@ func (w *writer) Write(b *batch.Batch) error {
 		w.since = time.Now()
 	}
 	if w.open = rowbuffer.Append(w.open, b); len(w.open) > MaxOpenBytes {
-		return fmt.Errorf("write to %s: %w: %d MiB wait for a checkpoint: shorten its interval", w.sink.name, connector.ErrPermanent, MaxOpenBytes>>20)
+		return fmt.Errorf("write to %s: %w: more than %d MiB are buffered for one checkpoint: shorten the checkpoint interval", w.sink.name, connector.ErrPermanent, MaxOpenBytes>>20)
 	}
 	return nil
 }
@@ -109,7 +109,7 @@ func (w *writer) State() []byte {
 func (w *writer) Restore(state []byte) error {
 	n, size := binary.Uvarint(state)
 	if size <= 0 || n > uint64(len(state)-size) {
-		return fmt.Errorf("restore writer %s: the rows that wait are damaged", w.id)
+		return fmt.Errorf("restore writer %s: the buffered rows are corrupt", w.id)
 	}
 	text, rows := string(state[size:size+int(n)]), state[size+int(n):]
 	if text == w.plan.rows.String() {
@@ -125,7 +125,7 @@ func (w *writer) Restore(state []byte) error {
 	}
 	p, err := planOf(s, w.table)
 	if err != nil {
-		return fmt.Errorf("restore writer %s, whose rows have other columns: %w", w.id, err)
+		return fmt.Errorf("restore writer %s, whose buffered rows have a different schema: %w", w.id, err)
 	}
 	files, contents, err := p.files(rows)
 	if err != nil {

@@ -114,9 +114,9 @@ func (c *client) dial(ctx context.Context, network, address string) (net.Conn, e
 	if err := secure.HandshakeContext(ctx); err != nil {
 		hint := ""
 		if errors.As(err, new(x509.UnknownAuthorityError)) {
-			hint = ": set ca to the certificate of who has signed the brokers'"
+			hint = ": set the ca option to the CA certificate that signed the brokers' certificates"
 		}
-		return nil, errors.Join(fmt.Errorf("TLS with %s: %w%s", address, err, hint), conn.Close())
+		return nil, errors.Join(fmt.Errorf("TLS handshake with %s: %w%s", address, err, hint), conn.Close())
 	}
 	return secure, nil
 }
@@ -175,7 +175,7 @@ func (c *client) away() error {
 
 // unreached says what the failure means. The lock is held.
 func (c *client) unreached() error {
-	return fmt.Errorf("no broker is reached at %s: %w", strings.Join(c.cluster.Brokers, ", "), c.failure)
+	return fmt.Errorf("no broker is reachable at %s: %w", strings.Join(c.cluster.Brokers, ", "), c.failure)
 }
 
 // Close ends all connections.
@@ -199,7 +199,7 @@ func (c *client) ask(ctx context.Context, question func(context.Context) error) 
 		again := kerr.IsRetriable(err) || errors.Is(err, kerr.ConcurrentTransactions) // the one before is being ended
 		if unknown := errors.Is(err, kerr.UnknownTopicOrPartition); !again || unknown || !backoff.Sleep(bounded, retryEvery) {
 			if unknown && c.topic != "" {
-				return fmt.Errorf("there is no topic %q at %s: %s (%w)", c.topic, strings.Join(c.cluster.Brokers, ", "), c.meant(bounded), err)
+				return fmt.Errorf("topic %q not found at %s: %s (%w)", c.topic, strings.Join(c.cluster.Brokers, ", "), c.meant(bounded), err)
 			}
 			return c.explain(err)
 		}
@@ -214,7 +214,7 @@ func (c *client) meant(ctx context.Context) string {
 			return fmt.Sprintf("did you mean %q?", near)
 		}
 	}
-	return "it has to be made first"
+	return "create it first"
 }
 
 // explain says what an error means to whoever wrote the options.
@@ -232,21 +232,21 @@ func (c *client) explain(err error) error {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return fmt.Errorf("the brokers at %s rejected %s (mechanism %s): check the credentials: %w", brokers, who, c.cluster.Mechanism, err)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
-		return fmt.Errorf("the brokers at %s do not know the mechanism %s: %w", brokers, c.cluster.Mechanism, err)
+		return fmt.Errorf("the brokers at %s do not support the SASL mechanism %s: %w", brokers, c.cluster.Mechanism, err)
 	case errors.Is(err, kerr.TopicAuthorizationFailed), errors.Is(err, kerr.GroupAuthorizationFailed),
 		errors.Is(err, kerr.ClusterAuthorizationFailed), errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
 		return fmt.Errorf("%s is not authorized for this operation%s: %w", who, prefixed(" on topic ", c.topic), err)
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID):
 		if c.topic == "" {
-			return fmt.Errorf("there is no such topic at %s: %w", brokers, err)
+			return fmt.Errorf("topic not found at %s: %w", brokers, err)
 		}
-		return fmt.Errorf("there is no topic %q at %s: %w", c.topic, brokers, err)
+		return fmt.Errorf("topic %q not found at %s: %w", c.topic, brokers, err)
 	}
 	if why := c.away(); why != nil {
 		return why
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("the brokers at %s have not answered within %s", brokers, answerFor)
+		return fmt.Errorf("the brokers at %s did not respond within %s", brokers, answerFor)
 	}
 	return err
 }

@@ -45,22 +45,22 @@ func newEncoding(cfg SinkConfig, all *topics, own *traits) (*encoding, error) {
 		for i, f := range cfg.Schema.Fields {
 			at := rawformat.PartOf(cfg.Schema, i)
 			if at < 0 {
-				return nil, fmt.Errorf("%w: format raw has no column %q: it has %s", connector.ErrPermanent, f.Name, raw)
+				return nil, fmt.Errorf("%w: the raw format has no column %q; its columns are %s", connector.ErrPermanent, f.Name, raw)
 			}
 			if want := raw.Fields[at].Type; f.Type.Kind != want.Kind && !(f.Type.Kind.VarLen() && want.Kind.VarLen()) {
-				return nil, fmt.Errorf("%w: column %q is %s, want %s", connector.ErrPermanent, f.Name, f.Type, want)
+				return nil, fmt.Errorf("%w: column %q has type %s, expected %s", connector.ErrPermanent, f.Name, f.Type, want)
 			}
 			*[]*int{&e.key, &e.value, &e.time, &e.headers}[at] = i
 		}
 		if e.value < 0 {
-			return nil, fmt.Errorf("%w: format raw writes a column value, have %s", connector.ErrPermanent, cfg.Schema)
+			return nil, fmt.Errorf("%w: the raw format requires a column named value, but the columns are %s", connector.ErrPermanent, cfg.Schema)
 		}
 	}
 	if cfg.TopicHeader != "" && e.headers < 0 {
-		return nil, fmt.Errorf("%w: a header names the topic, and there is no column headers", connector.ErrPermanent)
+		return nil, fmt.Errorf("%w: topic_header requires a column named headers", connector.ErrPermanent)
 	}
 	if own != nil && own.keyed && e.keys == nil && e.key < 0 {
-		return nil, fmt.Errorf("%w: it is compacted, and takes no records without a key: set key to a column", connector.ErrPermanent)
+		return nil, fmt.Errorf("%w: the topic is compacted and requires a key in every record: set the key option to a column", connector.ErrPermanent)
 	}
 	return e, nil
 }
@@ -80,7 +80,7 @@ func (e *encoding) make(b *batch.Batch, row int, now time.Time) (*kgo.Record, er
 	r := &e.record
 	*r = kgo.Record{Key: e.keyOf(b, row), Timestamp: now, Headers: r.Headers[:0]}
 	if e.cfg.Mode == connector.Upsert && r.Key == nil {
-		return nil, errors.New("a part of its key is null")
+		return nil, errors.New("a key column is null")
 	}
 	if batch.TakesBack(b.Kind(row)) {
 		return r, nil // no value: the row of the key is no more
@@ -98,7 +98,7 @@ func (e *encoding) make(b *batch.Batch, row int, now time.Time) (*kgo.Record, er
 		e.appendHeaders(r, &b.Columns[e.headers], row)
 	}
 	if r.Timestamp.UnixMilli() < 0 || r.Timestamp.After(now.Add(ahead)) {
-		return nil, fmt.Errorf("its time is before 1970, or more than %s ahead of the clock", ahead)
+		return nil, fmt.Errorf("the record's timestamp is before 1970 or more than %s in the future", ahead)
 	}
 	return r, nil
 }
@@ -108,7 +108,7 @@ func (e *encoding) place(r *kgo.Record) (t *traits, why, err error) {
 	if t = e.own; r.Topic != "" {
 		t, why, err = e.topics.named(e.topics.client.alive, r.Topic)
 	} else if t == nil {
-		why = fmt.Errorf("it names no topic by a header %s", e.cfg.TopicHeader)
+		why = fmt.Errorf("the record has no %s header to select its topic", e.cfg.TopicHeader)
 	}
 	if why == nil && err == nil {
 		why = t.refuse(r)
@@ -177,9 +177,9 @@ func (e *encoding) blame(r *kgo.Record, why error) error {
 		topic = r.Topic
 	}
 	if topic == "" {
-		return fmt.Errorf("Kafka cannot take it: %w", why) //nolint:staticcheck // a name
+		return fmt.Errorf("cannot write the record to Kafka: %w", why) //nolint:staticcheck // a name
 	}
-	return fmt.Errorf("topic %s cannot take it: %w", topic, why)
+	return fmt.Errorf("cannot write the record to topic %s: %w", topic, why)
 }
 
 // rows hands the records of a batch on. A *connector.Refused names the rows that no broker would take.
@@ -192,7 +192,7 @@ func (e *encoding) rows(b *batch.Batch, to func(*kgo.Record, *traits) error) err
 	for i := range b.Len() {
 		row := b.Row(i)
 		if b.Kind(row) != batch.Insert && e.cfg.Mode != connector.Upsert {
-			return fmt.Errorf("write to topic %s: %w: without a key it has no place for updates and deletes", e.cfg.Topic, connector.ErrPermanent)
+			return fmt.Errorf("write to topic %s: %w: updates and deletes require the key option", e.cfg.Topic, connector.ErrPermanent)
 		}
 		r, why := e.make(b, row, now)
 		t := e.own

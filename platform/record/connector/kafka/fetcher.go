@@ -227,7 +227,9 @@ func (f *fetcher) lost(asked []question) {
 // did not have that.
 type cutError struct{ end int64 }
 
-func (e *cutError) Error() string { return fmt.Sprintf("the partition was cut at offset %d", e.end) }
+func (e *cutError) Error() string {
+	return fmt.Sprintf("the partition was truncated at offset %d", e.end)
+}
 
 func (f *fetcher) take(got *kmsg.FetchResponse, asked []question) {
 	f.mu.Lock()

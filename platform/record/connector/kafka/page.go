@@ -41,7 +41,7 @@ type entry struct {
 }
 
 var (
-	errBatch     = errors.New("a damaged batch of records")
+	errBatch     = errors.New("corrupt record batch")
 	decompressor = kgo.DefaultDecompressor()
 )
 
@@ -93,11 +93,11 @@ func (p *page) next(e *entry) (bool, error) {
 				return false, nil
 			}
 			if err := p.begin(); err != nil {
-				return false, fmt.Errorf("behind offset %d: %w", p.at, err)
+				return false, fmt.Errorf("after offset %d: %w", p.at, err)
 			}
 		}
 		if err := p.read(e); err != nil {
-			return false, fmt.Errorf("behind offset %d: %w", p.at, err)
+			return false, fmt.Errorf("after offset %d: %w", p.at, err)
 		}
 		if e.offset >= p.from {
 			p.at = e.offset + 1
@@ -123,7 +123,7 @@ func (p *page) begin() error {
 	b, p.rest = b[:length], b[length:]
 	get := binary.BigEndian
 	if crc32.Checksum(b[crcFrom:], castagnoli) != get.Uint32(b[17:]) {
-		return fmt.Errorf("%w: its checksum is wrong", errBatch)
+		return fmt.Errorf("%w: checksum mismatch", errBatch)
 	}
 	attributes := get.Uint16(b[21:])
 	p.base = int64(get.Uint64(b))

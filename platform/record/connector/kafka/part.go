@@ -40,7 +40,7 @@ const (
 	leastRecord = 7         // bytes
 )
 
-var errPart = errors.New("a damaged part of a transaction")
+var errPart = errors.New("corrupt transaction data")
 
 // reset begins a part anew in memory that may have been another's.
 func (p *part) reset(topic string, partition int32, room []byte) {
@@ -106,12 +106,12 @@ func (p *part) seal() []byte {
 // openPart reads what seal gave, and shares its memory.
 func openPart(b []byte) (p part, err error) {
 	if len(b) < partHead || b[0] != partVersion || b[1] > 1 {
-		return p, fmt.Errorf("%w: its version is unknown", errPart)
+		return p, fmt.Errorf("%w: unknown format version", errPart)
 	}
 	name := int(binary.LittleEndian.Uint16(b[2:]))
 	p.partition, p.count = int32(binary.LittleEndian.Uint32(b[4:])), int32(binary.LittleEndian.Uint32(b[8:]))
 	if name > len(b)-partHead || p.partition < 0 || p.count <= 0 || int64(p.count)*leastRecord > int64(len(b)-partHead-name) {
-		return p, fmt.Errorf("%w: %d bytes are too few for %d records", errPart, len(b), p.count)
+		return p, fmt.Errorf("%w: %d bytes cannot hold %d records", errPart, len(b), p.count)
 	}
 	p.keyless = b[1] == 1
 	p.first, p.latest = int64(binary.LittleEndian.Uint64(b[12:])), int64(binary.LittleEndian.Uint64(b[20:]))
@@ -135,7 +135,7 @@ func (p *part) records(visit func(kmsg.Record)) error {
 		rest = rest[used+int(n):]
 	}
 	if len(rest) > 0 {
-		return fmt.Errorf("%w: %d bytes are left", errPart, len(rest))
+		return fmt.Errorf("%w: %d trailing bytes", errPart, len(rest))
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ type position struct {
 func parsePosition(p connector.Position) (position, error) {
 	at := position{Offset: -1}
 	if err := json.Unmarshal(p, &at); err != nil || at.Offset < 0 {
-		return at, fmt.Errorf("position %q is none of a partition's", p)
+		return at, fmt.Errorf("invalid partition position %q", p)
 	}
 	return at, nil
 }

@@ -111,7 +111,7 @@ func (p *publisher) publish(ctx context.Context, t connector.Transaction) error 
 	if err := pr.publish(ctx, t); err != nil {
 		p.producer = nil // whether it is visible nevertheless, the next one finds out
 		if errors.Is(err, connector.ErrUnpublishable) && t.Doubt == connector.AssumePublished {
-			p.cfg.Log.Warn("output that can never be published is left out, as the resume said", "checkpoint", t.Checkpoint, "error", err)
+			p.cfg.Log.Warn("skipping output that cannot be published, as requested when the pipeline was resumed", "checkpoint", t.Checkpoint, "error", err)
 			return nil
 		}
 		return err
@@ -125,14 +125,14 @@ func (p *publisher) publish(ctx context.Context, t connector.Transaction) error 
 func (pr *producer) doubt(noted []byte) string {
 	var m txnMeta
 	if err := json.Unmarshal(noted, &m); err != nil {
-		return "what it notes of itself is damaged: " + err.Error()
+		return "the transaction's metadata is corrupt: " + err.Error()
 	}
 	prepared := time.Unix(m.Unix, 0)
 	switch {
 	case m.Marked:
-		return fmt.Sprintf("the consumer group %s, where it would have left its mark, is gone", pr.name)
+		return fmt.Sprintf("consumer group %s, which records the last published checkpoint, no longer exists", pr.name)
 	case time.Since(prepared) > markLife:
-		return fmt.Sprintf("it was prepared at %s, and the consumer group %s, where it would have left its mark, may have been forgotten since", prepared.UTC().Format(time.DateTime), pr.name)
+		return fmt.Sprintf("the transaction was prepared at %s, and consumer group %s, which records the last published checkpoint, may have expired since then", prepared.UTC().Format(time.DateTime), pr.name)
 	}
 	return ""
 }

@@ -89,11 +89,11 @@ func (r *reader) verify(now standing) error {
 	r.pos.Topic = now.topic
 	switch {
 	case topic != "" && now.topic != "" && topic != now.topic:
-		return r.lose(connector.DataLost{From: at, Reason: "the topic was deleted, and another one has its name"}, start)
+		return r.lose(connector.DataLost{From: at, Reason: "the topic was deleted and recreated"}, start)
 	case r.pos.Offset < start:
-		return r.lose(connector.DataLost{From: at, To: uint64(start) - 1, Reason: "they were deleted before they were read, by the topic's retention or by somebody"}, start)
+		return r.lose(connector.DataLost{From: at, To: uint64(start) - 1, Reason: "the records were deleted before they were read, by the topic's retention policy or manually"}, start)
 	case r.pos.Offset > end:
-		return r.lose(connector.DataLost{From: uint64(end), To: at - 1, Reason: "the partition was cut: it ends before what was read of it"}, end)
+		return r.lose(connector.DataLost{From: uint64(end), To: at - 1, Reason: "the partition was truncated and now ends before the position that was already read"}, end)
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func (r *reader) lose(lost connector.DataLost, next int64) error {
 	if r.cfg.OnDataLost != connector.SkipLoss {
 		return &lost
 	}
-	r.cfg.Log.Warn("records were lost and are skipped", "error", &lost)
+	r.cfg.Log.Warn("skipping lost records", "error", &lost)
 	r.skipped, r.pos.Offset = &lost, next
 	return nil
 }
@@ -257,7 +257,7 @@ func (r *reader) recover(ctx context.Context, why error) error {
 		return err
 	}
 	if isCut && cut.end < r.pos.Offset {
-		err = r.lose(connector.DataLost{From: uint64(cut.end), To: uint64(r.pos.Offset) - 1, Reason: "the brokers have lost them: " + why.Error()}, cut.end)
+		err = r.lose(connector.DataLost{From: uint64(cut.end), To: uint64(r.pos.Offset) - 1, Reason: "the brokers lost the records: " + why.Error()}, cut.end)
 	} else {
 		err = r.verify(now)
 	}

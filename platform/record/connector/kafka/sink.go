@@ -86,7 +86,7 @@ func (cfg SinkConfig) produce(largest int) (*client, error) {
 // called is the sink's topic, for people.
 func (s *Sink) called() string {
 	if s.cfg.Topic == "" {
-		return "topics of " + s.cfg.Brokers[0]
+		return "topics at " + s.cfg.Brokers[0]
 	}
 	return "topic " + s.cfg.Topic
 }

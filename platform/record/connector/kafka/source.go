@@ -198,7 +198,7 @@ func (s *Source) refresh(ctx context.Context) (standing, error) {
 func (s *Source) offset(listed kadm.ListedOffsets, partition int32) (int64, error) {
 	o, ok := listed.Lookup(s.cfg.Topic, partition)
 	if !ok {
-		return 0, errors.New("the brokers do not say how far it goes")
+		return 0, errors.New("the brokers returned no offset for the partition")
 	}
 	if o.Err != nil {
 		return 0, s.client.explain(o.Err)
@@ -287,7 +287,7 @@ func (s *Source) requestedOffset(ctx context.Context, partition int32) (int64, e
 func (s *Source) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	partition, err := strconv.ParseInt(split.ID, 10, 32)
 	if err != nil || partition < 0 {
-		return nil, fmt.Errorf("topic %s: split %q is no partition", s.cfg.Topic, split.ID)
+		return nil, fmt.Errorf("topic %s: split %q is not a partition number", s.cfg.Topic, split.ID)
 	}
 	r, err := s.open(ctx, int32(partition), after)
 	if err != nil {
@@ -305,7 +305,7 @@ func (s *Source) Inform(ctx context.Context, at map[string]connector.Position) e
 	for id, p := range at {
 		partition, err := strconv.ParseInt(id, 10, 32)
 		if err != nil {
-			return fmt.Errorf("split %q is no partition", id)
+			return fmt.Errorf("split %q is not a partition number", id)
 		}
 		pos, err := parsePosition(p)
 		if err != nil {
@@ -329,7 +329,7 @@ func (s *Source) Discover(ctx context.Context) ([]connector.Split, error) {
 		}
 		n, _, err := s.partitions(ctx)
 		if err != nil {
-			s.cfg.Log.Warn("looking for new partitions failed and is tried again", "topic", s.cfg.Topic, "error", err)
+			s.cfg.Log.Warn("partition discovery failed and will be retried", "topic", s.cfg.Topic, "error", err)
 			continue
 		}
 		s.mu.Lock()
@@ -367,7 +367,7 @@ func ParseStart(text string, millis int64, offsets string) (Start, error) {
 	}
 	at, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
-		return Start{}, fmt.Errorf("%q: write earliest, latest, group, offsets, or a time such as 2026-01-02T15:04:05Z", text)
+		return Start{}, fmt.Errorf("invalid start position %q: expected earliest, latest, group, offsets, or a time such as 2026-01-02T15:04:05Z", text)
 	}
 	return Start{Kind: AtTime, Time: at}, nil
 }
@@ -381,7 +381,7 @@ func parseOffsets(text string) (map[int32]int64, error) {
 		partition, err := strconv.ParseInt(p, 10, 32)
 		offset, err2 := strconv.ParseInt(o, 10, 64)
 		if _, twice := at[int32(partition)]; err != nil || err2 != nil || partition < 0 || offset < 0 || twice {
-			return nil, fmt.Errorf("%q is no offset of a partition, or stands twice: write PARTITION:OFFSET, with ; between them, such as 0:42;1:300", one)
+			return nil, fmt.Errorf("invalid or duplicate partition offset %q: expected PARTITION:OFFSET pairs separated by semicolons, such as 0:42;1:300", one)
 		}
 		at[int32(partition)] = offset
 	}

@@ -88,7 +88,7 @@ func TestRecordsThatWereDeletedBeforeTheyWereReadAreDataLost(t *testing.T) {
 
 	// A position in a topic that was deleted, and made anew with more records.
 	at = connector.Position(`{"topic":"AAAAAAAAAAAAAAAAAAAAAQ==","offset":70}`)
-	if _, err := sourceOf(t, SourceConfig{Topic: name}).Open(t.Context(), connector.Split{ID: "0"}, at); !errors.As(err, &lost) || !strings.Contains(lost.Reason, "another one has its name") {
+	if _, err := sourceOf(t, SourceConfig{Topic: name}).Open(t.Context(), connector.Split{ID: "0"}, at); !errors.As(err, &lost) || !strings.Contains(lost.Reason, "deleted and recreated") {
 		t.Errorf("%v", err)
 	}
 }
@@ -202,7 +202,7 @@ func TestWhereNothingIsLeftReadingBeginsAsTheOptionsSay(t *testing.T) {
 		same(t, fmt.Sprint(c.partition, c.latest), got, c.want)
 	}
 	for _, bad := range []string{"", "0", "0:x", "-1:3", "0:1;0:2"} {
-		if _, err := ParseStart("offsets", 0, bad); err == nil || !strings.Contains(err.Error(), "write PARTITION:OFFSET") {
+		if _, err := ParseStart("offsets", 0, bad); err == nil || !strings.Contains(err.Error(), "expected PARTITION:OFFSET") {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
@@ -226,7 +226,7 @@ func TestPasswordsAndRightsAreNeededWhereBrokersAskForThem(t *testing.T) {
 			t.Errorf("%s as %s: %v, want %q", c.mechanism, c.user, err, c.want)
 		}
 	}
-	if _, err := sourceOf(t, SourceConfig{Topic: "nowhere"}).Splits(t.Context()); err == nil || !strings.Contains(err.Error(), `there is no topic "nowhere"`) {
+	if _, err := sourceOf(t, SourceConfig{Topic: "nowhere"}).Splits(t.Context()); err == nil || !strings.Contains(err.Error(), `topic "nowhere" not found`) {
 		t.Error(err)
 	}
 	near := fmt.Sprint("near-", time.Now().UnixNano())

@@ -37,10 +37,10 @@ func sizeOf(r *kgo.Record) int {
 // refuse says why no broker would take a record.
 func (t *traits) refuse(r *kgo.Record) error {
 	if t.keyed && r.Key == nil {
-		return errors.New("the topic is compacted, and takes no records without a key")
+		return errors.New("the topic is compacted and requires a key in every record")
 	}
 	if size := sizeOf(r); t.largest > 0 && size > t.largest {
-		return fmt.Errorf("it has %d bytes, and the topic's limit is %d: raise its max.message.bytes", size, t.largest)
+		return fmt.Errorf("the record has %d bytes, but the topic's limit is %d: increase the topic's max.message.bytes", size, t.largest)
 	}
 	return nil
 }

@@ -72,7 +72,8 @@ func (w *writer) add(r *kgo.Record, t *traits) error {
 	w.seal(p)
 	l.any = rand.IntN(len(l.parts))
 	if w.bytes > MaxTransactionBytes {
-		return fmt.Errorf("write to topic %s: %w: more than %d MiB wait for one checkpoint: shorten its interval, find out why checkpoints do not finish, or choose %s",
+		return fmt.Errorf("write to topic %s: %w: more than %d MiB are buffered for one checkpoint: shorten the checkpoint interval, find out why "+
+			"checkpoints do not complete, or use %s",
 			w.sink.cfg.Topic, connector.ErrPermanent, MaxTransactionBytes>>20, connector.AtLeastOnce)
 	}
 	return nil

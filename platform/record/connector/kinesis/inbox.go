@@ -91,7 +91,7 @@ func openInbox(ctx context.Context, c *client, cfg reading, from string) (*inbox
 	at := map[string]place{}
 	if from != "" {
 		if err := json.Unmarshal([]byte(from), &at); err != nil {
-			return nil, fmt.Errorf("%w: %.100q is no place in a stream: %w", connector.ErrPermanent, from, err)
+			return nil, fmt.Errorf("%w: invalid stream position %.100q: %w", connector.ErrPermanent, from, err)
 		}
 	}
 	b := &inbox{client: c, cfg: cfg, woken: make(chan struct{}, 1), shards: map[string]*shard{}}

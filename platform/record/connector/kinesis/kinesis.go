@@ -18,7 +18,7 @@ import (
 // Kind is the connector.
 var Kind = messaging.Kind{
 	Name: "kinesis",
-	Doc:  "Streams of Amazon Kinesis.",
+	Doc:  "Amazon Kinesis Data Streams.",
 	Example: `
 CREATE TABLE orders (id BIGINT, country STRING, amount DOUBLE) WITH (
   'connector' = 'kinesis', 'stream' = 'orders', 'region' = 'eu-west-1', 'format' = 'json'
@@ -28,22 +28,23 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Source: &messaging.Reading{
-		Doc: "Reads all shards of a stream in one task, which begins a shard once those that it was split from or merged of are read to their end: records of a key keep their order. " +
-			"Checkpoints have the numbers of the last records, so each counts once. Rows have the times at which Kinesis took their records. " +
-			"Records that Amazon's producer library has put together come apart. The format raw has columns for a record's key, value and ts.",
+		Doc: "Reads all shards of a stream in one task. After a split or merge, a child shard is read only after its parents, so the " +
+			"records of a key stay in order. Checkpoints store sequence numbers, so each record is processed exactly once. A row's " +
+			"timestamp is the record's arrival time. Records aggregated by the Kinesis Producer Library are de-aggregated. The raw " +
+			"format provides the columns key, value and ts.",
 		Fields: append([]connector.Field{
-			{Name: "start", Also: []string{"scan.stream.initpos", "source.init.position"}, Type: connector.Text, Public: true, Default: startLatest, Doc: "Where to begin without a checkpoint: earliest, latest, or a time (RFC 3339)."},
-			{Name: "bounded", Type: connector.Flag, Doc: "End where nothing is left to read."},
-			{Name: "poll", Also: []string{"scan.shard.getrecords.intervalmillis"}, Type: connector.Duration, Default: "500ms", Doc: "How often to ask a shard of which everything is read. Kinesis allows all readers of a shard together five times a second."},
+			{Name: "start", Also: []string{"scan.stream.initpos", "source.init.position"}, Type: connector.Text, Public: true, Default: startLatest, Doc: "Where to start if there is no checkpoint: earliest, latest, or an RFC 3339 timestamp."},
+			{Name: "bounded", Type: connector.Flag, Doc: "Stop when all available records have been read."},
+			{Name: "poll", Also: []string{"scan.shard.getrecords.intervalmillis"}, Type: connector.Duration, Default: "500ms", Doc: "How often to poll a shard that has been read to its end. Kinesis allows five reads per second per shard, shared by all consumers."},
 			{Name: "on_data_lost", Type: connector.Text, Default: string(connector.FailOnLoss), Doc: "What to do if records may have expired before they were read.",
-				Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
+				Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
 		}, access...),
 		Open: openSource,
 	},
 	Sink: &messaging.Writing{
 		Doc: "Writes one record per row, in batches, and retries throttled records. Records can be as large as the stream's maximum record size (1 MiB without the kinesis:DescribeStreamSummary permission).",
 		Fields: append([]connector.Field{
-			{Name: "route_by", Also: []string{"partition_key"}, Type: connector.Text, Public: true, Doc: "The column whose value is the partition key, which chooses the shard; without one records are spread."},
+			{Name: "route_by", Also: []string{"partition_key"}, Type: connector.Text, Public: true, Doc: "The column that provides the partition key, which determines the shard. By default, records are distributed randomly."},
 			{Name: "preserve_order", Type: connector.Flag, Default: "true", Doc: "Keep the order of the records of each partition key by sending at most one of them per request. Set it to false for higher throughput if there are few keys and their order does not matter."},
 		}, access...),
 		Open: openSink,
@@ -52,14 +53,14 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 
 // access says where the stream is and what opens it.
 var access = []connector.Field{
-	{Name: "stream", Also: []string{"stream.name"}, Type: connector.Text, Public: true, Doc: "The stream's name."},
-	{Name: "arn", Also: []string{"stream.arn"}, Type: connector.Text, Public: true, Doc: "Or its ARN, as that of another account's stream."},
-	{Name: "region", Also: []string{"aws.region"}, Type: connector.Text, Doc: "The stream's region; what AWS_REGION or the profile says to the server if left out."},
-	{Name: "endpoint", Also: []string{"aws.endpoint"}, Type: connector.Text, Doc: "Where Kinesis is, if not at Amazon's address for the region."},
-	{Name: "access_key", Also: []string{"aws.credentials.basic.accesskeyid"}, Type: connector.Text, Doc: "The id of the key that opens the stream. Without one the server's environment and the files in ~/.aws say it."},
-	{Name: "secret_key", Also: []string{"aws.credentials.basic.secretkey"}, Type: connector.Secret, Doc: "The key itself."},
-	{Name: "session_token", Type: connector.Secret, Doc: "What belongs to a key that is good for some hours only."},
-	{Name: "machine_role", Type: connector.Flag, Doc: "Ask the machine or the container for its role, where nothing else opens the stream."},
+	{Name: "stream", Also: []string{"stream.name"}, Type: connector.Text, Public: true, Doc: "The name of the stream."},
+	{Name: "arn", Also: []string{"stream.arn"}, Type: connector.Text, Public: true, Doc: "The ARN of the stream, as an alternative to its name. Required for a stream in another account."},
+	{Name: "region", Also: []string{"aws.region"}, Type: connector.Text, Doc: "The AWS region. Defaults to the region in the ARN, or else to the server's AWS_REGION or AWS profile."},
+	{Name: "endpoint", Also: []string{"aws.endpoint"}, Type: connector.Text, Doc: "The URL of a custom Kinesis endpoint."},
+	{Name: "access_key", Also: []string{"aws.credentials.basic.accesskeyid"}, Type: connector.Text, Doc: "The access key ID. Defaults to the credentials in the server's environment or in ~/.aws."},
+	{Name: "secret_key", Also: []string{"aws.credentials.basic.secretkey"}, Type: connector.Secret, Doc: "The secret access key."},
+	{Name: "session_token", Type: connector.Secret, Doc: "The session token of temporary credentials."},
+	{Name: "machine_role", Type: connector.Flag, Doc: "Use the IAM role of the machine or container if no other credentials are configured."},
 }
 
 const (
@@ -79,9 +80,9 @@ func targetOf(spec connector.Spec, v connector.Values) (target, error) {
 	t := target{v.Text("stream"), v.Text("arn")}
 	switch {
 	case (t.StreamName == "") == (t.StreamARN == ""):
-		return t, spec.Fault("stream", "name the stream, or its arn")
+		return t, spec.Fault("stream", "set either stream or arn")
 	case v.Text("access_key") != "" && v.Text("secret_key") == "":
-		return t, spec.Fault("secret_key", "it belongs to access_key")
+		return t, spec.Fault("secret_key", "this option is required with access_key")
 	}
 	return t, nil
 }
@@ -130,11 +131,11 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 		cfg.start = startLatest
 	default:
 		if cfg.from, err = time.Parse(time.RFC3339Nano, start); err != nil {
-			return "", nil, spec.Fault("start", "%q: write earliest, latest, or a time such as 2026-01-02T15:04:05Z", start)
+			return "", nil, spec.Fault("start", "invalid start position %q: expected earliest, latest, or a time such as 2026-01-02T15:04:05Z", start)
 		}
 	}
 	if cfg.poll < leastPoll {
-		return "", nil, spec.Fault("poll", "a shard may be asked five times a second: write %s or more", leastPoll)
+		return "", nil, spec.Fault("poll", "a shard allows five reads per second: use %s or more", leastPoll)
 	}
 	return "stream " + t.String(), func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
 		c, err := connect(ctx, env, v, t)

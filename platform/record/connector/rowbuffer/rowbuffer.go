@@ -17,7 +17,7 @@ import (
 
 const head = 8
 
-var errDamaged = errors.New("the rows that wait for a file are damaged")
+var errDamaged = errors.New("the buffered rows are corrupt")
 
 // Append adds the rows of a batch.
 func Append(dst []byte, b *batch.Batch) []byte {

@@ -42,7 +42,7 @@ type Container struct {
 }
 
 // errDamaged tells of a file whose bytes are not what they were.
-var errDamaged = errors.New("the file is damaged or cut")
+var errDamaged = errors.New("the file is corrupt or truncated")
 
 // ReadContainer reads the head of a container.
 func ReadContainer(f format.Sized) (*Container, error) {
@@ -50,7 +50,7 @@ func ReadContainer(f format.Sized) (*Container, error) {
 	in := &counted{r: bufio.NewReader(io.NewSectionReader(f, 0, min(f.Size(), maxHeadBytes)))}
 	magic := make([]byte, len(Magic))
 	if _, err := io.ReadFull(in, magic); err != nil || string(magic) != Magic {
-		return nil, fmt.Errorf("it is no container of Avro: it begins with %q", magic)
+		return nil, fmt.Errorf("not an Avro container file: it starts with %q", magic)
 	}
 	for {
 		n, err := in.long()
@@ -67,21 +67,21 @@ func ReadContainer(f format.Sized) (*Container, error) {
 			c.head[string(name)] = string(value)
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: its head ends too early", errDamaged)
+			return nil, fmt.Errorf("%w: the header is incomplete", errDamaged)
 		}
 		if last {
 			break
 		}
 	}
 	if _, err := io.ReadFull(in, c.sync[:]); err != nil {
-		return nil, fmt.Errorf("%w: its head ends too early", errDamaged)
+		return nil, fmt.Errorf("%w: the header is incomplete", errDamaged)
 	}
 	c.first = in.read
 	if codec, ok := c.head["avro.codec"]; ok {
 		c.codec = codec
 	}
 	if !strings.Contains(" null deflate snappy zstandard bzip2 ", " "+c.codec+" ") {
-		return nil, fmt.Errorf("its blocks are compressed by %s: have null, deflate, snappy, zstandard and bzip2", c.codec)
+		return nil, fmt.Errorf("unsupported Avro codec %s: expected null, deflate, snappy, zstandard or bzip2", c.codec)
 	}
 	var err error
 	c.typ, err = Parse(c.Head("avro.schema"))
@@ -200,7 +200,7 @@ func (r *rows) Read(b *batch.Builder, most int, bad func(format.BadRow)) error {
 func (r *rows) open() error {
 	if r.next > 0 {
 		if r.pos < len(r.src) {
-			return fmt.Errorf("%w: %d bytes are left of the block at byte %d", errDamaged, len(r.src)-r.pos, r.place.Block)
+			return fmt.Errorf("%w: %d trailing bytes in the block at byte %d", errDamaged, len(r.src)-r.pos, r.place.Block)
 		}
 		r.place.Block, r.place.Row = r.next, 0
 	}
@@ -208,7 +208,7 @@ func (r *rows) open() error {
 	if size == 0 {
 		return io.EOF
 	}
-	damaged := fmt.Errorf("%w: there is no whole block at byte %d", errDamaged, r.place.Block)
+	damaged := fmt.Errorf("%w: incomplete block at byte %d", errDamaged, r.place.Block)
 	if size < leastBlock {
 		return damaged
 	}
@@ -224,7 +224,7 @@ func (r *rows) open() error {
 	case r.failed != nil || records < 0 || length < 0 || length > r.file.Size()-begin-syncBytes:
 		return damaged
 	case length > MaxBlockBytes:
-		return fmt.Errorf("the block at byte %d has %d MiB, the limit is %d", r.place.Block, length>>20, MaxBlockBytes>>20)
+		return fmt.Errorf("the block at byte %d has %d MiB, but the limit is %d MiB", r.place.Block, length>>20, MaxBlockBytes>>20)
 	}
 	if int64(cap(r.block)) < length+syncBytes {
 		r.block = make([]byte, length+syncBytes)
@@ -242,11 +242,11 @@ func (r *rows) open() error {
 	}
 	r.begin(clear, 0)
 	if r.typ.weightless && records > maxEmpty {
-		return fmt.Errorf("the block at byte %d has %d records that are empty, the limit is %d", r.place.Block, records, maxEmpty)
+		return fmt.Errorf("the block at byte %d has %d empty records, but the limit is %d", r.place.Block, records, maxEmpty)
 	}
 	r.next, r.left = begin+length+syncBytes, records
 	if r.place.Row > records {
-		return fmt.Errorf("%w: the block at byte %d has %d rows, and %d were read of it", errDamaged, r.place.Block, records, r.place.Row)
+		return fmt.Errorf("%w: the block at byte %d has %d rows, but %d were already read from it", errDamaged, r.place.Block, records, r.place.Row)
 	}
 	for range r.place.Row { // of a block that was read in part
 		r.over(r.typ, 0)
@@ -258,7 +258,7 @@ func (r *rows) open() error {
 	return nil
 }
 
-var errLong = fmt.Errorf("it unpacks to more than %d MiB", MaxBlockBytes>>20)
+var errLong = fmt.Errorf("the decompressed size exceeds %d MiB", MaxBlockBytes>>20)
 
 // unpack gives the records of a block. They lie in memory that the next block takes.
 func (r *rows) unpack(block []byte) (_ []byte, err error) {
@@ -272,7 +272,7 @@ func (r *rows) unpack(block []byte) (_ []byte, err error) {
 			return nil, errors.Join(err, errLong)
 		}
 		if r.clear, err = s2.Decode(r.clear[:cap(r.clear)], packed); err == nil && crc32.ChecksumIEEE(r.clear) != stdbinary.BigEndian.Uint32(sum) {
-			err = errors.New("its checksum is another one")
+			err = errors.New("checksum mismatch")
 		}
 		return r.clear, err
 	case "zstandard":

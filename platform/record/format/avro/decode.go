@@ -42,7 +42,7 @@ func (d *reading) fail(n *node, why string) {
 }
 
 func (d *reading) cut() {
-	d.fail(nil, "the record ends too early: it is cut, or of another schema")
+	d.fail(nil, "unexpected end of the record: it is truncated or was written with a different schema")
 }
 
 // long reads an int or a long.
@@ -84,7 +84,7 @@ func (d *reading) items(of *Type, isMap bool) (n, size int64) {
 		return 0, -1
 	case of.weightless && !isMap:
 		if n < 0 || n > int64(maxEmpty-d.empty) {
-			d.fail(nil, fmt.Sprintf("it has more than %d elements that are empty", maxEmpty))
+			d.fail(nil, fmt.Sprintf("the record has more than %d empty elements", maxEmpty))
 			return 0, -1
 		}
 		d.empty += int(n)
@@ -110,7 +110,7 @@ func (d *reading) value(n *node) {
 	case text:
 		t := d.take(d.long())
 		if !utf8.Valid(t) {
-			d.fail(n, "is not UTF-8, as a string of Avro is")
+			d.fail(n, "the string is not valid UTF-8")
 		}
 		n.col.AppendBytes(t)
 	case binary:
@@ -118,7 +118,7 @@ func (d *reading) value(n *node) {
 	case union:
 		i := d.long()
 		if uint64(i) >= uint64(len(n.parts)) {
-			d.fail(n, fmt.Sprintf("its union has no type %d: is the record of another schema?", i))
+			d.fail(n, fmt.Sprintf("invalid union index %d: the record may have a different schema", i))
 			return
 		}
 		d.value(&n.parts[i])
@@ -139,7 +139,7 @@ func (d *reading) value(n *node) {
 	case boolean:
 		if b := d.take(1); b != nil {
 			if b[0] > 1 {
-				d.fail(n, fmt.Sprintf("has the byte %d, which is no boolean: is the record of another schema?", b[0]))
+				d.fail(n, fmt.Sprintf("invalid boolean value %d: the record may have a different schema", b[0]))
 			}
 			n.col.AppendBool(b[0] == 1)
 		}
@@ -180,7 +180,7 @@ func (d *reading) mapping(n *node) {
 		for ; count > 0 && d.failed == nil; count-- {
 			key := d.take(d.long())
 			if !utf8.Valid(key) {
-				d.fail(n, "has a key that is not UTF-8")
+				d.fail(n, "a map key is not valid UTF-8")
 			}
 			n.col.AppendEntry()
 			n.col.MapKey().AppendBytes(key)
@@ -194,7 +194,7 @@ func (d *reading) rare(n *node) {
 	case enum:
 		i := d.long()
 		if uint64(i) >= uint64(len(n.symbols)) {
-			d.fail(n, fmt.Sprintf("its enum has no symbol %d: is the record of another schema?", i))
+			d.fail(n, fmt.Sprintf("invalid enum index %d: the record may have a different schema", i))
 			return
 		}
 		n.col.AppendString(n.symbols[i])
@@ -222,7 +222,7 @@ func (d *reading) rare(n *node) {
 			why = n.decimals.Append(n.col, v)
 		}
 		if why != "" {
-			d.fail(n, fmt.Sprintf("its number %s %s", why, n.column))
+			d.fail(n, fmt.Sprintf("the number %s %s", why, n.column))
 		}
 	case standing:
 		src, pos := d.src, d.pos
@@ -255,13 +255,13 @@ func (d *reading) over(t *Type, depth int) {
 	case Union:
 		i := d.long()
 		if uint64(i) >= uint64(len(t.Branches)) {
-			d.fail(nil, fmt.Sprintf("a union has no type %d: is the record of another schema?", i))
+			d.fail(nil, fmt.Sprintf("invalid union index %d: the record may have a different schema", i))
 			return
 		}
 		d.over(t.Branches[i], depth)
 	case Record:
 		if depth > maxDepth {
-			d.fail(nil, fmt.Sprintf("its values stand in each other more than %d deep", maxDepth))
+			d.fail(nil, fmt.Sprintf("values are nested more than %d levels deep", maxDepth))
 		}
 		for i := range t.Fields {
 			if d.failed == nil {
@@ -275,7 +275,7 @@ func (d *reading) over(t *Type, depth int) {
 
 func (d *reading) overItems(t *Type, depth int) {
 	if depth > maxDepth {
-		d.fail(nil, fmt.Sprintf("its values stand in each other more than %d deep", maxDepth))
+		d.fail(nil, fmt.Sprintf("values are nested more than %d levels deep", maxDepth))
 	}
 	for {
 		n, size := d.items(t.Items, t.Kind == Map)

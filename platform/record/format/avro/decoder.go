@@ -62,7 +62,7 @@ const (
 	frameMagic = 0
 )
 
-var errFrame = &format.Error{Reason: "it does not begin with the number of a schema, as records of a registry do: is its format avro?"}
+var errFrame = &format.Error{Reason: "the record does not start with a schema registry ID: if it is plain Avro, set format to avro"}
 
 // Decode implements format.Decoder.
 func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
@@ -86,14 +86,14 @@ func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
 	d.begin(rec.Value, at)
 	d.fields(&d.plan.root)
 	if d.failed == nil && d.pos < len(d.src) {
-		d.fail(nil, fmt.Sprintf("%d bytes are left behind its last field: it is of another schema", len(d.src)-d.pos))
+		d.fail(nil, fmt.Sprintf("%d trailing bytes after the last field: the record was written with a different schema", len(d.src)-d.pos))
 	}
 	if d.failed == nil {
 		return nil
 	}
 	b.Rows.Truncate(rows)
 	if d.plans == nil && framedBytes(rec.Value) {
-		d.failed.Reason += "; it looks like one of a registry: set format to avro-confluent"
+		d.failed.Reason += "; the record appears to have a schema registry header: set format to avro-confluent"
 	}
 	return d.failed
 }
@@ -108,7 +108,7 @@ func (d *Decoder) choose(id int32) error {
 	p, known := d.plans[id]
 	if !known {
 		if d.registry == nil {
-			return &format.Error{Reason: "nobody knows its schema here: there is no registry"}
+			return &format.Error{Reason: "the record's schema is unknown because no schema registry is configured"}
 		}
 		text, err := d.registry.Find(id)
 		if err != nil { // not cached: the schema may still be registered or replicated
@@ -128,7 +128,7 @@ func (d *Decoder) choose(id int32) error {
 
 func (d *Decoder) planOf(s format.Schema) (*plan, error) {
 	if s.Kind != "AVRO" {
-		return nil, &format.Error{Reason: fmt.Sprintf("its schema %d is %s, and no schema of Avro", s.ID, s.Kind)}
+		return nil, &format.Error{Reason: fmt.Sprintf("schema %d has type %s, expected AVRO", s.ID, s.Kind)}
 	}
 	var needed []string
 	for _, n := range s.Needed {
@@ -140,7 +140,7 @@ func (d *Decoder) planOf(s format.Schema) (*plan, error) {
 	}
 	p, err := newPlan(t, d.reader, d.columns, d.unit)
 	if err != nil {
-		return nil, &format.Error{Reason: fmt.Sprintf("its schema %d does not fit: %v", s.ID, err)}
+		return nil, &format.Error{Reason: fmt.Sprintf("schema %d does not match the columns: %v", s.ID, err)}
 	}
 	return p, nil
 }

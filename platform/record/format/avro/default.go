@@ -16,7 +16,7 @@ func appendLong(dst []byte, v int64) []byte {
 // appendDefault writes a default, which is JSON, as a value of its type. In it bytes are a
 // text whose signs are below 256, and a union has its first type that fits.
 func appendDefault(dst []byte, t *Type, v any) ([]byte, error) {
-	wrong := fmt.Errorf("%v is no %s", v, t)
+	wrong := fmt.Errorf("%v is not a valid %s", v, t)
 	switch t.Kind {
 	case Null:
 		if v != nil {
@@ -59,7 +59,7 @@ func appendDefault(dst []byte, t *Type, v any) ([]byte, error) {
 		}
 		return appendDefaultText(dst, t, s, wrong)
 	case Union:
-		err := errors.New("fits no type of its union")
+		err := errors.New("the value matches no branch of its union")
 		for i, b := range t.Branches {
 			var out []byte
 			if out, err = appendDefault(appendLong(dst, int64(i)), b, v); err == nil {

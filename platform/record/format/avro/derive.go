@@ -117,19 +117,19 @@ func derivePlain(t sqltype.Type, name string) (any, error) {
 		return derivedItems{Type: "array", Items: items}, err
 	case sqltype.Multiset:
 		if !t.Elem.Kind.Text() {
-			return nil, errors.New("a map of Avro has texts as its keys")
+			return nil, errors.New("Avro map keys must be strings")
 		}
 		return derivedItems{Type: "map", Values: "int"}, nil
 	case sqltype.Map:
 		if !t.Key.Kind.Text() {
-			return nil, fmt.Errorf("a map of Avro has texts as its keys, and this one %s", t.Key.Plain())
+			return nil, fmt.Errorf("Avro map keys must be strings, not %s", t.Key.Plain())
 		}
 		values, err := derive(*t.Elem, name)
 		return derivedItems{Type: "map", Values: values}, err
 	case sqltype.Row:
 		return deriveRecord(t, name)
 	}
-	return nil, fmt.Errorf("there is no type of Avro for %s", t.Plain())
+	return nil, fmt.Errorf("Avro has no type for %s", t.Plain())
 }
 
 func deriveRecord(t sqltype.Type, name string) (any, error) {
@@ -139,7 +139,7 @@ func deriveRecord(t sqltype.Type, name string) (any, error) {
 	}
 	for _, f := range t.Fields {
 		if !validName(f.Name) {
-			return nil, fmt.Errorf("column %q: names of Avro have letters, digits and _ alone: rename it", f.Name)
+			return nil, fmt.Errorf("column %q: Avro names can contain only letters, digits and underscores: rename the column", f.Name)
 		}
 		of, err := derive(f.Type, name+"_"+f.Name)
 		if err != nil {
@@ -166,7 +166,7 @@ func validName(s string) bool {
 // Columns gives the columns that hold all values of a record.
 func (t *Type) Columns() (*schema.Schema, error) {
 	if t.Kind != Record {
-		return nil, fmt.Errorf("it has values of %s, and columns are the fields of a record", t)
+		return nil, fmt.Errorf("the top-level Avro type is %s, expected a record", t)
 	}
 	fields := 0
 	c, err := t.column(0, &fields)
@@ -178,7 +178,7 @@ func (t *Type) Columns() (*schema.Schema, error) {
 
 func (t *Type) column(level int, all *int) (schema.Type, error) {
 	if *all++; level > schema.MaxLevels || *all > schema.MaxFields*schema.MaxLevels {
-		return schema.Type{}, errors.New("its type contains itself, or has more levels than columns can")
+		return schema.Type{}, errors.New("the type is recursive or too deeply nested for a column")
 	}
 	switch t.Kind {
 	case Boolean:
@@ -216,7 +216,7 @@ func (t *Type) column(level int, all *int) (schema.Type, error) {
 	case Union:
 		of, _, ok := t.Nullable()
 		if !ok {
-			return schema.Type{}, errors.New("it is a union of several types, which no column is: read the columns that you need by a pipeline's source")
+			return schema.Type{}, errors.New("a union of several types cannot be a column: declare only the columns that you need in a pipeline source")
 		}
 		c, err := of.column(level, all)
 		return c.Null(), err
@@ -231,5 +231,5 @@ func (t *Type) column(level int, all *int) (schema.Type, error) {
 		}
 		return schema.StructOf(fields...), nil
 	}
-	return schema.Type{}, errors.New("it is always null")
+	return schema.Type{}, errors.New("the type null cannot be a column")
 }

@@ -54,7 +54,7 @@ func NewEncoder(s *schema.Schema, o format.Options, framed bool) (*Encoder, erro
 		e.frame = stdbinary.BigEndian.AppendUint32([]byte{frameMagic}, uint32(o.SchemaID))
 	}
 	if t.Kind != Record {
-		return nil, fmt.Errorf("the schema of Avro is %s, and columns are the fields of a record", t)
+		return nil, fmt.Errorf("the top-level Avro type is %s, expected a record", t)
 	}
 	e.root, err = writeFields(t, s.Fields, "")
 	return e, err
@@ -78,7 +78,7 @@ func writeFields(t *Type, columns []schema.Field, prefix string) (writing, error
 		} else if _, null, ok := f.Type.Nullable(); ok {
 			part.bytes = appendLong(nil, int64(null))
 		} else {
-			err = fmt.Errorf("the schema wants a field %q: there is no such column", prefix+f.Name)
+			err = fmt.Errorf("the schema requires field %q, but no column has that name", prefix+f.Name)
 		}
 		if err != nil {
 			return w, err
@@ -96,11 +96,11 @@ var microseconds = map[typed.Meaning]int64{typed.ClockMillis: 1000, typed.ClockM
 func writeValue(t *Type, c *schema.Type, path string) (w writing, err error) {
 	of, null, ok := t.Nullable()
 	no := func() (writing, error) {
-		return w, fmt.Errorf("column %q is %s, which the schema has no place for: there it is %s", path, c, t)
+		return w, fmt.Errorf("column %q has type %s, which cannot be written as the schema's type %s", path, c, t)
 	}
 	if !ok && (t.Kind == Union || c.Nullable) {
 		if c.Nullable && t.Kind != Union {
-			return w, fmt.Errorf("column %q may be null, and the schema has %s: declare it NOT NULL, or make the field a union with null", path, t)
+			return w, fmt.Errorf("column %q is nullable, but the schema has type %s: declare the column NOT NULL, or make the field a union with null", path, t)
 		}
 		return no()
 	}
@@ -132,7 +132,7 @@ func writeValue(t *Type, c *schema.Type, path string) (w writing, err error) {
 	case of.Kind == Record && kind == schema.Struct:
 		w, err = writeFields(of, c.Fields, path+".")
 	case of.Kind == Enum && kind == schema.Utf8:
-		return w, fmt.Errorf("column %q: the schema has an enum, which not every text is of: write it as a string", path)
+		return w, fmt.Errorf("column %q: writing Avro enums is not supported, because a value may not be a valid symbol: use the string type in the schema", path)
 	default:
 		return no()
 	}

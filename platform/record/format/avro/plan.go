@@ -68,10 +68,10 @@ type plan struct {
 // has other names and defaults of fields.
 func newPlan(writer, reader *Type, columns *schema.Schema, unit format.Unit) (*plan, error) {
 	if writer.Kind != Record {
-		return nil, fmt.Errorf("the schema of Avro is %s, and columns are the fields of a record", writer)
+		return nil, fmt.Errorf("the top-level Avro type is %s, expected a record", writer)
 	}
 	if reader != nil && reader.Kind != Record {
-		return nil, fmt.Errorf("the schema to read by is %s, and columns are the fields of a record", reader)
+		return nil, fmt.Errorf("the top-level type of the reader schema is %s, expected a record", reader)
 	}
 	c := &planner{unit: unit}
 	p := &plan{typ: writer, root: node{do: record, typ: writer}}
@@ -149,7 +149,7 @@ func (c *planner) missing(writer *Type, wanted *Field, column *schema.Type, path
 	case wanted != nil && wanted.Has:
 		bytes, err := appendDefault(nil, wanted.Type, wanted.Default)
 		if err != nil {
-			return node{}, fmt.Errorf("column %q: the default of its field %w", path, err)
+			return node{}, fmt.Errorf("column %q: invalid default value: %w", path, err)
 		}
 		n, err := c.value(wanted.Type, nil, column, path)
 		return node{do: standing, path: path, bytes: bytes, parts: []node{n}}, err
@@ -166,14 +166,14 @@ func (c *planner) missing(writer *Type, wanted *Field, column *schema.Type, path
 func (c *planner) value(w, r *Type, column *schema.Type, path string) (node, error) {
 	n := node{typ: w, path: path, column: column}
 	no := func() (node, error) {
-		why := fmt.Sprintf("column %q: the records have %s, which is no %s", path, w, column)
+		why := fmt.Sprintf("column %q: the Avro type %s cannot be read as %s", path, w, column)
 		if w.Kind == Long && w.Logical == "" && (column.Kind == schema.Timestamp || column.Kind == schema.DateTime) {
-			why += ": set time_unit to what it counts, such as ms"
+			why += ": set time_unit to the unit of the values, such as ms"
 		}
 		return n, errors.New(why)
 	}
 	if c.steps++; c.steps > maxSteps {
-		return n, fmt.Errorf("column %q: the schema has more than %d ways to write it", path, maxSteps)
+		return n, fmt.Errorf("column %q: the schema has more than %d possible encodings of the column", path, maxSteps)
 	}
 	var err error
 	kind := column.Kind
@@ -294,7 +294,7 @@ func (c *planner) union(n node, r *Type) (node, error) {
 		case b.Kind == Null:
 			part = node{do: refuse, path: n.path, reason: "is null and not nullable"}
 		default:
-			part = node{do: refuse, path: n.path, reason: fmt.Sprintf("want %s, have %s", n.column, b)}
+			part = node{do: refuse, path: n.path, reason: fmt.Sprintf("expected %s, got %s", n.column, b)}
 			if first == nil {
 				first = err
 			}

@@ -80,7 +80,7 @@ func Parse(text string, needed ...string) (*Type, error) {
 	var t *Type
 	for _, text := range append(slices.Clip(needed), text) {
 		if len(text) > MaxSchemaBytes {
-			return nil, fmt.Errorf("the schema of Avro has %d bytes, the limit is %d", len(text), MaxSchemaBytes)
+			return nil, fmt.Errorf("the Avro schema has %d bytes, but the limit is %d", len(text), MaxSchemaBytes)
 		}
 		d := json.NewDecoder(strings.NewReader(text))
 		d.UseNumber()
@@ -88,14 +88,14 @@ func Parse(text string, needed ...string) (*Type, error) {
 		err := d.Decode(&v)
 		if err == nil {
 			if _, more := d.Token(); !errors.Is(more, io.EOF) {
-				err = errors.New("something follows it")
+				err = errors.New("unexpected data after the schema")
 			}
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the schema of Avro is no JSON: %w", err)
+			return nil, fmt.Errorf("the Avro schema is not valid JSON: %w", err)
 		}
 		if t, err = p.typ(v, "", 0); err != nil {
-			return nil, fmt.Errorf("the schema of Avro: %w", err)
+			return nil, fmt.Errorf("invalid Avro schema: %w", err)
 		}
 	}
 	for changed := true; changed; {
@@ -128,7 +128,7 @@ func (p *parser) add(t *Type) *Type {
 
 func (p *parser) typ(v any, namespace string, level int) (*Type, error) {
 	if level > maxLevels {
-		return nil, fmt.Errorf("it has more than %d levels", maxLevels)
+		return nil, fmt.Errorf("types are nested more than %d levels deep", maxLevels)
 	}
 	switch v := v.(type) {
 	case string:
@@ -141,7 +141,7 @@ func (p *parser) typ(v any, namespace string, level int) (*Type, error) {
 		if t := p.names[v]; t != nil {
 			return t, nil
 		}
-		return nil, fmt.Errorf("there is no type %q", v)
+		return nil, fmt.Errorf("unknown type %q", v)
 	case []any:
 		u := p.add(&Type{Kind: Union})
 		for _, b := range v {
@@ -150,7 +150,7 @@ func (p *parser) typ(v any, namespace string, level int) (*Type, error) {
 				return nil, err
 			}
 			if t.Kind == Union {
-				return nil, errors.New("a union stands in a union")
+				return nil, errors.New("a union cannot directly contain another union")
 			}
 			u.Branches = append(u.Branches, t)
 		}
@@ -161,7 +161,7 @@ func (p *parser) typ(v any, namespace string, level int) (*Type, error) {
 	case map[string]any:
 		return p.object(v, namespace, level)
 	}
-	return nil, fmt.Errorf("%v is no type", v)
+	return nil, fmt.Errorf("%v is not a type", v)
 }
 
 // full is a name with the namespace that it has.
@@ -206,7 +206,7 @@ func (p *parser) object(v map[string]any, namespace string, level int) (*Type, e
 func (p *parser) named(v map[string]any, kind, namespace string, level int) (*Type, error) {
 	name := member(v, "name")
 	if name == "" {
-		return nil, fmt.Errorf("a type %s has no name", kind)
+		return nil, fmt.Errorf("a type of kind %s requires a name", kind)
 	}
 	if own, ok := v["namespace"].(string); ok {
 		namespace = own
@@ -216,7 +216,7 @@ func (p *parser) named(v map[string]any, kind, namespace string, level int) (*Ty
 		namespace = t.Name[:i]
 	}
 	if p.names[t.Name] != nil {
-		return nil, fmt.Errorf("the type %s is there twice", t.Name)
+		return nil, fmt.Errorf("type %s is defined twice", t.Name)
 	}
 	p.names[t.Name] = t
 	switch kind {
@@ -226,7 +226,7 @@ func (p *parser) named(v map[string]any, kind, namespace string, level int) (*Ty
 		for _, s := range symbols {
 			s, ok := s.(string)
 			if !ok {
-				return nil, fmt.Errorf("enum %s: a symbol is no text", t.Name)
+				return nil, fmt.Errorf("enum %s: symbols must be strings", t.Name)
 			}
 			t.Symbols = append(t.Symbols, s)
 		}
@@ -235,7 +235,7 @@ func (p *parser) named(v map[string]any, kind, namespace string, level int) (*Ty
 		t.Kind = Fixed
 		size, err := whole(v["size"])
 		if err != nil {
-			return nil, fmt.Errorf("fixed %s: its size %w", t.Name, err)
+			return nil, fmt.Errorf("fixed %s: the size %w", t.Name, err)
 		}
 		t.Size = size
 		p.logical(t, v)
@@ -275,7 +275,7 @@ func whole(v any) (int, error) {
 	}
 	i, err := n.Int64()
 	if err != nil || i < 0 || i > math.MaxInt32 {
-		return 0, fmt.Errorf("is %s", n)
+		return 0, fmt.Errorf("%s is invalid", n)
 	}
 	return int(i), nil
 }

@@ -40,7 +40,7 @@ func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, erro
 	if framed {
 		d.plans = map[string]planned{}
 		if o.Schema != "" || o.Message != "" {
-			return nil, errors.New("records of a registry name their schema and message themselves: leave out schema and message")
+			return nil, errors.New("records with a schema registry header identify their own schema and message type: remove the schema and message options")
 		}
 		return d, nil
 	}
@@ -55,7 +55,7 @@ func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, erro
 // messageOf finds the message that options name.
 func messageOf(o format.Options) (protoreflect.MessageDescriptor, protoreflect.FileDescriptor, error) {
 	if o.Schema == "" {
-		return nil, nil, errors.New("messages of Protobuf do not say what they are: set schema to the text of the .proto file")
+		return nil, nil, errors.New("the protobuf format requires a schema: set the schema option to the text of the .proto file")
 	}
 	f, err := ParseSchema(o.Schema)
 	if err != nil {
@@ -66,7 +66,7 @@ func messageOf(o format.Options) (protoreflect.MessageDescriptor, protoreflect.F
 }
 
 // errRepeated asks for a second, careful reading.
-var errRepeated = errors.New("a field is there twice")
+var errRepeated = errors.New("a field occurs twice")
 
 // Decode implements format.Decoder.
 func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
@@ -103,7 +103,7 @@ func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
 	}
 	b.Rows.Truncate(rows)
 	if d.plans == nil && len(rec.Value) > 5 && rec.Value[0] == 0 {
-		return &format.Error{Reason: err.Error() + "; it looks like one of a registry: set format to protobuf-confluent"}
+		return &format.Error{Reason: err.Error() + "; the record appears to have a schema registry header: set format to protobuf-confluent"}
 	}
 	return err
 }
@@ -112,7 +112,7 @@ func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
 // then each; or a zero for the first message.
 const frameHead = 5
 
-var errFrame = &format.Error{Reason: "it does not begin with the number of a schema, as records of a registry do: is its format protobuf?"}
+var errFrame = &format.Error{Reason: "the record does not start with a schema registry ID: if it is plain Protobuf, set format to protobuf"}
 
 func frameSize(value []byte) (int, error) {
 	if len(value) <= frameHead || value[0] != 0 {
@@ -136,7 +136,7 @@ func (d *Decoder) choose(frame []byte) error {
 	if !known {
 		id := int32(stdbinary.BigEndian.Uint32(frame[1:]))
 		if d.registry == nil {
-			return &format.Error{Reason: "nobody knows its schema here: there is no registry"}
+			return &format.Error{Reason: "the record's schema is unknown because no schema registry is configured"}
 		}
 		s, err := d.registry.Find(id)
 		if err != nil { // not cached: the schema may still be registered or replicated
@@ -145,7 +145,7 @@ func (d *Decoder) choose(frame []byte) error {
 		if p.plan, err = d.planOf(s, frame[frameHead:]); errors.As(err, new(*format.Unready)) {
 			return err
 		} else if err != nil {
-			p.err = &format.Error{Reason: fmt.Sprintf("its schema %d does not fit: %v", id, err)}
+			p.err = &format.Error{Reason: fmt.Sprintf("cannot use schema %d: %v", id, err)}
 		}
 		d.plans[string(frame)] = p
 	}
@@ -158,7 +158,7 @@ func (d *Decoder) choose(frame []byte) error {
 
 func (d *Decoder) planOf(s format.Schema, places []byte) (*message, error) {
 	if s.Kind != "PROTOBUF" {
-		return nil, fmt.Errorf("it is %s, and no schema of Protobuf", s.Kind)
+		return nil, fmt.Errorf("the schema has type %s, expected PROTOBUF", s.Kind)
 	}
 	f, err := ParseSchema(s.Text, s.Needed...)
 	if err != nil { // the registry accepted the schema, so its records are not at fault
@@ -175,7 +175,7 @@ func (d *Decoder) planOf(s format.Schema, places []byte) (*message, error) {
 	}
 	m := byPath(f, path)
 	if m == nil {
-		return nil, fmt.Errorf("it has no message at %v", path)
+		return nil, fmt.Errorf("the schema has no message at index %v", path)
 	}
 	return planner{d.unit}.message(m, d.columns.Fields, "")
 }
@@ -192,7 +192,7 @@ func (d *Decoder) refuse(n *node, rest []byte, why string, args ...any) error {
 	return &format.Error{Column: path, Offset: at, Reason: fmt.Sprintf(why, args...)}
 }
 
-const cutShort = "the message is cut, or is another one"
+const cutShort = "the message is truncated or has a different type"
 
 // message reads fields into their columns. Those that are missing follow.
 func (d *Decoder) message(m *message, src []byte) error {
@@ -228,7 +228,7 @@ func (d *Decoder) message(m *message, src []byte) error {
 			continue
 		}
 		if wire != n.wire && !(n.do == repeated && wire == protowire.BytesType) {
-			return d.refuse(n, rest, "its field %d has values of another type: is the record another message?", number)
+			return d.refuse(n, rest, "field %d has an unexpected wire type: the record may be a different message type", number)
 		}
 		switch n.do {
 		case repeated, mapping:
@@ -376,7 +376,7 @@ func (d *Decoder) value(n *node, rest []byte) ([]byte, error) {
 		}
 	}
 	if why != "" {
-		return nil, d.refuse(n, rest, "its number %s %s", why, n.column)
+		return nil, d.refuse(n, rest, "the number %s %s", why, n.column)
 	}
 	return rest[size:], nil
 }
@@ -385,7 +385,7 @@ func (d *Decoder) bytes(n *node, v []byte) error {
 	switch n.do {
 	case text:
 		if !utf8.Valid(v) {
-			return d.refuse(n, nil, "is not UTF-8, as a string of Protobuf is")
+			return d.refuse(n, nil, "the string is not valid UTF-8")
 		}
 		n.col.AppendBytes(v)
 	case binary:
@@ -429,7 +429,7 @@ func (d *Decoder) instant(n *node, v []byte) error {
 		v = v[size:]
 	}
 	if seconds > maxSeconds || seconds < -maxSeconds || nanos < 0 || nanos > 999_999_999 {
-		return d.refuse(n, nil, "%d seconds and %d nanoseconds are no time", seconds, nanos)
+		return d.refuse(n, nil, "invalid timestamp: %d seconds and %d nanoseconds", seconds, nanos)
 	}
 	n.col.AppendInt64(seconds*1_000_000 + nanos/1000)
 	return nil

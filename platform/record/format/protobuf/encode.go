@@ -69,13 +69,13 @@ func writeMessage(d protoreflect.MessageDescriptor, columns []schema.Field, pref
 			return nil, err
 		}
 		if w.column = i; f.Cardinality() == protoreflect.Required && c.Type.Nullable {
-			return nil, fmt.Errorf("column %q may be null, and the message needs it: declare it NOT NULL", prefix+c.Name)
+			return nil, fmt.Errorf("column %q is nullable, but the field is required: declare the column NOT NULL", prefix+c.Name)
 		}
 		out, written[f.Number()] = append(out, w), true
 	}
 	for i := range d.Fields().Len() {
 		if f := d.Fields().Get(i); f.Cardinality() == protoreflect.Required && !written[f.Number()] {
-			return nil, fmt.Errorf("the message needs a field %q: there is no such column", prefix+string(f.Name()))
+			return nil, fmt.Errorf("the message requires field %q, but no column has that name", prefix+string(f.Name()))
 		}
 	}
 	return out, nil
@@ -89,7 +89,7 @@ func writeField(f protoreflect.FieldDescriptor, c *schema.Type, path string) (wr
 	}
 	w.tag, w.wire = protowire.EncodeTag(f.Number(), protowire.BytesType), protowire.BytesType
 	if f.IsMap() != (c.Kind == schema.Map) || f.IsList() != (c.Kind == schema.List) {
-		return w, fmt.Errorf("column %q is %s, and the message has several values there", path, c)
+		return w, fmt.Errorf("column %q has type %s, but the field is repeated", path, c)
 	}
 	if f.IsMap() {
 		key, err := writeField(f.MapKey(), c.Key, path+"{key}")
@@ -102,7 +102,7 @@ func writeField(f protoreflect.FieldDescriptor, c *schema.Type, path string) (wr
 		return w, err
 	}
 	if c.Elem.Nullable {
-		return w, fmt.Errorf("column %q: a message has no place for nulls in a list: declare what is in it NOT NULL", path)
+		return w, fmt.Errorf("column %q: a repeated field cannot contain nulls: declare the elements NOT NULL", path)
 	}
 	e := writing{wire: wire, tag: protowire.EncodeTag(f.Number(), wire), presence: true}
 	e, err := writeValue(e, f, c.Elem, path+"[]")
@@ -133,10 +133,10 @@ func writeValue(w writing, f protoreflect.FieldDescriptor, c *schema.Type, path 
 	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind, protoreflect.EnumKind:
 		w.do, ok = integers[f.Kind()], kind.Integer() && kind < schema.Int64
 	case protoreflect.Uint32Kind, protoreflect.Uint64Kind, protoreflect.Fixed32Kind, protoreflect.Fixed64Kind, protoreflect.GroupKind:
-		return w, fmt.Errorf("column %q is %s, and the message has %s, which not every value fits: it can be read alone", path, c, f.Kind())
+		return w, fmt.Errorf("column %q has type %s, but the field's type %s cannot hold all of its values: this mapping is supported only for reading", path, c, f.Kind())
 	}
 	if !ok {
-		return w, fmt.Errorf("column %q is %s, and the message has %s", path, c, f.Kind())
+		return w, fmt.Errorf("column %q has type %s, but the field has type %s", path, c, f.Kind())
 	}
 	return w, nil
 }
@@ -154,7 +154,7 @@ func writeNested(w writing, d protoreflect.MessageDescriptor, c *schema.Type, pa
 		w.do = inner
 		w.parts, err = writeMessage(d, c.Fields, path+".")
 	default:
-		err = fmt.Errorf("column %q is %s, and the message has %s", path, c, d.FullName())
+		err = fmt.Errorf("column %q has type %s, but the field has type %s", path, c, d.FullName())
 	}
 	return w, err
 }
@@ -303,7 +303,7 @@ func appendInstant(dst []byte, micros int64) []byte {
 func CheckText(schema string) error {
 	f, err := ParseSchema(schema)
 	if err == nil && f.Path() != fileName {
-		err = errors.New("a registry takes the text of a .proto file, and no set of descriptors")
+		err = errors.New("a schema registry requires the text of a .proto file, not a descriptor set")
 	}
 	return err
 }

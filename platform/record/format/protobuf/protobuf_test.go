@@ -155,7 +155,7 @@ func TestAFrameNamesAMessageByItsPlaces(t *testing.T) {
 	for record, want := range map[string]string{
 		"0000000007" + "040000" + "0a0170": `{"sku":"p","id":null}`, // the first message in the first
 		"0000000007" + "0202" + "0805":     `{"sku":null,"id":5}`,
-		"0000000007" + "0208" + "0805":     `its schema 7 does not fit: it has no message at [4] (byte 0)`,
+		"0000000007" + "0208" + "0805":     `cannot use schema 7: the schema has no message at index [4] (byte 0)`,
 		"0805":                             errFrame.Error(),
 	} {
 		text, err := hex.DecodeString(record)
@@ -192,16 +192,16 @@ func TestPresenceAndDefaultsOfProto2(t *testing.T) {
 
 func TestWhatDoesNotFitIsRefusedWithItsCause(t *testing.T) {
 	for _, c := range []struct{ columns, schema, message, why string }{
-		{"id:int64", "", "", "set schema to the text of the .proto file"},
-		{"id:int64", orderSchema, "", "set message to one of shop.Order, shop.Order.Line, shop.Other"},
-		{"id:int64", orderSchema, "Ordr", `no message "Ordr"`},
+		{"id:int64", "", "", "set the schema option to the text of the .proto file"},
+		{"id:int64", orderSchema, "", "set the message option to one of shop.Order, shop.Order.Line, shop.Other"},
+		{"id:int64", orderSchema, "Ordr", `message "Ordr" not found`},
 		{"id:int64", "message", "", "schema.proto:1:"},
-		{"id:utf8", orderSchema, "Order", `column "id": the message has int64, which is no utf8`},
+		{"id:utf8", orderSchema, "Order", `column "id": the Protobuf type int64 cannot be read as utf8`},
 		{"idd:int64", orderSchema, "Order", `did you mean "id"?`},
 		{"id:timestamp", orderSchema, "Order", "set time_unit"},
-		{"lines:int32", orderSchema, "Order", "the message has several values"},
+		{"lines:int32", orderSchema, "Order", "a repeated field cannot be read"},
 		{"G:list<struct<a:int32>>", oldSchema, "", "no such field"},
-		{"g:list<struct<a:int32>>", oldSchema, "", "the message has Old.G"},
+		{"g:list<struct<a:int32>>", oldSchema, "", "the Protobuf type Old.G"},
 	} {
 		_, err := NewDecoder(schema.MustParse(c.columns), format.Options{Schema: c.schema, Message: c.message}, false)
 		if err == nil || !strings.Contains(err.Error(), c.why) {
@@ -210,10 +210,10 @@ func TestWhatDoesNotFitIsRefusedWithItsCause(t *testing.T) {
 	}
 	d, b := decoder(t, "id:int32,note:utf8", format.Options{Schema: orderSchema, Message: "Order"}, false)
 	for record, want := range map[string]string{
-		"0d01000000":           `column "id": its field 1 has values of another type: is the record another message? (byte 1)`,
-		"08ffffffffffffffff7f": `column "id": its number is out of range of int32 (byte 1)`,
-		"4a01ff":               `column "note": is not UTF-8, as a string of Protobuf is (byte 0)`,
-		"4a05":                 `column "note": the message is cut, or is another one (byte 1)`,
+		"0d01000000":           `column "id": field 1 has an unexpected wire type: the record may be a different message type (byte 1)`,
+		"08ffffffffffffffff7f": `column "id": the number is out of range of int32 (byte 1)`,
+		"4a01ff":               `column "note": the string is not valid UTF-8 (byte 0)`,
+		"4a05":                 `column "note": the message is truncated or has a different type (byte 1)`,
 	} {
 		text, err := hex.DecodeString(record)
 		if err != nil {
@@ -267,7 +267,7 @@ func TestWhatIsWrittenTheLibraryReads(t *testing.T) {
 			t.Errorf("have %s\nwant %s", have, want[i])
 		}
 	}
-	for columns, why := range map[string]string{"big:int64": "can be read alone", "state:utf8": "the message has enum", "packed:list<int32?>": "no place for nulls", "x:int32": "no such field"} {
+	for columns, why := range map[string]string{"big:int64": "supported only for reading", "state:utf8": "the field has type enum", "packed:list<int32?>": "cannot contain nulls", "x:int32": "no such field"} {
 		if _, err := NewEncoder(schema.MustParse(columns), format.Options{Schema: orderSchema, Message: "Order"}, false); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %v, want %s", columns, err, why)
 		}

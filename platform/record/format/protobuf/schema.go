@@ -28,11 +28,11 @@ const fileName = "schema.proto"
 // one that is meant.
 func ParseSchema(text string, needed ...format.Needed) (_ protoreflect.FileDescriptor, err error) {
 	if len(text) > MaxSchemaBytes {
-		return nil, fmt.Errorf("the schema of Protobuf has %d bytes, the limit is %d", len(text), MaxSchemaBytes)
+		return nil, fmt.Errorf("the Protobuf schema has %d bytes, but the limit is %d", len(text), MaxSchemaBytes)
 	}
 	defer func() {
 		if p := recover(); p != nil { // the compiler is large, and the text comes from outside
-			err = fmt.Errorf("the schema of Protobuf cannot be read: %v", p)
+			err = fmt.Errorf("cannot parse the Protobuf schema: %v", p)
 		}
 	}()
 	if set, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(text), "")); err == nil && len(set) > 0 {
@@ -46,7 +46,7 @@ func ParseSchema(text string, needed ...format.Needed) (_ protoreflect.FileDescr
 	c := protocompile.Compiler{Resolver: protocompile.WithStandardImports(&protocompile.SourceResolver{Accessor: protocompile.SourceAccessorFromMap(files)}), MaxParallelism: 1}
 	compiled, err := c.Compile(context.Background(), fileName)
 	if err != nil {
-		return nil, fmt.Errorf("the schema of Protobuf: %w", err)
+		return nil, fmt.Errorf("invalid Protobuf schema: %w", err)
 	}
 	return compiled[0], nil
 }
@@ -54,11 +54,11 @@ func ParseSchema(text string, needed ...format.Needed) (_ protoreflect.FileDescr
 func fromSet(bytes []byte) (protoreflect.FileDescriptor, error) {
 	var set descriptorpb.FileDescriptorSet
 	if err := proto.Unmarshal(bytes, &set); err != nil || len(set.GetFile()) == 0 {
-		return nil, errors.New("the schema is neither the text of a .proto file nor a set of descriptors in base 64")
+		return nil, errors.New("the schema is neither the text of a .proto file nor a Base64-encoded descriptor set")
 	}
 	files, err := protodesc.NewFiles(&set)
 	if err != nil {
-		return nil, fmt.Errorf("the set of descriptors: %w: write it with --include_imports", err)
+		return nil, fmt.Errorf("invalid descriptor set: %w: generate it with --include_imports", err)
 	}
 	return files.FindFileByPath(set.GetFile()[len(set.GetFile())-1].GetName())
 }
@@ -84,7 +84,7 @@ func find(f protoreflect.FileDescriptor, name string) (protoreflect.MessageDescr
 		if f.Messages().Len() == 1 {
 			return f.Messages().Get(0), nil
 		}
-		return nil, fmt.Errorf("the schema has several messages: set message to one of %s", strings.Join(names, ", "))
+		return nil, fmt.Errorf("the schema defines several messages: set the message option to one of %s", strings.Join(names, ", "))
 	}
 	// Flink names the class that Java has for the message: shop.Outer$Order.
 	short := name[strings.LastIndexAny(name, ".$")+1:]
@@ -93,7 +93,7 @@ func find(f protoreflect.FileDescriptor, name string) (protoreflect.MessageDescr
 		at = slices.IndexFunc(all, func(m protoreflect.MessageDescriptor) bool { return string(m.Name()) == short })
 	}
 	if at < 0 {
-		return nil, fmt.Errorf("the schema has no message %q: it has %s", name, strings.Join(names, ", "))
+		return nil, fmt.Errorf("message %q not found in the schema, which defines %s", name, strings.Join(names, ", "))
 	}
 	return all[at], nil
 }

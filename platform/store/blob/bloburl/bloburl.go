@@ -16,7 +16,7 @@ import (
 )
 
 // ErrURL is a URL that names no store.
-var ErrURL = errors.New("not the URL of a blob store")
+var ErrURL = errors.New("invalid blob store URL")
 
 // Options of a store, whatever its kind.
 type Options struct {
@@ -31,12 +31,12 @@ const Known = "s3://BUCKET/PREFIX?region=NAME, gs://BUCKET/PREFIX, azblob://CONT
 func Open(ctx context.Context, address string, o Options) (blob.Store, error) {
 	u, err := url.Parse(address)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w; known are %s", ErrURL, err, Known)
+		return nil, fmt.Errorf("%w: %w; the supported forms are %s", ErrURL, err, Known)
 	}
 	switch u.Scheme {
 	case "file":
 		if u.Host != "" || u.Path == "" || u.RawQuery != "" {
-			return nil, fmt.Errorf("%w: %q: a folder is written file:///FOLDER, with three slashes and nothing behind it", ErrURL, address)
+			return nil, fmt.Errorf("%w: %q: a directory URL has the form file:///FOLDER, with three slashes and no query", ErrURL, address)
 		}
 		return fileblob.Open(u.Path, fileblob.Options{Sync: o.Sync})
 	case "mem":
@@ -44,10 +44,10 @@ func Open(ctx context.Context, address string, o Options) (blob.Store, error) {
 	}
 	open, ok := buckets[u.Scheme]
 	if !ok {
-		return nil, fmt.Errorf("%w: scheme %q is not known; known are %s", ErrURL, u.Scheme, Known)
+		return nil, fmt.Errorf("%w: unknown scheme %q; the supported forms are %s", ErrURL, u.Scheme, Known)
 	}
 	if u.Host == "" {
-		return nil, fmt.Errorf("%w: %q names no bucket; write it like %s", ErrURL, address, Known)
+		return nil, fmt.Errorf("%w: %q has no bucket name; the supported forms are %s", ErrURL, address, Known)
 	}
 	return open(ctx, u, o.Limits)
 }

@@ -28,23 +28,26 @@ func TestFoldersAndMemoryAreOpened(t *testing.T) {
 
 func TestAnAddressThatNamesNoStoreIsRefusedWithThoseThatDo(t *testing.T) {
 	for address, want := range map[string]string{
-		"ftp://host/x":   `scheme "ftp" is not known; known are s3://`,
-		"/just/a/folder": `scheme "" is not known`,
-		"s3:///prefix":   "names no bucket",
+		"ftp://host/x":   `unknown scheme "ftp"; the supported forms are s3://`,
+		"/just/a/folder": `unknown scheme ""`,
+		"s3:///prefix":   "has no bucket name",
 		"file://host/x":  "file:///FOLDER",
-		"s3://%zz":       "known are s3://",
+		"s3://%zz":       "supported forms are s3://",
 	} {
 		if _, err := Open(t.Context(), address, Options{}); !errors.Is(err, ErrURL) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want %q in it", address, err, want)
 		}
 	}
 	t.Setenv("AWS_REGION", "")
+	t.Setenv("AWS_ACCESS_KEY_ID", "id")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	for address, want := range map[string]string{
 		"s3://b":                              "?region=NAME",
 		"s3://b?region=x&shape=round":         "shape",
-		"s3://b?region=x&s3ForcePathStyle=1x": "write true or false",
-		"s3://b/../x?region=x":                "its prefix",
-		"gs://b?anonymous=true&shape=round":   "known are anonymous, endpoint",
+		"s3://b?region=x&s3ForcePathStyle=1x": "expected true or false",
+		"s3://b/../x?region=x":                "invalid prefix",
+		"gs://b?anonymous=true&shape=round":   "supported parameters are anonymous, endpoint",
 		"azblob://c":                          "storage_account=NAME",
 	} {
 		t.Setenv("AWS_DEFAULT_REGION", "")

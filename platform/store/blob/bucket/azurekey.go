@@ -22,7 +22,7 @@ type azureKey struct {
 func newAzureKey(account, key string) (*azureKey, error) {
 	secret, err := base64.StdEncoding.DecodeString(key)
 	if err != nil {
-		return nil, fmt.Errorf("the key of account %s is not in base 64", account)
+		return nil, fmt.Errorf("the key of account %s is not valid Base64", account)
 	}
 	return &azureKey{account, secret}, nil
 }

@@ -35,7 +35,7 @@ func TestAContainerOfAzureIsWhereItsURLAndTheEnvironmentSay(t *testing.T) {
 		{"azblob://c", map[string]string{"AZURE_STORAGE_CONNECTION_STRING": "AccountName=acc;AccountKey=a2V5;BlobEndpoint=http://127.0.0.1:10000/acc"}, "http://127.0.0.1:10000/acc/c"},
 		{"azblob://c", map[string]string{"AZURE_STORAGE_CONNECTION_STRING": "AccountName=acc"}, "neither AccountKey nor SharedAccessSignature"},
 		{"azblob://c", nil, "storage_account=NAME"},
-		{"azblob://c?storage_account=acc", map[string]string{"AZURE_STORAGE_KEY": "no base 64"}, "the key of account acc is not in base 64"},
+		{"azblob://c?storage_account=acc", map[string]string{"AZURE_STORAGE_KEY": "no base 64"}, "the key of account acc is not valid Base64"},
 	} {
 		bareOfAzure(t)
 		for name, value := range c.env {

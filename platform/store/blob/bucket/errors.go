@@ -40,7 +40,7 @@ func missingBucket(err error) bool {
 }
 
 var (
-	errNoBucket = errors.New("there is no such bucket")
+	errNoBucket = errors.New("bucket not found")
 	errAccess   = errors.New("credentials are unavailable")
 	errDenied   = errors.New("the identity service denied the request")
 )
@@ -77,19 +77,19 @@ func (s *Store) explain(verb, name string, err error) error {
 	case errors.Is(err, context.Canceled):
 		return fmt.Errorf("%s %s: %w", verb, name, context.Canceled)
 	case missingBucket(err):
-		return fmt.Errorf("%s %s: %s does not exist: create it, or name another", verb, name, s.where)
+		return fmt.Errorf("%s %s: %s does not exist: create it, or specify another bucket", verb, name, s.where)
 	case errors.As(err, &no) && no.region != "":
 		return fmt.Errorf("%s %s: %s is in region %s: %s%s", verb, name, s.where, no.region, s.say.region, no.region)
 	case errors.Is(err, errAccess):
 		return fmt.Errorf("%s %s in %s: %w: %s", verb, name, s.where, err, s.say.access)
 	case st == http.StatusUnauthorized, st == http.StatusForbidden:
-		return fmt.Errorf("%s %s: %s refuses these credentials (%w): %s; they need to %s there", verb, name, s.where, err, s.say.access, s.say.rights)
+		return fmt.Errorf("%s %s: %s rejected the credentials (%w): %s; they need permission to %s", verb, name, s.where, err, s.say.access, s.say.rights)
 	case st == http.StatusInsufficientStorage, full[code(err)]:
-		return fmt.Errorf("%s %s: %w in %s (%w): free space or raise its quota", verb, name, blob.ErrFull, s.where, err)
+		return fmt.Errorf("%s %s: %w in %s (%w): free up space or raise the quota", verb, name, blob.ErrFull, s.where, err)
 	case st == http.StatusNotFound && !gone(err):
 		return fmt.Errorf("%s %s: %w in %s", verb, name, blob.ErrNotFound, s.where)
 	case strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
-		return fmt.Errorf("%s %s in %s: the server does not encrypt: write http:// before its endpoint", verb, name, s.where)
+		return fmt.Errorf("%s %s in %s: the server does not use TLS: prefix the endpoint with http://", verb, name, s.where)
 	}
 	return fmt.Errorf("%s %s in %s: %w", verb, name, s.where, err)
 }

@@ -90,7 +90,7 @@ func (f *Files) List(ctx context.Context, prefix, after string) iter.Seq2[File, 
 func (f *Files) Stat(ctx context.Context, key string) (File, error) {
 	o, err := f.store.cloud.stat(ctx, key)
 	if err != nil {
-		return File{}, f.store.describe("look at", key, err)
+		return File{}, f.store.describe("get the metadata of", key, err)
 	}
 	return File{key, o.size, o.modified}, nil
 }

@@ -24,10 +24,10 @@ func (g *googleCloud) upload(ctx context.Context, key, token string) (upload, er
 	}
 	place, err := url.Parse(answer.Get("Location"))
 	if err == nil && place.Host == "" {
-		err = errors.New("no address")
+		err = errors.New("the Location header is missing")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("begin an upload: the answer says not where to: %w", err)
+		return nil, fmt.Errorf("start a resumable upload: the response has no valid upload URL: %w", err)
 	}
 	return &googleUpload{googleCloud: g, place: place}, nil
 }
@@ -63,7 +63,7 @@ func (u *googleUpload) part(ctx context.Context, _ int, b []byte, last bool) err
 			u.sent = end
 			return nil
 		case kept < u.sent, kept >= end, try+1 >= u.limits.Attempts:
-			return fmt.Errorf("%w: %d bytes of it are there, and %d to %d were sent", errGone, kept, at, end)
+			return fmt.Errorf("%w: the server has %d bytes, but bytes %d to %d were sent", errGone, kept, at, end)
 		}
 		at = kept
 	}

@@ -106,7 +106,7 @@ func (l Limits) client() *http.Client {
 // slowError is a request that ran into a limit of time. It is made again.
 type slowError struct{ limit time.Duration }
 
-func (e *slowError) Error() string   { return "no answer within " + e.limit.String() }
+func (e *slowError) Error() string   { return "no response within " + e.limit.String() }
 func (e *slowError) Timeout() bool   { return true }
 func (e *slowError) Temporary() bool { return true }
 

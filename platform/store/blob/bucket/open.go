@@ -31,7 +31,8 @@ func OpenGCS(ctx context.Context, u *url.URL, limits Limits) (*Store, error) {
 	if err := unknown(u, q, "anonymous, endpoint"); err != nil {
 		return nil, err
 	}
-	const access = "set GOOGLE_APPLICATION_CREDENTIALS to a key's file, or run gcloud auth application-default login, or give the machine a service account"
+	const access = "set GOOGLE_APPLICATION_CREDENTIALS to a key file, or run gcloud auth application-default login, or attach a service " +
+		"account to the machine"
 	g := &googleCloud{wire: wire{client: limits.client(), limits: limits}, base: *base, bucket: u.Host}
 	g.sign, g.judge = g.show, g.refusal
 	if !anonymous {
@@ -66,7 +67,7 @@ func googleBase(endpoint string) (*url.URL, error) {
 	}
 	base, err := url.Parse(endpoint)
 	if err == nil && base.Host == "" {
-		err = fmt.Errorf("endpoint %s is no URL", endpoint)
+		err = fmt.Errorf("invalid endpoint URL %s", endpoint)
 	}
 	if err == nil && strings.Trim(base.Path, "/") == "" {
 		base.Path = "/storage/v1"
@@ -79,12 +80,12 @@ func open(u *url.URL, limits Limits, c cloud, access string) (*Store, error) {
 	prefix := strings.Trim(u.Path, "/")
 	if prefix != "" {
 		if err := blob.CheckName(prefix); err != nil {
-			return nil, fmt.Errorf("open %s: its prefix: %w", where(u), err)
+			return nil, fmt.Errorf("open %s: invalid prefix: %w", where(u), err)
 		}
 		prefix += "/"
 	}
 	return &Store{cloud: c, prefix: prefix, limits: limits, where: where(u),
-		say: words{access: access, rights: "read, write, list and delete", region: "write ?region="}}, nil
+		say: words{access: access, rights: "read, write, list and delete", region: "add ?region="}}, nil
 }
 
 // where is a URL without its query, which may hold what is nobody's business.
@@ -99,14 +100,14 @@ func flag(q url.Values, name string) (bool, error) {
 	}
 	b, err := strconv.ParseBool(v)
 	if err != nil {
-		return false, fmt.Errorf("%s=%s: write true or false", name, v)
+		return false, fmt.Errorf("%s=%s: expected true or false", name, v)
 	}
 	return b, nil
 }
 
 func unknown(u *url.URL, q url.Values, known string) error {
 	for name := range q {
-		return fmt.Errorf("open %s: unknown parameter %q; known are %s", where(u), name, known)
+		return fmt.Errorf("open %s: unknown parameter %q; the supported parameters are %s", where(u), name, known)
 	}
 	return nil
 }

@@ -65,14 +65,14 @@ func amazonSettingsOf(q url.Values) (s amazonSettings, err error) {
 	}
 	s.region, s.endpoint, s.profile = take("region"), take("endpoint"), take("profile")
 	if s.role = take("role"); s.role != "" && !strings.HasPrefix(s.role, "arn:") {
-		return s, fmt.Errorf("role=%s: write its whole name, arn:…", s.role)
+		return s, fmt.Errorf("role=%s: expected a full ARN, starting with arn:", s.role)
 	}
 	// These were about another client's ways, and change nothing here.
 	for _, old := range []string{"hostname_immutable", "rate_limiter_capacity", "request_checksum_calculation", "response_checksum_validation", "awssdk"} {
 		q.Del(old)
 	}
 	for unknown := range q {
-		return s, fmt.Errorf("unknown parameter %q; known are %s", unknown, amazonOptions)
+		return s, fmt.Errorf("unknown parameter %q; the supported parameters are %s", unknown, amazonOptions)
 	}
 	return s, nil
 }
@@ -119,7 +119,7 @@ func (s *amazonSettings) bucketURL(bucket string) (url.URL, error) {
 	}
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" {
-		return url.URL{}, fmt.Errorf("endpoint %s is no URL", endpoint)
+		return url.URL{}, fmt.Errorf("invalid endpoint URL %s", endpoint)
 	}
 	u.Path, u.RawQuery = strings.TrimSuffix(u.Path, "/"), ""
 	if s.pathStyle || net.ParseIP(u.Hostname()) != nil || strings.Contains(bucket, ".") && u.Scheme == "https" {

@@ -53,7 +53,8 @@ func OpenAzure(_ context.Context, u *url.URL, limits Limits) (*Store, error) {
 			return nil, fmt.Errorf("open %s: %w", where(u), err)
 		}
 	}
-	return open(u, limits, a, "set AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY, or AZURE_STORAGE_SAS_TOKEN, or AZURE_STORAGE_CONNECTION_STRING, or give the machine an identity")
+	return open(u, limits, a, "set AZURE_STORAGE_ACCOUNT and AZURE_STORAGE_KEY, or AZURE_STORAGE_SAS_TOKEN, or AZURE_STORAGE_CONNECTION_STRING, or "+
+		"assign a managed identity to the machine")
 }
 
 // azureAccount is where containers are, and how one is known there: by a key, by what
@@ -79,9 +80,9 @@ func azureAccountOf(q url.Values, emulator bool) (azureAccount, error) {
 	name, domain, protocol := setting("storage_account", "AZURE_STORAGE_ACCOUNT", ""), setting("domain", "AZURE_STORAGE_DOMAIN", "blob.core.windows.net"), setting("protocol", "AZURE_STORAGE_PROTOCOL", "https")
 	switch {
 	case name == "":
-		return azureAccount{}, errors.New("the account is not known: add ?storage_account=NAME, or set AZURE_STORAGE_ACCOUNT")
+		return azureAccount{}, errors.New("no storage account is configured: add ?storage_account=NAME, or set AZURE_STORAGE_ACCOUNT")
 	case protocol != "http" && protocol != "https":
-		return azureAccount{}, fmt.Errorf("protocol=%s: write http or https", protocol)
+		return azureAccount{}, fmt.Errorf("protocol=%s: expected http or https", protocol)
 	}
 	local, _ := strconv.ParseBool(os.Getenv("AZURE_STORAGE_IS_LOCAL_EMULATOR")) // whatever else it says is no
 	cdn, _ := strconv.ParseBool(os.Getenv("AZURE_STORAGE_IS_CDN"))
@@ -104,7 +105,7 @@ func connected(text string) (azureAccount, error) {
 	for part := range strings.SplitSeq(strings.TrimRight(text, ";"), ";") {
 		name, value, found := strings.Cut(part, "=")
 		if !found {
-			return azureAccount{}, errors.New("AZURE_STORAGE_CONNECTION_STRING: want NAME=VALUE parted by semicolons, as Azure's portal gives it")
+			return azureAccount{}, errors.New("AZURE_STORAGE_CONNECTION_STRING: expected NAME=VALUE pairs separated by semicolons, as shown in the Azure portal")
 		}
 		has[strings.TrimSpace(name)] = value
 	}

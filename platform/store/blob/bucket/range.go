@@ -11,7 +11,7 @@ import (
 )
 
 // errNoRange says that a server gives the whole where a part of it was asked for.
-var errNoRange = errors.New("the server does not give ranges of objects")
+var errNoRange = errors.New("the server does not support range requests")
 
 // rangeOf asks for a part of an object; length -1 is to its end.
 func rangeOf(offset, length int64) http.Header {

@@ -66,7 +66,7 @@ func (r *reader) openEmpty() error {
 		return err
 	}
 	if r.offset > info.SizeBytes {
-		return fmt.Errorf("get object %s: offset %d is behind the end at %d", r.name, r.offset, info.SizeBytes)
+		return fmt.Errorf("get object %s: offset %d is past the end at %d", r.name, r.offset, info.SizeBytes)
 	}
 	r.left = 0
 	return nil
@@ -112,7 +112,7 @@ func (r *reader) again(cause error) error {
 	if err := r.ctx.Err(); err != nil {
 		return fmt.Errorf("read object %s: %w", r.name, err)
 	}
-	return fmt.Errorf("read object %s at %d: gave up after %d tries: %w", r.name, r.offset, r.store.limits.Attempts, cause)
+	return fmt.Errorf("read object %s at offset %d: failed after %d attempts: %w", r.name, r.offset, r.store.limits.Attempts, cause)
 }
 
 // Close implements io.Closer.

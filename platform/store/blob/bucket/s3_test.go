@@ -146,7 +146,7 @@ func TestAServerThatIsSilentIsGivenUp(t *testing.T) {
 	limits.Answer, limits.Attempts = 50*time.Millisecond, 2
 	s := openS3(t, server.URL(s3test.Bucket, ""), limits)
 	server.Inject(func(s3test.Request) s3test.Fault { return s3test.Silent })
-	if _, err := blob.PutBytes(t.Context(), s, "a", []byte("x")); err == nil || !strings.Contains(err.Error(), "no answer within 50ms") {
+	if _, err := blob.PutBytes(t.Context(), s, "a", []byte("x")); err == nil || !strings.Contains(err.Error(), "no response within 50ms") {
 		t.Errorf("put: %v", err)
 	}
 	if n := len(server.Requests()); n != 2 {
@@ -324,7 +324,7 @@ func TestAnUploadWhoseEndWentWrongIsFoundOrBeginsAgain(t *testing.T) {
 			}
 			// What is read once only cannot be sent anew: whoever has it may begin again.
 			faultsAtTheEnd(server, answering(409, "ConditionalRequestConflict"))
-			if _, err := s.Put(t.Context(), "b", io.MultiReader(bytes.NewReader(content))); err == nil || errors.Is(err, blob.ErrExists) || !strings.Contains(err.Error(), "has to begin again") {
+			if _, err := s.Put(t.Context(), "b", io.MultiReader(bytes.NewReader(content))); err == nil || errors.Is(err, blob.ErrExists) || !strings.Contains(err.Error(), "must be restarted") {
 				t.Errorf("from a stream: %v", err)
 			}
 			if _, err := s.Put(t.Context(), "b", io.MultiReader(bytes.NewReader(content))); err != nil {
@@ -345,7 +345,7 @@ func TestABucketOfAnotherRegionSaysWhich(t *testing.T) {
 			_, _ = w.Write([]byte("<Error><Code>PermanentRedirect</Code><Message>elsewhere</Message></Error>"))
 		}
 	})
-	if err := blob.Probe(t.Context(), s); err == nil || !strings.Contains(err.Error(), "is in region eu-central-1: write ?region=eu-central-1") {
+	if err := blob.Probe(t.Context(), s); err == nil || !strings.Contains(err.Error(), "is in region eu-central-1: add ?region=eu-central-1") {
 		t.Errorf("%v", err)
 	}
 }

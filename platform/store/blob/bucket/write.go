@@ -8,7 +8,7 @@ import (
 
 // errGone says that what was sent of an object in parts is of no use any more: the
 // provider has forgotten it, or wants it anew since another write was beside it.
-var errGone = errors.New("the upload has to begin again")
+var errGone = errors.New("the upload must be restarted")
 
 func gone(err error) bool { return errors.Is(err, errGone) }
 

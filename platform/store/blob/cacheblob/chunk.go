@@ -85,14 +85,14 @@ func (c *chunk) open(at place, r io.Reader) error {
 		return err
 	}
 	if n < headBytes || string(c.file[:4]) != magic {
-		return errors.New("it is no chunk")
+		return errors.New("invalid chunk header")
 	}
 	if length := binary.LittleEndian.Uint32(c.file[4:]); length != uint32(n-headBytes) {
-		return fmt.Errorf("it has %d bytes of %d", n-headBytes, length)
+		return fmt.Errorf("the chunk has %d bytes, expected %d", n-headBytes, length)
 	}
 	c.length = n - headBytes
 	if binary.LittleEndian.Uint32(c.file[8:]) != at.checksum(c.data()) {
-		return errors.New("its checksum is wrong")
+		return errors.New("checksum mismatch")
 	}
 	return nil
 }

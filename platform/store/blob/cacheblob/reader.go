@@ -11,7 +11,7 @@ import (
 )
 
 // errOffset is an offset behind an object's end.
-var errOffset = errors.New("the offset is behind the object's end")
+var errOffset = errors.New("the offset is past the end of the object")
 
 // Get opens a range. What of it is not here is fetched, in whole chunks, and kept.
 func (s *Store) Get(ctx context.Context, name string, offset, length int64) (io.ReadCloser, error) {

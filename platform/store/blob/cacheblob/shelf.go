@@ -18,7 +18,7 @@ import (
 
 var (
 	errAbsent = errors.New("the chunk is not in the cache")
-	errNoRoom = errors.New("everything in the cache is being written")
+	errNoRoom = errors.New("all cache entries are still being written")
 )
 
 // draftPrefix begins the names of files that are being written.
@@ -168,7 +168,7 @@ type draft struct {
 func (d *draft) keep() error {
 	if err := os.Rename(d.path, d.shelf.path(d.at)); err != nil {
 		d.discard()
-		return fmt.Errorf("keep chunk: %w", err)
+		return fmt.Errorf("store chunk: %w", err)
 	}
 	d.shelf.enter(entry{d.at, d.bytes, time.Now()})
 	d.shelf.release(d.bytes)

@@ -60,14 +60,14 @@ func Open(inner blob.Store, dir string, o Options) (*Store, error) {
 		o.MaxBytes = DefaultMaxBytes
 	}
 	if o.MaxBytes < MinMaxBytes {
-		return nil, fmt.Errorf("a cache of %d bytes: at least %d are needed", o.MaxBytes, MinMaxBytes)
+		return nil, fmt.Errorf("a cache of %d bytes is too small: at least %d are required", o.MaxBytes, MinMaxBytes)
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	shelf, err := openShelf(dir, o.MaxBytes)
 	if err != nil {
-		return nil, fmt.Errorf("open the cache of objects: %w", err)
+		return nil, fmt.Errorf("open the object cache: %w", err)
 	}
 	return &Store{inner: inner, shelf: shelf, log: o.Log}, nil
 }
@@ -124,7 +124,7 @@ func (s *Store) find(at place, into *chunk) bool {
 	if !errors.Is(err, errAbsent) {
 		s.damaged.Add(1)
 		s.shelf.drop(at)
-		s.log.Warn("a chunk in the cache of objects was damaged; it is fetched again", "file", s.shelf.path(at), "error", err)
+		s.log.Warn("a chunk in the object cache was corrupt and will be fetched again", "file", s.shelf.path(at), "error", err)
 	}
 	return false
 }
@@ -137,6 +137,6 @@ func (s *Store) said(err error) {
 	case err == nil:
 		s.refusing.Store(false)
 	case !s.refusing.Swap(true):
-		s.log.Warn("the cache of objects takes nothing at the moment; what is not in it is fetched", "error", err)
+		s.log.Warn("the object cache cannot accept new data; uncached data is read from the blob store", "error", err)
 	}
 }

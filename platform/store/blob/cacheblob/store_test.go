@@ -321,7 +321,7 @@ func TestAFolderThatTakesNothingCostsFetchingOnly(t *testing.T) {
 		put(t, s, fmt.Sprint(i), content(i, 2*chunkBytes))
 		want(t, s, fmt.Sprint(i), content(i, 2*chunkBytes))
 	}
-	if n := strings.Count(log.String(), "takes nothing"); n != 1 {
+	if n := strings.Count(log.String(), "cannot accept new data"); n != 1 {
 		t.Errorf("it was said %d times: %s", n, &log)
 	}
 	if n := s.Numbers(); n.Bytes != 0 {

@@ -210,7 +210,7 @@ func absent(err error) bool {
 func describe(verb, name, root string, err error) error {
 	switch {
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		return fmt.Errorf("%s %s: %w (%w): free space on the disk of %s, or raise its quota", verb, name, blob.ErrFull, err, root)
+		return fmt.Errorf("%s %s: %w (%w): free up space on the disk that holds %s, or raise its quota", verb, name, blob.ErrFull, err, root)
 	case absent(err):
 		return fmt.Errorf("%s %s: %w in %s", verb, name, blob.ErrNotFound, root)
 	case errors.Is(err, fs.ErrExist):

@@ -65,14 +65,14 @@ const maxFolders = 4096
 func Open(dir string, opts Options) (*Store, error) {
 	root, err := filepath.Abs(dir)
 	if err != nil {
-		return nil, fmt.Errorf("open blob folder %s: %w", dir, err)
+		return nil, fmt.Errorf("open blob directory %s: %w", dir, err)
 	}
 	if err := os.MkdirAll(filepath.Join(root, asideFolder), 0o755); err != nil {
-		return nil, describe("open blob folder", dir, root, err)
+		return nil, describe("open blob directory", dir, root, err)
 	}
 	aside, lock, err := takeAside(root)
 	if err != nil {
-		return nil, describe("open blob folder", dir, root, err)
+		return nil, describe("open blob directory", dir, root, err)
 	}
 	return &Store{
 		root: root, aside: aside, lock: lock,
@@ -143,14 +143,14 @@ func (s *Store) place(temp, final string) error {
 			continue
 		}
 		if errors.Is(err, syscall.ENOTDIR) {
-			return fmt.Errorf("a part of its path is an object: %w", fs.ErrExist)
+			return fmt.Errorf("a parent in its path is an object, not a directory: %w", fs.ErrExist)
 		}
 		if err == nil && s.sync {
 			err = syncFolder(folder)
 		}
 		return err
 	}
-	return fmt.Errorf("folder %s was removed %d times while an object was put there", folder, attempts)
+	return fmt.Errorf("directory %s was removed %d times while an object was being written to it", folder, attempts)
 }
 
 // Get opens a range of an object.
@@ -170,7 +170,7 @@ func (s *Store) Get(ctx context.Context, name string, offset, length int64) (io.
 		err = fs.ErrNotExist
 	}
 	if err == nil && offset > info.Size() {
-		err = fmt.Errorf("offset %d is behind the end at %d", offset, info.Size())
+		err = fmt.Errorf("offset %d is past the end at %d", offset, info.Size())
 	}
 	if err != nil {
 		return nil, errors.Join(describe("get object", name, s.root, err), f.Close())

@@ -81,7 +81,7 @@ func TestAFullDiskIsSaidWithTheWayOutAndLeavesNothing(t *testing.T) {
 			return 3, &os.PathError{Op: "write", Path: name, Err: cause}
 		}
 		_, err := s.Put(t.Context(), "a/b", strings.NewReader("123456"))
-		if !errors.Is(err, blob.ErrFull) || !strings.Contains(err.Error(), "free space on the disk of "+s.root) {
+		if !errors.Is(err, blob.ErrFull) || !strings.Contains(err.Error(), "free up space on the disk that holds "+s.root) {
 			t.Errorf("%v gave: %v", cause, err)
 		}
 	}

@@ -33,10 +33,10 @@ const (
 const MaxObjectBytes = 64 << 30
 
 // errOffset is an offset behind an object's end.
-var errOffset = errors.New("offset is behind the object's end")
+var errOffset = errors.New("the offset is past the end of the object")
 
 // errRequest is a request that is none of these.
-var errRequest = errors.New("not a request for objects")
+var errRequest = errors.New("invalid object request")
 
 // faults are the errors that have a word of their own on the wire.
 var faults = []struct {
@@ -131,7 +131,7 @@ func (h *handler) get(w http.ResponseWriter, r *http.Request, name string) error
 func (h *handler) list(w http.ResponseWriter, r *http.Request) error {
 	prefix := r.URL.Query().Get("prefix")
 	if len(prefix) > blob.MaxNameBytes {
-		return fmt.Errorf("%w: a prefix of %d bytes, the limit is %d", blob.ErrName, len(prefix), blob.MaxNameBytes)
+		return fmt.Errorf("%w: the prefix has %d bytes, but the limit is %d", blob.ErrName, len(prefix), blob.MaxNameBytes)
 	}
 	out := bufio.NewWriter(w)
 	begun := false
@@ -162,7 +162,7 @@ func number(r *http.Request, name string, absent int64) (int64, error) {
 	}
 	n, err := strconv.ParseInt(v, 10, 64)
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("%w: %s=%q is no number of bytes", errRequest, name, v)
+		return 0, fmt.Errorf("%w: %s=%q is not a valid number of bytes", errRequest, name, v)
 	}
 	return n, nil
 }

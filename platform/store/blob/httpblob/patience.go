@@ -8,7 +8,7 @@ import (
 )
 
 // errSilent ends a request whose server does nothing, as one on a machine that is gone.
-var errSilent = errors.New("the server has fallen silent")
+var errSilent = errors.New("the server stopped responding")
 
 // patience ends a request that stands still. Its clock runs only while the server
 // is waited for: an object may be made slowly, and read slowly.

@@ -53,7 +53,7 @@ func (s *Store) Put(ctx context.Context, name string, r io.Reader) (blob.Info, e
 	defer resp.Body.Close()
 	size, err := strconv.ParseInt(resp.Header.Get(sizeHeader), 10, 64)
 	if err != nil || size != source.size {
-		return blob.Info{}, fmt.Errorf("put object %s: %d bytes were sent, and the server has %q of them", name, source.size, resp.Header.Get(sizeHeader))
+		return blob.Info{}, fmt.Errorf("put object %s: %d bytes were sent, but the server reports %q", name, source.size, resp.Header.Get(sizeHeader))
 	}
 	return blob.Info{Name: name, SizeBytes: size}, nil
 }
@@ -100,7 +100,7 @@ func (s *Store) Stat(ctx context.Context, name string) (blob.Info, error) {
 	defer resp.Body.Close()
 	size, err := strconv.ParseInt(resp.Header.Get(sizeHeader), 10, 64)
 	if err != nil || size < 0 {
-		return blob.Info{}, fmt.Errorf("stat object %s: the server answers with size %q; is its version this one?", name, resp.Header.Get(sizeHeader))
+		return blob.Info{}, fmt.Errorf("stat object %s: the server returned the invalid size %q; check that it runs the same version", name, resp.Header.Get(sizeHeader))
 	}
 	return blob.Info{Name: name, SizeBytes: size}, nil
 }
@@ -146,7 +146,7 @@ func readList(r io.Reader) iter.Seq2[blob.Info, error] {
 			size, name, _ := strings.Cut(lines.Text(), " ")
 			n, err := strconv.ParseInt(size, 10, 64)
 			if err != nil || n < 0 || blob.CheckName(name) != nil {
-				yield(blob.Info{}, fmt.Errorf("the server's line %.80q is none of a listing", lines.Text()))
+				yield(blob.Info{}, fmt.Errorf("the server returned the invalid listing entry %.80q", lines.Text()))
 				return
 			}
 			if !yield(blob.Info{Name: name, SizeBytes: n}, nil) {
@@ -194,8 +194,8 @@ func (s *Store) do(ctx context.Context, method, name string, q url.Values, body 
 	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBytes)) // what there is of it
 	for _, f := range faults {
 		if resp.Header.Get(errorHeader) == f.word {
-			return nil, fmt.Errorf("%w: the server says: %s", f.err, strings.TrimSpace(string(text)))
+			return nil, fmt.Errorf("%w: the server reported: %s", f.err, strings.TrimSpace(string(text)))
 		}
 	}
-	return nil, fmt.Errorf("the server answers %s: %s", resp.Status, strings.TrimSpace(string(text)))
+	return nil, fmt.Errorf("the server returned %s: %s", resp.Status, strings.TrimSpace(string(text)))
 }

@@ -92,7 +92,7 @@ func (s *Store) Get(ctx context.Context, name string, offset, length int64) (io.
 		return nil, err
 	}
 	if offset > int64(len(b)) {
-		return nil, fmt.Errorf("get object %s: offset %d is behind the end at %d", name, offset, len(b))
+		return nil, fmt.Errorf("get object %s: offset %d is past the end at %d", name, offset, len(b))
 	}
 	b = b[offset:]
 	if length >= 0 && length < int64(len(b)) {
