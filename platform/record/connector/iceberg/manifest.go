@@ -120,6 +120,15 @@ func avroName(name string) (string, bool) {
 
 // newManifest makes one of files that are new in a snapshot.
 func newManifest(m *metadata, p *prepared, snapshotID int64, files []made) ([]byte, error) {
+	var body []byte
+	for i := range files {
+		body = appendEntry(body, p.Types, snapshotID, &files[i])
+	}
+	return encodeManifest(m, p, len(files), body)
+}
+
+// encodeManifest wraps encoded entries in a manifest file for the schema and partition spec of p.
+func encodeManifest(m *metadata, p *prepared, entries int, body []byte) ([]byte, error) {
 	_, text, err := m.schema(p.Schema)
 	if err != nil {
 		return nil, err
@@ -145,14 +154,10 @@ func newManifest(m *metadata, p *prepared, snapshotID int64, files []made) ([]by
 	if err != nil {
 		return nil, err
 	}
-	var body []byte
-	for i := range files {
-		body = appendEntry(body, p.Types, snapshotID, &files[i])
-	}
 	return container(fmt.Sprintf(entrySchema, strings.Join(fields, ","), mapsSchema()), []entry{
 		{"schema", string(text)}, {"schema-id", strconv.Itoa(p.Schema)}, {"partition-spec", string(specText)}, {"partition-spec-id", strconv.Itoa(p.Spec)},
 		{"format-version", strconv.Itoa(formatVersion)}, {"content", "data"},
-	}, len(files), body)
+	}, entries, body)
 }
 
 const added = 1 // the status of an entry
@@ -234,20 +239,21 @@ func summaries(types []typ, files []made) []summary {
 	all := make([]summary, len(types))
 	for i := range files {
 		for k, v := range files[i].values() {
-			s := &all[k]
-			if v == nil {
-				s.null = true
-				continue
-			}
-			if s.lower == nil || types[k].compare(v, s.lower) < 0 {
-				s.lower = v
-			}
-			if s.upper == nil || types[k].compare(v, s.upper) > 0 {
-				s.upper = v
-			}
+			all[k].null = all[k].null || v == nil
+			all[k].include(types[k], v)
 		}
 	}
 	return all
+}
+
+// include widens the bounds to contain v, unless v is nil.
+func (s *summary) include(t typ, v []byte) {
+	if v != nil && (s.lower == nil || t.compare(v, s.lower) < 0) {
+		s.lower = v
+	}
+	if v != nil && (s.upper == nil || t.compare(v, s.upper) > 0) {
+		s.upper = v
+	}
 }
 
 const listSchema = `{"type":"record","name":"manifest_file","fields":[` +

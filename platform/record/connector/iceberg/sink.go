@@ -274,6 +274,9 @@ func (s *Sink) manifests(ctx context.Context, m *metadata, snap *snapshot, files
 		if err != nil {
 			return nil, fmt.Errorf("read the manifest list of snapshot %d: %w", before.ID, err)
 		}
+		if all, err = s.merge(ctx, m, snap, &files[len(files)-1], all, written); err != nil {
+			return nil, err
+		}
 	}
 	uuid := newUUID()
 	for i := range files {
@@ -282,7 +285,7 @@ func (s *Sink) manifests(ctx context.Context, m *metadata, snap *snapshot, files
 		if err != nil {
 			return nil, err
 		}
-		path := fmt.Sprintf("%s%s-m%d.avro", m.folder("metadata"), uuid, i)
+		path := fmt.Sprintf("%s%s-m%d%s", m.folder("metadata"), uuid, i, manifestSuffix(p.Schema))
 		if err := s.files.create(ctx, path, text); err != nil {
 			return nil, err
 		}

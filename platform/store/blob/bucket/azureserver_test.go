@@ -42,7 +42,7 @@ func (s *azureServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	sum := md5.Sum(body)
 	switch comp := r.URL.Query().Get("comp"); {
-	case r.Header.Get("X-Ms-Version") == "" || r.Header.Get("X-Ms-Date") == "" || r.Header.Get("Authorization") == "":
+	case r.Header.Get("X-Ms-Version") == "" || r.Header.Get("X-Ms-Date") == "" || r.Header.Get("Authorization") == "" && !r.URL.Query().Has("sig"):
 		azureProblem(w, http.StatusForbidden, "AuthenticationFailed")
 	case !ours:
 		azureProblem(w, http.StatusNotFound, "ContainerNotFound")
