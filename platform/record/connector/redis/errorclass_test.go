@@ -89,3 +89,21 @@ func TestKeysWithTheSameNameDoNotOverwriteEachOther(t *testing.T) {
 		put(1, `{"x":"empty","y":""}`, `{"x":"empty","y":null}`)
 	}
 }
+
+// A user can resume with this decision although the transaction was never published.
+func TestAssumePublishedStillAppliesAMissingTransaction(t *testing.T) {
+	sink := sinkOf(t, SinkConfig{Stream: "assumed"}, nil)
+	w, err := sink.Open(t.Context(), connector.WriterID{Pipeline: t.Name()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := databasetest.Rows(0, 3)
+	defer b.Release()
+	written := w.Write(b)
+	txn, err := w.Prepare(t.Context(), 1)
+	txn.Doubt = connector.AssumePublished
+	if err := errors.Join(written, err, sink.Publish(t.Context(), txn), w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	databasetest.Same(t, redistest.Shared(t).Ask(t, "XLEN", "assumed"), []string{"3"})
+}

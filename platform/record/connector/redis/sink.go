@@ -150,11 +150,11 @@ func (l *link) Mark(ctx context.Context, writer string, checkpoint uint64) (newe
 // Run commits or discards the transaction. After a commit, *connector.Refused names the rows that were left out.
 func (l *link) Run(ctx context.Context, command string) error {
 	tx := l.tx
-	if tx == nil {
-		return nil
-	}
-	if command != "COMMIT" {
+	switch {
+	case tx != nil && command == "ROLLBACK":
 		l.Close()
+		return nil
+	case tx == nil || command != "COMMIT": // savepoints are unnecessary, because Write never fails for a single row
 		return nil
 	}
 	defer l.endTransaction()

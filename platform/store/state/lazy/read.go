@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
@@ -135,7 +136,7 @@ func (b *Backend) fetch(number int) piece {
 func (b *Backend) read(from, to int, visit func(number int, e state.Entry) error, again func()) error {
 	first, _ := b.hashes(from)
 	_, last := b.hashes(to)
-	wait := firstRetry
+	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
 	for try := 1; ; try++ {
 		reader := b.reader.Load()
 		if reader == nil {
@@ -158,12 +159,9 @@ func (b *Backend) read(from, to int, visit func(number int, e state.Entry) error
 		}
 		if try > 1 {
 			b.options.Log.Warn("reading state failed; retrying", "operator", b.options.Operator, "try", try, "error", err)
-			select {
-			case <-time.After(wait):
-			case <-b.ctx.Done():
+			if !retry.Wait(b.ctx) {
 				return context.Cause(b.ctx)
 			}
-			wait = min(2*wait, mostRetry)
 		}
 		again()
 	}
