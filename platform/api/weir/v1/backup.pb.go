@@ -24,11 +24,11 @@ const (
 
 type CreateBackupRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	OnlyNamespace string                 `protobuf:"bytes,1,opt,name=only_namespace,json=onlyNamespace,proto3" json:"only_namespace,omitempty"`  // empty: all of them, and the tokens of the cluster
-	NoSavepoints  bool                   `protobuf:"varint,2,opt,name=no_savepoints,json=noSavepoints,proto3" json:"no_savepoints,omitempty"`    // names alone: pipelines begin without state
-	AllSavepoints bool                   `protobuf:"varint,3,opt,name=all_savepoints,json=allSavepoints,proto3" json:"all_savepoints,omitempty"` // those too that users keep
-	Stop          bool                   `protobuf:"varint,4,opt,name=stop,proto3" json:"stop,omitempty"`                                        // stop the pipelines first, so that nothing is published behind their savepoints
-	Incomplete    bool                   `protobuf:"varint,5,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                            // leave out the state of pipelines that cannot have a savepoint
+	OnlyNamespace string                 `protobuf:"bytes,1,opt,name=only_namespace,json=onlyNamespace,proto3" json:"only_namespace,omitempty"`  // Empty: all namespaces and the cluster-wide tokens.
+	NoSavepoints  bool                   `protobuf:"varint,2,opt,name=no_savepoints,json=noSavepoints,proto3" json:"no_savepoints,omitempty"`    // Back up definitions only; restored pipelines start without state.
+	AllSavepoints bool                   `protobuf:"varint,3,opt,name=all_savepoints,json=allSavepoints,proto3" json:"all_savepoints,omitempty"` // Also include the savepoints that users created.
+	Stop          bool                   `protobuf:"varint,4,opt,name=stop,proto3" json:"stop,omitempty"`                                        // Stop the pipelines first, so that no output is published after their savepoints.
+	Incomplete    bool                   `protobuf:"varint,5,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                            // Omit the state of pipelines that cannot take a savepoint.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -100,9 +100,9 @@ func (x *CreateBackupRequest) GetIncomplete() bool {
 
 type CreateBackupResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`       // the next piece of the archive
-	Doing         string                 `protobuf:"bytes,2,opt,name=doing,proto3" json:"doing,omitempty"`     // what is under way, for a person who waits
-	Summary       *BackupSummary         `protobuf:"bytes,3,opt,name=summary,proto3" json:"summary,omitempty"` // of the last message
+	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`       // The next chunk of the archive.
+	Doing         string                 `protobuf:"bytes,2,opt,name=doing,proto3" json:"doing,omitempty"`     // A human-readable progress message.
+	Summary       *BackupSummary         `protobuf:"bytes,3,opt,name=summary,proto3" json:"summary,omitempty"` // Set in the last message.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -158,11 +158,11 @@ func (x *CreateBackupResponse) GetSummary() *BackupSummary {
 	return nil
 }
 
-// BackupSummary says what an archive holds.
+// BackupSummary describes the contents of an archive.
 type BackupSummary struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Cluster       string                 `protobuf:"bytes,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"` // of the Weir that wrote it
+	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"` // The Weir version that wrote the archive.
 	Created       *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=created,proto3" json:"created,omitempty"`
 	Namespaces    uint32                 `protobuf:"varint,4,opt,name=namespaces,proto3" json:"namespaces,omitempty"`
 	Tokens        uint32                 `protobuf:"varint,5,opt,name=tokens,proto3" json:"tokens,omitempty"`
@@ -171,8 +171,8 @@ type BackupSummary struct {
 	Topics        uint32                 `protobuf:"varint,8,opt,name=topics,proto3" json:"topics,omitempty"`
 	Pipelines     uint32                 `protobuf:"varint,9,opt,name=pipelines,proto3" json:"pipelines,omitempty"`
 	Savepoints    uint32                 `protobuf:"varint,10,opt,name=savepoints,proto3" json:"savepoints,omitempty"`
-	Bytes         uint64                 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`      // of its entries, before they were compressed
-	Warnings      []string               `protobuf:"bytes,12,rep,name=warnings,proto3" json:"warnings,omitempty"` // what it does not hold and one might think it does
+	Bytes         uint64                 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`      // The uncompressed size of the entries.
+	Warnings      []string               `protobuf:"bytes,12,rep,name=warnings,proto3" json:"warnings,omitempty"` // Notable omissions from the archive.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -294,12 +294,12 @@ func (x *BackupSummary) GetWarnings() []string {
 type RestoreBackupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Data  []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
-	// Of the first message:
-	OnlyNamespace  string `protobuf:"bytes,2,opt,name=only_namespace,json=onlyNamespace,proto3" json:"only_namespace,omitempty"` // empty: all that is in it
+	// The options are read from the first message.
+	OnlyNamespace  string `protobuf:"bytes,2,opt,name=only_namespace,json=onlyNamespace,proto3" json:"only_namespace,omitempty"` // Empty: all namespaces in the archive.
 	DryRun         bool   `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	WithoutSecrets bool   `protobuf:"varint,4,opt,name=without_secrets,json=withoutSecrets,proto3" json:"without_secrets,omitempty"`
-	// Where pipelines begin of whose sources a topic is not the one that was backed
-	// up: keep, which ends in data_lost unless the source skips, or start.
+	// Where a pipeline starts if one of its source topics is not the topic that was backed up: "keep", which fails with
+	// data_lost unless the source skips lost data, or "start".
 	Positions     string `protobuf:"bytes,5,opt,name=positions,proto3" json:"positions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -372,11 +372,11 @@ func (x *RestoreBackupRequest) GetPositions() string {
 
 type RestoredEntry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // namespace, token, secret, module, topic, savepoint, pipeline, limits
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // namespace, token, secret, module, topic, savepoint, pipeline or limits.
 	Namespace     string                 `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Done          string                 `protobuf:"bytes,4,opt,name=done,proto3" json:"done,omitempty"` // made, bound, empty, there already, left out
-	Note          string                 `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"` // what to know of it
+	Done          string                 `protobuf:"bytes,4,opt,name=done,proto3" json:"done,omitempty"` // "made", "bound", "empty", "there already" or "left out".
+	Note          string                 `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"` // Additional information.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -450,7 +450,7 @@ type RestoreBackupResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Backup        *BackupSummary         `protobuf:"bytes,1,opt,name=backup,proto3" json:"backup,omitempty"`
 	Entries       []*RestoredEntry       `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
-	Resume        []*RestoredPipeline    `protobuf:"bytes,3,rep,name=resume,proto3" json:"resume,omitempty"` // pipelines that ran when the backup was made
+	Resume        []*RestoredPipeline    `protobuf:"bytes,3,rep,name=resume,proto3" json:"resume,omitempty"` // The pipelines that were running when the backup was created.
 	Warnings      []string               `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	DryRun        bool                   `protobuf:"varint,5,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -526,9 +526,9 @@ type RestoredPipeline struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Uid           string                 `protobuf:"bytes,3,opt,name=uid,proto3" json:"uid,omitempty"` // empty of a dry run
+	Uid           string                 `protobuf:"bytes,3,opt,name=uid,proto3" json:"uid,omitempty"` // Empty in a dry run.
 	Savepoint     string                 `protobuf:"bytes,4,opt,name=savepoint,proto3" json:"savepoint,omitempty"`
-	Lost          []string               `protobuf:"bytes,5,rep,name=lost,proto3" json:"lost,omitempty"` // positions that do not hold here: resuming ends in data_lost
+	Lost          []string               `protobuf:"bytes,5,rep,name=lost,proto3" json:"lost,omitempty"` // Source positions that are invalid in this cluster; resuming fails with data_lost.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

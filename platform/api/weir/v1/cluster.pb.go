@@ -62,14 +62,14 @@ func (*AboutRequest) Descriptor() ([]byte, []int) {
 type AboutResponse struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	ClusterId      string                 `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	Controllers    []string               `protobuf:"bytes,2,rep,name=controllers,proto3" json:"controllers,omitempty"`        // URLs
-	NatsUrl        string                 `protobuf:"bytes,3,opt,name=nats_url,json=natsUrl,proto3" json:"nats_url,omitempty"` // empty: the log is not reachable from outside this process
+	Controllers    []string               `protobuf:"bytes,2,rep,name=controllers,proto3" json:"controllers,omitempty"`        // URLs.
+	NatsUrl        string                 `protobuf:"bytes,3,opt,name=nats_url,json=natsUrl,proto3" json:"nats_url,omitempty"` // Empty if NATS is not reachable from outside this process.
 	BlobUrl        string                 `protobuf:"bytes,4,opt,name=blob_url,json=blobUrl,proto3" json:"blob_url,omitempty"`
-	Strict         bool                   `protobuf:"varint,5,opt,name=strict,proto3" json:"strict,omitempty"` // the log is synced always
+	Strict         bool                   `protobuf:"varint,5,opt,name=strict,proto3" json:"strict,omitempty"` // JetStream syncs every write to disk.
 	OldestProtocol uint32                 `protobuf:"varint,6,opt,name=oldest_protocol,json=oldestProtocol,proto3" json:"oldest_protocol,omitempty"`
 	NewestProtocol uint32                 `protobuf:"varint,7,opt,name=newest_protocol,json=newestProtocol,proto3" json:"newest_protocol,omitempty"`
 	Version        string                 `protobuf:"bytes,8,opt,name=version,proto3" json:"version,omitempty"`
-	ExchangeKey    string                 `protobuf:"bytes,9,opt,name=exchange_key,json=exchangeKey,proto3" json:"exchange_key,omitempty"` // what workers show to each other
+	ExchangeKey    string                 `protobuf:"bytes,9,opt,name=exchange_key,json=exchangeKey,proto3" json:"exchange_key,omitempty"` // The key with which workers authenticate to each other.
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -170,12 +170,12 @@ func (x *AboutResponse) GetExchangeKey() string {
 type JoinRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"` // URL where other workers reach its tasks
-	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`       // the machine
+	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"` // The URL at which other workers reach this worker's tasks.
+	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`       // The name of the machine.
 	Slots         uint32                 `protobuf:"varint,4,opt,name=slots,proto3" json:"slots,omitempty"`
 	Version       string                 `protobuf:"bytes,5,opt,name=version,proto3" json:"version,omitempty"`
 	Protocol      uint32                 `protobuf:"varint,6,opt,name=protocol,proto3" json:"protocol,omitempty"`
-	Level         uint32                 `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"` // the highest of the catalog that it knows
+	Level         uint32                 `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"` // The highest catalog level that the worker supports.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -349,7 +349,7 @@ func (x *FollowRequest) GetEpoch() uint64 {
 
 type FollowResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// None: the leader lives.
+	// Unset in a heartbeat from the leader.
 	//
 	// Types that are valid to be assigned to Word:
 	//
@@ -462,7 +462,7 @@ type FollowResponse_Abort struct {
 }
 
 type FollowResponse_Again struct {
-	Again bool `protobuf:"varint,4,opt,name=again,proto3,oneof"` // report anew what still holds
+	Again bool `protobuf:"varint,4,opt,name=again,proto3,oneof"` // Resend all reports that still apply.
 }
 
 type FollowResponse_Prepare struct {
@@ -481,9 +481,9 @@ func (*FollowResponse_Prepare) isFollowResponse_Word() {}
 
 type Assignments struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Resync        bool                   `protobuf:"varint,1,opt,name=resync,proto3" json:"resync,omitempty"` // what is not named is held no longer
+	Resync        bool                   `protobuf:"varint,1,opt,name=resync,proto3" json:"resync,omitempty"` // This is a complete list; drop any assignment that it does not include.
 	Assigned      []*Assigned            `protobuf:"bytes,2,rep,name=assigned,proto3" json:"assigned,omitempty"`
-	Gone          []string               `protobuf:"bytes,3,rep,name=gone,proto3" json:"gone,omitempty"` // uids
+	Gone          []string               `protobuf:"bytes,3,rep,name=gone,proto3" json:"gone,omitempty"` // The UIDs of pipelines that are no longer assigned.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -541,11 +541,11 @@ func (x *Assignments) GetGone() []string {
 
 type Assigned struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
-	Pipeline []byte                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`                                                                          // the catalog's entry, as JSON
-	Workers  map[uint64]string      `protobuf:"bytes,2,rep,name=workers,proto3" json:"workers,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // address by epoch
-	// Limits of the pipeline's namespace on its guests in this process; 0: none.
-	GuestShare    uint32 `protobuf:"varint,3,opt,name=guest_share,json=guestShare,proto3" json:"guest_share,omitempty"`    // of the time of a CPU, in thousandths
-	GuestMemory   uint64 `protobuf:"varint,4,opt,name=guest_memory,json=guestMemory,proto3" json:"guest_memory,omitempty"` // bytes
+	Pipeline []byte                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`                                                                          // The catalog entry as JSON.
+	Workers  map[uint64]string      `protobuf:"bytes,2,rep,name=workers,proto3" json:"workers,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // Worker addresses by epoch.
+	// The namespace's limits for Wasm guests in this process; 0 means no limit.
+	GuestShare    uint32 `protobuf:"varint,3,opt,name=guest_share,json=guestShare,proto3" json:"guest_share,omitempty"`    // CPU time in thousandths of a CPU.
+	GuestMemory   uint64 `protobuf:"varint,4,opt,name=guest_memory,json=guestMemory,proto3" json:"guest_memory,omitempty"` // In bytes.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -680,14 +680,14 @@ type PrepareWord struct {
 	state    protoimpl.MessageState `protogen:"open.v1"`
 	Uid      string                 `protobuf:"bytes,1,opt,name=uid,proto3" json:"uid,omitempty"`
 	Revision uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`
-	Graph    []byte                 `protobuf:"bytes,3,opt,name=graph,proto3" json:"graph,omitempty"`         // digest
-	Attempt  uint64                 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`    // whose tasks are to go over without a stop; 0: the next one's begin with it
-	Trial    bool                   `protobuf:"varint,5,opt,name=trial,proto3" json:"trial,omitempty"`        // the revision before it ran well, and it has shown nothing yet
-	Slots    []uint64               `protobuf:"varint,6,rep,packed,name=slots,proto3" json:"slots,omitempty"` // epochs of the workers that get them, in order
-	// The newest checkpoint, from which state can be loaded ahead; 0: there is none.
+	Graph    []byte                 `protobuf:"bytes,3,opt,name=graph,proto3" json:"graph,omitempty"`         // The digest of the job graph.
+	Attempt  uint64                 `protobuf:"varint,4,opt,name=attempt,proto3" json:"attempt,omitempty"`    // The attempt whose tasks are hot swapped; 0 if the next attempt starts with this revision.
+	Trial    bool                   `protobuf:"varint,5,opt,name=trial,proto3" json:"trial,omitempty"`        // The previous revision ran successfully, and this one has not proven itself yet.
+	Slots    []uint64               `protobuf:"varint,6,rep,packed,name=slots,proto3" json:"slots,omitempty"` // The epoch of the worker that gets each slot, in slot order.
+	// The latest checkpoint, from which state can be preloaded; 0 if there is none.
 	Checkpoint         uint64 `protobuf:"varint,7,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
 	CheckpointAttempt  uint64 `protobuf:"varint,8,opt,name=checkpoint_attempt,json=checkpointAttempt,proto3" json:"checkpoint_attempt,omitempty"`
-	CheckpointManifest []byte `protobuf:"bytes,9,opt,name=checkpoint_manifest,json=checkpointManifest,proto3" json:"checkpoint_manifest,omitempty"` // digest
+	CheckpointManifest []byte `protobuf:"bytes,9,opt,name=checkpoint_manifest,json=checkpointManifest,proto3" json:"checkpoint_manifest,omitempty"` // The digest of the checkpoint's manifest.
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -860,9 +860,9 @@ type ReportRequest struct {
 	Events        []*WorkerEvent         `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`
 	Measures      []*CheckpointMeasure   `protobuf:"bytes,4,rep,name=measures,proto3" json:"measures,omitempty"`
 	Lines         []*WorkerLogLine       `protobuf:"bytes,5,rep,name=lines,proto3" json:"lines,omitempty"`
-	Numbers       bool                   `protobuf:"varint,6,opt,name=numbers,proto3" json:"numbers,omitempty"` // jobs holds the numbers of everything that runs there
+	Numbers       bool                   `protobuf:"varint,6,opt,name=numbers,proto3" json:"numbers,omitempty"` // The jobs field contains the metrics of everything that runs on the worker.
 	Jobs          []*JobNumbers          `protobuf:"bytes,7,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	Vitals        *WorkerVitals          `protobuf:"bytes,8,opt,name=vitals,proto3" json:"vitals,omitempty"`   // with numbers
+	Vitals        *WorkerVitals          `protobuf:"bytes,8,opt,name=vitals,proto3" json:"vitals,omitempty"`   // Set if numbers is true.
 	Sources       []*SourceProgress      `protobuf:"bytes,9,rep,name=sources,proto3" json:"sources,omitempty"` // Sources that also run on other workers.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1054,10 +1054,10 @@ func (x *SourceProgress) GetWorkers() uint32 {
 	return 0
 }
 
-// WorkerVitals is what a process takes of its machine.
+// WorkerVitals describes the resource usage of a worker process.
 type WorkerVitals struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Used          float64                `protobuf:"fixed64,1,opt,name=used,proto3" json:"used,omitempty"` // processors
+	Used          float64                `protobuf:"fixed64,1,opt,name=used,proto3" json:"used,omitempty"` // The number of CPUs in use.
 	Processors    uint32                 `protobuf:"varint,2,opt,name=processors,proto3" json:"processors,omitempty"`
 	MemoryBytes   uint64                 `protobuf:"varint,3,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
 	LimitBytes    uint64                 `protobuf:"varint,4,opt,name=limit_bytes,json=limitBytes,proto3" json:"limit_bytes,omitempty"`
@@ -1172,7 +1172,7 @@ type JobProgress struct {
 	Uid           string                 `protobuf:"bytes,1,opt,name=uid,proto3" json:"uid,omitempty"`
 	Attempt       uint64                 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Count         uint64                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
-	Still         bool                   `protobuf:"varint,4,opt,name=still,proto3" json:"still,omitempty"` // its readers have caught up, nothing is under way, and no timer is due soon
+	Still         bool                   `protobuf:"varint,4,opt,name=still,proto3" json:"still,omitempty"` // The sources have caught up, no records are in flight, and no timer is due soon.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1400,7 +1400,7 @@ type WorkerEvent_Ended struct {
 }
 
 type WorkerEvent_Published struct {
-	Published uint64 `protobuf:"varint,5,opt,name=published,proto3,oneof"` // checkpoint
+	Published uint64 `protobuf:"varint,5,opt,name=published,proto3,oneof"` // A checkpoint ID.
 }
 
 type WorkerEvent_Failed struct {
@@ -1450,9 +1450,9 @@ type TaskFailure struct {
 	Region        uint32                 `protobuf:"varint,1,opt,name=region,proto3" json:"region,omitempty"`
 	Class         string                 `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
 	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"`
-	Evidence      []byte                 `protobuf:"bytes,4,opt,name=evidence,proto3" json:"evidence,omitempty"` // digest of an object, if there is one
-	Own           bool                   `protobuf:"varint,5,opt,name=own,proto3" json:"own,omitempty"`          // the revision's own doing, which another one may not have
-	Canary        bool                   `protobuf:"varint,6,opt,name=canary,proto3" json:"canary,omitempty"`    // the doing of code that some of the keys have
+	Evidence      []byte                 `protobuf:"bytes,4,opt,name=evidence,proto3" json:"evidence,omitempty"` // The digest of an object with diagnostic data, if there is one.
+	Own           bool                   `protobuf:"varint,5,opt,name=own,proto3" json:"own,omitempty"`          // The revision caused the failure, so another revision may not fail.
+	Canary        bool                   `protobuf:"varint,6,opt,name=canary,proto3" json:"canary,omitempty"`    // The canary's code caused the failure.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1677,7 +1677,7 @@ type CheckpointHolding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Tasks         []string               `protobuf:"bytes,2,rep,name=tasks,proto3" json:"tasks,omitempty"`
-	Handled       uint64                 `protobuf:"varint,3,opt,name=handled,proto3" json:"handled,omitempty"` // by those tasks so far
+	Handled       uint64                 `protobuf:"varint,3,opt,name=handled,proto3" json:"handled,omitempty"` // The number of records that these tasks have processed.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1737,7 +1737,7 @@ type CheckpointHeld struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // to which tasks go over at it; 0: they do not
+	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // The revision to which the tasks switch at this checkpoint; 0 if they do not switch.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1796,9 +1796,9 @@ func (x *CheckpointHeld) GetRevision() uint64 {
 type RevisionPrepared struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	Done          bool                   `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`    // false: the worker has heard it and begins
-	Ready         bool                   `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`  // the tasks that run can go over to it
-	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // why they cannot
+	Done          bool                   `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`    // False while the worker is still preparing.
+	Ready         bool                   `protobuf:"varint,3,opt,name=ready,proto3" json:"ready,omitempty"`  // The running tasks can be hot swapped to the revision.
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // The reason why they cannot.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2080,7 +2080,7 @@ type TaskNumbers struct {
 	Busy          *durationpb.Duration   `protobuf:"bytes,3,opt,name=busy,proto3" json:"busy,omitempty"`
 	Waited        *durationpb.Duration   `protobuf:"bytes,4,opt,name=waited,proto3" json:"waited,omitempty"`
 	Operators     []*OperatorNumbers     `protobuf:"bytes,5,rep,name=operators,proto3" json:"operators,omitempty"`
-	Owes          uint64                 `protobuf:"varint,6,opt,name=owes,proto3" json:"owes,omitempty"` // checkpoint that waits for it
+	Owes          uint64                 `protobuf:"varint,6,opt,name=owes,proto3" json:"owes,omitempty"` // The checkpoint that is waiting for this task.
 	Heavy         []*HeavyKey            `protobuf:"bytes,7,rep,name=heavy,proto3" json:"heavy,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2165,7 +2165,7 @@ func (x *TaskNumbers) GetHeavy() []*HeavyKey {
 	return nil
 }
 
-// HeavyKey is a key that a large share of the rows has which a task sends to a stage.
+// HeavyKey is a hot key: it accounts for a large share of the rows that a task sends to a stage.
 type HeavyKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Stage         uint32                 `protobuf:"varint,1,opt,name=stage,proto3" json:"stage,omitempty"`
@@ -2226,15 +2226,15 @@ func (x *HeavyKey) GetShare() float64 {
 	return 0
 }
 
-// SplitNumbers is how the splits of a source's task stand to each other.
+// SplitNumbers compares the splits of a source task.
 type SplitNumbers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reads         uint32                 `protobuf:"varint,1,opt,name=reads,proto3" json:"reads,omitempty"`
-	Slow          string                 `protobuf:"bytes,2,opt,name=slow,proto3" json:"slow,omitempty"` // that holds event time back
+	Slow          string                 `protobuf:"bytes,2,opt,name=slow,proto3" json:"slow,omitempty"` // The split that holds back the watermark.
 	SlowAt        int64                  `protobuf:"zigzag64,3,opt,name=slow_at,json=slowAt,proto3" json:"slow_at,omitempty"`
 	Ahead         int64                  `protobuf:"zigzag64,4,opt,name=ahead,proto3" json:"ahead,omitempty"`
 	Drained       int64                  `protobuf:"zigzag64,5,opt,name=drained,proto3" json:"drained,omitempty"`
-	Behind        string                 `protobuf:"bytes,6,opt,name=behind,proto3" json:"behind,omitempty"` // in which most waits
+	Behind        string                 `protobuf:"bytes,6,opt,name=behind,proto3" json:"behind,omitempty"` // The split with the largest lag.
 	BehindLag     uint64                 `protobuf:"varint,7,opt,name=behind_lag,json=behindLag,proto3" json:"behind_lag,omitempty"`
 	Idle          bool                   `protobuf:"varint,8,opt,name=idle,proto3" json:"idle,omitempty"`         // The source is idle, and the watermark advances without it.
 	Blocking      bool                   `protobuf:"varint,9,opt,name=blocking,proto3" json:"blocking,omitempty"` // The source has no records and holds back the watermark of other sources.
@@ -2657,7 +2657,7 @@ func (x *DrainRequest) GetEpoch() uint64 {
 
 type DrainResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// jobs that still have slots of the worker, also where their tasks have not come to it yet.
+	// The number of jobs that still have slots on the worker, including jobs whose tasks have not started there yet.
 	Jobs          uint32 `protobuf:"varint,1,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2842,7 +2842,7 @@ func (x *FindTopicRequest) GetName() string {
 
 type FindTopicResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Topic         []byte                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"` // the catalog's entry, as JSON
+	Topic         []byte                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"` // The catalog entry as JSON.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2887,7 +2887,7 @@ func (x *FindTopicResponse) GetTopic() []byte {
 type FindReachRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"` // uid; empty: of the namespace
+	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"` // A pipeline UID; empty for the namespace itself.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2939,7 +2939,7 @@ func (x *FindReachRequest) GetPipeline() string {
 type FindReachResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Hosts         string                 `protobuf:"bytes,2,opt,name=hosts,proto3" json:"hosts,omitempty"` // as in NamespaceLimits
+	Hosts         string                 `protobuf:"bytes,2,opt,name=hosts,proto3" json:"hosts,omitempty"` // See NamespaceLimits.
 	Folders       string                 `protobuf:"bytes,3,opt,name=folders,proto3" json:"folders,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3000,9 +3000,9 @@ type AnnounceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	RaftAddress   string                 `protobuf:"bytes,2,opt,name=raft_address,json=raftAddress,proto3" json:"raft_address,omitempty"`
-	HttpAddress   string                 `protobuf:"bytes,3,opt,name=http_address,json=httpAddress,proto3" json:"http_address,omitempty"` // URL
+	HttpAddress   string                 `protobuf:"bytes,3,opt,name=http_address,json=httpAddress,proto3" json:"http_address,omitempty"` // A URL.
 	Version       string                 `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
-	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // the highest of the catalog that it knows
+	Level         uint32                 `protobuf:"varint,5,opt,name=level,proto3" json:"level,omitempty"` // The highest catalog level that the controller supports.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -24,7 +24,7 @@ const (
 type TryConnectorsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"` // as ValidatePipeline takes it
+	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"` // The same as in ValidatePipeline.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -75,7 +75,7 @@ func (x *TryConnectorsRequest) GetFile() string {
 
 type TryConnectorsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Problems      []*Problem             `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"` // of the file; then nothing was tried
+	Problems      []*Problem             `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"` // Errors in the file. If there are any, no connection is tested.
 	Trials        []*ConnectorTrial      `protobuf:"bytes,2,rep,name=trials,proto3" json:"trials,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -127,13 +127,13 @@ func (x *TryConnectorsResponse) GetTrials() []*ConnectorTrial {
 
 type ConnectorTrial struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Operator      string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"` // as in GraphOperator
-	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`         // source, sink, lookup
+	Operator      string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"` // See GraphOperator.
+	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`         // source, sink or lookup.
 	Connector     string                 `protobuf:"bytes,3,opt,name=connector,proto3" json:"connector,omitempty"`
-	At            string                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"` // such as the topic or the table; empty: the options have nothing that may show
+	At            string                 `protobuf:"bytes,4,opt,name=at,proto3" json:"at,omitempty"` // The topic, table or similar; empty if the options contain nothing that may be shown.
 	Saw           string                 `protobuf:"bytes,5,opt,name=saw,proto3" json:"saw,omitempty"`
-	Rows          []string               `protobuf:"bytes,6,rep,name=rows,proto3" json:"rows,omitempty"`       // of a source, as JSON
-	Problem       string                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"` // empty: it works
+	Rows          []string               `protobuf:"bytes,6,rep,name=rows,proto3" json:"rows,omitempty"`       // Sample rows from a source, as JSON.
+	Problem       string                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"` // Empty if the test succeeded.
 	Hint          string                 `protobuf:"bytes,8,opt,name=hint,proto3" json:"hint,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

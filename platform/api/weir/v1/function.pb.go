@@ -26,8 +26,8 @@ type QuarantineAction int32
 
 const (
 	QuarantineAction_QUARANTINE_ACTION_UNSPECIFIED QuarantineAction = 0
-	QuarantineAction_QUARANTINE_ACTION_RELEASE     QuarantineAction = 1 // try it again now
-	QuarantineAction_QUARANTINE_ACTION_DROP        QuarantineAction = 2 // give up what waits for it
+	QuarantineAction_QUARANTINE_ACTION_RELEASE     QuarantineAction = 1 // Retry the address immediately.
+	QuarantineAction_QUARANTINE_ACTION_DROP        QuarantineAction = 2 // Discard the messages waiting for the address.
 )
 
 // Enum value maps for QuarantineAction.
@@ -75,12 +75,12 @@ type FunctionEvent_Kind int32
 
 const (
 	FunctionEvent_KIND_UNSPECIFIED FunctionEvent_Kind = 0
-	FunctionEvent_KIND_RECEIVED    FunctionEvent_Kind = 1 // from the other address, or from outside
-	FunctionEvent_KIND_SENT        FunctionEvent_Kind = 2 // to it; io.weir/call is whoever called through the API
-	FunctionEvent_KIND_DELAYED     FunctionEvent_Kind = 3 // sent to it later
-	FunctionEvent_KIND_CANCELED    FunctionEvent_Kind = 4 // a delayed one is not sent
-	FunctionEvent_KIND_EGRESS      FunctionEvent_Kind = 5 // type names it
-	FunctionEvent_KIND_REFUSED     FunctionEvent_Kind = 6 // it became a dead letter
+	FunctionEvent_KIND_RECEIVED    FunctionEvent_Kind = 1 // Received from the other address or from an external sender.
+	FunctionEvent_KIND_SENT        FunctionEvent_Kind = 2 // Sent to the other address; io.weir/call stands for an API caller.
+	FunctionEvent_KIND_DELAYED     FunctionEvent_Kind = 3 // Scheduled for delayed delivery to the other address.
+	FunctionEvent_KIND_CANCELED    FunctionEvent_Kind = 4 // A delayed message was canceled.
+	FunctionEvent_KIND_EGRESS      FunctionEvent_Kind = 5 // Sent to the egress in the type field.
+	FunctionEvent_KIND_REFUSED     FunctionEvent_Kind = 6 // Became a dead letter.
 )
 
 // Enum value maps for FunctionEvent_Kind.
@@ -132,13 +132,13 @@ func (FunctionEvent_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_weir_v1_function_proto_rawDescGZIP(), []int{9, 0}
 }
 
-// FunctionMessage is a message to an address.
+// FunctionMessage is a message to a function address.
 type FunctionMessage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"` // namespace/name
+	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"` // In the form namespace/name.
 	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
-	Typename      string                 `protobuf:"bytes,3,opt,name=typename,proto3" json:"typename,omitempty"` // of the value; empty: io.weir/json
-	Value         []byte                 `protobuf:"bytes,4,opt,name=value,proto3,oneof" json:"value,omitempty"` // absent: a message of a type name alone
+	Typename      string                 `protobuf:"bytes,3,opt,name=typename,proto3" json:"typename,omitempty"` // The type name of the value; defaults to io.weir/json.
+	Value         []byte                 `protobuf:"bytes,4,opt,name=value,proto3,oneof" json:"value,omitempty"` // Absent if the message consists only of a type name.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -205,8 +205,7 @@ type SendRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Messages  []*FunctionMessage     `protobuf:"bytes,2,rep,name=messages,proto3" json:"messages,omitempty"`
-	// idempotency_key: a request with the same one that was stored within the last
-	// two minutes is not stored again.
+	// A request is not stored again if one with the same key was stored within the last two minutes.
 	IdempotencyKey string `protobuf:"bytes,3,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -265,8 +264,8 @@ func (x *SendRequest) GetIdempotencyKey() string {
 
 type SendResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stored        uint64                 `protobuf:"varint,1,opt,name=stored,proto3" json:"stored,omitempty"`       // messages
-	Duplicate     bool                   `protobuf:"varint,2,opt,name=duplicate,proto3" json:"duplicate,omitempty"` // they were stored before, by a request of the same key
+	Stored        uint64                 `protobuf:"varint,1,opt,name=stored,proto3" json:"stored,omitempty"`       // The number of messages stored.
+	Duplicate     bool                   `protobuf:"varint,2,opt,name=duplicate,proto3" json:"duplicate,omitempty"` // An earlier request with the same key already stored the messages.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -319,11 +318,10 @@ type CallRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Message   *FunctionMessage       `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	TimeoutMs uint32                 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // 0: ten seconds
-	// committed waits until the answer's checkpoint is committed: what it tells of cannot be undone.
+	TimeoutMs uint32                 `protobuf:"varint,3,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"` // Defaults to 10 seconds.
+	// Wait until the checkpoint that contains the reply is committed, so that the reply cannot be rolled back.
 	Committed bool `protobuf:"varint,4,opt,name=committed,proto3" json:"committed,omitempty"`
-	// idempotency_key: a call with the same one within two minutes is not made again
-	// but given the answer of the first.
+	// A call with the same key within two minutes is not executed again; it returns the first call's reply.
 	IdempotencyKey string `protobuf:"bytes,5,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -396,7 +394,7 @@ func (x *CallRequest) GetIdempotencyKey() string {
 
 type CallResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"` // of the address that answered
+	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"` // The function type of the address that replied.
 	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	Typename      string                 `protobuf:"bytes,3,opt,name=typename,proto3" json:"typename,omitempty"`
 	Value         []byte                 `protobuf:"bytes,4,opt,name=value,proto3,oneof" json:"value,omitempty"`
@@ -467,8 +465,8 @@ type GetFunctionStateRequest struct {
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
-	Checkpoint    uint64                 `protobuf:"varint,4,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // 0: the newest
-	Live          bool                   `protobuf:"varint,5,opt,name=live,proto3" json:"live,omitempty"`             // what the address holds now, in place of a checkpoint; see StateOrigin
+	Checkpoint    uint64                 `protobuf:"varint,4,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // 0: the latest checkpoint.
+	Live          bool                   `protobuf:"varint,5,opt,name=live,proto3" json:"live,omitempty"`             // Read the current, uncommitted state instead of a checkpoint; see StateOrigin.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -539,13 +537,14 @@ func (x *GetFunctionStateRequest) GetLive() bool {
 }
 
 type GetFunctionStateResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pipeline      string                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
-	Origin        *StateOrigin           `protobuf:"bytes,2,opt,name=origin,proto3" json:"origin,omitempty"`
-	Entries       []*StateEntry          `protobuf:"bytes,3,rep,name=entries,proto3" json:"entries,omitempty"`
-	More          bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"`       // the address holds more than one answer gives
-	Waiting       uint64                 `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"` // messages in its mailbox: a function of a module has none, as it takes each at once
-	Mailbox       []*FunctionEvent       `protobuf:"bytes,6,rep,name=mailbox,proto3" json:"mailbox,omitempty"`  // the first of them, without a time
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Pipeline string                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	Origin   *StateOrigin           `protobuf:"bytes,2,opt,name=origin,proto3" json:"origin,omitempty"`
+	Entries  []*StateEntry          `protobuf:"bytes,3,rep,name=entries,proto3" json:"entries,omitempty"`
+	More     bool                   `protobuf:"varint,4,opt,name=more,proto3" json:"more,omitempty"` // The address has more state than fits in one response.
+	// The number of messages in the mailbox. Always 0 for Wasm functions, which process each message immediately.
+	Waiting       uint64           `protobuf:"varint,5,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	Mailbox       []*FunctionEvent `protobuf:"bytes,6,rep,name=mailbox,proto3" json:"mailbox,omitempty"` // The first messages in the mailbox, without timestamps.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -627,7 +626,7 @@ type WatchFunctionRequest struct {
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
-	After         uint64                 `protobuf:"varint,4,opt,name=after,proto3" json:"after,omitempty"` // number of the last event that is known
+	After         uint64                 `protobuf:"varint,4,opt,name=after,proto3" json:"after,omitempty"` // The number of the last event that the client has received.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -692,9 +691,9 @@ func (x *WatchFunctionRequest) GetAfter() uint64 {
 
 type WatchFunctionResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Events        []*FunctionEvent       `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"` // oldest first
-	Since         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`   // from when on messages are kept; absent: no task has the address now
-	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`   // of the pipeline
+	Events        []*FunctionEvent       `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"` // Oldest first.
+	Since         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`   // When recording started; absent if no running task owns the address.
+	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`   // The state of the pipeline.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -750,19 +749,19 @@ func (x *WatchFunctionResponse) GetState() string {
 	return ""
 }
 
-// FunctionEvent is a message of an address.
+// FunctionEvent is a message that an address received or sent.
 type FunctionEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // rises
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // Increases with each event.
 	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
 	Kind          FunctionEvent_Kind     `protobuf:"varint,3,opt,name=kind,proto3,enum=weir.v1.FunctionEvent_Kind" json:"kind,omitempty"`
-	Type          string                 `protobuf:"bytes,4,opt,name=type,proto3" json:"type,omitempty"` // of the other address
+	Type          string                 `protobuf:"bytes,4,opt,name=type,proto3" json:"type,omitempty"` // The function type of the other address.
 	Id            string                 `protobuf:"bytes,5,opt,name=id,proto3" json:"id,omitempty"`
 	Typename      string                 `protobuf:"bytes,6,opt,name=typename,proto3" json:"typename,omitempty"`
-	Value         []byte                 `protobuf:"bytes,7,opt,name=value,proto3,oneof" json:"value,omitempty"`                        // its first KiB; absent: it has none
-	ValueBytes    uint64                 `protobuf:"varint,8,opt,name=value_bytes,json=valueBytes,proto3" json:"value_bytes,omitempty"` // of the whole value
+	Value         []byte                 `protobuf:"bytes,7,opt,name=value,proto3,oneof" json:"value,omitempty"`                        // The first KiB of the value; absent if there is no value.
+	ValueBytes    uint64                 `protobuf:"varint,8,opt,name=value_bytes,json=valueBytes,proto3" json:"value_bytes,omitempty"` // The size of the entire value.
 	DelayMs       uint64                 `protobuf:"varint,9,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
-	Reason        string                 `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"` // of a refusal
+	Reason        string                 `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"` // The reason why the message was rejected.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -955,16 +954,16 @@ func (x *ListFunctionsResponse) GetFunctions() []*FunctionType {
 	return nil
 }
 
-// FunctionType is a type of stateful functions.
+// FunctionType describes a type of stateful function.
 type FunctionType struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Type          string                 `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
 	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
-	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`   // of the pipeline's job
-	Module        string                 `protobuf:"bytes,4,opt,name=module,proto3" json:"module,omitempty"` // name; empty: it is deleted
+	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`   // The state of the pipeline's job.
+	Module        string                 `protobuf:"bytes,4,opt,name=module,proto3" json:"module,omitempty"` // The module name; empty if the module was deleted.
 	ModuleDigest  string                 `protobuf:"bytes,5,opt,name=module_digest,json=moduleDigest,proto3" json:"module_digest,omitempty"`
-	Function      string                 `protobuf:"bytes,6,opt,name=function,proto3" json:"function,omitempty"` // its name in the module
-	Remote        string                 `protobuf:"bytes,7,opt,name=remote,proto3" json:"remote,omitempty"`     // the URL of its server; empty: it is a module's
+	Function      string                 `protobuf:"bytes,6,opt,name=function,proto3" json:"function,omitempty"` // The function's name in the module.
+	Remote        string                 `protobuf:"bytes,7,opt,name=remote,proto3" json:"remote,omitempty"`     // The URL of a remote function; empty for a Wasm function.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1107,8 +1106,8 @@ type GetFunctionResponse struct {
 	Parallelism    uint32                 `protobuf:"varint,3,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	States         []*FunctionState       `protobuf:"bytes,4,rep,name=states,proto3" json:"states,omitempty"`
 	Ingress        []*FunctionIngress     `protobuf:"bytes,5,rep,name=ingress,proto3" json:"ingress,omitempty"`
-	Egress         []*FunctionEgress      `protobuf:"bytes,6,rep,name=egress,proto3" json:"egress,omitempty"`                                    // of the whole pipeline
-	MessagesTopic  string                 `protobuf:"bytes,7,opt,name=messages_topic,json=messagesTopic,proto3" json:"messages_topic,omitempty"` // of what comes through the API
+	Egress         []*FunctionEgress      `protobuf:"bytes,6,rep,name=egress,proto3" json:"egress,omitempty"`                                    // All egresses of the pipeline.
+	MessagesTopic  string                 `protobuf:"bytes,7,opt,name=messages_topic,json=messagesTopic,proto3" json:"messages_topic,omitempty"` // The topic that stores messages sent through the API.
 	LastCheckpoint *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=last_checkpoint,json=lastCheckpoint,proto3" json:"last_checkpoint,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -1295,7 +1294,7 @@ func (x *FunctionState) GetTtlOn() string {
 type FunctionIngress struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	Field         string                 `protobuf:"bytes,2,opt,name=field,proto3" json:"field,omitempty"` // of the record's JSON that is the id; empty: the record's key
+	Field         string                 `protobuf:"bytes,2,opt,name=field,proto3" json:"field,omitempty"` // The JSON field that contains the function ID; empty if the record key is used.
 	Typename      string                 `protobuf:"bytes,3,opt,name=typename,proto3" json:"typename,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1415,8 +1414,8 @@ func (x *FunctionEgress) GetGuarantee() string {
 type ListQuarantineRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"` // empty: all
-	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`     // with a type: that address alone
+	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"` // Empty: all types.
+	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`     // Together with type, selects one address.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1475,7 +1474,7 @@ func (x *ListQuarantineRequest) GetId() string {
 type ListQuarantineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Functions     []*QuarantinedFunction `protobuf:"bytes,1,rep,name=functions,proto3" json:"functions,omitempty"`
-	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"` // there are more than one answer has
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"` // There are more addresses than fit in one response.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1532,7 +1531,7 @@ type QuarantinedFunction struct {
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	Since         *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=since,proto3" json:"since,omitempty"`
 	Tries         uint32                 `protobuf:"varint,6,opt,name=tries,proto3" json:"tries,omitempty"`
-	Messages      uint64                 `protobuf:"varint,7,opt,name=messages,proto3" json:"messages,omitempty"` // that wait for it
+	Messages      uint64                 `protobuf:"varint,7,opt,name=messages,proto3" json:"messages,omitempty"` // The number of messages waiting for the address.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -26,11 +26,11 @@ type HistoryEvent_Kind int32
 
 const (
 	HistoryEvent_KIND_UNSPECIFIED HistoryEvent_Kind = 0
-	HistoryEvent_KIND_REVISION    HistoryEvent_Kind = 1 // another one was applied
-	HistoryEvent_KIND_RESTART     HistoryEvent_Kind = 2 // after a failure, or as a worker was lost
-	HistoryEvent_KIND_FAILED      HistoryEvent_Kind = 3 // for good, until somebody does something
-	HistoryEvent_KIND_WIDTH       HistoryEvent_Kind = 4 // load asked for another parallelism
-	HistoryEvent_KIND_STOPPED     HistoryEvent_Kind = 5 // as somebody asked for it
+	HistoryEvent_KIND_REVISION    HistoryEvent_Kind = 1 // A new revision was applied.
+	HistoryEvent_KIND_RESTART     HistoryEvent_Kind = 2 // The job restarted after a failure or the loss of a worker.
+	HistoryEvent_KIND_FAILED      HistoryEvent_Kind = 3 // The job failed permanently and requires intervention.
+	HistoryEvent_KIND_WIDTH       HistoryEvent_Kind = 4 // Autoscaling changed the parallelism.
+	HistoryEvent_KIND_STOPPED     HistoryEvent_Kind = 5 // The pipeline was stopped on request.
 	HistoryEvent_KIND_RESUMED     HistoryEvent_Kind = 6
 	HistoryEvent_KIND_FINISHED    HistoryEvent_Kind = 7
 )
@@ -132,7 +132,7 @@ func (x *ListStandingsRequest) GetNamespace() string {
 
 type ListStandingsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Standings     []*Standing            `protobuf:"bytes,1,rep,name=standings,proto3" json:"standings,omitempty"` // by name
+	Standings     []*Standing            `protobuf:"bytes,1,rep,name=standings,proto3" json:"standings,omitempty"` // Sorted by name.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -174,23 +174,23 @@ func (x *ListStandingsResponse) GetStandings() []*Standing {
 	return nil
 }
 
-// Standing is how a pipeline does.
+// Standing summarizes the status of a pipeline.
 type Standing struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	State          string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // as of Pipeline
-	Since          *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"` // when it came to that state
+	State          string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // See Pipeline.state.
+	Since          *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"` // When the pipeline entered this state.
 	Asleep         bool                   `protobuf:"varint,4,opt,name=asleep,proto3" json:"asleep,omitempty"`
-	Error          string                 `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"` // why it failed or restarts, in short
+	Error          string                 `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"` // A short reason why the pipeline failed or is restarting.
 	Parallelism    uint32                 `protobuf:"varint,6,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
-	ReadRate       float64                `protobuf:"fixed64,7,opt,name=read_rate,json=readRate,proto3" json:"read_rate,omitempty"` // records a second, lately
+	ReadRate       float64                `protobuf:"fixed64,7,opt,name=read_rate,json=readRate,proto3" json:"read_rate,omitempty"` // The recent throughput in records per second.
 	WrittenRate    float64                `protobuf:"fixed64,8,opt,name=written_rate,json=writtenRate,proto3" json:"written_rate,omitempty"`
 	LagRecords     uint64                 `protobuf:"varint,9,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
-	DeadLetters    uint64                 `protobuf:"varint,10,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`         // within the last day
-	LastCheckpoint *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=last_checkpoint,json=lastCheckpoint,proto3" json:"last_checkpoint,omitempty"` // unset: there is none
-	// Records read a second within the last hour, in steps of 2 minutes; empty: none were.
+	DeadLetters    uint64                 `protobuf:"varint,10,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`         // The count for the last 24 hours.
+	LastCheckpoint *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=last_checkpoint,json=lastCheckpoint,proto3" json:"last_checkpoint,omitempty"` // Unset if there is no checkpoint.
+	// Records read per second during the last hour, in steps of 2 minutes; empty if none were read.
 	Recent        []float32 `protobuf:"fixed32,12,rep,packed,name=recent,proto3" json:"recent,omitempty"`
-	Waiting       string    `protobuf:"bytes,13,opt,name=waiting,proto3" json:"waiting,omitempty"` // for what, if it lacks something to start, or cannot write
+	Waiting       string    `protobuf:"bytes,13,opt,name=waiting,proto3" json:"waiting,omitempty"` // What the pipeline is waiting for, if it cannot start or cannot write.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -320,7 +320,7 @@ type GetHistoryRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Minutes       uint32                 `protobuf:"varint,3,opt,name=minutes,proto3" json:"minutes,omitempty"` // how far back, 1440 at most; 0: 60
+	Minutes       uint32                 `protobuf:"varint,3,opt,name=minutes,proto3" json:"minutes,omitempty"` // The length of the period, at most 1440; defaults to 60.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -378,22 +378,22 @@ func (x *GetHistoryRequest) GetMinutes() uint32 {
 
 type GetHistoryResponse struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
-	Begin       *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=begin,proto3" json:"begin,omitempty"` // of the first step
+	Begin       *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=begin,proto3" json:"begin,omitempty"` // The start of the first step.
 	StepSeconds uint32                 `protobuf:"varint,2,opt,name=step_seconds,json=stepSeconds,proto3" json:"step_seconds,omitempty"`
-	// A value for each step. What is not known counts as nothing.
-	Read           []float32       `protobuf:"fixed32,3,rep,packed,name=read,proto3" json:"read,omitempty"` // records a second
+	// Each series has one value per step. Unknown values are 0.
+	Read           []float32       `protobuf:"fixed32,3,rep,packed,name=read,proto3" json:"read,omitempty"` // Records per second.
 	Written        []float32       `protobuf:"fixed32,4,rep,packed,name=written,proto3" json:"written,omitempty"`
-	Lag            []float32       `protobuf:"fixed32,5,rep,packed,name=lag,proto3" json:"lag,omitempty"`                                    // records that wait at its end
-	DeadLetters    []float32       `protobuf:"fixed32,6,rep,packed,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"` // that came within the step
-	Busy           []float32       `protobuf:"fixed32,7,rep,packed,name=busy,proto3" json:"busy,omitempty"`                                  // share of the time that the busiest operator works
-	Held           []float32       `protobuf:"fixed32,8,rep,packed,name=held,proto3" json:"held,omitempty"`                                  // share of the time that the one which waits most for others does so
-	Delay          []float32       `protobuf:"fixed32,9,rep,packed,name=delay,proto3" json:"delay,omitempty"`                                // seconds that event time is behind the clock
+	Lag            []float32       `protobuf:"fixed32,5,rep,packed,name=lag,proto3" json:"lag,omitempty"`                                    // The number of unread records at the end of the step.
+	DeadLetters    []float32       `protobuf:"fixed32,6,rep,packed,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"` // The number of dead letters during the step.
+	Busy           []float32       `protobuf:"fixed32,7,rep,packed,name=busy,proto3" json:"busy,omitempty"`                                  // The fraction of time that the busiest operator was busy.
+	Held           []float32       `protobuf:"fixed32,8,rep,packed,name=held,proto3" json:"held,omitempty"`                                  // The highest fraction of time that an operator was backpressured.
+	Delay          []float32       `protobuf:"fixed32,9,rep,packed,name=delay,proto3" json:"delay,omitempty"`                                // The number of seconds by which event time lags behind the wall clock.
 	StateBytes     []float32       `protobuf:"fixed32,10,rep,packed,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
-	Tasks          []float32       `protobuf:"fixed32,11,rep,packed,name=tasks,proto3" json:"tasks,omitempty"`                                   // the parallelism
-	CheckpointMs   []float32       `protobuf:"fixed32,12,rep,packed,name=checkpoint_ms,json=checkpointMs,proto3" json:"checkpoint_ms,omitempty"` // the longest that was committed within the step
-	Events         []*HistoryEvent `protobuf:"bytes,13,rep,name=events,proto3" json:"events,omitempty"`                                          // the newest first, also older ones
-	Checkpoints    []*Checkpoint   `protobuf:"bytes,14,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`                                // the newest first; files of most are gone
-	DayRead        uint64          `protobuf:"varint,15,opt,name=day_read,json=dayRead,proto3" json:"day_read,omitempty"`                        // records within the last day, through all restarts
+	Tasks          []float32       `protobuf:"fixed32,11,rep,packed,name=tasks,proto3" json:"tasks,omitempty"`                                   // The parallelism.
+	CheckpointMs   []float32       `protobuf:"fixed32,12,rep,packed,name=checkpoint_ms,json=checkpointMs,proto3" json:"checkpoint_ms,omitempty"` // The duration of the slowest checkpoint committed during the step.
+	Events         []*HistoryEvent `protobuf:"bytes,13,rep,name=events,proto3" json:"events,omitempty"`                                          // Newest first, including events before the period.
+	Checkpoints    []*Checkpoint   `protobuf:"bytes,14,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`                                // Newest first. The files of most of them have been deleted.
+	DayRead        uint64          `protobuf:"varint,15,opt,name=day_read,json=dayRead,proto3" json:"day_read,omitempty"`                        // The number of records read in the last 24 hours, across restarts.
 	DayWritten     uint64          `protobuf:"varint,16,opt,name=day_written,json=dayWritten,proto3" json:"day_written,omitempty"`
 	DayDeadLetters uint64          `protobuf:"varint,17,opt,name=day_dead_letters,json=dayDeadLetters,proto3" json:"day_dead_letters,omitempty"`
 	unknownFields  protoimpl.UnknownFields
@@ -549,12 +549,12 @@ func (x *GetHistoryResponse) GetDayDeadLetters() uint64 {
 	return 0
 }
 
-// HistoryEvent is something that happened to a pipeline.
+// HistoryEvent is an event in the history of a pipeline.
 type HistoryEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          HistoryEvent_Kind      `protobuf:"varint,1,opt,name=kind,proto3,enum=weir.v1.HistoryEvent_Kind" json:"kind,omitempty"`
 	Time          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
-	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"` // the failure, or the cause
+	Text          string                 `protobuf:"bytes,3,opt,name=text,proto3" json:"text,omitempty"` // The error or the cause.
 	Revision      uint64                 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	Attempt       uint64                 `protobuf:"varint,5,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -688,7 +688,7 @@ func (x *ListTasksRequest) GetOperator() string {
 
 type ListTasksResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Tasks         []*TaskStatus          `protobuf:"bytes,1,rep,name=tasks,proto3" json:"tasks,omitempty"` // by number
+	Tasks         []*TaskStatus          `protobuf:"bytes,1,rep,name=tasks,proto3" json:"tasks,omitempty"` // Sorted by task index.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -734,8 +734,8 @@ type TaskStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Task          uint32                 `protobuf:"varint,1,opt,name=task,proto3" json:"task,omitempty"`
 	Worker        string                 `protobuf:"bytes,2,opt,name=worker,proto3" json:"worker,omitempty"`
-	Numbers       *OperatorStatus        `protobuf:"bytes,3,opt,name=numbers,proto3" json:"numbers,omitempty"` // of this task alone
-	Problem       string                 `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"` // what it met last outside of itself
+	Numbers       *OperatorStatus        `protobuf:"bytes,3,opt,name=numbers,proto3" json:"numbers,omitempty"` // The metrics of this task only.
+	Problem       string                 `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"` // The task's most recent error from an external system.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -77,14 +77,14 @@ func (StateChange_Kind) EnumDescriptor() ([]byte, []int) {
 	return file_weir_v1_pipeline_proto_rawDescGZIP(), []int{4, 0}
 }
 
-// What becomes of the last checkpoint's output where nothing tells whether it is
-// visible. Unspecified: the job fails and says so.
+// Doubt selects how to treat the last checkpoint's output if it is unknown whether that output was published. If
+// unspecified, the job fails with an explanation.
 type ResumePipelineRequest_Doubt int32
 
 const (
 	ResumePipelineRequest_DOUBT_UNSPECIFIED      ResumePipelineRequest_Doubt = 0
-	ResumePipelineRequest_DOUBT_ASSUME_PUBLISHED ResumePipelineRequest_Doubt = 1 // it is left out: lost if it never was visible
-	ResumePipelineRequest_DOUBT_PUBLISH_AGAIN    ResumePipelineRequest_Doubt = 2 // it is published: twice if it was visible
+	ResumePipelineRequest_DOUBT_ASSUME_PUBLISHED ResumePipelineRequest_Doubt = 1 // Skip the output. It is lost if it was not published.
+	ResumePipelineRequest_DOUBT_PUBLISH_AGAIN    ResumePipelineRequest_Doubt = 2 // Publish the output. It is duplicated if it was already published.
 )
 
 // Enum value maps for ResumePipelineRequest_Doubt.
@@ -131,8 +131,8 @@ func (ResumePipelineRequest_Doubt) EnumDescriptor() ([]byte, []int) {
 type Problem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Message       string                 `protobuf:"bytes,1,opt,name=message,proto3" json:"message,omitempty"`
-	Hint          string                 `protobuf:"bytes,2,opt,name=hint,proto3" json:"hint,omitempty"`  // what to do next
-	Line          uint32                 `protobuf:"varint,3,opt,name=line,proto3" json:"line,omitempty"` // from 1; 0: none
+	Hint          string                 `protobuf:"bytes,2,opt,name=hint,proto3" json:"hint,omitempty"`  // A suggested fix.
+	Line          uint32                 `protobuf:"varint,3,opt,name=line,proto3" json:"line,omitempty"` // Starts at 1; 0 if unknown.
 	Column        uint32                 `protobuf:"varint,4,opt,name=column,proto3" json:"column,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -261,7 +261,7 @@ func (x *LocalModule) GetManifestJson() string {
 type ValidatePipelineRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"` // YAML or JSON text
+	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"` // The file's contents in YAML or JSON.
 	LocalModules  []*LocalModule         `protobuf:"bytes,3,rep,name=local_modules,json=localModules,proto3" json:"local_modules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -320,10 +320,10 @@ func (x *ValidatePipelineRequest) GetLocalModules() []*LocalModule {
 
 type ValidatePipelineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Problems      []*Problem             `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"` // empty: valid
+	Problems      []*Problem             `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"` // Empty if the file is valid.
 	Warnings      []*Problem             `protobuf:"bytes,2,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Graph         []*GraphOperator       `protobuf:"bytes,4,rep,name=graph,proto3" json:"graph,omitempty"` // what the file comes to, if it is valid
+	Graph         []*GraphOperator       `protobuf:"bytes,4,rep,name=graph,proto3" json:"graph,omitempty"` // The resulting job graph, if the file is valid.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -391,7 +391,7 @@ type StateChange struct {
 	Kind          StateChange_Kind       `protobuf:"varint,1,opt,name=kind,proto3,enum=weir.v1.StateChange_Kind" json:"kind,omitempty"`
 	Operator      string                 `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
 	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
-	Was           string                 `protobuf:"bytes,4,opt,name=was,proto3" json:"was,omitempty"` // shapes
+	Was           string                 `protobuf:"bytes,4,opt,name=was,proto3" json:"was,omitempty"` // The previous layout of the state.
 	Now           string                 `protobuf:"bytes,5,opt,name=now,proto3" json:"now,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -466,8 +466,8 @@ type DiffPipelineRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
-	FromSavepoint string                 `protobuf:"bytes,3,opt,name=from_savepoint,json=fromSavepoint,proto3" json:"from_savepoint,omitempty"` // id; its state is compared instead of the pipeline's
-	Canary        uint32                 `protobuf:"varint,4,opt,name=canary,proto3" json:"canary,omitempty"`                                   // as in ApplyPipelineRequest
+	FromSavepoint string                 `protobuf:"bytes,3,opt,name=from_savepoint,json=fromSavepoint,proto3" json:"from_savepoint,omitempty"` // A savepoint ID. Its state is compared instead of the pipeline's.
+	Canary        uint32                 `protobuf:"varint,4,opt,name=canary,proto3" json:"canary,omitempty"`                                   // See ApplyPipelineRequest.
 	LocalModules  []*LocalModule         `protobuf:"bytes,5,rep,name=local_modules,json=localModules,proto3" json:"local_modules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -543,11 +543,10 @@ type DiffPipelineResponse struct {
 	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Exists bool                   `protobuf:"varint,2,opt,name=exists,proto3" json:"exists,omitempty"`
 	State  []*StateChange         `protobuf:"bytes,3,rep,name=state,proto3" json:"state,omitempty"`
-	Graph  []string               `protobuf:"bytes,4,rep,name=graph,proto3" json:"graph,omitempty"` // lines: + added, - removed, ~ changed
-	// Views and sinks that are there, and whose results would begin with nothing: what they are
-	// computed of means something else now.
+	Graph  []string               `protobuf:"bytes,4,rep,name=graph,proto3" json:"graph,omitempty"` // Lines that start with + (added), - (removed) or ~ (changed).
+	// Existing views and sinks whose results would start empty, because the computation that feeds them has changed.
 	BeginsEmpty   []string `protobuf:"bytes,5,rep,name=begins_empty,json=beginsEmpty,proto3" json:"begins_empty,omitempty"`
-	Takeover      string   `protobuf:"bytes,6,opt,name=takeover,proto3" json:"takeover,omitempty"` // how it takes over from tasks that run, and why they have to stop if they do
+	Takeover      string   `protobuf:"bytes,6,opt,name=takeover,proto3" json:"takeover,omitempty"` // How the revision replaces the running tasks and, if they must stop, why.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -629,14 +628,15 @@ type ApplyPipelineRequest struct {
 	Namespace         string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	File              string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`
 	AllowDroppedState bool                   `protobuf:"varint,3,opt,name=allow_dropped_state,json=allowDroppedState,proto3" json:"allow_dropped_state,omitempty"`
-	Stopped           bool                   `protobuf:"varint,4,opt,name=stopped,proto3" json:"stopped,omitempty"`                                        // register without starting
-	FromSavepoint     string                 `protobuf:"bytes,5,opt,name=from_savepoint,json=fromSavepoint,proto3" json:"from_savepoint,omitempty"`        // id of the savepoint to start from; empty: its own state, or none
-	Positions         string                 `protobuf:"bytes,6,opt,name=positions,proto3" json:"positions,omitempty"`                                     // with a savepoint: keep (if empty), start, end
-	AllowDuplicates   bool                   `protobuf:"varint,7,opt,name=allow_duplicates,json=allowDuplicates,proto3" json:"allow_duplicates,omitempty"` // of a pipeline that has published behind the savepoint
-	// Views that would begin empty are built from their topics by a second pipeline, which takes
-	// the name, and the views', when it has come as far as the one that runs.
-	Backfill      bool   `protobuf:"varint,8,opt,name=backfill,proto3" json:"backfill,omitempty"`
-	Canary        uint32 `protobuf:"varint,9,opt,name=canary,proto3" json:"canary,omitempty"` // keys of 10,000 that get the new code, while all others keep the one that they have; 0: all get it
+	Stopped           bool                   `protobuf:"varint,4,opt,name=stopped,proto3" json:"stopped,omitempty"`                                        // Register the pipeline without starting it.
+	FromSavepoint     string                 `protobuf:"bytes,5,opt,name=from_savepoint,json=fromSavepoint,proto3" json:"from_savepoint,omitempty"`        // The ID of the savepoint to start from; empty to use the pipeline's own state, if any.
+	Positions         string                 `protobuf:"bytes,6,opt,name=positions,proto3" json:"positions,omitempty"`                                     // Source positions when starting from a savepoint: keep (the default), start or end.
+	AllowDuplicates   bool                   `protobuf:"varint,7,opt,name=allow_duplicates,json=allowDuplicates,proto3" json:"allow_duplicates,omitempty"` // Required if the pipeline has published output after the savepoint.
+	// Rebuild views that would start empty. A second pipeline computes them from their topics and takes over the names
+	// of the pipeline and its views once it has caught up.
+	Backfill bool `protobuf:"varint,8,opt,name=backfill,proto3" json:"backfill,omitempty"`
+	// The number of keys per 10,000 that get the new code while the others keep the current code; 0 means all keys.
+	Canary        uint32 `protobuf:"varint,9,opt,name=canary,proto3" json:"canary,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -808,27 +808,28 @@ type Pipeline struct {
 	Name               string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Uid                string                 `protobuf:"bytes,3,opt,name=uid,proto3" json:"uid,omitempty"`
 	Revision           uint64                 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
-	Desired            string                 `protobuf:"bytes,5,opt,name=desired,proto3" json:"desired,omitempty"` // running, stopped
-	State              string                 `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`     // of the job: created, starting, running, restarting, stopping, stopped, failed, finished
+	Desired            string                 `protobuf:"bytes,5,opt,name=desired,proto3" json:"desired,omitempty"` // running or stopped.
+	State              string                 `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`     // The job's state: created, starting, running, restarting, stopping, stopped, failed or finished.
 	Attempt            uint64                 `protobuf:"varint,7,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Parallelism        uint32                 `protobuf:"varint,8,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	Created            *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=created,proto3" json:"created,omitempty"`
 	Updated            *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=updated,proto3" json:"updated,omitempty"`
 	Restarts           uint64                 `protobuf:"varint,11,opt,name=restarts,proto3" json:"restarts,omitempty"`
-	Error              string                 `protobuf:"bytes,12,opt,name=error,proto3" json:"error,omitempty"` // why it failed or restarts
+	Error              string                 `protobuf:"bytes,12,opt,name=error,proto3" json:"error,omitempty"` // The reason why the job failed or is restarting.
 	ErrorHint          string                 `protobuf:"bytes,13,opt,name=error_hint,json=errorHint,proto3" json:"error_hint,omitempty"`
-	Modules            []string               `protobuf:"bytes,14,rep,name=modules,proto3" json:"modules,omitempty"`                                                  // name@digest
-	RunningRevision    uint64                 `protobuf:"varint,15,opt,name=running_revision,json=runningRevision,proto3" json:"running_revision,omitempty"`          // that tasks run, or ran last; 0: none yet
-	RunningParallelism uint32                 `protobuf:"varint,16,opt,name=running_parallelism,json=runningParallelism,proto3" json:"running_parallelism,omitempty"` // that tasks run at; 0: none run
-	FileParallelism    uint32                 `protobuf:"varint,17,opt,name=file_parallelism,json=fileParallelism,proto3" json:"file_parallelism,omitempty"`          // of the file as it was applied, which a rescale does not change
-	AsleepSince        *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=asleep_since,json=asleepSince,proto3" json:"asleep_since,omitempty"`                       // it runs, and holds no slots since then, as nothing happens
-	WakesAt            *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=wakes_at,json=wakesAt,proto3" json:"wakes_at,omitempty"`                                   // when a timer wakes it, if there is one
-	WakesOn            []string               `protobuf:"bytes,20,rep,name=wakes_on,json=wakesOn,proto3" json:"wakes_on,omitempty"`                                   // topics of which a record wakes it
-	Succeeds           string                 `protobuf:"bytes,21,opt,name=succeeds,proto3" json:"succeeds,omitempty"`                                                // the pipeline whose name it takes when it has come as far; empty: nobody's
-	Follows            *FollowedLoad          `protobuf:"bytes,22,opt,name=follows,proto3" json:"follows,omitempty"`                                                  // load decides on the parallelism; null: the file does
-	Canary             *Canary                `protobuf:"bytes,23,opt,name=canary,proto3" json:"canary,omitempty"`                                                    // some keys have other code than the rest; null: all have the same
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	Modules            []string               `protobuf:"bytes,14,rep,name=modules,proto3" json:"modules,omitempty"`                                                  // In the form name@digest.
+	RunningRevision    uint64                 `protobuf:"varint,15,opt,name=running_revision,json=runningRevision,proto3" json:"running_revision,omitempty"`          // The revision that the tasks run or last ran; 0 if none has run yet.
+	RunningParallelism uint32                 `protobuf:"varint,16,opt,name=running_parallelism,json=runningParallelism,proto3" json:"running_parallelism,omitempty"` // The parallelism of the running tasks; 0 if none are running.
+	FileParallelism    uint32                 `protobuf:"varint,17,opt,name=file_parallelism,json=fileParallelism,proto3" json:"file_parallelism,omitempty"`          // The parallelism in the applied file, which rescaling does not change.
+	// When the idle pipeline went to sleep (scaled to zero) and released its slots.
+	AsleepSince   *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=asleep_since,json=asleepSince,proto3" json:"asleep_since,omitempty"`
+	WakesAt       *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=wakes_at,json=wakesAt,proto3" json:"wakes_at,omitempty"` // When a timer will wake the pipeline, if one is set.
+	WakesOn       []string               `protobuf:"bytes,20,rep,name=wakes_on,json=wakesOn,proto3" json:"wakes_on,omitempty"` // The topics in which a new record wakes the pipeline.
+	Succeeds      string                 `protobuf:"bytes,21,opt,name=succeeds,proto3" json:"succeeds,omitempty"`              // The pipeline that this one replaces once it has caught up; empty if there is none.
+	Follows       *FollowedLoad          `protobuf:"bytes,22,opt,name=follows,proto3" json:"follows,omitempty"`                // The autoscaling settings; unset if the file fixes the parallelism.
+	Canary        *Canary                `protobuf:"bytes,23,opt,name=canary,proto3" json:"canary,omitempty"`                  // Set if some keys run different code than the others.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Pipeline) Reset() {
@@ -1022,12 +1023,12 @@ func (x *Pipeline) GetCanary() *Canary {
 	return nil
 }
 
-// Canary says which keys have the current revision's code.
+// Canary describes which keys run the code of the current revision.
 type Canary struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Share         uint32                 `protobuf:"varint,1,opt,name=share,proto3" json:"share,omitempty"` // of 10,000 keys
+	Share         uint32                 `protobuf:"varint,1,opt,name=share,proto3" json:"share,omitempty"` // The number of keys per 10,000.
 	Since         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`
-	Others        uint64                 `protobuf:"varint,3,opt,name=others,proto3" json:"others,omitempty"` // the revision whose code all other keys have
+	Others        uint64                 `protobuf:"varint,3,opt,name=others,proto3" json:"others,omitempty"` // The revision whose code all other keys run.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1083,12 +1084,12 @@ func (x *Canary) GetOthers() uint64 {
 	return 0
 }
 
-// CodeNumbers are of one code of a function, since its task has both.
+// CodeNumbers holds the metrics of one version of a function since its task started running both versions.
 type CodeNumbers struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Records       uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
 	DeadLetters   uint64                 `protobuf:"varint,2,opt,name=dead_letters,json=deadLetters,proto3" json:"dead_letters,omitempty"`
-	Nanos         uint64                 `protobuf:"varint,3,opt,name=nanos,proto3" json:"nanos,omitempty"` // that its calls took
+	Nanos         uint64                 `protobuf:"varint,3,opt,name=nanos,proto3" json:"nanos,omitempty"` // The total duration of its calls.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1144,12 +1145,12 @@ func (x *CodeNumbers) GetNanos() uint64 {
 	return 0
 }
 
-// FollowedLoad says between which parallelisms load decides, and what it has decided last.
+// FollowedLoad describes the autoscaling range and the most recent scaling decision.
 type FollowedLoad struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Least         uint32                 `protobuf:"varint,1,opt,name=least,proto3" json:"least,omitempty"`
 	Most          uint32                 `protobuf:"varint,2,opt,name=most,proto3" json:"most,omitempty"`
-	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"` // null: it has not changed the parallelism yet
+	Since         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=since,proto3" json:"since,omitempty"` // Unset if autoscaling has not changed the parallelism yet.
 	Cause         string                 `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1223,7 +1224,7 @@ type OperatorStatus struct {
 	RecordsOut         uint64                 `protobuf:"varint,6,opt,name=records_out,json=recordsOut,proto3" json:"records_out,omitempty"`
 	BytesIn            uint64                 `protobuf:"varint,7,opt,name=bytes_in,json=bytesIn,proto3" json:"bytes_in,omitempty"`
 	BytesOut           uint64                 `protobuf:"varint,8,opt,name=bytes_out,json=bytesOut,proto3" json:"bytes_out,omitempty"`
-	BusyRatio          float64                `protobuf:"fixed64,9,opt,name=busy_ratio,json=busyRatio,proto3" json:"busy_ratio,omitempty"` // of the last seconds, 0..1 per task
+	BusyRatio          float64                `protobuf:"fixed64,9,opt,name=busy_ratio,json=busyRatio,proto3" json:"busy_ratio,omitempty"` // The recent fraction of busy time per task, from 0 to 1.
 	BackpressuredRatio float64                `protobuf:"fixed64,10,opt,name=backpressured_ratio,json=backpressuredRatio,proto3" json:"backpressured_ratio,omitempty"`
 	Watermark          *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=watermark,proto3" json:"watermark,omitempty"`
 	LateRecords        uint64                 `protobuf:"varint,12,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
@@ -1231,10 +1232,10 @@ type OperatorStatus struct {
 	StateKeys          uint64                 `protobuf:"varint,14,opt,name=state_keys,json=stateKeys,proto3" json:"state_keys,omitempty"`
 	StateBytes         uint64                 `protobuf:"varint,15,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
 	Timers             uint64                 `protobuf:"varint,16,opt,name=timers,proto3" json:"timers,omitempty"`
-	LagRecords         uint64                 `protobuf:"varint,17,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`               // sources
-	StateLeftBytes     uint64                 `protobuf:"varint,18,opt,name=state_left_bytes,json=stateLeftBytes,proto3" json:"state_left_bytes,omitempty"` // of files, about, that a restore has still to load
-	Canary             *CodeNumbers           `protobuf:"bytes,19,opt,name=canary,proto3" json:"canary,omitempty"`                                          // of the new code, where some keys have another; null: there is none here
-	Others             *CodeNumbers           `protobuf:"bytes,20,opt,name=others,proto3" json:"others,omitempty"`                                          // of that other one
+	LagRecords         uint64                 `protobuf:"varint,17,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`               // Set for sources.
+	StateLeftBytes     uint64                 `protobuf:"varint,18,opt,name=state_left_bytes,json=stateLeftBytes,proto3" json:"state_left_bytes,omitempty"` // The approximate size of the files that a restore has yet to load.
+	Canary             *CodeNumbers           `protobuf:"bytes,19,opt,name=canary,proto3" json:"canary,omitempty"`                                          // The metrics of the new code during a canary deployment; unset otherwise.
+	Others             *CodeNumbers           `protobuf:"bytes,20,opt,name=others,proto3" json:"others,omitempty"`                                          // The metrics of the previous code during a canary deployment.
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -1409,19 +1410,20 @@ func (x *OperatorStatus) GetOthers() *CodeNumbers {
 	return nil
 }
 
-// FunctionsStatus says what stateful functions wait for.
+// FunctionsStatus describes the pending work of stateful functions.
 type FunctionsStatus struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
-	LoopBytes        uint64                 `protobuf:"varint,1,opt,name=loop_bytes,json=loopBytes,proto3" json:"loop_bytes,omitempty"`                        // messages on their way between functions, not yet taken
-	MessagesWaiting  uint64                 `protobuf:"varint,2,opt,name=messages_waiting,json=messagesWaiting,proto3" json:"messages_waiting,omitempty"`      // in mailboxes of functions at servers, and requests of functions
-	RequestsInFlight uint64                 `protobuf:"varint,3,opt,name=requests_in_flight,json=requestsInFlight,proto3" json:"requests_in_flight,omitempty"` // to servers
-	Delayed          uint64                 `protobuf:"varint,4,opt,name=delayed,proto3" json:"delayed,omitempty"`                                             // moments for which senders have delayed messages, as of the last checkpoint
-	Parked           uint64                 `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`                                               // addresses with messages for a type that the pipeline does not have, as of the last checkpoint
-	Quarantined      uint64                 `protobuf:"varint,6,opt,name=quarantined,proto3" json:"quarantined,omitempty"`                                     // addresses whose calls fail
-	Problem          string                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`                                              // the newest reason for which a call, a request or a message failed
-	ProblemTime      *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=problem_time,json=problemTime,proto3" json:"problem_time,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	LoopBytes        uint64                 `protobuf:"varint,1,opt,name=loop_bytes,json=loopBytes,proto3" json:"loop_bytes,omitempty"`                        // The size of the messages in transit between functions.
+	MessagesWaiting  uint64                 `protobuf:"varint,2,opt,name=messages_waiting,json=messagesWaiting,proto3" json:"messages_waiting,omitempty"`      // Messages in the mailboxes of remote functions, and requests made by functions.
+	RequestsInFlight uint64                 `protobuf:"varint,3,opt,name=requests_in_flight,json=requestsInFlight,proto3" json:"requests_in_flight,omitempty"` // Outstanding requests to servers.
+	Delayed          uint64                 `protobuf:"varint,4,opt,name=delayed,proto3" json:"delayed,omitempty"`                                             // The number of due times with delayed messages, counted per sender, as of the last checkpoint.
+	// Addresses with messages for a type that the pipeline does not define, as of the last checkpoint.
+	Parked        uint64                 `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`
+	Quarantined   uint64                 `protobuf:"varint,6,opt,name=quarantined,proto3" json:"quarantined,omitempty"` // Addresses whose calls fail.
+	Problem       string                 `protobuf:"bytes,7,opt,name=problem,proto3" json:"problem,omitempty"`          // The most recent reason why a call, request or message failed.
+	ProblemTime   *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=problem_time,json=problemTime,proto3" json:"problem_time,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FunctionsStatus) Reset() {
@@ -1517,8 +1519,8 @@ type Checkpoint struct {
 	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
 	Committed     *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=committed,proto3" json:"committed,omitempty"`
 	Published     bool                   `protobuf:"varint,5,opt,name=published,proto3" json:"published,omitempty"`
-	SizeBytes     uint64                 `protobuf:"varint,6,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`    // of what this checkpoint added
-	TotalBytes    uint64                 `protobuf:"varint,7,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"` // of all that its manifest names
+	SizeBytes     uint64                 `protobuf:"varint,6,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`    // The size of the data that this checkpoint added.
+	TotalBytes    uint64                 `protobuf:"varint,7,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"` // The size of all data that its manifest references.
 	DurationMs    uint32                 `protobuf:"varint,8,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
 	Manifest      string                 `protobuf:"bytes,9,opt,name=manifest,proto3" json:"manifest,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1623,12 +1625,12 @@ type PipelineStatus struct {
 	Pipeline          *Pipeline              `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
 	Operators         []*OperatorStatus      `protobuf:"bytes,2,rep,name=operators,proto3" json:"operators,omitempty"`
 	LastCheckpoint    *Checkpoint            `protobuf:"bytes,3,opt,name=last_checkpoint,json=lastCheckpoint,proto3" json:"last_checkpoint,omitempty"`
-	CheckpointProblem string                 `protobuf:"bytes,4,opt,name=checkpoint_problem,json=checkpointProblem,proto3" json:"checkpoint_problem,omitempty"` // why the last try did not complete
+	CheckpointProblem string                 `protobuf:"bytes,4,opt,name=checkpoint_problem,json=checkpointProblem,proto3" json:"checkpoint_problem,omitempty"` // The reason why the last checkpoint attempt did not complete.
 	Warnings          []string               `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	RecordsIn         uint64                 `protobuf:"varint,6,opt,name=records_in,json=recordsIn,proto3" json:"records_in,omitempty"`
 	RecordsOut        uint64                 `protobuf:"varint,7,opt,name=records_out,json=recordsOut,proto3" json:"records_out,omitempty"`
 	LagRecords        uint64                 `protobuf:"varint,8,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
-	Functions         *FunctionsStatus       `protobuf:"bytes,9,opt,name=functions,proto3" json:"functions,omitempty"` // absent: the pipeline has none
+	Functions         *FunctionsStatus       `protobuf:"bytes,9,opt,name=functions,proto3" json:"functions,omitempty"` // Absent if the pipeline has no stateful functions.
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1869,8 +1871,8 @@ func (x *GetPipelineRequest) GetName() string {
 type GetPipelineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Status        *PipelineStatus        `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`   // as applied
-	Graph         []*GraphOperator       `protobuf:"bytes,3,rep,name=graph,proto3" json:"graph,omitempty"` // what it came to
+	File          string                 `protobuf:"bytes,2,opt,name=file,proto3" json:"file,omitempty"`   // The file as it was applied.
+	Graph         []*GraphOperator       `protobuf:"bytes,3,rep,name=graph,proto3" json:"graph,omitempty"` // The resulting job graph.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1926,20 +1928,20 @@ func (x *GetPipelineResponse) GetGraph() []*GraphOperator {
 	return nil
 }
 
-// GraphOperator is a node of a job's graph. Each comes behind those that it reads
-// from, unless functions send to each other in a cycle.
+// GraphOperator is a node in a job graph. Operators are listed after their inputs, except where functions send
+// messages to each other in a cycle.
 type GraphOperator struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Operator      string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
 	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	Stage         uint32                 `protobuf:"varint,3,opt,name=stage,proto3" json:"stage,omitempty"` // operators of one stage share their tasks
+	Stage         uint32                 `protobuf:"varint,3,opt,name=stage,proto3" json:"stage,omitempty"` // Operators in the same stage share their tasks.
 	Parallelism   uint32                 `protobuf:"varint,4,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	Inputs        []*GraphInput          `protobuf:"bytes,5,rep,name=inputs,proto3" json:"inputs,omitempty"`
-	Topic         string                 `protobuf:"bytes,6,opt,name=topic,proto3" json:"topic,omitempty"`      // namespace/name that a source or sink is connected to; empty: none
-	Columns       string                 `protobuf:"bytes,7,opt,name=columns,proto3" json:"columns,omitempty"`  // of its main output
-	State         []string               `protobuf:"bytes,8,rep,name=state,proto3" json:"state,omitempty"`      // names of what it keeps by key
-	Changes       bool                   `protobuf:"varint,9,opt,name=changes,proto3" json:"changes,omitempty"` // its rows may take back earlier ones; ValidatePipeline alone tells
-	Config        string                 `protobuf:"bytes,10,opt,name=config,proto3" json:"config,omitempty"`   // JSON, as the operator reads it
+	Topic         string                 `protobuf:"bytes,6,opt,name=topic,proto3" json:"topic,omitempty"`      // The topic of a source or sink, as namespace/name; empty if there is none.
+	Columns       string                 `protobuf:"bytes,7,opt,name=columns,proto3" json:"columns,omitempty"`  // The columns of the main output.
+	State         []string               `protobuf:"bytes,8,rep,name=state,proto3" json:"state,omitempty"`      // The names of the keyed states.
+	Changes       bool                   `protobuf:"varint,9,opt,name=changes,proto3" json:"changes,omitempty"` // The output may contain retractions. Only ValidatePipeline sets this field.
+	Config        string                 `protobuf:"bytes,10,opt,name=config,proto3" json:"config,omitempty"`   // The operator's configuration as JSON.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2046,10 +2048,10 @@ func (x *GraphOperator) GetConfig() string {
 
 type GraphInput struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Operator      string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`         // that it reads from
-	Partitioning  string                 `protobuf:"bytes,2,opt,name=partitioning,proto3" json:"partitioning,omitempty"` // chained, forward, hash, broadcast, rebalance
-	Key           []string               `protobuf:"bytes,3,rep,name=key,proto3" json:"key,omitempty"`                   // columns, of hash
-	Feedback      bool                   `protobuf:"varint,4,opt,name=feedback,proto3" json:"feedback,omitempty"`        // it closes a cycle
+	Operator      string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`         // The upstream operator.
+	Partitioning  string                 `protobuf:"bytes,2,opt,name=partitioning,proto3" json:"partitioning,omitempty"` // chained, forward, hash, broadcast or rebalance.
+	Key           []string               `protobuf:"bytes,3,rep,name=key,proto3" json:"key,omitempty"`                   // The key columns for hash partitioning.
+	Feedback      bool                   `protobuf:"varint,4,opt,name=feedback,proto3" json:"feedback,omitempty"`        // The edge closes a cycle.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2166,7 +2168,7 @@ func (x *ExplainPipelineRequest) GetName() string {
 
 type ExplainPipelineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Causes        []*Cause               `protobuf:"bytes,1,rep,name=causes,proto3" json:"causes,omitempty"` // the one to look at first is first; there always is one
+	Causes        []*Cause               `protobuf:"bytes,1,rep,name=causes,proto3" json:"causes,omitempty"` // Most important first. There is always at least one.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2208,17 +2210,17 @@ func (x *ExplainPipelineResponse) GetCauses() []*Cause {
 	return nil
 }
 
-// Cause is one thing that holds a pipeline, or the word that nothing does.
+// Cause is one reason why a pipeline is slow or blocked, or the finding that there is none.
 type Cause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`     // for programs: slots, failed, key, sink, idle, …
-	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`         // a few sentences
-	Hint          string                 `protobuf:"bytes,3,opt,name=hint,proto3" json:"hint,omitempty"`         // what to do; empty: nothing
-	Since         *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=since,proto3" json:"since,omitempty"`       // absent: not known
-	Operator      string                 `protobuf:"bytes,5,opt,name=operator,proto3" json:"operator,omitempty"` // where the chain ends
+	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`     // A machine-readable code: slots, failed, key, sink, idle, and so on.
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`         // A description in a few sentences.
+	Hint          string                 `protobuf:"bytes,3,opt,name=hint,proto3" json:"hint,omitempty"`         // A suggested fix; empty if no action is required.
+	Since         *timestamppb.Timestamp `protobuf:"bytes,4,opt,name=since,proto3" json:"since,omitempty"`       // Absent if unknown.
+	Operator      string                 `protobuf:"bytes,5,opt,name=operator,proto3" json:"operator,omitempty"` // The operator at the root of the problem.
 	Task          *uint32                `protobuf:"varint,6,opt,name=task,proto3,oneof" json:"task,omitempty"`
 	Partition     string                 `protobuf:"bytes,7,opt,name=partition,proto3" json:"partition,omitempty"`
-	Key           string                 `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"` // JSON
+	Key           string                 `protobuf:"bytes,8,opt,name=key,proto3" json:"key,omitempty"` // The key as JSON.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2505,8 +2507,8 @@ type ResumePipelineRequest struct {
 	state           protoimpl.MessageState      `protogen:"open.v1"`
 	Namespace       string                      `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name            string                      `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	FromCheckpoint  uint64                      `protobuf:"varint,3,opt,name=from_checkpoint,json=fromCheckpoint,proto3" json:"from_checkpoint,omitempty"`    // 0: the last
-	AllowDuplicates bool                        `protobuf:"varint,4,opt,name=allow_duplicates,json=allowDuplicates,proto3" json:"allow_duplicates,omitempty"` // needed with an older checkpoint
+	FromCheckpoint  uint64                      `protobuf:"varint,3,opt,name=from_checkpoint,json=fromCheckpoint,proto3" json:"from_checkpoint,omitempty"`    // 0: the latest checkpoint.
+	AllowDuplicates bool                        `protobuf:"varint,4,opt,name=allow_duplicates,json=allowDuplicates,proto3" json:"allow_duplicates,omitempty"` // Required to resume from an older checkpoint.
 	Doubt           ResumePipelineRequest_Doubt `protobuf:"varint,5,opt,name=doubt,proto3,enum=weir.v1.ResumePipelineRequest_Doubt" json:"doubt,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -2622,11 +2624,12 @@ func (x *ResumePipelineResponse) GetPipeline() *Pipeline {
 }
 
 type RescalePipelineRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Parallelism   uint32                 `protobuf:"varint,3,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
-	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"` // as the status names it; empty: all whose file says no parallelism of their own
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Namespace   string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Name        string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Parallelism uint32                 `protobuf:"varint,3,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
+	// The operator's name in the status; empty for all operators without their own parallelism in the file.
+	Operator      string `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2693,8 +2696,8 @@ type RescalePipelineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pipeline      *Pipeline              `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
 	Unchanged     bool                   `protobuf:"varint,2,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
-	Graph         []string               `protobuf:"bytes,3,rep,name=graph,proto3" json:"graph,omitempty"` // as in DiffPipelineResponse
-	Kept          []string               `protobuf:"bytes,4,rep,name=kept,proto3" json:"kept,omitempty"`   // operators that keep their parallelism, and why
+	Graph         []string               `protobuf:"bytes,3,rep,name=graph,proto3" json:"graph,omitempty"` // See DiffPipelineResponse.
+	Kept          []string               `protobuf:"bytes,4,rep,name=kept,proto3" json:"kept,omitempty"`   // The operators that keep their parallelism, with the reasons.
 	Warnings      []*Problem             `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2769,7 +2772,7 @@ type ListRevisionsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // this one alone, with its file; 0: all that are kept
+	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // Return only this revision, including its file; 0 for all retained revisions.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2827,7 +2830,7 @@ func (x *ListRevisionsRequest) GetRevision() uint64 {
 
 type ListRevisionsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revisions     []*PipelineRevision    `protobuf:"bytes,1,rep,name=revisions,proto3" json:"revisions,omitempty"` // the newest first
+	Revisions     []*PipelineRevision    `protobuf:"bytes,1,rep,name=revisions,proto3" json:"revisions,omitempty"` // Newest first.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2870,19 +2873,22 @@ func (x *ListRevisionsResponse) GetRevisions() []*PipelineRevision {
 }
 
 type PipelineRevision struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Revision      uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	Applied       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=applied,proto3" json:"applied,omitempty"`
-	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`           // the id of a token; empty: nobody was asked who they are, or Weir itself
-	Changes       []string               `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"` // from the one before: lines of its file, - gone and + new, and ~ what the file does not say; none: that is not kept
-	Modules       []string               `protobuf:"bytes,5,rep,name=modules,proto3" json:"modules,omitempty"` // name@digest
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Revision uint64                 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
+	Applied  *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=applied,proto3" json:"applied,omitempty"`
+	// The author's token ID; empty if the caller was not authenticated or Weir applied the revision itself.
+	By string `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`
+	// Changes from the previous revision: removed (-) and added (+) lines of the file, and other changes (~). Empty if
+	// that revision is no longer retained.
+	Changes       []string               `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	Modules       []string               `protobuf:"bytes,5,rep,name=modules,proto3" json:"modules,omitempty"` // In the form name@digest.
 	Parallelism   uint32                 `protobuf:"varint,6,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
 	Current       bool                   `protobuf:"varint,7,opt,name=current,proto3" json:"current,omitempty"`
-	Again         uint64                 `protobuf:"varint,8,opt,name=again,proto3" json:"again,omitempty"`  // the earlier revision that it is once more; 0: none
-	Failed        string                 `protobuf:"bytes,9,opt,name=failed,proto3" json:"failed,omitempty"` // why it was taken back; empty: it was not
+	Again         uint64                 `protobuf:"varint,8,opt,name=again,proto3" json:"again,omitempty"`  // The earlier revision that this one reapplies; 0 if there is none.
+	Failed        string                 `protobuf:"bytes,9,opt,name=failed,proto3" json:"failed,omitempty"` // The reason why the revision was rolled back; empty if it was not.
 	FailedAt      *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=failed_at,json=failedAt,proto3" json:"failed_at,omitempty"`
-	File          string                 `protobuf:"bytes,11,opt,name=file,proto3" json:"file,omitempty"`      // as applied; only of one that is asked for alone
-	Canary        uint32                 `protobuf:"varint,12,opt,name=canary,proto3" json:"canary,omitempty"` // keys of 10,000 that its code was for; 0: all
+	File          string                 `protobuf:"bytes,11,opt,name=file,proto3" json:"file,omitempty"`      // The file as it was applied. Set only if a single revision was requested.
+	Canary        uint32                 `protobuf:"varint,12,opt,name=canary,proto3" json:"canary,omitempty"` // The number of keys per 10,000 that ran its code; 0 means all keys.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3005,7 +3011,7 @@ type RollbackPipelineRequest struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Namespace         string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name              string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Revision          uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // 0: the last one before the current that was not taken back
+	Revision          uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // 0: the latest earlier revision that was not rolled back.
 	AllowDroppedState bool                   `protobuf:"varint,4,opt,name=allow_dropped_state,json=allowDroppedState,proto3" json:"allow_dropped_state,omitempty"`
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -3072,8 +3078,8 @@ func (x *RollbackPipelineRequest) GetAllowDroppedState() bool {
 type RollbackPipelineResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pipeline      *Pipeline              `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
-	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`   // that it is once more
-	Unchanged     bool                   `protobuf:"varint,3,opt,name=unchanged,proto3" json:"unchanged,omitempty"` // it was that already
+	Revision      uint64                 `protobuf:"varint,2,opt,name=revision,proto3" json:"revision,omitempty"`   // The revision that was reapplied.
+	Unchanged     bool                   `protobuf:"varint,3,opt,name=unchanged,proto3" json:"unchanged,omitempty"` // The pipeline already matched that revision.
 	Diff          *DiffPipelineResponse  `protobuf:"bytes,4,opt,name=diff,proto3" json:"diff,omitempty"`
 	Warnings      []*Problem             `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3238,7 +3244,7 @@ type LogsRequest struct {
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Follow        bool                   `protobuf:"varint,3,opt,name=follow,proto3" json:"follow,omitempty"`
-	Tail          uint32                 `protobuf:"varint,4,opt,name=tail,proto3" json:"tail,omitempty"` // lines of the past; 0: all that is kept
+	Tail          uint32                 `protobuf:"varint,4,opt,name=tail,proto3" json:"tail,omitempty"` // The number of past lines; 0 for all retained lines.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3519,7 +3525,7 @@ func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
 
 type DeadLetter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // its sequence in the dead-letter topic and row
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // Derived from its sequence number in the dead-letter topic and its row.
 	Row           uint32                 `protobuf:"varint,2,opt,name=row,proto3" json:"row,omitempty"`
 	Time          *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
 	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`
@@ -3652,13 +3658,13 @@ func (x *DeadLetter) GetReplayed() bool {
 type ListDeadLettersRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // pipeline
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // The pipeline name.
 	After         uint64                 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`
-	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`   // 0: 100
-	Newest        bool                   `protobuf:"varint,5,opt,name=newest,proto3" json:"newest,omitempty"` // the newest first, from before on
-	Before        uint64                 `protobuf:"varint,6,opt,name=before,proto3" json:"before,omitempty"` // only those with a lower id; 0: all
-	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`  // only those for it, as reasons names it; empty: for any
-	Open          bool                   `protobuf:"varint,8,opt,name=open,proto3" json:"open,omitempty"`     // only those that were not replayed
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`   // Defaults to 100.
+	Newest        bool                   `protobuf:"varint,5,opt,name=newest,proto3" json:"newest,omitempty"` // List the newest first, starting at before.
+	Before        uint64                 `protobuf:"varint,6,opt,name=before,proto3" json:"before,omitempty"` // Only dead letters with a lower ID; 0 for all.
+	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`  // Only dead letters with this reason, as listed in reasons; empty for all.
+	Open          bool                   `protobuf:"varint,8,opt,name=open,proto3" json:"open,omitempty"`     // Only dead letters that have not been replayed.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3753,7 +3759,7 @@ type ListDeadLettersResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Letters       []*DeadLetter          `protobuf:"bytes,1,rep,name=letters,proto3" json:"letters,omitempty"`
 	Total         uint64                 `protobuf:"varint,2,opt,name=total,proto3" json:"total,omitempty"`
-	Reasons       []*DeadLetterReason    `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"` // of all that are there, the most frequent first
+	Reasons       []*DeadLetterReason    `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"` // The reasons of all retained dead letters, most frequent first.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3809,14 +3815,14 @@ func (x *ListDeadLettersResponse) GetReasons() []*DeadLetterReason {
 	return nil
 }
 
-// DeadLetterReason is what letters have in common: the operator, and the beginning of the
-// text, in which numbers and what stands in quotes do not count.
+// DeadLetterReason groups dead letters by operator and by the start of their message, ignoring numbers and quoted
+// values.
 type DeadLetterReason struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
 	Operator      string                 `protobuf:"bytes,2,opt,name=operator,proto3" json:"operator,omitempty"`
 	Letters       uint64                 `protobuf:"varint,3,opt,name=letters,proto3" json:"letters,omitempty"`
-	Open          uint64                 `protobuf:"varint,4,opt,name=open,proto3" json:"open,omitempty"` // that were not replayed
+	Open          uint64                 `protobuf:"varint,4,opt,name=open,proto3" json:"open,omitempty"` // The number that have not been replayed.
 	Newest        *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=newest,proto3" json:"newest,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3891,10 +3897,10 @@ type ReplayDeadLettersRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name      string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Ids       []uint64               `protobuf:"varint,3,rep,packed,name=ids,proto3" json:"ids,omitempty"` // empty: all
-	// Only those with a higher id, so that what was replayed already is left out.
+	Ids       []uint64               `protobuf:"varint,3,rep,packed,name=ids,proto3" json:"ids,omitempty"` // Empty: all dead letters.
+	// Only dead letters with a higher ID, to skip those that were already replayed.
 	After         uint64 `protobuf:"varint,4,opt,name=after,proto3" json:"after,omitempty"`
-	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"` // only those for it, as in ListDeadLettersResponse; without ids
+	Reason        string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"` // Only dead letters with this reason (see ListDeadLettersResponse); not used with ids.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3967,7 +3973,7 @@ func (x *ReplayDeadLettersRequest) GetReason() string {
 type ReplayDeadLettersResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Records       uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
-	Last          uint64                 `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"` // highest id that was replayed; 0: none was
+	Last          uint64                 `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"` // The highest replayed ID; 0 if none was replayed.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4017,13 +4023,14 @@ func (x *ReplayDeadLettersResponse) GetLast() uint64 {
 }
 
 type DeleteDeadLettersRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Ids           []uint64               `protobuf:"varint,3,rep,packed,name=ids,proto3" json:"ids,omitempty"`        // empty: all that the rest of the request leaves
-	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`          // as in ListDeadLettersResponse
-	Replayed      bool                   `protobuf:"varint,5,opt,name=replayed,proto3" json:"replayed,omitempty"`     // only those that were replayed
-	UpTo          uint64                 `protobuf:"varint,6,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"` // only those up to this id, so that none goes which nobody has seen; without ids it is needed
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Name      string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Ids       []uint64               `protobuf:"varint,3,rep,packed,name=ids,proto3" json:"ids,omitempty"`    // Empty: all dead letters that match the other fields.
+	Reason    string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`      // See ListDeadLettersResponse.
+	Replayed  bool                   `protobuf:"varint,5,opt,name=replayed,proto3" json:"replayed,omitempty"` // Only dead letters that have been replayed.
+	// Only dead letters up to this ID, which protects newer ones that you have not seen. Required without ids.
+	UpTo          uint64 `protobuf:"varint,6,opt,name=up_to,json=upTo,proto3" json:"up_to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4102,7 +4109,7 @@ func (x *DeleteDeadLettersRequest) GetUpTo() uint64 {
 
 type DeleteDeadLettersResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Letters       uint64                 `protobuf:"varint,1,opt,name=letters,proto3" json:"letters,omitempty"` // that are gone
+	Letters       uint64                 `protobuf:"varint,1,opt,name=letters,proto3" json:"letters,omitempty"` // The number of deleted dead letters.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

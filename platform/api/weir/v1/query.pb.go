@@ -75,8 +75,8 @@ func (x *DefineTablesRequest) GetSql() string {
 
 type DefineTablesResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Done          []string               `protobuf:"bytes,1,rep,name=done,proto3" json:"done,omitempty"`   // a line for each statement
-	Notes         []string               `protobuf:"bytes,2,rep,name=notes,proto3" json:"notes,omitempty"` // such as views that cannot be read any more
+	Done          []string               `protobuf:"bytes,1,rep,name=done,proto3" json:"done,omitempty"`   // One line per statement.
+	Notes         []string               `protobuf:"bytes,2,rep,name=notes,proto3" json:"notes,omitempty"` // Warnings, such as views that have become invalid.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -129,9 +129,9 @@ type RunQueryRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Sql       string                 `protobuf:"bytes,2,opt,name=sql,proto3" json:"sql,omitempty"`
-	// Go on as records come, until the call is ended, instead of to the end of what is there.
+	// Keep streaming new records until the call is canceled, instead of stopping at the current end of the input.
 	Follow bool `protobuf:"varint,3,opt,name=follow,proto3" json:"follow,omitempty"`
-	// Say now and then how much is read.
+	// Report progress periodically.
 	Progress      bool `protobuf:"varint,4,opt,name=progress,proto3" json:"progress,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -198,7 +198,7 @@ func (x *RunQueryRequest) GetProgress() bool {
 type QueryColumn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"` // as SQL writes it
+	Type          string                 `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"` // The SQL type name.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -250,19 +250,18 @@ func (x *QueryColumn) GetType() string {
 type RunQueryResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Columns []*QueryColumn         `protobuf:"bytes,1,rep,name=columns,proto3" json:"columns,omitempty"`
-	Rows    []string               `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`        // each a JSON array with a value for every column
-	Notes   []string               `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`      // such as what a topic's records were taken for
-	Refused uint64                 `protobuf:"varint,4,opt,name=refused,proto3" json:"refused,omitempty"` // rows so far that could not be read or computed
-	Reason  string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`    // of the first of them
-	// What each of the rows does: 0 a new one, 1 an update takes it back, 2 an update puts it
-	// in that one's place, 3 it is gone. Empty: all are new.
+	Rows    []string               `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`        // Each row is a JSON array with one value per column.
+	Notes   []string               `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`      // Notes, such as the format that was inferred for a topic.
+	Refused uint64                 `protobuf:"varint,4,opt,name=refused,proto3" json:"refused,omitempty"` // The number of rows so far that could not be decoded or computed.
+	Reason  string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`    // The reason for the first of these rows.
+	// The change kind of each row: 0 insert, 1 update before, 2 update after, 3 delete. Empty if all rows are inserts.
 	Kinds []byte `protobuf:"bytes,6,opt,name=kinds,proto3" json:"kinds,omitempty"`
-	// With the columns: rows go on coming, and may take back others.
+	// Sent with the columns: the result is unbounded and may contain retractions.
 	Follows       bool             `protobuf:"varint,7,opt,name=follows,proto3" json:"follows,omitempty"`
 	Changes       bool             `protobuf:"varint,8,opt,name=changes,proto3" json:"changes,omitempty"`
-	Graph         []*GraphOperator `protobuf:"bytes,9,rep,name=graph,proto3" json:"graph,omitempty"` // of EXPLAIN: the operators that the query comes to
-	Read          uint64           `protobuf:"varint,10,opt,name=read,proto3" json:"read,omitempty"` // with progress: records so far,
-	Left          uint64           `protobuf:"varint,11,opt,name=left,proto3" json:"left,omitempty"` // and those that are known to be left
+	Graph         []*GraphOperator `protobuf:"bytes,9,rep,name=graph,proto3" json:"graph,omitempty"` // The query's operators, for EXPLAIN.
+	Read          uint64           `protobuf:"varint,10,opt,name=read,proto3" json:"read,omitempty"` // With progress, the number of records read so far.
+	Left          uint64           `protobuf:"varint,11,opt,name=left,proto3" json:"left,omitempty"` // With progress, the number of records known to remain.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

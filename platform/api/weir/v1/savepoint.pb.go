@@ -31,7 +31,7 @@ type Savepoint struct {
 	Checkpoint     uint64                 `protobuf:"varint,5,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
 	Label          string                 `protobuf:"bytes,6,opt,name=label,proto3" json:"label,omitempty"`
 	Created        *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created,proto3" json:"created,omitempty"`
-	Cluster        string                 `protobuf:"bytes,8,opt,name=cluster,proto3" json:"cluster,omitempty"` // where it was made, if it was imported
+	Cluster        string                 `protobuf:"bytes,8,opt,name=cluster,proto3" json:"cluster,omitempty"` // The cluster that created the savepoint, if it was imported.
 	PipelineExists bool                   `protobuf:"varint,9,opt,name=pipeline_exists,json=pipelineExists,proto3" json:"pipeline_exists,omitempty"`
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
@@ -134,7 +134,7 @@ type SavepointState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Shape         string                 `protobuf:"bytes,2,opt,name=shape,proto3" json:"shape,omitempty"`
-	Entries       uint64                 `protobuf:"varint,3,opt,name=entries,proto3" json:"entries,omitempty"` // values, list entries, map entries or timers
+	Entries       uint64                 `protobuf:"varint,3,opt,name=entries,proto3" json:"entries,omitempty"` // The number of values, list entries, map entries or timers.
 	Keys          uint64                 `protobuf:"varint,4,opt,name=keys,proto3" json:"keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -201,7 +201,7 @@ func (x *SavepointState) GetKeys() uint64 {
 type SavepointPosition struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Split         string                 `protobuf:"bytes,1,opt,name=split,proto3" json:"split,omitempty"`
-	Position      string                 `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"` // JSON, as the connector writes it
+	Position      string                 `protobuf:"bytes,2,opt,name=position,proto3" json:"position,omitempty"` // The connector's position as JSON.
 	Watermark     *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=watermark,proto3" json:"watermark,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -262,11 +262,11 @@ type SavepointOperator struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Operator      string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
 	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	Tasks         uint32                 `protobuf:"varint,3,opt,name=tasks,proto3" json:"tasks,omitempty"` // that wrote it
+	Tasks         uint32                 `protobuf:"varint,3,opt,name=tasks,proto3" json:"tasks,omitempty"` // The number of tasks that wrote the state.
 	Bytes         uint64                 `protobuf:"varint,4,opt,name=bytes,proto3" json:"bytes,omitempty"`
 	States        []*SavepointState      `protobuf:"bytes,5,rep,name=states,proto3" json:"states,omitempty"`
 	Positions     []*SavepointPosition   `protobuf:"bytes,6,rep,name=positions,proto3" json:"positions,omitempty"`
-	Items         uint32                 `protobuf:"varint,7,opt,name=items,proto3" json:"items,omitempty"` // parts that belong to no key, positions aside
+	Items         uint32                 `protobuf:"varint,7,opt,name=items,proto3" json:"items,omitempty"` // The number of non-keyed state items, excluding source positions.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -457,7 +457,7 @@ func (x *CreateSavepointResponse) GetSavepoint() *Savepoint {
 type ListSavepointsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"` // empty: of all
+	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"` // Empty: all pipelines.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -606,8 +606,8 @@ type GetSavepointResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Savepoint     *Savepoint             `protobuf:"bytes,1,opt,name=savepoint,proto3" json:"savepoint,omitempty"`
 	Operators     []*SavepointOperator   `protobuf:"bytes,2,rep,name=operators,proto3" json:"operators,omitempty"`
-	Bytes         uint64                 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"` // of all that its manifest names
-	File          string                 `protobuf:"bytes,4,opt,name=file,proto3" json:"file,omitempty"`    // the pipeline file of the revision that wrote it
+	Bytes         uint64                 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"` // The size of all data that its manifest references.
+	File          string                 `protobuf:"bytes,4,opt,name=file,proto3" json:"file,omitempty"`    // The pipeline file of the revision that wrote the savepoint.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -724,7 +724,7 @@ func (x *ExportSavepointRequest) GetId() string {
 
 type ExportSavepointResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"` // the next piece of the archive
+	Data          []byte                 `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"` // The next chunk of the archive.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -768,9 +768,9 @@ func (x *ExportSavepointResponse) GetData() []byte {
 
 type ImportSavepointRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"` // in every message
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"` // Required in every message.
 	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"`
-	Label         string                 `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"` // of the first message; empty: the one it had
+	Label         string                 `protobuf:"bytes,3,opt,name=label,proto3" json:"label,omitempty"` // Read from the first message; empty to keep the original label.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -22,17 +22,17 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// StateOrigin says what was read.
+// StateOrigin identifies the state that was read.
 type StateOrigin struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Operator   string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
 	Checkpoint uint64                 `protobuf:"varint,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"`
-	Savepoint  string                 `protobuf:"bytes,3,opt,name=savepoint,proto3" json:"savepoint,omitempty"` // empty: it is a checkpoint of the pipeline
-	Revision   uint64                 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`  // of the pipeline, that wrote it
+	Savepoint  string                 `protobuf:"bytes,3,opt,name=savepoint,proto3" json:"savepoint,omitempty"` // Empty if the state is from a checkpoint of the pipeline.
+	Revision   uint64                 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`  // The pipeline revision that wrote the state.
 	Taken      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=taken,proto3" json:"taken,omitempty"`
-	Key        string                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"` // the key columns with their types
-	// What a task held at the time taken, between two batches: not committed. If the job
-	// restarts it goes on from the checkpoint, or a later one, and may come to other values.
+	Key        string                 `protobuf:"bytes,6,opt,name=key,proto3" json:"key,omitempty"` // The key columns and their types.
+	// The state was read from a running task between two batches and is not committed. If the job restarts, it resumes
+	// from the checkpoint or a later one and may compute different values.
 	Live          bool `protobuf:"varint,7,opt,name=live,proto3" json:"live,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -118,17 +118,18 @@ func (x *StateOrigin) GetLive() bool {
 }
 
 type StateEntry struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Key           string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`             // JSON: the value of the key column, or a list of them
-	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`         // $timers for timers
-	Kind          string                 `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`           // value, reducing, aggregating, list, map, timer; empty: the graph does not know the state
-	Entry         string                 `protobuf:"bytes,4,opt,name=entry,proto3" json:"entry,omitempty"`         // JSON: the key within a map, the number within a list; the name of a timer
-	Value         string                 `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`         // JSON; empty where only the bytes are known
-	Bytes         []byte                 `protobuf:"bytes,6,opt,name=bytes,proto3" json:"bytes,omitempty"`         // as stored, where value is empty
-	Undecoded     string                 `protobuf:"bytes,7,opt,name=undecoded,proto3" json:"undecoded,omitempty"` // why bytes of a known shape are shown as they are
-	Expires       *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires,proto3" json:"expires,omitempty"`     // when its time to live ends; may be past
-	Clock         string                 `protobuf:"bytes,9,opt,name=clock,proto3" json:"clock,omitempty"`         // of a timer: event_time, processing_time
-	Due           *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=due,proto3" json:"due,omitempty"`            // of a timer
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Key   string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`     // The value of the key column, or a list of values, as JSON.
+	State string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // The state name; $timers for timers.
+	// value, reducing, aggregating, list, map or timer; empty if the job graph does not declare the state.
+	Kind          string                 `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	Entry         string                 `protobuf:"bytes,4,opt,name=entry,proto3" json:"entry,omitempty"`         // The map key or list index as JSON, or the name of a timer.
+	Value         string                 `protobuf:"bytes,5,opt,name=value,proto3" json:"value,omitempty"`         // The value as JSON; empty if it cannot be decoded.
+	Bytes         []byte                 `protobuf:"bytes,6,opt,name=bytes,proto3" json:"bytes,omitempty"`         // The stored bytes, if value is empty.
+	Undecoded     string                 `protobuf:"bytes,7,opt,name=undecoded,proto3" json:"undecoded,omitempty"` // The reason why a value with a known layout could not be decoded.
+	Expires       *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=expires,proto3" json:"expires,omitempty"`     // When the TTL expires; may be in the past.
+	Clock         string                 `protobuf:"bytes,9,opt,name=clock,proto3" json:"clock,omitempty"`         // For a timer, event_time or processing_time.
+	Due           *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=due,proto3" json:"due,omitempty"`            // For a timer, when it fires.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -238,11 +239,11 @@ type GetStateRequest struct {
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
 	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"`
-	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`                // the value; of several columns a JSON list, or values with commas between
-	State         string                 `protobuf:"bytes,5,opt,name=state,proto3" json:"state,omitempty"`            // empty: all
-	Checkpoint    uint64                 `protobuf:"varint,6,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // 0: the last one, unless a savepoint is named
+	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`                // The key value. For several columns, a JSON list or comma-separated values.
+	State         string                 `protobuf:"bytes,5,opt,name=state,proto3" json:"state,omitempty"`            // Empty: all states.
+	Checkpoint    uint64                 `protobuf:"varint,6,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // 0: the latest checkpoint, unless a savepoint is specified.
 	Savepoint     string                 `protobuf:"bytes,7,opt,name=savepoint,proto3" json:"savepoint,omitempty"`
-	Live          bool                   `protobuf:"varint,8,opt,name=live,proto3" json:"live,omitempty"` // what the task holds now, in place of a checkpoint
+	Live          bool                   `protobuf:"varint,8,opt,name=live,proto3" json:"live,omitempty"` // Read the task's current state instead of a checkpoint.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -335,9 +336,9 @@ func (x *GetStateRequest) GetLive() bool {
 
 type GetStateResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Origin        *StateOrigin           `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"` // in the first message
+	Origin        *StateOrigin           `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"` // Set in the first message.
 	Entries       []*StateEntry          `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
-	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"` // in the last message: there are more entries than one call gives
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"` // Set in the last message if there are more entries than one call returns.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -398,11 +399,11 @@ type DumpStateRequest struct {
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
 	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"`
-	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`            // empty: all
-	Checkpoint    uint64                 `protobuf:"varint,5,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // 0: the last one, unless a savepoint is named
+	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`            // Empty: all states.
+	Checkpoint    uint64                 `protobuf:"varint,5,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // 0: the latest checkpoint, unless a savepoint is specified.
 	Savepoint     string                 `protobuf:"bytes,6,opt,name=savepoint,proto3" json:"savepoint,omitempty"`
-	Limit         uint64                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"` // of entries; 0: as many as one call gives
-	Live          bool                   `protobuf:"varint,8,opt,name=live,proto3" json:"live,omitempty"`   // what the tasks hold now, in place of a checkpoint
+	Limit         uint64                 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"` // The maximum number of entries; 0 for the server's limit.
+	Live          bool                   `protobuf:"varint,8,opt,name=live,proto3" json:"live,omitempty"`   // Read the tasks' current state instead of a checkpoint.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -495,9 +496,9 @@ func (x *DumpStateRequest) GetLive() bool {
 
 type DumpStateResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Origin        *StateOrigin           `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"` // in the first message
+	Origin        *StateOrigin           `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"` // Set in the first message.
 	Entries       []*StateEntry          `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
-	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"` // in the last message: the limit was reached, and there are more
+	More          bool                   `protobuf:"varint,3,opt,name=more,proto3" json:"more,omitempty"` // Set in the last message if the limit was reached and more entries exist.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -558,8 +559,8 @@ type RecordCallsRequest struct {
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
 	Operator      string                 `protobuf:"bytes,3,opt,name=operator,proto3" json:"operator,omitempty"`
-	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`      // as in GetState; empty: all calls
-	Bytes         uint64                 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"` // after which it ends; 0: 64 MiB
+	Key           string                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`      // See GetStateRequest; empty to record all calls.
+	Bytes         uint64                 `protobuf:"varint,5,opt,name=bytes,proto3" json:"bytes,omitempty"` // Stop after recording this many bytes; defaults to 64 MiB.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -632,10 +633,10 @@ func (x *RecordCallsRequest) GetBytes() uint64 {
 type RecordCallsResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Function      string                 `protobuf:"bytes,1,opt,name=function,proto3" json:"function,omitempty"`
-	Module        string                 `protobuf:"bytes,2,opt,name=module,proto3" json:"module,omitempty"`    // digest
-	Config        string                 `protobuf:"bytes,3,opt,name=config,proto3" json:"config,omitempty"`    // the function's own, JSON
-	Calls         []*RecordedCall        `protobuf:"bytes,4,rep,name=calls,proto3" json:"calls,omitempty"`      // none in the first message: it says that calls are recorded from now on
-	Dropped       uint64                 `protobuf:"varint,5,opt,name=dropped,proto3" json:"dropped,omitempty"` // calls that came faster than they were fetched
+	Module        string                 `protobuf:"bytes,2,opt,name=module,proto3" json:"module,omitempty"`    // The module's digest.
+	Config        string                 `protobuf:"bytes,3,opt,name=config,proto3" json:"config,omitempty"`    // The function's configuration as JSON.
+	Calls         []*RecordedCall        `protobuf:"bytes,4,rep,name=calls,proto3" json:"calls,omitempty"`      // Empty in the first message, which signals that recording has started.
+	Dropped       uint64                 `protobuf:"varint,5,opt,name=dropped,proto3" json:"dropped,omitempty"` // The number of calls that were dropped because the client read too slowly.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -707,12 +708,12 @@ func (x *RecordCallsResponse) GetDropped() uint64 {
 
 type RecordedCall struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Time          *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"` // the clock that the function saw
+	Time          *timestamppb.Timestamp `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"` // The time that the function observed.
 	Seed          uint64                 `protobuf:"varint,2,opt,name=seed,proto3" json:"seed,omitempty"`
-	Causes        uint32                 `protobuf:"varint,3,opt,name=causes,proto3" json:"causes,omitempty"` // rows and timers that it is about
+	Causes        uint32                 `protobuf:"varint,3,opt,name=causes,proto3" json:"causes,omitempty"` // The number of rows and timers in the call.
 	Call          []byte                 `protobuf:"bytes,4,opt,name=call,proto3" json:"call,omitempty"`
-	Reads         []*RecordedRead        `protobuf:"bytes,5,rep,name=reads,proto3" json:"reads,omitempty"`   // of state that does not travel with calls
-	Answer        []byte                 `protobuf:"bytes,6,opt,name=answer,proto3" json:"answer,omitempty"` // empty: the call died
+	Reads         []*RecordedRead        `protobuf:"bytes,5,rep,name=reads,proto3" json:"reads,omitempty"`   // Reads of state that is not passed with the call.
+	Answer        []byte                 `protobuf:"bytes,6,opt,name=answer,proto3" json:"answer,omitempty"` // Empty if the call crashed.
 	Died          string                 `protobuf:"bytes,7,opt,name=died,proto3" json:"died,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -74,16 +74,16 @@ func (Finding_Severity) EnumDescriptor() ([]byte, []int) {
 	return file_weir_v1_system_proto_rawDescGZIP(), []int{13, 0}
 }
 
-// Namespace holds topics, modules and pipelines apart from those of others.
+// Namespace isolates a set of topics, modules and pipelines.
 type Namespace struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Created       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=created,proto3" json:"created,omitempty"` // unset: it is there from the beginning
+	Created       *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=created,proto3" json:"created,omitempty"` // Unset for the built-in namespace.
 	Topics        uint32                 `protobuf:"varint,3,opt,name=topics,proto3" json:"topics,omitempty"`
 	Modules       uint32                 `protobuf:"varint,4,opt,name=modules,proto3" json:"modules,omitempty"`
 	Pipelines     uint32                 `protobuf:"varint,5,opt,name=pipelines,proto3" json:"pipelines,omitempty"`
-	Limits        *NamespaceLimits       `protobuf:"bytes,6,opt,name=limits,proto3" json:"limits,omitempty"` // 0 or unset: no limit
-	Used          *NamespaceLimits       `protobuf:"bytes,7,opt,name=used,proto3" json:"used,omitempty"`     // of what limits bound
+	Limits        *NamespaceLimits       `protobuf:"bytes,6,opt,name=limits,proto3" json:"limits,omitempty"` // 0 or unset means no limit.
+	Used          *NamespaceLimits       `protobuf:"bytes,7,opt,name=used,proto3" json:"used,omitempty"`     // The current usage of each limited resource.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -169,15 +169,15 @@ func (x *Namespace) GetUsed() *NamespaceLimits {
 
 type NamespaceLimits struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
-	Slots       *uint32                `protobuf:"varint,1,opt,name=slots,proto3,oneof" json:"slots,omitempty"`                                // of pipelines that are to run, together
-	Pipelines   *uint32                `protobuf:"varint,2,opt,name=pipelines,proto3,oneof" json:"pipelines,omitempty"`                        // running or not
-	Modules     *uint32                `protobuf:"varint,3,opt,name=modules,proto3,oneof" json:"modules,omitempty"`                            // names
-	ModuleBytes *uint64                `protobuf:"varint,4,opt,name=module_bytes,json=moduleBytes,proto3,oneof" json:"module_bytes,omitempty"` // of all versions that are kept
-	// Of guests, in each worker process; what is used is in the workers' metrics.
-	GuestShare  *uint32 `protobuf:"varint,5,opt,name=guest_share,json=guestShare,proto3,oneof" json:"guest_share,omitempty"`    // of the time of a CPU, in thousandths: 50 to 1,000,000
-	GuestMemory *uint64 `protobuf:"varint,6,opt,name=guest_memory,json=guestMemory,proto3,oneof" json:"guest_memory,omitempty"` // bytes of instances, the most that each may grow to
-	// What connectors may reach, with commas between; empty: anything, "none": nothing.
-	Hosts         *string `protobuf:"bytes,7,opt,name=hosts,proto3,oneof" json:"hosts,omitempty"` // db.example.com, *.example.com, 10.0.0.0/8, each with :PORT or without
+	Slots       *uint32                `protobuf:"varint,1,opt,name=slots,proto3,oneof" json:"slots,omitempty"`                                // The total for all pipelines whose desired state is running.
+	Pipelines   *uint32                `protobuf:"varint,2,opt,name=pipelines,proto3,oneof" json:"pipelines,omitempty"`                        // Includes stopped pipelines.
+	Modules     *uint32                `protobuf:"varint,3,opt,name=modules,proto3,oneof" json:"modules,omitempty"`                            // The number of module names.
+	ModuleBytes *uint64                `protobuf:"varint,4,opt,name=module_bytes,json=moduleBytes,proto3,oneof" json:"module_bytes,omitempty"` // The total for all retained versions.
+	// Limits for Wasm guests, per worker process. The workers' metrics report the usage.
+	GuestShare  *uint32 `protobuf:"varint,5,opt,name=guest_share,json=guestShare,proto3,oneof" json:"guest_share,omitempty"`    // CPU time in thousandths of a CPU, from 50 to 1,000,000.
+	GuestMemory *uint64 `protobuf:"varint,6,opt,name=guest_memory,json=guestMemory,proto3,oneof" json:"guest_memory,omitempty"` // The total of the instances' maximum memory sizes, in bytes.
+	// Comma-separated lists of what connectors may access. Empty allows everything, and "none" allows nothing.
+	Hosts         *string `protobuf:"bytes,7,opt,name=hosts,proto3,oneof" json:"hosts,omitempty"` // For example db.example.com, *.example.com or 10.0.0.0/8, each with an optional :PORT.
 	Folders       *string `protobuf:"bytes,8,opt,name=folders,proto3,oneof" json:"folders,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -272,7 +272,7 @@ func (x *NamespaceLimits) GetFolders() string {
 type SetNamespaceLimitsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Limits        *NamespaceLimits       `protobuf:"bytes,2,opt,name=limits,proto3" json:"limits,omitempty"` // what is unset stays as it is; 0 takes a limit away
+	Limits        *NamespaceLimits       `protobuf:"bytes,2,opt,name=limits,proto3" json:"limits,omitempty"` // Unset fields are unchanged; 0 removes a limit.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -491,7 +491,7 @@ func (*ListNamespacesRequest) Descriptor() ([]byte, []int) {
 
 type ListNamespacesResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespaces    []*Namespace           `protobuf:"bytes,1,rep,name=namespaces,proto3" json:"namespaces,omitempty"` // by name
+	Namespaces    []*Namespace           `protobuf:"bytes,1,rep,name=namespaces,proto3" json:"namespaces,omitempty"` // Sorted by name.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

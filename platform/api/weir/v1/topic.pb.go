@@ -25,7 +25,7 @@ const (
 type Layout int32
 
 const (
-	Layout_LAYOUT_UNSPECIFIED Layout = 0 // frames
+	Layout_LAYOUT_UNSPECIFIED Layout = 0 // Defaults to frames.
 	Layout_LAYOUT_FRAMES      Layout = 1
 	Layout_LAYOUT_RECORDS     Layout = 2
 )
@@ -72,17 +72,18 @@ func (Layout) EnumDescriptor() ([]byte, []int) {
 }
 
 type Topic struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Partitions    uint32                 `protobuf:"varint,3,opt,name=partitions,proto3" json:"partitions,omitempty"`
-	Layout        Layout                 `protobuf:"varint,4,opt,name=layout,proto3,enum=weir.v1.Layout" json:"layout,omitempty"`
-	Stream        string                 `protobuf:"bytes,5,opt,name=stream,proto3" json:"stream,omitempty"` // the JetStream stream that holds it
-	Incarnation   uint64                 `protobuf:"varint,6,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Created       *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created,proto3" json:"created,omitempty"`
-	MaxAgeMs      uint64                 `protobuf:"varint,8,opt,name=max_age_ms,json=maxAgeMs,proto3" json:"max_age_ms,omitempty"` // 0: kept for ever
-	MaxBytes      uint64                 `protobuf:"varint,9,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`   // 0: no limit
-	System        string                 `protobuf:"bytes,10,opt,name=system,proto3" json:"system,omitempty"`                       // what a pipeline made it for, such as dead_letter; empty: somebody made it
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Namespace   string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Name        string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Partitions  uint32                 `protobuf:"varint,3,opt,name=partitions,proto3" json:"partitions,omitempty"`
+	Layout      Layout                 `protobuf:"varint,4,opt,name=layout,proto3,enum=weir.v1.Layout" json:"layout,omitempty"`
+	Stream      string                 `protobuf:"bytes,5,opt,name=stream,proto3" json:"stream,omitempty"` // The JetStream stream that stores the topic.
+	Incarnation uint64                 `protobuf:"varint,6,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Created     *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created,proto3" json:"created,omitempty"`
+	MaxAgeMs    uint64                 `protobuf:"varint,8,opt,name=max_age_ms,json=maxAgeMs,proto3" json:"max_age_ms,omitempty"` // 0: unlimited retention.
+	MaxBytes    uint64                 `protobuf:"varint,9,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`   // 0: no limit.
+	// The purpose of a topic that a pipeline created, such as dead_letter; empty if a user created it.
+	System        string `protobuf:"bytes,10,opt,name=system,proto3" json:"system,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -248,14 +249,15 @@ func (x *PartitionInfo) GetLastSequence() uint64 {
 }
 
 type CreateTopicRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Partitions    uint32                 `protobuf:"varint,3,opt,name=partitions,proto3" json:"partitions,omitempty"` // 1..256; 0: 8
-	Layout        Layout                 `protobuf:"varint,4,opt,name=layout,proto3,enum=weir.v1.Layout" json:"layout,omitempty"`
-	MaxAgeMs      uint64                 `protobuf:"varint,5,opt,name=max_age_ms,json=maxAgeMs,proto3" json:"max_age_ms,omitempty"`
-	MaxBytes      uint64                 `protobuf:"varint,6,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
-	Replicas      uint32                 `protobuf:"varint,7,opt,name=replicas,proto3" json:"replicas,omitempty"` // servers of the log that keep it, 1..5; 0: three if there are as many
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Namespace  string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Name       string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Partitions uint32                 `protobuf:"varint,3,opt,name=partitions,proto3" json:"partitions,omitempty"` // From 1 to 256; defaults to 8.
+	Layout     Layout                 `protobuf:"varint,4,opt,name=layout,proto3,enum=weir.v1.Layout" json:"layout,omitempty"`
+	MaxAgeMs   uint64                 `protobuf:"varint,5,opt,name=max_age_ms,json=maxAgeMs,proto3" json:"max_age_ms,omitempty"`
+	MaxBytes   uint64                 `protobuf:"varint,6,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
+	// The number of NATS servers that store the topic, from 1 to 5; defaults to 3 if that many exist.
+	Replicas      uint32 `protobuf:"varint,7,opt,name=replicas,proto3" json:"replicas,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -387,8 +389,8 @@ type UpdateTopicRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	MaxAgeMs      *uint64                `protobuf:"varint,3,opt,name=max_age_ms,json=maxAgeMs,proto3,oneof" json:"max_age_ms,omitempty"` // 0: for ever; absent: as it is
-	MaxBytes      *uint64                `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3,oneof" json:"max_bytes,omitempty"`   // 0: no limit; absent: as it is
+	MaxAgeMs      *uint64                `protobuf:"varint,3,opt,name=max_age_ms,json=maxAgeMs,proto3,oneof" json:"max_age_ms,omitempty"` // 0: unlimited retention; absent: unchanged.
+	MaxBytes      *uint64                `protobuf:"varint,4,opt,name=max_bytes,json=maxBytes,proto3,oneof" json:"max_bytes,omitempty"`   // 0: no limit; absent: unchanged.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -555,10 +557,10 @@ type GetTopicResponse struct {
 	FirstSequence  uint64                 `protobuf:"varint,4,opt,name=first_sequence,json=firstSequence,proto3" json:"first_sequence,omitempty"`
 	LastSequence   uint64                 `protobuf:"varint,5,opt,name=last_sequence,json=lastSequence,proto3" json:"last_sequence,omitempty"`
 	Partitions     []*PartitionInfo       `protobuf:"bytes,6,rep,name=partitions,proto3" json:"partitions,omitempty"`
-	ReadBy         []string               `protobuf:"bytes,7,rep,name=read_by,json=readBy,proto3" json:"read_by,omitempty"` // pipelines
+	ReadBy         []string               `protobuf:"bytes,7,rep,name=read_by,json=readBy,proto3" json:"read_by,omitempty"` // Pipeline names.
 	WrittenBy      []string               `protobuf:"bytes,8,rep,name=written_by,json=writtenBy,proto3" json:"written_by,omitempty"`
-	PublishExample string                 `protobuf:"bytes,9,opt,name=publish_example,json=publishExample,proto3" json:"publish_example,omitempty"` // a working `nats pub` line; empty if plain NATS clients have nowhere to connect
-	Replicas       uint32                 `protobuf:"varint,10,opt,name=replicas,proto3" json:"replicas,omitempty"`                                 // servers of the log that keep it
+	PublishExample string                 `protobuf:"bytes,9,opt,name=publish_example,json=publishExample,proto3" json:"publish_example,omitempty"` // A working `nats pub` command; empty if NATS clients cannot connect directly.
+	Replicas       uint32                 `protobuf:"varint,10,opt,name=replicas,proto3" json:"replicas,omitempty"`                                 // The number of NATS servers that store the topic.
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -848,8 +850,8 @@ type Record struct {
 	// Set on records that were read.
 	Partition uint32 `protobuf:"varint,5,opt,name=partition,proto3" json:"partition,omitempty"`
 	Sequence  uint64 `protobuf:"varint,6,opt,name=sequence,proto3" json:"sequence,omitempty"`
-	Row       uint32 `protobuf:"varint,7,opt,name=row,proto3" json:"row,omitempty"` // within the frame at that sequence
-	// Value as JSON where the record came in a frame of typed columns.
+	Row       uint32 `protobuf:"varint,7,opt,name=row,proto3" json:"row,omitempty"` // The row within the frame at that sequence number.
+	// The value as JSON, if the record was stored in a frame of typed columns.
 	Json          string `protobuf:"bytes,8,opt,name=json,proto3" json:"json,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -945,7 +947,7 @@ type PublishRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Topic         string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
-	Records       []*Record              `protobuf:"bytes,3,rep,name=records,proto3" json:"records,omitempty"` // at most 8 MiB in all
+	Records       []*Record              `protobuf:"bytes,3,rep,name=records,proto3" json:"records,omitempty"` // At most 8 MiB in total.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1048,7 +1050,7 @@ func (x *PublishResponse) GetRecords() uint64 {
 type Frame struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Partition     uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
-	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"` // abi/README.md section 6
+	Data          []byte                 `protobuf:"bytes,2,opt,name=data,proto3" json:"data,omitempty"` // See abi/README.md, section 6.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1211,9 +1213,9 @@ type ReadRequest struct {
 	//	*ReadRequest_End
 	//	*ReadRequest_Sequence
 	From          isReadRequest_From `protobuf_oneof:"from"`
-	UntilEnd      bool               `protobuf:"varint,6,opt,name=until_end,json=untilEnd,proto3" json:"until_end,omitempty"` // stop at what was last when the call began
-	Limit         uint64             `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`                       // records; 0: none
-	Partitions    []uint32           `protobuf:"varint,8,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`      // empty: all
+	UntilEnd      bool               `protobuf:"varint,6,opt,name=until_end,json=untilEnd,proto3" json:"until_end,omitempty"` // Stop at the record that was last when the call started.
+	Limit         uint64             `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`                       // The maximum number of records; 0 for no limit.
+	Partitions    []uint32           `protobuf:"varint,8,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`      // Empty: all partitions.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1330,7 +1332,7 @@ type ReadRequest_End struct {
 }
 
 type ReadRequest_Sequence struct {
-	Sequence uint64 `protobuf:"varint,5,opt,name=sequence,proto3,oneof"` // of the stream
+	Sequence uint64 `protobuf:"varint,5,opt,name=sequence,proto3,oneof"` // A sequence number in the stream.
 }
 
 func (*ReadRequest_Start) isReadRequest_From() {}
@@ -1387,14 +1389,14 @@ type SearchRequest struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Topic     string                 `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
-	// Only what stands before: a sequence, and a row of its message; 0: the end.
+	// Search only before this sequence number and row; 0 starts at the end of the topic.
 	Before        uint64                 `protobuf:"varint,3,opt,name=before,proto3" json:"before,omitempty"`
-	BeforeRow     uint32                 `protobuf:"varint,4,opt,name=before_row,json=beforeRow,proto3" json:"before_row,omitempty"`   // 0: nothing of that message
-	BeforeTime    *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=before_time,json=beforeTime,proto3" json:"before_time,omitempty"` // only what was stored before; with before 0
-	Partitions    []uint32               `protobuf:"varint,6,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`           // empty: all
-	Key           []byte                 `protobuf:"bytes,7,opt,name=key,proto3,oneof" json:"key,omitempty"`                           // that records have, in whole
-	Contains      string                 `protobuf:"bytes,8,opt,name=contains,proto3" json:"contains,omitempty"`                       // text in key, value or headers, in any case; empty: any record
-	Limit         uint32                 `protobuf:"varint,9,opt,name=limit,proto3" json:"limit,omitempty"`                            // records; 0: 50, at most 500
+	BeforeRow     uint32                 `protobuf:"varint,4,opt,name=before_row,json=beforeRow,proto3" json:"before_row,omitempty"`   // 0 excludes the entire message at that sequence number.
+	BeforeTime    *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=before_time,json=beforeTime,proto3" json:"before_time,omitempty"` // Only records stored before this time; used if before is 0.
+	Partitions    []uint32               `protobuf:"varint,6,rep,packed,name=partitions,proto3" json:"partitions,omitempty"`           // Empty: all partitions.
+	Key           []byte                 `protobuf:"bytes,7,opt,name=key,proto3,oneof" json:"key,omitempty"`                           // Only records with exactly this key.
+	Contains      string                 `protobuf:"bytes,8,opt,name=contains,proto3" json:"contains,omitempty"`                       // A case-insensitive substring of the key, value or headers; empty matches all records.
+	Limit         uint32                 `protobuf:"varint,9,opt,name=limit,proto3" json:"limit,omitempty"`                            // The maximum number of records, at most 500; defaults to 50.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1494,12 +1496,12 @@ func (x *SearchRequest) GetLimit() uint32 {
 
 type SearchResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
-	Records []*Record              `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"` // the newest first
-	// Where to go on; before is 0 if everything was looked at.
+	Records []*Record              `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"` // Newest first.
+	// The position at which to continue; before is 0 if the search is complete.
 	Before        uint64                 `protobuf:"varint,2,opt,name=before,proto3" json:"before,omitempty"`
 	BeforeRow     uint32                 `protobuf:"varint,3,opt,name=before_row,json=beforeRow,proto3" json:"before_row,omitempty"`
-	Looked        uint64                 `protobuf:"varint,4,opt,name=looked,proto3" json:"looked,omitempty"`              // records that were looked at
-	BackTo        *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=back_to,json=backTo,proto3" json:"back_to,omitempty"` // when the earliest of them was stored
+	Looked        uint64                 `protobuf:"varint,4,opt,name=looked,proto3" json:"looked,omitempty"`              // The number of records scanned.
+	BackTo        *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=back_to,json=backTo,proto3" json:"back_to,omitempty"` // When the oldest scanned record was stored.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

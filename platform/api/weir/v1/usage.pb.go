@@ -24,9 +24,9 @@ const (
 
 type ListUsageRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"` // empty: all
-	Since         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`         // a moment of the first hour; absent: 24 hours ago
-	Until         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3" json:"until,omitempty"`         // a moment of the last hour; absent: now
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"` // Empty: all namespaces.
+	Since         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`         // Any time within the first hour; defaults to 24 hours ago.
+	Until         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3" json:"until,omitempty"`         // Any time within the last hour; defaults to now.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -82,22 +82,22 @@ func (x *ListUsageRequest) GetUntil() *timestamppb.Timestamp {
 	return nil
 }
 
-// Usage is what a pipeline has used within an hour; one that it has used nothing in is left out.
+// Usage is a pipeline's resource usage during one hour. Hours without usage are omitted.
 type Usage struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Namespace         string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	Pipeline          string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
-	Hour              *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=hour,proto3" json:"hour,omitempty"`                                                // its begin
-	FunctionSeconds   float64                `protobuf:"fixed64,4,opt,name=function_seconds,json=functionSeconds,proto3" json:"function_seconds,omitempty"` // that functions in modules have computed
-	TaskSeconds       float64                `protobuf:"fixed64,5,opt,name=task_seconds,json=taskSeconds,proto3" json:"task_seconds,omitempty"`             // that tasks were at work, functions included
-	Calls             uint64                 `protobuf:"varint,6,opt,name=calls,proto3" json:"calls,omitempty"`                                             // of functions in modules
-	Requests          uint64                 `protobuf:"varint,7,opt,name=requests,proto3" json:"requests,omitempty"`                                       // to functions at servers, and of functions
+	Hour              *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=hour,proto3" json:"hour,omitempty"`                                                // The start of the hour.
+	FunctionSeconds   float64                `protobuf:"fixed64,4,opt,name=function_seconds,json=functionSeconds,proto3" json:"function_seconds,omitempty"` // The execution time of Wasm functions.
+	TaskSeconds       float64                `protobuf:"fixed64,5,opt,name=task_seconds,json=taskSeconds,proto3" json:"task_seconds,omitempty"`             // The busy time of tasks, including functions.
+	Calls             uint64                 `protobuf:"varint,6,opt,name=calls,proto3" json:"calls,omitempty"`                                             // Calls of Wasm functions.
+	Requests          uint64                 `protobuf:"varint,7,opt,name=requests,proto3" json:"requests,omitempty"`                                       // Requests to remote functions and requests made by functions.
 	RecordsIn         uint64                 `protobuf:"varint,8,opt,name=records_in,json=recordsIn,proto3" json:"records_in,omitempty"`
 	RecordsOut        uint64                 `protobuf:"varint,9,opt,name=records_out,json=recordsOut,proto3" json:"records_out,omitempty"`
 	BytesIn           uint64                 `protobuf:"varint,10,opt,name=bytes_in,json=bytesIn,proto3" json:"bytes_in,omitempty"`
 	BytesOut          uint64                 `protobuf:"varint,11,opt,name=bytes_out,json=bytesOut,proto3" json:"bytes_out,omitempty"`
-	MemoryByteSeconds float64                `protobuf:"fixed64,12,opt,name=memory_byte_seconds,json=memoryByteSeconds,proto3" json:"memory_byte_seconds,omitempty"` // of functions
-	StateByteSeconds  float64                `protobuf:"fixed64,13,opt,name=state_byte_seconds,json=stateByteSeconds,proto3" json:"state_byte_seconds,omitempty"`    // that tasks held
+	MemoryByteSeconds float64                `protobuf:"fixed64,12,opt,name=memory_byte_seconds,json=memoryByteSeconds,proto3" json:"memory_byte_seconds,omitempty"` // The memory of functions.
+	StateByteSeconds  float64                `protobuf:"fixed64,13,opt,name=state_byte_seconds,json=stateByteSeconds,proto3" json:"state_byte_seconds,omitempty"`    // The state held by tasks.
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -226,7 +226,7 @@ func (x *Usage) GetStateByteSeconds() float64 {
 type ListUsageResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Usage         []*Usage               `protobuf:"bytes,1,rep,name=usage,proto3" json:"usage,omitempty"`
-	From          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"` // in the first answer: the hour with which the sums begin
+	From          *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"` // Set in the first response: the first hour that the totals cover.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

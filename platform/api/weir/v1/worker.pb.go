@@ -27,21 +27,22 @@ type Worker struct {
 	Id         string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Epoch      uint64                 `protobuf:"varint,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
 	Address    string                 `protobuf:"bytes,3,opt,name=address,proto3" json:"address,omitempty"`
-	Node       string                 `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"` // the machine
+	Node       string                 `protobuf:"bytes,4,opt,name=node,proto3" json:"node,omitempty"` // The name of the machine.
 	Slots      uint32                 `protobuf:"varint,5,opt,name=slots,proto3" json:"slots,omitempty"`
-	Used       uint32                 `protobuf:"varint,6,opt,name=used,proto3" json:"used,omitempty"` // slots that hold tasks
+	Used       uint32                 `protobuf:"varint,6,opt,name=used,proto3" json:"used,omitempty"` // The number of slots in use.
 	Version    string                 `protobuf:"bytes,7,opt,name=version,proto3" json:"version,omitempty"`
 	Draining   bool                   `protobuf:"varint,8,opt,name=draining,proto3" json:"draining,omitempty"`
 	Connected  bool                   `protobuf:"varint,9,opt,name=connected,proto3" json:"connected,omitempty"`
 	Registered *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=registered,proto3" json:"registered,omitempty"`
-	Pipelines  []string               `protobuf:"bytes,11,rep,name=pipelines,proto3" json:"pipelines,omitempty"` // NAMESPACE/NAME of those with tasks here
-	// What its process takes of the machine. All 0: it has not said yet, or its version does not.
-	ProcessorsUsed   float64 `protobuf:"fixed64,12,opt,name=processors_used,json=processorsUsed,proto3" json:"processors_used,omitempty"` // over the last seconds
-	Processors       uint32  `protobuf:"varint,13,opt,name=processors,proto3" json:"processors,omitempty"`                                // that it may use
+	Pipelines  []string               `protobuf:"bytes,11,rep,name=pipelines,proto3" json:"pipelines,omitempty"` // The pipelines with tasks on this worker, as NAMESPACE/NAME.
+	// The resource usage of the process. All values are 0 if it has not reported yet or its version does not report
+	// them.
+	ProcessorsUsed   float64 `protobuf:"fixed64,12,opt,name=processors_used,json=processorsUsed,proto3" json:"processors_used,omitempty"` // Averaged over the last few seconds.
+	Processors       uint32  `protobuf:"varint,13,opt,name=processors,proto3" json:"processors,omitempty"`                                // The number of CPUs available to the process.
 	MemoryBytes      uint64  `protobuf:"varint,14,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
-	MemoryLimitBytes uint64  `protobuf:"varint,15,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"` // that there are for it; 0: not known
-	// When it was given up, if it did not leave in order and has not come back for some hours. Pipelines are
-	// then those that had tasks there.
+	MemoryLimitBytes uint64  `protobuf:"varint,15,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"` // The memory available to the process; 0 if unknown.
+	// When the worker was declared lost, if it did not shut down gracefully and has not returned since; such workers
+	// are listed for a few hours. The pipelines field then lists those that had tasks on it.
 	Lost          *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=lost,proto3" json:"lost,omitempty"`
 	LostReason    string                 `protobuf:"bytes,17,opt,name=lost_reason,json=lostReason,proto3" json:"lost_reason,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -235,7 +236,7 @@ func (*ListWorkersRequest) Descriptor() ([]byte, []int) {
 
 type ListWorkersResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Workers       []*Worker              `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"` // by id
+	Workers       []*Worker              `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"` // Sorted by ID.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -280,7 +281,7 @@ func (x *ListWorkersResponse) GetWorkers() []*Worker {
 type ReadWorkerLogRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Tail          uint32                 `protobuf:"varint,2,opt,name=tail,proto3" json:"tail,omitempty"` // lines; 0: all that are kept
+	Tail          uint32                 `protobuf:"varint,2,opt,name=tail,proto3" json:"tail,omitempty"` // The number of lines; 0 for all retained lines.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -331,7 +332,7 @@ func (x *ReadWorkerLogRequest) GetTail() uint32 {
 
 type ReadWorkerLogResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Lines         []*LogLine             `protobuf:"bytes,1,rep,name=lines,proto3" json:"lines,omitempty"` // oldest first
+	Lines         []*LogLine             `protobuf:"bytes,1,rep,name=lines,proto3" json:"lines,omitempty"` // Oldest first.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -462,14 +463,15 @@ func (x *DrainWorkerResponse) GetWorker() *Worker {
 }
 
 type ClusterController struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	RaftAddress   string                 `protobuf:"bytes,2,opt,name=raft_address,json=raftAddress,proto3" json:"raft_address,omitempty"`
-	Url           string                 `protobuf:"bytes,3,opt,name=url,proto3" json:"url,omitempty"`
-	Version       string                 `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
-	Voter         bool                   `protobuf:"varint,5,opt,name=voter,proto3" json:"voter,omitempty"`
-	Leads         bool                   `protobuf:"varint,6,opt,name=leads,proto3" json:"leads,omitempty"`
-	SilentSince   *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=silent_since,json=silentSince,proto3" json:"silent_since,omitempty"` // when the leader heard of it last, if it does not answer
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Id          string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	RaftAddress string                 `protobuf:"bytes,2,opt,name=raft_address,json=raftAddress,proto3" json:"raft_address,omitempty"`
+	Url         string                 `protobuf:"bytes,3,opt,name=url,proto3" json:"url,omitempty"`
+	Version     string                 `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
+	Voter       bool                   `protobuf:"varint,5,opt,name=voter,proto3" json:"voter,omitempty"`
+	Leads       bool                   `protobuf:"varint,6,opt,name=leads,proto3" json:"leads,omitempty"`
+	// When the leader last received a response, if the controller is unreachable.
+	SilentSince   *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=silent_since,json=silentSince,proto3" json:"silent_since,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -591,7 +593,7 @@ func (*ListControllersRequest) Descriptor() ([]byte, []int) {
 
 type ListControllersResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Controllers   []*ClusterController   `protobuf:"bytes,1,rep,name=controllers,proto3" json:"controllers,omitempty"` // by id
+	Controllers   []*ClusterController   `protobuf:"bytes,1,rep,name=controllers,proto3" json:"controllers,omitempty"` // Sorted by ID.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

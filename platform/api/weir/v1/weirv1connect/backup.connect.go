@@ -43,10 +43,10 @@ const (
 
 // BackupServiceClient is a client for the weir.v1.BackupService service.
 type BackupServiceClient interface {
-	// CreateBackup takes savepoints and sends the archive, piece by piece.
+	// CreateBackup takes savepoints and streams the archive in chunks.
 	CreateBackup(context.Context, *connect.Request[v1.CreateBackupRequest]) (*connect.ServerStreamForClient[v1.CreateBackupResponse], error)
-	// RestoreBackup takes what CreateBackup sent, checks all of it against itself and
-	// this cluster, and only then makes what is in it.
+	// RestoreBackup receives an archive from CreateBackup. It validates the entire archive and checks it against this
+	// cluster before it creates anything.
 	RestoreBackup(context.Context) *connect.ClientStreamForClient[v1.RestoreBackupRequest, v1.RestoreBackupResponse]
 }
 
@@ -94,10 +94,10 @@ func (c *backupServiceClient) RestoreBackup(ctx context.Context) *connect.Client
 
 // BackupServiceHandler is an implementation of the weir.v1.BackupService service.
 type BackupServiceHandler interface {
-	// CreateBackup takes savepoints and sends the archive, piece by piece.
+	// CreateBackup takes savepoints and streams the archive in chunks.
 	CreateBackup(context.Context, *connect.Request[v1.CreateBackupRequest], *connect.ServerStream[v1.CreateBackupResponse]) error
-	// RestoreBackup takes what CreateBackup sent, checks all of it against itself and
-	// this cluster, and only then makes what is in it.
+	// RestoreBackup receives an archive from CreateBackup. It validates the entire archive and checks it against this
+	// cluster before it creates anything.
 	RestoreBackup(context.Context, *connect.ClientStream[v1.RestoreBackupRequest]) (*connect.Response[v1.RestoreBackupResponse], error)
 }
 

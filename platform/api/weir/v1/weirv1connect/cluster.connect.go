@@ -57,21 +57,21 @@ const (
 
 // ClusterServiceClient is a client for the weir.v1.ClusterService service.
 type ClusterServiceClient interface {
-	// About tells what a process has to know before it joins.
+	// About returns the information that a process requires before it joins.
 	About(context.Context, *connect.Request[v1.AboutRequest]) (*connect.Response[v1.AboutResponse], error)
-	// Join registers a worker. The same id again ends the registration before.
+	// Join registers a worker. It replaces any earlier registration with the same ID.
 	Join(context.Context, *connect.Request[v1.JoinRequest]) (*connect.Response[v1.JoinResponse], error)
-	// Follow is a worker's connection: when it ends, the worker's tasks are given to others.
+	// Follow is a worker's control stream. When it ends, the worker's tasks are reassigned.
 	Follow(context.Context, *connect.Request[v1.FollowRequest]) (*connect.ServerStreamForClient[v1.FollowResponse], error)
-	// Report carries a worker's reports; an answer renews its lease.
+	// Report delivers a worker's reports. A response renews the worker's lease.
 	Report(context.Context, *connect.Request[v1.ReportRequest]) (*connect.Response[v1.ReportResponse], error)
 	Drain(context.Context, *connect.Request[v1.DrainRequest]) (*connect.Response[v1.DrainResponse], error)
 	Leave(context.Context, *connect.Request[v1.LeaveRequest]) (*connect.Response[v1.LeaveResponse], error)
-	// FindTopic looks up where a topic's records are.
+	// FindTopic returns where a topic's records are stored.
 	FindTopic(context.Context, *connect.Request[v1.FindTopicRequest]) (*connect.Response[v1.FindTopicResponse], error)
-	// FindReach says which hosts and folders the connectors of a pipeline, or of a namespace, may reach.
+	// FindReach returns the hosts and directories that the connectors of a pipeline or namespace may access.
 	FindReach(context.Context, *connect.Request[v1.FindReachRequest]) (*connect.Response[v1.FindReachResponse], error)
-	// Announce enters a controller's addresses into the catalog.
+	// Announce records a controller's addresses in the catalog.
 	Announce(context.Context, *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error)
 }
 
@@ -203,21 +203,21 @@ func (c *clusterServiceClient) Announce(ctx context.Context, req *connect.Reques
 
 // ClusterServiceHandler is an implementation of the weir.v1.ClusterService service.
 type ClusterServiceHandler interface {
-	// About tells what a process has to know before it joins.
+	// About returns the information that a process requires before it joins.
 	About(context.Context, *connect.Request[v1.AboutRequest]) (*connect.Response[v1.AboutResponse], error)
-	// Join registers a worker. The same id again ends the registration before.
+	// Join registers a worker. It replaces any earlier registration with the same ID.
 	Join(context.Context, *connect.Request[v1.JoinRequest]) (*connect.Response[v1.JoinResponse], error)
-	// Follow is a worker's connection: when it ends, the worker's tasks are given to others.
+	// Follow is a worker's control stream. When it ends, the worker's tasks are reassigned.
 	Follow(context.Context, *connect.Request[v1.FollowRequest], *connect.ServerStream[v1.FollowResponse]) error
-	// Report carries a worker's reports; an answer renews its lease.
+	// Report delivers a worker's reports. A response renews the worker's lease.
 	Report(context.Context, *connect.Request[v1.ReportRequest]) (*connect.Response[v1.ReportResponse], error)
 	Drain(context.Context, *connect.Request[v1.DrainRequest]) (*connect.Response[v1.DrainResponse], error)
 	Leave(context.Context, *connect.Request[v1.LeaveRequest]) (*connect.Response[v1.LeaveResponse], error)
-	// FindTopic looks up where a topic's records are.
+	// FindTopic returns where a topic's records are stored.
 	FindTopic(context.Context, *connect.Request[v1.FindTopicRequest]) (*connect.Response[v1.FindTopicResponse], error)
-	// FindReach says which hosts and folders the connectors of a pipeline, or of a namespace, may reach.
+	// FindReach returns the hosts and directories that the connectors of a pipeline or namespace may access.
 	FindReach(context.Context, *connect.Request[v1.FindReachRequest]) (*connect.Response[v1.FindReachResponse], error)
-	// Announce enters a controller's addresses into the catalog.
+	// Announce records a controller's addresses in the catalog.
 	Announce(context.Context, *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error)
 }
 

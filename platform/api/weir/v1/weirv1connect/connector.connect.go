@@ -40,8 +40,8 @@ const (
 
 // ConnectorServiceClient is a client for the weir.v1.ConnectorService service.
 type ConnectorServiceClient interface {
-	// TryConnectors connects to all that a file reads, asks and writes, from where the server is. It
-	// takes a few records, writes nothing, and says what it saw.
+	// TryConnectors connects from the server to every source, lookup table and sink in a file. It reads a few records,
+	// writes nothing, and reports the results.
 	TryConnectors(context.Context, *connect.Request[v1.TryConnectorsRequest]) (*connect.Response[v1.TryConnectorsResponse], error)
 }
 
@@ -77,8 +77,8 @@ func (c *connectorServiceClient) TryConnectors(ctx context.Context, req *connect
 
 // ConnectorServiceHandler is an implementation of the weir.v1.ConnectorService service.
 type ConnectorServiceHandler interface {
-	// TryConnectors connects to all that a file reads, asks and writes, from where the server is. It
-	// takes a few records, writes nothing, and says what it saw.
+	// TryConnectors connects from the server to every source, lookup table and sink in a file. It reads a few records,
+	// writes nothing, and reports the results.
 	TryConnectors(context.Context, *connect.Request[v1.TryConnectorsRequest]) (*connect.Response[v1.TryConnectorsResponse], error)
 }
 

@@ -59,24 +59,25 @@ const (
 
 // FunctionServiceClient is a client for the weir.v1.FunctionService service.
 type FunctionServiceClient interface {
-	// Send stores messages before it answers. They are delivered once, in order per
-	// address, also if the pipeline stands still now.
+	// Send stores messages before it responds. They are delivered exactly once and in order per address, even if the
+	// pipeline is currently stopped.
 	Send(context.Context, *connect.Request[v1.SendRequest]) (*connect.Response[v1.SendResponse], error)
-	// Call sends a message and waits for the first that the function answers its caller.
+	// Call sends a message and waits for the function's first reply.
 	Call(context.Context, *connect.Request[v1.CallRequest]) (*connect.Response[v1.CallResponse], error)
-	// GetFunctionState gives what an address holds in the newest checkpoint; not found if that is nothing.
+	// GetFunctionState returns the state of an address in the latest checkpoint, or not_found if it has none.
 	GetFunctionState(context.Context, *connect.Request[v1.GetFunctionStateRequest]) (*connect.Response[v1.GetFunctionStateResponse], error)
-	// WatchFunction gives the last messages that an address got and sent, and keeps the next ones for some seconds. Of an
-	// address for which nobody has asked, only what came as its task began is known, if that was a moment ago.
+	// WatchFunction returns the most recent messages that an address received and sent, and records further ones for a
+	// few seconds. For an address that was not being watched, only the messages from just after a recent task start are
+	// available.
 	WatchFunction(context.Context, *connect.Request[v1.WatchFunctionRequest]) (*connect.Response[v1.WatchFunctionResponse], error)
-	// ListFunctions lists the types of a namespace.
+	// ListFunctions lists the function types of a namespace.
 	ListFunctions(context.Context, *connect.Request[v1.ListFunctionsRequest]) (*connect.Response[v1.ListFunctionsResponse], error)
-	// GetFunction tells of one type: its state, and where its messages come from.
+	// GetFunction describes a function type, including its state and the sources of its messages.
 	GetFunction(context.Context, *connect.Request[v1.GetFunctionRequest]) (*connect.Response[v1.GetFunctionResponse], error)
-	// ListQuarantine lists addresses that are set aside because calls of their
-	// server fail, as of the newest checkpoint.
+	// ListQuarantine lists the addresses that are quarantined because calls to their remote function fail, as of the
+	// latest checkpoint.
 	ListQuarantine(context.Context, *connect.Request[v1.ListQuarantineRequest]) (*connect.Response[v1.ListQuarantineResponse], error)
-	// ControlQuarantine stores a command to an address that is set aside.
+	// ControlQuarantine sends a command to a quarantined address.
 	ControlQuarantine(context.Context, *connect.Request[v1.ControlQuarantineRequest]) (*connect.Response[v1.ControlQuarantineResponse], error)
 }
 
@@ -196,24 +197,25 @@ func (c *functionServiceClient) ControlQuarantine(ctx context.Context, req *conn
 
 // FunctionServiceHandler is an implementation of the weir.v1.FunctionService service.
 type FunctionServiceHandler interface {
-	// Send stores messages before it answers. They are delivered once, in order per
-	// address, also if the pipeline stands still now.
+	// Send stores messages before it responds. They are delivered exactly once and in order per address, even if the
+	// pipeline is currently stopped.
 	Send(context.Context, *connect.Request[v1.SendRequest]) (*connect.Response[v1.SendResponse], error)
-	// Call sends a message and waits for the first that the function answers its caller.
+	// Call sends a message and waits for the function's first reply.
 	Call(context.Context, *connect.Request[v1.CallRequest]) (*connect.Response[v1.CallResponse], error)
-	// GetFunctionState gives what an address holds in the newest checkpoint; not found if that is nothing.
+	// GetFunctionState returns the state of an address in the latest checkpoint, or not_found if it has none.
 	GetFunctionState(context.Context, *connect.Request[v1.GetFunctionStateRequest]) (*connect.Response[v1.GetFunctionStateResponse], error)
-	// WatchFunction gives the last messages that an address got and sent, and keeps the next ones for some seconds. Of an
-	// address for which nobody has asked, only what came as its task began is known, if that was a moment ago.
+	// WatchFunction returns the most recent messages that an address received and sent, and records further ones for a
+	// few seconds. For an address that was not being watched, only the messages from just after a recent task start are
+	// available.
 	WatchFunction(context.Context, *connect.Request[v1.WatchFunctionRequest]) (*connect.Response[v1.WatchFunctionResponse], error)
-	// ListFunctions lists the types of a namespace.
+	// ListFunctions lists the function types of a namespace.
 	ListFunctions(context.Context, *connect.Request[v1.ListFunctionsRequest]) (*connect.Response[v1.ListFunctionsResponse], error)
-	// GetFunction tells of one type: its state, and where its messages come from.
+	// GetFunction describes a function type, including its state and the sources of its messages.
 	GetFunction(context.Context, *connect.Request[v1.GetFunctionRequest]) (*connect.Response[v1.GetFunctionResponse], error)
-	// ListQuarantine lists addresses that are set aside because calls of their
-	// server fail, as of the newest checkpoint.
+	// ListQuarantine lists the addresses that are quarantined because calls to their remote function fail, as of the
+	// latest checkpoint.
 	ListQuarantine(context.Context, *connect.Request[v1.ListQuarantineRequest]) (*connect.Response[v1.ListQuarantineResponse], error)
-	// ControlQuarantine stores a command to an address that is set aside.
+	// ControlQuarantine sends a command to a quarantined address.
 	ControlQuarantine(context.Context, *connect.Request[v1.ControlQuarantineRequest]) (*connect.Response[v1.ControlQuarantineResponse], error)
 }
 

@@ -46,11 +46,11 @@ const (
 
 // ObserveServiceClient is a client for the weir.v1.ObserveService service.
 type ObserveServiceClient interface {
-	// ListStandings tells of each pipeline of a namespace how it does, in one line.
+	// ListStandings returns a short summary of each pipeline in a namespace.
 	ListStandings(context.Context, *connect.Request[v1.ListStandingsRequest]) (*connect.Response[v1.ListStandingsResponse], error)
-	// GetHistory gives the numbers of a pipeline over time, and what happened to it meanwhile.
+	// GetHistory returns a pipeline's metrics over time and the events in that period.
 	GetHistory(context.Context, *connect.Request[v1.GetHistoryRequest]) (*connect.Response[v1.GetHistoryResponse], error)
-	// ListTasks gives the tasks of an operator one by one; none while the pipeline does not run.
+	// ListTasks returns the tasks of an operator. The list is empty while the pipeline is not running.
 	ListTasks(context.Context, *connect.Request[v1.ListTasksRequest]) (*connect.Response[v1.ListTasksResponse], error)
 }
 
@@ -113,11 +113,11 @@ func (c *observeServiceClient) ListTasks(ctx context.Context, req *connect.Reque
 
 // ObserveServiceHandler is an implementation of the weir.v1.ObserveService service.
 type ObserveServiceHandler interface {
-	// ListStandings tells of each pipeline of a namespace how it does, in one line.
+	// ListStandings returns a short summary of each pipeline in a namespace.
 	ListStandings(context.Context, *connect.Request[v1.ListStandingsRequest]) (*connect.Response[v1.ListStandingsResponse], error)
-	// GetHistory gives the numbers of a pipeline over time, and what happened to it meanwhile.
+	// GetHistory returns a pipeline's metrics over time and the events in that period.
 	GetHistory(context.Context, *connect.Request[v1.GetHistoryRequest]) (*connect.Response[v1.GetHistoryResponse], error)
-	// ListTasks gives the tasks of an operator one by one; none while the pipeline does not run.
+	// ListTasks returns the tasks of an operator. The list is empty while the pipeline is not running.
 	ListTasks(context.Context, *connect.Request[v1.ListTasksRequest]) (*connect.Response[v1.ListTasksResponse], error)
 }
 

@@ -90,34 +90,34 @@ const (
 
 // PipelineServiceClient is a client for the weir.v1.PipelineService service.
 type PipelineServiceClient interface {
-	// ValidatePipeline checks a file against the modules and topics that are there.
+	// ValidatePipeline checks a file against the existing modules and topics.
 	ValidatePipeline(context.Context, *connect.Request[v1.ValidatePipelineRequest]) (*connect.Response[v1.ValidatePipelineResponse], error)
-	// DiffPipeline says what applying the file would change, state first.
+	// DiffPipeline reports what applying a file would change, starting with state.
 	DiffPipeline(context.Context, *connect.Request[v1.DiffPipelineRequest]) (*connect.Response[v1.DiffPipelineResponse], error)
 	ApplyPipeline(context.Context, *connect.Request[v1.ApplyPipelineRequest]) (*connect.Response[v1.ApplyPipelineResponse], error)
 	ListPipelines(context.Context, *connect.Request[v1.ListPipelinesRequest]) (*connect.Response[v1.ListPipelinesResponse], error)
 	GetPipeline(context.Context, *connect.Request[v1.GetPipelineRequest]) (*connect.Response[v1.GetPipelineResponse], error)
-	// ExplainPipeline says what holds a pipeline, to the end of the chain, and what to do.
+	// ExplainPipeline traces a pipeline's bottleneck or blockage to its root cause and suggests a fix.
 	ExplainPipeline(context.Context, *connect.Request[v1.ExplainPipelineRequest]) (*connect.Response[v1.ExplainPipelineResponse], error)
-	// WatchPipeline sends the status at once and at every change, at most once a second.
+	// WatchPipeline sends the status immediately and after every change, at most once per second.
 	WatchPipeline(context.Context, *connect.Request[v1.WatchPipelineRequest]) (*connect.ServerStreamForClient[v1.WatchPipelineResponse], error)
-	// StopPipeline takes a last checkpoint, publishes it and gives the slots back.
+	// StopPipeline takes a final checkpoint, publishes its output and releases the slots.
 	StopPipeline(context.Context, *connect.Request[v1.StopPipelineRequest]) (*connect.Response[v1.StopPipelineResponse], error)
 	ResumePipeline(context.Context, *connect.Request[v1.ResumePipelineRequest]) (*connect.Response[v1.ResumePipelineResponse], error)
-	// RescalePipeline gives a pipeline a revision at another parallelism; its file stays as it is.
+	// RescalePipeline creates a revision with a different parallelism. The pipeline file is unchanged.
 	RescalePipeline(context.Context, *connect.Request[v1.RescalePipelineRequest]) (*connect.Response[v1.RescalePipelineResponse], error)
-	// ListRevisions tells what was applied, by whom, and what it changed.
+	// ListRevisions lists the applied revisions with their authors and changes.
 	ListRevisions(context.Context, *connect.Request[v1.ListRevisionsRequest]) (*connect.Response[v1.ListRevisionsResponse], error)
-	// RollbackPipeline applies an earlier revision again, with the modules of then.
+	// RollbackPipeline reapplies an earlier revision with the module versions that it used.
 	RollbackPipeline(context.Context, *connect.Request[v1.RollbackPipelineRequest]) (*connect.Response[v1.RollbackPipelineResponse], error)
 	DeletePipeline(context.Context, *connect.Request[v1.DeletePipelineRequest]) (*connect.Response[v1.DeletePipelineResponse], error)
-	// Logs streams what guests and the runtime said of a pipeline.
+	// Logs streams the log lines of a pipeline's guests and of the runtime.
 	Logs(context.Context, *connect.Request[v1.LogsRequest]) (*connect.ServerStreamForClient[v1.LogsResponse], error)
 	ListCheckpoints(context.Context, *connect.Request[v1.ListCheckpointsRequest]) (*connect.Response[v1.ListCheckpointsResponse], error)
 	ListDeadLetters(context.Context, *connect.Request[v1.ListDeadLettersRequest]) (*connect.Response[v1.ListDeadLettersResponse], error)
-	// ReplayDeadLetters publishes dead letters to the topics they came from once more.
+	// ReplayDeadLetters republishes dead letters to their original topics.
 	ReplayDeadLetters(context.Context, *connect.Request[v1.ReplayDeadLettersRequest]) (*connect.Response[v1.ReplayDeadLettersResponse], error)
-	// DeleteDeadLetters takes dead letters away, for good.
+	// DeleteDeadLetters permanently deletes dead letters.
 	DeleteDeadLetters(context.Context, *connect.Request[v1.DeleteDeadLettersRequest]) (*connect.Response[v1.DeleteDeadLettersResponse], error)
 }
 
@@ -363,34 +363,34 @@ func (c *pipelineServiceClient) DeleteDeadLetters(ctx context.Context, req *conn
 
 // PipelineServiceHandler is an implementation of the weir.v1.PipelineService service.
 type PipelineServiceHandler interface {
-	// ValidatePipeline checks a file against the modules and topics that are there.
+	// ValidatePipeline checks a file against the existing modules and topics.
 	ValidatePipeline(context.Context, *connect.Request[v1.ValidatePipelineRequest]) (*connect.Response[v1.ValidatePipelineResponse], error)
-	// DiffPipeline says what applying the file would change, state first.
+	// DiffPipeline reports what applying a file would change, starting with state.
 	DiffPipeline(context.Context, *connect.Request[v1.DiffPipelineRequest]) (*connect.Response[v1.DiffPipelineResponse], error)
 	ApplyPipeline(context.Context, *connect.Request[v1.ApplyPipelineRequest]) (*connect.Response[v1.ApplyPipelineResponse], error)
 	ListPipelines(context.Context, *connect.Request[v1.ListPipelinesRequest]) (*connect.Response[v1.ListPipelinesResponse], error)
 	GetPipeline(context.Context, *connect.Request[v1.GetPipelineRequest]) (*connect.Response[v1.GetPipelineResponse], error)
-	// ExplainPipeline says what holds a pipeline, to the end of the chain, and what to do.
+	// ExplainPipeline traces a pipeline's bottleneck or blockage to its root cause and suggests a fix.
 	ExplainPipeline(context.Context, *connect.Request[v1.ExplainPipelineRequest]) (*connect.Response[v1.ExplainPipelineResponse], error)
-	// WatchPipeline sends the status at once and at every change, at most once a second.
+	// WatchPipeline sends the status immediately and after every change, at most once per second.
 	WatchPipeline(context.Context, *connect.Request[v1.WatchPipelineRequest], *connect.ServerStream[v1.WatchPipelineResponse]) error
-	// StopPipeline takes a last checkpoint, publishes it and gives the slots back.
+	// StopPipeline takes a final checkpoint, publishes its output and releases the slots.
 	StopPipeline(context.Context, *connect.Request[v1.StopPipelineRequest]) (*connect.Response[v1.StopPipelineResponse], error)
 	ResumePipeline(context.Context, *connect.Request[v1.ResumePipelineRequest]) (*connect.Response[v1.ResumePipelineResponse], error)
-	// RescalePipeline gives a pipeline a revision at another parallelism; its file stays as it is.
+	// RescalePipeline creates a revision with a different parallelism. The pipeline file is unchanged.
 	RescalePipeline(context.Context, *connect.Request[v1.RescalePipelineRequest]) (*connect.Response[v1.RescalePipelineResponse], error)
-	// ListRevisions tells what was applied, by whom, and what it changed.
+	// ListRevisions lists the applied revisions with their authors and changes.
 	ListRevisions(context.Context, *connect.Request[v1.ListRevisionsRequest]) (*connect.Response[v1.ListRevisionsResponse], error)
-	// RollbackPipeline applies an earlier revision again, with the modules of then.
+	// RollbackPipeline reapplies an earlier revision with the module versions that it used.
 	RollbackPipeline(context.Context, *connect.Request[v1.RollbackPipelineRequest]) (*connect.Response[v1.RollbackPipelineResponse], error)
 	DeletePipeline(context.Context, *connect.Request[v1.DeletePipelineRequest]) (*connect.Response[v1.DeletePipelineResponse], error)
-	// Logs streams what guests and the runtime said of a pipeline.
+	// Logs streams the log lines of a pipeline's guests and of the runtime.
 	Logs(context.Context, *connect.Request[v1.LogsRequest], *connect.ServerStream[v1.LogsResponse]) error
 	ListCheckpoints(context.Context, *connect.Request[v1.ListCheckpointsRequest]) (*connect.Response[v1.ListCheckpointsResponse], error)
 	ListDeadLetters(context.Context, *connect.Request[v1.ListDeadLettersRequest]) (*connect.Response[v1.ListDeadLettersResponse], error)
-	// ReplayDeadLetters publishes dead letters to the topics they came from once more.
+	// ReplayDeadLetters republishes dead letters to their original topics.
 	ReplayDeadLetters(context.Context, *connect.Request[v1.ReplayDeadLettersRequest]) (*connect.Response[v1.ReplayDeadLettersResponse], error)
-	// DeleteDeadLetters takes dead letters away, for good.
+	// DeleteDeadLetters permanently deletes dead letters.
 	DeleteDeadLetters(context.Context, *connect.Request[v1.DeleteDeadLettersRequest]) (*connect.Response[v1.DeleteDeadLettersResponse], error)
 }
 

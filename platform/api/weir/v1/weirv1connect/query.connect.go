@@ -42,10 +42,10 @@ const (
 
 // QueryServiceClient is a client for the weir.v1.QueryService service.
 type QueryServiceClient interface {
-	// Run streams the rows of the one query in the text. The first answer has its columns.
+	// Run streams the rows of the single query in a SQL script. The first response contains the columns.
 	Run(context.Context, *connect.Request[v1.RunQueryRequest]) (*connect.ServerStreamForClient[v1.RunQueryResponse], error)
-	// DefineTables makes, changes and drops tables and views that last: all that CREATE, ALTER
-	// and DROP in the text say, or nothing of it.
+	// DefineTables creates, alters and drops persistent tables and views. It applies all CREATE, ALTER and DROP
+	// statements in the script atomically.
 	DefineTables(context.Context, *connect.Request[v1.DefineTablesRequest]) (*connect.Response[v1.DefineTablesResponse], error)
 }
 
@@ -93,10 +93,10 @@ func (c *queryServiceClient) DefineTables(ctx context.Context, req *connect.Requ
 
 // QueryServiceHandler is an implementation of the weir.v1.QueryService service.
 type QueryServiceHandler interface {
-	// Run streams the rows of the one query in the text. The first answer has its columns.
+	// Run streams the rows of the single query in a SQL script. The first response contains the columns.
 	Run(context.Context, *connect.Request[v1.RunQueryRequest], *connect.ServerStream[v1.RunQueryResponse]) error
-	// DefineTables makes, changes and drops tables and views that last: all that CREATE, ALTER
-	// and DROP in the text say, or nothing of it.
+	// DefineTables creates, alters and drops persistent tables and views. It applies all CREATE, ALTER and DROP
+	// statements in the script atomically.
 	DefineTables(context.Context, *connect.Request[v1.DefineTablesRequest]) (*connect.Response[v1.DefineTablesResponse], error)
 }
 

@@ -55,14 +55,14 @@ const (
 
 // SavepointServiceClient is a client for the weir.v1.SavepointService service.
 type SavepointServiceClient interface {
-	// CreateSavepoint takes a checkpoint, waits until its output is visible, and keeps it.
+	// CreateSavepoint takes a checkpoint, waits until its output is published, and retains it as a savepoint.
 	CreateSavepoint(context.Context, *connect.Request[v1.CreateSavepointRequest]) (*connect.Response[v1.CreateSavepointResponse], error)
 	ListSavepoints(context.Context, *connect.Request[v1.ListSavepointsRequest]) (*connect.Response[v1.ListSavepointsResponse], error)
-	// GetSavepoint tells what is in a savepoint.
+	// GetSavepoint describes the contents of a savepoint.
 	GetSavepoint(context.Context, *connect.Request[v1.GetSavepointRequest]) (*connect.Response[v1.GetSavepointResponse], error)
-	// ExportSavepoint sends a savepoint whole, as a tar archive.
+	// ExportSavepoint streams a complete savepoint as a tar archive.
 	ExportSavepoint(context.Context, *connect.Request[v1.ExportSavepointRequest]) (*connect.ServerStreamForClient[v1.ExportSavepointResponse], error)
-	// ImportSavepoint takes what ExportSavepoint sent, and verifies every byte.
+	// ImportSavepoint receives an archive from ExportSavepoint and verifies all of its data.
 	ImportSavepoint(context.Context) *connect.ClientStreamForClient[v1.ImportSavepointRequest, v1.ImportSavepointResponse]
 	DeleteSavepoint(context.Context, *connect.Request[v1.DeleteSavepointRequest]) (*connect.Response[v1.DeleteSavepointResponse], error)
 }
@@ -161,14 +161,14 @@ func (c *savepointServiceClient) DeleteSavepoint(ctx context.Context, req *conne
 
 // SavepointServiceHandler is an implementation of the weir.v1.SavepointService service.
 type SavepointServiceHandler interface {
-	// CreateSavepoint takes a checkpoint, waits until its output is visible, and keeps it.
+	// CreateSavepoint takes a checkpoint, waits until its output is published, and retains it as a savepoint.
 	CreateSavepoint(context.Context, *connect.Request[v1.CreateSavepointRequest]) (*connect.Response[v1.CreateSavepointResponse], error)
 	ListSavepoints(context.Context, *connect.Request[v1.ListSavepointsRequest]) (*connect.Response[v1.ListSavepointsResponse], error)
-	// GetSavepoint tells what is in a savepoint.
+	// GetSavepoint describes the contents of a savepoint.
 	GetSavepoint(context.Context, *connect.Request[v1.GetSavepointRequest]) (*connect.Response[v1.GetSavepointResponse], error)
-	// ExportSavepoint sends a savepoint whole, as a tar archive.
+	// ExportSavepoint streams a complete savepoint as a tar archive.
 	ExportSavepoint(context.Context, *connect.Request[v1.ExportSavepointRequest], *connect.ServerStream[v1.ExportSavepointResponse]) error
-	// ImportSavepoint takes what ExportSavepoint sent, and verifies every byte.
+	// ImportSavepoint receives an archive from ExportSavepoint and verifies all of its data.
 	ImportSavepoint(context.Context, *connect.ClientStream[v1.ImportSavepointRequest]) (*connect.Response[v1.ImportSavepointResponse], error)
 	DeleteSavepoint(context.Context, *connect.Request[v1.DeleteSavepointRequest]) (*connect.Response[v1.DeleteSavepointResponse], error)
 }

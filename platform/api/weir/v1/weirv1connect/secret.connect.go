@@ -51,7 +51,7 @@ type SecretServiceClient interface {
 	SetSecret(context.Context, *connect.Request[v1.SetSecretRequest]) (*connect.Response[v1.SetSecretResponse], error)
 	ListSecrets(context.Context, *connect.Request[v1.ListSecretsRequest]) (*connect.Response[v1.ListSecretsResponse], error)
 	DeleteSecret(context.Context, *connect.Request[v1.DeleteSecretRequest]) (*connect.Response[v1.DeleteSecretResponse], error)
-	// OpenSecret gives a value to a worker that starts a task.
+	// OpenSecret returns a value to a worker that is starting a task.
 	OpenSecret(context.Context, *connect.Request[v1.OpenSecretRequest]) (*connect.Response[v1.OpenSecretResponse], error)
 }
 
@@ -127,7 +127,7 @@ type SecretServiceHandler interface {
 	SetSecret(context.Context, *connect.Request[v1.SetSecretRequest]) (*connect.Response[v1.SetSecretResponse], error)
 	ListSecrets(context.Context, *connect.Request[v1.ListSecretsRequest]) (*connect.Response[v1.ListSecretsResponse], error)
 	DeleteSecret(context.Context, *connect.Request[v1.DeleteSecretRequest]) (*connect.Response[v1.DeleteSecretResponse], error)
-	// OpenSecret gives a value to a worker that starts a task.
+	// OpenSecret returns a value to a worker that is starting a task.
 	OpenSecret(context.Context, *connect.Request[v1.OpenSecretRequest]) (*connect.Response[v1.OpenSecretResponse], error)
 }
 

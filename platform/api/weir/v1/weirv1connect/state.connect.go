@@ -44,14 +44,14 @@ const (
 
 // StateServiceClient is a client for the weir.v1.StateService service.
 type StateServiceClient interface {
-	// GetState gives all that an operator holds for one key; not found if that is nothing.
+	// GetState returns an operator's state for one key, or not_found if there is none.
 	GetState(context.Context, *connect.Request[v1.GetStateRequest]) (*connect.ServerStreamForClient[v1.GetStateResponse], error)
-	// DumpState gives what an operator holds: of a checkpoint, which is one moment, in
-	// order of key hashes; of running tasks key by key in no order, each key, up to 1 MiB
-	// of it, as it was at a moment of the call. A key that is there all the while comes once.
+	// DumpState returns an operator's state. A checkpoint is a consistent snapshot and is returned in key hash order.
+	// Live state is returned in no particular order: each key, up to 1 MiB of its state, is read at some time during
+	// the call, and a key that exists throughout the call is returned exactly once.
 	DumpState(context.Context, *connect.Request[v1.DumpStateRequest]) (*connect.ServerStreamForClient[v1.DumpStateResponse], error)
-	// RecordCalls gives the calls of a function in which a key comes, as they are made, with all that the function saw: what
-	// it was given, its state, its clock. So they can be made again elsewhere.
+	// RecordCalls streams the function calls that involve a key as they happen. Each call includes its input, state and
+	// clock, so that it can be replayed elsewhere.
 	RecordCalls(context.Context, *connect.Request[v1.RecordCallsRequest]) (*connect.ServerStreamForClient[v1.RecordCallsResponse], error)
 }
 
@@ -111,14 +111,14 @@ func (c *stateServiceClient) RecordCalls(ctx context.Context, req *connect.Reque
 
 // StateServiceHandler is an implementation of the weir.v1.StateService service.
 type StateServiceHandler interface {
-	// GetState gives all that an operator holds for one key; not found if that is nothing.
+	// GetState returns an operator's state for one key, or not_found if there is none.
 	GetState(context.Context, *connect.Request[v1.GetStateRequest], *connect.ServerStream[v1.GetStateResponse]) error
-	// DumpState gives what an operator holds: of a checkpoint, which is one moment, in
-	// order of key hashes; of running tasks key by key in no order, each key, up to 1 MiB
-	// of it, as it was at a moment of the call. A key that is there all the while comes once.
+	// DumpState returns an operator's state. A checkpoint is a consistent snapshot and is returned in key hash order.
+	// Live state is returned in no particular order: each key, up to 1 MiB of its state, is read at some time during
+	// the call, and a key that exists throughout the call is returned exactly once.
 	DumpState(context.Context, *connect.Request[v1.DumpStateRequest], *connect.ServerStream[v1.DumpStateResponse]) error
-	// RecordCalls gives the calls of a function in which a key comes, as they are made, with all that the function saw: what
-	// it was given, its state, its clock. So they can be made again elsewhere.
+	// RecordCalls streams the function calls that involve a key as they happen. Each call includes its input, state and
+	// clock, so that it can be replayed elsewhere.
 	RecordCalls(context.Context, *connect.Request[v1.RecordCallsRequest], *connect.ServerStream[v1.RecordCallsResponse]) error
 }
 

@@ -55,14 +55,14 @@ const (
 // SystemServiceClient is a client for the weir.v1.SystemService service.
 type SystemServiceClient interface {
 	GetVersion(context.Context, *connect.Request[v1.GetVersionRequest]) (*connect.Response[v1.GetVersionResponse], error)
-	// Doctor checks what pipelines rely on and says what to do about each finding.
+	// Doctor checks the prerequisites of pipelines and suggests a fix for each finding.
 	Doctor(context.Context, *connect.Request[v1.DoctorRequest]) (*connect.Response[v1.DoctorResponse], error)
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)
 	ListNamespaces(context.Context, *connect.Request[v1.ListNamespacesRequest]) (*connect.Response[v1.ListNamespacesResponse], error)
 	// DeleteNamespace removes an empty namespace.
 	DeleteNamespace(context.Context, *connect.Request[v1.DeleteNamespaceRequest]) (*connect.Response[v1.DeleteNamespaceResponse], error)
-	// SetNamespaceLimits changes what a namespace may have. What it has already stays;
-	// what would grow beyond a limit is refused with RESOURCE_EXHAUSTED.
+	// SetNamespaceLimits changes a namespace's limits. Existing objects are not affected; requests that would exceed a
+	// limit fail with RESOURCE_EXHAUSTED.
 	SetNamespaceLimits(context.Context, *connect.Request[v1.SetNamespaceLimitsRequest]) (*connect.Response[v1.SetNamespaceLimitsResponse], error)
 }
 
@@ -161,14 +161,14 @@ func (c *systemServiceClient) SetNamespaceLimits(ctx context.Context, req *conne
 // SystemServiceHandler is an implementation of the weir.v1.SystemService service.
 type SystemServiceHandler interface {
 	GetVersion(context.Context, *connect.Request[v1.GetVersionRequest]) (*connect.Response[v1.GetVersionResponse], error)
-	// Doctor checks what pipelines rely on and says what to do about each finding.
+	// Doctor checks the prerequisites of pipelines and suggests a fix for each finding.
 	Doctor(context.Context, *connect.Request[v1.DoctorRequest]) (*connect.Response[v1.DoctorResponse], error)
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)
 	ListNamespaces(context.Context, *connect.Request[v1.ListNamespacesRequest]) (*connect.Response[v1.ListNamespacesResponse], error)
 	// DeleteNamespace removes an empty namespace.
 	DeleteNamespace(context.Context, *connect.Request[v1.DeleteNamespaceRequest]) (*connect.Response[v1.DeleteNamespaceResponse], error)
-	// SetNamespaceLimits changes what a namespace may have. What it has already stays;
-	// what would grow beyond a limit is refused with RESOURCE_EXHAUSTED.
+	// SetNamespaceLimits changes a namespace's limits. Existing objects are not affected; requests that would exceed a
+	// limit fail with RESOURCE_EXHAUSTED.
 	SetNamespaceLimits(context.Context, *connect.Request[v1.SetNamespaceLimitsRequest]) (*connect.Response[v1.SetNamespaceLimitsResponse], error)
 }
 

@@ -47,7 +47,7 @@ const (
 type TokenServiceClient interface {
 	CreateToken(context.Context, *connect.Request[v1.CreateTokenRequest]) (*connect.Response[v1.CreateTokenResponse], error)
 	ListTokens(context.Context, *connect.Request[v1.ListTokensRequest]) (*connect.Response[v1.ListTokensResponse], error)
-	// RevokeToken takes a token back: calls with it are refused at once, and streams end with their next message.
+	// RevokeToken revokes a token. New calls are rejected immediately, and open streams end at their next message.
 	RevokeToken(context.Context, *connect.Request[v1.RevokeTokenRequest]) (*connect.Response[v1.RevokeTokenResponse], error)
 }
 
@@ -110,7 +110,7 @@ func (c *tokenServiceClient) RevokeToken(ctx context.Context, req *connect.Reque
 type TokenServiceHandler interface {
 	CreateToken(context.Context, *connect.Request[v1.CreateTokenRequest]) (*connect.Response[v1.CreateTokenResponse], error)
 	ListTokens(context.Context, *connect.Request[v1.ListTokensRequest]) (*connect.Response[v1.ListTokensResponse], error)
-	// RevokeToken takes a token back: calls with it are refused at once, and streams end with their next message.
+	// RevokeToken revokes a token. New calls are rejected immediately, and open streams end at their next message.
 	RevokeToken(context.Context, *connect.Request[v1.RevokeTokenRequest]) (*connect.Response[v1.RevokeTokenResponse], error)
 }
 

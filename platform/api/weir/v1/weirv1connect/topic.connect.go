@@ -62,17 +62,17 @@ type TopicServiceClient interface {
 	CreateTopic(context.Context, *connect.Request[v1.CreateTopicRequest]) (*connect.Response[v1.CreateTopicResponse], error)
 	GetTopic(context.Context, *connect.Request[v1.GetTopicRequest]) (*connect.Response[v1.GetTopicResponse], error)
 	ListTopics(context.Context, *connect.Request[v1.ListTopicsRequest]) (*connect.Response[v1.ListTopicsResponse], error)
-	// UpdateTopic changes how long a topic keeps its records.
+	// UpdateTopic changes a topic's retention.
 	UpdateTopic(context.Context, *connect.Request[v1.UpdateTopicRequest]) (*connect.Response[v1.UpdateTopicResponse], error)
 	DeleteTopic(context.Context, *connect.Request[v1.DeleteTopicRequest]) (*connect.Response[v1.DeleteTopicResponse], error)
-	// Publish stores records, in order per key, before it answers.
+	// Publish stores records, in order per key, before it responds.
 	Publish(context.Context, *connect.Request[v1.PublishRequest]) (*connect.Response[v1.PublishResponse], error)
-	// PublishFrames stores ready-made frames, each of one partition.
+	// PublishFrames stores encoded frames, each of which belongs to one partition.
 	PublishFrames(context.Context, *connect.Request[v1.PublishFramesRequest]) (*connect.Response[v1.PublishFramesResponse], error)
-	// Read streams records of all partitions, in order per partition.
+	// Read streams records from all partitions, in order per partition.
 	Read(context.Context, *connect.Request[v1.ReadRequest]) (*connect.ServerStreamForClient[v1.ReadResponse], error)
-	// Search looks for records from the newest back. It reads so much at most, and says how far
-	// it came: the next call goes on there.
+	// Search scans records from newest to oldest. Each call scans a limited amount and returns the position at which
+	// the next call continues.
 	Search(context.Context, *connect.Request[v1.SearchRequest]) (*connect.Response[v1.SearchResponse], error)
 }
 
@@ -210,17 +210,17 @@ type TopicServiceHandler interface {
 	CreateTopic(context.Context, *connect.Request[v1.CreateTopicRequest]) (*connect.Response[v1.CreateTopicResponse], error)
 	GetTopic(context.Context, *connect.Request[v1.GetTopicRequest]) (*connect.Response[v1.GetTopicResponse], error)
 	ListTopics(context.Context, *connect.Request[v1.ListTopicsRequest]) (*connect.Response[v1.ListTopicsResponse], error)
-	// UpdateTopic changes how long a topic keeps its records.
+	// UpdateTopic changes a topic's retention.
 	UpdateTopic(context.Context, *connect.Request[v1.UpdateTopicRequest]) (*connect.Response[v1.UpdateTopicResponse], error)
 	DeleteTopic(context.Context, *connect.Request[v1.DeleteTopicRequest]) (*connect.Response[v1.DeleteTopicResponse], error)
-	// Publish stores records, in order per key, before it answers.
+	// Publish stores records, in order per key, before it responds.
 	Publish(context.Context, *connect.Request[v1.PublishRequest]) (*connect.Response[v1.PublishResponse], error)
-	// PublishFrames stores ready-made frames, each of one partition.
+	// PublishFrames stores encoded frames, each of which belongs to one partition.
 	PublishFrames(context.Context, *connect.Request[v1.PublishFramesRequest]) (*connect.Response[v1.PublishFramesResponse], error)
-	// Read streams records of all partitions, in order per partition.
+	// Read streams records from all partitions, in order per partition.
 	Read(context.Context, *connect.Request[v1.ReadRequest], *connect.ServerStream[v1.ReadResponse]) error
-	// Search looks for records from the newest back. It reads so much at most, and says how far
-	// it came: the next call goes on there.
+	// Search scans records from newest to oldest. Each call scans a limited amount and returns the position at which
+	// the next call continues.
 	Search(context.Context, *connect.Request[v1.SearchRequest]) (*connect.Response[v1.SearchResponse], error)
 }
 

@@ -39,7 +39,7 @@ const (
 
 // UsageServiceClient is a client for the weir.v1.UsageService service.
 type UsageServiceClient interface {
-	// ListUsage gives sums by pipeline and hour, the earliest hour first.
+	// ListUsage returns totals per pipeline and hour, earliest hour first.
 	ListUsage(context.Context, *connect.Request[v1.ListUsageRequest]) (*connect.ServerStreamForClient[v1.ListUsageResponse], error)
 }
 
@@ -75,7 +75,7 @@ func (c *usageServiceClient) ListUsage(ctx context.Context, req *connect.Request
 
 // UsageServiceHandler is an implementation of the weir.v1.UsageService service.
 type UsageServiceHandler interface {
-	// ListUsage gives sums by pipeline and hour, the earliest hour first.
+	// ListUsage returns totals per pipeline and hour, earliest hour first.
 	ListUsage(context.Context, *connect.Request[v1.ListUsageRequest], *connect.ServerStream[v1.ListUsageResponse]) error
 }
 

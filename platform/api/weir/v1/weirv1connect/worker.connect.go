@@ -56,12 +56,12 @@ const (
 // WorkerServiceClient is a client for the weir.v1.WorkerService service.
 type WorkerServiceClient interface {
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)
-	// ReadWorkerLog gives the last lines that a worker's process logged, whatever they are about.
+	// ReadWorkerLog returns the most recent lines of a worker's server log.
 	ReadWorkerLog(context.Context, *connect.Request[v1.ReadWorkerLogRequest]) (*connect.Response[v1.ReadWorkerLogResponse], error)
-	// DrainWorker gives a worker's tasks to others; no new ones are placed on it.
+	// DrainWorker moves a worker's tasks to other workers and stops scheduling new tasks on it.
 	DrainWorker(context.Context, *connect.Request[v1.DrainWorkerRequest]) (*connect.Response[v1.DrainWorkerResponse], error)
 	ListControllers(context.Context, *connect.Request[v1.ListControllersRequest]) (*connect.Response[v1.ListControllersResponse], error)
-	// AddController makes a process that was started with --await-join a voter.
+	// AddController adds a process that was started with --await-join as a voting member.
 	AddController(context.Context, *connect.Request[v1.AddControllerRequest]) (*connect.Response[v1.AddControllerResponse], error)
 	RemoveController(context.Context, *connect.Request[v1.RemoveControllerRequest]) (*connect.Response[v1.RemoveControllerResponse], error)
 }
@@ -162,12 +162,12 @@ func (c *workerServiceClient) RemoveController(ctx context.Context, req *connect
 // WorkerServiceHandler is an implementation of the weir.v1.WorkerService service.
 type WorkerServiceHandler interface {
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)
-	// ReadWorkerLog gives the last lines that a worker's process logged, whatever they are about.
+	// ReadWorkerLog returns the most recent lines of a worker's server log.
 	ReadWorkerLog(context.Context, *connect.Request[v1.ReadWorkerLogRequest]) (*connect.Response[v1.ReadWorkerLogResponse], error)
-	// DrainWorker gives a worker's tasks to others; no new ones are placed on it.
+	// DrainWorker moves a worker's tasks to other workers and stops scheduling new tasks on it.
 	DrainWorker(context.Context, *connect.Request[v1.DrainWorkerRequest]) (*connect.Response[v1.DrainWorkerResponse], error)
 	ListControllers(context.Context, *connect.Request[v1.ListControllersRequest]) (*connect.Response[v1.ListControllersResponse], error)
-	// AddController makes a process that was started with --await-join a voter.
+	// AddController adds a process that was started with --await-join as a voting member.
 	AddController(context.Context, *connect.Request[v1.AddControllerRequest]) (*connect.Response[v1.AddControllerResponse], error)
 	RemoveController(context.Context, *connect.Request[v1.RemoveControllerRequest]) (*connect.Response[v1.RemoveControllerResponse], error)
 }

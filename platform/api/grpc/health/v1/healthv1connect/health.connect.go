@@ -44,9 +44,9 @@ const (
 
 // HealthClient is a client for the grpc.health.v1.Health service.
 type HealthClient interface {
-	// Check answers once. An unknown service is the error not_found.
+	// Check returns the current status. For an unknown service, it fails with not_found.
 	Check(context.Context, *connect.Request[v1.HealthCheckRequest]) (*connect.Response[v1.HealthCheckResponse], error)
-	// Watch sends the status at once and at every change; an unknown service has the status SERVICE_UNKNOWN.
+	// Watch sends the status immediately and after every change. An unknown service has the status SERVICE_UNKNOWN.
 	Watch(context.Context, *connect.Request[v1.HealthCheckRequest]) (*connect.ServerStreamForClient[v1.HealthCheckResponse], error)
 }
 
@@ -95,9 +95,9 @@ func (c *healthClient) Watch(ctx context.Context, req *connect.Request[v1.Health
 
 // HealthHandler is an implementation of the grpc.health.v1.Health service.
 type HealthHandler interface {
-	// Check answers once. An unknown service is the error not_found.
+	// Check returns the current status. For an unknown service, it fails with not_found.
 	Check(context.Context, *connect.Request[v1.HealthCheckRequest]) (*connect.Response[v1.HealthCheckResponse], error)
-	// Watch sends the status at once and at every change; an unknown service has the status SERVICE_UNKNOWN.
+	// Watch sends the status immediately and after every change. An unknown service has the status SERVICE_UNKNOWN.
 	Watch(context.Context, *connect.Request[v1.HealthCheckRequest], *connect.ServerStream[v1.HealthCheckResponse]) error
 }
 
