@@ -59,7 +59,7 @@ const (
 	afterHighest
 )
 
-// HighestLevel is what this build reads and writes at most.
+// HighestLevel is the highest catalog level that this build supports.
 const HighestLevel = afterHighest - 1
 
 // brings says of each level, for people, what needs it.
@@ -88,7 +88,7 @@ var brings = [afterHighest]string{
 	LevelBehind:     "savepoints of pipelines that have not run their latest revision",
 }
 
-// Brings says what a level is for.
+// Brings describes the features that a level enables.
 func Brings(level int) string {
 	if level < 0 || level > HighestLevel {
 		return "the features of a later version"
@@ -96,8 +96,8 @@ func Brings(level int) string {
 	return brings[level]
 }
 
-// Needs is the level from which on a command may stand in the log: its own, or that
-// of a field with the tag `level` that is set.
+// Needs returns the lowest level at which a command may be written to the Raft log. Fields with the tag `level` raise it
+// if they are set.
 func Needs(c Command) int {
 	need := LevelReleased
 	for i := range commands {
@@ -134,8 +134,8 @@ func levelOf(v reflect.Value) int {
 	return need
 }
 
-// RaiseLevel raises the catalog's level. It is proposed by one who has asked every
-// process of the cluster; nodes that do not know the level stop at it.
+// RaiseLevel raises the catalog's level. The proposer first checks every process in the cluster, because a node that does
+// not support the level stops at this command.
 type RaiseLevel struct {
 	At    int64 `json:"at"`
 	Level int   `json:"level"`

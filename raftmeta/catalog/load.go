@@ -6,12 +6,11 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// MaxCauseBytes bounds what is kept of why a parallelism was chosen.
+// MaxCauseBytes limits the stored reason for an autoscaling decision.
 const MaxCauseBytes = 120
 
-// Load is the parallelism of a pipeline whose load decides on it. Each one that it chooses
-// has a number of its own, as attempts, checkpoints and workers go by that of the revision; to
-// people the revision stays the one that they applied.
+// Load is the autoscaling state of a pipeline. Each scaling decision gets its own internal revision number, because
+// attempts, checkpoints and workers are identified by it. Users still see the revision that they applied.
 type Load struct {
 	Least int `json:"least"`
 	Most  int `json:"most"`
@@ -30,10 +29,10 @@ func (r *Revision) first() uint64 {
 	return r.Load.First
 }
 
-// Covers tells whether a number is that of this revision, at whatever parallelism.
+// Covers reports whether an internal number belongs to this revision at any parallelism.
 func (r *Revision) Covers(number uint64) bool { return r.first() <= number && number <= r.Number }
 
-// Shown is the number that people know of a revision, this one or an earlier one.
+// Shown returns the user-visible number of this revision or an earlier one.
 func (r *Revision) Shown(number uint64) uint64 {
 	if r.Covers(number) {
 		return r.first()

@@ -4,10 +4,9 @@ package catalog
 // there, and may stand in files, messages and running workers, is never numbered again.
 const leap = 1 << 20
 
-// Recovered is what a cluster goes on with that has lost its majority for good, on one
-// node. Entries of the log that only the others had are gone, and so is the certainty
-// of who works: every worker joins anew, and every running job restarts from the
-// last checkpoint that this node knows.
+// Recovered returns the state with which a single node continues after the cluster has permanently lost its majority.
+// Raft log entries that only other nodes had are lost, so every worker must join again, and every running job restarts
+// from the last checkpoint that this node has.
 func (s *State) Recovered(node string) *State {
 	next := *s
 	next.Revision += leap

@@ -12,8 +12,7 @@ const (
 	MaxByBytes   = 64 // of who has applied one
 )
 
-// PastRevision is a revision as somebody has applied it, for as long as one can go back to
-// it. Parallelisms that load has chosen since are none of them.
+// PastRevision is an applied revision that is retained for rollback. Autoscaling decisions do not create one.
 type PastRevision struct {
 	UID      string    `json:"uid"`
 	Revision Revision  `json:"rev"`
@@ -22,7 +21,7 @@ type PastRevision struct {
 	Failed   *JobError `json:"failed,omitempty"` // why it was taken back
 }
 
-// Number is the one under which people know it.
+// Number returns the user-visible revision number.
 func (r *PastRevision) Number() uint64 { return r.Revision.first() }
 
 func (r *PastRevision) key() string { return revisionKey(r.UID, r.Number()) }
@@ -31,18 +30,17 @@ func revisionKey(uid string, number uint64) string {
 	return string(binary.BigEndian.AppendUint64([]byte(uid+"/"), number)) // so that they stand in their order
 }
 
-// PastRevision finds a revision that is kept.
+// PastRevision returns a retained revision.
 func (s *State) PastRevision(uid string, number uint64) (*PastRevision, bool) {
 	return s.revisions.get(revisionKey(uid, number))
 }
 
-// PastRevisions yields those of a pipeline, the oldest first; an empty uid means all pipelines.
+// PastRevisions yields a pipeline's retained revisions, oldest first. An empty uid selects all pipelines.
 func (s *State) PastRevisions(uid string) iter.Seq[*PastRevision] {
 	return values(s.revisions, prefix(uid))
 }
 
-// TakenBack is the revision that has failed just before the current one, which was made
-// because of that.
+// TakenBack returns the failed revision whose rollback created the current one.
 func (s *State) TakenBack(p *Pipeline) (*PastRevision, bool) {
 	var before *PastRevision
 	for r := range s.PastRevisions(p.UID) {
@@ -53,7 +51,8 @@ func (s *State) TakenBack(p *Pipeline) (*PastRevision, bool) {
 	return before, before != nil && before.Failed != nil
 }
 
-// Behind tells whether a job has never run its newest revision: its last checkpoint is of one before.
+// Behind reports whether the job has never run its latest revision, so that its last checkpoint belongs to an earlier
+// one.
 func (p *Pipeline) Behind() bool { return p.Job.Last != nil && !p.Current.Covers(p.Job.Last.Revision) }
 
 // wrote is the revision of which a pipeline's last checkpoint is; nil: it is not kept.
@@ -173,8 +172,8 @@ func (r *Revision) alike() uint64 {
 	return r.Number
 }
 
-// GoesOver tells whether the tasks that run can take the current revision over without a
-// stop: nothing but code differs.
+// GoesOver reports whether the running tasks can be hot swapped to the current revision, which requires that only code
+// differs.
 func (p *Pipeline) GoesOver() bool {
 	return p.Current.Alike != 0 && p.Current.Alike <= p.Job.Revision && p.Job.Revision < p.Current.Number
 }
@@ -202,7 +201,7 @@ func (p *Pipeline) whole() uint64 {
 	return p.Current.first()
 }
 
-// Whole is the revision that a pipeline has for all keys, if the canary is left out of it.
+// Whole returns the revision that all keys would run without the canary.
 func (s *State) Whole(p *Pipeline) *Revision {
 	if p.Current.Canary != 0 {
 		if r, ok := s.PastRevision(p.UID, p.Current.Before); ok {
@@ -212,17 +211,15 @@ func (s *State) Whole(p *Pipeline) *Revision {
 	return &p.Current
 }
 
-// OnTrial tells whether the current revision has taken no checkpoint yet, while the one
-// before it ran well.
+// OnTrial reports whether the current revision has not completed a checkpoint yet and the previous one ran successfully.
 func (p *Pipeline) OnTrial() bool {
 	last := p.Job.Last
 	return p.Current.Before != 0 && last != nil && !p.Current.Covers(last.Revision)
 }
 
-// TakeBack gives a pipeline the revision again that ran well before the current one, which
-// has failed before its first checkpoint. Nothing that it did is in any, so the state is
-// what the other one has left. A canary can be taken back later as well: the code of the other
-// keys has worked on the same state all the time.
+// TakeBack rolls a pipeline back to the last successful revision after the current one failed before its first
+// checkpoint. No checkpoint contains the failed revision's changes, so the state is as the earlier revision left it. A
+// canary can also be rolled back later, because the previous code has been running on the same state throughout.
 type TakeBack struct {
 	At       int64     `json:"at"`
 	UID      string    `json:"uid"`

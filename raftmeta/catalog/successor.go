@@ -2,7 +2,7 @@ package catalog
 
 import "iter"
 
-// Succession says whose name a pipeline takes that is built beside it.
+// Succession identifies the pipeline that a successor is being built to replace.
 type Succession struct {
 	UID string `json:"uid"`
 	// Spec is the file of that one when this began. If somebody gives it another, the name stays.
@@ -16,8 +16,7 @@ type Succession struct {
 	Halted int64 `json:"halted,omitempty" level:"14"`
 }
 
-// Hidden tells whether a pipeline is not the one that people mean by what it keeps: it is
-// built to take another's place, or has lost its own.
+// Hidden reports whether a pipeline is a successor that is still being built, or has been replaced by one.
 func (p *Pipeline) Hidden() bool { return p.Succeeds != nil || p.Succeeded }
 
 // hide notes whether a pipeline is hidden, so that few have to be looked at to find those.
@@ -32,7 +31,7 @@ func (s *State) hide(p *Pipeline) {
 	}
 }
 
-// HiddenPipelines yields those of all namespaces.
+// HiddenPipelines yields the hidden pipelines of all namespaces.
 func (s *State) HiddenPipelines() iter.Seq[*Pipeline] {
 	return func(yield func(*Pipeline) bool) {
 		for uid := range s.beside.from("") {
@@ -43,7 +42,7 @@ func (s *State) HiddenPipelines() iter.Seq[*Pipeline] {
 	}
 }
 
-// Successor finds the pipeline that is built to take the place of one.
+// Successor returns the pipeline that is being built to replace the given one.
 func (s *State) Successor(p *Pipeline) (*Pipeline, bool) {
 	for uid, of := range s.beside.from("") {
 		if of == p.UID {
@@ -68,8 +67,7 @@ func (tx *txn) succeeds(what, namespace string, s *Succession) error {
 	return nil
 }
 
-// TakeOver exchanges the names of a successor and of the pipeline that it succeeds, whose
-// job is to stop from then on. Whoever looks for the name finds one of them, at any moment.
+// TakeOver atomically swaps the names of a successor and its predecessor, whose job then stops.
 type TakeOver struct {
 	At  int64  `json:"at"`
 	UID string `json:"uid"` // of the successor
@@ -81,7 +79,7 @@ type TakeOver struct {
 	Topics []Renewal `json:"topics,omitempty" level:"14"`
 }
 
-// Renewal gives a topic another beginning.
+// Renewal replaces a topic's contents with those of a rebuilt topic.
 type Renewal struct {
 	Topic string `json:"topic"` // of the successor's namespace
 	From  string `json:"from"`  // the topic that holds the beginning
@@ -155,8 +153,7 @@ func (tx *txn) begin(what, namespace string, r Renewal) error {
 	return nil
 }
 
-// Halt has the pipeline whose name a successor is to take stand still, so that both come to
-// equal positions; or has it go on, where that does not come about.
+// Halt pauses a successor's predecessor so that both reach the same positions, or resumes it if they do not.
 type Halt struct {
 	At   int64  `json:"at"`
 	UID  string `json:"uid"` // of the successor

@@ -8,9 +8,8 @@ const (
 	MaxTableBytes = 16 << 10 // of the statement that makes one
 )
 
-// Table is a table or a view of SQL that lasts. It is the statement that makes it: what that
-// means is found out by whoever reads it. Nothing that runs depends on it, since a pipeline
-// keeps a copy of the statements that it was planned with.
+// Table is a persistent SQL table or view. Only its defining statement is stored, and readers interpret it. Running
+// pipelines do not depend on it, because they keep a copy of the statements that they were planned with.
 type Table struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
@@ -20,14 +19,14 @@ type Table struct {
 	Changed   uint64 `json:"changed"`
 }
 
-// DefineTables makes, changes and drops tables of a namespace: all that it names, or none.
+// DefineTables atomically creates, alters and drops tables in a namespace.
 type DefineTables struct {
 	At        int64         `json:"at"`
 	Namespace string        `json:"namespace"`
 	Tables    []TableChange `json:"tables"`
 }
 
-// TableChange is what becomes of one table.
+// TableChange is the change to one table.
 type TableChange struct {
 	Name string `json:"name"`
 	View bool   `json:"view,omitempty"`
@@ -85,7 +84,7 @@ func (tx *txn) defineTable(at int64, namespace string, c *TableChange) error {
 	return nil
 }
 
-// Table finds a table or view that lasts.
+// Table returns a persistent table or view.
 func (s *State) Table(namespace, name string) (*Table, bool) {
 	return s.tables.get(Key(namespace, name))
 }

@@ -6,11 +6,11 @@ import (
 	"slices"
 )
 
-// Leeway says, by an operator's kind, what of it may differ between two graphs while a task of
-// one can go on as that of the other, with the state that it has.
+// Leeway specifies, per operator kind, what may differ between two graphs if tasks are to be hot swapped with their
+// state.
 type Leeway map[string]Free
 
-// Free is what may differ of an operator.
+// Free is the set of operator properties that may differ.
 type Free uint8
 
 // What may differ.
@@ -19,11 +19,11 @@ const (
 	Name                    // nothing is kept under its name
 )
 
-// Alike tells whether two graphs differ in nothing but what may.
+// Alike reports whether two graphs differ only as the leeway allows.
 func Alike(a, b *Graph, free Leeway) bool { return Unlike(a, b, free) == "" }
 
-// Unlike says why a task of one graph cannot go on as that of another: the first thing that differs
-// and may not. It is empty if they are alike.
+// Unlike returns the first difference that prevents a hot swap from one graph to another, or an empty string if there is
+// none.
 func Unlike(a, b *Graph, free Leeway) string {
 	x, y := a.common(free), b.common(free)
 	one, errA := Encode(x)

@@ -9,14 +9,14 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// KindPaneFloor is the item by which a task says below which time the panes of a state
-// (its key) are gone. Files go on holding them, until they are merged.
+// KindPaneFloor is the kind of item in which a task records the time below which the panes of a state were dropped. The
+// item's key is the state's name. Segments contain those panes until they are compacted.
 const KindPaneFloor = "pane floor"
 
 // maxListedPanes bounds the panes that stand in an item: who finds none loads them to know.
 const maxListedPanes = 4096
 
-// PaneFloorItem is such an item. Behind the floor it has the panes that there are, in order.
+// PaneFloorItem returns such an item. It contains the floor, followed by the existing panes in order.
 func PaneFloorItem(name string, floor int64, panes []int64) Item {
 	it := Item{Kind: KindPaneFloor, Key: name, Data: [][]byte{strconv.AppendInt(nil, floor, 10)}}
 	if len(panes) > maxListedPanes {
@@ -30,7 +30,7 @@ func PaneFloorItem(name string, floor int64, panes []int64) Item {
 	return it
 }
 
-// Panes are those that a PaneFloorItem lists; false: it does not.
+// Panes returns the panes that a PaneFloorItem lists, or false if it has no list.
 func (it Item) Panes() (panes []int64, listed bool) {
 	if it.Kind != KindPaneFloor || len(it.Data) < 2 {
 		return nil, false
@@ -47,7 +47,7 @@ func (it Item) Panes() (panes []int64, listed bool) {
 	return panes, true
 }
 
-// PaneFloor reads one; false if it is none.
+// PaneFloor decodes a PaneFloorItem, or returns false for any other item.
 func (it Item) PaneFloor() (name string, floor int64, is bool) {
 	if it.Kind != KindPaneFloor || len(it.Data) == 0 {
 		return "", 0, false

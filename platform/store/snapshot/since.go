@@ -10,15 +10,14 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// ErrForgotten says that files do not tell any more what was deleted since a checkpoint: its
-// segments were merged with later ones down to the oldest.
+// ErrForgotten reports that the deletions since a checkpoint are no longer recorded, because a full compaction merged its
+// segments with later ones.
 var ErrForgotten = errors.New("the deletions since that checkpoint are no longer recorded")
 
-// Since brings a loader that holds a range of an operator's state as it was at one checkpoint to
-// a later one of the same pipeline. It gets what has changed, tombstones included, as a backend
-// takes segments in, oldest first. After an error it may have got a part: then the same again, to
-// any later checkpoint, sets it right, unless the error is ErrForgotten. State by panes is none
-// of this, as files say nothing of panes that are gone.
+// Since advances a loader that holds a range of an operator's state from one checkpoint to a later checkpoint of the same
+// pipeline. The loader receives the changes, including tombstones, oldest segment first. After an error, it may have
+// received some of them; repeating the call with any later checkpoint completes the state, unless the error is
+// ErrForgotten. Pane state is not supported, because segments do not record dropped panes.
 func Since(ctx context.Context, store blob.Store, had, now *Manifest, operator string, g Groups, to Loader) error {
 	last := had.Meta.Checkpoint
 	if now.Meta.Pipeline != had.Meta.Pipeline || now.Meta.Checkpoint < last {
@@ -60,8 +59,7 @@ func (o *OperatorState) alive(g Groups) bool {
 	})
 }
 
-// KeepOldest takes the oldest segment out of merges that would reach down to it: so tombstones
-// stay, and Since can tell what was deleted.
+// KeepOldest excludes the oldest segment from compactions. This preserves the tombstones that Since requires.
 func KeepOldest(merges []Merge) []Merge {
 	var out []Merge
 	for _, m := range merges {

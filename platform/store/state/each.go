@@ -7,8 +7,8 @@ const (
 	eachPause  = time.Millisecond
 )
 
-// Each visits every live key, which may be written and cleared. Only some are in memory at
-// a time, so it suits state of any size. The clock is that of Advance.
+// Each visits every live key; the visitor may write or clear it. Only some keys are in memory at a time, so Each works
+// for state of any size. Expiration uses the time of the last Advance.
 func Each(b Backend, clock func() int64, visit func(Slot) error) error {
 	var keys Keys
 	var hashes []uint64

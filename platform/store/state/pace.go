@@ -11,15 +11,14 @@ const (
 	stepsPerArrival = 4
 )
 
-// Pace says how far the search for what has expired goes with each Advance. What
-// came since the last one is looked at four times over, whatever the limits, so that
-// what expires goes at least as fast as it came. The zero value is ready.
+// Pace determines how many entries each Advance scans for expired state. Regardless of limits, it scans four times the
+// number added since the last call, so that cleanup keeps up with writes. The zero value is ready to use.
 type Pace struct {
 	clock int64
 	owed  float64
 }
 
-// Steps is how many of n things to look at now, of which arrived are new.
+// Steps returns how many of n entries to scan now, given that arrived of them are new.
 func (p *Pace) Steps(clockMicros, ttlMicros int64, n, arrived int) int {
 	if p.clock != 0 {
 		round := max(ttlMicros/roundsPerLife, shortestRound)
@@ -32,17 +31,16 @@ func (p *Pace) Steps(clockMicros, ttlMicros int64, n, arrived int) int {
 	return min(max(steps, stepsPerArrival*arrived), n)
 }
 
-// PutBack returns steps that were not made.
+// PutBack returns unused steps.
 func (p *Pace) PutBack(steps int) { p.owed += float64(steps) }
 
-// Behind says that the next Advance should come soon, also where nothing else is to be done.
+// Behind reports whether Advance should be called again soon, even if the task is otherwise idle.
 func (p *Pace) Behind() bool { return p.owed >= stepsAtOnce/roundsPerLife }
 
-// Expiring is what a backend may offer besides: to say that it has more to clean than
-// an Advance may take.
+// Expiring is an optional interface for backends that can have more cleanup pending than one Advance performs.
 type Expiring interface{ Behind() bool }
 
-// Behind asks the backend, if it says such things.
+// Behind reports whether a backend implements Expiring and has cleanup pending.
 func Behind(b Backend) bool {
 	e, ok := b.(Expiring)
 	return ok && e.Behind()

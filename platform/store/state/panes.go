@@ -6,16 +6,14 @@ import (
 	"strings"
 )
 
-// Row names a key in a pane. It holds until the pane is dropped.
+// Row identifies a key in a pane. It is valid until the pane is dropped.
 type Row uint32
 
-// Panes is the form of state on which windows stand: by pane, which is the start of a
-// slice of event time in microseconds, and by key. A pane is read without touching
-// another, and goes as a whole. A row has a value of a fixed width, zero at first, and
-// beside it one of any length.
+// Panes is the form of state that windows use. It is indexed by key and by pane, the start of a slice of event time in
+// microseconds. Panes are read independently and dropped as a whole. Each row has a fixed-width value, initially zero,
+// and a variable-length value.
 //
-// Views hold until the next call of Rows, Change or PutFramed, or of Advance or Freeze
-// of the backend.
+// Views are valid until the next call of Rows, Change or PutFramed, or of the backend's Advance or Freeze.
 type Panes interface {
 	// Rows finds or makes the row of each key in its pane: key i in panes[i]. They may
 	// be written until the next Advance or Freeze. No pane may lie below Floor.
@@ -46,16 +44,16 @@ type Panes interface {
 	Floor() int64
 }
 
-// AwaitedPanes are panes that are still to be loaded from files. Who knows which there
-// are says so, and Starts need not load them to tell.
+// AwaitedPanes are panes that have not been loaded from files yet. If the caller declares which panes exist, Starts does
+// not have to load them.
 type AwaitedPanes interface{ Await(starts []int64) }
 
-// Paned is a backend that keeps states of form InPanes.
+// Paned is a backend that supports states of form InPanes.
 type Paned interface {
 	Panes(id ID) (Panes, error)
 }
 
-// PanesOf gives a state of form InPanes.
+// PanesOf returns a state of form InPanes.
 func PanesOf(b Backend, id ID) (Panes, error) {
 	if p, can := b.(Paned); can {
 		return p.Panes(id)
@@ -63,7 +61,7 @@ func PanesOf(b Backend, id ID) (Panes, error) {
 	return nil, fmt.Errorf("open state %d: this backend does not support panes", id)
 }
 
-// MaxPaneWidth limits the fixed values of panes.
+// MaxPaneWidth is the maximum size of a pane's fixed-width values.
 const MaxPaneWidth = 4096
 
 // PaneMemory is rows as a backend lays them out: in blocks of up to 1024, each row
@@ -91,13 +89,13 @@ func (m *PaneMemory) row(r Row) []byte {
 	return m.Blocks[r>>PaneBlockBits][at : at+m.Stride]
 }
 
-// Value is the fixed value of a row.
+// Value returns the fixed-width value of a row.
 func (m *PaneMemory) Value(r Row) []byte { return m.row(r)[PaneHead:] }
 
-// Hash is that of a row's key.
+// Hash returns the hash of a row's key.
 func (m *PaneMemory) Hash(r Row) uint64 { return binary.LittleEndian.Uint64(m.row(r)) }
 
-// Key is the canonical key of a row.
+// Key returns the canonical key of a row.
 func (m *PaneMemory) Key(r Row) []byte {
 	row := m.row(r)
 	n := binary.LittleEndian.Uint32(row[12:])
@@ -112,10 +110,10 @@ func (m *PaneMemory) Key(r Row) []byte {
 // with the other behind it.
 const panePrefix = "$panes/"
 
-// PaneState is the name of a state of form InPanes in segments.
+// PaneState returns the name under which segments store a state of form InPanes.
 func PaneState(name string) string { return panePrefix + name }
 
-// OfPanes gives the state's own name, if one in a segment is that of panes.
+// OfPanes is the inverse of PaneState. It reports whether the name belongs to a pane state.
 func OfPanes(name string) (string, bool) { return strings.CutPrefix(name, panePrefix) }
 
 // PaneSubBytes is the length of the Sub of an entry of panes.
@@ -126,7 +124,7 @@ func AppendPaneSub(dst []byte, pane int64) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(pane)^1<<63)
 }
 
-// ParsePaneSub reads what AppendPaneSub wrote.
+// ParsePaneSub decodes the output of AppendPaneSub.
 func ParsePaneSub(sub []byte) (int64, error) {
 	if len(sub) != PaneSubBytes {
 		return 0, fmt.Errorf("read pane %x: %w", sub, ErrDamaged)

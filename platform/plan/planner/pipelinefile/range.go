@@ -8,13 +8,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// MaxParallelism is how many tasks a stage has at most.
+// MaxParallelism is the maximum number of tasks in a stage.
 const MaxParallelism = 256
 
-// Range is the parallelism between whose ends load decides; the zero value: it does not.
+// Range holds the bounds for autoscaling. The zero value disables autoscaling.
 type Range struct{ Least, Most int }
 
-// Follow sets what a file says of its parallelism: a number, or a range.
+// Follow sets the file's parallelism to a fixed number or to an autoscaling range.
 func (f *File) Follow(r Range) {
 	f.Parallelism, f.Follows = r.Least, r
 	if r.Least == r.Most {
@@ -22,7 +22,7 @@ func (f *File) Follow(r Range) {
 	}
 }
 
-// At is the file with the parallelism that load has chosen, or the nearest one that it allows.
+// At returns the file with the parallelism that autoscaling chose, clamped to the file's range.
 func (f *File) At(width int) *File {
 	if f.Follows == (Range{}) {
 		return f
@@ -32,7 +32,7 @@ func (f *File) At(width int) *File {
 	return &next
 }
 
-// ParseRange reads 4 and 1..32.
+// ParseRange parses a number, such as 4, or a range, such as 1..32.
 func ParseRange(text string) (Range, bool) {
 	from, to, two := strings.Cut(text, "..")
 	if !two {

@@ -12,7 +12,7 @@ import (
 // field that it does not know, reads the pipeline's text anew.
 const storedFormat = 1
 
-// ErrStored is that of a stored plan which this build cannot use.
+// ErrStored reports a stored plan that this build cannot use.
 var ErrStored = errors.New("the stored plan is corrupt or was written by another version")
 
 type stored struct {
@@ -20,7 +20,7 @@ type stored struct {
 	File   *File
 }
 
-// Store writes a file with all that was made of its text, behind a digest.
+// Store encodes a file, including everything derived from its text, preceded by a digest.
 func Store(f *File) ([]byte, error) {
 	b, err := json.Marshal(stored{storedFormat, f})
 	if err != nil {
@@ -30,7 +30,7 @@ func Store(f *File) ([]byte, error) {
 	return append(sum[:], b...), nil
 }
 
-// Stored reads what Store wrote.
+// Stored decodes the output of Store.
 func Stored(b []byte) (*File, error) {
 	if len(b) < sha256.Size || sha256.Sum256(b[sha256.Size:]) != [sha256.Size]byte(b[:sha256.Size]) {
 		return nil, ErrStored

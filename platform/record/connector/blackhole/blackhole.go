@@ -1,5 +1,4 @@
-// Package blackhole is the sink that throws rows away: for measuring what stands
-// before it, and for trying a pipeline out. It must not know anything of the rows.
+// Package blackhole is a sink that discards all rows, for benchmarking and testing pipelines.
 package blackhole
 
 import (
@@ -10,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Connector is the line of the table.
+// Connector describes the connector.
 var Connector = connector.Connector{
 	Name: "blackhole",
 	Doc:  "Discards all rows. Use it to benchmark or test the upstream part of a pipeline.",
@@ -37,5 +36,5 @@ func (sink) Open(context.Context, connector.WriterID) (connector.Writer, error) 
 
 type writer struct{ connector.DirectWriter }
 
-// Write keeps nothing.
+// Write discards the rows.
 func (writer) Write(*batch.Batch) error { return nil }

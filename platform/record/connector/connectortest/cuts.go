@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Dial makes connections, as connector.Env has it.
+// Dial has the signature of connector.Env.Dial.
 type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 // fuse lets connections live until so many requests were sent. Then all are cut, with the last
@@ -80,9 +80,8 @@ func (c *fused) Write(b []byte) (int, error) {
 	return 0, net.ErrClosed
 }
 
-// SinkCut checks that a transaction is visible once, however often and wherever a process that
-// publishes it is killed: before and behind each of its requests. Open makes the sink anew with
-// connections by dial; nil: the usual ones.
+// SinkCut checks that a transaction becomes visible exactly once when the publishing process is killed before or after
+// any of its requests. The function open returns a new sink that connects through dial, or normally if dial is nil.
 func SinkCut(t *testing.T, open func(t *testing.T, dial Dial) connector.Sink, c SinkCase) {
 	w, err := open(t, nil).Open(t.Context(), connector.WriterID{Pipeline: "cut", Sink: "sink"})
 	if err != nil {
@@ -130,9 +129,8 @@ func SinkCut(t *testing.T, open func(t *testing.T, dial Dial) connector.Sink, c 
 	}
 }
 
-// SinkRescaled checks that the output of several tasks can be published by any others, at the
-// same time and more than once: what a checkpoint holds is dealt out anew behind a rescale.
-// The rows of one task are ten times the usual.
+// SinkRescaled checks that the transactions of several tasks can be published by other tasks, concurrently and
+// repeatedly, as happens after rescaling. One of the transactions is much larger than the others.
 func SinkRescaled(t *testing.T, c SinkCase) {
 	var txns []connector.Transaction
 	written := 0

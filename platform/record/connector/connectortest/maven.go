@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 )
 
-// Maven gives a folder whose folder lib has what a POM names, with all that it needs, and beside it the classes of a
-// program in Java; nil: there is none. It outlives the tests.
+// Maven returns a cached directory that contains a POM's dependencies in lib and, unless program is nil, the compiled
+// Java program in classes. On failure, it returns the reason.
 func Maven(name string, pom, program []byte) (dir, why string) {
 	for _, program := range []string{"java", "mvn"} {
 		if _, err := exec.LookPath(program); err != nil {

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// Patience bounds the start of a server, also on a slow machine.
+// Patience is the timeout for starting a server, generous enough for a slow machine.
 const Patience = 5 * time.Minute
 
-// Process is a server as the system has it, on a port and in a folder of its own.
+// Process is a locally installed server with its own port and directory.
 type Process struct {
 	Dir  string
 	Port uint16
@@ -25,8 +25,8 @@ type Process struct {
 	ended chan struct{}
 }
 
-// Begin makes the folder, has prepare fill it, and starts the program that start gives, until ready
-// has no error. Find names the programs that are needed.
+// Begin creates the directory, calls prepare, runs the command that start returns, and waits until ready succeeds. The
+// programs in find must be installed.
 func Begin(find []string, prepare func(*Process) error, start func(*Process) *exec.Cmd, ready func(*Process) error) (p *Process, why string) {
 	for _, program := range find {
 		if _, err := exec.LookPath(program); err != nil {
@@ -60,10 +60,10 @@ func FreePort() (uint16, error) {
 	return uint16(l.Addr().(*net.TCPAddr).Port), l.Close()
 }
 
-// Address is where it listens.
+// Address returns the server's listen address.
 func (p *Process) Address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(int(p.Port))) }
 
-// Start starts the server, anew if it was killed, where it was and with what it held.
+// Start starts the server. After Kill, it restarts the server with the same port and data.
 func (p *Process) Start() error {
 	log, err := os.Create(filepath.Join(p.Dir, "server.log"))
 	if err != nil {
@@ -98,13 +98,13 @@ func (p *Process) Start() error {
 	}
 }
 
-// Kill ends the server as a failure does.
+// Kill stops the server abruptly, like a crash.
 func (p *Process) Kill() {
 	_ = p.cmd.Process.Kill()
 	<-p.ended
 }
 
-// End ends it and deletes what it holds.
+// End stops the server and deletes its data.
 func (p *Process) End() {
 	p.Kill()
 	_ = os.RemoveAll(p.Dir)

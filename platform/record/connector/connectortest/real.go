@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// Real is a real server that all tests of a process share. It is made for the first that asks.
+// Real is a server that all tests in a process share. It is started on first use.
 type Real[T any] struct {
 	Create func() (server T, why string) // why: there is none
 	End    func(T)
@@ -17,7 +17,7 @@ type Real[T any] struct {
 	made   bool
 }
 
-// Shared gives it. Where it cannot be had the test is skipped, but under CI it fails.
+// Shared returns the server. If it cannot be started, the test is skipped, or fails if CI is set.
 func (r *Real[T]) Shared(t testing.TB) T {
 	t.Helper()
 	r.once.Do(func() {
@@ -33,7 +33,7 @@ func (r *Real[T]) Shared(t testing.TB) T {
 	return r.server
 }
 
-// Stop ends it, if there is one: TestMain does it.
+// Stop stops the server if it was started. Call it from TestMain.
 func (r *Real[T]) Stop() {
 	if r.made {
 		r.End(r.server)

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// Certificate makes one for this machine, signed by itself, as PEM.
+// Certificate returns a self-signed certificate for this machine in PEM format.
 func Certificate() (key, chain string, err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -40,8 +40,8 @@ func Certificate() (key, chain string, err error) {
 	return key, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed})), nil
 }
 
-// Secure puts TLS before a server that has none, which wants a certificate from whoever connects.
-// Options, in JSON without the braces, are those that get through.
+// Secure starts a TLS proxy that requires a client certificate in front of a plaintext server. It returns the connector
+// options for connecting to it, as JSON without the braces.
 func Secure(t testing.TB, server string) (address, options string) {
 	t.Helper()
 	key, chain, err := Certificate()

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Way is a pipeline from one place of a server to another.
+// Way describes a pipeline from a source to a sink on one server.
 type Way struct {
 	// Source and Sink make its ends anew, as another process would, with connections by dial.
 	Source func(t *testing.T, dial Dial) connector.Source
@@ -39,9 +39,8 @@ const (
 	whole = 8 * time.Minute
 )
 
-// Survive checks that all rows arrive, though processes are killed at any of their requests and the
-// server is not reached for a time. The environment may say which seed it has, by WEIR_SURVIVE_SEED,
-// and how long the server is away, by WEIR_SURVIVE_AWAY: a second unless it says so.
+// Survive checks that all rows arrive although processes are killed at arbitrary requests and the server is temporarily
+// unreachable. WEIR_SURVIVE_SEED sets the seed, and WEIR_SURVIVE_AWAY sets the length of an outage (default 1s).
 func Survive(t *testing.T, w Way) {
 	t.Helper()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("WEIR_SURVIVE_SEED"), "1"), 10, 64)

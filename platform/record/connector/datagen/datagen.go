@@ -1,6 +1,5 @@
-// Package datagen is the source of made-up rows, with the options of Flink's
-// connector of that name. A row follows from the seed and its number alone, so that
-// what is read again is the same. It must not know what the rows are for.
+// Package datagen is a source of generated rows, with the options of Flink's datagen connector. Each row depends only on
+// the seed and its row number, so a replay returns the same rows.
 package datagen
 
 import (
@@ -16,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Connector is the line of the table.
+// Connector describes the connector.
 var Connector = connector.Connector{
 	Name:   "datagen",
 	Doc:    "Generates rows with any columns, for testing and benchmarking.",
@@ -122,7 +121,7 @@ func newSource(v connector.Values, columns *schema.Schema) (*source, error) {
 	return s, nil
 }
 
-// Splits deals the rows out by their numbers.
+// Splits partitions the rows by row number.
 func (s *source) Splits(context.Context) ([]connector.Split, error) {
 	out := make([]connector.Split, s.splits)
 	for i := range out {
@@ -138,7 +137,7 @@ type position struct {
 	Rate  uint64  `json:"rate"`
 }
 
-// Open starts to read a split behind a position.
+// Open starts reading a split after a position.
 func (s *source) Open(_ context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	var i, of uint64
 	if _, err := fmt.Sscanf(split.ID, "%d/%d", &i, &of); err != nil || i >= of || of != s.splits {
@@ -160,5 +159,5 @@ func (s *source) Open(_ context.Context, split connector.Split, after connector.
 	return r, nil
 }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (*source) Close() error { return nil }

@@ -24,7 +24,7 @@ type reader struct {
 	next uint64
 }
 
-// Next waits for rows and makes them.
+// Next waits until rows are due and generates them.
 func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if err := ctx.Err(); err != nil {
 		return connector.Fetch{}, err
@@ -60,7 +60,7 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 
 func (r *reader) ends() bool { return r.source.ends }
 
-// Position is where the reader stands.
+// Position returns the reader's position.
 func (r *reader) Position() connector.Position {
 	p := strconv.AppendUint(append(make([]byte, 0, 80), `{"row":`...), r.next, 10)
 	p = strconv.AppendInt(append(p, `,"start":`...), r.start, 10)
@@ -68,5 +68,5 @@ func (r *reader) Position() connector.Position {
 	return append(p, '}')
 }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (*reader) Close() error { return nil }

@@ -41,7 +41,7 @@ type statements struct {
 // waiting is a row with its place in a request.
 type waiting struct{ row, from, to int }
 
-// Write writes some rows of a batch, of which no two have one key.
+// Write writes rows with distinct keys.
 func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) error {
 	s.text, s.waiting, s.refused = s.text[:0], s.waiting[:0], nil
 	for _, row := range rows {

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// Connector is the line of the table.
+// Connector describes the connector.
 var Connector = connector.Connector{
 	Name: "elasticsearch",
 	Doc:  "Documents in Elasticsearch and OpenSearch.",

@@ -25,7 +25,7 @@ type value struct {
 	json *jsonformat.ValueDecoder
 }
 
-// Append reads a value; nil: the document has no such field. After an error the caller takes the row back.
+// Append decodes a value, which is nil if the document lacks the field. After an error, the caller cancels the row.
 func (v value) Append(to *frame.ColumnBuilder, text []byte) error {
 	if text != nil {
 		return v.json.Append(to, text)

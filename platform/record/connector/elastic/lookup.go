@@ -17,7 +17,7 @@ import (
 // questionKeys is how many documents a request asks for.
 const questionKeys = 1000
 
-// LookupConfig says which documents are asked for.
+// LookupConfig configures a lookup of documents.
 type LookupConfig struct {
 	Server  *Server
 	Index   string
@@ -27,7 +27,8 @@ type LookupConfig struct {
 	Asked   []string       // in the order in which keys come
 }
 
-// NewLookup makes one that connects when it is first asked. Documents are found by their ids, as a sink makes them.
+// NewLookup returns a lookup that connects when it is first used. It derives document IDs from keys in the same way as
+// the sink.
 func NewLookup(cfg LookupConfig) *database.Lookup {
 	return &database.Lookup{Table: "index " + cfg.Index, Log: cfg.Server.Log, Link: &asked{cfg: cfg}}
 }
@@ -40,7 +41,7 @@ type asked struct {
 	text []byte
 }
 
-// Open plans how documents are asked for, unless that is done.
+// Open prepares the requests on the first call.
 func (l *asked) Open(context.Context, *schema.Schema) (*database.RowReader, error) {
 	if l.rows != nil {
 		return l.rows.RowReader, nil
@@ -58,7 +59,7 @@ func (l *asked) Open(context.Context, *schema.Schema) (*database.RowReader, erro
 	return l.rows.RowReader, nil
 }
 
-// Find asks for some keys.
+// Find fetches the documents of some keys.
 func (l *asked) Find(ctx context.Context, keys *batch.Batch, some []int32, give func(key int32, values [][]byte)) error {
 	for len(some) > 0 {
 		n := min(len(some), questionKeys)
@@ -113,8 +114,8 @@ func (l *asked) find(ctx context.Context, keys *batch.Batch, some []int32, give 
 	return nil
 }
 
-// Refusal is nil: any text is an id.
+// Refusal returns nil, because keys that are invalid IDs match nothing.
 func (l *asked) Refusal(error) error { return nil }
 
-// Close has nothing to close: requests share their connections.
+// Close does nothing, because requests share their connections.
 func (l *asked) Close() {}

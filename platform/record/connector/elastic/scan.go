@@ -20,7 +20,7 @@ import (
 // pageRows is how many documents an answer has.
 const pageRows = 2000
 
-// ScanConfig says which documents are read, as they are.
+// ScanConfig configures a scan of an index.
 type ScanConfig struct {
 	Server *Server
 	Index  string
@@ -28,7 +28,7 @@ type ScanConfig struct {
 	Key    []string       // fields that keep documents apart, in whose order they are read
 }
 
-// NewScan makes a source. It connects when its split is opened.
+// NewScan returns a source that connects when its split is opened.
 func NewScan(cfg ScanConfig) *database.Scan {
 	return &database.Scan{Table: "index " + cfg.Index, Log: cfg.Server.Log, Count: 1, Time: batch.NoTime, Link: func() database.Ordered { return &ordered{cfg: &cfg} }}
 }
@@ -46,7 +46,7 @@ type ordered struct {
 	key   [][]byte
 }
 
-// Open looks at how the fields of the key are kept, and counts the documents.
+// Open counts the documents and checks that all of them can be sorted by the key.
 func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) {
 	// Counting comes first, because the fields of unavailable shards would appear to be missing.
 	total, err := o.count(ctx, `{"match_all":{}}`)
@@ -98,7 +98,7 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 	return o.rows.RowReader, total, nil
 }
 
-// Ask begins behind a key.
+// Ask positions the scan after a key.
 func (o *ordered) Ask(_ context.Context, after []string, _, _ int) error {
 	o.after, o.page, o.ended = nil, nil, false
 	for _, text := range after {
@@ -113,7 +113,7 @@ func (o *ordered) Ask(_ context.Context, after []string, _, _ int) error {
 	return nil
 }
 
-// Next gives the next document.
+// Next returns the next document.
 func (o *ordered) Next() (values, key [][]byte, err error) {
 	if len(o.page) == 0 {
 		if o.ended {
@@ -195,11 +195,11 @@ func (o *ordered) count(ctx context.Context, query string) (int64, error) {
 	return a.Count, a.Shards.complete(o.cfg.Index)
 }
 
-// Interrupt has Next end with a context.
+// Interrupt sets the context for subsequent calls of Next.
 func (o *ordered) Interrupt(ctx context.Context) (stop func() bool) {
 	o.ctx = ctx
 	return func() bool { return true }
 }
 
-// Close has nothing to close: requests share their connections.
+// Close does nothing, because requests share their connections.
 func (o *ordered) Close() {}

@@ -1,5 +1,5 @@
-// Package elastic is the connector to Elasticsearch and OpenSearch: documents that are written in bulk, found by their
-// ids, and read in the order of a key. It speaks HTTP itself. It must not know when a checkpoint is taken.
+// Package elastic is the connector for Elasticsearch and OpenSearch. It writes documents in bulk, looks them up by ID and
+// scans them in key order, using the REST API directly.
 package elastic
 
 import (
@@ -33,7 +33,7 @@ const (
 	maxShown  = 300 // bytes of a reason that people see
 )
 
-// Server is a cluster: some of its nodes, and who logs in there.
+// Server holds the addresses of some nodes of a cluster and the credentials for it.
 type Server struct {
 	Addresses []string // without a slash at the end
 	User      string   // for people; empty: nobody logs in
@@ -92,7 +92,7 @@ func serverOf(spec connector.Spec, v connector.Values) (*Server, error) {
 	return s, nil
 }
 
-// Use says by what the cluster is reached.
+// Use applies the environment's dialer, proxy and logger.
 func (s *Server) Use(env connector.Env) {
 	s.Log = env.Log
 	t := s.client.Transport.(*http.Transport)

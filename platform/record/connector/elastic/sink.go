@@ -16,7 +16,7 @@ import (
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 )
 
-// SinkConfig says what a sink writes and how.
+// SinkConfig configures a Sink.
 type SinkConfig struct {
 	Server    *Server
 	Index     string // a pattern
@@ -33,7 +33,7 @@ type Sink struct {
 	cfg *SinkConfig
 }
 
-// NewSink makes a sink. It connects when it is first used.
+// NewSink returns a sink that connects when it is first used.
 func NewSink(cfg SinkConfig) (*Sink, error) {
 	s, err := database.NewSink(database.SinkConfig{Table: "index " + cfg.Index, Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Log: cfg.Server.Log,
 		Link: func() database.Link { return &link{cfg: &cfg} }})
@@ -76,7 +76,7 @@ type link struct {
 	prefix  []byte // of the ids of rows without a key
 }
 
-// Open makes sure that the server answers, unless that is done.
+// Open checks that the server is reachable, unless that is already known.
 func (l *link) Open(ctx context.Context) error {
 	if l.known {
 		return nil
@@ -86,7 +86,7 @@ func (l *link) Open(ctx context.Context) error {
 	return err
 }
 
-// Close has the server asked again.
+// Close makes the next Open check the server again.
 func (l *link) Close() { l.known = false }
 
 // Number implements database.Repeatable.
@@ -98,7 +98,7 @@ func (l *link) Number(t *connector.Transaction, part int) {
 	l.prefix = append(strconv.AppendInt(l.prefix, int64(part), 36), '-')
 }
 
-// Plan finds the columns of the key and of the index's name.
+// Plan resolves the columns of the key and of the index name.
 func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements, error) {
 	p, err := parsePattern(l.cfg.Index, rows)
 	if err != nil {

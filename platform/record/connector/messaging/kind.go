@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Kind is a connector to messages, without what is said of their format.
+// Kind describes a messaging connector, excluding the format options.
 type Kind struct {
 	Name, Doc, Example string
 	Also               []string
@@ -14,7 +14,7 @@ type Kind struct {
 	Sink               *Writing // nil: it cannot be written
 }
 
-// Reading is its reading half.
+// Reading describes the source of a Kind.
 type Reading struct {
 	Doc    string
 	Fields []connector.Field
@@ -23,7 +23,7 @@ type Reading struct {
 	Open func(connector.Spec, connector.Env, connector.Values) (name string, connect func(ctx context.Context, from From) (Inbox, error), err error)
 }
 
-// Writing is its writing half.
+// Writing describes the sink of a Kind.
 type Writing struct {
 	Doc    string
 	Fields []connector.Field

@@ -1,6 +1,5 @@
-// Package messaging has what connectors to brokers and servers of events have in common: messages that
-// are decoded as they come and acknowledged once a checkpoint has them, and rows that are sent until
-// they are confirmed. It must not know any of them.
+// Package messaging implements the source and the sink that connectors for message brokers share. The source decodes
+// messages and acknowledges them after a checkpoint, and the sink resends rows until they are confirmed.
 package messaging
 
 import (
@@ -19,7 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// Message is one that came.
+// Message is a received message.
 type Message struct {
 	format.Record
 	// Place is where the next inbox goes on behind it; empty: the other side knows.
@@ -28,7 +27,7 @@ type Message struct {
 	Sequence uint64
 }
 
-// Inbox is a connection by which messages come. One goroutine uses it, but for Ack.
+// Inbox is a connection that receives messages. Except for Ack, it is used by one goroutine.
 type Inbox interface {
 	// Receive waits for the next message, which is valid until the next call. io.EOF: there are no more.
 	Receive(ctx context.Context) (Message, error)
@@ -39,7 +38,7 @@ type Inbox interface {
 	Close()
 }
 
-// Placed is an Inbox whose messages have no Place each: it says it when it is asked.
+// Placed is an Inbox that reports its position on request instead of with each message.
 type Placed interface {
 	// Place is where the next inbox goes on behind what was received.
 	Place() string
@@ -55,14 +54,14 @@ type GapReporter interface {
 // The new position is checkpointed, and reading continues.
 var ErrAdvanced = errors.New("the position advanced without a message")
 
-// From is where an inbox begins.
+// From specifies where an inbox starts.
 type From struct {
 	Place string // of the last message that was taken; empty: where the configuration says
 	// Owner names the source, as no other one is ever called; empty: nobody has said.
 	Owner string
 }
 
-// SourceConfig says what a source reads and how.
+// SourceConfig configures a Source.
 type SourceConfig struct {
 	Name       string // as people know it
 	Schema     *schema.Schema
@@ -72,7 +71,7 @@ type SourceConfig struct {
 	Connect func(ctx context.Context, from From) (Inbox, error)
 }
 
-// Source reads messages. It has one split: whoever delivers them has one order.
+// Source reads messages as a single split.
 type Source struct {
 	cfg   SourceConfig
 	owner string
@@ -82,20 +81,20 @@ type Source struct {
 	run   uint64 // of inboxes
 }
 
-// NewSource makes a source. It connects when its split is opened.
+// NewSource returns a source that connects when its split is opened.
 func NewSource(cfg SourceConfig) *Source { return &Source{cfg: cfg} }
 
-// Own names the source.
+// Own implements connector.Owned.
 func (s *Source) Own(owner string) { s.owner = owner }
 
 const split = "messages"
 
-// Splits gives the only one.
+// Splits returns the only split.
 func (s *Source) Splits(context.Context) ([]connector.Split, error) {
 	return []connector.Split{{ID: split}}, nil
 }
 
-// Close ends the source; its readers are closed before.
+// Close does nothing, because readers own the connections.
 func (s *Source) Close() error { return nil }
 
 // position is behind a message. Run and N are of use only as long as its inbox is open.
@@ -105,7 +104,7 @@ type position struct {
 	N     uint64 `json:"n"`
 }
 
-// Inform acknowledges what a checkpoint has.
+// Inform acknowledges the messages that a committed checkpoint contains.
 func (s *Source) Inform(_ context.Context, at map[string]connector.Position) error {
 	var p position
 	if at[split] == nil {
@@ -122,7 +121,7 @@ func (s *Source) Inform(_ context.Context, at map[string]connector.Position) err
 	return s.inbox.Ack(p.N)
 }
 
-// Open starts to read behind a position.
+// Open starts reading a split after a position.
 func (s *Source) Open(ctx context.Context, of connector.Split, after connector.Position) (connector.Reader, error) {
 	if of.ID != split {
 		return nil, fmt.Errorf("%w: split %q not found", connector.ErrPermanent, of.ID)
@@ -166,7 +165,7 @@ func (r *reader) connect(ctx context.Context) error {
 	return nil
 }
 
-// Position is where the reader stands.
+// Position returns the reader's position.
 func (r *reader) Position() connector.Position {
 	p, err := json.Marshal(r.at)
 	if err != nil {
@@ -175,7 +174,7 @@ func (r *reader) Position() connector.Position {
 	return p
 }
 
-// Next gives the messages that have come.
+// Next returns the messages that have arrived.
 func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	for {
 		if err := ctx.Err(); err != nil {
@@ -281,7 +280,7 @@ func (r *reader) take(m *Message, fetch *connector.Fetch) error {
 	return nil
 }
 
-// Close ends the reader's connection. What was not acknowledged comes again.
+// Close closes the reader's connection. Unacknowledged messages are redelivered.
 func (r *reader) Close() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package nats is the connector to NATS servers other than Weir's own: to subjects, whose messages
-// only those get who listen, and to streams of JetStream, which keep them. It must not know Weir's topics.
+// Package nats is the connector for external NATS servers. It supports core subjects, which deliver only to current
+// subscribers, and JetStream streams.
 package nats
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// Kind is the line of the table.
+// Kind describes the connector.
 var Kind = messaging.Kind{
 	Name: "nats",
 	Doc:  "Subjects and JetStream streams on external NATS servers. For Weir's own NATS server, use topics.",
@@ -195,7 +195,7 @@ func record(data []byte, headers nats.Header, at time.Time) format.Record {
 	return r
 }
 
-// Receive gives the next message.
+// Receive returns the next message.
 func (l *listener) Receive(ctx context.Context) (messaging.Message, error) {
 	m, err := l.sub.NextMsgWithContext(ctx)
 	if err != nil {
@@ -204,14 +204,14 @@ func (l *listener) Receive(ctx context.Context) (messaging.Message, error) {
 	return messaging.Message{Record: record(m.Data, m.Header, time.Now())}, nil
 }
 
-// Waits tells whether there is one.
+// Waits reports whether another message is available.
 func (l *listener) Waits() bool {
 	n, _, err := l.sub.Pending()
 	return err == nil && n > 0
 }
 
-// Ack has nobody to tell.
+// Ack does nothing, because core NATS has no acknowledgments.
 func (l *listener) Ack(uint64) error { return nil }
 
-// Close stops listening.
+// Close closes the connection.
 func (l *listener) Close() { l.nc.Close() }

@@ -1,7 +1,5 @@
-// Package nexmark is the source of the Nexmark benchmark: persons, auctions and
-// bids of an auction site. Each event follows from its number alone, so that any
-// number of readers give the same events, and any of them again. It must not know
-// the queries.
+// Package nexmark is the source for the Nexmark benchmark: the persons, auctions and bids of an auction site. Each event
+// depends only on its number, so the output is the same for any parallelism and on replay.
 package nexmark
 
 import (
@@ -16,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Connector is the line of the table.
+// Connector describes the connector.
 var Connector = connector.Connector{
 	Name:   "nexmark",
 	Doc:    "Generates the events of the Nexmark benchmark: the persons, auctions and bids of an auction site.",
@@ -139,7 +137,7 @@ func (s *source) chooseEvents() error {
 	return nil
 }
 
-// Splits deals the events out by their numbers.
+// Splits partitions the events by event number.
 func (s *source) Splits(context.Context) ([]connector.Split, error) {
 	out := make([]connector.Split, s.splits)
 	for i := range out {
@@ -153,7 +151,7 @@ type position struct {
 	Event *uint64 `json:"event"`
 }
 
-// Open starts to read a split behind a position.
+// Open starts reading a split after a position.
 func (s *source) Open(_ context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	var i, of uint64
 	if _, err := fmt.Sscanf(split.ID, "%d/%d", &i, &of); err != nil || i >= of || of != s.splits {
@@ -170,7 +168,7 @@ func (s *source) Open(_ context.Context, split connector.Split, after connector.
 	return newReader(s, next), nil
 }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (*source) Close() error { return nil }
 
 func appendPosition(dst []byte, event uint64) connector.Position {

@@ -35,7 +35,7 @@ func newReader(s *source, next uint64) *reader {
 	return r
 }
 
-// Next makes rows.
+// Next generates rows.
 func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if err := ctx.Err(); err != nil {
 		return connector.Fetch{}, err
@@ -108,10 +108,10 @@ func (r *reader) value(c *frame.ColumnBuilder, w wanted) {
 	}
 }
 
-// Position is where the reader stands.
+// Position returns the reader's position.
 func (r *reader) Position() connector.Position {
 	return appendPosition(make([]byte, 0, 32), r.next)
 }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (*reader) Close() error { return nil }

@@ -1,5 +1,4 @@
-// Package printer is the sink that writes rows to standard output, one line each.
-// It must not know how a row becomes text.
+// Package printer is a sink that writes one line per row to standard output.
 package printer
 
 import (
@@ -15,7 +14,7 @@ import (
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 
-// Connector is the line of the table.
+// Connector describes the connector.
 var Connector = connector.Connector{
 	Name: "print",
 	Doc:  "Writes rows to the server's standard output.",
@@ -79,7 +78,7 @@ type writer struct {
 // kinds stand before rows by what they do.
 var kinds = [...]string{batch.Insert: "+I ", batch.UpdateBefore: "-U ", batch.UpdateAfter: "+U ", batch.Delete: "-D "}
 
-// Write writes whole lines in one go, so that those of several tasks stay apart.
+// Write writes complete lines with one call, so that the output of several tasks does not interleave.
 func (w *writer) Write(b *batch.Batch) error {
 	w.lines = w.lines[:0]
 	for i := range b.Len() {
@@ -96,5 +95,5 @@ func (w *writer) Write(b *batch.Batch) error {
 	return nil
 }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (w *writer) Close() error { return nil }

@@ -1,6 +1,5 @@
-// Package rabbitmq is the connector to RabbitMQ, and to what speaks AMQP 0.9.1: to queues, whose
-// messages are acknowledged once a checkpoint has them, and to exchanges. It must not know when a
-// checkpoint is taken.
+// Package rabbitmq is the connector for RabbitMQ and other AMQP 0.9.1 brokers. It consumes queues, acknowledging messages
+// after a checkpoint, and publishes to queues and exchanges.
 package rabbitmq
 
 import (
@@ -23,7 +22,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 
-// Kind is the line of the table.
+// Kind describes the connector.
 var Kind = messaging.Kind{
 	Name: "rabbitmq",
 	Doc:  "Queues and exchanges on RabbitMQ and other AMQP 0.9.1 brokers.",
@@ -169,5 +168,5 @@ func (s *server) permanent(e *amqp091.Error) bool {
 	return false
 }
 
-// Close ends the connection. What was not acknowledged goes back to the queue.
+// Close closes the connection. The broker requeues unacknowledged messages.
 func (l *link) Close() { _ = l.conn.CloseDeadline(time.Now().Add(connectFor)) }

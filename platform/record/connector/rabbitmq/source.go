@@ -59,7 +59,7 @@ var (
 	errCanceled = errors.New("the broker canceled the consumer")
 )
 
-// Receive gives the next message.
+// Receive returns the next message.
 func (in *inbox) Receive(ctx context.Context) (messaging.Message, error) {
 	d := in.ahead
 	in.ahead = nil
@@ -102,7 +102,7 @@ func (l *link) why() error {
 	return l.explain(errClosed)
 }
 
-// Waits tells whether another one is there.
+// Waits reports whether another message is available.
 func (in *inbox) Waits() bool {
 	if in.ahead != nil {
 		return true
@@ -118,7 +118,7 @@ func (in *inbox) Waits() bool {
 	}
 }
 
-// Ack acknowledges the first n: their tags are their numbers.
+// Ack acknowledges the first n messages, whose delivery tags are 1 to n.
 func (in *inbox) Ack(n uint64) error {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -1,5 +1,4 @@
-// Package tlsoptions has the options that say whom a connection with TLS trusts, and who logs in by a certificate.
-// It must not know what is connected to.
+// Package tlsoptions defines the TLS options that connectors share: the CA certificates and the client certificate.
 package tlsoptions
 
 import (
@@ -10,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Fields are the options.
+// Fields lists the options.
 var Fields = []connector.Field{
 	{Name: "ca", Type: connector.Text, Doc: "The CA certificates, in PEM format, that verify the server's TLS certificate. By default, the system's trusted CAs are used."},
 	{Name: "certificate", Type: connector.Text, Doc: "The TLS client certificate in PEM format, followed by any intermediate certificates."},
@@ -20,7 +19,7 @@ var Fields = []connector.Field{
 // hidden begins a secret that is not in its place yet: the planner sees such values.
 const hidden = "${secret:"
 
-// Config reads the options.
+// Config returns the TLS configuration that the options describe.
 func Config(spec connector.Spec, v connector.Values) (*tls.Config, error) {
 	return PrefixedConfig(spec, v, "")
 }
@@ -58,7 +57,7 @@ func PrefixedConfig(spec connector.Spec, v connector.Values, prefix string) (*tl
 	return cfg, nil
 }
 
-// Of reads them for an address whose scheme says whether there is TLS; if not, it gives nil.
+// Of is like Config for a URL whose scheme selects TLS. It returns nil if scheme is not the secure one.
 func Of(spec connector.Spec, v connector.Values, scheme, secure string) (*tls.Config, error) {
 	if scheme == secure {
 		return Config(spec, v)

@@ -1,5 +1,4 @@
-// Package values is the source of rows that stand in a query. It must not know SQL:
-// each value is an expression without columns.
+// Package values is the source for the rows of a VALUES clause. Each value is an expression without column references.
 package values
 
 import (
@@ -17,13 +16,13 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// Source has one split with all rows.
+// Source returns all rows in a single split.
 type Source struct {
 	schema *schema.Schema
 	rows   [][]*expr.Node
 }
 
-// New reads the rows, which are JSON: a list of lists of expressions.
+// New parses the rows, which are a JSON list of lists of expressions.
 func New(rows string, columns *schema.Schema) (*Source, error) {
 	s := &Source{schema: columns}
 	if err := json.Unmarshal([]byte(rows), &s.rows); err != nil {
@@ -37,12 +36,12 @@ func New(rows string, columns *schema.Schema) (*Source, error) {
 	return s, nil
 }
 
-// Splits gives the only one.
+// Splits returns the only split.
 func (s *Source) Splits(context.Context) ([]connector.Split, error) {
 	return []connector.Split{{ID: "rows"}}, nil
 }
 
-// Open starts behind a position, which is a number of rows.
+// Open starts after a position, which is a row count.
 func (s *Source) Open(_ context.Context, _ connector.Split, after connector.Position) (connector.Reader, error) {
 	r := &reader{Source: s}
 	if len(after) > 0 {
@@ -55,7 +54,7 @@ func (s *Source) Open(_ context.Context, _ connector.Split, after connector.Posi
 	return r, nil
 }
 
-// Close ends the source.
+// Close does nothing.
 func (s *Source) Close() error { return nil }
 
 type reader struct {
@@ -66,7 +65,7 @@ type reader struct {
 // one is a row for expressions that read none.
 var one = schema.MustParse("one:bool")
 
-// Next gives all rows, then the end.
+// Next returns all rows, and then io.EOF.
 func (r *reader) Next(context.Context) (connector.Fetch, error) {
 	if r.next == len(r.rows) {
 		return connector.Fetch{}, io.EOF
@@ -116,8 +115,8 @@ func (r *reader) build(out *batch.Builder, row *batch.Batch, values []*expr.Node
 
 func appendOne(to *frame.ColumnBuilder, from *frame.Column) { to.AppendFrom(from, 0) }
 
-// Position is the number of rows that were given.
+// Position returns the number of rows read.
 func (r *reader) Position() connector.Position { return strconv.AppendInt(nil, int64(r.next), 10) }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (r *reader) Close() error { return nil }

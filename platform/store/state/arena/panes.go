@@ -52,7 +52,7 @@ const recentPanes = 8
 
 var errNoPanes = errors.New("the state has a different form")
 
-// Panes gives a state of form InPanes.
+// Panes returns a state of form InPanes.
 func (b *Backend) Panes(id state.ID) (state.Panes, error) {
 	if int(id) >= len(b.states) || b.states[id].panes == nil {
 		return nil, fmt.Errorf("open state %d as panes: %w", id, errNoPanes)
@@ -83,7 +83,7 @@ func (p *panes) Floor() int64 { return p.floor }
 // of hashes alone are much alike within a task.
 func paneTag(hash uint64) uint32 { return uint32(hash>>32) ^ uint32(hash) }
 
-// Rows finds or makes rows and marks them as changed.
+// Rows finds or creates rows and marks them as changed.
 func (p *panes) Rows(starts []int64, keys state.Keys, hashes []uint64, out []state.Row) []state.Row {
 	p.of.endLoading()
 	p.of.settle()
@@ -295,7 +295,7 @@ func (p *panes) longKey(r state.Row) []byte {
 // framedOf is the cell of a row's framed value.
 func framedOf(row []byte) ref { return ref(binary.LittleEndian.Uint32(row[8:])) }
 
-// Framed reads the value of any length.
+// Framed returns a row's variable-length value.
 func (p *panes) Framed(r state.Row) []byte {
 	if c := framedOf(p.row(r)); c != 0 {
 		return paneCell(p.of.mem.chunks, c)
@@ -303,7 +303,7 @@ func (p *panes) Framed(r state.Row) []byte {
 	return nil
 }
 
-// PutFramed writes the value of any length.
+// PutFramed sets a row's variable-length value.
 func (p *panes) PutFramed(r state.Row, value []byte) error {
 	if len(value) > state.MaxValueBytes-p.width {
 		return tooLarge(p.of.states[p.id].Name, len(value))
@@ -354,7 +354,7 @@ func (p *panes) dropCell(r ref) {
 	p.of.mem.give(r)
 }
 
-// Starts lists panes.
+// Starts lists the start times of panes.
 func (p *panes) Starts(from, to int64, out []int64) []int64 {
 	first, _ := slices.BinarySearch(p.starts, from)
 	last, _ := slices.BinarySearch(p.starts, to)
@@ -364,7 +364,7 @@ func (p *panes) Starts(from, to int64, out []int64) []int64 {
 	return append(out, p.starts[first:last]...)
 }
 
-// Drop takes panes away, block by block.
+// Drop removes panes, one block at a time.
 func (p *panes) Drop(below int64) {
 	if below <= p.floor {
 		return

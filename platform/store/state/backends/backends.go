@@ -1,6 +1,5 @@
-// Package backends opens keyed state in memory or on disk for those who need not know what it is made of. Go compiles
-// the generic trees of arena, pebble and Pebble itself anew in each package that sees their types, even behind a
-// pointer; here nobody does.
+// Package backends opens keyed state in memory or on disk without exposing the backends' types. Go recompiles the generic
+// trees of arena, pebble and Pebble itself in every package that can see their types, even through a pointer.
 package backends
 
 import (
@@ -14,13 +13,13 @@ import (
 //go:noinline
 func Memory(o state.Options) (state.Backend, error) { return arena.Open(o) }
 
-// Disk opens backends that share a folder and its memory.
+// Disk opens backends that share a directory and a memory budget.
 type Disk interface {
 	Open(o state.Options) (state.Backend, error)
 	Close() error
 }
 
-// OpenDisk makes an empty folder for state, and deletes what a former process left there.
+// OpenDisk creates an empty state directory and deletes any files that a previous process left there.
 func OpenDisk(o pebble.StoreOptions) (Disk, error) {
 	s, err := pebble.OpenStore(o)
 	if err != nil {

@@ -15,7 +15,7 @@ type panes struct {
 
 var _ state.AwaitedPanes = (*panes)(nil)
 
-// Panes gives a state of form InPanes.
+// Panes returns a state of form InPanes.
 func (b *Backend) Panes(id state.ID) (state.Panes, error) {
 	inner, err := state.PanesOf(b.LateLoader, id)
 	if err != nil || b.left == 0 {
@@ -36,7 +36,7 @@ func (p *panes) Scan(starts []int64, visit func(int64, []state.Row, []uint32) er
 	return p.Panes.Scan(starts, visit)
 }
 
-// Await says which panes there are in files.
+// Await declares the panes that exist in checkpoint files.
 func (p *panes) Await(starts []int64) {
 	if p.of.awaited == nil {
 		p.of.awaited = map[state.ID][]int64{}
@@ -46,8 +46,8 @@ func (p *panes) Await(starts []int64) {
 	p.of.awaited[p.id] = slices.Compact(starts)
 }
 
-// Starts loads nothing if it is known which panes are to come: operators ask at every
-// watermark, and read a pane only when a window ends.
+// Starts loads nothing if the awaited panes are known. Operators call it at every watermark, but read a pane only when a
+// window ends.
 func (p *panes) Starts(from, to int64, out []int64) []int64 {
 	awaited, known := p.of.awaited[p.id]
 	if p.of.left == 0 || !known {

@@ -128,7 +128,7 @@ func (f *file) Preallocate(offset, length int64) error {
 	return nil
 }
 
-// Close may be when a disk says that it has no room.
+// Close can be the call that reports a full disk.
 func (f *file) Close() error {
 	if err := f.File.Close(); err != nil {
 		f.of.fail(err)
@@ -139,7 +139,7 @@ func (f *file) Close() error {
 func (*file) Sync() error     { return nil }
 func (*file) SyncData() error { return nil }
 
-// SyncTo begins to write what comes before an offset.
+// SyncTo starts writing back the data before an offset.
 func (f *file) SyncTo(offset int64) (bool, error) {
 	beginWriting(f.Fd(), offset)
 	return false, nil

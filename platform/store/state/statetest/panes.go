@@ -16,9 +16,8 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// RunPanes is the suite for state by panes: random histories beside a model of plain
-// maps. What generations hand over is gathered while the next one is written, and read
-// back by new backends.
+// RunPanes tests pane state with random histories against a model of plain maps. Each generation's output is collected
+// while the next generation is written, and is then read back by new backends.
 func RunPanes(t *testing.T, open Open) {
 	opening := func(t *testing.T, opts state.Options) state.Backend {
 		b := open(t, opts)

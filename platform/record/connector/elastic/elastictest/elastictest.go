@@ -1,4 +1,4 @@
-// Package elastictest runs a real server for tests: a node of the OpenSearch distribution in bin/opensearch.
+// Package elastictest runs a node of the OpenSearch distribution in bin/opensearch for tests.
 package elastictest
 
 import (
@@ -23,22 +23,21 @@ import (
 //go:embed Main.java
 var program []byte
 
-// MaxRequest is how many bytes a request may have.
+// MaxRequest is the server's request size limit in bytes.
 const MaxRequest = 4 << 20
 
-// Server is one.
+// Server is a running server.
 type Server struct{ *connectortest.Process }
 
 var shared = connectortest.Real[*Server]{Create: create, End: func(s *Server) { s.End() }}
 
-// Shared gives the server of the test process, which Stop ends. Without Java or OpenSearch the test is skipped, but under CI
-// it fails.
+// Shared returns the server of the test process. Without Java or OpenSearch, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *Server {
 	t.Helper()
 	return shared.Shared(t)
 }
 
-// Stop ends the shared server, if there is one, and deletes what it holds: TestMain does it.
+// Stop stops the shared server, if it was started, and deletes its data. Call it from TestMain.
 func Stop() { shared.Stop() }
 
 // distribution returns the directory bin/opensearch in the repository.
@@ -80,7 +79,7 @@ func create() (*Server, string) {
 	return &Server{p}, why
 }
 
-// URL is where it listens.
+// URL returns the server's URL.
 func (s *Server) URL() string { return "http://" + s.Address() }
 
 var client = http.Client{Timeout: time.Minute}
@@ -103,7 +102,7 @@ func ask(p *connectortest.Process, method, path, body string) ([]byte, error) {
 	return bytes.TrimSpace(text), err
 }
 
-// Ask makes a request that succeeds, and gives the answer.
+// Ask sends a request that must succeed and returns the response.
 func (s *Server) Ask(t testing.TB, method, path, body string) string {
 	t.Helper()
 	text, err := ask(s.Process, method, path, body)
@@ -113,7 +112,7 @@ func (s *Server) Ask(t testing.TB, method, path, body string) string {
 	return string(text)
 }
 
-// Documents gives those of an index, as id and source, in the order of a field.
+// Documents returns the ID and source of each document in an index, sorted by a field.
 func (s *Server) Documents(t testing.TB, index, order string) (all []string) {
 	t.Helper()
 	s.Ask(t, http.MethodPost, "/"+index+"/_refresh", "")

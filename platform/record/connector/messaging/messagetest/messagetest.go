@@ -1,4 +1,4 @@
-// Package messagetest has what tests of connectors to messages have in common. It must not know any of them.
+// Package messagetest provides helpers for testing messaging connectors.
 package messagetest
 
 import (
@@ -35,7 +35,7 @@ func read(t testing.TB, fields []connector.Field, options string) (connector.Spe
 	return spec, v
 }
 
-// Source makes a source of rows with databasetest.Schema, in JSON. Dial makes its connections; nil: as usual.
+// Source returns a source of JSON rows with databasetest.Schema. It connects through dial, or normally if dial is nil.
 func Source(t testing.TB, r *messaging.Reading, dial connectortest.Dial, options string) (*messaging.Source, error) {
 	t.Helper()
 	env := envOf(dial)
@@ -50,7 +50,7 @@ func Source(t testing.TB, r *messaging.Reading, dial connectortest.Dial, options
 	}}), err
 }
 
-// Sink makes a sink of such rows. Key is the column that says where they go, or -1.
+// Sink returns a sink for such rows. Key is the index of the routing column, or -1.
 func Sink(t testing.TB, w *messaging.Writing, dial connectortest.Dial, options string, key int) (*messaging.Sink, error) {
 	t.Helper()
 	env := envOf(dial)
@@ -59,7 +59,7 @@ func Sink(t testing.TB, w *messaging.Writing, dial connectortest.Dial, options s
 	return messaging.NewSink(messaging.SinkConfig{Name: name, Log: env.Log, Connect: connect, Key: key, NewEncoder: func() format.Encoder { return jsonformat.NewEncoder(databasetest.Schema) }}), err
 }
 
-// Write has a writer send rows from a number on, and waits until the other side has them.
+// Write sends n numbered rows and waits until the server has confirmed them.
 func Write(t testing.TB, w connector.Writer, from, n int) {
 	t.Helper()
 	b := databasetest.Rows(from, n)
@@ -69,7 +69,7 @@ func Write(t testing.TB, w connector.Writer, from, n int) {
 	}
 }
 
-// Put has a writer of its own send such rows.
+// Put sends n numbered rows through a new writer.
 func Put(t testing.TB, s connector.Sink, from, n int) {
 	t.Helper()
 	w, err := s.Open(t.Context(), connector.WriterID{})
@@ -82,8 +82,8 @@ func Put(t testing.TB, s connector.Sink, from, n int) {
 	}
 }
 
-// Way is one for connectortest.Survive: a source and a sink by their options, and rows that are put
-// by another sink into what the source reads.
+// Way returns a pipeline for connectortest.Survive. The arguments from and to are the options of its source and sink, and
+// put holds the options of a second sink that feeds the source.
 func Way(t *testing.T, k *messaging.Kind, from, to, put string, visible func(t *testing.T) []string) connectortest.Way {
 	next := 0
 	return connectortest.Way{

@@ -1,5 +1,4 @@
-// Package mqtttest runs a real broker for tests: Mosquitto as the system has it, on a port and in a
-// folder of its own. It must not know who tests what with it.
+// Package mqtttest runs the installed Mosquitto broker for tests, with its own port and directory.
 package mqtttest
 
 import (
@@ -26,14 +25,13 @@ const MaxPayload = 20_000
 
 var shared = connectortest.Real[*connectortest.Process]{Create: create, End: func(p *connectortest.Process) { p.End() }}
 
-// Shared gives the broker of the test process, which Stop ends. Without Mosquitto the test is skipped,
-// but under CI it fails.
+// Shared returns the broker of the test process. Without Mosquitto, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *connectortest.Process {
 	t.Helper()
 	return shared.Shared(t)
 }
 
-// Stop ends the shared broker, if there is one, and deletes what it holds: TestMain does it.
+// Stop stops the shared server, if it was started, and deletes its data. Call it from TestMain.
 func Stop() { shared.Stop() }
 
 func create() (*connectortest.Process, string) {

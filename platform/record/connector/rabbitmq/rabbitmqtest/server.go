@@ -1,5 +1,4 @@
-// Package rabbitmqtest runs a real server for tests: RabbitMQ as Debian has it, on ports and in a
-// folder of its own. It must not know who tests what with it.
+// Package rabbitmqtest runs Debian's RabbitMQ server for tests, with its own ports and directory.
 package rabbitmqtest
 
 import (
@@ -14,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 )
 
-// Server is one.
+// Server is a running server.
 type Server struct {
 	*connectortest.Process
 	names uint16 // the port of Erlang's service of names, which the server starts
@@ -25,14 +24,13 @@ var shared = connectortest.Real[*Server]{Create: create, End: func(s *Server) {
 	_ = exec.Command("epmd", "-port", strconv.Itoa(int(s.names)), "-kill").Run()
 }}
 
-// Shared gives the server of the test process, which Stop ends. Without RabbitMQ the test is skipped,
-// but under CI it fails.
+// Shared returns the server of the test process. Without RabbitMQ, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *Server {
 	t.Helper()
 	return shared.Shared(t)
 }
 
-// Stop ends the shared server, if there is one, and deletes what it holds: TestMain does it.
+// Stop stops the shared server, if it was started, and deletes its data. Call it from TestMain.
 func Stop() { shared.Stop() }
 
 // MaxMessageSize is the server's size limit for messages, in bytes.
@@ -73,10 +71,10 @@ func dial(p *connectortest.Process) (*amqp091.Connection, error) {
 	return amqp091.Dial("amqp://guest:guest@" + p.Address() + "/")
 }
 
-// URL is that of the server.
+// URL returns the server's URL.
 func (s *Server) URL() string { return "amqp://" + s.Address() }
 
-// Do does something on a channel of its own.
+// Do calls a function with a new channel.
 func (s *Server) Do(t testing.TB, do func(*amqp091.Channel) error) {
 	t.Helper()
 	c, err := dial(s.Process)

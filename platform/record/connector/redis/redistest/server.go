@@ -1,5 +1,4 @@
-// Package redistest runs a real server for tests: Redis as the system has it, on a port and in a
-// folder of its own. It must not know who tests what with it.
+// Package redistest runs the installed Redis server for tests, with its own port and directory.
 package redistest
 
 import (
@@ -14,22 +13,21 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/connectortest"
 )
 
-// Password is that of everybody who names no user.
+// Password is the password of the default user.
 const Password = "5ecret"
 
-// Server is one.
+// Server is a running server.
 type Server struct{ *connectortest.Process }
 
 var shared = connectortest.Real[*Server]{Create: func() (*Server, string) { return create() }, End: func(s *Server) { s.End() }}
 
-// Shared gives the server of the test process, which Stop ends. Without Redis the test is skipped,
-// but under CI it fails.
+// Shared returns the server of the test process. Without Redis, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *Server {
 	t.Helper()
 	return shared.Shared(t)
 }
 
-// Stop ends the shared server, if there is one, and deletes what it holds: TestMain does it.
+// Stop stops the shared server, if it was started, and deletes its data. Call it from TestMain.
 func Stop() { shared.Stop() }
 
 func create(options ...string) (*Server, string) {
@@ -53,7 +51,7 @@ func ask(ctx context.Context, p *connectortest.Process, command ...string) (stri
 	return strings.TrimSuffix(string(out), "\n"), err
 }
 
-// Ask runs a command, and gives the lines of the answer.
+// Ask runs a command and returns the lines of the reply.
 func (s *Server) Ask(t testing.TB, command ...string) []string {
 	t.Helper()
 	out, err := ask(t.Context(), s.Process, command...)
