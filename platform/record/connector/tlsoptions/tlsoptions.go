@@ -40,12 +40,12 @@ func PrefixedConfig(spec connector.Spec, v connector.Values, prefix string) (*tl
 	if ca := v.Text(prefix + "ca"); ca != "" && !strings.Contains(ca, hidden) {
 		cfg.RootCAs = x509.NewCertPool()
 		if !cfg.RootCAs.AppendCertsFromPEM([]byte(ca)) {
-			return nil, spec.Fault(prefix+"ca", "there is no certificate in it: expected PEM data starting with -----BEGIN CERTIFICATE-----")
+			return nil, spec.Fault(prefix+"ca", "no certificate found: expected PEM data starting with -----BEGIN CERTIFICATE-----")
 		}
 	}
 	certificate, key := v.Text(prefix+"certificate"), v.Text(prefix+"certificate_key")
 	if (certificate == "") != (key == "") {
-		return nil, spec.Fault(prefix+"certificate", "a client certificate and its private key go together")
+		return nil, spec.Fault(prefix+"certificate", "a client certificate and its private key must be set together")
 	}
 	if certificate != "" && !strings.Contains(certificate+key, hidden) {
 		pair, err := tls.X509KeyPair([]byte(certificate), []byte(key))
