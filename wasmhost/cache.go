@@ -41,7 +41,7 @@ type moduleFolder string
 func openCodeFolders(cache string) (dir string, err error) {
 	dir = filepath.Join(cache, codePrefix+strconv.Itoa(rewrite.Version))
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return "", fmt.Errorf("make the folder of compiled modules: %w", err)
+		return "", fmt.Errorf("create the compilation cache directory: %w", err)
 	}
 	for pattern, keep := range map[string]time.Duration{filepath.Join(dir, draftPrefix+"*"): keepDrafts, filepath.Join(cache, "*"): keepOthers} {
 		found, err := filepath.Glob(pattern)
@@ -75,7 +75,7 @@ func (h *Host) buildKept(ctx context.Context, m *Module, wasm []byte, folder mod
 		return err
 	}
 	if !errors.Is(damage, fs.ErrNotExist) {
-		h.options.Log.Warn("the machine code of a module was damaged; it was compiled anew", "module", m.digest, "folder", string(folder), "reason", damage)
+		h.options.Log.Warn("the cached machine code of a module was corrupt and has been recompiled", "module", m.digest, "folder", string(folder), "reason", damage)
 	}
 	if err := moduleFolder(draft).seal(); err != nil {
 		return err
@@ -96,11 +96,11 @@ func (f moduleFolder) check() error {
 	}
 	said, err := os.ReadFile(filepath.Join(string(f), sumFile))
 	if err != nil {
-		return fmt.Errorf("its sums: %v", err) // not as one that is not there
+		return fmt.Errorf("checksums: %v", err) // not as one that is not there
 	}
 	found, err := f.sums()
 	if err == nil && !bytes.Equal(found, said) {
-		err = errors.New("it is not what was written")
+		err = errors.New("checksum mismatch")
 	}
 	return err
 }

@@ -63,7 +63,7 @@ func TestDamagedCodeIsCompiledAnewOnceAndTheLogSaysSo(t *testing.T) {
 				if err := spoil(codeFiles(t, dir)[number]); err != nil {
 					t.Fatal(err)
 				}
-				if said := compile(); strings.Count(said, "was damaged; it was compiled anew") != 1 {
+				if said := compile(); strings.Count(said, "was corrupt and has been recompiled") != 1 {
 					t.Errorf("it says %q", said)
 				}
 				if said := compile(); said != "" {
@@ -81,7 +81,7 @@ func TestAModuleRunsWhoseCodeCannotBeKept(t *testing.T) {
 	if err := os.RemoveAll(h.options.CacheDir); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := h.Compile(t.Context(), hostileWasm); err != nil || !strings.Contains(log.String(), "cannot be kept") {
+	if _, err := h.Compile(t.Context(), hostileWasm); err != nil || !strings.Contains(log.String(), "cannot cache the machine code") {
 		t.Errorf("%v, and it says %q", err, log.String())
 	}
 	if _, err := h.Compile(t.Context(), []byte("\x00asm\x01\x00\x00\x00")); err == nil || errors.Is(err, os.ErrNotExist) {

@@ -43,7 +43,7 @@ func (in *Instance) Open(ctx context.Context, container []byte, options CallOpti
 		return 0, fmt.Errorf("%w: %s", ErrOpen, refusal)
 	}
 	if f.progress%4 != 0 || f.progress == 0 || uint64(f.progress)+4 > uint64(in.mem.Size()) {
-		return 0, in.fail(exportOpen, ErrBadPointer, "progress word at %d, the memory has %d bytes; it is an aligned address", f.progress, in.mem.Size())
+		return 0, in.fail(exportOpen, ErrBadPointer, "progress word at %d, the memory has %d bytes; the address must be aligned and in bounds", f.progress, in.mem.Size())
 	}
 	for i := range in.opened {
 		if in.opened[i].handle == f.handle {
@@ -111,7 +111,7 @@ func (in *Instance) exchange(ctx context.Context, name string, input []byte, opt
 // up only afterwards.
 func (in *Instance) room(export string, size int) ([]byte, uint32, error) {
 	if limit := in.maxInput(export); size < 0 || size > limit {
-		return nil, 0, fmt.Errorf("%s: %w: %d bytes, the limit is %d; cut the batch", export, ErrInputTooLarge, size, limit)
+		return nil, 0, fmt.Errorf("%s: %w: %d bytes, the limit is %d; split the batch", export, ErrInputTooLarge, size, limit)
 	}
 	if size == 0 {
 		return nil, 0, nil
@@ -129,7 +129,7 @@ func (in *Instance) room(export string, size int) ([]byte, uint32, error) {
 	}
 	dst, ok := in.mem.Read(ptr, uint32(size))
 	if !ok || ptr%8 != 0 {
-		return nil, 0, in.fail(exportAlloc, ErrBadPointer, "%d bytes at %d, the memory has %d; addresses are divisible by 8", size, ptr, in.mem.Size())
+		return nil, 0, in.fail(exportAlloc, ErrBadPointer, "%d bytes at %d, the memory has %d; addresses must be divisible by 8", size, ptr, in.mem.Size())
 	}
 	return dst, ptr, nil
 }

@@ -168,7 +168,7 @@ func (h *Host) drop(digest Digest, c *compilation) {
 	}
 }
 
-var errClosed = errors.New("the host of modules is closed")
+var errClosed = errors.New("the module host is closed")
 
 func (h *Host) compile(ctx context.Context, digest Digest, wasm []byte) (*Module, error) {
 	res, err := rewrite.Rewrite(wasm, h.policy)
@@ -188,7 +188,7 @@ func (h *Host) compile(ctx context.Context, digest Digest, wasm []byte) (*Module
 		// The next try says whether the module is at fault, or the disk.
 		defer func() {
 			if m.engine != nil {
-				h.options.Log.Warn("the machine code of a module cannot be kept; the next process compiles it again", "module", digest, "error", err)
+				h.options.Log.Warn("cannot cache the machine code of a module; it will be recompiled at the next start", "module", digest, "error", err)
 			}
 		}()
 	}

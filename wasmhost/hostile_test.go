@@ -180,7 +180,7 @@ func TestEachMisdeedGetsItsNamedErrorAndOtherInstancesGoOn(t *testing.T) {
 		text     string
 		options  CallOptions
 	}{
-		{"recursion without end", cmdDeep, 0, ErrStack, "end the recursion sooner", CallOptions{}},
+		{"recursion without end", cmdDeep, 0, ErrStack, "reduce the recursion depth", CallOptions{}},
 		{"a memory bomb", cmdBomb, 0, ErrMemory, "the limit is 64 MiB", CallOptions{}},
 		{"an answer beyond the memory", cmdAnswerBeyond, 0, ErrBadPointer, "answer of 4096 bytes", CallOptions{}},
 		{"an answer of four gigabytes", cmdAnswerHuge, 0, ErrOutputTooLarge, "the limit is 8388608", CallOptions{}},

@@ -52,7 +52,7 @@ func (e export) depth(arguments []uint64) uintptr {
 // without end comes by, because each call pays fuel.
 func (in *Instance) checkStack(arguments []uint64) {
 	if depth := in.running.depth(arguments); depth > MaxStackBytes {
-		panic(&stop{kind: ErrStack, detail: fmt.Sprintf("calls are nested %d KiB deep, the limit is %d KiB; end the recursion sooner, or keep what it has to do in a list",
+		panic(&stop{kind: ErrStack, detail: fmt.Sprintf("the call stack is %d KiB deep, the limit is %d KiB; reduce the recursion depth, or use iteration",
 			depth>>10, MaxStackBytes>>10)})
 	}
 }

@@ -56,7 +56,7 @@ var wasiImports = []hostImport{
 	{"fd_close", types{i32}, types{i32}, fdClose},
 	{"sched_yield", nil, types{i32}, answer(wasiOK)},
 	{"proc_exit", types{i32}, nil, func(c *guestCall) {
-		panic(&stop{kind: ErrExit, detail: fmt.Sprintf("code %d; a function returns an error instead of ending the process", c.u32(0))})
+		panic(&stop{kind: ErrExit, detail: fmt.Sprintf("code %d; return an error instead of exiting the process", c.u32(0))})
 	}},
 	{"poll_oneoff", types{i32, i32, i32, i32}, types{i32}, pollOneoff},
 
@@ -190,5 +190,5 @@ func pollOneoff(c *guestCall) {
 			return
 		}
 	}
-	panic(&stop{kind: ErrWait, detail: "use a timer: a function never sleeps or waits"})
+	panic(&stop{kind: ErrWait, detail: "functions cannot sleep or block; use a timer"})
 }

@@ -12,14 +12,14 @@ func (f *Function) checkAggregate() error {
 		return nil
 	}
 	if len(f.Inputs) != 1 || f.Keyed() || f.Type != "" || len(f.Outputs) != 1 {
-		return errors.New("an aggregate has one input, without a key, and one output")
+		return errors.New("an aggregate must have one unkeyed input and one output")
 	}
 	in, out := f.Inputs[0].schema.Fields, f.Outputs[0].schema.Fields
 	binary := schema.Of(schema.Binary)
 	states := len(in) == 4 && in[0].Name == "state" && in[0].Type.Kind == schema.Binary && in[0].Type.Nullable &&
 		list(&in[3], "merge") && in[3].Type.Elem.Equal(&binary) && len(out) == 2 && out[0].Name == "state" && out[0].Type.Equal(&binary) && out[1].Name == "value"
 	if !states || !list(&in[1], "add") || !list(&in[2], "remove") || !in[1].Type.Elem.Equal(in[2].Type.Elem) {
-		return errors.New("an aggregate of values of type T takes state:binary?,add:list<T>,remove:list<T>,merge:list<binary> and gives state:binary,value:…")
+		return errors.New("an aggregate over type T must take state:binary?,add:list<T>,remove:list<T>,merge:list<binary> and return state:binary,value:…")
 	}
 	return nil
 }

@@ -78,12 +78,12 @@ func TestABroadcastInputHasASignatureWithoutAKey(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	for want, change := range map[string][2]string{
-		"it is broadcast and has a key":    {`"broadcast":true`, `"key":["kind"],"broadcast":true`},
-		"stands behind a broadcast one":    {`"inputs":[`, `"inputs":[{"name":"more","columns":"a:utf8","broadcast":true},`},
-		"has a broadcast input, and one":   {`"broadcast":true`, `"key":["kind"]`},
-		`wants "broadcast" among requires`: {`,"broadcast"]`, `]`},
-		"a map without a time to live":     {`"key":"utf8"`, `"key":"utf8","ttl_ms":5`},
-		"state seen is declared twice":     {`"name":"most"`, `"name":"seen"`},
+		"a broadcast input cannot have a key":                 {`"broadcast":true`, `"key":["kind"],"broadcast":true`},
+		"follows a broadcast input":                           {`"inputs":[`, `"inputs":[{"name":"more","columns":"a:utf8","broadcast":true},`},
+		"requires both a broadcast input and a regular input": {`"broadcast":true`, `"key":["kind"]`},
+		`requires the capability "broadcast"`:                 {`,"broadcast"]`, `]`},
+		"a map without a TTL":                                 {`"key":"utf8"`, `"key":"utf8","ttl_ms":5`},
+		"state seen is declared twice":                        {`"name":"most"`, `"name":"seen"`},
 	} {
 		if _, err := Parse([]byte(strings.Replace(ruled, change[0], change[1], 1))); !errors.Is(err, ErrManifest) || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, have %v", want, err)
@@ -97,37 +97,37 @@ func TestEveryMistakeIsRefusedByName(t *testing.T) {
              "version":1,"ttl_ms":0,"ttl_on":"write","max_bytes":65536}`, s}
 	}
 	for want, change := range map[string][2]string{
-		"abi major 2":                          {`"major":1`, `"major":2`},
+		"ABI major version 2":                  {`"major":1`, `"major":2`},
 		"upgrade the host":                     {`"minor":0`, fmt.Sprintf(`"minor":%d`, abi.Minor+1)},
 		`requires "wings"`:                     {`"requires":["hosted_state"]`, `"requires":["hosted_state","wings"]`},
 		`requires "messages", which is reserv`: {`"requires":["hosted_state"]`, `"requires":["hosted_state","messages"]`},
 		"twice":                                {`"requires":["hosted_state"]`, `"requires":["hosted_state","hosted_state"]`},
 		`state seen is hosted, but "hosted_st`: {`"requires":["hosted_state"]`, `"requires":[]`},
-		`name "a b": only letters`:             {`"name":"alert"`, `"name":"a b"`},
+		`name "a b" may contain only letters`:  {`"name":"alert"`, `"name":"a b"`},
 		"want 1 to 63":                         {`"name":"alert"`, `"name":"` + strings.Repeat("x", 64) + `"`},
 		"function alert: input flights: col":   {`delay:int32"`, `delay:int33"`},
 		`key column "orgin" is not among`:      {`"key":["origin"]`, `"key":["orgin"]`},
-		"stands twice":                         {`"key":["origin"]`, `"key":["origin","origin"]`},
+		"is listed twice":                      {`"key":["origin"]`, `"key":["origin","origin"]`},
 		"state or timers without a key":        {`,"key":["origin"]`, ``},
 		"output out: columns":                  {`"origin:utf8,count:int32"}`, `""}`},
 		"timer quiet is declared twice":        {`"name":"poll"`, `"name":"quiet"`},
 		"state late is declared twice":         {`"name":"seen"`, `"name":"late"`},
 		`kind "idle"`:                          {`"kind":"processing"`, `"kind":"idle"`},
-		`name "name" stands twice in one obje`: {`"name":"alert"`, `"name":"alert","name":"b"`},
-		"a map state is hosted":                {`"form":"hosted"`, `"form":"framed"`},
+		`duplicate name "name" in one obje`:    {`"name":"alert"`, `"name":"alert","name":"b"`},
+		"a map state must be hosted":           {`"form":"hosted"`, `"form":"framed"`},
 		"state seen: key":                      {`"key":"utf8"`, `"key":"list<utf8>"`},
 		"is nullable":                          {`"key":"utf8"`, `"key":"utf8?"`},
 		`codec "xml"`:                          {`"codec":"bytes"`, `"codec":"xml"`},
 		"no functions":                         {flights[strings.Index(flights, `"functions"`):], `"functions":[]}`},
 		"max_bytes 1048577, the limit":         {`65536`, `1048577`},
 		"want one field of a list type":        state(`{"name":"late","kind":"list","form":"framed","codec":"row","value":"1:v:int64"}`),
-		"a value state is framed":              state(`{"name":"late","kind":"value","form":"hosted","codec":"bytes"}`),
+		"a value state must be framed":         state(`{"name":"late","kind":"value","form":"hosted","codec":"bytes"}`),
 		"only a map has keys":                  state(`{"name":"late","kind":"value","form":"framed","codec":"bytes","key":"utf8"}`),
 		"only codec row has one":               state(`{"name":"late","kind":"value","form":"framed","codec":"json","value":"1:a:int8"}`),
 		`kind "heap"`:                          state(`{"name":"late","kind":"heap","form":"framed","codec":"json"}`),
 		`form ""`:                              state(`{"name":"late","kind":"value","codec":"json"}`),
 		`ttl_on "never"`:                       state(`{"name":"late","kind":"value","form":"framed","codec":"json","ttl_on":"never"}`),
-		"not negative":                         state(`{"name":"late","kind":"value","form":"framed","codec":"json","ttl_ms":-1}`),
+		"must not be negative":                 state(`{"name":"late","kind":"value","form":"framed","codec":"json","ttl_ms":-1}`),
 		`"nested" is not among requires`:       {`delay:int32"`, `delay:list<int32>"`},
 	} {
 		text := strings.Replace(flights, change[0], change[1], 1)

@@ -23,7 +23,7 @@ const MaxDepth = 64
 // RefusalError is a module's own refusal to describe itself, {"error":"..."}.
 type RefusalError struct{ Reason string }
 
-func (e *RefusalError) Error() string { return "the module refuses to describe itself: " + e.Reason }
+func (e *RefusalError) Error() string { return "the module failed to describe itself: " + e.Reason }
 
 // Parse reads and checks a manifest. Every error names the function and the entry; a module's own refusal is a
 // *RefusalError.
@@ -71,7 +71,7 @@ func checkJSON(text []byte) error {
 		top := len(open) - 1
 		if name, ok := t.(string); ok && top >= 0 && open[top].names != nil && !open[top].value {
 			if open[top].names[name] {
-				return fmt.Errorf("name %q stands twice in one object", name)
+				return fmt.Errorf("duplicate name %q in one object", name)
 			}
 			open[top].names[name] = true
 			open[top].value = true
@@ -96,10 +96,10 @@ func checkJSON(text []byte) error {
 
 func (m *Manifest) check() error {
 	if m.ABI.Major != abi.Major {
-		return fmt.Errorf("abi major %d, this host speaks %d: rebuild the module with a matching SDK", m.ABI.Major, abi.Major)
+		return fmt.Errorf("the module requires ABI major version %d, but this host supports %d: rebuild the module with a matching SDK", m.ABI.Major, abi.Major)
 	}
 	if m.ABI.Minor < 0 || m.ABI.Minor > abi.Minor {
-		return fmt.Errorf("abi %d.%d, this host speaks %d.%d: upgrade the host", m.ABI.Major, m.ABI.Minor, abi.Major, abi.Minor)
+		return fmt.Errorf("the module requires ABI %d.%d, but this host supports %d.%d: upgrade the host", m.ABI.Major, m.ABI.Minor, abi.Major, abi.Minor)
 	}
 	if err := checkRequires(m.Requires); err != nil {
 		return err
@@ -108,7 +108,7 @@ func (m *Manifest) check() error {
 		return err
 	}
 	if len(m.Functions) == 0 {
-		return errors.New("no functions: a module declares at least one")
+		return errors.New("no functions: a module must declare at least one")
 	}
 	seen, types := names{}, map[string]bool{}
 	for i := range m.Functions {
@@ -126,7 +126,7 @@ func (m *Manifest) check() error {
 			return fmt.Errorf("function %s: %w", f.Name, err)
 		}
 		if f.Type != "" && types[f.Type] {
-			return fmt.Errorf("function %s: two functions have the type %s", f.Name, f.Type)
+			return fmt.Errorf("function %s: another function already has the type %s", f.Name, f.Type)
 		}
 		types[f.Type] = true
 		if err := m.checkCapabilities(f); err != nil {
@@ -147,7 +147,7 @@ func (f *Function) check() error {
 		}
 	}
 	if len(f.Inputs) == 0 {
-		return errors.New("no inputs: a function has at least one")
+		return errors.New("no inputs: a function must have at least one")
 	}
 	if err := checkRequires(f.Requires); err != nil {
 		return err
@@ -158,7 +158,7 @@ func (f *Function) check() error {
 			return err
 		}
 		if i > 0 && f.Inputs[i-1].Broadcast && !f.Inputs[i].Broadcast {
-			return fmt.Errorf("input %s stands behind a broadcast one: put those last", f.Inputs[i].Name)
+			return fmt.Errorf("input %s follows a broadcast input: declare broadcast inputs last", f.Inputs[i].Name)
 		}
 		if err := f.Inputs[i].check(&f.Inputs[0]); err != nil {
 			return fmt.Errorf("input %s: %w", f.Inputs[i].Name, err)
@@ -194,11 +194,11 @@ func (f *Function) check() error {
 			return fmt.Errorf("broadcast state %s: %w", s.Name, err)
 		}
 		if s.Kind != Map || s.TTLMs != 0 {
-			return fmt.Errorf("broadcast state %s: it is a map without a time to live: delete what has ended by a row of its input", s.Name)
+			return fmt.Errorf("broadcast state %s must be a map without a TTL: delete expired entries from the broadcast input instead", s.Name)
 		}
 	}
 	if plain := f.PlainInputs(); plain == 0 || plain == len(f.Inputs) && len(f.BroadcastState) > 0 {
-		return errors.New("a function with broadcast state has a broadcast input, and one that is not")
+		return errors.New("a function with broadcast state requires both a broadcast input and a regular input")
 	}
 	for _, t := range f.Timers {
 		if err := timers.add("timer", t.Name); err != nil {
@@ -217,12 +217,12 @@ func (i *Input) check(first *Input) (err error) {
 	}
 	if i.Broadcast {
 		if len(i.Key) > 0 {
-			return errors.New("it is broadcast and has a key: every task knows all of its rows")
+			return errors.New("a broadcast input cannot have a key, because every task receives all of its rows")
 		}
 		return nil
 	}
 	if len(i.Key) != len(first.Key) {
-		return fmt.Errorf("%d key columns, input %s has %d: all inputs have the same key types, or none is keyed", len(i.Key), first.Name, len(first.Key))
+		return fmt.Errorf("%d key columns, but input %s has %d: all inputs must have the same key types, or no key", len(i.Key), first.Name, len(first.Key))
 	}
 	seen := map[string]bool{}
 	for j, name := range i.Key {
@@ -231,15 +231,15 @@ func (i *Input) check(first *Input) (err error) {
 			return fmt.Errorf("key column %q is not among the columns %v", name, i.schema.Names())
 		}
 		if seen[name] {
-			return fmt.Errorf("key column %q stands twice", name)
+			return fmt.Errorf("key column %q is listed twice", name)
 		}
 		seen[name] = true
 		t := i.schema.Fields[at].Type
 		if !t.Kind.Keyable() {
-			return fmt.Errorf("key column %s is a %s: list, struct and map are not keys", name, t.Kind)
+			return fmt.Errorf("key column %s is a %s: lists, structs and maps cannot be keys", name, t.Kind)
 		}
 		if other := first.schema.Fields[first.schema.Index(first.Key[j])].Type; !t.Equal(&other) {
-			return fmt.Errorf("key column %s is %s, that of input %s is %s: all inputs have the same key types", name, t, first.Name, other)
+			return fmt.Errorf("key column %s is %s, but the key of input %s is %s: all inputs must have the same key types", name, t, first.Name, other)
 		}
 	}
 	return nil
@@ -252,18 +252,18 @@ func (s *State) check() (err error) {
 	switch s.Kind {
 	case Value, Reducing, Aggregating:
 		if s.Form == Hosted {
-			return fmt.Errorf("a %s state is framed, not hosted: use a map for large state", s.Kind)
+			return fmt.Errorf("a %s state must be framed, not hosted: use a map for large state", s.Kind)
 		}
 	case Map:
 		if s.Form == Framed {
-			return errors.New("a map state is hosted, not framed")
+			return errors.New("a map state must be hosted, not framed")
 		}
 	case List:
 	default:
 		return fmt.Errorf("kind %q, want %s, %s, %s, %s or %s", s.Kind, Value, Reducing, Aggregating, List, Map)
 	}
 	if s.Version < 0 || s.TTLMs < 0 {
-		return fmt.Errorf("version %d and ttl_ms %d are not negative", s.Version, s.TTLMs)
+		return fmt.Errorf("version %d and ttl_ms %d must not be negative", s.Version, s.TTLMs)
 	}
 	if s.TTLOn == "" {
 		s.TTLOn = OnWrite
@@ -283,7 +283,7 @@ func (s *State) check() (err error) {
 func (s *State) checkSize() error {
 	if s.Form == Hosted {
 		if s.MaxBytes != 0 {
-			return fmt.Errorf("max_bytes %d of a hosted state: it is for framed ones, a hosted value has at most %d bytes", s.MaxBytes, abi.MaxHostedValueBytes)
+			return fmt.Errorf("max_bytes %d is valid only for framed state; a hosted value is limited to %d bytes", s.MaxBytes, abi.MaxHostedValueBytes)
 		}
 		return nil
 	}
@@ -347,7 +347,7 @@ func (m *Manifest) checkCapabilities(f *Function) error {
 		}
 	}
 	if f.PlainInputs() < len(f.Inputs) && (!m.Needs(f, abi.CapabilityBroadcast) || f.Type != "") {
-		return fmt.Errorf("a broadcast input wants %q among requires, and a function without a type", abi.CapabilityBroadcast)
+		return fmt.Errorf("a broadcast input requires the capability %q and a function without a type", abi.CapabilityBroadcast)
 	}
 	nested := ""
 	for i := range f.Inputs {
@@ -374,7 +374,7 @@ func checkRequires(list []string) error {
 		case abi.CapabilityMessages, abi.CapabilityRequests, abi.CapabilityEgress:
 			return fmt.Errorf("requires %q, which is reserved: upgrade the host", c)
 		default:
-			return fmt.Errorf("requires %q, which this host does not know: upgrade the host", c)
+			return fmt.Errorf("requires %q, which this host does not support: upgrade the host", c)
 		}
 		if seen[c] {
 			return fmt.Errorf("requires %q twice", c)
@@ -411,7 +411,7 @@ func CheckName(name string) error {
 	}
 	for _, c := range []byte(name) {
 		if !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_' || c == '-') {
-			return fmt.Errorf("name %q: only letters, digits, _ and -", name)
+			return fmt.Errorf("name %q may contain only letters, digits, _ and -", name)
 		}
 	}
 	return nil

@@ -35,24 +35,24 @@ func (f *Function) checkStateful() error {
 	case !ok || !typeName(namespace) || !typeName(name) || len(f.Type) > maxTypeBytes:
 		return fmt.Errorf("type %q: want namespace/name of letters, digits, '.', '_' and '-', at most %d bytes", f.Type, maxTypeBytes)
 	case namespace == ownNamespace:
-		return fmt.Errorf("type %q: the namespace %s is Weir's own", f.Type, ownNamespace)
+		return fmt.Errorf("type %q: the namespace %s is reserved", f.Type, ownNamespace)
 	case len(f.Inputs) != 1 || f.Inputs[0].Name != messagesName || len(f.Inputs[0].Key) != 1 || f.Inputs[0].Key[0] != messageKey:
-		return fmt.Errorf("it has a type, so it takes one input, %q, with the key %q", messagesName, messageKey)
+		return fmt.Errorf("a function with a type must have exactly one input, %q, with the key %q", messagesName, messageKey)
 	case len(f.Timers) > 0:
-		return errors.New("it has a type, so it has no timers: it sends messages to itself, later")
+		return errors.New("a function with a type cannot have timers: use delayed messages instead")
 	case len(f.Outputs) == 0 || f.Outputs[0].Name != messagesName:
-		return fmt.Errorf("it has a type, so its output 0 is %q", messagesName)
+		return fmt.Errorf("output 0 of a function with a type must be %q", messagesName)
 	}
 	for _, c := range f.Inputs[0].schema.Fields {
 		at := messagesIn.Index(c.Name)
 		if at < 0 || !messagesIn.Fields[at].Type.Equal(&c.Type) {
-			return fmt.Errorf("input %s: column %s is none of %s", messagesName, c.Name, messagesIn)
+			return fmt.Errorf("input %s: column %s is not one of %s", messagesName, c.Name, messagesIn)
 		}
 	}
 	for i := range f.Outputs {
 		o := &f.Outputs[i]
 		if want, ok := statefulOut[o.Name]; !ok || want != o.Columns {
-			return fmt.Errorf("output %s: it has a type, so its outputs are messages, egress and requests, with the columns of the contract", o.Name)
+			return fmt.Errorf("output %s: a function with a type can only have the outputs messages, egress and requests, with the columns that the ABI specifies", o.Name)
 		}
 	}
 	return nil

@@ -18,14 +18,14 @@ func TestAFunctionWithATypeTakesAndGivesMessages(t *testing.T) {
 	for _, c := range [][3]string{
 		{"com.example/counter", "counter", "want namespace/name"},
 		{"com.example/counter", "a/b/c", "want namespace/name"},
-		{"com.example/counter", "io.weir/call", "Weir's own"},
+		{"com.example/counter", "io.weir/call", "is reserved"},
 		{`"key":["id"]`, `"key":["typename"]`, "one input"},
 		{`"name":"messages","columns":"id`, `"name":"rows","columns":"id`, "one input"},
-		{"id:utf8,typename:utf8", "id:utf8,other:utf8", "column other is none of"},
-		{"id:utf8,typename:utf8", "id:utf8,typename:binary", "column typename is none of"},
-		{"op:int8", "op:int16", "with the columns of the contract"},
-		{`"name":"egress"`, `"name":"side"`, "outputs are messages, egress and requests"},
-		{`"outputs":`, `"timers":[{"name":"t","kind":"event"}],"outputs":`, "no timers"},
+		{"id:utf8,typename:utf8", "id:utf8,other:utf8", "column other is not one of"},
+		{"id:utf8,typename:utf8", "id:utf8,typename:binary", "column typename is not one of"},
+		{"op:int8", "op:int16", "with the columns that the ABI specifies"},
+		{`"name":"egress"`, `"name":"side"`, "the outputs messages, egress and requests"},
+		{`"outputs":`, `"timers":[{"name":"t","kind":"event"}],"outputs":`, "cannot have timers"},
 	} {
 		text := strings.Replace(counter, c[0], c[1], 1)
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), c[2]) {
@@ -34,7 +34,7 @@ func TestAFunctionWithATypeTakesAndGivesMessages(t *testing.T) {
 	}
 	first := strings.Index(counter, `{"name":"counter"`)
 	twice := counter[:first] + strings.Replace(counter[first:len(counter)-2], `"name":"counter"`, `"name":"again"`, 1) + "," + counter[first:]
-	if _, err := Parse([]byte(twice)); err == nil || !strings.Contains(err.Error(), "two functions have the type") {
+	if _, err := Parse([]byte(twice)); err == nil || !strings.Contains(err.Error(), "another function already has the type") {
 		t.Errorf("two of one type: %v", err)
 	}
 }

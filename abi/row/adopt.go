@@ -51,8 +51,8 @@ func Adopt(stored, now *Schema, placed []int) (*Schema, error) {
 	}
 	slices.SortFunc(out.Fields, func(a, b Field) int { return a.ID - b.ID })
 	if len(out.Fields) > schema.MaxFields || next > MaxID+1 {
-		return nil, &DriftError{Old: stored.String(), New: now.String(), Reason: fmt.Sprintf("with those that are gone it has more than %d fields, or an id over %d", schema.MaxFields, MaxID),
-			Hint: "give the state another name"}
+		return nil, &DriftError{Old: stored.String(), New: now.String(), Reason: fmt.Sprintf("including removed fields, the state has more than %d fields or an ID above %d", schema.MaxFields, MaxID),
+			Hint: "rename the state"}
 	}
 	return out, nil
 }
@@ -67,10 +67,10 @@ func (s *Schema) find(f *Field, now *Schema, placed []int) (*Field, *DriftError)
 	unused := s.Fields[len(s.Fields)-1].ID + 1
 	switch {
 	case known != nil && !byName && known.ID != f.ID:
-		return nil, &DriftError{Reason: fmt.Sprintf("has the id %d, and is stored under %d", f.ID, known.ID), Hint: "give it back its own"}
+		return nil, &DriftError{Reason: fmt.Sprintf("has ID %d, but is stored under ID %d", f.ID, known.ID), Hint: "restore its original ID"}
 	case known != nil:
 		if reason := readable(&known.Type, &f.Type, tagged); reason != "" {
-			return nil, &DriftError{Reason: "changes its type: " + reason, Hint: "keep the type, or give the new value another name"}
+			return nil, &DriftError{Reason: "changes its type: " + reason, Hint: "keep the type, or store the new value in a field with another name"}
 		}
 		return known, nil
 	case byName:
@@ -86,7 +86,7 @@ func (s *Schema) find(f *Field, now *Schema, placed []int) (*Field, *DriftError)
 		return nil, nil
 	case there.gone() || now.Named(there.Name) != nil || readable(&there.Type, &f.Type, tagged) != "":
 		was := schema.QuoteName(strings.TrimSuffix(there.Name, goneMark))
-		return nil, &DriftError{Reason: fmt.Sprintf("has the id %d, under which %s is stored", f.ID, was), Hint: fmt.Sprintf("give it one that was never used, such as %d", unused)}
+		return nil, &DriftError{Reason: fmt.Sprintf("has ID %d, which belongs to the stored field %s", f.ID, was), Hint: fmt.Sprintf("assign an unused ID, such as %d", unused)}
 	}
 	return there, nil // renamed: the id is the author's word
 }

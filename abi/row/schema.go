@@ -106,7 +106,7 @@ type DriftError struct {
 }
 
 func (e *DriftError) Error() string {
-	return fmt.Sprintf("state of shape %s cannot be read as %s: %s: %s", e.Old, e.New, e.Reason, e.Hint)
+	return fmt.Sprintf("state with schema %s cannot be read as %s: %s: %s", e.Old, e.New, e.Reason, e.Hint)
 }
 
 // Compatible tells whether rows of the old shape are readable as the new one: fields may come, go, be renamed and widen;
@@ -119,7 +119,7 @@ func Compatible(old, new *Schema) error {
 			continue
 		}
 		if reason := readable(&o.Type, &n.Type, tagged); reason != "" {
-			return &DriftError{Old: old.String(), New: new.String(), Reason: fmt.Sprintf("field %d %s: %s", n.ID, schema.QuoteName(n.Name), reason), Hint: "keep the type, or give the new value another name"}
+			return &DriftError{Old: old.String(), New: new.String(), Reason: fmt.Sprintf("field %d %s: %s", n.ID, schema.QuoteName(n.Name), reason), Hint: "keep the type, or store the new value in a field with another name"}
 		}
 	}
 	return nil

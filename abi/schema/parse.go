@@ -40,7 +40,7 @@ func ParseType(text string) (Type, error) {
 		return Type{}, err
 	}
 	if p.pos != len(text) {
-		return Type{}, p.err("the type ends here: remove the rest")
+		return Type{}, p.err("unexpected text after the type")
 	}
 	t, err = t.Finish()
 	if err != nil {
@@ -93,7 +93,7 @@ func (p *parser) have() string {
 		return "the end"
 	}
 	if c := p.text[p.pos]; c == ' ' || c == '\t' || c == '\n' {
-		return "a blank: schemas are written without blanks"
+		return "a space, which is not allowed in a schema"
 	}
 	return fmt.Sprintf("%q", p.text[p.pos])
 }
@@ -104,7 +104,7 @@ func (p *parser) fields(level int, closing string) ([]Field, error) {
 	seen := map[string]bool{}
 	for {
 		if p.total++; p.total > MaxFields {
-			return nil, p.err("more than %d fields, all levels together: split the record", MaxFields)
+			return nil, p.err("more than %d fields, including nested fields: split the record", MaxFields)
 		}
 		at := p.pos
 		name, err := p.name()
@@ -143,10 +143,10 @@ func (p *parser) name() (string, error) {
 	}
 	name := p.text[start:p.pos]
 	if name == "" {
-		return "", p.err("want a field name, have %s (names with other bytes stand in backquotes)", p.have())
+		return "", p.err("want a field name, have %s (quote names with special characters in backticks)", p.have())
 	}
 	if name[0] >= '0' && name[0] <= '9' {
-		return "", p.errAt(start, "a name that begins with a digit stands in backquotes")
+		return "", p.errAt(start, "a name that begins with a digit must be quoted in backticks")
 	}
 	if err := checkName(name); err != nil {
 		return "", p.errAt(start, strings.TrimPrefix(err.Error(), "schema: "))
@@ -249,7 +249,7 @@ func (p *parser) number() (int, error) {
 		return 0, p.err("want a number, have %s", p.have())
 	}
 	if p.text[start] == '0' && p.pos-start > 1 {
-		return 0, p.errAt(start, "numbers have no leading zeros")
+		return 0, p.errAt(start, "numbers must not have leading zeros")
 	}
 	return n, nil
 }

@@ -59,7 +59,7 @@ func New(fields ...Field) (*Schema, error) {
 		s.nodes += t.nodes
 	}
 	if len(fields) == 0 {
-		return nil, fmt.Errorf("schema: no fields: give at least one")
+		return nil, fmt.Errorf("schema: at least one field is required")
 	}
 	s.text = string(appendFields(nil, s.Fields))
 	s.fingerprint = xxhash.Sum64String(s.text)
@@ -139,7 +139,7 @@ func (s *Schema) Nested() bool {
 
 func checkFields(total *int, add int) error {
 	if *total += add; *total > MaxFields {
-		return fmt.Errorf("schema: more than %d fields, all levels together: split the record", MaxFields)
+		return fmt.Errorf("schema: more than %d fields, including nested fields: split the record", MaxFields)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func TestSchemasOfTheVectorsHaveTheirTextFingerprintAndNodes(t *testing.T) {
 func TestAnErrorSaysWhereItIs(t *testing.T) {
 	_, err := Parse("a:int32,b: int64")
 	var at *Error
-	if !errors.As(err, &at) || at.Offset != 10 || !strings.Contains(err.Error(), "blank") {
+	if !errors.As(err, &at) || at.Offset != 10 || !strings.Contains(err.Error(), "a space") {
 		t.Fatalf("have %v", err)
 	}
 	_, err = Parse("a:int32,b:strin")

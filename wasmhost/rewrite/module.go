@@ -193,7 +193,7 @@ func parse(wasm []byte) (*module, error) {
 	r := &reader{buf: wasm}
 	m := &module{start: -1, dataCount: -1}
 	if !bytes.Equal(r.bytes(4), wasmMagic) {
-		return nil, &Error{Kind: Malformed, Offset: 0, Msg: "no WebAssembly module: the magic is missing",
+		return nil, &Error{Kind: Malformed, Offset: 0, Msg: "not a WebAssembly module: the magic number is missing",
 			Hint: "upload the .wasm file that the toolchain wrote"}
 	}
 	version := r.bytes(4)

@@ -73,7 +73,7 @@ func (p Policy) check(m *module) error {
 	for _, e := range m.exports {
 		if strings.HasPrefix(e.name, ReservedPrefix) {
 			return &Error{Kind: ReservedName, Offset: e.at, Msg: fmt.Sprintf("export %q begins with %q", e.name, ReservedPrefix),
-				Hint: "rename it: the prefix belongs to the host"}
+				Hint: "rename it: the prefix is reserved for the host"}
 		}
 	}
 	if err := p.checkLimits(m); err != nil {
@@ -84,8 +84,8 @@ func (p Policy) check(m *module) error {
 
 func (p Policy) checkImport(m *module, im *importEntry) error {
 	if im.module == yieldModule && im.name == yieldName {
-		return &Error{Kind: UnknownImport, Offset: im.at, Msg: "weir.yield belongs to the host",
-			Hint: "remove the import: metering calls it by itself"}
+		return &Error{Kind: UnknownImport, Offset: im.at, Msg: "weir.yield is reserved for the host",
+			Hint: "remove the import: the host adds it for metering"}
 	}
 	if p.OpenImports {
 		return nil
@@ -116,13 +116,13 @@ func (p Policy) hint(module string) string {
 		}
 	}
 	if len(names) == 0 {
-		return fmt.Sprintf("there is no module %q: build for wasip1 with the SDK and nothing else (JavaScript and emscripten glue is not available)", module)
+		return fmt.Sprintf("unknown import module %q: build for wasip1 with only the SDK (JavaScript and Emscripten glue code is not available)", module)
 	}
 	sort.Strings(names)
 	if len(names) > 16 {
 		names = append(names[:16], "...")
 	}
-	return fmt.Sprintf("module %q offers %s", module, strings.Join(names, ", "))
+	return fmt.Sprintf("module %q provides %s", module, strings.Join(names, ", "))
 }
 
 func textType(t funcType) FuncType { return FuncType{valNames(t.params), valNames(t.results)} }

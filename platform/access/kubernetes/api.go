@@ -44,7 +44,7 @@ func InPod() (*API, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	authority, err := os.ReadFile(filepath.Join(account, "ca.crt"))
 	if host == "" || err != nil {
-		return nil, errors.Join(errors.New("this is no pod of a Kubernetes cluster, or it has no service account"), err)
+		return nil, errors.Join(errors.New("not running in a Kubernetes pod, or the pod has no service account"), err)
 	}
 	return At("https://"+net.JoinHostPort(host, port), filepath.Join(account, "token"), authority)
 }
@@ -56,7 +56,7 @@ func At(url, tokenFile string, authorities []byte) (*API, error) {
 	if len(authorities) > 0 {
 		pool := x509.NewCertPool()
 		if !pool.AppendCertsFromPEM(authorities) {
-			return nil, errors.New("the authorities of Kubernetes's API server are no PEM")
+			return nil, errors.New("the CA certificates of the Kubernetes API server are not valid PEM")
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: pool, MinVersion: tls.VersionTLS12}
 	}
@@ -72,7 +72,9 @@ type refusal struct {
 	text   string
 }
 
-func (r *refusal) Error() string { return fmt.Sprintf("kubernetes answers %d: %s", r.status, r.text) }
+func (r *refusal) Error() string {
+	return fmt.Sprintf("the Kubernetes API returned %d: %s", r.status, r.text)
+}
 
 func isStatus(err error, status int) bool {
 	var r *refusal

@@ -186,7 +186,7 @@ func TestAPipelineLivesAndDiesWithItsResource(t *testing.T) {
 		r := c.read(t, "copy")
 		return slices.Contains([]string{"running", "asleep"}, r.Status.State) && r.Status.Conditions[0].Status == "True" && inWeir("copy") != nil
 	})
-	for name, says := range map[string]string{"broken": "source", "other": "give them one name"} {
+	for name, says := range map[string]string{"broken": "source", "other": "use the same name for both"} {
 		until(t, name+" is refused", func() bool { return c.read(t, name).Status.State == "refused" })
 		if r := c.read(t, name); !strings.Contains(r.Status.Message, says) || r.Status.Conditions[0].Status != "False" || inWeir(name) != nil {
 			t.Errorf("%s: %+v", name, r.Status)

@@ -91,7 +91,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 		version, err := k.once(ctx)
 		switch said := fmt.Sprint(err); {
 		case err != nil && ctx.Err() == nil && said != told:
-			k.Log.Warn("pipelines are not as Kubernetes has them; it is tried again", "error", err)
+			k.Log.Warn("failed to reconcile pipelines; retrying", "error", err)
 			told = said
 		case err == nil:
 			told = ""
@@ -215,7 +215,7 @@ func (k *Keeper) apply(ctx context.Context, r *resource, namespace, name string)
 		return nil, err
 	}
 	if given := valid.Msg.GetName(); len(valid.Msg.GetProblems()) == 0 && given != name {
-		return nil, connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("the file names the pipeline %s, and the resource is %s: give them one name", given, name))
+		return nil, connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("the file names the pipeline %s, but the resource is named %s: use the same name for both", given, name))
 	}
 	a, err := k.Pipelines.ApplyPipeline(ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{Namespace: namespace, File: file, Stopped: r.Spec.Suspend}))
 	if err != nil {

@@ -21,7 +21,7 @@ func Declared(ctx context.Context, path string) ([]byte, error) {
 		return nil, err
 	}
 	if len(pushed.Manifest.Graph) == 0 {
-		return nil, fmt.Errorf("module %s declares no pipeline of its own; write a pipeline file, or declare one by weir.Pipeline", path)
+		return nil, fmt.Errorf("module %s does not declare a pipeline; write a pipeline file, or declare one with weir.Pipeline", path)
 	}
 	var file map[string]json.RawMessage
 	if err := json.Unmarshal(pushed.Manifest.Graph, &file); err != nil {

@@ -58,7 +58,7 @@ func (d *disk) open(at jobgraph.Backend, o state.Options) (state.Backend, error)
 		var err error
 		clearFormer(os.TempDir())
 		if d.dir, err = os.MkdirTemp("", fmt.Sprintf("%s%d-", runFolder, os.Getpid())); err != nil {
-			return nil, fmt.Errorf("make a folder for state on disk: %w", err)
+			return nil, fmt.Errorf("create the directory for disk state: %w", err)
 		}
 		if d.store, err = backends.OpenDisk(pebble.StoreOptions{Dir: d.dir, MemoryBytes: diskMemory, Log: d.log}); err != nil {
 			return nil, err

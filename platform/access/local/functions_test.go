@@ -126,21 +126,21 @@ func TestFunctionsRunInATest(t *testing.T) {
 	})
 	t.Run("messages to types that nothing has are told of", func(t *testing.T) {
 		_, said, err := testFunctions(t, path, step(`{"@send":"test/left/a","hops":["test/late/b"]}`), step(`{"@send":"test/late/c"}`))
-		if err != nil || !strings.Contains(said, "no module of the pipeline has") || !strings.Contains(said, "type=test/late messages=2") {
+		if err != nil || !strings.Contains(said, "no module of the pipeline defines") || !strings.Contains(said, "type=test/late messages=2") {
 			t.Errorf("%v: %s", err, said)
 		}
 	})
 	t.Run("a line that is no message is refused with its place", func(t *testing.T) {
 		for line, want := range map[string]string{
-			`{"@call":"left/a"}`:                                          `case: line 1 of source functions.messages: bad line: @call: bad address of a function: "left/a"`,
-			`{"@send":"test/left/a","n":1,"@text":"x"}`:                   "its value stands there twice",
-			`{"@key":"a","@value":{"get":true},"@send":"io.weir/call/1"}`: "Weir's own",
+			`{"@call":"left/a"}`:                                          `case: line 1 of source functions.messages: bad line: @call: invalid function address: "left/a"`,
+			`{"@send":"test/left/a","n":1,"@text":"x"}`:                   "the line has more than one value",
+			`{"@key":"a","@value":{"get":true},"@send":"io.weir/call/1"}`: "is reserved",
 		} {
 			if _, _, err := testFunctions(t, path, step(line)); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v", line, err)
 			}
 		}
-		if _, _, err := testFunctions(t, path, Step{Source: "orders", Record: []byte(`{"@send":"test/left/a"}`)}); err == nil || !strings.Contains(err.Error(), "are for the input functions") {
+		if _, _, err := testFunctions(t, path, Step{Source: "orders", Record: []byte(`{"@send":"test/left/a"}`)}); err == nil || !strings.Contains(err.Error(), "are valid only for the input functions") {
 			t.Error(err)
 		}
 	})
@@ -151,7 +151,7 @@ func TestFunctionsRunInATest(t *testing.T) {
 			t.Error(err, rows)
 		}
 		_, _, err := testFunctions(t, away, step(`{"@send":"test/left/a","hops":["com.example/far/x"]}`))
-		if err == nil || !strings.Contains(err.Error(), "com.example/far/x, which is at http://127.0.0.1:1/f, and a test calls no servers") {
+		if err == nil || !strings.Contains(err.Error(), "com.example/far/x at http://127.0.0.1:1/f, but tests cannot call servers") {
 			t.Error(err)
 		}
 	})

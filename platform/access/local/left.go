@@ -81,12 +81,12 @@ func (w *watched) Close() error {
 // tell says what is left; late whether delayed messages are news.
 func (l *left) tell(log *slog.Logger, late bool) {
 	if late && l.delayed > 0 {
-		log.Warn("delayed messages were not delivered: the run ends when nothing moves, and does not wait for their time", "messages", l.delayed)
+		log.Warn("delayed messages were not delivered: the run ends when no messages are in flight", "messages", l.delayed)
 	}
 	for _, typ := range slices.Sorted(maps.Keys(l.unknown)) {
-		log.Warn("messages wait for a function that no module of the pipeline has", "type", typ, "messages", l.unknown[typ])
+		log.Warn("messages are queued for a function type that no module of the pipeline defines", "type", typ, "messages", l.unknown[typ])
 	}
 	for _, address := range slices.Sorted(maps.Keys(l.failing)) {
-		log.Warn("messages wait for a function whose calls fail", "address", address, "messages", l.failing[address])
+		log.Warn("messages are queued for a function whose calls fail", "address", address, "messages", l.failing[address])
 	}
 }

@@ -234,7 +234,7 @@ func (p *project) sourceNamed(name string) (string, error) {
 		}
 	}
 	if name == "" {
-		return "", fmt.Errorf("the pipeline has %d sources: say which one by NAME=FILE; there are %s", len(names), strings.Join(names, ", "))
+		return "", fmt.Errorf("the pipeline has %d sources; select one with NAME=FILE: %s", len(names), strings.Join(names, ", "))
 	}
 	return "", fmt.Errorf("the pipeline has no source %q; %s", name, nearest.Suggest(name, names))
 }

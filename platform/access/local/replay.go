@@ -64,7 +64,7 @@ func Replay(ctx context.Context, file, module string, tell func(Replayed)) error
 		if line = bytes.TrimSpace(line); len(line) > 0 {
 			var m weirv1.RecordCallsResponse
 			if err := protojson.Unmarshal(line, &m); err != nil {
-				return fmt.Errorf("%s:%d: no recorded call: %w", file, n, err)
+				return fmt.Errorf("%s:%d: invalid recorded call: %w", file, n, err)
 			}
 			for _, c := range m.GetCalls() {
 				again, err := r.call(ctx, &m, c)
@@ -131,25 +131,25 @@ func (r *replay) call(ctx context.Context, m *weirv1.RecordCallsResponse, c *wei
 	case errors.As(err, &trap):
 		out.Died = trap.Report()
 		if c.GetDied() == "" {
-			out.Differs = "it died, and did not when it was recorded"
+			out.Differs = "it crashed, but succeeded in the recording"
 		}
 	case err != nil:
 		return out, err
 	case c.GetDied() != "":
-		out.Differs = "it died when it was recorded, and does not now"
+		out.Differs = "it succeeded, but crashed in the recording"
 	default:
 		out.Differs = difference(c.GetAnswer(), answer)
 	}
 	if out.Differs == "" && r.strayed {
-		out.Differs = "it reads other state than when it was recorded"
+		out.Differs = "it reads different state than in the recording"
 	}
 	return out, nil
 }
 
 // parts of an answer, in words.
 var parts = map[uint16]string{
-	abi.EffectsSectionResult: "how far it came", abi.EffectsSectionText: "the reason", abi.EffectsSectionOutput: "rows of output %d", abi.EffectsSectionCauses: "causes of rows of output %d",
-	abi.EffectsSectionTimes: "times of rows of output %d", abi.EffectsSectionKinds: "kinds of rows of output %d", abi.EffectsSectionWrites: "what state %d becomes", abi.EffectsSectionChanges: "timers",
+	abi.EffectsSectionResult: "the number of processed causes", abi.EffectsSectionText: "the error message", abi.EffectsSectionOutput: "rows of output %d", abi.EffectsSectionCauses: "causes of rows of output %d",
+	abi.EffectsSectionTimes: "times of rows of output %d", abi.EffectsSectionKinds: "kinds of rows of output %d", abi.EffectsSectionWrites: "the new value of state %d", abi.EffectsSectionChanges: "timers",
 }
 
 // difference names the first part of two answers that is not the same; empty: there is none.
@@ -160,7 +160,7 @@ func difference(was, is []byte) string {
 	a, errA := frame.ReadContainer(was, frame.KindEffects)
 	b, errB := frame.ReadContainer(is, frame.KindEffects)
 	if errA != nil || errB != nil {
-		return "the answer"
+		return "the result"
 	}
 	for _, pair := range [][2]frame.Container{{a, b}, {b, a}} {
 		for i := range pair[0].Len() {
@@ -174,7 +174,7 @@ func difference(was, is []byte) string {
 			}
 		}
 	}
-	return "the order of the answer's parts"
+	return "the order of the result's sections"
 }
 
 // memory is what a function sees of its host: the reads of the recording, one after the other.

@@ -34,7 +34,7 @@ type said struct {
 	value    []byte            // nil: it has none
 }
 
-var errTwice = errors.New("its value stands there twice: fields without @, @value, @text and @base64 exclude each other")
+var errTwice = errors.New("the line has more than one value: plain fields, @value, @text and @base64 are mutually exclusive")
 
 // readSaid reads a line. One without fields of ours is a value as it stands.
 func readSaid(line []byte) (s said, err error) {

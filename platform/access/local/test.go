@@ -186,7 +186,7 @@ func (t *test) run() error {
 
 func (t *test) step(s Step) error {
 	if !t.end.IsZero() {
-		return errors.New("nothing can come after the end of the case")
+		return errors.New("no lines are allowed after the end of the case")
 	}
 	t.end = s.End
 	if !s.Clock.IsZero() {

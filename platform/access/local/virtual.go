@@ -57,7 +57,8 @@ func (t *test) finish() error {
 			return err
 		}
 	}
-	return fmt.Errorf("delayed messages do not end: %d moments after the last line, at %s, there are more, and most have gone through %s; if a function always sends another, end the case by a line {\"@end\":\"TIME\"}",
+	return fmt.Errorf("delayed messages never end: more are pending after %d clock advances past the last line, at %s, mostly from %s; if a "+
+		"function always schedules another, end the case with a line {\"@end\":\"TIME\"}",
 		MaxMoments, t.clock.Format(time.RFC3339), t.direct.Busiest())
 }
 
@@ -102,7 +103,7 @@ func (o *remoteInTest) Process(input int, b *batch.Batch) error {
 		}
 		return fmt.Errorf("call %s: %s", to, q.Reason)
 	}
-	return errors.New("calls of a function fail")
+	return errors.New("function calls are failing")
 }
 
 // outside stands in a test for what calls servers. It is refused by name once
@@ -116,14 +117,15 @@ func (o *outside) Process(input int, b *batch.Batch) error {
 	row := b.Row(0)
 	text := func(column string) string { return b.Columns[b.Schema.Index(column)].StringAt(row) }
 	if b.Schema.Equal(functions.Request) {
-		return fmt.Errorf("%s/%s asks for %s %s, and a test calls no servers: test it in Go, where weirtest.App.Answer gives the answer, or run the pipeline by weir run or weir dev",
+		return fmt.Errorf("%s/%s requests %s %s, but tests cannot call servers: supply the response with weirtest.App.Answer in a Go test, or use "+
+			"weir run or weir dev",
 			text("caller_type"), text("caller_id"), text("method"), text("url"))
 	}
 	var c remote.Config
 	if err := json.Unmarshal(o.ctx.Config, &c); err != nil {
 		return err
 	}
-	return fmt.Errorf("a message goes to %s/%s, which is at %s, and a test calls no servers: run the pipeline by weir run or weir dev", text("type"), text("id"), c.Endpoint.URL)
+	return fmt.Errorf("a message is sent to the remote function %s/%s at %s, but tests cannot call servers: use weir run or weir dev", text("type"), text("id"), c.Endpoint.URL)
 }
 
 func (o *outside) Watermark(_ int, w element.Watermark) error { return o.ctx.Output.Watermark(w) }

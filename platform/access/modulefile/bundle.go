@@ -98,8 +98,8 @@ func wayOut(m api.Message) string {
 	case !missing || strings.HasPrefix(name, "."):
 		return ""
 	case inNode:
-		return ": it is a part of Node.js, which functions run without"
+		return ": Node.js built-in modules are not available to functions"
 	default:
-		return ": npm install " + name + " brings it"
+		return ": npm install " + name + " installs it"
 	}
 }

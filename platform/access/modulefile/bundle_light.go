@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 )
 
-var errLight = errors.New("this program was built with -tags light and bundles no TypeScript: build it without")
+var errLight = errors.New("this build (-tags light) cannot bundle TypeScript: use a full build")
 
 func bundled(string) ([]frame.Asset, error) { return nil, errLight }
 

@@ -59,7 +59,7 @@ func TestAScriptAmongHundredsOfOthersIsRefused(t *testing.T) {
 	for i := range bundle.MaxAssets {
 		write(t, dir, fmt.Sprintf("m%d.py", i))
 	}
-	if _, _, err := Read(filepath.Join(dir, "m1.py")); err == nil || !strings.Contains(err.Error(), "64 Python files") || !strings.Contains(err.Error(), "a folder of its own") {
+	if _, _, err := Read(filepath.Join(dir, "m1.py")); err == nil || !strings.Contains(err.Error(), "64 Python files") || !strings.Contains(err.Error(), "its own directory") {
 		t.Error(err)
 	}
 	if _, _, err := Read(filepath.Join(dir, "none.py")); !errors.Is(err, os.ErrNotExist) {
@@ -114,7 +114,7 @@ func TestATypeScriptGoesUpInOneFileWithItsLines(t *testing.T) {
 	if _, _, err := Read(filepath.Join(dir, "p", "wrong.ts")); err == nil || !strings.Contains(err.Error(), "wrong.ts:3:7: ") {
 		t.Errorf("a mistake is told with its place: %v", err)
 	}
-	if _, _, err := Read(filepath.Join(dir, "p", "files.ts")); err == nil || !strings.HasPrefix(err.Error(), "files.ts:1:") || !strings.Contains(err.Error(), "run without") {
+	if _, _, err := Read(filepath.Join(dir, "p", "files.ts")); err == nil || !strings.HasPrefix(err.Error(), "files.ts:1:") || !strings.Contains(err.Error(), "not available to functions") {
 		t.Errorf("there are no files in the sandbox: %v", err)
 	}
 }

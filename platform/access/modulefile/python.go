@@ -70,7 +70,7 @@ func pythonSources(script string) ([]frame.Asset, error) {
 		return err
 	})
 	if err == nil && len(assets) > bundle.MaxAssets {
-		err = fmt.Errorf("%d Python files are below %s, %d can go with a module; give the script a folder of its own", len(assets)-1, dir, bundle.MaxAssets-1)
+		err = fmt.Errorf("found %d Python files under %s, but a module can include at most %d; move the script to its own directory", len(assets)-1, dir, bundle.MaxAssets-1)
 	}
 	if err != nil {
 		return nil, err

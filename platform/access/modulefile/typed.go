@@ -161,7 +161,7 @@ func (p *typeReader) call(at int, roles []string) (columns map[string]any, end i
 		if members, ok := t.(object); why == "" && ok {
 			columns[role] = members.Struct
 		} else if why == "" {
-			why = name.text + " is no row, which is an interface or an object type with a member for each column"
+			why = name.text + " is not a row type: use an interface or object type with one member per column"
 		}
 		if why != "" {
 			return nil, end, &misread{name.line, why}
@@ -212,7 +212,7 @@ func (p *typeReader) union() (column any, why string) {
 				return nil, why
 			}
 			if column != nil && !reflect.DeepEqual(column, part) {
-				return nil, "a column has one type, and maybe null"
+				return nil, "a column must have a single type, optionally in a union with null"
 			}
 			column = part
 		}
@@ -221,7 +221,7 @@ func (p *typeReader) union() (column any, why string) {
 		}
 	}
 	if column == nil {
-		return nil, "a column is more than null"
+		return nil, "a column cannot have only the type null"
 	}
 	if nullable {
 		return optional(column), ""
@@ -263,7 +263,7 @@ func (p *typeReader) one() (column any, why string) {
 		column, why = p.members()
 	case word == "(":
 		if column, why = p.union(); why == "" && !p.next(")") {
-			why = "a type in brackets is not closed"
+			why = "unclosed parenthesis in a type"
 		}
 	case word != "" && strings.Contains("\"'`", word[:1]):
 		column = "utf8"
@@ -277,7 +277,7 @@ func (p *typeReader) one() (column any, why string) {
 	for why == "" && p.peek() == "[" {
 		p.at++
 		if !p.next("]") {
-			return nil, "an element of a type is no column: name its type"
+			return nil, "indexed access types are not supported for columns: name the type"
 		}
 		column = listOf{column}
 	}
@@ -286,7 +286,7 @@ func (p *typeReader) one() (column any, why string) {
 
 func (p *typeReader) container(word string) (column any, why string) {
 	if !p.next("<") {
-		return nil, word + " of what? " + word + "<string>"
+		return nil, word + " requires a type argument: " + word + "<string>"
 	}
 	first, why := p.union()
 	if why != "" {
@@ -311,11 +311,12 @@ func (p *typeReader) named(name string) (column any, why string) {
 	at, found := p.declared[name]
 	switch {
 	case name == "Date":
-		return nil, "Date is no column: write timestamp, which weir exports, for a number as Date.now() gives it"
+		return nil, "Date is not a column type: use timestamp from weir, which is a number like Date.now()"
 	case !found:
-		return nil, name + " is no column: take string, number, boolean, bigint, Uint8Array, int64 and timestamp of weir, lists, Map, and object types of this file"
+		return nil, name + " is not a column type: use string, number, boolean, bigint, Uint8Array, int64 or timestamp from weir, an array, a Map, " +
+			"or an object type from this file"
 	case slices.Contains(p.inside, name):
-		return nil, name + " contains itself, which columns cannot"
+		return nil, name + " is recursive, which is not supported for columns"
 	}
 	p.inside = append(p.inside, name)
 	back := p.at
@@ -337,7 +338,7 @@ func (p *typeReader) members() (column any, why string) {
 		p.at++
 		missing := p.next("?")
 		if name == "" || !p.next(":") {
-			return nil, fmt.Sprintf("%s: a row has members with types, such as user: string", name)
+			return nil, fmt.Sprintf("%s: the members of a row must have types, such as user: string", name)
 		}
 		t, why := p.union()
 		if why != "" {

@@ -33,7 +33,7 @@ func TestEveryQueryIsAPipeline(t *testing.T) {
 			}
 		}
 	}
-	if _, err := pipeline("q10", &Options{}); err == nil || !strings.Contains(err.Error(), "only q0, q1") {
+	if _, err := pipeline("q10", &Options{}); err == nil || !strings.Contains(err.Error(), "available queries: q0, q1") {
 		t.Errorf("q10: %v", err)
 	}
 }

@@ -19,7 +19,7 @@ var question = regexp.MustCompile(`(?m)^(SELECT|WITH)\s`)
 // pipeline makes one of a query that throws its rows away.
 func pipeline(name string, o *Options) (string, error) {
 	if names := Names(); !slices.Contains(names, name) {
-		return "", fmt.Errorf("there is no query %s, only %s", name, strings.Join(names, ", "))
+		return "", fmt.Errorf("unknown query %s; available queries: %s", name, strings.Join(names, ", "))
 	}
 	b, err := texts.Queries.ReadFile(name + ".sql")
 	if err != nil {

@@ -112,7 +112,7 @@ func TestMessagesAndCallsGoOverPlainHTTP(t *testing.T) {
 		{"committed or not", "POST", "com.example/echo/a?namespace=team&committed=perhaps", deploy, "", "", "1", 400, "expected true or false", "", ""},
 		{"too long", "POST", "com.example/echo/a?namespace=team&timeout=6m", deploy, "", "", "1", 400, "the limit is 5m", "", ""},
 		{"too large", "PUT", "com.example/echo/a?namespace=team", deploy, "", "", strings.Repeat("1", functions.MaxValueBytes+1), 413, "size limit of 1048576 bytes", "", ""},
-		{"no id", "PUT", "com.example/echo/?namespace=team", deploy, "", "", "1", 400, "an id of 0 bytes", "", ""},
+		{"no id", "PUT", "com.example/echo/?namespace=team", deploy, "", "", "1", 400, "the ID has 0 bytes", "", ""},
 		{"another method", "GET", "com.example/echo/a?namespace=team", deploy, "", "", "", 405, "", "", ""},
 		{"nobody", "PUT", "com.example/echo/a?namespace=team", "", "", "", "1", 401, "", "", ""},
 		{"a reader", "PUT", "com.example/echo/a?namespace=team", reader, "", "", "1", 403, "sending a message to a function requires deploy", "", ""},
@@ -158,7 +158,7 @@ func TestFunctionsAreReachedByTheAPI(t *testing.T) {
 		}
 		silent := &weirv1.FunctionMessage{Type: "com.example/echo", Id: "silent"}
 		text, problems := refused(t, connect.CodeDeadlineExceeded, c.Call, &weirv1.CallRequest{Namespace: "team", Message: silent, TimeoutMs: 50})
-		if !strings.Contains(text, "no answer in time: 50ms have passed") || len(problems) != 1 || !strings.Contains(problems[0].GetHint(), "idempotency-key") {
+		if !strings.Contains(text, "timed out waiting for a reply after 50ms") || len(problems) != 1 || !strings.Contains(problems[0].GetHint(), "idempotency-key") {
 			t.Errorf("no answer: %s %v", text, problems)
 		}
 		refused(t, connect.CodePermissionDenied, c.Send, &weirv1.SendRequest{Messages: []*weirv1.FunctionMessage{m}})

@@ -13,7 +13,7 @@ import (
 const lookEvery = 500 * time.Millisecond
 
 // errSilent ends a call to a process that answers nobody any more.
-var errSilent = errors.New("it has stopped to answer")
+var errSilent = errors.New("the server stopped responding")
 
 // ask sends a call, and gives up on it when the process that it went to has fallen silent.
 // What many calls wait for may take long: only the process's silence ends one, not time.

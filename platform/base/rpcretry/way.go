@@ -16,9 +16,9 @@ const maxKept = 1 << 20
 
 var (
 	// ErrNowhere says that nobody is known who could take calls.
-	ErrNowhere = errors.New("no controller leads at the moment")
+	ErrNowhere = errors.New("the cluster currently has no leader")
 	// ErrCut says that a call was sent and never answered.
-	ErrCut = errors.New("the controller that leads went away before it answered: the call may have taken effect or not; look before you repeat it")
+	ErrCut = errors.New("the leader became unavailable before responding: the call may have taken effect, so check before you retry it")
 )
 
 // Way is an http.RoundTripper to whoever leads. It sends a call on to the next leader if the

@@ -89,7 +89,7 @@ func raftPeers(flags []string) ([]raftmeta.Peer, error) {
 	for _, f := range flags {
 		id, address, ok := strings.Cut(f, "=")
 		if !ok || id == "" || address == "" {
-			return nil, fmt.Errorf("peer %q: write it ID=HOST:PORT", f)
+			return nil, fmt.Errorf("invalid peer %q: expected ID=HOST:PORT", f)
 		}
 		peers = append(peers, raftmeta.Peer{ID: id, Address: address})
 	}
@@ -100,7 +100,7 @@ func serverLog(w io.Writer, level, format string) (*slog.Logger, error) {
 	var l slog.Level
 	if level != "" {
 		if err := l.UnmarshalText([]byte(level)); err != nil {
-			return nil, fmt.Errorf("--log-level %s: choose debug, info, warn or error", level)
+			return nil, fmt.Errorf("invalid --log-level %s: use debug, info, warn or error", level)
 		}
 	}
 	options := &slog.HandlerOptions{Level: l}

@@ -64,7 +64,7 @@ var notInNames = regexp.MustCompile(`[^A-Za-z0-9_]+`)
 func startWorker(ctx context.Context, o server.Options) (server.Server, error) {
 	host, err := os.Hostname()
 	if err != nil {
-		return nil, fmt.Errorf("find the machine's name: %w; name the worker by --id", err)
+		return nil, fmt.Errorf("get the host name: %w; set the worker ID with --id", err)
 	}
 	host = notInNames.ReplaceAllString(host, "-")
 	if o.DataDir != "" {
@@ -80,7 +80,7 @@ func startWorker(ctx context.Context, o server.Options) (server.Server, error) {
 	}
 	caches, err := os.UserCacheDir()
 	if err != nil {
-		return nil, fmt.Errorf("find the user's caches: %w; name a folder by --data-dir", err)
+		return nil, fmt.Errorf("find the user's cache directory: %w; specify a directory with --data-dir", err)
 	}
 	for n := 1; n <= maxWorkersHere; n++ {
 		one := o
@@ -93,5 +93,5 @@ func startWorker(ctx context.Context, o server.Options) (server.Server, error) {
 			return s, err
 		}
 	}
-	return nil, fmt.Errorf("%d workers run on this machine already; name a folder by --data-dir", maxWorkersHere)
+	return nil, fmt.Errorf("%d workers are already running on this machine; specify a directory with --data-dir", maxWorkersHere)
 }

@@ -48,8 +48,8 @@ func TestWhatIsWrongWithAServerOfFunctionsIsSaidByName(t *testing.T) {
 			_, _ = io.WriteString(w, "<html>Welcome</html>")
 		}},
 		{"missing", "404 Not Found: no such function", func(w http.ResponseWriter, _ *http.Request, _ []byte) { http.Error(w, "no such function", 404) }},
-		{"unknown-state", `changes a state "seen" that it has not declared`, func(w http.ResponseWriter, _ *http.Request, _ []byte) { _, _ = w.Write(state("t")) }},
-		{"state-type", "state seen is of type t, and it writes a other", func(w http.ResponseWriter, _ *http.Request, body []byte) {
+		{"unknown-state", `modifies the undeclared state "seen"`, func(w http.ResponseWriter, _ *http.Request, _ []byte) { _, _ = w.Write(state("t")) }},
+		{"state-type", "state seen has type t, but the function wrote a other", func(w http.ResponseWriter, _ *http.Request, body []byte) {
 			if strings.Contains(string(body), "seen") {
 				_, _ = w.Write(state("other"))
 			} else {
@@ -57,13 +57,13 @@ func TestWhatIsWrongWithAServerOfFunctionsIsSaidByName(t *testing.T) {
 			}
 		}},
 		{"oversize", "the limit is", func(w http.ResponseWriter, _ *http.Request, _ []byte) { _, _ = w.Write(large(2 << 20)) }},
-		{"silent", "no answer", func(_ http.ResponseWriter, r *http.Request, _ []byte) { <-r.Context().Done() }},
-		{"slow", "the answer stands still after 1 bytes", func(w http.ResponseWriter, r *http.Request, _ []byte) {
+		{"silent", "no response", func(_ http.ResponseWriter, r *http.Request, _ []byte) { <-r.Context().Done() }},
+		{"slow", "the response stalled after 1 bytes", func(w http.ResponseWriter, r *http.Request, _ []byte) {
 			_, _ = w.Write([]byte{1})
 			_ = http.NewResponseController(w).Flush() // it has left, or the client has gone
 			<-r.Context().Done()
 		}},
-		{"half", "the answer breaks off", func(w http.ResponseWriter, _ *http.Request, _ []byte) {
+		{"half", "the response was truncated", func(w http.ResponseWriter, _ *http.Request, _ []byte) {
 			w.Header().Set("Content-Length", "100")
 			_, _ = w.Write(protowire.AppendTag(nil, 100, protowire.BytesType))
 			_ = http.NewResponseController(w).Flush() // as above

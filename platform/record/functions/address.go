@@ -16,7 +16,7 @@ const (
 )
 
 // ErrAddress is wrapped by every refusal of a type, an id or an address.
-var ErrAddress = errors.New("bad address of a function")
+var ErrAddress = errors.New("invalid function address")
 
 // Address names a virtual stateful function: Type is "namespace/name".
 type Address struct{ Type, ID string }
@@ -28,7 +28,7 @@ func ParseAddress(text string) (Address, error) {
 	namespace, rest, _ := strings.Cut(text, "/")
 	name, id, found := strings.Cut(rest, "/")
 	if !found {
-		return Address{}, fmt.Errorf("%w: %q: want namespace/name/id, such as com.example/counter/acct-7", ErrAddress, text)
+		return Address{}, fmt.Errorf("%w: %q: expected namespace/name/id, such as com.example/counter/acct-7", ErrAddress, text)
 	}
 	a := Address{Type: namespace + "/" + name, ID: id}
 	return a, a.Check()
@@ -40,7 +40,7 @@ func (a Address) Check() error {
 		return err
 	}
 	if a.ID == "" || len(a.ID) > MaxIDBytes {
-		return fmt.Errorf("%w: an id of %d bytes: want 1 to %d", ErrAddress, len(a.ID), MaxIDBytes)
+		return fmt.Errorf("%w: the ID has %d bytes, expected 1 to %d", ErrAddress, len(a.ID), MaxIDBytes)
 	}
 	return nil
 }
@@ -51,11 +51,11 @@ func CheckType(text string) error {
 	namespace, name, found := strings.Cut(text, "/")
 	switch {
 	case !found || !isName(namespace) || !isName(name):
-		return fmt.Errorf("%w: type %q: want namespace/name of letters, digits, '.', '_' and '-', such as com.example/counter", ErrAddress, text)
+		return fmt.Errorf("%w: type %q: expected namespace/name, using letters, digits, '.', '_' and '-', such as com.example/counter", ErrAddress, text)
 	case len(text) > MaxTypeBytes:
-		return fmt.Errorf("%w: a type of %d bytes: the limit is %d", ErrAddress, len(text), MaxTypeBytes)
+		return fmt.Errorf("%w: the type has %d bytes, the limit is %d", ErrAddress, len(text), MaxTypeBytes)
 	case namespace == Namespace:
-		return fmt.Errorf("%w: type %q: the namespace %s is Weir's own; choose another", ErrAddress, text, Namespace)
+		return fmt.Errorf("%w: type %q: the namespace %s is reserved; choose another", ErrAddress, text, Namespace)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ type CallID struct {
 }
 
 // ErrCallID says that an id names no call.
-var ErrCallID = errors.New("not the id of a call")
+var ErrCallID = errors.New("invalid call ID")
 
 const maxCallIDPart = 64
 
@@ -111,7 +111,7 @@ func (r *Reply) Append(dst []byte) []byte {
 }
 
 // errReply says that bytes are no reply.
-var errReply = errors.New("not a reply to a call")
+var errReply = errors.New("invalid call reply")
 
 // ParseReply reads what Append wrote. The value shares b's memory.
 func ParseReply(b []byte) (Reply, error) {

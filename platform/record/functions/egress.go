@@ -37,7 +37,7 @@ func CheckEgress(text string) error {
 // CheckNamedTopic says whether a topic that a record names can be one.
 func CheckNamedTopic(topic string) error {
 	if !isName(topic) || len(topic) > MaxNamedTopicBytes {
-		return fmt.Errorf("%w: topic %.80q: want 1 to %d letters, digits, '.', '_' and '-'", ErrAddress, topic, MaxNamedTopicBytes)
+		return fmt.Errorf("%w: topic %.80q: expected 1 to %d letters, digits, '.', '_' or '-'", ErrAddress, topic, MaxNamedTopicBytes)
 	}
 	return nil
 }

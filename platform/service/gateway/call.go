@@ -26,7 +26,7 @@ func (g *Gateway) Call(ctx context.Context, r *weirv1.CallRequest) (out *weirv1.
 		timeout = time.Duration(ms) * time.Millisecond
 	}
 	if timeout > MaxTimeout {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: a timeout of %s, the limit is %s", what, timeout, MaxTimeout), "for longer work send a message, and have the answer sent to an egress")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: the timeout is %s, the limit is %s", what, timeout, MaxTimeout), "for longer work, send a message and have the function write its result to an egress")
 	}
 	if err := checkKey(what, r.GetIdempotencyKey()); err != nil {
 		return nil, err
@@ -39,8 +39,8 @@ func (g *Gateway) Call(ctx context.Context, r *weirv1.CallRequest) (out *weirv1.
 		return nil, err
 	}
 	if p.Desired != catalog.DesiredRunning || p.Job.State == catalog.JobFailed {
-		return nil, problem.Hint(problem.Refuse(ErrNotRunning, "%s: nobody would answer: pipeline %s is %s", what, p.Name, p.Job.State),
-			"weir pipeline status %s tells why; a message can be sent all the same, and is delivered when it runs: weir function send", p.Name)
+		return nil, problem.Hint(problem.Refuse(ErrNotRunning, "%s: cannot get a reply because pipeline %s is %s", what, p.Name, p.Job.State),
+			"see weir pipeline status %s; weir function send still works, and its messages are delivered when the pipeline runs", p.Name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -55,10 +55,10 @@ func (g *Gateway) Call(ctx context.Context, r *weirv1.CallRequest) (out *weirv1.
 	}
 	g.answers.Add(1)
 	if reply.Typename == functions.RefusalTypename {
-		return nil, problem.Hint(fmt.Errorf("%s: %w: %s", what, ErrRefused, reply.Value), "it is among the dead letters: weir deadletter list %s", p.Name)
+		return nil, problem.Hint(fmt.Errorf("%s: %w: %s", what, ErrRefused, reply.Value), "the message is a dead letter; see: weir deadletter list %s", p.Name)
 	}
 	if reply.TooLarge > 0 {
-		return nil, problem.Refuse(catalog.ErrTooLarge, "%s: its answer has %d bytes, more than one message of NATS takes", what, reply.TooLarge)
+		return nil, problem.Refuse(catalog.ErrTooLarge, "%s: the reply has %d bytes, which exceeds the NATS message size limit", what, reply.TooLarge)
 	}
 	return &weirv1.CallResponse{Type: reply.From.Type, Id: reply.From.ID, Typename: reply.Typename, Value: reply.Value}, nil
 }
@@ -69,8 +69,8 @@ func (g *Gateway) failed(ctx context.Context, what string, p *catalog.Pipeline, 
 		return fmt.Errorf("%s: %w", what, err)
 	}
 	g.timeouts.Add(1)
-	return problem.Hint(fmt.Errorf("%s: %w: %s have passed; the message is stored, and the function may still do its work", what, ErrNoAnswer, timeout),
-		"a call with --idempotency-key that comes again is not made twice but given its answer; weir pipeline status %s tells how its pipeline does", p.Name)
+	return problem.Hint(fmt.Errorf("%s: %w after %s; the message is stored and may still be processed", what, ErrNoAnswer, timeout),
+		"a retry with the same --idempotency-key returns the reply without processing the message twice; see: weir pipeline status %s", p.Name)
 }
 
 // exchange stores the call's message and waits.

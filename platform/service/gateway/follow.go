@@ -35,7 +35,7 @@ func (g *Gateway) repliesTopic(p *catalog.Pipeline) (jetstream.Topic, error) {
 	name := planner.RepliesTopic(p.Name)
 	t, ok := g.options.Node.View().Topic(p.Namespace, name)
 	if !ok || t.System != topics.SystemReplies {
-		return jetstream.Topic{}, problem.Hint(problem.Refuse(catalog.ErrNotFound, "topic %s, which its answers go through, is gone", name), "apply the pipeline again: weir pipeline apply FILE")
+		return jetstream.Topic{}, problem.Hint(problem.Refuse(catalog.ErrNotFound, "the pipeline's reply topic %s does not exist", name), "apply the pipeline again: weir pipeline apply FILE")
 	}
 	return topics.Convert(t), nil
 }
@@ -59,7 +59,7 @@ func (g *Gateway) follow(ctx context.Context, p *catalog.Pipeline) (release func
 	if release := g.join(p.UID); release != nil {
 		return release, nil
 	}
-	return nil, fmt.Errorf("read the answers of pipeline %s: %w", p.Name, ErrUnread)
+	return nil, fmt.Errorf("read the replies of pipeline %s: %w", p.Name, ErrUnread)
 }
 
 // begin starts a follower unless another call was quicker.
@@ -120,7 +120,7 @@ func (g *Gateway) read(ctx context.Context, p *catalog.Pipeline, f *follower, t 
 	}
 	f.stop()
 	if ctx.Err() == nil {
-		g.options.Log.Warn("the stored answers of a pipeline cannot be read; calls that wait for one will time out", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
+		g.options.Log.Warn("cannot read the stored replies of a pipeline; calls that wait for them will time out", "pipeline", catalog.Key(p.Namespace, p.Name), "error", err)
 	}
 }
 
@@ -162,10 +162,10 @@ func answersOf(m topics.Message, give func(functions.CallID, functions.Reply)) e
 		err = frame.ValidateUTF8(stored.Columns)
 	}
 	if err != nil {
-		return fmt.Errorf("answers at sequence %d: %w", m.Sequence, err)
+		return fmt.Errorf("replies at sequence %d: %w", m.Sequence, err)
 	}
 	if !stored.Schema.Equal(functions.Message) {
-		return errors.New("the topic holds something else than answers")
+		return errors.New("the topic contains records that are not replies")
 	}
 	c := stored.Columns
 	for row := range stored.Rows {

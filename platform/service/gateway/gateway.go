@@ -42,19 +42,19 @@ const (
 )
 
 // ErrNoAnswer says that a function has not answered in time.
-var ErrNoAnswer = errors.New("no answer in time")
+var ErrNoAnswer = errors.New("timed out waiting for a reply")
 
 // ErrRefused says that a function refused the message of a call.
-var ErrRefused = errors.New("the function refused the message")
+var ErrRefused = errors.New("the function rejected the message")
 
 // ErrBusy says that as many calls wait as may.
-var ErrBusy = errors.New("too many calls wait")
+var ErrBusy = errors.New("too many pending calls")
 
 // ErrNotRunning says that nobody would answer, because the pipeline stands still.
-var ErrNotRunning = errors.New("the pipeline does not run")
+var ErrNotRunning = errors.New("the pipeline is not running")
 
 // ErrUnread says that stored answers cannot be read at the moment.
-var ErrUnread = errors.New("stored answers cannot be read at the moment; call again")
+var ErrUnread = errors.New("stored replies are temporarily unavailable; try again")
 
 // ErrClosed says that the gateway has ended.
 var ErrClosed = errors.New("the gateway is closed")
@@ -113,17 +113,17 @@ func New(o Options) (*Gateway, error) {
 	g.replies, err = o.Topics.Conn().Subscribe(functions.ReplySubject(g.id), func(m *nats.Msg) {
 		r, err := functions.ParseReply(m.Data)
 		if err != nil {
-			g.options.Log.Warn("something that is no answer came to where answers come", "error", err)
+			g.options.Log.Warn("received an invalid message on the reply subject", "error", err)
 			return
 		}
 		g.deliver(r)
 	})
 	if err != nil {
-		return nil, fmt.Errorf("listen for answers of functions: %w", err)
+		return nil, fmt.Errorf("subscribe to function replies: %w", err)
 	}
 	// Answers are small and taken at once; one that is dropped is a timeout.
 	if err := g.replies.SetPendingLimits(-1, -1); err != nil {
-		return nil, fmt.Errorf("listen for answers of functions: %w", err)
+		return nil, fmt.Errorf("subscribe to function replies: %w", err)
 	}
 	return g, nil
 }
@@ -177,7 +177,7 @@ func (g *Gateway) pipelineOf(ctx context.Context, what, namespace, name string) 
 			best, least = t.Name, d
 		}
 	}
-	text := "weir function list shows those that there are; weir pipeline apply FILE brings one"
+	text := "run weir function list to see the types, or deploy one with weir pipeline apply FILE"
 	if best != "" {
 		text = fmt.Sprintf("did you mean %s? %s", best, text)
 	}

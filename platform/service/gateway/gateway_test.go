@@ -243,16 +243,16 @@ func TestWhatCannotBeSentIsRefusedWithTheWayOut(t *testing.T) {
 		hint     string
 	}{
 		{many(1, &weirv1.FunctionMessage{Type: "com.example/countr", Id: "a"}), "", catalog.ErrNotFound, "no pipeline in namespace default has functions of type com.example/countr", "did you mean com.example/counter?"},
-		{many(1, &weirv1.FunctionMessage{Type: "far/away", Id: "a"}), "", catalog.ErrNotFound, "far/away", "weir function list shows"},
-		{many(1, &weirv1.FunctionMessage{Type: "counter", Id: "a"}), "", catalog.ErrInvalid, "want namespace/name", ""},
-		{many(1, &weirv1.FunctionMessage{Type: "io.weir/call", Id: "n/0/1"}), "", catalog.ErrInvalid, "is Weir's own", ""},
-		{many(1, to("", "{}")), "", catalog.ErrInvalid, "an id of 0 bytes", ""},
-		{many(1, to("\xff", "{}")), "", catalog.ErrInvalid, "not UTF-8", ""},
-		{many(1, to("a", string(large)+"x")), "", catalog.ErrTooLarge, "a value of 1048577 bytes, the limit is 1048576", ""},
+		{many(1, &weirv1.FunctionMessage{Type: "far/away", Id: "a"}), "", catalog.ErrNotFound, "far/away", "run weir function list"},
+		{many(1, &weirv1.FunctionMessage{Type: "counter", Id: "a"}), "", catalog.ErrInvalid, "expected namespace/name", ""},
+		{many(1, &weirv1.FunctionMessage{Type: "io.weir/call", Id: "n/0/1"}), "", catalog.ErrInvalid, "is reserved", ""},
+		{many(1, to("", "{}")), "", catalog.ErrInvalid, "the ID has 0 bytes", ""},
+		{many(1, to("\xff", "{}")), "", catalog.ErrInvalid, "not valid UTF-8", ""},
+		{many(1, to("a", string(large)+"x")), "", catalog.ErrTooLarge, "the value has 1048577 bytes, the limit is 1048576", ""},
 		{many(5, to("a", string(large))), "", catalog.ErrTooLarge, "message 3: send to com.example/counter/a: the messages up to this one have", ""},
 		{many(gateway.MaxMessages+1, to("a", "")), "", catalog.ErrInvalid, "send 10001 messages", ""},
 		{nil, "", catalog.ErrInvalid, "send 0 messages", ""},
-		{many(1, to("a", "")), strings.Repeat("k", 257), catalog.ErrInvalid, "an idempotency key of 257 bytes", ""},
+		{many(1, to("a", "")), strings.Repeat("k", 257), catalog.ErrInvalid, "the idempotency key has 257 bytes", ""},
 		{[]*weirv1.FunctionMessage{to("a", "{}"), {Type: "x/y", Id: "b"}}, "", catalog.ErrNotFound, "message 1: send to x/y/b", ""},
 	} {
 		_, err := w.gateway.Send(t.Context(), &weirv1.SendRequest{Messages: c.messages, IdempotencyKey: c.key})
@@ -297,7 +297,7 @@ func TestACallThatAFunctionRefusesSaysWhy(t *testing.T) {
 	w.apply("shop", catalog.DesiredRunning, "com.example/counter")
 	w.play("shop", func(m message) { w.reply(m.caller, functions.RefusalTypename, "it is bad") })
 	_, err := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: to("a", "1"), TimeoutMs: 20_000})
-	if !errors.Is(err, gateway.ErrRefused) || !strings.HasSuffix(err.Error(), "refused the message: it is bad") {
+	if !errors.Is(err, gateway.ErrRefused) || !strings.HasSuffix(err.Error(), "rejected the message: it is bad") {
 		t.Errorf("it says %v", err)
 	}
 }
@@ -365,7 +365,7 @@ func TestACallThatNobodyAnswersSaysWhy(t *testing.T) {
 	}
 	account := &weirv1.FunctionMessage{Type: "com.example/account", Id: "a"}
 	_, err = w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: account, TimeoutMs: 100})
-	if !errors.Is(err, gateway.ErrNoAnswer) || !strings.Contains(err.Error(), "100ms have passed") {
+	if !errors.Is(err, gateway.ErrNoAnswer) || !strings.Contains(err.Error(), "after 100ms") {
 		t.Errorf("no answer: %v", err)
 	}
 	_, err = w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: account, TimeoutMs: 300_001})

@@ -45,7 +45,7 @@ func (g *Gateway) Quarantine(ctx context.Context, r *weirv1.ListQuarantineReques
 	namespace := topics.Namespace(r.GetNamespace())
 	var of []*catalog.Pipeline
 	if r.GetType() != "" {
-		p, err := g.pipelineOf(ctx, "list what is in quarantine", namespace, r.GetType())
+		p, err := g.pipelineOf(ctx, "list quarantined addresses", namespace, r.GetType())
 		if err != nil {
 			return nil, err
 		}
@@ -59,13 +59,13 @@ func (g *Gateway) Quarantine(ctx context.Context, r *weirv1.ListQuarantineReques
 	for _, p := range of {
 		graph, err := g.options.Pipelines.Graph(ctx, p)
 		if err != nil {
-			return nil, fmt.Errorf("list what is in quarantine: %w", err)
+			return nil, fmt.Errorf("list quarantined addresses: %w", err)
 		}
 		for i := range graph.Stages {
 			for j := range graph.Stages[i].Operators {
 				if o := &graph.Stages[i].Operators[j]; o.Kind == remote.Kind {
 					if err := g.quarantineOf(ctx, p, o.ID, r, out); err != nil {
-						return nil, fmt.Errorf("list what is in quarantine of pipeline %s: %w", p.Name, err)
+						return nil, fmt.Errorf("list quarantined addresses of pipeline %s: %w", p.Name, err)
 					}
 				}
 			}
@@ -142,7 +142,7 @@ func (g *Gateway) Control(ctx context.Context, r *weirv1.ControlQuarantineReques
 		return nil, problem.Refuse(catalog.ErrInvalid, "%s: %w", what, err)
 	}
 	if command == "" {
-		return nil, problem.Refuse(catalog.ErrInvalid, "command %s to %s: want release or drop", r.GetAction(), address)
+		return nil, problem.Refuse(catalog.ErrInvalid, "invalid command %s for %s: expected release or drop", r.GetAction(), address)
 	}
 	p, err := g.pipelineOf(ctx, what, topics.Namespace(r.GetNamespace()), r.GetType())
 	if err != nil {
@@ -153,7 +153,7 @@ func (g *Gateway) Control(ctx context.Context, r *weirv1.ControlQuarantineReques
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
 	if remoteOf(graph, r.GetType()) == nil {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: its functions are a module's, which are never set aside", what), "what they refuse is among the dead letters: weir deadletter list %s", p.Name)
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: only remote functions can be quarantined, and this type runs in a module", what), "the messages that it rejects are dead letters; see: weir deadletter list %s", p.Name)
 	}
 	m := &weirv1.FunctionMessage{Type: r.GetType(), Id: r.GetId(), Typename: functions.ControlTypename, Value: []byte(command)}
 	if _, err := g.put(ctx, p, []*weirv1.FunctionMessage{m}, functions.CallID{}, ""); err != nil {

@@ -27,7 +27,7 @@ func (g *Gateway) Send(ctx context.Context, r *weirv1.SendRequest) (*weirv1.Send
 		return nil, err
 	}
 	if n := len(r.GetMessages()); n == 0 || n > MaxMessages {
-		return nil, problem.Refuse(catalog.ErrInvalid, "send %d messages: one request has 1 to %d", n, MaxMessages)
+		return nil, problem.Refuse(catalog.ErrInvalid, "send %d messages: a request must contain 1 to %d", n, MaxMessages)
 	}
 	var (
 		order []*catalog.Pipeline
@@ -44,7 +44,7 @@ func (g *Gateway) Send(ctx context.Context, r *weirv1.SendRequest) (*weirv1.Send
 			return nil, err
 		}
 		if size += sizeOf(m); size > MaxBytes {
-			return nil, problem.Refuse(catalog.ErrTooLarge, "%s: the messages up to this one have %d bytes, the limit of one request is %d; send them in several", what, size, MaxBytes)
+			return nil, problem.Refuse(catalog.ErrTooLarge, "%s: the messages up to this one have %d bytes, the limit per request is %d; split the request", what, size, MaxBytes)
 		}
 		p := types[m.GetType()]
 		if p == nil {
@@ -76,7 +76,7 @@ func (g *Gateway) store(ctx context.Context, p *catalog.Pipeline, requests []*re
 	name := planner.MessagesTopic(p.Name)
 	t, ok := g.options.Node.View().Topic(p.Namespace, name)
 	if !ok || t.System != topics.SystemMessages {
-		return false, problem.Hint(problem.Refuse(catalog.ErrNotFound, "topic %s, which its messages go through, is gone", name), "apply the pipeline again: weir pipeline apply FILE")
+		return false, problem.Hint(problem.Refuse(catalog.ErrNotFound, "the pipeline's message topic %s does not exist", name), "apply the pipeline again: weir pipeline apply FILE")
 	}
 	b := frame.NewBuilder(functions.Message)
 	var times []int64
@@ -92,7 +92,7 @@ func (g *Gateway) store(ctx context.Context, p *catalog.Pipeline, requests []*re
 		return false, err
 	}
 	if most := jetstream.LargestFrame(g.options.Topics.Conn()); int64(len(stored)) > most {
-		return false, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "the messages have %d bytes as they are stored, NATS takes %d at once", len(stored), most), "send fewer at a time, or raise max_payload of NATS")
+		return false, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "the encoded messages have %d bytes, the NATS limit is %d", len(stored), most), "send fewer messages per request, or raise max_payload in NATS")
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeLimit)
 	defer cancel()
@@ -143,7 +143,7 @@ func keyToken(key string) string {
 
 func checkKey(what, key string) error {
 	if len(key) > MaxKeyBytes {
-		return problem.Refuse(catalog.ErrInvalid, "%s: an idempotency key of %d bytes, the limit is %d", what, len(key), MaxKeyBytes)
+		return problem.Refuse(catalog.ErrInvalid, "%s: the idempotency key has %d bytes, the limit is %d", what, len(key), MaxKeyBytes)
 	}
 	return nil
 }
@@ -171,15 +171,15 @@ func sizeOf(m *weirv1.FunctionMessage) int {
 func checkMessage(what string, m *weirv1.FunctionMessage) error {
 	switch {
 	case m == nil:
-		return problem.Refuse(catalog.ErrInvalid, "%s: there is no message", what)
+		return problem.Refuse(catalog.ErrInvalid, "%s: the message is missing", what)
 	case !utf8.ValidString(m.GetId()):
-		return problem.Refuse(catalog.ErrInvalid, "%s: its id is not UTF-8", what)
+		return problem.Refuse(catalog.ErrInvalid, "%s: the ID is not valid UTF-8", what)
 	case len(m.GetTypename()) > functions.MaxTypenameBytes:
-		return problem.Refuse(catalog.ErrInvalid, "%s: a type name of %d bytes, the limit is %d", what, len(m.GetTypename()), functions.MaxTypenameBytes)
+		return problem.Refuse(catalog.ErrInvalid, "%s: the type name has %d bytes, the limit is %d", what, len(m.GetTypename()), functions.MaxTypenameBytes)
 	case functions.Internal(m.GetTypename()):
-		return problem.Refuse(catalog.ErrInvalid, "%s: the type name %s is Weir's own", what, m.GetTypename())
+		return problem.Refuse(catalog.ErrInvalid, "%s: the type name %s is reserved", what, m.GetTypename())
 	case len(m.GetValue()) > functions.MaxValueBytes:
-		return problem.Refuse(catalog.ErrTooLarge, "%s: a value of %d bytes, the limit is %d; store it elsewhere and send where", what, len(m.GetValue()), functions.MaxValueBytes)
+		return problem.Refuse(catalog.ErrTooLarge, "%s: the value has %d bytes, the limit is %d; store it externally and send a reference", what, len(m.GetValue()), functions.MaxValueBytes)
 	}
 	if err := (functions.Address{Type: m.GetType(), ID: m.GetId()}).Check(); err != nil {
 		return problem.Refuse(catalog.ErrInvalid, "%s: %w", what, err)

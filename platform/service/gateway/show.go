@@ -205,7 +205,7 @@ func (g *Gateway) Info(ctx context.Context, r *weirv1.GetFunctionRequest) (*weir
 		o = &jobgraph.Operator{}
 	}
 	if !ok {
-		return nil, fmt.Errorf("%s: the graph of pipeline %s does not have it: %w", what, p.Name, catalog.ErrDamaged)
+		return nil, fmt.Errorf("%s: not found in the job graph of pipeline %s: %w", what, p.Name, catalog.ErrDamaged)
 	}
 	out.Parallelism = uint32(graph.Stages[stage].Parallelism)
 	for _, st := range o.State {

@@ -49,7 +49,7 @@ func (g *Gateway) wait(name string) (*waiter, error) {
 	case g.closed:
 		return nil, ErrClosed
 	case g.pending >= MaxPendingCalls:
-		return nil, problem.Hint(fmt.Errorf("%w: %d, the limit", ErrBusy, MaxPendingCalls), "call again in a moment; messages that need no answer can be sent: weir function send")
+		return nil, problem.Hint(fmt.Errorf("%w: the limit is %d", ErrBusy, MaxPendingCalls), "try again shortly, or use weir function send if you do not need a reply")
 	}
 	g.pending++
 	g.waited++

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/row"
@@ -69,7 +70,7 @@ func adoptState(old *jobgraph.Operator, now *jobgraph.State, own *manifest.State
 		}
 		stored, err := row.Parse(was.Value)
 		if err != nil {
-			return false, fmt.Errorf("read the stored shape of state %s: %w", was.Name, err)
+			return false, fmt.Errorf("read the stored schema of state %s: %w", was.Name, err)
 		}
 		shape, err := row.Adopt(stored, own.Row(), own.Placed)
 		if err != nil {
@@ -104,14 +105,17 @@ func (s *Service) statesOf(ctx context.Context, o *jobgraph.Operator) ([]manifes
 	if states := c.States(f); len(states) == len(o.State) {
 		return states, nil
 	}
-	return nil, fmt.Errorf("operator %s: module %s has no function %s of that shape", o.ID, c.Module, c.Function)
+	return nil, fmt.Errorf("operator %s: module %s has no function %s with matching states", o.ID, c.Module, c.Function)
 }
 
 // unreadableStates marks in a difference what adopt could not tell apart.
 func (p *planned) unreadableStates(changes []*weirv1.StateChange) {
+	planned := shapes(p.Graph)
 	for _, c := range changes {
-		if why := p.unreadable[namedState{c.GetOperator(), c.GetState()}]; why != "" && c.GetKind() == weirv1.StateChange_KIND_KEPT {
-			c.Kind, c.Now = weirv1.StateChange_KIND_INCOMPATIBLE, c.GetNow()+": "+why
+		why := p.unreadable[namedState{c.GetOperator(), c.GetState()}]
+		i := slices.IndexFunc(planned, func(s shape) bool { return s.operator == c.GetOperator() && s.name == c.GetState() })
+		if why != "" && i >= 0 { // it replaces a reason that comes from comparing fields by position
+			c.Kind, c.Now = weirv1.StateChange_KIND_INCOMPATIBLE, planned[i].String()+": "+why
 		}
 	}
 }

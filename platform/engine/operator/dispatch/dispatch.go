@@ -27,7 +27,7 @@ func NewRoutes(types []string) (*Routes, error) {
 			table, name = r.patterns, namespace
 		}
 		if _, twice := table[name]; twice {
-			return nil, fmt.Errorf("type %q is there twice", t)
+			return nil, fmt.Errorf("duplicate type %q", t)
 		}
 		table[name] = i
 	}

@@ -76,7 +76,7 @@ func readRequest(b *batch.Batch, row int) *request {
 	}
 	if c := &b.Columns[colHeaders]; !c.Null(row) {
 		if err := json.Unmarshal(c.BytesAt(row), &r.Headers); err != nil {
-			r.Refused = "headers: want a JSON object of texts: " + err.Error()
+			r.Refused = "headers: expected a JSON object of strings: " + err.Error()
 		}
 	}
 	switch {
@@ -84,11 +84,11 @@ func readRequest(b *batch.Batch, row int) *request {
 	case len(r.Headers) > MaxHeaders:
 		r.Refused = fmt.Sprintf("%d headers, the limit is %d", len(r.Headers), MaxHeaders)
 	case r.TimeoutMs < 0 || r.TimeoutMs > MaxTimeout.Milliseconds():
-		r.Refused = fmt.Sprintf("a timeout of %d ms, want at most %d", r.TimeoutMs, MaxTimeout.Milliseconds())
+		r.Refused = fmt.Sprintf("invalid timeout of %d ms, the limit is %d", r.TimeoutMs, MaxTimeout.Milliseconds())
 	case r.Attempts < 0 || r.Attempts > MaxAttempts:
-		r.Refused = fmt.Sprintf("%d attempts, want at most %d", r.Attempts, MaxAttempts)
+		r.Refused = fmt.Sprintf("%d attempts, the limit is %d", r.Attempts, MaxAttempts)
 	case !slices.Contains([]string{"", "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"}, r.Method):
-		r.Refused = fmt.Sprintf("method %q, want GET, HEAD, POST, PUT, PATCH or DELETE", r.Method)
+		r.Refused = fmt.Sprintf("unsupported method %q: use GET, HEAD, POST, PUT, PATCH or DELETE", r.Method)
 	}
 	return r
 }
@@ -119,9 +119,9 @@ type allowed []string
 func (a allowed) check(u *url.URL) error {
 	switch {
 	case u.Scheme != "http" && u.Scheme != "https":
-		return fmt.Errorf("scheme %q: want http or https", u.Scheme)
+		return fmt.Errorf("unsupported scheme %q: use http or https", u.Scheme)
 	case u.Hostname() == "":
-		return errors.New("a URL without a host")
+		return errors.New("the URL has no host")
 	}
 	host := strings.ToLower(u.Hostname())
 	port := u.Port()
@@ -142,7 +142,7 @@ func (a allowed) check(u *url.URL) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s://%s is not among the servers that may be called: add it to `functions: http: allow:` of the pipeline's file", u.Scheme, u.Host)
+	return fmt.Errorf("%s://%s is not an allowed server: add it to `functions: http: allow:` in the pipeline file", u.Scheme, u.Host)
 }
 
 func portMatches(scheme, want, port string) bool {
@@ -167,7 +167,7 @@ func CheckServer(text string) error {
 		name, port = strings.Trim(rest, "[]"), "443"
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 || name == "" || strings.ContainsAny(name, "/@? ") || scheme != "http" && scheme != "https" {
-		return fmt.Errorf("%q is no server that can be called", text)
+		return fmt.Errorf("%q is not a valid server URL", text)
 	}
 	return nil
 }
@@ -258,17 +258,17 @@ func (c *caller) once(ctx context.Context, r *request, key string, out *answer) 
 	resp, err := c.client.Do(req)
 	if err != nil {
 		if ctx.Err() == context.DeadlineExceeded {
-			err = fmt.Errorf("%s %s: no answer within %s", method, r.URL, timeout)
+			err = fmt.Errorf("%s %s: no response within %s", method, r.URL, timeout)
 		}
 		return true, 0, err
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, MaxAnswerBytes+1))
 	if err != nil {
-		return true, 0, fmt.Errorf("%s %s: read the answer: %w", method, r.URL, err)
+		return true, 0, fmt.Errorf("%s %s: read the response: %w", method, r.URL, err)
 	}
 	if len(body) > MaxAnswerBytes {
-		return false, 0, fmt.Errorf("%s %s: an answer of more than %d bytes", method, r.URL, MaxAnswerBytes)
+		return false, 0, fmt.Errorf("%s %s: the response exceeds %d bytes", method, r.URL, MaxAnswerBytes)
 	}
 	out.Status, out.Body, out.Headers = resp.StatusCode, body, map[string]string{}
 	for name := range resp.Header {

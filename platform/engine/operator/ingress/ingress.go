@@ -32,7 +32,7 @@ const (
 // Check says what is wrong with a configuration.
 func (c Config) Check() error {
 	if len(c.To) == 0 {
-		return fmt.Errorf("an ingress has no type to send to")
+		return fmt.Errorf("an ingress requires a target function type")
 	}
 	for _, to := range c.To {
 		if err := functions.CheckType(to); err != nil {
@@ -42,18 +42,18 @@ func (c Config) Check() error {
 	if c.Field != "" {
 		for _, name := range strings.Split(c.Field, ".") {
 			if name == "" {
-				return fmt.Errorf("field %q: a name between its dots is empty", c.Field)
+				return fmt.Errorf("field path %q has an empty segment", c.Field)
 			}
 		}
 	}
 	if functions.Internal(c.Typename) {
-		return fmt.Errorf("the type name %s is Weir's own", c.Typename)
+		return fmt.Errorf("the type name %s is reserved", c.Typename)
 	}
 	if c.Typename == "" || len(c.Typename) > functions.MaxTypenameBytes {
-		return fmt.Errorf("a type name of %d bytes: want 1 to %d", len(c.Typename), functions.MaxTypenameBytes)
+		return fmt.Errorf("the type name has %d bytes, expected 1 to %d", len(c.Typename), functions.MaxTypenameBytes)
 	}
 	if _, ok := wrappers[c.Typename]; c.Wrap && !ok {
-		return fmt.Errorf("wrap: the type name %s has no wrapper; those that have one are %s", c.Typename, strings.Join(Wrapped(), ", "))
+		return fmt.Errorf("wrap: the type name %s has no wrapper; supported type names: %s", c.Typename, strings.Join(Wrapped(), ", "))
 	}
 	return nil
 }
@@ -82,7 +82,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return err
 	}
 	if len(ctx.Inputs) != 1 || !ctx.Inputs[0].Equal(schema.Raw()) {
-		return fmt.Errorf("an ingress has one input of records as they are stored, not %v", ctx.Inputs)
+		return fmt.Errorf("an ingress requires one input of raw records, got %v", ctx.Inputs)
 	}
 	if o.config.Field != "" {
 		o.finder = jsonformat.NewFinder(strings.Split(o.config.Field, ".")...)
@@ -125,11 +125,11 @@ func (o *Operator) message(b *batch.Batch, row int) string {
 	case reason != "":
 		return reason
 	case len(id) == 0:
-		return "its id is empty"
+		return "the function ID is empty"
 	case len(id) > functions.MaxIDBytes:
-		return fmt.Sprintf("its id has %d bytes, the limit is %d", len(id), functions.MaxIDBytes)
+		return fmt.Sprintf("the function ID has %d bytes, the limit is %d", len(id), functions.MaxIDBytes)
 	case !utf8.Valid(id):
-		return "its id is not UTF-8"
+		return "the function ID is not valid UTF-8"
 	}
 	o.rows.Column(functions.MessageType).AppendString(o.config.To[0])
 	o.rows.Column(functions.MessageID).AppendBytes(id)
@@ -149,7 +149,7 @@ func (o *Operator) message(b *batch.Batch, row int) string {
 			value = o.wrapped
 		}
 		if len(value) > functions.MaxValueBytes {
-			return fmt.Sprintf("it has %d bytes, the limit of a message is %d", len(value), functions.MaxValueBytes)
+			return fmt.Sprintf("the record has %d bytes, the limit of a message is %d", len(value), functions.MaxValueBytes)
 		}
 		o.rows.Column(functions.MessageValue).AppendBytes(value)
 	}
@@ -166,18 +166,18 @@ func (o *Operator) id(b *batch.Batch, row int) (id []byte, reason string) {
 	if o.finder == nil {
 		keys := &b.Columns[rawKey]
 		if keys.Null(row) {
-			return nil, "it has no key to be the id of the function: produce it with a key, or take the id from a field of its JSON by id: {field: NAME}"
+			return nil, "the record has no key to use as the function ID: produce it with a key, or take the ID from a JSON field with id: {field: NAME}"
 		}
 		return keys.BytesAt(row), ""
 	}
 	text, ok, err := o.finder.FindRaw(b.Columns[rawValue].BytesAt(row))
 	switch {
 	case err != nil:
-		return nil, "its id cannot be read: " + err.Error()
+		return nil, "cannot read the function ID: " + err.Error()
 	case !ok:
-		return nil, fmt.Sprintf("it has no field %s to be the id of the function", o.config.Field)
+		return nil, fmt.Sprintf("the record has no field %s to use as the function ID", o.config.Field)
 	case text[0] == '{' || text[0] == '[':
-		return nil, fmt.Sprintf("its field %s is an object or a list, which is no id", o.config.Field)
+		return nil, fmt.Sprintf("field %s is an object or an array, which cannot be a function ID", o.config.Field)
 	case text[0] == '"':
 		text = o.finder.Text()
 	}
@@ -223,7 +223,7 @@ func (o *Operator) refuse(reason string, b *batch.Batch, row int) error {
 		r.Topic, r.Partition, r.Sequence, r.Row = b.Origin.Topic, b.Origin.Partition, b.Origin.Sequences[row], b.Origin.Rows[row]
 	}
 	if o.dead == nil {
-		return &native.RowError{Text: fmt.Sprintf("a record%s is no message: %s; or set `errors: dead_letter` to go on without such records", place(&r), reason)}
+		return &native.RowError{Text: fmt.Sprintf("cannot convert a record%s to a message: %s; to skip such records, set `errors: dead_letter`", place(&r), reason)}
 	}
 	o.ctx.Meter.DeadLetters.Add(1)
 	return o.dead.Raw(reason, r)

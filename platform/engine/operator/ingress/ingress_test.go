@@ -121,16 +121,16 @@ func TestARecordWithoutAnIDIsADeadLetterOrFailsTheJob(t *testing.T) {
 		key, value any
 		reason     string
 	}{
-		{"", nil, "{}", "it has no key"},
-		{"", "", "{}", "its id is empty"},
-		{"", long, "{}", "its id has 1025 bytes, the limit is 1024"},
-		{"", "\xff", "{}", "its id is not UTF-8"},
-		{"", "k", large, "it has 1048577 bytes, the limit of a message is 1048576"},
-		{"id", "k", `{"id":null}`, "it has no field id"},
-		{"id", "k", `{"id":{"a":1}}`, "its field id is an object or a list"},
-		{"id", "k", `{"id":""}`, "its id is empty"},
-		{"id", "k", `{"id":"x"`, "its id cannot be read: not JSON"},
-		{"id", "k", nil, "its id cannot be read"},
+		{"", nil, "{}", "the record has no key"},
+		{"", "", "{}", "the function ID is empty"},
+		{"", long, "{}", "the function ID has 1025 bytes, the limit is 1024"},
+		{"", "\xff", "{}", "the function ID is not valid UTF-8"},
+		{"", "k", large, "the record has 1048577 bytes, the limit of a message is 1048576"},
+		{"id", "k", `{"id":null}`, "the record has no field id"},
+		{"id", "k", `{"id":{"a":1}}`, "field id is an object or an array"},
+		{"id", "k", `{"id":""}`, "the function ID is empty"},
+		{"id", "k", `{"id":"x"`, "cannot read the function ID: "},
+		{"id", "k", nil, "cannot read the function ID"},
 	} {
 		cfg := Config{To: []string{"a/b"}, Field: c.field, Typename: "x/y", DeadLetters: true}
 		o, out := open(t, cfg)
@@ -148,7 +148,7 @@ func TestARecordWithoutAnIDIsADeadLetterOrFailsTheJob(t *testing.T) {
 		o, out = open(t, cfg)
 		err := o.Process(0, records("good", good, c.key, c.value))
 		var fault *native.RowError
-		if !errors.As(err, &fault) || !strings.Contains(err.Error(), "of t, partition 3, sequence 11, row 1 is no message: "+c.reason) {
+		if !errors.As(err, &fault) || !strings.Contains(err.Error(), "of t, partition 3, sequence 11, row 1 to a message: "+c.reason) {
 			t.Errorf("%s: %v", c.reason, err)
 		}
 		if len(out.rows[Messages]) != 0 {
@@ -185,7 +185,7 @@ func TestWrappedValuesAreTheBytesOfStateFunsTypes(t *testing.T) {
 	}
 	for typename, text := range map[string]string{"int": "2147483648", "long": "1.5", "bool": "yes", "float": "", "double": "x"} {
 		o, _ := open(t, Config{To: []string{"a/b"}, Typename: "io.statefun.types/" + typename, Wrap: true})
-		if err := o.Process(0, records("k", text)); err == nil || !strings.Contains(err.Error(), "it is not the text of a ") {
+		if err := o.Process(0, records("k", text)); err == nil || !strings.Contains(err.Error(), "the value is not a valid ") {
 			t.Errorf("%s %q: %v", typename, text, err)
 		}
 	}
@@ -193,12 +193,12 @@ func TestWrappedValuesAreTheBytesOfStateFunsTypes(t *testing.T) {
 
 func TestAConfigurationThatCannotWorkIsRefused(t *testing.T) {
 	for text, c := range map[string]Config{
-		"no type to send to":           {Typename: "x/y"},
-		"want namespace/name":          {To: []string{"a"}, Typename: "x/y"},
-		"is Weir's own":                {To: []string{"io.weir/call"}, Typename: "x/y"},
-		"a name between its dots":      {To: []string{"a/b"}, Field: "a..b", Typename: "x/y"},
-		"a type name of 0 bytes":       {To: []string{"a/b"}},
-		"type name x/y has no wrapper": {To: []string{"a/b"}, Typename: "x/y", Wrap: true},
+		"requires a target function type": {Typename: "x/y"},
+		"expected namespace/name":         {To: []string{"a"}, Typename: "x/y"},
+		"is reserved":                     {To: []string{"io.weir/call"}, Typename: "x/y"},
+		"has an empty segment":            {To: []string{"a/b"}, Field: "a..b", Typename: "x/y"},
+		"the type name has 0 bytes":       {To: []string{"a/b"}},
+		"type name x/y has no wrapper":    {To: []string{"a/b"}, Typename: "x/y", Wrap: true},
 	} {
 		if err := c.Check(); err == nil || !strings.Contains(err.Error(), text) {
 			t.Errorf("%s: %v", text, err)

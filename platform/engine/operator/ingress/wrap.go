@@ -92,5 +92,5 @@ func notA(what string, text []byte) error {
 	if len(text) > most {
 		text = append(text[:most:most], "…"...)
 	}
-	return fmt.Errorf("it is not the text of a %s: %q", what, text)
+	return fmt.Errorf("the value is not a valid %s: %q", what, text)
 }

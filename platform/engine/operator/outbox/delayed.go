@@ -63,13 +63,13 @@ func (o *Operator) postpone(b *batch.Batch, rows []int32) error {
 		var err error
 		switch {
 		case len(token) > functions.MaxTokenBytes:
-			err = fmt.Errorf("a cancellation token of %d bytes: the limit is %d", len(token), functions.MaxTokenBytes)
+			err = fmt.Errorf("the cancellation token has %d bytes, the limit is %d", len(token), functions.MaxTokenBytes)
 		case ops[row] == functions.OpCancel && len(token) == 0:
-			err = errors.New("a cancellation without a token")
+			err = errors.New("a cancellation requires a token")
 		case ops[row] == functions.OpCancel:
 			err = o.cancel(o.slots[i], token)
 		case delays[row] > MaxDelayMs:
-			err = fmt.Errorf("a delay of %d ms: the limit is %d, ten years", delays[row], int64(MaxDelayMs))
+			err = fmt.Errorf("the delay is %d ms, the limit is %d (ten years)", delays[row], int64(MaxDelayMs))
 		default:
 			err = o.keep(b, row, o.slots[i], now+max(delays[row], 0)*1000, token)
 		}
@@ -141,7 +141,7 @@ func (o *Operator) number(slot state.Slot, due int64) (int, error) {
 	low, high := -1, 0 // low is taken, high is free
 	for taken(high) {
 		if low = high; low >= MaxAtOnce {
-			return 0, fmt.Errorf("more than %d delayed messages of one sender for one moment: spread them", MaxAtOnce)
+			return 0, fmt.Errorf("more than %d delayed messages from one sender are due at the same time: spread them over time", MaxAtOnce)
 		}
 		high = min(2*high+1, MaxAtOnce)
 	}

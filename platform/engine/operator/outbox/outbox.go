@@ -72,7 +72,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		case in.Equal(functions.Message):
 			o.handle = append(o.handle, o.messages)
 		default:
-			return fmt.Errorf("input %d has the columns %s, which nothing of a function has", i, in)
+			return fmt.Errorf("input %d has the columns %s, which match no output of a stateful function", i, in)
 		}
 	}
 	o.egress = map[string]int{}
@@ -196,13 +196,13 @@ func (o *Operator) check(typ, id, typename []byte, values *frame.Column, row int
 	}
 	switch {
 	case len(id) == 0 || len(id) > functions.MaxIDBytes:
-		return fmt.Errorf("%w: an id of %d bytes: want 1 to %d", functions.ErrAddress, len(id), functions.MaxIDBytes)
+		return fmt.Errorf("%w: the ID has %d bytes, expected 1 to %d", functions.ErrAddress, len(id), functions.MaxIDBytes)
 	case len(typename) > functions.MaxTypenameBytes:
-		return fmt.Errorf("a type name of %d bytes: the limit is %d", len(typename), functions.MaxTypenameBytes)
+		return fmt.Errorf("the type name has %d bytes, the limit is %d", len(typename), functions.MaxTypenameBytes)
 	case functions.Internal(string(typename)): // an answer or a command that nobody gave
-		return fmt.Errorf("the type name %s is Weir's own", typename)
+		return fmt.Errorf("the type name %s is reserved", typename)
 	case !values.Null(row) && len(values.BytesAt(row)) > functions.MaxValueBytes:
-		return fmt.Errorf("a value of %d bytes: the limit is %d; keep it in state or in a topic, and send what names it", len(values.BytesAt(row)), functions.MaxValueBytes)
+		return fmt.Errorf("the value has %d bytes, the limit is %d; store it in state or in a topic, and send a reference", len(values.BytesAt(row)), functions.MaxValueBytes)
 	}
 	return nil
 }
@@ -213,9 +213,9 @@ const maxChecked = 4096
 func (o *Operator) refuse(b *batch.Batch, row int, why error) error {
 	n := len(b.Columns)
 	from := functions.Address{Type: b.Columns[n-2].StringAt(row), ID: b.Columns[n-1].StringAt(row)}
-	text := fmt.Sprintf("%s sends what cannot be sent: %v", from, why)
+	text := fmt.Sprintf("%s sent an invalid message: %v", from, why)
 	if o.dead == nil {
-		return &UserError{Text: text + "; mend the function, or set `errors: dead_letter` to go on without such messages"}
+		return &UserError{Text: text + "; fix the function, or set `errors: dead_letter` to skip such messages"}
 	}
 	o.ctx.Meter.DeadLetters.Add(1)
 	o.ctx.Meter.Problem.Store(&operator.Problem{Text: text, Micros: o.ctx.Clock()})

@@ -10,7 +10,7 @@ import (
 )
 
 // ErrDamaged says that a delayed message cannot be read.
-var ErrDamaged = errors.New("delayed message is damaged")
+var ErrDamaged = errors.New("a delayed message is corrupt")
 
 // delayed is what is to be sent. Most are short, from an address to itself, and wait
 // by the million. So what the key of the state says already is left out:

@@ -159,9 +159,9 @@ func (o *Operator) check(r *result) error {
 		s := o.spec(r.to.Type, string(m.Name))
 		switch {
 		case s == nil || !s.declared:
-			return fmt.Errorf("%w: it changes a state %q that it has not declared", wire.ErrReply, m.Name)
+			return fmt.Errorf("%w: it modifies the undeclared state %q", wire.ErrReply, m.Name)
 		case m.Value != nil && s.Typename != "" && string(m.Value.Typename) != s.Typename:
-			return fmt.Errorf("%w: state %s is of type %s, and it writes a %s", wire.ErrReply, m.Name, s.Typename, m.Value.Typename)
+			return fmt.Errorf("%w: state %s has type %s, but the function wrote a %s", wire.ErrReply, m.Name, s.Typename, m.Value.Typename)
 		}
 	}
 	if err := o.checkSize(r); err != nil {
@@ -201,7 +201,7 @@ func (o *Operator) checkSize(r *result) error {
 		}
 	}
 	if size > MaxStateBytes {
-		return fmt.Errorf("%w: the states of its address would have %d bytes, the limit is %d together: keep less there, or spread it over more addresses", wire.ErrReply, size, MaxStateBytes)
+		return fmt.Errorf("%w: the state of the address would have %d bytes, the limit is %d in total: store less, or spread it over more addresses", wire.ErrReply, size, MaxStateBytes)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ type module struct {
 // of the inner operator, which are errors of their addresses here.
 func openModule(ctx *operator.Context, config udf.Config, deps udf.Deps) (*module, error) {
 	if deps.Modules == nil {
-		return nil, errors.New("functions of modules cannot run here")
+		return nil, errors.New("module functions are not available in this mode")
 	}
 	config.Function, config.DeadLetters = ModuleFunction, true
 	text, err := json.Marshal(config)

@@ -61,7 +61,7 @@ func (o *Operator) quarantine(a *address, why error) error {
 		return err
 	}
 	if !a.quarantined {
-		o.ctx.Log.Warn("function set aside: its calls fail", "address", a.Address.String(), "reason", q.Reason)
+		o.ctx.Log.Warn("address quarantined because its calls are failing", "address", a.Address.String(), "reason", q.Reason)
 		o.bytes -= a.size
 		o.quarantinedBytes += a.size
 		a.quarantined = true
@@ -144,7 +144,7 @@ func (o *Operator) recovered(a *address) error {
 	slot := o.slot(a)
 	if _, ok := o.ctx.State.Get(slot, stateQuarantine); ok {
 		o.ctx.State.Clear(slot, stateQuarantine)
-		o.ctx.Log.Info("function works again", "address", a.Address.String())
+		o.ctx.Log.Info("address recovered from quarantine", "address", a.Address.String())
 	}
 	a.probe = FirstProbe
 	if len(o.quarantined) > 0 {
@@ -173,7 +173,7 @@ func (o *Operator) control(key []byte, command string) error {
 		}
 		return o.drop(a)
 	default:
-		o.ctx.Log.Warn("unknown command to a function", "address", a.Address.String(), "command", command)
+		o.ctx.Log.Warn("unknown function command", "address", a.Address.String(), "command", command)
 	}
 	return nil
 }

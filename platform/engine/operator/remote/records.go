@@ -11,7 +11,7 @@ import (
 )
 
 // ErrDamaged says that what an address keeps cannot be read.
-var ErrDamaged = errors.New("state of a remote function is damaged")
+var ErrDamaged = errors.New("the state of a remote function is corrupt")
 
 // status is what an address keeps besides mail and values:
 //

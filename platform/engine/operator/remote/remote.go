@@ -219,7 +219,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		size := int64(len(o.scratch))
 		if a.quarantined && o.quarantinedBytes+size > MaxQuarantinedBytes && o.dead != nil {
 			o.ctx.Meter.DeadLetters.Add(1)
-			if err := o.dead.Row(fmt.Sprintf("%s is in quarantine, and more than %d bytes wait there", a.Address, MaxQuarantinedBytes), b, row); err != nil {
+			if err := o.dead.Row(fmt.Sprintf("%s is in quarantine with more than %d bytes of queued messages", a.Address, MaxQuarantinedBytes), b, row); err != nil {
 				return err
 			}
 			continue

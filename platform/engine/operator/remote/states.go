@@ -46,14 +46,14 @@ func (o *Operator) register(a *address) error {
 		known := o.spec(a.Type, s.Name)
 		switch {
 		case len(s.Name) > maxNameBytes:
-			return fmt.Errorf("%w: a state's name of %d bytes, the limit is %d", wire.ErrReply, len(s.Name), maxNameBytes)
+			return fmt.Errorf("%w: a state name has %d bytes, the limit is %d", wire.ErrReply, len(s.Name), maxNameBytes)
 		case known == nil && len(o.specs[a.Type]) == MaxStates:
 			return fmt.Errorf("%w: more than %d states", wire.ErrReply, MaxStates)
 		case known == nil:
 			o.specs[a.Type] = append(o.specs[a.Type], spec{s, true})
 			added = true
 		case known.Typename != s.Typename:
-			return fmt.Errorf("%w: state %s is declared as %s, and was as %s", wire.ErrReply, s.Name, s.Typename, known.Typename)
+			return fmt.Errorf("%w: state %s is declared as %s, but was previously %s", wire.ErrReply, s.Name, s.Typename, known.Typename)
 		case !known.declared:
 			*known = spec{s, true}
 			added = true
@@ -61,7 +61,7 @@ func (o *Operator) register(a *address) error {
 	}
 	// Another address may have taught the host the same in the meantime; asking for what every request has, again and again, is a loop.
 	if a.asked++; !added && a.asked > 2 {
-		return fmt.Errorf("%w: it asks for states that the request had", wire.ErrReply)
+		return fmt.Errorf("%w: it reports missing states that the request contained", wire.ErrReply)
 	}
 	return nil
 }

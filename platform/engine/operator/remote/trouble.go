@@ -36,7 +36,7 @@ func (t *trouble) attempt(function string, e *endpoint.Error) {
 		t.begun = now
 	}
 	t.last = now
-	t.meter.Problem.Store(&operator.Problem{Text: fmt.Sprintf("%s: POST %s: %s; tried again", function, e.URL, cause), Micros: now.UnixMicro(), Since: t.begun.UnixMicro()})
+	t.meter.Problem.Store(&operator.Problem{Text: fmt.Sprintf("%s: POST %s: %s; retrying", function, e.URL, cause), Micros: now.UnixMicro(), Since: t.begun.UnixMicro()})
 	t.since++
 	if kind == t.kind && now.Sub(t.told) < tellEvery {
 		t.mu.Unlock()
@@ -45,5 +45,5 @@ func (t *trouble) attempt(function string, e *endpoint.Error) {
 	attempts := t.since
 	t.kind, t.told, t.since = kind, now, 0
 	t.mu.Unlock()
-	t.log.Warn("a call of a function fails and is tried again", "function", function, "url", e.URL, "reason", cause, "attempts", attempts)
+	t.log.Warn("function call failed; retrying", "function", function, "url", e.URL, "reason", cause, "attempts", attempts)
 }

@@ -18,7 +18,7 @@ func (o *Operator) bindAddress(f *manifest.Function) error {
 		return nil
 	}
 	if f.Type != o.config.Address {
-		return fmt.Errorf("function %s has the type %q, and is to be %s", f.Name, f.Type, o.config.Address)
+		return fmt.Errorf("function %s has the type %q, expected %s", f.Name, f.Type, o.config.Address)
 	}
 	for i, out := range o.sig.Outputs {
 		if want := len(out.Fields) + 2; i >= len(o.ctx.Outputs) || len(o.ctx.Outputs[i].Fields) != want {

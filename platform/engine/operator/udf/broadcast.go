@@ -257,7 +257,7 @@ func (o *Operator) part(f *manifest.Function) (from, to int, states []manifest.S
 func (h *overlay) placeBroadcast(number, slot uint32) (p hostedPlace, is bool, err error) {
 	switch o := h.o; {
 	case o.keeper != nil && slot != abi.BroadcastSlot:
-		return p, true, fmt.Errorf("slot %d of function %s: rows of a broadcast input have no key, and so no state of one", slot, o.sig.Name)
+		return p, true, fmt.Errorf("slot %d of function %s: rows of a broadcast input have no key and cannot access keyed state", slot, o.sig.Name)
 	case slot != abi.BroadcastSlot:
 		return p, false, nil
 	case o.keeper != nil:

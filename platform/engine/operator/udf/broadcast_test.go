@@ -245,7 +245,7 @@ func TestBroadcastStateHasALimitThatIsNamedAndRoomAgainAfterwards(t *testing.T) 
 		r.order(fmt.Sprint("long ", i, " 1048000"))
 	}
 	letters := r.keeper.letters()
-	if len(letters) == 0 || len(letters) > 4 || !strings.Contains(letter(letters[0])["reason"].(string), "more than 64 MiB, the limit") {
+	if len(letters) == 0 || len(letters) > 4 || !strings.Contains(letter(letters[0])["reason"].(string), "exceed the limit of 64 MiB") {
 		t.Fatalf("%d dead letters: %.300v", len(letters), letters)
 	}
 	r.order("clear; put 1 a")
@@ -260,10 +260,10 @@ func TestAGuestReachesBroadcastStateOnlyWhereItMay(t *testing.T) {
 	r.order("put 1 a")
 	r.known(0)
 	for want, err := range map[string]error{
-		"only rows of broadcast inputs do that": task.StatePut(wasmhost.Access{}, 0, abi.BroadcastSlot, []byte("k"), nil),
-		"has no broadcast state 1":              task.StateClear(wasmhost.Access{}, 1, abi.BroadcastSlot),
-		"has no broadcast state 7":              keeper.StateClear(wasmhost.Access{}, 7, abi.BroadcastSlot),
-		"have no key, and so no state of one":   keeper.StatePut(wasmhost.Access{}, 0, 0, []byte("k"), nil),
+		"only rows of broadcast inputs can write it": task.StatePut(wasmhost.Access{}, 0, abi.BroadcastSlot, []byte("k"), nil),
+		"has no broadcast state 1":                   task.StateClear(wasmhost.Access{}, 1, abi.BroadcastSlot),
+		"has no broadcast state 7":                   keeper.StateClear(wasmhost.Access{}, 7, abi.BroadcastSlot),
+		"have no key and cannot access keyed state":  keeper.StatePut(wasmhost.Access{}, 0, 0, []byte("k"), nil),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want %q, have %v", want, err)

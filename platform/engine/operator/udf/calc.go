@@ -51,7 +51,7 @@ func (o *Calc) callee(n *expr.Node) (expr.Callee, error) {
 	}
 	c, ok := o.config.Functions[n.Name]
 	if !ok {
-		return nil, fmt.Errorf("the function %s has no module: apply the pipeline again", n.Name)
+		return nil, fmt.Errorf("function %s has no module: apply the pipeline again", n.Name)
 	}
 	v, err := openValue(o.ctx, o.deps, c, GivesValue)
 	if err != nil {

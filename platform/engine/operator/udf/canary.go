@@ -40,11 +40,11 @@ func (c *Canary) Takes(hash uint64) bool {
 func FitsCanary(now, was *manifest.Function) error {
 	switch {
 	case !now.Keyed() || !was.Keyed():
-		return errors.New("it has no key, by which records would be divided")
+		return errors.New("it has no key by which to split the records")
 	case now.PlainInputs() < len(now.Inputs) || was.PlainInputs() < len(was.Inputs):
-		return errors.New("it has broadcast inputs, and what they write is for all keys")
+		return errors.New("it has broadcast inputs, whose state is shared by all keys")
 	case len(now.Timers) != len(was.Timers) || slices.ContainsFunc(now.Timers, func(t manifest.Timer) bool { return !slices.Contains(was.Timers, t) }):
-		return errors.New("it has other timers")
+		return errors.New("its timers have changed")
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (o *Operator) openCodes() error {
 		}
 	}
 	if c.parts[ofCanary].sig.Key == nil || c.parts[ofOthers].sig.Key == nil || c.parts[ofCanary].copies != nil || c.parts[ofCanary].keeper != nil {
-		return fmt.Errorf("function %s cannot have a canary: it has no key, or broadcast inputs", o.config.Function)
+		return fmt.Errorf("function %s cannot have a canary: it has no key or has broadcast inputs", o.config.Function)
 	}
 	o.passed, o.call.Watermark = element.MinTime, element.MinTime
 	o.merger = element.NewMerger(len(o.ctx.Inputs))
@@ -312,7 +312,7 @@ func (c *codes) judge(p *Operator, r *result) error {
 	if l.lost < maxLosses || !l.several || l.others < maxLosses {
 		return nil
 	}
-	return c.parts[ofCanary].blame("function %s handles no record any more with its new code: the last %d came to nothing, while the code before handled %d others: %s", c.o.config.Function, l.lost, l.others, l.reason)
+	return c.parts[ofCanary].blame("the canary of function %s fails on every record: the last %d failed, while the previous code processed %d others: %s", c.o.config.Function, l.lost, l.others, l.reason)
 }
 
 // blame is a failure that only the user can mend.

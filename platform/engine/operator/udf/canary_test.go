@@ -221,14 +221,14 @@ func TestACanaryThatLosesItsRecordsFailsByName(t *testing.T) {
 		want    string // empty: it goes on
 		canary  bool   // is to blame
 	}{
-		"dies on trial":                    {code: dies, trial: true, script: "add 1", keys: 200, want: "died of every record since this revision began", canary: true},
-		"dies later":                       {code: dies, script: "add 1", keys: 200, want: "handles no record any more with its new code", canary: true},
-		"refuses all, as scripts do":       {code: refuses, script: "add 1", keys: 200, want: "while the code before handled", canary: true},
+		"dies on trial":                    {code: dies, trial: true, script: "add 1", keys: 200, want: "crashed on every record since this revision started", canary: true},
+		"dies later":                       {code: dies, script: "add 1", keys: 200, want: "fails on every record", canary: true},
+		"refuses all, as scripts do":       {code: refuses, script: "add 1", keys: 200, want: "while the previous code processed", canary: true},
 		"refuses what the other does, too": {code: works, script: "fail it is bad", keys: 200},
 		"refuses a single key's":           {code: refuses, script: "add 1", keys: 1},
 		"works":                            {code: works, trial: true, script: "add 1", keys: 200},
-		"has no place for dead letters":    {code: refuses, failing: true, script: "add 1", keys: 200, want: "refused a record", canary: true},
-		"the other has none, either":       {code: works, failing: true, script: "fail it is bad", keys: 200, want: "refused a record"},
+		"has no place for dead letters":    {code: refuses, failing: true, script: "add 1", keys: 200, want: "rejected a record", canary: true},
+		"the other has none, either":       {code: works, failing: true, script: "fail it is bad", keys: 200, want: "rejected a record"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			alive(t)
@@ -308,7 +308,7 @@ func TestOnlyFunctionsThatShareTheirKeysCanHaveACanary(t *testing.T) {
 		"broadcast inputs": keyed(func(f *manifest.Function) {
 			f.Inputs = append(f.Inputs, manifest.Input{Name: "rules", Broadcast: true})
 		}),
-		"other timers": keyed(func(f *manifest.Function) { f.Timers = f.Timers[:1] }),
+		"its timers have changed": keyed(func(f *manifest.Function) { f.Timers = f.Timers[:1] }),
 	} {
 		for _, err := range []error{FitsCanary(same, other), FitsCanary(other, same)} {
 			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {

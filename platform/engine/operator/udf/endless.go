@@ -45,13 +45,14 @@ func (w *endless) certain(now state.Stats) bool {
 }
 
 func (o *Operator) neverEnds(kind state.TimerKind, f state.Firing, fired int, upTo int64) error {
-	what, hint := "event time has come no further", "set it later than the watermark"
+	what, hint := "event time has not advanced", "set it later than the watermark"
 	switch {
 	case kind == state.ProcessingTime:
-		what, hint = "the clock has come no further", "set it later than the call's time"
+		what, hint = "processing time has not advanced", "set it later than the current processing time"
 	case upTo == element.MaxTime:
-		what, hint = "event time has come to its end", "do not set it again once the watermark has reached the new time"
+		what, hint = "the input has ended", "do not set it again once the watermark has reached the new time"
 	}
-	return o.blame("timer %s of function %s never ends: %s, and it still fires after %d firings (at most %d, and %d a key, may follow from others): %s",
+	return o.blame("timer %s of function %s never ends: %s, and it is still firing after %d firings (the limit for chained timers is %d, "+
+		"plus %d per key): %s",
 		o.sig.Timers[f.Timer.Name].Name, o.config.Function, what, fired, MaxChainedFirings, MaxChainedFiringsPerKey, hint)
 }

@@ -17,7 +17,7 @@ import (
 // Aggregates tells why a function does not keep a state for groups; nil: it does.
 func Aggregates(f *manifest.Function) error {
 	if f.Aggregate == nil {
-		return errors.New("it keeps no state for groups")
+		return errors.New("it is not an aggregate function")
 	}
 	return nil
 }
@@ -35,7 +35,7 @@ func NewFolders(d Deps) *Folders { return &Folders{deps: d} }
 // Open implements accumulate.Folders.
 func (s *Folders) Open(ctx *operator.Context, c aggfunc.Call) (aggfunc.Folder, error) {
 	if c.Module == "" {
-		return nil, fmt.Errorf("the aggregate %s has no module: apply the pipeline again", c.Fn)
+		return nil, fmt.Errorf("aggregate function %s has no module: apply the pipeline again", c.Fn)
 	}
 	v, err := openValue(ctx, s.deps, Config{Module: c.Module, Function: c.Function}, Aggregates)
 	if err != nil {
@@ -122,7 +122,7 @@ func (f *folder) take(e *frame.Effects) {
 		for at < len(out.Causes) && out.Causes[at] == cause {
 			at++
 		}
-		next := aggfunc.Folded{Why: f.name + " gave no state, or several, for a group"}
+		next := aggfunc.Folded{Why: f.name + " did not return exactly one state for a group"}
 		if at == from+1 {
 			next = aggfunc.Folded{State: out.Columns[0].BytesAt(from), Value: &out.Columns[1], Row: from}
 		}
@@ -133,7 +133,7 @@ func (f *folder) take(e *frame.Effects) {
 // refuse tells why a group has no next state.
 func (f *folder) refuse(i int, why *refusal) error {
 	if why.report != "" {
-		f.ctx.Log.Error("calls of a function died of a group's rows", "function", f.name, "report", why.report)
+		f.ctx.Log.Error("a function crashed on the rows of a group", "function", f.name, "report", why.report)
 	}
 	f.answer(i, aggfunc.Folded{Why: f.name + ": " + why.reason})
 	return nil

@@ -135,7 +135,7 @@ func (h *overlay) place(number, slot uint32) (hostedPlace, error) {
 	case int(number) >= len(sig.States):
 		return hostedPlace{}, fmt.Errorf("state %d of function %s: it has %d", number, sig.Name, len(sig.States))
 	case sig.States[number].Framed:
-		return hostedPlace{}, fmt.Errorf("state %s of function %s is framed: it travels in the call", sig.States[number].Name, sig.Name)
+		return hostedPlace{}, fmt.Errorf("state %s of function %s is framed, not hosted", sig.States[number].Name, sig.Name)
 	case int(slot) >= len(h.o.table.Slots):
 		return hostedPlace{}, fmt.Errorf("slot %d: the call has %d", slot, len(h.o.table.Slots))
 	}
@@ -156,7 +156,7 @@ func (h *overlay) write(at wasmhost.Access, number, slot uint32, op hostedOp, ke
 	}
 	switch {
 	case p.slot == abi.BroadcastSlot:
-		return fmt.Errorf("write of broadcast state %s: only rows of broadcast inputs do that", h.o.copies.states[number].Name)
+		return fmt.Errorf("write of broadcast state %s: only rows of broadcast inputs can write it", h.o.copies.states[number].Name)
 	case op != opClear && h.lists[number] != (op == opAppend):
 		return h.otherKind(number)
 	case int(at.Cause) >= h.o.call.CauseCount():
@@ -164,11 +164,11 @@ func (h *overlay) write(at wasmhost.Access, number, slot uint32, op hostedOp, ke
 	case h.o.keeper == nil && h.o.call.Slot(int(at.Cause)) != slot:
 		return fmt.Errorf("write of state %s in slot %d under cause %d, whose slot is %d", h.o.sig.States[number].Name, slot, at.Cause, h.o.call.Slot(int(at.Cause)))
 	case len(h.writes) >= MaxHostedWrites:
-		return fmt.Errorf("%d writes of hosted state in a call, the limit: return more earlier", MaxHostedWrites)
+		return fmt.Errorf("reached the limit of %d hosted state writes per call: return earlier with status more", MaxHostedWrites)
 	case op == opPut && h.room < MaxHostedBytes && len(h.bytes)+len(key)+len(value) > h.room:
-		return fmt.Errorf("the broadcast states of function %s would have more than %d MiB, the limit: delete what no longer holds", h.o.sig.Name, MaxBroadcastBytes>>20)
+		return fmt.Errorf("the broadcast state of function %s would exceed the limit of %d MiB: delete obsolete entries", h.o.sig.Name, MaxBroadcastBytes>>20)
 	case len(h.bytes)+len(key)+len(value) > MaxHostedBytes:
-		return fmt.Errorf("%d bytes written to hosted state in a call, the limit: return more earlier", MaxHostedBytes)
+		return fmt.Errorf("reached the limit of %d bytes written to hosted state per call: return earlier with status more", MaxHostedBytes)
 	}
 	w := hostedWrite{place: p, cause: at.Cause, op: op}
 	if op == opAppend {

@@ -136,7 +136,7 @@ func TestEveryAnswerThatBreaksTheContractIsNamedAndItsRecordIsolated(t *testing.
 		"an append to a map":             {"ia", "state hosted is a map: append is for lists"},
 		"a put to a list":                {"ip", "state log is a list: append to it, scan it or clear it"},
 		"a get from a list":              {"ig", "state log is a list"},
-		"a put to framed state":          {"if", "state framed of function puppet is framed: it travels in the call"},
+		"a put to framed state":          {"if", "state framed of function puppet is framed, not hosted"},
 		"a put to no state":              {"in", "state 9 of function puppet: it has 3"},
 		"a put to no slot":               {"is", "slot 7777: the call has 1"},
 		"a put outside of a cause":       {"io", "write of state hosted outside of a cause"},
@@ -195,7 +195,7 @@ func TestAFunctionThatReadsNoCallAtAllFailsTheJobAndNotItsRecords(t *testing.T) 
 				err = r.try(0, operatortest.Of(i, i, c.answer), operatortest.Of(i, i, c.answer))
 			}
 			var fault *UserError
-			if !errors.As(err, &fault) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "is broken, not its records: the last 16") {
+			if !errors.As(err, &fault) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), "is broken: the last 16") {
 				t.Errorf("got %v", err)
 			}
 			if len(r.letters()) != maxOutsideRefusals-1 {
@@ -306,7 +306,7 @@ func TestATimerThatSetsItselfForEverIsTheUsersError(t *testing.T) {
 	if !errors.As(err, &fault) {
 		t.Fatalf("got %v, want the user's error", err)
 	}
-	for _, part := range []string{"timer tick of function puppet never ends", "event time has come to its end", "do not set it again once the watermark has reached the new time"} {
+	for _, part := range []string{"timer tick of function puppet never ends", "the input has ended", "do not set it again once the watermark has reached the new time"} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("%v does not say %q", err, part)
 		}

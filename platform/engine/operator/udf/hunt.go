@@ -114,8 +114,8 @@ func (o *Operator) trust(r result) error {
 	if o.broken.n++; o.broken.n < maxOutsideRefusals {
 		return nil
 	}
-	return o.blame("function %s is broken, not its records: the last %d failed before or after their handlers, all with the same text: %s; "+
-		"build the module with the SDK of this version of Weir, apply the pipeline again, and replay the dead letters", o.config.Function, o.broken.n, o.broken.text)
+	return o.blame("function %s is broken: the last %d records failed outside their handlers with the same error: %s; rebuild the module "+
+		"with the SDK of this Weir version, apply the pipeline again, and replay the dead letters", o.config.Function, o.broken.n, o.broken.text)
 }
 
 // unreadable tells whether the guest says that it cannot read the call. SDKs that knew no code for it had only the text.

@@ -122,7 +122,7 @@ func TestARefusedRecordFailsTheJobIfThereAreNoDeadLetters(t *testing.T) {
 		if !errors.As(err, &fault) || !fault.UserFault() {
 			t.Fatalf("%s: %v is not the user's fault", script, err)
 		}
-		for _, part := range []string{want, "function script refused a record of orders, partition 3, sequence 1007, row 0"} {
+		for _, part := range []string{want, "function script rejected a record of orders, partition 3, sequence 1007, row 0"} {
 			if !strings.Contains(err.Error(), part) {
 				t.Errorf("%s: %v does not say %q", script, err, part)
 			}

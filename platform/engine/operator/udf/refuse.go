@@ -15,10 +15,10 @@ func (o *Operator) refuse(b *batch.Batch, row int, why *refusal) error {
 		place = " to " + o.addressOf(b, row)
 	}
 	if why.report != "" {
-		o.ctx.Log.Error("calls of a function died of a record", "function", o.config.Function, "record", place, "report", why.report)
+		o.ctx.Log.Error("a function crashed on a record", "function", o.config.Function, "record", place, "report", why.report)
 	}
 	if o.dead == nil {
-		return o.blame("function %s refused a record%s: %s; mend the function or the record, or set `errors: dead_letter` to go on without such records", o.config.Function, place, why.reason)
+		return o.blame("function %s rejected a record%s: %s; fix the function or the record, or set `errors: dead_letter` to skip such records", o.config.Function, place, why.reason)
 	}
 	o.ctx.Meter.DeadLetters.Add(1)
 	if o.of != nil {

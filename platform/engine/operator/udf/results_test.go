@@ -272,7 +272,7 @@ func TestColumnsAreTakenByNameAndMayAllowNullsWhereNoneCome(t *testing.T) {
 func TestAColumnThatIsMissingOrOfAnotherTypeIsRefusedAtOpen(t *testing.T) {
 	alive(t)
 	for _, s := range []string{"a:utf8?,n:int64", "a:utf8?,b:int64?,n:int32", "a:utf8?,b:int64?,n:int64?"} {
-		if _, err := tryOpen(t, plan{function: "pair", inputs: []string{s}}); err == nil || !strings.Contains(err.Error(), "input 0 of function pair wants ") {
+		if _, err := tryOpen(t, plan{function: "pair", inputs: []string{s}}); err == nil || !strings.Contains(err.Error(), "input 0 of function pair requires ") {
 			t.Errorf("%s: %v", s, err)
 		}
 	}

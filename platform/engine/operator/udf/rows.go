@@ -17,7 +17,7 @@ func (o *Operator) bind(f *manifest.Function, from, to int) error {
 		wired++ // the changes of broadcast states come last
 	}
 	if len(o.ctx.Inputs) != wired {
-		return fmt.Errorf("function %s has %d inputs, %d are wired", f.Name, wired, len(o.ctx.Inputs))
+		return fmt.Errorf("function %s has %d inputs, but %d are connected", f.Name, wired, len(o.ctx.Inputs))
 	}
 	for i := from; i < to; i++ {
 		have, want := o.ctx.Inputs[i-from], o.sig.Inputs[i]
@@ -25,7 +25,7 @@ func (o *Operator) bind(f *manifest.Function, from, to int) error {
 		for j := range want.Fields {
 			at := have.Index(want.Fields[j].Name)
 			if at < 0 || !fits(have.Fields[at].Type, want.Fields[j].Type) {
-				return fmt.Errorf("input %d of function %s wants %s, which %s does not have", i, f.Name, want.Fields[j].Name, have)
+				return fmt.Errorf("input %d of function %s requires %s, which %s does not have", i, f.Name, want.Fields[j].Name, have)
 			}
 			in.columns = append(in.columns, at)
 		}

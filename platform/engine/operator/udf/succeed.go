@@ -14,14 +14,14 @@ import (
 func (o *Operator) Follows(before operator.Operator, config json.RawMessage) error {
 	old, ok := before.(*Operator)
 	if !ok {
-		return fmt.Errorf("the one before is a %T", before)
+		return fmt.Errorf("the previous operator is a %T", before)
 	}
 	var c Config
 	if err := json.Unmarshal(config, &c); err != nil {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if c.Broadcast != old.config.Broadcast || c.Address != old.config.Address {
-		return errors.New("it has another part in its function")
+		return errors.New("its role within the function has changed")
 	}
 	o.follows = old
 	return nil
@@ -33,7 +33,7 @@ func (o *Operator) agrees(broadcast []manifest.State) error {
 	if o.follows == nil || slices.EqualFunc(broadcast, o.follows.broadcast, sameState) {
 		return nil
 	}
-	return errors.New("its broadcast states are others")
+	return errors.New("its broadcast states have changed")
 }
 
 func sameState(a, b manifest.State) bool {
@@ -71,7 +71,7 @@ func (o *Operator) continues(old *Operator) {
 // Follows implements operator.Successor: an operator that computes rows of rows has nothing else.
 func (o *Calc) Follows(before operator.Operator, _ json.RawMessage) error {
 	if _, ok := before.(*Calc); !ok {
-		return fmt.Errorf("the one before is a %T", before)
+		return fmt.Errorf("the previous operator is a %T", before)
 	}
 	return nil
 }

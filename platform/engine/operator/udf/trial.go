@@ -46,5 +46,5 @@ func (o *Operator) verdict(least int) error {
 	if !t.on || t.died < least {
 		return nil
 	}
-	return o.blame("function %s died of every record since this revision began, %d so far: %s", o.config.Function, t.died, t.first)
+	return o.blame("function %s has crashed on every record since this revision started (%d so far): %s", o.config.Function, t.died, t.first)
 }

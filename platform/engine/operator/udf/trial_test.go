@@ -42,7 +42,7 @@ func TestAFunctionOnTrialThatDiesOfAllRecordsFailsBeforeItsFirstCheckpoint(t *te
 			switch {
 			case c.fails == 0 && err != nil:
 				t.Errorf("it failed: %v", err)
-			case c.fails > 0 && (!errors.As(err, &user) || at != c.fails || !strings.Contains(err.Error(), "died of every record since this revision began") || !strings.Contains(err.Error(), "on purpose")):
+			case c.fails > 0 && (!errors.As(err, &user) || at != c.fails || !strings.Contains(err.Error(), "crashed on every record since this revision started") || !strings.Contains(err.Error(), "on purpose")):
 				t.Errorf("at %d: %v, want a failure at %d", at, err, c.fails)
 			}
 		})

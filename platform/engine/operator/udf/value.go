@@ -22,15 +22,15 @@ func GivesValue(f *manifest.Function) error {
 	s := f.Signature()
 	switch {
 	case f.Aggregate != nil:
-		return errors.New("it is an aggregate: write CREATE AGGREGATE FUNCTION")
+		return errors.New("it is an aggregate function: use CREATE AGGREGATE FUNCTION")
 	case f.Type != "":
-		return errors.New("it has an address, and takes messages")
+		return errors.New("it is a stateful function that receives messages")
 	case len(f.Inputs) != 1:
-		return fmt.Errorf("it has %d inputs, and a value is made of one row", len(f.Inputs))
+		return fmt.Errorf("it has %d inputs, but a scalar function must have one", len(f.Inputs))
 	case f.Keyed():
-		return errors.New("it has a key, and a value depends on its arguments alone")
+		return errors.New("it is keyed, but a scalar function must depend only on its arguments")
 	case len(f.Outputs) != 1 || len(s.Outputs[0].Fields) != 1:
-		return errors.New("it gives rows, and a value is an output of one column")
+		return errors.New("it returns rows, but a scalar function must have one output with one column")
 	}
 	return nil
 }
@@ -61,7 +61,7 @@ func openValue(ctx *operator.Context, deps Deps, c Config, unfit func(*manifest.
 		return nil, fmt.Errorf("module %s has no function %q", c.Module, c.Function)
 	}
 	if err := unfit(f); err != nil {
-		return nil, fmt.Errorf("function %s cannot be called like this: %w", f.Name, err)
+		return nil, fmt.Errorf("function %s cannot be called from SQL: %w", f.Name, err)
 	}
 	config, err := json.Marshal(c)
 	if err != nil {
@@ -131,7 +131,7 @@ func (v *value) take(e *frame.Effects) {
 			v.answers.Null(v.row(int(next)))
 		}
 		if next > cause {
-			v.answers.Fail(v.row(int(cause)), v.name+" gave more than one value")
+			v.answers.Fail(v.row(int(cause)), v.name+" returned more than one value")
 		}
 		next = cause + 1
 		v.picked = append(v.picked, v.row(int(cause)))
@@ -178,7 +178,7 @@ func (v *value) most() int {
 // refuse leaves a row without a value: whoever needs it has to do without the row.
 func (v *value) refuse(i int, why *refusal) error {
 	if why.report != "" {
-		v.ctx.Log.Error("calls of a function died of a record", "function", v.name, "report", why.report)
+		v.ctx.Log.Error("a function crashed on a record", "function", v.name, "report", why.report)
 	}
 	row := int32(i)
 	if v.rows != nil {

@@ -197,7 +197,7 @@ func TestAFunctionThatGivesNoRowGivesNull(t *testing.T) {
 	}}), operatortest.KeepRows)
 	defer r.Close()
 	r.Process(0, operatortest.Of(0, int64(1)), operatortest.Of(0, int64(0)), operatortest.Of(0, int64(2)), operatortest.Of(0, int64(1)))
-	if got := fmt.Sprint(len(r.Rows), r.Rows[0].Values, r.Rows[1].Values, r.Rows[2].Values, r.Refused); got != "3 [1 1] [0 <nil>] [1 1] [2: several gave more than one value]" {
+	if got := fmt.Sprint(len(r.Rows), r.Rows[0].Values, r.Rows[1].Values, r.Rows[2].Values, r.Refused); got != "3 [1 1] [0 <nil>] [1 1] [2: several returned more than one value]" {
 		t.Error(got)
 	}
 }

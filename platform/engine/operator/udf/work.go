@@ -224,7 +224,7 @@ func (o *Operator) callApart(turn quota.Turn, size int, started time.Time) (out 
 func (o *Operator) failed() *refusal {
 	text := string(o.effects.Text)
 	if text == "" {
-		text = "the function refused the record without a reason"
+		text = "the function rejected the record without a reason"
 	}
 	return &refusal{reason: text, outside: unreadable(o.effects.Code, text)}
 }

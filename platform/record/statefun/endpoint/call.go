@@ -103,7 +103,7 @@ func (e *Endpoint) attempt(budget context.Context, target, key string, request [
 func statusError(resp *http.Response, body string) error {
 	text := resp.Status
 	if to := resp.Header.Get("Location"); to != "" && resp.StatusCode/100 == 3 {
-		text += ", which leads to " + to + " and is not followed"
+		text += ", a redirect to " + to + " that is not followed"
 	}
 	if body != "" {
 		text += ": " + body
@@ -136,7 +136,7 @@ type watch struct {
 }
 
 // errStill is the cause of a context that a watch has ended.
-var errStill = errors.New("it stands still")
+var errStill = errors.New("the connection stalled")
 
 func newWatch(ctx context.Context) (context.Context, *watch) {
 	w := &watch{step: ErrConnect}
@@ -241,9 +241,9 @@ func (w *watch) why(ctx context.Context, got int, err error) error {
 	}
 	switch cause := context.Cause(ctx); {
 	case errors.Is(cause, errStill):
-		return fmt.Errorf("%w%s: nothing for %s", step, after, limit)
+		return fmt.Errorf("%w%s: no data for %s", step, after, limit)
 	case cause != nil:
-		return fmt.Errorf("%w%s within the call's time", step, after)
+		return fmt.Errorf("%w%s within the call timeout", step, after)
 	case step == ErrConnect:
 		return fmt.Errorf("%w: %w", ErrConnect, err)
 	case step == ErrStalled:

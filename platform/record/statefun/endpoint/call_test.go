@@ -70,7 +70,7 @@ func TestPausesDoubleFromTenMillisecondsWithinTheBudget(t *testing.T) {
 		if failed.Attempts != 7 || failed.Took != 630*time.Millisecond || failed.Status != 503 || failed.ContentType != "text/plain" || failed.Body != "not now" {
 			t.Errorf("%+v", failed)
 		}
-		if want := "the endpoint does not answer: 7 attempts in 630ms, the last: POST http://server/: status 503 Service Unavailable: not now"; err.Error() != want {
+		if want := "the endpoint is unavailable: 7 attempts in 630ms, last error: POST http://server/: status 503 Service Unavailable: not now"; err.Error() != want {
 			t.Errorf("%q, want %q", err, want)
 		}
 	})
@@ -173,13 +173,13 @@ func fails(t *testing.T, e *Endpoint, cause error, text string) {
 func TestASilentServerIsTriedAgain(t *testing.T) {
 	silent := func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 	bubble(t, Config{}, silent, func(t *testing.T, e *Endpoint, seen func() []time.Duration) {
-		fails(t, e, ErrSilent, "6 attempts in 1m0s, the last: POST http://server/: no answer within the call's time")
+		fails(t, e, ErrSilent, "6 attempts in 1m0s, last error: POST http://server/: no response within the call timeout")
 		if got, want := seen(), ms(0, 10_010, 20_030, 30_070, 40_150, 50_310); !slices.Equal(got, want) {
 			t.Errorf("attempts at %v, want %v", got, want)
 		}
 	})
 	bubble(t, Config{CallTimeoutMs: 100, ReadMs: 95}, silent, func(t *testing.T, e *Endpoint, _ func() []time.Duration) {
-		fails(t, e, ErrSilent, "no answer: nothing for 95ms") // the pause would end after the budget
+		fails(t, e, ErrSilent, "no response: no data for 95ms") // the pause would end after the budget
 	})
 }
 
@@ -203,10 +203,10 @@ func TestASlowAnswerHasTimeAsLongAsItGoesOn(t *testing.T) {
 		}
 	})
 	bubble(t, Config{}, drip(100, 9*time.Second), func(t *testing.T, e *Endpoint, _ func() []time.Duration) {
-		fails(t, e, ErrStalled, "1 attempts in 1m0s, the last: POST http://server/: the answer stands still after 7 bytes within the call's time")
+		fails(t, e, ErrStalled, "1 attempts in 1m0s, last error: POST http://server/: the response stalled after 7 bytes within the call timeout")
 	})
 	bubble(t, Config{CallTimeoutMs: 15_000, ReadMs: 14_995}, drip(2, 20*time.Second), func(t *testing.T, e *Endpoint, _ func() []time.Duration) {
-		fails(t, e, ErrStalled, "the answer stands still after 1 bytes: nothing for 14.995s")
+		fails(t, e, ErrStalled, "the response stalled after 1 bytes: no data for 14.995s")
 	})
 }
 
@@ -223,7 +223,7 @@ func TestAServerThatTakesNoRequestOrNoConnectionHasItsName(t *testing.T) {
 		}
 		// A request that fits the transport's buffer is sent as far as that knows.
 		_, err = e.Call(t.Context(), "f", "", make([]byte, 1<<20))
-		if !errors.Is(err, ErrExhausted) || !errors.Is(err, ErrSend) || !strings.Contains(err.Error(), "the server does not take the request: nothing for 10s") {
+		if !errors.Is(err, ErrExhausted) || !errors.Is(err, ErrSend) || !strings.Contains(err.Error(), "the server is not reading the request: no data for 10s") {
 			t.Error(err)
 		}
 		for _, c := range kept {
@@ -239,15 +239,15 @@ func TestAServerThatTakesNoRequestOrNoConnectionHasItsName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		fails(t, e, ErrConnect, "no connection within the call's time")
+		fails(t, e, ErrConnect, "connection failed within the call timeout")
 		if e, err = build(Config{URL: "http://server/", CallTimeoutMs: 20, ConnectMs: 15}, hang); err != nil {
 			t.Fatal(err)
 		}
-		fails(t, e, ErrConnect, "no connection: dial server:80: nothing for 15ms")
+		fails(t, e, ErrConnect, "connection failed: dial server:80: timed out after 15ms")
 		if e, err = build(Config{URL: "http://server/"}, hang); err != nil {
 			t.Fatal(err)
 		}
-		fails(t, e, ErrConnect, "6 attempts in 1m0s, the last: POST http://server/: no connection within the call's time")
+		fails(t, e, ErrConnect, "6 attempts in 1m0s, last error: POST http://server/: connection failed within the call timeout")
 		time.Sleep(DefaultAttemptTimeout) // the transport's dial outlives the call
 	})
 	gone := httptest.NewServer(nil)
@@ -273,11 +273,11 @@ func TestHalfAnswersHaveTheirNames(t *testing.T) {
 		cause error
 		text  string
 	}{
-		"":                 {ErrLost, "the connection ended without an answer"},
-		"HTTP/1.1 200 O":   {ErrHalf, "breaks off after 0 bytes"},
+		"":                 {ErrLost, "the connection closed without a response"},
+		"HTTP/1.1 200 O":   {ErrHalf, "truncated after 0 bytes"},
 		"<html>no HTTP</>": {ErrHalf, "malformed"},
-		"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf":                   {ErrHalf, "breaks off after 4 bytes"},
-		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n8;": {ErrHalf, "breaks off after 4 bytes"},
+		"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf":                   {ErrHalf, "truncated after 4 bytes"},
+		"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n8;": {ErrHalf, "truncated after 4 bytes"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			e, err := build(Config{URL: "http://server/", CallTimeoutMs: 40}, raw(answer))

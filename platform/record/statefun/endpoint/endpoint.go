@@ -62,7 +62,7 @@ type Config struct {
 }
 
 // ErrConfig is wrapped by every refusal of a configuration.
-var ErrConfig = errors.New("bad endpoint")
+var ErrConfig = errors.New("invalid endpoint")
 
 // Endpoint makes calls. Any number of goroutines may.
 type Endpoint struct {
@@ -128,7 +128,7 @@ func build(c Config, through dial) (*Endpoint, error) {
 			defer cancel()
 			conn, err := through(ctx, network, address)
 			if err != nil && ctx.Err() != nil {
-				err = fmt.Errorf("dial %s: nothing for %s", address, connect)
+				err = fmt.Errorf("dial %s: timed out after %s", address, connect)
 			}
 			return conn, err
 		},
@@ -154,14 +154,14 @@ func limit(ms int64, otherwise time.Duration) time.Duration {
 // checkTLS refuses options that would have no effect, or half of one.
 func (c *Config) checkTLS() error {
 	if (c.CertFile == "") != (c.KeyFile == "") {
-		return fmt.Errorf("%w: cert_file and key_file stand together", ErrConfig)
+		return fmt.Errorf("%w: cert_file and key_file must be set together", ErrConfig)
 	}
 	if c.Insecure && (c.CAFile != "" || c.ServerName != "") {
-		return fmt.Errorf("%w: with insecure_skip_verify nobody is checked: leave it out, or ca_file and server_name", ErrConfig)
+		return fmt.Errorf("%w: insecure_skip_verify cannot be combined with ca_file or server_name", ErrConfig)
 	}
 	url, err := parse(c.URL)
 	if err == nil && !url.tls && (c.CAFile != "" || c.CertFile != "" || c.ServerName != "" || c.Insecure) {
-		return fmt.Errorf("%w: url %q is without TLS, and there are options of TLS: write https, or leave them out", ErrConfig, c.URL)
+		return fmt.Errorf("%w: url %q does not use TLS, but TLS options are set: use https, or remove the options", ErrConfig, c.URL)
 	}
 	return nil
 }
@@ -177,7 +177,7 @@ func (c *Config) tls() (*tls.Config, error) {
 			return nil, fmt.Errorf("%w: ca_file: %w", ErrConfig, err)
 		}
 		if t.RootCAs = x509.NewCertPool(); !t.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("%w: ca_file %s has no certificate", ErrConfig, c.CAFile)
+			return nil, fmt.Errorf("%w: ca_file %s contains no certificate", ErrConfig, c.CAFile)
 		}
 	}
 	if c.CertFile != "" {

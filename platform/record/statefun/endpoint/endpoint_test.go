@@ -133,13 +133,13 @@ func TestAConfigurationThatCannotWorkIsRefused(t *testing.T) {
 		config Config
 		want   string
 	}{
-		{Config{}, "the scheme is"}, {Config{URL: "ftp://x/"}, "the scheme is"}, {Config{URL: "http:///path"}, "no host"}, {Config{URL: "://"}, "missing protocol scheme"},
-		{Config{URL: "http+unix://"}, "no path of a socket"}, {Config{URL: "http+unix://f.sock/p"}, "write http+unix:///"},
-		{Config{URL: "http+unix:///run/{function.name}.sock"}, "cannot stand in the path of a socket"},
-		{Config{URL: "http://x/{function.type}"}, "the only placeholder is {function.name}"}, {Config{URL: "http://u:p@x/"}, "a password"},
-		{Config{URL: "https://x/", CertFile: "a"}, "stand together"}, {Config{URL: "https://x/", CAFile: "/nowhere"}, "no such file"},
-		{Config{URL: "http://x/", ServerName: "y"}, "without TLS"}, {Config{URL: "http://x/", Insecure: true}, "without TLS"},
-		{Config{URL: "https://x/", Insecure: true, ServerName: "y"}, "nobody is checked"},
+		{Config{}, "the scheme must be"}, {Config{URL: "ftp://x/"}, "the scheme must be"}, {Config{URL: "http:///path"}, "no host"}, {Config{URL: "://"}, "missing protocol scheme"},
+		{Config{URL: "http+unix://"}, "no socket path"}, {Config{URL: "http+unix://f.sock/p"}, "use http+unix:///"},
+		{Config{URL: "http+unix:///run/{function.name}.sock"}, "not allowed in a socket path"},
+		{Config{URL: "http://x/{function.type}"}, "the only supported placeholder is {function.name}"}, {Config{URL: "http://u:p@x/"}, "user name or password"},
+		{Config{URL: "https://x/", CertFile: "a"}, "must be set together"}, {Config{URL: "https://x/", CAFile: "/nowhere"}, "no such file"},
+		{Config{URL: "http://x/", ServerName: "y"}, "does not use TLS"}, {Config{URL: "http://x/", Insecure: true}, "does not use TLS"},
+		{Config{URL: "https://x/", Insecure: true, ServerName: "y"}, "cannot be combined with ca_file"},
 	} {
 		if _, err := New(c.config); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%+v: %v, want %q", c.config, err, c.want)

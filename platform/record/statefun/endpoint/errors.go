@@ -12,22 +12,22 @@ import (
 // The two verdicts on a call; every *Error is one of them.
 var (
 	// ErrFinal says that another attempt would not help.
-	ErrFinal = errors.New("the endpoint refuses")
+	ErrFinal = errors.New("the endpoint rejected the request")
 	// ErrExhausted says that the budget of the call was used up by attempts that failed.
-	ErrExhausted = errors.New("the endpoint does not answer")
+	ErrExhausted = errors.New("the endpoint is unavailable")
 )
 
 // What an attempt met; every *Error is one of them too.
 var (
-	ErrConnect  = errors.New("no connection")
-	ErrSend     = errors.New("the server does not take the request")
-	ErrSilent   = errors.New("no answer")
-	ErrLost     = errors.New("the connection ended without an answer")
-	ErrStalled  = errors.New("the answer stands still")
-	ErrHalf     = errors.New("the answer breaks off")
-	ErrTooLarge = errors.New("the answer is too large")
+	ErrConnect  = errors.New("connection failed")
+	ErrSend     = errors.New("the server is not reading the request")
+	ErrSilent   = errors.New("no response")
+	ErrLost     = errors.New("the connection closed without a response")
+	ErrStalled  = errors.New("the response stalled")
+	ErrHalf     = errors.New("the response was truncated")
+	ErrTooLarge = errors.New("the response is too large")
 	ErrStatus   = errors.New("status")
-	errRequest  = errors.New("the request cannot be made")
+	errRequest  = errors.New("invalid request")
 )
 
 // maxShownBytes is where a body that is no reply is cut.
@@ -50,7 +50,7 @@ func (e *Error) Error() string {
 	if e.Final {
 		return fmt.Sprintf("%v: POST %s: %v", ErrFinal, e.URL, e.Cause)
 	}
-	return fmt.Sprintf("%v: %d attempts in %s, the last: POST %s: %v", ErrExhausted, e.Attempts, e.Took.Round(time.Millisecond), e.URL, e.Cause)
+	return fmt.Sprintf("%v: %d attempts in %s, last error: POST %s: %v", ErrExhausted, e.Attempts, e.Took.Round(time.Millisecond), e.URL, e.Cause)
 }
 
 // Unwrap gives the verdict and the cause.

@@ -30,20 +30,20 @@ func parse(text string) (template, error) {
 		}
 		return template{}, err
 	case strings.ContainsAny(u.Path+u.Host+u.RawQuery, "{}"):
-		return template{}, fmt.Errorf("the only placeholder is %s", NamePlaceholder)
+		return template{}, fmt.Errorf("the only supported placeholder is %s", NamePlaceholder)
 	case u.User != nil:
-		return template{}, errors.New("a user or a password does not belong here")
+		return template{}, errors.New("the URL must not contain a user name or password")
 	}
 	switch u.Scheme {
 	case "http", "https":
 		if u.Host == "" {
-			return template{}, errors.New("it has no host")
+			return template{}, errors.New("the URL has no host")
 		}
 		return template{text: text, tls: u.Scheme == "https"}, nil
 	case "http" + unixSuffix, "https" + unixSuffix:
 		return parseSocket(text, u)
 	}
-	return template{}, errors.New("the scheme is http, https, http+unix or https+unix")
+	return template{}, errors.New("the scheme must be http, https, http+unix or https+unix")
 }
 
 func parseSocket(text string, u *url.URL) (template, error) {
@@ -51,14 +51,14 @@ func parseSocket(text string, u *url.URL) (template, error) {
 	_, path, _ := strings.Cut(text, "://")
 	path, query, hasQuery := strings.Cut(path, "?")
 	if u.Host != "" {
-		return template{}, fmt.Errorf("the path of a socket is absolute: write %s%s:///%s", scheme, unixSuffix, path)
+		return template{}, fmt.Errorf("the socket path must be absolute: use %s%s:///%s", scheme, unixSuffix, path)
 	}
 	socket, rest, err := splitSocket(path)
 	if err != nil {
 		return template{}, err
 	}
 	if strings.Contains(socket, NamePlaceholder) {
-		return template{}, fmt.Errorf("%s cannot stand in the path of a socket", NamePlaceholder)
+		return template{}, fmt.Errorf("%s is not allowed in a socket path", NamePlaceholder)
 	}
 	if socket, err = url.PathUnescape(socket); err != nil {
 		return template{}, err
@@ -81,7 +81,7 @@ func splitSocket(path string) (socket, rest string, err error) {
 		}
 	}
 	if path == "" || path == "/" {
-		return "", "", errors.New("it has no path of a socket")
+		return "", "", errors.New("the URL has no socket path")
 	}
 	return path, "", nil
 }

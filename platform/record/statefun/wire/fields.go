@@ -15,7 +15,7 @@ type field struct {
 
 func (f field) bytes() ([]byte, error) {
 	if f.typ != protowire.BytesType {
-		return nil, errors.New("a field of another wire type than bytes")
+		return nil, errors.New("expected a field with wire type bytes")
 	}
 	return f.b, nil
 }
@@ -23,7 +23,7 @@ func (f field) bytes() ([]byte, error) {
 func (f field) text() ([]byte, error) {
 	b, err := f.bytes()
 	if err == nil && !utf8.Valid(b) {
-		return nil, errors.New("a text that is not UTF-8")
+		return nil, errors.New("a string is not valid UTF-8")
 	}
 	return b, err
 }
@@ -31,7 +31,7 @@ func (f field) text() ([]byte, error) {
 func (f field) varint() (uint64, error) {
 	v, n := protowire.ConsumeVarint(f.b)
 	if f.typ != protowire.VarintType || n < 0 {
-		return 0, errors.New("a field of another wire type than varint")
+		return 0, errors.New("expected a field with wire type varint")
 	}
 	return v, nil
 }
@@ -51,7 +51,7 @@ func fields(b []byte, each func(protowire.Number, field) error) error {
 			return protowire.ParseError(n)
 		}
 		if number > protowire.MaxValidNumber {
-			return errors.New("a field of a number that there is not")
+			return errors.New("invalid field number")
 		}
 		b = b[n:]
 		size := protowire.ConsumeFieldValue(number, typ, b)

@@ -11,7 +11,7 @@ func (r *Reply) result(n protowire.Number, f field) error {
 	switch n {
 	case resultMutations:
 		if len(r.Mutations) == MaxEffects {
-			return fmt.Errorf("more than %d changes of state", MaxEffects)
+			return fmt.Errorf("more than %d state changes", MaxEffects)
 		}
 		return r.mutation(f)
 	case resultMessages, resultDelayed:
@@ -54,7 +54,7 @@ func (r *Reply) mutation(f field) error {
 	case err != nil:
 		return err
 	case kind > modify:
-		return fmt.Errorf("a change of state of the unknown kind %d", kind)
+		return fmt.Errorf("unknown kind of state change %d", kind)
 	case kind == modify:
 		r.typed = append(r.typed, value)
 		m.Value = &present

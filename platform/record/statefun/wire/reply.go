@@ -12,11 +12,11 @@ import (
 )
 
 // ErrReply is wrapped by every refusal of a reply.
-var ErrReply = errors.New("bad reply of a function")
+var ErrReply = errors.New("invalid function reply")
 
 // ErrText says that a reply is a page or another text: something else answers at
 // the endpoint's URL.
-var ErrText = errors.New("it is a text, not a message of StateFun's protocol; does the URL lead to the server of functions")
+var ErrText = errors.New("the response is text, not a StateFun protocol message; check that the URL points to the function service")
 
 // maxShownBytes is where a text in the place of a reply is cut.
 const maxShownBytes = 120
@@ -137,7 +137,7 @@ func (r *Reply) Read(b []byte) error {
 		return nil
 	})
 	if err == nil && !known && len(b) > 0 {
-		err = errors.New("it has neither a result nor states that it lacks")
+		err = errors.New("the reply contains neither a result nor a list of missing states")
 	}
 	if err != nil {
 		if text := shown(b); text != "" {

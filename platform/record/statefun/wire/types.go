@@ -58,7 +58,7 @@ func ReadKafkaRecord(b []byte) (r Record, err error) {
 		return err
 	})
 	if err != nil {
-		err = fmt.Errorf("%w: a record for Kafka or Kinesis: %w", ErrReply, err)
+		err = fmt.Errorf("%w: Kafka or Kinesis record: %w", ErrReply, err)
 	}
 	return r, err
 }
@@ -76,7 +76,7 @@ type PlaygroundRecord struct {
 // ReadPlaygroundRecord reads one.
 func ReadPlaygroundRecord(b []byte) (r PlaygroundRecord, err error) {
 	if err = json.Unmarshal(b, &r); err == nil && r.Topic == "" {
-		err = errors.New("it has no topic")
+		err = errors.New("the record has no topic")
 	}
 	if err != nil {
 		err = fmt.Errorf("%w: a playground record: %w", ErrReply, err)
