@@ -1,6 +1,5 @@
-// Package database has what connectors to databases have in common: names of tables, errors in
-// the words of whoever wrote the options, trying again, values as texts, rows that are written
-// once, and tables that are read in the order of their key. It must not know any database.
+// Package database contains the code that database connectors share: table names, user-facing errors, retries, text
+// decoding, exactly-once sinks and scans in key order. It must not know any specific database.
 package database
 
 import (
@@ -20,8 +19,7 @@ import (
 
 // Limits of trying again.
 const (
-	// Patience is how long a server may be away before the job hears of it. It restarts then,
-	// which tries on, and its status says why.
+	// Patience is how long an outage is retried before the job restarts and its status reports the cause.
 	Patience    = time.Minute
 	FirstRetry  = 50 * time.Millisecond
 	LongestWait = 2 * time.Second
@@ -30,47 +28,47 @@ const (
 // outagePolicy schedules retries so that the last one starts within Patience.
 var outagePolicy = backoff.Policy{Initial: FirstRetry, Max: LongestWait, Timeout: Patience - LongestWait}
 
-// Fault is an error of a server in words for whoever wrote the options.
+// Fault is a database error with a user-facing message.
 type Fault struct {
 	Text string
 	Err  error
-	// Lasting: only other options, or somebody in the database, can mend it.
+	// Lasting is set if only a change to the options or the database can fix the error.
 	Lasting bool
 }
 
 func (f *Fault) Error() string { return f.Text }
 
-// Unwrap gives what the server said.
+// Unwrap returns the underlying error.
 func (f *Fault) Unwrap() error { return f.Err }
 
-// Is tells whoever decides about restarts that another one does not help.
+// Is reports a lasting fault as connector.ErrPermanent.
 func (f *Fault) Is(target error) bool { return f.Lasting && target == connector.ErrPermanent }
 
-// Lasting is a fault that trying again does not mend.
+// Lasting returns a permanent Fault.
 func Lasting(err error, format string, args ...any) error {
 	return &Fault{Text: fmt.Sprintf(format, args...), Err: err, Lasting: true}
 }
 
-// Unrecoverable is a loss of data that trying again does not bring back.
+// Unrecoverable marks a data loss as permanent.
 func Unrecoverable(lost *connector.DataLost) error { return unrecoverable{lost} }
 
 type unrecoverable struct{ *connector.DataLost }
 
 func (u unrecoverable) Unwrap() error { return u.DataLost }
 
-// Is makes it a permanent failure.
+// Is reports the loss as connector.ErrPermanent.
 func (unrecoverable) Is(target error) bool { return target == connector.ErrPermanent }
 
-// Unreachable is why there is no connection at all.
+// Unreachable wraps an error from dialing the server.
 type Unreachable struct{ Err error }
 
 func (u Unreachable) Error() string { return u.Err.Error() }
 
-// Unwrap gives what whoever dialled said.
+// Unwrap returns the dialer's error.
 func (u Unreachable) Unwrap() error { return u.Err }
 
-// Explain says what an error means to whoever wrote the options. Said does so for those that come
-// from the server; nil: the error is none of them.
+// Explain converts an error to a Fault. The said function converts the server's own errors and returns nil for all
+// others.
 func Explain(err error, address string, said func(error) error) error {
 	var known *Fault
 	if err == nil || errors.As(err, &known) || errors.Is(err, context.Canceled) || errors.Is(err, connector.ErrPermanent) {
@@ -90,8 +88,8 @@ func Explain(err error, address string, said func(error) error) error {
 	return &Fault{Text: text, Err: err}
 }
 
-// Persist tries until it succeeds, trying again does not help, or the server was away for too long;
-// and once where somebody waits to hear what is wrong.
+// Persist retries try until it succeeds, fails permanently, or has failed for Patience. Interactive callers
+// (connector.Who.Once) get a single attempt.
 func Persist(ctx context.Context, log *slog.Logger, what string, try func() error) error {
 	retry := outagePolicy.Start()
 	for failed := false; ; failed = true {
@@ -111,14 +109,14 @@ func Persist(ctx context.Context, log *slog.Logger, what string, try func() erro
 	}
 }
 
-// Trouble is since when a reader has failed.
+// Trouble tracks the consecutive failures of a reader.
 type Trouble struct {
 	failing bool
 	retry   backoff.Backoff
 	told    context.Context // where the failure was told
 }
 
-// Over notes that it has succeeded.
+// Over records a success.
 func (t *Trouble) Over() {
 	if t.told != nil {
 		connector.Tell(t.told, "")
@@ -126,7 +124,7 @@ func (t *Trouble) Over() {
 	*t = Trouble{}
 }
 
-// Wait waits until it is time to go on after a failure. An error says that there is no use in it.
+// Wait backs off after a failure. It returns an error if the reader should give up.
 func (t *Trouble) Wait(ctx context.Context, log *slog.Logger, what string, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -146,7 +144,7 @@ func (t *Trouble) Wait(ctx context.Context, log *slog.Logger, what string, err e
 	return nil
 }
 
-// Short gives a name that has at most so many bytes.
+// Short shortens a name to a maximum length in bytes, using a hash to keep it unique.
 func Short(name string, most int) string {
 	if len(name) <= most {
 		return name

@@ -7,19 +7,19 @@ import (
 // AtLeastOnce is a choice of DeliveryField.
 const AtLeastOnce = "at-least-once"
 
-// DeliveryField is the guarantee of a sink.
+// DeliveryField is the option for a sink's delivery guarantee.
 var DeliveryField = connector.Field{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee in SQL. A pipeline file has a separate field for it.",
 	Choices: []connector.Choice{{Name: "exactly-once", Doc: "rows become visible when their checkpoint completes"}, {Name: AtLeastOnce, Doc: "rows become visible immediately and may be written again after a failure"}}}
 
-// MarksField names the table of marks.
+// MarksField is the option that names the checkpoint table.
 var MarksField = connector.Field{Name: "marks", Type: connector.Text, Public: true, Default: "weir_checkpoints",
 	Doc: "The table in which each task records its last committed checkpoint. It is created if it does not exist. Do not delete " +
 		"its rows while their pipelines exist."}
 
-// DriverField is what Flink's tables say of a class that Weir has no use for.
+// DriverField accepts and ignores Flink's JDBC driver class.
 var DriverField = connector.Field{Name: "driver", Type: connector.Text, Doc: "Accepted for compatibility with Flink and ignored."}
 
-// Traits are those of a sink with these options.
+// Traits returns the traits of a sink with the given options.
 func Traits(v connector.Values) connector.SinkTraits {
 	traits := connector.SinkTraits{Takes: []connector.Mode{connector.Append}, Guarantees: []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce}}
 	if v.Text(DeliveryField.Name) == AtLeastOnce {
@@ -31,7 +31,7 @@ func Traits(v connector.Values) connector.SinkTraits {
 	return traits
 }
 
-// NoColumn says that a table has no column of a name, and which was meant.
+// NoColumn returns the error for an unknown column, with a suggestion if there is a similar name.
 func NoColumn(table, name string, names []string) error {
 	if near := connector.Nearest(name, names); near != "" {
 		return Lasting(nil, "table %s has no column %q: did you mean %q?", table, name, near)

@@ -10,27 +10,27 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Asked is a connection that finds rows of a table by their keys. Its errors are explained.
+// Asked is a connection that looks up rows by key. Its errors have passed through Explain.
 type Asked interface {
-	// Open connects, and plans how rows are found by keys of a schema, unless that is done. Rows
-	// reads what is found.
+	// Open connects and plans the lookup for a key schema, unless that is already done. It returns the decoder for the
+	// results.
 	Open(ctx context.Context, keys *schema.Schema) (rows *RowReader, err error)
-	// Find gives the values of each row that equals one of some keys, which are valid until give returns.
+	// Find passes each row that matches one of the keys to give. The values are valid until give returns.
 	Find(ctx context.Context, keys *batch.Batch, some []int32, give func(key int32, values [][]byte)) error
-	// Refusal is not nil if an error says that a key is no value of its column.
+	// Refusal returns a non-nil reason if err means that a key is not a valid value of its column.
 	Refusal(err error) error
-	// Close hangs up.
+	// Close closes the connection.
 	Close()
 }
 
-// Lookup finds rows of a table by the columns of a key, for many keys in one question.
+// Lookup looks up rows by key, with many keys per query.
 type Lookup struct {
 	Table string // as people know it
 	Log   *slog.Logger
 	Link  Asked
 }
 
-// Find gives the rows that equal keys. It waits for a server that is away.
+// Find returns the rows that match the keys. It retries during an outage.
 func (l *Lookup) Find(ctx context.Context, keys *batch.Batch) (*batch.Batch, []int32, error) {
 	var of []int32
 	var unread *connector.Unanswered
@@ -83,7 +83,7 @@ func (l *Lookup) find(ctx context.Context, keys *batch.Batch, some []int32, give
 	return l.find(ctx, keys, some[half:], give)
 }
 
-// Close ends the connection.
+// Close closes the connection.
 func (l *Lookup) Close() error {
 	l.Link.Close()
 	return nil

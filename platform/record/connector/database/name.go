@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// Name is a table's: exact, with what it stands in or without. A part with dots stands in quotes.
+// Name is a case-sensitive table name, optionally qualified. A part that contains a dot is enclosed in double quotes.
 type Name string
 
-// Check refuses what is no name.
+// Check returns an error if the name is invalid.
 func (n Name) Check() error {
 	_, err := n.Parts()
 	return err
 }
 
-// Quoted writes the name as SQL has it.
+// Quoted returns the name as quoted SQL identifiers.
 func (n Name) Quoted(quote func(string) string) (string, error) {
 	parts, err := n.Parts()
 	for i, p := range parts {
@@ -23,7 +23,7 @@ func (n Name) Quoted(quote func(string) string) (string, error) {
 	return strings.Join(parts, "."), err
 }
 
-// Parts are the name's one or two.
+// Parts returns the one or two parts of the name.
 func (n Name) Parts() ([]string, error) {
 	var parts []string
 	for rest := string(n); ; {
@@ -57,7 +57,7 @@ func (n Name) wrong() error {
 	return fmt.Errorf("invalid table name %q: expected a name such as orders or sales.orders", string(n))
 }
 
-// QuoteAll writes names with commas between them.
+// QuoteAll returns the names quoted and separated by commas.
 func QuoteAll(names []string, quote func(string) string) string {
 	quoted := make([]string, len(names))
 	for i, n := range names {

@@ -9,30 +9,30 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Repeatable is a Link to what has no transactions, and where it changes nothing to write rows again: each bears the
-// number of its transaction. Its Statements name the rows that are refused by *connector.Refused, and write the others.
+// Repeatable is a Link to a system without transactions, where writes are idempotent because each row carries its
+// transaction's number. Its Statements report rejected rows with *connector.Refused and write the others.
 type Repeatable interface {
 	Link
-	// Number says of which part of which transaction the next rows are.
+	// Number sets the transaction and chunk of the rows that are written next.
 	Number(t *connector.Transaction, part int)
 }
 
-// NoTransactions has the methods of a Link that only transactions need. Embed it in a Repeatable.
+// NoTransactions implements the transaction methods of Link as no-ops. Embed it in a Repeatable.
 type NoTransactions struct{}
 
-// MakeMarks has nothing to make.
+// MakeMarks does nothing.
 func (NoTransactions) MakeMarks(context.Context) error { return nil }
 
-// Mark leaves none.
+// Mark records nothing and reports every checkpoint as new.
 func (NoTransactions) Mark(context.Context, string, uint64) (newer bool, err error) { return true, nil }
 
-// Begin begins nothing.
+// Begin does nothing.
 func (NoTransactions) Begin(context.Context) error { return nil }
 
-// Run has nobody who knows commands.
+// Run does nothing.
 func (NoTransactions) Run(context.Context, string) error { return nil }
 
-// Refusal is nil: Statements name the rows.
+// Refusal returns nil, because the Statements report rejected rows themselves.
 func (NoTransactions) Refusal(error) error { return nil }
 
 // published names a transaction.

@@ -17,14 +17,13 @@ const (
 	MaxBatchBytes = 1 << 20
 )
 
-// Decoder reads the texts of values, as a database writes them, into a column. It keeps its
-// memory; one goroutine uses it.
+// Decoder parses a database's text representation of values into a column. It is not safe for concurrent use.
 type Decoder interface {
-	// Append reads a value; nil is NULL. After an error the caller takes the row back.
+	// Append parses a value; nil is NULL. After an error the caller cancels the row.
 	Append(to *frame.ColumnBuilder, text []byte) error
 }
 
-// RowReader makes rows of the texts of their values.
+// RowReader builds rows from the text of their values.
 type RowReader struct {
 	*batch.Builder
 	Origin  string    // how dead letters name the table
@@ -32,7 +31,7 @@ type RowReader struct {
 	Key     []int     // columns
 }
 
-// NewRowReader makes one, whose caller adds the decoders.
+// NewRowReader returns a RowReader to which the caller adds the decoders.
 func NewRowReader(origin string, rows *schema.Schema, key []string) *RowReader {
 	r := &RowReader{Builder: batch.NewBuilder(rows), Origin: origin}
 	for _, name := range key {
@@ -41,7 +40,7 @@ func NewRowReader(origin string, rows *schema.Schema, key []string) *RowReader {
 	return r
 }
 
-// Row appends the columns of a row, which the caller ends. After an error nothing of it is there.
+// Row appends the columns of a row, which the caller then ends. After an error nothing has been appended.
 func (r *RowReader) Row(values [][]byte) error {
 	for i, d := range r.Columns {
 		if err := d.Append(r.Column(i), values[i]); err != nil {
@@ -51,7 +50,7 @@ func (r *RowReader) Row(values [][]byte) error {
 	return nil
 }
 
-// Gone appends a row that is no more: its key alone.
+// Gone appends a deleted row, which has only its key.
 func (r *RowReader) Gone(values [][]byte) error {
 	for i, d := range r.Columns {
 		if !slices.Contains(r.Key, i) {
@@ -70,12 +69,12 @@ func (r *RowReader) cancel(column int, err error) error {
 	return fmt.Errorf("column %s: %w", r.Schema().Fields[column].Name, err)
 }
 
-// Full tells whether a fetch has enough.
+// Full reports whether a fetch has reached its limits.
 func (r *RowReader) Full(f *connector.Fetch) bool {
 	return r.Len() >= MaxBatchRows || len(f.Rejected) >= MaxBatchRows || f.Bytes >= MaxBatchBytes
 }
 
-// Reject makes a record of a row that cannot be read.
+// Reject returns the dead letter for a row that cannot be decoded.
 func (r *RowReader) Reject(values [][]byte, at uint64, place string, why error) connector.Rejected {
 	var text []byte
 	for i := range r.Columns {
@@ -89,10 +88,10 @@ func (r *RowReader) Reject(values [][]byte, at uint64, place string, why error) 
 	return connector.Rejected{Record: connector.Raw{Value: append(text, '}'), TimeMicros: batch.NoTime, Topic: r.Origin, Sequence: at}, Reason: why.Error(), Position: place}
 }
 
-// LastKey is a copy of the key of a row, whose memory the next one takes.
+// LastKey is a copy of a row's key in a reused buffer.
 type LastKey [][]byte
 
-// Note copies some of a row's values; nil: all.
+// Note copies the values at the given indexes, or all values if key is nil.
 func (k *LastKey) Note(values [][]byte, key []int) {
 	n := len(key)
 	if key == nil {
@@ -110,7 +109,7 @@ func (k *LastKey) Note(values [][]byte, key []int) {
 	}
 }
 
-// Texts are its values.
+// Texts returns the values as strings.
 func (k LastKey) Texts() []string {
 	out := make([]string, len(k))
 	for i, v := range k {
@@ -119,7 +118,7 @@ func (k LastKey) Texts() []string {
 	return out
 }
 
-// Every lists all rows of a batch that are meant.
+// Every returns the physical indexes of a batch's selected rows.
 func Every(b *batch.Batch) []int32 {
 	rows := make([]int32, b.Len())
 	for i := range rows {

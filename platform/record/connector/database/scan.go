@@ -10,30 +10,29 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// MaxSplits bounds the connections of a scan: each has one.
+// MaxSplits bounds the splits of a scan, each of which has its own connection.
 const MaxSplits = 64
 
-// SplitsField is how many there are.
+// SplitsField is the option for the number of splits.
 var SplitsField = connector.Field{Name: "splits", Also: []string{"scan.partition.num"}, Type: connector.Number, Default: "1",
 	Doc: "The number of splits that tasks can read in parallel. Each split has its own connection and snapshot, so a row that is " +
 		"updated during the scan may be read twice or missed. A single split reads one consistent snapshot."}
 
-// Ordered is a connection that reads a table in the order of its key. Its errors are explained.
+// Ordered is a connection that reads a table in key order. Its errors have passed through Explain.
 type Ordered interface {
-	// Open connects, looks the table up and begins a snapshot of it, which has about so many rows.
+	// Open connects, describes the table and starts a snapshot. It also returns the estimated number of rows.
 	Open(ctx context.Context) (rows *RowReader, about int64, err error)
-	// Ask asks for the rows of a split behind a key; nil: for all of them.
+	// Ask queries the rows of a split after a key, or all of them if the key is nil.
 	Ask(ctx context.Context, after []string, split, splits int) error
-	// Next gives the values of a row, and as texts those of its key. They are valid until the next
-	// call. io.EOF: there are no more.
+	// Next returns the values and the key of the next row, or io.EOF. They are valid until the next call.
 	Next() (values, key [][]byte, err error)
-	// Interrupt has Next end with a context, until stop is called.
+	// Interrupt makes Next return when ctx is done, until stop is called.
 	Interrupt(ctx context.Context) (stop func() bool)
-	// Close hangs up.
+	// Close closes the connection.
 	Close()
 }
 
-// Scan reads a table once, in the order of its key.
+// Scan reads a table once, in key order.
 type Scan struct {
 	Table string // as people know it
 	Log   *slog.Logger
@@ -42,7 +41,7 @@ type Scan struct {
 	Time  int64 // of the rows, in microseconds; batch.NoTime: they have none
 }
 
-// Splits lists them: which rows are whose follows from their keys alone.
+// Splits lists the splits. A row's key alone determines its split.
 func (s *Scan) Splits(context.Context) ([]connector.Split, error) {
 	out := make([]connector.Split, s.Count)
 	for i := range out {
@@ -57,7 +56,7 @@ type scanned struct {
 	Read int64    `json:"read,omitempty"` // rows so far
 }
 
-// Open starts to read a split.
+// Open starts reading a split.
 func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	r := &scanReader{Scan: s, link: s.Link()}
 	var of int
@@ -75,7 +74,7 @@ func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.
 	return r, nil
 }
 
-// Close ends the source; its readers are closed before.
+// Close closes the source. Its readers must already be closed.
 func (s *Scan) Close() error { return nil }
 
 type scanReader struct {

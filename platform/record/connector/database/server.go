@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 
-// Server is a database at a server, and who logs in there.
+// Server holds the address and credentials of a database.
 type Server struct {
 	Host     string
 	Port     uint16
@@ -28,10 +28,10 @@ type Server struct {
 	Log      *slog.Logger
 }
 
-// Address is where it listens.
+// Address returns the host and port.
 func (s *Server) Address() string { return net.JoinHostPort(s.Host, strconv.Itoa(int(s.Port))) }
 
-// Use says by what it is reached.
+// Use takes the dialer and logger from env.
 func (s *Server) Use(env connector.Env) { s.Dial, s.Log = env.Dial, env.Log }
 
 // The ways to encrypt connections, as PostgreSQL names them.
@@ -42,16 +42,16 @@ const (
 	tlsVerify  = "verify-full"
 )
 
-// URL describes the addresses of one kind of databases.
+// URL describes the connection URLs of one kind of database.
 type URL struct {
 	Example string   // has the scheme, the usual port and a database
 	Also    []string // other schemes
 	Doc     string   // behind the example
-	// Ignored are parameters that others' tables have, and that say nothing here.
+	// Ignored lists JDBC parameters that are accepted and have no effect.
 	Ignored []string
 }
 
-// Fields say where the database is, and who logs in.
+// Fields returns the connection options.
 func (u URL) Fields() []connector.Field {
 	return append([]connector.Field{
 		{Name: "url", Type: connector.Text, Public: true, Doc: "The database URL, such as " + u.Example + ". " + u.Doc},
@@ -63,7 +63,7 @@ func (u URL) Fields() []connector.Field {
 	}, tlsoptions.Fields...)
 }
 
-// HostFields say it in the words of Flink's tables of changes.
+// HostFields returns the connection options of Flink's CDC connectors.
 func (u URL) HostFields() []connector.Field {
 	usual, _ := u.parts()
 	return []connector.Field{
@@ -82,7 +82,7 @@ func (u URL) parts() (usual *url.URL, port uint16) {
 	return usual, uint16(n)
 }
 
-// Read reads where the database is. The errors are *connector.FieldError.
+// Read parses the connection options. Its errors are *connector.FieldError.
 func (u URL) Read(spec connector.Spec, v connector.Values) (Server, error) {
 	usual, port := u.parts()
 	s := Server{Port: port, User: v.Text("username"), Password: v.Text("password")}

@@ -13,37 +13,35 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Link is a connection to the table of a sink. One goroutine uses it at a time. Its errors are
-// explained.
+// Link is a connection to a sink's table. It is not safe for concurrent use. Its errors have passed through Explain.
 type Link interface {
-	// Open connects, and looks the table up, unless that is done.
+	// Open connects and describes the table, unless that is already done.
 	Open(ctx context.Context) error
-	// Close hangs up. What was planned stays.
+	// Close closes the connection. Planned statements remain valid.
 	Close()
-	// Plan checks that the table takes rows of a schema, and plans how they are written, whichever
-	// the connection is by then.
+	// Plan checks that the table accepts rows of a schema and returns the statements that write them. They survive
+	// reconnects.
 	Plan(ctx context.Context, rows *schema.Schema) (Statements, error)
-	// MakeMarks makes the table of marks if there is none.
+	// MakeMarks creates the checkpoint table if it does not exist.
 	MakeMarks(ctx context.Context) error
-	// Mark gives a writer the number of a checkpoint, in the open transaction; false: it has that
-	// or a later one.
+	// Mark records a writer's checkpoint in the open transaction. It returns false if that checkpoint or a later one is
+	// already recorded.
 	Mark(ctx context.Context, writer string, checkpoint uint64) (newer bool, err error)
-	// Begin opens a transaction in which a row is refused where it is written, not at the end.
+	// Begin starts a transaction in which constraints are checked immediately.
 	Begin(ctx context.Context) error
-	// Run runs a command that gives no rows.
+	// Run executes a statement that returns no rows.
 	Run(ctx context.Context, sql string) error
-	// Refusal says why the database refuses a row; nil: an error is of something else.
+	// Refusal returns the reason if err means that the database rejected a row, and nil otherwise.
 	Refusal(err error) error
 }
 
 // Statements write rows of one schema.
 type Statements interface {
-	// Write writes some rows of a batch, of which no two have one key. Where no transaction is open
-	// it is one by itself, or does no harm twice.
+	// Write writes the given rows of a batch, which have distinct keys. Outside a transaction it is atomic or idempotent.
 	Write(ctx context.Context, b *batch.Batch, rows []int32) error
 }
 
-// SinkConfig says what a sink writes and how.
+// SinkConfig configures a Sink.
 type SinkConfig struct {
 	Table     string         // as people know it
 	Schema    *schema.Schema // of the rows that come
@@ -53,8 +51,8 @@ type SinkConfig struct {
 	Link      func() Link // makes one, which is not open
 }
 
-// Sink writes to a table. With exactly once the rows of a checkpoint are one transaction of the
-// database, in which the writer's mark gets the checkpoint's number.
+// Sink writes to a table. With exactly-once delivery, the rows of a checkpoint and the writer's checkpoint number are
+// committed in one database transaction.
 type Sink struct {
 	cfg SinkConfig
 
@@ -83,7 +81,7 @@ func (t *target) open(ctx context.Context) error {
 	return err
 }
 
-// NewSink makes a sink. It connects when it is first used.
+// NewSink returns a sink that connects on first use.
 func NewSink(cfg SinkConfig) (*Sink, error) {
 	if len(cfg.Key) > 0 {
 		if _, err := batch.NewKeyer(cfg.Schema, cfg.Key); err != nil {
@@ -117,16 +115,14 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 	return &directWriter{writer: w, to: s.target(), life: ctx}, nil
 }
 
-// ErrAgain says that others have written at the same time, and that nothing was written. The same
-// can succeed at once.
+// ErrAgain reports a conflict with a concurrent transaction. Nothing was written, and an immediate retry can succeed.
 var ErrAgain = errors.New("conflict with a concurrent transaction")
 
 const mostTries = 5
 
-// Publish makes a committed transaction visible, as one of the database's. The mark that it
-// leaves there is visible if and only if its rows are: who finds it has nothing to do.
-// *connector.Refused names rows that the database does not take; it has none of the others
-// either, until it is called again with connector.AssumePublished.
+// Publish writes a committed transaction as one database transaction. The checkpoint number is visible if and only if
+// the rows are, which makes Publish idempotent. If the database rejects rows, Publish writes nothing and returns
+// *connector.Refused. Calling it again with connector.AssumePublished writes the other rows.
 func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 	if len(t.Chunks) == 0 {
 		return nil
@@ -284,7 +280,7 @@ func release(all []*batch.Batch) {
 	}
 }
 
-// Close ends the sink and its connection.
+// Close closes the sink and its connection.
 func (s *Sink) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

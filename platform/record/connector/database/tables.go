@@ -8,10 +8,11 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Tables are those of one kind of databases, to read, ask and write. S says what is read, and W what is written.
+// Tables builds the source, lookup and sink of one kind of database. S is the source configuration and W is the sink
+// configuration.
 type Tables[S, W any] struct {
 	Source, Sink connector.Spec
-	// Read and Write make them of options, and refuse what is wrong in these.
+	// Read and Write parse and validate the options.
 	Read  func(connector.Values, *schema.Schema) (S, error)
 	Write func(connector.Values, *schema.Schema) (W, error)
 	// Scan, Ask and Fill open them. Nothing connects before it is used.
@@ -21,7 +22,7 @@ type Tables[S, W any] struct {
 	Single bool // one task writes
 }
 
-// SourceKind reads tables once.
+// SourceKind returns the bounded source.
 func (t Tables[S, W]) SourceKind() *connector.SourceKind {
 	return &connector.SourceKind{
 		Spec: t.Source,
@@ -39,7 +40,7 @@ func (t Tables[S, W]) SourceKind() *connector.SourceKind {
 	}
 }
 
-// LookupKind asks them for the rows of a key.
+// LookupKind returns the lookup.
 func (t Tables[S, W]) LookupKind() *connector.LookupKind {
 	return &connector.LookupKind{
 		Spec: t.Source,
@@ -53,7 +54,7 @@ func (t Tables[S, W]) LookupKind() *connector.LookupKind {
 	}
 }
 
-// SinkKind writes them.
+// SinkKind returns the sink.
 func (t Tables[S, W]) SinkKind() *connector.SinkKind {
 	return &connector.SinkKind{
 		Spec: t.Sink,

@@ -15,13 +15,13 @@ import (
 
 func join(names []string) string { return strings.Join(names, ", ") }
 
-// ErrNull says that a column has no place for a value that is not there.
+// ErrNull reports a NULL in a column that is not nullable.
 var ErrNull = errors.New("is null, and the column is not nullable")
 
 // maxShown is how much of a value an error repeats.
 const maxShown = 60
 
-// Wrong says what is wrong with a value.
+// Wrong returns the error for an invalid value.
 func Wrong(text []byte, why any) error {
 	if len(text) > maxShown {
 		text = append(bytes.Clone(text[:maxShown]), "…"...)
@@ -29,8 +29,8 @@ func Wrong(text []byte, why any) error {
 	return fmt.Errorf("%q %v", text, why)
 }
 
-// AppendScalar reads the text of a number, a time or a text, as databases write them in a
-// session in UTC. After an error the caller takes the row back.
+// AppendScalar parses a number, time or string as databases format it in a UTC session. After an error the caller
+// cancels the row.
 func AppendScalar(to *frame.ColumnBuilder, t *schema.Type, text []byte) error {
 	var p scalar.Problem
 	switch t.Kind {

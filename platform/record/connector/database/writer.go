@@ -14,7 +14,7 @@ import (
 const (
 	chunkRows  = 8192
 	chunkBytes = 4 << 20
-	// MaxTransactionBytes bounds what a writer keeps until a checkpoint takes it.
+	// MaxTransactionBytes bounds the data that a writer buffers for one checkpoint.
 	MaxTransactionBytes = 512 << 20
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// Start says where changes without a position begin.
+// Start selects where a source without a position starts.
 type Start string
 
 // The starts.
@@ -23,7 +23,7 @@ const (
 	Latest  Start = "latest"
 )
 
-// CaptureConfig says which changes a source reads and how.
+// CaptureConfig configures a Capture.
 type CaptureConfig struct {
 	Server     Server
 	Table      Name
@@ -33,26 +33,25 @@ type CaptureConfig struct {
 	OnDataLost connector.LostPolicy
 }
 
-// Capture reads the rows of a table, and then what becomes of them, from the server's binary log. It
-// has one split, because the log has one order.
+// Capture reads a snapshot of a table and then its changes from the binlog. It has one split, because the binlog is
+// totally ordered.
 //
-// The log is read from the moment of the first snapshot. Rows are read in the order of their key;
-// whoever goes on behind a key reads the rest as it is then. What the log tells of such rows from
-// before that moment is told again: rows go back to what they were, and then on to what they are,
-// which a table whose rows replace each other ends up with.
+// The binlog is read from the time of the first snapshot. The snapshot is read in key order, and after a restart the
+// remaining rows come from a newer snapshot. Replaying the binlog then briefly reverts those rows, but the upsert
+// stream converges to the table's contents.
 type Capture struct{ cfg CaptureConfig }
 
-// NewCapture makes a source. It connects when a split is opened.
+// NewCapture returns a source that connects when a split is opened.
 func NewCapture(cfg CaptureConfig) *Capture { return &Capture{cfg} }
 
 const changesSplit = "changes"
 
-// Splits gives the only one.
+// Splits returns the single split.
 func (s *Capture) Splits(context.Context) ([]connector.Split, error) {
 	return []connector.Split{{ID: changesSplit}}, nil
 }
 
-// Close ends the source; its readers are closed before.
+// Close closes the source. Its readers must already be closed.
 func (s *Capture) Close() error { return nil }
 
 // position is a place in the log: all transactions before it were given, and so many changes of Txn,
@@ -66,7 +65,7 @@ type position struct {
 	Spot   spot   `json:"spot,omitzero"`
 	Txn    string `json:"txn,omitempty"`
 	Rows   int    `json:"rows,omitempty"`
-	// Copying is how far the rows were read that were there at the start; nil: all were.
+	// Copying is the position within the snapshot; nil: the snapshot is complete.
 	Copying json.RawMessage `json:"copying,omitempty"`
 	// Columns is the table's definition at this position; nil: unknown. It is replaced, never modified.
 	Columns []definition `json:"columns,omitempty"`
@@ -76,7 +75,7 @@ type position struct {
 	Resnapshot bool `json:"resnapshot,omitempty"`
 }
 
-// Open starts to read behind a position.
+// Open starts reading after a position.
 func (s *Capture) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	if split.ID != changesSplit {
 		return nil, fmt.Errorf("%w: unknown split %q", connector.ErrPermanent, split.ID)

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// Connector is the line of the table for reading and writing tables.
+// Connector registers the mysql source, lookup and sink.
 var Connector = connector.Connector{
 	Name: "mysql",
 	Doc:  "MySQL and MariaDB tables.",
@@ -122,7 +122,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	return cfg, nil
 }
 
-// CDC is the line of the table for following changes.
+// CDC registers the mysql-cdc source.
 var CDC = connector.Connector{
 	Name: "mysql-cdc",
 	Doc:  "Change data capture (CDC) from a MySQL or MariaDB table.",

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// ScanConfig says which table is read, as it is.
+// ScanConfig configures a bounded read of a table.
 type ScanConfig struct {
 	Server Server
 	Table  Name
@@ -21,7 +21,7 @@ type ScanConfig struct {
 	Splits int            // how many tasks can share the work
 }
 
-// NewScan makes a source. It connects when a split is opened.
+// NewScan returns a source that connects when a split is opened.
 func NewScan(cfg ScanConfig) *database.Scan {
 	return &database.Scan{Table: "table " + string(cfg.Table), Log: cfg.Server.Log, Count: cfg.Splits, Time: batch.NoTime,
 		Link: func() database.Ordered { return &ordered{cfg: &cfg} }}

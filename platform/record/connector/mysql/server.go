@@ -1,5 +1,5 @@
-// Package mysql is the connector to tables of MySQL and MariaDB: it writes them, reads them once,
-// follows their changes and looks rows up in them. It must not know when a checkpoint is taken.
+// Package mysql implements the sink, bounded source, lookup and CDC source for MySQL and MariaDB. It must not know
+// when a checkpoint is taken.
 package mysql
 
 import (
@@ -16,7 +16,7 @@ import (
 
 const connectFor = 10 * time.Second
 
-// Server is a database, and who logs in there.
+// Server holds the address and credentials of a MySQL or MariaDB database.
 type Server struct{ database.Server }
 
 // session has values read and written as they are, whatever the server's settings. Rows may be

@@ -12,19 +12,18 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// SinkConfig says what a sink writes and how.
+// SinkConfig configures a sink.
 type SinkConfig struct {
 	Server    Server
 	Table     Name
 	Schema    *schema.Schema // of the rows that come
 	Key       []string       // columns by which rows replace each other; nil: rows are only added
 	Guarantee connector.Guarantee
-	// Marks is the table in which each writer leaves the number of the last checkpoint that it
-	// has published, in the transaction of its rows.
+	// Marks is the table in which each writer records its last published checkpoint, in the same transaction as the rows.
 	Marks Name
 }
 
-// NewSink makes a sink. It connects when it is first used.
+// NewSink returns a sink that connects on first use.
 func NewSink(cfg SinkConfig) (*database.Sink, error) {
 	if err := errors.Join(cfg.Marks.Check(), cfg.Table.Check()); err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// Name is a table's, with its database or without.
+// Name is a table name, optionally qualified with its database.
 type Name = database.Name
 
 // quote writes a name so that it means itself.

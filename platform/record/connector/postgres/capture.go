@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// Start says where changes without a position begin.
+// Start selects where a source without a position starts.
 type Start string
 
 // The starts.
@@ -25,7 +25,7 @@ const (
 	AtSlot  Start = "slot" // where a slot that somebody has made stands
 )
 
-// CaptureConfig says which changes a source reads and how.
+// CaptureConfig configures a Capture.
 type CaptureConfig struct {
 	Server      Server
 	Table       Name
@@ -35,18 +35,16 @@ type CaptureConfig struct {
 	Publication string
 	Start       Start
 	OnDataLost  connector.LostPolicy
-	// Passing is for somebody who only looks: the slot ends with its connection, and Forget drops
-	// the publication that was made for lack of one.
+	// Passing is set for a preview. The slot is temporary, and Forget drops the publication if one had to be created.
 	Passing bool
 }
 
-// Capture reads the rows of a table, and then what becomes of them, from the server's log. It
-// has one split, because the log has one order.
+// Capture reads a snapshot of a table and then its changes from the WAL. It has one split, because the WAL is totally
+// ordered.
 //
-// A slot keeps the log from the moment at which the first snapshot was taken. Rows are read in
-// the order of their key; whoever goes on behind a key reads the rest as it is then. What the
-// log tells of such rows from before that moment is told again: rows go back to what they were,
-// and then on to what they are, which a table whose rows replace each other ends up with.
+// A replication slot retains the WAL from the time of the first snapshot. The snapshot is read in key order, and
+// after a restart the remaining rows come from a newer snapshot. Replaying the WAL then briefly reverts those rows,
+// but the upsert stream converges to the table's contents.
 type Capture struct {
 	cfg    CaptureConfig
 	own    string        // the name of what is made for the source alone
@@ -54,15 +52,15 @@ type Capture struct {
 	report chan struct{} // kept has moved
 }
 
-// NewCapture makes a source. It connects when a split is opened.
+// NewCapture returns a source that connects when a split is opened.
 func NewCapture(cfg CaptureConfig) *Capture {
 	return &Capture{cfg: cfg, report: make(chan struct{}, 1)}
 }
 
 const changesSplit = "changes"
 
-// Own names the slot, unless the options do: the one that they name is a pipeline's, and who only
-// looks leaves it alone.
+// Own derives the slot name from the owner, unless the options specify one. A preview does not use a pipeline's named
+// slot, except with start = slot.
 func (s *Capture) Own(owner string) {
 	s.own = slotOf(owner)
 	if s.cfg.Slot == "" || s.cfg.Passing && s.cfg.Start != AtSlot {
@@ -70,7 +68,7 @@ func (s *Capture) Own(owner string) {
 	}
 }
 
-// Splits gives the only one.
+// Splits returns the single split.
 func (s *Capture) Splits(context.Context) ([]connector.Split, error) {
 	return []connector.Split{{ID: changesSplit}}, nil
 }
@@ -83,7 +81,7 @@ type place struct {
 	LSN    string `json:"lsn"`
 	Txn    string `json:"txn,omitempty"` // where that transaction was committed
 	Rows   int    `json:"rows,omitempty"`
-	// Copying: the rows that were there at the start are being read, and Key is the last one's.
+	// Copying is set while a snapshot is being read. Key is the key of the last row.
 	Copying bool     `json:"copying,omitempty"`
 	Key     []string `json:"key,omitempty"`
 	Copied  int64    `json:"copied,omitempty"` // rows so far
@@ -101,7 +99,7 @@ func parsePlace(p connector.Position) (at place, from lsn, err error) {
 	return at, from, err
 }
 
-// Inform lets the server forget the log before a checkpoint.
+// Inform lets the slot advance to a checkpointed position.
 func (s *Capture) Inform(_ context.Context, at map[string]connector.Position) error {
 	p, ok := at[changesSplit]
 	if !ok {
@@ -119,7 +117,7 @@ func (s *Capture) Inform(_ context.Context, at map[string]connector.Position) er
 	return nil
 }
 
-// Open starts to read behind a position.
+// Open starts reading after a position.
 func (s *Capture) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	if split.ID != changesSplit {
 		return nil, fmt.Errorf("%w: unknown split %q", connector.ErrPermanent, split.ID)
@@ -243,7 +241,7 @@ func (r *captureReader) verify(ctx context.Context) error {
 	return r.restart(ctx, lost)
 }
 
-// Close ends the source; its readers are closed before.
+// Close closes the source. Its readers must already be closed.
 func (s *Capture) Close() error { return nil }
 
 // captureReader gives the rows that are there, and then what changes.

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// Connector is the line of the table for reading and writing tables.
+// Connector registers the postgres source, lookup and sink.
 var Connector = connector.Connector{
 	Name: "postgres",
 	Doc:  "PostgreSQL tables.",
@@ -114,7 +114,7 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	return cfg, nil
 }
 
-// CDC is the line of the table for following changes.
+// CDC registers the postgres-cdc source.
 var CDC = connector.Connector{
 	Name: "postgres-cdc",
 	Doc:  "Change data capture (CDC) from a PostgreSQL table.",

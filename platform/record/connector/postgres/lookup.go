@@ -25,7 +25,7 @@ type asked struct {
 	types  []uint32
 }
 
-// NewLookup makes one that connects when it is first asked.
+// NewLookup returns a lookup that connects on first use.
 func NewLookup(cfg ScanConfig) *database.Lookup {
 	return &database.Lookup{Table: "table " + string(cfg.Table), Log: cfg.Server.Log, Link: &asked{cfg: cfg}}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// ScanConfig says which table is read, as it is.
+// ScanConfig configures a Scan.
 type ScanConfig struct {
 	Server Server
 	Table  Name
@@ -32,10 +32,10 @@ const stripePages = 1024
 // Scan reads a table once.
 type Scan struct{ cfg ScanConfig }
 
-// NewScan makes a source. It connects when a split is opened.
+// NewScan returns a source that connects when a split is opened.
 func NewScan(cfg ScanConfig) *Scan { return &Scan{cfg} }
 
-// Splits deals the table's pages out.
+// Splits distributes the table's pages among the splits.
 func (s *Scan) Splits(context.Context) ([]connector.Split, error) {
 	out := make([]connector.Split, s.cfg.Splits)
 	for i := range out {
@@ -52,7 +52,7 @@ type scanned struct {
 	Read int64    `json:"read,omitempty"` // rows so far
 }
 
-// Open starts to read a split.
+// Open starts reading a split.
 func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	r := &scanReader{Scan: s}
 	var of int64
@@ -71,7 +71,7 @@ func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.
 	return r, nil
 }
 
-// Close ends the source; its readers are closed before.
+// Close closes the source. Its readers must already be closed.
 func (s *Scan) Close() error { return nil }
 
 type scanReader struct {

@@ -1,5 +1,5 @@
-// Package postgres is the connector to tables of PostgreSQL: it writes them, reads them once,
-// follows their changes and looks rows up in them. It must not know when a checkpoint is taken.
+// Package postgres implements the sink, bounded source, lookup and CDC source for PostgreSQL. It must not know when a
+// checkpoint is taken.
 package postgres
 
 import (
@@ -20,7 +20,7 @@ const (
 	closeFor   = time.Second
 )
 
-// Server is a database, and who logs in there.
+// Server holds the address and credentials of a PostgreSQL database.
 type Server struct{ database.Server }
 
 // template is complete, so that the environment and the home folder of our own process say

@@ -16,7 +16,7 @@ func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`
 
 func quoteAll(names []string) string { return database.QuoteAll(names, quote) }
 
-// Name is a table's, with its schema or without.
+// Name is a table name, optionally qualified with its schema.
 type Name = database.Name
 
 // kind is a type of the database.
