@@ -15,7 +15,7 @@ import (
 // of a deleted pipeline is deleted. Until then the slot of a quiet table follows the WAL.
 func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 	db := postgrestest.Shared(t)
-	kept, removed := db.Table(t, "id int PRIMARY KEY"), db.Table(t, "id int PRIMARY KEY")
+	kept, removed := db.Table(t, "id bigint PRIMARY KEY"), db.Table(t, "id int PRIMARY KEY")
 	w := alone(t)
 	weir := func(input string, args ...string) {
 		t.Helper()
@@ -56,8 +56,18 @@ func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 	await("SELECT bool_and(confirmed_flush_lsn >= '"+written+"') FROM "+slots, "t")
 
 	apply(kept)
-	db.Exec(t, "INSERT INTO "+kept+" VALUES (1)")
+	db.Exec(t, "INSERT INTO "+kept+" VALUES (1), (3000000000)") // the second is out of range for INT
 	await(counts, "1 1")
+	for ctx := within(t, 3*time.Minute); ; time.Sleep(50 * time.Millisecond) { // until the dead letter is committed
+		_, err := w.setup.Weir(ctx, nil, "deadletter", "replay", "slots", "--all")
+		if err == nil {
+			continue
+		}
+		if !strings.Contains(err.Error(), "correct the row in postgres") {
+			t.Fatalf("replaying a dead letter of a CDC source: %v", err)
+		}
+		break
+	}
 
 	weir("", "savepoint", "create", "slots")
 	if err := w.client.Stop(t.Context(), "slots"); err != nil {

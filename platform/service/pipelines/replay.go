@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -156,6 +157,10 @@ func (b *replay) add(ctx context.Context, l *letter) error {
 	topic, message := l.topic, messageOf(l)
 	if message != nil {
 		topic = b.messages
+	}
+	if system, object, external := strings.Cut(topic, ":"); external { // such as postgres:public.orders
+		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w but from %s in %s, and replaying an old row could overwrite a newer one", l.id, errNoOrigin, object, system),
+			"correct the row in %s, and a CDC source reads the change; then remove this dead letter with weir deadletter delete, or skip it with --all --after %d", system, l.id)
 	}
 	if topic == "" || topic == b.messages && message == nil {
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "dead letter %d: %w", l.id, errNoOrigin),
