@@ -36,5 +36,5 @@ func NoColumn(table, name string, names []string) error {
 	if near := connector.Nearest(name, names); near != "" {
 		return Lasting(nil, "table %s has no column %q: did you mean %q?", table, name, near)
 	}
-	return Lasting(nil, "table %s has no column %q: it has %s", table, name, join(names))
+	return Lasting(nil, "table %s has no column %q; its columns are %s", table, name, join(names))
 }

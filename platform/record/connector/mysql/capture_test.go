@@ -208,7 +208,7 @@ func TestColumnsThatChangeAreNamed(t *testing.T) {
 	for err == nil {
 		_, err = f.Next(f.Ctx)
 	}
-	if !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), `has no column "s": it has n, words, more`) {
+	if !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), `has no column "s"; its columns are n, words, more`) {
 		t.Errorf("%v", err)
 	}
 }

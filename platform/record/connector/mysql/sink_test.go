@@ -149,7 +149,7 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		{"check the password", func(c *SinkConfig) { c.Server.Password = "x" }},
 		{`database "shoe" does not exist`, func(c *SinkConfig) { c.Server.Database = "shoe" }},
 		{"table others does not exist", func(c *SinkConfig) { c.Table = "others" }},
-		{`no column "s": it has n`, func(c *SinkConfig) { c.Table = Name(narrow) }},
+		{`no column "s"; its columns are n`, func(c *SinkConfig) { c.Table = Name(narrow) }},
 		{"requires a value for column more", func(c *SinkConfig) { c.Table = Name(needs) }},
 		{"column n has type date", func(c *SinkConfig) { c.Table = Name(typed) }},
 		{"CREATE UNIQUE INDEX", func(c *SinkConfig) { c.Key = []string{"s"} }},

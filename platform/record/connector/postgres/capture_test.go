@@ -262,7 +262,7 @@ func TestColumnsThatChangeAreNamed(t *testing.T) {
 	for err == nil && f.Ctx.Err() == nil { // that the log has moved on is news as well
 		_, err = f.Next(f.Ctx)
 	}
-	if !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), `has no column "s": it has n, text, more`) {
+	if !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), `has no column "s"; its columns are n, text, more`) {
 		t.Errorf("%v", err)
 	}
 }

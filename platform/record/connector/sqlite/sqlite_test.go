@@ -260,7 +260,7 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		want string
 		say  func(*SinkConfig)
 	}{
-		{`no column "s": it has n`, func(c *SinkConfig) { c.Table = "narrow" }},
+		{`no column "s"; its columns are n`, func(c *SinkConfig) { c.Table = "narrow" }},
 		{"requires a value for column more", func(c *SinkConfig) { c.Table = "needs" }},
 		{"CREATE UNIQUE INDEX", func(c *SinkConfig) { c.Key = []string{"s"} }},
 		{"is not a SQLite database", func(c *SinkConfig) { c.File.Path = other }},
