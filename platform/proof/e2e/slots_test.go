@@ -46,7 +46,7 @@ func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 			}
 		}
 	}
-	const slots = "pg_replication_slots WHERE starts_with(slot_name, 'weir_slots_')"
+	slots := fmt.Sprintf("pg_replication_slots WHERE slot_name ~ '_(%s|%s)_'", kept, removed)
 	counts := fmt.Sprintf("SELECT (SELECT count(*) FROM pg_publication WHERE pubname IN ('weir_%s', 'weir_%s')), count(*) FROM %s", kept, removed, slots)
 	weir(postgrestest.Password, "secret", "set", "shop")
 	apply(kept, removed)
