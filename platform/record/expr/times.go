@@ -19,10 +19,10 @@ var (
 // times are the functions of dates, times and intervals.
 func times() []Function {
 	return []Function{
-		{Name: "EXTRACT", Args: "unit FROM time", Doc: "A part of a date or time.", Example: "EXTRACT(YEAR FROM DATE '2024-02-29')", Answer: "2024", least: 2, most: 2, bind: bindExtract, run: byRow(extractPart), prepare: prepareZone},
-		{Name: "TIMESTAMPADD", Args: "unit, number, time", Doc: "The time so many units later; the end of a month stays within it.", Example: "TIMESTAMPADD(MONTH, 1, DATE '2024-01-31')", Answer: "2024-02-29",
+		{Name: "EXTRACT", Args: "unit FROM time", Doc: "Returns a field of a date or time.", Example: "EXTRACT(YEAR FROM DATE '2024-02-29')", Answer: "2024", least: 2, most: 2, bind: bindExtract, run: byRow(extractPart), prepare: prepareZone},
+		{Name: "TIMESTAMPADD", Args: "unit, number, time", Doc: "Adds a number of units to a date or time. A day beyond the end of the month becomes its last day.", Example: "TIMESTAMPADD(MONTH, 1, DATE '2024-01-31')", Answer: "2024-02-29",
 			least: 3, most: 3, bind: bindAdd, run: byRow(addUnits), prepare: prepareZone},
-		{Name: "TIMESTAMPDIFF", Args: "unit, from, to", Doc: "How many whole units lie between.", Example: "TIMESTAMPDIFF(DAY, DATE '2024-02-28', DATE '2024-03-01')", Answer: "2",
+		{Name: "TIMESTAMPDIFF", Args: "unit, from, to", Doc: "Returns the number of whole units between two dates or times.", Example: "TIMESTAMPDIFF(DAY, DATE '2024-02-28', DATE '2024-03-01')", Answer: "2",
 			least: 3, most: 3, bind: bindDifference, run: byRow(unitsBetween), prepare: prepareZone},
 		{Name: "ADD INTERVAL", least: 2, most: 2, bind: notAlone, run: addIntervals},
 		// What a person sees of an interval, as ISO 8601 writes it.
@@ -30,11 +30,11 @@ func times() []Function {
 			return appendDuration(dst, a[0].Ints[i], u.args[0].node.Type.Kind == sqltype.Months)
 		})},
 		{Name: "MINUS TIME", least: 3, most: 3, bind: bindApart, run: byRow(apart), prepare: prepareZone},
-		now("CURRENT_TIMESTAMP", "The instant at which the row is handled.", instant, func(v int64) int64 { return cutTo(v, 3) }),
+		now("CURRENT_TIMESTAMP", "Returns the current timestamp, evaluated when the row is processed.", instant, func(v int64) int64 { return cutTo(v, 3) }),
 		procTime(),
-		now("LOCALTIMESTAMP", "The date and time of day in the session's zone.", wall, func(v int64) int64 { return cutTo(v, 3) }),
-		now("CURRENT_DATE", "The date in the session's zone.", date, func(v int64) int64 { return floorDiv(v, microsPerDay) }),
-		now("CURRENT_TIME", "The time of day in the session's zone.", sqltype.TimeOf(sqltype.Time, 0), func(v int64) int64 { return cutTo(floorMod(v, microsPerDay), 0) }),
+		now("LOCALTIMESTAMP", "Returns the current date and time in the session time zone.", wall, func(v int64) int64 { return cutTo(v, 3) }),
+		now("CURRENT_DATE", "Returns the current date in the session time zone.", date, func(v int64) int64 { return floorDiv(v, microsPerDay) }),
+		now("CURRENT_TIME", "Returns the current time of day in the session time zone.", sqltype.TimeOf(sqltype.Time, 0), func(v int64) int64 { return cutTo(floorMod(v, microsPerDay), 0) }),
 	}
 }
 
@@ -74,9 +74,9 @@ func (b *binding) unit(i int) (Unit, error) {
 		if u, ok := ParseUnit(a.Value.Text); ok {
 			return u, nil
 		}
-		return "", fmt.Errorf("%s: %q is no unit; there are YEAR, QUARTER, MONTH, WEEK, DAY, HOUR, MINUTE, SECOND and MILLISECOND", b.name, a.Value.Text)
+		return "", fmt.Errorf("%s: invalid time unit %q; use YEAR, QUARTER, MONTH, WEEK, DAY, HOUR, MINUTE, SECOND or MILLISECOND", b.name, a.Value.Text)
 	}
-	return "", fmt.Errorf("%s wants a unit such as DAY", b.name)
+	return "", fmt.Errorf("%s requires a time unit such as DAY", b.name)
 }
 
 // moment checks that an argument is a date or time; a text that stands there is read as one.
@@ -84,7 +84,7 @@ func (b *binding) moment(i int) error {
 	if t := b.args[i].Type; t.Kind.Text() && b.args[i].Op == OpConstant {
 		return b.want(i, wall)
 	} else if !t.Kind.Temporal() {
-		return fmt.Errorf("%s wants a date or time, not %s", b.name, t.Plain())
+		return fmt.Errorf("%s requires a date or time, got %s", b.name, t.Plain())
 	} else if t.Kind == sqltype.TimestampLTZ {
 		b.used = true
 	}
@@ -92,7 +92,7 @@ func (b *binding) moment(i int) error {
 }
 
 func notAlone(b *binding) (sqltype.Type, error) {
-	return sqltype.Type{}, fmt.Errorf("write + or - in place of %s", b.name)
+	return sqltype.Type{}, fmt.Errorf("use + or - instead of %s", b.name)
 }
 
 // spans binds + - and * where a date, a time or an interval is on either side.
@@ -121,7 +121,7 @@ func (b *binding) spans() (sqltype.Type, error) {
 		}
 		return x.Type.Or(nullable), nil
 	}
-	return x.Type, fmt.Errorf("%s %s %s has no meaning; TIMESTAMPDIFF(unit, from, to) gives what lies between two times", b.args[0].Type.Plain(), b.name, b.args[1].Type.Plain())
+	return x.Type, fmt.Errorf("operator is not supported: %s %s %s; use TIMESTAMPDIFF(unit, from, to) for the difference between two times", b.args[0].Type.Plain(), b.name, b.args[1].Type.Plain())
 }
 
 // An interval of months is their number, any other one its microseconds.
@@ -199,7 +199,7 @@ func (u *unit) local(arg int, v int64) int64 {
 func bindExtract(b *binding) (sqltype.Type, error) {
 	if a := b.args[0]; a.Op == OpConstant {
 		if b.args[1].Type.Kind == sqltype.Time && !slices.Contains([]string{"HOUR", "MINUTE", "SECOND", "MILLISECOND", "MICROSECOND", "NANOSECOND"}, a.Value.Text) {
-			return long, fmt.Errorf("a time of day has no %s", a.Value.Text)
+			return long, fmt.Errorf("cannot extract %s from a TIME value", a.Value.Text)
 		}
 		switch a.Value.Text {
 		case "DOW", "ISODOW", "DOY", "EPOCH", "ISOYEAR", "DECADE", "CENTURY", "MILLENNIUM", "MICROSECOND", "NANOSECOND":
@@ -333,9 +333,22 @@ func unitsBetween(_ *Eval, u *unit, i int32, a []*Vector) {
 	u.out.Ints[i] = monthsBetween(from, to) / months[unit]
 }
 
+// monthsBetween counts whole months as Flink does: it compares the dates, and subtracts a
+// month if the last one ends on the day of to, but later in that day. The time of day is
+// compared in the same way when to is before from, so the function is not antisymmetric.
 func monthsBetween(from, to int64) int64 {
+	fromClock, toClock := floorMod(from, microsPerDay), floorMod(to, microsPerDay)
+	from, to = from-fromClock, to-toClock
+	n := monthsBetweenDates(from, to)
+	if addMonths(from, n) == to && toClock/microsPerMilli < fromClock/microsPerMilli {
+		n--
+	}
+	return n
+}
+
+func monthsBetweenDates(from, to int64) int64 {
 	if to < from {
-		return -monthsBetween(to, from)
+		return -monthsBetweenDates(to, from)
 	}
 	x, y := wallClock(from), wallClock(to)
 	n := int64(y.Year()-x.Year())*12 + int64(y.Month()) - int64(x.Month())
@@ -348,7 +361,7 @@ func monthsBetween(from, to int64) int64 {
 // unitOfTime binds FLOOR(time TO unit) and CEIL.
 func (b *binding) unitOfTime() (sqltype.Type, error) {
 	if len(b.args) != 2 {
-		return b.args[0].Type, fmt.Errorf("write %s(time TO unit)", b.name)
+		return b.args[0].Type, fmt.Errorf("use the syntax %s(time TO unit)", b.name)
 	}
 	_, err := b.unit(1)
 	if err == nil {
@@ -402,7 +415,7 @@ func floorTo(v int64, unit Unit) int64 {
 }
 
 func procTime() Function {
-	f := now("PROCTIME", "The same, as the time by which FOR SYSTEM_TIME AS OF looks rows up in a table.", instant, func(v int64) int64 { return cutTo(v, 3) })
+	f := now("PROCTIME", "Returns the processing time, for use in lookup joins with FOR SYSTEM_TIME AS OF.", instant, func(v int64) int64 { return cutTo(v, 3) })
 	f.Example = "PROCTIME() IS NULL"
 	return f
 }
