@@ -146,7 +146,7 @@ func wides(e *Eval, op byte, u *unit, a, b *Vector, sel []int32) {
 		if zero {
 			e.fail(i, "division by zero")
 		} else if !u.node.Type.Nullable {
-			e.fail(i, "the result has more digits than %s", u.node.Type.Plain())
+			e.fail(i, "numeric overflow: the result does not fit in %s", u.node.Type.Plain())
 		}
 		if !own { // the bitmap may be an argument's
 			own = true

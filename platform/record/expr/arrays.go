@@ -13,7 +13,7 @@ import (
 func (b *binding) arrays(n int) error {
 	for i, a := range b.args[:n] {
 		if a.Type.Kind != sqltype.Array {
-			return fmt.Errorf("argument %d of %s is %s, not an array", i+1, b.name, a.Type.Plain())
+			return fmt.Errorf("argument %d of %s is %s, expected an array", i+1, b.name, a.Type.Plain())
 		}
 	}
 	return nil
@@ -22,11 +22,11 @@ func (b *binding) arrays(n int) error {
 func bindArray(b *binding) (sqltype.Type, error) {
 	t := sqltype.Type{Kind: sqltype.Array, Elem: &sqltype.Type{Nullable: true}}
 	if len(b.args) == 0 {
-		return t, fmt.Errorf("an empty ARRAY has no type; CAST one that is not")
+		return t, fmt.Errorf("cannot infer the type of an empty ARRAY; use a non-empty array")
 	}
 	elem, err := b.common(0, 1)
 	if elem.Kind == sqltype.Null {
-		return t, fmt.Errorf("an ARRAY of bare NULLs has no type; CAST one of them")
+		return t, fmt.Errorf("cannot infer the type of an ARRAY of untyped NULLs; CAST one element")
 	}
 	elem.Nullable = b.nullable()
 	t.Elem = &elem
@@ -46,7 +46,7 @@ func bindElement(b *binding) (sqltype.Type, error) {
 func bindExtremeElement(b *binding) (sqltype.Type, error) {
 	t, err := bindElement(b)
 	if err == nil && t.Kind.Nested() {
-		err = fmt.Errorf("%s has no order", t.Plain())
+		err = fmt.Errorf("values of type %s cannot be ordered", t.Plain())
 	}
 	return t.Null(), err
 }
@@ -78,7 +78,7 @@ func bindWithElement(b *binding) (sqltype.Type, error) {
 	elem, value := *t.Elem, b.args[1].Type
 	common, ok := sqltype.Common(elem, value)
 	if !ok || common.Kind != elem.Kind && !elem.Kind.Text() && !elem.Kind.Blob() {
-		return t, fmt.Errorf("%s: an array of %s has no %s", b.name, elem.Plain(), value.Plain())
+		return t, fmt.Errorf("%s: an array of %s cannot contain %s", b.name, elem.Plain(), value.Plain())
 	}
 	var err error
 	b.args[1], err = Cast(b.args[1], elem.Or(value.Nullable), b.zone)

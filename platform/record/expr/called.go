@@ -31,7 +31,7 @@ type called struct {
 // outside makes a unit of a call of a function that is not in the table.
 func (p *Program) outside(u *unit) error {
 	if p.Callees == nil {
-		return fmt.Errorf("%s is no function that can be called here: compute it in a query in brackets", u.node.Name)
+		return fmt.Errorf("function %s cannot be called here; compute it in a subquery", u.node.Name)
 	}
 	callee, err := p.Callees(u.node)
 	if err != nil {
@@ -53,7 +53,7 @@ func (p *Program) outside(u *unit) error {
 		return nil // it is only planned
 	}
 	if c.takes = callee.Takes(); len(c.takes.Fields) != len(u.args) {
-		return fmt.Errorf("%s takes %d arguments, not %d: apply the pipeline again", u.node.Name, len(c.takes.Fields), len(u.args))
+		return fmt.Errorf("%s requires %d arguments, got %d; apply the pipeline again", u.node.Name, len(c.takes.Fields), len(u.args))
 	}
 	c.columns = make([]frame.Column, len(u.args))
 	for i, a := range u.args {
@@ -133,7 +133,7 @@ func (c *called) call(e *Eval, rows []int32) error {
 			rows = c.without(e, rows, func(row int32) bool {
 				out := !col.Null(int(row)) && gap(col, t, int(row))
 				if out {
-					answers.Fail(row, "a part of argument "+strconv.Itoa(i+1)+" is NULL, which the function does not take")
+					answers.Fail(row, "an element of argument "+strconv.Itoa(i+1)+" is NULL, which the function does not accept")
 				}
 				return out
 			})

@@ -144,7 +144,7 @@ func TestAFunctionFromOutsideTakesWhatWasComputed(t *testing.T) {
 
 func TestWithoutModulesAFunctionFromOutsideIsRefused(t *testing.T) {
 	_, err := NewProgram(schema.MustParse("n:int64?")).Add(halfOf(t, Column("n", sqltype.Of(sqltype.BigInt).Null())))
-	if err == nil || err.Error() != "m#half is no function that can be called here: compute it in a query in brackets" {
+	if err == nil || err.Error() != "function m#half cannot be called here; compute it in a subquery" {
 		t.Error(err)
 	}
 }
@@ -202,7 +202,7 @@ func TestAFunctionFromOutsideTakesArraysWithoutGaps(t *testing.T) {
 	if v := p.Value(none); v.Ints[0] != 4 || !v.Null(1) || v.Ints[2] != 10 {
 		t.Errorf("of nothing: %v", v)
 	}
-	if v := p.Value(whole); v.Ints[0] != 5_000_000_004 || fmt.Sprint(p.Failed()) != "[{1 a part of argument 1 is NULL, which the function does not take}]" {
+	if v := p.Value(whole); v.Ints[0] != 5_000_000_004 || fmt.Sprint(p.Failed()) != "[{1 an element of argument 1 is NULL, which the function does not accept}]" {
 		t.Errorf("%v, failed: %v", v, p.Failed())
 	}
 }

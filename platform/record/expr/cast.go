@@ -142,7 +142,7 @@ func castRow(e *Eval, u *unit, i int32, args []*Vector) {
 	switch {
 	case ok:
 	case u.node.Name == castName && (from.Kind.Text() || to.Kind != sqltype.Decimal || !to.Nullable): // a number that does not fit a DECIMAL is NULL, if it may be
-		e.fail(i, "CAST of %q to %s: the value is not one", clipped(string(appendValue(nil, from, a, i))), to.Plain())
+		e.fail(i, "cannot cast %q to %s: invalid value", clipped(string(appendValue(nil, from, a, i))), to.Plain())
 		u.null(e, i)
 	default:
 		u.null(e, i)

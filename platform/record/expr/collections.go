@@ -32,7 +32,7 @@ func collections() []Function {
 		{Name: "FIELD", least: 2, most: 2, bind: bindField, run: byRow(field), prepare: prepareField},
 		{Name: "ITEM", least: 2, most: 2, bind: bindItem, run: byRow(itemAt)},
 
-		{Name: "CARDINALITY", Args: "array|map", Doc: "The number of elements or entries.", Example: "CARDINALITY(ARRAY[1, 2])", Answer: "2", least: 1, most: 1, bind: bindSize,
+		{Name: "CARDINALITY", Args: "array|map", Doc: "Returns the number of elements in an array or entries in a map.", Example: "CARDINALITY(ARRAY[1, 2])", Answer: "2", least: 1, most: 1, bind: bindSize,
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				n := len(a[0].Items[i].Parts)
 				if u.args[0].node.Type.Kind != sqltype.Array {
@@ -40,11 +40,11 @@ func collections() []Function {
 				}
 				u.out.Ints[i] = int64(n)
 			})},
-		{Name: "ELEMENT", Args: "array", Doc: "The only element; NULL if there is none.", Example: "ELEMENT(ARRAY[5])", Answer: "5", least: 1, most: 1, bind: bindElement,
+		{Name: "ELEMENT", Args: "array", Doc: "Returns the only element of an array, or NULL if the array is empty.", Example: "ELEMENT(ARRAY[5])", Answer: "5", least: 1, most: 1, bind: bindElement,
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				parts := a[0].Items[i].Parts
 				if len(parts) > 1 {
-					e.fail(i, "ELEMENT of an array with %d elements", len(parts))
+					e.fail(i, "ELEMENT requires an array with at most one element, got %d", len(parts))
 				}
 				if len(parts) != 1 {
 					u.null(e, i)
@@ -52,7 +52,7 @@ func collections() []Function {
 				}
 				u.give(e, i, &parts[0])
 			})},
-		{Name: "ARRAY_CONTAINS", Args: "array, value", Doc: "Whether a value is in the array.", Example: "ARRAY_CONTAINS(ARRAY[1, 2], 2)", Answer: "TRUE", least: 2, most: 2,
+		{Name: "ARRAY_CONTAINS", Args: "array, value", Doc: "Returns whether the array contains the value.", Example: "ARRAY_CONTAINS(ARRAY[1, 2], 2)", Answer: "TRUE", least: 2, most: 2,
 			bind: func(b *binding) (sqltype.Type, error) {
 				t, err := bindWithElement(b)
 				return boolean.Or(t.Nullable), err
@@ -65,7 +65,7 @@ func collections() []Function {
 				v := a[1].item(u.args[1].storage, i)
 				u.out.Bools[i] = slices.ContainsFunc(a[0].Items[i].Parts, func(c Constant) bool { return c.equal(&v) })
 			})},
-		{Name: "ARRAY_POSITION", Args: "array, value", Doc: "Where a value is first in the array, from 1; 0 if it is not there.", Example: "ARRAY_POSITION(ARRAY['a', 'b'], 'b')", Answer: "2", least: 2, most: 2,
+		{Name: "ARRAY_POSITION", Args: "array, value", Doc: "Returns the 1-based position of the first occurrence of the value, or 0 if it is not found.", Example: "ARRAY_POSITION(ARRAY['a', 'b'], 'b')", Answer: "2", least: 2, most: 2,
 			bind: func(b *binding) (sqltype.Type, error) {
 				_, err := bindWithElement(b)
 				return integer.Or(b.nullable()), err
@@ -74,11 +74,11 @@ func collections() []Function {
 				v := a[1].item(u.args[1].storage, i)
 				u.out.Ints[i] = 1 + int64(slices.IndexFunc(a[0].Items[i].Parts, func(c Constant) bool { return c.equal(&v) }))
 			})},
-		{Name: "ARRAY_APPEND", Args: "array, value", Doc: "With a value behind its last.", Example: "ARRAY_APPEND(ARRAY[1], 2)", Answer: "[1, 2]", least: 2, most: 2, bind: bindGrown,
+		{Name: "ARRAY_APPEND", Args: "array, value", Doc: "Appends a value to the array.", Example: "ARRAY_APPEND(ARRAY[1], 2)", Answer: "[1, 2]", least: 2, most: 2, bind: bindGrown,
 			run: everyRow(func(e *Eval, u *unit, i int32, a []*Vector) { u.grown(e, i, a, 0) })},
-		{Name: "ARRAY_PREPEND", Args: "array, value", Doc: "With a value before its first.", Example: "ARRAY_PREPEND(ARRAY[1], 2)", Answer: "[2, 1]", least: 2, most: 2, bind: bindGrown,
+		{Name: "ARRAY_PREPEND", Args: "array, value", Doc: "Prepends a value to the array.", Example: "ARRAY_PREPEND(ARRAY[1], 2)", Answer: "[2, 1]", least: 2, most: 2, bind: bindGrown,
 			run: everyRow(func(e *Eval, u *unit, i int32, a []*Vector) { u.grown(e, i, a, 1) })},
-		{Name: "ARRAY_REMOVE", Args: "array, value", Doc: "Without a value, wherever it stands.", Example: "ARRAY_REMOVE(ARRAY[1, 2, 1], 1)", Answer: "[2]", least: 2, most: 2, bind: bindWithElement,
+		{Name: "ARRAY_REMOVE", Args: "array, value", Doc: "Removes all occurrences of the value from the array.", Example: "ARRAY_REMOVE(ARRAY[1, 2, 1], 1)", Answer: "[2]", least: 2, most: 2, bind: bindWithElement,
 			run: everyRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				if a[0].Null(i) {
 					u.null(e, i)
@@ -87,7 +87,7 @@ func collections() []Function {
 				v := a[1].item(u.args[1].storage, i)
 				u.filter(e, i, a[0].Items[i].Parts, func(c *Constant) bool { return !c.equal(&v) }, false)
 			})},
-		{Name: "ARRAY_CONCAT", Args: "array, …", Doc: "The arrays one after the other.", Example: "ARRAY_CONCAT(ARRAY[1], ARRAY[2])", Answer: "[1, 2]", least: 1, most: -1, bind: bindArrays,
+		{Name: "ARRAY_CONCAT", Args: "array, …", Doc: "Concatenates the arrays.", Example: "ARRAY_CONCAT(ARRAY[1], ARRAY[2])", Answer: "[1, 2]", least: 1, most: -1, bind: bindArrays,
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				var all []Constant
 				for _, v := range a {
@@ -95,18 +95,18 @@ func collections() []Function {
 				}
 				u.out.Items[i] = Constant{Parts: all}
 			})},
-		array("ARRAY_REVERSE", "array", "From its last element to its first.", "ARRAY_REVERSE(ARRAY[1, 2])", "[2, 1]", 1, 1,
+		array("ARRAY_REVERSE", "array", "Returns the array in reverse order.", "ARRAY_REVERSE(ARRAY[1, 2])", "[2, 1]", 1, 1,
 			byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				out := slices.Clone(a[0].Items[i].Parts)
 				slices.Reverse(out)
 				u.out.Items[i] = Constant{Parts: out}
 			})),
-		array("ARRAY_DISTINCT", "array", "Every value once.", "ARRAY_DISTINCT(ARRAY[1, 2, 1])", "[1, 2]", 1, 1,
+		array("ARRAY_DISTINCT", "array", "Removes duplicate elements from the array.", "ARRAY_DISTINCT(ARRAY[1, 2, 1])", "[1, 2]", 1, 1,
 			byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				u.filter(e, i, a[0].Items[i].Parts, func(*Constant) bool { return true }, true)
 			})),
-		array("ARRAY_SLICE", "array, from[, to]", "The elements from one place to another, from 1, or from the end if negative.", "ARRAY_SLICE(ARRAY[1, 2, 3], 2, 3)", "[2, 3]", 2, 3, byRow(slice)),
-		{Name: "ARRAY_SORT", Args: "array[, ascending[, nulls first]]", Doc: "In order.", Example: "ARRAY_SORT(ARRAY[3, 1, 2])", Answer: "[1, 2, 3]", least: 1, most: 3,
+		array("ARRAY_SLICE", "array, from[, to]", "Returns the elements between two 1-based positions. Negative positions count from the end.", "ARRAY_SLICE(ARRAY[1, 2, 3], 2, 3)", "[2, 3]", 2, 3, byRow(slice)),
+		{Name: "ARRAY_SORT", Args: "array[, ascending[, nulls first]]", Doc: "Returns the array in sorted order.", Example: "ARRAY_SORT(ARRAY[3, 1, 2])", Answer: "[1, 2, 3]", least: 1, most: 3,
 			bind: func(b *binding) (sqltype.Type, error) {
 				t := b.args[0].Type
 				err := b.arrays(1)
@@ -114,29 +114,29 @@ func collections() []Function {
 					err = b.want(i, boolean)
 				}
 				if err == nil && t.Elem.Kind.Nested() {
-					err = fmt.Errorf("%s has no order", t.Elem.Plain())
+					err = fmt.Errorf("values of type %s cannot be ordered", t.Elem.Plain())
 				}
 				return t.Or(b.nullable()), err
 			}, run: byRow(sorted)},
-		{Name: "ARRAY_MAX", Args: "array", Doc: "The greatest element.", Example: "ARRAY_MAX(ARRAY[3, 1])", Answer: "3", least: 1, most: 1, bind: bindExtremeElement, run: byRow(extremeOf(1))},
-		{Name: "ARRAY_MIN", Args: "array", Doc: "The least element.", Example: "ARRAY_MIN(ARRAY[3, 1])", Answer: "1", least: 1, most: 1, bind: bindExtremeElement, run: byRow(extremeOf(-1))},
-		sets("ARRAY_UNION", "What is in one or the other, once.", "ARRAY_UNION(ARRAY[1, 2], ARRAY[2, 3])", "[1, 2, 3]", func(_, _ []Constant, _ *Constant) bool { return true }, true),
-		sets("ARRAY_EXCEPT", "What is in the first and not in the second, once.", "ARRAY_EXCEPT(ARRAY[1, 2], ARRAY[2])", "[1]", func(_, y []Constant, v *Constant) bool { return !holds(y, v) }, false),
-		sets("ARRAY_INTERSECT", "What is in both, once.", "ARRAY_INTERSECT(ARRAY[1, 2], ARRAY[2])", "[2]", func(_, y []Constant, v *Constant) bool { return holds(y, v) }, false),
-		{Name: "ARRAY_JOIN", Args: "array, separator[, for NULL]", Doc: "The elements as one text; NULLs are left out unless they have a text.", Example: "ARRAY_JOIN(ARRAY['a', 'b'], '+')", Answer: "a+b", least: 2, most: 3,
+		{Name: "ARRAY_MAX", Args: "array", Doc: "Returns the largest element of the array.", Example: "ARRAY_MAX(ARRAY[3, 1])", Answer: "3", least: 1, most: 1, bind: bindExtremeElement, run: byRow(extremeOf(1))},
+		{Name: "ARRAY_MIN", Args: "array", Doc: "Returns the smallest element of the array.", Example: "ARRAY_MIN(ARRAY[3, 1])", Answer: "1", least: 1, most: 1, bind: bindExtremeElement, run: byRow(extremeOf(-1))},
+		sets("ARRAY_UNION", "Returns the distinct elements that are in either array.", "ARRAY_UNION(ARRAY[1, 2], ARRAY[2, 3])", "[1, 2, 3]", func(_, _ []Constant, _ *Constant) bool { return true }, true),
+		sets("ARRAY_EXCEPT", "Returns the distinct elements of the first array that are not in the second.", "ARRAY_EXCEPT(ARRAY[1, 2], ARRAY[2])", "[1]", func(_, y []Constant, v *Constant) bool { return !holds(y, v) }, false),
+		sets("ARRAY_INTERSECT", "Returns the distinct elements that are in both arrays.", "ARRAY_INTERSECT(ARRAY[1, 2], ARRAY[2])", "[2]", func(_, y []Constant, v *Constant) bool { return holds(y, v) }, false),
+		{Name: "ARRAY_JOIN", Args: "array, separator[, null_replacement]", Doc: "Joins the elements into a string. NULL elements are skipped unless a replacement is given.", Example: "ARRAY_JOIN(ARRAY['a', 'b'], '+')", Answer: "a+b", least: 2, most: 3,
 			bind: func(b *binding) (sqltype.Type, error) {
 				err := b.arrays(1)
 				if err == nil && !b.args[0].Type.Elem.Kind.Text() {
-					err = fmt.Errorf("%s joins texts, not %s", b.name, b.args[0].Type.Elem.Plain())
+					err = fmt.Errorf("%s requires an array of strings, got %s", b.name, b.args[0].Type.Elem.Plain())
 				}
 				for i := 1; i < len(b.args) && err == nil; i++ {
 					err = b.want(i, text)
 				}
 				return text.Or(b.nullable()), err
 			}, run: byRow(joinItems)},
-		{Name: "MAP_KEYS", Args: "map", Doc: "The keys.", Example: "MAP_KEYS(MAP['a', 1])", Answer: "[a]", least: 1, most: 1, bind: bindHalf(0), run: byRow(half(0))},
-		{Name: "MAP_VALUES", Args: "map", Doc: "The values.", Example: "MAP_VALUES(MAP['a', 1])", Answer: "[1]", least: 1, most: 1, bind: bindHalf(1), run: byRow(half(1))},
-		{Name: "MAP_ENTRIES", Args: "map", Doc: "An array of rows of key and value.", Example: "MAP_ENTRIES(MAP['a', 1])", Answer: "[(a, 1)]", least: 1, most: 1, bind: bindEntries,
+		{Name: "MAP_KEYS", Args: "map", Doc: "Returns the keys of the map as an array.", Example: "MAP_KEYS(MAP['a', 1])", Answer: "[a]", least: 1, most: 1, bind: bindHalf(0), run: byRow(half(0))},
+		{Name: "MAP_VALUES", Args: "map", Doc: "Returns the values of the map as an array.", Example: "MAP_VALUES(MAP['a', 1])", Answer: "[1]", least: 1, most: 1, bind: bindHalf(1), run: byRow(half(1))},
+		{Name: "MAP_ENTRIES", Args: "map", Doc: "Returns the entries of the map as an array of (key, value) rows.", Example: "MAP_ENTRIES(MAP['a', 1])", Answer: "[(a, 1)]", least: 1, most: 1, bind: bindEntries,
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				parts := a[0].Items[i].Parts
 				out := e.parts(len(parts) / 2)
@@ -145,11 +145,11 @@ func collections() []Function {
 				}
 				u.out.Items[i] = Constant{Parts: out}
 			})},
-		{Name: "MAP_FROM_ARRAYS", Args: "keys, values", Doc: "A map of an array of keys and one of values.", Example: "MAP_FROM_ARRAYS(ARRAY['a'], ARRAY[1])", Answer: "{a=1}", least: 2, most: 2, bind: bindPaired,
+		{Name: "MAP_FROM_ARRAYS", Args: "keys, values", Doc: "Creates a map from an array of keys and an array of values.", Example: "MAP_FROM_ARRAYS(ARRAY['a'], ARRAY[1])", Answer: "{a=1}", least: 2, most: 2, bind: bindPaired,
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				keys, values := a[0].Items[i].Parts, a[1].Items[i].Parts
 				if len(keys) != len(values) {
-					e.fail(i, "MAP_FROM_ARRAYS has %d keys and %d values", len(keys), len(values))
+					e.fail(i, "MAP_FROM_ARRAYS requires arrays of equal length, got %d keys and %d values", len(keys), len(values))
 					u.null(e, i)
 					return
 				}
@@ -159,11 +159,11 @@ func collections() []Function {
 				}
 				u.out.Items[i] = Constant{Parts: out}
 			})},
-		{Name: "MAP_UNION", Args: "map, …", Doc: "All entries; of equal keys the last counts.", Example: "MAP_UNION(MAP['a', 1], MAP['a', 2])", Answer: "{a=2}", least: 1, most: -1,
+		{Name: "MAP_UNION", Args: "map, …", Doc: "Merges the maps. For duplicate keys, the last value wins.", Example: "MAP_UNION(MAP['a', 1], MAP['a', 2])", Answer: "{a=2}", least: 1, most: -1,
 			bind: func(b *binding) (sqltype.Type, error) {
 				t, err := b.common(0, 1)
 				if err == nil && t.Kind != sqltype.Map {
-					err = fmt.Errorf("%s wants maps, not %s", b.name, t.Plain())
+					err = fmt.Errorf("%s requires maps, got %s", b.name, t.Plain())
 				}
 				return t.Or(b.nullable()), err
 			},
@@ -176,9 +176,9 @@ func collections() []Function {
 				}
 				u.out.Items[i] = Constant{Parts: out}
 			})},
-		{Name: "STR_TO_MAP", Args: "text[, between entries[, between key and value]]", Doc: "A map of entries such as a=1,b=2.", Example: "STR_TO_MAP('a=1,b=2')", Answer: "{a=1, b=2}", least: 1, most: 3,
+		{Name: "STR_TO_MAP", Args: "text[, entry_delimiter[, key_value_delimiter]]", Doc: "Parses a string such as a=1,b=2 into a map.", Example: "STR_TO_MAP('a=1,b=2')", Answer: "{a=1, b=2}", least: 1, most: 3,
 			bind: gives(sqltype.Type{Kind: sqltype.Map, Key: nullText(), Elem: nullText(), Nullable: true}, text), run: byRow(mapOfText)},
-		{Name: "SPLIT", Args: "text, separator", Doc: "The parts between separators; without one, the characters.", Example: "SPLIT('a,b', ',')", Answer: "[a, b]", least: 2, most: 2,
+		{Name: "SPLIT", Args: "text, separator", Doc: "Splits the string at the separator. An empty separator splits it into characters.", Example: "SPLIT('a,b', ',')", Answer: "[a, b]", least: 2, most: 2,
 			bind: gives(sqltype.Type{Kind: sqltype.Array, Elem: nullText()}, text),
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				if a[0].Texts[i] == "" {
@@ -207,7 +207,7 @@ func bindRow(b *binding) (sqltype.Type, error) {
 	t := sqltype.Type{Kind: sqltype.Row}
 	for i, a := range b.args {
 		if a.Type.Kind == sqltype.Null {
-			return t, fmt.Errorf("field %d of ROW is a NULL without a type; CAST it", i+1)
+			return t, fmt.Errorf("field %d of ROW is an untyped NULL; CAST it to a type", i+1)
 		}
 		t.Fields = append(t.Fields, sqltype.Field{Name: "EXPR$" + strconv.Itoa(i), Type: a.Type})
 	}
@@ -245,7 +245,7 @@ func bindField(b *binding) (sqltype.Type, error) {
 	for _, f := range t.Fields {
 		names = append(names, f.Name)
 	}
-	return t, fmt.Errorf("there is no field %s; there are %s", name, strings.Join(names, ", "))
+	return t, fmt.Errorf("field %s not found; available fields: %s", name, strings.Join(names, ", "))
 }
 
 func prepareField(u *unit) error {
@@ -263,21 +263,21 @@ func bindItem(b *binding) (sqltype.Type, error) {
 	switch t.Kind {
 	case sqltype.Array:
 		if !b.args[1].Type.Kind.Integer() {
-			return t, fmt.Errorf("an element of an array is asked for by its number, not by %s", b.args[1].Type.Plain())
+			return t, fmt.Errorf("an array index must be an integer, got %s", b.args[1].Type.Plain())
 		}
 		if n := b.args[1]; n.Op == OpConstant && !n.Value.Null && n.Value.Int < 1 {
-			return t, fmt.Errorf("the first element of an array has the number 1, and there is no %d", n.Value.Int)
+			return t, fmt.Errorf("array indexes start at 1, got %d", n.Value.Int)
 		}
 		return t.Elem.Null(), nil
 	case sqltype.Map:
 		if _, ok := sqltype.Common(*t.Key, b.args[1].Type); !ok {
-			return t, fmt.Errorf("the keys of %s are no %s", t.Plain(), b.args[1].Type.Plain())
+			return t, fmt.Errorf("the keys of %s cannot be compared with %s", t.Plain(), b.args[1].Type.Plain())
 		}
 		key, err := Cast(b.args[1], t.Key.Or(b.args[1].Type.Nullable), b.zone)
 		b.args[1] = key
 		return t.Elem.Null(), err
 	}
-	return t, fmt.Errorf("%s has no elements to ask for", t.Plain())
+	return t, fmt.Errorf("cannot subscript type %s: expected an array or a map", t.Plain())
 }
 
 func itemAt(e *Eval, u *unit, i int32, a []*Vector) {
@@ -303,7 +303,7 @@ func itemAt(e *Eval, u *unit, i int32, a []*Vector) {
 
 func bindSize(b *binding) (sqltype.Type, error) {
 	if t := b.args[0].Type; t.Kind != sqltype.Array && t.Kind != sqltype.Map && t.Kind != sqltype.Multiset {
-		return t, fmt.Errorf("%s has no size; CHAR_LENGTH is that of a text", t.Plain())
+		return t, fmt.Errorf("CARDINALITY does not accept %s; use CHAR_LENGTH for the length of a string", t.Plain())
 	}
 	return integer.Or(b.nullable()), nil
 }

@@ -22,15 +22,15 @@ import (
 // encodings are the functions that write texts in other forms, and read them.
 func encodings() []Function {
 	return []Function{
-		{Name: "TO_BASE64", Args: "text", Doc: "The text's bytes in base 64.", Example: "TO_BASE64('hello')", Answer: "aGVsbG8=", least: 1, most: 1, bind: bytesOrText(text),
+		{Name: "TO_BASE64", Args: "text", Doc: "Encodes the string as Base64.", Example: "TO_BASE64('hello')", Answer: "aGVsbG8=", least: 1, most: 1, bind: bytesOrText(text),
 			run: textOf(func(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 				return base64.StdEncoding.AppendEncode(dst, []byte(a[0].Texts[i]))
 			})},
-		{Name: "FROM_BASE64", Args: "text", Doc: "The text that stands there in base 64.", Example: "FROM_BASE64('aGVsbG8=')", Answer: "hello", least: 1, most: 1, bind: gives(text, text),
+		{Name: "FROM_BASE64", Args: "text", Doc: "Decodes a Base64 string.", Example: "FROM_BASE64('aGVsbG8=')", Answer: "hello", least: 1, most: 1, bind: gives(text, text),
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(a[0].Texts[i], "="))
 				if u.out.Texts[i] = string(b); err != nil {
-					e.fail(i, "%q is not in base 64", clipped(a[0].Texts[i]))
+					e.fail(i, "invalid Base64 string %q", clipped(a[0].Texts[i]))
 					u.null(e, i)
 				}
 			})},
@@ -40,9 +40,9 @@ func encodings() []Function {
 		digest("SHA256", "LEFT(SHA256(''), 8)", "e3b0c442", sha256.New),
 		digest("SHA384", "LEFT(SHA384(''), 8)", "38b060a7", sha512.New384),
 		digest("SHA512", "LEFT(SHA512(''), 8)", "cf83e135", sha512.New),
-		{Name: "SHA2", Args: "text, bits", Doc: "The SHA-2 hash of 224, 256, 384 or 512 bits, in small hexadecimal digits.", Example: "LEFT(SHA2('', 256), 8)", Answer: "e3b0c442", least: 2, most: 2,
+		{Name: "SHA2", Args: "text, bits", Doc: "Returns the SHA-2 hash with 224, 256, 384 or 512 bits as a lowercase hexadecimal string.", Example: "LEFT(SHA2('', 256), 8)", Answer: "e3b0c442", least: 2, most: 2,
 			bind: gives(sqltype.Type{Kind: sqltype.Varchar, Precision: 128}, text, integer), run: byRow(sha2)},
-		{Name: "HEX", Args: "number|text", Doc: "In hexadecimal digits, large ones.", Example: "HEX('az')", Answer: "617A", least: 1, most: 1,
+		{Name: "HEX", Args: "number|text", Doc: "Converts an integer or a string to an uppercase hexadecimal string.", Example: "HEX('az')", Answer: "617A", least: 1, most: 1,
 			bind: func(b *binding) (sqltype.Type, error) {
 				if b.args[0].Type.Kind.Integer() {
 					return text.Or(b.nullable()), nil
@@ -55,7 +55,7 @@ func encodings() []Function {
 				}
 				return fmt.Appendf(dst, "%X", a[0].Texts[i])
 			})},
-		{Name: "UNHEX", Args: "text", Doc: "The bytes that stand there in hexadecimal digits; NULL if it is none.", Example: "CAST(UNHEX('61') AS STRING)", Answer: "a", least: 1, most: 1, bind: gives(sqltype.Bytes().Null(), text),
+		{Name: "UNHEX", Args: "text", Doc: "Converts a hexadecimal string to bytes. Returns NULL for invalid input.", Example: "CAST(UNHEX('61') AS STRING)", Answer: "a", least: 1, most: 1, bind: gives(sqltype.Bytes().Null(), text),
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				s := a[0].Texts[i]
 				if len(s)%2 == 1 {
@@ -66,35 +66,36 @@ func encodings() []Function {
 					u.null(e, i)
 				}
 			})},
-		{Name: "BIN", Args: "number", Doc: "In binary digits.", Example: "BIN(10)", Answer: "1010", least: 1, most: 1, bind: func(b *binding) (sqltype.Type, error) {
+		{Name: "BIN", Args: "number", Doc: "Returns the binary representation of an integer.", Example: "BIN(10)", Answer: "1010", least: 1, most: 1, bind: func(b *binding) (sqltype.Type, error) {
 			if k := b.args[0].Type.Kind; !k.Integer() && k != sqltype.Null {
-				return text, fmt.Errorf("BIN takes a whole number, not %s", b.args[0].Type.Plain())
+				return text, fmt.Errorf("BIN requires an integer, got %s", b.args[0].Type.Plain())
 			}
 			return gives(text, long)(b)
 		},
 			run: textOf(func(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 				return strconv.AppendUint(dst, uint64(a[0].Ints[i]), 2)
 			})},
-		{Name: "URL_ENCODE", Args: "text", Doc: "As it stands in the query of an address.", Example: "URL_ENCODE('a b&c')", Answer: "a+b%26c", least: 1, most: 1, bind: gives(text.Null(), text),
+		{Name: "URL_ENCODE", Args: "text", Doc: "Encodes the string for use in a URL query.", Example: "URL_ENCODE('a b&c')", Answer: "a+b%26c", least: 1, most: 1, bind: gives(text.Null(), text),
 			run: mapped(func(s string) string { return strings.NewReplacer("%2A", "*", "~", "%7E").Replace(url.QueryEscape(s)) })},
-		{Name: "URL_DECODE", Args: "text", Doc: "What a part of an address says; NULL if it is none.", Example: "URL_DECODE('a+b%26c')", Answer: "a b&c", least: 1, most: 1, bind: gives(text.Null(), text),
+		{Name: "URL_DECODE", Args: "text", Doc: "Decodes a URL-encoded string. Returns NULL for invalid input.", Example: "URL_DECODE('a+b%26c')", Answer: "a b&c", least: 1, most: 1, bind: gives(text.Null(), text),
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				s, err := url.QueryUnescape(a[0].Texts[i])
 				if u.out.Texts[i] = s; err != nil {
 					u.null(e, i)
 				}
 			})},
-		{Name: "PARSE_URL", Args: "address, part[, key]", Doc: "A part of an address: HOST, PATH, QUERY, REF, PROTOCOL, FILE, AUTHORITY or USERINFO; of QUERY the value of a key.", Example: "PARSE_URL('http://example.com/a?k=1', 'QUERY', 'k')", Answer: "1",
+		{Name: "PARSE_URL", Args: "url, part[, key]", Doc: "Returns a part of a URL: HOST, PATH, QUERY, REF, PROTOCOL, FILE, AUTHORITY or USERINFO. With QUERY and a key, returns " +
+			"the value of that parameter.", Example: "PARSE_URL('http://example.com/a?k=1', 'QUERY', 'k')", Answer: "1",
 			least: 2, most: 3, bind: gives(text.Null(), text), run: byRow(urlPart)},
-		{Name: "ENCODE", Args: "text, character set", Doc: "The bytes of a text in UTF-8, UTF-16, UTF-16BE, UTF-16LE, ISO-8859-1 or US-ASCII.", Example: "HEX(CAST(ENCODE('a', 'UTF-16BE') AS STRING))", Answer: "0061", least: 2, most: 2,
+		{Name: "ENCODE", Args: "text, charset", Doc: "Encodes the string as UTF-8, UTF-16, UTF-16BE, UTF-16LE, ISO-8859-1 or US-ASCII.", Example: "HEX(CAST(ENCODE('a', 'UTF-16BE') AS STRING))", Answer: "0061", least: 2, most: 2,
 			bind: gives(sqltype.Bytes(), text), run: byRow(encode)},
-		{Name: "DECODE", Args: "bytes, character set", Doc: "The text that bytes are in a character set.", Example: "DECODE(X'E9', 'ISO-8859-1')", Answer: "é", least: 2, most: 2, bind: gives(text, sqltype.Bytes(), text), run: byRow(decode)},
+		{Name: "DECODE", Args: "bytes, charset", Doc: "Decodes bytes in the given character set to a string.", Example: "DECODE(X'E9', 'ISO-8859-1')", Answer: "é", least: 2, most: 2, bind: gives(text, sqltype.Bytes(), text), run: byRow(decode)},
 	}
 }
 
 // digest is a hash in hexadecimal digits.
 func digest(name, example, answer string, make func() hash.Hash) Function {
-	return Function{Name: name, Args: "text", Doc: "The " + name + " hash, in small hexadecimal digits.", Example: example, Answer: answer, least: 1, most: 1,
+	return Function{Name: name, Args: "text", Doc: "The " + name + " hash as a lowercase hexadecimal string.", Example: example, Answer: answer, least: 1, most: 1,
 		bind: bytesOrText(sqltype.Type{Kind: sqltype.Char, Precision: 2 * make().Size()}),
 		run: textOf(func(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 			return appendDigest(dst, make(), a[0].Texts[i])
@@ -112,7 +113,7 @@ var sha2Hashes = map[int64]func() hash.Hash{224: sha256.New224, 256: sha256.New,
 func sha2(e *Eval, u *unit, i int32, a []*Vector) {
 	make := sha2Hashes[a[1].Ints[i]]
 	if make == nil {
-		e.fail(i, "SHA2 has 224, 256, 384 or 512 bits, not %d", a[1].Ints[i])
+		e.fail(i, "SHA2 requires a length of 224, 256, 384 or 512 bits, got %d", a[1].Ints[i])
 		u.null(e, i)
 		return
 	}
@@ -150,7 +151,7 @@ func encode(e *Eval, u *unit, i int32, a []*Vector) {
 			}
 		}
 	default:
-		e.fail(i, "%q is no character set; there are UTF-8, UTF-16, UTF-16BE, UTF-16LE, ISO-8859-1 and US-ASCII", clipped(a[1].Texts[i]))
+		e.fail(i, "unsupported character set %q; use UTF-8, UTF-16, UTF-16BE, UTF-16LE, ISO-8859-1 or US-ASCII", clipped(a[1].Texts[i]))
 		u.null(e, i)
 		return
 	}
@@ -186,7 +187,7 @@ func decode(e *Eval, u *unit, i int32, a []*Vector) {
 		}
 		out = []byte(string(utf16.Decode(codes)))
 	default:
-		e.fail(i, "%q is no character set; there are UTF-8, UTF-16, UTF-16BE, UTF-16LE, ISO-8859-1 and US-ASCII", clipped(a[1].Texts[i]))
+		e.fail(i, "unsupported character set %q; use UTF-8, UTF-16, UTF-16BE, UTF-16LE, ISO-8859-1 or US-ASCII", clipped(a[1].Texts[i]))
 		u.null(e, i)
 		return
 	}

@@ -176,10 +176,10 @@ func BenchmarkKernels(b *testing.B) {
 }
 
 func TestNoSuchFunctionIsNamed(t *testing.T) {
-	if _, err := Call("FOO", "UTC"); err == nil || err.Error() != "there is no function FOO" {
+	if _, err := Call("FOO", "UTC"); err == nil || err.Error() != "unknown function FOO" {
 		t.Errorf("got %v", err)
 	}
-	if _, err := Call("UPPER", "UTC"); err == nil || err.Error() != "UPPER takes 1 argument, not 0" {
+	if _, err := Call("UPPER", "UTC"); err == nil || err.Error() != "UPPER requires 1 argument, got 0" {
 		t.Errorf("got %v", err)
 	}
 }

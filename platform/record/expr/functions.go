@@ -25,6 +25,8 @@ type Function struct {
 	run         kernel
 	prepare     func(u *unit) error
 	lazy        bool // arguments behind the first are computed only where they are needed
+	// expand replaces bind for a function that is defined in terms of other expressions.
+	expand func(zone string, args []*Node) (*Node, error)
 }
 
 // binding is a call whose arguments have types and whose result has none yet.
@@ -43,7 +45,10 @@ func Call(name string, zone string, args ...*Node) (*Node, error) {
 		return nil, &UnknownError{name}
 	}
 	if len(args) < f.least || f.most >= 0 && len(args) > f.most {
-		return nil, fmt.Errorf("%s takes %s, not %d", f.Name, f.arity(), len(args))
+		return nil, fmt.Errorf("%s requires %s, got %d", f.Name, f.arity(), len(args))
+	}
+	if f.expand != nil {
+		return f.expand(zone, slices.Clone(args))
 	}
 	b := binding{name: f.Name, args: slices.Clone(args), zone: zone}
 	t, err := f.bind(&b)
@@ -60,7 +65,7 @@ func Call(name string, zone string, args ...*Node) (*Node, error) {
 // UnknownError is a function that does not exist.
 type UnknownError struct{ Name string }
 
-func (e *UnknownError) Error() string { return "there is no function " + e.Name }
+func (e *UnknownError) Error() string { return "unknown function " + e.Name }
 
 // Functions are those that are written as calls, by name.
 func Functions() []*Function {
@@ -81,7 +86,7 @@ func (f *Function) arity() string {
 	case f.least == f.most:
 		return fmt.Sprintf("%d arguments", f.most)
 	case f.most < 0:
-		return fmt.Sprintf("%d arguments or more", f.least)
+		return fmt.Sprintf("at least %d arguments", f.least)
 	}
 	return fmt.Sprintf("%d to %d arguments", f.least, f.most)
 }
@@ -98,7 +103,7 @@ func (b *binding) want(i int, t sqltype.Type) error {
 	fits := a.Type.Kind == sqltype.Null || t.Kind.Numeric() && a.Type.Kind.Numeric() ||
 		t.Kind.Instant() && (a.Type.Kind.Instant() || a.Type.Kind == sqltype.Date) || a.Op == OpConstant && a.Type.Kind.Text() && t.Kind.Temporal()
 	if !fits {
-		return fmt.Errorf("argument %d of %s is %s, not %s; CAST it", i+1, b.name, a.Type.Plain(), t.Plain())
+		return fmt.Errorf("argument %d of %s is %s, expected %s; add a CAST", i+1, b.name, a.Type.Plain(), t.Plain())
 	}
 	n, err := Cast(a, t.Or(a.Type.Nullable), b.zone)
 	if err == nil {
@@ -114,7 +119,7 @@ func (b *binding) common(first, step int) (sqltype.Type, error) {
 		next, ok := sqltype.Common(t, b.args[i].Type)
 		if !ok {
 			if next, ok = b.literal(t, i); !ok {
-				return t, fmt.Errorf("%s has no type in common for %s and %s", b.name, t.Plain(), b.args[i].Type.Plain())
+				return t, fmt.Errorf("%s: types %s and %s have no common type", b.name, t.Plain(), b.args[i].Type.Plain())
 			}
 		}
 		t = next
@@ -170,7 +175,7 @@ var table struct {
 func lookup(name string) *Function {
 	table.once.Do(func() {
 		table.byName = map[string]*Function{}
-		for _, list := range [][]Function{operators(), conditionals(), mathematics(), texts(), patterns(), encodings(), times(), timeTexts(), collections(), documents()} {
+		for _, list := range [][]Function{operators(), conditionals(), mathematics(), texts(), patterns(), encodings(), times(), timeTexts(), collections(), documents(), postgresFunctions()} {
 			for i := range list {
 				table.byName[list[i].Name] = &list[i]
 			}

@@ -12,7 +12,7 @@ import (
 func (p *Program) column(u *unit) error {
 	at := p.input.Index(u.node.Name)
 	if at < 0 {
-		return fmt.Errorf("the input has no column %q", u.node.Name)
+		return fmt.Errorf("column %q not found in the input", u.node.Name)
 	}
 	t := p.input.Fields[at].Type
 	var load func(out *Vector, c *frame.Column)
@@ -53,10 +53,10 @@ func (p *Program) column(u *unit) error {
 			}
 		}
 	default:
-		return fmt.Errorf("column %q is %s, which expressions do not read", u.node.Name, t)
+		return fmt.Errorf("column %q has type %s, which expressions do not support", u.node.Name, t)
 	}
 	if storageOf(u.node.Type) != storageOfColumn(t.Kind) {
-		return fmt.Errorf("column %q is %s and was planned as %s: apply the pipeline again", u.node.Name, t, u.node.Type.Plain())
+		return fmt.Errorf("column %q has type %s but was planned as %s; apply the pipeline again", u.node.Name, t, u.node.Type.Plain())
 	}
 	u.run = func(e *Eval, u *unit, _ []int32) {
 		c := &e.batch.Columns[at]

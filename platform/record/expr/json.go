@@ -15,37 +15,37 @@ import (
 // syntax put together.
 func documents() []Function {
 	return []Function{
-		{Name: "JSON_VALUE", Args: "json, path [RETURNING type] [NULL|ERROR|DEFAULT value ON EMPTY] [… ON ERROR]", Doc: "The single value at a path in a JSON text, as text or the type.", Example: `JSON_VALUE('{"a":[7]}', '$.a[0]')`, Answer: "7",
+		{Name: "JSON_VALUE", Args: "json, path [RETURNING type] [NULL|ERROR|DEFAULT value ON EMPTY] [… ON ERROR]", Doc: "Extracts the scalar at a path in a JSON string, as a string or as the given type.", Example: `JSON_VALUE('{"a":[7]}', '$.a[0]')`, Answer: "7",
 			least: 2, most: 5, bind: bindAtPath(text.Null()), run: everyRow(jsonValue), prepare: preparePath},
-		{Name: "JSON_QUERY", Args: "json, path [WITH WRAPPER] [NULL|EMPTY ARRAY|EMPTY OBJECT|ERROR ON EMPTY] [… ON ERROR]", Doc: "The array or object at a path in a JSON text, as JSON.", Example: `JSON_QUERY('{"a":[7, 8]}', '$.a')`, Answer: "[7,8]",
+		{Name: "JSON_QUERY", Args: "json, path [WITH WRAPPER] [NULL|EMPTY ARRAY|EMPTY OBJECT|ERROR ON EMPTY] [… ON ERROR]", Doc: "Extracts the array or object at a path in a JSON string, as JSON.", Example: `JSON_QUERY('{"a":[7, 8]}', '$.a')`, Answer: "[7,8]",
 			least: 2, most: 3, bind: bindAtPath(text.Null()), run: everyRow(jsonQuery), prepare: preparePath},
-		{Name: "JSON_EXISTS", Args: "json, path [TRUE|FALSE|UNKNOWN|ERROR ON ERROR]", Doc: "Whether a JSON text has a value other than null at a path.", Example: `JSON_EXISTS('{"a":1}', '$.b')`, Answer: "FALSE",
+		{Name: "JSON_EXISTS", Args: "json, path [TRUE|FALSE|UNKNOWN|ERROR ON ERROR]", Doc: "Returns whether a JSON string has a non-null value at a path.", Example: `JSON_EXISTS('{"a":1}', '$.b')`, Answer: "FALSE",
 			least: 2, most: 3, bind: bindAtPath(boolean.Null()), run: everyRow(jsonExists), prepare: preparePath},
-		{Name: "JSON_STRING", Args: "value", Doc: "Any value as JSON.", Example: "JSON_STRING(ARRAY['a', 'b'])", Answer: `["a","b"]`, least: 1, most: 1, bind: bindText,
+		{Name: "JSON_STRING", Args: "value", Doc: "Serializes a value as JSON.", Example: "JSON_STRING(ARRAY['a', 'b'])", Answer: `["a","b"]`, least: 1, most: 1, bind: bindText,
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				start := len(e.bytes)
 				v := a[0].item(u.args[0].storage, i)
 				e.bytes = appendJSON(e.bytes, u.args[0].node.Type, &v)
 				u.out.Texts[i] = e.keepText(start)
 			})},
-		{Name: "JSON_OBJECT", Args: "[KEY key VALUE value, …] [NULL|ABSENT ON NULL]", Doc: "A JSON object of keys and values.", Example: "JSON_OBJECT('a' VALUE 1)", Answer: `{"a":1}`,
+		{Name: "JSON_OBJECT", Args: "[KEY key VALUE value, …] [NULL|ABSENT ON NULL]", Doc: "Builds a JSON object from key-value pairs.", Example: "JSON_OBJECT('a' VALUE 1)", Answer: `{"a":1}`,
 			least: 1, most: -1, bind: bindJSON, run: everyRow(jsonObject)},
-		{Name: "JSON_ARRAY", Args: "value, … [NULL|ABSENT ON NULL]", Doc: "A JSON array of values.", Example: "JSON_ARRAY(1, 'b')", Answer: `[1,"b"]`,
+		{Name: "JSON_ARRAY", Args: "value, … [NULL|ABSENT ON NULL]", Doc: "Builds a JSON array from values.", Example: "JSON_ARRAY(1, 'b')", Answer: `[1,"b"]`,
 			least: 1, most: -1, bind: bindJSON, run: everyRow(jsonArray)},
-		{Name: "JSON", Args: "text", Doc: "A text of JSON, as a part of JSON_OBJECT and JSON_ARRAY.", Example: `JSON_ARRAY(JSON('{"a": 1}'))`, Answer: `[{"a":1}]`, least: 1, most: 1, bind: gives(text, text),
+		{Name: "JSON", Args: "text", Doc: "Embeds a JSON string in JSON_OBJECT or JSON_ARRAY without quoting it.", Example: `JSON_ARRAY(JSON('{"a": 1}'))`, Answer: `[{"a":1}]`, least: 1, most: 1, bind: gives(text, text),
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				if !json.Valid([]byte(a[0].Texts[i])) {
-					e.fail(i, "%s is no JSON", clipped(a[0].Texts[i]))
+					e.fail(i, "invalid JSON: %s", clipped(a[0].Texts[i]))
 					u.null(e, i)
 					return
 				}
 				u.out.Texts[i] = string(appendTidy(nil, strings.TrimLeft(a[0].Texts[i], jsonBlank)))
 			})},
-		{Name: "JSON_QUOTE", Args: "text", Doc: "The text as JSON writes it.", Example: `JSON_QUOTE('a"b')`, Answer: `"a\"b"`, least: 1, most: 1, bind: gives(text, text),
+		{Name: "JSON_QUOTE", Args: "text", Doc: "Quotes and escapes a string as a JSON string.", Example: `JSON_QUOTE('a"b')`, Answer: `"a\"b"`, least: 1, most: 1, bind: gives(text, text),
 			run: textOf(func(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 				return appendASCII(dst, a[0].Texts[i])
 			})},
-		{Name: "JSON_UNQUOTE", Args: "text", Doc: "What a text of JSON says; any other text as it stands.", Example: `JSON_UNQUOTE('"a"')`, Answer: "a", least: 1, most: 1, bind: gives(text, text),
+		{Name: "JSON_UNQUOTE", Args: "text", Doc: "Unquotes a JSON string. Any other input is returned unchanged.", Example: `JSON_UNQUOTE('"a"')`, Answer: "a", least: 1, most: 1, bind: gives(text, text),
 			run: mapped(func(s string) string {
 				if len(s) > 1 && s[0] == '"' && json.Valid([]byte(s)) {
 					return jsonText(s)
@@ -74,7 +74,7 @@ func bindAtPath(result sqltype.Type) func(*binding) (sqltype.Type, error) {
 		}
 		p := b.args[1]
 		if p.Op != OpConstant || !p.Type.Kind.Text() {
-			return result, fmt.Errorf("the path of %s is a text that stands there, such as '$.a'", b.name)
+			return result, fmt.Errorf("the path of %s must be a string literal, such as '$.a'", b.name)
 		}
 		if _, err := parsePath(p.Value.Text); err != nil {
 			return result, err
@@ -153,7 +153,7 @@ func (u *unit) otherwise(e *Eval, i int32, a []*Vector, o outcome) {
 		v := a[value].item(inTexts, i)
 		u.give(e, i, &v)
 	case "ERROR":
-		e.fail(i, "%s finds nothing at %s", u.node.Name, u.args[1].node.Value.Text)
+		e.fail(i, "%s found no value at path %s", u.node.Name, u.args[1].node.Value.Text)
 		u.null(e, i)
 	case "EMPTY ARRAY":
 		u.out.Texts[i] = "[]"
@@ -264,7 +264,7 @@ func jsonExists(e *Eval, u *unit, i int32, a []*Vector) {
 	case "UNKNOWN":
 		u.null(e, i)
 	case "ERROR":
-		e.fail(i, "JSON_EXISTS finds nothing at %s", u.args[1].node.Value.Text)
+		e.fail(i, "JSON_EXISTS found no value at path %s", u.args[1].node.Value.Text)
 		u.null(e, i)
 	}
 }
@@ -320,7 +320,7 @@ func jsonObject(e *Eval, u *unit, i int32, a []*Vector) {
 	for n := 1; n+1 < len(a); n += 2 {
 		switch {
 		case a[n].Null(i):
-			e.fail(i, "a key of JSON_OBJECT is NULL")
+			e.fail(i, "the keys of JSON_OBJECT must not be NULL")
 		case a[n+1].Null(i) && modes[0] == 'A':
 		default:
 			key := string(appendValue(nil, u.args[n].node.Type, a[n], i))
@@ -374,7 +374,7 @@ func jsonOfParts(e *Eval, u *unit, i int32, a []*Vector) {
 		key, value := jsonText(rest[:end]), rest[end+1:]
 		end = jsonEnd(value)
 		if slices.ContainsFunc(members, func(m member) bool { return m.key == key }) {
-			e.fail(i, "JSON_OBJECTAGG has the key %s twice", clipped(key))
+			e.fail(i, "duplicate key %s in JSON_OBJECTAGG", clipped(key))
 			u.null(e, i)
 			return
 		}

@@ -35,7 +35,7 @@ func parsePath(s string) (*path, error) {
 	}
 	full, err := jsonpath.Parse(s)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no path into JSON such as '$.a.b[0]': %w", clipped(s), err)
+		return nil, fmt.Errorf("invalid JSON path %q (expected a path such as '$.a.b[0]'): %w", clipped(s), err)
 	}
 	segments := full.Query().Segments()
 	for len(segments) > 0 {

@@ -10,7 +10,7 @@ import (
 func bindMap(b *binding) (sqltype.Type, error) {
 	t := sqltype.Type{Kind: sqltype.Map}
 	if len(b.args) == 0 || len(b.args)%2 != 0 {
-		return t, fmt.Errorf("MAP has keys and values by turns")
+		return t, fmt.Errorf("MAP requires an even number of arguments (key, value, ...)")
 	}
 	for i := range 2 {
 		elem, err := b.common(i, 2)
@@ -18,7 +18,7 @@ func bindMap(b *binding) (sqltype.Type, error) {
 			return t, err
 		}
 		if elem.Kind == sqltype.Null {
-			return t, fmt.Errorf("a MAP of bare NULLs has no type; CAST one of them")
+			return t, fmt.Errorf("cannot infer the type of a MAP of untyped NULLs; CAST one of them")
 		}
 		elem.Nullable = false
 		for at := i; at < len(b.args); at += 2 {
@@ -45,7 +45,7 @@ func setEntry(entries []Constant, key, value Constant) []Constant {
 
 func (b *binding) aMap() error {
 	if b.args[0].Type.Kind != sqltype.Map {
-		return fmt.Errorf("%s wants a map, not %s", b.name, b.args[0].Type.Plain())
+		return fmt.Errorf("%s requires a map, got %s", b.name, b.args[0].Type.Plain())
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func mapOfText(e *Eval, u *unit, i int32, a []*Vector) {
 	}
 	between, equals := known[0].of(patterns[0], asIs), known[1].of(patterns[1], asIs)
 	if between == nil || equals == nil {
-		e.fail(i, "STR_TO_MAP: %q or %q is no regular expression", clipped(patterns[0]), clipped(patterns[1]))
+		e.fail(i, "STR_TO_MAP: %q or %q is not a valid regular expression", clipped(patterns[0]), clipped(patterns[1]))
 		u.null(e, i)
 		return
 	}

@@ -17,32 +17,32 @@ var double = sqltype.Of(sqltype.Double)
 // mathematics are the functions of numbers.
 func mathematics() []Function {
 	return []Function{
-		{Name: "ABS", Args: "number", Doc: "The number without its sign.", Example: "ABS(-3)", Answer: "3", least: 1, most: 1, bind: bindNumber, run: byRow(absolute)},
-		{Name: "SIGN", Args: "number", Doc: "-1, 0 or 1, in the number's type.", Example: "SIGN(-3)", Answer: "-1", least: 1, most: 1, bind: bindNumber, run: byRow(sign)},
-		{Name: "MOD", Args: "a, b", Doc: "The remainder, with the sign of a.", Example: "MOD(-7, 3)", Answer: "-1", least: 2, most: 2, bind: bindRemainder, run: arithmetic('%')},
-		{Name: "CEIL", Args: "number", Doc: "The next whole number upwards.", Example: "CEIL(1.2)", Answer: "2", least: 1, most: 2, bind: bindWhole, run: byRow(whole(math.Ceil, 1)), prepare: prepareFloor},
-		{Name: "FLOOR", Args: "number", Doc: "The next whole number downwards.", Example: "FLOOR(-1.2)", Answer: "-2", least: 1, most: 2, bind: bindWhole, run: byRow(whole(math.Floor, -1)), prepare: prepareFloor},
-		{Name: "ROUND", Args: "number[, digits]", Doc: "Rounded to so many decimals, halves away from zero.", Example: "ROUND(2.345, 2)", Answer: "2.35", least: 1, most: 2, bind: bindRound, run: byRow(round(true))},
-		{Name: "TRUNCATE", Args: "number[, digits]", Doc: "Cut to so many decimals.", Example: "TRUNCATE(2.345, 2)", Answer: "2.34", least: 1, most: 2, bind: bindRound, run: byRow(round(false))},
-		real1("SQRT", "The square root; NaN of a negative number.", "SQRT(9)", "3.0", math.Sqrt),
-		real1("EXP", "e to the power of the number.", "EXP(0)", "1.0", exp),
-		real1("LN", "The natural logarithm.", "LN(1)", "0.0", ln),
-		real1("LOG10", "The logarithm to the base 10.", "LOG10(1000)", "3.0", log10),
-		real1("LOG2", "The logarithm to the base 2.", "LOG2(8)", "3.0", log2),
-		real1("SIN", "The sine of an angle in radians.", "SIN(0)", "0.0", sin),
-		real1("COS", "The cosine of an angle in radians.", "COS(0)", "1.0", cos),
-		real1("TAN", "The tangent of an angle in radians.", "TAN(0)", "0.0", tan),
-		real1("SINH", "The hyperbolic sine.", "SINH(0)", "0.0", sinh),
-		real1("COSH", "The hyperbolic cosine.", "COSH(0)", "1.0", cosh),
-		real1("TANH", "The hyperbolic tangent.", "TANH(0)", "0.0", tanh),
-		real1("COT", "The cotangent of an angle in radians.", "ROUND(COT(PI() / 4), 9)", "1.0", func(v float64) float64 { return 1 / tan(v) }),
-		real1("ASIN", "The angle in radians with that sine.", "ASIN(0)", "0.0", asin),
-		real1("ACOS", "The angle in radians with that cosine.", "ACOS(1)", "0.0", acos),
-		real1("ATAN", "The angle in radians with that tangent.", "ATAN(0)", "0.0", atan),
-		real1("DEGREES", "An angle in radians as degrees.", "DEGREES(PI())", "180.0", func(v float64) float64 { return v * (180 / math.Pi) }),
-		real1("RADIANS", "An angle in degrees as radians.", "RADIANS(0)", "0.0", func(v float64) float64 { return v * (math.Pi / 180) }),
-		real2("ATAN2", "y, x", "The angle in radians of a point.", "ATAN2(0, 1)", "0.0", atan2),
-		{Name: "LOG", Args: "[base, ]number", Doc: "The logarithm to a base, or the natural one.", Example: "LOG(2, 8)", Answer: "3.0", least: 1, most: 2, bind: gives(double, double),
+		{Name: "ABS", Args: "number", Doc: "Returns the absolute value.", Example: "ABS(-3)", Answer: "3", least: 1, most: 1, bind: bindNumber, run: byRow(absolute)},
+		{Name: "SIGN", Args: "number", Doc: "Returns the sign as -1, 0 or 1, in the type of the argument.", Example: "SIGN(-3)", Answer: "-1", least: 1, most: 1, bind: bindNumber, run: byRow(sign)},
+		{Name: "MOD", Args: "a, b", Doc: "Returns the remainder of a divided by b, with the sign of a.", Example: "MOD(-7, 3)", Answer: "-1", least: 2, most: 2, bind: bindRemainder, run: arithmetic('%')},
+		{Name: "CEIL", Args: "number", Doc: "Rounds up to the nearest integer.", Example: "CEIL(1.2)", Answer: "2", least: 1, most: 2, bind: bindWhole, run: byRow(whole(math.Ceil, 1)), prepare: prepareFloor},
+		{Name: "FLOOR", Args: "number", Doc: "Rounds down to the nearest integer.", Example: "FLOOR(-1.2)", Answer: "-2", least: 1, most: 2, bind: bindWhole, run: byRow(whole(math.Floor, -1)), prepare: prepareFloor},
+		{Name: "ROUND", Args: "number[, digits]", Doc: "Rounds to the given number of decimal places. Halves are rounded away from zero.", Example: "ROUND(2.345, 2)", Answer: "2.35", least: 1, most: 2, bind: bindRound, run: byRow(round(true))},
+		{Name: "TRUNCATE", Args: "number[, digits]", Doc: "Truncates to the given number of decimal places.", Example: "TRUNCATE(2.345, 2)", Answer: "2.34", least: 1, most: 2, bind: bindRound, run: byRow(round(false))},
+		real1("SQRT", "Returns the square root, or NaN for a negative number.", "SQRT(9)", "3.0", math.Sqrt),
+		real1("EXP", "Returns e raised to the power of the number.", "EXP(0)", "1.0", exp),
+		real1("LN", "Returns the natural logarithm.", "LN(1)", "0.0", ln),
+		real1("LOG10", "Returns the base-10 logarithm.", "LOG10(1000)", "3.0", log10),
+		real1("LOG2", "Returns the base-2 logarithm.", "LOG2(8)", "3.0", log2),
+		real1("SIN", "Returns the sine of an angle in radians.", "SIN(0)", "0.0", sin),
+		real1("COS", "Returns the cosine of an angle in radians.", "COS(0)", "1.0", cos),
+		real1("TAN", "Returns the tangent of an angle in radians.", "TAN(0)", "0.0", tan),
+		real1("SINH", "Returns the hyperbolic sine.", "SINH(0)", "0.0", sinh),
+		real1("COSH", "Returns the hyperbolic cosine.", "COSH(0)", "1.0", cosh),
+		real1("TANH", "Returns the hyperbolic tangent.", "TANH(0)", "0.0", tanh),
+		real1("COT", "Returns the cotangent of an angle in radians.", "ROUND(COT(PI() / 4), 9)", "1.0", func(v float64) float64 { return 1 / tan(v) }),
+		real1("ASIN", "Returns the arc sine in radians.", "ASIN(0)", "0.0", asin),
+		real1("ACOS", "Returns the arc cosine in radians.", "ACOS(1)", "0.0", acos),
+		real1("ATAN", "Returns the arc tangent in radians.", "ATAN(0)", "0.0", atan),
+		real1("DEGREES", "Converts radians to degrees.", "DEGREES(PI())", "180.0", func(v float64) float64 { return v * (180 / math.Pi) }),
+		real1("RADIANS", "Converts degrees to radians.", "RADIANS(0)", "0.0", func(v float64) float64 { return v * (math.Pi / 180) }),
+		real2("ATAN2", "y, x", "Returns the arc tangent of y / x in radians.", "ATAN2(0, 1)", "0.0", atan2),
+		{Name: "LOG", Args: "[base, ]number", Doc: "Returns the logarithm to the given base, or the natural logarithm if no base is given.", Example: "LOG(2, 8)", Answer: "3.0", least: 1, most: 2, bind: gives(double, double),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				switch v := ln(a[len(a)-1].Reals[i]); {
 				case len(a) == 1:
@@ -55,21 +55,21 @@ func mathematics() []Function {
 					u.out.Reals[i] = v / ln(a[0].Reals[i])
 				}
 			})},
-		{Name: "PI", Doc: "The ratio of a circle's circumference to its diameter.", Example: "ROUND(PI(), 2)", Answer: "3.14", bind: gives(double), run: always(math.Pi)},
-		{Name: "E", Doc: "The base of the natural logarithm.", Example: "ROUND(E(), 2)", Answer: "2.72", bind: gives(double), run: always(math.E)},
-		{Name: "RAND", Args: "[seed]", Doc: "A number from 0 on and below 1 by chance.", Example: "RAND() < 1", Answer: "TRUE", Impure: true, most: 1, bind: gives(double, integer),
+		{Name: "PI", Doc: "Returns the constant pi.", Example: "ROUND(PI(), 2)", Answer: "3.14", bind: gives(double), run: always(math.Pi)},
+		{Name: "E", Doc: "Returns the constant e, the base of the natural logarithm.", Example: "ROUND(E(), 2)", Answer: "2.72", bind: gives(double), run: always(math.E)},
+		{Name: "RAND", Args: "[seed]", Doc: "Returns a pseudorandom number from 0 (inclusive) to 1 (exclusive).", Example: "RAND() < 1", Answer: "TRUE", Impure: true, most: 1, bind: gives(double, integer),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) { u.out.Reals[i] = u.chance(a, i).Float64() })},
-		{Name: "RAND_INTEGER", Args: "[seed, ]limit", Doc: "A whole number from 0 on and below a limit by chance.", Example: "RAND_INTEGER(10) < 10", Answer: "TRUE", Impure: true, least: 1, most: 2, bind: gives(integer, integer),
+		{Name: "RAND_INTEGER", Args: "[seed, ]limit", Doc: "Returns a pseudorandom integer from 0 (inclusive) to the limit (exclusive).", Example: "RAND_INTEGER(10) < 10", Answer: "TRUE", Impure: true, least: 1, most: 2, bind: gives(integer, integer),
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				limit := a[len(a)-1].Ints[i]
 				if limit < 1 {
-					e.fail(i, "RAND_INTEGER wants a limit above 0, not %d", limit)
+					e.fail(i, "RAND_INTEGER requires a positive limit, got %d", limit)
 					u.null(e, i)
 					return
 				}
 				u.out.Ints[i] = u.chance(a[:len(a)-1], i).Int64N(limit)
 			})},
-		{Name: "UUID", Doc: "A random identifier.", Example: "CHAR_LENGTH(UUID())", Answer: "36", Impure: true, bind: gives(sqltype.Type{Kind: sqltype.Char, Precision: 36}),
+		{Name: "UUID", Doc: "Returns a random (version 4) UUID.", Example: "CHAR_LENGTH(UUID())", Answer: "36", Impure: true, bind: gives(sqltype.Type{Kind: sqltype.Char, Precision: 36}),
 			run: textOf(func(dst []byte, _ *unit, _ int32, _ []*Vector) []byte {
 				var b [16]byte
 				binary.BigEndian.PutUint64(b[:], rand.Uint64())
@@ -77,7 +77,7 @@ func mathematics() []Function {
 				b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80 // version 4
 				return fmt.Appendf(dst, "%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 			})},
-		{Name: "POWER", Args: "base, exponent", Doc: "The base to the power of the exponent.", Example: "POWER(2, 10)", Answer: "1024.0", least: 2, most: 2, bind: gives(double, double),
+		{Name: "POWER", Args: "base, exponent", Doc: "Returns the base raised to the power of the exponent.", Example: "POWER(2, 10)", Answer: "1024.0", least: 2, most: 2, bind: gives(double, double),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) { u.out.Reals[i] = pow(a[0].Reals[i], a[1].Reals[i]) })},
 	}
 }
@@ -118,7 +118,7 @@ func (u *unit) chance(seed []*Vector, i int32) *rand.Rand {
 func bindNumber(b *binding) (sqltype.Type, error) {
 	t := b.args[0].Type
 	if !t.Kind.Numeric() {
-		return t, fmt.Errorf("%s wants a number, not %s", b.name, t.Plain())
+		return t, fmt.Errorf("%s requires a number, got %s", b.name, t.Plain())
 	}
 	return t, nil
 }
@@ -167,7 +167,7 @@ func bindWhole(b *binding) (sqltype.Type, error) {
 		return b.unitOfTime()
 	}
 	if len(b.args) != 1 {
-		return b.args[0].Type, fmt.Errorf("%s to a unit wants a date or time, not %s", b.name, b.args[0].Type.Plain())
+		return b.args[0].Type, fmt.Errorf("%s with a time unit requires a date or time, got %s", b.name, b.args[0].Type.Plain())
 	}
 	t, err := bindNumber(b)
 	if t.Kind == sqltype.Decimal {
@@ -203,7 +203,7 @@ func bindRound(b *binding) (sqltype.Type, error) {
 	digits := int64(0)
 	if len(b.args) == 2 {
 		if !b.args[1].Type.Kind.Integer() {
-			return t, fmt.Errorf("the digits of %s are a whole number, not %s", b.name, b.args[1].Type.Plain())
+			return t, fmt.Errorf("the number of digits in %s must be an integer, got %s", b.name, b.args[1].Type.Plain())
 		}
 		if b.args[1].Op != OpConstant {
 			return t.Or(b.nullable()), nil

@@ -48,7 +48,7 @@ func operators() []Function {
 // required refuses a row without a value for a column that is NOT NULL.
 func required(e *Eval, u *unit, i int32, a []*Vector) {
 	if a[0].Null(i) {
-		e.fail(i, "%s is NOT NULL, and there is no value for it", a[1].Texts[i])
+		e.fail(i, "NULL value in NOT NULL column %s", a[1].Texts[i])
 		u.null(e, i)
 		return
 	}
@@ -56,14 +56,14 @@ func required(e *Eval, u *unit, i int32, a []*Vector) {
 }
 
 func notByName(b *binding) (sqltype.Type, error) {
-	return sqltype.Type{}, fmt.Errorf("write %s(value AS type)", b.name)
+	return sqltype.Type{}, fmt.Errorf("use the syntax %s(value AS type)", b.name)
 }
 
 // bare refuses a NULL that stands there without a type.
 func (b *binding) bare() error {
 	for i, a := range b.args {
 		if a.Type.Kind == sqltype.Null {
-			return fmt.Errorf("argument %d of %s is a bare NULL, which has no type; write CAST(NULL AS a type)", i+1, b.name)
+			return fmt.Errorf("argument %d of %s is an untyped NULL; use CAST(NULL AS type)", i+1, b.name)
 		}
 	}
 	return nil
@@ -86,7 +86,7 @@ func bindArithmetic(b *binding) (sqltype.Type, error) {
 	}
 	t, ok := sqltype.Arithmetic(b.name[0], x, y)
 	if !ok {
-		return t, fmt.Errorf("%s %s %s: both have to be numbers", x.Plain(), b.name, y.Plain())
+		return t, fmt.Errorf("cannot evaluate %s %s %s: both operands must be numeric", x.Plain(), b.name, y.Plain())
 	}
 	if b.name == "%" && t.Kind.Integer() {
 		return t, nil // the remainder has the type of the second, for which the first may be too large
@@ -109,7 +109,7 @@ func bindArithmetic(b *binding) (sqltype.Type, error) {
 func bindSigned(b *binding) (sqltype.Type, error) {
 	t := b.args[0].Type
 	if !t.Kind.Numeric() && !t.Kind.Interval() {
-		return t, fmt.Errorf("a minus stands before %s, which is no number", t.Plain())
+		return t, fmt.Errorf("unary minus requires a number, got %s", t.Plain())
 	}
 	return t, nil
 }
@@ -118,13 +118,13 @@ func bindComparison(b *binding) (sqltype.Type, error) {
 	x, y := b.args[0].Type, b.args[1].Type
 	// An exact number beside an approximate one is compared as DOUBLE.
 	if _, err := b.common(0, 1); err != nil {
-		return boolean, fmt.Errorf("%s %s %s cannot be compared; CAST one of them", x.Plain(), b.name, y.Plain())
+		return boolean, fmt.Errorf("cannot compare %s %s %s; CAST one of the operands", x.Plain(), b.name, y.Plain())
 	}
 	if x.Kind.Nested() && b.name != "=" && b.name != "<>" && b.name[0] != 'I' {
-		return boolean, fmt.Errorf("%s has no order", x.Plain())
+		return boolean, fmt.Errorf("values of type %s cannot be ordered", x.Plain())
 	}
 	if (x.Kind == sqltype.Date) != (y.Kind == sqltype.Date) && (x.Kind.Instant() || y.Kind.Instant()) {
-		return boolean, fmt.Errorf("%s %s %s cannot be compared; CAST one of them", x.Plain(), b.name, y.Plain())
+		return boolean, fmt.Errorf("cannot compare %s %s %s; CAST one of the operands", x.Plain(), b.name, y.Plain())
 	}
 	return boolean.Or(b.nullable()), nil
 }
@@ -142,24 +142,24 @@ func bindTruth(b *binding) (sqltype.Type, error) { return boolean, b.want(0, boo
 func conditionals() []Function {
 	return []Function{
 		{Name: "CASE", least: 3, most: -1, bind: bindCase, run: branches, lazy: true},
-		{Name: "IF", Args: "condition, then, else", Doc: "One value if the condition is TRUE, else the other.", Example: "IF(1 < 2, 'yes', 'no')", Answer: "yes",
+		{Name: "IF", Args: "condition, then, else", Doc: "Returns the second argument if the condition is TRUE, otherwise the third.", Example: "IF(1 < 2, 'yes', 'no')", Answer: "yes",
 			least: 3, most: 3, bind: bindCase, run: branches, lazy: true},
-		{Name: "COALESCE", Args: "value, …", Doc: "The first value that is not NULL.", Example: "COALESCE(NULL, 'b', 'c')", Answer: "b",
+		{Name: "COALESCE", Args: "value, …", Doc: "Returns the first argument that is not NULL.", Example: "COALESCE(NULL, 'b', 'c')", Answer: "b",
 			least: 1, most: -1, bind: bindCoalesce, run: coalesce, lazy: true},
-		{Name: "IFNULL", Args: "value, instead", Doc: "The value, or another where it is NULL.", Example: "IFNULL(NULL, 5)", Answer: "5",
+		{Name: "IFNULL", Args: "value, replacement", Doc: "Returns the value, or the replacement if the value is NULL.", Example: "IFNULL(NULL, 5)", Answer: "5",
 			least: 2, most: 2, bind: bindCoalesce, run: coalesce, lazy: true},
-		{Name: "NULLIF", Args: "a, b", Doc: "NULL if both are equal, else the first.", Example: "NULLIF(3, 3)", Answer: "NULL",
+		{Name: "NULLIF", Args: "a, b", Doc: "Returns NULL if the arguments are equal, otherwise the first argument.", Example: "NULLIF(3, 3)", Answer: "NULL",
 			least: 2, most: 2, bind: bindNullIf, run: branches, lazy: true},
-		{Name: "TYPEOF", Args: "value", Doc: "The type of a value, as text.", Example: "TYPEOF(1 + 1.5)", Answer: "DECIMAL(12, 1) NOT NULL", least: 1, most: 2,
+		{Name: "TYPEOF", Args: "value", Doc: "Returns the data type of the value as a string.", Example: "TYPEOF(1 + 1.5)", Answer: "DECIMAL(12, 1) NOT NULL", least: 1, most: 2,
 			bind: func(b *binding) (sqltype.Type, error) { return text.Null(), nil },
 			run: everyRow(func(_ *Eval, u *unit, i int32, _ []*Vector) {
 				if u.out.Texts[i] = "NULL"; u.args[0].node.Type.Kind != sqltype.Null {
 					u.out.Texts[i] = u.args[0].node.Type.String()
 				}
 			})},
-		{Name: "GREATEST", Args: "value, …", Doc: "The greatest value; NULL if one is NULL.", Example: "GREATEST(1, 3, 2)", Answer: "3",
+		{Name: "GREATEST", Args: "value, …", Doc: "Returns the largest argument, or NULL if any argument is NULL.", Example: "GREATEST(1, 3, 2)", Answer: "3",
 			least: 1, most: -1, bind: bindExtreme, run: extreme(1)},
-		{Name: "LEAST", Args: "value, …", Doc: "The least value; NULL if one is NULL.", Example: "LEAST(2, 1, 3)", Answer: "1",
+		{Name: "LEAST", Args: "value, …", Doc: "Returns the smallest argument, or NULL if any argument is NULL.", Example: "LEAST(2, 1, 3)", Answer: "1",
 			least: 1, most: -1, bind: bindExtreme, run: extreme(-1)},
 	}
 }
@@ -168,7 +168,7 @@ func conditionals() []Function {
 func bindCase(b *binding) (sqltype.Type, error) {
 	n := len(b.args)
 	if n%2 == 0 {
-		return boolean, fmt.Errorf("%s lacks a value", b.name)
+		return boolean, fmt.Errorf("%s is missing a result value", b.name)
 	}
 	for i := 0; i+1 < n; i += 2 {
 		if err := b.want(i, boolean); err != nil {
@@ -221,7 +221,7 @@ func bindNullIf(b *binding) (sqltype.Type, error) {
 func bindExtreme(b *binding) (sqltype.Type, error) {
 	t, err := b.common(0, 1)
 	if err == nil && t.Kind.Nested() {
-		err = fmt.Errorf("%s has no order of %s", b.name, t.Plain())
+		err = fmt.Errorf("%s cannot order values of type %s", b.name, t.Plain())
 	}
 	return t.Or(b.nullable()), err
 }

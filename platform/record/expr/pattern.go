@@ -16,7 +16,7 @@ func appendPattern(dst []byte, t time.Time, pattern string) ([]byte, error) {
 			end := strings.IndexByte(pattern[i+1:], '\'')
 			switch {
 			case end < 0:
-				return dst, fmt.Errorf("the pattern %q has a quote without its end", pattern)
+				return dst, fmt.Errorf("unterminated quote in date pattern %q", pattern)
 			case end == 0:
 				dst = append(dst, '\'')
 			default:
@@ -33,7 +33,8 @@ func appendPattern(dst []byte, t time.Time, pattern string) ([]byte, error) {
 		if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' {
 			var ok bool
 			if dst, ok = appendField(dst, t, c, n); !ok {
-				return dst, fmt.Errorf("the pattern %q has %q, which is not known; there are y M d H h K k m s S n A a E e D Q Y w W G, and texts in single quotes", pattern, strings.Repeat(string(c), n))
+				return dst, fmt.Errorf("date pattern %q contains the unsupported letter %q; use y M d H h K k m s S n A a E e D Q Y w W G, and put literal text "+
+					"in single quotes", pattern, strings.Repeat(string(c), n))
 			}
 			continue
 		}

@@ -15,24 +15,24 @@ func patterns() []Function {
 	}
 	return []Function{
 		{Name: "LIKE", least: 2, most: 3, bind: gives(boolean, text), run: byRow(like), prepare: prepareLike},
-		{Name: "REGEXP", Args: "text, pattern", Doc: "Whether a regular expression matches somewhere in the text.", Example: "REGEXP('a1', '[0-9]')", Answer: "TRUE",
+		{Name: "REGEXP", Args: "text, pattern", Doc: "Returns whether the regular expression matches any part of the string.", Example: "REGEXP('a1', '[0-9]')", Answer: "TRUE",
 			least: 2, most: 2, bind: gives(boolean, text), run: byPattern(matches)},
-		{Name: "REGEXP_EXTRACT", Args: "text, pattern[, group]", Doc: "What a regular expression, or one of its groups, matches first; NULL if nothing.", Example: "REGEXP_EXTRACT('id=42', 'id=([0-9]+)', 1)", Answer: "42",
+		{Name: "REGEXP_EXTRACT", Args: "text, pattern[, group]", Doc: "Returns the first match of the regular expression or of one of its groups, or NULL if there is no match.", Example: "REGEXP_EXTRACT('id=42', 'id=([0-9]+)', 1)", Answer: "42",
 			least: 2, most: 3, bind: gives(text.Null(), text, text, integer), run: byPattern(extract)},
-		{Name: "REGEXP_REPLACE", Args: "text, pattern, new", Doc: "With every match of a regular expression replaced by a text.", Example: "REGEXP_REPLACE('a1b22', '[0-9]+', '#')", Answer: "a#b#",
+		{Name: "REGEXP_REPLACE", Args: "text, pattern, replacement", Doc: "Replaces every match of the regular expression.", Example: "REGEXP_REPLACE('a1b22', '[0-9]+', '#')", Answer: "a#b#",
 			least: 3, most: 3, bind: gives(text, text), run: byPattern(replacePattern)},
-		{Name: "REGEXP_COUNT", Args: "text, pattern", Doc: "How often a regular expression matches.", Example: "REGEXP_COUNT('a1b22', '[0-9]+')", Answer: "2", least: 2, most: 2, bind: optional(integer),
+		{Name: "REGEXP_COUNT", Args: "text, pattern", Doc: "Returns the number of matches of the regular expression.", Example: "REGEXP_COUNT('a1b22', '[0-9]+')", Answer: "2", least: 2, most: 2, bind: optional(integer),
 			run: matching(func(_ *Eval, u *unit, i int32, re finder, s string) {
 				u.out.Ints[i] = int64(len(u.findAll(s)))
 			})},
-		{Name: "REGEXP_INSTR", Args: "text, pattern", Doc: "Where a regular expression matches first, from 1; 0 if nowhere.", Example: "REGEXP_INSTR('ab12', '[0-9]')", Answer: "3", least: 2, most: 2, bind: optional(integer),
+		{Name: "REGEXP_INSTR", Args: "text, pattern", Doc: "Returns the 1-based position of the first match of the regular expression, or 0 if there is no match.", Example: "REGEXP_INSTR('ab12', '[0-9]')", Answer: "3", least: 2, most: 2, bind: optional(integer),
 			run: matching(func(_ *Eval, u *unit, i int32, re finder, s string) {
 				u.out.Ints[i] = 0
 				if at := re.FindStringSubmatchIndex(s); at != nil {
 					u.out.Ints[i] = int64(runes(s[:at[0]])) + beyond(s[:at[0]]) + 1
 				}
 			})},
-		{Name: "REGEXP_SUBSTR", Args: "text, pattern", Doc: "What a regular expression matches first; NULL if nothing.", Example: "REGEXP_SUBSTR('ab12', '[0-9]+')", Answer: "12", least: 2, most: 2, bind: optional(text),
+		{Name: "REGEXP_SUBSTR", Args: "text, pattern", Doc: "Returns the first match of the regular expression, or NULL if there is no match.", Example: "REGEXP_SUBSTR('ab12', '[0-9]+')", Answer: "12", least: 2, most: 2, bind: optional(text),
 			run: matching(func(e *Eval, u *unit, i int32, re finder, s string) {
 				at := re.FindStringSubmatchIndex(s)
 				if at == nil {
@@ -41,7 +41,7 @@ func patterns() []Function {
 				}
 				u.out.Texts[i] = s[at[0]:at[1]]
 			})},
-		{Name: "REGEXP_EXTRACT_ALL", Args: "text, pattern[, group]", Doc: "All that a regular expression, or one of its groups, matches.", Example: "REGEXP_EXTRACT_ALL('a1b22', '([0-9]+)')", Answer: "[1, 22]", least: 2, most: 3,
+		{Name: "REGEXP_EXTRACT_ALL", Args: "text, pattern[, group]", Doc: "Returns all matches of the regular expression or of one of its groups.", Example: "REGEXP_EXTRACT_ALL('a1b22', '([0-9]+)')", Answer: "[1, 22]", least: 2, most: 3,
 			bind: optional(sqltype.Type{Kind: sqltype.Array, Elem: nullText()}), run: byPattern(extractAll)},
 		{Name: "SIMILAR TO", least: 2, most: 3, bind: gives(boolean, text),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
@@ -190,13 +190,13 @@ func like(e *Eval, u *unit, i int32, a []*Vector) {
 	if given {
 		r, size := utf8.DecodeRuneInString(a[2].Texts[i])
 		if size == 0 || size < len(a[2].Texts[i]) {
-			e.fail(i, "ESCAPE wants one character, not %q", clipped(a[2].Texts[i]))
+			e.fail(i, "ESCAPE requires a single character, got %q", clipped(a[2].Texts[i]))
 			u.null(e, i)
 			return
 		}
 		escape = r
 		if !escapes(a[1].Texts[i], a[2].Texts[i]) {
-			e.fail(i, "the pattern %q has %s before a character that has no other meaning", clipped(a[1].Texts[i]), a[2].Texts[i])
+			e.fail(i, "invalid escape sequence in pattern %q: %s must precede a wildcard or itself", clipped(a[1].Texts[i]), a[2].Texts[i])
 			u.null(e, i)
 			return
 		}

@@ -86,7 +86,7 @@ func (p *Program) Add(n *Node) (int, error) {
 // they have memory of their own.
 func (p *Program) compile(n *Node, lazy bool) (*unit, error) {
 	if p.nodes++; p.nodes > MaxNodes {
-		return nil, fmt.Errorf("more than %d operations: split the query by a view or a topic", MaxNodes)
+		return nil, fmt.Errorf("the expression exceeds the limit of %d operations; split the query with a view or a topic", MaxNodes)
 	}
 	key := ""
 	if n.Pure() {
@@ -106,7 +106,7 @@ func (p *Program) compile(n *Node, lazy bool) (*unit, error) {
 	case OpCall:
 		err = p.call(u, lazy)
 	default:
-		err = fmt.Errorf("unknown part %q of an expression: upgrade this process", n.Op)
+		err = fmt.Errorf("unknown expression node %q; upgrade this process", n.Op)
 	}
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (p *Program) compile(n *Node, lazy bool) (*unit, error) {
 func (p *Program) call(u *unit, lazy bool) error {
 	f := lookup(u.node.Name)
 	if f == nil && !strings.Contains(u.node.Name, "#") {
-		return fmt.Errorf("there is no function %s: upgrade this process", u.node.Name)
+		return fmt.Errorf("unknown function %s; upgrade this process", u.node.Name)
 	}
 	for i, a := range u.node.Args {
 		arg, err := p.compile(a, lazy || f != nil && f.lazy && i > 0)

@@ -19,63 +19,63 @@ var (
 func texts() []Function {
 	return []Function{
 		{Name: "||", least: 2, most: -1, bind: bindJoin, run: textOf(join)},
-		{Name: "CONCAT", Args: "text, …", Doc: "The texts one after the other; NULL if one is NULL.", Example: "CONCAT('a', 'b')", Answer: "ab",
+		{Name: "CONCAT", Args: "text, …", Doc: "Concatenates the strings. Returns NULL if any argument is NULL.", Example: "CONCAT('a', 'b')", Answer: "ab",
 			least: 1, most: -1, bind: func(b *binding) (sqltype.Type, error) {
 				if err := b.bare(); err != nil {
 					return text, err
 				}
 				return gives(text, text)(b)
 			}, run: textOf(join)},
-		{Name: "UPPER", Args: "text", Doc: "In capitals.", Example: "UPPER('straße')", Answer: "STRASSE", least: 1, most: 1, bind: bindAsIs, run: byRow(upper)},
-		{Name: "LOWER", Args: "text", Doc: "In small letters.", Example: "LOWER('ABC')", Answer: "abc", least: 1, most: 1, bind: bindAsIs,
+		{Name: "UPPER", Args: "text", Doc: "Converts the string to uppercase.", Example: "UPPER('straße')", Answer: "STRASSE", least: 1, most: 1, bind: bindAsIs, run: byRow(upper)},
+		{Name: "LOWER", Args: "text", Doc: "Converts the string to lowercase.", Example: "LOWER('ABC')", Answer: "abc", least: 1, most: 1, bind: bindAsIs,
 			run: mapped(func(s string) string { return strings.ToLower(s) })},
-		{Name: "CHAR_LENGTH", Args: "text", Doc: "The number of characters.", Example: "CHAR_LENGTH('été')", Answer: "3", least: 1, most: 1, bind: gives(integer, text),
+		{Name: "CHAR_LENGTH", Args: "text", Doc: "Returns the number of characters in the string.", Example: "CHAR_LENGTH('été')", Answer: "3", least: 1, most: 1, bind: gives(integer, text),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) { u.out.Ints[i] = int64(runes(a[0].Texts[i])) })},
-		{Name: "TRIM", Args: "[BOTH|LEADING|TRAILING characters FROM] text", Doc: "Without blanks, or the given characters, at its ends.", Example: "TRIM(LEADING 'x' FROM 'xxa')", Answer: "a",
+		{Name: "TRIM", Args: "[BOTH|LEADING|TRAILING characters FROM] text", Doc: "Removes leading or trailing spaces, or the given characters. The default is BOTH.", Example: "TRIM(LEADING 'x' FROM 'xxa')", Answer: "a",
 			least: 1, most: 3, bind: bindSameText, run: byRow(trim)},
-		{Name: "LTRIM", Args: "text[, characters]", Doc: "Without blanks, or the given characters, in front.", Example: "LTRIM('  a')", Answer: "a", least: 1, most: 2, bind: bindFirstText,
+		{Name: "LTRIM", Args: "text[, characters]", Doc: "Removes leading spaces, or the given characters.", Example: "LTRIM('  a')", Answer: "a", least: 1, most: 2, bind: bindFirstText,
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				u.out.Texts[i] = strings.TrimLeft(a[0].Texts[i], characters(a, i))
 			})},
-		{Name: "RTRIM", Args: "text[, characters]", Doc: "Without blanks, or the given characters, at the end.", Example: "RTRIM('a  ')", Answer: "a", least: 1, most: 2, bind: bindFirstText,
+		{Name: "RTRIM", Args: "text[, characters]", Doc: "Removes trailing spaces, or the given characters.", Example: "RTRIM('a  ')", Answer: "a", least: 1, most: 2, bind: bindFirstText,
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				u.out.Texts[i] = strings.TrimRight(a[0].Texts[i], characters(a, i))
 			})},
-		{Name: "SUBSTRING", Args: "text, start[, length]", Doc: "A part of the text, counted in characters from 1; from the end if start is negative.", Example: "SUBSTRING('abcdef', 2, 3)", Answer: "bcd",
+		{Name: "SUBSTRING", Args: "text, start[, length]", Doc: "Returns the substring at a 1-based position. A negative start counts from the end.", Example: "SUBSTRING('abcdef', 2, 3)", Answer: "bcd",
 			least: 2, most: 3, bind: bindSubstring, run: byRow(substring)},
-		{Name: "LEFT", Args: "text, length", Doc: "The first characters.", Example: "LEFT('abc', 2)", Answer: "ab", least: 2, most: 2, bind: bindSubstring,
+		{Name: "LEFT", Args: "text, length", Doc: "Returns the leftmost characters of the string.", Example: "LEFT('abc', 2)", Answer: "ab", least: 2, most: 2, bind: bindSubstring,
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) { u.out.Texts[i] = cut(a[0].Texts[i], 0, a[1].Ints[i]) })},
-		{Name: "RIGHT", Args: "text, length", Doc: "The last characters.", Example: "RIGHT('abc', 2)", Answer: "bc", least: 2, most: 2, bind: bindSubstring,
+		{Name: "RIGHT", Args: "text, length", Doc: "Returns the rightmost characters of the string.", Example: "RIGHT('abc', 2)", Answer: "bc", least: 2, most: 2, bind: bindSubstring,
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				s := a[0].Texts[i]
 				n := int64(runes(s))
 				u.out.Texts[i] = cut(s, max(0, n-max(0, a[1].Ints[i])), n)
 			})},
-		{Name: "REPLACE", Args: "text, old, new", Doc: "With every occurrence of one text replaced by another.", Example: "REPLACE('banana', 'an', 'o')", Answer: "booa",
+		{Name: "REPLACE", Args: "text, old, new", Doc: "Replaces all occurrences of a substring.", Example: "REPLACE('banana', 'an', 'o')", Answer: "booa",
 			least: 3, most: 3, bind: gives(text, text),
 			run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				u.out.Texts[i] = e.replaced(a[0].Texts[i], a[1].Texts[i], a[2].Texts[i])
 			})},
-		{Name: "POSITION", Args: "part IN text [FROM start]", Doc: "Where a part begins, from 1; 0 if it is not there.", Example: "POSITION('n' IN 'banana')", Answer: "3", least: 2, most: 3, bind: gives(integer, text, text, integer), run: byRow(position)},
-		{Name: "CONCAT_WS", Args: "separator, text, …", Doc: "The texts that are not NULL with a separator between them.", Example: "CONCAT_WS('-', 'a', NULL, 'b')", Answer: "a-b",
+		{Name: "POSITION", Args: "substring IN text [FROM start]", Doc: "Returns the 1-based position of the substring, or 0 if it is not found.", Example: "POSITION('n' IN 'banana')", Answer: "3", least: 2, most: 3, bind: gives(integer, text, text, integer), run: byRow(position)},
+		{Name: "CONCAT_WS", Args: "separator, text, …", Doc: "Concatenates the strings with a separator, skipping NULLs.", Example: "CONCAT_WS('-', 'a', NULL, 'b')", Answer: "a-b",
 			least: 1, most: -1, bind: func(b *binding) (sqltype.Type, error) {
 				_, err := gives(text, text)(b)
 				return text.Or(b.nullable()), err
 			}, run: everyRow(joinPresent)},
-		{Name: "BTRIM", Args: "text[, characters]", Doc: "Without blanks, or the given characters, at both ends.", Example: "BTRIM('xax', 'x')", Answer: "a", least: 1, most: 2, bind: gives(text, text),
+		{Name: "BTRIM", Args: "text[, characters]", Doc: "Removes leading and trailing spaces, or the given characters.", Example: "BTRIM('xax', 'x')", Answer: "a", least: 1, most: 2, bind: gives(text, text),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				u.out.Texts[i] = strings.Trim(a[0].Texts[i], characters(a, i))
 			})},
-		{Name: "INITCAP", Args: "text", Doc: "Every word with a capital first; words are of ASCII letters and digits.", Example: "INITCAP('hello wORLD')", Answer: "Hello World", least: 1, most: 1, bind: bindAsIs, run: textOf(capitals)},
-		{Name: "LPAD", Args: "text, length, filling", Doc: "Filled up in front, or cut, to a length.", Example: "LPAD('7', 3, '0')", Answer: "007", least: 3, most: 3, bind: bindPad, run: byRow(pad(true))},
-		{Name: "RPAD", Args: "text, length, filling", Doc: "Filled up at the end, or cut, to a length.", Example: "RPAD('a', 3, '.')", Answer: "a..", least: 3, most: 3, bind: bindPad, run: byRow(pad(false))},
-		{Name: "OVERLAY", Args: "text PLACING new FROM start [FOR length]", Doc: "With a part replaced by another text.", Example: "OVERLAY('abcdef' PLACING 'XY' FROM 3)", Answer: "abXYef", least: 3, most: 4,
+		{Name: "INITCAP", Args: "text", Doc: "Capitalizes the first letter of each word. Words consist of ASCII letters and digits.", Example: "INITCAP('hello wORLD')", Answer: "Hello World", least: 1, most: 1, bind: bindAsIs, run: textOf(capitals)},
+		{Name: "LPAD", Args: "text, length, padding", Doc: "Left-pads or truncates the string to the given length.", Example: "LPAD('7', 3, '0')", Answer: "007", least: 3, most: 3, bind: bindPad, run: byRow(pad(true))},
+		{Name: "RPAD", Args: "text, length, padding", Doc: "Right-pads or truncates the string to the given length.", Example: "RPAD('a', 3, '.')", Answer: "a..", least: 3, most: 3, bind: bindPad, run: byRow(pad(false))},
+		{Name: "OVERLAY", Args: "text PLACING new FROM start [FOR length]", Doc: "Replaces the substring at a position with another string.", Example: "OVERLAY('abcdef' PLACING 'XY' FROM 3)", Answer: "abXYef", least: 3, most: 4,
 			bind: func(b *binding) (sqltype.Type, error) {
 				_, err := gives(text, text, text, integer)(b)
 				length := min(sqltype.Unbounded, b.args[0].Type.Precision+b.args[1].Type.Precision)
 				return sqltype.Type{Kind: sqltype.Varchar, Precision: length, Nullable: b.nullable()}, err
 			}, run: byRow(overlay)},
-		{Name: "LOCATE", Args: "part, text[, from]", Doc: "Where a part begins, from 1; 0 if it is not there.", Example: "LOCATE('a', 'banana', 3)", Answer: "4", least: 2, most: 3, bind: gives(integer, text, text, integer),
+		{Name: "LOCATE", Args: "substring, text[, start]", Doc: "Returns the 1-based position of the substring, or 0 if it is not found.", Example: "LOCATE('a', 'banana', 3)", Answer: "4", least: 2, most: 3, bind: gives(integer, text, text, integer),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				from := int64(1)
 				if len(a) == 3 {
@@ -83,7 +83,7 @@ func texts() []Function {
 				}
 				u.out.Ints[i] = located(a[1].Texts[i], a[0].Texts[i], from)
 			})},
-		{Name: "INSTR", Args: "text, part[, start[, occurrence]]", Doc: "Where a part begins, from 1; 0 if it is not there. A negative start counts from the end, and searches back.", Example: "INSTR('banana', 'n', -1)", Answer: "5", least: 2, most: 4, bind: gives(integer, text, text, integer),
+		{Name: "INSTR", Args: "text, substring[, start[, occurrence]]", Doc: "Returns the 1-based position of the substring, or 0 if it is not found. A negative start searches backward from the end.", Example: "INSTR('banana', 'n', -1)", Answer: "5", least: 2, most: 4, bind: gives(integer, text, text, integer),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				from, nth := int64(1), int64(1)
 				if len(a) > 2 {
@@ -94,8 +94,8 @@ func texts() []Function {
 				}
 				u.out.Ints[i] = occurring(a[0].Texts[i], a[1].Texts[i], from, nth)
 			})},
-		{Name: "PRINTF", Args: "pattern, value, …", Doc: "Values in a text, by a pattern such as %s, %5d or %.2f.", Example: "PRINTF('%s: %05d', 'id', 42)", Answer: "id: 00042", least: 1, most: -1, bind: bindPrintf, run: everyRow(printf)},
-		{Name: "TRANSLATE", Args: "text, characters, others", Doc: "With each of some characters replaced by its partner, or dropped if it has none.", Example: "TRANSLATE('banana', 'abn', 'xy')", Answer: "yxxx",
+		{Name: "PRINTF", Args: "format, value, …", Doc: "Formats values with a Java format string, using specifiers such as %s, %5d or %.2f.", Example: "PRINTF('%s: %05d', 'id', 42)", Answer: "id: 00042", least: 1, most: -1, bind: bindPrintf, run: everyRow(printf)},
+		{Name: "TRANSLATE", Args: "text, from, to", Doc: "Replaces each character in from with the corresponding character in to, or removes it if there is none.", Example: "TRANSLATE('banana', 'abn', 'xy')", Answer: "yxxx",
 			least: 3, most: 3, bind: func(b *binding) (sqltype.Type, error) {
 				_, err := gives(text, text)(b)
 				return text.Or(b.args[0].Type.Nullable), err
@@ -108,7 +108,7 @@ func texts() []Function {
 				e.bytes = translate(e.bytes, i, a)
 				u.out.Texts[i] = e.keepText(start)
 			})},
-		{Name: "ELT", Args: "number, text, …", Doc: "The text with that number, from 1.", Example: "ELT(2, 'a', 'b')", Answer: "b", least: 2, most: -1,
+		{Name: "ELT", Args: "index, text, …", Doc: "Returns the string at a 1-based index.", Example: "ELT(2, 'a', 'b')", Answer: "b", least: 2, most: -1,
 			bind: func(b *binding) (sqltype.Type, error) {
 				err := b.want(0, integer)
 				if err != nil {
@@ -125,45 +125,45 @@ func texts() []Function {
 				v := a[n].item(u.storage, i)
 				u.give(e, i, &v)
 			})},
-		{Name: "ASCII", Args: "text", Doc: "The first byte as a number; 0 of an empty text.", Example: "ASCII('a')", Answer: "97", least: 1, most: 1, bind: gives(integer, text),
+		{Name: "ASCII", Args: "text", Doc: "Returns the numeric value of the first byte, or 0 for an empty string.", Example: "ASCII('a')", Answer: "97", least: 1, most: 1, bind: gives(integer, text),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				u.out.Ints[i] = 0
 				if s := a[0].Texts[i]; s != "" {
 					u.out.Ints[i] = int64(int8(s[0]))
 				}
 			})},
-		{Name: "CHR", Args: "number", Doc: "The character with that number, of which the lowest byte counts.", Example: "CHR(97)", Answer: "a", least: 1, most: 1, bind: gives(text.Null(), long),
+		{Name: "CHR", Args: "number", Doc: "Returns the character with the given code, modulo 256.", Example: "CHR(97)", Answer: "a", least: 1, most: 1, bind: gives(text.Null(), long),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				u.out.Texts[i] = ""
 				if n := a[0].Ints[i]; n >= 0 {
 					u.out.Texts[i] = string(rune(n & 0xff))
 				}
 			})},
-		test("IS_ALPHA", "Whether all characters are letters.", "IS_ALPHA('abc')", "TRUE", unicode.IsLetter),
-		test("IS_DIGIT", "Whether all characters are digits.", "IS_DIGIT('12a')", "FALSE", unicode.IsDigit),
-		{Name: "IS_DECIMAL", Args: "text", Doc: "Whether the text is a number.", Example: "IS_DECIMAL('-1.5')", Answer: "TRUE", least: 1, most: 1, bind: bindTest,
+		test("IS_ALPHA", "Returns whether all characters are letters.", "IS_ALPHA('abc')", "TRUE", unicode.IsLetter),
+		test("IS_DIGIT", "Returns whether all characters are digits.", "IS_DIGIT('12a')", "FALSE", unicode.IsDigit),
+		{Name: "IS_DECIMAL", Args: "text", Doc: "Returns whether the string is a valid number.", Example: "IS_DECIMAL('-1.5')", Answer: "TRUE", least: 1, most: 1, bind: bindTest,
 			run: everyRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				if u.out.Bools[i] = false; !a[0].Null(i) {
 					_, u.out.Bools[i] = parseReal(a[0].Texts[i], 64)
 				}
 			})},
-		{Name: "SPLIT_INDEX", Args: "text, separator, number", Doc: "A part between separators, from 0; NULL beyond the last.", Example: "SPLIT_INDEX('a,b,c', ',', 1)", Answer: "b",
+		{Name: "SPLIT_INDEX", Args: "text, separator, index", Doc: "Splits the string and returns the part at a 0-based index, or NULL if the index is out of range.", Example: "SPLIT_INDEX('a,b,c', ',', 1)", Answer: "b",
 			least: 3, most: 3, bind: func(b *binding) (sqltype.Type, error) {
 				if sep := b.args[1]; sep.Type.Kind.Integer() && sep.Op == OpConstant && !sep.Value.Null {
 					b.args[1] = Text(string(rune(sep.Value.Int))) // a character by its number
 				}
 				return gives(text.Null(), text, text, integer)(b)
 			}, run: byRow(splitIndex)},
-		{Name: "STARTSWITH", Args: "text, beginning", Doc: "Whether the text begins with another.", Example: "STARTSWITH('abc', 'ab')", Answer: "TRUE", least: 2, most: 2, bind: bytesOrText(boolean),
+		{Name: "STARTSWITH", Args: "text, prefix", Doc: "Returns whether the string starts with the prefix.", Example: "STARTSWITH('abc', 'ab')", Answer: "TRUE", least: 2, most: 2, bind: bytesOrText(boolean),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				u.out.Bools[i] = strings.HasPrefix(a[0].Texts[i], a[1].Texts[i])
 			})},
-		{Name: "ENDSWITH", Args: "text, end", Doc: "Whether the text ends with another.", Example: "ENDSWITH('abc', 'ab')", Answer: "FALSE", least: 2, most: 2, bind: bytesOrText(boolean),
+		{Name: "ENDSWITH", Args: "text, suffix", Doc: "Returns whether the string ends with the suffix.", Example: "ENDSWITH('abc', 'ab')", Answer: "FALSE", least: 2, most: 2, bind: bytesOrText(boolean),
 			run: byRow(func(_ *Eval, u *unit, i int32, a []*Vector) {
 				u.out.Bools[i] = strings.HasSuffix(a[0].Texts[i], a[1].Texts[i])
 			})},
-		{Name: "REVERSE", Args: "text", Doc: "From its end to its beginning.", Example: "REVERSE('abc')", Answer: "cba", least: 1, most: 1, bind: gives(text.Null(), text), run: textOf(reverse)},
-		{Name: "REPEAT", Args: "text, times", Doc: "The text so many times.", Example: "REPEAT('ab', 2)", Answer: "abab", least: 2, most: 2, bind: gives(text, text, integer), run: byRow(repeatText)},
+		{Name: "REVERSE", Args: "text", Doc: "Reverses the string.", Example: "REVERSE('abc')", Answer: "cba", least: 1, most: 1, bind: gives(text.Null(), text), run: textOf(reverse)},
+		{Name: "REPEAT", Args: "text, count", Doc: "Repeats the string the given number of times.", Example: "REPEAT('ab', 2)", Answer: "abab", least: 2, most: 2, bind: gives(text, text, integer), run: byRow(repeatText)},
 	}
 }
 
@@ -203,7 +203,7 @@ func bindSameText(b *binding) (sqltype.Type, error) {
 func bindSubstring(b *binding) (sqltype.Type, error) {
 	for _, n := range b.args[1:] {
 		if n.Type.Kind != sqltype.Null && !n.Type.Kind.Integer() {
-			return text, fmt.Errorf("%s counts in whole numbers, not in %s", b.name, n.Type.Plain())
+			return text, fmt.Errorf("%s requires integer positions and lengths, got %s", b.name, n.Type.Plain())
 		}
 	}
 	if _, err := gives(text, text, integer)(b); err != nil {
@@ -352,7 +352,7 @@ const MaxTextBytes = 16 << 20
 func repeatText(e *Eval, u *unit, i int32, a []*Vector) {
 	s, n := a[0].Texts[i], max(0, a[1].Ints[i])
 	if len(s) > 0 && n > int64(MaxTextBytes/len(s)) {
-		e.fail(i, "REPEAT makes a text of more than %d bytes", MaxTextBytes)
+		e.fail(i, "the result of REPEAT exceeds %d bytes", MaxTextBytes)
 		u.null(e, i)
 		return
 	}

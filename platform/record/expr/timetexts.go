@@ -15,24 +15,24 @@ const usual = "yyyy-MM-dd HH:mm:ss"
 // timeTexts are the functions between times and texts.
 func timeTexts() []Function {
 	return []Function{
-		{Name: "DATE_FORMAT", Args: "time, pattern", Doc: "The time as text, by a pattern such as yyyy-MM-dd HH:mm:ss.", Example: "DATE_FORMAT(TIMESTAMP '2024-02-29 07:05:00', 'dd.MM.yy HH:mm')", Answer: "29.02.24 07:05",
+		{Name: "DATE_FORMAT", Args: "time, pattern", Doc: "Formats a timestamp with a pattern such as yyyy-MM-dd HH:mm:ss.", Example: "DATE_FORMAT(TIMESTAMP '2024-02-29 07:05:00', 'dd.MM.yy HH:mm')", Answer: "29.02.24 07:05",
 			least: 2, most: 2, bind: bindFormat, run: byRow(formatTime), prepare: prepareZone},
-		{Name: "TO_TIMESTAMP", Args: "text[, pattern]", Doc: "The time that a text says; NULL if it is none.", Example: "TO_TIMESTAMP('29.02.2024', 'dd.MM.yyyy')", Answer: "2024-02-29 00:00:00.000",
+		{Name: "TO_TIMESTAMP", Args: "text[, pattern]", Doc: "Parses a string as a timestamp. Returns NULL for invalid input.", Example: "TO_TIMESTAMP('29.02.2024', 'dd.MM.yyyy')", Answer: "2024-02-29 00:00:00.000",
 			least: 1, most: 2, bind: bindParsed(wall.Null()), run: parsed(func(s string) (int64, bool) {
 				v, ok := parseTimestamp(s)
 				return cutTo(v, 3), ok
 			}, func(v int64) int64 { return cutTo(v, 3) })},
-		{Name: "TO_DATE", Args: "text[, pattern]", Doc: "The date that a text says; NULL if it is none.", Example: "TO_DATE('2024-02-29')", Answer: "2024-02-29",
+		{Name: "TO_DATE", Args: "text[, pattern]", Doc: "Parses a string as a date. Returns NULL for invalid input.", Example: "TO_DATE('2024-02-29')", Answer: "2024-02-29",
 			least: 1, most: 2, bind: bindParsed(date.Null()), run: parsed(parseDate, func(v int64) int64 { return floorDiv(v, microsPerDay) })},
-		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, digits]|text[, pattern[, zone]]", Doc: "The instant so many milliseconds, or seconds if digits is 0, after 1970; or that a text says, in UTC or a zone.",
+		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, precision]|text[, pattern[, zone]]", Doc: "Converts epoch milliseconds (or seconds, if the precision is 0) to TIMESTAMP_LTZ, or parses a string in UTC or the given time zone.",
 			Example: "TO_TIMESTAMP_LTZ(1700000000, 0) = TO_TIMESTAMP_LTZ(1700000000000)", Answer: "TRUE", least: 1, most: 3, bind: bindInstant, run: byRow(instantOf)},
-		{Name: "UNIX_TIMESTAMP", Args: "[text[, pattern]]", Doc: "The seconds since 1970, now or at the time that a text says in the session's zone.", Example: "UNIX_TIMESTAMP('1970-01-01 00:01:00')", Answer: "60", most: 2, Impure: true,
+		{Name: "UNIX_TIMESTAMP", Args: "[text[, pattern]]", Doc: "Returns the current Unix time in seconds, or that of a string in the session time zone.", Example: "UNIX_TIMESTAMP('1970-01-01 00:01:00')", Answer: "60", most: 2, Impure: true,
 			bind: func(b *binding) (sqltype.Type, error) {
 				b.used = len(b.args) > 0
 				_, err := bindParsed(long)(b)
 				return long.Or(b.nullable()), err
 			}, run: everyRow(unixTime), prepare: prepareZone},
-		{Name: "FROM_UNIXTIME", Args: "seconds[, pattern]", Doc: "The time so many seconds after 1970 as text, in the session's zone.", Example: "FROM_UNIXTIME(60)", Answer: "1970-01-01 00:01:00", least: 1, most: 2,
+		{Name: "FROM_UNIXTIME", Args: "seconds[, pattern]", Doc: "Formats a Unix time in seconds as a string in the session time zone.", Example: "FROM_UNIXTIME(60)", Answer: "1970-01-01 00:01:00", least: 1, most: 2,
 			bind: func(b *binding) (sqltype.Type, error) {
 				b.used = true
 				_, err := gives(text, long, text)(b)
@@ -41,7 +41,7 @@ func timeTexts() []Function {
 				zone, _ := u.memory.(*time.Location) // prepared
 				u.written(e, i, toLocal(zone, a[0].Ints[i]*microsPerSecond), givenPattern(a, i))
 			})},
-		{Name: "CONVERT_TZ", Args: "text, from, to", Doc: "A time in one zone as the clocks of another show it; a zone that nobody knows is UTC.", Example: "CONVERT_TZ('2024-01-01 12:00:00', 'UTC', 'Asia/Tokyo')", Answer: "2024-01-01 21:00:00",
+		{Name: "CONVERT_TZ", Args: "text, from_zone, to_zone", Doc: "Converts a date-time string from one time zone to another. An unknown time zone is treated as UTC.", Example: "CONVERT_TZ('2024-01-01 12:00:00', 'UTC', 'Asia/Tokyo')", Answer: "2024-01-01 21:00:00",
 			least: 3, most: 3, bind: gives(text.Null(), text), run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				v, ok := parsePattern(a[0].Texts[i], usual)
 				if !ok {
@@ -217,11 +217,11 @@ func bindInstant(b *binding) (sqltype.Type, error) {
 	}
 	err := b.want(0, long)
 	if len(b.args) > 2 {
-		err = fmt.Errorf("%s takes a zone with a text alone", b.name)
+		err = fmt.Errorf("%s accepts a time zone only with a string argument", b.name)
 	}
 	if len(b.args) == 2 && err == nil {
 		if p := b.args[1]; p.Op != OpConstant || p.Value.Int != 0 && p.Value.Int != 3 {
-			err = fmt.Errorf("the digits of %s are 0 for seconds or 3 for milliseconds", b.name)
+			err = fmt.Errorf("the precision of %s must be 0 (seconds) or 3 (milliseconds)", b.name)
 		}
 	}
 	return instant.Null(), err

@@ -40,7 +40,7 @@ func pad(front bool) rowKernel {
 		have := int64(runes(s)) + beyond(s) // counted as Java does
 		if n < 0 || filling == "" || n*int64(len(filling)) > MaxTextBytes {
 			if n > 0 && filling != "" {
-				e.fail(i, "%s makes a text of more than %d bytes", u.node.Name, MaxTextBytes)
+				e.fail(i, "the result of %s exceeds %d bytes", u.node.Name, MaxTextBytes)
 			}
 			u.null(e, i)
 			return

@@ -48,7 +48,7 @@ func not(c class) class { return func(r rune) bool { return !c(r) } }
 // escaped reads what stands behind a backslash and is a character, or a class of them.
 func (p *parser) escaped() (of class, r rune, err error) {
 	if p.rest == "" {
-		return nil, 0, errors.New("it ends with a backslash")
+		return nil, 0, errors.New("trailing backslash")
 	}
 	switch r = p.next(); r {
 	case 'd':
@@ -99,7 +99,7 @@ func (p *parser) escaped() (of class, r rune, err error) {
 		r = p.next() ^ 64
 	default:
 		if r < utf8.RuneSelf && unicode.IsLetter(r) || digit(r) {
-			return nil, 0, fmt.Errorf(`\%c is not known`, r)
+			return nil, 0, fmt.Errorf(`unknown escape sequence \%c`, r)
 		}
 	}
 	return p.only(r), r, err
@@ -107,11 +107,11 @@ func (p *parser) escaped() (of class, r rune, err error) {
 
 func (p *parser) number(digits, base int) (rune, error) {
 	if digits > len(p.rest) {
-		return 0, errors.New("a number is too short")
+		return 0, errors.New("incomplete character code")
 	}
 	v, err := strconv.ParseUint(p.rest[:digits], base, 32)
 	if err != nil || v > unicode.MaxRune {
-		return 0, fmt.Errorf("%q is no number of a character", p.rest[:digits])
+		return 0, fmt.Errorf("invalid character code %q", p.rest[:digits])
 	}
 	p.rest = p.rest[digits:]
 	return rune(v), nil
@@ -123,7 +123,7 @@ func (p *parser) property() (class, error) {
 	if p.eat("{") {
 		var ok bool
 		if name, p.rest, ok = strings.Cut(p.rest, "}"); !ok {
-			return nil, errors.New("a brace is not closed")
+			return nil, errors.New("missing closing brace")
 		}
 	} else if p.rest != "" {
 		name = string(p.next())
@@ -137,20 +137,20 @@ func (p *parser) property() (class, error) {
 			return func(r rune) bool { return unicode.Is(t, r) }, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no class %q", name)
+	return nil, fmt.Errorf("unknown character class %q", name)
 }
 
 // set reads […], which may hold others, and && between two of which both have to hold.
 func (p *parser) set() (class, error) {
 	if p.depth++; p.depth > maxDepth {
-		return nil, errors.New("too many brackets in brackets")
+		return nil, errors.New("character classes are nested too deeply")
 	}
 	defer func() { p.depth-- }()
 	negative := p.eat("^")
 	var both, parts []class
 	for first := true; ; first = false {
 		if p.rest == "" {
-			return nil, errors.New("a bracket is not closed")
+			return nil, errors.New("missing closing bracket")
 		}
 		if !first && p.eat("]") {
 			break
@@ -207,7 +207,7 @@ func (p *parser) member() (class, error) {
 		}
 	}
 	if to < from || to == unicode.MaxRune {
-		return nil, fmt.Errorf("%c-%c is no span of characters", from, to)
+		return nil, fmt.Errorf("invalid character range %c-%c", from, to)
 	}
 	span := between(from, to)
 	if p.flags.fold {

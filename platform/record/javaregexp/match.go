@@ -7,7 +7,7 @@ import (
 )
 
 // ErrTooLong says that an expression tried too many ways to match a text.
-var ErrTooLong = errors.New("the regular expression tries too many ways to match the text")
+var ErrTooLong = errors.New("the regular expression exceeded the backtracking limit")
 
 // Steps are counted, not time, so that a replay of a record ends as the first try did.
 const (

@@ -71,7 +71,7 @@ func parse(s string) (*piece, *parser, error) {
 	p := &parser{rest: s, names: map[string]int{}}
 	out, err := p.choice()
 	if err == nil && p.rest != "" {
-		err = errors.New("a bracket closes that none opened")
+		err = errors.New("unmatched closing parenthesis")
 	}
 	return out, p, err
 }
@@ -90,7 +90,7 @@ func (p *parser) next() rune {
 
 func (p *parser) choice() (*piece, error) {
 	if p.depth++; p.depth > maxDepth {
-		return nil, errors.New("too many brackets in brackets")
+		return nil, errors.New("groups are nested too deeply")
 	}
 	defer func() { p.depth-- }()
 	out := &piece{kind: choice}
@@ -170,7 +170,7 @@ func (p *parser) repeated(of *piece) (*piece, error) {
 			out.most, wrongToo = strconv.Atoi(most)
 		}
 		if !ok || wrong != nil || wrongToo != nil || out.least < 0 || max(out.least, out.most) > maxRepeat || out.most != unlimited && out.most < out.least {
-			return nil, fmt.Errorf("{%s} is no number of times", times)
+			return nil, fmt.Errorf("invalid repetition count {%s}", times)
 		}
 	default:
 		return of, nil
@@ -202,7 +202,7 @@ func (p *parser) atom() (*piece, error) {
 		}
 		return &piece{kind: place, at: r}, nil
 	case '*', '+', '?', '{':
-		return nil, fmt.Errorf("nothing stands before %c", r)
+		return nil, fmt.Errorf("missing expression before %c", r)
 	case '\\':
 		return p.escape()
 	default:
@@ -242,7 +242,7 @@ func (p *parser) bracket() (*piece, error) {
 	case p.eat("<"):
 		name, rest, ok := strings.Cut(p.rest, ">")
 		if _, known := p.names[name]; !ok || known || !isName(name) {
-			return nil, fmt.Errorf("%q cannot be the name of a group", name)
+			return nil, fmt.Errorf("invalid group name %q", name)
 		}
 		p.groups++
 		p.rest, p.names[name], out.kind, out.group = rest, p.groups, capture, p.groups
@@ -254,7 +254,7 @@ func (p *parser) bracket() (*piece, error) {
 	}
 	inner, err := p.choice()
 	if err == nil && !p.eat(")") {
-		err = errors.New("a bracket is not closed")
+		err = errors.New("missing closing parenthesis")
 	}
 	p.flags = before
 	out.subs = []*piece{inner}
@@ -290,14 +290,14 @@ func (p *parser) setFlags() (scoped bool, err error) {
 		case ':':
 			return true, nil
 		default:
-			return false, fmt.Errorf("(?%c is not known", r)
+			return false, fmt.Errorf("unknown group construct (?%c", r)
 		}
 	}
 }
 
 func (p *parser) escape() (*piece, error) {
 	if p.rest == "" {
-		return nil, errors.New("it ends with a backslash")
+		return nil, errors.New("trailing backslash")
 	}
 	switch c := p.rest[0]; {
 	case strings.IndexByte("bBAZzG", c) >= 0:
@@ -317,7 +317,7 @@ func (p *parser) escape() (*piece, error) {
 		name, rest, ok := strings.Cut(strings.TrimPrefix(p.rest[1:], "<"), ">")
 		n := p.names[name]
 		if !ok || n == 0 {
-			return nil, fmt.Errorf("there is no group %q", name)
+			return nil, fmt.Errorf("unknown group %q", name)
 		}
 		p.rest = rest
 		return &piece{kind: back, group: n, fold: p.flags.fold}, nil

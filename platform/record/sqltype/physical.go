@@ -38,7 +38,7 @@ func (t Type) Columns() (schema.Type, error) {
 	case Array, Map, Multiset, Row:
 		return t.nested(out)
 	default:
-		return out, fmt.Errorf("a column cannot hold %s", t.Plain())
+		return out, fmt.Errorf("type %s cannot be stored in a column", t.Plain())
 	}
 	return out, nil
 }
@@ -125,7 +125,7 @@ func FromColumn(t schema.Type) (Type, error) {
 			out.Fields = append(out.Fields, Field{Name: f.Name, Type: p})
 		}
 	default:
-		return out, fmt.Errorf("%s is not yet a type of expressions", t)
+		return out, fmt.Errorf("type %s is not supported in expressions", t)
 	}
 	return out, nil
 }

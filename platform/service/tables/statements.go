@@ -45,7 +45,7 @@ func kind(view bool) string {
 func elsewhere(path []syntax.Name) error {
 	for _, part := range path[:len(path)-1] {
 		if name := strings.ToLower(part.Text); name != "default_catalog" && name != "default_database" {
-			return refuse(part, "a namespace is a database of its own: weir sql --namespace NAME", "there is no database %s here", part.Text)
+			return refuse(part, "each namespace is a separate database; use weir sql --namespace NAME", "database %s not found", part.Text)
 		}
 	}
 	return nil
@@ -63,7 +63,7 @@ func (d *drafts) statement(s syntax.Statement) error {
 	case *syntax.CreateView:
 		switch {
 		case s.Materialized:
-			return refuse(s, "weir pipeline apply FILE.sql keeps it", "a materialised view belongs to a pipeline")
+			return refuse(s, "create it with weir pipeline apply FILE.sql", "a materialized view must be part of a pipeline")
 		case !s.Temporary:
 			return d.createView(s)
 		}
@@ -74,14 +74,14 @@ func (d *drafts) statement(s syntax.Statement) error {
 			return d.drop(s)
 		}
 	}
-	return refuse(s, "run it apart", "tables that last are changed by CREATE, ALTER and DROP alone")
+	return refuse(s, "run this statement separately", "only CREATE, ALTER and DROP statements can change persistent tables")
 }
 
 func (d *drafts) createTable(s *syntax.CreateTable) error {
 	name := last(s.Name)
 	old := d.table(name.Text)
 	if old != nil && s.IfMissing && !old.View {
-		d.say("table %s is there already", name.Text)
+		d.say("table %s already exists", name.Text)
 		return nil
 	}
 	if err := d.check(d.alone(s), name.Text); err != nil {
@@ -95,7 +95,7 @@ func (d *drafts) createTable(s *syntax.CreateTable) error {
 		s = sqlfile.Merged(s, like)
 	}
 	if o := sqlfile.PlainSecret(s); o != nil {
-		return refuse(o, "set it by weir secret set NAME, and write ${secret:NAME}", "option '%s' is a secret, which does not stand in a table that lasts", o.Key)
+		return refuse(o, "store the value with weir secret set NAME, and use ${secret:NAME}", "option '%s' is a secret and cannot be stored as plain text in a persistent table", o.Key)
 	}
 	return d.make(name, s.String(), s.Replace, false)
 }
@@ -103,7 +103,7 @@ func (d *drafts) createTable(s *syntax.CreateTable) error {
 func (d *drafts) createView(s *syntax.CreateView) error {
 	name := last(s.Name)
 	if old := d.table(name.Text); old != nil && s.IfMissing && old.View {
-		d.say("view %s is there already", name.Text)
+		d.say("view %s already exists", name.Text)
 		return nil
 	}
 	if err := d.check(d.alone(s), name.Text); err != nil {
@@ -117,16 +117,16 @@ func (d *drafts) make(name syntax.Name, statement string, replace, view bool) er
 	old := d.table(name.Text)
 	switch {
 	case old != nil && old.View != view:
-		return refuse(name, "give it another name, or drop that one first", "there is a %s %s already", kind(old.View), name.Text)
+		return refuse(name, "choose another name, or drop the existing object first", "%s %s already exists", kind(old.View), name.Text)
 	case old != nil && old.Statement == statement:
-		d.say("%s %s is as it was", kind(view), name.Text)
+		d.say("%s %s is unchanged", kind(view), name.Text)
 		return nil
 	case old != nil && !replace:
-		return refuse(name, fmt.Sprintf("write CREATE OR REPLACE %[1]s, or ALTER %[1]s", strings.ToUpper(kind(view))), "there is another %s %s already", kind(view), name.Text)
+		return refuse(name, fmt.Sprintf("use CREATE OR REPLACE %[1]s or ALTER %[1]s", strings.ToUpper(kind(view))), "%s %s already exists with a different definition", kind(view), name.Text)
 	case old != nil:
 		d.say("changed %s %s", kind(view), name.Text)
 	default:
-		d.say("made %s %s", kind(view), name.Text)
+		d.say("created %s %s", kind(view), name.Text)
 	}
 	d.put(name.Text, statement, view)
 	return nil
@@ -139,7 +139,7 @@ func (d *drafts) drop(s *syntax.Drop) error {
 		return err
 	}
 	if old == "" {
-		d.say("there is no %s %s", kind(view), name.Text)
+		d.say("%s %s does not exist", kind(view), name.Text)
 		return nil
 	}
 	d.put(name.Text, "", view)
@@ -164,7 +164,7 @@ func (d *drafts) find(name syntax.Name, view, ifPresent bool) (string, error) {
 			names = append(names, t.Name)
 		}
 	}
-	return "", refuse(name, nearest.Suggest(name.Text, names), "no %s %s was made to last", kind(view), name.Text)
+	return "", refuse(name, nearest.Suggest(name.Text, names), "persistent %s %s does not exist", kind(view), name.Text)
 }
 
 // defined reads the definition of a table that lasts.
@@ -189,7 +189,7 @@ func definition(name, statement string) (syntax.Statement, error) {
 			return read[0], nil
 		}
 	}
-	return nil, problem.Hint(problem.Refuse(catalog.ErrDamaged, "table %s: its statement cannot be read", name), "drop it, and make it again")
+	return nil, problem.Hint(problem.Refuse(catalog.ErrDamaged, "table %s: cannot parse its stored definition", name), "drop the table and create it again")
 }
 
 func (d *drafts) alter(s *syntax.Alter) error {
@@ -199,7 +199,7 @@ func (d *drafts) alter(s *syntax.Alter) error {
 		return err
 	}
 	if old == "" {
-		d.say("there is no %s %s", kind(s.View), name.Text)
+		d.say("%s %s does not exist", kind(s.View), name.Text)
 		return nil
 	}
 	read, err := definition(name.Text, old)
@@ -213,7 +213,7 @@ func (d *drafts) alter(s *syntax.Alter) error {
 		var next *syntax.CreateTable
 		if next, wrong = sqlfile.Altered(was, s); wrong == nil {
 			if o := sqlfile.PlainSecret(next); o != nil {
-				return refuse(s, "set it by weir secret set NAME, and write ${secret:NAME}", "option '%s' is a secret, which does not stand in a table that lasts", o.Key)
+				return refuse(s, "store the value with weir secret set NAME, and use ${secret:NAME}", "option '%s' is a secret and cannot be stored as plain text in a persistent table", o.Key)
 			}
 			to, statement = last(next.Name).Text, next.String()
 		}
@@ -228,10 +228,10 @@ func (d *drafts) alter(s *syntax.Alter) error {
 	}
 	if to != name.Text {
 		if other := d.table(to); other != nil {
-			return refuse(s, "drop that one first", "there is a %s %s already", kind(other.View), to)
+			return refuse(s, "drop the existing object first", "%s %s already exists", kind(other.View), to)
 		}
 		d.put(name.Text, "", s.View)
-		d.say("%s %s is called %s now", kind(s.View), name.Text, to)
+		d.say("renamed %s %s to %s", kind(s.View), name.Text, to)
 	} else {
 		d.say("changed %s %s", kind(s.View), name.Text)
 	}

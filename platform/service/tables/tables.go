@@ -170,7 +170,7 @@ func (d *drafts) free() error {
 		if c := d.changed[v.Name]; c != nil && c.Statement != "" {
 			return &pipelines.ProblemsError{Problems: []pipelinefile.Problem{{
 				Pos:     pipelinefile.Pos{Line: 1, Column: 1},
-				Message: fmt.Sprintf("pipeline %s has a materialised view %s", v.Pipeline.Name, v.Name), Hint: "give the table another name",
+				Message: fmt.Sprintf("pipeline %s already has a materialized view named %s", v.Pipeline.Name, v.Name), Hint: "choose another name for the table",
 			}}}
 		}
 	}
@@ -192,7 +192,7 @@ func (d *drafts) notes() (out []string) {
 				continue
 			}
 			if err := d.service.options.Check(d.ctx, d.namespace, "DESCRIBE `"+t.Name+"`", nil); err != nil {
-				out = append(out, fmt.Sprintf("view %s cannot be read any more: %s", t.Name, reason(err)))
+				out = append(out, fmt.Sprintf("view %s would become invalid: %s", t.Name, reason(err)))
 			}
 			break
 		}
@@ -205,7 +205,7 @@ func reason(err error) string {
 	var bad *pipelines.ProblemsError
 	if errors.As(err, &bad) {
 		text := bad.Problems[0].Message
-		if _, why, ok := strings.Cut(text, ", which lasts: "); ok {
+		if _, why, ok := strings.Cut(text, ": "); ok { // after the name of the stored definition
 			return why
 		}
 		return text

@@ -77,7 +77,7 @@ func TestTablesLast(t *testing.T) {
 	if got := u.weir("topic", "publish", "sold", "--file", file); !strings.Contains(got, "2 records") {
 		t.Fatal(got)
 	}
-	u.wants(orders+"; CREATE VIEW dear AS SELECT id, double_price FROM orders WHERE price > 3", "made table orders\nmade view dear")
+	u.wants(orders+"; CREATE VIEW dear AS SELECT id, double_price FROM orders WHERE price > 3", "created table orders\ncreated view dear")
 	u.wants("SELECT * FROM orders ORDER BY id", "id price city double_price\n1 2.50 Oslo 5.00\n2 4.00 Rome 8.00")
 	u.wants("SELECT * FROM dear", "2 8.00")
 	u.wants("SHOW TABLES", "dear\norders\nsold")
@@ -88,14 +88,14 @@ func TestTablesLast(t *testing.T) {
 	u.wants("SHOW DATABASES", "default_database")
 
 	// Again is no mistake; another one under the name is.
-	u.wants(orders, "table orders is as it was")
-	u.wants("CREATE TABLE IF NOT EXISTS orders (x INT) WITH ('connector' = 'blackhole')", "table orders is there already")
-	u.wants("CREATE TABLE orders (x INT) WITH ('connector' = 'blackhole')", "there is another table orders already", "CREATE OR REPLACE TABLE")
-	u.wants("CREATE VIEW orders AS SELECT 1 AS one", "there is a table orders already")
+	u.wants(orders, "table orders is unchanged")
+	u.wants("CREATE TABLE IF NOT EXISTS orders (x INT) WITH ('connector' = 'blackhole')", "table orders already exists")
+	u.wants("CREATE TABLE orders (x INT) WITH ('connector' = 'blackhole')", "table orders already exists with a different definition", "CREATE OR REPLACE TABLE")
+	u.wants("CREATE VIEW orders AS SELECT 1 AS one", "table orders already exists")
 	u.wants("DROP VIEW orders", "orders is a table", "write TABLE")
-	u.wants("CREATE TABLE other.t (x INT) WITH ('connector' = 'blackhole')", "there is no database other here")
-	u.wants("DROP TABLE nothing", "no table nothing was made to last")
-	u.wants("DROP TABLE IF EXISTS nothing", "there is no table nothing")
+	u.wants("CREATE TABLE other.t (x INT) WITH ('connector' = 'blackhole')", "database other not found")
+	u.wants("DROP TABLE nothing", "persistent table nothing does not exist")
+	u.wants("DROP TABLE IF EXISTS nothing", "table nothing does not exist")
 
 	// A text with a query has tables of its own, and changes no other.
 	u.wants("CREATE TABLE orders (city STRING) WITH ('connector' = 'topic', 'topic' = 'sold', 'format' = 'json'); SELECT * FROM orders ORDER BY city", "city\nOslo\nRome")
@@ -113,10 +113,10 @@ func TestTablesLast(t *testing.T) {
 	u.wants("ALTER TABLE orders ADD id INT", "table orders already has a column id", "use MODIFY")
 	u.wants("ALTER TABLE orders SET ('formt' = 'json')", "after this change:", "formt")
 	u.wants("ALTER TABLE orders RESET ('topc')", "table orders has no option 'topc'", "topic")
-	u.wants("ALTER TABLE orders RENAME TO sales", "table orders is called sales now", "view dear cannot be read any more: persistent view dear: unknown table orders")
+	u.wants("ALTER TABLE orders RENAME TO sales", "renamed table orders to sales", "view dear would become invalid: unknown table orders")
 	u.wants("ALTER VIEW dear AS SELECT id FROM sales", "changed view dear")
 	u.wants("SELECT * FROM dear ORDER BY id", "1\n2")
-	u.wants("CREATE TABLE more (n INT) LIKE sales", "made table more")
+	u.wants("CREATE TABLE more (n INT) LIKE sales", "created table more")
 	u.wants("DESCRIBE more", "price DECIMAL(10, 2)", "n INT")
 
 	// All of a text or nothing of it, and no secret that stands in it.
@@ -124,7 +124,7 @@ func TestTablesLast(t *testing.T) {
 	u.wants("SELECT * FROM fine", "unknown table fine")
 	const kafka = "CREATE TABLE k (a INT) WITH ('connector' = 'kafka', 'topic' = 't', 'brokers' = 'localhost:1', 'format' = 'json', 'security' = 'SASL_SSL', 'username' = 'me', 'password' = '%s')"
 	u.wants(fmt.Sprintf(kafka, "hunter2"), "option 'password' is a secret", "weir secret set")
-	u.wants(fmt.Sprintf(kafka, "${secret:pw}"), "made table k")
+	u.wants(fmt.Sprintf(kafka, "${secret:pw}"), "created table k")
 	u.wants("SHOW CREATE TABLE k", "${secret:pw}")
 	if got := u.sql(strings.Replace(fmt.Sprintf(kafka, "hunter2"), "TABLE k", "TEMPORARY TABLE own", 1) + "; SHOW CREATE TABLE own"); strings.Contains(got, "hunter2") || !strings.Contains(got, "'password' = '***'") {
 		t.Errorf("a secret shows: %s", got)
@@ -155,7 +155,7 @@ func TestTheExampleDoesWhatItsPageSays(t *testing.T) {
 	}()
 	const folder = "../../../examples/11-catalog/"
 	u.weir("topic", "create", "orders")
-	if got := u.weir("sql", "-f", folder+"tables.sql"); !strings.Contains(got, "made table orders\nmade view taxes") {
+	if got := u.weir("sql", "-f", folder+"tables.sql"); !strings.Contains(got, "created table orders\ncreated view taxes") {
 		t.Fatal(got)
 	}
 	file := filepath.Join(t.TempDir(), "order.jsonl")
@@ -183,7 +183,7 @@ func TestTheExampleDoesWhatItsPageSays(t *testing.T) {
 	u.wants("ALTER TABLE orders MODIFY tax AS price * 0.2", "changed table orders")
 	u.wants("SELECT * FROM taxes", "Oslo 20.000")
 	until("Oslo 25.0000")
-	u.wants("CREATE TABLE taxes_now (a INT) WITH ('connector' = 'blackhole')", "pipeline taxes has a materialised view taxes_now")
+	u.wants("CREATE TABLE taxes_now (a INT) WITH ('connector' = 'blackhole')", "pipeline taxes already has a materialized view named taxes_now")
 }
 
 // A pipeline goes on with the tables that it was planned with, and takes others when it is
@@ -198,7 +198,7 @@ func TestAPipelineKeepsTheTablesThatItWasPlannedWith(t *testing.T) {
 	for _, topic := range []string{"sold", "out"} {
 		u.weir("topic", "create", topic)
 	}
-	u.wants(orders+"; CREATE VIEW cities AS SELECT city FROM orders; CREATE TABLE result (city STRING) WITH ('connector' = 'topic', 'topic' = 'out', 'format' = 'json')", "made table result")
+	u.wants(orders+"; CREATE VIEW cities AS SELECT city FROM orders; CREATE TABLE result (city STRING) WITH ('connector' = 'topic', 'topic' = 'out', 'format' = 'json')", "created table result")
 	file := filepath.Join(t.TempDir(), "copy.sql")
 	if err := os.WriteFile(file, []byte("INSERT INTO result SELECT city FROM cities;"), 0o600); err != nil {
 		t.Fatal(err)
@@ -231,7 +231,7 @@ func TestAPipelineKeepsTheTablesThatItWasPlannedWith(t *testing.T) {
 	if got := u.weir("pipeline", "diff", file); !strings.Contains(got, "topic default/sold_too") {
 		t.Errorf("the difference does not name the other topic: %s", got)
 	}
-	u.wants("DROP TABLE orders", "view cities cannot be read any more")
+	u.wants("DROP TABLE orders", "view cities would become invalid")
 	if got := u.weir("pipeline", "apply", file); !strings.Contains(got, "persistent view cities: unknown table orders") {
 		t.Errorf("it is applied without its table: %s", got)
 	}
