@@ -29,9 +29,9 @@ export function Operators({ live, choose }: { live: Live; choose: (operator: str
           { name: 'Records out', number: true, cell: (o) => <Counter total={o.recordsOut} perSecond={live.rates.get(o.operator)?.out} /> },
           { name: 'Lag', number: true, cell: (o) => some(o.lagRecords) },
           { name: 'Keys', number: true, cell: (o) => some(o.stateKeys) },
-          { name: 'State size', number: true, cell: (o) => (o.stateBytes > 0n ? bytes(o.stateBytes) : '') },
+          { name: 'State', number: true, cell: (o) => (o.stateBytes > 0n ? bytes(o.stateBytes) : '') },
           { name: 'Timers', number: true, cell: (o) => some(o.timers) },
-          { name: 'Late records', number: true, cell: (o) => some(o.lateRecords) },
+          { name: 'Late', number: true, cell: (o) => some(o.lateRecords) },
           { name: 'Dead letters', number: true, cell: (o) => some(o.deadLetters) },
           { name: 'Watermark', number: true, cell: (o) => eventTime(behind(o.watermark)) },
         ]}
