@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/service/query"
 )
 
 // answer is the rows of a query on their way to the client.
@@ -23,7 +24,7 @@ type answer struct {
 	copy     *copying // nil: rows are sent as such
 }
 
-var errSlow = errors.New("the client took no rows for too long")
+var errSlow = errors.New("timed out waiting for the client to read rows")
 
 // ask runs a query; formats are those of its columns.
 func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
@@ -35,7 +36,7 @@ func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
 	} else {
 		go func() { // ends with ctx, which stop ends
 			defer close(a.portions)
-			a.failure = c.server.options.Queries.Run(ctx, &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}, func(r *weirv1.RunQueryResponse) error {
+			a.failure = c.server.options.Queries.Run(query.WithTables(ctx, m.catalog), &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}, func(r *weirv1.RunQueryResponse) error {
 				slow := time.NewTimer(slowLimit)
 				defer slow.Stop()
 				select {
@@ -53,7 +54,7 @@ func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
 	if !more {
 		defer stop(nil)
 		if a.failure == nil {
-			return nil, errors.New("the query has no answer")
+			return nil, errors.New("the query returned no result")
 		}
 		return nil, a.failure
 	}
@@ -71,7 +72,7 @@ func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
 // described gives columns the names and types that the client sees.
 func (m *meaning) described(from []*weirv1.QueryColumn, formats []int16) ([]column, error) {
 	if len(formats) > 1 && len(formats) != len(from) {
-		return nil, &refusal{code: protocolViolation, text: fmt.Sprintf("%d formats for %d columns", len(formats), len(from))}
+		return nil, &refusal{code: protocolViolation, text: fmt.Sprintf("bind message has %d result formats, but the query has %d columns", len(formats), len(from))}
 	}
 	names := make([]string, len(from))
 	for i, c := range from {
@@ -98,7 +99,7 @@ func (c *session) told(r *weirv1.RunQueryResponse) {
 		}
 	}
 	if n := r.GetRefused(); n > 0 {
-		c.notice("WARNING", warning, fmt.Sprintf("%d rows were left out; the first because %s", n, r.GetReason()))
+		c.notice("WARNING", warning, fmt.Sprintf("%d input records were skipped; first error: %s", n, r.GetReason()))
 	}
 }
 

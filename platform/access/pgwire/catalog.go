@@ -3,18 +3,19 @@ package pgwire
 import (
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	sqlquery "github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/service/query"
 )
 
-// Limits of what the catalog tells in one answer: it stands in the query's text.
-const (
-	maxCatalogTables  = 2000
-	maxCatalogColumns = 5000
-)
+// maxCatalogRows limits the rows of a catalog table in one query, because they are held in memory.
+const maxCatalogRows = 200_000
 
 // about knows the tables of a statement's namespace, as far as the statement asks.
 type about struct {
@@ -26,7 +27,7 @@ type about struct {
 }
 
 func (a *about) world() *dialect.World {
-	return &dialect.World{User: a.user, Database: a.namespace, Zone: a.settings.zone(), Setting: a.settings.get, Type: a.typeOf, Table: func(name string) uint32 {
+	return &dialect.World{User: a.user, Database: a.namespace, Process: a.id, Setting: a.settings.get, Type: a.typeOf, Table: func(name string) uint32 {
 		for _, known := range a.tables() {
 			if known == name {
 				return numberOf(name)
@@ -39,7 +40,6 @@ func (a *about) world() *dialect.World {
 func (a *about) tables() []string {
 	if !a.listed {
 		a.names, a.listed = a.server.options.Queries.Tables(a.ctx, a.namespace), true
-		a.names = a.names[:min(len(a.names), maxCatalogTables)]
 	}
 	return a.names
 }
@@ -57,7 +57,7 @@ func (a *about) typeOf(column string) string {
 	if a.types == nil {
 		a.types = map[string]string{}
 		for _, t := range a.statement.Tables() {
-			if c := relationOf(t); c != nil {
+			if c := relations[catalogName(t)]; c != nil {
 				for _, column := range c.columns {
 					a.note(column.name, column.kind)
 				}
@@ -128,13 +128,17 @@ var relations = map[string]*relation{
 	"pg_attribute": {columns(`attrelid BIGINT, attname STRING, atttypid BIGINT, attlen INT, atttypmod INT, attnum INT, attndims INT, attnotnull BOOLEAN, atthasdef BOOLEAN, attisdropped BOOLEAN,
 		attislocal BOOLEAN, attcollation BIGINT, attidentity STRING, attgenerated STRING, attstorage STRING, attstattarget INT, attcompression STRING, attacl STRING, attoptions STRING, attfdwoptions STRING`), func(a *about) (rows [][]any) {
 		a.eachColumn(func(table string, at int, c *weirv1.QueryColumn, t dialect.Type) {
-			rows = append(rows, []any{numberOf(table), c.GetName(), t.OID, t.Size, -1, at, 0, false, false, false, true, 0, "", "", "p", -1, "", nil, nil, nil})
+			rows = append(rows, []any{numberOf(table), c.GetName(), t.OID, t.Size, modifierOf(c.GetType(), t), at, 0, false, false, false, true, 0, "", "", "p", -1, "", nil, nil, nil})
 		})
 		return rows
 	}},
-	"pg_type": {columns("oid BIGINT, typname STRING, typnamespace BIGINT, typtype STRING, typcategory STRING, typlen INT, typelem BIGINT, typarray BIGINT, typrelid BIGINT, typbasetype BIGINT, typtypmod INT, typcollation BIGINT, typnotnull BOOLEAN, typdelim STRING"), func(*about) (rows [][]any) {
+	"pg_type": {columns("oid BIGINT, typname STRING, typnamespace BIGINT, typtype STRING, typcategory STRING, typlen INT, typelem BIGINT, typarray BIGINT, typrelid BIGINT, typbasetype BIGINT, typtypmod INT, typcollation BIGINT, typnotnull BOOLEAN, typdelim STRING, typinput STRING, typowner BIGINT, typndims INT, typdefault STRING, typisdefined BOOLEAN"), func(*about) (rows [][]any) {
 		for _, t := range dialect.Types {
-			rows = append(rows, []any{t.OID, t.Internal, systemSchema, "b", t.Category, t.Size, 0, 0, 0, 0, -1, 0, false, ","})
+			input := t.Internal + "in"
+			if t.Category == "A" {
+				input = "array_in"
+			}
+			rows = append(rows, []any{t.OID, t.Internal, systemSchema, "b", t.Category, t.Size, elementOID(t.OID), dialect.ArrayOIDs[t.OID], 0, 0, -1, 0, false, ",", input, 10, 0, nil, true})
 		}
 		return rows
 	}},
@@ -170,9 +174,14 @@ var relations = map[string]*relation{
 		}
 		return rows
 	}},
-	"information_schema.columns": {columns("table_catalog STRING, table_schema STRING, table_name STRING, column_name STRING, ordinal_position INT, column_default STRING, is_nullable STRING, data_type STRING, udt_name STRING"), func(a *about) (rows [][]any) {
+	"information_schema.columns": {columns(`table_catalog STRING, table_schema STRING, table_name STRING, column_name STRING, ordinal_position INT, column_default STRING, is_nullable STRING, data_type STRING, udt_name STRING,
+		udt_schema STRING, character_maximum_length INT, numeric_precision INT, numeric_scale INT, datetime_precision INT, is_identity STRING, is_generated STRING, is_updatable STRING`), func(a *about) (rows [][]any) {
 		a.eachColumn(func(table string, at int, c *weirv1.QueryColumn, t dialect.Type) {
-			rows = append(rows, []any{a.namespace, "public", table, c.GetName(), at, nil, "YES", t.Name, t.Internal})
+			if t.Category == "A" {
+				t.Name = "ARRAY"
+			}
+			row := []any{a.namespace, "public", table, c.GetName(), at, nil, "YES", t.Name, t.Internal, "pg_catalog"}
+			rows = append(rows, slices.Concat(row, sizesOf(c.GetType(), t), []any{"NO", "NEVER", "NO"}))
 		})
 		return rows
 	}},
@@ -186,108 +195,52 @@ var relations = map[string]*relation{
 
 func nothing(*about) [][]any { return nil }
 
-// relationOf finds a table of the catalog; nil if it is none, or one that nobody has asked for yet.
-func relationOf(t dialect.Table) *relation {
-	name := strings.ToLower(t.Name)
+// catalogName is the key of a table in relations.
+func catalogName(t dialect.Table) string {
 	if strings.EqualFold(t.Schema, "information_schema") {
-		name = "information_schema." + name
+		return "information_schema." + strings.ToLower(t.Name)
 	}
-	return relations[name]
+	return strings.ToLower(t.Name)
 }
 
-// eachColumn visits the columns of the tables that the statement names, or of all.
+// eachColumn visits the columns of the table that the statement filters by, or of all tables.
 func (a *about) eachColumn(visit func(table string, at int, c *weirv1.QueryColumn, t dialect.Type)) {
-	var wanted []string
-	for _, name := range a.tables() {
-		if a.statement.Mentions(name) || a.statement.Mentions(strconv.FormatUint(uint64(numberOf(name)), 10)) {
-			wanted = append(wanted, name)
-		}
-	}
-	if len(wanted) == 0 {
-		wanted = a.tables()
-	}
+	only, filtered := a.statement.OnlyTable()
 	seen := 0
-	for _, name := range wanted {
+	for _, name := range a.tables() {
+		if seen > maxCatalogRows || filtered && only != name && only != strconv.FormatUint(uint64(numberOf(name)), 10) {
+			continue
+		}
 		for i, c := range a.columnsOf(name) {
-			if seen++; seen > maxCatalogColumns {
-				return
-			}
+			seen++
 			visit(name, i+1, c, dialect.TypeOf(c.GetType()))
 		}
 	}
 }
 
-// catalog describes the tables of the server's catalog that a statement reads, as views
-// before it: so whatever a client asks of them is answered by the same queries as all else.
-func (a *about) catalog() string {
-	var b strings.Builder
-	made := map[*relation]bool{}
+// catalog supplies the catalog tables that a statement reads, and returns the statements that
+// give them their names. The engine then runs the client's query as it runs any other.
+func (a *about) catalog() (views string, tables map[string]*query.Supplied, err error) {
+	tables = map[string]*query.Supplied{}
 	for _, t := range a.statement.Tables() {
-		r := relationOf(t)
-		if r == nil || made[r] {
+		name := catalogName(t)
+		r, source := relations[name], "pg_catalog_"+strings.ReplaceAll(name, ".", "_")
+		if r == nil || tables[source] != nil {
 			continue
 		}
-		made[r] = true
-		name := strings.ToLower(t.Name)
-		if strings.EqualFold(t.Schema, "information_schema") {
-			name = "information_schema." + name
+		table := &query.Supplied{Rows: r.rows(a)}
+		if len(table.Rows) > maxCatalogRows {
+			return "", nil, &refusal{code: tooLarge, text: fmt.Sprintf("%s has more than %d rows, the limit for a catalog query", name, maxCatalogRows), hint: "filter by table name"}
 		}
-		r.write(&b, name, r.rows(a))
+		for _, c := range r.columns {
+			table.Fields = append(table.Fields, sqlquery.Field{Name: c.name, Type: catalogTypes[c.kind].Null()})
+		}
+		tables[source] = table
+		views += fmt.Sprintf("CREATE VIEW `%s` AS SELECT * FROM %s; ", name, source)
 	}
-	return b.String()
+	return views, tables, nil
 }
 
-func (r *relation) write(b *strings.Builder, name string, rows [][]any) {
-	fmt.Fprintf(b, "CREATE VIEW `%s` (", name)
-	for i, c := range r.columns {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString("`" + c.name + "`")
-	}
-	b.WriteString(") AS SELECT ")
-	for i, c := range r.columns {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		fmt.Fprintf(b, "CAST(c%d AS %s)", i, c.kind)
-	}
-	b.WriteString(" FROM (VALUES ")
-	none := len(rows) == 0
-	if none {
-		rows = [][]any{make([]any, len(r.columns))}
-	}
-	for i, row := range rows {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		for k, v := range row {
-			if k == 0 {
-				b.WriteByte('(')
-			} else {
-				b.WriteString(", ")
-			}
-			switch v := v.(type) {
-			case nil:
-				fmt.Fprintf(b, "CAST(NULL AS %s)", r.columns[k].kind)
-			case string:
-				b.WriteString(dialect.Quote(v))
-			default:
-				fmt.Fprint(b, v)
-			}
-		}
-		b.WriteByte(')')
-	}
-	b.WriteString(") AS t (")
-	for i := range r.columns {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		fmt.Fprintf(b, "c%d", i)
-	}
-	b.WriteByte(')')
-	if none {
-		b.WriteString(" WHERE FALSE")
-	}
-	b.WriteString("; ")
+var catalogTypes = map[string]sqltype.Type{
+	"STRING": sqltype.String(), "BOOLEAN": sqltype.Of(sqltype.Boolean), "INT": sqltype.Of(sqltype.Int), "BIGINT": sqltype.Of(sqltype.BigInt), "DOUBLE": sqltype.Of(sqltype.Double),
 }

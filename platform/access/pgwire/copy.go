@@ -26,7 +26,7 @@ func (c *session) copies(s *dialect.Statement) (*meaning, error) {
 		return nil, err
 	}
 	if m.command != nil || m.fetch != nil || m.copy != nil {
-		return nil, &refusal{code: syntaxError, text: "COPY wants a query"}
+		return nil, &refusal{code: syntaxError, text: "COPY requires a table or a query"}
 	}
 	m.copy = &copying{Copy: read}
 	return m, nil

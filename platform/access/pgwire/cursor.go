@@ -21,11 +21,11 @@ func (c *session) declare(s *dialect.Statement, parameters []string) (*meaning, 
 	name, query := s.Cursor()
 	switch {
 	case query == nil:
-		return nil, &refusal{code: syntaxError, text: "a cursor is declared for a query", hint: "write DECLARE name CURSOR FOR SELECT …"}
+		return nil, &refusal{code: syntaxError, text: "DECLARE requires a query", hint: "use DECLARE name CURSOR FOR SELECT …"}
 	case c.transaction != within:
-		return nil, &refusal{code: noTransaction, text: "a cursor lives in a transaction", hint: "BEGIN begins one"}
+		return nil, &refusal{code: noTransaction, text: "DECLARE CURSOR can only be used in transaction blocks", hint: "start a transaction with BEGIN"}
 	case len(c.portals) >= MaxPrepared:
-		return nil, &refusal{code: overLimit, text: fmt.Sprintf("the connection has %d portals and cursors, the limit", MaxPrepared)}
+		return nil, &refusal{code: overLimit, text: fmt.Sprintf("the connection has reached the limit of %d portals and cursors", MaxPrepared)}
 	}
 	asked, err := c.understand(query, parameters)
 	if err != nil {
@@ -48,18 +48,18 @@ func (c *session) fetch(values []string) (*meaning, error) {
 		switch word := strings.ToUpper(v); {
 		case i == len(values)-1:
 			if f.cursor = c.portals[v]; f.cursor == nil || f.cursor.meaning == nil {
-				return nil, &refusal{code: noPortal, text: fmt.Sprintf("there is no cursor %q", v)}
+				return nil, &refusal{code: noPortal, text: fmt.Sprintf("cursor %q does not exist", v)}
 			}
 		case err == nil && n > 0:
 			f.rows = n
 		case word == "ALL":
 			f.rows = 0
 		case word != "FORWARD" && word != "NEXT" && word != "FROM" && word != "IN":
-			return nil, &refusal{code: notSupported, text: "a cursor goes forward alone"}
+			return nil, &refusal{code: notSupported, text: "cursors can only scan forward"}
 		}
 	}
 	if f.cursor == nil {
-		return nil, &refusal{code: syntaxError, text: "FETCH wants the name of a cursor"}
+		return nil, &refusal{code: syntaxError, text: "FETCH requires a cursor name"}
 	}
 	return &meaning{fetch: f}, nil
 }

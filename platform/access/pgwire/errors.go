@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -20,6 +22,7 @@ import (
 const (
 	protocolViolation  = "08P01"
 	notSupported       = "0A000"
+	dataException      = "22000"
 	badValue           = "22023"
 	badText            = "22P02"
 	noTransaction      = "25P01"
@@ -66,9 +69,21 @@ var codes = []struct {
 	{query.ErrBusy, overLimit}, {catalog.ErrLimit, overLimit}, {catalog.ErrStale, superseded}, {catalog.ErrTooLarge, tooLarge}, {catalog.ErrInvalid, syntaxError}, {catalog.ErrNotFound, noTable},
 }
 
-// missing are codes by how a problem of a text begins.
-var missing = []struct{ begins, code string }{
-	{"unknown table ", noTable}, {"unknown column ", noColumn}, {"unknown function ", noFunction},
+// undefined returns the code of a problem at a byte of the client's text if a name that does not
+// exist stands there. Otherwise it returns the code of a syntax error.
+func (m *meaning) undefined(at int) string {
+	if _, bad := syntax.Parse(m.text.SQL); len(bad) > 0 {
+		return syntaxError
+	}
+	switch name, role := m.about.statement.NameAt(at); {
+	case role == dialect.TableName && !slices.Contains(m.about.tables(), name):
+		return noTable
+	case role == dialect.FunctionName:
+		return noFunction
+	case role == dialect.ColumnName && m.about.typeOf(name) == "":
+		return noColumn
+	}
+	return syntaxError
 }
 
 // errorOf makes an error a message. Asked is what was run, of the client's text.
@@ -87,20 +102,18 @@ func (c *session) errorOf(err error, asked *meaning, text string) *pgproto3.Erro
 			out.Position = position(text, own.at-1)
 		}
 	}
+	if failed := (*query.EvaluationError)(nil); errors.As(err, &failed) {
+		out.Code = dataException
+	}
 	if bad := (*pipelines.ProblemsError)(nil); errors.As(err, &bad) {
 		first := bad.Problems[0]
 		out.Code, out.Message, out.Hint = syntaxError, first.Message, first.Hint
-		for _, known := range missing {
-			if strings.HasPrefix(first.Message, known.begins) {
-				out.Code = known.code
-			}
-		}
 		for _, more := range bad.Problems[1:] {
 			out.Detail += fmt.Sprintln(more.Message)
 		}
 		if asked != nil && first.Pos.Line > 0 {
 			if at, ok := asked.place(first.Pos); ok {
-				out.Position = position(text, at)
+				out.Position, out.Code = position(text, at), asked.undefined(at)
 			}
 		}
 	}

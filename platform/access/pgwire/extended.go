@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/service/query"
 )
 
 // prepared is a statement that waits for its parameters.
@@ -17,7 +18,7 @@ type prepared struct {
 	text      string
 	statement *dialect.Statement // nil: the text was empty
 	oids      []uint32           // types of the parameters, as the client has them
-	kinds     []string           // and in Weir's SQL; empty: a text
+	kinds     []string           // the types that the client declared, in Weir's SQL; empty: taken from the context
 }
 
 // portal is a statement with its parameters.
@@ -81,9 +82,9 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	case bad != nil:
 		return &refusal{code: syntaxError, text: bad.Message, at: bad.At + 1}
 	case len(statements) > 1:
-		return &refusal{code: syntaxError, text: "a prepared statement is one", hint: "send them one after the other"}
+		return &refusal{code: syntaxError, text: "cannot insert multiple commands into a prepared statement", hint: "send the statements separately"}
 	case len(c.prepared) >= MaxPrepared && c.prepared[m.Name] == nil:
-		return &refusal{code: overLimit, text: fmt.Sprintf("the connection has %d prepared statements, the limit", MaxPrepared), hint: "DEALLOCATE ALL drops them"}
+		return &refusal{code: overLimit, text: fmt.Sprintf("the connection has reached the limit of %d prepared statements", MaxPrepared), hint: "release them with DEALLOCATE ALL"}
 	}
 	p := &prepared{text: m.Query}
 	if len(statements) == 1 {
@@ -93,15 +94,16 @@ func (c *session) parse(m *pgproto3.Parse) error {
 			element, list := strings.CutSuffix(kind, dialect.Array)
 			oid := dialect.TypeOf(element).OID
 			if list {
-				oid = c.arrayOf(oid)
+				oid = dialect.ArrayOIDs[oid]
 			}
-			if i < len(m.ParameterOIDs) && m.ParameterOIDs[i] != 0 {
+			if p.statement.Uses(typeInformationQuery) { // asyncpg would inspect any other type with the same query
+				oid = pgtype.OIDArrayOID
+			}
+			if p.kinds[i] = ""; i < len(m.ParameterOIDs) && m.ParameterOIDs[i] != 0 {
 				oid = m.ParameterOIDs[i]
-			}
-			p.oids = append(p.oids, oid)
-			if kind == "" && oid != pgtype.TextOID && oid != pgtype.VarcharOID {
 				p.kinds[i] = kindOf(oid)
 			}
+			p.oids = append(p.oids, oid)
 		}
 	}
 	c.prepared[m.Name] = p
@@ -109,21 +111,11 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	return nil
 }
 
-// arrayOf is the number of the type of lists of a type.
-func (c *session) arrayOf(element uint32) uint32 {
-	if t, ok := c.types.TypeForOID(element); ok {
-		if list, ok := c.types.TypeForName("_" + t.Name); ok {
-			return list.OID
-		}
-	}
-	return pgtype.TextArrayOID
-}
-
 // kindOf is the type in Weir's SQL of what a client calls by a number; empty: a text.
 func kindOf(oid uint32) string {
 	return map[uint32]string{
 		pgtype.BoolOID: "BOOLEAN", pgtype.ByteaOID: "BYTES", pgtype.Int2OID: "SMALLINT", pgtype.Int4OID: "INT", pgtype.Int8OID: "BIGINT", pgtype.Float4OID: "FLOAT", pgtype.Float8OID: "DOUBLE",
-		pgtype.NumericOID: "DECIMAL(38, 10)", pgtype.DateOID: "DATE", pgtype.TimeOID: "TIME(6)", pgtype.TimestampOID: "TIMESTAMP(6)", pgtype.TimestamptzOID: "TIMESTAMP_LTZ(6)",
+		pgtype.NumericOID: "DECIMAL", pgtype.DateOID: "DATE", pgtype.TimeOID: "TIME(6)", pgtype.TimestampOID: "TIMESTAMP(6)", pgtype.TimestamptzOID: "TIMESTAMP_LTZ(6)",
 	}[oid]
 }
 
@@ -131,13 +123,13 @@ func (c *session) bind(m *pgproto3.Bind) error {
 	p := c.prepared[m.PreparedStatement]
 	switch {
 	case p == nil:
-		return &refusal{code: noStatement, text: fmt.Sprintf("there is no prepared statement %q", m.PreparedStatement)}
+		return &refusal{code: noStatement, text: fmt.Sprintf("prepared statement %q does not exist", m.PreparedStatement)}
 	case len(m.Parameters) != len(p.oids):
-		return &refusal{code: protocolViolation, text: fmt.Sprintf("%d parameters for the %d of the statement", len(m.Parameters), len(p.oids))}
+		return &refusal{code: protocolViolation, text: fmt.Sprintf("bind message supplies %d parameters, but the prepared statement requires %d", len(m.Parameters), len(p.oids))}
 	case len(m.ParameterFormatCodes) > 1 && len(m.ParameterFormatCodes) != len(m.Parameters):
-		return &refusal{code: protocolViolation, text: fmt.Sprintf("%d formats for %d parameters", len(m.ParameterFormatCodes), len(m.Parameters))}
+		return &refusal{code: protocolViolation, text: fmt.Sprintf("bind message has %d parameter formats but %d parameters", len(m.ParameterFormatCodes), len(m.Parameters))}
 	case len(c.portals) >= MaxPrepared && c.portals[m.DestinationPortal] == nil:
-		return &refusal{code: overLimit, text: fmt.Sprintf("the connection has %d portals, the limit", MaxPrepared)}
+		return &refusal{code: overLimit, text: fmt.Sprintf("the connection has reached the limit of %d portals", MaxPrepared)}
 	}
 	out := &portal{prepared: p, formats: append([]int16{}, m.ResultFormatCodes...)}
 	if p.statement != nil {
@@ -164,11 +156,7 @@ func (c *session) bind(m *pgproto3.Bind) error {
 // bound is a parameter as a literal of Weir's SQL.
 func (c *session) bound(p *prepared, i int, b []byte, formats []int16) (string, error) {
 	if b == nil {
-		kind := strings.TrimSuffix(p.kinds[i], dialect.Array)
-		if kind == "" {
-			kind = "STRING"
-		}
-		return "CAST(NULL AS " + kind + ")", nil
+		return typed("NULL", p.kinds[i]), nil
 	}
 	if len(formats) > 0 && formats[min(i, len(formats)-1)] == pgtype.BinaryFormatCode {
 		text, err := recode(c.types, p.oids[i], pgtype.BinaryFormatCode, pgtype.TextFormatCode, b)
@@ -177,35 +165,28 @@ func (c *session) bound(p *prepared, i int, b []byte, formats []int16) (string, 
 		}
 		b = text
 	}
-	element, list := strings.CutSuffix(p.kinds[i], dialect.Array)
-	if !list {
-		return literal(element, string(b), c.settings.zone())
+	return typed(dialect.Quote(string(b)), p.kinds[i]), nil
+}
+
+// typed casts a literal to a type. Without one, the literal takes its type from the context.
+func typed(literal, kind string) string {
+	if kind == "" {
+		return literal
 	}
-	var out []string
-	for _, value := range dialect.Elements(string(b)) {
-		one, err := literal(element, value, c.settings.zone())
-		if err != nil {
-			return "", err
-		}
-		out = append(out, one)
-	}
-	if len(out) == 0 {
-		return "CAST(NULL AS " + element + ")", nil
-	}
-	return strings.Join(out, ", "), nil
+	return "CAST(" + literal + " AS " + kind + ")"
 }
 
 func (c *session) describe(m *pgproto3.Describe) (*meaning, string, error) {
 	if m.ObjectType == 'P' {
 		p := c.portals[m.Name]
 		if p == nil {
-			return nil, "", &refusal{code: noPortal, text: fmt.Sprintf("there is no portal %q", m.Name)}
+			return nil, "", &refusal{code: noPortal, text: fmt.Sprintf("portal %q does not exist", m.Name)}
 		}
 		return p.meaning, p.text, c.columns(p.meaning, p.formats)
 	}
 	p := c.prepared[m.Name]
 	if p == nil {
-		return nil, "", &refusal{code: noStatement, text: fmt.Sprintf("there is no prepared statement %q", m.Name)}
+		return nil, "", &refusal{code: noStatement, text: fmt.Sprintf("prepared statement %q does not exist", m.Name)}
 	}
 	c.backend.Send(&pgproto3.ParameterDescription{ParameterOIDs: p.oids})
 	if p.statement == nil {
@@ -214,7 +195,7 @@ func (c *session) describe(m *pgproto3.Describe) (*meaning, string, error) {
 	}
 	samples := make([]string, len(p.kinds))
 	for i, kind := range p.kinds {
-		samples[i] = sample(strings.TrimSuffix(kind, dialect.Array))
+		samples[i] = typed("NULL", kind)
 	}
 	asked, err := c.admitted(p.statement, samples)
 	if err != nil {
@@ -241,7 +222,7 @@ func (c *session) columns(m *meaning, formats []int16) error {
 		ctx, done := c.running()
 		defer done(nil)
 		var err error
-		if from, err = c.server.options.Queries.Describe(ctx, &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}); err != nil {
+		if from, err = c.server.options.Queries.Describe(query.WithTables(ctx, m.catalog), &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}); err != nil {
 			return err
 		}
 	}
@@ -257,7 +238,7 @@ func (c *session) execute(m *pgproto3.Execute) error {
 	p := c.portals[m.Portal]
 	switch {
 	case p == nil:
-		return &refusal{code: noPortal, text: fmt.Sprintf("there is no portal %q", m.Portal)}
+		return &refusal{code: noPortal, text: fmt.Sprintf("portal %q does not exist", m.Portal)}
 	case p.meaning == nil:
 		c.backend.Send(&pgproto3.EmptyQueryResponse{})
 		return nil

@@ -3,6 +3,7 @@ package pgwire
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -10,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/service/query"
 )
 
 // meaning is what a statement comes to: a command, rows that are known, rows of a cursor, or
@@ -22,10 +24,12 @@ type meaning struct {
 	fetch *fetching
 	copy  *copying // how rows are written; nil: as rows
 
-	sql    string
-	before int // bytes of sql that are none of the client's
-	text   *dialect.Text
-	labels func([]string) []string
+	sql     string
+	before  int // bytes of sql that are none of the client's
+	text    *dialect.Text
+	labels  func([]string) []string
+	about   *about
+	catalog map[string]*query.Supplied
 }
 
 // place finds in the client's text what has a place in sql.
@@ -64,16 +68,18 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 		second = s.Words[1]
 	}
 	if c.transaction == failed && !slices.Contains([]string{"ROLLBACK", "ABORT", "COMMIT", "END"}, first) {
-		return nil, &refusal{code: abortedTransaction, text: "the transaction has failed: nothing is done before its end", hint: "ROLLBACK ends it"}
+		return nil, &refusal{code: abortedTransaction, text: "current transaction is aborted, commands ignored until end of transaction block", hint: "end the transaction with ROLLBACK"}
 	}
 	if tag := nothings[first]; tag != "" {
 		return &meaning{tag: tag, command: func() error {
 			switch {
 			case first == "BEGIN" || first == "START":
+				if c.transaction == idle {
+					c.onCommit, c.onRollback = maps.Clone(c.settings), maps.Clone(c.settings)
+				}
 				c.transaction = within
 			case first == "COMMIT" || first == "END" || tag == "ROLLBACK" && second != "TO":
-				c.transaction = idle
-				c.dropPortals()
+				c.endTransaction(tag == "COMMIT" && c.transaction != failed)
 			case tag == "ROLLBACK":
 				c.transaction = within
 			}
@@ -104,9 +110,11 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 	case first == "CLOSE":
 		return &meaning{tag: "CLOSE CURSOR", command: func() error { return c.closeCursor(s.Values()) }}, nil
 	case slices.Contains(writes, first):
-		return nil, &refusal{code: readOnly, text: first + " is not for this port, which only reads", hint: "weir sql makes tables, and weir pipeline apply FILE.sql views that are kept"}
+		return nil, &refusal{code: readOnly, text: first + " is not allowed: the PostgreSQL port is read-only", hint: "create tables with weir sql, and materialized views with weir pipeline apply FILE.sql"}
 	case !slices.Contains([]string{"SELECT", "WITH", "VALUES", "EXPLAIN", "SHOW", "DESCRIBE", "DESC"}, first):
-		return nil, &refusal{code: notSupported, text: first + " is not there", hint: "this port answers queries"}
+		return nil, &refusal{code: notSupported, text: first + " is not supported", hint: "the PostgreSQL port only runs queries"}
+	case s.Uses(typeInformationQuery):
+		return typeInformation(parameters), nil
 	case s.Empty():
 		m := &meaning{ready: &weirv1.RunQueryResponse{}}
 		for _, label := range s.Labels(nil) {
@@ -115,11 +123,15 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 		return m, nil
 	}
 	about := &about{session: c, statement: s}
-	m := &meaning{labels: s.Labels, text: s.In(about.world(), parameters)}
+	m := &meaning{about: about, labels: s.Labels, text: s.In(about.world(), parameters)}
 	if zone := c.settings["timezone"]; zone != "UTC" {
 		m.sql = "SET 'table.local-time-zone' = " + dialect.Quote(zone) + "; "
 	}
-	m.sql += about.catalog()
+	views, tables, err := about.catalog()
+	if err != nil {
+		return nil, err
+	}
+	m.sql, m.catalog = m.sql+views, tables
 	m.before = len(m.sql)
 	m.sql += m.text.SQL
 	return m, nil
@@ -134,7 +146,7 @@ func known(columns []string, rows ...[]string) *meaning {
 	for _, row := range rows {
 		b, err := json.Marshal(row)
 		if err != nil {
-			panic("postgres: texts are no JSON: " + err.Error())
+			panic("pgwire: cannot encode strings as JSON: " + err.Error())
 		}
 		m.ready.Rows = append(m.ready.Rows, string(b))
 	}
@@ -158,14 +170,18 @@ func (c *session) show(names []string) (*meaning, error) {
 	}
 	value, ok := c.settings[name]
 	if !ok {
-		return nil, &refusal{code: noSetting, text: fmt.Sprintf("there is no setting %q", name), hint: "SHOW ALL lists them"}
+		return nil, &refusal{code: noSetting, text: fmt.Sprintf("unrecognized configuration parameter %q", name), hint: "list the parameters with SHOW ALL"}
 	}
 	return known([]string{name}, []string{value}), nil
 }
 
 // set takes the words and values behind SET.
 func (c *session) set(values []string) error {
-	if len(values) > 0 && (strings.EqualFold(values[0], "SESSION") || strings.EqualFold(values[0], "LOCAL")) {
+	local := len(values) > 0 && strings.EqualFold(values[0], "LOCAL")
+	if local && c.transaction == idle {
+		return nil
+	}
+	if local || len(values) > 0 && strings.EqualFold(values[0], "SESSION") {
 		values = values[1:]
 	}
 	if len(values) == 0 || strings.EqualFold(values[0], "TRANSACTION") || strings.EqualFold(values[0], "CHARACTERISTICS") {
@@ -181,16 +197,41 @@ func (c *session) set(values []string) error {
 	if err := c.settings.set(name, strings.Join(values, ", ")); err != nil {
 		return err
 	}
+	if !local && c.onCommit != nil {
+		c.onCommit[strings.ToLower(name)] = c.settings.get(name)
+	}
 	c.report(name)
 	return nil
 }
 
 func (c *session) reset(values []string) error {
-	for name, value := range defaults(c.server.options.Version) {
-		if len(values) > 0 && (strings.EqualFold(values[0], "ALL") || strings.EqualFold(values[0], name)) && c.settings[name] != value {
-			c.settings[name] = value
-			c.report(name)
+	wanted := strings.ToLower(strings.Join(values, ""))
+	for name, value := range c.initial {
+		if wanted == "all" || wanted == name {
+			c.restore(name, value)
+			if c.onCommit != nil {
+				c.onCommit[name] = value
+			}
 		}
 	}
 	return nil
+}
+
+func (c *session) restore(name, value string) {
+	if c.settings[name] != value {
+		c.settings[name] = value
+		c.report(name)
+	}
+}
+
+// endTransaction undoes SET LOCAL, and after a rollback every SET of the transaction.
+func (c *session) endTransaction(committed bool) {
+	if !committed {
+		c.onCommit = c.onRollback
+	}
+	for name, value := range c.onCommit {
+		c.restore(name, value)
+	}
+	c.transaction, c.onCommit, c.onRollback = idle, nil, nil
+	c.dropPortals()
 }

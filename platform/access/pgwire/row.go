@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-var errRow = errors.New("a row of an answer is damaged")
+var errRow = errors.New("malformed result row")
 
 // cut gives the values of a row, which comes as a list in JSON without blanks. They are
 // parts of it, and into is used again.

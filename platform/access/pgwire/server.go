@@ -17,6 +17,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/backoff"
 )
 
 // Limits.
@@ -94,19 +95,22 @@ func (s *Server) Close() error {
 	return err
 }
 
+// acceptRetry delays the next attempt after the listener has failed.
+var acceptRetry = backoff.Policy{Initial: 100 * time.Millisecond, Max: time.Second}
+
 func (s *Server) accept() {
+	retry := acceptRetry.Start()
 	for {
 		conn, err := s.listener.Accept()
 		switch {
 		case err == nil:
+			retry.Reset()
 			s.tasks.Go(func() { s.handle(conn) })
 		case errors.Is(err, net.ErrClosed) || s.ctx.Err() != nil:
 			return
 		default: // such as too many open files: others may end
-			s.options.Log.Warn("a client could not be taken", "error", err)
-			select {
-			case <-time.After(100 * time.Millisecond):
-			case <-s.ctx.Done():
+			s.options.Log.Warn("failed to accept a client connection", "error", err)
+			if !retry.Wait(s.ctx) {
 				return
 			}
 		}
@@ -134,7 +138,7 @@ func (s *Server) handle(conn net.Conn) {
 
 func (s *Server) ended(conn net.Conn, err error) {
 	if err != nil {
-		s.options.Log.Debug("a client's connection ended", "remote", conn.RemoteAddr().String(), "error", err)
+		s.options.Log.Debug("client connection closed", "remote", conn.RemoteAddr().String(), "error", err)
 	}
 }
 
@@ -170,7 +174,7 @@ func (s *Server) cancel(id uint32, secret []byte) {
 	}
 }
 
-var errCancelled = errors.New("the query was cancelled, as its client asked")
+var errCancelled = errors.New("canceling statement due to user request")
 
 // What a connection may begin with instead of a startup message.
 const (

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"strings"
 	"sync"
@@ -34,11 +35,14 @@ type session struct {
 	user, namespace string
 	principal       auth.Principal
 	settings        settings
-	transaction     byte // as ReadyForQuery says it
-	types           *pgtype.Map
-	prepared        map[string]*prepared
-	portals         map[string]*portal
-	unsent          int // bytes that wait for a flush
+	initial         settings // after the startup message, which RESET restores
+	// What COMMIT and ROLLBACK restore; nil outside a transaction.
+	onCommit, onRollback settings
+	transaction          byte // as ReadyForQuery says it
+	types                *pgtype.Map
+	prepared             map[string]*prepared
+	portals              map[string]*portal
+	unsent               int // bytes that wait for a flush
 
 	mu      sync.Mutex // guards current
 	current context.CancelCauseFunc
@@ -78,7 +82,7 @@ func (s *Server) negotiate(conn net.Conn) (*session, error) {
 		c.backend.SetMaxBodyLen(MaxMessageBytes)
 		return c.begin()
 	}
-	return nil, errors.New("it asks for encryption again and again")
+	return nil, errors.New("the client sent too many encryption requests")
 }
 
 func (c *session) begin() (*session, error) {
@@ -102,6 +106,7 @@ func (c *session) begin() (*session, error) {
 				_ = c.settings.set(name, value) // one that means nothing here changes nothing
 			}
 		}
+		c.initial = maps.Clone(c.settings)
 		return c, nil
 	}
 	c.close()
@@ -176,14 +181,14 @@ func (c *session) login() error {
 	implied := c.namespace == "" || c.namespace == c.user || c.namespace == "postgres" // what clients say if nobody told them
 	if !o.Namespace(c.namespace) {
 		if !implied {
-			return c.fatal(&refusal{code: noDatabase, text: fmt.Sprintf("there is no namespace %q", c.namespace), hint: "a client's database is a namespace; the first one is " + catalog.DefaultNamespace})
+			return c.fatal(&refusal{code: noDatabase, text: fmt.Sprintf("database %q does not exist", c.namespace), hint: "use a namespace as the database name; the default namespace is " + catalog.DefaultNamespace})
 		}
 		c.namespace = catalog.DefaultNamespace
 	}
 	c.principal = auth.Anyone
 	if o.Gate != nil {
 		if o.TLS != nil && !c.secure {
-			return c.fatal(&refusal{code: badLogin, text: "a token is not sent without TLS", hint: "connect with sslmode=require"})
+			return c.fatal(&refusal{code: badLogin, text: "token authentication requires TLS", hint: "connect with sslmode=require"})
 		}
 		c.backend.Send(&pgproto3.AuthenticationCleartextPassword{})
 		if err := c.flush(); err != nil {
@@ -198,14 +203,14 @@ func (c *session) login() error {
 		}
 		password, ok := m.(*pgproto3.PasswordMessage)
 		if !ok {
-			return c.fatal(&refusal{code: protocolViolation, text: "a password was to come"})
+			return c.fatal(&refusal{code: protocolViolation, text: "expected a password message"})
 		}
 		if c.principal, err = o.Gate.Enter(password.Password, c.conn.RemoteAddr().String(), c.namespace); err != nil {
 			return c.fatal(err)
 		}
 	}
 	if !c.server.register(c) {
-		return c.fatal(&refusal{code: tooManyConnections, text: fmt.Sprintf("%d clients are connected, the limit", MaxConnections), hint: "let a pool keep fewer connections"})
+		return c.fatal(&refusal{code: tooManyConnections, text: fmt.Sprintf("too many clients: the limit is %d connections", MaxConnections), hint: "reduce the size of the connection pool"})
 	}
 	c.backend.Send(&pgproto3.AuthenticationOk{})
 	for _, name := range reported {
@@ -253,7 +258,7 @@ func (c *session) running() (context.Context, context.CancelCauseFunc) {
 	return ctx, cancel
 }
 
-var errTimeout = errors.New("the query took longer than statement_timeout")
+var errTimeout = errors.New("canceling statement due to statement timeout")
 
 func (c *session) interrupt(cause error) {
 	c.mu.Lock()
@@ -270,7 +275,7 @@ func (c *session) serve() error {
 		m, err := c.backend.Receive()
 		if err != nil {
 			if long := (*pgproto3.ExceededMaxBodyLenErr)(nil); errors.As(err, &long) {
-				return c.fatal(&refusal{code: tooLarge, text: fmt.Sprintf("a message has %d bytes, the limit is %d", long.ActualBodyLen, MaxMessageBytes)})
+				return c.fatal(&refusal{code: tooLarge, text: fmt.Sprintf("message of %d bytes exceeds the limit of %d bytes", long.ActualBodyLen, MaxMessageBytes)})
 			}
 			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) {
 				return nil
@@ -298,7 +303,7 @@ func (c *session) serve() error {
 				c.transaction = failed
 			}
 		case *pgproto3.FunctionCall:
-			c.backend.Send(c.errorOf(&refusal{code: notSupported, text: "functions are called in a query"}, nil, ""))
+			c.backend.Send(c.errorOf(&refusal{code: notSupported, text: "the function call protocol is not supported; call the function in a query"}, nil, ""))
 			err = c.ready()
 		}
 		if err != nil {

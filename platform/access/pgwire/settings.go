@@ -23,7 +23,7 @@ func defaults(version string) settings {
 		"server_version": spoken + " (Weir " + version + ")", "server_version_num": "150000", "server_encoding": "UTF8", "client_encoding": "UTF8", "application_name": "",
 		"datestyle": "ISO, MDY", "intervalstyle": "postgres", "timezone": "UTC", "integer_datetimes": "on", "standard_conforming_strings": "on", "default_transaction_read_only": "on",
 		"transaction_read_only": "on", "in_hot_standby": "off", "is_superuser": "off", "session_authorization": "", "search_path": "public", "client_min_messages": "notice", "statement_timeout": "0",
-		"transaction_isolation": "repeatable read", "default_transaction_isolation": "repeatable read", "max_identifier_length": "63", "extra_float_digits": "1", "lc_collate": "C", "lc_ctype": "C", "bytea_output": "hex",
+		"transaction_isolation": "repeatable read", "default_transaction_isolation": "repeatable read", "max_identifier_length": "63", "extra_float_digits": "1", "lc_collate": "C", "lc_ctype": "C.UTF-8", "jit": "off", "default_table_access_method": "heap", "max_index_keys": "32", "bytea_output": "hex",
 	}
 }
 
@@ -33,7 +33,7 @@ func (s settings) get(name string) string { return s[strings.ToLower(name)] }
 func (s settings) set(name, value string) error {
 	name = strings.ToLower(name)
 	wrong := func(hint string) error {
-		return &refusal{code: badValue, text: name + " cannot be " + strconv.Quote(value), hint: hint}
+		return &refusal{code: badValue, text: name + " cannot be set to " + strconv.Quote(value), hint: hint}
 	}
 	switch name {
 	case "timezone":
@@ -41,20 +41,20 @@ func (s settings) set(name, value string) error {
 			value = "UTC"
 		}
 		if _, err := time.LoadLocation(value); err != nil || value == "" {
-			return wrong("write a zone like Europe/Oslo or UTC")
+			return wrong("use a time zone name such as Europe/Oslo or UTC")
 		}
 	case "client_encoding":
 		if plain := strings.ReplaceAll(strings.ToUpper(value), "-", ""); plain != "UTF8" && plain != "UNICODE" && plain != "SQL_ASCII" {
-			return wrong("texts are UTF-8")
+			return wrong("only UTF8 is supported")
 		}
 		value = "UTF8"
 	case "datestyle":
 		if !strings.HasPrefix(strings.ToUpper(value), "ISO") {
-			return wrong("times are written as ISO 8601 has them")
+			return wrong("only the ISO style is supported")
 		}
 	case "server_version", "server_version_num", "default_transaction_read_only", "transaction_read_only", "standard_conforming_strings", "bytea_output", "server_encoding", "integer_datetimes":
 		if !strings.EqualFold(value, s[name]) {
-			return wrong("it is " + s[name])
+			return wrong("the only supported value is " + s[name])
 		}
 	}
 	s[name] = value

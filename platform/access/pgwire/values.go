@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
+	"github.com/weirstream/weir/platform/record/expr"
 )
 
 // column is one of an answer.
@@ -72,8 +74,10 @@ func (w *rowWriter) text(c *column, raw json.RawMessage) ([]byte, error) {
 		return yes, nil
 	case raw[0] == 'f':
 		return no, nil
+	case raw[0] == '[' && c.Category == "A":
+		return w.array(c, raw)
 	case raw[0] != '"':
-		return raw, nil // a number, or JSON
+		return c.number(raw), nil
 	}
 	inner := []byte(raw[1 : len(raw)-1])
 	if bytes.IndexByte(inner, '\\') >= 0 {
@@ -87,6 +91,8 @@ func (w *rowWriter) text(c *column, raw json.RawMessage) ([]byte, error) {
 	switch c.OID {
 	default:
 		return inner, nil
+	case pgtype.NumericOID:
+		return c.number(inner), nil
 	case pgtype.ByteaOID:
 		b, err := base64.StdEncoding.DecodeString(string(inner))
 		w.made = hex.AppendEncode(append(w.made, `\x`...), b)
@@ -101,74 +107,58 @@ func (w *rowWriter) text(c *column, raw json.RawMessage) ([]byte, error) {
 		if err != nil {
 			return inner, nil //nolint:nilerr // years that have no such form stay as they are
 		}
-		w.made = at.In(w.zone).AppendFormat(w.made, "2006-01-02 15:04:05.999999Z07:00")
-		if w.made[len(w.made)-1] == 'Z' {
-			w.made = append(w.made[:len(w.made)-1], "+00"...)
-		} else {
-			w.made = bytes.TrimSuffix(w.made, []byte(":00")) // hours alone, where that is all
-		}
-		return w.made[from:], nil
+		return []byte(expr.PostgresInstant(at.In(w.zone))), nil
 	}
+}
+
+// number formats a number as PostgreSQL does. JSON and integers are returned unchanged.
+func (c *column) number(raw []byte) []byte {
+	switch {
+	case c.OID == pgtype.Float4OID || c.OID == pgtype.Float8OID:
+		if v, err := strconv.ParseFloat(string(raw), 8*int(c.Size)); err == nil {
+			return []byte(expr.PostgresFloat(v, 8*int(c.Size)))
+		}
+	case c.OID == pgtype.NumericOID:
+		if _, decimals, _ := bytes.Cut(raw, []byte(".")); len(decimals) >= expr.PostgresVariableScale {
+			return bytes.TrimSuffix(bytes.TrimRight(raw, "0"), []byte("."))
+		}
+	}
+	return raw
+}
+
+// array formats a JSON array of scalars as an array literal.
+func (w *rowWriter) array(c *column, raw json.RawMessage) ([]byte, error) {
+	values, err := cut(raw, nil)
+	if err != nil {
+		return nil, err
+	}
+	kind, _ := dialect.ElementOf(c.kind)
+	element, parts := &column{kind: kind, Type: dialect.TypeOf(kind)}, make([]string, len(values))
+	for i, v := range values {
+		b, err := w.text(element, v)
+		if err != nil {
+			return nil, err
+		}
+		if parts[i] = "NULL"; b != nil {
+			parts[i] = expr.PostgresElement(string(b))
+		}
+	}
+	return []byte("{" + strings.Join(parts, ",") + "}"), nil
 }
 
 // recode gives a value of a type in its other form.
 func recode(types *pgtype.Map, oid uint32, from, to int16, b []byte) ([]byte, error) {
 	t, ok := types.TypeForOID(oid)
 	if !ok {
-		return nil, &refusal{code: notSupported, text: fmt.Sprintf("values of the type number %d are not known here", oid), hint: "send them as text"}
+		return nil, &refusal{code: notSupported, text: fmt.Sprintf("the binary format of type OID %d is not supported", oid), hint: "send the value in text format"}
 	}
 	v, err := t.Codec.DecodeValue(types, oid, from, b)
 	if err != nil {
-		return nil, &refusal{code: badText, text: fmt.Sprintf("%q is no %s: %v", b, t.Name, err)}
+		return nil, &refusal{code: badText, text: fmt.Sprintf("invalid value %q for type %s: %v", b, t.Name, err)}
 	}
 	out, err := types.Encode(oid, to, v, []byte{})
 	if err != nil {
 		return nil, fmt.Errorf("encode a value of type %s: %w", t.Name, err)
 	}
 	return out, nil
-}
-
-// sample is a literal of a type, to find out what a query gives before its parameters come.
-func sample(kind string) string {
-	switch t := dialect.TypeOf(kind); {
-	case kind == "":
-		return "''"
-	case t.Category == "N":
-		return "1"
-	case t.OID == pgtype.BoolOID:
-		return "TRUE"
-	case t.Category == "D":
-		return "CAST('2000-01-01 00:00:00' AS " + kind + ")"
-	}
-	return "''"
-}
-
-// literal writes a parameter's value, given as text, in Weir's SQL. Kind is Weir's type where
-// it stands, which counts more than what the client calls a text.
-func literal(kind, value string, zone *time.Location) (string, error) {
-	switch t := dialect.TypeOf(kind); {
-	case kind == "":
-		return dialect.Quote(value), nil
-	case t.Category == "N":
-		number := strings.TrimSpace(value)
-		if json.Valid([]byte(number)) && number != "" && (number[0] == '-' || number[0] >= '0' && number[0] <= '9') {
-			return "(" + number + ")", nil
-		}
-		return "", &refusal{code: badText, text: fmt.Sprintf("%q is no number", value)}
-	case t.OID == pgtype.BoolOID:
-		switch strings.ToLower(strings.TrimSpace(value)) {
-		case "t", "true", "1", "on", "yes", "y":
-			return "TRUE", nil
-		case "f", "false", "0", "off", "no", "n":
-			return "FALSE", nil
-		}
-		return "", &refusal{code: badText, text: fmt.Sprintf("%q is neither true nor false", value)}
-	case t.OID == pgtype.TimestamptzOID || t.OID == pgtype.TimestampOID:
-		return "CAST(" + dialect.Quote(dialect.Moment(value, zone)) + " AS " + kind + ")", nil
-	case t.Category == "D":
-		return "CAST(" + dialect.Quote(value) + " AS " + kind + ")", nil
-	case t.OID == pgtype.ByteaOID && strings.HasPrefix(value, `\x`):
-		return "X'" + value[2:] + "'", nil
-	}
-	return dialect.Quote(value), nil
 }

@@ -20,6 +20,10 @@ const portionRows = 1000
 type answers struct {
 	ctx      context.Context
 	portions chan *weirv1.RunQueryResponse
+	// fail ends the query when a row cannot be computed. If it is nil, such rows are counted,
+	// as the records that the sources cannot decode always are.
+	fail    context.CancelCauseFunc
+	sources map[string]bool // by operator ID
 
 	mu      sync.Mutex // guards what follows
 	refused uint64
@@ -77,6 +81,12 @@ func (a *answer) Open(ctx *operator.Context) error {
 func (a *answer) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
 	if a.letters {
+		for i := 0; a.fail != nil && i < b.Len(); i++ {
+			if row := b.Row(i); !a.sources[string(b.Columns[operatorColumn].BytesAt(row))] {
+				a.fail(&EvaluationError{Reason: string(b.Columns[reasonColumn].BytesAt(row))})
+				break
+			}
+		}
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if a.refused == 0 && b.Len() > 0 {
@@ -89,6 +99,12 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 	var row []byte
 	for i := range b.Len() {
 		row = a.encoder.AppendValues(row[:0], b.Columns, b.Row(i))
+		if a.fail != nil {
+			var err error
+			if row, err = withSpecialFloats(row, b.Columns, b.Row(i)); err != nil {
+				return err
+			}
+		}
 		if b.Kinds != nil {
 			m.Kinds = append(m.Kinds, b.Kind(b.Row(i)))
 		}
@@ -105,8 +121,11 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 	return a.put(m)
 }
 
-// reasonColumn is the reason in deadletter.Schema.
-const reasonColumn = 3
+// Columns of deadletter.Schema.
+const (
+	operatorColumn = 1
+	reasonColumn   = 3
+)
 
 // Watermark implements operator.Operator.
 func (*answer) Watermark(int, element.Watermark) error { return nil }

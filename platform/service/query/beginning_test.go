@@ -22,6 +22,7 @@ func (*sweeping) Module(context.Context, string, string) (planner.Module, bool) 
 }
 func (*sweeping) ModuleNames(string) []string    { return nil }
 func (*sweeping) Table(string, string) string    { return "" }
+func (*sweeping) HasSecret(string, string) bool  { return false }
 func (*sweeping) Tables(string) []*catalog.Table { return nil }
 func (s *sweeping) Views(context.Context, string) ([]pipelines.View, error) {
 	s.asked++

@@ -48,7 +48,7 @@ func (t *tables) Columns(name string) ([]query.Field, bool, error) {
 		return nil
 	})
 	if err != nil && !errors.Is(err, errEnough) && !errors.Is(err, context.DeadlineExceeded) {
-		return nil, true, fmt.Errorf("look at the records of topic %s: %w", name, err)
+		return nil, true, fmt.Errorf("sample the records of topic %s: %w", name, err)
 	}
 	fields, err := s.fields()
 	if err != nil {
@@ -58,7 +58,7 @@ func (t *tables) Columns(name string) ([]query.Field, bool, error) {
 	for _, f := range fields {
 		said = append(said, f.Name+" "+f.Type.Plain())
 	}
-	t.notes = append(t.notes, fmt.Sprintf("%s is read as (%s)", name, joined(said)))
+	t.notes = append(t.notes, fmt.Sprintf("inferred schema of %s: (%s)", name, joined(said)))
 	return fields, true, nil
 }
 
@@ -150,7 +150,7 @@ func (s *sample) fields() ([]query.Field, error) {
 		return nil, errNothing
 	}
 	if s.bad > s.records/2 || len(s.names) == 0 {
-		return nil, errors.New("its records are no JSON objects; describe them by CREATE TABLE")
+		return nil, errors.New("its records are not JSON objects; define the schema with CREATE TABLE")
 	}
 	var out []query.Field
 	for _, name := range s.names {

@@ -118,7 +118,7 @@ func swept(err error) error {
 	if !errors.Is(err, blob.ErrNotFound) {
 		return err
 	}
-	return problem.Hint(fmt.Errorf("newer checkpoints took the place of the one that was read: %w", catalog.ErrStale), "ask again; where reading takes long, let the pipeline keep more of them: checkpoint.retain")
+	return problem.Hint(fmt.Errorf("the checkpoint being read was replaced by newer checkpoints: %w", catalog.ErrStale), "run the query again; for long-running queries, increase checkpoint.retain in the pipeline")
 }
 
 // Next gives what was read.

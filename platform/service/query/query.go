@@ -44,7 +44,7 @@ const MaxRunning = 16
 const busyLimit = 5 * time.Second
 
 // ErrBusy says that too many queries run.
-var ErrBusy = fmt.Errorf("%d queries run already; wait for one, or run it as a pipeline: %w", MaxRunning, catalog.ErrLimit)
+var ErrBusy = fmt.Errorf("%d queries are already running; retry later, or run the query as a pipeline: %w", MaxRunning, catalog.ErrLimit)
 
 // Pipelines have what queries may use beside topics: functions of modules, and views.
 type Pipelines interface {
@@ -54,6 +54,7 @@ type Pipelines interface {
 	// Table gives the statement that makes a table or a view which lasts; empty: there is none.
 	Table(namespace, name string) string
 	Tables(namespace string) []*catalog.Table
+	HasSecret(namespace, name string) bool
 }
 
 // Options are what the service needs.
@@ -76,12 +77,13 @@ type Options struct {
 type Service struct {
 	options Options
 	running chan struct{} // has one for each query that runs
-	number  atomic.Uint64
+	number  *atomic.Uint64
+	dialect Dialect // nil: Flink's
 }
 
 // New makes the service.
 func New(o Options) *Service {
-	return &Service{options: o, running: make(chan struct{}, MaxRunning)}
+	return &Service{options: o, running: make(chan struct{}, MaxRunning), number: new(atomic.Uint64)}
 }
 
 // begin waits until a query may run: a dashboard asks many at once, and each is short.
@@ -142,7 +144,7 @@ func columnsOf(script *sqlfile.Script) (out []*weirv1.QueryColumn) {
 }
 
 func (s *Service) tables(ctx context.Context, namespace string) *tables {
-	t := &tables{ctx: ctx, topics: s.options.Topics, pipelines: s.options.Pipelines, namespace: topics.Namespace(namespace)}
+	t := &tables{ctx: ctx, topics: s.options.Topics, pipelines: s.options.Pipelines, namespace: topics.Namespace(namespace), dialect: s.dialect, supplied: suppliedTables(ctx)}
 	t.views = &views{service: s, held: map[string]*held{}, manifests: map[string]*snapshot.Manifest{}}
 	return t
 }
@@ -169,28 +171,33 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 		return nil, script, nil
 	}
 	if script.Result == nil && !script.Explain {
-		return nil, nil, refused([]pipelinefile.Problem{{Pos: begin, Message: "the text has no query whose rows could be shown", Hint: "INSERT INTO belongs to a pipeline: weir pipeline apply FILE.sql"}})
+		return nil, nil, refused([]pipelinefile.Problem{{Pos: begin, Message: "the SQL script contains no query that returns rows", Hint: "run INSERT INTO as a pipeline: weir pipeline apply FILE.sql"}})
 	}
 	if len(script.File.Sinks) > 1 && !script.Explain {
-		return nil, nil, refused([]pipelinefile.Problem{{Pos: begin, Message: "a query writes into no table", Hint: "INSERT INTO belongs to a pipeline: weir pipeline apply FILE.sql"}})
+		return nil, nil, refused([]pipelinefile.Problem{{Pos: begin, Message: "an ad hoc query cannot write to a table", Hint: "run INSERT INTO as a pipeline: weir pipeline apply FILE.sql"}})
 	}
 	if script.Once && len(script.Endless) > 0 {
 		table := script.Endless[0]
-		return nil, nil, refused([]pipelinefile.Problem{{Pos: table.Pos, Message: fmt.Sprintf("table %s has no end, and a query reads to the end", table.Value), Hint: "bound it in its options, or run the query as a pipeline"}})
+		return nil, nil, refused([]pipelinefile.Problem{{Pos: table.Pos, Message: fmt.Sprintf("table %s is unbounded, but a batch query requires bounded input", table.Value), Hint: "set a bound in the table's options, or run the query as a pipeline"}})
 	}
 	if len(script.Views) > 0 {
-		return nil, nil, refused([]pipelinefile.Problem{{Pos: script.Views[0].Pos, Message: "a query keeps no view", Hint: "a view belongs to a pipeline: weir pipeline apply FILE.sql"}})
+		return nil, nil, refused([]pipelinefile.Problem{{Pos: script.Views[0].Pos, Message: "an ad hoc query cannot create a materialized view", Hint: "create the view in a pipeline: weir pipeline apply FILE.sql"}})
 	}
 	tables.narrow(script.File)
 	script.File.Namespace.Value = tables.namespace
 	for i := range script.File.Sources {
 		src := &script.File.Sources[i]
 		if src.File.Value != "" {
-			return nil, nil, refused([]pipelinefile.Problem{{Pos: src.Pos, Message: fmt.Sprintf("table %s is a file, and a query reads no files of the server", src.Name.Value), Hint: "publish it to a topic: weir topic publish, or read it where you are by weir run"}})
+			return nil, nil, refused([]pipelinefile.Problem{{Pos: src.Pos, Message: fmt.Sprintf("table %s reads a file, but ad hoc queries cannot access the server's files", src.Name.Value), Hint: "publish the file to a topic with weir topic publish, or query it locally with weir run"}})
 		}
 		src.Bounded = src.Bounded || script.Once && src.Topic.Value != ""
 	}
 	plan, problems := planner.Make(script.File, tables)
+	if tables.usesSecrets {
+		if err := admitSecrets(auth.From(tables.ctx), r.GetSql()); err != nil {
+			return nil, nil, err
+		}
+	}
 	if len(problems) > 0 {
 		return nil, nil, refused(problems)
 	}
@@ -205,6 +212,9 @@ func (s *Service) run(ctx context.Context, plan *planner.Plan, tables *tables, p
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	out := newAnswers(ctx)
+	if s.dialect != nil {
+		out.fail, out.sources = cancel, sourcesOf(plan.Graph)
+	}
 	end := &ending{ended: make(chan struct{}), cancel: cancel}
 	prefix := cluster.QueryUID
 	if auth.From(ctx).Role == catalog.RoleRead {
@@ -244,6 +254,9 @@ func (s *Service) run(ctx context.Context, plan *planner.Plan, tables *tables, p
 				return err
 			}
 		case <-end.ended:
+			if err := context.Cause(ctx); err != nil {
+				return err
+			}
 			return out.rest(send)
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -278,13 +291,16 @@ func (e *ending) Failed(f worker.Failure)            { e.cancel(f.Err) }
 
 // tables are the topics and the views of a namespace, for the planner and for SQL.
 type tables struct {
-	ctx       context.Context
-	topics    *topics.Service
-	pipelines Pipelines
-	views     *views
-	namespace string
-	notes     []string
-	drafts    func(name string) (statement string, found bool) // of tables that are about to last; nil: there are none
+	ctx         context.Context
+	topics      *topics.Service
+	pipelines   Pipelines
+	views       *views
+	namespace   string
+	notes       []string
+	dialect     Dialect
+	supplied    map[string]*Supplied
+	usesSecrets bool                                             // the planner has looked up a secret
+	drafts      func(name string) (statement string, found bool) // of tables that are about to last; nil: there are none
 }
 
 // Module implements planner.World.
@@ -312,12 +328,9 @@ func (t *tables) Names() []string {
 	return names
 }
 
-// HasSecret: a query reads topics alone.
-func (*tables) HasSecret(string) bool { return false }
-
 // Renewed lets rows that cannot be taken be counted instead of ending the query.
 func (*tables) Renewed() bool { return true }
 
-var errNothing = errors.New("it has no records yet, so its columns are not known; describe it by CREATE TABLE")
+var errNothing = errors.New("cannot infer a schema because it has no records yet; define the schema with CREATE TABLE")
 
 func joined(parts []string) string { return strings.Join(parts, ", ") }

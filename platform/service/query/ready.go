@@ -28,7 +28,7 @@ func ready(script *sqlfile.Script, plan *planner.Plan, notes []string) *weirv1.R
 	for _, row := range a.Rows {
 		b, err := json.Marshal(row)
 		if err != nil {
-			panic("query: texts are no JSON: " + err.Error())
+			panic("query: cannot encode strings as JSON: " + err.Error())
 		}
 		out.Rows = append(out.Rows, string(b))
 	}
@@ -56,7 +56,7 @@ func explained(plan *planner.Plan) *sqlfile.Answer {
 				row[4] = op.Outputs[0]
 			}
 			if plan.Changes[op.ID] {
-				row[4] = "changes of " + row[4]
+				row[4] = "changelog of " + row[4]
 			}
 			a.Rows = append(a.Rows, row)
 		}

@@ -43,7 +43,7 @@ func (t *tables) State(pipeline, operator, at string) ([]query.Field, error) {
 	r.Limit = 1
 	return stateColumns, t.views.service.options.DumpState(t.ctx, r, func(m *weirv1.DumpStateResponse) error {
 		if o := m.GetOrigin(); o != nil {
-			t.notes = append(t.notes, fmt.Sprintf("the state of %s is that of checkpoint %d of pipeline %s, %s ago", operator, o.GetCheckpoint(), pipeline, ageOf(t.views.service.now().Sub(o.GetTaken().AsTime()))))
+			t.notes = append(t.notes, fmt.Sprintf("state of %s as of checkpoint %d of pipeline %s, %s ago", operator, o.GetCheckpoint(), pipeline, ageOf(t.views.service.now().Sub(o.GetTaken().AsTime()))))
 		}
 		return nil
 	})
@@ -106,7 +106,7 @@ func (s *stateSource) read(ctx context.Context, give func(connector.Fetch) error
 			}
 		}
 		if m.GetMore() {
-			return errors.New("the operator keeps more than a query reads of it: weir state dump gives a part, a savepoint's export all")
+			return errors.New("the operator's state exceeds the limit for queries; use weir state dump to read a part, or export a savepoint to read all of it")
 		}
 		return nil
 	})

@@ -54,6 +54,9 @@ func (t *tables) viewNames() []string {
 
 // View implements sqlfile.Kept.
 func (t *tables) View(name string) ([]query.Field, []string, bool, error) {
+	if table := t.supplied[name]; table != nil {
+		return table.Fields, nil, true, nil
+	}
 	at := slices.IndexFunc(t.list(), func(v pipelines.View) bool { return v.Name == name })
 	if at < 0 {
 		return nil, nil, false, nil
@@ -99,7 +102,7 @@ func (t *tables) hold(h *held) error {
 	}
 	h.manifest = m
 	age := t.views.service.now().Sub(time.UnixMicro(m.Meta.TakenMicros))
-	t.notes = append(t.notes, fmt.Sprintf("%s is that of checkpoint %d of pipeline %s, %s ago", h.Name, m.Meta.Checkpoint, p.Name, ageOf(age)))
+	t.notes = append(t.notes, fmt.Sprintf("%s as of checkpoint %d of pipeline %s, %s ago", h.Name, m.Meta.Checkpoint, p.Name, ageOf(age)))
 	return nil
 }
 
@@ -129,6 +132,9 @@ func (t *tables) open(ctx context.Context, kind string, options json.RawMessage,
 	var o struct{ View string }
 	if err := json.Unmarshal(options, &o); err != nil {
 		return nil, fmt.Errorf("read options: %w", err)
+	}
+	if table := t.supplied[o.View]; table != nil {
+		return &suppliedSource{Supplied: table, wanted: rows}, nil
 	}
 	h := t.views.held[o.View]
 	if h == nil {

@@ -1,27 +1,24 @@
 package dialect
 
 import (
-	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// renamed are functions that Weir has under another name.
-var renamed = map[string]string{
-	"length": "CHAR_LENGTH", "substr": "SUBSTRING", "string_agg": "LISTAGG", "random": "RAND", "ceiling": "CEIL", "strpos": "INSTR",
-	"stddev": "STDDEV_SAMP", "variance": "VAR_SAMP",
-}
-
 // fixedCalls give the same whatever they are called with. $user, $database and $version stand for themselves.
 var fixedCalls = map[string]string{
 	"version": "$version", "current_database": "$database", "current_catalog": "$database", "current_schema": "'" + publicSchema + "'",
-	"pg_get_userbyid": "$user", "pg_backend_pid": "0", "pg_is_in_recovery": "FALSE", "pg_encoding_to_char": "'UTF8'", "pg_my_temp_schema": "0",
+	"pg_get_userbyid": "$user", "pg_backend_pid": "$pid", "pg_advisory_unlock_all": "''", "pg_is_in_recovery": "FALSE", "pg_encoding_to_char": "'UTF8'", "pg_my_temp_schema": "0",
 	"pg_table_is_visible": "TRUE", "pg_type_is_visible": "TRUE", "pg_function_is_visible": "TRUE", "pg_is_other_temp_schema": "FALSE",
 	"has_table_privilege": "TRUE", "has_schema_privilege": "TRUE", "has_database_privilege": "TRUE", "has_column_privilege": "TRUE", "has_any_column_privilege": "TRUE",
 	"pg_get_expr": null, "pg_get_viewdef": null, "pg_get_constraintdef": null, "pg_get_indexdef": null, "pg_get_partkeydef": null, "pg_get_triggerdef": null,
-	"obj_description": null, "col_description": null, "shobj_description": null, "array_to_string": null, "pg_tablespace_location": null,
-	"to_regtype": "CAST(NULL AS BIGINT)", "pg_get_serial_sequence": null, "pg_table_size": "0", "pg_relation_size": "0", "pg_total_relation_size": "0", "pg_database_size": "0", "pg_size_pretty": null,
+	"obj_description": null, "col_description": null, "shobj_description": null, "pg_tablespace_location": null,
+	"pg_get_serial_sequence": null, "pg_table_size": noNumber, "pg_relation_size": noNumber, "pg_total_relation_size": noNumber, "pg_database_size": noNumber,
 }
+
+var readPrivilege = regexp.MustCompile(`(?i)select|usage|connect`)
 
 // niladic are words that are functions where there is no table whose columns they could be.
 var niladic = map[string]string{"USER": "$user", "CURRENT_USER": "$user", "SESSION_USER": "$user", "CURRENT_ROLE": "$user", "CURRENT_CATALOG": "$database", "CURRENT_SCHEMA": "'" + publicSchema + "'"}
@@ -32,6 +29,8 @@ func (w *writer) fixed(s string) string {
 		return Quote(w.world.User)
 	case "$database":
 		return Quote(w.world.Database)
+	case "$pid":
+		return strconv.FormatUint(uint64(w.world.Process), 10)
 	case "$version":
 		return Quote("PostgreSQL " + w.setting("server_version"))
 	}
@@ -69,14 +68,19 @@ func (w *writer) call(i int) int {
 	name, open := strings.ToLower(w.tokens[i].text), i+1
 	end := w.tokens[open].match + 1
 	if s, ok := fixedCalls[name]; ok {
+		if last := &w.tokens[end-2]; strings.HasSuffix(name, "_privilege") && last.kind == text && !readPrivilege.MatchString(last.text) {
+			s = "FALSE"
+		}
 		w.put(i, w.fixed(s))
 		return end
 	}
 	args := w.arguments(open)
 	first := ""
-	if len(args) > 0 && args[0][1] == args[0][0]+1 && w.tokens[args[0][0]].kind == text {
-		first = w.tokens[args[0][0]].text
+	if len(args) > 0 && (args[0][1] == args[0][0]+1 || args[0][1] == args[0][0]+3 && w.tokens[args[0][0]+1].is("::")) {
+		first = w.constant(args[0][0])
 	}
+	// A parameter has no value while the statement is being described.
+	unbound := len(args) > 0 && w.tokens[args[0][0]].kind == parameter && w.number(args[0][0]) < len(w.parameters) && w.parameters[w.number(args[0][0])] == "NULL"
 	write := func(parts ...any) int {
 		for _, p := range parts {
 			switch p := p.(type) {
@@ -89,41 +93,37 @@ func (w *writer) call(i int) int {
 		return end
 	}
 	switch {
-	case renamed[name] != "":
-		w.put(i, renamed[name])
-		return open
-	case name == "date_trunc" && len(args) == 2 && first != "":
-		return write("FLOOR(", 1, "TO "+strings.ToUpper(first)+")")
-	case name == "date_part" && len(args) == 2 && first != "":
-		return write("EXTRACT("+strings.ToUpper(first)+" FROM", 1, ")")
-	case name == "to_timestamp" && len(args) == 1:
-		return write("TO_TIMESTAMP_LTZ(CAST(", 0, "AS BIGINT), 0)")
-	case name == "date" && len(args) == 1:
-		return write("CAST(", 0, "AS DATE)")
-	case name == "quote_ident" && len(args) == 1:
-		return write("(", 0, ")")
-	case name == "current_setting" && first != "":
+	case name == "current_setting" && first != "" && (w.setting(first) != "" || len(args) == 1 && first == "application_name"):
 		return write(Quote(w.setting(first)))
-	case name == "set_config" && len(args) > 1:
-		return write("(", 1, ")")
-	case name == "array_length" && len(args) == 2:
-		return write("CARDINALITY(", 0, ")")
+	case name == "current_setting" && (first != "" && len(args) == 2 || unbound):
+		return write(null)
+	case name == "set_config" && len(args) > 1 && first != "" && !slices.Contains([]string{"timezone", "statement_timeout"}, strings.ToLower(first)):
+		return write("CAST(", 1, "AS STRING)") // the other settings do not affect results
+	case name == "substring" && len(args) == 1 && w.lengthFirst(args[0]) > 0:
+		at := w.lengthFirst(args[0])
+		args = [][2]int{{args[0][0], at}, {at, args[0][1]}}
+		return write("SUBSTRING(", 0, "FROM 1", 1, ")")
+	case name == "current_schemas" && len(args) == 1:
+		return write("CASE WHEN", 0, "THEN ARRAY['pg_catalog', 'public'] ELSE ARRAY['public'] END")
+	case name == "pg_size_pretty" && w.names(open, func(s string) bool { return fixedCalls[s] == noNumber }),
+		name == "array_to_string" && w.readsCatalog() && w.names(open, func(s string) bool { return strings.HasSuffix(s, "acl") || strings.HasSuffix(s, "options") }):
+		return write(null)
+	case name == "to_regtype" && len(args) == 1:
+		parts := []any{"CASE", 0}
+		for _, t := range Types {
+			parts = append(parts, "WHEN "+Quote(t.Name)+", "+Quote(t.Internal)+" THEN "+strconv.FormatUint(uint64(t.OID), 10))
+		}
+		return write(append(parts, "END")...)
 	case name == "parse_ident" && first != "":
 		var parts []string
 		for _, p := range strings.Split(first, ".") {
 			parts = append(parts, Quote(strings.Trim(p, `"`)))
 		}
 		return write("ARRAY[" + strings.Join(parts, ", ") + "]")
-	case name == "to_regclass":
+	case name == "to_regclass" && (first != "" || unbound):
 		return write(w.numberOf(first))
-	case name == "format_type" && len(args) == 2:
-		parts := []any{"CASE CAST(", 0, "AS BIGINT)"}
-		for _, t := range Types {
-			parts = append(parts, fmt.Sprintf("WHEN %d THEN '%s'", t.OID, t.Name))
-		}
-		return write(append(parts, "END")...)
 	case name == "array" && w.nothing(open):
-		return write(null)
+		return write("'{}'")
 	}
 	return 0
 }
@@ -136,65 +136,24 @@ func (w *writer) numberOf(name string) string {
 			return strconv.FormatUint(uint64(n), 10)
 		}
 	}
-	return "CAST(NULL AS BIGINT)"
+	return noNumber
 }
 
-// filled are the tables of a server's catalog that have rows in Weir, by the names that
-// they are asked by. Of what the others tell, such as triggers, Weir has none.
-var filled = map[string]bool{
-	"pg_am": true, "pg_attribute": true, "pg_class": true, "pg_database": true, "pg_namespace": true, "pg_roles": true, "pg_settings": true, "pg_tables": true, "pg_tablespace": true, "pg_type": true, "pg_user": true,
-	"information_schema.columns": true, "information_schema.schemata": true, "information_schema.tables": true,
-}
-
-func empty(t Table) bool {
-	name := strings.ToLower(t.Name)
-	if strings.EqualFold(t.Schema, "information_schema") {
-		return !filled["information_schema."+name]
-	}
-	return strings.HasPrefix(name, "pg_") && !filled[name]
-}
-
-// nothing tells whether brackets hold a query that has no rows.
-func (s *Statement) nothing(open int) bool {
-	return s.tokens[open+1].is("SELECT") && s.tokens[open].match > 0 && s.without(open+1, s.tokens[open].match)
-}
-
-// Empty tells whether the statement asks for what Weir has none of, so that it has no rows.
-func (s *Statement) Empty() bool {
-	return s.tokens[0].is("SELECT") && s.without(0, s.end())
-}
-
-// without tells whether each SELECT of a query reads a table that has no rows, and not by an outer join.
-func (s *Statement) without(from, to int) bool {
-	found := false
-	for i := from; i < to; i++ {
-		switch t := &s.tokens[i]; {
-		case t.match > i:
-			i = t.match
-		case t.is("UNION"):
-			if !found {
-				return false
-			}
-			found = false
-		case t.is("FROM"), t.is("JOIN") && !s.outer(i):
-			for _, at := range s.sources(i+1, queries) {
-				if s.tokens[at].is("(") {
-					found = found || s.nothing(at)
-					continue
-				}
-				found = found || empty(s.table(at))
-			}
+// lengthFirst returns the position of a FOR that no FROM precedes in the arguments of SUBSTRING, or 0.
+func (s *Statement) lengthFirst(argument [2]int) int {
+	for i := argument[0]; i < argument[1] && !s.tokens[i].is("FROM"); i = max(i, s.tokens[i].match) + 1 {
+		if s.tokens[i].is("FOR") {
+			return i
 		}
 	}
-	return found
+	return 0
 }
 
-// outer tells whether a JOIN keeps rows that find none.
-func (s *Statement) outer(join int) bool {
-	for i := join - 1; i >= max(join-2, 0); i-- {
-		if s.tokens[i].is("LEFT") || s.tokens[i].is("FULL") {
-			return true
-		}
-	}
-	return false
+// names reports whether a name that satisfies a test occurs between parentheses.
+func (s *Statement) names(open int, test func(lowercase string) bool) bool {
+	return slices.ContainsFunc(s.tokens[open:s.tokens[open].match], func(t token) bool { return t.kind == word && test(strings.ToLower(t.text)) })
+}
+
+func (s *Statement) readsCatalog() bool {
+	return slices.ContainsFunc(s.Tables(), func(t Table) bool { return strings.HasPrefix(t.Name, "pg_") })
 }

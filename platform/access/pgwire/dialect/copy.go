@@ -43,12 +43,12 @@ func (s *Statement) Copied() (*Copy, *Error) {
 		}
 		made, err := Parse("SELECT " + columns + " FROM " + table)
 		if err != nil || len(made) != 1 {
-			return nil, &Error{s.tokens[1].from, "a table or a query in brackets was to follow"}
+			return nil, &Error{s.tokens[1].from, "expected a table name or a parenthesized query"}
 		}
 		c.Query = made[0]
 	}
 	if !s.tokens[i].is("TO") || !s.tokens[i+1].is("STDOUT") {
-		return nil, &Error{s.tokens[i].from, "only TO STDOUT is there: this port reads, and writes no files"}
+		return nil, &Error{s.tokens[i].from, "only COPY TO STDOUT is supported: the port is read-only and does not write files"}
 	}
 	return c, s.written(c, i+2)
 }
@@ -75,7 +75,7 @@ func (s *Statement) written(c *Copy, i int) *Error {
 			i = value
 		case t.kind == symbol, t.is("WITH"), t.is("FORMAT"), t.is("TEXT"), t.is("TRUE"), t.is("FALSE"), t.is("ON"), t.is("OFF"):
 		default:
-			return &Error{t.from, "COPY has no such option here"}
+			return &Error{t.from, "unsupported COPY option"}
 		}
 	}
 	if c.CSV && !null {

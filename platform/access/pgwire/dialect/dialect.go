@@ -1,14 +1,13 @@
-// Package dialect turns SQL as Postgres's clients write it into Weir's: quotes, casts,
-// names of types and functions, and what such clients ask of a server's catalog. It goes
-// by tokens and leaves to Weir's parser what is no SQL. It must not know where tables
-// are, sessions, or the wire.
+// Package dialect translates PostgreSQL's SQL into Weir's in two steps. Statement.In works on
+// tokens and translates the syntax: quotes, type names, operators and catalog functions.
+// Rewrite works on the parsed query and gives it PostgreSQL's semantics. The package must not
+// know where tables are stored, sessions, or the wire protocol.
 package dialect
 
 import (
 	"sort"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // MaxParameters is how many a statement may have.
@@ -41,7 +40,7 @@ func (s *Statement) end() int { return len(s.tokens) - ends }
 // World is what a statement asks of where it runs.
 type World struct {
 	User, Database string
-	Zone           *time.Location // of the session; nil: UTC
+	Process        uint32 // the backend process ID of the session
 	// Setting gives what SHOW would.
 	Setting func(name string) string
 	// Type gives the type, in Weir's SQL, of a column of the tables that the statement
@@ -96,22 +95,12 @@ func statementOf(tokens []token, begin, end int) (*Statement, *Error) {
 		if t.kind == parameter {
 			n, err := strconv.Atoi(t.text)
 			if err != nil || n < 1 || n > MaxParameters {
-				return nil, &Error{t.from, "parameters are $1 to $" + strconv.Itoa(MaxParameters)}
+				return nil, &Error{t.from, "parameter numbers must be between $1 and $" + strconv.Itoa(MaxParameters)}
 			}
 			s.Parameters = max(s.Parameters, n)
 		}
 	}
 	return s, nil
-}
-
-// Mentions tells whether a text or a number stands in the statement.
-func (s *Statement) Mentions(value string) bool {
-	for i := range s.end() {
-		if t := &s.tokens[i]; (t.kind == text || t.kind == number) && t.text == value {
-			return true
-		}
-	}
-	return false
 }
 
 // Values are the names and texts behind the first words, without punctuation: those of SET and SHOW.

@@ -4,11 +4,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 var world = &World{
-	User: "ann", Database: "default", Zone: time.FixedZone("Oslo", 3600),
+	User: "ann", Database: "default",
 	Setting: func(name string) string { return name + " of 15" },
 	Type: func(column string) string {
 		return map[string]string{"at": "TIMESTAMP_LTZ(3)", "n": "BIGINT", "city": "STRING"}[column]
@@ -18,28 +19,21 @@ var world = &World{
 
 func TestTextsOfPostgresAreWeirs(t *testing.T) {
 	for in, want := range map[string]string{
-		`SELECT "city", total::text FROM "public"."revenue"`:                   "SELECT `city` , total :: STRING FROM `public` . `revenue`",
-		`SELECT "a""b", 'it''s', E'a\'\n', $$x'y$$ -- end`:                     "SELECT `a\"b` , 'it''s' , 'a''\n' , 'x''y'",
-		`SELECT a::numeric(10, 2), b::varchar, c::double precision`:            "SELECT a :: DECIMAL(10,2) , b :: STRING , c :: DOUBLE",
-		`SELECT CAST(a AS character varying(5)), CAST(f(x, y) AS float8)`:      "SELECT CAST( a AS VARCHAR(5) ) , CAST( f ( x , y ) AS DOUBLE )",
-		`SELECT a::timestamp with time zone, b::timestamp(3)`:                  "SELECT a :: TIMESTAMP_LTZ(6) , b :: TIMESTAMP(3)",
-		`WHERE at BETWEEN '2026-12-23T10:00:00Z' AND '2026-12-23T11:00:00.5Z'`: "WHERE at BETWEEN '2026-12-23 11:00:00' AND '2026-12-23 12:00:00.5'",
-		`WHERE city = '2026-12-23T10:00:00Z' AND n = '5' AND city = '5'`:       "WHERE city = '2026-12-23T10:00:00Z' AND n = 5 AND city = '5'",
-		`WHERE '2026-12-23 10:00:00+00' < s.at AND n IN ('1', '2')`:            "WHERE '2026-12-23 11:00:00' < s . at AND n IN ( 1 , 2 )",
-		`now() - interval '5 minutes' > '1 hour'::interval`:                    "now ( ) - INTERVAL '5' MINUTE > INTERVAL '1' HOUR",
+		`SELECT "city", total::text FROM "public"."revenue"`:              "SELECT `city` , total :: STRING FROM `public` . `revenue`",
+		`SELECT "a""b", 'it''s', E'a\'\n', $$x'y$$ -- end`:                "SELECT `a\"b` , 'it''s' , 'a''\n' , 'x''y'",
+		`SELECT a::numeric(10, 2), b::varchar, c::double precision`:       "SELECT a :: DECIMAL(10,2) , b :: STRING , c :: DOUBLE",
+		`SELECT CAST(a AS character varying(5)), CAST(f(x, y) AS float8)`: "SELECT CAST( a AS VARCHAR(5) ) , CAST( f ( x , y ) AS DOUBLE )",
+		`SELECT a::timestamp with time zone, b::timestamp(3)`:             "SELECT a :: TIMESTAMP_LTZ(6) , b :: TIMESTAMP(3)",
+		`now() - interval '5 minutes' > '1 hour'::interval`:               "now ( ) - INTERVAL '5' MINUTE > INTERVAL '1' HOUR",
 		`interval '5' day`: "interval '5' day",
-		`date_trunc('hour', a.b) , date_part('epoch', x)`:                                              "FLOOR( a . b TO HOUR) , EXTRACT(EPOCH FROM x )",
 		`SELECT version(), current_user, 'revenue'::regclass::oid`:                                     "SELECT 'PostgreSQL server_version of 15' , 'ann' , 20000 :: BIGINT",
 		`SELECT user FROM clicks`:                                                                      "SELECT user FROM clicks",
-		`relname OPERATOR(pg_catalog.~) '^(revenue)$' COLLATE pg_catalog.default AND x !~ '^pg_toast'`: "relname LIKE 'revenue' AND x NOT LIKE 'pg_toast%'",
-		`a ~ '^x[0-9]+$'`: "a ~ '^x[0-9]+$'",
-		`SELECT (SELECT d.adbin FROM pg_catalog.pg_attrdef d WHERE d.x = a.x), EXISTS(SELECT 1 FROM pg_index) FROM pg_catalog.pg_attribute a`: "SELECT CAST(NULL AS STRING) , FALSE FROM pg_attribute a",
-		`SELECT quote_ident(table_name) FROM information_schema.tables WHERE (parse_ident('a.b'))[1] = 'x'`:                                   "SELECT ( table_name ) FROM `information_schema.tables` WHERE ( ARRAY['a', 'b'] ) [ 1 ] = 'x'",
-		`WHERE city = ANY(ARRAY['a', 'b']) AND x <> ALL ('{c,"d e"}') AND city = ANY ($2)`:                                                    "WHERE city IN ( 'a' , 'b' ) AND x NOT IN ( 'c', 'd e' ) AND city IN ( 'two' )",
-		`WHERE city = ANY(SELECT a FROM b) AND n = ANY((ARRAY['1']))`:                                                                         "WHERE city IN ( SELECT a FROM b ) AND n IN ( '1' )",
+		`relname OPERATOR(pg_catalog.~) '^(revenue)$' COLLATE pg_catalog.default AND x !~ '^pg_toast'`: "relname LIKE `pg operator ~` || '^(revenue)$' AND x NOT LIKE `pg operator ~` || '^pg_toast'",
+		`SELECT (SELECT d.adbin FROM pg_catalog.pg_attrdef d WHERE d.x = a.x), EXISTS(SELECT 1 FROM pg_index) FROM pg_catalog.pg_attribute a`: "SELECT NULL , FALSE FROM pg_attribute a",
+		`SELECT quote_ident(table_name) FROM information_schema.tables WHERE (parse_ident('a.b'))[1] = 'x'`:                                   "SELECT quote_ident ( table_name ) FROM `information_schema.tables` WHERE ( ARRAY['a', 'b'] ) [ 1 ] = 'x'",
+		`WHERE city = ANY(SELECT a FROM b) AND n <> ALL($2::int[])`:                                                                           "WHERE city = ANY ( SELECT a FROM b ) AND n <> PG_ALL ( 'two' :: INT ARRAY )",
 		`SELECT floor(x) AS "t", city, count(*) AS value FROM r GROUP BY 1, city, (a, b) ORDER BY 1`:                                          "SELECT floor ( x ) AS `t` , city , count ( * ) AS `value` FROM r GROUP BY ( floor ( x ) ) , city , ( a , b ) ORDER BY 1",
 		`SELECT x + 1 t, n + 1 AS n FROM (SELECT y, 1 FROM z GROUP BY 1) GROUP BY t, n`:                                                       "SELECT x + 1 t , n + 1 AS `n` FROM ( SELECT y , 1 FROM z GROUP BY ( y ) ) GROUP BY ( x + 1 ) , n",
-		`WHERE a."B" ILIKE 'Os%' OR NOT c::text NOT ILIKE $2`:                                                                                 "WHERE LOWER( `a` . `B` ) LIKE LOWER( 'Os%' ) OR NOT LOWER( `c` ) NOT LIKE LOWER( 'two' )",
 		`WHERE city = $2 AND n > $1`: "WHERE city = 'two' AND n > 1",
 	} {
 		statements, err := Parse(in)
@@ -110,6 +104,9 @@ func TestWhatWeirHasNoneOfIsEmpty(t *testing.T) {
 		"SELECT c.relname FROM pg_class c LEFT JOIN pg_catalog.pg_index i ON i.indrelid = c.oid":                 false,
 		"SELECT c.relname FROM pg_class c JOIN pg_catalog.pg_index i ON i.indrelid = c.oid":                      true,
 		"SELECT a FROM (SELECT b FROM pg_class JOIN (SELECT c FROM pg_constraint) AS x ON true) AS y GROUP BY a": true,
+		"SELECT count(*) FROM pg_index":                                     false,
+		"SELECT 1 FROM pg_index RIGHT JOIN pg_class ON true":                false,
+		"SELECT * FROM pg_orders":                                           false,
 		"SELECT 1 FROM revenue":                                             false,
 		"SELECT (SELECT 1 FROM pg_index) FROM pg_class":                     false,
 		"SELECT extversion FROM pg_extension WHERE extname = 'timescaledb'": true,
@@ -145,6 +142,13 @@ func FuzzParse(f *testing.F) {
 				}
 			}
 			s.Tables()
+			s.OnlyTable()
+			s.NameAt(0)
+			if parsed, _ := syntax.Parse(out.SQL); len(parsed) == 1 {
+				if show, ok := parsed[0].(*syntax.Show); ok {
+					_, _ = Rewrite(show.Query)
+				}
+			}
 			_, _ = s.Copied()
 			_, _ = s.Cursor()
 			s.Empty()

@@ -18,7 +18,7 @@ func (s *Statement) items(from int) (out []item) {
 	}
 	for i := from; ; i++ {
 		t := &s.tokens[i]
-		ends := t.kind == atEnd || t.is(")") || t.kind == word && clause[t.upper] && !(i > from && s.tokens[i-1].is(".")) && !s.tokens[i+1].is("(")
+		ends := t.kind == atEnd || t.is(")") || t.kind == word && clause[t.upper] && !(i > from && s.tokens[i-1].is(".")) && !((t.is("LEFT") || t.is("RIGHT")) && s.tokens[i+1].is("("))
 		switch {
 		case ends || t.is(","):
 			if i > from {
@@ -89,6 +89,8 @@ func (s *Statement) Labels(columns []string) []string {
 		}
 		if out[at] == "" || strings.HasPrefix(out[at], "EXPR$") {
 			out[at] = s.label(items[i])
+		} else if alias := &s.tokens[items[i].to+1]; s.tokens[items[i].to].is("AS") && alias.kind == word {
+			out[at] = strings.ToLower(alias.text)
 		}
 	}
 	return out
@@ -113,6 +115,9 @@ func (s *Statement) label(it item) string {
 			}
 			return strings.ToLower(s.tokens[to-1].text)
 		}
+	}
+	if from+2 < to && s.tokens[from].is("PG_CATALOG") && s.tokens[from+1].is(".") {
+		from += 2
 	}
 	first := &s.tokens[from]
 	switch {

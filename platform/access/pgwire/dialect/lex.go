@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -84,7 +85,7 @@ func (l *lexer) blanks() *Error {
 				case strings.HasPrefix(rest, "*/"):
 					depth, l.at = depth-1, l.at+2
 				case rest == "":
-					return &Error{from, "this comment has no end"}
+					return &Error{from, "unterminated comment"}
 				default:
 					l.at++
 				}
@@ -184,7 +185,7 @@ func (l *lexer) bracket(c byte) *Error {
 		l.open = append(l.open, here)
 	case ')', ']':
 		if len(l.open) == 0 {
-			return &Error{l.tokens[here].from, "this bracket closes none"}
+			return &Error{l.tokens[here].from, "unmatched closing parenthesis or bracket"}
 		}
 		other := l.open[len(l.open)-1]
 		l.open = l.open[:len(l.open)-1]
@@ -200,7 +201,7 @@ func (l *lexer) quote(mark byte) (string, *Error) {
 	for l.at++; ; {
 		end := strings.IndexByte(l.s[l.at:], mark)
 		if end < 0 {
-			return "", &Error{from, "this quote is not closed"}
+			return "", &Error{from, "unterminated quoted string or identifier"}
 		}
 		b.WriteString(l.s[l.at : l.at+end])
 		if l.at += end + 1; l.at >= len(l.s) || l.s[l.at] != mark {
@@ -213,6 +214,8 @@ func (l *lexer) quote(mark byte) (string, *Error) {
 
 var escapes = map[byte]string{'n': "\n", 't': "\t", 'r': "\r", 'b': "\b", 'f': "\f"}
 
+var numericEscape = regexp.MustCompile(`^(?:[0-7]{1,3}|x[[:xdigit:]]{1,2}|u[[:xdigit:]]{4}|U[[:xdigit:]]{8})`)
+
 // escaped reads E'…'.
 func (l *lexer) escaped() (string, *Error) {
 	from := l.at
@@ -223,17 +226,26 @@ func (l *lexer) escaped() (string, *Error) {
 			b.WriteByte(c)
 			l.at++
 		case c == '\'':
-			l.at++
+			if l.at++; !utf8.ValidString(b.String()) || strings.ContainsAny(b.String(), "\x00\ufffd") {
+				return "", &Error{from, "invalid byte sequence for encoding UTF8"}
+			}
 			return b.String(), nil
 		case c == '\\' && l.at+1 < len(l.s):
 			l.at++
 			next := l.s[l.at]
-			if digits := map[byte]int{'x': 2, 'u': 4, 'U': 8}[next]; digits > 0 && l.at+digits < len(l.s) {
-				if n, err := strconv.ParseUint(l.s[l.at+1:l.at+1+digits], 16, 32); err == nil {
-					b.WriteRune(rune(n))
-					l.at += digits
-					continue
+			if code := numericEscape.FindString(l.s[l.at:]); code != "" {
+				digits, base := code[1:], 16
+				if next <= '7' {
+					digits, base = code, 8
 				}
+				n, _ := strconv.ParseUint(digits, base, 32) // the pattern admits only valid digits
+				if next == 'u' || next == 'U' {
+					b.WriteRune(rune(n))
+				} else {
+					b.WriteByte(byte(n))
+				}
+				l.at += len(code) - 1
+				continue
 			}
 			if s, ok := escapes[next]; ok {
 				b.WriteString(s)
@@ -244,7 +256,7 @@ func (l *lexer) escaped() (string, *Error) {
 			b.WriteByte(c)
 		}
 	}
-	return "", &Error{from, "this quote is not closed"}
+	return "", &Error{from, "unterminated quoted string or identifier"}
 }
 
 // dollars reads $tag$ … $tag$.
@@ -252,12 +264,12 @@ func (l *lexer) dollars() *Error {
 	from, rest := l.at, l.s[l.at:]
 	end := strings.IndexByte(rest[1:], '$')
 	if end < 0 || strings.IndexFunc(rest[1:1+end], func(r rune) bool { return !isName(r) }) >= 0 {
-		return &Error{from, "a dollar stands before the number of a parameter, or around a text"}
+		return &Error{from, "$ must start a parameter number or a dollar-quoted string"}
 	}
 	tag := rest[:end+2]
 	length := strings.Index(rest[len(tag):], tag)
 	if length < 0 {
-		return &Error{from, "this quote is not closed"}
+		return &Error{from, "unterminated quoted string or identifier"}
 	}
 	l.at += length + 2*len(tag)
 	l.add(text, from, rest[len(tag):len(tag)+length])

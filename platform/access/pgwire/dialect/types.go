@@ -1,20 +1,17 @@
 package dialect
 
-import (
-	"strings"
-	"time"
-)
+import "strings"
 
 // types are Weir's names of Postgres's types, where they are others.
 var types = map[string]string{
-	"text": "STRING", "name": "STRING", "json": "STRING", "jsonb": "STRING", "uuid": "STRING", "regclass": "STRING", "regtype": "STRING", "regproc": "STRING", "regrole": "STRING", "regnamespace": "STRING",
+	"text": "STRING", "name": "STRING", "json": "STRING",
 	"int": "INT", "int4": "INT", "integer": "INT", "int8": "BIGINT", "bigint": "BIGINT", "int2": "SMALLINT", "smallint": "SMALLINT", "oid": "BIGINT", "xid": "BIGINT",
 	"float8": "DOUBLE", "float": "DOUBLE", "double": "DOUBLE", "float4": "FLOAT", "real": "FLOAT", "bool": "BOOLEAN", "bytea": "BYTES",
-	"numeric": "DECIMAL", "decimal": "DECIMAL", "varchar": "VARCHAR", "character": "CHAR", "char": "CHAR", "bpchar": "CHAR", "timestamptz": "TIMESTAMP_LTZ",
+	"numeric": "DECIMAL", "decimal": "DECIMAL", "varchar": "VARCHAR", "character": "CHAR", "char": "CHAR", "bpchar": "STRING", "timestamptz": "TIMESTAMP_LTZ",
 }
 
 // unbounded are types that hold more in Postgres than in Weir, where their size is left out.
-var unbounded = map[string]string{"DECIMAL": "DECIMAL(38, 10)", "VARCHAR": "STRING", "TIMESTAMP": "TIMESTAMP(6)", "TIMESTAMP_LTZ": "TIMESTAMP_LTZ(6)"}
+var unbounded = map[string]string{"VARCHAR": "STRING", "TIMESTAMP": "TIMESTAMP(6)", "TIMESTAMP_LTZ": "TIMESTAMP_LTZ(6)"}
 
 // typeAt reads a type and gives its name in Weir, and the token behind it.
 func (s *Statement) typeAt(i int) (string, int) {
@@ -46,15 +43,20 @@ func (s *Statement) typeAt(i int) (string, int) {
 	}
 	if s.tokens[i+1].is("TIME") && s.tokens[i+2].is("ZONE") {
 		if s.tokens[i].is("WITH") {
-			out = "TIMESTAMP_LTZ"
+			out += "_LTZ"
 		}
 		i += 3
 	}
 	if whole := unbounded[out]; size == "" && whole != "" {
-		return whole, i
+		out = whole
+	}
+	if s.tokens[i].is("[") && s.tokens[i+1].is("]") {
+		return out + size + arraySuffix, i + 2
 	}
 	return out + size, i
 }
+
+const arraySuffix = " ARRAY"
 
 // units are those of intervals.
 var units = map[string]bool{"YEAR": true, "MONTH": true, "DAY": true, "HOUR": true, "MINUTE": true, "SECOND": true}
@@ -62,7 +64,7 @@ var units = map[string]bool{"YEAR": true, "MONTH": true, "DAY": true, "HOUR": tr
 // interval writes '5 minutes' as Weir has it.
 func interval(s string) (string, bool) {
 	parts := strings.Fields(s)
-	if len(parts) != 2 || strings.Trim(parts[0], "0123456789") != "" {
+	if len(parts) != 2 || strings.Trim(strings.TrimPrefix(parts[0], "-"), "0123456789") != "" {
 		return "", false
 	}
 	unit := strings.TrimSuffix(strings.ToUpper(parts[1]), "S")
@@ -70,64 +72,51 @@ func interval(s string) (string, bool) {
 		unit = short
 	}
 	if unit == "WEEK" {
-		return "INTERVAL '7' DAY * " + parts[0], true
+		return "INTERVAL '" + parts[0] + "' WEEK", true
 	}
 	return "INTERVAL '" + parts[0] + "' " + unit, units[unit]
 }
 
-// moments are the forms in which clients write times, the zone last.
-var moments = []string{
-	"2006-01-02T15:04:05.999999999Z07:00", "2006-01-02 15:04:05.999999999Z07:00", "2006-01-02 15:04:05.999999999Z07", "2006-01-02T15:04:05.999999999Z07",
-	"2006-01-02T15:04:05.999999999", "2006-01-02T15:04",
-}
-
-// Moment writes a time as Weir reads it: as a clock of the zone shows it. What is none stays as it is.
-func Moment(s string, zone *time.Location) string {
-	if zone == nil {
-		zone = time.UTC
-	}
-	for _, form := range moments {
-		if at, err := time.ParseInLocation(form, strings.TrimSpace(s), zone); err == nil {
-			return at.In(zone).Format("2006-01-02 15:04:05.999999")
-		}
-	}
-	return s
-}
-
-// literal writes a text. One that is compared with a time, or cast to one, may have a zone.
+// literal writes a string, or the interval or table that it is cast to.
 func (w *writer) literal(i int) int {
-	s, next := w.tokens[i].text, i+1
-	near := w.near(i)
-	if w.tokens[next].is("::") {
-		name, behind := w.typeAt(next + 1)
-		switch last := strings.ToLower(w.tokens[behind-1].text); {
-		case name == "INTERVAL":
+	s := w.tokens[i].text
+	if w.tokens[i+1].is("::") {
+		switch name, next := w.typeAt(i + 2); name {
+		case "INTERVAL":
 			if made, ok := interval(s); ok {
 				w.put(i, made)
-				return behind
+				return next
 			}
-		case last == "regclass":
+		case "REGCLASS":
 			w.put(i, w.numberOf(s))
-			return behind
+			return next
 		}
-		near = name
-	}
-	switch digits, isHex := strings.CutPrefix(s, `\x`); {
-	case isHex && near == "BYTES":
-		w.put(i, "X'"+digits+"'")
-		return next
-	case strings.HasPrefix(near, "TIMESTAMP"):
-		s = Moment(s, w.world.Zone)
-	case s != "" && strings.Trim(s, "0123456789") == "" && TypeOf(near).Category == "N":
-		w.put(i, s)
-		return next
 	}
 	w.put(i, Quote(s))
-	return next
+	return i + 1
+}
+
+// constant returns the value of a string literal or a string parameter, and otherwise "".
+func (w *writer) constant(i int) string {
+	switch t := &w.tokens[i]; {
+	case t.kind == text:
+		return t.text
+	case t.kind == parameter && w.number(i) < len(w.parameters):
+		if tokens, err := lex(w.parameters[w.number(i)]); err == nil && tokens[0].kind == text {
+			return tokens[0].text
+		}
+	}
+	return ""
 }
 
 func (w *writer) parameter(i int) int {
-	value := null
+	if table := w.constant(i); table != "" && w.tokens[i+1].is("::") {
+		if name, next := w.typeAt(i + 2); name == "REGCLASS" {
+			w.put(i, w.numberOf(table))
+			return next
+		}
+	}
+	value := "NULL"
 	if n := w.number(i); n < len(w.parameters) {
 		value = w.parameters[n]
 	}
@@ -174,7 +163,11 @@ func (w *writer) near(i int) string {
 	before := i - 1
 	if w.tokens[i+1].is("::") {
 		name, _ := w.typeAt(i + 2)
-		return name
+		return strings.Replace(name, arraySuffix, Array, 1)
+	}
+	if i > 1 && w.tokens[i-2].is("CAST") && w.tokens[i+1].is("AS") {
+		name, _ := w.typeAt(i + 2)
+		return strings.Replace(name, arraySuffix, Array, 1)
 	}
 	if before < 0 {
 		return ""
@@ -227,9 +220,28 @@ func (w *writer) after(i int) string {
 	return w.columnType(i)
 }
 
+// resultType is the type of a common aggregate whose arguments start at a parenthesis.
+func (w *writer) resultType(open int) string {
+	switch argument := w.columnType(w.tokens[open].match - 1); w.tokens[open-1].upper {
+	case "COUNT":
+		return "BIGINT"
+	case "MIN", "MAX":
+		return argument
+	case "SUM", "AVG":
+		if argument == "DOUBLE" || argument == "FLOAT" {
+			return "DOUBLE"
+		}
+		return "DECIMAL"
+	}
+	return ""
+}
+
 func (w *writer) columnType(i int) string {
 	if i < 0 || i >= len(w.tokens) || w.world == nil || w.world.Type == nil {
 		return ""
+	}
+	if open := w.tokens[i].match; w.tokens[i].is(")") && open > 0 {
+		return w.resultType(open)
 	}
 	name, ok := w.tokens[i].name()
 	if !ok {

@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -37,9 +38,6 @@ func (w *writer) one(i int) int {
 	case atEnd:
 		return i + 1
 	case quoted:
-		if next := w.alike(i); next > 0 {
-			return next
-		}
 		if schema := strings.ToLower(t.text); next.is(".") && schemas[schema] {
 			return w.inSchema(i, schema)
 		}
@@ -58,9 +56,6 @@ func (w *writer) one(i int) int {
 	if schema := strings.ToLower(t.text); next.is(".") && schemas[schema] {
 		return w.inSchema(i, schema)
 	}
-	if next := w.alike(i); next > 0 {
-		return next
-	}
 	switch {
 	case t.upper == "GROUP" && next.is("BY"):
 		return w.groups(i)
@@ -77,7 +72,23 @@ func (w *writer) one(i int) int {
 		for i++; w.tokens[i+1].is("."); i += 2 {
 			continue
 		}
+		if !slices.Contains([]string{"c", "posix", "default", "ucs_basic"}, strings.ToLower(w.tokens[i].text)) {
+			w.put(i, ":: COLLATION") // which Rewrite rejects
+		}
 		return i + 1
+	case t.upper == "ILIKE":
+		w.put(i, patternOperator("ILIKE"))
+		return i + 1
+	case (t.upper == "ISNULL" || t.upper == "NOTNULL") && !next.is("("):
+		w.put(i, "IS "+strings.TrimSuffix(strings.TrimPrefix(t.upper, "IS"), "NULL")+" NULL")
+		return i + 1
+	case (t.upper == "ANY" || t.upper == "SOME" || t.upper == "ALL") && i > 0 && w.tokens[i-1].kind == symbol && comparisons[w.tokens[i-1].text] && next.is("(") && !w.startsQuery(i+2):
+		w.put(i, quantifierPrefix+strings.Replace(t.upper, "SOME", "ANY", 1))
+		return i + 1
+	case (t.upper == "TIMESTAMPTZ" || t.upper == "TIMESTAMP" && next.kind == word) && w.typedLiteral(i) > 0:
+		name, at := w.typeAt(i)
+		w.put(i, "CAST("+Quote(w.tokens[at].text)+" AS "+name+")")
+		return at + 1
 	case t.upper == "CAST" && next.is("(") && next.match > 0:
 		return w.cast(i)
 	case t.upper == "EXISTS" && next.is("(") && w.nothing(i+1):
@@ -92,7 +103,7 @@ func (w *writer) one(i int) int {
 		if at := w.call(i); at > 0 {
 			return at
 		}
-	case niladic[t.upper] != "" && !w.readsTables():
+	case niladic[t.upper] != "" && (t.upper != "USER" || !w.readsTables()) && (i == 0 || !w.tokens[i-1].is(".")):
 		w.put(i, w.fixed(niladic[t.upper]))
 		return i + 1
 	}
@@ -120,7 +131,7 @@ func (w *writer) symbol(i int) int {
 		w.put(i, ":: "+name)
 		return next
 	case t.text == "(" && w.nothing(i):
-		w.put(i, null)
+		w.put(i, w.emptyQuery(i))
 		return t.match + 1
 	case t.text == "(" && w.tokens[i+1].is("SELECT") && w.selects(i+2, "typcollation"): // of one type, which Weir's query cannot know
 		w.put(i, "0")
@@ -128,127 +139,42 @@ func (w *writer) symbol(i int) int {
 	case t.text == "(" && w.tokens[i+1].is("SELECT") && w.mentions(i, "search_path"):
 		w.put(i, "("+Quote(publicSchema)+")")
 		return t.match + 1
+	case t.text == "(" && w.enumeratesSearchPath(i):
+		w.put(i, "(SELECT 1 AS r, "+Quote(publicSchema)+" AS nspname)")
+		return t.match + 1
 	case strings.Contains(t.text, "~"):
 		return w.operator(i, i+1)
-	}
-	if next := w.anyOf(i); next > 0 {
-		return next
 	}
 	w.put(i, t.text)
 	return i + 1
 }
 
-// alike writes column ILIKE pattern, which begins at a token; 0: that is none.
-func (w *writer) alike(i int) int {
-	end := i + 1
-	for w.tokens[end].is(".") {
-		end += 2
-	}
-	if i > 0 && w.tokens[i-1].is(".") {
-		return 0
-	}
-	like := end
-	if w.tokens[like].is("::") {
-		_, like = w.typeAt(like + 1)
-	}
-	not := w.tokens[like].is("NOT")
-	if not {
-		like++
-	}
-	if t := &w.tokens[like]; !t.is("ILIKE") && !t.is("~~*") {
-		return 0
-	}
-	w.put(i, "LOWER(")
-	for ; i < end; i++ {
-		if name, ok := w.tokens[i].name(); ok {
-			w.put(i, quoteName(name))
-		} else {
-			w.put(i, ".")
-		}
-	}
-	w.put(like, ")")
-	if not {
-		w.put(like, "NOT")
-	}
-	w.put(like, "LIKE LOWER(")
-	i = w.one(like + 1)
-	w.put(like, ")")
-	return i
+func (s *Statement) startsQuery(i int) bool {
+	return s.tokens[i].is("SELECT") || s.tokens[i].is("WITH") || s.tokens[i].is("VALUES")
 }
 
-// anyOf writes = ANY (list) as IN, and <> ALL (list) as NOT IN; 0: it is neither.
-func (w *writer) anyOf(i int) int {
-	in, open := "", i+2
-	switch t, how := &w.tokens[i], &w.tokens[i+1]; {
-	case t.is("=") && (how.is("ANY") || how.is("SOME")):
-		in = "IN"
-	case (t.is("<>") || t.is("!=")) && how.is("ALL"):
-		in = "NOT IN"
+// enumeratesSearchPath recognizes the subquery with which the JDBC driver numbers the schemas:
+// (SELECT s.r, (current_schemas(false))[s.r] AS nspname FROM generate_series(...) AS s(r)).
+func (s *Statement) enumeratesSearchPath(open int) bool {
+	if !s.tokens[open+1].is("SELECT") || s.tokens[open].match < 0 {
+		return false
 	}
-	if in == "" || !w.tokens[open].is("(") || w.tokens[open].match < 0 {
-		return 0
-	}
-	end, first := w.tokens[open].match, open+1
-	w.put(i, in+" (")
-	switch list := &w.tokens[first]; {
-	case list.is("(") && list.match == end-1: // SQLAlchemy's brackets
-		first++
-		fallthrough
-	case w.tokens[first].is("ARRAY") && w.tokens[first+1].is("["):
-		if open := &w.tokens[first+1]; open.is("[") && open.match > first+2 {
-			w.tokensTo(first+2, open.match)
-			break
-		}
-		w.put(first, null)
-	case list.kind == text:
-		w.put(first, List(Elements(list.text)))
-	case list.kind == parameter:
-		w.parameter(first)
-	default:
-		w.tokensTo(first, end)
-	}
-	w.put(end, ")")
-	return end + 1
+	items := s.items(open + 1)
+	return len(items) == 2 && s.label(items[0]) == "r" && items[1].as == "nspname" &&
+		s.names(open, func(name string) bool { return name == "current_schemas" }) && s.names(open, func(name string) bool { return name == "generate_series" })
 }
 
-// Elements reads an array as Postgres writes it: {a,"b c"}.
-func Elements(s string) (out []string) {
-	s = strings.TrimSuffix(strings.TrimPrefix(s, "{"), "}")
-	for s != "" {
-		var b strings.Builder
-		inQuotes := false
-		i := 0
-		for ; i < len(s) && (inQuotes || s[i] != ','); i++ {
-			switch {
-			case s[i] == '"':
-				inQuotes = !inQuotes
-			case s[i] == '\\' && i+1 < len(s):
-				i++
-				fallthrough
-			default:
-				b.WriteByte(s[i])
-			}
-		}
-		out = append(out, b.String())
-		s = s[min(i+1, len(s)):]
+// typedLiteral returns the position of the string that follows a type name, or 0.
+func (s *Statement) typedLiteral(i int) int {
+	if _, next := s.typeAt(i); s.tokens[next].kind == text {
+		return next
 	}
-	return out
-}
-
-// List writes texts between the brackets of IN.
-func List(values []string) string {
-	if len(values) == 0 {
-		return null
-	}
-	quoted := make([]string, len(values))
-	for i, v := range values {
-		quoted[i] = Quote(v)
-	}
-	return strings.Join(quoted, ", ")
+	return 0
 }
 
 const (
 	null         = "CAST(NULL AS STRING)"
+	noNumber     = "CAST(NULL AS BIGINT)"
 	publicSchema = "public"
 )
 
@@ -281,8 +207,8 @@ func (w *writer) cast(i int) int {
 			as = at
 		}
 	}
-	if name := w.tokens[end-1].text; as == end-2 && as == i+3 && w.tokens[i+2].kind == text && strings.EqualFold(name, "regclass") {
-		w.put(i, w.numberOf(w.tokens[i+2].text))
+	if name := w.tokens[end-1].text; as == i+3 && w.constant(i+2) != "" && strings.EqualFold(name, "regclass") {
+		w.put(i, w.numberOf(w.constant(i+2)))
 		return end + 1
 	}
 	w.put(i, "CAST(")
@@ -295,61 +221,19 @@ func (w *writer) cast(i int) int {
 	return end + 1
 }
 
-// operator writes one whose symbol stands at a token; the patterns of ~ become those of LIKE
-// where they say no more.
+// operator writes one whose symbol stands at a token.
 func (w *writer) operator(at, next int) int {
-	symbol, pattern := w.tokens[at].text, &w.tokens[next]
-	not := ""
-	if strings.HasPrefix(symbol, "!") && symbol != "!=" {
-		not, symbol = "NOT ", symbol[1:]
-	}
+	symbol, negated := strings.CutPrefix(w.tokens[at].text, "!")
+	name := map[string]string{"~~": "LIKE", "~~*": "ILIKE", "~": "~", "~*": "~*"}[symbol]
 	switch {
-	case symbol == "~~":
-		w.put(at, not+"LIKE")
-		return next
-	case symbol == "~" && pattern.kind == text:
-		if like, ok := likeOf(pattern.text); ok {
-			w.put(at, not+"LIKE "+Quote(like))
-			return next + 1
-		}
+	case name == "":
+		w.put(at, w.tokens[at].text)
+	case negated:
+		w.put(at, "NOT "+patternOperator(name))
+	default:
+		w.put(at, patternOperator(name))
 	}
-	w.put(at, w.tokens[at].text)
 	return next
-}
-
-// likeOf makes a pattern of LIKE of a regular expression, if there is one without ESCAPE.
-func likeOf(s string) (string, bool) {
-	rest, begins := strings.CutPrefix(s, "^")
-	rest, ends := strings.CutSuffix(rest, "$")
-	if inner, ok := strings.CutPrefix(rest, "("); ok {
-		if rest, ok = strings.CutSuffix(inner, ")"); !ok {
-			return "", false
-		}
-	}
-	var b strings.Builder
-	if !begins {
-		b.WriteByte('%')
-	}
-	for i := 0; i < len(rest); i++ {
-		switch c := rest[i]; {
-		case strings.HasPrefix(rest[i:], ".*"):
-			b.WriteByte('%')
-			i++
-		case c == '.':
-			b.WriteByte('_')
-		case c == '\\' && i+1 < len(rest) && strings.IndexByte("$.-", rest[i+1]) >= 0:
-			i++
-			b.WriteByte(rest[i])
-		case strings.IndexByte(`\[](){}|*+?^$%`, c) >= 0:
-			return "", false
-		default:
-			b.WriteByte(c) // _ would match more, and names that differ in it alone are rare
-		}
-	}
-	if !ends {
-		b.WriteByte('%')
-	}
-	return b.String(), true
 }
 
 // readsTables tells whether the statement has a FROM of its own: then words are columns.

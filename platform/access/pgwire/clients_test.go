@@ -1,0 +1,96 @@
+package pgwire_test
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Each program asserts its own results.
+func TestClientLibrariesWork(t *testing.T) {
+	clients, err := filepath.Abs("../../../bin/pgclients")
+	check(t, err)
+	if _, err := os.Stat(filepath.Join(clients, "installed")); err != nil && os.Getenv("CI") == "" {
+		t.Skip("the PostgreSQL client libraries are missing (.ci/pgclients.sh installs them)")
+	}
+	host, port, err := net.SplitHostPort(startWeir(t).PostgresAddress())
+	check(t, err)
+	python := filepath.Join(clients, "python/bin/python")
+	for name, command := range map[string][]string{
+		"psycopg":       {python, "use_psycopg.py"},
+		"asyncpg":       {python, "use_asyncpg.py"},
+		"SQLAlchemy":    {python, "use_sqlalchemy.py"},
+		"node-postgres": {"node", "use_pg.cjs"},
+		"JDBC":          {"java", "-XX:TieredStopAtLevel=1", "-cp", filepath.Join(clients, "jdbc/postgresql.jar"), "UseJdbc.java"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := exec.CommandContext(t.Context(), command[0], command[1:]...)
+			c.Dir = "testdata/clients"
+			c.Env = append(os.Environ(), "PGHOST="+host, "PGPORT="+port, "PGUSER=ann", "PGDATABASE=default", "PGSSLMODE=disable", "NODE_PATH="+filepath.Join(clients, "node/node_modules"))
+			if out, err := c.CombinedOutput(); err != nil {
+				t.Errorf("%v\n%s", err, out)
+			}
+		})
+	}
+}
+
+func TestCatalogQueriesAreComplete(t *testing.T) {
+	s := startWeir(t)
+	const tables, columns = 60, 100
+	var definitions strings.Builder
+	for i := range tables {
+		fmt.Fprintf(&definitions, "CREATE TABLE pg_wide%d (c0 INT", i)
+		for k := 1; k < columns; k++ {
+			fmt.Fprintf(&definitions, ", c%d DECIMAL(9, 3)", k)
+		}
+		definitions.WriteString(") WITH ('connector' = 'topic', 'topic' = 'samples', 'format' = 'json');")
+	}
+	define(t, s, definitions.String())
+	conn := dial(t, weirURL(s))
+	for sql, want := range map[string]string{
+		"SELECT count(*) FROM information_schema.columns WHERE table_name LIKE 'pg\\_wide%'":                                       fmt.Sprint(tables * columns),
+		"SELECT count(*) FROM information_schema.columns WHERE table_name <> 'v' AND column_name = 'c7'":                           fmt.Sprint(tables),
+		"SELECT count(*) FROM information_schema.columns WHERE table_name = 'v' OR column_name = 'mean'":                           "13",
+		"SELECT numeric_precision, numeric_scale FROM information_schema.columns WHERE table_name = 'v' AND data_type = 'numeric'": "10|2",
+		"SELECT NULL AS c, relname FROM pg_catalog.pg_class WHERE relname ~ '^(v|pg_wide1)$' ORDER BY 2":                           "NULL|pg_wide1; NULL|v",
+		"SELECT count(*) FROM pg_wide1": fmt.Sprint(len(samples)),
+		"SELECT count(*) FROM pg_index": "0",
+		"SELECT count(*) FROM pg_class WHERE relname = 'v' AND oid NOT IN (SELECT inhrelid FROM pg_inherits)": "1",
+		"SELECT (pg_catalog.current_schemas(false))[1], current_schemas(true), current_user FROM flink":       "public|{pg_catalog,public}|ann",
+		"SELECT mean FROM flink": "1",
+	} {
+		if got := run(t.Context(), conn, sql).String(); got != want {
+			t.Errorf("%s\ngot  %s\nwant %s", sql, got, want)
+		}
+	}
+	for sql, want := range map[string]string{
+		"SELECT * FROM pg_timezone_names": "42P01", "SELECT missing FROM v": "42703", "SELECT missing(n) FROM v": "42883", "SELECT 1 / (n - 1) FROM v": "22000",
+	} {
+		var failure *pgconn.PgError
+		if got := run(t.Context(), conn, sql); !errors.As(got.Err, &failure) || failure.Code != want {
+			t.Errorf("%s: got %s, want SQLSTATE %s", sql, got, want)
+		}
+	}
+}
+
+func TestSettingsFollowTransactions(t *testing.T) {
+	conn := dial(t, weirURL(startWeir(t))+"&timezone=Asia/Tokyo")
+	for _, c := range []struct{ script, want string }{
+		{"SET TIME ZONE 'UTC'; RESET ALL", "Asia/Tokyo"},
+		{"BEGIN; SET TIME ZONE 'UTC'; ROLLBACK", "Asia/Tokyo"},
+		{"BEGIN; SET timezone = 'Europe/Oslo'; SET LOCAL TIME ZONE 'UTC'; COMMIT", "Europe/Oslo"},
+		{"RESET TIME ZONE", "Asia/Tokyo"},
+	} {
+		check(t, conn.Exec(t.Context(), c.script).Close())
+		if got := run(t.Context(), conn, "SHOW timezone").String(); got != c.want {
+			t.Errorf("after %s the time zone is %s, want %s", c.script, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,252 @@
+package dialect
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// Weir's grammar lacks some of PostgreSQL's operators. Statement.In writes them with markers
+// that Rewrite removes: x ~ y as x LIKE `pg operator ~` || y, and x = ANY(y) as x = PG_ANY(y).
+const (
+	operatorPrefix   = "pg operator "
+	quantifierPrefix = "PG_"
+)
+
+func patternOperator(name string) string { return "LIKE " + quoteName(operatorPrefix+name) + " ||" }
+
+// cutOperator removes the marker of patternOperator from a pattern.
+func cutOperator(pattern syntax.Expr) (name string, rest syntax.Expr) {
+	c, ok := pattern.(*syntax.Call)
+	if !ok || c.Name.Text != "||" {
+		return "LIKE", pattern
+	}
+	if marker, ok := c.Args[0].(*syntax.Column); ok {
+		if name, ok := strings.CutPrefix(marker.Parts[0].Text, operatorPrefix); ok {
+			return name, c.Args[1]
+		}
+	}
+	name, left := cutOperator(c.Args[0])
+	return name, syntax.Operator(c.Name.Span, "||", left, c.Args[1])
+}
+
+func literalAt(at syntax.Node, kind, value string) *syntax.Literal {
+	l := &syntax.Literal{Kind: kind, Text: value}
+	l.Span = at.At()
+	return l
+}
+
+// postgres calls an operation with PostgreSQL's semantics.
+func postgres(at syntax.Node, name string, args ...syntax.Expr) syntax.Expr {
+	return syntax.Operator(at.At(), expr.PostgresPrefix+name, args...)
+}
+
+func castTo(value syntax.Expr, t syntax.Type) syntax.Expr {
+	if t.Span == (syntax.Span{}) {
+		t.Span = value.At()
+	}
+	target := &syntax.Cast{Value: literalAt(t, "NULL", ""), Type: t}
+	target.Span = t.Span
+	return postgres(value, "CAST", value, target)
+}
+
+func (r *rewriter) list(list []syntax.Expr) []syntax.Expr {
+	var out []syntax.Expr
+	for _, e := range list {
+		out = append(out, r.expr(e))
+	}
+	return out
+}
+
+func (r *rewriter) expr(e syntax.Expr) syntax.Expr {
+	if e != nil && r.done[e] == nil {
+		r.done[e] = r.rewritten(e)
+	}
+	return r.done[e]
+}
+
+func (r *rewriter) rewritten(e syntax.Expr) syntax.Expr {
+	switch e := e.(type) {
+	case *syntax.Literal:
+		return r.literal(e)
+	case *syntax.Call:
+		if e.Operator {
+			return r.operator(e)
+		}
+		return r.function(e)
+	case *syntax.Cast:
+		return r.cast(e)
+	case *syntax.Case:
+		return r.caseOf(e)
+	case *syntax.In:
+		return r.in(e)
+	case *syntax.Subquery:
+		r.query(e.Query)
+	case *syntax.Field:
+		e.Of, e.Index = r.expr(e.Of), r.expr(e.Index)
+	case *syntax.Items:
+		if e.List = r.list(e.List); e.Kind == "ARRAY" {
+			return postgres(e, "ARRAY", e.List...)
+		}
+	}
+	return e
+}
+
+func (r *rewriter) literal(e *syntax.Literal) syntax.Expr {
+	switch e.Kind {
+	case "NUMBER":
+		if _, err := strconv.ParseInt(e.Text, 10, 64); err != nil {
+			return postgres(e, "NUMERIC", literalAt(e, "TEXT", e.Text))
+		}
+	case "INTERVAL":
+		if _, fraction, _ := strings.Cut(e.Text, "."); len(fraction) > len("000") {
+			return r.reject(e, "an interval with fractions of a millisecond")
+		}
+	case "DATE", "TIME", "TIMESTAMP":
+		return castTo(literalAt(e, "TEXT", e.Text), syntax.Type{Name: e.Kind})
+	}
+	return e
+}
+
+func isRow(e syntax.Expr) bool {
+	items, ok := e.(*syntax.Items)
+	return ok && items.Kind == "ROW"
+}
+
+func (r *rewriter) operator(c *syntax.Call) syntax.Expr {
+	name, args := c.Name.Text, c.Args
+	if len(args) == 2 && comparisons[name] && name != "LIKE" {
+		if q, ok := args[1].(*syntax.Call); ok && len(q.Args) == 1 && (q.Name.Text == quantifierPrefix+"ANY" || q.Name.Text == quantifierPrefix+"ALL") {
+			return postgres(c, strings.TrimPrefix(q.Name.Text, quantifierPrefix), literalAt(c, "TEXT", name), r.expr(args[0]), r.expr(q.Args[0]))
+		}
+	}
+	if name == "LIKE" {
+		args = append([]syntax.Expr{}, args...)
+		marked, _ := args[1].(*syntax.Call)
+		// PostgreSQL reads x ~ y || z as (x ~ y) || z.
+		if name, args[1] = cutOperator(args[1]); name[0] == '~' && args[1] != marked.Args[1] {
+			return r.reject(c, "|| without parentheses after the operator %s", name)
+		}
+	}
+	args = r.list(args)
+	switch name {
+	case "=":
+		return r.equal(c, args[0], args[1])
+	case "<>":
+		if isRow(args[0]) {
+			return syntax.Operator(c.Span, "NOT", r.equal(c, args[0], args[1]))
+		}
+	case "<=":
+		if start, ok := args[0].(*syntax.Call); ok && start.Operator && start.Name.Text == "LEAST" {
+			return r.reject(c, "OVERLAPS")
+		}
+	case "IS NULL", "IS NOT NULL":
+		if isRow(args[0]) {
+			return r.reject(c, "%s on a row", name)
+		}
+	case "AND", "OR", "NOT":
+		for i, a := range args {
+			if _, literal := a.(*syntax.Literal); literal {
+				args[i] = postgres(a, "CONDITION", a)
+			}
+		}
+	case "+", "-":
+		for _, a := range args[:2] {
+			if l, ok := a.(*syntax.Literal); ok && l.Kind == "INTERVAL" {
+				args = append(args[:2], literalAt(l, "TEXT", l.Unit))
+			}
+		}
+	}
+	// As operators, LEAST and GREATEST are part of BETWEEN SYMMETRIC and must return NULL for NULL.
+	if name != "LEAST" && name != "GREATEST" && expr.HasPostgres(name) {
+		return postgres(c, name, args...)
+	}
+	out := *c
+	out.Args = args
+	return &out
+}
+
+// equal compares rewritten operands; two rows are compared field by field.
+func (r *rewriter) equal(at syntax.Expr, x, y syntax.Expr) syntax.Expr {
+	left, _ := x.(*syntax.Items)
+	right, _ := y.(*syntax.Items)
+	if !isRow(x) || !isRow(y) || len(left.List) != len(right.List) {
+		return postgres(at, "=", x, y)
+	}
+	out := r.equal(at, left.List[0], right.List[0])
+	for i := 1; i < len(left.List); i++ {
+		out = syntax.Operator(at.At(), "AND", out, r.equal(at, left.List[i], right.List[i]))
+	}
+	return out
+}
+
+func (r *rewriter) in(e *syntax.In) syntax.Expr {
+	value := r.expr(e.Value)
+	if e.Query != nil {
+		if e.Value = value; !isRow(value) {
+			e.Value = postgres(value, "MATCHABLE", value)
+		}
+		r.query(e.Query)
+		matchable(e.Query.Body)
+		return e
+	}
+	var alternatives []syntax.Expr
+	for _, item := range e.List {
+		alternatives = append(alternatives, r.equal(item, value, r.expr(item)))
+	}
+	out := alternatives[0]
+	if len(alternatives) > 1 {
+		out = syntax.Operator(e.Span, "OR", alternatives...)
+	}
+	if e.Not {
+		return syntax.Operator(e.Span, "NOT", out)
+	}
+	return out
+}
+
+func (r *rewriter) caseOf(e *syntax.Case) syntax.Expr {
+	var args []syntax.Expr
+	for _, w := range e.Whens {
+		condition := r.expr(w.If)
+		if e.Operand != nil {
+			condition = r.equal(w.If, r.expr(e.Operand), condition)
+		}
+		args = append(args, condition, r.expr(w.Then))
+	}
+	if e.Else == nil {
+		return postgres(e, "CASE", append(args, literalAt(e, "NULL", ""))...)
+	}
+	return postgres(e, "CASE", append(args, r.expr(e.Else))...)
+}
+
+// arrayScale is the scale of the elements of a numeric[] without a precision.
+const arrayScale = expr.PostgresVariableScale
+
+func (r *rewriter) cast(e *syntax.Cast) syntax.Expr {
+	value, t := r.expr(e.Value), e.Type
+	l, literal := e.Value.(*syntax.Literal)
+	switch {
+	case e.Try:
+		e.Value = value
+		return e
+	case literal && l.Kind == "NUMBER" && t.Name == "DOUBLE": // which may exceed the range of DECIMAL
+		value = literalAt(l, "TEXT", l.Text)
+	case t.Name == "DECIMAL" && t.Precision == nil:
+		return postgres(e, "NUMERIC", value)
+	case t.Name == "ARRAY" && t.Of[0].Name == "DECIMAL" && t.Of[0].Precision == nil:
+		t.Of[0].Precision = []int{38, arrayScale}
+	case t.Name == "UUID":
+		return postgres(e, "UUID INPUT", value)
+	case t.Name == "COLLATION":
+		return r.reject(e, "a collation other than C")
+	case literal && l.Kind == "TEXT" && t.Name == "REGPROC":
+		return literalAt(l, "TEXT", strings.TrimPrefix(l.Text, "pg_catalog."))
+	case t.Name == "REGTYPE":
+		return formatType(value, literalAt(e, "NULL", ""))
+	case literal && (t.Name == "REGCLASS" || t.Name == "REGNAMESPACE") && l.Kind == "NULL":
+		return value
+	}
+	return castTo(value, t)
+}

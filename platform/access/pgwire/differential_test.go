@@ -1,0 +1,155 @@
+package pgwire_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"connectrpc.com/connect"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+)
+
+// databases are connections to Weir and to PostgreSQL, which have the same table v.
+type databases struct{ weir, postgres *pgconn.PgConn }
+
+// compare fails the test if Weir returns anything but PostgreSQL's result or an error. It reports
+// whether both returned a result. Weir may accept operators and functions that PostgreSQL lacks.
+func (d databases) compare(t *testing.T, sql string, mayFail bool, parameters ...string) bool {
+	t.Helper()
+	got, want := run(t.Context(), d.weir, sql, parameters...), run(t.Context(), d.postgres, sql, parameters...)
+	var failure *pgconn.PgError
+	switch {
+	case got.Err != nil && (!errors.As(got.Err, &failure) || failure.Code == "XX000" && want.Err == nil):
+		t.Errorf("%s\n\tinternal error: %v", sql, got.Err)
+	case got.Err != nil && (mayFail || want.Err != nil):
+	case mayFail && errors.As(want.Err, &failure) && slices.Contains([]string{"42883", "42846", "42725", "42804"}, failure.Code):
+	case got.Err != nil || want.Err != nil || !sameResult(got, want):
+		t.Errorf("%s\n\tWeir:       %s %v\n\tPostgreSQL: %s %v", sql, got, typesOf(got), want, typesOf(want))
+	default:
+		return true
+	}
+	return false
+}
+
+func typesOf(r result) (oids []uint32) {
+	for _, f := range r.FieldDescriptions {
+		if oids = append(oids, f.DataTypeOID); f.DataTypeOID == pgtype.VarcharOID || f.DataTypeOID == pgtype.BPCharOID || f.DataTypeOID == pgtype.NameOID {
+			oids[len(oids)-1] = pgtype.TextOID
+		}
+	}
+	return oids
+}
+
+func sameResult(got, want result) bool {
+	if len(want.Rows) == 0 {
+		return len(got.Rows) == 0
+	}
+	types := typesOf(want)
+	return slices.Equal(typesOf(got), types) && slices.EqualFunc(got.Rows, want.Rows, func(x, y [][]byte) bool {
+		for i, oid := range types {
+			if (x[i] == nil) != (y[i] == nil) || !bytes.Equal(x[i], y[i]) && !sameNumber(oid, string(x[i]), string(y[i])) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// sameNumber ignores trailing zeros of a numeric, the sign of zero, and the last digits of a computed
+// double, which depend on the C library and on the order of additions.
+func sameNumber(oid uint32, got, want string) bool {
+	switch oid {
+	case pgtype.NumericOID:
+		x, okX := new(big.Rat).SetString(got)
+		y, okY := new(big.Rat).SetString(want)
+		return okX && okY && x.Cmp(y) == 0
+	case pgtype.Float8OID:
+		x, errX := strconv.ParseFloat(got, 64)
+		y, errY := strconv.ParseFloat(want, 64)
+		return errX == nil && errY == nil && (x != y || x == 0) && math.Abs(x-y) <= 1e-14*math.Abs(y)
+	}
+	return false
+}
+
+func TestResultsAreThoseOfPostgreSQL(t *testing.T) {
+	reference := postgrestest.Shared(t)
+	d := databases{
+		weir:     dial(t, weirURL(startWeir(t))),
+		postgres: dial(t, fmt.Sprintf("postgres://%s:%s@%s/%s?sslmode=disable&timezone=UTC", postgrestest.Admin, postgrestest.Password, reference.Address(), postgrestest.Database)),
+	}
+	check(t, run(t.Context(), d.postgres, "CREATE TEMPORARY TABLE v ("+postgresColumns+")").Err)
+	check(t, run(t.Context(), d.postgres, "INSERT INTO v SELECT * FROM json_populate_recordset(NULL::v, $1)", "["+strings.Join(samples, ",")+"]").Err)
+
+	t.Run("queries", func(t *testing.T) {
+		file, err := os.ReadFile("testdata/differential.sql")
+		check(t, err)
+		for line := range strings.Lines(string(file)) {
+			if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "--") {
+				continue
+			}
+			line, mayFail := strings.CutPrefix(line, "? ")
+			parts := strings.Split(line, " -- ")
+			if !strings.HasPrefix(line, "SELECT") && !strings.HasPrefix(line, "WITH") && !strings.HasPrefix(line, "SET") {
+				parts[0] = "SELECT " + parts[0] + " FROM v ORDER BY k"
+			}
+			d.compare(t, parts[0], mayFail, parts[1:]...)
+		}
+	})
+	t.Run("combinations", func(t *testing.T) {
+		all, equal := combinations(), 0
+		for _, e := range all {
+			if d.compare(t, "SELECT "+e, true) {
+				equal++
+			}
+		}
+		if equal < len(all)*2/3 {
+			t.Errorf("only %d of %d expressions have a result", equal, len(all))
+		}
+	})
+}
+
+// combinations applies the numeric operators, functions and casts to values of every type.
+func combinations() (out []string) {
+	numbers := []string{"7", "(-2147483647)", "3::smallint", "9007199254740993", "(-2.5)", "0.003", "2.5::float8", "0.1::real", "NULL::int"}
+	for _, x := range numbers {
+		for _, y := range numbers {
+			for _, form := range []string{"%s + %s, %[1]s - %[2]s", "%s * %s", "%s / %s", "%s %% %s", "%s < %s, %[1]s = %[2]s, greatest(%[1]s, %[2]s), coalesce(%[1]s, %[2]s), nullif(%[1]s, %[2]s)"} {
+				out = append(out, fmt.Sprintf(form, x, y))
+			}
+		}
+		for f := range strings.FieldsSeq("abs sign ceil floor round trunc sqrt ln log exp asin sin degrees") {
+			out = append(out, f+"("+x+")")
+		}
+	}
+	for _, x := range append(numbers, "'12'::text", "' 1.50 '::text", "true", "1e15::float8", "3.5::float8") {
+		for to := range strings.FieldsSeq("smallint int bigint numeric numeric(5,1) real float8 text varchar(2) boolean") {
+			out = append(out, x+"::"+to)
+		}
+	}
+	return out
+}
+
+func TestQueriesUseTheSecretsOfTheNamespace(t *testing.T) {
+	reference, s := postgrestest.Shared(t), startWeir(t)
+	table := reference.Table(t, "id int PRIMARY KEY")
+	reference.Exec(t, "INSERT INTO "+table+" VALUES (7)")
+	_, err := weirv1connect.NewSecretServiceClient(http.DefaultClient, s.URL()).SetSecret(t.Context(), connect.NewRequest(&weirv1.SetSecretRequest{Name: "db", Value: []byte(postgrestest.Password)}))
+	check(t, err)
+	define(t, s, fmt.Sprintf("CREATE TABLE remote (id INT) WITH ('connector' = 'postgres', 'url' = '%s', 'table' = '%s', 'username' = '%s', 'password' = '${secret:db}')", reference.URL(), table, postgrestest.Admin))
+	if got := run(t.Context(), dial(t, weirURL(s)), "SELECT id FROM remote").String(); got != "7" {
+		t.Errorf("got %s, want 7", got)
+	}
+}

@@ -1,0 +1,24 @@
+"""Reflects the table v with SQLAlchemy and reads it with pandas."""
+import pandas
+import sqlalchemy
+
+engine = sqlalchemy.create_engine("postgresql+psycopg://")
+inspector = sqlalchemy.inspect(engine)
+assert "public" in inspector.get_schema_names()
+assert sorted(inspector.get_table_names()) == ["flink", "samples", "v"]
+assert inspector.get_view_names() == []
+assert inspector.has_table("v") and not inspector.has_table("missing")
+columns = {c["name"]: str(c["type"]) for c in inspector.get_columns("v")}
+assert list(columns) == "k g n b d f r ok s day ts at".split(), columns
+assert [columns[name] for name in "knbdf"] == ["TEXT", "INTEGER", "BIGINT", "NUMERIC(10, 2)", "DOUBLE PRECISION"], columns
+
+metadata = sqlalchemy.MetaData()
+metadata.reflect(engine)
+v = metadata.tables["v"]
+assert not v.primary_key and not v.indexes and not v.foreign_keys
+
+frame = pandas.read_sql_table("v", engine)
+assert frame.shape == (6, 12) and frame["n"].sum() == 3999999996, frame
+query = sqlalchemy.select(v.c.g, sqlalchemy.func.avg(v.c.n).label("mean")).where(v.c.k.in_(["a", "b"])).group_by(v.c.g).limit(5)
+assert pandas.read_sql(query, engine).values.tolist() == [["x", 1.5]]
+assert len(pandas.read_sql("SELECT * FROM v WHERE k > %(k)s", engine, params={"k": "d"})) == 2

@@ -1,0 +1,223 @@
+-- Each line runs on Weir and on PostgreSQL, and both must return the same rows or fail.
+-- A line that is not a statement is a select list over the table v. With "? " in front, Weir may
+-- fail where PostgreSQL does not. Parameters follow the query, each after two dashes.
+
+-- Values and literals
+*
+NULL, 'x', 1, 1.50, 1e3, 1., 3000000000, 12345678901234567890, true, E'\101\x41\u00e9\n'
+1e300::float8, 1e-5::float8, 100000::real, 1e6::real, 'NaN'::float8, '-Infinity'::float8, '\x00ff'::bytea
+DATE '2026-02-03', TIMESTAMP '2026-02-03 04:05:06+02', TIMESTAMPTZ '2026-02-03 04:05:06+02', TIMESTAMP WITH TIME ZONE '2026-02-03T04:05Z', TIME '04:05'
+ARRAY[n, 1], ARRAY[s, NULL, 'NULL', 'a b'], ARRAY[ok], ARRAY[at], ARRAY[d], '{1,NULL}'::int[], ARRAY[k]::text
+(ARRAY[4, 5])[n], array_length(ARRAY[n], 1), array_length('{}'::int[], 1), cardinality(ARRAY[n, n]), array_to_string(ARRAY[k, g], '-')
+? (n, k)
+? '{"b": 1, "a": 2}'::jsonb
+? 'a'::char(3) = 'a'
+? interval '1 day'
+'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11'::uuid::text
+
+-- Arithmetic
+n + n
+n * 2::bigint, n / 2, n % 3, -n, abs(n), mod(n, 4), n / 2.0, n::numeric / 3
+b + 1
+b - 1, b / 2, b % 10, b * 1.5, b::float8
+1 / (n - 1)
+d / d
+f / 0
+CASE WHEN n <> 1 THEN 1 / (n - 1) END
+d + 1, d * d, d / 3, d % 2, d / 0.7, d * f, r + r, r * 2, r + d, f / 3
+round(d), round(d, 1), round(d, -1), round(d, 4), round(f), round(n), round(n, -1), trunc(d, 1), trunc(f), ceil(d), floor(d), ceil(n) / 2, sign(d), sign(n)
+power(n, 2), power(2, -1), power(abs(f), 0.5), sqrt(abs(n)), sqrt(abs(d)), log(100), log10(1000), ln(2), exp(1), pi()
+sqrt(n)
+ln(0)
+power(0, -1)
+power(-8, 0.5::float8)
+? power(d, 2)
+? log(2, 8)
+? 2 ^ 3
+? 1.0 / 3000000000
+? n & 3
+? n << 2
+1 + '2', '1.5' * d, f + '1'
+
+-- Casts
+d::int, d::bigint, d::numeric(12, 1), d::float8, d::real, d::text, r::int, r::float8, r::text, r::numeric, f::text, ok::int, ok::text, n::boolean
+f::int
+b::int
+n::smallint
+d::numeric(5, 2)
+s::int
+'1.5'::int
+'2026-02-30'::date
+'t'::boolean, 'OFF'::boolean, ' 12 '::int, '1e2'::numeric, 'abc'::varchar(2), 'abc'::char
+day::text, ts::text, at::text, day::timestamp, day::timestamptz, ts::date, at::date, ts::timestamp(0), ts::timestamp(2), ts::timestamptz, at::timestamp, date(at)
+? ts::time
+SELECT round(f::numeric, 2), f::numeric FROM v WHERE f < 100 ORDER BY k
+? SELECT avg(n)::text FROM v
+
+-- Conditions
+greatest(n, 5), least(n, NULL, 1), greatest(s, 'b'), least(day, ts), coalesce(d, 0), coalesce(s, 'none'), coalesce(n, '5'), nullif(n, 2), nullif(s, '')
+n = '2', d > '1.5', ok = 't', day < '2025-01-01', day < ts, ts < at, r = 0.1, r > 1, f = 2.5, b = 9007199254740992.0, s < 'b', 'a' = 'a '
+'NaN'::float8 > f, 'NaN'::float8 = 'NaN'::float8, greatest(f, 'NaN')
+n IN (1, 2), n NOT IN (1, NULL), n IN ('1', 2.0), k IN ('a', 'bb'), n BETWEEN 1 AND 2, n NOT BETWEEN SYMMETRIC 2 AND -7, n IS DISTINCT FROM 2, n ISNULL, n NOTNULL
+(n, k) = (1, 'a'), (n, k) <> (1, 'e'), (n, k) IN ((1, 'a'), (2, 'e')), ok AND NULL, NOT ok, ok IS NOT TRUE
+? (n, g) IS NULL
+? (n, k) < (2, 'c')
+CASE WHEN ok THEN 'yes' ELSE 'n' END, CASE n WHEN 1 THEN d WHEN 2 THEN 1 END, CASE g WHEN 'x' THEN 1 ELSE '2' END
+n = ANY(ARRAY[1, 2]), n <> ALL('{1,2}'), n > ALL('{}'), n = ANY('{1,NULL}'), n <> ALL('{1,NULL}'::int[]), k = ANY('{a,"b"}'::text[]), d < ANY('{1.555}'), 2 = ANY(ARRAY[n, 3]), n = ANY(NULL::int[])
+SELECT k FROM v WHERE k = ANY($1) ORDER BY k -- {"a","c"}
+SELECT k FROM v WHERE k = ANY($1::text[]) ORDER BY k -- {"a","c"}
+SELECT k FROM v WHERE k <> ALL($1::varchar[]) ORDER BY k -- {a, c}
+SELECT k FROM v WHERE n <> ALL($1) ORDER BY k -- {}
+SELECT k FROM v WHERE n = ANY(CAST($1 AS bigint[])) AND NOT day = ANY($2) ORDER BY k -- {1,2,NULL} -- {2024-02-29}
+SELECT k FROM v WHERE s = ANY($1) ORDER BY k -- {""," a\\b😀 ",NULL}
+SELECT k, n + $1, $2::numeric / 4 FROM v WHERE d < $3 AND at > $4 AND ok = $5 ORDER BY k LIMIT $6 OFFSET $7 -- 1 -- 0.12345678901234 -- 1.551 -- 2026-10-25T02:30:00+02:00 -- t -- 5 -- 0
+
+-- Strings
+length(s), char_length(s), s || n, k || ok, k || f, k || NULL, concat(s, n, NULL, ok, d, day), concat_ws('-', k, n, g), md5(s), reverse(s), repeat(k, n % 3)
+substr(s, 0, 3), substr(s, -2), substring(s FROM -1 FOR 4), substring(s, 3), left(s, -2), right(s, -2), left(s, 2), right(s, 2)
+substr(s, 1, -1)
+? substring(s FROM 'a.')
+upper(k), lower('ABC'), initcap('hello wORLD_x 1a'), ascii(s), ascii('é'), chr(955), position('a' IN s), position('' IN s), strpos(s, 'n'), starts_with(s, 'ba')
+lpad(s, 8, 'xy'), rpad(s, 7), lpad(s, -1, 'x'), rpad(s, 9, ''), overlay(s PLACING 'XY' FROM 3), overlay(s PLACING 'XY' FROM 2 FOR 0), translate(s, 'an', 'x'), translate(s, NULL, 'x')
+trim(s), ltrim(s), rtrim(s, 'a '), btrim(s, 'ab'), trim(LEADING 'ba' FROM s), replace(s, '', 'x'), replace(s, 'an', ''), split_part(s, 'a', 2), split_part(s, 'a', -1), quote_ident(s), quote_ident('user')
+s LIKE '%\_1\%', s LIKE '_a\\b%', s NOT LIKE 'b_n%', s LIKE '%!%' ESCAPE '!', s LIKE '4.', s LIKE '\4\2', s ILIKE 'HELLO%', s || k NOT ILIKE 'B' || '%F', s ~~ '4_'
+s ~ '^[0-9]+$', s ~ 'o_w', s !~ 'an', s ~* '^h', s !~* ('B' || 'A'), s ~ '\d{2}', s SIMILAR TO '(b|4)%', s SIMILAR TO '%\_1\%', s SIMILAR TO 'b.nana'
+regexp_replace(s, 'an', '<\&>'), regexp_replace(s, '(a)(n)', '\2\1', 'g'), regexp_replace(s, 'B|BA', '', 'i')
+? s ~ 'b' || 'a'
+? s ~ '\ba'
+? s ~ '(an)\1'
+? regexp_replace(s, 'a*', 'x', 'g')
+? encode('a', 'hex')
+? sha256('a')
+? to_date('01-02-2026', 'DD-MM-YYYY')
+? to_timestamp('2026-01-02', 'YYYY-MM-DD')
+? array_position(ARRAY[1], 2)
+
+-- Aggregates
+SELECT sum(n), avg(n), min(n), max(n), count(n), count(*), count(DISTINCT n), sum(DISTINCT n), avg(DISTINCT n), sum(b), sum(d), avg(d), sum(f), avg(f), avg(r), sum(1) FROM v
+SELECT g, sum(n), avg(n), avg(d), sum(n) / count(*), 100.0 * count(*) FILTER (WHERE ok) / count(*), round(avg(d), 3), avg(d) * 100, bool_and(ok), bool_or(ok), min(s), max(at) FROM v GROUP BY g ORDER BY g
+SELECT sum(n), avg(n), avg(f), count(n), max(k), stddev(n), string_agg(k, ','), array_agg(k) FROM v WHERE n > 2000000000
+SELECT stddev(n), variance(n), stddev_pop(n), var_pop(d), stddev_samp(d), stddev(f), var_samp(r) FROM v WHERE n < 10
+SELECT stddev(n), var_pop(n), stddev(f), var_pop(f) FROM v WHERE n = 1
+? SELECT avg(b), stddev(DISTINCT n) FROM v
+SELECT string_agg(s, ','), array_agg(n), string_agg(DISTINCT g, '') FROM (SELECT * FROM v ORDER BY k) AS sorted
+SELECT string_agg(s, ',') FROM (SELECT * FROM v WHERE k > 'a' ORDER BY k) AS sorted
+SELECT n > 1, avg(n) FROM v GROUP BY 1 HAVING avg(n) > -3.1 OR sum(n) IS NULL ORDER BY 2 DESC
+SELECT g, ok, sum(n), grouping(g) FROM v GROUP BY ROLLUP (g, ok) ORDER BY 1, 2, 3, 4
+SELECT date_trunc('month', at) AS m, n / 2 + 1, count(*) FROM v GROUP BY m, n / 2 ORDER BY count, 1, 2
+SELECT sum(1 / (n - 1)) FROM v
+? SELECT sum(d * 1e27) * 1000 FROM v
+? SELECT string_agg(k, ',' ORDER BY k DESC) FROM v
+
+-- Window functions
+sum(n) OVER (ORDER BY k), avg(n) OVER (PARTITION BY g), count(n) OVER (ORDER BY n), max(d) OVER (ORDER BY k ROWS 1 PRECEDING), sum(b) OVER ()
+row_number() OVER (ORDER BY n, k), rank() OVER (ORDER BY n DESC), dense_rank() OVER (ORDER BY g), percent_rank() OVER (ORDER BY n), cume_dist() OVER (ORDER BY n)
+lag(n) OVER (ORDER BY k), lead(n, 1, 0) OVER (ORDER BY k), lag(s, 1, 'none') OVER (ORDER BY k), ntile(4) OVER (ORDER BY k)::int
+first_value(n) OVER (ORDER BY n DESC), last_value(n) OVER (ORDER BY k), first_value(s) OVER (ORDER BY k ROWS 1 PRECEDING)
+? sum(n) OVER (ORDER BY n RANGE BETWEEN 1 PRECEDING AND 1 FOLLOWING), count(*) OVER (ORDER BY n DESC RANGE 5 PRECEDING)
+? string_agg(k, '-') OVER (ORDER BY k)
+
+-- Ordering and subqueries
+SELECT k FROM v ORDER BY n, k LIMIT 1
+SELECT k FROM v ORDER BY n DESC, k
+SELECT k FROM v ORDER BY ok NULLS FIRST, s DESC NULLS LAST
+SELECT k FROM v ORDER BY f LIMIT NULL OFFSET 2
+SELECT k FROM v ORDER BY d DESC FETCH FIRST 2 ROWS ONLY
+SELECT n::text FROM v ORDER BY n
+SELECT -n AS n FROM v ORDER BY n + 1
+SELECT DISTINCT g FROM v ORDER BY g
+SELECT k FROM (SELECT * FROM v ORDER BY k DESC) AS sorted LIMIT 2
+SELECT k FROM (SELECT k, row_number() OVER (PARTITION BY g ORDER BY d) AS place FROM v) AS ranked WHERE place <= 1 ORDER BY k
+SELECT n FROM v UNION SELECT 5 EXCEPT SELECT 1 ORDER BY 1
+SELECT 'a' UNION ALL SELECT 'abc' ORDER BY 1
+SELECT sum(d) FROM v UNION ALL SELECT avg(n) FROM v WHERE n < 10 ORDER BY 1
+? SELECT k FROM v WHERE d IN (SELECT sum(d) / 3 FROM v) OR 0.333333::numeric(38, 6) IN (SELECT 1 / 3.0) ORDER BY k
+SELECT k FROM v WHERE n > (SELECT avg(n) FROM v WHERE n < 3 AND n > 0) ORDER BY k
+SELECT k FROM v WHERE n NOT IN (SELECT n FROM v WHERE k > 'd') OR n = ANY(SELECT 2) ORDER BY k
+SELECT k, (SELECT sum(w.n) FROM v w WHERE w.g = v.g), (SELECT count(*) FROM v w WHERE w.n < v.n) FROM v ORDER BY k
+SELECT (SELECT n FROM v)
+SELECT a.k, b.k FROM v a LEFT JOIN v b ON a.n = b.n AND a.k < b.k ORDER BY 1, 2
+SELECT * FROM (SELECT k, g FROM v) a JOIN (SELECT n, g FROM v WHERE n = 1) b USING (g) ORDER BY k
+WITH totals AS (SELECT g, sum(n) FROM v GROUP BY g) SELECT max(sum) FROM totals
+? SELECT DISTINCT ON (g) g, k FROM v ORDER BY g, k
+? SELECT s FROM v ORDER BY s COLLATE "en-x-icu"
+
+-- Dates and times, in UTC and across the daylight-saving transitions of another zone
+extract(dow FROM day), extract(isodow FROM day), extract(doy FROM day), extract(week FROM day), extract(year FROM day) / 7, extract(epoch FROM day), extract(century FROM day)
+extract(second FROM ts), extract(milliseconds FROM ts), extract(microseconds FROM ts), extract(epoch FROM ts), date_part('quarter', ts), date_part('hour', day), date_part('epoch', at)
+date_trunc('week', at), date_trunc('week', day), date_trunc('quarter', ts), date_trunc('second', ts), date_trunc('decade', ts), to_timestamp(1.5), to_timestamp(n)
+day + 1, day - 30, day - DATE '2026-01-01', day + interval '1 hour', day + interval '1 month', ts - interval '1 year', ts + interval '2 weeks', at + interval '-5 minutes', extract(epoch FROM at - ts), at - ts > interval '1 day'
+? at - ts
+? extract(hour FROM interval '36 hours')
+? at + interval '1.5 days'
+? at + interval '1 day 2 hours'
+SET TIME ZONE 'Europe/Oslo'
+at, at::text, at::date, at::timestamp, ts::timestamptz, day::timestamptz, ts < at, at > '2026-10-25 02:30', at = '2026-10-25T00:30:00Z'
+extract(epoch FROM at), extract(hour FROM at), extract(dow FROM at), date_trunc('hour', at), date_trunc('day', at), date_trunc('week', at), date_trunc('year', day)
+at + interval '1 day', at + interval '24 hours', at - interval '1 month', at - '1 week'::interval
+? at + 2 * interval '1 day'
+SET TIME ZONE 'UTC'
+
+-- Further spellings and edge cases
+SELECT g, count(*) AS n FROM v GROUP BY g HAVING max(n) > 2 ORDER BY n
+SELECT n % 2 AS n, count(*) FROM v GROUP BY n ORDER BY 1, 2
+SELECT a.k FROM v a FULL JOIN v b ON a.f = b.r ORDER BY a.k, b.k
+SELECT count(*) FROM v a JOIN v b ON a.d = b.n OR a.f = b.d
+SELECT min(f), max(r), min(day), sum(r), sum(n::smallint) FROM v WHERE n < 10
+SELECT count(NULL), count(1), sum(NULL::int), max('a'), count(DISTINCT (g, ok)) FROM v
+SELECT max(s), min(s) FROM v WHERE s > 'a'
+SELECT 1 WHERE NULL
+SELECT k FROM v WHERE NOT n IN (1, 2) ORDER BY k
+SELECT k FROM v WHERE n > ALL(SELECT n FROM v WHERE k < 'c') ORDER BY k
+SELECT EXISTS(SELECT 1 FROM v WHERE n > 5), 3 IN (SELECT n FROM v)
+? SELECT * FROM (VALUES (1, 'a'), (2.5, 'bcd'), (NULL, NULL)) AS t (x, y) ORDER BY 1
+? SELECT * FROM (VALUES (1), (2)) AS t ORDER BY column1
+SELECT * FROM unnest(ARRAY[3, NULL, 1]) AS t (x) ORDER BY x
+SELECT * FROM (SELECT k, g FROM v) a FULL JOIN (SELECT 'z' AS g, 1 AS one) b USING (g) ORDER BY k
+SELECT * FROM (SELECT k, g FROM v) a NATURAL JOIN (SELECT 1 AS one, 'x' AS g) b ORDER BY k
+SELECT g FROM v INTERSECT ALL SELECT g FROM v WHERE k > 'a' ORDER BY 1
+SELECT k FROM v ORDER BY k LIMIT 1.5
+SELECT k FROM v ORDER BY k LIMIT 0
+SELECT k FROM v ORDER BY n IS NULL DESC, -n, k
+? SELECT ARRAY[n] AS list FROM v ORDER BY 1
+SELECT n::text, count(*) FROM v GROUP BY n ORDER BY 1
+? SELECT percentile_cont(0.5) WITHIN GROUP (ORDER BY n) FROM v
+? SELECT 1 + 2 * 3 % 4, - 2 * -3, 7 / 2 * 2.0, 1 = 1 IS TRUE, NOT 1 = 2, 'a' || 1 + 2
+? SELECT true = 1 IN (2), 1
+SELECT false = false BETWEEN false AND false, false = true IS NULL
+SELECT 5 BETWEEN 1 AND 9 = true
+SELECT -2147483648, -9223372036854775808, 2147483648, -(2147483647), 0.1 + 0.2, 0.1::float8 + 0.2, 1e-3, .5
+SELECT -2147483648 / -1
+SELECT abs(-2147483648)
+SELECT (-9223372036854775808) % -1, 5.5 % -2, mod(-7, 2.5)
+SELECT 2.5::int, 3.5::int, (-2.5)::int, 2.5::float8::int, 0.5::real::int, '1e3'::float8::int
+SELECT 1.005::numeric(4, 2), 123.456::numeric(5), 0.1::float8::numeric, 1::numeric / 7, 10::numeric / 4, 1234567.0 / 3, 2 / 3.0 / 7
+SELECT round(2 / 3.0, 25), round(2.5::float8), round(1234.5678, -2), trunc(-1.99), ceil(-0.5), floor(9.99), ceil(9.99)
+? SELECT round(2.345::float8, 2)
+SELECT cot(0), tan(1), atan2(1, 2), sinh(1), cosh(1), tanh(1), radians(90), acos(0.5)
+? SELECT 'a' < 'B', 'é' > 'z', 'abc' LIKE 'abc ', 'a' IN ('a '), length('a '), octet_length('é')
+? SELECT length('\x6162'::bytea), md5('\x00'::bytea)
+SELECT trim(BOTH 'xy' FROM 'xyaxy'), trim(TRAILING FROM 'a  '), trim('  a'), repeat('a', -1), ltrim('aa', ''), left('abc', 0), substr('abc', 5), substring('abcdef' FOR 2)
+SELECT substring('abcdef' FOR 2)
+? SELECT substring('abcdef' FOR 2 FROM 3)
+? SELECT trim('xax', 'x')
+SELECT coalesce(NULL, NULL), nullif(NULL, 1), greatest(NULL, NULL), CASE WHEN true THEN NULL END, NULL = NULL, NULL + 1, upper(NULL), length(NULL)
+? SELECT ARRAY[1, 2] = ARRAY[1, 2], ARRAY[1, NULL] = ARRAY[1, NULL], ARRAY[1] || 2
+SELECT ARRAY[1.5, 2.0], ARRAY[1.5::float8], ARRAY[DATE '2026-01-01'], ARRAY['a"b', '']
+? SELECT (ARRAY[1, 2])[0]
+SELECT cardinality('{}'::int[]), cardinality(NULL::int[])
+SELECT TIME '23:30' + interval '1 hour', extract(epoch FROM TIME '01:00'), extract(minute FROM TIME '01:02')
+SELECT TIMESTAMP '2026-01-01' + interval '1' day, TIMESTAMP '2026-01-01' + interval '1 02:03:04' day to second, TIMESTAMP '2026-01-01' + interval '1.5' second
+? SELECT TIMESTAMP '2026-01-01' + interval '0.0005' second
+? SELECT TIMESTAMP '2026-01-31' + interval '1 month' * 2, TIMESTAMP '2026-01-01' - 2 * interval '90 minutes', TIMESTAMP '2026-01-01' + interval '100 ms'
+? SELECT (DATE '2026-01-01', DATE '2026-01-05') OVERLAPS (DATE '2026-01-05', DATE '2026-01-09')
+SELECT now() > '2020-01-01', current_date > '2020-01-01', localtimestamp > '2020-01-01', now() - interval '1 day' < now()
+SELECT date_trunc('century', TIMESTAMP '2000-06-01'), date_trunc('millisecond', TIMESTAMP '2000-06-01 00:00:00.1239'), extract(isoyear FROM DATE '2027-01-01')
+SELECT 'x' SIMILAR TO 'x{1}', 'a|b' SIMILAR TO 'a\|b', 'a$' SIMILAR TO 'a$', 'ab' SIMILAR TO '[a-c]+'
+SELECT 1::numeric(5, 2)::text, 1.50::text, (1.50 * 2)::text
+? SELECT quote_ident('a b'), pg_typeof(1)
+SELECT TRUE::text, concat(1.0, 2.5::float8, DATE '2026-01-01'), 1 || 'a', chr(65)
+? SELECT k, lag(n, -1) OVER (ORDER BY k), sum(n) FILTER (WHERE ok) OVER (ORDER BY k), count(*) OVER (PARTITION BY g ORDER BY ok DESC) FROM v ORDER BY k
+SELECT k, avg(d) OVER w, stddev(n) OVER w, array_agg(n) OVER w FROM v WHERE n < 10 WINDOW w AS (ORDER BY n ROWS BETWEEN 1 PRECEDING AND 1 FOLLOWING) ORDER BY k
+SELECT k, sum(n) OVER (ORDER BY at RANGE BETWEEN interval '1 day' PRECEDING AND CURRENT ROW) FROM v ORDER BY k
+SELECT g, sum(n), rank() OVER (ORDER BY sum(n) DESC), 100 * sum(n) / sum(sum(n)) OVER () FROM v WHERE g = 'x' GROUP BY g

@@ -1,0 +1,43 @@
+package query
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// HasSecret implements planner.World.
+func (t *tables) HasSecret(name string) bool {
+	t.usesSecrets = true
+	return t.pipelines.HasSecret(t.namespace, name)
+}
+
+// admitSecrets checks that a caller may run a script whose tables use secrets. A caller who sets
+// the options of a table chooses the server that receives the secret, which requires the right
+// to deploy pipelines. Other callers may only query persistent tables as they were defined.
+func admitSecrets(caller auth.Principal, sql string) error {
+	if caller.Role == catalog.RoleDeploy || caller.Role == catalog.RoleAdmin {
+		return nil
+	}
+	statements, _ := syntax.Parse(sql) // the planner has already parsed it
+	if !strings.Contains(sql, "/*+") && !slices.ContainsFunc(statements, definesTable) {
+		return nil
+	}
+	return problem.Hint(fmt.Errorf("a query that uses secrets and defines tables or has hints requires the role %s: %w", catalog.RoleDeploy, auth.ErrDenied),
+		"query a persistent table, or use a token with the role deploy")
+}
+
+func definesTable(s syntax.Statement) bool {
+	switch s := s.(type) {
+	case *syntax.Show, *syntax.Set, *syntax.CreateView, *syntax.Look:
+		return false
+	case *syntax.Explain:
+		return definesTable(s.What)
+	}
+	return true
+}
