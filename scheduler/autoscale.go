@@ -144,7 +144,7 @@ func (f *Follower) Asleep(now, lasts int64, at Span) Resize {
 		return Resize{}
 	}
 	f.fewerAt = now
-	return Resize{at.Least, "nothing came"}
+	return Resize{at.Least, "no input"}
 }
 
 // calm is how long fewer tasks have to be enough.
@@ -192,7 +192,7 @@ func (f *Follower) more(l *Load, r *rates, at Span) Resize {
 			f.before, f.until = before{}, l.At+again*f.Patience.Calm<<f.vain
 			f.vain = min(f.vain+1, mostDoublings)
 			if to := min(max(f.useful, at.Least), at.Most); 2*to <= at.Width {
-				return Resize{to, fmt.Sprintf("%d tasks got no more done than %d", at.Width, to)}
+				return Resize{to, fmt.Sprintf("%d tasks had no higher throughput than %d", at.Width, to)}
 			}
 		}
 	}
@@ -226,9 +226,9 @@ func (f *Follower) more(l *Load, r *rates, at Span) Resize {
 		f.mistakes = 0
 	}
 	f.fewerAt = 0
-	why := fmt.Sprintf("%s is busy %s", stage.Name, percent(r.share[r.busy]))
+	why := fmt.Sprintf("%s is %s busy", stage.Name, percent(r.share[r.busy]))
 	if l.Lag > 0 {
-		why = fmt.Sprintf("%s lag %s records and %s", l.Behind, thousands(l.Lag), why)
+		why = fmt.Sprintf("%s has a lag of %s records and %s", l.Behind, thousands(l.Lag), why)
 	}
 	return Resize{to, why}
 }
@@ -256,12 +256,12 @@ func (f *Follower) fewer(l *Load, r *rates, at Span) Resize {
 	}
 	f.fewerAt = l.At
 	if r.read == 0 {
-		return Resize{f.enough, "nothing came"}
+		return Resize{f.enough, "no input"}
 	}
-	return Resize{f.enough, fmt.Sprintf("%s was busy %s", l.Stages[r.moves].Name, percent(share))}
+	return Resize{f.enough, fmt.Sprintf("%s was %s busy", l.Stages[r.moves].Name, percent(share))}
 }
 
-func percent(share float64) string { return strconv.Itoa(int(math.Round(100*share))) + " %" }
+func percent(share float64) string { return strconv.Itoa(int(math.Round(100*share))) + "%" }
 
 // thousands writes a number for people.
 func thousands(n uint64) string {

@@ -201,7 +201,7 @@ func TestWhoeverSleepsNowAndThenKeepsItsTasks(t *testing.T) {
 	if w := f.Asleep(100*second, 59*second, at); w != (Resize{}) {
 		t.Errorf("after a minute: %+v", w)
 	}
-	if w := f.Asleep(101*second, 60*second, at); w != (Resize{1, "nothing came"}) {
+	if w := f.Asleep(101*second, 60*second, at); w != (Resize{1, "no input"}) {
 		t.Errorf("after a minute: %+v", w)
 	}
 	at.Width = 1

@@ -159,7 +159,7 @@ func (c *Core) attend(j *job) {
 	cp := j.current
 	timeout := orDefault(j.p.Current.TimeoutMs*millisecond, DefaultTimeout)
 	if cp.phase < committing && c.now-cp.alive > timeout {
-		c.give(j, fmt.Sprintf("not complete after %d ms: %s", (c.now-cp.began)/millisecond, j.holders()))
+		c.give(j, fmt.Sprintf("timed out after %d ms: %s", (c.now-cp.began)/millisecond, j.holders()))
 		return
 	}
 	if cp.phase == waiting && !j.p.Job.Unpublished() {
@@ -263,7 +263,7 @@ func (c *Core) give(j *job, reason string) {
 	j.failures++
 	j.notBefore = c.now + Backoff(j.failures, c.seed^cp.id)
 	c.act(Abort{UID: j.uid, Attempt: cp.attempt, ID: cp.id, Reason: reason, Workers: cp.workers})
-	c.act(Notify{UID: j.uid, Level: Warning, Text: fmt.Sprintf("checkpoint %d given up: %s", cp.id, reason)})
+	c.act(Notify{UID: j.uid, Level: Warning, Text: fmt.Sprintf("checkpoint %d aborted: %s", cp.id, reason)})
 }
 
 // committed takes the answer to a grouped commit.
@@ -288,7 +288,7 @@ func (c *Core) committed(command *catalog.CommitCheckpoints, e Proposed) {
 		case at >= 0 && errors.Is(e.Result.Refused[at].Err, catalog.ErrUnpublished):
 			j.current.phase = waiting
 		default:
-			reason := "the catalog has gone on"
+			reason := "the catalog has changed"
 			if at >= 0 {
 				reason = e.Result.Refused[at].Err.Error()
 			}
@@ -352,12 +352,12 @@ func (j *job) holders() string {
 	cp := j.current
 	switch cp.phase {
 	case writing:
-		return "its manifest is not stored yet"
+		return "its manifest to be stored"
 	case waiting, committing:
 		if j.p.Job.Last == nil {
-			return "it is being committed"
+			return "its commit"
 		}
-		return fmt.Sprintf("the output of checkpoint %d is not wholly visible yet", j.p.Job.Last.ID)
+		return fmt.Sprintf("the output of checkpoint %d to be published", j.p.Job.Last.ID)
 	}
 	var list []string
 	for _, epoch := range cp.workers {

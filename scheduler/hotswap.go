@@ -38,9 +38,9 @@ func (c *Core) goesOver(j *job) bool {
 			j.stops = rev.Number
 			why := w.why
 			if why == "" {
-				why = fmt.Sprintf("worker %s has not opened its code", c.name(epoch))
+				why = fmt.Sprintf("worker %s has not loaded the new code", c.name(epoch))
 			}
-			c.act(Notify{UID: j.uid, Level: Info, Text: fmt.Sprintf("revision %d takes over by a restart: %s", rev.Shown(rev.Number), why)})
+			c.act(Notify{UID: j.uid, Level: Info, Text: fmt.Sprintf("revision %d is deployed with a restart: %s", rev.Shown(rev.Number), why)})
 			return false
 		default:
 			j.next.ready = false
@@ -60,7 +60,7 @@ func (c *Core) takesBack(j *job, reason *catalog.JobError) bool {
 		return false
 	}
 	c.act(Notify{UID: j.uid, Level: Problem, Evidence: reason.Evidence,
-		Text: fmt.Sprintf("revision %d is taken back, and revision %d runs again: %s", j.p.Current.Shown(j.p.Current.Number), j.p.Current.Before, reason.Text)})
+		Text: fmt.Sprintf("revision %d is rolled back to revision %d: %s", j.p.Current.Shown(j.p.Current.Number), j.p.Current.Before, reason.Text)})
 	j.waiting = ""
 	j.pending = c.propose(forJob, j.uid, &catalog.TakeBack{At: c.at(), UID: j.uid, Attempt: j.p.Job.Attempt, Revision: j.p.Current.Number, Error: reason})
 	return true

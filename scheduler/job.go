@@ -155,7 +155,7 @@ func (c *Core) restarting(j *job, wanted bool) {
 		c.move(j, &catalog.SetJobState{To: catalog.JobStopped})
 	case !wanted && (j.p.Job.Failures > 1 || !c.fits(j)):
 		// It cannot be started to publish; the transactions stay in the manifest and a resume publishes them.
-		c.act(Notify{UID: j.uid, Level: Warning, Text: fmt.Sprintf("stopped before the output of checkpoint %d was wholly visible; resume publishes it", j.p.Job.Last.ID)})
+		c.act(Notify{UID: j.uid, Level: Warning, Text: fmt.Sprintf("stopped before the output of checkpoint %d was fully published; resume the pipeline to publish it", j.p.Job.Last.ID)})
 		c.move(j, &catalog.SetJobState{To: catalog.JobStopped, GiveUp: true})
 	case c.rested(j):
 		c.start(j)
@@ -415,7 +415,7 @@ func (c *Core) end(j *job, failures int, class catalog.ErrorClass, text string, 
 		return
 	}
 	pause := Backoff(failures, c.seed^hash(j.uid)+uint64(failures))
-	c.act(Notify{UID: j.uid, Level: Warning, Text: fmt.Sprintf("restarts in %d ms: %s", pause/millisecond, text), Evidence: evidence})
+	c.act(Notify{UID: j.uid, Level: Warning, Text: fmt.Sprintf("restarting in %d ms: %s", pause/millisecond, text), Evidence: evidence})
 	c.move(j, &catalog.SetJobState{To: catalog.JobRestarting, Regions: down, Error: reason, Failures: failures, RetryAt: c.at() + pause})
 }
 

@@ -17,9 +17,10 @@ type NoSlotsError struct {
 
 func (e *NoSlotsError) Error() string {
 	if e.Workers == 0 {
-		return fmt.Sprintf("needs %d slots, and no worker is there; start one: weir worker --join URL --slots %d", e.Need, e.Need)
+		return fmt.Sprintf("needs %d slots, but no worker is registered; start one: weir worker --join URL --slots %d", e.Need, e.Need)
 	}
-	text := fmt.Sprintf("needs %d slots, %d are free on %d workers: %d are missing; start another one (weir worker --join URL --slots %d), stop another pipeline",
+	text := fmt.Sprintf("needs %d slots, but only %d are free on %d workers (%d missing); start another worker (weir worker --join URL --slots "+
+		"%d), stop another pipeline",
 		e.Need, e.Free, e.Workers, e.Need-e.Free, e.Need-e.Free)
 	if e.Free > 0 {
 		text += fmt.Sprintf(", or lower the parallelism to %d", e.Free)
@@ -36,7 +37,8 @@ type NamespaceSlotsError struct {
 }
 
 func (e *NamespaceSlotsError) Error() string {
-	return fmt.Sprintf("needs %d slots, and namespace %s holds %d of the %d that are its limit; stop another of its pipelines, lower the parallelism, or have an admin raise it: weir namespace limit %s --slots %d",
+	return fmt.Sprintf("needs %d slots, but namespace %s already uses %d of its %d slots; stop another pipeline in the namespace, lower the "+
+		"parallelism, or ask an administrator to raise the limit: weir namespace limit %s --slots %d",
 		e.Need, e.Namespace, e.Held, e.Limit, e.Namespace, e.Held+e.Need)
 }
 

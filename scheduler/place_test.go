@@ -41,7 +41,7 @@ func TestTooFewSlotsAreRefusedWithTheNumberMissingAndTheWayOut(t *testing.T) {
 			t.Errorf("%q does not say %q", err, part)
 		}
 	}
-	if _, err = Place(make([]Wish, 8), nil); err == nil || !strings.Contains(err.Error(), "no worker is there; start one: weir worker --join URL --slots 8") {
+	if _, err = Place(make([]Wish, 8), nil); err == nil || !strings.Contains(err.Error(), "no worker is registered; start one: weir worker --join URL --slots 8") {
 		t.Errorf("without a worker it says %q", err)
 	}
 }

@@ -87,7 +87,7 @@ func (c *Core) prepared(j *job) bool {
 	}
 	if len(late) > 0 && !j.next.told && c.now-j.next.began > prepareSilence {
 		j.next.told = true
-		c.act(Notify{UID: j.uid, Level: Info, Text: fmt.Sprintf("attempt %d runs on while revision %d is prepared on %s", j.p.Job.Attempt, rev.Number, strings.Join(late, ", "))})
+		c.act(Notify{UID: j.uid, Level: Info, Text: fmt.Sprintf("attempt %d keeps running while revision %d is prepared on %s", j.p.Job.Attempt, rev.Number, strings.Join(late, ", "))})
 	}
 	return len(late) == 0 && c.near(j, slots)
 }

@@ -93,7 +93,7 @@ func (c *Core) expire() {
 	slices.Sort(silent)
 	for _, epoch := range silent {
 		c.workers[epoch].lost = false
-		c.lose(epoch, fmt.Sprintf("it was silent for %d ms", (c.now-c.workers[epoch].seen)/millisecond))
+		c.lose(epoch, fmt.Sprintf("no heartbeat for %d ms", (c.now-c.workers[epoch].seen)/millisecond))
 	}
 }
 

@@ -89,7 +89,7 @@ INSERT INTO marked SELECT k, n, CHAR_LENGTH(%s) FROM orders;`, work)
 		}
 	}
 	wide := until("wider", func(p *weirv1.Pipeline) bool { return p.RunningParallelism > 1 })
-	if why := wide.Follows.Cause; !strings.HasPrefix(why, "orders lag ") || !strings.Contains(why, " is busy ") || wide.Revision != 1 {
+	if why := wide.Follows.Cause; !strings.HasPrefix(why, "orders has a lag of ") || !strings.Contains(why, "% busy") || wide.Revision != 1 {
 		t.Errorf("revision %d, %d tasks, since %s: %s", wide.Revision, wide.RunningParallelism, wide.Follows.Since.AsTime(), why)
 	}
 	again()

@@ -187,7 +187,7 @@ func TestARunningPipelineHoldsItsTopicsAndIsNotDeleted(t *testing.T) {
 	w := registered(t)
 	p := w.ran(t, "sums")
 	text, problems := refused(t, connect.CodeFailedPrecondition, w.topic.DeleteTopic, &weirv1.DeleteTopicRequest{Name: "numbers"})
-	if !strings.Contains(text, "pipeline sums") || problems[0].GetHint() != "stop it first: weir pipeline stop sums" {
+	if !strings.Contains(text, "pipeline sums") || problems[0].GetHint() != "stop the pipeline first: weir pipeline stop sums" {
 		t.Fatalf("%s %v", text, problems)
 	}
 	refused(t, connect.CodeFailedPrecondition, w.pipeline.DeletePipeline, &weirv1.DeletePipelineRequest{Name: "sums"})

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
@@ -135,7 +136,7 @@ func (a *Agent) Worker() *worker.Worker { return a.worker }
 // Close stops every task and gives up what was being started.
 func (a *Agent) Close() {
 	a.cancel()
-	a.StopAll("the worker stops")
+	a.StopAll("the worker is shutting down")
 	a.keeping.Wait()
 	a.preparing.Wait()
 }
@@ -249,12 +250,9 @@ func (a *Agent) await(w *wish, l *lane) bool {
 			return true
 		}
 		if !told {
-			a.options.Log.Warn("the log does not answer; the tasks start when it does", "pipeline", catalog.Key(w.Pipeline.Namespace, w.Pipeline.Name), "error", err)
+			a.options.Log.Warn("NATS is unavailable; the tasks will start when it responds", "pipeline", catalog.Key(w.Pipeline.Namespace, w.Pipeline.Name), "error", err)
 		}
-		select {
-		case <-time.After(reachEvery):
-		case <-a.ctx.Done():
-		}
+		backoff.Sleep(a.ctx, reachEvery) // the next round notices a shutdown
 		a.mu.Lock()
 		fresh := l.fresh
 		a.mu.Unlock()
@@ -340,7 +338,7 @@ func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 	// The catalog has the newest revision's graph only. An attempt of an older one that
 	// has not begun here yet, while others run it already, would be wired otherwise.
 	if p.Job.Revision != p.Current.Number {
-		return s, fmt.Errorf("start attempt %d of revision %d: revision %d has come meanwhile", p.Job.Attempt, p.Job.Revision, p.Current.Number)
+		return s, fmt.Errorf("start attempt %d of revision %d: superseded by revision %d", p.Job.Attempt, p.Job.Revision, p.Current.Number)
 	}
 	var err error
 	if s.Graph, err = a.graph(ctx, p.Current.Graph); err != nil {
@@ -425,7 +423,7 @@ func ReadDigest(ctx context.Context, blobs blob.Store, name string, want catalog
 		return nil, err
 	}
 	if sha256.Sum256(b) != [32]byte(want) {
-		return nil, fmt.Errorf("object %s is damaged: its digest is another", name)
+		return nil, fmt.Errorf("object %s is corrupt: digest mismatch", name)
 	}
 	return b, nil
 }

@@ -47,7 +47,7 @@ func (a *Agent) keep(uid string, j *job, last catalog.Checkpoint) {
 			if err == nil {
 				j.kept = m
 			} else if a.ctx.Err() == nil { // swept meanwhile, as a rule: the next one comes soon
-				a.options.Log.Debug("a checkpoint was not copied to the cache", "pipeline", j.name, "checkpoint", cp.ID, "error", err)
+				a.options.Log.Debug("failed to copy a checkpoint to the cache", "pipeline", j.name, "checkpoint", cp.ID, "error", err)
 			}
 		}
 	})
@@ -61,7 +61,7 @@ func (a *Agent) keepOne(ctx context.Context, uid string, before *snapshot.Manife
 	}
 	running := a.worker.Job(uid)
 	if running == nil || running.Attempt() != cp.Attempt {
-		return nil, fmt.Errorf("attempt %d is over", cp.Attempt)
+		return nil, fmt.Errorf("attempt %d has ended", cp.Attempt)
 	}
 	for _, t := range running.Tasks() {
 		own := runtime.GroupsOf(t.ID().Index, t.Stage().Parallelism)

@@ -30,7 +30,7 @@ func (a *Agent) Prepare(_ uint64, p scheduler.Prepare) {
 		defer func() { <-a.preparer }()
 		if p.Attempt != 0 {
 			if err := a.renew(p); err != nil {
-				a.options.Log.Info("a revision takes over by a restart", "pipeline", a.name(p.UID), "revision", p.Revision, "reason", err)
+				a.options.Log.Info("hot swap is not possible; the revision will be deployed with a restart", "pipeline", a.name(p.UID), "revision", p.Revision, "reason", err)
 				why = err.Error()
 				return
 			}
@@ -38,7 +38,7 @@ func (a *Agent) Prepare(_ uint64, p scheduler.Prepare) {
 			return
 		}
 		if err := a.prepare(a.ctx, p, func() { tell(false) }); err != nil && a.ctx.Err() == nil {
-			a.options.Log.Warn("a revision was not prepared; its start takes longer", "pipeline", a.name(p.UID), "revision", p.Revision, "error", err)
+			a.options.Log.Warn("failed to prepare a revision; it will take longer to start", "pipeline", a.name(p.UID), "revision", p.Revision, "error", err)
 		}
 	})
 }
@@ -99,7 +99,7 @@ func (a *Agent) newestFrom(p scheduler.Prepare) func(context.Context) (*snapshot
 	}
 }
 
-var errNoAttempt = errors.New("its tasks have ended meanwhile")
+var errNoAttempt = errors.New("the tasks have already ended")
 
 // renew has the tasks that run open the code of their new revision. With an error they cannot go
 // over to it: they stop and begin anew with it.

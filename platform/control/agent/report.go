@@ -75,7 +75,7 @@ func (a *Agent) Stuck(uid string, attempt, checkpoint uint64, text string) {
 	a.mu.Unlock()
 	if text != "" {
 		if before == "" {
-			a.options.Log.Error("a checkpoint cannot be written", "pipeline", a.name(uid), "checkpoint", checkpoint, "error", text)
+			a.options.Log.Error("failed to write a checkpoint", "pipeline", a.name(uid), "checkpoint", checkpoint, "error", text)
 		}
 		a.leader.Tell(scheduler.Holding{Worker: a.leader.Epoch(), UID: uid, Attempt: attempt, ID: checkpoint, Tasks: []string{text}})
 	}

@@ -15,6 +15,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/rpcretry"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -112,14 +113,10 @@ func (c *Client) ask(ctx context.Context, call func(weirv1connect.ClusterService
 // insist asks until one that leads answers, for as long as a change of leader may take. It is
 // for calls that may be made twice.
 func (c *Client) insist(ctx context.Context, call func(weirv1connect.ClusterServiceClient) error) error {
-	for begun := time.Now(); ; {
+	retry := backoff.Policy{Initial: insistEvery, Max: insistEvery, Timeout: rpcretry.Limit}.Start()
+	for {
 		err := c.ask(ctx, call)
-		if !errors.Is(err, ErrNotLeader) && connect.CodeOf(err) != connect.CodeUnavailable || time.Since(begun) > rpcretry.Limit {
-			return err
-		}
-		select {
-		case <-time.After(insistEvery):
-		case <-ctx.Done():
+		if !errors.Is(err, ErrNotLeader) && connect.CodeOf(err) != connect.CodeUnavailable || !retry.Wait(ctx) {
 			return err
 		}
 	}
@@ -162,11 +159,11 @@ func (c *Client) About(ctx context.Context) (out Joined, err error) {
 			return err
 		}
 		if newest := r.Msg.GetNewestProtocol(); newest < OldestProtocol {
-			return fmt.Errorf("%w: the controllers of version %s speak protocol %d, this worker speaks %d to %d; upgrade them first",
+			return fmt.Errorf("%w: the controllers (version %s) use protocol %d, but this worker supports %d to %d; upgrade the controllers first",
 				ErrRefused, r.Msg.GetVersion(), newest, OldestProtocol, Protocol)
 		}
 		if oldest := r.Msg.GetOldestProtocol(); oldest > Protocol {
-			return fmt.Errorf("%w: the controllers of version %s speak protocol %d to %d, this worker speaks %d at most; upgrade this worker",
+			return fmt.Errorf("%w: the controllers (version %s) support protocols %d to %d, but this worker supports at most %d; upgrade this worker",
 				ErrRefused, r.Msg.GetVersion(), oldest, r.Msg.GetNewestProtocol(), Protocol)
 		}
 		out = Joined{Protocol: min(Protocol, int(r.Msg.GetNewestProtocol())), Cluster: r.Msg.GetClusterId(), Controllers: r.Msg.GetControllers(), NATSURL: r.Msg.GetNatsUrl(), BlobURL: r.Msg.GetBlobUrl(), Strict: r.Msg.GetStrict(), ExchangeKey: r.Msg.GetExchangeKey()}

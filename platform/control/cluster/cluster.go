@@ -29,15 +29,15 @@ const (
 // Errors that the other side branches on.
 var (
 	// ErrNotLeader: ask another controller.
-	ErrNotLeader = errors.New("this controller does not lead")
+	ErrNotLeader = errors.New("this controller is not the leader")
 	// ErrUnknownWorker: the registration is over; join again.
-	ErrUnknownWorker = errors.New("the worker is not registered any more")
+	ErrUnknownWorker = errors.New("the worker is no longer registered")
 	// ErrNotConnected: a report without the connection that it belongs to.
 	ErrNotConnected = errors.New("the worker has no open connection to this leader")
 	// ErrNameTaken: a worker of that name is connected. It may have died a moment ago.
-	ErrNameTaken = errors.New("its name is taken")
+	ErrNameTaken = errors.New("the worker ID is already in use")
 	// ErrRefused: joining again would be refused again.
-	ErrRefused = errors.New("the worker was refused")
+	ErrRefused = errors.New("the worker was rejected")
 )
 
 // Joining is a process that wants to take tasks.

@@ -78,18 +78,18 @@ func (d *Desk) Join(ctx context.Context, j Joining) (Joined, error) {
 		return Joined{}, ErrNotLeader
 	}
 	if j.Protocol < OldestProtocol || j.Protocol > Protocol {
-		return Joined{}, fmt.Errorf("%w: worker %s of version %s speaks protocol %d, this controller speaks %d to %d; upgrade the older of the two",
+		return Joined{}, fmt.Errorf("%w: worker %s (version %s) uses protocol %d, but this controller supports %d to %d; upgrade the older of the two",
 			ErrRefused, j.ID, j.Version, j.Protocol, OldestProtocol, Protocol)
 	}
 	// A worker that comes back after a crash has no connection any more; one that
 	// hangs loses it with its lease. Two of one name would push each other out for ever.
 	if old, ok := d.options.Node.View().WorkerNamed(j.ID); ok && old.Address != j.Address && d.Connected()[old.Epoch] {
-		return Joined{}, fmt.Errorf("%w: worker %s is connected from %s; give this one another --id", ErrNameTaken, j.ID, old.Address)
+		return Joined{}, fmt.Errorf("%w: worker %s is already connected from %s; start this worker with a different --id", ErrNameTaken, j.ID, old.Address)
 	}
 	register := &catalog.RegisterWorker{At: d.options.Clock().UnixMicro(), ID: j.ID, Address: j.Address, Node: j.Node, Slots: j.Slots, Version: j.Version}
 	if level := d.options.Node.View().Settings.Level; level > catalog.LevelReleased {
 		if j.Level < level {
-			return Joined{}, fmt.Errorf("%w: worker %s of version %s knows level %d of the catalog, which is at %d; upgrade this worker", ErrRefused, j.ID, j.Version, j.Level, level)
+			return Joined{}, fmt.Errorf("%w: worker %s (version %s) supports catalog level %d, but the catalog is at level %d; upgrade this worker", ErrRefused, j.ID, j.Version, j.Level, level)
 		}
 		register.Level = j.Level
 	}

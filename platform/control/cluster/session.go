@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/procstats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
@@ -128,7 +129,8 @@ func (s *Session) Wake() {
 // Join registers the worker, trying for as long as ctx lives unless it is refused.
 func (s *Session) Join(ctx context.Context) (Joined, error) {
 	begun, said := time.Now(), false
-	for wait := firstRetry; ; wait = min(2*wait, mostRetry) {
+	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
+	for {
 		attempt, cancel := context.WithTimeout(ctx, joinLimit)
 		joined, err := s.options.Leader.Join(attempt, s.options.Joining)
 		cancel()
@@ -144,12 +146,10 @@ func (s *Session) Join(ctx context.Context) (Joined, error) {
 		}
 		if !said && time.Since(begun) > sayAfter {
 			said = true
-			s.options.Log.Warn("the worker has not joined yet and tries on", "error", err)
+			s.options.Log.Warn("the worker has not joined the cluster yet; retrying", "error", err)
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
-			return joined, fmt.Errorf("%w; given up: %w", err, ctx.Err())
+		if !retry.Wait(ctx) {
+			return joined, fmt.Errorf("%w; giving up: %w", err, ctx.Err())
 		}
 	}
 }
@@ -160,10 +160,10 @@ func (s *Session) Run(ctx context.Context) error {
 	for {
 		reason := s.hold(ctx)
 		if ctx.Err() != nil {
-			s.options.Host.StopAll("the worker stops")
+			s.options.Host.StopAll("the worker is shutting down")
 			return nil
 		}
-		s.options.Log.Warn("the worker was given up, stops its tasks and joins again", "epoch", s.Epoch(), "reason", reason)
+		s.options.Log.Warn("the worker lost its registration; stopping its tasks and rejoining", "epoch", s.Epoch(), "reason", reason)
 		s.options.Host.StopAll(reason.Error())
 		if _, err := s.Join(ctx); err != nil {
 			if ctx.Err() != nil {
@@ -175,7 +175,7 @@ func (s *Session) Run(ctx context.Context) error {
 }
 
 // errLapsed ends a registration from the worker's side.
-var errLapsed = errors.New("no leader has answered for as long as the lease lasts")
+var errLapsed = errors.New("the lease expired without a response from the leader")
 
 // hold keeps one registration until it is over, and says why it is.
 func (s *Session) hold(parent context.Context) error {
@@ -186,9 +186,10 @@ func (s *Session) hold(parent context.Context) error {
 	parts.Go(func() { s.guard(ctx, cancel) })
 	parts.Go(func() { s.report(ctx) })
 	epoch := s.Epoch()
-	for wait := firstRetry; ; {
+	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
+	for {
 		err := s.options.Leader.Follow(ctx, epoch, func(w Word) error {
-			wait = firstRetry
+			retry.Reset()
 			s.hear(epoch, w)
 			return nil
 		})
@@ -200,12 +201,9 @@ func (s *Session) hold(parent context.Context) error {
 			return err
 		}
 		s.options.Log.Debug("the connection to the leader ended", "error", err)
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !retry.Wait(ctx) {
 			return context.Cause(ctx)
 		}
-		wait = min(2*wait, mostRetry)
 	}
 }
 

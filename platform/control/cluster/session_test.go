@@ -239,7 +239,7 @@ func TestAWorkerThatCannotJoinSaysSoOnceAndTriesOn(t *testing.T) {
 		if _, err := s.Join(ctx); !errors.Is(err, cluster.ErrNameTaken) || !errors.Is(err, context.DeadlineExceeded) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("given up with %q", err)
 		}
-		if strings.Count(said.String(), "its name is taken") != 1 {
+		if strings.Count(said.String(), "the worker ID is already in use") != 1 {
 			t.Errorf("it said:\n%s", said.String())
 		}
 		l.set(func() { l.refuses = nil })

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -51,12 +52,12 @@ func (e *OlderError) Error() string {
 	if more := len(e.Processes) - maxNamed; more > 0 {
 		named += fmt.Sprintf(", and %d more", more)
 	}
-	return "not every process of the cluster knows it: " + named
+	return "not all processes in the cluster support this feature: " + named
 }
 
 // Hint is the way out.
 func (e *OlderError) Hint() string {
-	return "upgrade these, controllers first; take out what is gone for good: weir controller remove ID"
+	return "upgrade these processes, controllers first; to remove a decommissioned controller, run: weir controller remove ID"
 }
 
 // Unwrap makes it a catalog.ErrOlder.
@@ -81,9 +82,7 @@ func (s *Survey) Ask(ctx context.Context, level int) error {
 		case !silent || time.Now().After(deadline):
 			return &OlderError{refusals}
 		}
-		select {
-		case <-time.After(surveyEvery):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, surveyEvery) {
 			return errors.Join(&OlderError{refusals}, ctx.Err())
 		}
 	}
@@ -125,9 +124,9 @@ func (s *Survey) round(ctx context.Context, list []process, level int) (refusals
 			knows, err := askLevel(ctx, client, p.url)
 			switch {
 			case err != nil:
-				answers[i] = fmt.Sprintf("%s does not answer (%v)", p.name, err)
+				answers[i] = fmt.Sprintf("%s is unreachable (%v)", p.name, err)
 			case knows < level:
-				answers[i], lower[i] = fmt.Sprintf("%s at %s knows level %d", p.name, p.url, knows), true
+				answers[i], lower[i] = fmt.Sprintf("%s at %s supports level %d", p.name, p.url, knows), true
 			}
 		})
 	}

@@ -44,7 +44,7 @@ func TestAWorkerSpeaksTheNewestProtocolThatTheControllersKnowToo(t *testing.T) {
 		{OldestProtocol, Protocol, Protocol, ""},
 		{Protocol, Protocol + 1, Protocol, ""}, // controllers are upgraded first
 		{OldestProtocol, OldestProtocol, OldestProtocol, ""},
-		{0, OldestProtocol - 1, 0, "upgrade them first"},
+		{0, OldestProtocol - 1, 0, "upgrade the controllers first"},
 		{Protocol + 1, Protocol + 2, 0, "upgrade this worker"},
 	} {
 		t.Run(fmt.Sprintf("%d to %d", c.oldest, c.newest), func(t *testing.T) {

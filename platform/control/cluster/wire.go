@@ -65,7 +65,7 @@ func wordOf(m *weirv1.FollowResponse) (Word, error) {
 				return Word{}, fmt.Errorf("read an assigned pipeline: %w", err)
 			}
 			if a.GetGuestShare() > catalog.MaxGuestShare || a.GetGuestMemory() > math.MaxInt64 {
-				return Word{}, fmt.Errorf("read an assigned pipeline: limits of guests of %d thousandths and %d bytes", a.GetGuestShare(), a.GetGuestMemory())
+				return Word{}, fmt.Errorf("read an assigned pipeline: invalid Wasm limits of %d millicores and %d bytes", a.GetGuestShare(), a.GetGuestMemory())
 			}
 			u.Assigned = append(u.Assigned, Assigned{Pipeline: p, Workers: a.GetWorkers(),
 				Guests: catalog.GuestLimits{Share: int(a.GetGuestShare()), MemoryBytes: int64(a.GetGuestMemory())}})
@@ -155,7 +155,7 @@ func eventMessage(e scheduler.Event) (*weirv1.WorkerEvent, error) {
 	case scheduler.Prepared:
 		return &weirv1.WorkerEvent{Uid: e.UID, Event: &weirv1.WorkerEvent_Prepared{Prepared: &weirv1.RevisionPrepared{Revision: e.Revision, Done: e.Done, Ready: e.Ready, Reason: e.Reason}}}, nil
 	}
-	return nil, fmt.Errorf("a worker does not report %T", e)
+	return nil, fmt.Errorf("unexpected worker event %T", e)
 }
 
 // ReportOf reads a report. Everything in it is the worker's word: what cannot be
@@ -210,7 +210,7 @@ func eventOf(epoch uint64, m *weirv1.WorkerEvent) (scheduler.Event, error) {
 		switch out.Class {
 		case catalog.ErrorUser, catalog.ErrorRetryable, catalog.ErrorBug:
 		default:
-			return nil, fmt.Errorf("a failure of class %q", f.GetClass())
+			return nil, fmt.Errorf("unknown failure class %q", f.GetClass())
 		}
 		return out, digestInto(&out.Evidence, f.GetEvidence())
 	case *weirv1.WorkerEvent_Part:
@@ -232,7 +232,7 @@ func eventOf(epoch uint64, m *weirv1.WorkerEvent) (scheduler.Event, error) {
 
 func digestInto(d *catalog.Digest, b []byte) error {
 	if len(b) != 0 && len(b) != len(d) {
-		return fmt.Errorf("a digest of %d bytes, it has %d", len(b), len(d))
+		return fmt.Errorf("invalid digest of %d bytes, expected %d", len(b), len(d))
 	}
 	copy(d[:], b)
 	return nil

@@ -227,7 +227,7 @@ func TestACheckpointThatCannotBeWrittenRestartsTheAttemptAfterItsTimeOut(t *test
 		h.shown(uid)
 		store.Arm(blobfault.Plan{From: 1, Count: -1, Kind: blobfault.Full})
 		w.Allow(2990)
-		h.until(uid, "a stuck checkpoint", func(catalog.Job) bool { return mentions(h.agent.StuckText(uid), "free space") })
+		h.until(uid, "a stuck checkpoint", func(catalog.Job) bool { return mentions(h.agent.StuckText(uid), "free up space") })
 		h.until(uid, "a restart", func(j catalog.Job) bool { return j.Restarts > 0 })
 		store.Arm(blobfault.Plan{})
 		h.until(uid, "another attempt", func(j catalog.Job) bool { return j.State == catalog.JobRunning && j.Attempt > 1 })
@@ -322,7 +322,7 @@ func TestAWorkerThatWasGivenUpRegistersAgainAndItsJobsGoOn(t *testing.T) {
 		before := h.session.Epoch()
 		// What the leader proposes when a worker was silent for a lease: the whole
 		// process was stopped for a while, for instance.
-		h.propose(&catalog.RemoveWorker{At: time.Now().UnixMicro(), Epoch: before, Reason: "it was silent"})
+		h.propose(&catalog.RemoveWorker{At: time.Now().UnixMicro(), Epoch: before, Reason: "no heartbeat"})
 		w.Allow(100)
 		j := h.state(uid, catalog.JobFinished)
 		h.exact(300)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -30,7 +31,8 @@ func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifes
 	}
 	defer c.stuck.set(a.UID, "")
 	term := c.term.Load()
-	for wait := firstRetry; ; wait = min(2*wait, mostRetry) {
+	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
+	for {
 		m, digest, err := c.storeManifest(ctx, a)
 		if c.term.Load() != term {
 			return nil // the core has forgotten that it asked
@@ -46,11 +48,9 @@ func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifes
 			return scheduler.ManifestFailed{UID: a.UID, Attempt: a.Attempt, ID: a.ID, Reason: err.Error()}
 		}
 		if c.stuck.set(a.UID, err.Error()) {
-			c.notify(scheduler.Notify{UID: a.UID, Level: scheduler.Problem, Text: fmt.Sprintf("checkpoint %d waits: its manifest cannot be written: %v", a.ID, err)})
+			c.notify(scheduler.Notify{UID: a.UID, Level: scheduler.Problem, Text: fmt.Sprintf("checkpoint %d is blocked because its manifest cannot be written: %v", a.ID, err)})
 		}
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if !retry.Wait(ctx) {
 			return scheduler.ManifestFailed{UID: a.UID, Attempt: a.Attempt, ID: a.ID, Reason: err.Error()}
 		}
 	}
@@ -88,7 +88,7 @@ func (c *Controller) lives(a scheduler.WriteManifest) bool {
 func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifest) (*snapshot.Manifest, error) {
 	prev, err := c.previous(ctx, a)
 	if err != nil {
-		return nil, fmt.Errorf("read the manifest before: %w", err)
+		return nil, fmt.Errorf("read the previous manifest: %w", err)
 	}
 	var parts []*snapshot.Part
 	named := map[string]bool{}
@@ -143,7 +143,7 @@ func (c *Controller) previous(ctx context.Context, a scheduler.WriteManifest) (*
 	}
 	p, ok := c.options.Node.View().Pipeline(a.UID)
 	if !ok {
-		return nil, fmt.Errorf("pipeline %s is gone", a.UID)
+		return nil, fmt.Errorf("pipeline %s no longer exists", a.UID)
 	}
 	last := p.Job.Last
 	if base := p.Job.Base; last == nil && base != nil && base.Manifest == a.Previous {
@@ -151,7 +151,7 @@ func (c *Controller) previous(ctx context.Context, a scheduler.WriteManifest) (*
 		return nil, nil
 	}
 	if last == nil || last.Manifest != a.Previous {
-		return nil, fmt.Errorf("checkpoint %s is no longer the last one", a.Previous)
+		return nil, fmt.Errorf("checkpoint %s is no longer the latest", a.Previous)
 	}
 	return snapshot.ReadManifest(ctx, c.options.Blobs, ManifestName(a.UID, *last), snapshot.Digest(last.Manifest))
 }

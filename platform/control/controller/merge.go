@@ -89,7 +89,7 @@ func (c *Controller) merge(ctx context.Context, uid string, cp catalog.Checkpoin
 		}
 	}
 	if ctx.Err() == nil {
-		c.options.Log.Warn("segments were not merged", "pipeline", uid, "error", err)
+		c.options.Log.Warn("failed to compact state segments", "pipeline", uid, "error", err)
 	}
 	return nil
 }

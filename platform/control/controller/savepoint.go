@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/scheduler"
@@ -23,13 +23,13 @@ type savepoints struct {
 }
 
 // errResigned ends the wait for a savepoint of a leader that is none any more.
-var errResigned = errors.New("make savepoint: the leader changed meanwhile; look at the list of savepoints, and ask again")
+var errResigned = errors.New("create savepoint: the leader changed; check the list of savepoints before you retry")
 
 // Savepoint makes a savepoint of a pipeline and waits for it. Only the leader can.
 func (c *Controller) Savepoint(ctx context.Context, uid, label string) (id string, err error) {
 	if !c.options.Node.Leads() {
 		_, address := c.options.Node.Leader()
-		return "", fmt.Errorf("make savepoint: %w (it is at %s)", raftmeta.ErrNotLeader, address)
+		return "", fmt.Errorf("create savepoint: %w (it is stored at %s)", raftmeta.ErrNotLeader, address)
 	}
 	answer := make(chan scheduler.SavepointDone, 1)
 	w := &c.savepoints
@@ -79,7 +79,7 @@ func (s *savepoints) resign() {
 // writeSavepoint stores the manifest of a savepoint and answers the core.
 func (c *Controller) writeSavepoint(ctx context.Context, a scheduler.WriteSavepoint) scheduler.Event {
 	out := scheduler.SavepointWritten{UID: a.UID, Token: a.Token}
-	wait := firstRetry
+	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
 	for try := 1; ; try++ {
 		m, err := snapshot.ReadManifest(ctx, c.options.Blobs, ManifestName(a.UID, a.Checkpoint), snapshot.Digest(a.Checkpoint.Manifest))
 		if err == nil {
@@ -93,10 +93,7 @@ func (c *Controller) writeSavepoint(ctx context.Context, a scheduler.WriteSavepo
 			out.Reason = err.Error()
 			return out
 		}
-		select {
-		case <-time.After(wait):
-			wait = min(2*wait, mostRetry)
-		case <-ctx.Done():
+		if !retry.Wait(ctx) {
 			out.Reason = ctx.Err().Error()
 			return out
 		}

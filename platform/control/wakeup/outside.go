@@ -174,7 +174,7 @@ func (b *Bell) askFor(ctx context.Context, p *place) {
 	}
 	b.mu.Unlock()
 	if err != nil {
-		b.options.Log.Warn("nobody tells whether pipelines that sleep have something to do; it is asked again", "in", pause, "error", err)
+		b.options.Log.Warn("failed to poll an external source of sleeping pipelines; retrying", "in", pause, "error", err)
 	}
 	for _, s := range woken {
 		s.called(true, false)
@@ -196,7 +196,7 @@ func (b *Bell) outsideOf(ctx context.Context, uid, kind string, options []byte) 
 	return &o, nil
 }
 
-var errNobody = fmt.Errorf("nobody can be asked: %w", connector.ErrPermanent)
+var errNobody = fmt.Errorf("the source cannot be polled: %w", connector.ErrPermanent)
 
 // blindError is why nobody has told whether something has come to a source.
 type blindError struct{ error }

@@ -118,7 +118,7 @@ func (b *Bell) sourceOf(ctx context.Context, uid string, o *jobgraph.Operator) (
 		Topic string `json:"topic"`
 	}
 	if err := json.Unmarshal(c.Options, &topic); err != nil || topic.Topic == "" {
-		return out, fmt.Errorf("source %s reads no topic: %w", o.ID, connector.ErrPermanent)
+		return out, fmt.Errorf("source %s does not read a topic: %w", o.ID, connector.ErrPermanent)
 	}
 	namespace, name, ok := strings.Cut(topic.Topic, "/")
 	if !ok {

@@ -154,12 +154,12 @@ func (b *Bell) try(w wish) {
 	switch {
 	case w.ctx.Err() != nil:
 	case errors.As(err, &blind):
-		b.options.Log.Warn("nobody tells what comes to the source of a pipeline that is to sleep", "pipeline", w.UID, "error", err)
+		b.options.Log.Warn("cannot watch a source for new records, so the pipeline stays awake", "pipeline", w.UID, "error", err)
 		w.called(true, true)
 	case err == nil, errors.Is(err, connector.ErrPermanent), errors.Is(err, jetstream.ErrNoTopic), errors.Is(err, jetstream.ErrUnfit):
 		w.called(news || err != nil, false) // its tasks find out what is wrong, and say it
 	default:
-		b.options.Log.Warn("cannot see yet whether a pipeline that sleeps has something to do", "pipeline", w.UID, "error", err)
+		b.options.Log.Warn("cannot check yet whether a sleeping pipeline has new records", "pipeline", w.UID, "error", err)
 		time.AfterFunc(w.retry, func() { b.queue(wish{w.sleeper, w.Listen, min(2*w.retry, mostRetry)}) })
 	}
 }

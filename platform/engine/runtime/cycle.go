@@ -39,7 +39,7 @@ var ErrRunaway error = runaway{}
 type runaway struct{}
 
 func (runaway) Error() string {
-	return "a cycle makes more than it takes: mend the function that sends too much, and apply it"
+	return "a message loop produces more messages than it consumes; fix the function that sends too many and apply the pipeline again"
 }
 
 // UserFault marks the error for whoever decides about restarts.
@@ -83,7 +83,7 @@ func newCycle(t *Task) (*cycle, error) {
 			continue
 		}
 		if e.spec.To != t.id.Stage || e.keyer == nil {
-			return nil, fmt.Errorf("feedback edge from stage %d to %d: it has to lead by hash to its own stage", e.spec.From, e.spec.To)
+			return nil, fmt.Errorf("feedback edge from stage %d to %d must be hash-partitioned and lead to its own stage", e.spec.From, e.spec.To)
 		}
 		c.inputs[e.spec.Input] = &cycleInput{edge: e.spec, keyer: e.keyer}
 		for i, target := range e.targets {
@@ -155,7 +155,7 @@ func (t *Task) handleCyclic(m local.Message) (held bool, err error) {
 		case barrier.Log:
 			c.log = append(c.log, logged{input, e.Batch.Retain()})
 			if c.logSize += sizeOf(e.Batch); c.logSize > FeedbackMaxBytes {
-				return false, fmt.Errorf("checkpoint %d: more than %d MiB came round before the barrier: %w", c.pending.Barrier.ID, FeedbackMaxBytes>>20, ErrRunaway)
+				return false, fmt.Errorf("checkpoint %d: more than %d MiB of feedback messages arrived before the barrier: %w", c.pending.Barrier.ID, FeedbackMaxBytes>>20, ErrRunaway)
 			}
 		}
 		c.handled++
@@ -170,7 +170,7 @@ func (t *Task) handleCyclic(m local.Message) (held bool, err error) {
 		}
 		return decision == barrier.Hold, nil
 	default:
-		return false, fmt.Errorf("element of kind %d on a feedback edge", e.Kind)
+		return false, fmt.Errorf("unexpected element of kind %d on a feedback edge", e.Kind)
 	}
 }
 
@@ -208,7 +208,7 @@ func (t *Task) addLog(s *TaskSnapshot, log []logged) error {
 		f := frame.Stored{Schema: b.Schema, Rows: b.Physical(), Columns: b.Columns, Times: b.Times, Selection: b.Sel}
 		bytes, err := enc.Append(nil, &f, frame.CodecS2)
 		if err != nil {
-			return fmt.Errorf("write what is on its way into checkpoint %d: %w", s.Barrier.ID, err)
+			return fmt.Errorf("write in-flight messages to checkpoint %d: %w", s.Barrier.ID, err)
 		}
 		data[l.input] = append(data[l.input], bytes)
 	}
@@ -240,7 +240,7 @@ func (t *Task) resume() error {
 			}
 			for _, data := range it.Data {
 				if err := t.resumeFrame(input, in, data); err != nil {
-					return fmt.Errorf("read what was on its way at the checkpoint: %w", err)
+					return fmt.Errorf("read in-flight messages from the checkpoint: %w", err)
 				}
 			}
 		}

@@ -36,9 +36,9 @@ func (l *letters) refuse(reason string, b *batch.Batch, row int) error {
 	if l.writer == nil {
 		place := ""
 		if o := b.Origin; o != nil {
-			place = fmt.Sprintf(" of %s, partition %d, sequence %d", o.Topic, o.Partition, o.Sequences[row])
+			place = fmt.Sprintf(" from %s, partition %d, sequence %d", o.Topic, o.Partition, o.Sequences[row])
 		}
-		return &native.RowError{Text: fmt.Sprintf("a record%s cannot be taken: %s; or set `errors: dead_letter` to go on without such records", place, reason)}
+		return &native.RowError{Text: fmt.Sprintf("cannot process a record%s: %s; to skip such records, set `errors: dead_letter`", place, reason)}
 	}
 	l.meter.DeadLetters.Add(1)
 	return l.writer.Row(reason, b, row)

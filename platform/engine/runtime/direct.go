@@ -37,7 +37,7 @@ type pass struct {
 func (q *round) add(n *node, input int, b *batch.Batch) error {
 	q.queue = append(q.queue, pass{n, input, b})
 	if q.bytes += sizeOf(b); q.bytes > FeedbackMaxBytes {
-		return fmt.Errorf("%d MiB of messages wait in a loop: %w", q.bytes>>20, ErrRunaway)
+		return fmt.Errorf("%d MiB of messages are queued in a loop: %w", q.bytes>>20, ErrRunaway)
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func (d *Direct) settle(err error) error {
 			break
 		}
 		if rounds == MaxRounds {
-			return fmt.Errorf("messages still go round after %d batches of them, most through %s: %w", MaxRounds, d.task.busiest(), ErrRunaway)
+			return fmt.Errorf("messages are still looping after %d batches, mostly through %s: %w", MaxRounds, d.task.busiest(), ErrRunaway)
 		}
 		if len(q.queue) == 0 {
 			if err = d.task.chain.flush(); err != nil || len(q.queue) == 0 {

@@ -38,7 +38,7 @@ func (h *heirs) close() (err error) {
 func (t *Task) Renew(stage *jobgraph.Stage, trial bool) error {
 	next, now := &heirs{stage: stage}, t.Stage()
 	if len(stage.Operators) != len(now.Operators) || stage.Parallelism != now.Parallelism {
-		return fmt.Errorf("task %s: its stage has another shape", t.id)
+		return fmt.Errorf("task %s: the structure of its stage has changed", t.id)
 	}
 	for i := range stage.Operators {
 		to := &stage.Operators[i]
@@ -74,7 +74,7 @@ func (t *Task) heir(n *node, to *jobgraph.Operator, trial bool) (next operator.S
 	}
 	next, ok := op.(operator.Successor)
 	if !ok {
-		return nil, fmt.Errorf("one of kind %s begins anew where its configuration is another", to.Kind)
+		return nil, fmt.Errorf("an operator of kind %s requires a restart when its configuration changes", to.Kind)
 	}
 	t.mu.Lock()
 	before, about := n.op, *n.about
@@ -101,7 +101,7 @@ func (t *Task) goOver(barrier uint64) error {
 	}
 	t.mu.Unlock()
 	if next == nil {
-		return fmt.Errorf("task %s is to go over to other code at checkpoint %d, and has none", t.id, barrier)
+		return fmt.Errorf("task %s has no new code for the hot swap at checkpoint %d", t.id, barrier)
 	}
 	var gone []operator.Operator
 	for _, h := range next.list {
@@ -121,7 +121,7 @@ func (t *Task) goOver(barrier uint64) error {
 	t.snapshots.Go(func() {
 		for _, op := range gone {
 			if err := op.Close(); err != nil { // it has done its work
-				t.services.Log.Warn("an operator that was succeeded did not close", "task", t.id.String(), "error", err)
+				t.services.Log.Warn("failed to close a replaced operator", "task", t.id.String(), "error", err)
 			}
 		}
 	})

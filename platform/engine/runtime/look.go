@@ -22,7 +22,7 @@ const (
 )
 
 // ErrElsewhere says that a task does not hold what was asked for.
-var ErrElsewhere = errors.New("the task does not hold it")
+var ErrElsewhere = errors.New("the requested state is not in this task")
 
 // Question is what someone wants to know of the state of an operator: of a key, or
 // of all keys that its task has.
@@ -79,13 +79,13 @@ func (t *Task) Look(ctx context.Context, q Question) (Look, error) {
 	select {
 	case t.looks <- look{q, answer}:
 	case <-ctx.Done():
-		return Look{}, fmt.Errorf("look into task %s: %w", t.id, context.Cause(ctx))
+		return Look{}, fmt.Errorf("inspect task %s: %w", t.id, context.Cause(ctx))
 	}
 	select {
 	case a := <-answer:
 		return a.Look, a.err
 	case <-ctx.Done():
-		return Look{}, fmt.Errorf("look into task %s: %w", t.id, context.Cause(ctx))
+		return Look{}, fmt.Errorf("inspect task %s: %w", t.id, context.Cause(ctx))
 	}
 }
 
@@ -115,7 +115,7 @@ func (t *Task) onLook(l look) {
 		l.answer <- looked{Look: v.Look}
 		return
 	}
-	l.answer <- looked{err: fmt.Errorf("look into task %s for operator %s, key group %d: %w", t.id, l.Operator, group, ErrElsewhere)}
+	l.answer <- looked{err: fmt.Errorf("inspect task %s, operator %s, key group %d: %w", t.id, l.Operator, group, ErrElsewhere)}
 }
 
 // recorded asks an operator for its calls.
@@ -126,7 +126,7 @@ func (t *Task) recorded(q Question) looked {
 			return looked{Look: Look{Recorded: &calls}}
 		}
 	}
-	return looked{err: fmt.Errorf("record calls of operator %s: it runs no function of a module", q.Operator)}
+	return looked{err: fmt.Errorf("record calls of operator %s: the operator does not run a Wasm function", q.Operator)}
 }
 
 // view gathers an answer.

@@ -93,7 +93,7 @@ func (t *Task) wireChain() error {
 				from.routes[up.Output] = append(from.routes[up.Output], r)
 				n.from[input] = from.op
 			default:
-				return fmt.Errorf("operator %s: input %d comes from nowhere", n.spec.ID, input)
+				return fmt.Errorf("operator %s: input %d is not connected", n.spec.ID, input)
 			}
 		}
 	}
@@ -109,7 +109,7 @@ func (t *Task) wireChain() error {
 	}
 	for i, h := range c.heads {
 		if len(h) == 0 {
-			return fmt.Errorf("stage %s: nothing reads input %d", t.spec.Stage.Name, i)
+			return fmt.Errorf("stage %s: no operator reads input %d", t.spec.Stage.Name, i)
 		}
 	}
 	return nil

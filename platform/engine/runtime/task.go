@@ -145,7 +145,7 @@ func (t *Task) Trigger(b element.Barrier) error {
 	case t.control <- b:
 		return nil
 	default:
-		return fmt.Errorf("task %s: more than %d commands wait", t.id, MaxControl)
+		return fmt.Errorf("task %s: more than %d commands are queued", t.id, MaxControl)
 	}
 }
 

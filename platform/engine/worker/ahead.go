@@ -67,7 +67,7 @@ type aheadSpan struct {
 	of     *snapshot.Manifest
 }
 
-var errNotWanted = errors.New("the attempt has begun, or is not to come")
+var errNotWanted = errors.New("the attempt has already started or was canceled")
 
 // LoadAhead loads state for an attempt that is to come, or brings what it has loaded up to the
 // newest checkpoint. It is called by one goroutine for a pipeline.
@@ -86,7 +86,7 @@ func (w *Worker) LoadAhead(ctx context.Context, n Next) error {
 					continue
 				}
 				if err := w.loadPart(ctx, a, &n, &stage.Operators[o], of); err != nil {
-					return fmt.Errorf("load state of operator %s ahead: %w", of.operator, err)
+					return fmt.Errorf("preload state of operator %s: %w", of.operator, err)
 				}
 			}
 		}
@@ -211,7 +211,7 @@ func (w *Worker) loadPart(ctx context.Context, a *ahead, n *Next, op *jobgraph.O
 	for whole := false; !whole; {
 		if w.options.Spare != nil && !w.options.Spare() {
 			a.close()
-			return errors.New("there is no memory to spare for it")
+			return errors.New("not enough free memory")
 		}
 		if m, err = n.Newest(ctx); err != nil {
 			return err
@@ -304,12 +304,12 @@ func (r *region) loadedAhead(op *jobgraph.Operator, groups snapshot.Groups) stat
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	err := errors.New("not all of it is there yet")
+	err := errors.New("preloading is incomplete")
 	if p.whole() {
 		err = p.reach(r.ctx, r.job.options.Blobs, r.start.Manifest)
 	}
 	if err != nil {
-		r.job.options.Log.Info("state that was loaded ahead is loaded anew", "pipeline", r.start.Pipeline, "operator", op.ID, "reason", err)
+		r.job.options.Log.Info("discarding preloaded state and loading it again", "pipeline", r.start.Pipeline, "operator", op.ID, "reason", err)
 		p.drop()
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/record/element"
@@ -52,7 +53,7 @@ func (j *Job) begin(s Start) ([]*region, error) {
 			continue
 		}
 		var r *region
-		if err = fmt.Errorf("region %d should run on since attempt %d, and does not run here", g.Index, s.attemptOf(g.Index)); s.attemptOf(g.Index) == s.Attempt {
+		if err = fmt.Errorf("region %d should still be running from attempt %d, but is not running on this worker", g.Index, s.attemptOf(g.Index)); s.attemptOf(g.Index) == s.Attempt {
 			r, err = newRegion(j, s, g)
 		}
 		if err != nil {
@@ -82,11 +83,11 @@ func (j *Job) enter(s *Start) ([]*region, error) {
 		return nil, nil
 	}
 	if begun := max(j.latest.ID, newest(j.early)); begun > s.RestoredFrom {
-		return nil, fmt.Errorf("regions cannot run on: checkpoint %d has begun and is not committed", begun)
+		return nil, fmt.Errorf("regions cannot keep running: checkpoint %d has started but is not committed", begun)
 	}
 	for _, r := range j.regions {
 		if r.failure != nil {
-			return nil, fmt.Errorf("region %d, which should run on, has failed: %w", r.index, r.failure)
+			return nil, fmt.Errorf("region %d should still be running, but has failed: %w", r.index, r.failure)
 		}
 	}
 	return slices.Clone(j.regions), nil
@@ -171,7 +172,7 @@ func (j *Job) trigger(b element.Barrier) error {
 	}
 	if j.pending != nil {
 		defer j.mu.Unlock()
-		return fmt.Errorf("trigger checkpoint %d: %d is in progress", b.ID, j.pending.barrier.ID)
+		return fmt.Errorf("trigger checkpoint %d: checkpoint %d is in progress", b.ID, j.pending.barrier.ID)
 	}
 	j.pending, j.latest = &pending{barrier: b}, b
 	early := j.early
@@ -267,7 +268,8 @@ func (j *Job) write(p *pending, attempt uint64) {
 		ack.Moved += s.Moved
 	}
 	id := snapshot.PartID{Pipeline: j.uid, Checkpoint: p.barrier.ID, Attempt: attempt, Worker: j.options.ID}
-	begin, wait, stuck := time.Now(), firstRetry, false
+	begin, stuck := time.Now(), false
+	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
 	for {
 		part, err := snapshot.WritePart(j.ctx, j.options.Blobs, id, ops)
 		if err == nil {
@@ -282,12 +284,9 @@ func (j *Job) write(p *pending, attempt uint64) {
 		}
 		stuck = true
 		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, stuckText(err))
-		select {
-		case <-time.After(wait):
-		case <-j.ctx.Done():
+		if !retry.Wait(j.ctx) {
 			return
 		}
-		wait = min(2*wait, mostRetry)
 	}
 	if stuck {
 		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, "")
@@ -316,7 +315,7 @@ func prepared(ops []snapshot.OperatorSnapshot) bool {
 
 func stuckText(err error) string {
 	if errors.Is(err, blob.ErrFull) {
-		return fmt.Sprintf("%v; free space in the data directory, the checkpoint goes on by itself", err)
+		return fmt.Sprintf("%v; free up space in the data directory, and the checkpoint will continue automatically", err)
 	}
 	return err.Error()
 }

@@ -67,7 +67,7 @@ func (r *region) wire(g jobgraph.Region) error {
 	}
 	exchange := r.job.options.Exchange
 	if exchange == nil && (len(w.links) > 0 || len(w.inlets) > 0) {
-		return errors.New("tasks of this job are on other workers, and this one has no exchange with them")
+		return errors.New("the job has tasks on other workers, but this worker has no data exchange configured")
 	}
 	if exchange != nil {
 		r.unexchange = exchange.Open(r.exchanged(), w.inlets, r.exchangeFailed)
@@ -90,7 +90,8 @@ func (s *Start) orphaned() error {
 	for _, op := range s.Manifest.Operators {
 		for _, it := range itemsOf(s.Manifest, op.Operator) {
 			if it.Kind == snapshot.KindTransaction && !kept[op.Operator] {
-				return fmt.Errorf("this revision has no sink %s, whose output of checkpoint %d is committed and not visible yet; apply the revision before once more until that is published, or give the output up by: weir pipeline resume NAME --assume-published: %w",
+				return fmt.Errorf("this revision removes sink %s, whose output for checkpoint %d is committed but not yet published; apply the previous "+
+					"revision until that output is published, or discard the output with: weir pipeline resume NAME --assume-published: %w",
 					op.Operator, s.RestoredFrom, connector.ErrPermanent)
 			}
 		}
@@ -193,7 +194,7 @@ func (w *wiring) sender(e jobgraph.Edge, target, channel int) (runtime.Sender, e
 		return w.inboxes[e.To][target].Channel(channel), nil
 	}
 	if target >= len(w.start.Slots) {
-		return nil, fmt.Errorf("stage %s: no slot is given for task %d", w.start.Graph.Stages[e.To].Name, target)
+		return nil, fmt.Errorf("stage %s: no slot is assigned to task %d", w.start.Graph.Stages[e.To].Name, target)
 	}
 	columns, err := schema.Parse(e.Schema)
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 )
 
 // ErrUnknownJob says that no job of that attempt runs here.
-var ErrUnknownJob = errors.New("no such job on this worker")
+var ErrUnknownJob = errors.New("job not found on this worker")
 
 // Options is what a worker needs.
 type Options struct {
@@ -161,7 +161,7 @@ func (w *Worker) Start(s Start) error {
 	j := w.job(s.UID)
 	if j != nil {
 		if old := j.Attempt(); old >= s.Attempt {
-			return fmt.Errorf("start attempt %d of pipeline %s: attempt %d runs here", s.Attempt, s.Pipeline, old)
+			return fmt.Errorf("start attempt %d of pipeline %s: attempt %d is already running on this worker", s.Attempt, s.Pipeline, old)
 		}
 		w.Keep(s.UID, s.Regions)
 		j = w.job(s.UID)

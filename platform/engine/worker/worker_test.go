@@ -71,7 +71,7 @@ func TestAPartThatCannotBeWrittenIsTriedAgainAndSaysSo(t *testing.T) {
 				if len(h.Stuck) == 0 || !strings.Contains(h.Stuck[0], "injected fault") || run.Commit(id) {
 					t.Fatalf("stuck: %q, acknowledged %v", h.Stuck, h.Acks)
 				}
-				if free := strings.Contains(h.Stuck[0], "free space"); free != (kind == blobfault.Full) {
+				if free := strings.Contains(h.Stuck[0], "free up space"); free != (kind == blobfault.Full) {
 					t.Errorf("stuck: %q", h.Stuck[0])
 				}
 				<-time.After(5 * time.Second)

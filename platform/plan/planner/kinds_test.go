@@ -72,7 +72,7 @@ func TestChangesNeedASinkThatTakesThem(t *testing.T) {
 func TestWhatIsWrongWithAKindIsSaidWithAWayOut(t *testing.T) {
 	for operator, want := range map[string]string{
 		`{kind: window, input: visits, key: [user], config: {window: tumblin, size: 1m, aggregates: [{fn: count, as: n}]}}`: "did you mean",
-		`{kind: window, input: visits, key: [user], config: {window: tumbling, aggregates: [{fn: count, as: n}]}}`:          "longer than nothing",
+		`{kind: window, input: visits, key: [user], config: {window: tumbling, aggregates: [{fn: count, as: n}]}}`:          "size must be positive",
 		`{kind: window, input: visits, key: [user], config: {window: tumbling, size: soon}}`:                                "invalid duration",
 		`{kind: window, input: visits, config: {window: tumbling, size: 1m, aggregates: [{fn: count, as: n}]}}`:             "add key",
 		`{kind: join, inputs: [visits, orders], key: [user], config: {type: left}}`:                                         "right_prefix",

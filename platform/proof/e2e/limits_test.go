@@ -86,7 +86,7 @@ sinks:
 	apply("first") // an instance may grow to 64 MiB
 	w.state(t, "first", "running")
 	apply("second")
-	if failed := fmt.Sprint(w.state(t, "second", "failed")); !strings.Contains(failed, "needs 128MiB of guests' memory on this worker, and its limit is 100MiB") || !strings.Contains(failed, "weir namespace limit default --memory 128MiB") {
+	if failed := fmt.Sprint(w.state(t, "second", "failed")); !strings.Contains(failed, "requires 128MiB of Wasm memory on this worker, but its limit is 100MiB") || !strings.Contains(failed, "weir namespace limit default --memory 128MiB") {
 		t.Errorf("the failure does not name the limit and the way out: %s", failed)
 	}
 	// The way out is one, and reaches the worker while the other runs.

@@ -52,9 +52,9 @@ func (f *Facts) follow(p place, words string, otherwise Reason) Cause {
 			break
 		}
 		if way == "" {
-			way = upper(f.where(p)) + " waits for " + f.where(next)
+			way = upper(f.where(p)) + " is backpressured by " + f.where(next)
 		} else {
-			way += ", which waits for " + f.where(next)
+			way += ", which is backpressured by " + f.where(next)
 		}
 		p = next
 	}
@@ -96,8 +96,8 @@ func (f *Facts) end(p place, otherwise Reason) Cause {
 		}
 		if o.Held >= notable {
 			c.Kind, c.Operator = UsedUp, o.ID
-			c.Text = sentence("The functions of %s wait %s of the time, as namespace %s has used up its part of the processors", o.ID, percent(o.Held), f.Namespace)
-			c.Do = fmt.Sprintf("an admin may raise it: weir namespace limit %s --guest-time N", f.Namespace)
+			c.Text = sentence("The functions of %s are throttled %s of the time because namespace %s has reached its CPU quota", o.ID, percent(o.Held), f.Namespace)
+			c.Do = fmt.Sprintf("an administrator can raise the quota: weir namespace limit %s --guest-time N", f.Namespace)
 			return c
 		}
 	}
@@ -114,9 +114,9 @@ func (f *Facts) end(p place, otherwise Reason) Cause {
 		return f.uneven(p)
 	}
 	c.Kind = Busy
-	c.Text = sentence("%s is at work %s of the time", upper(f.where(p)), percent(task.Busy)) + f.function(task)
+	c.Text = sentence("%s is the bottleneck: it is busy %s of the time", upper(f.where(p)), percent(task.Busy)) + f.function(task)
 	if len(stage.Tasks) > 1 {
-		c.Text = sentence("All %d tasks of %s are at work, this one %s of the time", len(stage.Tasks), stage.Name, percent(task.Busy)) + f.function(task)
+		c.Text = sentence("Stage %[2]s is the bottleneck: all %[1]d tasks are busy, this one %[3]s of the time", len(stage.Tasks), stage.Name, percent(task.Busy)) + f.function(task)
 	}
 	c.Do = f.widen(p)
 	return c
@@ -128,8 +128,8 @@ func (f *Facts) crowded(p place) (Cause, bool) {
 	for i := range task.Operators {
 		if o := &task.Operators[i]; o.Calls >= much && o.Worked < o.Calls/2 {
 			return Cause{Kind: Crowded, Operator: o.ID, Task: p.task,
-				Text: sentence("The function %s runs %s of the time, and a processor works on it %s: the machine has more to do than it has processors for", o.ID, percent(min(o.Calls, 1)), percent(o.Worked)),
-				Do:   "move work to another machine (weir worker --join URL), or stop what else runs on this one"}, true
+				Text: sentence("Function %s is running %s of the time but gets a CPU only %s of the time: the machine is overloaded", o.ID, percent(min(o.Calls, 1)), percent(o.Worked)),
+				Do:   "add a worker on another machine (weir worker --join URL), or stop other processes on this one"}, true
 		}
 	}
 	return Cause{}, false
@@ -139,7 +139,7 @@ func (f *Facts) crowded(p place) (Cause, bool) {
 func (f *Facts) function(t *Task) string {
 	for i := range t.Operators {
 		if o := &t.Operators[i]; o.Calls >= t.Busy/2 && o.Calls > 0 {
-			return sentence(" The function %s takes %s of it", o.ID, percent(min(o.Calls/t.Busy, 1)))
+			return sentence(" Function %s accounts for %s of that time", o.ID, percent(min(o.Calls/t.Busy, 1)))
 		}
 	}
 	return ""
@@ -157,12 +157,13 @@ func (f *Facts) widen(p place) string {
 		}
 	}
 	if source && reads > 0 && reads <= tasks {
-		return fmt.Sprintf("more tasks would have nothing to read, as there are %d partitions: make its function quicker, or read a topic with more of them", reads)
+		return fmt.Sprintf("a higher parallelism will not help because the source has only %d partitions; make the function faster, or use a topic "+
+			"with more partitions", reads)
 	}
 	if f.Widens > 0 {
-		return fmt.Sprintf("it gets up to %d tasks a stage by itself, if they are of use and slots are free; parallelism in its file says how many", f.Widens)
+		return fmt.Sprintf("autoscaling raises the parallelism up to %d if that improves throughput and slots are free; the parallelism setting defines the range", f.Widens)
 	}
-	return fmt.Sprintf("if there are processors to spare: weir pipeline rescale %s --parallelism %d", f.Name, 2*tasks)
+	return fmt.Sprintf("if CPUs are available, raise the parallelism: weir pipeline rescale %s --parallelism %d", f.Name, 2*tasks)
 }
 
 // others is how busy the other tasks of a stage are, on average.
@@ -191,23 +192,23 @@ func (f *Facts) heavy(stage int) (place, bool) {
 func (f *Facts) uneven(p place) Cause {
 	stage, task, others := &f.Stages[p.stage], f.task(p), f.others(p)
 	c := Cause{Kind: OneTask, Operator: stage.Name, Task: p.task}
-	c.Text = sentence("%s is at work %s of the time, the others %s", upper(f.where(p)), percent(task.Busy), percent(others)) + f.function(task)
+	c.Text = sentence("%s is the bottleneck because of data skew: it is busy %s of the time, and the other tasks %s", upper(f.where(p)), percent(task.Busy), percent(others)) + f.function(task)
 	if others > task.Busy/2 {
-		c.Text = sentence("%s has more to do than the others", upper(f.where(p))) + f.function(task)
+		c.Text = sentence("%s is the bottleneck because of data skew: it has more load than the other tasks", upper(f.where(p))) + f.function(task)
 	}
-	c.Do = "more tasks do not help: what it handles has to be spread over more keys"
+	c.Do = "a higher parallelism will not help; spread the load over more keys"
 	for _, k := range stage.Heavy {
 		if k.Task == p.task {
 			c.Kind, c.Key = OneKey, k.Text
-			c.Text += sentence(" At least %s of all rows have the key %s, which is its own", percent(k.Share), k.Text)
-			c.Do = fmt.Sprintf("a key is one task's, so more tasks do not help: give what belongs to %s more keys, or take it out before", k.Text)
+			c.Text += sentence(" At least %s of all rows have the hot key %s, which is assigned to this task", percent(k.Share), k.Text)
+			c.Do = fmt.Sprintf("one task processes all rows of a key, so a higher parallelism will not help; split %s into several keys, or filter it out upstream", k.Text)
 			return c
 		}
 	}
 	if o := f.source(p); o.Kind == Source && o.Splits.Behind != "" {
 		c.Kind, c.Partition = OnePartition, o.Splits.Behind
-		c.Text += sentence(" It reads partition %s of %s, in which %s records wait", o.Splits.Behind, o.Topic, count(o.Splits.BehindLag))
-		c.Do = "a partition is one task's: publish with keys that spread over all of them"
+		c.Text += sentence(" It reads partition %s of %s, which has a lag of %s records", o.Splits.Behind, o.Topic, count(o.Splits.BehindLag))
+		c.Do = "one task reads each partition; publish with keys that spread the records over all partitions"
 	}
 	return c
 }
@@ -216,19 +217,19 @@ func (f *Facts) uneven(p place) Cause {
 func (f *Facts) neither(p place, otherwise Reason) Cause {
 	c := Cause{Kind: otherwise, Operator: f.Stages[p.stage].Name, Task: p.task}
 	if otherwise == Reads && f.source(p).Kind != Source {
-		c.Text = sentence("%s has most to wait for what it writes to, which takes no more at a time", upper(f.where(p)))
-		c.Do = "weir doctor looks at the log and at the machine"
+		c.Text = sentence("%s is limited by the throughput of the system it writes to", upper(f.where(p)))
+		c.Do = "run weir doctor to check NATS and the machine"
 		return c
 	}
 	if otherwise == Reads {
-		c.Text = sentence("No task is busy: %s gets them no faster from where it reads", f.where(p))
-		c.Do = "weir doctor looks at the log and at the machine"
+		c.Text = sentence("No task is busy: %s is limited by the throughput of the system it reads from", f.where(p))
+		c.Do = "run weir doctor to check NATS and the machine"
 		return c
 	}
-	c.Text = "It has not come to it yet."
+	c.Text = "The barrier has not reached that task yet."
 	for i := range f.task(p).Operators {
 		if f.task(p).Operators[i].Kind == Sink {
-			c.Text = "It has done its part, and waits until the output of the checkpoint before is visible and on the disk."
+			c.Text = "The task has taken its snapshot and is waiting for the output of the previous checkpoint to be published and synced to disk."
 		}
 	}
 	return c
@@ -241,31 +242,31 @@ func (f *Facts) outside(p place, o *Operator) (Cause, bool) {
 	switch {
 	case o.Kind == Sink && recent:
 		c.Kind = SinkAway
-		c.Text = sentence("%s cannot write%s: %s", o.ID, named(" to ", o), o.Problem) + " It tries again by itself, and nothing is lost meanwhile."
-		c.Do = "see that it answers and takes what it is sent"
+		c.Text = sentence("%s cannot write%s: %s", o.ID, named(" to ", o), o.Problem) + " The sink retries automatically, and no data is lost."
+		c.Do = "check that the target system is reachable and accepts the writes"
 	case o.Kind == Source && recent && !o.From.IsZero():
 		c.Kind = SourceAway
-		c.Text = sentence("%s cannot read%s: %s", o.ID, named(" from ", o), o.Problem) + " It tries again by itself, and goes on where it was."
-		c.Do = "see that it answers, and lets Weir in"
+		c.Text = sentence("%s cannot read%s: %s", o.ID, named(" from ", o), o.Problem) + " The source retries automatically and resumes from its last position."
+		c.Do = "check that the system is reachable and accepts the credentials"
 	case o.Kind == Lookup && recent && !o.From.IsZero():
 		c.Kind = ServerAway
-		c.Text = sentence("%s gets no rows%s: %s", o.ID, named(" of ", o), o.Problem) + " It asks again by itself."
-		c.Do = "see that it answers, and lets Weir in"
+		c.Text = sentence("%s cannot look up rows%s: %s", o.ID, named(" in ", o), o.Problem) + " The lookup is retried automatically."
+		c.Do = "check that the system is reachable and accepts the credentials"
 	case o.Kind == Server && recent && o.Messages+o.Requests > 0:
 		c.Kind = ServerAway
 		name := strings.TrimPrefix(o.ID, "functions.remote.") // the type, which people know
-		c.Text = sentence("The server of %s leaves %s waiting: %s", name, many(o.Messages, "message", "messages"), o.Problem)
+		c.Text = sentence("Remote function %s has %s pending: %s", name, many(o.Messages, "message", "messages"), o.Problem)
 		if o.Messages == 0 {
-			c.Text = sentence("What %s asks leaves %s waiting: %s", name, many(o.Requests, "request", "requests"), o.Problem)
+			c.Text = sentence("%s has %s pending: %s", name, many(o.Requests, "request", "requests"), o.Problem)
 		}
-		c.Do = "see that the server runs and answers; the calls go on by themselves"
+		c.Do = "check that the server is running and reachable; calls are retried automatically"
 	case o.Kind == Server && o.Quarantined > 0:
 		c.Kind = Quarantined
-		c.Text = sentence("Calls of %s fail for good, and their messages wait", many(o.Quarantined, "address", "addresses"))
+		c.Text = sentence("Calls to %s keep failing, so their messages are quarantined", many(o.Quarantined, "address", "addresses"))
 		if o.Problem != "" {
-			c.Text += sentence(" The newest reason: %s", o.Problem)
+			c.Text += sentence(" Latest error: %s", o.Problem)
 		}
-		c.Do = "weir function quarantine list shows them; release tries again, drop gives up what waits"
+		c.Do = "list them with weir function quarantine list; use release to retry, or drop to discard the messages"
 	default:
 		return c, false
 	}

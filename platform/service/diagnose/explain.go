@@ -34,15 +34,14 @@ func (f *Facts) standing() (c Cause, ok bool) {
 		c.Kind, c.Text = Sleeps, f.asleep()
 	case f.Lacks != "":
 		lack, do, _ := strings.Cut(f.Lacks, "; ")
-		do = strings.Replace(do, "start another one", "start another worker", 1)
 		c.Kind, c.Since = WaitsSlots, f.LacksSince
-		c.Text, c.Do = sentence("%s waits for room to run: it %s", f.Name, lack)+f.holders(), do
+		c.Text, c.Do = sentence("%s is waiting for slots: it %s", f.Name, lack)+f.holders(), do
 	case f.State == Failed:
 		c.Kind, c.Text, c.Do = HasFailed, sentence("%s has failed: %s", f.Name, f.Error), f.Hint
 	case f.State == Finished:
-		c.Kind, c.Text = IsFinished, sentence("%s is done: its input has ended, and all of its output is there", f.Name)
+		c.Kind, c.Text = IsFinished, sentence("%s has finished: its input has ended, and all output is published", f.Name)
 	case f.State == Stopped || f.State == Created && !f.Wanted:
-		c.Kind, c.Text, c.Do = IsStopped, sentence("%s was stopped, and begins again only when somebody says so", f.Name), "weir pipeline resume "+f.Name
+		c.Kind, c.Text, c.Do = IsStopped, sentence("%s is stopped and will not run until you resume it", f.Name), "weir pipeline resume "+f.Name
 	case f.State == Restarting:
 		c.Kind, c.Text, c.Do = Restarts, f.restarting(), f.Hint
 	case f.State == Starting || f.State == Created:
@@ -60,16 +59,16 @@ func (f *Facts) standing() (c Cause, ok bool) {
 }
 
 func (f *Facts) asleep() string {
-	text := sentence("%s sleeps: it has read all there is, and holds no slots meanwhile", f.Name)
+	text := sentence("%s is asleep (scaled to zero): it has read all input and uses no slots", f.Name)
 	var wakes []string
 	if len(f.WakesOn) > 0 {
 		wakes = append(wakes, "a record in "+list(f.WakesOn, "or"))
 	}
 	if !f.WakesAt.IsZero() {
-		wakes = append(wakes, "its next timer, at "+clock(f.WakesAt))
+		wakes = append(wakes, "its next timer at "+clock(f.WakesAt))
 	}
 	if len(wakes) > 0 {
-		text += sentence(" It wakes by %s", list(wakes, "or"))
+		text += sentence(" It wakes on %s", list(wakes, "or"))
 	}
 	return text + f.stands()
 }
@@ -79,7 +78,7 @@ func (f *Facts) stands() string {
 	if !f.ByEventTime {
 		return ""
 	}
-	return " Event time moves with records alone: what waits for a later one, such as an open window, comes out when newer records come."
+	return " The watermark advances only with new records, so open windows and event-time timers fire when newer records arrive."
 }
 
 // maxHolders is how many others are named that have the slots.
@@ -100,30 +99,30 @@ func (f *Facts) holders() string {
 }
 
 func (f *Facts) restarting() string {
-	text := sentence("%s restarts: %s", f.Name, f.Error)
+	text := sentence("%s is restarting: %s", f.Name, f.Error)
 	if f.Error == "" {
-		text = sentence("%s restarts from its last checkpoint", f.Name)
+		text = sentence("%s is restarting from its last checkpoint", f.Name)
 	}
 	if f.Failures > 1 {
-		text += sentence(" That was the %s failure in a row", ordinal(f.Failures))
+		text += sentence(" This is the %s consecutive failure", ordinal(f.Failures))
 	}
 	if wait := f.Again.Sub(f.Now); wait > 0 {
-		text += sentence(" The next try begins in %s", span(wait))
+		text += sentence(" The next attempt starts in %s", span(wait))
 	}
 	return text
 }
 
 func (f *Facts) starting() string {
-	text := sentence("%s is starting: its tasks compile their modules and open their state", f.Name)
+	text := sentence("%s is starting: its tasks are compiling modules and restoring state", f.Name)
 	if f.Left > 0 {
-		text += sentence(" About %s of state are still to be loaded", size(f.Left))
+		text += sentence(" About %s of state remain to be loaded", size(f.Left))
 	}
 	if len(f.Late) > 0 {
 		workers := "worker"
 		if len(f.Late) > 1 {
 			workers = "workers"
 		}
-		text += sentence(" It waits for %s %s", workers, list(f.Late, "and"))
+		text += sentence(" It is waiting for %s %s", workers, list(f.Late, "and"))
 	}
 	return text
 }
@@ -143,12 +142,12 @@ func (f *Facts) holding() (out []Cause) {
 		out = append(out, c)
 	}
 	if f.Store != "" {
-		out = append(out, Cause{Kind: CannotStore, Text: sentence("The store of objects cannot be read: %s", f.Store) + " No checkpoint completes without it.", Do: "see after its disk, its network and its credentials; weir doctor tries it again"})
+		out = append(out, Cause{Kind: CannotStore, Text: sentence("The object store cannot be read: %s", f.Store) + " Checkpoints cannot complete until it is available.", Do: "check its disk, network and credentials; run weir doctor to test it"})
 	}
 	if stuck := f.Checkpoint.Stuck; stuck != "" {
 		reason, do, _ := strings.Cut(stuck, "; ")
 		out = append(out, Cause{Kind: CannotStore, Since: f.Checkpoint.Began, Do: do,
-			Text: sentence("Checkpoint %d cannot be written: %s", f.Checkpoint.ID, reason) + " Output that belongs to it is not visible until then."})
+			Text: sentence("Checkpoint %d cannot be written: %s", f.Checkpoint.ID, reason) + " Its output is not published until the checkpoint completes."})
 	} else if c, ok := f.checkpoint(); ok {
 		out = append(out, c)
 	}
@@ -170,7 +169,7 @@ func (f *Facts) holding() (out []Cause) {
 
 // log says that no topic takes anything.
 func (f *Facts) log() (Cause, bool) {
-	return Cause{Kind: LogRefuses, Text: sentence("The log takes no records: %s", f.Log), Do: "free space on its disk, or let topics keep less: weir topic set NAME --max-age or --max-bytes; weir doctor says how much they take"}, f.Log != ""
+	return Cause{Kind: LogRefuses, Text: sentence("JetStream is rejecting records: %s", f.Log), Do: "free up disk space, or lower topic retention with weir topic set NAME --max-age or --max-bytes; weir doctor shows the storage usage"}, f.Log != ""
 }
 
 // has tells whether a chain has ended at the same place already.
@@ -190,10 +189,10 @@ func (f *Facts) checkpoint() (Cause, bool) {
 	if cp.ID == 0 || took < slowCheckpoint {
 		return Cause{}, false
 	}
-	begin := fmt.Sprintf("Checkpoint %d has been under way for %s and waits for ", cp.ID, span(took))
+	begin := fmt.Sprintf("Checkpoint %d has been in progress for %s and is waiting for ", cp.ID, span(took))
 	p, found := f.owes()
 	if !found {
-		return Cause{Kind: Checkpoints, Since: cp.Began, Text: sentence("%s%s", begin, cp.Waits), Do: "weir doctor looks at the store and at the log"}, true
+		return Cause{Kind: Checkpoints, Since: cp.Began, Text: sentence("%s%s", begin, cp.Waits), Do: "run weir doctor to check the object store and NATS"}, true
 	}
 	c := f.follow(p, begin+f.where(p), Checkpoints)
 	if c.Since.IsZero() {
@@ -248,11 +247,11 @@ func (f *Facts) slow() (Cause, bool) {
 		}
 	}
 	o := f.source(worst)
-	text := sentence("About %s records wait to be read from %s", about(lag), o.Topic) // some sources count messages of many, and guess
+	text := sentence("The lag is about %s records in %s", about(lag), o.Topic) // some sources count messages of many, and guess
 	if lag == 0 {
-		text = sentence("%s could be read faster", o.Topic)
+		text = sentence("Backpressure is slowing down reads from %s", o.Topic)
 	} else if read > 0 {
-		text = sentence("About %s records wait to be read from %s, and %s are read a second", about(lag), o.Topic, count(uint64(read)))
+		text = sentence("The lag is about %s records in %s, at a throughput of %s records per second", about(lag), o.Topic, count(uint64(read)))
 	}
 	c := f.follow(worst, "", Reads)
 	c.Text = text + " " + c.Text
@@ -304,17 +303,17 @@ func (f *Facts) calm() Cause {
 	for s := range f.Stages {
 		for t := range f.Stages[s].Tasks {
 			if f.Stages[s].Tasks[t].Busy >= notable && read < 1 && lag == 0 {
-				return Cause{Kind: Well, Text: sentence("%s is at work on what it has read, and nothing more waits", f.Name)}
+				return Cause{Kind: Well, Text: sentence("%s has no lag and is processing the records it has read", f.Name)}
 			}
 		}
 	}
 	if read >= 1 || lag > 0 {
-		return Cause{Kind: Well, Text: sentence("%s keeps up: it reads %s records a second, and %s wait", f.Name, count(uint64(read)), count(lag))}
+		return Cause{Kind: Well, Text: sentence("%s is keeping up: its throughput is %s records per second, and its lag is %s records", f.Name, count(uint64(read)), count(lag))}
 	}
 	if len(topics) == 0 {
-		return Cause{Kind: Well, Text: sentence("%s runs, and its tasks have not said yet how they do: ask again in a few seconds", f.Name)}
+		return Cause{Kind: Well, Text: sentence("%s is running, but its tasks have not reported metrics yet; try again in a few seconds", f.Name)}
 	}
-	return Cause{Kind: Idle, Since: drained, Text: sentence("%s has nothing to do: all that is in %s has been read", f.Name, list(topics, "and")) + f.awake(drained) + f.stands()}
+	return Cause{Kind: Idle, Since: drained, Text: sentence("%s is idle: it has read all records in %s", f.Name, list(topics, "and")) + f.awake(drained) + f.stands()}
 }
 
 // restsSoon is how long it is not worth a word that a pipeline with nothing to do has slots: a source
@@ -326,7 +325,7 @@ func (f *Facts) awake(drained time.Time) string {
 	if f.Awake == "" || f.Now.Sub(drained) < restsSoon {
 		return ""
 	}
-	return sentence(" It does not sleep, since nobody but itself notices what comes to %s", f.Awake)
+	return sentence(" It does not sleep because new records in %s cannot wake it", f.Awake)
 }
 
 // canary tells that somebody has to decide, and of what to think twice.
@@ -335,12 +334,12 @@ func (f *Facts) canary() (Cause, bool) {
 	if c.Share == "" {
 		return Cause{}, false
 	}
-	text := sentence("%s of the keys have new code, all others that of revision %d", c.Share, c.Others)
+	text := sentence("A canary runs the new code for %s of the keys, and all other keys use revision %d", c.Share, c.Others)
 	if c.New.Letters*max(c.Old.Records, 1) > 2*c.Old.Letters*c.New.Records && c.New.Letters > 0 {
-		text += sentence(" %s of its %s records are dead letters, and %s of %s with the old code", count(c.New.Letters), count(c.New.Records), count(c.Old.Letters), count(c.Old.Records))
+		text += sentence(" The canary sent %s of %s records to the dead letters, compared with %s of %s for the old code", count(c.New.Letters), count(c.New.Records), count(c.Old.Letters), count(c.Old.Records))
 	}
 	return Cause{Kind: HasCanary, Since: c.Since, Text: text,
-		Do: "weir pipeline status " + f.Name + " compares both; weir pipeline apply FILE gives it to all keys, weir pipeline rollback " + f.Name + " to none"}, true
+		Do: "weir pipeline status " + f.Name + " compares both versions; promote the canary with weir pipeline apply FILE, or remove it with weir pipeline rollback " + f.Name}, true
 }
 
 // notes are worth knowing, and hold nothing.
@@ -351,10 +350,10 @@ func (f *Facts) notes() (out []Cause) {
 	if b := f.TakenBack; b.Revision != 0 {
 		when := "before its first checkpoint"
 		if b.Canary {
-			when = "with the keys that had its code"
+			when = "as a canary"
 		}
-		out = append(out, Cause{Kind: WasTakenBack, Since: b.At, Do: "correct it, then: weir pipeline apply FILE; weir pipeline revisions " + f.Name + " has them all",
-			Text: sentence("Revision %d failed %s, so the one before runs again: %s", b.Revision, when, b.Reason)})
+		out = append(out, Cause{Kind: WasTakenBack, Since: b.At, Do: "fix it and run weir pipeline apply FILE; weir pipeline revisions " + f.Name + " lists all revisions",
+			Text: sentence("Revision %d failed %s and was rolled back: %s", b.Revision, when, b.Reason)})
 	}
 	out = append(append(out, f.lateRows()...), f.idleSources()...)
 	letters := uint64(0)
@@ -365,11 +364,11 @@ func (f *Facts) notes() (out []Cause) {
 	}
 	if f.Failures > 1 {
 		out = append(out, Cause{Kind: Restarts, Since: f.Since, Do: "weir pipeline logs " + f.Name,
-			Text: sentence("It runs again after %d failures in a row, of which the last was: %s", f.Failures, f.Error)})
+			Text: sentence("The pipeline recovered after %d consecutive failures. The last error was: %s", f.Failures, f.Error)})
 	}
 	if letters > 0 {
 		out = append(out, Cause{Kind: Refuses, Do: "weir deadletter list " + f.Name,
-			Text: sentence("%s records were refused since its tasks started, and are dead letters", count(letters))})
+			Text: sentence("%s records were rejected and sent to the dead letters since the tasks started", count(letters))})
 	}
 	return out
 }

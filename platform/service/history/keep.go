@@ -43,7 +43,7 @@ func (b *Book) Keep(ctx context.Context, log Log, leads func() bool, known func(
 			if led = !led; !led {
 				b.resign()
 			} else if err := k.load(ctx, known, clock()); err != nil && ctx.Err() == nil {
-				say.Warn("the history of pipelines begins anew", "error", err)
+				say.Warn("cannot load the pipeline history; starting with an empty history", "error", err)
 			}
 		}
 		select {
@@ -58,7 +58,7 @@ func (b *Book) Keep(ctx context.Context, log Log, leads func() bool, known func(
 		}
 		if led {
 			if err := k.store(ctx, clock().Unix()); err != nil && ctx.Err() == nil {
-				say.Debug("the history of pipelines is not stored now", "error", err)
+				say.Debug("failed to store the pipeline history", "error", err)
 			}
 		}
 	}

@@ -44,7 +44,7 @@ func (s stream) Append(ctx context.Context, page []byte) (uint64, error) {
 		}
 	}
 	if err != nil {
-		return 0, fmt.Errorf("store the history of pipelines: %w", err)
+		return 0, fmt.Errorf("store pipeline history: %w", err)
 	}
 	return stored.Sequence, nil
 }
@@ -62,7 +62,7 @@ func (s stream) Drop(ctx context.Context, page uint64) error {
 		err = of.DeleteMsg(ctx, page)
 	}
 	if err != nil {
-		return fmt.Errorf("drop a page of the history of pipelines: %w", err)
+		return fmt.Errorf("delete a page of pipeline history: %w", err)
 	}
 	return nil
 }
@@ -100,14 +100,14 @@ func (s stream) Read(ctx context.Context, take func(page []byte) error) error {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("read the history of pipelines: %w", err)
+		return fmt.Errorf("read pipeline history: %w", err)
 	}
 	if c.CachedInfo().NumPending == 0 {
 		return nil
 	}
 	messages, err := c.Messages(jetstream.PullMaxMessages(readAhead))
 	if err != nil {
-		return fmt.Errorf("read the history of pipelines: %w", err)
+		return fmt.Errorf("read pipeline history: %w", err)
 	}
 	defer messages.Stop()
 	for {
@@ -115,7 +115,7 @@ func (s stream) Read(ctx context.Context, take func(page []byte) error) error {
 			if errors.Is(err, errEnough) {
 				return nil
 			}
-			return fmt.Errorf("read the history of pipelines: %w", err)
+			return fmt.Errorf("read pipeline history: %w", err)
 		}
 	}
 }

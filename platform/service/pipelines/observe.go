@@ -23,7 +23,7 @@ func (s *Service) Standings(_ context.Context, r *weirv1.ListStandingsRequest) (
 	out, state, now := &weirv1.ListStandingsResponse{}, s.view(), s.options.Clock()
 	for p := range state.Pipelines(topics.Namespace(r.GetNamespace())) {
 		if len(out.Standings) == MaxListed {
-			return nil, problem.Refuse(catalog.ErrTooLarge, "list pipelines: namespace %s has more than %d, the limit of a list; use several namespaces", topics.Namespace(r.GetNamespace()), MaxListed)
+			return nil, problem.Refuse(catalog.ErrTooLarge, "list pipelines: namespace %s has more than %d pipelines, which is the listing limit; use several namespaces", topics.Namespace(r.GetNamespace()), MaxListed)
 		}
 		out.Standings = append(out.Standings, s.standingOf(p, now))
 	}
@@ -92,7 +92,7 @@ func (s *Service) History(_ context.Context, r *weirv1.GetHistoryRequest) (*weir
 		minutes = 60
 	}
 	if minutes > MaxHistoryMinutes {
-		return nil, problem.Refuse(catalog.ErrInvalid, "get the history of pipeline %s: %d minutes, the limit is %d; weir usage knows the hours before", p.Name, minutes, MaxHistoryMinutes)
+		return nil, problem.Refuse(catalog.ErrInvalid, "get the history of pipeline %s: %d minutes requested, the limit is %d; use weir usage for older data", p.Name, minutes, MaxHistoryMinutes)
 	}
 	now := s.options.Clock()
 	points, step := s.history.Over(p.UID, time.Duration(minutes)*time.Minute, now)

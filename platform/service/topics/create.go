@@ -42,11 +42,11 @@ func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*we
 	layout, ok := layouts[r.GetLayout()]
 	switch {
 	case !ok:
-		return nil, problem.Refuse(catalog.ErrInvalid, "create topic %s: layout %d: choose frames or records", r.GetName(), r.GetLayout())
+		return nil, problem.Refuse(catalog.ErrInvalid, "create topic %s: invalid layout %d; use frames or records", r.GetName(), r.GetLayout())
 	case r.GetPartitions() > MaxPartitions:
-		return nil, problem.Refuse(catalog.ErrInvalid, "create topic %s with %d partitions: choose 1 to %d", r.GetName(), r.GetPartitions(), MaxPartitions)
+		return nil, problem.Refuse(catalog.ErrInvalid, "create topic %s: invalid partition count %d; use 1 to %d", r.GetName(), r.GetPartitions(), MaxPartitions)
 	case r.GetReplicas() > MaxReplicas:
-		return nil, problem.Refuse(catalog.ErrInvalid, "create topic %s with %d replicas: choose 1 to %d", r.GetName(), r.GetReplicas(), MaxReplicas)
+		return nil, problem.Refuse(catalog.ErrInvalid, "create topic %s: invalid replica count %d; use 1 to %d", r.GetName(), r.GetReplicas(), MaxReplicas)
 	}
 	if err := checkLimits("create", r.GetName(), r.GetMaxAgeMs(), r.GetMaxBytes()); err != nil {
 		return nil, err
@@ -69,9 +69,9 @@ func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*we
 func checkLimits(what, name string, ageMs, bytes uint64) error {
 	switch {
 	case ageMs > math.MaxInt64/uint64(time.Millisecond):
-		return problem.Refuse(catalog.ErrInvalid, "%s topic %s: a maximum age of %d ms: choose at most %d, or 0 for no limit", what, name, ageMs, math.MaxInt64/int64(time.Millisecond))
+		return problem.Refuse(catalog.ErrInvalid, "%s topic %s: invalid maximum age of %d ms; use at most %d, or 0 for no limit", what, name, ageMs, math.MaxInt64/int64(time.Millisecond))
 	case bytes > math.MaxInt64:
-		return problem.Refuse(catalog.ErrInvalid, "%s topic %s: %d bytes at most: choose at most %d, or 0 for no limit", what, name, bytes, int64(math.MaxInt64))
+		return problem.Refuse(catalog.ErrInvalid, "%s topic %s: invalid maximum size of %d bytes; use at most %d, or 0 for no limit", what, name, bytes, int64(math.MaxInt64))
 	}
 	return nil
 }
@@ -158,7 +158,7 @@ func (s *Service) enter(ctx context.Context, c catalog.CreateTopic) (*catalog.To
 	}
 	t, ok := s.options.Node.View().Topic(c.Namespace, c.Name)
 	if !ok {
-		return nil, fmt.Errorf("create topic %s: it was deleted again meanwhile: %w", c.Name, catalog.ErrConflict)
+		return nil, fmt.Errorf("create topic %s: the topic was deleted concurrently: %w", c.Name, catalog.ErrConflict)
 	}
 	topic := s.today(t)
 	if topic.Late {
@@ -179,13 +179,13 @@ func (s *Service) today(t *catalog.Topic) jetstream.Topic {
 
 func (s *Service) explainCreate(t *catalog.Topic, err error) error {
 	if errors.Is(err, jetstream.ErrTopicExists) {
-		return problem.Hint(err, "stream %s is not this topic's; keep what is in it elsewhere, then: nats stream rm %s", t.Stream, t.Stream)
+		return problem.Hint(err, "stream %s does not belong to this topic; back up its contents, then run: nats stream rm %s", t.Stream, t.Stream)
 	}
 	if errors.Is(err, jetstream.ErrFull) {
 		return s.explain(err)
 	}
 	if errors.Is(err, jetstream.ErrFewServers) {
-		return problem.Hint(fmt.Errorf("%w: %w", err, catalog.ErrInvalid), "choose fewer: --replicas 1, or leave it out; or add servers to the NATS cluster")
+		return problem.Hint(fmt.Errorf("%w: %w", err, catalog.ErrInvalid), "use fewer replicas (--replicas 1, or omit the flag), or add servers to the NATS cluster")
 	}
 	return err
 }
@@ -198,7 +198,7 @@ func (s *Service) takeBack(t *catalog.Topic) error {
 	if err == nil || errors.Is(err, catalog.ErrNotFound) || errors.Is(err, catalog.ErrStale) {
 		return nil
 	}
-	return fmt.Errorf("take topic %s back: %w", t.Name, err)
+	return fmt.Errorf("roll back the creation of topic %s: %w", t.Name, err)
 }
 
 // Delete removes a topic that no running pipeline uses: its stream, then its
@@ -210,16 +210,16 @@ func (s *Service) Delete(ctx context.Context, r *weirv1.DeleteTopicRequest) (*we
 	}
 	users, err := s.users(ctx, t.Namespace, t.Name)
 	if err != nil {
-		return nil, fmt.Errorf("delete topic %s: find who uses it: %w", t.Name, err)
+		return nil, fmt.Errorf("delete topic %s: find the pipelines that use it: %w", t.Name, err)
 	}
 	for other := range s.options.Node.View().Topics(t.Namespace) {
 		if b := other.Begins; b != nil && b.Incarnation == t.Incarnation {
-			return nil, problem.Hint(problem.Refuse(catalog.ErrInUse, "delete topic %s: topic %s begins with it", t.Name, other.Name), "it goes with that one")
+			return nil, problem.Hint(problem.Refuse(catalog.ErrInUse, "delete topic %s: it holds the initial records of topic %s", t.Name, other.Name), "it is deleted together with that topic")
 		}
 	}
 	if len(users.Running) > 0 {
 		names := strings.Join(users.Running, ", ")
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInUse, "delete topic %s: pipeline %s uses it and runs", t.Name, names), "stop it first: weir pipeline stop %s", users.Running[0])
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInUse, "delete topic %s: it is used by running pipeline %s", t.Name, names), "stop the pipeline first: weir pipeline stop %s", users.Running[0])
 	}
 	if !s.options.Node.Leads() {
 		// Asked before the stream is gone: a follower could not delete the entry.
@@ -272,7 +272,7 @@ const reconcileAtOnce = 32
 func (s *Service) reconcile(ctx context.Context, t jetstream.Topic) error {
 	err := jetstream.Verify(ctx, s.options.Conn, t)
 	if errors.Is(err, jetstream.ErrNoTopic) {
-		s.options.Log.Warn("a topic has no stream and gets an empty one", "topic", catalog.Key(t.Namespace, t.Name), "stream", t.Stream)
+		s.options.Log.Warn("the stream of a topic is missing; creating an empty one", "topic", catalog.Key(t.Namespace, t.Name), "stream", t.Stream)
 		return s.remake(ctx, t)
 	}
 	if err != nil {

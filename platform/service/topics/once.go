@@ -24,7 +24,7 @@ func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec 
 		return false, err
 	}
 	if len(id) > MaxIDBytes {
-		return false, problem.Refuse(catalog.ErrInvalid, "publish to topic %s: its idempotency key has %d bytes, the limit is %d", t.Name, len(id), MaxIDBytes)
+		return false, problem.Refuse(catalog.ErrInvalid, "publish to topic %s: the idempotency key has %d bytes (the limit is %d)", t.Name, len(id), MaxIDBytes)
 	}
 	if err := jetstream.CheckRecord(s.options.Conn, rec); err != nil {
 		return false, problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: %w", t.Name, err)
@@ -39,7 +39,7 @@ func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec 
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if duplicate, err = jetstream.PublishOnce(ctx, s.options.Conn, Convert(t), rec, id); err != nil {
-		return false, fmt.Errorf("%w; send it again under the same key", s.explain(err))
+		return false, fmt.Errorf("%w; retry with the same idempotency key", s.explain(err))
 	}
 	return duplicate, nil
 }

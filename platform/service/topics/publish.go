@@ -30,7 +30,7 @@ type shared struct {
 }
 
 // ErrClosed says that the service has ended.
-var ErrClosed = errors.New("topics are closed")
+var ErrClosed = errors.New("the topic service is closed")
 
 func publisherKey(t *catalog.Topic) string {
 	return catalog.Key(t.Namespace, t.Name) + "/" + strconv.FormatUint(t.Incarnation, 10)
@@ -113,7 +113,7 @@ func (s *Service) drop(p *shared) {
 
 func (s *Service) closePublisher(p *shared) {
 	if err := p.pub.Close(); err != nil {
-		s.options.Log.Warn("a publisher did not close", "topic", p.key, "error", err)
+		s.options.Log.Warn("failed to close a publisher", "topic", p.key, "error", err)
 	}
 }
 
@@ -157,7 +157,7 @@ func (s *Service) Publish(ctx context.Context, r *weirv1.PublishRequest) (*weirv
 		out := jetstream.Record{Key: rec.Key, Value: rec.Value, Headers: rec.GetHeaders()}
 		if rec.GetTime() != nil {
 			if err := rec.GetTime().CheckValid(); err != nil {
-				return nil, problem.Refuse(catalog.ErrInvalid, "publish to topic %s: record %d: its time: %w", t.Name, i, err)
+				return nil, problem.Refuse(catalog.ErrInvalid, "publish to topic %s: record %d: invalid timestamp: %w", t.Name, i, err)
 			}
 			out.TimeMicros = rec.GetTime().AsTime().UnixMicro()
 		}
@@ -170,7 +170,7 @@ func (s *Service) Publish(ctx context.Context, r *weirv1.PublishRequest) (*weirv
 		}
 		if limit := s.options.Conn.MaxPayload() - recordSlack; int64(size) > limit {
 			return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: record %d has %d bytes, the limit is %d", t.Name, i, size, limit),
-				"make it smaller, or raise max_payload of the NATS server")
+				"make the record smaller, or raise max_payload on the NATS server")
 		}
 		if t.Layout == catalog.LayoutRecords {
 			if err := jetstream.CheckRecord(s.options.Conn, out); err != nil {
@@ -181,7 +181,7 @@ func (s *Service) Publish(ctx context.Context, r *weirv1.PublishRequest) (*weirv
 		records = append(records, out)
 	}
 	if total > MaxPublishBytes {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: %d bytes in one call, the limit is %d", t.Name, total, MaxPublishBytes), "publish fewer records at once")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: the request has %d bytes, the limit is %d", t.Name, total, MaxPublishBytes), "publish fewer records per request")
 	}
 	if err := s.PublishRecords(ctx, t, records); err != nil {
 		return nil, err
@@ -195,9 +195,9 @@ func checkHeader(t *catalog.Topic, name string, value []byte) error {
 	case t.Layout != catalog.LayoutRecords:
 		return nil
 	case strings.HasPrefix(name, "Nats-") || strings.HasPrefix(name, "Weir-"):
-		return fmt.Errorf("header %s: names that begin with Nats- or Weir- are reserved: rename it", name)
+		return fmt.Errorf("header %s: names that start with Nats- or Weir- are reserved; rename the header", name)
 	case name == "" || strings.ContainsAny(name, ": \r\n") || bytes.ContainsAny(value, "\r\n"):
-		return fmt.Errorf("header %q: a header has no line breaks, and its name no blanks or colons", name)
+		return fmt.Errorf("invalid header %q: headers must not contain line breaks, and their names must not contain spaces or colons", name)
 	}
 	return nil
 }
@@ -237,7 +237,7 @@ func (s *Service) PublishFrames(ctx context.Context, r *weirv1.PublishFramesRequ
 		return nil, err
 	}
 	if t.Layout != catalog.LayoutFrames {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "publish frames to topic %s: its layout is %s, which holds no frames", t.Name, t.Layout), "publish records")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "publish frames to topic %s: layout %s does not support frames", t.Name, t.Layout), "publish records instead")
 	}
 	total := 0
 	var buf []byte
@@ -247,11 +247,11 @@ func (s *Service) PublishFrames(ctx context.Context, r *weirv1.PublishFramesRequ
 			return nil, problem.Refuse(catalog.ErrInvalid, "publish to topic %s: frame %d: %w", t.Name, i, err)
 		}
 		if limit := s.options.Conn.MaxPayload() - recordSlack; int64(len(f.GetData())) > limit {
-			return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: frame %d has %d bytes, the limit is %d", t.Name, i, len(f.GetData()), limit), "put fewer rows into a frame")
+			return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: frame %d has %d bytes, the limit is %d", t.Name, i, len(f.GetData()), limit), "use fewer rows per frame")
 		}
 	}
 	if total > MaxPublishBytes {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: %d bytes in one call, the limit is %d", t.Name, total, MaxPublishBytes), "publish fewer frames at once")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: the request has %d bytes, the limit is %d", t.Name, total, MaxPublishBytes), "publish fewer frames per request")
 	}
 	out := &weirv1.PublishFramesResponse{}
 	err = s.publish(ctx, t, func(p *jetstream.Publisher) error {
@@ -277,7 +277,7 @@ const rawKey = 0
 // partition that is named: a key in two places would lose its order.
 func checkFrame(t *catalog.Topic, f *weirv1.Frame, buf []byte) ([]byte, error) {
 	if int(f.GetPartition()) >= t.Partitions {
-		return buf, fmt.Errorf("partition %d: the topic has 0 to %d", f.GetPartition(), t.Partitions-1)
+		return buf, fmt.Errorf("partition %d is out of range (0 to %d)", f.GetPartition(), t.Partitions-1)
 	}
 	stored, buf, err := frame.DecodeStored(f.GetData(), buf)
 	if err == nil {
@@ -292,7 +292,7 @@ func checkFrame(t *catalog.Topic, f *weirv1.Frame, buf []byte) ([]byte, error) {
 			continue
 		}
 		if want := jetstream.Partition(keys.BytesAt(row), t.Partitions); want != int(f.GetPartition()) {
-			return buf, fmt.Errorf("row %d: its key belongs to partition %d, not to %d; compute it as FNV-1a, 32 bits, modulo %d", row, want, f.GetPartition(), t.Partitions)
+			return buf, fmt.Errorf("row %d: the key belongs to partition %d, not %d; the partition is the 32-bit FNV-1a hash of the key modulo %d", row, want, f.GetPartition(), t.Partitions)
 		}
 	}
 	return buf, nil

@@ -43,7 +43,7 @@ func (s *Service) hasFew() {
 func (s *Service) remake(ctx context.Context, t jetstream.Topic) error {
 	err := jetstream.Create(ctx, s.options.Conn, t)
 	if errors.Is(err, jetstream.ErrFewServers) {
-		s.options.Log.Warn("a topic has one copy only", "topic", catalog.Key(t.Namespace, t.Name), "reason", err)
+		s.options.Log.Warn("a topic has only one replica", "topic", catalog.Key(t.Namespace, t.Name), "reason", err)
 		t.Replicas = 1
 		err = jetstream.Create(ctx, s.options.Conn, t)
 	}

@@ -21,7 +21,7 @@ func (s *Service) Stand(ctx context.Context, t *catalog.Topic) (jetstream.Standi
 
 // Ensure makes the stream of a topic that has none, and checks the one that it has.
 func (s *Service) Ensure(ctx context.Context, namespace, name string) error {
-	t, err := s.find("make the stream of", namespace, name)
+	t, err := s.find("create the stream of", namespace, name)
 	if err != nil {
 		return err
 	}

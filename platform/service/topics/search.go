@@ -42,13 +42,13 @@ func (s *Service) Search(ctx context.Context, r *weirv1.SearchRequest) (*weirv1.
 		limit = DefaultFound
 	}
 	if limit > MaxFound {
-		return nil, problem.Refuse(catalog.ErrInvalid, "search topic %s: %d records at once, the limit is %d; go on where each answer ends", c.Name, limit, MaxFound)
+		return nil, problem.Refuse(catalog.ErrInvalid, "search topic %s: %d records requested, the limit is %d; fetch the results in pages", c.Name, limit, MaxFound)
 	}
 	t := Convert(c).Normalize()
 	look := &search{service: s, topic: t, request: r, limit: limit, needle: bytes.ToLower([]byte(r.GetContains()))}
 	for _, p := range r.GetPartitions() {
 		if int(p) >= t.Partitions {
-			return nil, problem.Refuse(catalog.ErrInvalid, "search topic %s: partition %d: it has 0 to %d", c.Name, p, t.Partitions-1)
+			return nil, problem.Refuse(catalog.ErrInvalid, "search topic %s: partition %d is out of range (0 to %d)", c.Name, p, t.Partitions-1)
 		}
 		look.partitions = append(look.partitions, int(p))
 	}

@@ -130,8 +130,8 @@ func Namespace(name string) string {
 func (s *Service) find(what, namespace, name string) (*catalog.Topic, error) {
 	t, ok := s.options.Node.View().Topic(Namespace(namespace), name)
 	if !ok {
-		return nil, problem.Hint(fmt.Errorf("%s topic %q: there is no such topic in namespace %s: %w", what, name, Namespace(namespace), catalog.ErrNotFound),
-			"weir topic list shows those that there are; weir topic create makes one")
+		return nil, problem.Hint(fmt.Errorf("%s topic %q: no such topic in namespace %s: %w", what, name, Namespace(namespace), catalog.ErrNotFound),
+			"list topics with weir topic list, or create one with weir topic create")
 	}
 	return t, nil
 }
@@ -143,7 +143,7 @@ func (s *Service) List(_ context.Context, r *weirv1.ListTopicsRequest) (*weirv1.
 	out := &weirv1.ListTopicsResponse{}
 	for t := range s.options.Node.View().Topics(Namespace(r.GetNamespace())) {
 		if len(out.Topics) == MaxListed {
-			return nil, problem.Refuse(catalog.ErrTooLarge, "list topics: namespace %s has more than %d, the limit of a list; use several namespaces", Namespace(r.GetNamespace()), MaxListed)
+			return nil, problem.Refuse(catalog.ErrTooLarge, "list topics: namespace %s has more than %d topics, which is the listing limit; use several namespaces", Namespace(r.GetNamespace()), MaxListed)
 		}
 		out.Topics = append(out.Topics, message(t))
 	}
@@ -163,7 +163,7 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetTopicRequest) (*weirv1.G
 	}
 	users, err := s.users(ctx, t.Namespace, t.Name)
 	if err != nil {
-		return nil, fmt.Errorf("get topic %s: find who uses it: %w", t.Name, err)
+		return nil, fmt.Errorf("get topic %s: find the pipelines that use it: %w", t.Name, err)
 	}
 	out := &weirv1.GetTopicResponse{
 		Topic: message(t), Messages: info.Messages, Bytes: info.Bytes, FirstSequence: info.FirstSequence, LastSequence: info.LastSequence,
@@ -172,7 +172,7 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetTopicRequest) (*weirv1.G
 	if s.options.NATSURL != "" {
 		out.PublishExample = topic.PublishExample(s.options.NATSURL)
 		if s.options.Conn.AuthRequired() {
-			out.PublishExample += "  # with a login of your own: --creds FILE, or --user and --password"
+			out.PublishExample += "  # add your credentials: --creds FILE, or --user and --password"
 		}
 	}
 	for _, p := range info.Partitions {
@@ -185,11 +185,12 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetTopicRequest) (*weirv1.G
 func (s *Service) explain(err error) error {
 	switch {
 	case errors.Is(err, jetstream.ErrNoTopic):
-		return problem.Hint(err, "somebody deleted its stream beside Weir; delete the topic and make it anew, or restart the server, which makes an empty stream")
+		return problem.Hint(err, "the topic's stream was deleted outside Weir; delete and recreate the topic, or restart the server to create an empty stream")
 	case errors.Is(err, jetstream.ErrFull):
-		return problem.Hint(err, "weir doctor says how much topics take and may take; let some keep less (weir topic set NAME --max-age or --max-bytes), free space on the disk, or raise --log-max-bytes")
+		return problem.Hint(err, "run weir doctor to see storage usage and limits, then lower the retention of some topics (weir topic set NAME --max-age "+
+			"or --max-bytes), free up disk space, or raise --log-max-bytes")
 	case errors.Is(err, jetstream.ErrUnfit):
-		return problem.Hint(err, "somebody changed its stream beside Weir; weir doctor says how")
+		return problem.Hint(err, "the topic's stream was modified outside Weir; run weir doctor for details")
 	}
 	return err
 }

@@ -18,7 +18,7 @@ func (s *Service) Update(ctx context.Context, r *weirv1.UpdateTopicRequest) (*we
 		return nil, err
 	}
 	if t.System == SystemMessages || t.System == SystemReplies {
-		return nil, problem.Refuse(catalog.ErrInvalid, "update topic %s: it holds messages of functions, and Weir decides how long they are needed", t.Name)
+		return nil, problem.Refuse(catalog.ErrInvalid, "update topic %s: the topic holds function messages, and Weir manages its retention", t.Name)
 	}
 	if err := checkLimits("update", t.Name, r.GetMaxAgeMs(), r.GetMaxBytes()); err != nil {
 		return nil, err

@@ -70,13 +70,13 @@ func (b *Book) Put(ctx context.Context, hour int64, page int, text []byte) error
 		case isBehind(err):
 			b.last[subject], err = newest(ctx, js, subject)
 		default:
-			return fmt.Errorf("store what pipelines use: %w", err)
+			return fmt.Errorf("store usage data: %w", err)
 		}
 		if err != nil {
-			return fmt.Errorf("store what pipelines use: %w", err)
+			return fmt.Errorf("store usage data: %w", err)
 		}
 	}
-	return errors.New("store what pipelines use: somebody else writes the same page")
+	return errors.New("store usage data: another process is writing the same page")
 }
 
 // note keeps where pages stand of this hour and the last ones.
@@ -162,7 +162,7 @@ func stream(ctx context.Context, nc *nats.Conn) (jetstream.Stream, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read what pipelines use: %w", err)
+		return nil, fmt.Errorf("read usage data: %w", err)
 	}
 	return s, nil
 }
@@ -177,20 +177,20 @@ func Read(ctx context.Context, nc *nats.Conn, hour int64, take func(*Row)) error
 		FilterSubjects: []string{root + strconv.FormatInt(hour, 10) + ".>"}, DeliverPolicy: jetstream.DeliverAllPolicy, InactiveThreshold: forgotten,
 	})
 	if err != nil {
-		return fmt.Errorf("read what pipelines use: %w", err)
+		return fmt.Errorf("read usage data: %w", err)
 	}
 	if c.CachedInfo().NumPending == 0 {
 		return nil
 	}
 	messages, err := c.Messages(jetstream.PullMaxMessages(readAhead))
 	if err != nil {
-		return fmt.Errorf("read what pipelines use: %w", err)
+		return fmt.Errorf("read usage data: %w", err)
 	}
 	defer messages.Stop()
 	for {
 		pending, err := readPage(ctx, messages, take)
 		if err != nil {
-			return fmt.Errorf("read what pipelines use: %w", err)
+			return fmt.Errorf("read usage data: %w", err)
 		}
 		if pending == 0 {
 			return nil

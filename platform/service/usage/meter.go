@@ -104,7 +104,7 @@ func (m *Meter) Run(ctx context.Context) {
 		m.read()
 		err := m.store(ctx, false)
 		if err != nil && ctx.Err() == nil && !failing {
-			m.options.Log.Warn("what pipelines use is not stored now, and stays to be stored", "error", err)
+			m.options.Log.Warn("failed to store usage data; retrying later", "error", err)
 		}
 		failing = err != nil
 	}

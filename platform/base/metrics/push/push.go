@@ -56,16 +56,17 @@ func Check(address string) error {
 func open(address string, o *Options) (target, error) {
 	u, err := url.Parse(address)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no address of a target: %w", address, err)
+		return nil, fmt.Errorf("invalid metrics target %q: %w", address, err)
 	}
 	port := map[string]string{"otlp+http": otlp.Port, "otlp+https": otlp.Port, "statsd": "8125", "datadog": "8125", "graphite": "2003"}[u.Scheme]
 	switch {
 	case u.Scheme == "log":
 		return &journal{log: o.Log}, nil
 	case port == "":
-		return nil, fmt.Errorf("%q is no address of a target: write log:, otlp+http://HOST:4318, otlp+https://…, statsd://HOST:8125, datadog://HOST:8125 or graphite://HOST:2003", address)
+		return nil, fmt.Errorf("invalid metrics target %q; use log:, otlp+http://HOST:4318, otlp+https://…, statsd://HOST:8125, datadog://HOST:8125 "+
+			"or graphite://HOST:2003", address)
 	case u.Hostname() == "":
-		return nil, fmt.Errorf("%q names no host: write %s://HOST:%s", address, u.Scheme, port)
+		return nil, fmt.Errorf("metrics target %q has no host; use %s://HOST:%s", address, u.Scheme, port)
 	}
 	if u.Port() != "" {
 		port = u.Port()
@@ -88,7 +89,7 @@ func Start(addresses []string, o Options) (stop func(), err error) {
 		o.Every = DefaultEvery
 	}
 	if o.Every < MinEvery {
-		return nil, fmt.Errorf("metrics every %v: %v is the least", o.Every, MinEvery)
+		return nil, fmt.Errorf("metrics interval %v is too short; the minimum is %v", o.Every, MinEvery)
 	}
 	if o.Clock == nil {
 		o.Clock = time.Now
@@ -130,7 +131,7 @@ func run(ctx context.Context, senders []*sender, o *Options) {
 		}
 		families, err := o.Gatherer.Gather()
 		if err != nil && len(families) == 0 {
-			o.Log.Warn("metrics cannot be gathered", "error", err)
+			o.Log.Warn("failed to gather metrics", "error", err)
 			continue
 		}
 		var all sync.WaitGroup
@@ -155,9 +156,9 @@ func (s *sender) send(families []*dto.MetricFamily, now time.Time) {
 	err := s.target.send(ctx, families, now)
 	switch {
 	case err != nil && !s.down:
-		s.o.Log.Warn("metrics are not taken; it is tried again each time", "target", s.name, "error", otlp.WithoutAddress(err))
+		s.o.Log.Warn("failed to push metrics; retrying at every interval", "target", s.name, "error", otlp.WithoutAddress(err))
 	case err == nil && s.down:
-		s.o.Log.Info("metrics are taken again", "target", s.name)
+		s.o.Log.Info("pushing metrics succeeded again", "target", s.name)
 	}
 	s.down = err != nil
 }

@@ -56,7 +56,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return err
 	}
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
-		return fmt.Errorf("an aggregate has one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("an aggregate requires one keyed input, got %d inputs with %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	in := ctx.Inputs[0]
 	out, folders, states, err := o.config.build(in, ctx.Key[0])
@@ -70,7 +70,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return err
 	}
 	if len(ctx.Outputs) > 0 && !ctx.Outputs[0].Equal(out) {
-		return fmt.Errorf("the plan gives %s, the operator %s; apply the pipeline again", ctx.Outputs[0], out)
+		return fmt.Errorf("the planned output %s differs from the operator's output %s; apply the pipeline again", ctx.Outputs[0], out)
 	}
 	o.out, o.folders, o.states, o.size = out, folders, len(states), rowsBytes
 	for i, f := range folders {
@@ -159,7 +159,7 @@ func (o *Operator) begin(b *batch.Batch) error {
 		return nil
 	}
 	if !o.config.Retracting {
-		return &native.RowError{Text: "a row takes back an earlier one, but the input was planned as inserts only; apply the pipeline again, so that the planner sees that the input is a changelog", Lasting: true}
+		return &native.RowError{Text: "received a retraction, but the input was planned as append-only; apply the pipeline again so that the input is planned as a changelog", Lasting: true}
 	}
 	w.signs = o.signs
 	return nil
@@ -171,7 +171,7 @@ func (o *Operator) countRow(i int) (before, after int64, err error) {
 	before = load(acc)
 	after = before + o.work.sign(i)
 	if after < 0 {
-		return 0, 0, &native.RowError{Text: "a row takes back one of a key that has no rows; the input is no consistent changelog"}
+		return 0, 0, &native.RowError{Text: "received a retraction for a key that has no rows; the input changelog is inconsistent"}
 	}
 	store(acc, after)
 	o.work.counted = i + 1

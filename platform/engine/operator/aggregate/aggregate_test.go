@@ -165,7 +165,7 @@ func TestATakenBackRowThatNeverCameFailsTheJob(t *testing.T) {
 	defer o.Close()
 	o.Process(0, operatortest.Of(1, int64(1), int64(5)))
 	for _, r := range []row{operatortest.Of(1, int64(2), int64(5)), operatortest.Of(1, int64(1), int64(6))} {
-		if err := o.Try(0, r.As(batch.Delete)); err == nil || !strings.Contains(err.Error(), "takes back") {
+		if err := o.Try(0, r.As(batch.Delete)); err == nil || !strings.Contains(err.Error(), "received a retraction") {
 			t.Errorf("%s: error is %v", r, err)
 		}
 	}
@@ -196,14 +196,14 @@ func TestWatermarksPassThrough(t *testing.T) {
 func TestConfigurationsThatCannotWorkAreRefusedWithTheWayOut(t *testing.T) {
 	in := native.Input{Schema: schema.MustParse("k:int64,v:int64,s:utf8,l:list<int64>")}
 	for config, want := range map[string]string{
-		`{}`: "there are no aggregates",
-		`{"aggregates":[{"fn":"median","column":"v","as":"m"}]}`:                                                    `"median" is unknown; the functions are`,
-		`{"aggregates":[{"fn":"sum","column":"w","as":"m"}]}`:                                                       `no column "w"; its columns are k, v, s, l`,
+		`{}`: "at least one aggregate is required",
+		`{"aggregates":[{"fn":"median","column":"v","as":"m"}]}`:                                                    `unknown aggregate function "median"; the supported functions are`,
+		`{"aggregates":[{"fn":"sum","column":"w","as":"m"}]}`:                                                       `column "w" not found in the input; the available columns are k, v, s, l`,
 		`{"aggregates":[{"fn":"sum","column":"s","as":"m"}]}`:                                                       "the column is utf8",
-		`{"aggregates":[{"fn":"max","column":"l","as":"m"}]}`:                                                       "min and max take",
-		`{"aggregates":[{"fn":"max","column":"s","as":"m"},{"fn":"max","column":"s","as":"n"}]}`:                    "max(s) is asked for twice",
+		`{"aggregates":[{"fn":"max","column":"l","as":"m"}]}`:                                                       "min and max accept",
+		`{"aggregates":[{"fn":"max","column":"s","as":"m"},{"fn":"max","column":"s","as":"n"}]}`:                    "duplicate aggregate max(s)",
 		`{"aggregates":[{"fn":"count"}]}`:                                                                           "add as: NAME",
-		`{"aggregates":[{"fn":"count","as":"k"}]}`:                                                                  "rename it by as:",
+		`{"aggregates":[{"fn":"count","as":"k"}]}`:                                                                  "rename it with as:",
 		`{"aggregates":[{"fn":"count","as":"n"}],"emit":"rows"}`:                                                    "updates or changelog",
 		`{"aggregates":[{"fn":"count","as":"n"}],"per":"hour"}`:                                                     "row or batch",
 		`{"aggregates":[{"fn":"count","as":"n"}],"every":"hour"}`:                                                   "unknown field",

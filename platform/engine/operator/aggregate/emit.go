@@ -146,7 +146,7 @@ func (o *Operator) gathered(n int) *batch.Batch {
 	o.enc.Put(buf.Bytes, o.key, keys, o.gather, n)
 	out.Keep(buf)
 	if _, err := frame.DecodeInto(o.key, buf.Bytes, o.columns[:len(keys)]); err != nil {
-		panic(fmt.Sprintf("aggregate: own block does not decode: %v", err))
+		panic(fmt.Sprintf("aggregate: decode internal block: %v", err))
 	}
 	o.finish(out, o.columns[:len(keys)], n)
 	return out

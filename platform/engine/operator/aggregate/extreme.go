@@ -81,12 +81,12 @@ func (e *extreme) fold(w *work, i int) error {
 	switch {
 	case count < 0:
 		e.uncount(w, i)
-		return &native.RowError{Text: fmt.Sprintf("%s: a row takes back a value of column %s that was never there; the input is no consistent changelog", e.aggregate.As, e.aggregate.Column)}
+		return &native.RowError{Text: fmt.Sprintf("%s: received a retraction for a value of column %s that was never added; the input changelog is inconsistent", e.aggregate.As, e.aggregate.Column)}
 	case count > 0:
 		e.entry = binary.LittleEndian.AppendUint64(e.entry[:0], uint64(count))
 		e.entry = append(e.entry, v...)
 		if err := w.backend.PutEntry(slot, e.values.state(), e.sub, e.entry); err != nil {
-			return fmt.Errorf("%s: keep a value of column %s: %w", e.aggregate.As, e.aggregate.Column, err)
+			return fmt.Errorf("%s: store a value of column %s: %w", e.aggregate.As, e.aggregate.Column, err)
 		}
 		if w.sign(i) > 0 {
 			return e.improve(w, w.keys[i], v)
@@ -131,7 +131,7 @@ func (e *extreme) keep(w *work, k uint32, v []byte) error {
 		return nil
 	}
 	if err := w.backend.Put(w.slots[k], e.text.state(), v); err != nil {
-		return fmt.Errorf("%s: keep the %s of column %s: %w", e.aggregate.As, e.aggregate.Fn, e.aggregate.Column, err)
+		return fmt.Errorf("%s: store the %s of column %s: %w", e.aggregate.As, e.aggregate.Fn, e.aggregate.Column, err)
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ func (e *extreme) read(w *work, k uint32, v *vector, at int) error {
 	case schema.Utf8, schema.Binary:
 		text, _ := w.backend.Get(w.slots[k], e.text.state())
 		if len(v.heap)+len(text) > MaxTextBytes {
-			return &native.RowError{Text: fmt.Sprintf("%s: the results of one batch have more than %d MiB of column %s; say per: batch, or shorten the values upstream", e.aggregate.As, MaxTextBytes>>20, e.aggregate.Column)}
+			return &native.RowError{Text: fmt.Sprintf("%s: the results of one batch exceed %d MiB in column %s; set per: batch, or shorten the values upstream", e.aggregate.As, MaxTextBytes>>20, e.aggregate.Column)}
 		}
 		v.bytes(at, text)
 	case schema.Decimal:

@@ -130,7 +130,7 @@ func (c *column) overflow(w *work, i int, limit string) error {
 func (c *column) uncount(w *work, i int) { bump(w.accs[w.keys[i]][c.offset:], -w.sign(i)) }
 
 func (c *column) over(limit string) error {
-	return &native.RowError{Text: fmt.Sprintf("%s: the %s of column %s leaves %s; cast it to a wider type or to decimal upstream", c.aggregate.As, c.aggregate.Fn, c.aggregate.Column, limit), Lasting: c.retracting}
+	return &native.RowError{Text: fmt.Sprintf("%s: the %s of column %s overflows %s; cast the column to a wider type or to decimal upstream", c.aggregate.As, c.aggregate.Fn, c.aggregate.Column, limit), Lasting: c.retracting}
 }
 
 // countRows counts rows, whatever is in them.
@@ -285,7 +285,7 @@ func (d *decimals) fold(w *work, i int) error {
 	}
 	sum, ok := loadWide(acc).Add(v)
 	if !ok || !sum.Fits(int128.MaxDigits) {
-		return d.overflow(w, i, "decimal's 38 digits")
+		return d.overflow(w, i, "the 38 digits of a decimal")
 	}
 	storeWide(acc, sum)
 	return nil
@@ -301,7 +301,7 @@ func (d *decimals) read(w *work, key uint32, v *vector, at int) error {
 	if d.mean {
 		sum, ok = sum.DivRound(int128.Of(load(w.accs[key][d.offset:])), d.scale-d.typ.Scale)
 		if !ok || !sum.Fits(int128.MaxDigits) {
-			return d.over("decimal's 38 digits")
+			return d.over("the 38 digits of a decimal")
 		}
 	}
 	v.decimal(at, sum)

@@ -60,7 +60,7 @@ func (o *Operator) fit() error {
 				n, most = len(e.sub), state.MaxEntryKeyBytes
 			}
 			if n > most {
-				return &native.RowError{Text: fmt.Sprintf("%s: a value of column %s has %d bytes, and %s keeps at most %d; shorten it upstream", e.aggregate.As, e.aggregate.Column, n, e.aggregate.Fn, most)}
+				return &native.RowError{Text: fmt.Sprintf("%s: a value of column %s has %d bytes, but %s supports at most %d; shorten the value upstream", e.aggregate.As, e.aggregate.Column, n, e.aggregate.Fn, most)}
 			}
 		}
 	}
@@ -86,7 +86,7 @@ func (o *Operator) takeBack() {
 		}
 		for i := n - 1; i >= 0; i-- {
 			if err := o.folders[o.order[at]].fold(w, i); err != nil {
-				panic("aggregate: what was added cannot be taken back: " + err.Error())
+				panic("aggregate: cannot undo a partially added batch: " + err.Error())
 			}
 		}
 	}

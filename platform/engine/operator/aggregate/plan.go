@@ -82,9 +82,9 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	}
 	switch {
 	case len(inputs) != 1:
-		return native.Plan{}, native.Refuse("name one", "an aggregate has one input, not %d", len(inputs))
+		return native.Plan{}, native.Refuse("specify exactly one input", "an aggregate requires one input, got %d", len(inputs))
 	case len(key) == 0:
-		return native.Plan{}, native.Refuse("add key: [column, …]", "an aggregate is kept per key, and no key is given")
+		return native.Plan{}, native.Refuse("add key: [column, …]", "an aggregate requires a key")
 	}
 	c.Retracting = inputs[0].Changelog
 	if err := c.complete(); err != nil {
@@ -111,13 +111,13 @@ func (c *Config) complete() error {
 	}
 	switch {
 	case c.Emit != Updates && c.Emit != Changelog:
-		return native.Refuse("say updates or changelog", "emit: %q is unknown", c.Emit)
+		return native.Refuse("use updates or changelog", "invalid value %q for emit", c.Emit)
 	case c.Per != PerRow && c.Per != PerBatch:
-		return native.Refuse("say row or batch", "per: %q is unknown", c.Per)
+		return native.Refuse("use row or batch", "invalid value %q for per", c.Per)
 	case len(c.Aggregates) == 0:
-		return native.Refuse(`add aggregates: [{fn: count, as: n}]`, "there are no aggregates")
+		return native.Refuse(`add aggregates: [{fn: count, as: n}]`, "at least one aggregate is required")
 	case len(c.Aggregates) > MaxAggregates:
-		return native.Refuse("split the operator in two", "there are %d aggregates, the limit is %d", len(c.Aggregates), MaxAggregates)
+		return native.Refuse("split the operator in two", "too many aggregates: %d (the limit is %d)", len(c.Aggregates), MaxAggregates)
 	}
 	return nil
 }
@@ -130,9 +130,9 @@ func (c *Config) build(in *schema.Schema, key []string) (*schema.Schema, []folde
 		i := in.Index(k)
 		switch {
 		case i < 0:
-			return nil, nil, nil, native.Refuse(columnsOf(in), "the input has no key column %q", k)
+			return nil, nil, nil, native.Refuse(columnsOf(in), "key column %q not found in the input", k)
 		case !in.Fields[i].Type.Kind.Keyable():
-			return nil, nil, nil, native.Refuse("choose a column of a plain type", "the column %s is %s, which cannot be a key", k, in.Fields[i].Type)
+			return nil, nil, nil, native.Refuse("use a column of a scalar type", "column %s has type %s, which cannot be used as a key", k, in.Fields[i].Type)
 		}
 		fields = append(fields, in.Fields[i])
 	}
@@ -141,7 +141,7 @@ func (c *Config) build(in *schema.Schema, key []string) (*schema.Schema, []folde
 	offset := rowsBytes
 	for _, a := range c.Aggregates {
 		if a.As == "" {
-			return nil, nil, nil, native.Refuse("add as: NAME", "the aggregate %s has no name", a.text())
+			return nil, nil, nil, native.Refuse("add as: NAME", "aggregate %s requires a name", a.text())
 		}
 		f, typ, err := c.folder(a, in, &states)
 		if err != nil {
@@ -154,14 +154,16 @@ func (c *Config) build(in *schema.Schema, key []string) (*schema.Schema, []folde
 	}
 	out, err := schema.New(fields...)
 	if err != nil {
-		return nil, nil, nil, native.Refuse("rename it by as:", "the output has %v", err)
+		return nil, nil, nil, native.Refuse("rename it with as:", "invalid output schema: %v", err)
 	}
 	return out, folders, states, nil
 }
 
 func (a *Aggregate) text() string { return fmt.Sprintf("%s(%s)", a.Fn, a.Column) }
 
-func columnsOf(s *schema.Schema) string { return "its columns are " + strings.Join(s.Names(), ", ") }
+func columnsOf(s *schema.Schema) string {
+	return "the available columns are " + strings.Join(s.Names(), ", ")
+}
 
 // folder chooses the implementation of one aggregate by the column's type.
 func (c *Config) folder(a Aggregate, in *schema.Schema, states *[]jobgraph.State) (folder, schema.Type, error) {
@@ -170,7 +172,7 @@ func (c *Config) folder(a Aggregate, in *schema.Schema, states *[]jobgraph.State
 	}
 	at := in.Index(a.Column)
 	if at < 0 {
-		return nil, schema.Type{}, native.Refuse(columnsOf(in), "%s: the input has no column %q", a.text(), a.Column)
+		return nil, schema.Type{}, native.Refuse(columnsOf(in), "%s: column %q not found in the input", a.text(), a.Column)
 	}
 	typ := in.Fields[at].Type
 	kind := typ.Kind
@@ -185,7 +187,7 @@ func (c *Config) folder(a Aggregate, in *schema.Schema, states *[]jobgraph.State
 		return &countValues{base}, schema.Of(schema.Int64), nil
 	case Sum, Avg:
 		if !numeric {
-			return nil, typ, native.Refuse("sum and avg take integers, floats and decimals; project with a cast upstream", "%s: the column is %s", a.text(), typ)
+			return nil, typ, native.Refuse("sum and avg accept integers, floats and decimals; cast the column upstream", "%s: unsupported column type %s", a.text(), typ)
 		}
 		switch {
 		case a.Fn == Sum && kind.Integer():
@@ -203,14 +205,14 @@ func (c *Config) folder(a Aggregate, in *schema.Schema, states *[]jobgraph.State
 		}
 	case Min, Max:
 		if kind == schema.Bool || kind.Nested() {
-			return nil, typ, native.Refuse("min and max take numbers, text, bytes and times", "%s: the column is %s", a.text(), typ)
+			return nil, typ, native.Refuse("min and max accept numbers, strings, bytes and timestamps", "%s: unsupported column type %s", a.text(), typ)
 		}
 		if slices.ContainsFunc(*states, func(s jobgraph.State) bool { return strings.HasPrefix(s.Name, a.text()+".") }) {
-			return nil, typ, native.Refuse("leave one out; a project downstream can give it a second name", "%s is asked for twice", a.text())
+			return nil, typ, native.Refuse("remove one; to output it under two names, add a project operator downstream", "duplicate aggregate %s", a.text())
 		}
 		return c.extreme(base, states), result(typ), nil
 	}
-	return nil, typ, native.Refuse("the functions are count, sum, min, max, avg", "the aggregate function %q is unknown", a.Fn)
+	return nil, typ, native.Refuse("the supported functions are count, sum, min, max and avg", "unknown aggregate function %q", a.Fn)
 }
 
 // extreme declares the states of a minimum or maximum: of text its value, and

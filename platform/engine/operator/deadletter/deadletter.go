@@ -145,7 +145,7 @@ func Shorten(b *batch.Batch, row int) *batch.Batch {
 	for i := range b.Columns {
 		switch to := short.Column(i); i {
 		case colReason:
-			to.AppendString(fmt.Sprintf("%s (the record, %d bytes, is too large for a dead letter and left out of it)", b.Columns[i].StringAt(row), size))
+			to.AppendString(fmt.Sprintf("%s (the record is omitted from this dead letter because it is too large: %d bytes)", b.Columns[i].StringAt(row), size))
 		case colKey, colValue:
 			to.AppendNull()
 		case colDecoded:

@@ -271,7 +271,8 @@ type MemoryError struct {
 
 func (e *MemoryError) Error() string {
 	// Short, because a status shows the beginning of a long text.
-	return fmt.Sprintf("namespace %s needs %s of guests' memory on this worker, and its limit is %s: weir namespace limit %s --memory %[2]s",
+	return fmt.Sprintf("namespace %s requires %s of Wasm memory on this worker, but its limit is %s; raise the limit with: weir namespace limit "+
+		"%s --memory %[2]s",
 		e.Namespace, mib(e.Reserved+e.Wanted), mib(e.Limit), e.Namespace)
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -96,7 +97,7 @@ func (c *committer) barrier(checkpoint uint64, ts []connector.Transaction) (carr
 	}
 	c.mu.Unlock()
 	if waiting >= maxCarried {
-		return nil, nil, fmt.Errorf("%d checkpoints in a row were prepared and not committed: find out why they do not finish", waiting)
+		return nil, nil, fmt.Errorf("%d consecutive checkpoints were prepared but not committed; check why checkpoints do not complete", waiting)
 	}
 	c.prepared(checkpoint, ts, &carried)
 	return carried, ready, nil
@@ -244,7 +245,7 @@ func (c *committer) publish(ctx context.Context, e *epoch) error {
 		if err != nil || !lost {
 			return err
 		}
-		c.ctx.Log.Warn("the machine of the log was started anew: output that it may have lost is published again where it is not there", "checkpoint", e.checkpoint)
+		c.ctx.Log.Warn("the NATS host restarted; republishing any output that it lost", "checkpoint", e.checkpoint)
 	}
 }
 
@@ -256,12 +257,13 @@ func (c *committer) showAll(ctx context.Context, e *epoch) error {
 			return err
 		}
 		failing := time.Now()
-		for wait := firstRetry; ; wait = min(2*wait, longestWait) {
+		retry := backoff.Policy{Initial: firstRetry, Max: longestWait}.Start()
+		for retried := false; ; retried = true {
 			answer.Begin()
 			err := c.show(ctx, t)
 			answer.End()
 			if err == nil {
-				if wait > firstRetry {
+				if retried {
 					c.ctx.Meter.Hear("")
 				}
 				break
@@ -270,12 +272,13 @@ func (c *committer) showAll(ctx context.Context, e *epoch) error {
 				return err
 			}
 			if c.late(failing) {
-				return fmt.Errorf("the job is to stop, and for %s its output could not be published: %w", lastTries, err)
+				return fmt.Errorf("the job is stopping, but its output could not be published within %s: %w", lastTries, err)
 			}
+			wait := retry.Next()
 			c.ctx.Meter.Hear(err.Error())
-			c.ctx.Log.Warn("publishing committed output failed and is tried again", "checkpoint", t.Checkpoint, "writer", t.Writer, "in", wait, "error", err)
-			if err := sleep(ctx, wait); err != nil {
-				return err
+			c.ctx.Log.Warn("failed to publish committed output; retrying", "checkpoint", t.Checkpoint, "writer", t.Writer, "in", wait, "error", err)
+			if !backoff.Sleep(ctx, wait) {
+				return context.Cause(ctx)
 			}
 		}
 		if err := failpoint.Hit(failpoint.SinkPublished); err != nil {
@@ -283,15 +286,4 @@ func (c *committer) showAll(ctx context.Context, e *epoch) error {
 		}
 	}
 	return nil
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
 }

@@ -123,14 +123,14 @@ func readItems(items []snapshot.Item, task, parallelism int) (txns []connector.T
 		switch it.Kind {
 		case KindWriterState:
 			if len(it.Data) < 2 {
-				return nil, nil, fmt.Errorf("restore state of writer %s: it has no state", it.Key)
+				return nil, nil, fmt.Errorf("restore state of writer %s: the writer is stateless", it.Key)
 			}
 			var owner connector.WriterID
 			if err := json.Unmarshal(it.Data[0], &owner); err != nil {
 				return nil, nil, fmt.Errorf("restore state of writer %s: %w", it.Key, err)
 			}
 			if owner.Task < 0 {
-				return nil, nil, fmt.Errorf("restore state of writer %s: task %d", it.Key, owner.Task)
+				return nil, nil, fmt.Errorf("restore state of writer %s: invalid task %d", it.Key, owner.Task)
 			}
 			if owner.Task%parallelism == task {
 				state := it.Data[1]
@@ -152,7 +152,7 @@ func readItems(items []snapshot.Item, task, parallelism int) (txns []connector.T
 
 func readTransactions(it snapshot.Item) ([]connector.Transaction, error) {
 	if len(it.Data) == 0 {
-		return nil, fmt.Errorf("it is empty")
+		return nil, fmt.Errorf("the item is empty")
 	}
 	var headers []txnHeader
 	var err error
@@ -171,13 +171,13 @@ func readTransactions(it snapshot.Item) ([]connector.Transaction, error) {
 	for i, h := range headers {
 		chunks, more, ok := h.joined(rest)
 		if !ok {
-			return nil, fmt.Errorf("checkpoint %d has %d chunks, %d are left", h.Checkpoint, h.Chunks, len(rest))
+			return nil, fmt.Errorf("checkpoint %d has %d chunks, but only %d remain", h.Checkpoint, h.Chunks, len(rest))
 		}
 		txns[i] = connector.Transaction{Writer: h.Writer, Checkpoint: h.Checkpoint, Meta: h.Meta, Chunks: chunks}
 		rest = more
 	}
 	if len(rest) > 0 {
-		return nil, fmt.Errorf("%d chunks belong to no transaction", len(rest))
+		return nil, fmt.Errorf("%d chunks do not belong to any transaction", len(rest))
 	}
 	return txns, nil
 }

@@ -47,7 +47,7 @@ type letters struct {
 	sink connector.Sink
 }
 
-var errNoLetters = errors.New("the pipeline has no dead letters")
+var errNoLetters = errors.New("the pipeline has no dead-letter sink")
 
 // open gives the sink of dead letters.
 func (l *letters) open(ctx context.Context) (connector.Sink, error) {
@@ -61,11 +61,11 @@ func (l *letters) open(ctx context.Context) (connector.Sink, error) {
 	}
 	var c Config
 	if err := json.Unmarshal(l.ctx.DeadLetters, &c); err != nil {
-		return nil, fmt.Errorf("read the configuration of dead letters: %w", err)
+		return nil, fmt.Errorf("read dead-letter configuration: %w", err)
 	}
 	s, err := l.deps.Open(ctx, c.Connector, c.Options, deadletter.Schema, connector.SinkPlan{Guarantee: l.guarantee})
 	if err != nil {
-		return nil, fmt.Errorf("open the sink of dead letters: %w", err)
+		return nil, fmt.Errorf("open dead-letter sink: %w", err)
 	}
 	l.sink = s
 	return s, nil
@@ -84,7 +84,7 @@ func (l *letters) take(ctx context.Context, b *batch.Batch, refused *connector.R
 		}
 		id := connector.WriterID{Pipeline: l.ctx.PipelineUID, Sink: l.ctx.Operator + lettersSuffix, Task: l.ctx.Task}
 		if l.writer, err = s.Open(ctx, id); err != nil {
-			return fmt.Errorf("open the writer of dead letters: %w", err)
+			return fmt.Errorf("open dead-letter writer: %w", err)
 		}
 		l.dead = deadletter.NewWriter(l.ctx.Identity, 0, letterbox{l.writer})
 	}
@@ -136,7 +136,7 @@ func (l *letters) publish(ctx context.Context, t connector.Transaction) error {
 		if t.Doubt == connector.AssumePublished {
 			return nil
 		}
-		return fmt.Errorf("%w: %w any more, to which some of checkpoint %d belong", connector.ErrUnpublishable, err, t.Checkpoint)
+		return fmt.Errorf("%w: %w anymore, but checkpoint %d contains dead letters", connector.ErrUnpublishable, err, t.Checkpoint)
 	}
 	if err != nil {
 		return err

@@ -3,7 +3,7 @@ package sink
 import "github.com/weirstream/weir/platform/record/connector"
 
 // silent is what people hear of a server that takes long, before a connector knows more.
-const silent = "no answer yet"
+const silent = "waiting for a response"
 
 // count adds what the writer has sent at once; the lock is held.
 func (o *Operator) count() {

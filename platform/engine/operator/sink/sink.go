@@ -136,7 +136,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		}
 	}
 	if ctx.Doubt != connector.Undecided && len(restored) > 0 {
-		ctx.Log.Warn("output of which nothing tells whether it is visible is treated as the resume said", "checkpoint", ctx.RestoredFrom, "decision", string(ctx.Doubt))
+		ctx.Log.Warn("handling in-doubt output as specified by the resume command", "checkpoint", ctx.RestoredFrom, "decision", string(ctx.Doubt))
 		for i := range restored {
 			restored[i].Doubt = ctx.Doubt
 		}
@@ -319,7 +319,7 @@ func (o *Operator) store() error {
 	}
 	lost, err := onDisk(o.background)
 	if lost {
-		return errors.New("the machine of the log was started anew, and may have lost output: it is written again from the last checkpoint")
+		return errors.New("the NATS host restarted and may have lost output; rewriting it from the last checkpoint")
 	}
 	return err
 }

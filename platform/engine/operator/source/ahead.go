@@ -44,7 +44,7 @@ func (o *Operator) withoutAhead(b *batch.Batch, bound int64) (*batch.Batch, int6
 }
 
 func (o *Operator) tooFar(at int64) string {
-	return fmt.Sprintf("its event time %s is more than %s ahead of the clock (event_time.max_ahead)",
+	return fmt.Sprintf("event time %s is more than %s in the future (event_time.max_ahead)",
 		time.UnixMicro(at).UTC().Format(time.RFC3339), o.maxAhead())
 }
 
@@ -62,11 +62,11 @@ func (o *Operator) maxAhead() string {
 
 // warnAhead shows in the pipeline's status what happened to such rows.
 func (o *Operator) warnAhead(furthest int64) {
-	became := "they are dead letters"
+	became := "they were sent to the dead letters"
 	if o.dead == nil {
-		became = "they were passed on, but no window closes for them"
+		became = "they were processed but did not advance the watermark"
 	}
 	o.ctx.Meter.Problem.Store(&operator.Problem{Micros: o.ctx.Clock(), Text: fmt.Sprintf(
-		"records dated more than %s ahead of the clock: %d, the last one %s; %s (event_time.max_ahead sets the limit)",
+		"records with an event time more than %s in the future: %d, most recently %s; %s (event_time.max_ahead sets the limit)",
 		o.maxAhead(), o.ahead, time.UnixMicro(furthest).UTC().Format(time.RFC3339), became)})
 }

@@ -17,8 +17,8 @@ func TestARecordFromFarAheadOfTheClockMovesNoWatermark(t *testing.T) {
 		letters      int
 		warning      string
 	}{
-		{"dead letters", `{"event_time":"at","max_ahead_ms":3600000,"dead_letters":true}`, []int64{1, 3, 4}, 1, "they are dead letters"},
-		{"none", `{"event_time":"at","max_ahead_ms":3600000}`, []int64{1, 2, 3, 4}, 0, "no window closes for them"},
+		{"dead letters", `{"event_time":"at","max_ahead_ms":3600000,"dead_letters":true}`, []int64{1, 3, 4}, 1, "they were sent to the dead letters"},
+		{"none", `{"event_time":"at","max_ahead_ms":3600000}`, []int64{1, 2, 3, 4}, 0, "did not advance the watermark"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := newScript(1)
@@ -38,7 +38,7 @@ func TestARecordFromFarAheadOfTheClockMovesNoWatermark(t *testing.T) {
 				t.Errorf("dead letters %q", r.dead)
 			}
 			p := r.ctx.Meter.Problem.Load()
-			if p == nil || !strings.Contains(p.Text, "records dated more than 1h ahead of the clock: 1, the last one "+when) || !strings.Contains(p.Text, c.warning) {
+			if p == nil || !strings.Contains(p.Text, "records with an event time more than 1h in the future: 1, most recently "+when) || !strings.Contains(p.Text, c.warning) {
 				t.Errorf("the status says %+v", p)
 			}
 		})

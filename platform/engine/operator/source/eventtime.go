@@ -38,7 +38,7 @@ func (o *Operator) eventTimes(b *batch.Batch) (*batch.Batch, int64, error) {
 	return b, latest, nil
 }
 
-const nullTime = "its event time is null"
+const nullTime = "the event time is null"
 
 func (o *Operator) dropNulls(b *batch.Batch, c *frame.Column) (*batch.Batch, error) {
 	return o.refuse(b, func(row int) bool { return c.Null(row) && !o.deletesKey(b, row) }, func(int) (string, error) {
@@ -91,7 +91,7 @@ func (o *Operator) refuse(b *batch.Batch, bad func(row int) bool, reason func(ro
 type errNullTime string
 
 func (e errNullTime) Error() string {
-	return "a row has no event time: column " + string(e) + " is null; declare it without nulls, or send such rows to dead letters"
+	return "a row has no event time: column " + string(e) + " is null; make the column non-nullable, or send such rows to the dead letters"
 }
 
 // UserFault marks the error for whoever decides about restarts.

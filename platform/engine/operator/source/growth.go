@@ -45,7 +45,7 @@ func (g *growth) look(ctx context.Context, o *Operator, source connector.Discove
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("look for new splits: %w", err)
+			return fmt.Errorf("discover new splits: %w", err)
 		}
 		for i := listed; i < len(all); i++ {
 			if i%o.ctx.Parallelism != o.ctx.Task {
@@ -60,7 +60,7 @@ func (g *growth) look(ctx context.Context, o *Operator, source connector.Discove
 			g.mu.Lock()
 			g.found = append(g.found, s)
 			g.mu.Unlock()
-			o.ctx.Log.Info("a new split is read", "split", s.id)
+			o.ctx.Log.Info("reading a new split", "split", s.id)
 			o.ctx.Wake()
 		}
 		listed = max(listed, len(all))

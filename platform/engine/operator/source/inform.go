@@ -45,7 +45,7 @@ func newInformer(ctx context.Context, s connector.Source, log *slog.Logger) *inf
 			}
 			if at := i.latest(); at != nil {
 				if err := source.Inform(ctx, at); err != nil && ctx.Err() == nil {
-					log.Warn("how far the source was read cannot be shown outside", "error", err)
+					log.Warn("failed to report committed positions to the source system", "error", err)
 				}
 			}
 		}

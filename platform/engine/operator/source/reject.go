@@ -23,7 +23,7 @@ func (o *Operator) reject(rejected []connector.Rejected) error {
 			return &RecordError{fmt.Sprintf("cannot continue past the record at %s: %s", r.Position, r.Reason)}
 		}
 		if o.dead == nil {
-			return &RecordError{fmt.Sprintf("record at %s cannot be decoded (errors: dead_letter would send it to the dead letters): %s", r.Position, r.Reason)}
+			return &RecordError{fmt.Sprintf("cannot decode the record at %s (set errors: dead_letter to skip such records): %s", r.Position, r.Reason)}
 		}
 		o.ctx.Meter.DeadLetters.Add(1)
 		raw := r.Record

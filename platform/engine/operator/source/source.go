@@ -117,10 +117,10 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	rows := ctx.Outputs[Rows]
 	if name := o.config.EventTime; name != "" {
 		if o.column = rows.Index(name); o.column < 0 {
-			return fmt.Errorf("event time column %q: the source has %v", name, rows.Names())
+			return fmt.Errorf("event time column %q not found; the source has the columns %v", name, rows.Names())
 		}
 		if t := rows.Fields[o.column].Type; t.Kind != schema.Timestamp {
-			return fmt.Errorf("event time column %q is %s: declare it timestamp", name, t)
+			return fmt.Errorf("event time column %q has type %s, expected timestamp", name, t)
 		}
 	}
 	if o.config.Declared != nil {
@@ -136,7 +136,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	background, stop := ctx.Life(connector.Heard(connector.For(context.Background(), who), ctx.Meter.Hear))
 	o.stop = stop
 	defer func() { err = operator.Unless(background, err) }()
-	answer := operator.NewWait(ctx.Meter, "no answer yet")
+	answer := operator.NewWait(ctx.Meter, "waiting for a response")
 	answer.Begin()
 	defer answer.End()
 	if o.source, err = o.deps.Open(background, o.config.Connector, o.config.Options, rows); err != nil {
@@ -148,7 +148,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.config.Hold != "" {
 		s, ok := o.source.(connector.Holder)
 		if !ok {
-			return fmt.Errorf("a source of %s cannot wait", o.config.Connector)
+			return fmt.Errorf("source connector %s does not support waiting at a position", o.config.Connector)
 		}
 		if err := s.Hold(o.config.Hold); err != nil {
 			return err
@@ -322,7 +322,7 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 		o.ctx.Meter.Problem.Store(&operator.Problem{Text: f.Warning, Micros: now})
 	}
 	if f.Skipped != nil {
-		o.ctx.Meter.Problem.Store(&operator.Problem{Text: "records were lost and skipped, as configured: " + f.Skipped.Error(), Micros: now})
+		o.ctx.Meter.Problem.Store(&operator.Problem{Text: "skipped lost records, as configured: " + f.Skipped.Error(), Micros: now})
 	}
 	o.ctx.Meter.BytesIn.Add(uint64(f.Bytes))
 	if f.Stored != 0 {

@@ -303,7 +303,7 @@ func (s *split) item() (*snapshot.Item, error) {
 
 func readProgress(item snapshot.Item) (progress, error) {
 	if len(item.Data) != 1 {
-		return progress{}, fmt.Errorf("%d parts, want one", len(item.Data))
+		return progress{}, fmt.Errorf("expected one part, got %d", len(item.Data))
 	}
 	var p storedProgress
 	if err := json.Unmarshal(item.Data[0], &p); err != nil {

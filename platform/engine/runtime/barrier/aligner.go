@@ -48,11 +48,11 @@ func (a *Aligner) OnElement(channel int) Decision {
 func (a *Aligner) OnBarrier(channel int, b element.Barrier) (Decision, error) {
 	switch {
 	case a.ended[channel]:
-		return Process, fmt.Errorf("barrier %d on channel %d after its end", b.ID, channel)
+		return Process, fmt.Errorf("received barrier %d on channel %d after the end of input", b.ID, channel)
 	case a.active && a.passed[channel]:
 		return Hold, nil
 	case a.active && b.ID != a.current.ID:
-		return Process, fmt.Errorf("barrier %d on channel %d while %d is being aligned", b.ID, channel, a.current.ID)
+		return Process, fmt.Errorf("received barrier %d on channel %d while aligning barrier %d", b.ID, channel, a.current.ID)
 	}
 	if !a.active {
 		a.begin(b)

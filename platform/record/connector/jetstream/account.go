@@ -166,14 +166,14 @@ func (a *account) encoded() map[string]connector.Position {
 // Why messages are gone before they were read: while a reader goes on, or since the
 // position that a restart begins at. What was read behind that has to be read again.
 const (
-	behindReader     = "purged, or its limits are too tight for this reader's lag"
-	behindCheckpoint = "purged, or its limits keep them for less time than it takes from one checkpoint to the next and through a restart, which reads again from the last checkpoint: " +
-		"let the topic keep more, or take checkpoints more often"
+	behindReader     = "the topic was purged, or its retention limits are too low for this reader's lag"
+	behindCheckpoint = "the topic was purged, or its retention is shorter than a checkpoint interval plus a restart, which rereads from the " +
+		"last checkpoint; increase the retention or checkpoint more often"
 )
 
 // unread says that messages were dropped before they were read.
 func (t Topic) unread(partition int, from, to, messages uint64, why string) *connector.DataLost {
-	return t.lost(partition, from, to, fmt.Sprintf("%d messages in there were dropped from stream %s before they were read: %s",
+	return t.lost(partition, from, to, fmt.Sprintf("%d messages in this range were removed from stream %s before they were read: %s",
 		messages, t.Stream, why))
 }
 
@@ -190,7 +190,7 @@ func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) m
 	}
 	missing, last, err := a.settle(ctx)
 	if err != nil {
-		s.cfg.Log.Warn("positions are held against their stream one by one", "topic", s.cfg.Topic.Name, "error", err)
+		s.cfg.Log.Warn("verifying each position against the stream separately", "topic", s.cfg.Topic.Name, "error", err)
 		return at
 	}
 	s.sound = a.sound

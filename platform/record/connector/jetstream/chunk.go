@@ -35,7 +35,7 @@ const (
 	flagTime
 )
 
-var errChunk = errors.New("damaged chunk of a transaction")
+var errChunk = errors.New("corrupt transaction chunk")
 
 func appendChunkHeader(dst []byte, kind byte, partition int) []byte {
 	return append(dst, kind, 0, byte(partition), byte(partition>>8), 0, 0, 0, 0)
@@ -147,7 +147,7 @@ func (m txnMark) String() string {
 }
 
 func parseTxnMark(text string) (txnMark, error) {
-	bad := fmt.Errorf("header %s: %.60q is not checkpoint;chunk/chunks;digest", headerTxn, text)
+	bad := fmt.Errorf("header %s: invalid value %.60q, expected checkpoint;chunk/chunks;digest", headerTxn, text)
 	parts := strings.Split(text, ";")
 	if len(parts) != 3 {
 		return txnMark{}, bad
@@ -179,7 +179,7 @@ type txnMeta struct {
 func parseTxnMeta(data []byte) (txnMeta, error) {
 	var m txnMeta
 	if err := json.Unmarshal(data, &m); err != nil {
-		return m, fmt.Errorf("transaction's note: %w", err)
+		return m, fmt.Errorf("transaction metadata: %w", err)
 	}
 	return m, nil
 }

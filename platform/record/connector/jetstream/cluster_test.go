@@ -249,5 +249,5 @@ func TestAStreamThatComesBackIsAwaitedAndOneThatDoesNotIsGone(t *testing.T) {
 		t.Fatal(err)
 	}
 	away.Store(true)
-	wantLost(t, nextError(t, r), 3, 0, "is gone")
+	wantLost(t, nextError(t, r), 3, 0, "no longer exists")
 }

@@ -85,7 +85,7 @@ func (d *decoding) append(r *record, sequence uint64, row int32) error {
 	case d.raw && d.decoder == nil:
 		appendRaw(d.builder, r)
 	case d.decoder == nil:
-		return fmt.Errorf("it is no frame of typed columns, and the source has no format to decode it: set format")
+		return fmt.Errorf("the record is not a frame of typed columns, and the source has no format to decode it; set format")
 	default:
 		rec := format.Record{Key: r.key, Value: r.value, TimeMicros: r.timeMicros, Headers: r.headers}
 		if d.changes != nil {

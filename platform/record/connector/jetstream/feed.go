@@ -45,7 +45,7 @@ type feed struct {
 }
 
 // errQuiet says that nothing came for a while.
-var errQuiet = errors.New("nothing came")
+var errQuiet = errors.New("no message received")
 
 func openFeed(ctx context.Context, nc *nats.Conn, t Topic, partition int, from startAt) (*feed, error) {
 	f := &feed{nc: nc, topic: t, partition: partition, timer: time.NewTimer(time.Hour)}

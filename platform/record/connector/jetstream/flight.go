@@ -130,7 +130,7 @@ func (f *flight) wait(ctx context.Context) error {
 		return nil
 	}
 	defer f.mu.Unlock()
-	f.fail(fmt.Errorf("%d messages were sent and none acknowledged for %s: is the NATS server reachable?", f.next-f.oldest, ackTimeout))
+	f.fail(fmt.Errorf("none of %d pending messages was acknowledged within %s; check that the NATS server is reachable", f.next-f.oldest, ackTimeout))
 	return f.err
 }
 
@@ -226,7 +226,7 @@ func ackError(m *nats.Msg) error {
 // readAck gives the sequence under which a message was stored.
 func readAck(m *nats.Msg) (uint64, error) {
 	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
-		return 0, fmt.Errorf("nothing stores what is published: %w", ErrNoTopic)
+		return 0, fmt.Errorf("no stream is listening on the subject: %w", ErrNoTopic)
 	}
 	var ack struct {
 		apiError
@@ -237,13 +237,13 @@ func readAck(m *nats.Msg) (uint64, error) {
 		return 0, fmt.Errorf("read acknowledgement: %w", err)
 	}
 	if ack.Error != nil && ack.Error.ErrorCode == noSpace {
-		return 0, fmt.Errorf("stream refused a message: %w", ErrFull)
+		return 0, fmt.Errorf("the stream rejected a message: %w", ErrFull)
 	}
 	if ack.Error != nil {
-		return 0, fmt.Errorf("stream refused a message: %w", ack.Error)
+		return 0, fmt.Errorf("the stream rejected a message: %w", ack.Error)
 	}
 	if ack.Stream == "" {
-		return 0, errors.New("read acknowledgement: it names no stream")
+		return 0, errors.New("read acknowledgement: the stream name is missing")
 	}
 	return ack.Sequence, nil
 }

@@ -155,7 +155,7 @@ func TestRecordsDroppedUnreadAreFoundWhicheverPartitionTheyWereOf(t *testing.T) 
 	if !errors.As(context.Cause(ctx), &lost) || lost.From == 0 || lost.To > published {
 		t.Fatal(context.Cause(ctx))
 	}
-	if _, err := fmt.Sscanf(lost.Reason, "%d messages in there were dropped", &missing); err != nil || missing == 0 || missing > published-got.Load() {
+	if _, err := fmt.Sscanf(lost.Reason, "%d messages in this range were removed", &missing); err != nil || missing == 0 || missing > published-got.Load() {
 		t.Errorf("%d of %d records came: %v", got.Load(), published, lost)
 	}
 }
@@ -214,7 +214,7 @@ func TestALossInAPartitionThatIsQuietIsToldWhileTheOthersGoOn(t *testing.T) {
 		}
 		going.Wait()
 		var lost *connector.DataLost
-		if !errors.As(context.Cause(ctx), &lost) || !strings.Contains(lost.Reason, fmt.Sprintf("%d messages in there were dropped", firstFeed)) {
+		if !errors.As(context.Cause(ctx), &lost) || !strings.Contains(lost.Reason, fmt.Sprintf("%d messages in this range were removed", firstFeed)) {
 			t.Errorf("%d tasks: %v", tasks, context.Cause(ctx))
 		}
 	}
@@ -240,7 +240,7 @@ func TestFewerMessagesThanWaitedForAPartitionAreDataLost(t *testing.T) {
 	f.Batch.Release()
 	numbered(t, p, key[0], 31, 31)
 	_, err = readOn(t, r)
-	wantLost(t, err, 32, 50, "9 messages in there were dropped")
+	wantLost(t, err, 32, 50, "9 messages in this range were removed")
 }
 
 func TestPositionsOfAllPartitionsTellTogetherThatEverythingWasRead(t *testing.T) {
@@ -347,7 +347,7 @@ func TestTasksThatShareThePartitionsFindTogetherWhatIsMissing(t *testing.T) {
 	reading.Wait()
 	var lost *connector.DataLost // behind what was known to be whole before
 	if err := context.Cause(ctx); !errors.As(err, &lost) || lost.From > 6+firstFeed || lost.To > 6+2*firstFeed ||
-		!strings.Contains(lost.Reason, fmt.Sprintf("%d messages in there were dropped", firstFeed)) {
+		!strings.Contains(lost.Reason, fmt.Sprintf("%d messages in this range were removed", firstFeed)) {
 		t.Error(err)
 	}
 }
@@ -396,7 +396,7 @@ func TestARestartNeedsWhatCameSinceItsCheckpointAndNothingBefore(t *testing.T) {
 		read(3)
 		purge(t, nc, topic)
 		var lost *connector.DataLost
-		if err := restart(before); !errors.As(err, &lost) || lost.From != 5 || lost.To != 7 || !strings.Contains(lost.Reason, "reads again from the last checkpoint") {
+		if err := restart(before); !errors.As(err, &lost) || lost.From != 5 || lost.To != 7 || !strings.Contains(lost.Reason, "rereads from the last checkpoint") {
 			t.Errorf("%d partitions, three read since: %v", partitions, err)
 		}
 		if err := restart(checkpoint()); err != nil {

@@ -25,7 +25,7 @@ type place struct {
 }
 
 // errHold says that a text is no hold.
-var errHold = errors.New("no place at which readers wait")
+var errHold = errors.New("invalid hold position")
 
 // Hold writes positions, by split, as the places at which others are to wait.
 func Hold(at map[string]connector.Position) (string, error) {

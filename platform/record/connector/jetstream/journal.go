@@ -30,7 +30,7 @@ type JournalEntry struct {
 }
 
 // ErrOvertaken says that somebody else has written to a journal meanwhile.
-var ErrOvertaken = errors.New("somebody else was faster")
+var ErrOvertaken = errors.New("concurrent write conflict")
 
 // NewJournal names a journal of a topic. The name is a writer's token: letters, digits, _ and -.
 func NewJournal(nc *nats.Conn, t Topic, name string) *Journal {
@@ -76,7 +76,7 @@ func storeAfter(ctx context.Context, nc *nats.Conn, subject string, after uint64
 	h := nats.Header{headerExpect: {strconv.FormatUint(after, 10)}}
 	answer, err := nc.RequestMsgWithContext(ctx, &nats.Msg{Subject: subject, Header: h, Data: data})
 	if errors.Is(err, nats.ErrNoResponders) {
-		return 0, fmt.Errorf("nothing stores what is published: %w", ErrNoTopic)
+		return 0, fmt.Errorf("no stream is listening on the subject: %w", ErrNoTopic)
 	}
 	if err == nil {
 		sequence, err = readAck(answer)

@@ -21,11 +21,11 @@ const (
 )
 
 // errTooLarge marks messages that the server would refuse however often they come.
-var errTooLarge = errors.New("it does not fit into a message")
+var errTooLarge = errors.New("the record exceeds the maximum message size")
 
 // tooLarge refuses a message that the server would.
 func tooLarge(size int, limit int64) error {
-	return fmt.Errorf("%w: it takes %d bytes, the NATS server's limit is %d: make the record smaller or raise max_payload", errTooLarge, size, limit)
+	return fmt.Errorf("%w: it has %d bytes, and the NATS server's limit is %d; make the record smaller or raise max_payload", errTooLarge, size, limit)
 }
 
 // CheckRecord refuses a record that no topic of layout records takes.
@@ -46,7 +46,7 @@ func checkRecord(r record, limit int64) error {
 	setRecord(h, r, true)
 	size := headerBytes(h) + markBytes
 	if size > mostHeaderBytes {
-		return fmt.Errorf("%w: key and headers of a record stand in the message's headers, where these take %d bytes and %d have room: shorten them, or write to a topic of layout %s",
+		return fmt.Errorf("%w: its key and headers take %d bytes of message headers (the limit is %d); shorten them, or write to a topic with layout %s",
 			errTooLarge, size, mostHeaderBytes, Frames)
 	}
 	if size += len(r.value); int64(size) > limit {

@@ -88,7 +88,7 @@ func TestAPurgedStreamIsDataLostWithItsRange(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = src.Open(t.Context(), connector.Split{ID: "0"}, at)
-	wantLost(t, err, 3, 4, "begins at 5")
+	wantLost(t, err, 3, 4, "starts at sequence 5")
 }
 
 func TestAReaderThatLagsBehindAPurgeReadsWhatIsOnItsWayAndSaysWhatIsNot(t *testing.T) {
@@ -111,7 +111,7 @@ func TestAReaderThatLagsBehindAPurgeReadsWhatIsOnItsWayAndSaysWhatIsNot(t *testi
 	if len(got) != firstFeed || got[firstFeed-1] != fmt.Sprint("-=", firstFeed) {
 		t.Errorf("%v came", got)
 	}
-	wantLost(t, err, firstFeed+1, firstFeed+20, fmt.Sprint("begins at ", firstFeed+21))
+	wantLost(t, err, firstFeed+1, firstFeed+20, fmt.Sprint("starts at sequence ", firstFeed+21))
 }
 
 func TestARecreatedStreamIsDataLost(t *testing.T) {

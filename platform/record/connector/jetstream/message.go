@@ -51,7 +51,7 @@ func (t Topic) message(ctx context.Context, nc *nats.Conn, q messageQuery) (stor
 	case answer.Error != nil:
 		return stored{}, false, fmt.Errorf("read message of stream %s: %w", t.Stream, answer.Error)
 	case answer.Message == nil:
-		return stored{}, false, fmt.Errorf("read message of stream %s: the answer holds none", t.Stream)
+		return stored{}, false, fmt.Errorf("read message of stream %s: the response contains no message", t.Stream)
 	}
 	return *answer.Message, true, nil
 }

@@ -82,7 +82,7 @@ func parsePosition(data connector.Position) (position, error) {
 		return p, fmt.Errorf("position %.100q: %w", data, err)
 	}
 	if d.More() {
-		return p, fmt.Errorf("position %.100q: more follows its end", data)
+		return p, fmt.Errorf("position %.100q: unexpected trailing data", data)
 	}
 	if p.Row < 0 || p.TimeNanos < 0 || p.Row > 0 && p.Sequence == 0 {
 		return p, fmt.Errorf("position %.100q: row, time or sequence out of range", data)

@@ -33,7 +33,7 @@ func project(from *schema.Schema, to []schema.Field) *projection {
 		c := from.Index(f.Name)
 		if c < 0 {
 			if !f.Type.Nullable {
-				p.err = fmt.Errorf("the frame has no column %s: it has %s", schema.QuoteName(f.Name), from)
+				p.err = fmt.Errorf("column %s not found in the frame, which has %s", schema.QuoteName(f.Name), from)
 				return p
 			}
 			p.steps[i].column = -1
@@ -45,7 +45,7 @@ func project(from *schema.Schema, to []schema.Field) *projection {
 		have.Nullable, want.Nullable = false, false
 		if !have.Equal(&want) {
 			if !widens(have.Kind, want.Kind) {
-				p.err = fmt.Errorf("column %s of the frame is %s, which does not widen to %s", schema.QuoteName(f.Name), have, want)
+				p.err = fmt.Errorf("column %s of the frame has type %s, which cannot be widened to %s", schema.QuoteName(f.Name), have, want)
 				return p
 			}
 			st.widen = true
@@ -149,7 +149,7 @@ func (d *decoding) stamp(rawFrame bool) {
 	}
 }
 
-var errNull = errors.New("a null stands in a column that has none")
+var errNull = errors.New("null value in a non-nullable column")
 
 // convert decodes or converts the next n rows of the frame at hand.
 func (d *decoding) convert(n int, fetch *connector.Fetch) {
@@ -220,7 +220,7 @@ func (p *projection) appendRow(b *batch.Builder, cols []frame.Column, row int) e
 		switch {
 		case c.Null(row):
 			if s.strict {
-				return fmt.Errorf("column %s: %w: declare it nullable", schema.QuoteName(b.Schema().Fields[i].Name), errNull)
+				return fmt.Errorf("column %s: %w; declare the column as nullable", schema.QuoteName(b.Schema().Fields[i].Name), errNull)
 			}
 			to.AppendNull()
 		case !s.widen:

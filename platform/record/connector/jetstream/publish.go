@@ -122,7 +122,7 @@ func (p *publisher) runs(t connector.Transaction) (runs []*run, err error) {
 	for _, c := range t.Chunks {
 		partition, err := chunkPartition(c)
 		if err == nil && partition >= len(byPartition) {
-			err = fmt.Errorf("%w: partition %d, the topic has %d", errChunk, partition, len(byPartition))
+			err = fmt.Errorf("%w: partition %d does not exist; the topic has %d partitions", errChunk, partition, len(byPartition))
 		}
 		switch {
 		case err == nil:
@@ -313,7 +313,7 @@ func (r *run) look(ctx context.Context) error {
 	}
 	mark, err := parseTxnMark(m.headers().Get(headerTxn))
 	if err != nil {
-		return r.doubt(m.Sequence, fmt.Sprintf("message %d of its own subject %s is not its own: %v", m.Sequence, r.subject, err))
+		return r.doubt(m.Sequence, fmt.Sprintf("message %d on the writer's subject %s was not written by this writer: %v", m.Sequence, r.subject, err))
 	}
 	r.expect, r.unsure = m.Sequence, false
 	switch {
@@ -322,7 +322,7 @@ func (r *run) look(ctx context.Context) error {
 	case mark.checkpoint < r.txn.Checkpoint:
 		r.next = 0
 	case mark.of != len(r.chunks) || mark.digest != chunkDigest(r.chunks[mark.chunk-1]):
-		return r.doubt(m.Sequence, fmt.Sprintf("message %d of subject %s has the same checkpoint and other content", m.Sequence, r.subject))
+		return r.doubt(m.Sequence, fmt.Sprintf("message %d on subject %s belongs to the same checkpoint but has different content", m.Sequence, r.subject))
 	default:
 		r.next = mark.chunk
 	}
@@ -353,13 +353,13 @@ func (r *run) lookAtEmpty(ctx context.Context) error {
 	}
 	switch {
 	case s.incarnation != r.meta.Incarnation || r.topic.Stream != r.meta.Stream:
-		return r.doubt(0, fmt.Sprintf("stream %s is incarnation %d, the transaction was prepared for stream %s, incarnation %d: it was recreated",
+		return r.doubt(0, fmt.Sprintf("stream %s (incarnation %d) was recreated; the transaction was prepared for stream %s, incarnation %d",
 			r.topic.Stream, s.incarnation, r.meta.Stream, r.meta.Incarnation))
 	case !same:
-		return r.doubt(0, fmt.Sprintf("stream %s ends at %d and ended at %d before: it was recreated or cut", r.topic.Stream, s.last, r.meta.Last))
+		return r.doubt(0, fmt.Sprintf("stream %s was recreated or truncated: its last sequence is %d, but was %d", r.topic.Stream, s.last, r.meta.Last))
 	case s.first > r.meta.Last+1:
-		return r.doubt(0, fmt.Sprintf("stream %s begins at %d: what was published behind %d may have been removed while partition %d was being published; "+
-			"a topic's limits should leave room for the output of several checkpoints, and for the longest time that the pipeline may stand still",
+		return r.doubt(0, fmt.Sprintf("stream %s starts at sequence %d, so messages published after sequence %d may have been removed while partition %d was "+
+			"being published; the topic's retention must cover the output of several checkpoints and the longest downtime of the pipeline",
 			r.topic.Stream, s.first, r.meta.Last, r.partition))
 	}
 	r.next, r.expect = 0, 0

@@ -210,10 +210,10 @@ func (p *Publisher) PublishFrame(ctx context.Context, partition int, stored []by
 		return 0, fmt.Errorf("publish to topic %s: %w", p.topic.Name, err)
 	}
 	if partition < 0 || partition >= len(p.partitions) {
-		return 0, fmt.Errorf("publish to topic %s: partition %d: it has 0 to %d", p.topic.Name, partition, len(p.partitions)-1)
+		return 0, fmt.Errorf("publish to topic %s: partition %d is out of range (0 to %d)", p.topic.Name, partition, len(p.partitions)-1)
 	}
 	if p.topic.Layout != Frames {
-		return 0, fmt.Errorf("publish to topic %s: its layout is %s, which holds no frames: publish records", p.topic.Name, p.topic.Layout)
+		return 0, fmt.Errorf("publish to topic %s: layout %s does not support frames; publish records instead", p.topic.Name, p.topic.Layout)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

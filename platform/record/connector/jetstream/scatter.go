@@ -76,7 +76,7 @@ func newScatter(cfg SinkConfig, maxPayload int64) *scatter {
 // write hands all rows on but those that fit into no message; a *connector.Refused names these.
 func (s *scatter) write(b *batch.Batch, to receiver) error {
 	if len(b.Columns) != len(s.cfg.Schema.Fields) {
-		return fmt.Errorf("write to topic %s: a batch of columns %s, want %s", s.cfg.Topic.Name, b.Schema, s.cfg.Schema)
+		return fmt.Errorf("write to topic %s: got a batch with columns %s, expected %s", s.cfg.Topic.Name, b.Schema, s.cfg.Schema)
 	}
 	s.refused = nil
 	var err error
@@ -92,7 +92,7 @@ func (s *scatter) write(b *batch.Batch, to receiver) error {
 	return err
 }
 
-var errNoKey = errors.New("a part of its key is null, and rows are replaced by their keys")
+var errNoKey = errors.New("a key column is null, but upserts require a key")
 
 func (s *scatter) records(b *batch.Batch, to receiver) error {
 	upserts := s.cfg.Mode == connector.Upsert
@@ -103,7 +103,7 @@ func (s *scatter) records(b *batch.Batch, to receiver) error {
 	for i := range b.Len() {
 		row := b.Row(i)
 		if b.Kind(row) != batch.Insert && !upserts && s.changes == nil {
-			return fmt.Errorf("write to topic %s: %w: its format has no place for updates and deletes: choose format columns", s.cfg.Topic.Name, connector.ErrPermanent)
+			return fmt.Errorf("write to topic %s: %w: the format does not support updates and deletes; use format columns", s.cfg.Topic.Name, connector.ErrPermanent)
 		}
 		r, partition := s.makeRecord(b, row)
 		if upserts && r.key == nil {
@@ -136,7 +136,7 @@ func (s *scatter) refuseRow(row int, why error) {
 	if s.refused == nil {
 		s.refused = &connector.Refused{}
 	}
-	s.refused.Rows = append(s.refused.Rows, connector.RefusedRow{Row: row, Why: fmt.Errorf("topic %s cannot take it: %w", s.cfg.Topic.Name, why)})
+	s.refused.Rows = append(s.refused.Rows, connector.RefusedRow{Row: row, Why: fmt.Errorf("cannot write the row to topic %s: %w", s.cfg.Topic.Name, why)})
 }
 
 // gather adds a record to its partition's frame.

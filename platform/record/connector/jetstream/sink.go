@@ -48,24 +48,24 @@ func (c SinkConfig) Validate() error {
 		return err
 	}
 	if c.Schema == nil {
-		return fmt.Errorf("sink of topic %s: no schema", c.Topic.Name)
+		return fmt.Errorf("sink for topic %s: a schema is required", c.Topic.Name)
 	}
 	if c.Topic.Layout == Records && c.NewEncoder == nil && !c.Raw {
-		return fmt.Errorf("sink of topic %s: its layout is records, which hold no typed columns: choose format json, csv or raw", c.Topic.Name)
+		return fmt.Errorf("sink for topic %s: layout records does not support typed columns; use format json, csv or raw", c.Topic.Name)
 	}
 	if c.Mode == connector.Upsert && (c.NewEncoder == nil || c.Key == "" && c.NewKey == nil) {
-		return fmt.Errorf("sink of topic %s: rows that replace others need a key, and a format of records such as json", c.Topic.Name)
+		return fmt.Errorf("sink for topic %s: upserts require a key and a record format such as json", c.Topic.Name)
 	}
 	if c.Raw && !c.Schema.Equal(schema.Raw()) {
-		return fmt.Errorf("sink of topic %s: format raw needs the columns %s, have %s", c.Topic.Name, schema.Raw(), c.Schema)
+		return fmt.Errorf("sink for topic %s: format raw requires the columns %s, got %s", c.Topic.Name, schema.Raw(), c.Schema)
 	}
 	if c.Key != "" {
 		i := c.Schema.Index(c.Key)
 		if i < 0 {
-			return fmt.Errorf("sink of topic %s: key %q is not one of its columns %v", c.Topic.Name, c.Key, c.Schema.Names())
+			return fmt.Errorf("sink for topic %s: key column %q not found in %v", c.Topic.Name, c.Key, c.Schema.Names())
 		}
 		if !c.Schema.Fields[i].Type.Kind.Keyable() {
-			return fmt.Errorf("sink of topic %s: column %s is %s, which is no key", c.Topic.Name, c.Key, c.Schema.Fields[i].Type)
+			return fmt.Errorf("sink for topic %s: column %s has type %s, which cannot be used as a key", c.Topic.Name, c.Key, c.Schema.Fields[i].Type)
 		}
 	}
 	return nil

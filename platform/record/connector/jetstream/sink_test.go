@@ -349,7 +349,7 @@ func TestAnEmptySubjectBehindAPurgeIsInDoubt(t *testing.T) {
 	if err := stream.Purge(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := sinkOf(t, nc, cfg).Publish(t.Context(), txn); !errors.Is(err, connector.ErrInDoubt) || !strings.Contains(err.Error(), "begins at") {
+	if err := sinkOf(t, nc, cfg).Publish(t.Context(), txn); !errors.Is(err, connector.ErrInDoubt) || !strings.Contains(err.Error(), "starts at sequence") {
 		t.Errorf("after a purge: %v", err)
 	}
 	// The user decides: left out, then published again, which a second time changes nothing.
@@ -421,7 +421,7 @@ func TestAForeignMessageOnAWritersSubjectIsInDoubt(t *testing.T) {
 		t.Fatal(err)
 	}
 	txn, _ = bigTransaction(t, w, 2, 0)
-	if err := sink.Publish(t.Context(), txn); !errors.Is(err, connector.ErrInDoubt) || !strings.Contains(err.Error(), "not its own") {
+	if err := sink.Publish(t.Context(), txn); !errors.Is(err, connector.ErrInDoubt) || !strings.Contains(err.Error(), "not written by this writer") {
 		t.Error(err)
 	}
 	// What was left out stands in nobody's way.
@@ -491,12 +491,12 @@ func TestASinksConfigurationIsRefusedWithAWayOut(t *testing.T) {
 		cfg  SinkConfig
 		want string
 	}{
-		{SinkConfig{Topic: topic, Schema: rowSchema, Key: "kex"}, "not one of its columns [key n]"},
+		{SinkConfig{Topic: topic, Schema: rowSchema, Key: "kex"}, "not found in [key n]"},
 		{SinkConfig{Topic: topic, Schema: rowSchema, Guarantee: "twice"}, "choose exactly_once or at_least_once"},
-		{SinkConfig{Topic: Topic{Name: "t", Layout: Records}, Schema: rowSchema}, "choose format"},
-		{SinkConfig{Topic: topic, Schema: rowSchema, Raw: true}, "format raw needs the columns"},
-		{SinkConfig{Topic: topic, Schema: schema.MustParse("k:list<int8>"), Key: "k"}, "is no key"},
-		{SinkConfig{Topic: topic}, "no schema"},
+		{SinkConfig{Topic: Topic{Name: "t", Layout: Records}, Schema: rowSchema}, "use format"},
+		{SinkConfig{Topic: topic, Schema: rowSchema, Raw: true}, "format raw requires the columns"},
+		{SinkConfig{Topic: topic, Schema: schema.MustParse("k:list<int8>"), Key: "k"}, "cannot be used as a key"},
+		{SinkConfig{Topic: topic}, "a schema is required"},
 	} {
 		if _, err := NewSink(nc, c.cfg); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v, want %q", err, c.want)

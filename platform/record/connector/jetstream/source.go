@@ -95,20 +95,20 @@ func (c SourceConfig) Validate() error {
 	case Earliest, Latest:
 	case AtSequence:
 		if c.Start.Sequence == 0 {
-			return fmt.Errorf("source of topic %s: start at sequence 0: sequences begin with 1", c.Topic.Name)
+			return fmt.Errorf("source for topic %s: invalid start sequence 0; sequences start at 1", c.Topic.Name)
 		}
 	case AtTime:
 		if c.Start.Time.IsZero() {
-			return fmt.Errorf("source of topic %s: start at a time, but which: set it", c.Topic.Name)
+			return fmt.Errorf("source for topic %s: a start time is required", c.Topic.Name)
 		}
 	default:
-		return fmt.Errorf("source of topic %s: start %q: choose %s, %s, %s or %s", c.Topic.Name, c.Start.Kind, Earliest, Latest, AtSequence, AtTime)
+		return fmt.Errorf("source for topic %s: invalid start %q; use %s, %s, %s or %s", c.Topic.Name, c.Start.Kind, Earliest, Latest, AtSequence, AtTime)
 	}
 	if c.Bound != connector.Unbounded && c.Bound != connector.UntilEnd {
-		return fmt.Errorf("source of topic %s: bound %q: choose %s or %s", c.Topic.Name, c.Bound, connector.Unbounded, connector.UntilEnd)
+		return fmt.Errorf("source for topic %s: invalid bound %q; use %s or %s", c.Topic.Name, c.Bound, connector.Unbounded, connector.UntilEnd)
 	}
 	if c.OnDataLost != connector.FailOnLoss && c.OnDataLost != connector.SkipLoss {
-		return fmt.Errorf("source of topic %s: on data lost %q: choose %s or %s", c.Topic.Name, c.OnDataLost, connector.FailOnLoss, connector.SkipLoss)
+		return fmt.Errorf("source for topic %s: invalid data loss policy %q; use %s or %s", c.Topic.Name, c.OnDataLost, connector.FailOnLoss, connector.SkipLoss)
 	}
 	return nil
 }
@@ -158,7 +158,7 @@ func (s *Source) Beside() {}
 func (s *Source) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	partition, err := strconv.Atoi(split.ID)
 	if err != nil || partition < 0 || partition >= s.cfg.Topic.Partitions {
-		return nil, fmt.Errorf("open split %q of topic %s: it has partitions 0 to %d", split.ID, s.cfg.Topic.Name, s.cfg.Topic.Partitions-1)
+		return nil, fmt.Errorf("open split %q of topic %s: the partition is out of range (0 to %d)", split.ID, s.cfg.Topic.Name, s.cfg.Topic.Partitions-1)
 	}
 	var r connector.Reader
 	if s.begins(after) {

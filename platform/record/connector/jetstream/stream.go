@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	nats_js "github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/store/embednats/restarting"
 )
 
@@ -99,21 +100,18 @@ func Create(ctx context.Context, nc *nats.Conn, t Topic) error {
 		if !errors.As(err, &refused) || refused.ErrorCode != storeFailed {
 			break
 		}
-		select {
-		case <-time.After(storePause):
-		case <-ctx.Done():
-		}
+		backoff.Sleep(ctx, storePause) // if ctx is done, the next call reports it
 		_, err = js.CreateStream(ctx, t.config())
 	}
 	if errors.Is(err, nats_js.ErrStreamNameAlreadyInUse) {
-		return fmt.Errorf("create topic %s: stream %s: %w: delete it or choose another name", t.Name, t.Stream, ErrTopicExists)
+		return fmt.Errorf("create topic %s: stream %s: %w; delete the stream or choose another name", t.Name, t.Stream, ErrTopicExists)
 	}
 	var refused *nats_js.APIError
 	if errors.As(err, &refused) && (refused.ErrorCode == noPeers || refused.ErrorCode == noReplicas) {
 		return fmt.Errorf("create topic %s with %d replicas: %w: %w", t.Name, t.Replicas, ErrFewServers, err)
 	}
 	if refused != nil && refused.ErrorCode == noStorage {
-		err = fmt.Errorf("%w for what topics may take by their max_bytes: %w", ErrFull, err)
+		err = fmt.Errorf("%w to reserve the max_bytes of all topics: %w", ErrFull, err)
 	}
 	if err != nil {
 		return fmt.Errorf("create topic %s: %w", t.Name, err)
@@ -180,11 +178,11 @@ func (t Topic) edit(ctx context.Context, nc *nats.Conn, change func(config map[s
 	if err == nil && answer.Error != nil {
 		err = answer.Error
 		if answer.Error.ErrorCode == noStorage {
-			err = fmt.Errorf("%w for what topics may take by their max_bytes: %w", ErrFull, err)
+			err = fmt.Errorf("%w to reserve the max_bytes of all topics: %w", ErrFull, err)
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("change stream %s of topic %s: %w", t.Stream, t.Name, err)
+		return fmt.Errorf("update stream %s of topic %s: %w", t.Stream, t.Name, err)
 	}
 	return nil
 }
@@ -272,13 +270,13 @@ func (t Topic) fit(c nats_js.StreamConfig) error {
 	why := ""
 	switch {
 	case c.Retention != nats_js.LimitsPolicy:
-		why = fmt.Sprintf("its retention is %s: a topic needs limits", c.Retention)
+		why = fmt.Sprintf("its retention policy is %s, but a topic requires limits", c.Retention)
 	case c.MaxMsgsPerSubject > 0:
-		why = fmt.Sprintf("it keeps at most %d messages a subject: a topic needs no such limit", c.MaxMsgsPerSubject)
+		why = fmt.Sprintf("it is limited to %d messages per subject, but a topic must not have such a limit", c.MaxMsgsPerSubject)
 	case c.Discard != nats_js.DiscardOld:
-		why = "it discards new messages when full: a topic discards old ones"
+		why = "it discards new messages when full, but a topic must discard old ones"
 	case c.AllowRollup:
-		why = "it allows roll-ups, which delete messages: a topic does not"
+		why = "it allows roll-ups, which delete messages and are not supported for topics"
 	case c.SubjectTransform == nil || *c.SubjectTransform != *t.config().SubjectTransform:
 		why = fmt.Sprintf("its subject transform is not %s -> %s", t.config().SubjectTransform.Source, t.config().SubjectTransform.Destination)
 	}
@@ -303,7 +301,7 @@ func (t Topic) verify(ctx context.Context, nc *nats.Conn) (state, error) {
 		return s, err
 	}
 	if s.incarnation != t.Incarnation {
-		return s, fmt.Errorf("stream %s of topic %s: %w: it is incarnation %d, the topic is %d: it was recreated",
+		return s, fmt.Errorf("stream %s of topic %s: %w: the stream was recreated (incarnation %d, expected %d)",
 			t.Stream, t.Name, ErrUnfit, s.incarnation, t.Incarnation)
 	}
 	return s, nil
@@ -334,7 +332,7 @@ const apiTimeout = 5 * time.Second
 // leaderPause lets a cluster choose its leader.
 const leaderPause = 50 * time.Millisecond
 
-var errNoLeader = errors.New("nobody leads the stream at the moment: its cluster has lost a server, or chooses")
+var errNoLeader = errors.New("the stream has no leader; the NATS cluster has lost a server or is holding an election")
 
 // request calls the JetStream API, which the stream's leader answers. While there is
 // none it asks again.
@@ -356,9 +354,7 @@ func request(ctx context.Context, nc *nats.Conn, call string, body any, answer i
 		if err := json.Unmarshal(m.Data, answer); err != nil || !answer.leaderless() {
 			return err
 		}
-		select {
-		case <-time.After(leaderPause):
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, leaderPause) {
 			return errNoLeader
 		}
 	}

@@ -58,10 +58,10 @@ var namePattern = regexp.MustCompile(`^[a-zA-Z0-9_][a-zA-Z0-9_-]{0,62}$`)
 // under which NATS clients wait for answers.
 func CheckName(kind, name string) error {
 	if !namePattern.MatchString(name) {
-		return fmt.Errorf("%s name %q: use letters, digits, _ and -, 63 at most, beginning with no -", kind, name)
+		return fmt.Errorf("invalid %s name %q: use at most 63 letters, digits, _ and -, and do not start with -", kind, name)
 	}
 	if name == "_INBOX" {
-		return fmt.Errorf("%s name %q belongs to NATS: choose another", kind, name)
+		return fmt.Errorf("%s name %q is reserved by NATS; choose another name", kind, name)
 	}
 	return nil
 }
@@ -102,17 +102,17 @@ func (t Topic) Validate() error {
 	}
 	switch {
 	case t.Partitions < 1 || t.Partitions > MaxPartitions:
-		return fmt.Errorf("topic %s: %d partitions: choose 1 to %d", t.Name, t.Partitions, MaxPartitions)
+		return fmt.Errorf("topic %s: invalid partition count %d; use 1 to %d", t.Name, t.Partitions, MaxPartitions)
 	case t.Layout != Frames && t.Layout != Records:
-		return fmt.Errorf("topic %s: layout %q: choose %s or %s", t.Name, t.Layout, Frames, Records)
+		return fmt.Errorf("topic %s: invalid layout %q; use %s or %s", t.Name, t.Layout, Frames, Records)
 	case t.MaxAge < 0 || t.MaxBytes < 0 || t.MaxMessages < 0:
-		return fmt.Errorf("topic %s: limits are not negative: leave them out for no limit", t.Name)
+		return fmt.Errorf("topic %s: retention limits must not be negative; omit them for no limit", t.Name)
 	case t.FrameBytes < 0 || t.FrameBytes > MaxFrameBytes:
-		return fmt.Errorf("topic %s: frames of %d bytes: choose at most %d", t.Name, t.FrameBytes, MaxFrameBytes)
+		return fmt.Errorf("topic %s: invalid frame size of %d bytes; the maximum is %d", t.Name, t.FrameBytes, MaxFrameBytes)
 	case t.Subject == "" || strings.ContainsAny(t.Subject, ">* \t\r\n") || strings.HasPrefix(t.Subject, "$"):
-		return fmt.Errorf("topic %s: subject %q: a subject has no blanks or wildcards and does not begin with $", t.Name, t.Subject)
+		return fmt.Errorf("topic %s: invalid subject %q: it must not contain spaces or wildcards, or start with $", t.Name, t.Subject)
 	case t.Stream == "" || strings.ContainsAny(t.Stream, ">*. /\\\t\r\n"):
-		return fmt.Errorf("topic %s: stream %q: a stream's name has no blanks, dots, slashes or wildcards", t.Name, t.Stream)
+		return fmt.Errorf("topic %s: invalid stream name %q: it must not contain spaces, dots, slashes or wildcards", t.Name, t.Stream)
 	}
 	return nil
 }
@@ -177,9 +177,9 @@ func subjectKey(subject string) ([]byte, bool) {
 // Errors that callers branch on.
 var (
 	ErrNoTopic     = errors.New("topic has no stream")
-	ErrTopicExists = errors.New("topic exists")
-	ErrUnfit       = errors.New("stream cannot serve as a topic")
-	ErrFewServers  = errors.New("the log has too few servers")
-	ErrRestarting  = errors.New("the log's streams are on their way back")
-	ErrFull        = errors.New("the log has no space left")
+	ErrTopicExists = errors.New("topic already exists")
+	ErrUnfit       = errors.New("stream cannot be used as a topic")
+	ErrFewServers  = errors.New("the NATS cluster has too few servers")
+	ErrRestarting  = errors.New("JetStream is restarting")
+	ErrFull        = errors.New("JetStream has no storage space left")
 )

@@ -227,7 +227,7 @@ func TestStreamsFromWhichMessagesMayGoMissingAreRefusedByName(t *testing.T) {
 	}{
 		"workqueue":   {func(c *nats_js.StreamConfig) { c.Retention = nats_js.WorkQueuePolicy }, "retention"},
 		"interest":    {func(c *nats_js.StreamConfig) { c.Retention = nats_js.InterestPolicy }, "retention"},
-		"persubject":  {func(c *nats_js.StreamConfig) { c.MaxMsgsPerSubject = 5 }, "5 messages a subject"},
+		"persubject":  {func(c *nats_js.StreamConfig) { c.MaxMsgsPerSubject = 5 }, "5 messages per subject"},
 		"discardnew":  {func(c *nats_js.StreamConfig) { c.Discard = nats_js.DiscardNew }, "discards new"},
 		"rollup":      {func(c *nats_js.StreamConfig) { c.AllowRollup = true }, "roll-ups"},
 		"notransform": {func(c *nats_js.StreamConfig) { c.SubjectTransform = nil }, "subject transform"},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -21,7 +22,8 @@ const (
 // follows has given. Neither is a loss, nor a new stream that could be read anew.
 func (r *reader) standing(ctx context.Context) (state, error) {
 	began := time.Now()
-	for pause := firstDoubt; ; pause = min(2*pause, longestDoubt) {
+	retry := backoff.Policy{Initial: firstDoubt, Max: longestDoubt}.Start()
+	for {
 		s, err := r.cfg.Topic.streamInfo(ctx, r.nc)
 		if err == nil {
 			r.replicated = s.leader != ""
@@ -34,9 +36,7 @@ func (r *reader) standing(ctx context.Context) (state, error) {
 		if !behind && !gone || time.Since(began) > r.cfg.Patience {
 			return s, err
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if !retry.Wait(ctx) {
 			return s, context.Cause(ctx)
 		}
 	}
@@ -80,7 +80,7 @@ func (r *reader) changed(ctx context.Context, s state) (*connector.DataLost, err
 	case s.incarnation != r.cfg.Topic.Incarnation || p.Incarnation != s.incarnation:
 		return r.recreated(s), nil
 	case s.last < p.reach():
-		return r.lost(s.last+1, p.reach(), fmt.Sprintf("stream %s ends at %d, before the position %d", r.cfg.Topic.Stream, s.last, p.reach())), nil
+		return r.lost(s.last+1, p.reach(), fmt.Sprintf("stream %s ends at sequence %d, before position %d", r.cfg.Topic.Stream, s.last, p.reach())), nil
 	case p.TimeNanos == 0 || p.Sequence < s.first || p.Sequence == 0:
 		return nil, nil
 	}
@@ -112,7 +112,7 @@ func (r *reader) skip(lost *connector.DataLost) error {
 	if r.cfg.OnDataLost != connector.SkipLoss {
 		return lost
 	}
-	r.cfg.Log.Warn("records are lost and skipped, as configured", "topic", r.cfg.Topic.Name, "partition", r.partition,
+	r.cfg.Log.Warn("skipped lost records, as configured", "topic", r.cfg.Topic.Name, "partition", r.partition,
 		"from", lost.From, "to", lost.To, "reason", lost.Reason)
 	r.skipped = lost
 	return nil
@@ -123,14 +123,14 @@ func (r *reader) lost(from, to uint64, why string) *connector.DataLost {
 }
 
 func (r *reader) overtaken(from, to uint64, s state, why string) *connector.DataLost {
-	return r.lost(from, to, fmt.Sprintf("stream %s begins at %d: %s", r.cfg.Topic.Stream, s.first, why))
+	return r.lost(from, to, fmt.Sprintf("stream %s starts at sequence %d: %s", r.cfg.Topic.Stream, s.first, why))
 }
 
 func (r *reader) recreated(s state) *connector.DataLost {
-	return r.lost(r.pos.Sequence+1, 0, fmt.Sprintf("stream %s is incarnation %d, the topic is %d, the position %d: it was recreated",
+	return r.lost(r.pos.Sequence+1, 0, fmt.Sprintf("stream %s was recreated: its incarnation is %d, the topic's is %d and the position's is %d",
 		r.cfg.Topic.Stream, s.incarnation, r.cfg.Topic.Incarnation, r.pos.Incarnation))
 }
 
 func (r *reader) gone() error {
-	return r.lost(r.pos.Sequence+1, 0, fmt.Sprintf("stream %s is gone", r.cfg.Topic.Stream))
+	return r.lost(r.pos.Sequence+1, 0, fmt.Sprintf("stream %s no longer exists", r.cfg.Topic.Stream))
 }

@@ -139,7 +139,8 @@ func (w *writer) record(partition int, r record) error {
 func (w *writer) chunk(partition int, c []byte) error {
 	if w.flight == nil {
 		if w.bytes += len(c); w.bytes > MaxTransactionBytes {
-			return fmt.Errorf("write to topic %s: %w: more than %d MiB wait for one checkpoint: shorten its interval, find out why checkpoints do not finish, or choose %s",
+			return fmt.Errorf("write to topic %s: %w: more than %d MiB are buffered for one checkpoint; shorten the checkpoint interval, check why "+
+				"checkpoints do not complete, or use %s",
 				w.sink.cfg.Topic.Name, connector.ErrPermanent, MaxTransactionBytes>>20, connector.AtLeastOnce)
 		}
 		w.chunks = append(w.chunks, w.arena.keep(c))
@@ -183,7 +184,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 		return t, fmt.Errorf("prepare transaction %d of %s: %w", checkpoint, w.id, err)
 	}
 	if s.incarnation != topic.Incarnation {
-		return t, fmt.Errorf("prepare transaction %d of %s: stream %s is incarnation %d, the topic is %d: it was recreated: %w",
+		return t, fmt.Errorf("prepare transaction %d of %s: stream %s was recreated (incarnation %d, expected %d): %w",
 			checkpoint, w.id, topic.Stream, s.incarnation, topic.Incarnation, ErrUnfit)
 	}
 	if w.forgets {
@@ -244,7 +245,7 @@ func (w *writer) State() []byte { return nil }
 // Restore has nothing to take back.
 func (w *writer) Restore(state []byte) error {
 	if len(state) > 0 {
-		return fmt.Errorf("restore writer %s: a topic's writer has no state, %d bytes given", w.id, len(state))
+		return fmt.Errorf("restore writer %s: a topic writer is stateless, but %d bytes of state were given", w.id, len(state))
 	}
 	return nil
 }

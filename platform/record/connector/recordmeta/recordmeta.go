@@ -41,10 +41,10 @@ func (m Column) Check(t *schema.Type) error {
 	case Offset:
 		want, ok = "BIGINT", t.Kind == schema.Int64
 	default:
-		return fmt.Errorf("records have no %q: there are %s, %s, %s, %s, %s and %s", m, Key, Timestamp, Headers, Topic, Partition, Offset)
+		return fmt.Errorf("unknown metadata key %q; the available keys are %s, %s, %s, %s, %s and %s", m, Key, Timestamp, Headers, Topic, Partition, Offset)
 	}
 	if !ok {
-		return fmt.Errorf("%s is %s, and the column is %s", m, want, t)
+		return fmt.Errorf("metadata %s has type %s, but the column has type %s", m, want, t)
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(key) > 0 {
-		return native.Plan{}, native.Refuse("", "windows have one input and no key")
+		return native.Plan{}, native.Refuse("", "a window assigner requires one input and no key")
 	}
 	out, _, err := c.build(inputs[0].Schema)
 	return native.Plan{Config: c, Output: out, Changelog: inputs[0].Changelog}, err
@@ -57,13 +57,13 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 func Check(window string, size, slide int64) error {
 	switch {
 	case size <= 0 || slide < 0:
-		return native.Refuse("", "a window is longer than nothing")
+		return native.Refuse("", "the window size must be positive")
 	case window == Cumulate && (slide == 0 || size%slide != 0):
-		return native.Refuse("", "the size of a cumulating window has to be a multiple of its step")
+		return native.Refuse("", "the size of a cumulating window must be a multiple of its step")
 	case window == Hop && slide == 0:
-		return native.Refuse("", "a sliding window wants a slide")
+		return native.Refuse("", "a sliding window requires a slide")
 	case window != Tumble && size/slide > MaxPerRow:
-		return native.Refuse("choose a longer slide", "a row would belong to %d windows, the limit is %d", size/slide, MaxPerRow)
+		return native.Refuse("use a longer slide", "each row would belong to %d windows (the limit is %d)", size/slide, MaxPerRow)
 	}
 	return nil
 }
@@ -72,9 +72,9 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, int, error) {
 	at := in.Index(c.Time)
 	switch {
 	case at < 0:
-		return nil, 0, native.Refuse("", "there is no column %q", c.Time)
+		return nil, 0, native.Refuse("", "column %q not found", c.Time)
 	case in.Fields[at].Type.Kind != schema.Timestamp && in.Fields[at].Type.Kind != schema.DateTime:
-		return nil, 0, native.Refuse("", "column %s is %s, and windows want a time", c.Time, in.Fields[at].Type)
+		return nil, 0, native.Refuse("", "column %s has type %s, but a window requires a timestamp", c.Time, in.Fields[at].Type)
 	}
 	if err := Check(c.Window, c.Size, c.Slide); err != nil {
 		return nil, 0, err
@@ -89,7 +89,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, int, error) {
 	}
 	out, err := schema.New(fields...)
 	if err != nil {
-		return nil, 0, native.Refuse("", "the result has %v", err)
+		return nil, 0, native.Refuse("", "invalid output schema: %v", err)
 	}
 	return out, at, nil
 }
@@ -133,7 +133,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	for i := range b.Len() {
 		row := b.Row(i)
 		if b.Columns[o.time].Null(row) {
-			if err := o.ctx.Refuse("it has no time, so it belongs to no window", b, row); err != nil {
+			if err := o.ctx.Refuse("cannot assign the row to a window: its time is null", b, row); err != nil {
 				return err
 			}
 			continue

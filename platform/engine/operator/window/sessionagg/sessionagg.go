@@ -62,7 +62,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(groupKey) == 0 || inputs[0].Changelog {
-		return native.Plan{}, native.Refuse("", "sessions have one input, whose rows stay, and a key")
+		return native.Plan{}, native.Refuse("", "a session window requires one append-only input and a key")
 	}
 	out, set, err := c.build(inputs[0].Schema, groupKey)
 	if err != nil {
@@ -83,7 +83,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native
 func (c *Config) build(in *schema.Schema, groupKey []string) (*schema.Schema, *aggfunc.Set, error) {
 	at := in.Index(c.Time)
 	if at < 0 || c.Gap <= 0 {
-		return nil, nil, native.Refuse("", "sessions want a time and a gap")
+		return nil, nil, native.Refuse("", "a session window requires a time column and a gap")
 	}
 	set, err := aggfunc.New(c.Calls, in, false)
 	if err != nil {
@@ -103,7 +103,7 @@ func (c *Config) build(in *schema.Schema, groupKey []string) (*schema.Schema, *a
 	}
 	out, err := schema.New(fields...)
 	if err != nil {
-		return nil, nil, native.Refuse("", "the result has %v", err)
+		return nil, nil, native.Refuse("", "invalid output schema: %v", err)
 	}
 	return out, set, nil
 }
@@ -183,7 +183,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
-		return fmt.Errorf("sessions have one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("a session window requires one keyed input, got %d inputs with %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	in := ctx.Inputs[0]
 	out, set, err := o.config.build(in, ctx.Key[0])
@@ -237,7 +237,7 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, rows []int32) error {
 	o.taken, o.of = o.taken[:0], o.of[:0]
 	for _, row := range rows {
 		if b.Columns[o.time].Null(int(row)) {
-			if err := o.ctx.Refuse("it has no time, so it belongs to no session", b, int(row)); err != nil {
+			if err := o.ctx.Refuse("cannot assign the row to a session: its time is null", b, int(row)); err != nil {
 				return err
 			}
 			continue
@@ -375,7 +375,7 @@ func (o *Operator) store(slot state.Slot) error {
 		o.entry = binary.LittleEndian.AppendUint64(o.entry, one.number)
 		o.entry = append(o.entry, one.acc...)
 		if err := s.PutEntry(slot, open, startKey(one.start), o.entry); err != nil {
-			return fmt.Errorf("keep a session: %w", err)
+			return fmt.Errorf("store session: %w", err)
 		}
 		if !one.kept {
 			s.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: one.end - 1})

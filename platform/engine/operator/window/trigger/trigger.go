@@ -39,7 +39,7 @@ func New(inputs []*schema.Schema, columns []string, restored []snapshot.Item) (*
 	for i, in := range inputs {
 		at := in.Index(columns[i])
 		if at < 0 {
-			return nil, fmt.Errorf("there is no column %q with the time of the window", columns[i])
+			return nil, fmt.Errorf("window time column %q not found", columns[i])
 		}
 		c.columns = append(c.columns, at)
 	}

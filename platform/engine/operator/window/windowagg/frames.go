@@ -28,7 +28,7 @@ func newFrames(c *Config, instants bool) (*frames, error) {
 	case assigner.Cumulate:
 		f.slice = c.Slide
 	default:
-		return nil, fmt.Errorf("there is no window %q: upgrade this process", c.Window)
+		return nil, fmt.Errorf("unknown window type %q; upgrade this process", c.Window)
 	}
 	if instants && c.Zone != "" && c.Zone != "UTC" {
 		zone, err := time.LoadLocation(c.Zone)

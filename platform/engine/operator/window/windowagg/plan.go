@@ -44,7 +44,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 		return native.Plan{}, err
 	}
 	if len(inputs) != 1 || len(key) == 0 || inputs[0].Changelog {
-		return native.Plan{}, native.Refuse("", "a window has one input, whose rows stay, and a key")
+		return native.Plan{}, native.Refuse("", "a window requires one append-only input and a key")
 	}
 	out, set, _, err := c.build(inputs[0].Schema, key)
 	if err != nil {
@@ -79,10 +79,10 @@ func (c *Config) build(in *schema.Schema, key []string) (out *schema.Schema, set
 	stamp := schema.Timestamp
 	if c.Time != "" {
 		if at = in.Index(c.Time); at < 0 {
-			return nil, nil, 0, native.Refuse("", "there is no column %q", c.Time)
+			return nil, nil, 0, native.Refuse("", "column %q not found", c.Time)
 		}
 		if stamp = in.Fields[at].Type.Kind; stamp != schema.Timestamp && stamp != schema.DateTime {
-			return nil, nil, 0, native.Refuse("", "column %s is %s, and windows want a time", c.Time, in.Fields[at].Type)
+			return nil, nil, 0, native.Refuse("", "column %s has type %s, but a window requires a timestamp", c.Time, in.Fields[at].Type)
 		}
 	}
 	if err := assigner.Check(c.Window, c.Size, c.Slide); err != nil {
@@ -98,7 +98,7 @@ func (c *Config) build(in *schema.Schema, key []string) (out *schema.Schema, set
 	for _, k := range key[c.Hidden:] {
 		i := in.Index(k)
 		if i < 0 {
-			return nil, nil, 0, native.Refuse("", "there is no column %q", k)
+			return nil, nil, 0, native.Refuse("", "column %q not found", k)
 		}
 		fields = append(fields, in.Fields[i])
 	}
@@ -113,7 +113,7 @@ func (c *Config) build(in *schema.Schema, key []string) (out *schema.Schema, set
 		}
 	}
 	if out, err = schema.New(fields...); err != nil {
-		return nil, nil, 0, native.Refuse("", "the result has %v", err)
+		return nil, nil, 0, native.Refuse("", "invalid output schema: %v", err)
 	}
 	return out, set, at, nil
 }

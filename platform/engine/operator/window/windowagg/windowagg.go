@@ -61,7 +61,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
-		return fmt.Errorf("a window has one keyed input, not %d with %d keys", len(ctx.Inputs), len(ctx.Key))
+		return fmt.Errorf("a window requires one keyed input, got %d inputs with %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
 	in := ctx.Inputs[0]
 	out, set, at, err := o.config.build(in, ctx.Key[0])
@@ -193,7 +193,7 @@ func (o *Operator) choose(b *batch.Batch, passed int64) (*batch.Batch, error) {
 		row := b.Row(i)
 		at := o.at(b, row)
 		if o.time >= 0 && b.Columns[o.time].Null(row) || o.time < 0 && at == batch.NoTime {
-			if err := o.ctx.Refuse("it has no time, so it belongs to no window", b, row); err != nil {
+			if err := o.ctx.Refuse("cannot assign the row to a window: its time is null", b, row); err != nil {
 				b.Release()
 				return nil, err
 			}
