@@ -184,6 +184,9 @@ func (o *Interval) row(input int, b *batch.Batch, row int, slot state.Slot) erro
 	_, to := o.reach(input)
 	if at+to <= o.marks.Passed() { // nothing comes any more that lies close to it
 		if len(found) == 0 {
+			if at+o.grace() <= o.marks.Passed() { // its partners may have expired
+				o.ctx.Meter.LateRecords.Add(1)
+			}
 			return o.alone(input, own.row, 1)
 		}
 		return nil
