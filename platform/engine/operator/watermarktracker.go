@@ -127,13 +127,13 @@ func (s *SourceTracker) Highest() int64 {
 	return s.highest()
 }
 
-// Settled returns the highest watermark that was known here at seenBy, or that comes from a
-// record stored no later than storedBy.
+// Settled returns the highest watermark that was known here at seenBy and comes from a record
+// stored no later than storedBy. A record counts as stored when it was seen, at the latest.
 func (s *SourceTracker) Settled(seenBy, storedBy int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range slices.Backward(s.samples) {
-		if m.seen <= seenBy || m.stored != 0 && m.stored <= storedBy {
+		if m.seen <= seenBy && (m.seen <= storedBy || m.stored != 0 && m.stored <= storedBy) {
 			return m.watermark
 		}
 	}

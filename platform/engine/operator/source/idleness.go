@@ -13,7 +13,8 @@ const (
 	// other splits, and how old that watermark must be.
 	adoptAfter = int64(10 * time.Second / time.Microsecond)
 	// emptyAdoptAfter replaces adoptAfter for a split that has never had records. It is also how
-	// long any split must have been fully read, because a reader's report may be slightly outdated.
+	// long any split must have been fully read and any watermark must have been known, because a
+	// reader's report may be slightly outdated.
 	emptyAdoptAfter = int64(DefaultIdle / time.Microsecond)
 	// silenceLimit is the running time without records after which a source becomes idle.
 	silenceLimit = int64(time.Minute / time.Microsecond)
@@ -130,7 +131,8 @@ func (p *idleness) update(o *Operator, now int64) {
 		}
 		// The age of a record counts only up to the reader's last report. After that the reader may
 		// have been cut off, so a watermark must have been known here for the whole delay.
-		if w := p.source.Settled(now-delay, s.confirmed-delay); w > s.effective() {
+		w := max(p.source.Settled(now-delay, now), p.source.Settled(now-emptyAdoptAfter, s.confirmed-delay))
+		if w > s.effective() {
 			s.Adopted = &w
 		}
 	}

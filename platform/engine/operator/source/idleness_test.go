@@ -318,6 +318,20 @@ func TestOldRecordsAreAdoptedWithoutTheFullDelay(t *testing.T) {
 	s.expectWatermark("after catching up", 199)
 }
 
+// The partitions of a hybrid source report that they are fully read until its files have ended.
+func TestABacklogThatAppearsInOnePartitionFirstIsNotLate(t *testing.T) {
+	s := newSimulation(t, 1, 1, 2)
+	s.publish(0, 0, 100)
+	s.publish(0, 1, 200)
+	s.now += 3600 * second
+	s.logs[0][0][0].visible, s.logs[0][1][0].visible = s.now+31*second, s.now+30*second
+	s.start(2, 2)
+	s.run(45 * second)
+	if s.rows != 2 || s.late != 0 {
+		t.Errorf("%d rows arrived, %d of them late", s.rows, s.late)
+	}
+}
+
 func TestNothingIsAdoptedWhileTheSourceIsUnreachable(t *testing.T) {
 	s := newSimulation(t, 1, 1, 2)
 	s.latency = 0
