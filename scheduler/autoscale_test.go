@@ -91,7 +91,7 @@ func TestALoadThatRisesThreeHundredfoldIsCaughtUpWithinAMinuteAndFourChanges(t *
 		if took := p.run(300, 300_000); took > 60 {
 			t.Errorf("%v records/s a task: behind for %d s, by %v", each, took, p.changes)
 		}
-		if !strings.HasPrefix(p.why[0], "orders lag ") || !strings.HasSuffix(p.why[0], " records and map is busy 100 %") {
+		if !strings.HasPrefix(p.why[0], "orders has a lag of ") || !strings.HasSuffix(p.why[0], " records and map is 100% busy") {
 			t.Errorf("the cause is %q", p.why[0])
 		}
 		p.run(300, 0)
@@ -256,7 +256,7 @@ func TestASourceThatIsHeldUpIsLoadToo(t *testing.T) {
 	for i := range int64(30) {
 		l := Load{At: (i + 1) * second, Read: uint64(i) * 1000, Stages: []StageLoad{{Name: "in", Tasks: 1, Busy: i * second / 4, Waited: i * second * 3 / 4}, {Name: "map", Tasks: 1, Busy: i * second}}}
 		if w := f.Next(l, Span{1, 1, 8}); w.Width != 0 {
-			if w.Width < 4 || w.Why != "map is busy 100 %" {
+			if w.Width < 4 || w.Why != "map is 100% busy" {
 				t.Errorf("%+v", w)
 			}
 			return

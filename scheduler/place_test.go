@@ -36,7 +36,7 @@ func TestTooFewSlotsAreRefusedWithTheNumberMissingAndTheWayOut(t *testing.T) {
 	if !errors.Is(err, ErrNoSlots) {
 		t.Fatalf("got %v", err)
 	}
-	for _, part := range []string{"needs 8", "5 are free", "3 are missing", "--slots 3", "parallelism to 5"} {
+	for _, part := range []string{"needs 8", "5 are free", "3 missing", "--slots 3", "parallelism to 5"} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("%q does not say %q", err, part)
 		}

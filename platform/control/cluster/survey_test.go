@@ -56,7 +56,7 @@ func TestALevelIsRefusedWithTheNamesOfThoseThatDoNotKnowIt(t *testing.T) {
 	if !errors.As(err, &refusal) || !errors.Is(err, catalog.ErrOlder) || refusal.Hint() == "" {
 		t.Fatalf("got %v", err)
 	}
-	want := []string{"controller c2 at " + old + " knows level 0", "controller c4 does not answer (its address is not known yet)", "worker w2 at " + old + " knows level 0"}
+	want := []string{"controller c2 at " + old + " supports level 0", "controller c4 is unreachable (its address is not known yet)", "worker w2 at " + old + " supports level 0"}
 	if got := strings.Join(refusal.Processes, "\n"); got != strings.Join(want, "\n") {
 		t.Errorf("refused for\n%s", got)
 	}

@@ -26,7 +26,7 @@ func TestAWorkerThatIsLostIsRememberedUntilItComesBack(t *testing.T) {
 			}
 		}
 		lost := h.control.Lost()
-		if len(lost) != 1 || lost[0].Epoch != epoch || lost[0].ID != "other" || lost[0].Node != "rack-2" || !strings.Contains(lost[0].Reason, "silent") || lost[0].At.Before(begun) {
+		if len(lost) != 1 || lost[0].Epoch != epoch || lost[0].ID != "other" || lost[0].Node != "rack-2" || !strings.Contains(lost[0].Reason, "no heartbeat") || lost[0].At.Before(begun) {
 			t.Errorf("lost are %+v", lost)
 		}
 		enter()

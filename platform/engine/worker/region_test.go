@@ -130,7 +130,7 @@ func TestNoRegionRunsOnThatIsAheadOfTheLastCheckpointOrHasFailedOrIsNotHere(t *t
 		name, want string
 		spoil      func(*workertest.Run, *runtimetest.World)
 	}{
-		{"a checkpoint under way", "checkpoint 1 has begun", func(run *workertest.Run, _ *runtimetest.World) { run.Trigger() }},
+		{"a checkpoint under way", "checkpoint 1 has started", func(run *workertest.Run, _ *runtimetest.World) { run.Trigger() }},
 		{"failed", "has failed", func(run *workertest.Run, w *runtimetest.World) {
 			w.SetBefore(func(operator.Identity, int) error { return errors.New("refused") })
 			w.Allow(10)

@@ -199,7 +199,7 @@ func TestConfigurationsThatCannotWorkAreRefusedWithTheWayOut(t *testing.T) {
 		`{}`: "at least one aggregate is required",
 		`{"aggregates":[{"fn":"median","column":"v","as":"m"}]}`:                                                    `unknown aggregate function "median"; the supported functions are`,
 		`{"aggregates":[{"fn":"sum","column":"w","as":"m"}]}`:                                                       `column "w" not found in the input; the available columns are k, v, s, l`,
-		`{"aggregates":[{"fn":"sum","column":"s","as":"m"}]}`:                                                       "the column is utf8",
+		`{"aggregates":[{"fn":"sum","column":"s","as":"m"}]}`:                                                       "unsupported column type utf8",
 		`{"aggregates":[{"fn":"max","column":"l","as":"m"}]}`:                                                       "min and max accept",
 		`{"aggregates":[{"fn":"max","column":"s","as":"m"},{"fn":"max","column":"s","as":"n"}]}`:                    "duplicate aggregate max(s)",
 		`{"aggregates":[{"fn":"count"}]}`:                                                                           "add as: NAME",

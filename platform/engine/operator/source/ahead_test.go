@@ -34,7 +34,7 @@ func TestARecordFromFarAheadOfTheClockMovesNoWatermark(t *testing.T) {
 				t.Errorf("rows %v, want %v; watermark %v", r.rows, c.rows, r.last())
 			}
 			const when = "1970-02-11T16:00:00Z" // a thousand hours
-			if len(r.dead) != c.letters || c.letters > 0 && !strings.Contains(r.dead[0], when+" is more than 1h ahead") {
+			if len(r.dead) != c.letters || c.letters > 0 && !strings.Contains(r.dead[0], when+" is more than 1h in the future") {
 				t.Errorf("dead letters %q", r.dead)
 			}
 			p := r.ctx.Meter.Problem.Load()

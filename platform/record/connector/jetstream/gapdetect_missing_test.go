@@ -288,7 +288,7 @@ func TestPositionsOfAllPartitionsTellTogetherThatEverythingWasRead(t *testing.T)
 		}
 	}
 	_, err := again.Open(t.Context(), connector.Split{ID: "1"}, again.Settle(t.Context(), before)["1"])
-	wantLost(t, err, 6, 12, "begins at 13") // the five before were the others', who had read them
+	wantLost(t, err, 6, 12, "starts at sequence 13") // the five before were the others', who had read them
 }
 
 func TestHeartbeatsDoNotKeepAQuietReaderFromLookingAtItsStream(t *testing.T) {

@@ -125,7 +125,7 @@ func TestARecreatedStreamIsDataLost(t *testing.T) {
 		if err := Delete(t.Context(), nc, topic); err != nil {
 			t.Fatal(err)
 		}
-		wantLost(t, nextError(t, live), 6, 0, "gone")
+		wantLost(t, nextError(t, live), 6, 0, "no longer exists")
 
 		again := topic
 		again.Incarnation = incarnation
@@ -140,7 +140,7 @@ func TestARecreatedStreamIsDataLost(t *testing.T) {
 			continue
 		}
 		// Recreated behind the catalog's back with the same metadata: the sequence, then the timestamp tell.
-		wantLost(t, err, 1, 2, "ends at 0")
+		wantLost(t, err, 1, 2, "ends at sequence 0")
 		publishAll(t, p, Record{Value: []byte("1")}, Record{Value: []byte("2")}, Record{Value: []byte("3")})
 		_, err = src.Open(t.Context(), connector.Split{ID: "0"}, at)
 		wantLost(t, err, 3, 0, "was stored at")
