@@ -78,7 +78,7 @@ func TestALogOfThreeServersKeepsThreeCopiesUnlessSomebodySaysOtherwise(t *testin
 	if name := s.Single(t.Context()); name != "default/one" {
 		t.Errorf("one server keeps %q alone", name)
 	}
-	for asked, want := range map[uint32]string{5: "too few servers", 6: "choose 1 to 5"} {
+	for asked, want := range map[uint32]string{5: "too few servers", 6: "use 1 to 5"} {
 		_, err := s.Create(t.Context(), &weirv1.CreateTopicRequest{Name: "many", Replicas: asked})
 		if !errors.Is(err, catalog.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%d copies: %v", asked, err)
