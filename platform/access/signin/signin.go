@@ -1,11 +1,11 @@
-// Package signin lets people in who are known to an identity provider, by OpenID Connect. Who has signed in there gets
-// a token of Weir's own, of the role that goes with one of their groups, which ends by itself. So everything else knows
-// tokens only: the API, the audit log, Postgres's port, and who takes one back.
+// Package signin authenticates users with an OpenID Connect identity provider. A user who signs in receives an expiring
+// Weir token with the role that is mapped to one of their groups. The API, the audit log, the PostgreSQL port and
+// revocation therefore deal only with tokens.
 //
-// The provider sends people to one address of ours, for the console and for the command line alike. Nothing is kept
-// meanwhile: what has to be remembered is sealed and travels with the browser, so any controller may answer the next step.
+// The console and the command line share one redirect URL. The server stores nothing during a sign-in: the state is
+// sealed and carried by the browser, so any controller can handle the next step.
 //
-// It must not know the catalog: who makes tokens is passed in.
+// The package does not depend on the catalog; the function that issues tokens is passed in.
 package signin
 
 import (

@@ -1,5 +1,5 @@
-// Package otlp speaks OpenTelemetry's protocol over HTTP, as JSON, which every collector reads. It must not know what it
-// carries.
+// Package otlp is a client for the OpenTelemetry protocol (OTLP) over HTTP with JSON encoding. It does not depend on
+// the kind of telemetry that it sends.
 package otlp
 
 import (

@@ -1,6 +1,5 @@
-// Package conntest connects to all that a pipeline file reads, asks and writes: it takes a few
-// records, writes nothing, and says what it saw. It must not know how any connector works,
-// nor run a pipeline.
+// Package conntest tests the connections of every source, lookup table and sink in a pipeline file. It reads a few
+// records, writes nothing, and reports the results. It does not depend on individual connectors or run a pipeline.
 package conntest
 
 import (

@@ -15,13 +15,13 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// None as a list allows nothing.
+// None is the list that allows nothing.
 const None = "none"
 
-// MaxListBytes bounds a list.
+// MaxListBytes limits the combined size of both lists.
 const MaxListBytes = 4 << 10
 
-// Limits say what a namespace may reach. Nil allows everything.
+// Limits are the access rules of a namespace. A nil *Limits allows everything.
 type Limits struct {
 	namespace      string
 	hosts, folders string // as they were written; empty: any
@@ -39,7 +39,7 @@ type rule struct {
 	within bool         // names below it
 }
 
-// Parse reads limits: lists with commas between; empty is no limit.
+// Parse parses comma-separated lists of hosts and directories. An empty list means no limit.
 func Parse(namespace, hosts, folders string) (*Limits, error) {
 	l := &Limits{namespace: namespace, hosts: hosts, folders: folders}
 	if len(hosts)+len(folders) > MaxListBytes {
@@ -123,10 +123,10 @@ func (l *Limits) Namespace() string {
 // Limited reports whether the namespace has a limit on hosts or directories.
 func (l *Limits) Limited() bool { return l != nil && (l.hosts != "" || l.folders != "") }
 
-// HostsLimited tells whether not every host may be reached.
+// HostsLimited reports whether the namespace has a limit on hosts.
 func (l *Limits) HostsLimited() bool { return l != nil && l.hosts != "" }
 
-// Dial makes a connection, if it is allowed.
+// Dial connects to an address if the limits allow it.
 func (l *Limits) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if l == nil || l.hosts == "" && l.protected == nil {
 		return new(net.Dialer).DialContext(ctx, network, address)
@@ -154,14 +154,14 @@ func (l *Limits) Dial(ctx context.Context, network, address string) (net.Conn, e
 	return d.DialContext(ctx, network, address)
 }
 
-// Refusal is a limit that was met.
+// Refusal is an access that a namespace limit does not allow.
 type Refusal struct{ Namespace, What, Limit, Is, Missing string }
 
 func (r *Refusal) Error() string {
 	return fmt.Sprintf("namespace %s is not allowed to access %s: its --%s limit is %s", r.Namespace, r.What, r.Limit, r.Is)
 }
 
-// Hint is who can change it, and how.
+// Hint returns the command that allows the access.
 func (r *Refusal) Hint() string {
 	list := r.Is + "," + r.Missing
 	if r.Is == None {
@@ -170,5 +170,5 @@ func (r *Refusal) Hint() string {
 	return fmt.Sprintf("an admin can allow access with: weir namespace limit %s --%s '%s'", r.Namespace, r.Limit, list)
 }
 
-// Unwrap tells whoever decides about restarts that another one does not help.
+// Unwrap marks the error as permanent.
 func (r *Refusal) Unwrap() error { return connector.ErrPermanent }

@@ -1,5 +1,5 @@
-// Package http is the sink that posts rows to a web server, and the source that reads events and
-// answers of one. It must not know what the server makes of them.
+// Package http implements a sink that sends rows to an HTTP endpoint, and a source that reads server-sent events or
+// polls a URL.
 package http
 
 import (

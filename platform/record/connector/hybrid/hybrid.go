@@ -1,6 +1,6 @@
-// Package hybrid is a source of two: it reads what was, to its end, and then goes on with what
-// comes. Rows are parted by a moment, so that none comes twice and none is left out. It must not
-// know files, topics or formats.
+// Package hybrid implements a source that reads a bounded historical source to its end and then switches to a live
+// source. A switchover time decides which source each row is taken from, so that no row is duplicated or missed. The
+// package does not depend on files, topics or formats.
 package hybrid
 
 import (

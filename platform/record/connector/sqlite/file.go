@@ -1,5 +1,5 @@
-// Package sqlite is the connector to files of SQLite: tables that are read, asked by key and written. SQLite runs as a
-// module of WebAssembly, which is compiled when it is first used. It must not know when a checkpoint is taken.
+// Package sqlite implements a source, a lookup table and a sink for SQLite database files. SQLite runs as a WebAssembly
+// module, which is compiled on first use. The package does not depend on checkpoint coordination.
 package sqlite
 
 import (

@@ -1,7 +1,6 @@
-// Package restarting lets a server say that its streams are on their way back. While
-// JetStream starts again inside a running server, as after a full disk, it answers that
-// streams do not exist. A client that believed that would take a topic for deleted.
-// The package must not know the server, so that clients need not bring it.
+// Package restarting lets the embedded NATS server announce that its streams are recovering. While JetStream restarts
+// inside a running server, for example after a full disk, it reports that streams do not exist, which a client would
+// mistake for a deleted topic. The package does not import the NATS server, so that clients need not link it.
 package restarting
 
 import (
