@@ -190,11 +190,11 @@ func TestGroupsStandWhereTheClaimSays(t *testing.T) {
 
 func TestWhatIsMissingIsNamed(t *testing.T) {
 	for want, o := range map[string]Options{
-		"--oidc-issuer":      {Issuer: "http://login.example.com", ClientID: "weir", Roles: []string{"*=read"}},
-		"--oidc-client":      {Issuer: "https://login.example.com", Roles: []string{"*=read"}},
-		"--oidc-role is":     {Issuer: "https://login.example.com", ClientID: "weir"},
-		"no role \"worker\"": {Issuer: "https://login.example.com", ClientID: "weir", Roles: []string{"*=worker"}},
-		"--public-url":       {Issuer: "https://login.example.com", ClientID: "weir", Roles: []string{"*=read"}, PublicURL: "weir.example.com"},
+		"--oidc-issuer":                 {Issuer: "http://login.example.com", ClientID: "weir", Roles: []string{"*=read"}},
+		"--oidc-client":                 {Issuer: "https://login.example.com", Roles: []string{"*=read"}},
+		"--oidc-role is":                {Issuer: "https://login.example.com", ClientID: "weir"},
+		"\"worker\" cannot be assigned": {Issuer: "https://login.example.com", ClientID: "weir", Roles: []string{"*=worker"}},
+		"--public-url":                  {Issuer: "https://login.example.com", ClientID: "weir", Roles: []string{"*=read"}, PublicURL: "weir.example.com"},
 	} {
 		if _, err := New(o, Deps{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: %v, want %s", o, err, want)
