@@ -179,7 +179,7 @@ func TestTimersAndStateFindTheirHandlersInAnotherOrder(t *testing.T) {
 	c.declares(gone)
 	c.edit("main.go", "		forget.Set(ctx, c.At.Add(2*time.Hour))\n", "")
 	c.edit("main.go", "	forget.On(func(ctx *weir.Context, _ time.Time) error { return say(ctx, \"forget\") })\n", "")
-	c.refusedWeir(t, "state forget of operator counter (timer of event time) would be lost", "", "pipeline", "apply", c.file(), "--build")
+	c.refusedWeir(t, "state forget of operator counter (timer in event time) would be lost", "", "pipeline", "apply", c.file(), "--build")
 	c.weir("", "pipeline", "apply", c.file(), "--allow-dropped-state")
 	// The command's own wait is limited, and the previous revision would still fire the dropped timers.
 	if _, err := c.client.Await(within(t, patience), "copied", "to run the new code", runsCode(2)); err != nil {
