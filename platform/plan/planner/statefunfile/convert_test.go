@@ -143,7 +143,7 @@ func TestWhatHasNoCounterpartIsRefusedByName(t *testing.T) {
 		kafka("properties: [{interceptor.classes: x.Y}]"):                                        "Kafka client property interceptor.classes cannot be converted",
 		kafka("autoOffsetResetPosition: none"):                                                   `invalid autoOffsetResetPosition "none"`,
 		"kind: io.statefun.kafka.v1/ingress\nspec: {id: a/in, address: 'k:9092'}\n":              "a kafka ingress requires id and topics",
-		"kind: io.statefun.kafka.v1/egress\nspec: {id: a/out}\n":                                 `option "brokers": it is required`,
+		"kind: io.statefun.kafka.v1/egress\nspec: {id: a/out}\n":                                 `option "brokers": this option is required`,
 		"kind: io.statefun.kafka.v1/egress\nspec: {id: a/out, deliverySemantic: {type: once}}\n": `invalid deliverySemantic type "once"`,
 		"kind: io.statefun.kinesis.v1/egress\nspec: {id: a/out}\n":                               "spec: {id: a/out, topics: [STREAM, …]}",
 		stream("awsCredentials: {type: profile, profileName: x}"):                                "an AWS profile in the file cannot be converted",
