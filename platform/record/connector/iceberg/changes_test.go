@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/blob/bucket"
+	"github.com/weirstream/weir/platform/store/blob/s3test"
 )
 
 // prepare returns a transaction with the given JSON rows.
@@ -209,6 +212,28 @@ func TestMetadataFilesExpireAsTheTableConfigures(t *testing.T) {
 			t.Errorf("%s: %d rows, want 6", name, len(rows))
 		}
 	}
+}
+
+func TestANewTableIsFoundBeforeItIsListed(t *testing.T) {
+	store := s3test.New(t)
+	store.Inject(func(s3test.Request) s3test.Fault {
+		return func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if r.URL.Query().Has("list-type") {
+				_, _ = w.Write([]byte("<ListBucketResult/>"))
+				return
+			}
+			next.ServeHTTP(w, r)
+		}
+	})
+	address, err := url.Parse(store.URL(s3test.Bucket, ""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := sinkOf(t, Config{Location: "s3://" + s3test.Bucket + "/t", Bucket: func(name string, _ map[string]string) (*bucket.Files, error) {
+		return bucket.OpenFiles(name, bucket.Access{Endpoint: address.Query().Get("endpoint"), KeyID: "id", Secret: s3test.Secret}, bucket.Limits{})
+	}}, "id:int64", "")
+	put(t, s, 1, `{"id":1}`)
+	same(t, "rows", visible(t, s, "id:int64"), []string{`{"id":1}`})
 }
 
 func TestNoTableIsCreatedOnTopOfAnother(t *testing.T) {

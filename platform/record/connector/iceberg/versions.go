@@ -67,11 +67,12 @@ func (f *folder) newest(ctx context.Context) (text []byte, version int, err erro
 		return nil, 0, f.managedByCatalog()
 	case version == 0 && remains != "":
 		return nil, 0, fmt.Errorf("%w: %s/metadata contains %s but no metadata file: restore the file, or delete the directory to create a new table", connector.ErrPermanent, f.root, remains)
-	case version == 0:
+	}
+	// Version 1 is always tried, because some stores list a new file only after a delay.
+	if text, err = f.files.read(ctx, f.name(max(version, 1))); version == 0 && errors.Is(err, blob.ErrNotFound) {
 		return nil, 0, errNoTable
 	}
-	text, err = f.files.read(ctx, f.name(version))
-	return text, version, err
+	return text, max(version, 1), err
 }
 
 var errCompressed = fmt.Errorf("%w: compressed table metadata is not supported: set write.metadata.compression-codec to none", connector.ErrPermanent)
