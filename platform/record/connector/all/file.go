@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector/file"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
@@ -155,7 +156,7 @@ var fileSource = connector.Spec{
 		{Name: "in_order", Type: connector.Flag, Doc: "With watch, declares that new file names sort after all earlier ones, as names that start with a timestamp do. Weir " +
 			"then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
 		{Name: "splits", Type: connector.Number, Default: "1", Doc: "With watch, the number of tasks that can read the directory in parallel. With 1, files are read in name order."},
-	}, bucketFields, readFields, []connector.Field{fileMetadata}),
+	}, bucketoptions.Fields, readFields, []connector.Field{fileMetadata}),
 }
 
 var fileSink = connector.Spec{
@@ -176,7 +177,7 @@ var fileSink = connector.Spec{
 		{Name: "success_after", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration,
 			Doc: "Writes an empty _SUCCESS file to a directory that has received no rows for this long, and to every directory at the end " +
 				"of the input. The sink then runs as a single task. By default no such file is written."},
-	}, bucketFields, writeFields),
+	}, bucketoptions.Fields, writeFields),
 }
 
 // checkTable refuses options that say nothing of files which have their columns themselves.

@@ -5,15 +5,16 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector/file"
 )
 
 // filePlace is a folder that is watched. One on a disk is that of the process that looks.
 func filePlace(env connector.Env, v connector.Values) string {
-	if _, _, remote := splitBucket(v.Text("path")); v.Duration("watch") == 0 || !remote && !env.Alone {
+	if _, _, remote := bucketoptions.Split(v.Text("path")); v.Duration("watch") == 0 || !remote && !env.Alone {
 		return ""
 	}
-	return placeOf(v, append([]connector.Field{{Name: "path"}}, bucketFields...), "")
+	return placeOf(v, append([]connector.Field{{Name: "path"}}, bucketoptions.Fields...), "")
 }
 
 type fileLookout struct{ env connector.Env }

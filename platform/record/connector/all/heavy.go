@@ -4,6 +4,7 @@ package all
 
 import (
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/iceberg"
 	"github.com/weirstream/weir/platform/record/connector/mysql"
 	"github.com/weirstream/weir/platform/record/connector/postgres"
 	"github.com/weirstream/weir/platform/record/connector/redis"
@@ -17,7 +18,7 @@ var heavy = []connector.Connector{
 	postgres.CDC,
 	mysql.Connector,
 	mysql.CDC,
-	icebergConnector,
+	iceberg.Connector,
 	kinesisConnector,
 	redis.Connector,
 }

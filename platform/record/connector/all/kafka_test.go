@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 )
 
 func marshal(t *testing.T, options map[string]any) json.RawMessage {
@@ -91,7 +92,7 @@ func TestANamespaceWithLimitsCannotUseTheServersIAMIdentity(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := kafkaCluster(kafkaSource, connector.Env{Guest: true}, v); !errors.Is(err, errNothingLent) {
+	if _, err := kafkaCluster(kafkaSource, connector.Env{Guest: true}, v); !errors.Is(err, bucketoptions.ErrServerCredentials) {
 		t.Error(err)
 	}
 }

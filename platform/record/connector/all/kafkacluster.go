@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector/kafka"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
@@ -97,7 +98,7 @@ func readIAM(c *kafka.Cluster, spec connector.Spec, env connector.Env, v connect
 	case (c.AWS.ID == "") != (c.AWS.Secret == ""):
 		return spec.Fault("secret_key", "access_key and secret_key must be set together")
 	case env.Guest && c.AWS.ID == "":
-		return errNothingLent
+		return bucketoptions.ErrServerCredentials
 	}
 	return nil
 }

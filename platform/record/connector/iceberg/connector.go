@@ -1,6 +1,4 @@
-//go:build !light
-
-package all
+package iceberg
 
 import (
 	"context"
@@ -14,14 +12,15 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/iceberg"
+	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/store/blob/awsconfig"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
-var icebergConnector = connector.Connector{
-	Name: icebergName,
+// Connector is the definition of the iceberg connector.
+var Connector = connector.Connector{
+	Name: "iceberg",
 	Doc:  "Apache Iceberg tables in object storage or a local directory, with or without a REST catalog.",
 	Example: `
 CREATE TABLE clicks (city STRING, at TIMESTAMP_LTZ(3)) WITH ('connector' = 'datagen', 'rows-per-second' = '100');
@@ -30,13 +29,13 @@ CREATE TABLE lake (city STRING, at TIMESTAMP_LTZ(3)) WITH (
   'credential' = '${secret:catalog}', 'partition' = 'day(at);bucket(16, city)'
 );
 INSERT INTO lake SELECT city, at FROM clicks;`,
-	Sink: &connector.SinkKind{Spec: icebergSink, About: aboutIceberg, Open: openIceberg},
+	Sink: &connector.SinkKind{Spec: sinkSpec, About: aboutSink, Open: openSink},
 }
 
 // catalogPrefix starts the names of the TLS options for the catalog.
 const catalogPrefix = "catalog_"
 
-var icebergSink = connector.Spec{
+var sinkSpec = connector.Spec{
 	Kind: "iceberg sink",
 	Doc: "Appends rows to a table exactly once. Each commit creates a snapshot and records the checkpoint number in a table " +
 		"property. Other engines can write to the table concurrently. The table is created if it does not exist. An existing " +
@@ -52,28 +51,28 @@ var icebergSink = connector.Spec{
 		{Name: "scope", Type: connector.Text, Default: "catalog", Doc: "The OAuth 2.0 scope. Polaris requires PRINCIPAL_ROLE:ALL."},
 		{Name: "signing", Also: []string{"rest.signing-name"}, Type: connector.Text, Doc: "The AWS service for which catalog requests are signed (SigV4), using access_key or the server's own credentials.", Choices: []connector.Choice{
 			{Name: "glue", Doc: "https://glue.REGION.amazonaws.com/iceberg; the warehouse is the account ID"}, {Name: "s3tables", Doc: "https://s3tables.REGION.amazonaws.com/iceberg; the warehouse is the ARN of the table bucket"}}},
-		{Name: "access_delegation", Also: []string{"header.X-Iceberg-Access-Delegation"}, Type: connector.Text, Default: iceberg.VendedCredentials,
+		{Name: "access_delegation", Also: []string{"header.X-Iceberg-Access-Delegation"}, Type: connector.Text, Default: VendedCredentials,
 			Doc: "How the catalog is asked to grant access to the table's storage, unless access_key or anonymous is set.", Choices: []connector.Choice{
-				{Name: iceberg.VendedCredentials, Doc: "temporary credentials for S3, Google Cloud Storage (gs://) or Azure Data Lake Storage (abfss://)"}, {Name: iceberg.RemoteSigning, Doc: "the catalog signs each S3 request"}}},
+				{Name: VendedCredentials, Doc: "temporary credentials for S3, Google Cloud Storage (gs://) or Azure Data Lake Storage (abfss://)"}, {Name: RemoteSigning, Doc: "the catalog signs each S3 request"}}},
 		{Name: "path", Also: []string{"location"}, Type: connector.Text, Public: true, Doc: "Without a catalog, the table's directory: s3://BUCKET/clicks/ or a directory on the server. With a catalog, the " +
 			"location of a new table; by default the catalog chooses it."},
 		{Name: "partition", Type: connector.Text, Doc: "The partitioning of a new table, separated by semicolons: column names, year(at), month(at), day(at), hour(at), " +
 			"bucket(16, id) or truncate(4, name)."},
 		{Name: "commit_interval", Type: connector.Duration, Default: "1m", Doc: "The longest time that rows are buffered. Each commit creates a snapshot and one file per partition. 0s commits at every checkpoint."},
 		{Name: "commit_bytes", Type: connector.Size, Default: "64MiB", Doc: "Commit early once the buffered rows take up this much memory."},
-	}, tlsoptions.PrefixedFields(catalogPrefix, "For the catalog."), bucketFields),
+	}, tlsoptions.PrefixedFields(catalogPrefix, "For the catalog."), bucketoptions.Fields),
 }
 
-func aboutIceberg(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
+func aboutSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
 	traits := connector.SinkTraits{Takes: []connector.Mode{connector.Append}, Guarantees: []connector.Guarantee{connector.ExactlyOnce}}
-	_, err := icebergConfig(v, rows)
+	_, err := readConfig(v, rows)
 	return traits, err
 }
 
-func icebergConfig(v connector.Values, rows *schema.Schema) (cfg iceberg.Config, err error) {
-	fault := icebergSink.Fault
-	cfg = iceberg.Config{Schema: rows, Location: v.Text("path"), CommitEvery: v.Duration("commit_interval"), CommitBytes: int(v.Number("commit_bytes"))}
-	_, _, remote := splitBucket(cfg.Location)
+func readConfig(v connector.Values, rows *schema.Schema) (cfg Config, err error) {
+	fault := sinkSpec.Fault
+	cfg = Config{Schema: rows, Location: v.Text("path"), CommitEvery: v.Duration("commit_interval"), CommitBytes: int(v.Number("commit_bytes"))}
+	_, _, remote := bucketoptions.Split(cfg.Location)
 	switch address := v.Text("catalog"); {
 	case address == "" && cfg.Location == "":
 		return cfg, fault("catalog", "set catalog and table, or set path to the table's directory")
@@ -85,7 +84,7 @@ func icebergConfig(v connector.Values, rows *schema.Schema) (cfg iceberg.Config,
 		if u, err := url.Parse(address); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 			return cfg, fault("catalog", "invalid URL: expected a URL such as http://catalog:8181")
 		}
-		cfg.Catalog = &iceberg.Catalog{
+		cfg.Catalog = &Catalog{
 			Address: address, Warehouse: v.Text("warehouse"), Table: v.Text("table"), Credential: v.Text("credential"), Token: v.Text("token"),
 			TokenServer: v.Text("token_server"), Scope: v.Text("scope"),
 		}
@@ -103,7 +102,7 @@ func icebergConfig(v connector.Values, rows *schema.Schema) (cfg iceberg.Config,
 		cfg.Location = "file://" + filepath.ToSlash(cfg.Location)
 	}
 	if v.Text("partition") != "" {
-		if cfg.Parts, err = iceberg.ParseParts(v.Text("partition"), rows); err != nil {
+		if cfg.Parts, err = ParseParts(v.Text("partition"), rows); err != nil {
 			return cfg, fault("partition", "%v", err)
 		}
 	}
@@ -113,25 +112,25 @@ func icebergConfig(v connector.Values, rows *schema.Schema) (cfg iceberg.Config,
 // catalogTimeout is how long a catalog may take to answer.
 const catalogTimeout = time.Minute
 
-func openIceberg(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema, _ connector.SinkPlan) (connector.Sink, error) {
-	cfg, err := icebergConfig(v, rows)
+func openSink(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema, _ connector.SinkPlan) (connector.Sink, error) {
+	cfg, err := readConfig(v, rows)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, optionError{err}
 	}
 	cfg.Files = env.Files
 	cfg.Bucket = func(name string, lent map[string]string) (*bucket.Files, error) {
-		return openBucket(env, v, name, lent, cfg.Catalog != nil && cfg.Catalog.Delegation != "" && iceberg.SignsRemotely(lent))
+		return bucketoptions.Open(env, v, name, lent, cfg.Catalog != nil && cfg.Catalog.Delegation != "" && SignsRemotely(lent))
 	}
 	cfg.Limits = bucket.Limits{Dial: env.Dial, Proxy: env.Proxy}
 	if service := v.Text("signing"); cfg.Catalog != nil && service != "" {
 		if cfg.Catalog.Sign, err = catalogSigner(ctx, env, v, service); err != nil {
-			return nil, mistake{err}
+			return nil, optionError{err}
 		}
 	}
 	if cfg.Catalog != nil {
-		secure, err := tlsoptions.PrefixedConfig(icebergSink, v, catalogPrefix)
+		secure, err := tlsoptions.PrefixedConfig(sinkSpec, v, catalogPrefix)
 		if err != nil {
-			return nil, mistake{err}
+			return nil, optionError{err}
 		}
 		cfg.Catalog.Client = &http.Client{
 			Timeout:       catalogTimeout,
@@ -139,21 +138,21 @@ func openIceberg(ctx context.Context, env connector.Env, v connector.Values, row
 			Transport:     &http.Transport{Proxy: env.Proxy, DialContext: env.Dial, TLSClientConfig: secure, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: 10 * time.Second},
 		}
 	}
-	return iceberg.NewSink(cfg), nil
+	return NewSink(cfg), nil
 }
 
 // catalogSigner returns a function that signs requests to an AWS catalog service.
 func catalogSigner(ctx context.Context, env connector.Env, v connector.Values, service string) (func(context.Context, *http.Request, []byte) error, error) {
 	o := awsconfig.Options{Region: v.Text("region"), KeyID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token"), Dial: env.Dial, Proxy: env.Proxy}
 	if env.Guest && o.KeyID == "" {
-		return nil, errNothingLent
+		return nil, bucketoptions.ErrServerCredentials
 	}
 	cfg, err := awsconfig.Load(ctx, o)
 	if err != nil {
 		return nil, fmt.Errorf("iceberg sink: %w", err)
 	}
 	if !cfg.RegionKnown {
-		return nil, icebergSink.Fault("region", "signing requires a region")
+		return nil, sinkSpec.Fault("region", "signing requires a region")
 	}
 	return func(ctx context.Context, r *http.Request, body []byte) error {
 		err := cfg.Sign(ctx, service, r, body, time.Now())
@@ -163,3 +162,11 @@ func catalogSigner(ctx context.Context, env connector.Env, v connector.Values, s
 		return err
 	}, nil
 }
+
+// optionError is an error that only a change of the options can fix.
+type optionError struct{ error }
+
+// Is classifies the error as permanent.
+func (optionError) Is(target error) bool { return target == connector.ErrPermanent }
+
+func (e optionError) Unwrap() error { return e.error }
