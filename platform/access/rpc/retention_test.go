@@ -44,7 +44,7 @@ func TestDeadLettersThatAgeOutUnseenAreTold(t *testing.T) {
 	w.bury(t, "c")
 	w.bury(t, "d")
 	must(t, stream.Purge(t.Context(), nats_js.WithPurgeSequence(3))) // as a limit would
-	if got := w.warnings(t, dropped); len(got) != 1 || !strings.HasPrefix(got[0], "2 messages") {
+	if got := w.warnings(t, dropped); len(got) != 1 || !strings.HasPrefix(got[0], "2 dead-letter messages") {
 		t.Errorf("with two messages gone: %q", got)
 	}
 	call(t, w.pipeline.ListDeadLetters, &weirv1.ListDeadLettersRequest{Name: "sums"})
@@ -56,7 +56,7 @@ func TestDeadLettersThatAgeOutUnseenAreTold(t *testing.T) {
 	w.bury(t, "g")
 	call(t, w.pipeline.ListDeadLetters, &weirv1.ListDeadLettersRequest{Name: "sums", Limit: 2}) // not the last one
 	must(t, stream.Purge(t.Context()))
-	if got := w.warnings(t, dropped); len(got) != 1 || !strings.HasPrefix(got[0], "1 messages") {
+	if got := w.warnings(t, dropped); len(got) != 1 || !strings.HasPrefix(got[0], "1 dead-letter messages") {
 		t.Errorf("with one gone that was not listed: %q", got)
 	}
 }
