@@ -95,7 +95,7 @@ sinks:
 		{[]string{"state", "dump", "sums", "sums"}, []string{"KEY", "STATE", `{"count":2,"sum":-1}`}, cli.ExitOK},
 		{[]string{"state", "dump", "sums", "sums", "-n", "1"}, []string{"the output is truncated to 1 entries"}, cli.ExitOK},
 		{[]string{"state", "dump", "sums", "sums", "--state", "$timers"}, []string{"no state\n"}, cli.ExitOK},
-		{[]string{"state", "dump", "sums", "sums", "-n", "2000000"}, []string{"at most 1000000"}, cli.ExitRefused},
+		{[]string{"state", "dump", "sums", "sums", "-n", "2000000"}, []string{"the maximum is 1000000"}, cli.ExitRefused},
 
 		{[]string{"state", "get", "sums", "sums", "2"}, []string{`key "2" has no state in operator sums of checkpoint `, "weir state dump sums sums"}, cli.ExitNotFound},
 		{[]string{"state", "get", "sums", "sums", "--savepoint", id, "--", "-7"}, []string{"of savepoint " + id}, cli.ExitNotFound},
