@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/project"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // castPrefix begins the ids of the projections that the planner puts in front of functions.
@@ -23,8 +24,9 @@ func (l *logical) fit(pos pipelinefile.Pos, from port, n *node, input int) port 
 	if out.changelog && !n.module.Manifest.Needs(f, abi.CapabilityChangelog) {
 		l.problem(pos, fmt.Sprintf("set emit: updates on %s, or change the function to handle a changelog", portName(from)), "%s produces retractions, but function %s does not read the change kind of its rows", portName(from), f.Name)
 	}
-	name := portName(from)
+	name, typeName := portName(from), schema.Type.String
 	if n.operator.Relational {
+		name, typeName = "the query", sqlTypeName
 		from = l.required(pos, from, n, input)
 		out = from.node.outputs[from.output]
 	}
@@ -35,7 +37,7 @@ func (l *logical) fit(pos pipelinefile.Pos, from port, n *node, input int) port 
 		w := want.Fields[i]
 		at := have.Index(w.Name)
 		if at < 0 {
-			l.problem(pos, nearest.Suggest(w.Name, have.Names()), "input %s of function %s requires column %s:%s, which %s does not have", f.Inputs[input].Name, f.Name, w.Name, w.Type, name)
+			l.problem(pos, nearest.Suggest(w.Name, have.Names()), "input %s of function %s requires column %s of type %s, which %s does not have", f.Inputs[input].Name, f.Name, w.Name, typeName(w.Type), name)
 			continue
 		}
 		h := have.Fields[at].Type
@@ -46,13 +48,21 @@ func (l *logical) fit(pos pipelinefile.Pos, from port, n *node, input int) port 
 		case project.Widens(h, w.Type):
 			casts[w.Name] = w.Type.String()
 		default:
-			l.problem(pos, fmt.Sprintf("declare the column as %s in the source, or change the function%s", w.Type, digits(n.module.Manifest, w.Type)), "input %s of function %s requires column %s as %s, but in %s it is %s", f.Inputs[input].Name, f.Name, w.Name, w.Type, name, h)
+			l.problem(pos, fmt.Sprintf("declare the column as %s in the source, or change the function%s", typeName(w.Type), digits(n.module.Manifest, w.Type)), "input %s of function %s requires column %s as %s, but in %s it is %s", f.Inputs[input].Name, f.Name, w.Name, typeName(w.Type), name, typeName(h))
 		}
 	}
 	if len(casts) == 0 || len(l.problems) > problems {
 		return from
 	}
 	return l.cast(from, n, input, casts)
+}
+
+// sqlTypeName returns a column type as SQL spells it, including NOT NULL.
+func sqlTypeName(t schema.Type) string {
+	if of, err := sqltype.FromColumn(t); err == nil {
+		return of.String()
+	}
+	return t.String()
 }
 
 // digits tells where those of a decimal are said, to whoever has not said them.

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
@@ -61,12 +62,12 @@ func (l *logical) gives(n *node) {
 	for _, want := range declared.Fields {
 		i := given.Index(want.Name)
 		if i < 0 {
-			l.problem(text.Pos, nearest.Suggest(want.Name, given.Names()), "function %s does not return a column %s; it returns %s", n.function.Name, want.Name, given)
+			l.problem(text.Pos, nearest.Suggest(want.Name, given.Names()), "function %s does not return a column %s; it returns %s", n.function.Name, want.Name, strings.Join(given.Names(), ", "))
 			continue
 		}
 		have := given.Fields[i].Type
 		if have.Nullable = have.Nullable || want.Type.Nullable; !have.Equal(&want.Type) {
-			l.problem(text.Pos, "change RETURNS to match the module", "function %s returns column %s as %s, but RETURNS declares %s", n.function.Name, want.Name, given.Fields[i].Type, want.Type)
+			l.problem(text.Pos, "change RETURNS to match the module", "function %s returns column %s as %s, but RETURNS declares %s", n.function.Name, want.Name, sqlTypeName(given.Fields[i].Type), sqlTypeName(want.Type))
 		}
 	}
 }

@@ -46,7 +46,7 @@ func TestAQueryCallsAFunctionOfAModule(t *testing.T) {
 
 func TestWhatAQueryGetsWrongAboutAFunctionIsTold(t *testing.T) {
 	for _, c := range []struct{ function, from, message string }{
-		{strings.Replace(returns, "BIGINT", "INT", 1), "sums(TABLE events)", "line 3, column 75: function sums returns column total as int64, but RETURNS declares int32?"},
+		{strings.Replace(returns, "BIGINT", "INT", 1), "sums(TABLE events)", "line 3, column 75: function sums returns column total as BIGINT NOT NULL, but RETURNS declares INT"},
 		{strings.Replace(returns, "total", "sum", 1), "sums(TABLE events)", "unknown column total"},
 		{strings.Replace(returns, "k STRING", "K STRING", 1), "(SELECT K AS k, total FROM sums(TABLE events))", "function sums does not return a column K"},
 		{strings.Replace(returns, "#sums", "#sum", 1), "sums(TABLE events)", `module m has no function "sum"; did you mean "sums"`},
@@ -57,7 +57,7 @@ func TestWhatAQueryGetsWrongAboutAFunctionIsTold(t *testing.T) {
 		{returns, "sums(TABLE events PARTITION BY k)", "declares its own partitioning key"},
 		{returns, "sums(5)", "the arguments of sums must be tables"},
 		{returns, "sum(TABLE events)", `unknown function SUM: expected a table function; did you mean "SUMS"`},
-		{returns, "sums(TABLE (SELECT k FROM events))", "requires column v:int64"},
+		{returns, "sums(TABLE (SELECT k FROM events))", "requires column v of type BIGINT NOT NULL"},
 	} {
 		_, problems := queried(t, c.function, c.from)
 		var got []string

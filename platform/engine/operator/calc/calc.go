@@ -68,7 +68,7 @@ func (c *Config) output() (*schema.Schema, error) {
 	}
 	s, err := schema.New(fields...)
 	if err != nil {
-		return nil, native.Refuse("rename it with AS", "the result has %v", err)
+		return nil, native.Refuse("rename it with AS", "invalid output columns: %v", err)
 	}
 	return s, nil
 }

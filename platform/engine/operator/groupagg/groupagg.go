@@ -111,7 +111,7 @@ func (c *Config) build(in *schema.Schema, key []string) (*schema.Schema, *aggfun
 	fields := append(append([]schema.Field{}, keys.Fields...), set.Results...)
 	out, err := schema.New(fields...)
 	if err != nil {
-		return nil, nil, native.Refuse("", "the result has %v", err)
+		return nil, nil, native.Refuse("", "invalid output columns: %v", err)
 	}
 	return out, set, nil
 }

@@ -149,7 +149,7 @@ func (c *Config) layout(l, r *schema.Schema, keys [][]string) (*layout, error) {
 	}
 	var err error
 	if out.out, err = schema.New(fields...); err != nil {
-		return nil, native.Refuse("rename one with a project operator upstream, or set right_prefix", "the output has %v", err)
+		return nil, native.Refuse("rename one with a project operator upstream, or set right_prefix", "invalid output columns: %v", err)
 	}
 	return out, nil
 }

@@ -138,7 +138,7 @@ func (c *Config) build(in *schema.Schema, key []string) (out, refs *schema.Schem
 		fields = append(fields, schema.Field{Name: m.Name, Type: t})
 	}
 	if out, err = schema.New(fields...); err != nil {
-		return nil, nil, native.Refuse("", "the result has %v", err)
+		return nil, nil, native.Refuse("", "invalid output columns: %v", err)
 	}
 	return out, refs, nil
 }

@@ -124,7 +124,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, *aggfunc.Set, error) 
 	}
 	out, err := schema.New(fields...)
 	if err != nil {
-		return nil, nil, native.Refuse("", "the result has %v", err)
+		return nil, nil, native.Refuse("", "invalid output columns: %v", err)
 	}
 	return out, set, nil
 }

@@ -78,7 +78,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, int, error) {
 	}
 	out, err := schema.New(fields...)
 	if err != nil {
-		return nil, 0, native.Refuse("", "the result has %v", err)
+		return nil, 0, native.Refuse("", "invalid output columns: %v", err)
 	}
 	return out, at, nil
 }
