@@ -51,7 +51,7 @@ func (s *Service) giveCanary(ctx context.Context, p *planned, what string, share
 		return problem.Hint(problem.Refuse(ErrRefused, "%s: a canary can only change the code of keyed functions, but %s", what, why), "%s", wayOut)
 	}
 	if why := otherOptions(&p.old.Current, p.revision()); why != "" {
-		return problem.Hint(problem.Refuse(ErrRefused, "%s: a canary can only change the code of keyed functions, but the file changes %s", what, why), "%s", wayOut)
+		return problem.Hint(problem.Refuse(ErrRefused, "%s: a canary can only change the code of keyed functions, but the file changes the %s setting", what, strings.TrimSuffix(why, ":")), "%s", wayOut)
 	}
 	changed := 0
 	for _, c := range jobgraph.Diff(under, p.Graph) {
