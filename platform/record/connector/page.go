@@ -43,7 +43,7 @@ func (s Spec) section(b *strings.Builder, title string) {
 		case f.Default != "":
 			fallback = cell("`" + f.Default + "`")
 		}
-		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", strings.ReplaceAll(name, AnyName, "NAME"), f.Type, fallback, cell(f.Doc+choices(f.Choices)))
+		fmt.Fprintf(b, "| %s | %s | %s | %s |\n", strings.ReplaceAll(name, AnyName, "NAME"), f.Type.Name(), fallback, cell(f.Doc+choices(f.Choices)))
 	}
 }
 

@@ -65,9 +65,16 @@ func TestConnectorPagesAreCurrent(t *testing.T) {
 	checkPage(t, "README", matrix.String()+matrixFoot)
 }
 
+// endOfGenerated separates the generated part of a page from the sections that are written by hand.
+const endOfGenerated = "\n<!-- End of generated text -->\n"
+
 func checkPage(t *testing.T, name, want string) {
 	t.Helper()
 	path := "../../../../docs/connectors/" + name + ".md"
+	current, _ := os.ReadFile(path) // a new connector has no page yet
+	if _, rest, ok := strings.Cut(string(current), endOfGenerated); ok {
+		want += endOfGenerated + rest
+	}
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
