@@ -2,7 +2,7 @@
 # Runs the tests that need only Go: no root, no system packages, no external servers.
 set -eu
 cd "$(dirname "$0")/.."
-export CGO_ENABLED=0
+export CGO_ENABLED=0 AWS_EC2_METADATA_DISABLED=true
 unset CI # with CI set, a missing tool fails a test instead of skipping it
 
 # These packages start external servers or many processes, or need other toolchains.

@@ -1,9 +1,21 @@
 #!/bin/sh
-# Installs where it can what tests need of C, Rust, StateFun's SDKs, Kafka's broker, PostgreSQL, MariaDB, Redis,
-# RabbitMQ, MQTT, S3, Iceberg, Kubernetes, the console, and what cuts connections.
+# Installs the servers and toolchains that the full test suite uses, where it can.
 set -eu
 
-# install PACKAGES... by apt, where there is one.
+# missing WHAT TESTS reports a tool that could not be installed. In CI, this is an error.
+missing() {
+    echo "cannot install $1; skipping the $2 tests" >&2
+    [ -z "${CI:-}" ]
+}
+
+# conda DIRECTORY PACKAGES... installs packages from conda-forge.
+conda() {
+    prefix=$1
+    shift
+    micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge "$@" >/dev/null
+}
+
+# install PACKAGES... installs packages with apt.
 install() {
     command -v apt-get >/dev/null 2>&1 || return 1
     sudo=
@@ -14,8 +26,7 @@ install() {
 }
 
 if ! command -v chromium >/dev/null 2>&1 && ! command -v google-chrome >/dev/null 2>&1 && ! install chromium; then
-    echo "Chromium is missing, so the console is not looked at in a browser" >&2
-    [ -z "${CI:-}" ]
+    missing Chromium browser
 fi
 
 sdks=
@@ -23,40 +34,43 @@ python3 -c 'import venv, ensurepip' 2>/dev/null || sdks="$sdks python3 python3-v
 command -v npm >/dev/null 2>&1 || sdks="$sdks nodejs npm"
 command -v mvn >/dev/null 2>&1 || sdks="$sdks maven default-jdk-headless"
 if [ -n "$sdks" ] && ! install $sdks; then
-    echo "missing, so tests with some of StateFun's SDKs, or with Kafka, are left out:$sdks" >&2
-    [ -z "${CI:-}" ]
+    missing "$sdks" "StateFun SDK and Kafka"
 fi
 
 if ! ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 && ! command -v initdb >/dev/null 2>&1 && ! install postgresql; then
-    echo "PostgreSQL's server is missing, so what reads and writes its tables is not tested" >&2
-    [ -z "${CI:-}" ]
+    missing PostgreSQL PostgreSQL
 fi
 
 if ! command -v mariadbd >/dev/null 2>&1 && ! install mariadb-server; then
-    echo "MariaDB's server is missing, so what reads and writes its tables is not tested" >&2
-    [ -z "${CI:-}" ]
+    missing MariaDB MariaDB
 fi
 
 if ! command -v redis-server >/dev/null 2>&1 && ! install redis-server; then
-    echo "Redis is missing, so what reads and writes its streams is not tested" >&2
-    [ -z "${CI:-}" ]
+    missing Redis Redis
 fi
 
 if ! { [ -e /usr/lib/rabbitmq/bin/rabbitmq-server ] && command -v mosquitto; } >/dev/null 2>&1 && ! install rabbitmq-server mosquitto; then
-    echo "RabbitMQ or Mosquitto is missing, so what takes and sends their messages is not tested" >&2
-    [ -z "${CI:-}" ]
+    missing "RabbitMQ and Mosquitto" "RabbitMQ and MQTT"
 fi
 
-if ! [ -x bin/kubernetes-server/bin/kube-apiserver ] &&
-    ! micromamba create --yes --quiet --prefix bin/kubernetes-server --channel conda-forge kubernetes-server etcd kubernetes-helm >/dev/null 2>&1; then
-    echo "Kubernetes's API server and Helm are missing (micromamba brings them), so what goes there is not tested" >&2
-    [ -z "${CI:-}" ]
+if ! [ -x bin/kubernetes-server/bin/kube-apiserver ] && ! conda bin/kubernetes-server kubernetes-server etcd kubernetes-helm; then
+    missing "kube-apiserver and Helm with micromamba" Kubernetes
 fi
 
-if ! [ -x bin/minio-server/bin/minio ] &&
-    ! micromamba create --yes --quiet --prefix bin/minio-server --channel conda-forge minio-server >/dev/null 2>&1; then
-    echo "MinIO is missing (micromamba brings it), so buckets are tested on no real server" >&2
-    [ -z "${CI:-}" ]
+if ! [ -x bin/minio-server/bin/minio ] && ! conda bin/minio-server minio-server; then
+    missing "MinIO with micromamba" S3
+fi
+
+if ! [ -x bin/mysql-server/bin/mysqld ] && ! conda bin/mysql-server mysql-server=8.4; then
+    missing "MySQL 8.4 with micromamba" MySQL
+fi
+
+opensearch=2.19.1
+if ! [ -d bin/opensearch ] && ! {
+    mvn -B -q dependency:copy -Dartifact=org.opensearch.distribution.integ-test-zip:opensearch:$opensearch:zip -DoutputDirectory=bin &&
+        (cd bin && jar xf opensearch-$opensearch.zip && mv opensearch-$opensearch opensearch && rm opensearch-$opensearch.zip)
+}; then
+    missing "OpenSearch with Maven" Elasticsearch
 fi
 
 if ! [ -e bin/pyiceberg/with-duckdb ] && ! {
@@ -64,49 +78,40 @@ if ! [ -e bin/pyiceberg/with-duckdb ] && ! {
         bin/pyiceberg/bin/pip install --quiet --disable-pip-version-check pyiceberg==0.12.0 pyarrow==26.0.1 duckdb==2.0.1 &&
         touch bin/pyiceberg/with-duckdb
 }; then
-    echo "PyIceberg is missing, so nobody else reads the tables that Weir writes" >&2
-    [ -z "${CI:-}" ]
+    missing PyIceberg "Iceberg interoperability"
 fi
 
 if ! [ -d bin/iceberg-catalog ] && ! {
     mvn -B -q -f platform/record/connector/iceberg/testdata/catalog dependency:copy-dependencies -DoutputDirectory="$PWD/bin/iceberg-catalog.part" &&
         mv bin/iceberg-catalog.part bin/iceberg-catalog
 }; then
-    echo "Iceberg's own catalog is missing (Maven brings it), so Weir's tables are in none that others made" >&2
-    [ -z "${CI:-}" ]
+    missing "the Iceberg REST catalog with Maven" "Iceberg catalog"
 fi
 
 if ! { command -v python3.11 && command -v dpkg-source; } >/dev/null 2>&1 && ! install python3.11 python3.11-venv dpkg-dev; then
-    echo "Python 3.11 or dpkg-dev is missing, so functions in Python are not tested" >&2
-    [ -z "${CI:-}" ]
+    missing "Python 3.11 and dpkg-dev" "Python SDK"
 fi
 
-# The target is of the compiler's own release, so only rustup has the right one.
+# The target must match the compiler's release, so it comes from rustup.
 if ! [ -d "$(rustc --print target-libdir --target wasm32-unknown-unknown 2>/dev/null)" ] &&
     ! rustup target add wasm32-unknown-unknown 2>/dev/null; then
-    echo "Rust or its target for WebAssembly is missing, so functions in Rust are not tested: https://rustup.rs" >&2
-    [ -z "${CI:-}" ]
+    missing "the Rust target wasm32-unknown-unknown (see https://rustup.rs)" "Rust SDK"
 fi
 
 if ! { command -v javac && command -v mvn; } >/dev/null 2>&1 && ! install default-jdk-headless maven; then
-    echo "a JDK or Maven is missing, so functions in Java are not tested" >&2
-    [ -z "${CI:-}" ]
+    missing "a JDK and Maven" "Java SDK"
 fi
 
 if [ "$(uname)" = Linux ] && ! command -v rpm >/dev/null 2>&1 && ! install rpm; then
-    echo "rpm is missing, so nobody looks into such packages" >&2
-    [ -z "${CI:-}" ]
+    missing rpm "RPM package"
 fi
 
 if [ "$(uname)" = Linux ] && ! { command -v ip && command -v nft; } >/dev/null 2>&1 && ! install iproute2 nftables; then
-    echo "missing, so tests that cut connections are left out: iproute2 nftables" >&2
-    [ -z "${CI:-}" ]
+    missing "iproute2 and nftables" "network partition"
 fi
 
 if command -v clang-19 >/dev/null 2>&1 && [ -e /usr/include/wasm32-wasi/stdlib.h ]; then
     exit 0
 fi
-install clang-19 lld-19 wasi-libc libclang-rt-19-dev-wasm32 && exit 0
-echo "clang 19 with the wasm32 target and lld are missing: the C guests cannot be rebuilt here." >&2
-echo "Debian: apt-get install clang-19 lld-19 wasi-libc libclang-rt-19-dev-wasm32; macOS: brew install llvm lld wasi-libc" >&2
-[ -z "${CI:-}" ]
+install clang-19 lld-19 wasi-libc libclang-rt-19-dev-wasm32 ||
+    missing "clang 19 with the wasm32 target (on macOS: brew install llvm lld wasi-libc)" "C SDK"
