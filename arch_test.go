@@ -25,7 +25,7 @@ var rules = map[string][]string{
 	"raftmeta":          {"raftmeta"},
 	"scheduler":         {"scheduler", "raftmeta/jobgraph", "raftmeta/catalog"},
 	"web":               {"web"},
-	"platform":          {"platform", "scheduler", "raftmeta", "wasmhost", "abi", "web", "examples/06-nexmark"}, // which is texts
+	"platform":          {"platform", "scheduler", "raftmeta", "wasmhost", "abi", "web", "sdk", "examples/06-nexmark"}, // which is texts
 }
 
 // layers are the packages of platform, lowest first: a package imports only
@@ -48,7 +48,7 @@ var layers = []string{
 
 	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/conntest", "platform/service/query", "platform/service/tables", "platform/service/savepoints", "platform/service/backup", "platform/service/statereader", "platform/service/gateway",
 
-	"platform/access/console", "platform/access/modulefile", "platform/access/signin", "platform/access/kubernetes", "platform/access/rpc", "platform/access/pgwire", "platform/access/cli", "platform/access/local",
+	"platform/access/console", "platform/access/runtimes", "platform/access/modulefile", "platform/access/signin", "platform/access/kubernetes", "platform/access/rpc", "platform/access/pgwire", "platform/access/cli", "platform/access/local",
 
 	"platform/server", "platform/access/demo", "platform/access/nexmark", // which start a server, as a person would
 	"platform/cmd",

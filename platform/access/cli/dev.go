@@ -55,6 +55,9 @@ Press Ctrl-C to stop the server and delete its data.`,
 			if o.Pipeline == "" {
 				o.Pipeline = pipelineOf(dir)
 			}
+			if err := a.ensureRuntimes(cmd.Context(), o.Pipeline); err != nil {
+				return err
+			}
 			a.devEvents(&o)
 			return asked(cmd.Context(), a.env.Local.RunDev(cmd.Context(), o))
 		},

@@ -37,7 +37,7 @@ binary. Run weir test in the directory to build and test it.
   weir init --lang java clicks
   weir init --lang c --template timer sessions`,
 		Args: names("DIR"),
-		RunE: func(_ *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if !slices.Contains(scaffold.Languages, lang) {
 				return usageError(fmt.Errorf("unknown language %q", lang), "supported languages: %s", strings.Join(scaffold.Languages, ", "))
 			}
@@ -47,6 +47,9 @@ binary. Run weir test in the directory to build and test it.
 			name, err := a.initProject(args[0], lang, kind)
 			if err != nil {
 				return err
+			}
+			if err := a.ensureRuntimes(cmd.Context(), pipelineOf(args[0])); err != nil {
+				a.caution(err.Error(), "the project was created; weir test retries the installation")
 			}
 			a.confirm("created %s: template %s in %s\nnext:\n  cd %s\n  weir test\n  weir dev", name, kind, lang, args[0])
 			return nil

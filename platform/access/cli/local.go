@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/weirstream/weir/platform/access/runtimes"
 	"github.com/weirstream/weir/platform/access/signin"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
@@ -26,6 +27,8 @@ type Local struct {
 	Declared func(ctx context.Context, path string) ([]byte, error)
 	// Manifest returns the manifest of a module file as JSON.
 	Manifest func(ctx context.Context, path string) ([]byte, error)
+	// InstallRuntime builds a script runtime and returns its path.
+	InstallRuntime func(ctx context.Context, r runtimes.Runtime, progress func(step string)) (string, error)
 	// Remains and Recover open the data folder of a controller that does not run.
 	Remains func(dataDir string) (raftmeta.Remains, error)
 	Recover func(dataDir, id string) (raftmeta.Remains, error)

@@ -85,9 +85,7 @@ functions when they are opened. The limit is 64 files and 32 MiB in total.`,
 				}
 				req.Assets = append(req.Assets, some...)
 			}
-			p := a.startProgress(waiting(fmt.Sprintf("pushing %s (%s): upload, check, compile", name, size(uint64(len(req.Wasm))))))
-			r, err := c.modules.PushModule(cmd.Context(), connect.NewRequest(req))
-			p.end()
+			r, err := a.pushModule(cmd.Context(), c, args[0], req)
 			if err != nil {
 				return fmt.Errorf("push module %q: %w", name, err)
 			}

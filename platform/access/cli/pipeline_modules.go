@@ -14,6 +14,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 )
 
 // readPipeline reads a pipeline's text. SQL that does not say its name has that of its file.
@@ -22,6 +23,9 @@ func (a *app) readPipeline(ctx context.Context, path string) ([]byte, error) {
 	if modulefile.Is(path) {
 		if a.env.Local.Declared == nil {
 			return nil, errors.New("this build cannot read a pipeline from a module; use a pipeline file")
+		}
+		if err := a.ensureRuntime(ctx, path); err != nil {
+			return nil, err
 		}
 		return a.env.Local.Declared(ctx, path)
 	}
@@ -65,6 +69,9 @@ func (a *app) localModules(ctx context.Context, c *clients, file string, text []
 		if m := building.Find(path); m.Buildable() && m.State() == building.Changed {
 			a.caution(path+" is older than its source", "rebuild the module to include the latest changes")
 		}
+		if err := a.ensureRuntime(ctx, path); err != nil {
+			return nil, err
+		}
 		digest, err := modulefile.Digest(path)
 		if err != nil {
 			return nil, fmt.Errorf("read module: %w", err)
@@ -92,9 +99,7 @@ func (a *app) pushFile(ctx context.Context, c *clients, path string) error {
 		return fmt.Errorf("read module: %w", err)
 	}
 	name := planner.ModuleName(path)
-	p := a.startProgress(waiting(fmt.Sprintf("pushing %s (%s): upload, check, compile", name, size(uint64(len(wasm))))))
-	r, err := c.modules.PushModule(ctx, connect.NewRequest(&weirv1.PushModuleRequest{Namespace: a.namespace, Name: name, Wasm: wasm, Assets: assetMessages(assets)}))
-	p.end()
+	r, err := a.pushModule(ctx, c, path, &weirv1.PushModuleRequest{Namespace: a.namespace, Name: name, Wasm: wasm, Assets: assetMessages(assets)})
 	if err != nil {
 		return fmt.Errorf("push module %q: %w", name, err)
 	}
@@ -102,4 +107,22 @@ func (a *app) pushFile(ctx context.Context, c *clients, path string) error {
 		a.confirm("pushed module %s from %s", name, path)
 	}
 	return nil
+}
+
+// pushModule uploads the module at path. If it is a script whose runtime is missing both here and on
+// the server, pushModule installs the runtime and uploads the module again.
+func (a *app) pushModule(ctx context.Context, c *clients, path string, req *weirv1.PushModuleRequest) (*connect.Response[weirv1.PushModuleResponse], error) {
+	p := a.startProgress(waiting(fmt.Sprintf("pushing %s (%s): upload, check, compile", req.GetName(), size(uint64(len(req.GetWasm()))))))
+	r, err := c.modules.PushModule(ctx, connect.NewRequest(req))
+	p.end()
+	if len(req.GetWasm()) > 0 || !pipelinefile.IsScript(path) || connect.CodeOf(err) != connect.CodeInvalidArgument {
+		return r, err
+	}
+	if err := a.ensureRuntime(ctx, path); err != nil {
+		return nil, err
+	}
+	if req.Wasm, _, _ = modulefile.Read(path); len(req.GetWasm()) == 0 {
+		return nil, err
+	}
+	return a.pushModule(ctx, c, path, req)
 }

@@ -52,6 +52,9 @@ not delivered.`,
 			if _, err := os.Stat(args[0]); err != nil {
 				return fmt.Errorf("read pipeline: %w", err)
 			}
+			if err := a.ensureRuntimes(cmd.Context(), o.Pipeline); err != nil {
+				return err
+			}
 			if o.Inputs, err = a.streams(inputs); err != nil {
 				return err
 			}

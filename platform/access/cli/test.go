@@ -80,6 +80,9 @@ tool (such as build.sh, go build or make), or with the command last passed to we
 			if err != nil {
 				return err
 			}
+			if err := a.ensureRuntimes(cmd.Context(), pipeline); err != nil {
+				return err
+			}
 			if !asIs {
 				if err := a.buildChanged(cmd.Context(), pipeline); err != nil {
 					return err

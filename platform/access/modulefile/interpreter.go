@@ -9,17 +9,18 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/access/runtimes"
 )
 
-// ErrNoInterpreter says that there is nothing here to run scripts of a language with.
-var ErrNoInterpreter = errors.New("the interpreter is not installed here")
+// ErrNoInterpreter is returned if the runtime of a script's language is not installed.
+var ErrNoInterpreter = errors.New("the runtime is not installed")
 
 // language is what runs its scripts, and what goes up of them.
 type language struct {
 	main      string // the asset that names the script
 	file      string // of the interpreter
 	variable  string // of the environment, which names another place of it
-	install   string // what brings it
+	runtime   runtimes.Runtime
 	sources   func(script string) ([]frame.Asset, error)
 	installed func(script string) string // its folder in the package for the language; "": not there
 }
@@ -27,8 +28,8 @@ type language struct {
 // languages are found by the end of a script's name, so ".js" stands for ".ts" as well.
 var languages = map[string]language{".py": python, ".ts": javaScript, ".js": javaScript}
 
-// interpreter looks where the variable says, beside this program, and in the
-// language's package if there is a script to look from.
+// interpreter reads the runtime from the first of these locations: the environment variable, the
+// executable's directory, the SDK package that the script uses, and the user's cache.
 func (l language) interpreter(script string) ([]byte, error) {
 	if path := os.Getenv(l.variable); path != "" {
 		return os.ReadFile(path)
@@ -44,7 +45,22 @@ func (l language) interpreter(script string) ([]byte, error) {
 			return os.ReadFile(filepath.Join(dir, l.file))
 		}
 	}
-	return nil, fmt.Errorf("%w: %s, or name %s in %s", ErrNoInterpreter, l.install, l.file, l.variable)
+	if path, err := l.runtime.Path(); err == nil {
+		if wasm, err := os.ReadFile(path); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrPermission) {
+			return wasm, err
+		}
+	}
+	return nil, fmt.Errorf("%w: run weir runtime install %s, or set %s to the path of %s", ErrNoInterpreter, l.runtime.Name, l.variable, l.file)
+}
+
+// MissingRuntime reports whether path is an existing script whose runtime is not installed.
+func MissingRuntime(path string) (runtimes.Runtime, bool) {
+	l, script := languages[filepath.Ext(path)]
+	if _, err := os.Stat(path); err != nil || !script {
+		return runtimes.Runtime{}, false
+	}
+	_, err := l.interpreter(path)
+	return l.runtime, errors.Is(err, ErrNoInterpreter)
 }
 
 // Complete gives a script that came without its interpreter the one that is here.

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+
+	"github.com/weirstream/weir/platform/access/runtimes"
 )
 
 // JavaScriptVariable names the interpreter for TypeScript and JavaScript.
@@ -26,7 +28,7 @@ const javaScriptFile = "javascript.wasm"
 
 var javaScript = language{
 	main: javaScriptMain, file: javaScriptFile, variable: JavaScriptVariable,
-	install: "install Weir's package for TypeScript (from a clone: go tool task typescript, then npm install --global sdk/typescript)",
+	runtime: runtimes.JavaScript,
 	sources: bundled, installed: nodeModules,
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/access/runtimes"
 	"github.com/weirstream/weir/platform/store/modules/bundle"
 )
 
@@ -31,7 +32,7 @@ const (
 
 var python = language{
 	main: mainAsset, file: "python.wasm", variable: InterpreterVariable,
-	install: "install Weir's package for Python (from a clone: go tool task python, then pip install sdk/python)",
+	runtime: runtimes.Python,
 	sources: pythonSources, installed: sitePackages,
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/access/demo"
 	"github.com/weirstream/weir/platform/access/local"
 	"github.com/weirstream/weir/platform/access/nexmark"
+	"github.com/weirstream/weir/platform/access/runtimes"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/server"
@@ -38,6 +39,8 @@ func inProcess() cli.Local {
 		Connectors: connectors.Table(),
 		RunNexmark: runNexmark,
 		Nexmark:    nexmark.Names(),
+
+		InstallRuntime: runtimes.Install,
 	}
 }
 

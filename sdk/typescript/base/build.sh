@@ -25,10 +25,15 @@ if [ -z "$source" ]; then
     fi
 fi
 
+# ZIG names the zig executable, which includes wasi-libc. "weir runtime install" uses it.
+cc() {
+    if [ -n "${ZIG:-}" ]; then "$ZIG" cc -g0 "$@"; else "${CC:-clang-19}" --sysroot=/usr "$@"; fi
+}
+
 : >"$work/headers/setjmp.h" # which QuickJS asks for and does not use
 # Taking itself to be under Emscripten, QuickJS leaves out threads; bridge.c brings the memory.
 compile() {
-    "${CC:-clang-19}" --target=wasm32-wasi --sysroot=/usr -O3 -std=gnu2x -mbulk-memory -fwrapv -w -DNDEBUG -D_GNU_SOURCE \
+    cc --target=wasm32-wasi -O3 -std=gnu2x -mbulk-memory -fwrapv -w -DNDEBUG -D_GNU_SOURCE \
         -DEMSCRIPTEN -DCONFIG_STACK_CHECK -DCONFIG_VERSION="\"$(cat "$source/VERSION")\"" \
         -I"$work/headers" -I"$source" -I"$here/../../c" "$@"
 }
