@@ -1,6 +1,6 @@
-"""Writes the expected alerts: data/expected.jsonl for all flights, and testdata/february/ (input and expected) for nine days of them.
+"""Writes the expected alerts: data/expected.jsonl for all flights, and testdata/february/ for nine days.
 
-A model that shares nothing with the function: it looks at all late departures of an origin at once and cuts them into episodes.
+This model is independent of the function. It splits all late departures of an origin into episodes.
 """
 
 import gzip
@@ -24,7 +24,7 @@ def stamp(at):
 
 
 def episodes(late):
-    """Cuts late departures, in order, wherever an hour or more lies between two."""
+    """Splits ordered late departures at every gap of an hour or more."""
     episode: list[tuple] = []
     for flight in late:
         if episode and flight[0] - episode[-1][0] >= HOUR:

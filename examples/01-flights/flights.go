@@ -1,4 +1,5 @@
-// Command flights is a module with one function: it tells when late departures pile up at an airport. README.md defines its words.
+// Command flights is a module with one function, which raises an alert when late departures
+// accumulate at an airport. README.md defines the terms.
 package main
 
 import (
@@ -20,21 +21,21 @@ type Flight struct {
 	Delay     int32 // minutes
 }
 
-// Alert says that three departures within an hour were late.
+// Alert reports three late departures within an hour.
 type Alert struct {
 	Origin     string
-	Departure  time.Time // of the third
-	First      time.Time // departure of the first
+	Departure  time.Time // of the third flight
+	First      time.Time // the departure of the first flight
 	WorstDelay int32
 }
 
-// Late is a late departure that is kept while it may count.
+// Late is a late departure that is stored while it can still contribute to an alert.
 type Late struct {
 	Departure time.Time
 	Delay     int32
 }
 
-// Episode is a run of late departures with less than an hour between any two.
+// Episode is a series of late departures with gaps of less than an hour.
 type Episode struct {
 	Newest  time.Time
 	Alerted bool
@@ -60,7 +61,7 @@ func onFlight(ctx *weir.Context, f *Flight) error {
 	}
 	e, known := episode.Get(ctx)
 	if known && f.Departure.Sub(e.Newest) >= window {
-		// The hour is over; whether its timer has fired already depends on how the stream was cut.
+		// The hour is over. Whether the timer has already fired depends on batch boundaries.
 		end(ctx, e)
 		e, known = Episode{}, false
 	}

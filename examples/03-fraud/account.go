@@ -6,7 +6,7 @@ import (
 	weir "github.com/weirstream/weir/sdk/go"
 )
 
-const remembered = 30 * 24 * time.Hour // how long a confirmed fraud counts
+const remembered = 30 * 24 * time.Hour // how long a confirmed fraud is counted
 
 // The fraud count has an instance for each account with a fraud in the last 30 days.
 var (

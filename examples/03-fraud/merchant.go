@@ -9,17 +9,17 @@ import (
 	weir "github.com/weirstream/weir/sdk/go"
 )
 
-const fresh = time.Hour // how long a merchant's score is believed
+const fresh = time.Hour // how long a merchant's score is cached
 
-// The merchant scorer has an instance for each merchant. Scores come from somebody
-// else's service, which may be slow or fail; Weir calls it, and the function goes on.
+// The merchant scorer has one instance per merchant. Scores come from an external service that can
+// be slow or fail, so the function calls it asynchronously.
 var (
 	scorer   = weir.Stateful("com.example/merchant-scorer")
 	settings = weir.ConfigOf(scorer, struct {
 		Service string `json:"service"`
 	}{"http://127.0.0.1:7171"})
 	score   = weir.ValueOf[int64](scorer, "score")
-	waiting = weir.ListOf[weir.Address](scorer, "waiting", weir.Hosted()) // who asked while the service was called
+	waiting = weir.ListOf[weir.Address](scorer, "waiting", weir.Hosted()) // the callers that are waiting for the service
 	lookup  = weir.HTTP(scorer, "lookup", onLookup)
 )
 
@@ -42,8 +42,8 @@ func init() {
 	})
 }
 
-// onLookup answers all who wait, with a score or with what went wrong. Only a score
-// is kept: after an error the next one who asks has the service called again.
+// onLookup replies to all waiting callers with the score or the error. Errors are not cached, so the
+// next request calls the service again.
 func onLookup(ctx *weir.Context, a *weir.Answer) error {
 	answer := MerchantScore{Error: a.Error}
 	if a.Error == "" {

@@ -10,30 +10,30 @@ type Transaction struct {
 	Amount   int64  `json:"amount"`
 }
 
-// FraudCount is how many frauds of an account were confirmed in the last 30 days.
+// FraudCount is the number of confirmed frauds of an account in the last 30 days.
 type FraudCount struct {
 	Frauds int64 `json:"frauds"`
 }
 
-// MerchantScore is the risk of a merchant, 0 to 100, or why nobody knows it.
+// MerchantScore is the risk of a merchant, from 0 to 100, or the reason why it is unknown.
 type MerchantScore struct {
 	Score int64  `json:"score"`
 	Error string `json:"error,omitempty"`
 }
 
-// Features is what the model judges by.
+// Features is the input of the model.
 type Features struct {
 	Amount   int64         `json:"amount"`
 	Frauds   int64         `json:"frauds"`
 	Merchant MerchantScore `json:"merchant"`
 }
 
-// Score is what the model says of a transaction: 0 to 100.
+// Score is the model's output for a transaction, from 0 to 100.
 type Score struct {
 	Score int64 `json:"score"`
 }
 
-// Alert goes to the topic alerts. It tells what led to it.
+// Alert is a record of the topic alerts. It includes the features that caused it.
 type Alert struct {
 	Transaction
 	Frauds        int64  `json:"frauds"`
@@ -42,8 +42,7 @@ type Alert struct {
 	Score         int64  `json:"score"`
 }
 
-// Messages are told apart by their type names. Those that only ask or tell for
-// whom they are have an empty value.
+// Messages are distinguished by type name. A message that needs only its address has an empty value.
 var (
 	transactionType   = weir.AsJSON[Transaction]("com.example/Transaction")
 	confirmFraudType  = weir.AsJSON[struct{}]("com.example/ConfirmFraud")

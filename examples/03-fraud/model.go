@@ -6,10 +6,10 @@ import (
 	weir "github.com/weirstream/weir/sdk/go"
 )
 
-const unknownMerchant = 50 // the risk of one whose score nobody could tell
+const unknownMerchant = 50 // the risk of a merchant whose score is unavailable
 
-// The model stands for one that was trained: the probability of fraud in percent,
-// by a logistic function. It keeps no state; a real one might, for each account.
+// The model is a placeholder for a trained one. It computes the probability of fraud, in percent,
+// with a logistic function. It is stateless, but a real model could keep state per account.
 var (
 	model  = weir.Stateful("com.example/model")
 	scored = weir.NewCounter("payments_scored")

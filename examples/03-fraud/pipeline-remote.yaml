@@ -1,4 +1,4 @@
-# The same application, with the merchant scorer at a server of its own:
+# The same application, with the merchant scorer as a remote function. Start its server first:
 #
 #     cd remote && go run .
 

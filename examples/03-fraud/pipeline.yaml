@@ -4,7 +4,7 @@ parallelism: 2
 
 functions:
   ingress:
-    - topic: transactions                     # keyed by account; each transaction has an instance of its own
+    - topic: transactions                     # keyed by account; one instance per transaction
       to: com.example/transaction-manager
       id: {field: id}
       typename: com.example/Transaction

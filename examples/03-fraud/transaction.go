@@ -1,13 +1,12 @@
-// Command fraud is a module of four stateful functions, which judge card payments
-// together. README.md shows who asks whom.
+// Command fraud is a module with four stateful functions that together score card payments.
+// README.md shows the message flow.
 package main
 
 import weir "github.com/weirstream/weir/sdk/go"
 
-const threshold = 80 // a score above it is an alert
+const threshold = 80 // a higher score raises an alert
 
-// The transaction manager has an instance for each transaction, for as long as it
-// is being judged.
+// The transaction manager has one instance per transaction, until the transaction is scored.
 var (
 	manager       = weir.Stateful("com.example/transaction-manager")
 	transaction   = weir.ValueOf[Transaction](manager, "transaction")
@@ -28,8 +27,8 @@ func init() {
 	weir.On(manager, scoreType, judge)
 }
 
-// keepFirst keeps the first answer of its kind, and asks the model when both are
-// in, whichever came first. A transaction that was judged already needs none.
+// keepFirst stores the first reply of each kind, and calls the model once both replies have arrived.
+// It ignores replies for a transaction that is already scored.
 func keepFirst[T any](ctx *weir.Context, state *weir.ValueState[T], answer T) error {
 	t, open := transaction.Get(ctx)
 	if _, known := state.Get(ctx); known || !open {
@@ -44,7 +43,7 @@ func keepFirst[T any](ctx *weir.Context, state *weir.ValueState[T], answer T) er
 	return nil
 }
 
-// judge ends a transaction.
+// judge completes a transaction.
 func judge(ctx *weir.Context, s *Score) error {
 	t, open := transaction.Get(ctx)
 	if open && s.Score > threshold {

@@ -1,4 +1,4 @@
--- The function of the module in a query: the program says who is a robot.
+-- Calls the module's function from SQL to filter out robots.
 CREATE TABLE clicks (
   userId STRING, page STRING, agent STRING, clicktime TIMESTAMP_LTZ(3),
   WATERMARK FOR clicktime AS clicktime - INTERVAL '1' MINUTE

@@ -1,5 +1,5 @@
-// Package main counts the clicks of each visit: those of a user with pauses of less
-// than half an hour. The module declares its pipeline itself.
+// Package main counts the clicks of each session, which ends after 30 minutes of inactivity. The
+// module declares its own pipeline.
 package main
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/sdk/go"
 )
 
-// Click is what comes in.
+// Click is an input row.
 type Click struct {
 	UserID    string `weir:"userId"`
 	Page      string
@@ -17,7 +17,7 @@ type Click struct {
 	ClickTime time.Time `weir:"clicktime"`
 }
 
-// people leaves out robots, which SQL could do too; whatever a program can tell may stand here.
+// people filters out robots. SQL could do this too, but a function can contain any logic.
 var people = weir.Filter("people", func(c *Click) (bool, error) {
 	return !strings.Contains(strings.ToLower(c.Agent), "bot"), nil
 })

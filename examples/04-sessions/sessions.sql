@@ -1,4 +1,4 @@
--- The same by SQL alone.
+-- The same pipeline in SQL only.
 CREATE TABLE clicks (
   userId STRING, page STRING, agent STRING, clicktime TIMESTAMP_LTZ(3),
   WATERMARK FOR clicktime AS clicktime - INTERVAL '1' MINUTE

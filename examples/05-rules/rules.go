@@ -1,5 +1,5 @@
-// Package main finds payments above what the rule of their country allows. Rules change
-// while it runs: every task knows all of them. The module declares its pipeline itself.
+// Package main finds payments that exceed their country's limit. The rules change at run time and
+// are broadcast to every task. The module declares its own pipeline.
 package main
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/sdk/go"
 )
 
-// Payment is what a card has paid.
+// Payment is a card payment.
 type Payment struct {
 	Card    string
 	Country string
@@ -17,15 +17,15 @@ type Payment struct {
 	PaidAt  time.Time
 }
 
-// Rule is what may be paid at once in a country from a time on, until the next one of
-// that country. One without a limit allows everything.
+// Rule is the maximum payment in a country. It applies from its time until the country's next rule.
+// A rule without a limit allows every payment.
 type Rule struct {
 	Country string
 	Most    *weir.Decimal `weir:"most,decimal(10,2)"`
 	Since   time.Time
 }
 
-// Alert is a payment that the rule of its time forbids.
+// Alert is a payment that exceeds the limit that applied at its time.
 type Alert struct {
 	Card    string
 	Country string
@@ -34,13 +34,13 @@ type Alert struct {
 	PaidAt  time.Time
 }
 
-// Limit is a rule as it is kept.
+// Limit is the stored form of a rule.
 type Limit struct {
 	Since time.Time
-	Cents int64 // none: 0
+	Cents int64 // 0 means no limit
 }
 
-// Limits are those of a country, the latest last.
+// Limits is the rule history of a country, oldest first.
 type Limits struct{ All []Limit }
 
 var (
@@ -60,7 +60,7 @@ func init() {
 		}
 		at := len(now.All)
 		for at > 0 && now.All[at-1].Since.After(r.Since) {
-			at-- // it comes late
+			at-- // the rule arrived out of order
 		}
 		now.All = slices.Insert(now.All, at, limit)
 		limits.Put(ctx, r.Country, now)

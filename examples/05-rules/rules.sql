@@ -1,5 +1,5 @@
--- Payments above what the rule of their country allows. A rule holds from its time on, until the next one of
--- its country; one without a limit allows everything.
+-- Payments that exceed their country's limit. A rule applies from its time until the country's next rule. A rule
+-- without a limit allows every payment.
 CREATE TABLE payments (
   card STRING, country STRING, amount DECIMAL(10, 2), paid_at TIMESTAMP_LTZ(3),
   WATERMARK FOR paid_at AS paid_at - INTERVAL '5' SECOND

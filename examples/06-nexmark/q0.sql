@@ -1,4 +1,4 @@
--- Every bid.
+-- Pass through every bid.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

@@ -1,4 +1,4 @@
--- Bids with their prices in euros, to three digits.
+-- Convert bid prices to euros, with three decimal places.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

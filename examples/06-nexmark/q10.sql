@@ -1,4 +1,4 @@
--- Bids in files, in a folder for each minute.
+-- Write bids to files, partitioned by minute.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

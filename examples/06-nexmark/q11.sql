@@ -1,4 +1,4 @@
--- How often people bid at a stretch: with pauses of less than 10 seconds.
+-- Count the bids in each bidder's sessions, with a gap of 10 seconds.
 CREATE TABLE bid (
   bidder BIGINT,
   `dateTime` TIMESTAMP(3),

@@ -1,4 +1,4 @@
--- How many bids each bidder makes within ten seconds by the clock.
+-- Count the bids of each bidder in 10-second processing-time windows.
 CREATE TABLE bid (bidder BIGINT, `time` AS PROCTIME()) WITH ('connector' = 'nexmark', 'table' = 'bid', 'events' = '100000');
 
 SELECT bidder, COUNT(*) AS bids

@@ -1,4 +1,4 @@
--- Bids, each with what a small table says of its auction.
+-- Enrich bids with a lookup join on a small table.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

@@ -1,4 +1,4 @@
--- Bids of one to fifty million, by the time of day.
+-- Classify bids between 1 and 50 million by the time of day.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

@@ -1,4 +1,4 @@
--- Bids, bidders and auctions of each day, in all and by price.
+-- Count bids, bidders and auctions per day, in total and by price range.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

@@ -1,4 +1,4 @@
--- Prices of each auction and day.
+-- Price statistics per auction and day.
 CREATE TABLE bid (
   auction BIGINT,
   price BIGINT,

@@ -1,4 +1,4 @@
--- The last bid of everyone for every auction.
+-- The last bid of each bidder for each auction.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

@@ -1,4 +1,4 @@
--- The ten highest bids for every auction.
+-- The ten highest bids for each auction.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

@@ -1,4 +1,4 @@
--- Bids for one auction in 123.
+-- Select the bids for one in 123 auctions.
 CREATE TABLE bid (
   auction BIGINT,
   price BIGINT

@@ -1,4 +1,4 @@
--- Bids with what they are for, in category 10.
+-- Join bids with their auctions in category 10.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

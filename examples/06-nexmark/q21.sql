@@ -1,4 +1,4 @@
--- The number of the channel by which a bid came.
+-- Extract the channel ID of each bid.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

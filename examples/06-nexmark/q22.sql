@@ -1,4 +1,4 @@
--- Parts of the address at which a bid was made.
+-- Split the URL of each bid into its directories.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

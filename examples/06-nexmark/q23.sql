@@ -1,4 +1,4 @@
--- Bids with who made them and what else they sell.
+-- Join bids with their bidders and the bidders' own auctions.
 CREATE TABLE bid (
   bidder BIGINT,
   price BIGINT,

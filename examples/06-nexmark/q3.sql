@@ -1,4 +1,4 @@
--- Who in three states offers something of category 10.
+-- Sellers in three states with auctions in category 10.
 CREATE TABLE auction (
   id BIGINT,
   seller BIGINT,

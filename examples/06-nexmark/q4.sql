@@ -1,4 +1,4 @@
--- What things go for on average, by category.
+-- The average closing price per category.
 CREATE TABLE auction (
   id BIGINT,
   `dateTime` TIMESTAMP(3),

@@ -1,4 +1,4 @@
--- The auctions with the most bids, in 10 seconds, looked at every 2.
+-- The auctions with the most bids, in 10-second windows that slide by 2 seconds.
 CREATE TABLE bid (
   auction BIGINT,
   `dateTime` TIMESTAMP(3),

@@ -1,4 +1,4 @@
--- The average of the last ten prices at which each seller has sold.
+-- The average of each seller's last ten closing prices.
 CREATE TABLE auction (
   id BIGINT,
   `dateTime` TIMESTAMP(3),

@@ -1,4 +1,4 @@
--- The highest bid of each 10 seconds.
+-- The highest bid in each 10-second window.
 CREATE TABLE bid (
   auction BIGINT,
   bidder BIGINT,

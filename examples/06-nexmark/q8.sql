@@ -1,4 +1,4 @@
--- Who offers something in the same 10 seconds in which they signed up.
+-- People who create an auction in the same 10-second window in which they sign up.
 CREATE TABLE person (
   id BIGINT,
   name STRING,

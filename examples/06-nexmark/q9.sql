@@ -1,4 +1,4 @@
--- The winning bid of every auction.
+-- The winning bid of each auction.
 CREATE TABLE auction (
   id BIGINT,
   itemName STRING,

@@ -1,5 +1,4 @@
-// Package nexmark has the texts of these queries, for whoever measures them. It must not
-// know how they are run.
+// Package nexmark embeds the Nexmark queries for benchmarks.
 package nexmark
 
 import "embed"

@@ -1,4 +1,4 @@
--- The clicks of each city: a table in a topic, whose newest record of a city holds.
+-- Counts clicks per city and writes the result to an upsert topic.
 SET 'pipeline.name' = 'counts';
 
 CREATE TABLE clicks (city STRING, amount INT)

@@ -1,4 +1,4 @@
--- How many cities have so many clicks: a table made of another one.
+-- Reads the upsert topic and counts the cities for each number of clicks.
 SET 'pipeline.name' = 'sizes';
 
 CREATE TABLE counts (city STRING, n BIGINT, PRIMARY KEY (city) NOT ENFORCED)

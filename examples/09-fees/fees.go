@@ -1,4 +1,4 @@
-// Command fees has what a payment costs and how odd it is, for queries.
+// Command fees provides SQL functions for the fee and the risk of a payment.
 package main
 
 import (
@@ -9,10 +9,10 @@ import (
 	weir "github.com/weirstream/weir/sdk/go"
 )
 
-// rates are in thousandths of what is paid.
+// rates are in thousandths of the amount.
 var rates = map[string]int64{"NO": 14, "DE": 12, "FR": 12, "GB": 19, "US": 29}
 
-// fee is a share of the amount, by country, and 25 cents.
+// fee returns a share of the amount, depending on the country, plus 25 cents.
 func fee(amount weir.Decimal, country string) (weir.Decimal, error) {
 	rate, ok := rates[country]
 	if !ok {
@@ -27,7 +27,7 @@ func fee(amount weir.Decimal, country string) (weir.Decimal, error) {
 	return sum, nil
 }
 
-// risk is the chance, by amount and hour, that somebody else pays with the card.
+// risk estimates the probability of card fraud from the amount and the hour.
 func risk(amount []float64, hour []int32, out []float64) {
 	for i := range out {
 		night := math.Abs(float64(hour[i]) - 14)
@@ -35,19 +35,19 @@ func risk(amount []float64, hour []int32, out []float64) {
 	}
 }
 
-// median is what half of all amounts are above.
+// median returns the median of the amounts.
 func median(amounts []float64) (float64, error) {
 	all := slices.Sorted(slices.Values(amounts))
 	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2, nil
 }
 
-// logs is all that the usual amount of a group needs: two numbers, however many payments there are.
+// logs is the accumulator of usual. Its size does not depend on the number of payments.
 type logs struct {
 	Sum   float64
 	Count int64
 }
 
-// usual is what amounts are around where a few are very large: their geometric mean.
+// usual is the geometric mean, which a few very large amounts barely affect.
 var usual = weir.Accumulator[float64, logs, float64]{
 	Add: func(l *logs, amounts []float64) error {
 		for _, amount := range amounts {

@@ -1,4 +1,4 @@
--- What payments cost, where that is more than 1. The functions are those of fees.go.
+-- Payments with a fee above 1. The functions are defined in fees.go.
 CREATE TABLE payments (id BIGINT, amount DECIMAL(10, 2), country STRING, paid_at TIMESTAMP_LTZ(3))
 WITH ('connector' = 'topic', 'topic' = 'payments', 'format' = 'json');
 

@@ -1,5 +1,4 @@
--- What people pay in each country: half of them more, half of them less, and what is usual where some pay very much.
--- What the functions take and give, their module says.
+-- The median and the geometric mean of the payments in each country. The functions' types come from their module.
 CREATE TABLE payments (amount DECIMAL(10, 2), country STRING)
 WITH ('connector' = 'topic', 'topic' = 'payments', 'format' = 'json');
 

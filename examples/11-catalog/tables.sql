@@ -1,4 +1,4 @@
--- weir sql -f tables.sql makes these for all who ask in the namespace, and for its pipelines.
+-- Run weir sql -f tables.sql to create these for all queries and pipelines in the namespace.
 CREATE OR REPLACE TABLE orders (
   id BIGINT, price DECIMAL(10, 2), city STRING,
   tax AS price * 0.25

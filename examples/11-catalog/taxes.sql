@@ -1,2 +1,2 @@
--- A pipeline that declares no table of its own.
+-- A pipeline that uses only persistent tables.
 CREATE MATERIALIZED VIEW taxes_now AS SELECT * FROM taxes;

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds kotlin.wasm. It needs a JDK, 17 or newer, and Maven.
+# Builds kotlin.wasm. Requires JDK 17 or later, and Maven.
 set -eu
 cd "$(dirname "$0")"
 mvn -B -ntp -q prepare-package -Dmaven.test.skip=true

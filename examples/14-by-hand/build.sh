@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds both modules. Zig comes from ziglang.org or `pip install ziglang`, the compiler of AssemblyScript from npm.
+# Builds both modules. Install Zig from ziglang.org or with `pip install ziglang`. AssemblyScript comes from npm.
 set -eu
 cd "$(dirname "$0")"
 "${ZIG:-zig}" build-exe zig/score.zig -target wasm32-freestanding -fno-entry -rdynamic -OReleaseSmall -fstrip -femit-bin=zig/score.wasm

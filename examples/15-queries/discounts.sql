@@ -1,4 +1,4 @@
--- Each order with the discount that its product had then: a table that changes, as of the order's time.
+-- Temporal join: each order with the discount that applied at the order's time.
 CREATE TABLE orders (id BIGINT, customer STRING, product STRING, amount BIGINT, at TIMESTAMP_LTZ(3), tags ARRAY<STRING>, WATERMARK FOR at AS at)
 WITH ('connector' = 'topic', 'topic' = 'orders', 'format' = 'json');
 CREATE TABLE discounts (product STRING, percent INT, since TIMESTAMP_LTZ(3), PRIMARY KEY (product) NOT ENFORCED, WATERMARK FOR since AS since)

@@ -1,4 +1,4 @@
--- Orders that are paid within ten minutes: a join by time, which forgets what can find nobody any more.
+-- Interval join: orders that are paid within ten minutes. Rows are dropped from state once they can no longer match.
 CREATE TABLE orders (id BIGINT, customer STRING, product STRING, amount BIGINT, at TIMESTAMP_LTZ(3), tags ARRAY<STRING>, WATERMARK FOR at AS at)
 WITH ('connector' = 'topic', 'topic' = 'orders', 'format' = 'json');
 CREATE TABLE payments (order_id BIGINT, at TIMESTAMP_LTZ(3), WATERMARK FOR at AS at)

@@ -1,4 +1,4 @@
--- Customers who buy for more each time, and then for less.
+-- Pattern matching: customers whose order amounts rise and then fall.
 CREATE TABLE orders (id BIGINT, customer STRING, product STRING, amount BIGINT, at TIMESTAMP_LTZ(3), tags ARRAY<STRING>, WATERMARK FOR at AS at)
 WITH ('connector' = 'topic', 'topic' = 'orders', 'format' = 'json');
 

@@ -1,4 +1,4 @@
--- What each customer has spent in the last twenty minutes, with each order.
+-- OVER window: each order with the customer's total over the last twenty minutes.
 CREATE TABLE orders (id BIGINT, customer STRING, product STRING, amount BIGINT, at TIMESTAMP_LTZ(3), tags ARRAY<STRING>, WATERMARK FOR at AS at)
 WITH ('connector' = 'topic', 'topic' = 'orders', 'format' = 'json');
 

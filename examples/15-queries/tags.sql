@@ -1,4 +1,4 @@
--- How often each tag is there: a row for each element of a list.
+-- UNNEST: the number of orders per tag.
 CREATE TABLE orders (id BIGINT, customer STRING, product STRING, amount BIGINT, at TIMESTAMP_LTZ(3), tags ARRAY<STRING>, WATERMARK FOR at AS at)
 WITH ('connector' = 'topic', 'topic' = 'orders', 'format' = 'json');
 

@@ -1,4 +1,4 @@
--- The largest order of each customer.
+-- Top-N: the largest order of each customer.
 CREATE TABLE orders (id BIGINT, customer STRING, product STRING, amount BIGINT, at TIMESTAMP_LTZ(3), tags ARRAY<STRING>, WATERMARK FOR at AS at)
 WITH ('connector' = 'topic', 'topic' = 'orders', 'format' = 'json');
 

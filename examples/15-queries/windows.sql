@@ -1,4 +1,4 @@
--- What is sold in each quarter of an hour.
+-- Tumbling windows: sales per 15 minutes.
 CREATE TABLE orders (id BIGINT, customer STRING, product STRING, amount BIGINT, at TIMESTAMP_LTZ(3), tags ARRAY<STRING>, WATERMARK FOR at AS at)
 WITH ('connector' = 'topic', 'topic' = 'orders', 'format' = 'json');
 

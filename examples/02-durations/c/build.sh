@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds durations.wasm. The SDK is one header: WEIR_SDK names its folder.
+# Builds durations.wasm. WEIR_SDK is the directory that contains the SDK header.
 set -eu
 cd "$(dirname "$0")"
 exec "${WEIR_SDK:-../../../sdk/c}/build.sh" durations.c

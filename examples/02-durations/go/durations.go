@@ -1,4 +1,5 @@
-// Command durations is a module with one function: it pairs START and END events by id and gives up on runs without an END. ../README.md has the rules by number.
+// Command durations is a module with one function, which pairs START and END events by ID and times
+// out runs without an END. ../README.md lists the numbered rules.
 package main
 
 import (
@@ -8,17 +9,17 @@ import (
 	weir "github.com/weirstream/weir/sdk/go"
 )
 
-// Limit is how long a run may take.
+// Limit is the maximum duration of a run.
 const Limit = 4 * time.Hour
 
-// Event says that a run began or ended.
+// Event reports that a run started or ended.
 type Event struct {
 	ID   string
 	Kind string
 	At   time.Time
 }
 
-// Duration is a run with both ends.
+// Duration is a completed run.
 type Duration struct {
 	ID      string
 	Start   time.Time
@@ -26,17 +27,17 @@ type Duration struct {
 	Seconds int64
 }
 
-// GaveUp is a run whose END did not come in time.
+// GaveUp is a run that timed out before its END arrived.
 type GaveUp struct {
 	ID    string
 	Start time.Time
 }
 
-// Run is what is kept of an id.
+// Run is the state of one ID.
 type Run struct {
 	Start   weir.Null[time.Time] // of the open run
-	Waiting weir.Null[time.Time] // an END whose START has not come yet
-	Closed  weir.Null[time.Time] // the END of the run that finished last
+	Waiting weir.Null[time.Time] // an END that arrived before its START
+	Closed  weir.Null[time.Time] // the END of the most recently completed run
 }
 
 var (

@@ -1,4 +1,4 @@
-"""Pairs START and END events by id and gives up on runs without an END. ../README.md has the rules by number."""
+"""Pairs START and END events by ID and times out runs without an END. ../README.md lists the numbered rules."""
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
@@ -17,7 +17,7 @@ class Event:
 
 @dataclass(slots=True)
 class Duration:
-    """A run with both ends."""
+    """A completed run."""
 
     id: str
     start: datetime
@@ -27,7 +27,7 @@ class Duration:
 
 @dataclass(slots=True)
 class GaveUp:
-    """A run whose END did not come in time."""
+    """A run that timed out before its END arrived."""
 
     id: str
     start: datetime
@@ -35,11 +35,11 @@ class GaveUp:
 
 @weir.state
 class Run:
-    """What is kept of an id."""
+    """The state of one ID."""
 
     start: datetime | None = None  # of the open run
-    waiting: datetime | None = None  # an END whose START has not come yet
-    closed: datetime | None = None  # the END of the run that finished last
+    waiting: datetime | None = None  # an END that arrived before its START
+    closed: datetime | None = None  # the END of the most recently completed run
 
 
 Out = weir.Output[Duration]
@@ -48,7 +48,7 @@ Side = weir.Output[GaveUp]
 
 @weir.keyed(key="id")
 def durations(events: Event, run: Run, out: Out, gave_up: Side, give_up: weir.EventTimer, settle: weir.EventTimer) -> None:
-    """The time between START and END of each run; gives up after four hours."""
+    """Measures the time between START and END of each run, with a timeout of four hours."""
     if events.kind == "START":
         on_start(events, run, out, gave_up, give_up)
     elif events.kind == "END":

@@ -1,7 +1,7 @@
 """Writes day/expected.jsonl from day/input.jsonl.
 
-A model that shares nothing with the functions: it sorts each id's events by event time and walks them once, with no timers, watermarks or waiting ENDs.
-On input whose duplicates are exact, or that no END overtakes, both must come to the same rows.
+This model is independent of the functions. It sorts the events of each ID by event time and scans them once,
+without timers or watermarks. Both agree if duplicates are exact or no END overtakes them.
 """
 
 import json
@@ -30,7 +30,7 @@ def gave_up(name, start):
 
 
 def walk(name, events):
-    """Yields the rows of one id, whose distinct events come in order of event time."""
+    """Yields the output rows of one ID, given its distinct events in event-time order."""
     open_at = None
     for at, kind in events:
         if open_at is not None and at - open_at >= LIMIT_S:

@@ -20,7 +20,7 @@ def stamp(seconds):
 
 
 def runs(rng):
-    """Yields (id, start, end or None), each id again only after REUSE_S."""
+    """Yields (id, start, end or None). An ID is reused only after REUSE_S."""
     free = {f"run-{i:03d}": 0 for i in range(IDS)}
     now = 0
     for _ in range(RUNS):
@@ -31,7 +31,7 @@ def runs(rng):
         name = rng.choice(ready)
         fate = rng.random()
         if fate < 0.08:
-            end = None  # no END ever comes
+            end = None  # the END never arrives
         elif fate < 0.14:
             end = now + rng.randrange(4 * 3600 - 2, 5 * 3600)  # around the limit and past it
         elif fate < 0.16:
@@ -50,17 +50,17 @@ def main():
     for name, start, end in runs(rng):
         events.append((start, name, "START"))
         if rng.random() < 0.08:  # the same message again, or a second START seconds later
-            # The second one differs only where no END can overtake the first, so that the earlier START always counts.
+            # The second START differs only if no END can overtake the first, so the earlier START always counts.
             calm = end is None or end - start > DISORDER_S + 60
             events.append((start + (rng.choice([0, 7, 30]) if calm else 0), name, "START"))
         if end is None:
             continue
         if rng.random() < 0.02:
-            events.pop()  # this START is lost; an earlier copy of it may be there
+            events.pop()  # this START is lost, but an earlier copy may exist
         events.append((end, name, "END"))
         if rng.random() < 0.05:
             events.append((end, name, "END"))
-    # Arrival is event time plus less than the disorder: no event is older than the newest one before it by more than that.
+    # Each event is delayed by less than DISORDER_S, which bounds how far it can be out of order.
     arrivals = sorted((at + rng.random() * (DISORDER_S - 1), i) for i, (at, _, _) in enumerate(events))
     with open(os.path.join(HERE, "day", "input.jsonl"), "w") as out:
         for _, i in arrivals:

@@ -1,20 +1,20 @@
-// Pairs START and END events by id and gives up on runs without an END. ../README.md has the rules by number.
+// Pairs START and END events by ID and times out runs without an END. ../README.md lists the numbered rules.
 import { eventTimer, HOUR, keyed, type Of, output, row, SECOND, value } from "weir"
 
 export const LIMIT = 4 * HOUR
 
 const Event = row({ id: "utf8", kind: "utf8", at: "timestamp" })
 
-/** A run with both ends. */
+/** A completed run. */
 const Duration = row({ id: "utf8", start: "timestamp", end: "timestamp", seconds: "int64" })
 
-/** A run whose END did not come in time. */
+/** A run that timed out before its END arrived. */
 const GaveUp = row({ id: "utf8", start: "timestamp" })
 
-/** What is kept of an id: the open run, an END whose START has not come yet, and the END of the run that finished last. */
+/** The state of one ID: the open run, an END that arrived before its START, and the END of the last completed run. */
 const Run = row({ start: "timestamp?", waiting: "timestamp?", closed: "timestamp?" })
 
-/** What the rules need of a handler's surroundings. */
+/** The part of the handler context that the rules use. */
 interface Out {
   run: Of<typeof Run>
   emit(row: Of<typeof Duration>, options: { at: number }): void

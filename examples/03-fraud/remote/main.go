@@ -1,6 +1,6 @@
-// Command remote is the merchant scorer as a server of its own, written with the Go
-// SDK of Apache Flink StateFun. pipeline-remote.yaml has Weir call it in place of the
-// module's function: the same messages, the same state, another process.
+// Command remote runs the merchant scorer as a remote function, written with the Go SDK of Apache
+// Flink StateFun. With pipeline-remote.yaml, it replaces the embedded function and uses the same
+// messages and state.
 package main
 
 import (
@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	fresh    = time.Hour // how long a merchant's score is believed
+	fresh    = time.Hour // how long a merchant's score is cached
 	attempts = 3
 )
 
-// Merchant is what the function answers: a score, or why there is none.
+// Merchant is the function's reply: a score, or the reason why it is unavailable.
 type Merchant struct {
 	Score int64  `json:"score"`
 	Error string `json:"error,omitempty"`
 }
 
-// The messages, by the type names that the other functions know.
+// The message types, with the type names that the other functions use.
 var (
 	scoreMerchant = statefun.MakeJsonType(statefun.TypeNameFrom("com.example/ScoreMerchant"))
 	merchantScore = statefun.MakeJsonType(statefun.TypeNameFrom("com.example/MerchantScore"))
@@ -36,8 +36,8 @@ var (
 
 var score = statefun.ValueSpec{Name: "score", ValueType: statefun.Int64Type}
 
-// scorer calls a service for scores. While it waits, messages to the same merchant
-// wait too; Weir sends them together as the next request.
+// scorer calls the score service. During a call, Weir queues further messages for the same merchant
+// and sends them together in the next request.
 type scorer struct {
 	service string
 	client  http.Client
@@ -60,7 +60,7 @@ func (s *scorer) Invoke(ctx statefun.Context, m statefun.Message) error {
 	return nil
 }
 
-// lookUp asks the service until it answers, three times at most.
+// lookUp calls the service, with at most three attempts.
 func (s *scorer) lookUp(ctx statefun.Context, merchant string) (answer Merchant) {
 	for range attempts {
 		r, err := http.NewRequestWithContext(ctx, http.MethodGet, s.service+"/score/"+url.PathEscape(merchant), nil)

@@ -1,8 +1,8 @@
-// Command scores is the third party of the fraud example: a service that knows the
-// risk of merchants, and can be told to fail.
+// Command scores simulates the external service of the fraud example. It returns the risk of a
+// merchant and can inject failures.
 //
 //	GET  /score/shop-7            {"score":31}
-//	PUT  /fail/shop-7?times=2     the next two requests for it fail; without /shop-7: any two
+//	PUT  /fail/shop-7?times=2     fail the next two requests for shop-7; without /shop-7, for any merchant
 package main
 
 import (
@@ -27,7 +27,7 @@ func main() {
 	log.Fatal(http.Serve(l, newService()))
 }
 
-// service counts down how often it still has to fail, by merchant; "" is for any.
+// service counts the remaining injected failures per merchant. The empty key matches any merchant.
 type service struct {
 	mu   sync.Mutex
 	fail map[string]int
@@ -42,8 +42,8 @@ func newService() http.Handler {
 	return mux
 }
 
-// score is the merchant's risk from 0 to 100. It is made of the name, so that
-// everybody can check it.
+// score returns the merchant's risk, from 0 to 100. It is derived from the name, so tests can
+// recompute it.
 func (s *service) score(w http.ResponseWriter, r *http.Request) {
 	merchant := r.PathValue("merchant")
 	if s.mustFail(merchant) || s.mustFail("") {

@@ -1,10 +1,10 @@
-// Command traffic makes payments and confirmed frauds for the fraud example, and
-// calculates which alerts must come of them. It shares nothing with the functions.
+// Command traffic generates payments and confirmed frauds for the fraud example, and computes the
+// expected alerts independently of the functions.
 //
 //	go run ./traffic -transactions 5000 -seed 7 DIR
 //
-// writes DIR/confirmations.jsonl, DIR/transactions.jsonl and DIR/expected.jsonl. The
-// expected alerts are those of transactions that come when all frauds are counted.
+// This writes DIR/confirmations.jsonl, DIR/transactions.jsonl and DIR/expected.jsonl. The expected
+// alerts assume that all frauds are counted before the transactions arrive.
 package main
 
 import (
@@ -23,7 +23,7 @@ import (
 const (
 	merchants       = 50
 	perAccount      = 25 // transactions, on average
-	suspicious      = 4  // one account in so many has confirmed frauds
+	suspicious      = 4  // one in this many accounts has confirmed frauds
 	maxFrauds       = 5
 	typicalAmount   = 220
 	alertAbove      = 80
@@ -68,7 +68,7 @@ func write(dir string, r *rand.Rand, transactions int) error {
 		merchant := fmt.Sprintf("shop-%d", 1+r.IntN(merchants))
 		amount := 1 + int(typicalAmount*r.ExpFloat64())
 		fmt.Fprintf(files[1], transaction, id, accountName(account), merchant, amount)
-		risk := int(crc32.ChecksumIEEE([]byte(merchant)) % 101) // as the score service says
+		risk := int(crc32.ChecksumIEEE([]byte(merchant)) % 101) // the same formula as in the score service
 		if s := score(frauds[account], risk, amount); s > alertAbove {
 			fmt.Fprintf(files[2], expectedOfAlert, id, accountName(account), merchant, amount, frauds[account], risk, s)
 		}
@@ -78,9 +78,8 @@ func write(dir string, r *rand.Rand, transactions int) error {
 
 func accountName(i int) string { return fmt.Sprintf("acct-%d", i+1) }
 
-// score is the logistic function of a point for each fraud, a point for every 25 of
-// the merchant's risk and for every 250 of the amount, and six points off; written
-// with the hyperbolic tangent, in percent.
+// score is the logistic function of frauds + risk/25 + amount/250 - 6, in percent, computed with the
+// hyperbolic tangent.
 func score(frauds, risk, amount int) int {
 	points := float64(250*frauds+10*risk+amount-1500) / 250
 	return int(math.Floor(50*(1+math.Tanh(points/2)) + 0.5))

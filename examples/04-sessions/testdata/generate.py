@@ -1,6 +1,6 @@
-"""Writes day/input.jsonl, clicks of one day, and day/expected.txt: how many sessions of how many clicks each user had.
+"""Writes one day of clicks to day/input.jsonl, and the expected sessions of each user to day/expected.txt.
 
-The model sorts the clicks of a user and cuts wherever more than half an hour lies between two.
+The model sorts each user's clicks and splits them at every gap of more than 30 minutes.
 """
 
 import json
@@ -20,7 +20,7 @@ for number in range(20):
     agent = "SearchBot/2" if number % 7 == 3 else "Firefox/140"
     for _ in range(rng.randrange(2, 40)):
         clicks.append((at, user, f"/page/{rng.randrange(9)}", agent))
-        # Exactly half an hour between two now and then: they are one session.
+        # Occasionally use a gap of exactly 30 minutes, which does not end the session.
         at += PAUSE if rng.random() < 0.05 else timedelta(seconds=rng.expovariate(1 / 900) // 1)
 
 clicks.sort()

@@ -1,6 +1,6 @@
-"""Writes day/: payments, rules that change during the day, and which payments the rule of their moment forbids.
+"""Writes day/: payments, rules that change during the day, and the expected alerts.
 
-The model looks for the last rule of a payment's country that began at its time or before.
+For each payment, the model finds the country's last rule that started at or before the payment's time.
 """
 
 import json

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Measures queries on Flink and on Weir in turns, over the same events, and compares how many events each takes for a
-# second of processor time. What making the events costs is taken out of both.
+# Runs queries on Flink and Weir alternately, over the same events, and compares events per CPU second. The cost of
+# generating the events is subtracted from both.
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -8,7 +8,7 @@ weir=${WEIR:-$here/../../../bin/weir}
 state=${STATE:-memory}
 export WARMUP_CPU_S="${WARMUP_CPU_S:-30}" SPAN_CPU_S="${SPAN_CPU_S:-30}"
 
-# More events than a run of that length can use.
+# Generate more events than a run of this length can process.
 flink() { "$here/run.sh" "$1" 10000000000 1 "$state"; }
 
 times=$(mktemp)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs a query of the example on Flink, in a JVM of its own. The README says what it prints.
+# Runs one query on Flink in its own JVM. The README describes the output.
 set -eu
 
 if [ $# -lt 2 ]; then

@@ -1,4 +1,4 @@
-"""Payments of a day from a seed, and what fees.sql and typical.sql have to say of them."""
+"""Generates one day of payments from a seed, and the expected output of fees.sql and typical.sql."""
 
 import json
 import math

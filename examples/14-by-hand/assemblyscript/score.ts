@@ -1,11 +1,11 @@
-// Scores points, by nothing but the contract of abi/README.md.
+// Scores points without an SDK, using only the ABI in abi/README.md.
 const MANIFEST = String.UTF8.encode(`{"abi":{"major":1,"minor":0},"sdk":"none","functions":[{"name":"score",
 "inputs":[{"name":"points","columns":"id:int64,a:float64,b:float64"}],
 "outputs":[{"name":"out","columns":"id:int64,score:float64"}]}]}`)
 
-const MOST: u32 = 4096 // rows that an answer has room for; the host asks again for the rest
+const MOST: u32 = 4096 // the most rows per response; the host calls again for the rest
 
-// An answer: head, three sections, result, then a block of two columns, and the causes of its rows.
+// The response layout: header, three sections, result, a block with two columns, and the causes of its rows.
 const RESULT: u32 = 64,
   BLOCK: u32 = 80,
   ID: u32 = BLOCK + 16 + 2 * 24,
@@ -18,7 +18,7 @@ const input = heap.alloc(INPUT_SIZE)
 const out = heap.alloc(SIZE)
 const progress = memory.data(8)
 
-/** Where a section of a call begins; 0: there is none. */
+/** Returns the offset of a section of the call, or 0 if it is missing. */
 function section(call: usize, id: u16): usize {
   for (let i: usize = 0, n: usize = load<u16>(call, 10); i < n; i++) {
     const s = call + 16 + 16 * i
@@ -79,13 +79,13 @@ export function weir_open(_at: usize, _size: u32): u64 {
 export function weir_call(_handle: u32, call: usize, _size: u32): u64 {
   const causes = load<u32>(section(call, 1), 24),
     block = section(call, 2)
-  const rows: u32 = block ? min(causes, MOST) : 0, // the end of the input comes without rows
+  const rows: u32 = block ? min(causes, MOST) : 0, // the end-of-input call has no rows
     consumed = block ? rows : causes
   if (rows) {
     const id = block + load<u32>(block, 24),
       a = block + load<u32>(block, 48),
       b = block + load<u32>(block, 72)
-    store<u32>(progress, 0) // whatever fails is laid to the first
+    store<u32>(progress, 0) // a failure is attributed to the first row
     for (let i: u32 = 0; i < rows; i++) {
       store<i64>(out + ID + 8 * i, load<i64>(id + 8 * i))
       store<f64>(out + SCORE + 8 * i, 0.25 * load<f64>(a + 8 * i) + 0.75 * load<f64>(b + 8 * i))

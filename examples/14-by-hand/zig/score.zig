@@ -1,4 +1,4 @@
-//! Scores points, by nothing but the contract of abi/README.md.
+//! Scores points without an SDK, using only the ABI in abi/README.md.
 const manifest =
     \\{"abi":{"major":1,"minor":0},"sdk":"none","functions":[{"name":"score",
     \\"inputs":[{"name":"points","columns":"id:int64,a:float64,b:float64"}],
@@ -22,7 +22,7 @@ const Effects = extern struct {
     score: [most]f64,
     causes: [most]u32,
 };
-const most = 4096; // rows that an answer has room for; the host asks again for the rest
+const most = 4096; // the most rows per response; the host calls again for the rest
 
 var input: [9 << 20]u8 align(8) = undefined;
 var opened: Opened = undefined;
@@ -41,7 +41,7 @@ fn at(comptime T: type, base: anytype, offset: u32) [*]const T {
     return @ptrFromInt(address(base) + offset);
 }
 
-/// Where a section of a call begins; 0: there is none.
+/// Returns the offset of a section of the call, or 0 if it is missing.
 fn section(call: *const Head, id: u16) u32 {
     for (at(Section, call, @sizeOf(Head))[0..call.sections]) |s| {
         if (s.id == id) return s.offset;
@@ -74,7 +74,7 @@ export fn weir_open(_: u32, _: u32) u64 {
 export fn weir_call(_: u32, call: *const Head, _: u32) u64 {
     const causes = at(u32, call, section(call, 1))[6];
     const place = section(call, 2);
-    const n = if (place == 0) 0 else @min(causes, most); // the end of the input comes without rows
+    const n = if (place == 0) 0 else @min(causes, most); // the end-of-input call has no rows
     const consumed = if (place == 0) causes else n;
     if (n > 0) {
         const rows = at(Block, call, place);
@@ -82,7 +82,7 @@ export fn weir_call(_: u32, call: *const Head, _: u32) u64 {
         const id = at(i64, rows, columns[0].values);
         const a = at(f64, rows, columns[1].values);
         const b = at(f64, rows, columns[2].values);
-        progress = 0; // whatever fails is laid to the first
+        progress = 0; // a failure is attributed to the first row
         for (0..n) |i| {
             effects.id[i] = id[i];
             effects.score[i] = 0.25 * a[i] + 0.75 * b[i];

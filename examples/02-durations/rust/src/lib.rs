@@ -1,13 +1,13 @@
-//! Pairs START and END events by id and gives up on runs without an END. ../../README.md has the rules by number.
+//! Pairs START and END events by ID and times out runs without an END. ../../README.md lists the numbered rules.
 
 use std::time::Duration;
 
 use weir::{Context, EventTimer, Output, Timestamp};
 
-/// How long a run may take.
+/// The maximum duration of a run.
 const LIMIT: Duration = Duration::from_secs(4 * 60 * 60);
 
-/// Says that a run began or ended.
+/// Reports that a run started or ended.
 #[derive(weir::Row)]
 struct Event {
     id: String,
@@ -15,7 +15,7 @@ struct Event {
     at: Timestamp,
 }
 
-/// A run with both ends.
+/// A completed run.
 #[derive(Debug, PartialEq, weir::Row)]
 struct Finished {
     id: String,
@@ -24,22 +24,22 @@ struct Finished {
     seconds: i64,
 }
 
-/// A run whose END did not come in time.
+/// A run that timed out before its END arrived.
 #[derive(Debug, PartialEq, weir::Row)]
 struct GaveUp {
     id: String,
     start: Timestamp,
 }
 
-/// What is kept of an id.
+/// The state of one ID.
 #[derive(Default, weir::State)]
 struct Run {
     start: Option<Timestamp>,   // of the open run
-    waiting: Option<Timestamp>, // an END whose START has not come yet
-    closed: Option<Timestamp>,  // the END of the run that finished last
+    waiting: Option<Timestamp>, // an END that arrived before its START
+    closed: Option<Timestamp>,  // the END of the most recently completed run
 }
 
-/// The time between START and END of each run; gives up after four hours.
+/// Measures the time between START and END of each run, with a timeout of four hours.
 #[weir::function(key = "id")]
 fn durations(
     events: Event,
@@ -166,7 +166,7 @@ fn settle(at: Timestamp, run: &mut Run) {
 
 #[cfg(test)]
 mod tests {
-    //! What the golden case of ../../testdata does not show: each rule alone, in this process.
+    //! Unit tests of each rule. The golden test in ../../testdata covers them only in combination.
 
     use super::*;
     use weir::testing::Harness;

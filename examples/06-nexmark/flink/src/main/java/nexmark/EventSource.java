@@ -11,8 +11,8 @@ import org.apache.flink.table.data.RowData;
 import org.apache.flink.table.runtime.typeutils.InternalTypeInfo;
 
 /**
- * Events 0 to n-1 as a bounded stream. Of p tasks, task i makes the events i, i+p, i+2p and so on,
- * so that all tasks stay at the same event time.
+ * Events 0 to n-1 as a bounded stream. With p tasks, task i generates the events i, i+p, i+2p and so on, so all
+ * tasks stay at the same event time.
  */
 final class EventSource {
   static DataStream<RowData> of(StreamExecutionEnvironment env, long events) {
@@ -28,7 +28,7 @@ final class EventSource {
   }
 
   private static final class Make extends RichMapFunction<Long, RowData> {
-    /** Each task waits with its first event for the others; else a quick one could take two splits, one after the other. */
+    /** Each task waits for the others before its first event. Otherwise a fast task could take two splits. */
     static CountDownLatch started;
 
     private final long eventsPerTask;

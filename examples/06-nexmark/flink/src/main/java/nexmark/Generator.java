@@ -8,8 +8,8 @@ import org.apache.flink.table.data.StringData;
 import org.apache.flink.table.data.TimestampData;
 
 /**
- * Makes event k from k alone, as a row of {@link Schemas#EVENT}. Texts are made as bytes, which is
- * what Flink's tables hold. One generator serves one thread.
+ * Generates event k from k alone, as a row of {@link Schemas#EVENT}. Strings are generated as bytes, which is
+ * Flink's internal format. Not thread-safe.
  */
 final class Generator {
   private static final long BASE_TIME_MS = 1_436_918_400_000L; // 2015-07-15T00:00:00Z
@@ -19,8 +19,8 @@ final class Generator {
   private static final int HORIZON_EVENTS = 1666;
   private static final int ACTIVE_PEOPLE = 1000;
   private static final int AUCTIONS_IN_FLIGHT = 100;
-  private static final int LEAD = 10; // ids that do not exist yet but may be referred to
-  private static final int HOT_EVERY = 100; // of so many ids one is hot
+  private static final int LEAD = 10; // IDs that do not exist yet but can be referenced
+  private static final int HOT_EVERY = 100; // one in this many IDs is hot
   private static final int CHANNELS = 10_000;
   private static final long URL_SEED = 1L << 40;
   private static final long HOT_URL_SEED = 1L << 41;
@@ -150,7 +150,7 @@ final class Generator {
     return k / 50;
   }
 
-  /** The number, from 0, of the newest auction at an auction or a bid. */
+  /** The zero-based number of the newest auction at the time of event k. */
   private static long lastAuction(long k) {
     return k / 50 * 3 + Math.min(k % 50 - 1, 2);
   }
@@ -172,10 +172,10 @@ final class Generator {
     return (long) Math.floor(Math.pow(10, random.nextDouble() * 6) * 100 + 0.5);
   }
 
-  /** Letters up to an average size in bytes, give or take a fifth; taken is the size so far. */
+  /** Pads a row to the average size in bytes, within 20%. The argument taken is the size so far. */
   private StringData extra(int taken, int average) {
     int missing = average - taken;
-    int delta = (missing + 2) / 5; // a fifth, rounded; there are no ties
+    int delta = (missing + 2) / 5; // 20%, rounded
     int length = missing - delta + (delta == 0 ? 0 : random.nextInt(2 * delta));
     byte[] text = new byte[length];
     for (int i = 0; i < length; i++) {
@@ -184,7 +184,10 @@ final class Generator {
     return StringData.fromBytes(text);
   }
 
-  /** Writes 3 to limit-1 characters at a place of the buffer, without blanks at either end, and returns their end. */
+  /**
+   * Writes 3 to limit-1 characters at an offset of the buffer, without leading or trailing spaces, and returns the
+   * end offset.
+   */
   private int text(int from, int limit, byte special) {
     int end = from + 3 + random.nextInt(limit - 3);
     for (int i = from; i < end; i++) {

@@ -15,12 +15,12 @@ import org.apache.flink.table.api.TableDescriptor;
 import org.apache.flink.table.api.bridge.java.StreamTableEnvironment;
 import org.apache.flink.table.data.RowData;
 
-/** Runs one query of the example in this JVM, to measure it or to get its result. run.sh has the usage. */
+/** Runs one query in this JVM, to measure it or to print its result. See run.sh for the usage. */
 public final class Main {
   private static final Path SCRATCH = Path.of(System.getProperty("java.io.tmpdir"));
   static final Path CHECKPOINTS = SCRATCH.resolve("checkpoints");
 
-  /** The query stands behind the tables of Weir, in whose place there are views here. */
+  /** The query follows Weir's table definitions, which are replaced by views here. */
   private static final Pattern QUERY = Pattern.compile("(?m)^(SELECT|WITH)\\s[^;]*");
 
   private static final String[] VIEWS = {
@@ -77,7 +77,7 @@ public final class Main {
 
   private void discard() throws Exception {
     if (query.equals("generator")) {
-      // Nothing stands behind it: this is what the events alone cost every query.
+      // No query: this measures the cost of generating the events.
       EventSource.of(env, events).sinkTo(new DiscardingSink<>());
       env.execute(query);
       return;
@@ -100,7 +100,7 @@ public final class Main {
     StreamTableEnvironment tables = StreamTableEnvironment.create(env);
     TableConfig config = tables.getConfig();
     config.set("table.local-time-zone", "UTC");
-    // As the suite that Flink publishes with sets them.
+    // The settings of Flink's published Nexmark suite.
     config.set("table.exec.mini-batch.enabled", "true");
     config.set("table.exec.mini-batch.allow-latency", "2 s");
     config.set("table.exec.mini-batch.size", "50000");

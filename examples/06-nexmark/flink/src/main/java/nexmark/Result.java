@@ -15,14 +15,14 @@ import java.util.Map;
 import org.apache.flink.types.Row;
 import org.apache.flink.types.RowKind;
 
-/** The final result of a changelog: a multiset of row texts as expected.txt of the example counts them. */
+/** The final result of a changelog, as a multiset of rows in the format of the example's expected.txt. */
 final class Result {
   private static final Map<String, Integer> rows = new HashMap<>();
   private static long changes;
 
   static synchronized void apply(Row row) {
     boolean added = row.getKind() == RowKind.INSERT || row.getKind() == RowKind.UPDATE_AFTER;
-    // With several tasks a retraction may overtake its row, so a count may be negative for a while.
+    // With several tasks, a retraction can overtake its row, so a count can be temporarily negative.
     rows.merge(text(row), added ? 1 : -1, (a, b) -> a + b == 0 ? null : a + b);
     changes++;
   }

@@ -16,7 +16,7 @@ import org.apache.flink.table.factories.DynamicTableSourceFactory;
 import org.apache.flink.table.functions.FunctionContext;
 import org.apache.flink.table.functions.LookupFunction;
 
-/** The table that q13 looks into: the numbers below 10,000, each with its text. Every task has it in memory. */
+/** The lookup table of q13: the integers below 10,000 and their strings. Every task holds it in memory. */
 public final class Side implements DynamicTableSourceFactory, LookupTableSource {
   static final String TABLE =
       "CREATE TEMPORARY TABLE side (key BIGINT, `value` STRING) WITH ('connector' = 'side')";

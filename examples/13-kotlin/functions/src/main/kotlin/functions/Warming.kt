@@ -4,13 +4,13 @@ import java.time.Instant
 import weir.Keyed
 import weir.State
 
-/** Comes in; its properties are the columns. */
+/** An input row. Each property is a column. */
 data class Reading(val sensor: String, val celsius: Double, val at: Instant)
 
-/** Goes out when a sensor has become warmer three times in a row. */
+/** An output row, emitted when a sensor's temperature has risen three times in a row. */
 data class Warning(val sensor: String, val from: Double, val to: Double, val since: Instant)
 
-/** What is kept of a sensor: its last reading, and where the rise before it began. */
+/** The state of one sensor: its last reading, and the start of the current rise. */
 @State
 class Rise {
     var times = 0
@@ -19,7 +19,7 @@ class Rise {
     var last = 0.0
 }
 
-/** Tells the sensors that become warmer and warmer. */
+/** Detects sensors whose temperature keeps rising. */
 @Keyed("sensor")
 fun warming(reading: Reading, rise: Rise): Warning? {
     val since = rise.since

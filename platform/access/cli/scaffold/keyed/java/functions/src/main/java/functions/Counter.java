@@ -6,13 +6,13 @@ import weir.State;
 
 /** Counts the clicks of each user. */
 public class Counter {
-    /** Comes in; its components are the columns. */
+    /** An input row. Each component is a column. */
     public record Click(String user, String page, Instant at) {}
 
-    /** Goes out, one for each click. */
+    /** An output row. The function emits one per click. */
     public record Count(String user, long clicks) {}
 
-    /** What is kept of a user. */
+    /** The state of one user. */
     @State
     public static class Seen {
         public long clicks;

@@ -3,21 +3,21 @@ package functions;
 import weir.Function;
 import weir.Name;
 
-/** Adds the tax to orders. */
+/** Adds tax to orders. */
 public class Taxes {
     private static final long PERCENT = 19;
 
-    /** Comes in; its components are the columns. */
+    /** An input row. Each component is a column. */
     public record Order(String id, @Name("amount_cents") long amount) {}
 
-    /** Goes out. */
+    /** An output row. */
     public record Taxed(String id, @Name("amount_cents") long amount, @Name("tax_cents") long tax) {}
 
-    /** Adds the tax to an order. */
+    /** Adds tax to an order. */
     @Function
     public static Taxed tax(Order order) {
         if (order.amount() < 0) {
-            throw new IllegalArgumentException("the amount is negative"); // fails this row alone
+            throw new IllegalArgumentException("the amount is negative"); // fails only this row
         }
         return new Taxed(order.id(), order.amount(), order.amount() * PERCENT / 100);
     }

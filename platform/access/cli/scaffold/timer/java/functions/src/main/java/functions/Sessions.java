@@ -8,25 +8,25 @@ import weir.Output;
 import weir.OnTimer;
 import weir.Value;
 
-/** Tells the sessions of each user: clicks with less than half an hour between them. */
+/** Groups each user's clicks into sessions, which end after 30 minutes of inactivity. */
 public class Sessions {
-    /** The quiet that ends a session. */
+    /** The period of inactivity that ends a session. */
     static final Duration GAP = Duration.ofMinutes(30);
 
-    /** Comes in; its components are the columns. */
+    /** An input row. Each component is a column. */
     public record Click(String user, Instant at) {}
 
-    /** Goes out when it is over; its end is its last click. */
+    /** An output row, emitted when the session ends. The end is the time of the last click. */
     public record Session(String user, Instant start, Instant end, long clicks) {}
 
-    /** Tells the sessions of each user. */
+    /** Groups each user's clicks into sessions. */
     @Keyed("user")
     public static void sessions(Click click, Value<Session> open, Output<Session> out, EventTimer quiet) {
         Session s = open.get();
         if (s != null) {
             quiet.delete(s.end().plus(GAP));
             if (!click.at().isBefore(s.end().plus(GAP))) {
-                // The timer is due; whether it has fired depends on how the stream was cut, and the result must not.
+                // The timer is due but may not have fired yet. The result must not depend on batch boundaries.
                 out.emit(s, s.end().plus(GAP));
                 s = null;
             }

@@ -16,7 +16,7 @@ class SessionsTest {
         Instant nine = Instant.parse("2026-01-05T09:00:00Z");
         Harness h = new Harness("sessions").eventTime("at");
         h.send(new Click("ann", nine));
-        h.advance(nine.plus(Sessions.GAP).minusSeconds(1)); // a second too early
+        h.advance(nine.plus(Sessions.GAP).minusSeconds(1)); // one second before the timeout
         assertEquals(List.of(), h.rows("out", Session.class));
         h.advance(nine.plus(Sessions.GAP));
         assertEquals(List.of(new Session("ann", nine, nine, 1)), h.rows("out", Session.class));
