@@ -1,12 +1,13 @@
 package weir
 
-// ReducingState is a declared state that combines what is added into one value of type T a key.
+// ReducingState is keyed state that combines added values into one value of type T per key.
 type ReducingState[T any] struct {
 	value   *ValueState[T]
 	combine func(into *T, with T)
 }
 
-// ReducingOf declares a state that combines what is added into one value a key. The first value added is kept as it is.
+// ReducingOf declares state that combines added values into one value per key. The first value is
+// stored unchanged.
 func ReducingOf[T any](f *Function, name string, combine func(into *T, with T), opts ...StateOption) *ReducingState[T] {
 	return &ReducingState[T]{value: newValue[T](f, name, "reducing", opts), combine: combine}
 }
@@ -23,25 +24,26 @@ func (r *ReducingState[T]) Add(ctx *Context, value T) T {
 	return *p
 }
 
-// Get returns the combined value, and whether anything was added.
+// Get returns the combined value and reports whether any value was added.
 func (r *ReducingState[T]) Get(ctx *Context) (T, bool) { return r.value.Get(ctx) }
 
 // Clear removes the value.
 func (r *ReducingState[T]) Clear(ctx *Context) { r.value.Clear(ctx) }
 
-// Aggregate says how values of type In become an accumulator, and that a result.
+// Aggregate defines how values of type In are added to an accumulator, and how the result is
+// computed.
 type Aggregate[In, Acc, Result any] struct {
-	Add    func(into *Acc, value In) // into is a new zero value at first
+	Add    func(into *Acc, value In) // into starts as the zero value
 	Result func(acc *Acc) Result
 }
 
-// AggregatingState is a declared state that keeps an accumulator a key and shows a result.
+// AggregatingState is keyed state that stores an accumulator per key and returns its result.
 type AggregatingState[In, Acc, Result any] struct {
 	value *ValueState[Acc]
 	agg   Aggregate[In, Acc, Result]
 }
 
-// AggregatingOf declares a state that keeps an accumulator a key and shows a result.
+// AggregatingOf declares state that stores an accumulator per key and returns its result.
 func AggregatingOf[In, Acc, Result any](f *Function, name string, agg Aggregate[In, Acc, Result], opts ...StateOption) *AggregatingState[In, Acc, Result] {
 	return &AggregatingState[In, Acc, Result]{value: newValue[Acc](f, name, "aggregating", opts), agg: agg}
 }
@@ -51,7 +53,7 @@ func (a *AggregatingState[In, Acc, Result]) Add(ctx *Context, value In) {
 	a.agg.Add(a.value.Edit(ctx), value)
 }
 
-// Get returns the result, and whether anything was added.
+// Get returns the result and reports whether any value was added.
 func (a *AggregatingState[In, Acc, Result]) Get(ctx *Context) (Result, bool) {
 	acc, ok := a.value.Get(ctx)
 	if !ok {

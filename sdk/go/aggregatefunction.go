@@ -11,15 +11,17 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-// Accumulator is how an aggregate function keeps an Acc for each group of rows, of values of type A, and makes an R of it.
+// Accumulator defines an aggregate function with argument type A, accumulator type Acc and result
+// type R.
 type Accumulator[A, Acc, R any] struct {
-	// Add takes values in, in their order. The accumulator of a new group is a zero value.
+	// Add adds values, in order. The accumulator of a new group is the zero value.
 	Add func(into *Acc, values []A) error
-	// Remove takes values out again that were taken in. Without it the function is for rows that stay.
+	// Remove retracts values that were added. Without it, the function accepts only append-only
+	// input.
 	Remove func(from *Acc, values []A) error
-	// Merge takes another part of the group in. Without it the function is not for sessions.
+	// Merge adds another accumulator of the same group. Session windows require it.
 	Merge func(into, part *Acc) error
-	// Result gives the group's value.
+	// Result returns the result of the group.
 	Result func(acc *Acc) (R, error)
 }
 
@@ -37,8 +39,10 @@ type grouped[R any] struct {
 	Value R      `weir:"value,struct"`
 }
 
-// AggregateFunction declares a function that gives the value of a group, for queries: CREATE AGGREGATE FUNCTION median LANGUAGE WASM AS 'stats.wasm#median'. Of each group Weir
-// keeps the accumulator alone, packed like a value of state: its fields may be added and dropped, and have their names for good. Of a struct A, each field is an argument.
+// AggregateFunction declares an aggregate function for SQL: CREATE AGGREGATE FUNCTION median
+// LANGUAGE WASM AS 'stats.wasm#median'. Weir stores only the accumulator of each group, encoded like
+// a state value, so you can add and remove its fields but not rename them. If A is a struct, each
+// field is an argument.
 func AggregateFunction[A, Acc, R any](name string, a Accumulator[A, Acc, R], opts ...FunctionOption) *Function {
 	f := Process(name, opts...)
 	if a.Add == nil || a.Result == nil {

@@ -6,14 +6,15 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
-// Asset is a file that came with the module: a script, a model, a table.
+// Asset is a file that was pushed with the module, such as a script, a model or a lookup table.
 type Asset[T any] struct {
 	fn *guest.Function
 	at int
 }
 
-// AssetOf declares that a function needs the asset of a name (weir module push FILE.wasm --asset NAME=FILE), decoded once, when the function is opened. decode may keep the bytes; its error
-// refuses the opening, and so does an asset that is not there.
+// AssetOf declares that a function requires a named asset (weir module push FILE.wasm --asset
+// NAME=FILE). The asset is decoded once, when the function is opened, and decode may retain the
+// bytes. The function fails to open if the asset is missing or decode returns an error.
 func AssetOf[T any](f *Function, name string, decode func([]byte) (T, error)) *Asset[T] {
 	if name == "" || decode == nil {
 		f.fn.Fail(errors.New("an asset needs a name and a decoder"))
@@ -27,12 +28,12 @@ func AssetOf[T any](f *Function, name string, decode func([]byte) (T, error)) *A
 	return &Asset[T]{fn: f.fn, at: len(f.fn.Assets) - 1}
 }
 
-// Get is what decode gave. It must not be changed.
+// Get returns the decoded asset. Do not modify it.
 func (a *Asset[T]) Get(ctx *Context) T {
 	checkWhole(ctx, a.fn)
 	v, _ := ctx.call.Assets[a.at].(T) // a nil interface value is T's own zero
 	return v
 }
 
-// Bytes is a decoder for AssetOf that gives the file as it is.
+// Bytes is a decoder for AssetOf that returns the file's contents unchanged.
 func Bytes(b []byte) ([]byte, error) { return b, nil }

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
-// BroadcastState is a declared map that belongs to no key: rows of broadcast inputs write it, and handlers of all other rows and of timers read it, in every task the
-// same. All of a function's together hold 64 MiB at most.
+// BroadcastState is a map that is identical in every task. Handlers of broadcast inputs write it,
+// and all other handlers read it. The broadcast states of a function can hold 64 MiB in total.
 type BroadcastState[K MapKey, V any] struct {
 	m *MapState[K, V]
 	// What it held at a version, decoded once for many calls. An instance may keep that: the host says when it changes.
@@ -28,7 +28,7 @@ type broadcastEntry[K MapKey, V any] struct {
 // keptBytes is how much of a broadcast state an instance keeps decoded; a larger one is asked for entry by entry.
 const keptBytes = 4 << 20
 
-// BroadcastOf declares a map from K to V that belongs to no key.
+// BroadcastOf declares a broadcast map from K to V.
 func BroadcastOf[K MapKey, V any](f *Function, name string, opts ...StateOption) *BroadcastState[K, V] {
 	s := &BroadcastState[K, V]{m: mapOf[K, V](f, name, opts), large: true}
 	if s.m.state.TTLMs > 0 {
@@ -38,7 +38,8 @@ func BroadcastOf[K MapKey, V any](f *Function, name string, opts ...StateOption)
 	return s
 }
 
-// Get returns the value of a key, and whether there is one. What it points to must not be changed.
+// Get returns the value of a key and reports whether it exists. Do not modify memory that the value
+// references.
 func (s *BroadcastState[K, V]) Get(ctx *Context, key K) (V, bool) {
 	k := s.m.encode(key)
 	if !s.kept(ctx) {
@@ -51,7 +52,7 @@ func (s *BroadcastState[K, V]) Get(ctx *Context, key K) (V, bool) {
 	return none, false
 }
 
-// All goes through the entries in the order of their keys. What values point to must not be changed.
+// All iterates over the entries in key order. Do not modify memory that the values reference.
 func (s *BroadcastState[K, V]) All(ctx *Context) iter.Seq2[K, V] {
 	if !s.kept(ctx) {
 		return s.m.all(ctx, abi.BroadcastSlot)
@@ -65,19 +66,19 @@ func (s *BroadcastState[K, V]) All(ctx *Context) iter.Seq2[K, V] {
 	}
 }
 
-// Put writes the value of a key, in the handler of a broadcast input.
+// Put sets the value of a key. Call it only in the handler of a broadcast input.
 func (s *BroadcastState[K, V]) Put(ctx *Context, key K, value V) {
 	s.changes(ctx)
 	s.m.put(abi.BroadcastSlot, key, value)
 }
 
-// Delete removes a key, in the handler of a broadcast input.
+// Delete removes a key. Call it only in the handler of a broadcast input.
 func (s *BroadcastState[K, V]) Delete(ctx *Context, key K) {
 	s.changes(ctx)
 	guest.StateDelete(s.m.number, abi.BroadcastSlot, s.m.encode(key))
 }
 
-// Clear removes all keys, in the handler of a broadcast input.
+// Clear removes all keys. Call it only in the handler of a broadcast input.
 func (s *BroadcastState[K, V]) Clear(ctx *Context) {
 	s.changes(ctx)
 	guest.StateClear(s.m.number, abi.BroadcastSlot)

@@ -5,10 +5,10 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
-// RowKind is what a row of a changelog does.
+// RowKind is the kind of a changelog row.
 type RowKind uint8
 
-// The kinds. An update is two rows, in this order: what it replaces, and by what.
+// The row kinds. An update consists of two rows: the old value, then the new value.
 const (
 	Insert       RowKind = abi.RowInsert
 	UpdateBefore RowKind = abi.RowUpdateBefore
@@ -16,7 +16,7 @@ const (
 	Delete       RowKind = abi.RowDelete
 )
 
-// String is the usual short form: +I, -U, +U, -D.
+// String returns the short form: +I, -U, +U or -D.
 func (k RowKind) String() string {
 	if int(k) < len(kindNames) {
 		return kindNames[k]
@@ -26,15 +26,17 @@ func (k RowKind) String() string {
 
 var kindNames = [...]string{"+I", "-U", "+U", "-D"}
 
-// Retracts says that the row takes an earlier one back.
+// Retracts reports whether the row retracts an earlier row.
 func (k RowKind) Retracts() bool { return k == UpdateBefore || k == Delete }
 
 const changelog = "changelog"
 
-// Changelog lets a function read rows that take back earlier ones, by Context.Kind, and write such, by Output.EmitKind. Without it the planner gives the function plain rows only.
+// Changelog lets a function read retractions with Context.Kind and emit them with Output.EmitKind.
+// Without it, the function accepts only append-only input.
 func Changelog() FunctionOption {
 	return functionOption(func(f *guest.Function) { f.Require(changelog) })
 }
 
-// Kind is what the row being handled does; Insert in a firing, and in a function without the option Changelog.
+// Kind returns the kind of the current row. It is Insert in a timer handler, and in a function
+// without the Changelog option.
 func (ctx *Context) Kind() RowKind { return RowKind(ctx.call.Kind()) }

@@ -9,8 +9,9 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-// OnColumns has a function without a key take whole columns instead of rows, some thousand values at once, which is many times as fast where little is done for each. In and
-// Out are structs of slices; a field is a column as in a row, with a value for each row:
+// OnColumns sets a vectorized handler for a function without a key. The handler receives a few
+// thousand rows at a time, which is much faster if there is little work per row. In and Out are
+// structs of slices, with one field per column:
 //
 //	type Points struct{ ID []int64; A, B []float64 }
 //	type Scores struct{ ID []int64; Score []float64 }
@@ -25,8 +26,10 @@ import (
 //		})
 //	}
 //
-// The slices of out have room for all rows; another one of the same length may take their place. Numbers that come in are the call's own memory, and must not be written to. An
-// error or a panic costs the row that causes it, which is found by trying halves: so nothing may be kept from call to call. Input and output are named "in" and "out".
+// The slices of out are preallocated, and you can replace one with a slice of the same length. Do
+// not modify the input slices. An error or a panic fails only the row that causes it. Weir finds
+// that row by bisection, so the handler must keep nothing between calls. The input and output are
+// named "in" and "out".
 func OnColumns[In, Out any](f *Function, handler func(ctx *Context, in *In, out *Out) error) {
 	in, err := record.SheetOf(reflect.TypeFor[In]())
 	f.fn.Fail(err)

@@ -8,11 +8,12 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
-// Config is a function's declared configuration: what the pipeline says under the operator's `config`.
+// Config is a function's configuration, from the operator's `config` in the pipeline file.
 type Config[T any] struct{ fn *guest.Function }
 
-// ConfigOf declares that a function is configured by a JSON object, decoded into T once, when the function is opened. defaults is what T holds before; fields of the object that T does not
-// have are an error. If T has a method Validate() error, it is called.
+// ConfigOf declares that a function is configured by a JSON object, which is decoded into a copy of
+// defaults when the function is opened. Unknown fields are an error. If T has a method Validate()
+// error, it is called.
 func ConfigOf[T any](f *Function, defaults T) *Config[T] {
 	if f.fn.Configure != nil {
 		f.fn.Fail(errors.New("two configurations"))
@@ -34,7 +35,7 @@ func ConfigOf[T any](f *Function, defaults T) *Config[T] {
 	return &Config[T]{fn: f.fn}
 }
 
-// Get is the configuration. It must not be changed.
+// Get returns the configuration. Do not modify it.
 func (c *Config[T]) Get(ctx *Context) *T {
 	checkWhole(ctx, c.fn)
 	return ctx.call.Config.(*T)

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-// Context is what a handler knows of the row or firing it handles. It is valid while the handler runs.
+// Context describes the current row or timer. It is valid until the handler returns.
 type Context struct {
 	call     guest.Call
 	message  *received // of a stateful function
@@ -23,22 +23,25 @@ type Context struct {
 	rand     *rand.Rand
 }
 
-// Time is the event time of the row, or the time of the timer; the zero time where it is unknown.
+// Time returns the event time of the row or the time of the timer, or the zero time if it is
+// unknown.
 func (ctx *Context) Time() time.Time { return timeOf(ctx.call.Time) }
 
-// Watermark is the event time up to which everything has come; the zero time before the first.
+// Watermark returns the current watermark, or the zero time before the first one.
 func (ctx *Context) Watermark() time.Time { return timeOf(ctx.call.Watermark) }
 
-// Now is the processing time of the call. time.Now says the same in a module, but not in a native test.
+// Now returns the processing time of the call. time.Now returns the same value in a module, but not
+// in a native test.
 func (ctx *Context) Now() time.Time { return timeOf(ctx.call.Clock) }
 
-// Attempt is the attempt of the region that the call belongs to.
+// Attempt returns the attempt number of the task's failover region.
 func (ctx *Context) Attempt() uint32 { return ctx.call.Attempt }
 
-// KeyGroups is the range of key groups of the task, both ends included.
+// KeyGroups returns the task's key group range. Both ends are inclusive.
 func (ctx *Context) KeyGroups() (first, last uint32) { return ctx.call.FirstGroup, ctx.call.LastGroup }
 
-// Rand is a source of randomness seeded by the call and the row, so that a call that is repeated draws the same.
+// Rand returns a random generator that is seeded by the call and the row, so a retried call gets the
+// same numbers.
 func (ctx *Context) Rand() *rand.Rand {
 	if ctx.call.Randomized != ctx.call.Cause+1 {
 		ctx.call.Randomized = ctx.call.Cause + 1
@@ -50,14 +53,15 @@ func (ctx *Context) Rand() *rand.Rand {
 	return ctx.rand
 }
 
-// Position is where a row of a first hop stands in its topic.
+// Position is the location of a source row in its topic.
 type Position struct {
 	Partition int32
 	Sequence  int64
 	Row       int32 // within a stored frame
 }
 
-// Position is the row's; false if it has none: in a firing, behind another function, or without the option Positions.
+// Position returns the position of the current row. It returns false in a timer handler, downstream
+// of another function, and without the Positions option.
 func (ctx *Context) Position() (Position, bool) {
 	c := &ctx.call
 	if !c.HasMeta || c.Meta.Columns[1].IsNull(int(c.Row)) {
@@ -74,7 +78,8 @@ func (ctx *Context) Position() (Position, bool) {
 	}, true
 }
 
-// Key is the key of the row or firing: the value of a one-column key, or a struct with fields of the key columns' names.
+// Key returns the current key: the value of a single key column, or a struct with one field per key
+// column.
 func Key[K any](ctx *Context) K {
 	var k K
 	c := &ctx.call
@@ -113,24 +118,24 @@ func (ctx *Context) Warnf(format string, args ...any) {
 	guest.Log(abi.LogWarn, fmt.Sprintf(format, args...))
 }
 
-// Errorf writes to the pipeline's log; to fail a row, return an error.
+// Errorf writes to the pipeline's log. To fail a row, return an error instead.
 func (ctx *Context) Errorf(format string, args ...any) {
 	guest.Log(abi.LogError, fmt.Sprintf(format, args...))
 }
 
-// Counter is a metric that adds up.
+// Counter is a cumulative metric.
 type Counter struct{ m guest.Metric }
 
-// NewCounter declares a counter; its name matches [a-z_][a-z0-9_]* and has at most 64 bytes.
+// NewCounter declares a counter. The name must match [a-z_][a-z0-9_]* and be at most 64 bytes long.
 func NewCounter(name string) *Counter { return &Counter{guest.Metric{Name: name}} }
 
 // Add adds to the counter.
 func (c *Counter) Add(n float64) { c.m.Add(n) }
 
-// Gauge is a metric that has its last value.
+// Gauge is a metric that reports its last value.
 type Gauge struct{ m guest.Metric }
 
-// NewGauge declares a gauge; its name is as a counter's.
+// NewGauge declares a gauge. The name follows the same rules as in NewCounter.
 func NewGauge(name string) *Gauge { return &Gauge{guest.Metric{Name: name, Gauge: true}} }
 
 // Set sets the gauge.

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/abi"
 )
 
-// Egress is a way out: the pipeline's file says which topic it leads to.
+// Egress is an output of a stateful function. The pipeline file maps it to a topic.
 type Egress[T any] struct {
 	f    *Function
 	name string
@@ -23,7 +23,7 @@ type egressRow struct {
 	Value    []byte `weir:"value,null"`
 }
 
-// To declares that a stateful function gives values to an egress, named "namespace/name".
+// To declares that a stateful function sends values to the egress named "namespace/name".
 func To[T any](f *Function, egress string, t *Type[T]) *Egress[T] {
 	e := &Egress[T]{f, egress, t}
 	if f.mustBeStateful("weir.To") && f.stateful.egress == nil {
@@ -32,7 +32,8 @@ func To[T any](f *Function, egress string, t *Type[T]) *Egress[T] {
 	return e
 }
 
-// Send gives a value to the egress. The key says which partition it goes to; empty: any.
+// Send sends a value to the egress. The key selects the partition; with an empty key, any partition
+// is used.
 func (e *Egress[T]) Send(ctx *Context, key string, value T) {
 	check(ctx, e.f.fn)
 	if err := e.t.write(ctx, &value); err != nil {
@@ -46,26 +47,26 @@ func (e *Egress[T]) Send(ctx *Context, key string, value T) {
 	e.f.stateful.egress.Emit(ctx, row)
 }
 
-// Request is a call over HTTP that the host makes. The pipeline's file lists the servers that may be called.
+// Request is an HTTP request that the host sends. The pipeline file lists the allowed servers.
 type Request struct {
 	Method   string // GET if empty
 	URL      string
 	Headers  map[string]string
 	Body     []byte
-	Timeout  time.Duration // of one attempt; 10 s without one
-	Attempts int           // at most; 1 without a number
+	Timeout  time.Duration // per attempt; the default is 10 s
+	Attempts int           // the maximum; the default is 1
 }
 
-// Answer is what came of a request: after all attempts there is always one.
+// Answer is the outcome of a request. Every request gets one after its last attempt.
 type Answer struct {
-	Payload []byte // what was sent along with the request
+	Payload []byte // the payload that was passed to Send
 	Status  int
 	Headers map[string]string
 	Body    []byte
-	Error   string // why there is no good answer; empty if the server gave one
+	Error   string // why the request failed; empty on success
 }
 
-// Requests are those of one kind that a function makes, with one handler for their answers.
+// Requests is one kind of HTTP request that a function sends, with a handler for the answers.
 type Requests struct {
 	f    *Function
 	name string
@@ -82,8 +83,10 @@ type requestRow struct {
 	Attempts  int32        `weir:"attempts"`
 }
 
-// HTTP declares requests of a stateful function and the handler of their answers. A request is made while the function goes on with other messages; its answer comes
-// like one of them. It is made again after a crash, with the same Idempotency-Key, and what its handler does happens once.
+// HTTP declares asynchronous requests of a stateful function and the handler of their answers. The
+// function processes other messages during a request, and the answer arrives like a message. After a
+// crash, the request is repeated with the same Idempotency-Key, and the handler's effects happen
+// exactly once.
 func HTTP(f *Function, name string, handle func(ctx *Context, a *Answer) error) *Requests {
 	r := &Requests{f, name}
 	if !f.mustBeStateful("weir.HTTP") {
@@ -100,7 +103,7 @@ func HTTP(f *Function, name string, handle func(ctx *Context, a *Answer) error) 
 	return r
 }
 
-// Send asks for a call. The payload comes back with the answer.
+// Send starts a request. The payload is returned with the answer.
 func (r *Requests) Send(ctx *Context, req Request, payload []byte) {
 	check(ctx, r.f.fn)
 	row := requestRow{

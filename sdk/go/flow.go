@@ -8,62 +8,62 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
-// Where keeps the rows for which a condition of SQL is true, such as "delay > 30".
+// Where keeps the rows that satisfy a SQL condition, such as "delay > 30".
 func (s Stream) Where(name, condition string) Stream {
 	return s.graph.Operator(name, "project", map[string]any{"where": condition}, nil, s)
 }
 
-// KeyBy goes by columns, for what is kept or counted by key.
+// KeyBy partitions the stream by the given columns.
 func (s Stream) KeyBy(columns ...string) KeyedStream { return KeyedStream{s, columns} }
 
-// KeyedStream is a stream by the values of columns.
+// KeyedStream is a stream that is partitioned by key columns.
 type KeyedStream struct {
 	stream  Stream
 	columns []string
 }
 
-// Window is a span of event time, made by Tumbling, Sliding, Cumulating or Session.
+// Window defines event-time windows. Create one with Tumbling, Sliding, Cumulating or Session.
 type Window struct {
 	kind, time       string
 	size, slide, gap time.Duration
 }
 
-// Tumbling windows follow one another.
+// Tumbling returns fixed-size windows that do not overlap.
 func Tumbling(size time.Duration) Window { return Window{kind: "tumbling", size: size} }
 
-// Sliding windows begin every slide, so that a row is in several.
+// Sliding returns fixed-size windows that start at every slide, so a row can be in several.
 func Sliding(size, slide time.Duration) Window {
 	return Window{kind: "sliding", size: size, slide: slide}
 }
 
-// Cumulating windows begin together every size and end a step after one another.
+// Cumulating returns windows that share their start and grow by one step, up to the size.
 func Cumulating(size, step time.Duration) Window {
 	return Window{kind: "cumulating", size: size, slide: step}
 }
 
-// Session windows end after a gap without a row. They go by a column of times.
+// Session returns windows that close after a gap without rows, measured on a timestamp column.
 func Session(gap time.Duration, column string) Window {
 	return Window{kind: "session", gap: gap, time: column}
 }
 
-// Window puts the rows of each key into windows.
+// Window assigns the rows of each key to windows.
 func (k KeyedStream) Window(w Window) WindowedStream { return WindowedStream{k, w} }
 
-// WindowedStream is the rows of each key and window.
+// WindowedStream is a stream that is grouped by key and window.
 type WindowedStream struct {
 	keyed  KeyedStream
 	window Window
 }
 
-// Result is a column that an aggregate makes: count, sum, avg, min, max or another
-// one of Weir's. Count wants no column.
+// Result is an output column of an aggregation: count, sum, avg, min, max or another built-in
+// aggregate. Count requires no input column.
 type Result struct {
 	Fn     string `json:"fn"`
 	Column string `json:"column,omitempty"`
 	As     string `json:"as"`
 }
 
-// Aggregate gives a row for each key and window when that ends: the key, the
+// Aggregate emits one row per key and window when the window closes. The row contains the key, the
 // results, window_start and window_end.
 func (w WindowedStream) Aggregate(name string, results ...Result) Stream {
 	config := map[string]any{"window": w.window.kind, "aggregates": results}
@@ -81,8 +81,8 @@ func (w WindowedStream) Aggregate(name string, results ...Result) Stream {
 	return w.keyed.stream.graph.Operator(name, "window", config, w.keyed.columns, w.keyed.stream)
 }
 
-// Operator adds an operator of Weir's own by its kind, with its configuration and key as
-// in a pipeline file.
+// Operator adds a native operator. Its kind, configuration and key are the same as in a pipeline
+// file.
 func (g *PipelineGraph) Operator(name, kind string, config any, key []string, inputs ...Stream) Stream {
 	text, err := json.Marshal(config)
 	if err != nil {

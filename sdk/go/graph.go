@@ -11,7 +11,8 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/record"
 )
 
-// PipelineGraph is a dataflow that a module declares for itself: the fields of a pipeline file, written in Go. The functions it names are the module's own.
+// PipelineGraph is a pipeline that a module declares in Go instead of in a pipeline file. It uses
+// the module's own functions.
 type PipelineGraph struct {
 	name        string
 	parallelism int
@@ -26,18 +27,18 @@ type node struct {
 	write func(j *guest.JSON)
 }
 
-// Stream is something that rows come out of: a source, or an output of an operator.
+// Stream is a source or an output of an operator.
 type Stream struct {
 	graph     *PipelineGraph
 	ref       string
 	broadcast bool
 }
 
-// Side is a side output of an operator.
+// Side returns a side output of the operator.
 func (s Stream) Side(name string) Stream { return Stream{graph: s.graph, ref: s.ref + "." + name} }
 
-// Broadcast says of a stream that every task of the function it is applied to knows its rows. The function declares the input so, by weir.Broadcast: this is for those who
-// read the pipeline, and refused where it is not true.
+// Broadcast marks the stream as a broadcast input, for readers of the pipeline. The function must
+// declare the input with weir.Broadcast, or the pipeline is rejected.
 func (s Stream) Broadcast() Stream {
 	s.broadcast = true
 	return s
@@ -68,7 +69,7 @@ func (g *PipelineGraph) fail(text string) {
 	g.errs = append(g.errs, errors.New("pipeline "+strconv.Quote(g.name)+": "+text))
 }
 
-// Parallelism sets how many tasks each stage has.
+// Parallelism sets the number of tasks per stage.
 func (g *PipelineGraph) Parallelism(n int) *PipelineGraph {
 	if n < 1 {
 		g.fail("parallelism " + strconv.Itoa(n) + ": want 1 or more")
@@ -77,7 +78,7 @@ func (g *PipelineGraph) Parallelism(n int) *PipelineGraph {
 	return g
 }
 
-// Format is how records are written in a topic.
+// Format is the encoding of a topic's records.
 type Format string
 
 // The formats.
@@ -87,12 +88,12 @@ const (
 	RawFormat Format = "raw"
 )
 
-// Source is where rows come from.
+// Source describes an input of the pipeline.
 type Source struct {
 	Topic     string
 	Format    Format        // JSON if empty
-	EventTime string        // the column with the event time; none: unknown
-	Lateness  time.Duration // how far rows may be out of order
+	EventTime string        // the event-time column, if any
+	Lateness  time.Duration // the watermark delay
 }
 
 // SourceOf adds a source with rows of type T.
@@ -138,7 +139,8 @@ func (g *PipelineGraph) Apply(f *Function, inputs ...Stream) Stream {
 	return g.apply(f.Name(), f, nil, inputs)
 }
 
-// ApplyAs adds an operator with a name of its own and a configuration, which is written as JSON; nil for none.
+// ApplyAs adds an operator with its own name and a configuration, which is encoded as JSON and can
+// be nil.
 func (g *PipelineGraph) ApplyAs(name string, f *Function, config any, inputs ...Stream) Stream {
 	if config == nil {
 		return g.apply(name, f, nil, inputs)
@@ -179,7 +181,7 @@ func (g *PipelineGraph) apply(name string, f *Function, config []byte, inputs []
 	return Stream{graph: g, ref: name}
 }
 
-// Guarantee is what a sink promises.
+// Guarantee is the delivery guarantee of a sink.
 type Guarantee string
 
 // The guarantees.
@@ -188,11 +190,11 @@ const (
 	AtLeastOnce Guarantee = "at_least_once"
 )
 
-// Sink is where rows go.
+// Sink describes an output of the pipeline.
 type Sink struct {
 	Topic     string
 	Format    Format    // JSON if empty
-	Key       string    // the column with the record's key; none: round robin
+	Key       string    // the column with the record key; round robin if empty
 	Guarantee Guarantee // ExactlyOnce if empty
 }
 

@@ -21,20 +21,21 @@ type Input[T any] struct {
 	on   func(*Context, *T) error
 }
 
-// InputOption changes a declared input.
+// InputOption configures an input.
 type InputOption interface{ applyInput(*guest.Input) }
 
 type inputOption func(*guest.Input)
 
 func (o inputOption) applyInput(in *guest.Input) { o(in) }
 
-// By names the key columns of one input, where they differ from the function's.
+// By sets the key columns of one input, if they differ from the function's.
 func By(columns ...string) InputOption {
 	return inputOption(func(in *guest.Input) { in.Key = columns })
 }
 
-// In declares an input. Its columns are the exported fields of T, in order: a field's column has the name in its tag (`weir:"origin"`), else the field's own in
-// snake_case. A pointer or Null may be null; a struct's fields become columns a.b.
+// In declares an input. Its columns are the exported fields of T, in order. A column is named by the
+// field's tag (`weir:"origin"`), or else by the field name in snake_case. Pointer and Null fields
+// are nullable. The fields of a nested struct become columns such as a.b.
 func In[T any](f *Function, name string, opts ...InputOption) *Input[T] {
 	cols, err := record.ColumnsOf(reflect.TypeFor[T]())
 	if err != nil {
@@ -49,13 +50,15 @@ func In[T any](f *Function, name string, opts ...InputOption) *Input[T] {
 	return in
 }
 
-// Broadcast declares an input whose rows every task of the function knows: rules, prices, names. Its handler runs once for each row, in one order, and writes
-// broadcast state (BroadcastOf), which all rows of the other inputs may read. It has no key, and so no state of one, no timers and no outputs.
+// Broadcast declares an input whose rows reach every task, such as rules or prices. Its handler runs
+// once per row, in a single order, and writes broadcast state (BroadcastOf) that the other handlers
+// can read. The handler has no key, so it cannot use keyed state, timers or outputs.
 func Broadcast[T any](f *Function, name string) *Input[T] {
 	return In[T](f, name, inputOption(func(in *guest.Input) { in.Broadcast = true }))
 }
 
-// On sets the handler of the input's rows. The row is valid until the handler returns: the SDK uses it again.
+// On sets the handler of the input's rows. The row is valid until the handler returns, because the
+// SDK reuses it.
 func (in *Input[T]) On(handler func(ctx *Context, row *T) error) {
 	if in.on != nil {
 		in.f.fn.Fail(errors.New("input \"" + in.in.Name + "\" has two handlers"))

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-// ListState is a declared state with a list of T a key.
+// ListState is keyed state with a list of T per key.
 type ListState[T any] struct {
 	fn     *guest.Function
 	state  *guest.State
@@ -34,7 +34,8 @@ type listSlot struct {
 	booked int
 }
 
-// ListOf declares a state with a list of T a key. It travels with each call as one value, within MaxBytes; with Hosted it stays with the host and may grow.
+// ListOf declares state with a list of T per key. By default, the list is passed to each call as one
+// value, limited by MaxBytes. With Hosted, it stays in the host and has no size limit.
 func ListOf[T any](f *Function, name string, opts ...StateOption) *ListState[T] {
 	l := &ListState[T]{fn: f.fn}
 	state, err := newState(name, "list", opts)
@@ -80,7 +81,7 @@ func (l *ListState[T]) Append(ctx *Context, elems ...T) {
 	s.count += len(elems)
 }
 
-// All goes through the elements in order. The list must not be changed meanwhile.
+// All iterates over the elements in order. Do not modify the list during the iteration.
 func (l *ListState[T]) All(ctx *Context) iter.Seq[T] {
 	check(ctx, l.fn)
 	if l.state.Framed == nil {
@@ -127,10 +128,10 @@ func (l *ListState[T]) hosted(ctx *Context) iter.Seq[T] {
 	}
 }
 
-// Slice is the whole list.
+// Slice returns all elements.
 func (l *ListState[T]) Slice(ctx *Context) []T { return slices.Collect(l.All(ctx)) }
 
-// Len is the count of elements. For a hosted list it goes through them.
+// Len returns the number of elements. For a hosted list, it scans them.
 func (l *ListState[T]) Len(ctx *Context) int {
 	check(ctx, l.fn)
 	if l.state.Framed != nil {
@@ -151,7 +152,7 @@ func (l *ListState[T]) Set(ctx *Context, elems []T) {
 	}
 }
 
-// Retain keeps the elements for which keep is true: a sliding window in one pass.
+// Retain removes the elements for which keep returns false, in one pass.
 func (l *ListState[T]) Retain(ctx *Context, keep func(*T) bool) {
 	check(ctx, l.fn)
 	if l.state.Framed == nil {

@@ -13,12 +13,13 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-// MapKey is what a map may be keyed by.
+// MapKey is the set of types that can be map keys.
 type MapKey interface {
 	bool | int | int8 | int16 | int32 | int64 | float32 | float64 | string | time.Time | Date
 }
 
-// MapState is a declared state with a map a key. It stays with the host: every access is a call to it, and the map may grow.
+// MapState is keyed state with a map per key. It stays in the host, so it can grow large, and every
+// access is a host call.
 type MapState[K MapKey, V any] struct {
 	fn     *guest.Function
 	state  *guest.State
@@ -28,7 +29,7 @@ type MapState[K MapKey, V any] struct {
 	buf    []byte
 }
 
-// MapOf declares a state with a map from K to V a key.
+// MapOf declares state with a map from K to V per key.
 func MapOf[K MapKey, V any](f *Function, name string, opts ...StateOption) *MapState[K, V] {
 	m := mapOf[K, V](f, name, opts)
 	m.number = uint32(f.fn.AddState(m.state))
@@ -56,7 +57,7 @@ func mapOf[K MapKey, V any](f *Function, name string, opts []StateOption) *MapSt
 
 const valueRoom = 256
 
-// Get returns the value of a key, and whether there is one.
+// Get returns the value of a key and reports whether it exists.
 func (m *MapState[K, V]) Get(ctx *Context, key K) (V, bool) {
 	check(ctx, m.fn)
 	return m.get(ctx, ctx.call.Slot, m.encode(key))
@@ -78,13 +79,13 @@ func (m *MapState[K, V]) get(ctx *Context, slot uint32, k []byte) (V, bool) {
 	return v, true
 }
 
-// Has says whether the key has a value.
+// Has reports whether the key exists.
 func (m *MapState[K, V]) Has(ctx *Context, key K) bool {
 	check(ctx, m.fn)
 	return guest.StateGet(m.number, ctx.call.Slot, m.encode(key), nil) >= 0
 }
 
-// Put writes the value of a key.
+// Put sets the value of a key.
 func (m *MapState[K, V]) Put(ctx *Context, key K, value V) {
 	check(ctx, m.fn)
 	m.put(ctx.call.Slot, key, value)
@@ -108,7 +109,7 @@ func (m *MapState[K, V]) Clear(ctx *Context) {
 	guest.StateClear(m.number, ctx.call.Slot)
 }
 
-// All goes through the entries in the order of their keys.
+// All iterates over the entries in key order.
 func (m *MapState[K, V]) All(ctx *Context) iter.Seq2[K, V] {
 	check(ctx, m.fn)
 	return m.all(ctx, ctx.call.Slot)

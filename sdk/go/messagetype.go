@@ -4,20 +4,20 @@ import (
 	"encoding/json"
 )
 
-// Type is how values of a Go type travel in messages: their type name, and how they are written and read.
+// Type defines the type name and the encoding of a Go type in messages.
 type Type[T any] struct {
 	name      string
 	marshal   func(dst []byte, value *T) ([]byte, error)
 	unmarshal func(src []byte, value *T) error
 }
 
-// Name is the type name, by which a receiver tells messages apart.
+// Name returns the type name, which receivers use to distinguish messages.
 func (t *Type[T]) Name() string { return t.name }
 
-// Append appends a value as it travels, for tests.
+// Append appends the encoded value. It is intended for tests.
 func (t *Type[T]) Append(dst []byte, value *T) ([]byte, error) { return t.marshal(dst, value) }
 
-// Read reads a value, for tests. It may view src.
+// Read decodes a value, which may alias src. It is intended for tests.
 func (t *Type[T]) Read(src []byte, value *T) error { return t.unmarshal(src, value) }
 
 // write fills the context's scratch. An empty value is one all the same: nil would be a message without a value.
@@ -29,12 +29,14 @@ func (t *Type[T]) write(ctx *Context, value *T) (err error) {
 	return err
 }
 
-// NewType makes a type of any encoding. marshal appends to dst. What unmarshal gives may view src, which is valid until the handler returns.
+// NewType returns a type with a custom encoding. marshal appends to dst. The result of unmarshal may
+// alias src, which is valid until the handler returns.
 func NewType[T any](name string, marshal func(dst []byte, value *T) ([]byte, error), unmarshal func(src []byte, value *T) error) *Type[T] {
 	return &Type[T]{name, marshal, unmarshal}
 }
 
-// AsJSON is a type of values written as JSON. Its name is io.weir/json, as that of JSON records from topics and from the command line, unless another is given.
+// AsJSON returns a type that is encoded as JSON. Its default name is io.weir/json, which JSON
+// records from topics and from the CLI also have.
 func AsJSON[T any](name ...string) *Type[T] {
 	n := "io.weir/json"
 	if len(name) > 0 {
@@ -48,20 +50,21 @@ func AsJSON[T any](name ...string) *Type[T] {
 		func(src []byte, value *T) error { return json.Unmarshal(src, value) })
 }
 
-// AsText is the type of plain texts, AsBytes that of bytes as they are.
+// AsText is the type of plain strings. AsBytes is the type of raw bytes.
 var (
 	AsText  = AsNamedText("io.weir/text")
 	AsBytes = AsNamedBytes("io.weir/bytes")
 )
 
-// AsNamedText is a type of texts with a name of its own.
+// AsNamedText returns a string type with a custom type name.
 func AsNamedText(name string) *Type[string] {
 	return NewType(name,
 		func(dst []byte, value *string) ([]byte, error) { return append(dst, *value...), nil },
 		func(src []byte, value *string) error { *value = string(src); return nil })
 }
 
-// AsNamedBytes is a type of bytes with a name of its own. A value that is read is valid until the handler returns.
+// AsNamedBytes returns a bytes type with a custom type name. A decoded value is valid until the
+// handler returns.
 func AsNamedBytes(name string) *Type[[]byte] {
 	return NewType(name,
 		func(dst []byte, value *[]byte) ([]byte, error) { return append(dst, *value...), nil },

@@ -25,7 +25,7 @@ type Output[T any] struct {
 	fixed    int // what a row adds to the effects at most, if that is always the same; else 0
 }
 
-// Out declares the main output of a function, named "out". It comes before the side outputs.
+// Out declares the main output of a function, named "out". Declare it before any side output.
 func Out[T any](f *Function) *Output[T] {
 	if len(f.fn.Outputs) > 0 {
 		f.fn.Fail(errors.New("weir.Out is declared once, before the side outputs"))
@@ -58,10 +58,11 @@ func output[T any](f *Function, name string) *Output[T] {
 	return o
 }
 
-// Emit puts a row out, with the event time of the row or timer that is being handled.
+// Emit emits a row with the event time of the current row or timer.
 func (o *Output[T]) Emit(ctx *Context, row T) { o.emit(ctx, ctx.call.Time, row) }
 
-// EmitAt puts a row out with an event time of its own. One earlier than the watermark is late downstream.
+// EmitAt emits a row with the given event time. If that time is before the watermark, the row is
+// late downstream.
 func (o *Output[T]) EmitAt(ctx *Context, at time.Time, row T) {
 	t := micros(at)
 	if t != ctx.call.Time {
@@ -70,7 +71,7 @@ func (o *Output[T]) EmitAt(ctx *Context, at time.Time, row T) {
 	o.emit(ctx, t, row)
 }
 
-// EmitKind puts a row of a changelog out: a function with the option Changelog says with each row what it does.
+// EmitKind emits a changelog row. It requires the Changelog option.
 func (o *Output[T]) EmitKind(ctx *Context, kind RowKind, row T) {
 	if !o.changes {
 		if o.changes = slices.Contains(o.fn.Requires, changelog); !o.changes {

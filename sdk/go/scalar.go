@@ -33,8 +33,9 @@ type (
 	}
 )
 
-// Scalar declares a function that gives a value, for queries: CREATE FUNCTION upper(s STRING) RETURNS STRING LANGUAGE WASM AS 'texts.wasm#upper'. It is an ordinary Go
-// function. Of a struct, each field is an argument, as fields are columns elsewhere. Without a pointer or Null for it, an argument that is NULL makes the value NULL.
+// Scalar declares a scalar function for SQL: CREATE FUNCTION upper(s STRING) RETURNS STRING LANGUAGE
+// WASM AS 'texts.wasm#upper'. If the argument is a struct, each field is a SQL argument. A NULL
+// argument makes the result NULL, unless the argument is a pointer or a Null.
 func Scalar[A, R any](name string, fn func(A) (R, error), opts ...FunctionOption) *Function {
 	if record.IsRow(reflect.TypeFor[A]()) {
 		return scalar(name, opts, func(rows []A, out []result[R]) (int, error) {
@@ -62,7 +63,7 @@ func Scalar[A, R any](name string, fn func(A) (R, error), opts ...FunctionOption
 	})
 }
 
-// Scalar2 is Scalar of two arguments.
+// Scalar2 is Scalar with two arguments.
 func Scalar2[A, B, R any](name string, fn func(A, B) (R, error), opts ...FunctionOption) *Function {
 	return scalar(name, opts, func(rows []two[A, B], out []result[R]) (int, error) {
 		for i := range rows {
@@ -77,7 +78,7 @@ func Scalar2[A, B, R any](name string, fn func(A, B) (R, error), opts ...Functio
 	})
 }
 
-// Scalar3 is Scalar of three arguments. More of them are a struct's fields.
+// Scalar3 is Scalar with three arguments. For more arguments, use a struct.
 func Scalar3[A, B, C, R any](name string, fn func(A, B, C) (R, error), opts ...FunctionOption) *Function {
 	return scalar(name, opts, func(rows []three[A, B, C], out []result[R]) (int, error) {
 		for i := range rows {

@@ -9,25 +9,26 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-// Number is what columns have that a function takes as a whole.
+// Number is the set of column types that vectorized scalar functions support.
 type Number interface {
 	int8 | int16 | int32 | int64 | float32 | float64
 }
 
-// ScalarColumns declares a function that gives a value and takes whole columns: out[i] is that of a[i]. It is called for up to some thousand rows at once, which is many times
-// as fast as one after the other. A panic is laid to the row that causes it, by trying fewer and fewer.
+// ScalarColumns declares a vectorized scalar function: out[i] is the result for a[i]. It receives up
+// to a few thousand rows at a time, which is much faster than one call per row. A panic fails only
+// the row that causes it, which Weir finds by retrying with fewer rows.
 func ScalarColumns[A, R Number](name string, fn func(a []A, out []R), opts ...FunctionOption) *Function {
 	return columnar[one[A]](name, opts, func(b *wire.Block, out []R) { fn(numbers[A](b, 0, len(out)), out) })
 }
 
-// ScalarColumns2 is ScalarColumns of two arguments.
+// ScalarColumns2 is ScalarColumns with two arguments.
 func ScalarColumns2[A, B, R Number](name string, fn func(a []A, b []B, out []R), opts ...FunctionOption) *Function {
 	return columnar[two[A, B]](name, opts, func(b *wire.Block, out []R) {
 		fn(numbers[A](b, 0, len(out)), numbers[B](b, 1, len(out)), out)
 	})
 }
 
-// ScalarColumns3 is ScalarColumns of three arguments.
+// ScalarColumns3 is ScalarColumns with three arguments.
 func ScalarColumns3[A, B, C, R Number](name string, fn func(a []A, b []B, c []C, out []R), opts ...FunctionOption) *Function {
 	return columnar[three[A, B, C]](name, opts, func(b *wire.Block, out []R) {
 		fn(numbers[A](b, 0, len(out)), numbers[B](b, 1, len(out)), numbers[C](b, 2, len(out)), out)

@@ -13,10 +13,11 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-// StateOption changes a declared state.
+// StateOption configures a state.
 type StateOption func(*guest.State) error
 
-// TTL lets a value end that long after it was last written; with OnReadWrite, after it was last read or written.
+// TTL expires a value that long after its last write or, with OnReadWrite, after its last read or
+// write.
 func TTL(d time.Duration, on ...Touch) StateOption {
 	return func(s *guest.State) error {
 		if d < time.Millisecond {
@@ -28,16 +29,16 @@ func TTL(d time.Duration, on ...Touch) StateOption {
 	}
 }
 
-// Touch says what keeps a value with a TTL alive.
+// Touch selects the accesses that refresh a TTL.
 type Touch int
 
-// What keeps a value alive.
+// The accesses that refresh a TTL.
 const (
 	OnWrite Touch = iota
 	OnReadWrite
 )
 
-// MaxBytes limits one value of a framed state; 64 KiB without it, 1 MiB at most.
+// MaxBytes limits the size of one framed value. The default is 64 KiB, and the maximum is 1 MiB.
 func MaxBytes(n int) StateOption {
 	return func(s *guest.State) error {
 		if n < 1 || n > abi.MaxFramedBytes {
@@ -48,7 +49,8 @@ func MaxBytes(n int) StateOption {
 	}
 }
 
-// Hosted keeps a list with the host, where it may grow without limit; without it a list travels with each call as one value.
+// Hosted stores a list in the host, where it has no size limit. Otherwise the list is passed to each
+// call as one value.
 func Hosted() StateOption {
 	return func(s *guest.State) error {
 		if s.Kind != "list" {
@@ -59,7 +61,7 @@ func Hosted() StateOption {
 	}
 }
 
-// Version numbers the shape of the stored values; 1 without it.
+// Version sets the schema version of the stored values. The default is 1.
 func Version(n int) StateOption {
 	return func(s *guest.State) error {
 		if n < 1 {
@@ -82,7 +84,7 @@ func newState(name, kind string, opts []StateOption) (*guest.State, error) {
 	return s, nil
 }
 
-// ValueState is a declared state with one value of type T a key.
+// ValueState is keyed state with one value of type T per key.
 type ValueState[T any] struct {
 	fn        *guest.Function
 	state     *guest.State
@@ -98,8 +100,9 @@ type ValueState[T any] struct {
 	swept     bool // DecodeAll has run in this call
 }
 
-// ValueOf declares a state with one value of type T a key: a struct, whose fields are stored by their names, or a single value. Fields may be added, dropped and
-// moved. A tag keeps the stored name of a field that is renamed (`weir:"count"`), or gives it an id that outlives every name (`weir:"count,3"`).
+// ValueOf declares state with one value of type T per key. T is a scalar, or a struct whose fields
+// are stored by name, so you can add, remove and reorder them. To rename a field, keep its stored
+// name in a tag (`weir:"count"`), or give it a permanent ID (`weir:"count,3"`).
 func ValueOf[T any](f *Function, name string, opts ...StateOption) *ValueState[T] {
 	return newValue[T](f, name, "value", opts)
 }
@@ -173,7 +176,8 @@ func (v *ValueState[T]) decode(ctx *Context, slot uint32, written []byte) {
 	}
 }
 
-// Get returns the value, and whether there is one. What it points to (slices, bytes) must not be changed without Set.
+// Get returns the value and reports whether it exists. If you modify slices that it references, call
+// Set.
 func (v *ValueState[T]) Get(ctx *Context) (T, bool) {
 	check(ctx, v.fn)
 	slot := ctx.call.Slot
@@ -186,7 +190,8 @@ func (v *ValueState[T]) Get(ctx *Context) (T, bool) {
 // Set writes the value.
 func (v *ValueState[T]) Set(ctx *Context, value T) { *v.Edit(ctx) = value }
 
-// Edit returns the value, or a new zero one, to be changed in place. It counts as written.
+// Edit returns a pointer to the value, which starts as the zero value, for modification in place. It
+// counts as a write.
 func (v *ValueState[T]) Edit(ctx *Context) *T {
 	check(ctx, v.fn)
 	c, s := &ctx.call, v.state

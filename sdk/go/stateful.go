@@ -11,14 +11,15 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
-// Address names a stateful function: Type is "namespace/name", ID whatever it is one of. Whoever knows an address may send to it: a function with that address comes
-// to be with its first message, and costs nothing while it has no state and no message.
+// Address identifies an instance of a stateful function. Type is "namespace/name", and ID selects
+// the instance. An instance is created by its first message, and uses no resources while it has no
+// state and no messages.
 type Address struct{ Type, ID string }
 
-// String is the address as the command line writes it.
+// String returns the address in the format of the CLI.
 func (a Address) String() string { return a.Type + "/" + a.ID }
 
-// Stateful declares a stateful function: one with an address, that gets messages and sends them.
+// Stateful declares a stateful function, which has an address and exchanges messages.
 //
 //	var (
 //		counter = weir.Stateful("com.example/counter")
@@ -29,12 +30,13 @@ func (a Address) String() string { return a.Type + "/" + a.ID }
 //		weir.On(counter, weir.AsText, func(ctx *weir.Context, name *string) error {
 //			n := seen.Edit(ctx)
 //			*n++
-//			weir.Reply(ctx, weir.AsText, fmt.Sprintf("hello %s, for the %d. time", *name, *n))
+//			weir.Reply(ctx, weir.AsText, fmt.Sprintf("hello %s, visit %d", *name, *n))
 //			return nil
 //		})
 //	}
 //
-// Messages of one address come one after the other, those of one sender in the order in which they were sent. State belongs to the address.
+// Each address has its own state and processes one message at a time. Messages from one sender
+// arrive in the order in which they were sent.
 func Stateful(typ string, opts ...FunctionOption) *Function {
 	namespace, name, ok := strings.Cut(typ, "/")
 	f := declare(nameOf(namespace, name), []string{"id"}, opts)
@@ -118,8 +120,8 @@ func (f *Function) mustBeStateful(what string) bool {
 	return true
 }
 
-// On sets the handler of a function's messages of one type. The value is valid until the handler returns. An error that it returns refuses the message: nothing of
-// what the handler did for it happens.
+// On sets the handler for one message type. The value is valid until the handler returns. If the
+// handler returns an error, the message is rejected and the handler's effects are undone.
 func On[T any](f *Function, t *Type[T], handle func(ctx *Context, value *T) error) {
 	if !f.mustBeStateful("weir.On") {
 		return
@@ -142,13 +144,14 @@ func On[T any](f *Function, t *Type[T], handle func(ctx *Context, value *T) erro
 	f.stateful.handlers = append(f.stateful.handlers, handler{t.name, run})
 }
 
-// Message is a message as it came.
+// Message is an undecoded message.
 type Message struct {
 	Typename string
-	Value    []byte // nil: it has none
+	Value    []byte // nil if the message has no value
 }
 
-// OnOther sets the handler of messages of all types that have no handler of their own. Without one such messages are refused.
+// OnOther sets the handler for all message types that have no handler. Without it, such messages are
+// rejected.
 func OnOther(f *Function, handle func(ctx *Context, m Message) error) {
 	if f.mustBeStateful("weir.OnOther") {
 		f.stateful.rest = handle
@@ -180,7 +183,7 @@ func (s *stateful) receive(ctx *Context, m *received) error {
 	return errors.New("no handler for messages of type " + strconv.Quote(m.Typename) + ", there are some for " + strings.Join(known, ", "))
 }
 
-// Self is the address that the message came to.
+// Self returns the address that received the message.
 func (ctx *Context) Self() Address {
 	if ctx.message == nil {
 		return Address{}
@@ -188,7 +191,8 @@ func (ctx *Context) Self() Address {
 	return Address{ctx.call.Fn.Type, ctx.message.ID}
 }
 
-// Caller is who sent the message; false for one from outside, such as from a topic. Like every text of a message it is valid until the handler returns.
+// Caller returns the sender of the message. It returns false for an external message, such as a
+// topic record. The address is valid until the handler returns.
 func (ctx *Context) Caller() (Address, bool) {
 	if ctx.message == nil || !ctx.message.CallerType.Valid {
 		return Address{}, false
@@ -204,29 +208,32 @@ func (ctx *Context) out() *stateful {
 	return ctx.stateful
 }
 
-// Send sends a value to an address, also to the function's own.
+// Send sends a value to an address, which can be the function's own.
 func Send[T any](ctx *Context, to Address, t *Type[T], value T) {
 	send(ctx, to, t, &value, opSend, 0, Null[string]{})
 }
 
-// Reply sends a value to whoever sent the message. Without a caller there is nobody to reply to, and nothing happens.
+// Reply sends a value to the sender of the current message. It does nothing if there is no sender.
 func Reply[T any](ctx *Context, t *Type[T], value T) {
 	if to, ok := ctx.Caller(); ok {
 		send(ctx, to, t, &value, opSend, 0, Null[string]{})
 	}
 }
 
-// SendAfter sends a value to an address later. Until then it belongs to the state of the sender, and outlives every crash.
+// SendAfter sends a value to an address after a delay. The pending message is part of the sender's
+// state, so it survives crashes.
 func SendAfter[T any](ctx *Context, delay time.Duration, to Address, t *Type[T], value T) {
 	send(ctx, to, t, &value, opDelay, delay.Milliseconds(), Null[string]{})
 }
 
-// SendAfterWithToken is SendAfter with a token, by which the sender can cancel it, or replace it by using the token again.
+// SendAfterWithToken is SendAfter with a token. The sender can cancel the message with the token, or
+// replace it by reusing the token.
 func SendAfterWithToken[T any](ctx *Context, token string, delay time.Duration, to Address, t *Type[T], value T) {
 	send(ctx, to, t, &value, opDelay, delay.Milliseconds(), Some(token))
 }
 
-// Cancel drops what this address sent with the token, if it has not been delivered yet.
+// Cancel cancels the message that this address sent with the token, if it has not been delivered
+// yet.
 func Cancel(ctx *Context, token string) {
 	s := ctx.out()
 	s.sent.Emit(ctx, sentRow{Op: opCancel, Token: Some(token)})

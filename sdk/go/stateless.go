@@ -1,6 +1,7 @@
 package weir
 
-// Map declares a function that makes one row of each row. Its input is named "in", its output "out".
+// Map declares a function that emits one row per input row. Its input is named "in", and its output
+// "out".
 func Map[In, Out any](name string, fn func(row *In) (Out, error), opts ...FunctionOption) *Function {
 	f, in, out := stateless[In, Out](name, opts)
 	in.On(func(ctx *Context, row *In) error {
@@ -13,7 +14,7 @@ func Map[In, Out any](name string, fn func(row *In) (Out, error), opts ...Functi
 	return f
 }
 
-// Filter declares a function that lets the rows through for which keep is true.
+// Filter declares a function that emits the rows for which keep returns true.
 func Filter[T any](name string, keep func(row *T) (bool, error), opts ...FunctionOption) *Function {
 	f, in, out := stateless[T, T](name, opts)
 	in.On(func(ctx *Context, row *T) error {
@@ -26,7 +27,7 @@ func Filter[T any](name string, keep func(row *T) (bool, error), opts ...Functio
 	return f
 }
 
-// FlatMap declares a function that makes any number of rows of each row.
+// FlatMap declares a function that emits any number of rows per input row.
 func FlatMap[In, Out any](name string, fn func(row *In, emit func(Out)) error, opts ...FunctionOption) *Function {
 	f, in, out := stateless[In, Out](name, opts)
 	emit := func(row Out) { out.Emit(f.ctx, row) }

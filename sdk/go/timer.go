@@ -8,7 +8,8 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
-// Timer is a declared timer. A key may have it set for any number of times; setting it twice for one time is setting it once.
+// Timer is a declared timer. A key can set it for any number of times. Setting it twice for the same
+// time fires it once.
 type Timer struct {
 	f      *Function
 	timer  *guest.Timer
@@ -29,7 +30,7 @@ func newTimer(f *Function, name string, kind uint8) *Timer {
 	return t
 }
 
-// On sets the handler of the timer; at is the time it was set for.
+// On sets the handler of the timer. The argument at is the time for which the timer was set.
 func (t *Timer) On(handler func(ctx *Context, at time.Time) error) {
 	if t.timer.Fired != nil {
 		t.f.fn.Fail(errors.New("timer \"" + t.timer.Name + "\" has two handlers"))
@@ -37,7 +38,8 @@ func (t *Timer) On(handler func(ctx *Context, at time.Time) error) {
 	t.timer.Fired = func(at int64) error { return handler(t.f.ctx, time.UnixMicro(at).UTC()) }
 }
 
-// Set sets the timer for the current key. One whose time has passed fires in a later call.
+// Set sets the timer for the current key. If the time has already passed, the timer fires in a later
+// call.
 func (t *Timer) Set(ctx *Context, at time.Time) { t.change(ctx, at, abi.TimerSet) }
 
 // Delete deletes the timer that was set for exactly that time, if there is one.

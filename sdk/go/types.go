@@ -9,19 +9,19 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/record"
 )
 
-// Null is a value that may be absent, without the cost of a pointer.
+// Null is an optional value that avoids the cost of a pointer.
 type Null[T any] struct {
 	V     T
 	Valid bool
 }
 
-// Some is a value that is there.
+// Some returns a present value.
 func Some[T any](v T) Null[T] { return Null[T]{v, true} }
 
-// None is an absent value.
+// None returns an absent value.
 func None[T any]() Null[T] { return Null[T]{} }
 
-// Or is the value, or other if it is absent.
+// Or returns the value, or other if the value is absent.
 func (n Null[T]) Or(other T) T {
 	if n.Valid {
 		return n.V
@@ -29,10 +29,10 @@ func (n Null[T]) Or(other T) T {
 	return other
 }
 
-// Date is a day: days since 1 January 1970.
+// Date is the number of days since January 1, 1970.
 type Date int32
 
-// DateOf is the day of a time in UTC.
+// DateOf returns the date of a time in UTC.
 func DateOf(t time.Time) Date {
 	s := t.Unix()
 	if s < 0 {
@@ -41,16 +41,16 @@ func DateOf(t time.Time) Date {
 	return Date(s / 86400)
 }
 
-// Time is the day's beginning in UTC.
+// Time returns the start of the day in UTC.
 func (d Date) Time() time.Time { return time.Unix(int64(d)*86400, 0).UTC() }
 
-// String is the day as 2006-01-02.
+// String formats the date as 2006-01-02.
 func (d Date) String() string { return d.Time().Format(time.DateOnly) }
 
 // Headers are the headers of a raw record.
 type Headers map[string][]byte
 
-// Raw is a record as it stands in a topic, undecoded.
+// Raw is an undecoded topic record.
 type Raw struct {
 	Key     []byte    `weir:"key,null"`
 	Value   []byte    `weir:"value,null"`
@@ -58,35 +58,35 @@ type Raw struct {
 	Headers Headers   `weir:"headers"`
 }
 
-// Decimal is a number with a fixed count of digits after the point. Its column's precision and scale stand in the field's tag:
-// `weir:"price,decimal(10,2)"`; without, they are 38 and 9.
+// Decimal is a fixed-point number. Set the column's precision and scale in the field's tag, as in
+// `weir:"price,decimal(10,2)"`. The defaults are 38 and 9.
 type Decimal struct {
 	low   uint64
 	high  int64
 	scale uint8
 }
 
-// NewDecimal is unscaled / 10^scale.
+// NewDecimal returns unscaled / 10^scale.
 func NewDecimal(unscaled int64, scale uint8) Decimal {
 	return Decimal{low: uint64(unscaled), high: unscaled >> 63, scale: scale}
 }
 
-// Scale is the count of digits after the point.
+// Scale returns the number of digits after the decimal point.
 func (d Decimal) Scale() uint8 { return d.scale }
 
-// Unscaled is the number without its point; false if it does not fit 64 bits.
+// Unscaled returns the number without its decimal point. It returns false if that overflows 64 bits.
 func (d Decimal) Unscaled() (int64, bool) {
 	v := int64(d.low)
 	return v, v>>63 == d.high
 }
 
-// Rescale moves to another scale; false if digits would be lost.
+// Rescale converts the number to another scale. It returns false if digits would be lost.
 func (d Decimal) Rescale(scale uint8) (Decimal, bool) {
 	r, ok := record.Decimal{Low: d.low, High: d.high, Scale: d.scale}.Rescale(scale)
 	return Decimal{r.Low, r.High, r.Scale}, ok
 }
 
-// Add is d + e, in the larger of the two scales; false if it does not fit.
+// Add returns d + e in the larger of the two scales. It returns false on overflow.
 func (d Decimal) Add(e Decimal) (Decimal, bool) {
 	scale := max(d.scale, e.scale)
 	d, ok1 := d.Rescale(scale)
@@ -97,13 +97,13 @@ func (d Decimal) Add(e Decimal) (Decimal, bool) {
 	return Decimal{low, high, scale}, ok1 && ok2 && !overflow
 }
 
-// Float is the nearest float64.
+// Float returns the nearest float64.
 func (d Decimal) Float() float64 {
 	f, _ := strconv.ParseFloat(d.String(), 64)
 	return f
 }
 
-// String is the number with all digits of its scale.
+// String formats the number with all digits of its scale.
 func (d Decimal) String() string {
 	hi, lo := uint64(d.high), d.low
 	sign := ""

@@ -1,5 +1,6 @@
-// Package weir is what a stateful stream function is written against. A function is declared in package variables, with its inputs, outputs, state and timers; its handlers
-// are ordinary Go. The program is built as a module and has an empty main:
+// Package weir is the Go SDK for Weir's stream functions. Declare a function and its inputs,
+// outputs, state and timers in package variables, and write its handlers as ordinary Go. The program
+// has an empty main and is built as a WebAssembly module:
 //
 //	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -o x.wasm .
 //
@@ -7,7 +8,7 @@
 //
 //	var _ = weir.Map("with_tax", func(o *Order) (Order, error) { o.Price *= 1.2; return *o, nil })
 //
-// A keyed one declares what it needs and says what happens for each row:
+// A keyed function declares its state and a handler for each input:
 //
 //	var (
 //		counter = weir.Keyed("counter", "user")
@@ -25,11 +26,12 @@
 //		})
 //	}
 //
-// Rows handed to a handler, and every string and []byte in them or read from state, are valid until the call in which they came returns: use strings.Clone or
-// bytes.Clone for what is kept longer, though nothing should be, since the host may replace the instance between any two calls. What must survive goes into state. An error
-// that a handler returns fails its row alone: nothing of what the handler did for that row happens.
+// Rows, and all strings and byte slices in rows and in state, are valid only during the current
+// call. The host can replace the instance between any two calls, so store everything that must
+// survive in state. If a handler returns an error, only that row fails, and the handler's effects
+// for the row are undone.
 //
-// The package knows nothing of the platform that runs the module: all it meets is the contract, abi/README.md.
+// The package depends only on the ABI, which abi/README.md specifies.
 package weir
 
 import (
@@ -47,7 +49,7 @@ type Function struct {
 	stateful *stateful // nil: rows come by inputs, not messages to an address
 }
 
-// FunctionOption changes a declared function.
+// FunctionOption configures a function.
 type FunctionOption interface{ apply(*guest.Function) }
 
 type functionOption func(*guest.Function)
@@ -59,15 +61,16 @@ func Doc(text string) FunctionOption {
 	return functionOption(func(f *guest.Function) { f.Doc = text })
 }
 
-// Positions asks for the position of each row in its topic, for Context.Position.
+// Positions enables Context.Position, which returns the position of each row in its topic.
 func Positions() FunctionOption {
 	return functionOption(func(f *guest.Function) { f.Require("positions") })
 }
 
-// Process declares a function without keys: it has inputs and outputs, and neither state nor timers.
+// Process declares a function without a key. It has inputs and outputs, but no state or timers.
 func Process(name string, opts ...FunctionOption) *Function { return declare(name, nil, opts) }
 
-// Keyed declares a function whose rows are grouped by key columns. An input may name its own with By.
+// Keyed declares a function whose rows are partitioned by key columns. An input can override the
+// columns with By.
 func Keyed(name string, key ...string) *Function {
 	f := declare(name, key, nil)
 	if len(key) == 0 {
@@ -76,7 +79,7 @@ func Keyed(name string, key ...string) *Function {
 	return f
 }
 
-// With applies options to a function; for Keyed, whose arguments are columns.
+// With applies options to a function. Use it with Keyed, whose variadic arguments are columns.
 func (f *Function) With(opts ...FunctionOption) *Function {
 	for _, o := range opts {
 		o.apply(f.fn)
@@ -93,7 +96,7 @@ func declare(name string, key []string, opts []FunctionOption) *Function {
 	return f
 }
 
-// Name is the function's name.
+// Name returns the function's name.
 func (f *Function) Name() string { return f.fn.Name }
 
 // check stops a handle from being used with the context of another function.

@@ -1,5 +1,5 @@
-// Package reqreply runs functions that were written for Flink StateFun inside a module. What StateFun's SDK for Go gives as the handler of a server takes the bytes of a
-// request and gives those of a reply, and needs nothing of the network:
+// Package reqreply runs functions written for Flink StateFun inside a module. The handler of
+// StateFun's Go SDK maps request bytes to reply bytes, so it needs no network:
 //
 //	func init() {
 //		builder := statefun.StatefulFunctionsBuilder()
@@ -9,8 +9,8 @@
 //
 //	func main() {}
 //
-// The pipeline's file names the module and its types: remote: [{types: com.example/*, module: greeter.wasm}]. Whatever speaks io.statefun.sdk.reqreply can be handled so;
-// this package knows nothing of it but bytes.
+// The pipeline file names the module and its types: remote: [{types: com.example/*, module:
+// greeter.wasm}]. Any implementation of the protocol io.statefun.sdk.reqreply works.
 package reqreply
 
 import (
@@ -19,7 +19,7 @@ import (
 	weir "github.com/weirstream/weir/sdk/go"
 )
 
-// Name is the function that a module declares by Handle.
+// Name is the name of the function that Handle declares.
 const Name = "reqreply"
 
 type request struct {
@@ -32,7 +32,8 @@ type reply struct {
 	Reply  []byte
 }
 
-// Handle declares how requests are answered. An error, like a panic, is that of the address that the request is for: it is set aside and tried again later.
+// Handle sets the request handler. If the handler returns an error or panics, the request's address
+// is quarantined and retried later.
 func Handle(invoke func(ctx context.Context, request []byte) (reply []byte, err error), opts ...weir.FunctionOption) {
 	weir.Map(Name, func(r *request) (reply, error) {
 		b, err := invoke(context.Background(), r.Request)

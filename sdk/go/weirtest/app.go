@@ -12,8 +12,9 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
-// App runs all stateful functions of the test's package together: what they send each other arrives, what they send later waits for Advance, what they give to the
-// outside is collected. Messages of different senders come in any order, drawn from the seed that a failed test prints. It is driven by one goroutine.
+// App runs all stateful functions of the test's package together. It delivers their messages, holds
+// delayed messages until Advance, and collects their output. Messages from different senders arrive
+// in a random order, whose seed a failed test prints. An App is not safe for concurrent use.
 type App struct {
 	t         testing.TB
 	rng       *rand.Rand
@@ -30,7 +31,7 @@ type App struct {
 	asked   []Asked
 }
 
-// Given is what a function gave to an egress.
+// Given is a value that a function sent to an egress.
 type Given struct {
 	From     weir.Address
 	Key      []byte
@@ -38,14 +39,15 @@ type Given struct {
 	Value    []byte
 }
 
-// Sent is a message that was sent to an address whose type no function of the package has, such as the reply to a call.
+// Sent is a message to a function type that the package does not define, such as the reply to a
+// call.
 type Sent struct {
 	From, To weir.Address
 	Typename string
 	Value    []byte
 }
 
-// Asked is a request over HTTP that waits for its answer.
+// Asked is a pending HTTP request.
 type Asked struct {
 	From weir.Address
 	weir.Request
@@ -108,7 +110,8 @@ type requestRow struct {
 // maxDeliveries is how many messages one step may set off.
 const maxDeliveries = 10_000_000
 
-// NewApp opens every stateful function of the test's package. The options are those of New; the clock begins on 1 January 2026 unless At says otherwise.
+// NewApp opens every stateful function of the test's package. It accepts the options of New. By
+// default, the clock starts on January 1, 2026.
 func NewApp(t testing.TB, opts ...Option) *App {
 	t.Helper()
 	a := &App{t: t, functions: map[string]*Harness{}, egress: map[string][]Given{}}
@@ -132,7 +135,7 @@ func NewApp(t testing.TB, opts ...Option) *App {
 	return a
 }
 
-// Of is the harness of one function: for State, Entries, Failures and Logs, with the id as the key.
+// Of returns the harness of one function, for State, Entries, Failures and Logs. The key is the ID.
 func (a *App) Of(typ string) *Harness {
 	a.t.Helper()
 	h := a.functions[typ]
@@ -142,14 +145,14 @@ func (a *App) Of(typ string) *Harness {
 	return h
 }
 
-// Deliver sends a message from outside and lets everything happen that comes of it now.
+// Deliver sends an external message and delivers all messages that result from it.
 func Deliver[T any](a *App, to weir.Address, typ *weir.Type[T], value T) {
 	a.t.Helper()
 	Queue(a, to, typ, value)
 	a.Settle()
 }
 
-// Queue sends a message from outside, and leaves it on its way until Settle, Deliver or Advance.
+// Queue sends an external message, which stays in flight until Settle, Deliver or Advance.
 func Queue[T any](a *App, to weir.Address, typ *weir.Type[T], value T) {
 	a.t.Helper()
 	b, err := typ.Append([]byte{}, &value) // not nil: an empty value is one
@@ -159,7 +162,7 @@ func Queue[T any](a *App, to weir.Address, typ *weir.Type[T], value T) {
 	a.waiting = append(a.waiting, sent{to: to, row: messageRow{ID: to.ID, Typename: typ.Name(), Value: b}})
 }
 
-// DeliverFrom is Deliver with a caller, to whom the function can reply: see Outside.
+// DeliverFrom is Deliver with a sender that the function can reply to. See Outside.
 func DeliverFrom[T any](a *App, from, to weir.Address, typ *weir.Type[T], value T) {
 	a.t.Helper()
 	Queue(a, to, typ, value)
@@ -167,7 +170,7 @@ func DeliverFrom[T any](a *App, from, to weir.Address, typ *weir.Type[T], value 
 	a.Settle()
 }
 
-// Settle delivers messages until none is on its way.
+// Settle delivers messages until none is in flight.
 func (a *App) Settle() {
 	a.t.Helper()
 	for n := 0; len(a.waiting) > 0; n++ {
@@ -257,7 +260,7 @@ func (a *App) collect(typ string, h *Harness) {
 	})
 }
 
-// Advance moves the clock, and delivers what has waited for it, in the order of its times.
+// Advance moves the clock and delivers the delayed messages that are due, in time order.
 func (a *App) Advance(d time.Duration) {
 	a.t.Helper()
 	a.Settle()
@@ -288,10 +291,11 @@ func (a *App) tick(clock int64) {
 	}
 }
 
-// Now is the app's clock.
+// Now returns the current virtual time.
 func (a *App) Now() time.Time { return time.UnixMicro(a.clock).UTC() }
 
-// Restart is what a crash after a checkpoint is for functions: fresh instances, the same state, and everything that was on its way still is.
+// Restart simulates a crash after a checkpoint. The instances are replaced, and state and in-flight
+// messages are kept.
 func (a *App) Restart() {
 	a.t.Helper()
 	for _, typ := range a.types {
@@ -300,19 +304,19 @@ func (a *App) Restart() {
 	}
 }
 
-// Delayed is how many messages wait for their time.
+// Delayed returns the number of pending delayed messages.
 func (a *App) Delayed() int { return len(a.delayed) }
 
-// Egress is what functions gave to an egress so far.
+// Egress returns the values that functions have sent to an egress.
 func (a *App) Egress(name string) []Given { return a.egress[name] }
 
-// Outside is what was sent to types that no function of the package has, so far.
+// Outside returns the messages that were sent to function types that the package does not define.
 func (a *App) Outside() []Sent { return a.outside }
 
-// Requests are those that wait for their answers, in the order they were made.
+// Requests returns the pending HTTP requests, in order.
 func (a *App) Requests() []Asked { return slices.Clone(a.asked) }
 
-// Answer gives a request its answer, and lets everything happen that comes of it.
+// Answer completes a request and delivers all messages that result from it.
 func (a *App) Answer(asked Asked, answer weir.Answer) {
 	a.t.Helper()
 	at := slices.IndexFunc(a.asked, func(r Asked) bool { return r.number == asked.number })
@@ -343,7 +347,7 @@ func as[T any](h *Harness, output string, r Row) (row T) {
 	return row
 }
 
-// Decode reads a value that a function gave or sent.
+// Decode decodes a value that a function sent.
 func Decode[T any](t testing.TB, typ *weir.Type[T], typename string, value []byte) (v T) {
 	t.Helper()
 	if typename != typ.Name() {

@@ -277,7 +277,7 @@ func (h *Harness) keySections(slots []*keyState) []section {
 	return sections
 }
 
-// Timestamp is a timestamp column's value as a time.
+// Timestamp converts the value of a timestamp column to a time.
 func Timestamp(v any) time.Time {
 	us, ok := v.(int64)
 	if !ok {

@@ -14,14 +14,16 @@ import (
 	"time"
 )
 
-// Golden runs a folder's input.jsonl (or input.jsonl.gz) through the harness, ends the input, and compares all outputs with its expected.jsonl. The formats stand in the SDK's README;
-// `weir test` runs the same folders through the real module.
+// Golden runs a directory's input.jsonl (or input.jsonl.gz) through the harness, finishes the input,
+// and compares all outputs with expected.jsonl. The SDK's README describes the formats. `weir test`
+// runs the same directories through the real module.
 func Golden(h *Harness, dir string) {
 	h.t.Helper()
 	GoldenFiles(h, filepath.Join(dir, "input.jsonl"), filepath.Join(dir, "expected.jsonl"))
 }
 
-// GoldenFiles is Golden with the names of the two files. Where one is not there, it is looked for with .gz behind its name.
+// GoldenFiles is Golden with explicit file names. If a file is missing, it tries the name with .gz
+// appended.
 func GoldenFiles(h *Harness, input, expected string) {
 	h.t.Helper()
 	if err := h.golden(input, expected); err != nil {

@@ -23,10 +23,11 @@ const (
 	endOfTime = math.MaxInt64
 )
 
-// SeedVariable names the environment variable that sets the seed of every harness, to run a failed test again.
+// SeedVariable is the environment variable that sets the seed of every harness, to reproduce a
+// failed test.
 const SeedVariable = "WEIRTEST_SEED"
 
-// Harness runs one function. It is driven by one goroutine.
+// Harness runs one function. It is not safe for concurrent use.
 type Harness struct {
 	t        testing.TB
 	rng      *rand.Rand
@@ -57,19 +58,19 @@ type Harness struct {
 	version   uint64    // changes with them
 }
 
-// Row is a row that a function put out.
+// Row is a row that a function emitted.
 type Row struct {
 	Values []any
-	Time   time.Time // the zero time: none
+	Time   time.Time // the zero time if the row has none
 	Kind   weir.RowKind
 
 	sender string // of a stateful function: the id whose message it came of
 }
 
-// Failure is a row or firing that failed, by an error or a panic.
+// Failure is a row or timer whose handler returned an error or panicked.
 type Failure struct {
-	Input string // empty: a firing
-	Row   []any  // the row's values; of a firing, the key's
+	Input string // empty for a timer
+	Row   []any  // the row's values, or the key of a timer
 	Text  string
 	Trap  bool // it panicked
 }
@@ -117,10 +118,10 @@ type inputSpec struct {
 	cols      []column
 }
 
-// Option changes a harness.
+// Option configures a harness.
 type Option func(*Harness)
 
-// Seed fixes the seed, which is else drawn and printed when the test fails.
+// Seed sets the random seed. By default, the seed is random and is printed if the test fails.
 func Seed(seed uint64) Option { return func(h *Harness) { h.seed = seed } }
 
 // Config opens the function with a configuration, in JSON.
@@ -138,7 +139,7 @@ func Asset(name string, data []byte) Option {
 	}
 }
 
-// At starts the clock at a time; 1 January 2026 without it.
+// At sets the initial time of the clock. The default is January 1, 2026.
 func At(clock time.Time) Option { return func(h *Harness) { h.clock = clock.UnixMicro() } }
 
 // EventTime names the timestamp column of an input that holds the event time of its rows.
@@ -146,12 +147,14 @@ func EventTime(input, column string) Option {
 	return func(h *Harness) { h.eventCol[input] = column }
 }
 
-// Watermarks lets the watermark follow the newest event time at a distance, advancing at random moments, as a source does it.
+// Watermarks generates watermarks like a source: they trail the newest event time by a delay and
+// advance at random points.
 func Watermarks(lateness time.Duration) Option {
 	return func(h *Harness) { h.lateness = lateness }
 }
 
-// Settled switches the chance off: calls hold as many rows as were sent, one instance serves all, no call is repeated. Benchmarks want that.
+// Settled disables randomization for benchmarks. Batches are not split, instances are not replaced,
+// and calls are not repeated.
 func Settled() Option { return func(h *Harness) { h.settled = true } }
 
 // New opens a function of the test's package by its name.
@@ -268,7 +271,9 @@ func (h *Harness) open() {
 	h.handle = int(le.Uint32(find(sections, 1, 0)))
 }
 
-// Send queues rows, which are structs with the input's columns, for an input. They reach the function at the next Advance, AdvanceClock, Finish or look at a result, cut into calls at random.
+// Send queues rows for an input. Each row is a struct with the input's columns. The function
+// receives them in random batches at the next Advance, AdvanceClock or Finish, or when you read a
+// result.
 func (h *Harness) Send(input string, rows ...any) {
 	h.t.Helper()
 	for _, row := range rows {
@@ -294,7 +299,7 @@ func (h *Harness) SendAt(input string, at time.Time, rows ...any) {
 	}
 }
 
-// SendKind queues rows of a changelog, for a function that is declared with weir.Changelog.
+// SendKind queues changelog rows, for a function that is declared with weir.Changelog.
 func (h *Harness) SendKind(input string, kind weir.RowKind, rows ...any) {
 	h.t.Helper()
 	if !h.changelog() && kind != weir.Insert {
@@ -362,14 +367,14 @@ func (h *Harness) AdvanceClock(clock time.Time) {
 	h.fire()
 }
 
-// Finish ends the input: event time goes to its end and all event timers fire.
+// Finish ends the input. The watermark advances to infinity, and all event-time timers fire.
 func (h *Harness) Finish() {
 	h.t.Helper()
 	h.flush()
 	h.advance(endOfTime)
 }
 
-// Output returns the rows an output has had so far.
+// Output returns the rows that an output has received.
 func (h *Harness) Output(name string) []Row {
 	h.t.Helper()
 	h.flush()
@@ -382,7 +387,7 @@ func (h *Harness) Output(name string) []Row {
 	return nil
 }
 
-// Rows returns the rows an output has had so far, as structs.
+// Rows returns the rows that an output has received, as structs.
 func Rows[T any](h *Harness, output string) []T {
 	h.t.Helper()
 	var rows []T
@@ -400,7 +405,8 @@ func Rows[T any](h *Harness, output string) []T {
 	return rows
 }
 
-// Failures returns what failed so far. A test that never asks for it fails if anything did.
+// Failures returns the failures so far. If a test has failures and never calls Failures, the test
+// fails.
 func (h *Harness) Failures() []Failure {
 	h.t.Helper()
 	h.flush()
@@ -408,7 +414,8 @@ func (h *Harness) Failures() []Failure {
 	return h.failures
 }
 
-// Logs returns the lines the function logged, each with its level before it. A call that is repeated logs once.
+// Logs returns the function's log lines, each prefixed with its level. A repeated call logs only
+// once.
 func (h *Harness) Logs() []string {
 	h.flush()
 	return h.logs

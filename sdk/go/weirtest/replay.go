@@ -25,9 +25,9 @@ type recordedCall struct {
 	}
 }
 
-// Replay makes the calls again that `weir debug record` has written into a file, natively: so breakpoints work. Each has
-// the rows and the state that it had, and the test fails where one comes to something else. Functions that ask for the
-// time or for chance see those of now.
+// Replay natively repeats the calls that `weir debug record` wrote to a file, so breakpoints work.
+// Each call gets its recorded rows and state, and the test fails if its result differs. The clock
+// and random numbers are not replayed.
 func Replay(t testing.TB, file string, opts ...Option) {
 	t.Helper()
 	f, err := os.Open(file)

@@ -1,5 +1,6 @@
-// Package weirtest runs a declared function natively: the SDK's own dispatcher over real frames, with a virtual clock, cut into calls at random, on instances that are replaced and calls that are
-// repeated at random, all from one seed. It writes and reads frames with code of its own. It must not know the platform, nor how package weir lays types over columns.
+// Package weirtest runs a function natively, with the SDK's real dispatcher and a virtual clock. It
+// splits batches, replaces instances and repeats calls at random, all from one seed. It has its own
+// frame codec, independent of package weir and of the platform.
 package weirtest
 
 import (

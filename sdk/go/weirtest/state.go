@@ -114,13 +114,13 @@ func (h *Harness) now(number int) int64 {
 	return h.watermark
 }
 
-// SetTimer is a timer that is set for a key.
+// SetTimer is a pending timer of a key.
 type SetTimer struct {
 	Name string
 	Time time.Time
 }
 
-// Timers returns the timers set for a key, earliest first. The key's columns are given in order.
+// Timers returns the pending timers of a key, earliest first. Pass the key columns in order.
 func (h *Harness) Timers(key ...any) []SetTimer {
 	h.t.Helper()
 	k := h.lookUp(key)
@@ -164,7 +164,8 @@ func (h *Harness) stateNumber(name string) int {
 	return -1
 }
 
-// State returns the value of a framed state for a key, and whether there is one. A list is a []T.
+// State returns the value of a framed state for a key and reports whether it exists. A list is
+// returned as []T.
 func State[T any](h *Harness, name string, key ...any) (T, bool) {
 	h.t.Helper()
 	var v T
@@ -188,7 +189,8 @@ func decode[T any](h *Harness, name string, v *T, b []byte) {
 	}
 }
 
-// Entries returns the values of a hosted state for a key, in the order of their keys; of a broadcast state without one.
+// Entries returns the values of a hosted state for a key, in key order. For broadcast state, pass no
+// key.
 func Entries[T any](h *Harness, name string, key ...any) []T {
 	h.t.Helper()
 	k, i := h.everyone, slices.IndexFunc(h.fn.BroadcastState, func(s struct{ Name string }) bool { return s.Name == name })
