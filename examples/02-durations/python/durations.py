@@ -47,7 +47,14 @@ Side = weir.Output[GaveUp]
 
 
 @weir.keyed(key="id")
-def durations(events: Event, run: Run, out: Out, gave_up: Side, give_up: weir.EventTimer, settle: weir.EventTimer) -> None:
+def durations(
+    events: Event,
+    run: Run,
+    out: Out,
+    gave_up: Side,
+    give_up: weir.EventTimer,
+    settle: weir.EventTimer,
+) -> None:
     """Measures the time between START and END of each run, with a timeout of four hours."""
     if events.kind == "START":
         on_start(events, run, out, gave_up, give_up)
@@ -57,7 +64,9 @@ def durations(events: Event, run: Run, out: Out, gave_up: Side, give_up: weir.Ev
         raise ValueError(f'kind "{events.kind}": want START or END')
 
 
-def on_start(e: Event, run: Run, out: Out, gave_up: Side, give_up: weir.EventTimer) -> None:
+def on_start(
+    e: Event, run: Run, out: Out, gave_up: Side, give_up: weir.EventTimer
+) -> None:
     if run.closed and e.at <= run.closed:
         return  # 1
     if run.waiting:  # 2
@@ -77,7 +86,14 @@ def on_start(e: Event, run: Run, out: Out, gave_up: Side, give_up: weir.EventTim
     give_up.set(e.at + LIMIT)
 
 
-def on_end(e: Event, run: Run, out: Out, gave_up: Side, give_up: weir.EventTimer, settle: weir.EventTimer) -> None:
+def on_end(
+    e: Event,
+    run: Run,
+    out: Out,
+    gave_up: Side,
+    give_up: weir.EventTimer,
+    settle: weir.EventTimer,
+) -> None:
     if run.closed and e.at <= run.closed:
         return  # 7
     if run.start:
@@ -106,7 +122,9 @@ def abandon(id: str, run: Run, gave_up: Side, give_up: weir.EventTimer) -> None:
 
 
 @durations.timer
-def give_up(at: datetime, run: Run, gave_up: Side, give_up: weir.EventTimer, ctx: weir.Context) -> None:
+def give_up(
+    at: datetime, run: Run, gave_up: Side, give_up: weir.EventTimer, ctx: weir.Context
+) -> None:
     if run.start and run.start + LIMIT == at:
         abandon(ctx.key, run, gave_up, give_up)
 

@@ -1,5 +1,5 @@
 /**
- * Functions for Weir in TypeScript and JavaScript.
+ * The TypeScript and JavaScript SDK for Weir functions.
  *
  *     export const counter = keyed("user", { in: Visit, state: { count: "int64" }, out: Total }, (visit, total, out) =>
  *       out.emit({ user: visit.user, visits: ++total.count }))
@@ -7,13 +7,13 @@
 
 // ---- Columns ----
 
-/** The types of columns, as pipeline files name them. */
+/** The column types, with the same names as in pipeline files. */
 interface Scalars {
   bool: boolean
   int8: number
   int16: number
   int32: number
-  /** A value beyond 2^53, which a number cannot hold exactly, fails its row; `bigint` holds all. */
+  /** A value beyond 2^53 fails its row, because a number cannot hold it exactly. Use `bigint` for such values. */
   int64: number
   /** An int64 as a bigint. */
   bigint: bigint
@@ -21,24 +21,24 @@ interface Scalars {
   float64: number
   utf8: string
   binary: Uint8Array
-  /** The time of its midnight in UTC. */
+  /** The time of midnight UTC on that date. */
   date32: number
-  /** Milliseconds since 1970, as Date.now() gives them, with microseconds behind the point. */
+  /** Milliseconds since 1970, like Date.now(). The fraction holds microseconds. */
   timestamp: number
 }
 type ScalarName = keyof Scalars | `decimal(${number},${number})`
 
-/** What may be null and is no plain column. */
+/** A nullable list, struct or map. */
 declare class Nullable<T> {
   private readonly of: T
 }
-/** A column that is a map. */
+/** A map column. */
 declare class Dict<K, V> {
   private readonly key: K
   private readonly value: V
 }
 
-/** A column: `"utf8"`, `"int64?"` for one that may be null, `["utf8"]` for a list, an object for a struct. */
+/** A column: `"utf8"`, `"int64?"` if it is nullable, `["utf8"]` for a list, or an object for a struct. */
 export type Column = ScalarName | `${ScalarName}?` | readonly [unknown] | Nullable<unknown> | Dict<unknown, unknown> | Columns
 export interface Columns {
   readonly [name: string]: Column
@@ -46,7 +46,7 @@ export interface Columns {
 
 type Scalar<S> = S extends keyof Scalars ? Scalars[S] : string
 
-/** Numbers of these columns, for types that tell rows: `interface Visit { user: string; at: timestamp }`. */
+/** Number types for rows that are declared as TypeScript types: `interface Visit { user: string; at: timestamp }`. */
 export type int8 = number
 export type int16 = number
 export type int32 = number
@@ -55,12 +55,12 @@ export type float32 = number
 export type timestamp = number
 export type date32 = number
 
-/** What a type has told. */
+/** A schema that is derived from a TypeScript type. */
 declare class Told<T> {
   private readonly told: T
 }
 
-/** The value that a column holds: `type Visit = Of<typeof Visit>`. */
+/** The value type of a column or row: `type Visit = Of<typeof Visit>`. */
 export type Of<C> =
   C extends Told<infer T>
     ? T
@@ -76,21 +76,21 @@ export type Of<C> =
               ? Of<E>[]
               : { -readonly [N in keyof C]: Of<C[N]> }
 
-/** The columns of a row, by their names: `const Visit = row({ user: "utf8", at: "timestamp" })`. */
+/** Declares the columns of a row: `const Visit = row({ user: "utf8", at: "timestamp" })`. */
 export function row<const C extends Columns>(columns: C): C
-/** A list, struct or map that may be null. */
+/** Makes a list, struct or map nullable. */
 export function nullable<const T extends Column>(of: T): Nullable<T>
-/** A column that is a map, with keys of text, integers, bool or times. */
+/** Declares a map column. Keys can be strings, integers, booleans or times. */
 export function dict<const K extends ScalarName, const V extends Column>(key: K, value: V): Dict<K, V>
 
-// ---- What a function declares besides its rows ----
+// ---- State, inputs, outputs and timers ----
 
 export interface Keep {
-  /** Ends it so many milliseconds after it was last changed. */
+  /** Expires the state this many milliseconds after its last write. */
   ttl?: number
-  /** Also counts the last time it was read. */
+  /** Whether reads also refresh the TTL. */
   onRead?: boolean
-  /** For the value of a key: 64 KiB without it, at most 1 MiB. */
+  /** The size limit of one value. The default is 64 KiB, and the maximum is 1 MiB. */
   maxBytes?: number
 }
 
@@ -120,28 +120,28 @@ declare class Config<T> {
   private readonly config: T
 }
 
-/** State of a key: an object that you change. A new key's numbers are 0, texts "", lists [], and nullable members null. */
+/** Declares keyed state as a mutable object. A new key starts with 0, "", [] and null. */
 export function value<const C extends Columns>(columns: C, keep?: Keep): ValueState<C>
-/** A map of any size for each key, which stays with the host: each access asks for one entry. */
+/** Declares a map of any size per key. It stays in the host, and each access reads one entry. */
 export function mapOf<const K extends ScalarName, const V extends Column>(key: K, value: V, keep?: Omit<Keep, "maxBytes">): MapState<K, V>
-/** A list of any size for each key, which stays with the host. */
+/** Declares a list of any size per key. It stays in the host. */
 export function listOf<const T extends Column>(item: T, keep?: Omit<Keep, "maxBytes">): ListState<T>
-/** A side output. */
+/** Declares a side output. */
 export function output<const C extends Columns>(columns: C): Output<C>
-/** Another input, with its key if the function has one; `.on(name, …)` handles it. */
+/** Declares another input, with its key if the function is keyed. Handle it with `.on(name, …)`. */
 export function input<const C extends Columns>(columns: C, key?: Key<C>): Input<C>
-/** An input whose rows every task knows: they have no key, and write what is `shared`. `.on(name, …)` handles it. */
+/** Declares a broadcast input. Its rows have no key and write `shared` state. Handle it with `.on(name, …)`. */
 export function broadcast<const C extends Columns>(columns: C): Broadcast<C>
-/** A map that belongs to no key: rows of inputs that are `broadcast` write it, and all others read it. */
+/** Declares broadcast state. Handlers of `broadcast` inputs write it, and all other handlers read it. */
 export function shared<const K extends ScalarName, const V extends Column>(key: K, value: V): MapState<K, V>
-/** A timer that fires when all inputs have come to its time; `.on(name, …)` handles it. */
+/** Declares a timer that fires when the watermark reaches its time. Handle it with `.on(name, …)`. */
 export function eventTimer(): Timer
-/** A timer that fires by the clock. */
+/** Declares a processing-time timer. */
 export function processingTimer(): Timer
-/** The operator's `config` in the pipeline: what it leaves out is as given here. */
+/** Declares the operator's `config` in the pipeline file, with its defaults. */
 export function config<T extends object>(defaults: T): Config<T>
 
-/** What a test finds of a state. */
+/** The type of a state in tests. */
 export type Stored<N> =
   N extends ValueState<infer C>
     ? Of<C>
@@ -153,13 +153,13 @@ export type Stored<N> =
 export type { Output }
 
 export interface StoredMap<K, V> extends Iterable<[K, V]> {
-  /** A copy: set it again when you have changed it. */
+  /** Returns a copy. If you modify it, set it again. */
   get(key: K): V | undefined
   has(key: K): boolean
   set(key: K, value: V): this
   delete(key: K): void
   clear(): void
-  /** Entries come in the order of their keys, read page by page. */
+  /** Iterates over the entries in key order, one page at a time. */
   entries(): IterableIterator<[K, V]>
   keys(): IterableIterator<K>
   values(): IterableIterator<V>
@@ -172,7 +172,7 @@ export interface StoredList<T> extends Iterable<T> {
 // ---- Functions ----
 
 type Key<C> = (keyof C & string) | readonly (keyof C & string)[]
-/** What a handler knows as its key. */
+/** The type of a handler's key. */
 type KeyOf<C, K> = K extends keyof C
   ? Of<C[K]>
   : K extends readonly (keyof C)[]
@@ -181,13 +181,13 @@ type KeyOf<C, K> = K extends keyof C
 type Own = "in" | "out" | "state" | "changelog" | "doc"
 
 export interface Spec {
-  /** The columns of the rows that come. */
+  /** The input columns. */
   readonly in: Columns
-  /** Those of the rows that go out. */
+  /** The output columns. */
   readonly out?: Columns
-  /** What is kept for each key. */
+  /** The state of each key. */
   readonly state?: Columns | ValueState<Columns>
-  /** Whether rows take back earlier ones: `out.kind` says what one does, `emit(row, { kind })` writes it. */
+  /** Enables changelogs: `out.kind` is the kind of the input row, and `emit(row, { kind })` sets it for output. */
   readonly changelog?: boolean
   readonly doc?: string
   readonly [name: string]: unknown
@@ -195,12 +195,12 @@ export interface Spec {
 
 type StateOf<S> = S extends { readonly state: ValueState<infer C> } ? Of<C> : S extends { readonly state: infer C } ? Of<C> : undefined
 type Row<S> = S extends { readonly out: infer C } ? Of<C> : never
-/** A handler returns a row, or nothing; `out.emit` writes any number. */
+/** A handler returns one row or nothing. Use `out.emit` for any number of rows. */
 type Result<S> = Row<S> | null | undefined | void
 
 export type Kind = "insert" | "update_before" | "update_after" | "delete"
 export interface EmitOptions {
-  /** The row's event time, if it is not that of what is handled. */
+  /** The row's event time. The default is the time of the current row or timer. */
   at?: number
   kind?: Kind
 }
@@ -209,18 +209,18 @@ export interface Context<S, K = unknown> {
   emit(row: Row<S>, options?: EmitOptions): void
   /** The event time of the row or timer. All times are in milliseconds since 1970. */
   readonly time: number | null
-  /** How far all inputs have come; null: not begun, or at the end. */
+  /** The current watermark. It is null before the first watermark and at the end of the input. */
   readonly watermark: number | null
-  /** The clock, which does not move while a call runs. */
+  /** The processing time, which is constant during a call. */
   readonly now: number
-  /** The key: its column's value, or an array of several. */
+  /** The key: the value of its column, or an array for several columns. */
   readonly key: K
-  /** Which start of the pipeline this is; 1 is the first. */
+  /** The pipeline's attempt number, starting at 1. */
   readonly attempt: number
   readonly kind: Kind
-  /** From 0 to 1, the same when a call is made again. */
+  /** Returns a number from 0 to 1. A retried call gets the same numbers. */
   random(): number
-  /** Removes all that is kept of the key. */
+  /** Clears all state of the key. */
   forget(): void
 }
 
@@ -238,7 +238,7 @@ type Handle<N> =
             : N extends Config<infer T>
               ? Readonly<T>
               : never
-/** What a handler is given last: what it emits and knows, and all that the function declares, by its name. */
+/** The last argument of a handler: its context, and everything that the function declares, by name. */
 export type Out<S, K = unknown> = Context<S, K> & { readonly [N in Exclude<keyof S, Own>]: Handle<S[N]> }
 
 type Ports<S> = { [N in keyof S]: S[N] extends Input<unknown> | Broadcast<unknown> | Timer ? N : never }[keyof S] & string
@@ -252,28 +252,28 @@ export interface Stateless<S> extends Declared<S> {
   on<N extends Ports<S>>(name: N, handle: (row: Event<S[N]>, out: Out<S>) => Result<S>): this
 }
 export interface Keyed<S, K = unknown> extends Declared<S> {
-  /** Handles another input, whose rows are given, or a timer, whose time is. */
+  /** Handles another input or a timer. The handler receives the row or the timer's time. */
   on<N extends Ports<S>>(
     name: N,
     handle: (event: Event<S[N]>, state: S[N] extends Broadcast<unknown> ? undefined : StateOf<S>, out: Out<S, K>) => Result<S>,
   ): this
 }
 
-/** What a handler is given last where types tell the rows. */
+/** The last argument of a handler whose rows are declared as TypeScript types. */
 export interface Plain<Out> extends Omit<Context<unknown>, "emit"> {
   emit(row: Out, options?: EmitOptions): void
 }
-/** A function without a key: for each row it returns a row, or nothing. */
+/** Declares a function without a key. For each row, it returns one row or nothing. */
 export function map<const S extends Spec>(spec: S, handle: (row: Of<S["in"]>, out: Out<S>) => Result<S>): Stateless<S>
-/** The same with rows that types tell, as of `keyed`. */
+/** Declares a function without a key, whose rows are TypeScript types. See `keyed`. */
 export function map<In extends object, Out extends object>(
   handle: (row: In, out: Plain<Out>) => Out | null | undefined | void,
 ): Declared<{ readonly in: Told<In>; readonly out: Told<Out> }>
-/** Lets the rows pass for which it is true. */
+/** Declares a function that keeps the rows for which the predicate is true. */
 export function filter<const S extends Spec>(spec: S, handle: (row: Of<S["in"]>, out: Out<S>) => boolean): Stateless<S & { out: S["in"] }>
-/** Lets the rows pass for which it is true. */
+/** Declares a function that keeps the rows for which the predicate is true. */
 export function filter<In extends object>(handle: (row: In) => boolean): Declared<{ readonly in: Told<In>; readonly out: Told<In> }>
-/** A function whose rows come by key, with the state of that key and timers. */
+/** Declares a keyed function with state and timers. */
 export function keyed<const S extends Spec, const K extends Key<S["in"]> = Key<S["in"]>>(
   key: K,
   spec: S,
@@ -281,9 +281,9 @@ export function keyed<const S extends Spec, const K extends Key<S["in"]> = Key<S
 ): Keyed<S, KeyOf<S["in"], K>>
 
 /**
- * The same with rows that types tell: interfaces and object types of the same file, which weir reads when it puts the script
- * together. A number is a float64, unless its type is `int64`, `timestamp` and so on. Without `Out` the columns that go out are
- * those that the handler gives for an empty row.
+ * Declares a keyed function whose rows are interfaces or object types in the same file. Weir reads them when it
+ * bundles the script. A number is a float64 unless its type is `int64`, `timestamp` or similar. Without `Out`, the
+ * output columns are those that the handler returns for an empty row.
  */
 export function keyed<In extends object, State extends object, Out extends object = Record<string, unknown>>(
   key: Key<In>,
@@ -304,8 +304,8 @@ interface Arrays {
 type ColumnOf<C> = C extends keyof Arrays ? Arrays[C] : Of<C>[]
 type GivenColumn<C> = ArrayLike<Of<C>> & object
 /**
- * A function that takes whole columns, for speed: numbers come as typed arrays, all else, and what may be null, as arrays. It
- * returns a column of the same length for each of `out`. What comes in is valid until it returns.
+ * Declares a vectorized function. Non-nullable numeric columns arrive as typed arrays, and all others as arrays.
+ * Return a column of the same length for each column of `out`. The input is valid until the function returns.
  */
 export function columns<const S extends { readonly in: Columns; readonly out: Columns; readonly [name: string]: unknown }>(
   spec: S,
@@ -317,8 +317,8 @@ export function columns<const S extends { readonly in: Columns; readonly out: Co
 ): Declared<S>
 
 /**
- * A function that queries call for the value of a group of rows. Of a group its state alone is kept, which begins as that of a
- * key does. Without `remove` it is for rows that stay, without `merge` not for sessions.
+ * Declares an aggregate function for SQL. Weir stores only each group's state, which starts like keyed state.
+ * Without `remove`, the input must be append-only. Session windows require `merge`.
  */
 export function aggregate<const A extends Columns, const R extends Column, const S extends Columns>(spec: {
   /** The arguments. */
@@ -326,20 +326,20 @@ export function aggregate<const A extends Columns, const R extends Column, const
   readonly gives: R
   readonly state: S
   readonly doc?: string
-  /** Takes the arguments of a row in. */
+  /** Adds the arguments of one row. */
   add(state: Of<S>, row: Of<A>): void
   remove?(state: Of<S>, row: Of<A>): void
   merge?(state: Of<S>, part: Of<S>): void
   result(state: Of<S>): Of<R>
 }): Declared<unknown>
 
-// ---- Functions with an address ----
+// ---- Stateful functions ----
 
 export interface Address {
   readonly type: string
   readonly id: string
 }
-/** How values travel in messages, and the name by which receivers tell them apart. */
+/** The encoding and the type name of a message. */
 declare class MessageType<T> {
   readonly name: string
   encode(value: T): Uint8Array
@@ -347,7 +347,7 @@ declare class MessageType<T> {
 }
 
 export type { MessageType }
-/** Values as JSON. Without a name it is that of JSON records from topics and from the command line. */
+/** A JSON message type. The default name is that of JSON records from topics and from the CLI. */
 export function json<T>(name?: string): MessageType<T>
 export function text(name?: string): MessageType<string>
 export function bytes(name?: string): MessageType<Uint8Array>
@@ -358,9 +358,9 @@ declare class Egress<T> {
 declare class Http {
   private readonly http: true
 }
-/** A way out, "namespace/name": the pipeline's file says which topic it leads to. */
+/** Declares an egress named "namespace/name". The pipeline file maps it to a topic. */
 export function egress<T>(name: string, type: MessageType<T>): Egress<T>
-/** Calls over HTTP that the host makes; `.on(name, …)` handles the answers. */
+/** Declares HTTP requests that the host sends. Handle the answers with `.on(name, …)`. */
 export function http(): Http
 
 export interface Request {
@@ -368,18 +368,18 @@ export interface Request {
   url: string
   headers?: Record<string, string>
   body?: string | Uint8Array
-  /** Of one attempt, in milliseconds: 10 seconds without it. */
+  /** The timeout per attempt, in milliseconds. The default is 10 seconds. */
   timeout?: number
   attempts?: number
 }
-/** What came of a request: after all attempts there is always one. */
+/** The outcome of a request. Every request gets one after its last attempt. */
 export interface Answer {
   readonly status: number
   readonly headers: Record<string, string>
   readonly body: Uint8Array
-  /** What was sent along with the request. */
+  /** The payload that was passed with the request. */
   readonly payload: Uint8Array
-  /** Why there is no good answer; empty if the server gave one. */
+  /** Why the request failed. It is empty on success. */
   readonly error: string
 }
 
@@ -396,26 +396,26 @@ type Way<N> =
       : Handle<N>
 export type Mail<S> = Omit<Context<S>, "emit" | "kind"> & { readonly [N in Exclude<keyof S, Own>]: Way<S[N]> } & {
   readonly self: Address
-  /** Who sent the message; undefined for one from outside, such as from a topic. */
+  /** The sender of the message. It is undefined for an external message, such as a topic record. */
   readonly caller: Address | undefined
   send<T>(to: Address, type: MessageType<T>, value: T): void
-  /** Sends it so many milliseconds later. One with the same token takes its place. */
+  /** Sends a message after a delay in milliseconds. It replaces a pending message with the same token. */
   sendAfter<T>(delay: number, to: Address, type: MessageType<T>, value: T, token?: string): void
-  /** Drops what was sent with the token and is not delivered yet. */
+  /** Cancels the pending message with the token. */
   cancel(token: string): void
   /** Sends to the caller, if there is one. */
   reply<T>(type: MessageType<T>, value: T): void
 }
 type Requests<S> = { [N in keyof S]: S[N] extends Http ? N : never }[keyof S] & string
 export interface Stateful<S> extends Declared<S> {
-  /** Handles the messages of one type. What throws refuses the message. */
+  /** Handles the messages of one type. An exception rejects the message. */
   on<T>(type: MessageType<T>, handle: (message: T, state: StateOf<S>, out: Mail<S>) => void): this
   /** Handles the answers to requests. */
   on<N extends Requests<S>>(name: N, handle: (answer: Answer, state: StateOf<S>, out: Mail<S>) => void): this
-  /** Handles messages of all other types, which are refused without it. */
+  /** Handles all other message types. Without this handler, they are rejected. */
   onOther(handle: (message: { typename: string; value: Uint8Array | null }, state: StateOf<S>, out: Mail<S>) => void): this
 }
-/** A function with an address, "namespace/name" and an id: it gets messages, sends them, and has state of its own. */
+/** Declares a stateful function. Each instance has an address ("namespace/name" and an ID) and its own state. */
 export function stateful<const S extends StatefulSpec>(type: string, spec?: S): Stateful<S>
 
 // ---- A pipeline in the script ----
@@ -423,7 +423,10 @@ export function stateful<const S extends StatefulSpec>(type: string, spec?: S): 
 declare class Graph {
   private readonly graph: true
 }
-/** The pipeline that `weir pipeline apply clicks.ts` runs, once it is exported: what a pipeline file says, with `row`s for columns. */
+/**
+ * Declares a pipeline with the fields of a pipeline file and `row`s as columns. Export it, then run `weir pipeline
+ * apply clicks.ts`.
+ */
 export function pipeline(file: {
   readonly pipeline: string
   readonly sources: Record<string, { readonly topic?: string; readonly columns?: Columns | string; readonly [field: string]: unknown }>
@@ -432,11 +435,11 @@ export function pipeline(file: {
 
 // ---- The rest ----
 
-/** A file of the folder assets beside the script. Read it at the top of the module: each instance does so once. */
+/** Returns a file from the assets directory next to the script. Read it at module level, once per instance. */
 export function asset(name: string): Uint8Array
-/** Adds to a metric. */
+/** Adds to a counter. */
 export function count(name: string, add?: number): void
-/** Sets a metric. */
+/** Sets a gauge. */
 export function gauge(name: string, value: number): void
 
 export const SECOND: number

@@ -1,4 +1,4 @@
-"""Functions for Weir in Python: dataclasses are rows, type hints are schemas, state is a parameter."""
+"""The Python SDK for Weir functions. Rows are dataclasses, schemas are type hints, and state is a parameter."""
 
 from __future__ import annotations
 
@@ -25,17 +25,17 @@ _LEVELS = {"debug": _host.DEBUG, "info": _host.INFO, "warning": _host.WARNING, "
 
 
 def log(text: str, level: str = "info") -> None:
-    """Writes a line to the pipeline's log: debug, info, warning or error. What is printed is there, too."""
+    """Writes a line to the pipeline's log at level debug, info, warning or error. print() is logged too."""
     _host.current.log(_LEVELS[level], text)
 
 
 def count(name: str, add: float = 1) -> None:
-    """Adds to a counter among the server's metrics."""
+    """Adds to a counter in the server's metrics."""
     _host.current.metric(_host.COUNTER, name, add)
 
 
 def gauge(name: str, value: float) -> None:
-    """Sets a gauge among the server's metrics."""
+    """Sets a gauge in the server's metrics."""
     _host.current.metric(_host.GAUGE, name, value)
 
 

@@ -69,11 +69,11 @@ class Aggregate(Function[..., Any]):
 
 @dataclass_transform(field_specifiers=(dataclasses.field,))
 def aggregate(cls: C) -> C:
-    """Makes a function of a class that queries call for the value of a group. Its name is that of the class, in small letters.
+    """Declares a class as an aggregate function for SQL, named after the class in lowercase.
 
-    The fields are what is kept of a group, as of a class with @weir.state. add(self, ...) takes the arguments of a row in,
-    and result(self) gives the value. Without remove(self, ...) it is for rows that stay, without merge(self, part) not for
-    sessions.
+    The fields are the state of a group, as with @weir.state. add(self, ...) adds the arguments of one row, and
+    result(self) returns the result. Without remove(self, ...), the input must be append-only. Session windows
+    require merge(self, part).
     """
     for name in ("add", "result"):
         if not hasattr(cls, name):

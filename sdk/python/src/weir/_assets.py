@@ -6,7 +6,7 @@ from . import _host
 
 
 def asset(name: str) -> bytes:
-    """A file of the folder assets beside the script. Read it at the top of the module: each instance does so once."""
+    """Returns a file from the assets directory next to the script. Read it at module level, once per instance."""
     if _host.assets is not None:
         found = _host.assets.get(name)
         if found is None:

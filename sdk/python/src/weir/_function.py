@@ -26,7 +26,7 @@ _MANY = (list, collections.abc.Iterator, collections.abc.Iterable, collections.a
 
 @dataclasses.dataclass(frozen=True)
 class Keep:
-    """How long state is kept, and how large it may be."""
+    """The TTL and the size limit of a state."""
 
     ttl: timedelta | None = None
     on_read: bool = False
@@ -34,17 +34,17 @@ class Keep:
 
 
 def keep(ttl: timedelta | None = None, *, on_read: bool = False, max_bytes: int = 0) -> Keep:
-    """Options of a state: Annotated[weir.Map[str, int], weir.keep(timedelta(days=1))].
+    """Sets the options of a state: Annotated[weir.Map[str, int], weir.keep(timedelta(days=1))].
 
-    ttl ends a value that long after it was last changed, or with on_read also after it was last read. max_bytes is for
-    state of a class: 64 KiB, at most 1 MiB.
+    ttl expires a value that long after its last write or, with on_read, its last access. max_bytes limits the state
+    of a class. The default is 64 KiB, and the maximum is 1 MiB.
     """
     return Keep(ttl, on_read, max_bytes)
 
 
 @dataclass_transform(field_specifiers=(dataclasses.field,))
 def state(cls: C) -> C:
-    """Makes a class the state of a key: a dataclass whose fields all have defaults, with which a new key begins."""
+    """Declares a class as keyed state. It becomes a dataclass, and a new key starts with the fields' defaults."""
     made: Any = dataclasses.dataclass(slots=True)(cls)
     for f in dataclasses.fields(made):
         if f.default is dataclasses.MISSING and f.default_factory is dataclasses.MISSING:
@@ -55,14 +55,14 @@ def state(cls: C) -> C:
 
 @dataclass_transform(field_specifiers=(dataclasses.field,))
 def config(cls: C) -> C:
-    """Makes a class the configuration that a pipeline gives to a function: a dataclass whose fields may have defaults."""
+    """Declares a class as a function's configuration. It becomes a dataclass, and its fields can have defaults."""
     made: Any = dataclasses.dataclass(slots=True)(cls)
     made.__weir__ = "config"
     return typing.cast(C, made)
 
 
 def clear(value: Any) -> None:
-    """Removes a key's state: all its fields are what they are for a new key."""
+    """Clears a key's state and resets all fields to their defaults."""
     fresh = type(value)()
     for f in dataclasses.fields(value):
         setattr(value, f.name, getattr(fresh, f.name))
@@ -119,7 +119,7 @@ declared: list[Function[..., Any]] = []
 
 
 class Function(Generic[P, R]):
-    """A function that pipelines run. Called as one, it is what was written."""
+    """A function that pipelines can run. Calling it directly calls the undecorated function."""
 
     type = ""  # of a function with an address
     aggregate: dict[str, bool] | None = None  # of one that keeps a state for groups
@@ -143,7 +143,7 @@ class Function(Generic[P, R]):
         return self.call(*args, **kwargs)
 
     def input(self, *, key: str | tuple[str, ...] = ()) -> Callable[[F], F]:
-        """Declares another input, with the name of the first parameter of what handles it."""
+        """Declares another input, named after the first parameter of its handler."""
 
         def add(call: F) -> F:
             self.handlers.append(Handler(call, _names(key)))
@@ -152,12 +152,12 @@ class Function(Generic[P, R]):
         return add
 
     def broadcast(self, call: F) -> F:
-        """Declares an input whose rows every task knows: they have no key, and write the maps that their handler names."""
+        """Declares a broadcast input. Its rows have no key, and the maps that its handler takes are broadcast state."""
         self.handlers.append(Handler(call, broadcast=True))
         return call
 
     def timer(self, call: F) -> F:
-        """Declares what a timer calls: a function with the timer's name, whose parameter of type datetime is its time."""
+        """Declares the handler of the timer with the same name. A datetime parameter receives the timer's time."""
         self.handlers.append(Handler(call, timer=call.__name__))
         return call
 
@@ -321,7 +321,9 @@ graphs: list[dict[str, Any]] = []
 
 
 def pipeline(graph: dict[str, Any]) -> None:
-    """Declares the pipeline that `weir pipeline apply clicks.py` runs: what a pipeline file says, with dataclasses for columns."""
+    """Declares the pipeline for `weir pipeline apply clicks.py`: a pipeline file's fields, with dataclasses as
+    columns.
+    """
     graphs.append(graph)
 
 
@@ -338,37 +340,37 @@ def _names(key: str | tuple[str, ...]) -> tuple[str, ...]:
 
 
 def map(call: Callable[P, R]) -> Function[P, R]:
-    """A function without state: a row out for each row in, or None for none."""
+    """Declares a stateless function that returns one row per input row, or None."""
     return Function(call, ())
 
 
 def filter(call: Callable[P, bool]) -> Function[P, bool]:
-    """Lets the rows pass for which it is true."""
+    """Declares a function that keeps the rows for which it returns true."""
     return Function(call, (), WHETHER)
 
 
 def flat_map(call: Callable[P, R]) -> Function[P, R]:
-    """Any number of rows for each row in: a generator, or a list."""
+    """Declares a function that yields or returns any number of rows per input row."""
     return Function(call, ())
 
 
 def columns(call: Callable[P, R]) -> Function[P, R]:
-    """Takes whole columns, some thousand rows at once, which is much faster than one row after the other.
+    """Declares a vectorized function, which receives a few thousand rows at a time and is much faster.
 
-    The first parameter and what is returned are dataclasses whose fields are columns, such as Sequence[float]: they have a
-    value for each row. Numbers that come in are a memoryview, all else is a list; any sequence may go out. If the function
-    raises, fewer rows are tried, until one is left: it must not keep anything from call to call.
+    The first parameter and the result are dataclasses whose fields are columns, such as Sequence[float]. Numeric
+    input columns are memoryviews, and others are lists. An output column can be any sequence. If the function
+    raises, Weir retries with fewer rows to find the failing one, so it must keep nothing between calls.
     """
     return Function(call, (), COLUMNS)
 
 
 def process(call: Callable[P, R]) -> Function[P, R]:
-    """A function without a key that has side outputs, several inputs or a configuration."""
+    """Declares a function without a key that has side outputs, several inputs or a configuration."""
     return Function(call, ())
 
 
 def keyed(*, key: str | tuple[str, ...]) -> Callable[[Callable[P, R]], Function[P, R]]:
-    """A function whose rows come by key, with the state of that key and timers."""
+    """Declares a keyed function with state and timers."""
     if not key:
         raise TypeError("a key names one column or more: @weir.keyed(key='user')")
     return lambda call: Function(call, _names(key))

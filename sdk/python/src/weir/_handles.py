@@ -18,7 +18,7 @@ V = TypeVar("V")
 
 
 class Kind(IntEnum):
-    """What a row of a changelog does. A handler that asks for a parameter of this type is given all of them."""
+    """The kind of a changelog row. A handler with a parameter of this type also receives retractions."""
 
     INSERT = 0
     UPDATE_BEFORE = 1  # takes back what the next row replaces
@@ -27,37 +27,37 @@ class Kind(IntEnum):
 
 
 class Context:
-    """Where a handler stands. All times are in UTC."""
+    """The context of the current row or timer. All times are in UTC."""
 
     __slots__ = ()
 
     @property
     def time(self) -> datetime | None:
-        """The event time of the row, or the time of the timer; None: nobody knows it."""
+        """The event time of the row or the time of the timer, or None if it is unknown."""
         return _host.current.fact(_host.TIME)  # type: ignore[no-any-return]
 
     @property
     def watermark(self) -> datetime | None:
-        """How far all inputs have come; None: not begun, or at the end."""
+        """The current watermark. It is None before the first watermark and at the end of the input."""
         return _host.current.fact(_host.WATERMARK)  # type: ignore[no-any-return]
 
     @property
     def now(self) -> datetime:
-        """The clock, which does not move while a call runs."""
+        """The processing time, which is constant during a call."""
         return _host.current.fact(_host.CLOCK)  # type: ignore[no-any-return]
 
     @property
     def key(self) -> Any:
-        """The key: its column's value, or a tuple of several."""
+        """The key: the value of its column, or a tuple for several columns."""
         return _host.current.fact(_host.KEY)
 
     @property
     def attempt(self) -> int:
-        """How often the pipeline has been started anew."""
+        """The pipeline's attempt number."""
         return _host.current.fact(_host.ATTEMPT)  # type: ignore[no-any-return]
 
     def random(self) -> Random:
-        """A generator whose numbers are the same when a call is made again."""
+        """A random generator that returns the same numbers when a call is retried."""
         from random import Random
 
         return Random(_host.current.fact(_host.SEED))
@@ -74,11 +74,11 @@ class _Timer(_Numbered):
     __slots__ = ()
 
     def set(self, at: datetime) -> None:
-        """Calls the timer's handler at that time. Twice for one time is once."""
+        """Sets the timer. Setting it twice for the same time fires it once."""
         _host.current.timer(self._at, at, True)
 
     def delete(self, at: datetime) -> None:
-        """Takes back what was set for that time."""
+        """Deletes the timer that was set for that time."""
         _host.current.timer(self._at, at, False)
 
 
@@ -89,7 +89,7 @@ class EventTimer(_Timer):
 
 
 class ProcessingTimer(_Timer):
-    """Fires when the clock passes its time."""
+    """Fires when the processing time passes its time."""
 
     __slots__ = ()
 
@@ -100,18 +100,20 @@ class Output(_Numbered, Generic[T]):
     __slots__ = ()
 
     def emit(self, row: T, at: datetime | None = None, kind: Kind = Kind.INSERT) -> None:
-        """Writes a row, with its own event time if one is given."""
+        """Emits a row, optionally with its own event time."""
         _host.current.emit(self._at, row, at, kind)
 
 
 class Map(_Numbered, Generic[K, V]):
-    """A map of any size that stays with the host. Each access asks for one entry; looking through it goes in the order of
-    its keys. One that a handler of broadcast rows names belongs to no key: those rows write it, and all others read it."""
+    """A map of any size that stays in the host. Each access reads one entry, and iteration is in key order.
+
+    If the handler of a broadcast input takes the map, it is broadcast state, which all other handlers can read.
+    """
 
     __slots__ = ()
 
     def get(self, key: K, default: V | None = None) -> V | None:
-        """The entry's value, a copy: put it back when it has changed."""
+        """Returns a copy of the entry's value. If you modify it, store it again."""
         value = _host.current.map_get(self._at, key)
         return default if value is None else value
 
@@ -145,7 +147,7 @@ class Map(_Numbered, Generic[K, V]):
 
 
 class List(_Numbered, Generic[T]):
-    """A list of any size that stays with the host."""
+    """A list of any size that stays in the host."""
 
     __slots__ = ()
 

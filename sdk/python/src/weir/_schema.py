@@ -30,7 +30,7 @@ MAX_LEVELS = 16
 
 @dataclasses.dataclass(frozen=True)
 class Narrow:
-    """Another column type than the hint's own."""
+    """Overrides the column type of a type hint."""
 
     text: str
     kind: int
@@ -45,7 +45,7 @@ float32 = Annotated[float, Narrow("float32", FLOAT32)]
 
 
 def decimal(precision: int, scale: int) -> Narrow:
-    """The column of a Decimal: Annotated[Decimal, weir.decimal(10, 2)]."""
+    """Sets the precision and scale of a Decimal: Annotated[Decimal, weir.decimal(10, 2)]."""
     if not 1 <= precision <= 38 or not 0 <= scale <= precision:
         raise ValueError(f"decimal({precision}, {scale}): precision is 1 to 38, and scale no more")
     return Narrow(f"decimal({precision},{scale})", DECIMAL, precision, scale)

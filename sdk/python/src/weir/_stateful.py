@@ -73,7 +73,7 @@ class Asked:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Address:
-    """Where a function with an address is. One comes to be with its first message."""
+    """Identifies an instance of a stateful function. The instance is created by its first message."""
 
     type: str
     id: str
@@ -81,7 +81,7 @@ class Address:
 
 @dataclasses.dataclass(slots=True)
 class Response:
-    """What came of a call over HTTP: after all attempts there is always one."""
+    """The outcome of an HTTP request. Every request gets one after its last attempt."""
 
     status: int
     headers: dict[str, str]
@@ -93,9 +93,9 @@ class Response:
 
 
 def typename(name: str) -> Callable[[C], C]:
-    """Names a class of messages, by which receivers tell it from others: @weir.typename("shop/order") above the dataclass.
+    """Sets the type name of a message class: put @weir.typename("shop/order") above the dataclass.
 
-    Without it a message is an "io.weir/json", as are JSON records of topics and of the command line.
+    The default is "io.weir/json", which JSON records from topics and from the CLI also have.
     """
 
     def mark(cls: C) -> C:
@@ -127,7 +127,7 @@ def decode(of: Any, value: bytes) -> Any:
 
 
 class Mail:
-    """Sends messages, and knows whose message it is. Messages are dataclasses, str and bytes."""
+    """Sends messages and describes the current one. A message is a dataclass, a str or bytes."""
 
     __slots__ = ("_type", "message")
 
@@ -137,16 +137,16 @@ class Mail:
 
     @property
     def own(self) -> Address:
-        """The address that the message came to."""
+        """The address that received the message."""
         return Address(self._type, self.message.id)
 
     @property
     def caller(self) -> Address | None:
-        """Who sent the message; None: it is from outside, such as from a topic."""
+        """The sender of the message, or None for an external message, such as a topic record."""
         return None if self.message.caller_type is None else Address(self.message.caller_type, self.message.caller_id)
 
     def send(self, to: Address, message: Any, *, after: timedelta | None = None, token: str = "") -> None:
-        """Sends a message, now or later. One that waits gives way to another with the same token."""
+        """Sends a message, immediately or after a delay. It replaces a pending message with the same token."""
         op, delay = (SEND, 0) if after is None else (SEND_AFTER, after // timedelta(milliseconds=1))
         row = Sent(to.type, to.id, name_of(type(message)), encode(message), op, delay, token or None)
         _host.current.emit(0, row, None, Kind.INSERT)
@@ -157,7 +157,7 @@ class Mail:
             self.send(to, message)
 
     def cancel(self, token: str) -> None:
-        """Drops what was sent with the token and still waits."""
+        """Cancels the pending message with the token."""
         _host.current.emit(0, Sent("", "", "", None, CANCEL, 0, token), None, Kind.INSERT)
 
 
@@ -169,17 +169,17 @@ class _Way:
 
 
 class Egress(_Way, Generic[T]):
-    """A way out, which the pipeline's file leads to a topic: Annotated[weir.Egress[Alert], "shop/alerts"]."""
+    """An output that the pipeline file maps to a topic: Annotated[weir.Egress[Alert], "shop/alerts"]."""
 
     __slots__ = ()
 
     def send(self, key: str, message: T) -> None:
-        """Gives it a message. The key says which partition that goes to; "": any."""
+        """Sends a message. The key selects the partition; with an empty key, any partition is used."""
         _host.current.emit(self._at, Given(self._name, name_of(type(message)), key.encode() or None, encode(message)), None, Kind.INSERT)
 
 
 class Http(_Way):
-    """Calls over HTTP that the host makes. @f.answer above a function of the parameter's name handles what comes of them."""
+    """HTTP requests that the host sends. Handle responses with @f.answer on a function named after the parameter."""
 
     __slots__ = ()
 
@@ -202,7 +202,7 @@ class Http(_Way):
 
 
 class Stateful(Function[P, R]):
-    """A function with an address. Its handlers are called by the types of messages."""
+    """A stateful function. The type of a message selects its handler."""
 
     def __init__(self, call: Callable[P, R], type: str) -> None:
         super().__init__(call, ())
@@ -214,16 +214,16 @@ class Stateful(Function[P, R]):
         self.kept: list[int] = []
 
     def at(self, id: str) -> Address:
-        """The address of one of them."""
+        """Returns the address of one instance."""
         return Address(self.type, id)
 
     def message(self, call: F) -> F:
-        """Declares what handles another type of messages."""
+        """Declares the handler of another message type."""
         self.handlers.append(Handler(call))
         return call
 
     def answer(self, call: F) -> F:
-        """Declares what handles the answers to a weir.Http of the same name."""
+        """Declares the handler of the responses to the weir.Http parameter with the same name."""
         self.answers[call.__name__] = Handler(call)
         return call
 
@@ -297,5 +297,5 @@ class Stateful(Function[P, R]):
 
 
 def stateful(type: str) -> Callable[[Callable[P, R]], Stateful[P, R]]:
-    """A function with an address, "namespace/name" and an id: it gets messages, sends them, and has state of its own."""
+    """Declares a stateful function. Each instance has an address ("namespace/name" and an ID) and its own state."""
     return lambda call: Stateful(call, type)

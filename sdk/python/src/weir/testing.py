@@ -1,4 +1,4 @@
-"""Runs a function in a test, as it is: in this process, in virtual time, with state that forgets what the real one would.
+"""Runs a function in the test's process, in virtual time, with the same state semantics as on a server.
 
 def test_ann_is_counted() -> None:
     h = weir.testing.Harness(counter)
@@ -32,16 +32,15 @@ _ARRAYS = {_schema.INT8: "b", _schema.INT16: "h", _schema.INT32: "i", _schema.IN
 
 
 class Failed(AssertionError):
-    """A row that would be a dead letter."""
+    """Raised for a row that would become a dead letter."""
 
 
 class Harness:
-    """One function with all its keys.
+    """Runs one function with all of its keys.
 
-    time names the field that is the event time, lateness how far the watermark stays behind the newest of them; without it
-    the watermark moves by advance() alone. config is what the pipeline would give. Some rows are handled twice, the first
-    time for nothing: a function that keeps anything outside of its state answers differently, and is told so. WEIR_SEED
-    says which.
+    time is the event-time field, and lateness is the watermark delay. Without lateness, only advance() moves the
+    watermark. config is the operator's configuration. The harness handles some rows twice, and fails if the results
+    differ because the function keeps data outside of its state. WEIR_SEED selects those rows.
     """
 
     def __init__(self, function: Function[..., Any], *, time: str = "", lateness: timedelta | None = None, config: str = "{}") -> None:
@@ -52,7 +51,7 @@ class Harness:
         self.dead_letters: list[tuple[Any, BaseException]] = []
         self.logs: list[str] = []
         self.metrics: dict[str, float] = {}
-        self.keep_going = False  # rows that fail go to dead_letters, and the test goes on
+        self.keep_going = False  # collect failed rows in dead_letters instead of raising
         self._time, self._lateness = time, lateness
         self._emitted: list[tuple[int, Any, datetime | None, Kind]] = []
         self._state: dict[tuple[int, Any], Any] = {}
@@ -71,7 +70,7 @@ class Harness:
     # ---- What a test does and looks at ----
 
     def send(self, *rows: Any, at: datetime | None = None, kind: Kind = Kind.INSERT) -> None:
-        """Hands rows to the input that takes their type."""
+        """Sends rows to the input that accepts their type."""
         self._kind = kind
         for row in rows:
             number = next((i for i, p in enumerate(self.function.inputs) if isinstance(row, p.row.cls or ())), None)
@@ -87,21 +86,21 @@ class Harness:
                 self.advance(when - self._lateness)
 
     def advance(self, to: datetime) -> None:
-        """Moves event time on; timers that are due fire."""
+        """Advances event time and fires the timers that are due."""
         self.watermark = max(to, self.watermark or to)
         self._fire(True, self.watermark)
 
     def advance_clock(self, by: timedelta) -> None:
-        """Moves processing time on; timers that are due fire."""
+        """Advances processing time and fires the timers that are due."""
         self.clock += by
         self._fire(False, self.clock)
 
     def finish(self) -> None:
-        """Ends the input: all timers of event time fire."""
+        """Ends the input and fires all event-time timers."""
         self.advance(END)
 
     def rows(self, output: str = "") -> list[Any]:
-        """What has come out of an output so far; the main one, if none is named."""
+        """Returns the rows of an output, by default the main one."""
         names = [o.name for o in self.function.outputs]
         if output and output not in names:
             raise KeyError(f"{self.function.name} has no output {output}; it has {', '.join(names)}")
@@ -109,11 +108,11 @@ class Harness:
         return [row for at, row, _, _ in self._emitted if at == number]
 
     def changes(self) -> list[tuple[Kind, Any]]:
-        """What has come out of the main output so far, with what each row does."""
+        """Returns the rows of the main output with their row kinds."""
         return [(kind, row) for at, row, _, kind in self._emitted if at == 0]
 
     def state(self, name: str, key: Any = None) -> Any:
-        """A key's state: an instance, a dict or a list. None: there is none. What broadcast rows write has no key."""
+        """Returns a key's state as an instance, a dict or a list, or None. For broadcast state, pass no key."""
         number = next(i for i, s in enumerate(self.function.states) if s.name == name)
         return copy.deepcopy(self._state.get((number, key)))
 
@@ -264,7 +263,7 @@ class Harness:
 
 
 class Application:
-    """Functions with an address that send each other messages, in virtual time.
+    """Runs stateful functions that exchange messages, in virtual time.
 
     app = weir.testing.Application(counter)
     app.send(counter.at("ann"), Add(5))
@@ -274,7 +273,7 @@ class Application:
     def __init__(self, *functions: Stateful[..., Any], config: str = "{}") -> None:
         self.clock = BEGIN
         self.outside: list[tuple[Address, Any]] = []
-        """Messages to addresses of no function here, such as replies to the test."""
+        """Messages to function types that are not in the application, such as replies to the test."""
         self.requests: list[Asked] = []
         self._asking: list[Address] = []
         self._given: list[tuple[str, str, Any]] = []
@@ -282,12 +281,12 @@ class Application:
         self._runs = {f.type: Harness(f, config=config) for f in functions}
 
     def send(self, to: Address, message: Any, *, caller: Address | None = None) -> None:
-        """Delivers a message, and all that come of it at once."""
+        """Delivers a message and all messages that result from it."""
         kind, by = (caller.type, caller.id) if caller else (None, None)
         self._deliver(to, Received(to.id, kind, by, name_of(type(message)), encode(message)))
 
     def advance_clock(self, by: timedelta) -> None:
-        """Moves the time on, and delivers what waited for it."""
+        """Advances the clock and delivers the delayed messages that are due."""
         until = self.clock + by
         while due := [w for w in self._waiting if w[0] <= until]:
             next_one = min(due, key=lambda w: w[0])
@@ -297,18 +296,18 @@ class Application:
         self.clock = until
 
     def egress(self, name: str) -> list[tuple[str, Any]]:
-        """What an egress was given so far: keys and messages, JSON as a dict."""
+        """Returns the keys and messages that were sent to an egress. JSON is decoded to a dict."""
         return [(key, value) for egress, key, value in self._given if egress == name]
 
     def answer(self, status: int = 200, body: bytes = b"", *, error: str = "") -> None:
-        """Answers the first of the requests that wait."""
+        """Answers the oldest pending HTTP request."""
         request, to = self.requests.pop(0), self._asking.pop(0)
         sent = {"handler": request.handler, "status": status, "headers": {}, "error": error}
         texts = {name: b2a_base64(data or b"", newline=False).decode() for name, data in (("body", body), ("payload", request.payload))}
         self._deliver(to, Received(to.id, None, None, ANSWER, json.dumps(sent | texts).encode()))
 
     def state(self, of: Address, name: str) -> Any:
-        """The state of one of them; None: it is as new."""
+        """Returns the state of an address, or None if it has only default values."""
         return self._runs[of.type].state(name, of.id)
 
     def _deliver(self, to: Address, message: Received) -> None:
