@@ -1,9 +1,9 @@
 package weir;
 
 /**
- * Where a function is. Whoever knows an address may send to it: the function comes to be with its first message.
+ * Identifies an instance of a stateful function. The instance is created by its first message.
  *
- * @param type what {@link Stateful} says
- * @param id which of them
+ * @param type the type that {@link Stateful} declares
+ * @param id the instance ID
  */
 public record Address(String type, String id) {}

@@ -4,18 +4,18 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
 /**
- * Makes a function of a class that SQL calls for the value of a group of rows. Its fields are what is kept of a group, as
- * of a class with {@link State}, and its methods are:
+ * Declares a class as an aggregate function for SQL. Its fields are the state of a group, as with {@link State}. It
+ * has these methods:
  *
  * <ul>
- *   <li>{@code void add(...)}, which takes the arguments of a row in;
- *   <li>{@code result()}, which gives the group's value;
- *   <li>{@code void remove(...)}, which takes a row out again; without it the function is for rows that stay;
- *   <li>{@code void merge(Mean part)}, which takes another part of the group in; without it the function is not for sessions.
+ *   <li>{@code void add(...)} adds the arguments of one row.
+ *   <li>{@code result()} returns the group's result.
+ *   <li>{@code void remove(...)} retracts a row. Without it, the input must be append-only.
+ *   <li>{@code void merge(Mean part)} adds another part of the group. Session windows require it.
  * </ul>
  */
 @Target(ElementType.TYPE)
 public @interface Aggregate {
-    /** The function's name; that of the class, with a small letter first, if it is empty. */
+    /** The function's name. The default is the class name with a lowercase first letter. */
     String value() default "";
 }

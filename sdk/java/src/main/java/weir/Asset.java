@@ -3,7 +3,7 @@ package weir;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
-/** Marks a parameter that is a file of the operator's {@code assets}: a String or a {@code byte[]}. */
+/** Marks a String or {@code byte[]} parameter that receives a file from the operator's {@code assets}. */
 @Target(ElementType.PARAMETER)
 public @interface Asset {
     /** The file's name. */

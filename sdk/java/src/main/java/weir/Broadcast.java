@@ -4,8 +4,8 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
 /**
- * Makes a static method handle rows that concern all keys, such as rules and prices. It writes each {@link SharedMap} that
- * it names, which every task of the function reads.
+ * Declares a static method as the handler of a broadcast input, such as rules or prices. It writes its {@link
+ * SharedMap} parameters, which every task of the function can read.
  */
 @Target(ElementType.METHOD)
 public @interface Broadcast {

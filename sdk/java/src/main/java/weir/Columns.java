@@ -4,11 +4,10 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
 /**
- * Makes a function of a static method that takes whole columns, up to some thousand rows at once, which is many times as
- * fast as a call for each row. Its parameter and what it returns are records of arrays, such as {@code double[]}, with a
- * value for each row.
+ * Declares a static method as a vectorized function. It receives up to a few thousand rows at a time, which is much
+ * faster than one call per row. Its parameter and its result are records of arrays, such as {@code double[]}.
  *
- * <p>If it throws, fewer rows are tried, until the one to blame is alone: it must not keep anything from call to call.
+ * <p>If it throws, Weir retries with fewer rows to find the failing one, so it must keep nothing between calls.
  */
 @Target(ElementType.METHOD)
 public @interface Columns {}

@@ -3,6 +3,6 @@ package weir;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
-/** Marks a parameter that is the operator's {@code config}: a record whose components are its members. */
+/** Marks a record parameter that receives the operator's {@code config}. */
 @Target(ElementType.PARAMETER)
 public @interface Config {}

@@ -2,34 +2,34 @@ package weir;
 
 import java.time.Instant;
 
-/** What is known of the row or timer at hand. */
+/** The context of the current row or timer. */
 public interface Context {
-    /** The event time of the row, or the time of the timer; null if it has none. */
+    /** Returns the event time of the row or the time of the timer, or null if it is unknown. */
     Instant time();
 
-    /** The event time up to which everything has come; null before there is any. */
+    /** Returns the current watermark, or null before the first one. */
     Instant watermark();
 
-    /** The processing time of the call, which does not move during it. */
+    /** Returns the processing time, which is constant during a call. */
     Instant now();
 
-    /** The first column of the key, as the type of its component: {@code String user = context.key()}. */
+    /** Returns the first key column: {@code String user = context.key()}. */
     default <K> K key() {
         return key(0);
     }
 
-    /** A column of the key, counted from 0. */
+    /** Returns a key column by its zero-based index. */
     <K> K key(int column);
 
-    /** What the row does to its changelog, for a function that says {@code changelog = true}. */
+    /** Returns the kind of the row. It requires {@code changelog = true}. */
     Kind kind();
 
     /**
-     * Where the row stands in its topic, for a function that says {@code positions = true}; null for rows behind another
-     * function.
+     * Returns the row's position in its topic, or null after another function. It requires {@code positions =
+     * true}.
      */
     Position position();
 
-    /** A number by chance, which is the same if the call is repeated. */
+    /** Returns a random number. A retried call gets the same numbers. */
     long random();
 }

@@ -3,12 +3,12 @@ package weir;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
-/** Says how many digits a {@link java.math.BigDecimal} has. */
+/** Sets the precision and scale of a {@link java.math.BigDecimal}. */
 @Target({ElementType.RECORD_COMPONENT, ElementType.PARAMETER, ElementType.FIELD, ElementType.METHOD})
 public @interface Decimal {
-    /** All digits, 38 at most. */
+    /** The total number of digits, at most 38. */
     int precision();
 
-    /** Those behind the point. */
+    /** The number of digits after the decimal point. */
     int scale();
 }

@@ -1,12 +1,12 @@
 package weir;
 
 /**
- * A way out of the functions with addresses, which the pipeline's file leads to a topic:
- * {@code @Name("shop/alerts") Egress<Alert> alerts}.
+ * An output of a stateful function that the pipeline file maps to a topic: {@code @Name("shop/alerts")
+ * Egress<Alert> alerts}.
  *
- * @param <M> the messages
+ * @param <M> the message type
  */
 public interface Egress<M> {
-    /** Gives it a message. The key says which partition that goes to; an empty one: any. */
+    /** Sends a message. The key selects the partition; with an empty key, any partition is used. */
     void send(String key, M message);
 }

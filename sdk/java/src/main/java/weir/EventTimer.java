@@ -3,11 +3,11 @@ package weir;
 import java.time.Instant;
 
 /**
- * A timer of the key at hand that fires when the watermark reaches its time. A key may have it set for any number of
- * times. What it calls is the method of its name with {@link OnTimer}.
+ * A timer of the current key that fires when the watermark reaches its time. A key can set it for any number of
+ * times. Its handler is the {@link OnTimer} method with the same name.
  */
 public interface EventTimer {
-    /** Sets the timer. One whose time has passed fires in a later call. */
+    /** Sets the timer. If the time has already passed, the timer fires in a later call. */
     void set(Instant at);
 
     /** Deletes the timer that was set for exactly that time, if there is one. */

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * What a pipeline file says, in Java.
+ * Declares a pipeline in Java instead of in a pipeline file.
  *
  * <pre>{@code
  * @Pipeline
@@ -18,12 +18,12 @@ import java.util.Map;
  * }</pre>
  */
 public final class Flow {
-    /** The columns of rows of a class. */
+    /** Provides the columns of a row class. */
     public interface Columns {
         String of(Class<?> row);
     }
 
-    /** What rows come out of: a source, or an output of an operator. */
+    /** A source or an output of an operator. */
     public static final class Stream {
         private final String from;
         private final boolean broadcast;
@@ -33,12 +33,12 @@ public final class Flow {
             this.broadcast = broadcast;
         }
 
-        /** A side output of the operator. */
+        /** Returns a side output of the operator. */
         public Stream side(String output) {
             return new Stream(from + "." + output, false);
         }
 
-        /** Says that every task of the function knows its rows, for those who read the pipeline. */
+        /** Marks the stream as a broadcast input, for readers of the pipeline. */
         public Stream broadcast() {
             return new Stream(from, true);
         }
@@ -62,12 +62,12 @@ public final class Flow {
     private final Map<String, Object> sinks = new LinkedHashMap<>();
     private long parallelism;
 
-    /** Begins an empty one, which the module does. */
+    /** Creates an empty flow. The generated module code calls this. */
     public Flow(Columns columns) {
         this.columns = columns;
     }
 
-    /** Says how many tasks each stage has. */
+    /** Sets the number of tasks per stage. */
     public void parallelism(int tasks) {
         parallelism = tasks;
     }
@@ -83,12 +83,15 @@ public final class Flow {
         return apply(function, function, null, inputs);
     }
 
-    /** The same under a name of its own, and with a configuration: maps, lists, texts, numbers; null for none. */
+    /**
+     * Runs a function as a named operator. The configuration consists of maps, lists, strings and numbers, or is
+     * null.
+     */
     public Stream apply(String name, String function, Map<String, ?> config, Stream... inputs) {
         return add(name, "function", function, config, inputs);
     }
 
-    /** Adds an operator of Weir's own, such as {@code project} or {@code window}, with its configuration. */
+    /** Adds a native operator, such as {@code project} or {@code window}, with its configuration. */
     public Stream operator(String name, String kind, Map<String, ?> config, Stream... inputs) {
         return add(name, "kind", kind, config, inputs);
     }
@@ -113,7 +116,7 @@ public final class Flow {
         sinks.put(name, sink.written(from.from));
     }
 
-    /** The members of the pipeline's file. */
+    /** Returns the fields of the equivalent pipeline file. */
     public Map<String, Object> written(String name) {
         Map<String, Object> all = new LinkedHashMap<>();
         all.put("pipeline", name);

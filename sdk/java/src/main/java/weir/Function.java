@@ -4,15 +4,15 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
 /**
- * Makes a function of a static method, which is called for each row. Its first parameter is the row: a record, whose
- * components are the columns. What it returns goes to the main output: a row, a list of rows, or nothing, which null is
- * too. What else it wants, it names by parameters: {@link Output}, {@link Context}, {@link Config}, {@link Asset}.
+ * Declares a static method as a function that is called for each row. Its first parameter is the row, a record
+ * whose components are the columns. It returns a row, a list of rows, null or nothing for the main output. Further
+ * parameters can be {@link Output}, {@link Context}, {@link Config} and {@link Asset}.
  */
 @Target(ElementType.METHOD)
 public @interface Function {
-    /** Whether rows come with their {@link Kind}, and may be emitted with one. */
+    /** Whether the function reads and emits changelog rows with a {@link Kind}. */
     boolean changelog() default false;
 
-    /** Whether {@link Context#position} tells where a row stands in its topic. */
+    /** Whether {@link Context#position} is available. */
     boolean positions() default false;
 }

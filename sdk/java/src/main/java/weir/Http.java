@@ -1,7 +1,7 @@
 package weir;
 
-/** Calls over HTTP that the host makes. What comes of them goes to the method of the parameter's name with {@link OnAnswer}. */
+/** HTTP requests that the host sends. Responses go to the {@link OnAnswer} method with the parameter's name. */
 public interface Http {
-    /** Asks for a call. */
+    /** Starts a request. */
     void send(Request request);
 }

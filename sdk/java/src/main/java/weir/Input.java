@@ -3,12 +3,12 @@ package weir;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
-/** Makes a static method handle the rows of another input of a function, with the same state. */
+/** Declares a static method as the handler of another input of a function. It shares the function's state. */
 @Target(ElementType.METHOD)
 public @interface Input {
     /** The function's name. */
     String value();
 
-    /** The columns that are the key, if the function has one. */
+    /** The key columns, if the function is keyed. */
     String[] key() default {};
 }

@@ -4,18 +4,18 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
 /**
- * Makes a function with a key of a static method: as {@link Function}, and with state and timers of the key at hand. It
- * takes them by parameters: a class with {@link State}, {@link Value}, {@link MapState}, {@link ListState},
- * {@link EventTimer}, {@link ProcessingTimer}. The parameter's name is theirs.
+ * Declares a static method as a keyed {@link Function} with state and timers. Declare these as parameters: a class
+ * with {@link State}, or a {@link Value}, {@link MapState}, {@link ListState}, {@link EventTimer} or {@link
+ * ProcessingTimer}. Each is named after its parameter.
  */
 @Target(ElementType.METHOD)
 public @interface Keyed {
-    /** The columns that are the key. */
+    /** The key columns. */
     String[] value();
 
-    /** Whether rows come with their {@link Kind}, and may be emitted with one. */
+    /** Whether the function reads and emits changelog rows with a {@link Kind}. */
     boolean changelog() default false;
 
-    /** Whether {@link Context#position} tells where a row stands in its topic. */
+    /** Whether {@link Context#position} is available. */
     boolean positions() default false;
 }

@@ -1,17 +1,17 @@
 package weir;
 
-/** What a row does to a changelog. */
+/** The kind of a changelog row. */
 public enum Kind {
-    /** The row is new. */
+    /** An inserted row. */
     INSERT,
-    /** The next row replaces this one. */
+    /** The old value of an updated row. */
     UPDATE_BEFORE,
-    /** The row stands in the place of the one before. */
+    /** The new value of an updated row. */
     UPDATE_AFTER,
-    /** The row is no more. */
+    /** A deleted row. */
     DELETE;
 
-    /** Whether the row takes an earlier one back. */
+    /** Returns whether the row retracts an earlier row. */
     public boolean retracts() {
         return this == UPDATE_BEFORE || this == DELETE;
     }

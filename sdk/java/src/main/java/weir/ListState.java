@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /**
- * State of a key that is a list. It stays with the host and may grow; each access is a call. A short list is better off
- * in a class with {@link State}, which travels with the call.
+ * Keyed list state. It stays in the host, so it can grow large, and each access is a host call. A short list is
+ * faster as a field of a class with {@link State}.
  *
- * @param <T> what {@link Value} may be
+ * @param <T> any type that {@link Value} supports
  */
 public interface ListState<T> {
     /** Appends an element. */
@@ -17,10 +17,10 @@ public interface ListState<T> {
     /** Removes all elements. */
     void clear();
 
-    /** Goes through all elements in their order. */
+    /** Iterates over the elements in order. */
     void forEach(Consumer<? super T> each);
 
-    /** All elements in their order. */
+    /** Returns all elements in order. */
     default List<T> toList() {
         List<T> all = new ArrayList<>();
         forEach(all::add);

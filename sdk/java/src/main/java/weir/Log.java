@@ -2,26 +2,26 @@ package weir;
 
 import weir.runtime.Host;
 
-/** Writes lines to the pipeline's log. What is written to {@link System#out} comes there too. */
+/** Writes lines to the pipeline's log. {@link System#out} is logged too. */
 public final class Log {
     private Log() {}
 
-    /** Writes what only the function's author wants to know. */
+    /** Logs a debug message. */
     public static void debug(String line) {
         Host.current().log(0, line);
     }
 
-    /** Writes a line. */
+    /** Logs an informational message. */
     public static void info(String line) {
         Host.current().log(1, line);
     }
 
-    /** Writes that something is odd. */
+    /** Logs a warning. */
     public static void warn(String line) {
         Host.current().log(2, line);
     }
 
-    /** Writes that something is wrong. To refuse a row, throw an exception. */
+    /** Logs an error. To fail a row, throw an exception instead. */
     public static void error(String line) {
         Host.current().log(3, line);
     }

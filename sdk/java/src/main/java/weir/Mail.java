@@ -2,12 +2,15 @@ package weir;
 
 import java.time.Duration;
 
-/** Sends messages, and knows whose message it is. Messages are objects of classes with {@link Message}, Strings and {@code byte[]}. */
+/**
+ * Sends messages and describes the current one. A message is a String, a {@code byte[]}, or an object of a class
+ * with {@link Message}.
+ */
 public interface Mail {
-    /** The address that the message came to. */
+    /** Returns the address that received the message. */
     Address own();
 
-    /** Who sent the message; null if it is from outside, such as from a topic. */
+    /** Returns the sender of the message, or null for an external message, such as a topic record. */
     Address caller();
 
     /** Sends a message. */
@@ -16,12 +19,12 @@ public interface Mail {
     /** Sends a message to the caller, if there is one. */
     void reply(Object message);
 
-    /** Sends a message later. Until then it belongs to the state of the sender, and outlives every crash. */
+    /** Sends a message after a delay. The pending message is part of the sender's state, so it survives crashes. */
     void sendAfter(Duration delay, Address to, Object message);
 
-    /** The same, with a token by which the sender cancels it, or has another message take its place. */
+    /** Sends a message after a delay, with a token that lets the sender cancel or replace it. */
     void sendAfter(Duration delay, Address to, Object message, String token);
 
-    /** Drops what this address sent with the token and still waits. */
+    /** Cancels the pending message that this address sent with the token. */
     void cancel(String token);
 }

@@ -3,19 +3,19 @@ package weir;
 import java.util.function.BiConsumer;
 
 /**
- * State of a key that is a map. It stays with the host and may grow; each access is a call.
+ * Keyed map state. It stays in the host, so it can grow large, and each access is a host call.
  *
  * @param <K> a String, a boxed number or Boolean, an Instant or a LocalDate
- * @param <V> what {@link Value} may be
+ * @param <V> any type that {@link Value} supports
  */
 public interface MapState<K, V> {
-    /** The value of a key, or null. */
+    /** Returns the value of a key, or null. */
     V get(K key);
 
-    /** Whether a key has a value. */
+    /** Returns whether a key exists. */
     boolean contains(K key);
 
-    /** Writes the value of a key. */
+    /** Sets the value of a key. */
     void put(K key, V value);
 
     /** Removes a key. */
@@ -24,6 +24,6 @@ public interface MapState<K, V> {
     /** Removes all keys. */
     void clear();
 
-    /** Goes through all entries in the order of their keys. */
+    /** Iterates over the entries in key order. */
     void forEach(BiConsumer<? super K, ? super V> each);
 }

@@ -2,7 +2,7 @@ package weir;
 
 import weir.runtime.Host;
 
-/** Metrics of the function. A name is small letters, digits and {@code _}, 64 bytes at most. */
+/** The function's metrics. A name consists of lowercase letters, digits and {@code _}, and has at most 64 bytes. */
 public final class Metrics {
     private Metrics() {}
 

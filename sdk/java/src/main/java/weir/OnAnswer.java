@@ -3,7 +3,10 @@ package weir;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
-/** Makes a static method handle the answers to the {@link Http} of its name. Its first parameter is a {@link Response}. */
+/**
+ * Declares a static method as the handler of the {@link Http} with the same name. Its first parameter is a {@link
+ * Response}.
+ */
 @Target(ElementType.METHOD)
 public @interface OnAnswer {
     /** The function's name. */

@@ -3,7 +3,7 @@ package weir;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
-/** Makes a static method handle another type of messages of a function with addresses. */
+/** Declares a static method as the handler of another message type of a stateful function. */
 @Target(ElementType.METHOD)
 public @interface OnMessage {
     /** The function's name. */

@@ -4,8 +4,8 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
 /**
- * Makes a static method what a timer calls. The timer has the method's name, the first parameter is the time it was set
- * for, an {@link java.time.Instant}, and the others are as those of the function.
+ * Declares a static method as the handler of the timer with the same name. Its first parameter is the timer's time,
+ * an {@link java.time.Instant}. The other parameters are the same as for the function.
  */
 @Target(ElementType.METHOD)
 public @interface OnTimer {

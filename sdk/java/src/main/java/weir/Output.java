@@ -3,17 +3,18 @@ package weir;
 import java.time.Instant;
 
 /**
- * Where a handler puts rows. The parameter {@code out} is the main output, any other a side output of its name.
+ * An output of a function. The parameter {@code out} is the main output, and any other is a side output with the
+ * parameter's name.
  *
- * @param <T> the rows
+ * @param <T> the row type
  */
 public interface Output<T> {
-    /** Puts a row out, with the event time of the row or timer at hand. */
+    /** Emits a row with the event time of the current row or timer. */
     void emit(T row);
 
-    /** Puts a row out with an event time of its own. One before the watermark is late for whoever reads it. */
+    /** Emits a row with the given event time. If that time is before the watermark, the row is late downstream. */
     void emit(T row, Instant time);
 
-    /** Puts a row of a changelog out, for a function that says {@code changelog = true}. */
+    /** Emits a changelog row. It requires {@code changelog = true}. */
     void emit(T row, Kind kind);
 }

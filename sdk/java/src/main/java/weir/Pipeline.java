@@ -4,11 +4,11 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
 /**
- * Makes a static method declare the module's own pipeline, which {@code weir pipeline apply MODULE.wasm} runs. It takes a
- * {@link Flow}.
+ * Marks a static method that takes a {@link Flow} and declares the module's pipeline, which {@code weir pipeline
+ * apply MODULE.wasm} runs.
  */
 @Target(ElementType.METHOD)
 public @interface Pipeline {
-    /** The pipeline's name; that of the method if it is empty. */
+    /** The pipeline's name. The default is the method's name. */
     String value() default "";
 }

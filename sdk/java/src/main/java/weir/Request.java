@@ -5,47 +5,47 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * A call over HTTP: {@code Request.get("https://api.example.com/rates").attempts(3)}.
+ * An HTTP request: {@code Request.get("https://api.example.com/rates").attempts(3)}.
  *
- * @param method such as GET
- * @param url where to; the pipeline's file says which servers may be called
- * @param headers by their names
- * @param body what is sent
- * @param payload what comes back with the answer
- * @param timeout of one attempt; zero: 10 s
- * @param attempts at most; 0: 1
+ * @param method the method, such as GET
+ * @param url the URL; the pipeline file lists the allowed servers
+ * @param headers the request headers
+ * @param body the request body
+ * @param payload data that is returned with the response
+ * @param timeout the timeout per attempt; zero means 10 s
+ * @param attempts the maximum number of attempts; 0 means 1
  */
 public record Request(String method, String url, Map<String, String> headers, byte[] body, byte[] payload, Duration timeout, int attempts) {
     private static final byte[] NOTHING = {};
 
-    /** Asks for what is there. */
+    /** Returns a GET request. */
     public static Request get(String url) {
         return new Request("GET", url, Map.of(), NOTHING, NOTHING, Duration.ZERO, 0);
     }
 
-    /** Sends something. */
+    /** Returns a POST request. */
     public static Request post(String url, byte[] body) {
         return new Request("POST", url, Map.of(), body, NOTHING, Duration.ZERO, 0);
     }
 
-    /** The same with a header more. */
+    /** Returns a copy with an additional header. */
     public Request header(String name, String value) {
         Map<String, String> all = new LinkedHashMap<>(headers);
         all.put(name, value);
         return new Request(method, url, all, body, payload, timeout, attempts);
     }
 
-    /** The same with a payload. */
+    /** Returns a copy with a payload. */
     public Request payload(byte[] bytes) {
         return new Request(method, url, headers, body, bytes, timeout, attempts);
     }
 
-    /** The same with another timeout. */
+    /** Returns a copy with another timeout. */
     public Request timeout(Duration attempt) {
         return new Request(method, url, headers, body, payload, attempt, attempts);
     }
 
-    /** The same with more attempts. */
+    /** Returns a copy with another maximum number of attempts. */
     public Request attempts(int most) {
         return new Request(method, url, headers, body, payload, timeout, most);
     }

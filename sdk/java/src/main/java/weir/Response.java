@@ -3,12 +3,12 @@ package weir;
 import java.util.Map;
 
 /**
- * What came of a {@link Request}: after all attempts there is always one.
+ * The outcome of a {@link Request}. Every request gets one after its last attempt.
  *
- * @param status of HTTP; 0 if no server answered
- * @param headers by their names
- * @param body what came
- * @param payload what was sent along with the request
- * @param error why there is no good answer; empty if the server gave one
+ * @param status the HTTP status, or 0 if no server responded
+ * @param headers the response headers
+ * @param body the response body
+ * @param payload the payload of the request
+ * @param error why the request failed; empty on success
  */
 public record Response(int status, Map<String, String> headers, byte[] body, byte[] payload, String error) {}

@@ -3,6 +3,6 @@ package weir;
 import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
-/** Makes a function of a static method that SQL calls for values: its parameters are the arguments. */
+/** Declares a static method as a scalar function for SQL. Its parameters are the arguments. */
 @Target(ElementType.METHOD)
 public @interface Scalar {}

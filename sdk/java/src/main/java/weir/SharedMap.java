@@ -1,10 +1,10 @@
 package weir;
 
 /**
- * A map that belongs to no key. The handler of a {@link Broadcast} input writes it, and all other handlers of the function
- * read it, in every task the same. All of a function hold 64 MiB at most.
+ * Broadcast state: a map that is identical in every task. The handler of a {@link Broadcast} input writes it, and
+ * all other handlers read it. The maps of a function can hold 64 MiB in total.
  *
- * @param <K> as of a {@link MapState}
- * @param <V> as of a {@link MapState}
+ * @param <K> the key type, as in {@link MapState}
+ * @param <V> the value type, as in {@link MapState}
  */
 public interface SharedMap<K, V> extends MapState<K, V> {}

@@ -3,7 +3,7 @@ package weir;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Where rows of a {@link Flow} go. */
+/** An output of a {@link Flow}. */
 public final class Sink {
     private final Map<String, Object> members = new LinkedHashMap<>();
 
@@ -13,24 +13,24 @@ public final class Sink {
         members.put("guarantee", "exactly_once");
     }
 
-    /** A topic, whose records are JSON, each written once. */
+    /** Writes JSON records to a topic, exactly once. */
     public static Sink to(String topic) {
         return new Sink(topic);
     }
 
-    /** Writes another format than JSON, as pipeline files name it. */
+    /** Sets the format, with the same names as in pipeline files. */
     public Sink format(String name) {
         members.put("format", name);
         return this;
     }
 
-    /** The column that is the records' key. */
+    /** Sets the column that is the record key. */
     public Sink key(String column) {
         members.put("key", column);
         return this;
     }
 
-    /** Writes rows at once, some twice after a crash. */
+    /** Writes rows immediately. Some may be duplicated after a crash. */
     public Sink atLeastOnce() {
         members.put("guarantee", "at_least_once");
         return this;

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Where rows of a {@link Flow} come from. */
+/** An input of a {@link Flow}. */
 public final class Source {
     private final Class<?> row; // null: the columns are told
     private final Map<String, Object> members = new LinkedHashMap<>();
@@ -16,23 +16,23 @@ public final class Source {
         members.put("columns", columns);
     }
 
-    /** The records of a topic, in JSON, as rows that a function takes or gives. */
+    /** Reads JSON records from a topic, with the columns of a function's row class. */
     public static Source of(String topic, Class<?> row) {
         return new Source(topic, row, "");
     }
 
-    /** The same with columns as pipeline files have them: {@code "user:utf8,at:timestamp"}. */
+    /** Reads JSON records from a topic, with columns as in a pipeline file: {@code "user:utf8,at:timestamp"}. */
     public static Source of(String topic, String columns) {
         return new Source(topic, null, columns);
     }
 
-    /** Reads another format than JSON, as pipeline files name it. */
+    /** Sets the format, with the same names as in pipeline files. */
     public Source format(String name) {
         members.put("format", name);
         return this;
     }
 
-    /** The column with the event time, and how late rows may be. */
+    /** Sets the event-time column and the watermark delay. */
     public Source eventTime(String column, Duration lateness) {
         members.put("event_time", Flow.members("column", column, "lateness", lateness.toMillis() + "ms"));
         return this;

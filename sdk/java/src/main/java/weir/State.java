@@ -4,20 +4,20 @@ import java.lang.annotation.ElementType;
 import java.lang.annotation.Target;
 
 /**
- * Marks a class whose objects are state: one for each key, kept as a handler leaves it. It has a constructor without
- * parameters, which makes what a new key begins with; a key whose state is as new is not stored. Fields are stored by
- * their names: add, drop and move them.
+ * Marks a class as keyed state. Weir stores one object per key, as the handler leaves it. The constructor without
+ * parameters provides the initial value, which is not stored. Fields are stored by name, so you can add, remove and
+ * reorder them.
  *
- * <p>Before a parameter it gives options to any kind of state.
+ * <p>On a parameter, this annotation sets the options of any kind of state.
  */
 @Target({ElementType.TYPE, ElementType.PARAMETER})
 public @interface State {
-    /** How long it is kept after it was written last, such as {@code 24h}; empty: for ever. */
+    /** The time to live after the last write, such as {@code 24h}. By default, state does not expire. */
     String ttl() default "";
 
-    /** Whether reading counts as writing for {@link #ttl}. */
+    /** Whether reads also refresh the {@link #ttl}. */
     boolean onRead() default false;
 
-    /** How many bytes one value may have, 64 KiB if it is 0. */
+    /** The size limit of one value. The default is 64 KiB. */
     int maxBytes() default 0;
 }

@@ -1,15 +1,15 @@
 package weir;
 
 /**
- * State of a key that is a value: a record, a String, a boxed number, an Instant or a list. It travels with each call.
+ * Keyed value state: a record, a String, a boxed number, an Instant or a list. It is passed to each call.
  *
- * @param <T> the value
+ * @param <T> the value type
  */
 public interface Value<T> {
-    /** The value, or null. */
+    /** Returns the value, or null. */
     T get();
 
-    /** Keeps a value; null removes it. */
+    /** Sets the value. Null removes it. */
     void set(T value);
 
     /** Removes the value. */
@@ -17,7 +17,7 @@ public interface Value<T> {
         set(null);
     }
 
-    /** The value, or another if there is none. */
+    /** Returns the value, or the argument if there is no value. */
     default T orElse(T other) {
         T v = get();
         return v == null ? other : v;

@@ -1,2 +1,2 @@
-/** What functions are written with. */
+/** The API for writing Weir functions. */
 package weir;

@@ -15,7 +15,7 @@ import weir.runtime.Letter.Sent;
 import weir.runtime.Trial;
 
 /**
- * Runs all functions with addresses of a project together, in virtual time: what they send each other arrives.
+ * Runs all stateful functions of a project together, in virtual time, and delivers their messages.
  *
  * <pre>{@code
  * Application app = new Application();
@@ -26,11 +26,11 @@ import weir.runtime.Trial;
  */
 public final class Application {
     /**
-     * What an egress was given.
+     * A message that was sent to an egress.
      *
-     * @param key empty: it has none
+     * @param key the key, or an empty string
      * @param message the message
-     * @param <M> its class
+     * @param <M> the message type
      */
     public record Told<M>(String key, M message) {}
 
@@ -59,7 +59,7 @@ public final class Application {
         Trial.addresses().forEach((type, name) -> functions.put(type, new Harness(name)));
     }
 
-    /** The harness of a function, by its type: for its configuration, files, state and logs. */
+    /** Returns the harness of a function type, for its configuration, assets, state and logs. */
     public Harness function(String type) {
         Harness h = functions.get(type);
         if (h == null) {
@@ -68,17 +68,17 @@ public final class Application {
         return h;
     }
 
-    /** Delivers a message from outside, and all that comes of it at once. */
+    /** Delivers an external message and all messages that result from it. */
     public void send(Address to, Object message) {
         send(to, message, null);
     }
 
-    /** The same as if another address had sent it. */
+    /** Delivers a message with the given sender. */
     public void send(Address to, Object message, Address caller) {
         deliver(new Parcel(to, Trial.message(to, caller, message)));
     }
 
-    /** Moves the clock, and delivers what waited for it. */
+    /** Advances the clock and delivers the delayed messages that are due. */
     public void advance(Duration by) {
         long end = clock + by.toNanos() / 1000;
         while (true) {
@@ -98,7 +98,7 @@ public final class Application {
         }
     }
 
-    /** What an egress was given so far. */
+    /** Returns the messages that were sent to an egress. */
     public <M> List<Told<M>> egress(String name, Class<M> type) {
         List<Told<M>> all = new ArrayList<>();
         for (Given g : given) {
@@ -109,17 +109,17 @@ public final class Application {
         return all;
     }
 
-    /** Messages that went to an address of no function here, such as replies to a caller that a test named. */
+    /** Returns the messages to an address that the project does not define, such as replies to the test. */
     public <M> List<M> sent(Address to, Class<M> type) {
         return outside.stream().filter(p -> p.to().equals(to)).map(p -> Trial.read(type, p.message().value())).toList();
     }
 
-    /** The URLs of requests that wait for their answers. */
+    /** Returns the URLs of the pending HTTP requests. */
     public List<String> requests() {
         return asking.stream().map(a -> a.request().url()).toList();
     }
 
-    /** Answers the first of them. */
+    /** Answers the oldest pending request. */
     public void answer(int status, byte[] body) {
         Asking first = asking.remove();
         deliver(new Parcel(first.by(), Trial.answer(first.by(), first.request(), status, body, "")));

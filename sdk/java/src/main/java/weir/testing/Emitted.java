@@ -4,11 +4,11 @@ import java.time.Instant;
 import weir.Kind;
 
 /**
- * A row of an output with what comes along.
+ * An output row with its metadata.
  *
- * @param row the row itself
- * @param time its event time; null if it has none
- * @param kind what it does to its changelog
- * @param <T> the rows
+ * @param row the row
+ * @param time its event time, or null
+ * @param kind its changelog kind
+ * @param <T> the row type
  */
 public record Emitted<T>(T row, Instant time, Kind kind) {}

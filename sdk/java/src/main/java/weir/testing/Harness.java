@@ -20,14 +20,14 @@ import weir.runtime.Trial.Answer;
 import weir.runtime.Trial.Cause;
 
 /**
- * Runs one function, as its host: it cuts rows into calls, keeps state, moves time and fires timers. The handlers run in
- * the test's own process, so that breakpoints stop there.
+ * Runs one function in the test's process, so breakpoints work. The harness batches rows, stores state, advances
+ * time and fires timers.
  *
- * <p>Calls are cut by chance, made on fresh instances and made twice, from a seed that a failure tells: a function that
- * keeps something outside of its state, such as in a static field, answers the second time otherwise, and is told.
+ * <p>It splits batches, replaces instances and repeats calls at random, from a seed that a failure prints. The test
+ * fails if a function keeps data outside of its state, such as in a static field.
  */
 public final class Harness {
-    /** The environment variable that sets the seed of every harness, to run a failed test again. */
+    /** The environment variable that sets the seed of every harness, to reproduce a failed test. */
     public static final String SEED = "WEIR_SEED";
 
     private static final long NO_TIME = Long.MIN_VALUE;
@@ -86,43 +86,43 @@ public final class Harness {
         return Instant.ofEpochSecond(Math.floorDiv(micros, 1_000_000L), Math.floorMod(micros, 1_000_000L) * 1000);
     }
 
-    /** Opens it with a configuration, in JSON. */
+    /** Sets the function's configuration, in JSON. */
     public Harness config(String json) {
         config = json;
         return this;
     }
 
-    /** Opens it with a file. */
+    /** Adds an asset. */
     public Harness asset(String file, byte[] bytes) {
         assets.put(file, bytes);
         return this;
     }
 
-    /** Names the column that is the event time of rows. */
+    /** Sets the event-time column. */
     public Harness eventTime(String column) {
         eventTime = column;
         return this;
     }
 
-    /** Lets the watermark follow the newest event time at a distance, at moments by chance, as a source does it. */
+    /** Generates watermarks like a source: they trail the newest event time and advance at random points. */
     public Harness lateness(Duration most) {
         lateness = most.toNanos() / 1000;
         return this;
     }
 
-    /** Leaves nothing to chance: one call for all rows that were sent, on one instance. */
+    /** Disables randomization. All rows that were sent go to one call on one instance. */
     public Harness settled() {
         settled = true;
         return this;
     }
 
-    /** Sets how many bytes the effects of a call may have. */
+    /** Sets the size limit of a call's effects. */
     public Harness maxOutput(int bytes) {
         maxOutput = bytes;
         return this;
     }
 
-    /** Sends rows to the input that takes them. They reach it at the next look at a result, or when time moves. */
+    /** Queues rows for the input that accepts their type. They are processed when you read a result or advance time. */
     public void send(Object... rows) {
         for (Object row : rows) {
             queue(input(row), row, NO_TIME, Kind.INSERT);
@@ -183,7 +183,7 @@ public final class Harness {
         waiting.add(new Cause(row, input, own, kind, ++sent, key));
     }
 
-    /** Moves the event time, and fires the timers that are due. */
+    /** Advances event time and fires the timers that are due. */
     public void advance(Instant to) {
         flush();
         if (micros(to) < watermark) {
@@ -193,26 +193,26 @@ public final class Harness {
         fire();
     }
 
-    /** Moves the clock, and fires the timers that are due. */
+    /** Advances processing time and fires the timers that are due. */
     public void advanceClock(Duration by) {
         flush();
         clock += by.toNanos() / 1000;
         fire();
     }
 
-    /** Ends the input: event time goes to its end, and all its timers fire. */
+    /** Ends the input and fires all event-time timers. */
     public void finish() {
         flush();
         watermark = Long.MAX_VALUE;
         fire();
     }
 
-    /** The rows that an output has had so far. */
+    /** Returns the rows of an output. */
     public <T> List<T> rows(String output, Class<T> type) {
         return emitted(output, type).stream().map(Emitted::row).toList();
     }
 
-    /** The same with their times and kinds. */
+    /** Returns the rows of an output with their times and kinds. */
     public <T> List<Emitted<T>> emitted(String output, Class<T> type) {
         look();
         int number = number("outputs", output);
@@ -235,14 +235,14 @@ public final class Harness {
         return all;
     }
 
-    /** The state of a key, or null: {@code h.state("seen", Seen.class, "ann")}. */
+    /** Returns the state of a key, or null: {@code h.state("seen", Seen.class, "ann")}. */
     public <T> T state(String state, Class<T> type, Object... key) {
         look();
         byte[] v = key(key).framed.get(number("state", state));
         return v == null ? null : type.cast(trial.value(number("state", state), v));
     }
 
-    /** The entries of a map of a key; without a key, of one that belongs to none. */
+    /** Returns the entries of a key's map. For broadcast state, pass no key. */
     public Map<Object, Object> entries(String state, Object... key) {
         look();
         boolean shared = key.length == 0;
@@ -253,14 +253,14 @@ public final class Harness {
         return all;
     }
 
-    /** The elements of a list of a key. */
+    /** Returns the elements of a key's list. */
     public List<Object> elements(String state, Object... key) {
         look();
         int number = number("state", state);
         return hosted(key(key), number).values().stream().map(v -> trial.value(number, v)).toList();
     }
 
-    /** The times for which a timer of a key is set. */
+    /** Returns the times for which a key's timer is set. */
     public List<Instant> timers(String timer, Object... key) {
         look();
         int number = number("timers", timer);
@@ -278,23 +278,20 @@ public final class Harness {
         return keys.getOrDefault(found, new Key());
     }
 
-    /**
-     * What has failed so far. Whoever looks at results before this is told by an exception of the first failure: a test that
-     * expects one asks here first.
-     */
+    /** Returns the failures so far. If you expect a failure, call this first: other accessors throw on a failure. */
     public List<String> failures() {
         flush();
         asked = true;
         return failures;
     }
 
-    /** What was logged, each line with its level: {@code info: three visits}. */
+    /** Returns the log lines with their levels, such as {@code info: three visits}. */
     public List<String> logs() {
         look();
         return desk.logs;
     }
 
-    /** The value of a metric. */
+    /** Returns the value of a metric. */
     public double metric(String metric) {
         look();
         return desk.metrics.getOrDefault(metric, 0.0);

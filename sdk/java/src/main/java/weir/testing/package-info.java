@@ -1,2 +1,2 @@
-/** Tests of functions, in their own process and in virtual time. */
+/** Runs functions in the test's process, in virtual time. */
 package weir.testing;
