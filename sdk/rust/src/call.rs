@@ -6,7 +6,7 @@ use std::panic::{Location, PanicHookInfo};
 
 use crate::abi;
 
-/// Why a handler refuses a row. Any error becomes one by `?`, and so does a text; it names the line where that happened.
+/// The error that fails a row. Any error or string converts to it with `?`, and it records the source line.
 ///
 /// ```
 /// fn cents(text: &str) -> weir::Result<i64> {
@@ -36,10 +36,10 @@ impl Debug for Error {
     }
 }
 
-/// What a handler returns that may refuse its row.
+/// The result of a handler that can fail its row.
 pub type Result<T = ()> = std::result::Result<T, Error>;
 
-/// Refuses the row at hand: returns an [`Error`] with a text that is written as for `format!`.
+/// Fails the current row by returning an [`Error`], with a message formatted as by `format!`.
 #[macro_export]
 macro_rules! fail {
     ($($text:tt)+) => { return ::core::result::Result::Err($crate::Error::from(::std::format!($($text)+))) };

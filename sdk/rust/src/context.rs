@@ -13,7 +13,7 @@ use crate::manifest;
 use crate::output::Kind;
 use crate::time::{self, Timestamp};
 
-/// Times, the key, and what else belongs to the row or timer at hand.
+/// The context of the current row or timer.
 pub struct Context {
     function: &'static Function,
     frame: Option<NonNull<Frame<'static>>>, // of the call, while it lasts
@@ -22,12 +22,12 @@ pub struct Context {
     checked: Cell<usize>, // the type of the key that was asked for last
 }
 
-/// Where a row stands in its topic.
+/// The location of a row in its topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
     /// The topic's partition.
     pub partition: i32,
-    /// The message.
+    /// The sequence number of the message.
     pub sequence: i64,
     /// The row within its message.
     pub row: i32,
@@ -44,33 +44,33 @@ impl Context {
         time::known(self.frame().cause(self.now.cause as usize).time)
     }
 
-    /// The event time up to which everything has come.
+    /// The current watermark.
     pub fn watermark(&self) -> Option<Timestamp> {
         time::known(self.frame().watermark)
     }
 
-    /// The processing time of the call. `SystemTime::now` is not there in the sandbox.
+    /// The processing time of the call. `SystemTime::now` is not available in the sandbox.
     pub fn now(&self) -> Timestamp {
         Timestamp::from_micros(self.frame().clock)
     }
 
-    /// The attempt of the region that the call belongs to.
+    /// The attempt number of the task's failover region.
     pub fn attempt(&self) -> u32 {
         self.frame().attempt
     }
 
-    /// The range of key groups of the task, both ends included.
+    /// The task's key group range. Both ends are inclusive.
     pub fn key_groups(&self) -> (u32, u32) {
         self.frame().groups
     }
 
-    /// What the row does to its changelog, for a function with `#[weir::function(changelog)]`.
+    /// The kind of the row. It requires `#[weir::function(changelog)]`.
     pub fn kind(&self) -> Kind {
         Kind::of(self.frame().kind(self.now.row))
     }
 
-    /// Where the row stands in its topic, for a function with `#[weir::function(positions)]`. Rows behind another
-    /// function have no position.
+    /// The row's position in its topic. It requires `#[weir::function(positions)]`, and is `None` downstream of
+    /// another function.
     pub fn position(&self) -> Option<Position> {
         type Meta = (Option<i32>, Option<i64>, Option<i32>);
         let (mut nodes, row) = (self.frame().meta()?, self.now.row as usize);
@@ -79,7 +79,7 @@ impl Context {
         Some(Position { partition: partition?, sequence: sequence?, row: at? })
     }
 
-    /// A number by chance, which is the same if the call is repeated.
+    /// A random number. A retried call gets the same numbers.
     pub fn random(&self) -> u64 {
         let next = self.random.get().wrapping_add(0x9e37_79b9_7f4a_7c15); // SplitMix64
         self.random.set(next);

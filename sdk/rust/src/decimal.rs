@@ -11,7 +11,7 @@ use crate::column::{Column, Fixed};
 use crate::json::{Json, Parser};
 use crate::stored::{self, Misfit, Reader, Stored};
 
-/// A number of at most `P` digits, `S` of them behind the point: a column of the type `decimal(P,S)`.
+/// A fixed-point number with precision `P` and scale `S`, for a column of type `decimal(P,S)`.
 ///
 /// ```
 /// let price: weir::Decimal<10, 2> = "12.5".parse().unwrap();
@@ -24,7 +24,7 @@ use crate::stored::{self, Misfit, Reader, Stored};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Decimal<const P: u8, const S: u8>(i128);
 
-/// What is no decimal, or has more digits than its type.
+/// The error for an invalid decimal, or one with too many digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NoDecimal;
 
@@ -39,13 +39,14 @@ impl std::error::Error for NoDecimal {}
 impl<const P: u8, const S: u8> Decimal<P, S> {
     const FITS: () = assert!(P >= 1 && P <= 38 && S <= P, "a decimal has 1 to 38 digits, and no more behind the point");
 
-    /// The number without its point: 1250 is 12.50 with two digits behind it. `None`: it has more than `P` digits.
+    /// Creates a decimal from its unscaled value: with a scale of 2, 1250 is 12.50. Returns `None` if it has more
+    /// than `P` digits.
     pub const fn new(unscaled: i128) -> Option<Self> {
         let () = Self::FITS;
         if unscaled.unsigned_abs() < 10u128.pow(P as u32) { Some(Self(unscaled)) } else { None }
     }
 
-    /// The number without its point.
+    /// The unscaled value.
     pub const fn unscaled(self) -> i128 {
         self.0
     }
@@ -60,7 +61,7 @@ impl<const P: u8, const S: u8> Decimal<P, S> {
         Self::new(self.0 - other.0)
     }
 
-    /// The same number in a column of another type; `None` if that would lose digits.
+    /// Converts to another precision and scale. Returns `None` if digits would be lost.
     pub fn to<const Q: u8, const T: u8>(self) -> Option<Decimal<Q, T>> {
         if T >= S {
             return Decimal::new(self.0.checked_mul(10i128.pow((T - S) as u32))?);

@@ -6,8 +6,8 @@ use crate::call::Now;
 use crate::function::{Function, Live, Opening, Options, Param, Role};
 use crate::json::{self, Object};
 
-/// The configuration that a pipeline gives to the function: a struct with `#[derive(Default, weir::Json)]`. What the
-/// pipeline does not say is the default; a member that the struct has not is refused.
+/// The function's configuration, in a struct with `#[derive(Default, weir::Json)]`. Missing fields take their
+/// defaults, and unknown fields are rejected.
 pub struct Config<T>(T);
 
 impl<T> Deref for Config<T> {
@@ -40,12 +40,12 @@ impl<T: Object + Default + 'static> Param for Config<T> {
     }
 }
 
-/// A file that comes with the module, made once into what handlers want of it: `weir module push FILE.wasm --asset
-/// NAME=FILE`, or a file in the folder `assets` beside the module. The parameter has its name, or
+/// A file that was pushed with the module, decoded once. Add it with `weir module push FILE.wasm --asset NAME=FILE`,
+/// or put it in the `assets` directory next to the module. The parameter's name selects the file, unless you set
 /// `#[weir(name = "model.bin")]`.
 pub struct Asset<T>(T);
 
-/// What is made of a file.
+/// A type that can be decoded from an asset.
 pub trait FromAsset: Sized + 'static {
     /// Reads the file. An error refuses to open the function.
     fn from_asset(bytes: &[u8]) -> crate::Result<Self>;

@@ -11,7 +11,7 @@ use crate::host;
 use crate::stored::{Misfit, Reader, Stored};
 use crate::{Date, Timestamp};
 
-/// What a [`Map`] may be keyed by: whole numbers, floats, bool, String, [`Timestamp`] and [`Date`].
+/// The key types of a [`Map`]: integers, floats, bool, String, [`Timestamp`] and [`Date`].
 pub trait MapKey: Stored {
     /// What stands for it in a question: `&str` for a `String`.
     type Ask: ?Sized;
@@ -197,8 +197,8 @@ impl Remote {
     }
 }
 
-/// State that is a map. It stays with the host, may grow, and is gone through in the order of its keys; each access is
-/// a call.
+/// Keyed map state, iterated in key order. It stays in the host, so it can grow large, and each access is a host
+/// call.
 #[repr(transparent)]
 pub struct Map<K, V> {
     at: Remote,
@@ -220,13 +220,13 @@ impl<K: MapKey, V: Stored> Map<K, V> {
         }
     }
 
-    /// Whether a key has a value.
+    /// Whether a key exists.
     pub fn contains(&mut self, key: &K::Ask) -> bool {
         self.key(key);
         host::ask(|h| h.state_get(self.at.number, self.at.slot, &self.at.key, &mut [])).is_some()
     }
 
-    /// Writes the value of a key.
+    /// Sets the value of a key.
     pub fn insert(&mut self, key: &K::Ask, value: &V) {
         self.key(key);
         self.at.value.clear();
@@ -245,7 +245,7 @@ impl<K: MapKey, V: Stored> Map<K, V> {
         host::ask(|h| h.state_clear(self.at.number, self.at.slot));
     }
 
-    /// Goes through all entries in the order of their keys.
+    /// Iterates over the entries in key order.
     pub fn for_each(&mut self, mut each: impl FnMut(K, V)) {
         self.at.entries(|r, k, v| {
             if let (Some(k), Some(v)) = (K::read_key(k), r.read(v)) {
@@ -254,7 +254,7 @@ impl<K: MapKey, V: Stored> Map<K, V> {
         });
     }
 
-    /// All entries in the order of their keys.
+    /// All entries in key order.
     pub fn entries(&mut self) -> Vec<(K, V)> {
         let mut all = Vec::new();
         self.for_each(|k, v| all.push((k, v)));
@@ -283,8 +283,8 @@ impl<K: MapKey, V: Stored> Param for Map<K, V> {
     }
 }
 
-/// State that is a list. It stays with the host and may grow; each access is a call. A short list is better off as a
-/// `Vec`, which travels with the call.
+/// Keyed list state. It stays in the host, so it can grow large, and each access is a host call. A short list is
+/// faster as a `Vec` field of a state struct.
 #[repr(transparent)]
 pub struct List<T> {
     at: Remote,
@@ -304,7 +304,7 @@ impl<T: Stored> List<T> {
         host::ask(|h| h.state_clear(self.at.number, self.at.slot));
     }
 
-    /// Goes through all elements in their order.
+    /// Iterates over the elements in order.
     pub fn for_each(&mut self, mut each: impl FnMut(T)) {
         self.at.entries(|r, _, v| {
             if let Some(v) = r.read(v) {
@@ -313,7 +313,7 @@ impl<T: Stored> List<T> {
         });
     }
 
-    /// All elements in their order.
+    /// All elements in order.
     pub fn elements(&mut self) -> Vec<T> {
         let mut all = Vec::new();
         self.for_each(|v| all.push(v));
@@ -335,8 +335,8 @@ impl<T: Stored> Param for List<T> {
     }
 }
 
-/// A map that belongs to no key, for rules, prices and names: rows of a broadcast input write it, and all other rows and
-/// timers read it, in every task the same. Each access is a call. All of a function's hold 64 MiB at most.
+/// Broadcast state: a map that is identical in every task. Handlers of broadcast inputs write it, and all other
+/// handlers read it. Each access is a host call. The maps of a function can hold 64 MiB in total.
 ///
 /// ```
 /// # #[derive(weir::Row)]
@@ -363,27 +363,27 @@ impl<K: MapKey + 'static, V: Stored + 'static> Shared<K, V> {
         self.0.borrow_mut().get(key)
     }
 
-    /// Whether a key has a value.
+    /// Whether a key exists.
     pub fn contains(&self, key: &K::Ask) -> bool {
         self.0.borrow_mut().contains(key)
     }
 
-    /// All entries in the order of their keys.
+    /// All entries in key order.
     pub fn entries(&self) -> Vec<(K, V)> {
         self.0.borrow_mut().entries()
     }
 
-    /// Writes the value of a key, in the handler of a broadcast input.
+    /// Sets the value of a key. Call it only in the handler of a broadcast input.
     pub fn insert(&mut self, key: &K::Ask, value: &V) {
         self.0.get_mut().insert(key, value);
     }
 
-    /// Removes a key, in the handler of a broadcast input.
+    /// Removes a key. Call it only in the handler of a broadcast input.
     pub fn remove(&mut self, key: &K::Ask) {
         self.0.get_mut().remove(key);
     }
 
-    /// Removes all keys, in the handler of a broadcast input.
+    /// Removes all keys. Call it only in the handler of a broadcast input.
     pub fn clear(&mut self) {
         self.0.get_mut().clear();
     }

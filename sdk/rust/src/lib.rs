@@ -1,4 +1,4 @@
-//! Functions over streams, with state and timers, that [Weir](https://github.com/weirstream/weir) runs.
+//! The Rust SDK for stateful stream functions that run on [Weir](https://github.com/weirstream/weir).
 //!
 //! ```
 //! #[derive(weir::Row)]

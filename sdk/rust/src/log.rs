@@ -18,36 +18,36 @@ pub enum Level {
     Error = abi::LOG_ERROR as isize,
 }
 
-/// Writes to the pipeline's log what only its author wants to know, as `println!`.
+/// Logs a debug message, formatted as by `println!`.
 #[macro_export]
 macro_rules! debug {
     ($($text:tt)+) => { $crate::__log($crate::__Level::Debug, &::std::format!($($text)+)) };
 }
 
-/// Writes to the pipeline's log, as `println!`, of which nothing is seen in the sandbox.
+/// Logs an informational message. Use it instead of `println!`, which has no effect in the sandbox.
 #[macro_export]
 macro_rules! info {
     ($($text:tt)+) => { $crate::__log($crate::__Level::Info, &::std::format!($($text)+)) };
 }
 
-/// Writes to the pipeline's log that something is odd, as `println!`.
+/// Logs a warning, formatted as by `println!`.
 #[macro_export]
 macro_rules! warn {
     ($($text:tt)+) => { $crate::__log($crate::__Level::Warn, &::std::format!($($text)+)) };
 }
 
-/// Writes to the pipeline's log that something is wrong, as `println!`. To refuse a row, return an error.
+/// Logs an error, formatted as by `println!`. To fail a row, return an error instead.
 #[macro_export]
 macro_rules! error {
     ($($text:tt)+) => { $crate::__log($crate::__Level::Error, &::std::format!($($text)+)) };
 }
 
-/// Adds to a counter, whose name is small letters, digits and `_`, 64 bytes at most.
+/// Adds to a counter. The name consists of lowercase letters, digits and `_`, and has at most 64 bytes.
 pub fn count(name: &str, add: f64) {
     host::ask(|h| h.metric(abi::METRIC_COUNTER, name, add));
 }
 
-/// Sets a gauge, whose name is as a counter's.
+/// Sets a gauge. The name follows the same rules as for a counter.
 pub fn gauge(name: &str, value: f64) {
     host::ask(|h| h.metric(abi::METRIC_GAUGE, name, value));
 }

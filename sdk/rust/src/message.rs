@@ -14,7 +14,7 @@ use crate::json::{self, Json, Parser, from_base64};
 use crate::output::Port;
 use crate::row::Row;
 
-/// A value that travels in messages. Every [`Json`] is one, with its type name; [`Text`] and [`Bytes`] travel as they are.
+/// A message value. Every [`Json`] type is one. [`Text`] and [`Bytes`] are sent without encoding.
 #[diagnostic::on_unimplemented(message = "`{Self}` is no message", note = "derive it: #[derive(weir::Json)]")]
 pub trait Message: Sized {
     /// By which receivers tell messages apart.
@@ -43,7 +43,7 @@ impl<T: Json> Message for T {
     }
 }
 
-/// A plain text, with the type name `io.weir/text`.
+/// A plain string, with the type name `io.weir/text`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Text(pub String);
 
@@ -75,18 +75,18 @@ impl Message for Bytes {
     }
 }
 
-/// Where a stateful function is. Whoever knows an address may send to it: a function with that address comes to be with
-/// its first message, and costs nothing while it has no state and no message.
+/// Identifies an instance of a stateful function. The instance is created by its first message, and uses no
+/// resources while it has no state and no messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Address {
-    /// The function's type, as `#[weir::stateful("namespace/name")]` has it.
+    /// The function type, as in `#[weir::stateful("namespace/name")]`.
     pub kind: String,
-    /// Which of them.
+    /// The instance ID.
     pub id: String,
 }
 
 impl Address {
-    /// The address of a type and an id.
+    /// Creates an address from a type and an ID.
     pub fn new(kind: impl Into<String>, id: impl Into<String>) -> Self {
         Self { kind: kind.into(), id: id.into() }
     }
@@ -201,7 +201,7 @@ impl Function {
     }
 }
 
-/// Sends messages, and knows whose message it is: `mail: &mut weir::Mail`.
+/// Sends messages and describes the current one: `mail: &mut weir::Mail`.
 pub struct Mail {
     kind: &'static str,
     now: Now,
@@ -209,13 +209,13 @@ pub struct Mail {
 }
 
 impl Mail {
-    /// The address that the message came to.
+    /// The address that received the message.
     pub fn own(&self) -> Address {
         let id = self.row().map(|r| r.id).unwrap_or_default();
         Address::new(self.kind, id)
     }
 
-    /// Who sent the message; nobody if it is from outside, such as from a topic.
+    /// The sender of the message, or `None` for an external message, such as a topic record.
     pub fn caller(&self) -> Option<Address> {
         self.row().and_then(|r| Some(Address::new(r.caller_type?, r.caller_id?)))
     }
@@ -229,24 +229,24 @@ impl Mail {
         self.post(to, m, SEND, Duration::ZERO, None);
     }
 
-    /// Sends a message to whoever sent the one at hand. Without a caller nothing happens.
+    /// Sends a message to the sender of the current one. It does nothing if there is no sender.
     pub fn reply<M: Message>(&mut self, m: &M) {
         if let Some(to) = self.caller() {
             self.send(&to, m);
         }
     }
 
-    /// Sends a message later. Until then it belongs to the state of the sender, and outlives every crash.
+    /// Sends a message after a delay. The pending message is part of the sender's state, so it survives crashes.
     pub fn send_after<M: Message>(&mut self, delay: Duration, to: &Address, m: &M) {
         self.post(to, m, SEND_AFTER, delay, None);
     }
 
-    /// Sends a message later, with a token by which the sender can cancel it, or replace it by using the token again.
+    /// Sends a message after a delay. The sender can cancel it with the token, or replace it by reusing the token.
     pub fn send_after_with<M: Message>(&mut self, token: &str, delay: Duration, to: &Address, m: &M) {
         self.post(to, m, SEND_AFTER, delay, Some(token));
     }
 
-    /// Drops what this address sent with the token, if it has not been delivered yet.
+    /// Cancels the pending message that this address sent with the token.
     pub fn cancel(&mut self, token: &str) {
         let row = Sent { kind: "", id: "", typename: "", value: None, op: CANCEL, delay_ms: 0, token: Some(token) };
         POST.with_borrow_mut(|p| p.sent.push_of(self.now, row));
@@ -302,8 +302,8 @@ impl Param for Mail {
     }
 }
 
-/// A way out of the functions, which the pipeline's file leads to a topic:
-/// `#[weir(name = "namespace/name")] alerts: &mut weir::Egress<Alert>`.
+/// An output that the pipeline file maps to a topic: `#[weir(name = "namespace/name")] alerts: &mut
+/// weir::Egress<Alert>`.
 pub struct Egress<M> {
     name: &'static str,
     now: Now,
@@ -311,7 +311,7 @@ pub struct Egress<M> {
 }
 
 impl<M: Message> Egress<M> {
-    /// Gives a value to the egress. The key says which partition it goes to; an empty one: any.
+    /// Sends a value to the egress. The key selects the partition; with an empty key, any partition is used.
     pub fn send(&mut self, key: &str, m: &M) {
         POST.with_borrow_mut(|p| {
             p.scratch.clear();
@@ -346,48 +346,47 @@ impl<M: Message + 'static> Param for Egress<M> {
     }
 }
 
-/// A call over HTTP that the host makes. The pipeline's file lists the servers that may be called.
+/// An HTTP request that the host sends. The pipeline file lists the allowed servers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Request {
     /// GET if empty.
     pub method: String,
-    /// Where to.
+    /// The URL.
     pub url: String,
-    /// By their names.
+    /// The headers.
     pub headers: BTreeMap<String, String>,
-    /// What is sent.
+    /// The request body.
     pub body: Vec<u8>,
-    /// Of one attempt; 10 s without one.
+    /// The timeout per attempt. The default is 10 s.
     pub timeout: Duration,
-    /// At most; 1 without a number.
+    /// The maximum number of attempts. The default is 1.
     pub attempts: i32,
 }
 
-/// What came of a request: after all attempts there is always one.
+/// The outcome of a request. Every request gets one after its last attempt.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Response {
-    /// What was sent along with the request.
+    /// The payload that was passed with the request.
     pub payload: Vec<u8>,
-    /// Of HTTP.
+    /// The HTTP status.
     pub status: i32,
-    /// By their names.
+    /// The headers.
     pub headers: BTreeMap<String, String>,
-    /// What came.
+    /// The response body.
     pub body: Vec<u8>,
-    /// Why there is no good answer; empty if the server gave one.
+    /// Why the request failed. It is empty on success.
     pub error: String,
 }
 
-/// Requests of one kind, whose answers go to the function of that name below `#[weir::answer(...)]`. A request is made
-/// while the function goes on with other messages, again after a crash, with the same Idempotency-Key; what the handler
-/// of its answer does happens once.
+/// Asynchronous HTTP requests. Responses go to the `#[weir::answer(...)]` function with the same name. After a
+/// crash, a request is repeated with the same Idempotency-Key, and the handler's effects happen exactly once.
 pub struct Http {
     name: &'static str,
     now: Now,
 }
 
 impl Http {
-    /// Asks for a call. The payload comes back with the answer.
+    /// Starts a request. The payload is returned with the response.
     pub fn send(&mut self, r: &Request, payload: &[u8]) {
         let mut headers = String::new();
         r.headers.write(&mut headers);

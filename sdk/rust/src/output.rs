@@ -12,17 +12,17 @@ use crate::function::{Function, Live, Opening, Options, Param, Role};
 use crate::row::{Members, Row};
 use crate::time::Timestamp;
 
-/// What a row does to a changelog.
+/// The kind of a changelog row.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Kind {
     /// A row that is new: +I.
     #[default]
     Insert,
-    /// The row that the next one replaces: -U.
+    /// The old value of an updated row: -U.
     UpdateBefore,
-    /// The row in its place: +U.
+    /// The new value of an updated row: +U.
     UpdateAfter,
-    /// A row that is no more: -D.
+    /// A deleted row: -D.
     Delete,
 }
 
@@ -36,7 +36,7 @@ impl Kind {
         }
     }
 
-    /// Whether the row takes an earlier one back.
+    /// Whether the row retracts an earlier row.
     pub fn retracts(self) -> bool {
         matches!(self, Self::UpdateBefore | Self::Delete)
     }
@@ -126,7 +126,8 @@ impl<B: Members> Live for Port<B> {
     }
 }
 
-/// Where a handler puts rows: the parameter `out` is the main output, any other a side output of its name.
+/// An output of a function. The parameter `out` is the main output, and any other is a side output with the
+/// parameter's name.
 #[repr(transparent)]
 pub struct Output<R: Row> {
     port: Port<R::Build>,
@@ -134,20 +135,20 @@ pub struct Output<R: Row> {
 }
 
 impl<R: Row> Output<R> {
-    /// Puts a row out, with the event time of the row or timer at hand.
+    /// Emits a row with the event time of the current row or timer.
     #[inline(always)]
     pub fn emit(&mut self, row: R::Of<'_>) {
         self.port.push(row);
     }
 
-    /// Puts a row out with an event time of its own. One before the watermark is late for whoever reads it.
+    /// Emits a row with the given event time. If that time is before the watermark, the row is late downstream.
     pub fn emit_at(&mut self, at: Timestamp, row: R::Of<'_>) {
         self.port.times.push((self.port.causes.len(), at.micros()));
         self.port.push(row);
         self.forget();
     }
 
-    /// Puts a row of a changelog out, for a function with `#[weir::function(changelog)]`.
+    /// Emits a changelog row. It requires `#[weir::function(changelog)]`.
     pub fn emit_kind(&mut self, kind: Kind, row: R::Of<'_>) {
         if kind != Kind::Insert {
             self.port.kinds.push((self.port.causes.len(), kind));
@@ -180,8 +181,8 @@ impl<R: Row> Param for Output<R> {
     }
 }
 
-/// What a handler may return: nothing, a row of the main output, an `Option` or a `Vec` of one, and a [`crate::Result`]
-/// of any of these.
+/// The return types of a handler: `()`, a row of the main output, an `Option` or `Vec` of rows, or a
+/// [`crate::Result`] of any of these.
 #[diagnostic::on_unimplemented(
     message = "a handler cannot return `{Self}`",
     note = "it returns nothing, a row, an Option or a Vec of one, or a weir::Result of any of these"
@@ -291,7 +292,7 @@ pub fn give<A: Answer>(answer: A, to: &mut Port<A::Rows>, now: Now) {
     answer.give(to);
 }
 
-/// What a function gives to queries: a value, or a [`crate::Result`] of one.
+/// The return types of a SQL function: a value, or a [`crate::Result`] of one.
 pub trait Gives {
     #[doc(hidden)]
     type Value;

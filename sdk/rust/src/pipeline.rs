@@ -31,7 +31,7 @@ pub struct Pipeline {
     sinks: Vec<(String, Stream, Sink)>,
 }
 
-/// What rows come out of: a source, or an output of an operator.
+/// A source or an output of an operator.
 #[derive(Clone, Debug)]
 pub struct Stream {
     from: String,
@@ -45,7 +45,7 @@ impl Stream {
         Self { from: format!("{}.{name}", self.from), broadcast: false }
     }
 
-    /// Says that every task of the function knows its rows, for those who read the pipeline: the function declares it by
+    /// Marks the stream as a broadcast input, for readers of the pipeline. The function must declare it with
     /// `#[weir::broadcast]`.
     #[must_use]
     pub fn broadcast(&self) -> Self {
@@ -53,7 +53,7 @@ impl Stream {
     }
 }
 
-/// Where rows come from.
+/// An input of the pipeline.
 pub struct Source {
     topic: String,
     format: String,
@@ -62,7 +62,7 @@ pub struct Source {
 }
 
 impl Source {
-    /// The records of a topic, in JSON, as rows of that type.
+    /// Reads JSON records from a topic as rows of the given type.
     #[must_use]
     pub fn of<R: Row>(topic: &str) -> Self {
         let mut columns = String::new();
@@ -70,14 +70,14 @@ impl Source {
         Self { topic: topic.to_owned(), format: "json".to_owned(), columns, event_time: None }
     }
 
-    /// Reads another format than JSON, as pipeline files name it.
+    /// Sets the format, with the same names as in pipeline files.
     #[must_use]
     pub fn format(mut self, name: &str) -> Self {
         name.clone_into(&mut self.format);
         self
     }
 
-    /// The column with the event time, and how late rows may be.
+    /// Sets the event-time column and the watermark delay.
     #[must_use]
     pub fn event_time(mut self, column: &str, lateness: Duration) -> Self {
         self.event_time = Some((column.to_owned(), lateness));
@@ -97,7 +97,7 @@ impl Source {
     }
 }
 
-/// Where rows go.
+/// An output of the pipeline.
 pub struct Sink {
     topic: String,
     format: String,
@@ -106,27 +106,27 @@ pub struct Sink {
 }
 
 impl Sink {
-    /// A topic, whose records are JSON, each written once.
+    /// Writes JSON records to a topic, exactly once.
     #[must_use]
     pub fn to(topic: &str) -> Self {
         Self { topic: topic.to_owned(), format: "json".to_owned(), key: String::new(), guarantee: "exactly_once" }
     }
 
-    /// Writes another format than JSON, as pipeline files name it.
+    /// Sets the format, with the same names as in pipeline files.
     #[must_use]
     pub fn format(mut self, name: &str) -> Self {
         name.clone_into(&mut self.format);
         self
     }
 
-    /// The column that is the records' key.
+    /// Sets the column that is the record key.
     #[must_use]
     pub fn key(mut self, column: &str) -> Self {
         column.clone_into(&mut self.key);
         self
     }
 
-    /// Writes rows at once, some twice after a crash.
+    /// Writes rows immediately. Some may be duplicated after a crash.
     #[must_use]
     pub fn at_least_once(mut self) -> Self {
         self.guarantee = "at_least_once";
@@ -161,7 +161,7 @@ impl Operator {
 }
 
 impl Pipeline {
-    /// How many tasks each stage has.
+    /// Sets the number of tasks per stage.
     pub fn parallelism(&mut self, tasks: u32) {
         self.parallelism = tasks;
     }
@@ -177,7 +177,7 @@ impl Pipeline {
         self.apply_as(function, function, "", inputs)
     }
 
-    /// The same under a name of its own, and with a configuration in JSON; "" for none.
+    /// Runs a function as a named operator, with a JSON configuration that can be empty.
     pub fn apply_as(
         &mut self,
         name: &str,
@@ -188,7 +188,7 @@ impl Pipeline {
         self.add(name, ("function", function.to_owned()), config, inputs)
     }
 
-    /// Adds an operator of Weir's own, such as `project` or `window`, with its configuration in JSON.
+    /// Adds a native operator, such as `project` or `window`, with its configuration in JSON.
     pub fn operator(
         &mut self,
         name: &str,

@@ -12,12 +12,12 @@ use crate::function::{self, Function, Live, Opening, Options, Param, Role};
 use crate::manifest;
 use crate::stored::{Fields, Misfit, Reader, Stored};
 
-/// What is kept for a key: a struct with `#[derive(Default, weir::State)]`. A handler takes it by `&mut`, and changes it;
-/// what a new key begins with is its default, and a key whose state is the default is not stored. With
-/// `&mut Option<...>` a handler tells no state from a default one.
+/// Keyed state: a struct with `#[derive(Default, weir::State)]` that a handler takes by `&mut`. A new key starts
+/// with the default value, which is not stored. Use `&mut Option<...>` to distinguish missing state from the
+/// default.
 ///
-/// Fields are stored by their names: add, drop and move them, and keep the stored name of one that you rename by
-/// `#[weir(name = "...")]`. `#[weir(id = 3)]` gives a field an id instead, which keeps its meaning under any name.
+/// Fields are stored by name, so you can add, remove and reorder them. To rename a field, keep its stored name with
+/// `#[weir(name = "...")]`, or give it a permanent ID with `#[weir(id = 3)]`.
 #[diagnostic::on_unimplemented(message = "`{Self}` is no state", note = "derive it: #[derive(Default, weir::State)]")]
 pub trait State: Fields + Default {}
 

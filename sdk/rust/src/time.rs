@@ -15,7 +15,7 @@ use crate::stored::{Misfit, Reader, Stored, stored_as};
 const SECOND: i64 = 1_000_000;
 const DAY: i64 = 86_400 * SECOND;
 
-/// A moment in UTC, in microseconds: a column of the type `timestamp`.
+/// An instant in UTC with microsecond precision, for a column of type `timestamp`.
 ///
 /// ```
 /// let nine: weir::Timestamp = "2026-01-05T09:00:00Z".parse().unwrap();
@@ -25,22 +25,22 @@ const DAY: i64 = 86_400 * SECOND;
 pub struct Timestamp(i64);
 
 impl Timestamp {
-    /// So many microseconds after the beginning of 1970, or before it.
+    /// Creates a timestamp from microseconds since the Unix epoch.
     pub const fn from_micros(us: i64) -> Self {
         Self(us)
     }
 
-    /// Microseconds since the beginning of 1970.
+    /// Microseconds since the Unix epoch.
     pub const fn micros(self) -> i64 {
         self.0
     }
 
-    /// How long it is after another moment; nothing if it is before it.
+    /// The time elapsed since another instant, or zero if that instant is later.
     pub fn since(self, other: Self) -> Duration {
         Duration::from_micros(u64::try_from(self.0.saturating_sub(other.0)).unwrap_or(0))
     }
 
-    /// Its day in UTC.
+    /// The date in UTC.
     pub fn date(self) -> Date {
         Date(self.0.div_euclid(DAY) as i32)
     }
@@ -94,7 +94,7 @@ impl fmt::Display for Timestamp {
     }
 }
 
-/// What cannot be read as a time or a day.
+/// The error for an invalid timestamp or date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NoTime;
 
@@ -144,22 +144,22 @@ impl FromStr for Timestamp {
     }
 }
 
-/// A day: a column of the type `date32`.
+/// A date, for a column of type `date32`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Date(i32);
 
 impl Date {
-    /// So many days after 1 January 1970, or before it.
+    /// Creates a date from days since January 1, 1970.
     pub const fn from_days(days: i32) -> Self {
         Self(days)
     }
 
-    /// Days since 1 January 1970.
+    /// Days since January 1, 1970.
     pub const fn days(self) -> i32 {
         self.0
     }
 
-    /// Its beginning in UTC.
+    /// The start of the day in UTC.
     pub fn start(self) -> Timestamp {
         Timestamp(i64::from(self.0) * DAY)
     }

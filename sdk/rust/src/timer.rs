@@ -92,7 +92,7 @@ macro_rules! timers {
         pub struct $name(Clock);
 
         impl $name {
-            /// Sets the timer for the key at hand. One whose time has passed fires in a later call.
+            /// Sets the timer for the current key. If the time has already passed, the timer fires in a later call.
             pub fn set(&mut self, at: Timestamp) {
                 self.0.change($kind, abi::TIMER_OP_SET, at);
             }

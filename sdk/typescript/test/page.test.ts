@@ -37,6 +37,7 @@ test("the page holds what it promises", { skip, timeout: 600_000 }, async () => 
     WEIR_SERVER: `http://127.0.0.1:${port}`,
     npm_config_prefix: work, // where --global puts things
     npm_config_offline: "true",
+    WEIR_NO_DOWNLOAD: "1",
     NODE_TEST_CONTEXT: undefined, // npm test is a run of its own
   }
   let cwd = work
@@ -48,8 +49,7 @@ test("the page holds what it promises", { skip, timeout: 600_000 }, async () => 
   const next = () => steps.shift() ?? ""
 
   assert.match(next(), /^CGO_ENABLED=0 go install /) // bin/weir is what that brings
-  assert.match(steps[0] ?? "", /^npm install --global /)
-  sh(next())
+  sh("npm install --global DIR/sdk/typescript") // provides the runtime, so that the test does not build it
   assert.match(steps[0] ?? "", /^weir init /)
   sh(next())
   assert.equal(next(), "cd clicks")

@@ -10,8 +10,8 @@ use crate::message::{self, Address, Message, Received, Request, Response, Sent};
 use super::Harness;
 use super::value::Value;
 
-/// Runs all functions with an address: what they send each other arrives, what they send later waits for
-/// [`App::advance`], and what goes out is collected. Messages of different senders come in any order.
+/// Runs all stateful functions together. It delivers their messages, holds delayed messages until [`App::advance`],
+/// and collects their output. Messages from different senders arrive in any order.
 ///
 /// ```
 /// use std::time::Duration;
@@ -53,14 +53,14 @@ struct Delayed {
     post: Post,
 }
 
-/// A request over HTTP that waits for its answer.
+/// A pending HTTP request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Asked {
-    /// Who asks.
+    /// The address that sent it.
     pub from: Address,
-    /// What for.
+    /// The request.
     pub request: Request,
-    /// What comes back with the answer.
+    /// The payload that is returned with the response.
     pub payload: Vec<u8>,
     name: String,
     number: u64,
@@ -75,7 +75,7 @@ impl Default for App {
 }
 
 impl App {
-    /// Opens every function of the crate that has an address.
+    /// Opens every stateful function of the crate.
     ///
     /// # Panics
     /// If there is none.
@@ -96,12 +96,12 @@ impl App {
         self.functions.get_mut(kind).unwrap_or_else(|| panic!("there is no function {kind}"))
     }
 
-    /// Sends a message from outside, and lets everything happen that comes of it now.
+    /// Sends an external message and delivers all messages that result from it.
     pub fn deliver<M: Message>(&mut self, to: &Address, m: &M) {
         self.post(None, to, m);
     }
 
-    /// Sends a message with a sender, to whom the function can reply.
+    /// Sends a message with a sender that the function can reply to.
     pub fn deliver_from<M: Message>(&mut self, from: &Address, to: &Address, m: &M) {
         self.post(Some(from.clone()), to, m);
     }
@@ -113,7 +113,7 @@ impl App {
         self.settle();
     }
 
-    /// Moves the clock, and delivers what has waited for it.
+    /// Advances the clock and delivers the delayed messages that are due.
     pub fn advance(&mut self, by: Duration) {
         let until = self.now + by;
         while let Some(i) =
@@ -133,19 +133,19 @@ impl App {
         self.functions.values_mut().for_each(|h| h.advance_clock(by));
     }
 
-    /// What was given to an egress so far, with its keys.
+    /// The keys and values that were sent to an egress.
     pub fn egress<M: Message>(&mut self, name: &str) -> Vec<(String, M)> {
         let of = self.given.iter().filter(|(egress, ..)| egress == name);
         of.map(|(_, key, typename, value)| (key.clone(), read(typename, Some(value)))).collect()
     }
 
-    /// What was sent to an address for which the crate has no function, such as replies.
+    /// The messages to an address that the crate does not define, such as replies.
     pub fn received<M: Message>(&mut self, at: &Address) -> Vec<M> {
         let of = self.outside.iter().filter(|p| p.to == *at);
         of.map(|p| read(&p.typename, p.value.as_deref())).collect()
     }
 
-    /// The requests that wait for their answers.
+    /// The pending HTTP requests.
     pub fn requests(&self) -> Vec<Asked> {
         self.asked.clone()
     }

@@ -34,7 +34,7 @@ use desk::Entries;
 pub use value::Keys;
 use value::{Type, Value, types};
 
-/// Sets the seed of every harness, to run a failed test again.
+/// The environment variable that sets the seed of every harness, to reproduce a failed test.
 pub const SEED: &str = "WEIR_SEED";
 
 const START: &str = "2026-01-01T00:00:00Z";
@@ -44,8 +44,8 @@ const MOST_ROUNDS: usize = 1_000_000;
 
 /// Runs one function.
 ///
-/// Rows that are sent reach it at the next look at a result, or when time moves. If rows fail and a test does not look
-/// at [`Harness::failures`], it fails with the reason of the first.
+/// Rows that you send are processed when you read a result or advance time. If a row fails and the test does not
+/// call [`Harness::failures`], the test fails with that row's error.
 pub struct Harness {
     function: &'static Function,
     inputs: Vec<Vec<Type>>,
@@ -78,20 +78,20 @@ pub struct Harness {
 /// A row or a timer that failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// Why, with file and line.
+    /// The error, with its file and line.
     pub text: String,
     /// Whether it panicked.
     pub panicked: bool,
 }
 
-/// A row of an output with what comes along.
+/// An output row with its metadata.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Emitted<R> {
     /// The row itself.
     pub row: R,
     /// Its event time.
     pub time: Option<Timestamp>,
-    /// What it does to its changelog.
+    /// Its changelog kind.
     pub kind: Kind,
 }
 
@@ -195,35 +195,35 @@ impl Harness {
         }
     }
 
-    /// Opens it with a configuration, in JSON.
+    /// Sets the function's configuration, in JSON.
     #[must_use]
     pub fn config(mut self, json: &str) -> Self {
         json.clone_into(&mut self.config);
         self
     }
 
-    /// Opens it with a file.
+    /// Adds an asset.
     #[must_use]
     pub fn asset(mut self, name: &str, bytes: &[u8]) -> Self {
         self.assets.push((name.to_owned(), bytes.to_vec()));
         self
     }
 
-    /// Names the column of the type `timestamp` that is the event time of rows.
+    /// Sets the event-time column, which must be a `timestamp`.
     #[must_use]
     pub fn event_time(mut self, column: &str) -> Self {
         self.event_time = Some(column.to_owned());
         self
     }
 
-    /// Lets the watermark follow the newest event time at a distance, at moments by chance, as a source does it.
+    /// Generates watermarks like a source: they trail the newest event time and advance at random points.
     #[must_use]
     pub fn lateness(mut self, most: Duration) -> Self {
         self.lateness = Some(most.as_micros() as i64);
         self
     }
 
-    /// Leaves nothing to chance: one call for all rows that were sent, on one instance.
+    /// Disables randomization. All rows that were sent go to one call on one instance.
     #[must_use]
     pub fn settled(mut self) -> Self {
         self.settled = true;
@@ -254,10 +254,10 @@ impl Harness {
         self.queue(input, rows, Some(at.micros()), Kind::Insert);
     }
 
-    /// Sends rows of a changelog.
+    /// Sends changelog rows.
     ///
     /// # Panics
-    /// If the function does not read such.
+    /// If the function does not accept a changelog.
     pub fn send_kind<R: Row>(&mut self, kind: Kind, rows: impl IntoIterator<Item = R>) {
         assert!(self.function.requires.contains("changelog"), "it reads plain rows only: #[weir::function(changelog)]");
         let input = self.input::<R>();
@@ -294,10 +294,10 @@ impl Harness {
         }
     }
 
-    /// Moves the event time, and fires the timers that are due.
+    /// Advances event time and fires the timers that are due.
     ///
     /// # Panics
-    /// If it would go back.
+    /// If the time is before the current watermark.
     pub fn advance(&mut self, to: Timestamp) {
         self.flush();
         assert!(
@@ -309,26 +309,26 @@ impl Harness {
         self.fire();
     }
 
-    /// Moves the clock, and fires the timers that are due.
+    /// Advances processing time and fires the timers that are due.
     pub fn advance_clock(&mut self, by: Duration) {
         self.flush();
         self.clock += by.as_micros() as i64;
         self.fire();
     }
 
-    /// Ends the input: event time goes to its end, and all its timers fire.
+    /// Ends the input and fires all event-time timers.
     pub fn finish(&mut self) {
         self.flush();
         self.watermark = i64::MAX;
         self.fire();
     }
 
-    /// The rows that an output has had so far.
+    /// The rows that an output has received.
     pub fn rows<R: Row>(&mut self, output: &str) -> Vec<R::Of<'static>> {
         self.emitted::<R>(output).into_iter().map(|e| e.row).collect()
     }
 
-    /// The same with their times and kinds.
+    /// The rows of an output with their times and kinds.
     ///
     /// # Panics
     /// If there is no such output, or it has other columns.
@@ -385,7 +385,7 @@ impl Harness {
         self.keys.get(&values)
     }
 
-    /// What has failed so far. A test that never looks at it fails if anything has.
+    /// The failures so far. If a test has failures and never calls this method, the test fails.
     pub fn failures(&mut self) -> &[Failure] {
         self.flush();
         self.asked.set(true);
