@@ -28,12 +28,12 @@
 //! assert_eq!(h.rows::<Out>("out")[1], Out { user: "ann".into(), visits: 2 });
 //! ```
 //!
-//! The first parameter of a handler is the row. What else it wants it names by a parameter, by reference: state, timers,
-//! outputs, its configuration ([`Param`] lists them). What it returns goes to the main output ([`Answer`]).
+//! The first parameter of a handler is the row. The other parameters are references to its state, timers, outputs and
+//! configuration (see [`Param`]). The return value goes to the main output (see [`Answer`]).
 //!
-//! A panic, or an error that is returned, fails its row alone: nothing of what the handler did for it happens, and the
-//! reason names the line. Nothing survives a call but state and timers: the host may replace the instance between any
-//! two, so a `static` is a cache at most.
+//! A panic or a returned error fails only the current row: the handler's effects are undone, and the reason names the
+//! source line. Only state and timers survive a call. The host can replace the instance between any two calls, so use
+//! a `static` only as a cache.
 
 extern crate self as weir;
 
