@@ -24,7 +24,7 @@ func Suggest(got string, allowed []string) string {
 	sorted := slices.Sorted(slices.Values(allowed))
 	const most = 12
 	if len(sorted) > most {
-		return fmt.Sprintf("there are %s and %d more", strings.Join(sorted[:most], ", "), len(sorted)-most)
+		return fmt.Sprintf("available: %s and %d more", strings.Join(sorted[:most], ", "), len(sorted)-most)
 	}
-	return "there are " + strings.Join(sorted, ", ")
+	return "available: " + strings.Join(sorted, ", ")
 }

@@ -44,7 +44,7 @@ func (o *Options) Check() error {
 		}
 	}
 	if !(o.Share >= 0 && o.Share <= 1) {
-		return fmt.Errorf("a share of %v: it is from 0 to 1", o.Share)
+		return fmt.Errorf("invalid sample rate %v: must be between 0 and 1", o.Share)
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func (t *Tracer) run(ctx context.Context) {
 		t.waiting, t.dropped = nil, 0
 		t.mu.Unlock()
 		if dropped > 0 {
-			t.options.Log.Warn("spans of traces came faster than they are sent, and are missing", "spans", dropped)
+			t.options.Log.Warn("trace spans were dropped because the export queue is full", "spans", dropped)
 		}
 		if len(spans) == 0 {
 			continue
@@ -204,9 +204,9 @@ func (c *client) send(spans []*Span, log *slog.Logger) {
 	err := c.Send(ctx, request(c.Resource, spans))
 	switch {
 	case err != nil && !c.down:
-		log.Warn("traces are not taken; new ones are tried again", "target", c.Name, "error", err)
+		log.Warn("trace export failed; exporting continues with new spans", "target", c.Name, "error", err)
 	case err == nil && c.down:
-		log.Info("traces are taken again", "target", c.Name)
+		log.Info("trace export recovered", "target", c.Name)
 	}
 	c.down = err != nil
 }

@@ -10,7 +10,7 @@ import (
 const (
 	NotADateTime Problem = "is not a date and time like 2006-01-02T15:04:05"
 	NotAClock    Problem = "is not a time of day like 15:04:05"
-	HasZone      Problem = "has an offset, which a datetime has no place for: declare the column timestamp"
+	HasZone      Problem = "has an offset, which a datetime column cannot store: declare the column as timestamp"
 )
 
 // ParseLocal reads a value of the kinds datetime and time, in microseconds.

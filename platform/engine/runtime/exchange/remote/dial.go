@@ -33,7 +33,7 @@ func (d *Dialer) Dial(ctx context.Context, address string, to uint64, a Attempt)
 		select {
 		case <-time.After(RetryEvery):
 		case <-ctx.Done():
-			return nil, fmt.Errorf("exchange of %s with worker of epoch %d: %w; the last try: %w", a, to, context.Cause(ctx), err)
+			return nil, fmt.Errorf("exchange of %s with worker of epoch %d: %w; last attempt: %w", a, to, context.Cause(ctx), err)
 		}
 	}
 }
@@ -72,7 +72,7 @@ func (d *Dialer) dial(ctx context.Context, address string, to uint64, a Attempt)
 		case statusOtherWorker:
 			return nil, fmt.Errorf("%w: %w", ErrOtherWorker, err)
 		case http.StatusUpgradeRequired:
-			return nil, fmt.Errorf("%w: this one speaks %s: %w", ErrOtherVersion, Protocol, err)
+			return nil, fmt.Errorf("%w: this worker supports %s: %w", ErrOtherVersion, Protocol, err)
 		}
 	}
 	if err != nil {

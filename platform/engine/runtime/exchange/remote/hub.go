@@ -183,7 +183,7 @@ func (h *Hub) handshake(r *http.Request) (from uint64, a Attempt, refused *refus
 	number := func(name string) uint64 {
 		n, err := strconv.ParseUint(r.Header.Get(name), 10, 64)
 		if err != nil && refused == nil {
-			refused = &refusal{http.StatusBadRequest, fmt.Sprintf("header %s: %q is no number", name, r.Header.Get(name))}
+			refused = &refusal{http.StatusBadRequest, fmt.Sprintf("header %s: invalid number %q", name, r.Header.Get(name))}
 		}
 		return n
 	}
@@ -191,7 +191,7 @@ func (h *Hub) handshake(r *http.Request) (from uint64, a Attempt, refused *refus
 	from = number(headerFrom)
 	a = Attempt{UID: r.Header.Get(headerPipeline), Attempt: number(headerAttempt)}
 	if self := h.options.Self(); refused == nil && to != self {
-		refused = &refusal{statusOtherWorker, fmt.Sprintf("here is the worker of epoch %d, not %d", self, to)}
+		refused = &refusal{statusOtherWorker, fmt.Sprintf("this worker has epoch %d, expected %d", self, to)}
 	}
 	return from, a, refused
 }
@@ -216,13 +216,13 @@ func (h *Hub) await(ctx context.Context, id Attempt) (*attempt, *refusal) {
 		switch {
 		case h.closed:
 			h.mu.Unlock()
-			return nil, &refusal{statusNotYet, "this worker is going"}
+			return nil, &refusal{statusNotYet, "this worker is shutting down"}
 		case id.Attempt <= newest:
 			h.mu.Unlock()
-			return nil, &refusal{statusSuperseded, fmt.Sprintf("attempt %d of pipeline %s is over: %d was the last here", id.Attempt, id.UID, newest)}
+			return nil, &refusal{statusSuperseded, fmt.Sprintf("attempt %d of pipeline %s is stale: this worker has seen attempt %d", id.Attempt, id.UID, newest)}
 		case full || ctx.Err() != nil:
 			h.mu.Unlock()
-			return nil, &refusal{statusNotYet, fmt.Sprintf("attempt %d of pipeline %s has not begun here", id.Attempt, id.UID)}
+			return nil, &refusal{statusNotYet, fmt.Sprintf("attempt %d of pipeline %s has not started on this worker", id.Attempt, id.UID)}
 		}
 		h.waiting++
 		h.mu.Unlock()
@@ -270,7 +270,7 @@ func lost(err error) error {
 	}
 	var timeout net.Error
 	if errors.As(err, &timeout) && timeout.Timeout() {
-		return fmt.Errorf("%w: silent for %s", ErrLost, time.Duration(DeadAfter))
+		return fmt.Errorf("%w: no data received for %s", ErrLost, time.Duration(DeadAfter))
 	}
 	return fmt.Errorf("%w: %w", ErrLost, err)
 }

@@ -83,7 +83,7 @@ func (in *intake) read() error {
 		case frame.ExchangeBatch, frame.ExchangeWatermark, frame.ExchangeBarrier, frame.ExchangeEnd:
 			err = in.onElement(fr, &h)
 		default:
-			err = fmt.Errorf("%w: kind %d from a sender", ErrProtocol, h.Kind)
+			err = fmt.Errorf("%w: unexpected message kind %d from the sender", ErrProtocol, h.Kind)
 		}
 		if err != nil {
 			return err
@@ -106,11 +106,11 @@ func (in *intake) onOpen(fr *frames, h *frame.ExchangeHeader) error {
 	case h.Attempt != a.id.Attempt:
 		return fmt.Errorf("%w: attempt %d on a connection of %s", ErrProtocol, h.Attempt, a.id)
 	case int(h.Channel) != len(in.feeds) || len(in.feeds) >= MaxChannels:
-		return fmt.Errorf("%w: channel %d is opened after %d others", ErrProtocol, h.Channel, len(in.feeds))
+		return fmt.Errorf("%w: channel %d opened out of order, after %d channels", ErrProtocol, h.Channel, len(in.feeds))
 	case !known:
-		return fmt.Errorf("%w: no channel %s comes from another worker here", ErrProtocol, o.channel)
+		return fmt.Errorf("%w: unknown remote channel %s", ErrProtocol, o.channel)
 	case o.fingerprint != inlet.Schema.Fingerprint():
-		return fmt.Errorf("%w: channel %s has columns %s (%016x) here, the sender's are %016x", ErrProtocol, o.channel, inlet.Schema, inlet.Schema.Fingerprint(), o.fingerprint)
+		return fmt.Errorf("%w: channel %s has columns %s (%016x) on this worker, but %016x on the sender", ErrProtocol, o.channel, inlet.Schema, inlet.Schema.Fingerprint(), o.fingerprint)
 	}
 	if !a.take(o.channel) {
 		return fmt.Errorf("%w: channel %s is opened twice", ErrProtocol, o.channel)
@@ -139,9 +139,9 @@ func (in *intake) onElement(fr *frames, h *frame.ExchangeHeader) error {
 	case h.Attempt != in.attempt.id.Attempt:
 		return fmt.Errorf("%w: attempt %d on a connection of %s", ErrProtocol, h.Attempt, in.attempt.id)
 	case f.ended:
-		return fmt.Errorf("%w: channel %s goes on after its end", ErrProtocol, f.name)
+		return fmt.Errorf("%w: channel %s received data after its end", ErrProtocol, f.name)
 	case h.Sequence != f.sequence:
-		return fmt.Errorf("%w: channel %s is at element %d, got %d", ErrProtocol, f.name, f.sequence, h.Sequence)
+		return fmt.Errorf("%w: channel %s expected element %d, got %d", ErrProtocol, f.name, f.sequence, h.Sequence)
 	case !room:
 		return fmt.Errorf("%w: channel %s sends without credit", ErrProtocol, f.name)
 	}
@@ -168,7 +168,7 @@ func (f *feed) element(fr *frames, h *frame.ExchangeHeader) (element.Element, er
 	switch h.Kind {
 	case frame.ExchangeWatermark:
 		if h.Rows > int(element.Finished) {
-			return element.Element{}, fmt.Errorf("%w: status %d of a watermark", ErrProtocol, h.Rows)
+			return element.Element{}, fmt.Errorf("%w: invalid watermark status %d", ErrProtocol, h.Rows)
 		}
 		return element.Element{Kind: element.KindWatermark, Watermark: element.Watermark{Time: h.Value, Status: element.Status(h.Rows)}}, nil
 	case frame.ExchangeBarrier:

@@ -14,7 +14,7 @@ import (
 )
 
 // errClosed is the end of a link that its own side has closed.
-var errClosed = fmt.Errorf("%w: closed here", ErrLost)
+var errClosed = fmt.Errorf("%w: closed by this worker", ErrLost)
 
 // Link is the sending end of a connection to another worker.
 type Link struct {
@@ -240,7 +240,7 @@ func (l *Link) onFrame(fr *frames, h *frame.ExchangeHeader) error {
 		if err != nil {
 			return err
 		}
-		return fmt.Errorf("%w: the receiver says: %q", ErrProtocol, text)
+		return fmt.Errorf("%w: the receiver reported: %q", ErrProtocol, text)
 	}
-	return fmt.Errorf("%w: kind %d from a receiver", ErrProtocol, h.Kind)
+	return fmt.Errorf("%w: unexpected message kind %d from the receiver", ErrProtocol, h.Kind)
 }

@@ -42,7 +42,7 @@ func (o *Outlet) Send(ctx context.Context, e element.Element) error {
 		if e.Batch != nil {
 			e.Batch.Release()
 		}
-		return fmt.Errorf("send on channel %s: it has ended", o.name)
+		return fmt.Errorf("send on channel %s: channel has ended", o.name)
 	}
 	h := frame.ExchangeHeader{}
 	switch e.Kind {
@@ -97,7 +97,7 @@ func (o *Outlet) batch(ctx context.Context, b *batch.Batch) error {
 		return o.pieces(ctx, b)
 	}
 	if size > abi.ExchangeHeaderSize+abi.MaxExchangeBytes {
-		return fmt.Errorf("send on channel %s: a row of %d bytes, the limit is %d", o.name, size, abi.MaxExchangeBytes)
+		return fmt.Errorf("send on channel %s: row of %d bytes exceeds the limit of %d", o.name, size, abi.MaxExchangeBytes)
 	}
 	if err := o.acquire(ctx, size); err != nil {
 		return err
@@ -164,7 +164,7 @@ func (o *Outlet) credit(elements int, bytes int64) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if elements > o.out.elements || bytes < 0 || bytes > int64(o.out.bytes) {
-		return fmt.Errorf("%w: credit of %d elements and %d bytes on channel %s, which has %d and %d on the way", ErrProtocol, elements, bytes, o.name, o.out.elements, o.out.bytes)
+		return fmt.Errorf("%w: credit of %d elements and %d bytes on channel %s, which has only %d and %d in flight", ErrProtocol, elements, bytes, o.name, o.out.elements, o.out.bytes)
 	}
 	o.out.elements -= elements
 	o.out.bytes -= int(bytes)

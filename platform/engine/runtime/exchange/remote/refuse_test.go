@@ -88,14 +88,14 @@ func TestWhatBreaksTheProtocolIsRefusedByName(t *testing.T) {
 		{"a short opening", [][]byte{raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeOpen }), make([]byte, 8))}, "an opening of 8 bytes"},
 		{"a long opening", [][]byte{raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeOpen }), make([]byte, 800))}, "the limit is 24"},
 		{"a lost element", [][]byte{open, markFrame(1)}, "is at element 0, got 1"},
-		{"a doubled element", [][]byte{open, markFrame(0), markFrame(0)}, "is at element 1, got 0"},
+		{"a doubled element", [][]byte{open, markFrame(0), markFrame(0)}, "expected element 1, got 0"},
 		{"another attempt", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Attempt++ }), nil)}, "attempt 4"},
 		{"an unknown status", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Rows = 3 }), nil)}, "status 3"},
-		{"a credit", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeCredit }), nil)}, "kind 5 from a sender"},
-		{"more than the end", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeEnd }), nil), markFrame(1)}, "goes on after its end"},
+		{"a credit", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeCredit }), nil)}, "unexpected message kind 5 from the sender"},
+		{"more than the end", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeEnd }), nil), markFrame(1)}, "received data after its end"},
 		{"more elements than credits", [][]byte{open, overdrawn}, "without credit"},
 		{"more bytes than the window", [][]byte{open, markFrame(0), large.AppendTo(nil)}, "without credit"},
-		{"a short barrier", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeBarrier }), make([]byte, 4))}, "a barrier of 4 bytes"},
+		{"a short barrier", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeBarrier }), make([]byte, 4))}, "invalid barrier of 4 bytes"},
 		{"a damaged block", [][]byte{open, damaged}, "9 nodes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -284,7 +284,7 @@ func TestAWorkerWithoutAVersionInCommonIsRefusedAtOnceAndSaysWhoIsToBeUpgraded(t
 	go func() { _ = other.Serve(l) }()
 	defer other.Close()
 	_, err = NewDialer(options(sender, nil)).Dial(t.Context(), l.Addr().String(), receiver, job)
-	if !errors.Is(err, ErrOtherVersion) || !strings.Contains(err.Error(), "speaks weir-exchange-9 only") || !strings.Contains(err.Error(), "this one speaks "+Protocol) {
+	if !errors.Is(err, ErrOtherVersion) || !strings.Contains(err.Error(), "speaks weir-exchange-9 only") || !strings.Contains(err.Error(), "this worker supports "+Protocol) {
 		t.Errorf("%v", err)
 	}
 }

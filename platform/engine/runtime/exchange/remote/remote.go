@@ -90,11 +90,11 @@ var (
 	// ErrLost says that a connection broke, and what was on it is lost: the attempt has to end.
 	ErrLost = errors.New("connection to another worker lost")
 	// ErrSuperseded says that the attempt is over at the receiver, for good.
-	ErrSuperseded = errors.New("a newer attempt has begun")
+	ErrSuperseded = errors.New("a newer attempt has started")
 	// ErrOtherWorker says that the address is another worker's by now, for good.
 	ErrOtherWorker = errors.New("the address belongs to another worker")
 	// ErrOtherVersion says that the workers have no version of the exchange in common.
-	ErrOtherVersion = errors.New("the other worker speaks another version of the exchange: upgrade the older of the two")
+	ErrOtherVersion = errors.New("the other worker uses an incompatible exchange protocol: upgrade the older worker")
 	// ErrProtocol is wrapped by every refusal of what the other end said.
 	ErrProtocol = errors.New("exchange protocol violated")
 )
