@@ -46,7 +46,7 @@ type grouped[R any] struct {
 func AggregateFunction[A, Acc, R any](name string, a Accumulator[A, Acc, R], opts ...FunctionOption) *Function {
 	f := Process(name, opts...)
 	if a.Add == nil || a.Result == nil {
-		f.fn.Fail(errors.New("an accumulator has Add and Result"))
+		f.fn.Fail(errors.New("an accumulator requires Add and Result"))
 	}
 	h := &grouping[A, Acc, R]{Accumulator: a}
 	var err error

@@ -17,11 +17,11 @@ type Asset[T any] struct {
 // bytes. The function fails to open if the asset is missing or decode returns an error.
 func AssetOf[T any](f *Function, name string, decode func([]byte) (T, error)) *Asset[T] {
 	if name == "" || decode == nil {
-		f.fn.Fail(errors.New("an asset needs a name and a decoder"))
+		f.fn.Fail(errors.New("an asset requires a name and a decoder"))
 	}
 	for _, a := range f.fn.Assets {
 		if a.Name == name {
-			f.fn.Fail(errors.New("two assets named " + name))
+			f.fn.Fail(errors.New("duplicate asset name " + name))
 		}
 	}
 	f.fn.Assets = append(f.fn.Assets, guest.Asset{Name: name, Decode: func(b []byte) (any, error) { return decode(b) }})

@@ -32,7 +32,7 @@ const keptBytes = 4 << 20
 func BroadcastOf[K MapKey, V any](f *Function, name string, opts ...StateOption) *BroadcastState[K, V] {
 	s := &BroadcastState[K, V]{m: mapOf[K, V](f, name, opts), large: true}
 	if s.m.state.TTLMs > 0 {
-		f.fn.Fail(errors.New("state \"" + name + "\": broadcast state has no TTL: delete what has ended by a row of its input"))
+		f.fn.Fail(errors.New("state \"" + name + "\": broadcast state does not support a TTL: delete expired entries in the handler of the broadcast input"))
 	}
 	s.m.number = uint32(f.fn.AddBroadcast(s.m.state))
 	return s

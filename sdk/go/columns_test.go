@@ -119,9 +119,9 @@ func TestColumnsThatCannotBeAreRefusedByName(t *testing.T) {
 		B []int64 `weir:"a"`
 	}
 	for want, declare := range map[string]func(f *weir.Function){
-		"field ID is no slice: a column has a value for each row": func(f *weir.Function) { weir.OnColumns(f, func(*weir.Context, *flat, *words) error { return nil }) },
-		"field Name of type chan int is no column":                func(f *weir.Function) { weir.OnColumns(f, func(*weir.Context, *lines, *strange) error { return nil }) },
-		"two fields are column":                                   func(f *weir.Function) { weir.OnColumns(f, func(*weir.Context, *twice, *words) error { return nil }) },
+		"field ID is not a slice: a column must have one value per row": func(f *weir.Function) { weir.OnColumns(f, func(*weir.Context, *flat, *words) error { return nil }) },
+		"field Name of type chan int is not a valid column":             func(f *weir.Function) { weir.OnColumns(f, func(*weir.Context, *lines, *strange) error { return nil }) },
+		"two fields are column":                                         func(f *weir.Function) { weir.OnColumns(f, func(*weir.Context, *twice, *words) error { return nil }) },
 		"only keyed functions have state": func(f *weir.Function) {
 			weir.OnColumns(f, func(*weir.Context, *lines, *words) error { return nil })
 			weir.ValueOf[int64](f, "s")

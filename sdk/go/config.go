@@ -16,7 +16,7 @@ type Config[T any] struct{ fn *guest.Function }
 // error, it is called.
 func ConfigOf[T any](f *Function, defaults T) *Config[T] {
 	if f.fn.Configure != nil {
-		f.fn.Fail(errors.New("two configurations"))
+		f.fn.Fail(errors.New("the configuration is declared twice"))
 	}
 	f.fn.Configure = func(text []byte) (any, error) {
 		value := defaults

@@ -72,7 +72,7 @@ func (g *PipelineGraph) fail(text string) {
 // Parallelism sets the number of tasks per stage.
 func (g *PipelineGraph) Parallelism(n int) *PipelineGraph {
 	if n < 1 {
-		g.fail("parallelism " + strconv.Itoa(n) + ": want 1 or more")
+		g.fail("parallelism " + strconv.Itoa(n) + ": must be at least 1")
 	}
 	g.parallelism = n
 	return g
@@ -128,7 +128,7 @@ func orJSON(f Format) Format {
 func (g *PipelineGraph) add(list *[]node, name string, write func(*guest.JSON)) {
 	for _, n := range *list {
 		if n.name == name {
-			g.fail("two nodes are named " + strconv.Quote(name))
+			g.fail("duplicate node name " + strconv.Quote(name))
 		}
 	}
 	*list = append(*list, node{name, write})

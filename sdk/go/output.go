@@ -28,7 +28,7 @@ type Output[T any] struct {
 // Out declares the main output of a function, named "out". Declare it before any side output.
 func Out[T any](f *Function) *Output[T] {
 	if len(f.fn.Outputs) > 0 {
-		f.fn.Fail(errors.New("weir.Out is declared once, before the side outputs"))
+		f.fn.Fail(errors.New("weir.Out must be declared once, before the side outputs"))
 	}
 	return output[T](f, "out")
 }

@@ -21,7 +21,7 @@ type StateOption func(*guest.State) error
 func TTL(d time.Duration, on ...Touch) StateOption {
 	return func(s *guest.State) error {
 		if d < time.Millisecond {
-			return errors.New("a TTL of " + d.String() + ": want a millisecond or more")
+			return errors.New("a TTL of " + d.String() + ": must be at least one millisecond")
 		}
 		s.TTLMs = d.Milliseconds()
 		s.TTLRead = len(on) > 0 && on[0] == OnReadWrite
@@ -42,7 +42,7 @@ const (
 func MaxBytes(n int) StateOption {
 	return func(s *guest.State) error {
 		if n < 1 || n > abi.MaxFramedBytes {
-			return errors.New("at most " + strconv.Itoa(n) + " bytes: want 1 to " + strconv.Itoa(abi.MaxFramedBytes) + "; keep more in a weir.MapOf or a list with weir.Hosted")
+			return errors.New("at most " + strconv.Itoa(n) + " bytes: must be from 1 to " + strconv.Itoa(abi.MaxFramedBytes) + "; keep more in a weir.MapOf or a list with weir.Hosted")
 		}
 		s.MaxBytes = n
 		return nil
@@ -54,7 +54,7 @@ func MaxBytes(n int) StateOption {
 func Hosted() StateOption {
 	return func(s *guest.State) error {
 		if s.Kind != "list" {
-			return errors.New("weir.Hosted is for lists; maps always are")
+			return errors.New("weir.Hosted applies only to lists; maps are always hosted")
 		}
 		s.Hosted = true
 		return nil
@@ -65,7 +65,7 @@ func Hosted() StateOption {
 func Version(n int) StateOption {
 	return func(s *guest.State) error {
 		if n < 1 {
-			return errors.New("version " + strconv.Itoa(n) + ": want 1 or more")
+			return errors.New("version " + strconv.Itoa(n) + ": must be at least 1")
 		}
 		s.Version = n
 		return nil

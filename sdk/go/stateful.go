@@ -42,7 +42,7 @@ func Stateful(typ string, opts ...FunctionOption) *Function {
 	f := declare(nameOf(namespace, name), []string{"id"}, opts)
 	f.fn.Type = typ
 	if !ok || namespace == "" || name == "" || strings.Contains(name, "/") {
-		f.fn.Fail(errors.New("type \"" + typ + "\": want namespace/name, such as com.example/counter"))
+		f.fn.Fail(errors.New("type \"" + typ + "\": expected namespace/name, such as com.example/counter"))
 	}
 	s := &stateful{}
 	f.stateful, f.ctx.stateful = s, s

@@ -379,19 +379,19 @@ func declared(t *testing.T, declare func()) string {
 func TestWrongDeclarationsAreNamedWithTheWayOut(t *testing.T) {
 	handle := func(*weir.Context, *number) error { return nil }
 	for want, declare := range map[string]func(){
-		"declares no function":                func() {},
-		"has no handler: give it one with On": func() { weir.In[number](weir.Process("f"), "in") },
-		"only keyed functions have state":     func() { f := weir.Process("f"); weir.In[number](f, "in").On(handle); weir.ValueOf[int64](f, "s") },
-		`key column \"x\" is not among`:       func() { weir.In[number](weir.Keyed("f", "x"), "in").On(handle) },
-		"two functions are named": func() {
+		"declares no function":            func() {},
+		"has no handler: set one with On": func() { weir.In[number](weir.Process("f"), "in") },
+		"only keyed functions have state": func() { f := weir.Process("f"); weir.In[number](f, "in").On(handle); weir.ValueOf[int64](f, "s") },
+		`key column \"x\" is not among`:   func() { weir.In[number](weir.Keyed("f", "x"), "in").On(handle) },
+		"duplicate function name": func() {
 			weir.In[number](weir.Process("f"), "in").On(handle)
 			weir.In[number](weir.Process("f"), "in").On(handle)
 		},
-		"a map by bool is no column": func() { weir.In[struct{ M map[bool]int }](weir.Process("f"), "in") },
-		"for a map use weir.MapOf":   func() { weir.ValueOf[map[string]int](weir.Keyed("f", "n"), "s") },
-		"want 1 to 63 letters":       func() { weir.Process("no blanks") },
-		"want 1 to 1048576":          func() { weir.ValueOf[int64](weir.Keyed("f", "n"), "s", weir.MaxBytes(2<<20)) },
-		"all inputs have the same key types": func() {
+		"a map with key type bool is not a valid column": func() { weir.In[struct{ M map[bool]int }](weir.Process("f"), "in") },
+		"for a map use weir.MapOf":                       func() { weir.ValueOf[map[string]int](weir.Keyed("f", "n"), "s") },
+		"must consist of 1 to 63 letters":                func() { weir.Process("no blanks") },
+		"must be from 1 to 1048576":                      func() { weir.ValueOf[int64](weir.Keyed("f", "n"), "s", weir.MaxBytes(2<<20)) },
+		"all inputs must have the same key types": func() {
 			f := weir.Keyed("f", "n")
 			weir.In[number](f, "a").On(handle)
 			weir.In[big](f, "b", weir.By("text"))

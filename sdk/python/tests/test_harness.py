@@ -176,7 +176,7 @@ def test_maps_lists_and_configuration() -> None:
     h.send(Payment("ann", 7), Payment("ann", 1), Payment("ann", 7), Payment("bob", 7))
     assert h.rows() == [Balance("ann", 30)]
     assert h.state("seen", "ann") == {1: 1}
-    with pytest.raises(ValueError, match="'leest', which Settings has not; it has least, factor"):
+    with pytest.raises(ValueError, match="unknown config field 'leest'; Settings has least, factor"):
         Harness(often, config='{"leest": 2}')
 
 
@@ -193,7 +193,7 @@ def test_schemas_are_those_of_the_contract() -> None:
         stops: list[Stop]
         tags: dict[str, float]
 
-    with pytest.raises(TypeError, match="known at the top of the module"):
+    with pytest.raises(TypeError, match="defined at module level"):
         _schema.row(Trip)
     globals().update(Stop=Stop)
     assert _schema.row(Trip).columns == ("id:int64,price:decimal(10,2)?,stops:list<struct<name:utf8,after:int32?>>,tags:map<utf8,float64>")
@@ -376,17 +376,17 @@ def test_what_cannot_be_is_refused_by_its_name() -> None:
     by = weir.keyed(key="customer")
     for function, why in (
         (by(untyped), "parameter total has no type"),
-        (weir.columns(flat), "is no whole column; write Sequence"),
+        (weir.columns(flat), "vectorized function; use a type such as Sequence"),
         (weir.process(stateless), "only a keyed function has state"),
-        (by(strange), "parameter total: int is nothing that a handler is given"),
-        (by(timeless), "nothing handles the timer quiet"),
-        (weir.keyed(key="user")(stateless), "the key user is no field of Payment, which has customer, cents"),
+        (by(strange), "parameter total: unsupported type int"),
+        (by(timeless), "timer quiet has no handler"),
+        (weir.keyed(key="user")(stateless), "key user is not a field of Payment, which has customer, cents"),
     ):
         with pytest.raises(TypeError, match=why):
             function.resolve()
-    with pytest.raises(AttributeError, match="has not yet the place of a row"):
+    with pytest.raises(AttributeError, match="does not support topic positions"):
         weir.positions  # noqa: B018
-    with pytest.raises(TypeError, match=r"Bad.n needs a default"):
+    with pytest.raises(TypeError, match=r"Bad.n requires a default"):
 
         @weir.state
         class Bad:

@@ -97,7 +97,7 @@ pub trait Live: Any {
 
 /// What a handler may ask for by a parameter: the parameter's name is the name of the state, timer or output.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` is nothing that a handler is given",
+    message = "`{Self}` is not a valid handler parameter",
     note = "behind the row a handler takes state (a struct with #[derive(weir::State)], a number, a text, a Vec, or an \
             Option of these), weir::Map, weir::List, weir::Output, weir::EventTimer, weir::ProcessingTimer, \
             weir::Config, weir::Asset and weir::Context, each by reference"
@@ -259,7 +259,7 @@ impl Function {
         let of = (TypeId::of::<L>(), type_name::<L>());
         if let Some(i) = self.parts.iter().position(|p| (p.role, p.name) == (role, name)) {
             if self.parts[i].of.0 != of.0 {
-                self.wrong.push(format!("{name} has another type in another handler"));
+                self.wrong.push(format!("{name} has a different type in another handler"));
             }
             return i;
         }
@@ -274,7 +274,7 @@ impl Function {
         self.need("nested", R::NESTED);
         let known = self.outputs.iter().position(|o| o.name == name);
         if known.is_some_and(|i| self.outputs[i].columns != columns) {
-            self.wrong.push(format!("output {name} has other columns in another handler"));
+            self.wrong.push(format!("output {name} has different columns in another handler"));
         }
         known.unwrap_or_else(|| {
             self.outputs.push(Port { name, columns });
@@ -293,11 +293,11 @@ impl Function {
         };
         let known = &mut states[i];
         if (known.kind, &known.key, &known.value) != (state.kind, &state.key, &state.value) {
-            self.wrong.push(format!("state {} has another type in another handler", state.name));
+            self.wrong.push(format!("state {} has a different type in another handler", state.name));
         } else if known.options == plain {
             known.options = state.options;
         } else if state.options != plain && state.options != known.options {
-            self.wrong.push(format!("state {} has other options in another handler", state.name));
+            self.wrong.push(format!("state {} has different options in another handler", state.name));
         }
         i
     }
@@ -306,8 +306,7 @@ impl Function {
     pub fn timer(&mut self, name: &'static str, kind: u32) -> usize {
         if let Some(i) = self.timers.iter().position(|t| t.name == name) {
             if self.timers[i].kind != kind {
-                self.wrong
-                    .push(format!("timer {name} is of event time in one handler and of processing time in another"));
+                self.wrong.push(format!("timer {name} uses event time in one handler and processing time in another"));
             }
             return i;
         }
@@ -384,7 +383,7 @@ impl Function {
         for i in &self.inputs {
             for (key, found) in i.key.iter().zip(types(i)) {
                 if found.is_none() {
-                    self.wrong.push(format!("the key {key} is no column of input {}: {}", i.name, i.columns));
+                    self.wrong.push(format!("key {key} is not a column of input {}: {}", i.name, i.columns));
                 }
             }
             if !i.broadcast && types(i) != types(&self.inputs[0]) {

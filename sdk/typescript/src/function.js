@@ -29,7 +29,7 @@ export class Named {
 /** @param {unknown} of */
 function rowType(of) {
   const type = typeOf(of)
-  if (type.kind !== STRUCT) throw new TypeError("a row is an object of columns")
+  if (type.kind !== STRUCT) throw new TypeError("a row must be an object of columns")
   return type
 }
 
@@ -37,7 +37,7 @@ function rowType(of) {
 function keyOf(key, type) {
   const names = typeof key === "string" ? [key] : [...key]
   for (const name of names) {
-    if (!type.names.includes(name)) throw new TypeError(`the key ${name} is no column; there are ${type.names.join(", ")}`)
+    if (!type.names.includes(name)) throw new TypeError(`key ${name} is not a column; available: ${type.names.join(", ")}`)
   }
   return names
 }
@@ -82,7 +82,7 @@ export class Declared {
     this.inputs.sort((a, b) => Number(Boolean(a.broadcast)) - Number(Boolean(b.broadcast))) // what every task knows stands last
     this.states.sort((a, b) => Number(Boolean(a.shared)) - Number(Boolean(b.shared)))
     if (this.states.at(-1)?.shared && !this.inputs.at(-1)?.broadcast)
-      throw new TypeError(`nothing writes ${this.states.at(-1)?.name}: declare an input by broadcast({…})`)
+      throw new TypeError(`${this.states.at(-1)?.name} requires a broadcast input: declare one with broadcast({…})`)
     if (!this.keyed && (this.states.some((s) => !s.shared) || this.timers.length))
       throw new TypeError("only a keyed function has state and timers")
   }
@@ -90,9 +90,9 @@ export class Declared {
   /** @param {string} name @param {Named} n */
   name(name, n) {
     if (!(n instanceof Named))
-      throw new TypeError(`${name}: say what it is: output({…}), value({…}), mapOf("utf8", "int64"), eventTimer() and so on`)
+      throw new TypeError(`${name}: expected a declaration such as output({…}), value({…}), mapOf("utf8", "int64") or eventTimer()`)
     if (name in contextOf(undefined, /** @type {any} */ ({ emit: () => undefined })))
-      throw new TypeError(`${name} is there already; take another name`)
+      throw new TypeError(`${name} is a reserved name; choose another`)
     if (n.what === "output") this.outputs.push({ name, type: rowType(n.of) })
     else if (n.what === "timer") this.timers.push({ name, event: n.of })
     else if (n.what === "config") this.configs[name] = { given: structure(n.of), defaults: n.of }
@@ -107,7 +107,7 @@ export class Declared {
   state(name, n) {
     const { key, shared, ...keep } = n.more ?? {}
     const type = n.what === "value" ? rowType(n.of) : typeOf(n.of)
-    if (type.nullable) throw new TypeError(`${name}: its values cannot be null; leave them out`)
+    if (type.nullable) throw new TypeError(`${name}: values cannot be null`)
     /** @type {State} */
     const state = { name, kind: /** @type {State["kind"]} */ (n.what), type, keep, shared }
     if (n.what === "map") {
@@ -120,7 +120,7 @@ export class Declared {
   /** @param {string} name @param {Handler} handle */
   on(name, handle) {
     const port = [...this.inputs.slice(1), ...this.timers].find((p) => p.name === name)
-    if (!port) throw new TypeError(`${name} is no input nor timer of this function`)
+    if (!port) throw new TypeError(`${name} is not an input or a timer of this function`)
     if (port.handle) throw new TypeError(`${name} is handled twice`)
     port.handle = handle
     return this
@@ -137,7 +137,7 @@ export class Declared {
       this.guesses = false
     }
     for (const port of [...this.inputs, ...this.timers]) {
-      if (!port.handle) throw new TypeError(`nothing handles ${port.name}: write .on("${port.name}", …) behind the function`)
+      if (!port.handle) throw new TypeError(`${port.name} has no handler: add .on("${port.name}", …) to the function`)
     }
   }
 
@@ -160,14 +160,13 @@ export class Declared {
     const given = text ? JSON.parse(text) : {}
     const known = Object.values(this.configs).flatMap((c) => Object.keys(c.defaults))
     for (const name of Object.keys(given)) {
-      if (!known.includes(name))
-        throw new TypeError(`config has a member "${name}", which the function has not; it has ${known.join(", ") || "none"}`)
+      if (!known.includes(name)) throw new TypeError(`unknown config field "${name}"; the function has ${known.join(", ") || "none"}`)
     }
     for (const { given: target, defaults } of Object.values(this.configs)) {
       for (const [name, usual] of Object.entries(defaults)) {
         const value = given[name] ?? structure(usual)
         if (typeof value !== typeof usual || Array.isArray(value) !== Array.isArray(usual)) {
-          throw new TypeError(`config: ${name}: ${JSON.stringify(value)} where something like ${JSON.stringify(usual)} is declared`)
+          throw new TypeError(`config: ${name}: expected a value like ${JSON.stringify(usual)}, got ${JSON.stringify(value)}`)
         }
         target[name] = value
       }
@@ -347,7 +346,7 @@ export function keyed(key, spec, handle) {
   const rows = told(key)
   if (rows) return typed(spec, rows, handle)
   if (typeof spec === "function")
-    throw new TypeError("weir has not read the types of this script; in tests by Node.js it does with --import weir/typescript")
+    throw new TypeError("the script's types were not compiled; in Node.js tests, pass --import weir/typescript")
   if (!key?.length) throw new TypeError('a key names one column or more: keyed("user", …)')
   return new Declared(key, spec, handle)
 }

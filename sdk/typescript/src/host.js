@@ -37,7 +37,7 @@ let current
 
 /** @returns {Host} */
 export function host() {
-  if (!current) throw new Error("this works only while a function runs; in a test, run it by the harness of weir/testing")
+  if (!current) throw new Error("this is available only in a running function; in a test, use the harness from weir/testing")
   return current
 }
 

@@ -36,7 +36,7 @@ export function load(bridge, assets) {
   const main = assets[MAIN],
     code = assets[CODE]
   if (!main || !code)
-    throw new Error("this module is the interpreter: it needs a script. Name the script where a module is wanted: clicks.ts")
+    throw new Error("this module is the JavaScript runtime and requires a script; use the script as the module, such as clicks.ts")
   files = assets
   host.asset = (name) => {
     const data = name.startsWith(FOLDER) ? undefined : assets[name]

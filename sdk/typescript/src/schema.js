@@ -108,9 +108,9 @@ export function typeOf(of, level = 1) {
     checkMapKey(key)
     return new Type(`map<${key},${value}>`, MAP, { kids: [key, value] })
   }
-  if (typeof of !== "object" || !of) throw new TypeError(`${of} is no type of a column`)
+  if (typeof of !== "object" || !of) throw new TypeError(`${of} is not a column type`)
   const names = Object.keys(of)
-  if (!names.length) throw new TypeError("a row has one column at least")
+  if (!names.length) throw new TypeError("a row requires at least one column")
   const type = new Type("", STRUCT, { names })
   type.kids = names.map((name) => {
     try {
@@ -132,20 +132,20 @@ function plain(text) {
   const [, digits, places] = /^decimal\((\d+),(\d+)\)$/.exec(name) ?? []
   if (!digits) {
     throw new TypeError(
-      `"${text}" is no type; there are ${Object.keys(PLAIN).join(", ")}, bigint and decimal(10,2), with ? for one that may be null`,
+      `unknown type "${text}"; available: ${Object.keys(PLAIN).join(", ")}, bigint and decimal(10,2), with ? for a nullable column`,
     )
   }
   const precision = Number(digits),
     scale = Number(places)
   if (precision < 1 || precision > 38 || scale > precision)
-    throw new TypeError(`${name}: it has 1 to 38 digits, some of them behind the point`)
+    throw new TypeError(`${name}: the precision must be 1 to 38, and the scale must not exceed it`)
   return new Type(name, DECIMAL, { nullable, precision, scale })
 }
 
 /** @param {Type} key */
 export function checkMapKey(key) {
   if (!MAP_KEYS.includes(key.kind) || key.nullable)
-    throw new TypeError(`${key} is no key of a map; take utf8, bool, an integer, date32 or timestamp`)
+    throw new TypeError(`invalid map key type ${key}; use utf8, bool, an integer, date32 or timestamp`)
 }
 
 /** @param {string} name @param {unknown} e */

@@ -69,10 +69,10 @@ export class Stateful extends Declared {
     const ways = Object.entries(spec).filter(([, n]) => n instanceof Named && ["egress", "http"].includes(n.what))
     const others = Object.fromEntries(Object.entries(spec).filter(([name]) => !ways.some(([way]) => way === name)))
     super("id", { ...others, in: MESSAGES, messages: new Named("output", SENT) }, undefined)
-    if (!/^[\w.-]+\/[\w.-]+$/.test(type)) throw new TypeError(`type "${type}": want namespace/name, such as com.example/counter`)
+    if (!/^[\w.-]+\/[\w.-]+$/.test(type)) throw new TypeError(`type "${type}": expected namespace/name, such as com.example/counter`)
     if (this.timers.length || this.inputs.length > 1 || this.outputs.length > 1 || spec.out) {
       throw new TypeError(
-        "a function with an address has state, config(), egress() and http(); it sends itself a message instead of a timer",
+        "a stateful function supports only state, config(), egress() and http(); instead of a timer, send a delayed message",
       )
     }
     this.type = type
@@ -94,7 +94,8 @@ export class Stateful extends Declared {
       if (this.handlers.has(what.name)) throw new TypeError(`messages of type "${what.name}" have two handlers`)
       this.handlers.set(what.name, { type: what, handle })
     } else {
-      if (!this.ways.some(([name, n]) => name === what && n.what === "http")) throw new TypeError(`${what} is no http() of this function`)
+      if (!this.ways.some(([name, n]) => name === what && n.what === "http"))
+        throw new TypeError(`${what} is not an http() of this function`)
       this.answers.set(what, handle)
     }
     return this
@@ -110,7 +111,7 @@ export class Stateful extends Declared {
     super.finish()
     for (const [name, n] of this.ways) {
       if (n.what === "http" && !this.answers.has(name))
-        throw new TypeError(`nothing handles the answers of ${name}: write .on("${name}", …) behind the function`)
+        throw new TypeError(`${name} has no response handler: add .on("${name}", …) to the function`)
     }
   }
 
@@ -160,7 +161,7 @@ export class Stateful extends Declared {
       },
     })
     for (const [name, n] of this.ways) {
-      if (name in context) throw new TypeError(`${name} is there already; take another name`)
+      if (name in context) throw new TypeError(`${name} is a reserved name; choose another`)
       if (n.what === "egress") {
         const out = run.emit(at("egress")),
           { of, more } = n

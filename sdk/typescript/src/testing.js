@@ -88,7 +88,7 @@ class Runner {
       const emitted = once()
       if (rehearsed && !isDeepStrictEqual(rehearsed, emitted)) {
         throw new Forgetful(
-          `the function answered otherwise when it was called again: it keeps something outside of its state (WEIR_SEED=${this.seed})`,
+          `the function returned a different result when it was called again: it keeps data outside of its state (WEIR_SEED=${this.seed})`,
         )
       }
       this.state.set(text, this.held)
@@ -432,7 +432,7 @@ class Application {
   /** @param {number} status @param {string} [body] */
   answer(status, body = "") {
     const request = this.requests.shift()
-    if (!request) throw new Error("no request waits for an answer")
+    if (!request) throw new Error("no request is pending")
     const base64 = /** @param {any} b */ (b) => Buffer.from(b ?? "").toString("base64")
     // Like a server, leave out empty fields.
     const value = { handler: request.name, payload: base64(request.payload), status, body: base64(body) }

@@ -31,7 +31,7 @@ function guess(v) {
   if (v instanceof Uint8Array) return "binary"
   if (Array.isArray(v) && v.length) return [guess(v[0])]
   if (v && Object.getPrototypeOf(v) === Object.prototype) return guessRow(v)
-  throw new TypeError("say what goes out, as the last of the types: keyed<Visit, Total, Out>(…)")
+  throw new TypeError("specify the output type as the last type argument: keyed<Visit, Total, Out>(…)")
 }
 
 /** @param {any} row */

@@ -52,13 +52,13 @@ test("a counter counts each key alone", () => {
   assert.equal(h.state("state", "eve"), undefined)
 })
 
-test("a function that keeps something outside of its state is told", () => {
+test("a function that keeps data outside of its state is told", () => {
   let rows = 0
   const f = map({ in: Visit, out: Total }, (visit) => ({ user: visit.user, visits: ++rows }))
   const h = harness(f)
   assert.throws(() => {
     for (let i = 0; i < 200; i++) h.send({ user: "ann", page: "/", at: noon })
-  }, /keeps something outside of its state \(WEIR_SEED=\d+\)/)
+  }, /keeps data outside of its state \(WEIR_SEED=\d+\)/)
 })
 
 test("a row that is handled twice is counted once", () => {
@@ -193,13 +193,13 @@ test("what does not fit its column says so", () => {
 test("a declaration that cannot be is refused where it stands", () => {
   const rows = () => undefined
   for (const [declare, why] of [
-    [() => row({ user: "text" as never }), /user: "text" is no type; there are bool, int8/],
-    [() => keyed("name" as never, { in: Visit }, rows), /the key name is no column; there are user, page, at/],
+    [() => row({ user: "text" as never }), /user: unknown type "text"; available: bool, int8/],
+    [() => keyed("name" as never, { in: Visit }, rows), /key name is not a column; available: user, page, at/],
     [() => map({ in: Visit, state: { n: "int64" } }, rows), /only a keyed function has state and timers/],
-    [() => keyed("user", { in: Visit, emit: eventTimer() }, rows), /emit is there already/],
-    [() => harness(keyed("user", { in: Visit, quiet: eventTimer() }, rows)), /nothing handles quiet/],
-    [() => harness(stateful("a/b", { send: egress("a/c", text()) })), /send is there already/],
-    [() => keyed("user", { in: Visit, bag: value({ n: "decimal(40,2)" }) }, rows), /1 to 38 digits/],
+    [() => keyed("user", { in: Visit, emit: eventTimer() }, rows), /emit is a reserved name/],
+    [() => harness(keyed("user", { in: Visit, quiet: eventTimer() }, rows)), /quiet has no handler/],
+    [() => harness(stateful("a/b", { send: egress("a/c", text()) })), /send is a reserved name/],
+    [() => keyed("user", { in: Visit, bag: value({ n: "decimal(40,2)" }) }, rows), /precision must be 1 to 38/],
   ] as const) {
     assert.throws(declare, why)
   }

@@ -95,7 +95,7 @@ func (f *Function) AddInput(in *Input) {
 	f.Fail(checkName("input", in.Name))
 	for _, other := range f.Inputs {
 		if other.Name == in.Name {
-			f.Fail(errors.New("two inputs are named " + quote(in.Name)))
+			f.Fail(errors.New("duplicate input name " + quote(in.Name)))
 		}
 	}
 	at := len(f.Inputs)
@@ -112,7 +112,7 @@ func (f *Function) AddInput(in *Input) {
 	if in.Broadcast {
 		f.Require("broadcast")
 		if in.Key != nil {
-			f.Fail(errors.New("input " + quote(in.Name) + " is broadcast and has a key: every task knows all of its rows"))
+			f.Fail(errors.New("input " + quote(in.Name) + " is a broadcast input, which cannot have a key"))
 		}
 		return
 	}
@@ -128,7 +128,7 @@ func (f *Function) AddInput(in *Input) {
 		f.KeyKinds, f.KeyTexts = kinds, texts
 	} else if strings.Join(texts, ",") != strings.Join(f.KeyTexts, ",") {
 		f.Fail(errors.New("input " + quote(in.Name) + " has a key of " + strings.Join(texts, ",") + ", the first input one of " + strings.Join(f.KeyTexts, ",") +
-			": all inputs have the same key types"))
+			": all inputs must have the same key types"))
 	}
 }
 
@@ -150,7 +150,7 @@ func (f *Function) AddOutput(o *Output) {
 	f.Fail(checkName("output", o.Name))
 	for _, other := range f.Outputs {
 		if other.Name == o.Name {
-			f.Fail(errors.New("two outputs are named " + quote(o.Name)))
+			f.Fail(errors.New("duplicate output name " + quote(o.Name)))
 		}
 	}
 	f.Outputs = append(f.Outputs, o)
@@ -169,7 +169,7 @@ func (f *Function) addState(list *[]*State, s *State) int {
 	f.Fail(checkName("state", s.Name))
 	for _, other := range slices.Concat(f.States, f.Broadcast) {
 		if other.Name == s.Name {
-			f.Fail(errors.New("two states are named " + quote(s.Name)))
+			f.Fail(errors.New("duplicate state name " + quote(s.Name)))
 		}
 	}
 	if s.Framed == nil {
@@ -184,7 +184,7 @@ func (f *Function) AddTimer(t *Timer) int {
 	f.Fail(checkName("timer", t.Name))
 	for _, other := range f.Timers {
 		if other.Name == t.Name {
-			f.Fail(errors.New("two timers are named " + quote(t.Name)))
+			f.Fail(errors.New("duplicate timer name " + quote(t.Name)))
 		}
 	}
 	f.Timers = append(f.Timers, t)
@@ -209,26 +209,26 @@ func (f *Function) check() error {
 		errs = append(errs, err)
 	}
 	if len(f.Inputs) == 0 {
-		complain("it has no input: declare one with weir.In")
+		complain("no input is declared: declare one with weir.In")
 	}
 	for _, in := range f.Inputs {
 		if !in.Handled {
-			complain("input " + quote(in.Name) + " has no handler: give it one with On")
+			complain("input " + quote(in.Name) + " has no handler: set one with On")
 		}
 	}
 	for _, t := range f.Timers {
 		if t.Fired == nil {
-			complain("timer " + quote(t.Name) + " has no handler: give it one with On")
+			complain("timer " + quote(t.Name) + " has no handler: set one with On")
 		}
 	}
 	if !f.Keyed() && len(f.States)+len(f.Timers) > 0 {
 		complain("only keyed functions have state and timers: declare it with weir.Keyed and its key columns")
 	}
 	if len(f.Inputs) > 0 && f.Inputs[0].Broadcast {
-		complain("all of its inputs are broadcast: declare what reads the rules with weir.In")
+		complain("all inputs are broadcast inputs: declare a regular input with weir.In")
 	}
 	if len(f.Broadcast) > 0 && !f.broadcasts() {
-		complain("it has broadcast state and nothing that writes it: declare an input with weir.Broadcast")
+		complain("broadcast state requires a broadcast input: declare one with weir.Broadcast")
 	}
 	if len(f.Inputs) > abi.MaxPerFunction || len(f.Outputs) > abi.MaxPerFunction || len(f.States) > abi.MaxPerFunction || len(f.Timers) > abi.MaxPerFunction {
 		complain("at most 64 inputs, 64 outputs, 64 states and 64 timers: split it")
@@ -259,7 +259,7 @@ func checkName(what, name string) error {
 		ok = ok && (c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_' || c == '-')
 	}
 	if !ok {
-		return errors.New(what + " name " + quote(name) + ": want 1 to 63 letters, digits, _ or -")
+		return errors.New(what + " name " + quote(name) + ": must consist of 1 to 63 letters, digits, _ or -")
 	}
 	return nil
 }

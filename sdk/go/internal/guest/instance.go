@@ -72,7 +72,7 @@ func (in *Instance) open(data []byte) (int, error) {
 	granted, _ := frame.Find(abi.SectionCapabilities, 0)
 	for _, need := range fn.Requires {
 		if !hasLine(string(granted), need) {
-			return 0, errors.New("open function " + quote(name) + ": it needs the capability " + need + ", which the host has not granted")
+			return 0, errors.New("open function " + quote(name) + ": requires the capability " + need + ", which the host has not granted")
 		}
 	}
 	o := opened{fn: fn}
@@ -121,9 +121,9 @@ func assetNamed(frame *wire.Container, want string) (content []byte, err error) 
 	case err != nil:
 		return nil, err
 	case !found && len(names) == 0:
-		return nil, errors.New("the module came without assets, and it wants " + want + ": weir module push FILE.wasm --asset " + want + "=FILE")
+		return nil, errors.New("the module has no assets, but requires " + want + ": weir module push FILE.wasm --asset " + want + "=FILE")
 	case !found:
-		return nil, errors.New("the module came without the asset " + want + ", only with " + strings.Join(names, ", "))
+		return nil, errors.New("the module is missing the asset " + want + ", only with " + strings.Join(names, ", "))
 	}
 	return content, nil
 }

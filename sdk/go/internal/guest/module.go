@@ -56,7 +56,7 @@ func (m *Module) Check() error {
 	}
 	for i, f := range m.Functions {
 		if slices.ContainsFunc(m.Functions[:i], func(g *Function) bool { return g.Name == f.Name }) {
-			errs = append(errs, errors.New("two functions are named "+quote(f.Name)))
+			errs = append(errs, errors.New("duplicate function name "+quote(f.Name)))
 		}
 		if err := f.check(); err != nil {
 			errs = append(errs, err)

@@ -41,7 +41,7 @@ type Columns struct {
 // ColumnsOf plans a struct type.
 func ColumnsOf(t reflect.Type) (*Columns, error) {
 	if t.Kind() != reflect.Struct || t == timeType {
-		return nil, errors.New("type " + t.String() + " is no struct: a row is a struct whose fields are its columns")
+		return nil, errors.New("type " + t.String() + " is not a struct: a row must be a struct with one field per column")
 	}
 	c := &Columns{Type: t}
 	if err := c.add(t, 0, "", 1); err != nil {
@@ -58,7 +58,7 @@ func ColumnsOf(t reflect.Type) (*Columns, error) {
 func (c *Columns) check() error {
 	t := c.Type.String()
 	if len(c.columns) == 0 {
-		return errors.New("type " + t + " has no exported fields: a row has at least one column")
+		return errors.New("type " + t + " has no exported fields: a row requires at least one column")
 	}
 	if len(c.Kinds) > abi.MaxFields {
 		return errors.New("type " + t + " has " + strconv.Itoa(len(c.Kinds)) + " columns; the limit is " + strconv.Itoa(abi.MaxFields))
@@ -106,7 +106,7 @@ func (c *Columns) addField(f reflect.StructField, prefix string, level int) erro
 	case ok:
 		if b.kind == wire.Binary && o.null || b.headers {
 			if mode != notNull {
-				return errors.New("field " + f.Name + ": a nil value is its null already")
+				return errors.New("field " + f.Name + ": a nil value already represents null")
 			}
 			mode = byNil
 		}
@@ -124,7 +124,7 @@ func (c *Columns) addField(f reflect.StructField, prefix string, level int) erro
 		}
 		c.append(column{base: base{kind: n.kind}, name: prefix + o.name, off: f.Offset, nested: n}, o)
 	default:
-		return errors.New("field " + f.Name + " of type " + f.Type.String() + " is no column: want bool, a signed integer, a float, string, []byte, time.Time, " +
+		return errors.New("field " + f.Name + " of type " + f.Type.String() + " is not a valid column: use bool, a signed integer, a float, string, []byte, time.Time, " +
 			"weir.Date, weir.Decimal, a struct, slice or map of those, or a pointer to or weir.Null of one")
 	}
 	return nil
@@ -183,7 +183,7 @@ func (c *Columns) Select(names []string) (kinds []wire.Kind, texts []string, err
 				continue
 			}
 			if col.headers || col.nested != nil {
-				return nil, nil, errors.New("column " + strconv.Quote(name) + " is " + col.text + ": keys are scalar columns")
+				return nil, nil, errors.New("column " + strconv.Quote(name) + " is " + col.text + ": key columns must be scalar")
 			}
 			kinds = append(kinds, col.kind)
 			texts = append(texts, col.text)

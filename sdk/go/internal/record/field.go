@@ -124,12 +124,12 @@ func parseTag(f reflect.StructField) (options, error) {
 			o.precision, err1 = strconv.Atoi(p)
 			o.scale, err2 = strconv.Atoi(s)
 			if err1 != nil || err2 != nil || o.precision < 1 || o.precision > 38 || o.scale < 0 || o.scale > o.precision {
-				return o, errors.New("field " + f.Name + ": " + part + ": want decimal(precision,scale) with 1 <= precision <= 38 and 0 <= scale <= precision")
+				return o, errors.New("field " + f.Name + ": " + part + ": expected decimal(precision,scale) with 1 <= precision <= 38 and 0 <= scale <= precision")
 			}
 		default:
 			id, err := strconv.Atoi(part)
 			if err != nil || id < 1 || id > abi.MaxFieldID {
-				return o, errors.New("field " + f.Name + ": unknown option " + strconv.Quote(part) + " in its weir tag: want null, struct, decimal(p,s) or a field id from 1 to 65535")
+				return o, errors.New("field " + f.Name + ": unknown option " + strconv.Quote(part) + " in its weir tag: expected null, struct, decimal(p,s) or a field id from 1 to 65535")
 			}
 			o.id = id
 		}

@@ -55,7 +55,7 @@ func nestedOf(t reflect.Type, o options, level int) (*nested, error) {
 			break
 		}
 		if key := n.parts[0]; key.null != notNull || key.kind != wire.Utf8 && (key.kind < wire.Int8 || key.kind > wire.Int64) {
-			return nil, errors.New("a map by " + inner.Key().String() + " is no column: its keys are strings or signed integers")
+			return nil, errors.New("a map with key type " + inner.Key().String() + " is not a valid column: keys must be strings or signed integers")
 		}
 		if err = n.add("", inner.Elem(), inside(o), level); err == nil {
 			n.text = "map<" + n.parts[0].text + "," + n.parts[1].text + ">"
@@ -64,14 +64,14 @@ func nestedOf(t reflect.Type, o options, level int) (*nested, error) {
 		n.kind = wire.Struct
 		err = n.addFields(inner, level)
 	default:
-		return nil, errors.New("type " + t.String() + " is no column")
+		return nil, errors.New("type " + t.String() + " is not a valid column type")
 	}
 	if err != nil {
 		return nil, err
 	}
 	if o.null && (n.kind == wire.List || n.kind == wire.Map) {
 		if mode != notNull {
-			return nil, errors.New("a nil value is its null already")
+			return nil, errors.New("a nil value already represents null")
 		}
 		n.null = byNil
 	}
@@ -99,7 +99,7 @@ func (n *nested) addFields(t reflect.Type, level int) error {
 			return errors.New("field " + f.Name + ": " + err.Error())
 		}
 		if slices.Contains(n.names[:len(n.names)-1], o.name) {
-			return errors.New("two fields are named " + strconv.Quote(o.name))
+			return errors.New("duplicate field name " + strconv.Quote(o.name))
 		}
 		n.index = append(n.index, i)
 		texts = append(texts, quoteName(o.name)+":"+n.parts[len(n.parts)-1].text)

@@ -86,7 +86,7 @@ func shapeOf(t reflect.Type, o options, level int) (*Shape, error) {
 		}
 		return &Shape{Type: t, Kind: wire.List, Mutable: true, Fixed: -1, elem: elem, null: mode, flag: flag}, nil
 	}
-	return nil, errors.New(t.String() + " cannot be kept: want bool, a signed integer, a float, string, []byte, time.Time, weir.Date, weir.Decimal, " +
+	return nil, errors.New(t.String() + " cannot be stored in state: use bool, a signed integer, a float, string, []byte, time.Time, weir.Date, weir.Decimal, " +
 		"or structs and slices of those; for a map use weir.MapOf")
 }
 

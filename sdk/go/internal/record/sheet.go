@@ -33,7 +33,7 @@ type sheetField struct {
 // SheetOf plans a struct type.
 func SheetOf(t reflect.Type) (*Sheet, error) {
 	if t.Kind() != reflect.Struct || t == timeType {
-		return nil, errors.New("type " + t.String() + " is no struct: columns are the fields of one, slices with a value for each row")
+		return nil, errors.New("type " + t.String() + " is not a struct: use a struct with one slice per column")
 	}
 	s := &Sheet{Row: &Columns{Type: t}}
 	for i := range t.NumField() {
@@ -42,7 +42,7 @@ func SheetOf(t reflect.Type) (*Sheet, error) {
 			continue
 		}
 		if f.Type.Kind() != reflect.Slice {
-			return nil, errors.New("type " + t.String() + ": field " + f.Name + " is no slice: a column has a value for each row")
+			return nil, errors.New("type " + t.String() + ": field " + f.Name + " is not a slice: a column must have one value per row")
 		}
 		value := &Columns{Type: f.Type.Elem()}
 		field := sheetField{name: f.Name, off: f.Offset, slice: f.Type, size: value.Type.Size(), node: len(s.Row.Kinds), value: value}

@@ -40,7 +40,7 @@ def gauge(name: str, value: float) -> None:
 
 
 _NOT_YET = {
-    "positions": "the place of a row in its topic",
+    "positions": "topic positions",
     "reducing": "reducing state: fold into a class with @weir.state",
     "aggregating": "aggregating state: fold into a class with @weir.state",
 }
@@ -48,5 +48,5 @@ _NOT_YET = {
 
 def __getattr__(name: str) -> Any:
     if name.lower() in _NOT_YET:
-        raise AttributeError(f"weir.{name}: Python has not yet {_NOT_YET[name.lower()]}; the SDKs for Go and C may have it")
+        raise AttributeError(f"weir.{name}: the Python SDK does not support {_NOT_YET[name.lower()]}; the Go and C SDKs may")
     raise AttributeError(f"module 'weir' has no attribute {name!r}")

@@ -39,7 +39,7 @@ class Aggregate(Function[..., Any]):
         known, gives = _schema.hints(add.call), _schema.hints(self.cls.result).get("return")
         self.arguments = add.parameters[1:]
         if not self.arguments or any(name not in known for name in self.arguments) or gives is None:
-            raise TypeError("it takes arguments with types, and result() says behind -> what it gives")
+            raise TypeError("annotate the arguments of add() and the return type of result()")
         takes: Any = known[self.arguments[0]]
         if len(self.arguments) > 1:
             takes = dataclasses.make_dataclass("Arguments", [(name, known[name]) for name in self.arguments], slots=True)

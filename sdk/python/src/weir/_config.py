@@ -16,7 +16,7 @@ def fill(made: Any, text: str) -> None:
     known = [f.name for f in dataclasses.fields(cls)]
     for name in given:
         if name not in known:
-            raise ValueError(f"config has a member {name!r}, which {cls.__name__} has not; it has {', '.join(known)}")
+            raise ValueError(f"unknown config field {name!r}; {cls.__name__} has {', '.join(known)}")
     try:
         whole = _json.read(cls, given)
     except TypeError as e:

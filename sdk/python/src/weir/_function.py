@@ -48,7 +48,7 @@ def state(cls: C) -> C:
     made: Any = dataclasses.dataclass(slots=True)(cls)
     for f in dataclasses.fields(made):
         if f.default is dataclasses.MISSING and f.default_factory is dataclasses.MISSING:
-            raise TypeError(f"{cls.__name__}.{f.name} needs a default: it is what a new key begins with")
+            raise TypeError(f"{cls.__name__}.{f.name} requires a default, which is the initial value for a new key")
     made.__weir__ = "state"
     return typing.cast(C, made)
 
@@ -176,7 +176,7 @@ class Function(Generic[P, R]):
             except TypeError as e:
                 raise TypeError(f"{h.where}: {e}") from None
             if row and returned.setdefault("out", row) != row:
-                raise TypeError(f"{h.where}: all handlers of a function return the same type of row")
+                raise TypeError(f"{h.where}: all handlers of a function must return the same row type")
         self.outputs = [Port("out", row) for row in returned.values()]
         for h in self.handlers:
             try:
@@ -185,11 +185,9 @@ class Function(Generic[P, R]):
                 raise TypeError(f"{h.where}: {e}") from None
         for name, (_, handler) in self.timers.items():
             if handler is None:
-                raise TypeError(
-                    f"{self.handlers[0].where}: nothing handles the timer {name}; write @{self.name}.timer above a function {name}"
-                )
+                raise TypeError(f"{self.handlers[0].where}: timer {name} has no handler; add @{self.name}.timer to a function named {name}")
         if self.gives == COLUMNS and (len(self.inputs) > 1 or len(self.outputs) != 1 or self.changelog):
-            raise TypeError(f"{self.handlers[0].where}: whole columns come by one input, and what is returned is the only output")
+            raise TypeError(f"{self.handlers[0].where}: a vectorized function has one input, and its return value is the only output")
         if (self.timers or any(not s.shared for s in self.states)) and not self.inputs[0].key:
             raise TypeError(f"{self.handlers[0].where}: only a keyed function has state and timers; write @weir.keyed(key=...)")
         self._order_states()
@@ -215,7 +213,7 @@ class Function(Generic[P, R]):
             return _schema.sheet(known.get("return"))
         hint, _ = _schema.optional(known.get("return", type(None)))
         if h.broadcast and hint is not type(None):
-            raise TypeError("rows that every task knows have no outputs; other rows read what this one keeps in a weir.Map")
+            raise TypeError("a broadcast handler cannot have outputs; store its rows in a weir.Map for other handlers")
         if hint is type(None):  # a parameter may be the main output
             main = known.get("out")
             return _schema.row(typing.get_args(main)[0]) if typing.get_origin(main) is Output else None
@@ -234,20 +232,20 @@ class Function(Generic[P, R]):
                 continue
             argument = self._argument(name, known[name], bool(h.timer))
             if h.broadcast and not isinstance(argument[2], (Map, Context)) and getattr(argument[2], "__weir__", "") != "config":
-                raise TypeError(f"parameter {name}: rows that every task knows have no key; they write a weir.Map")
+                raise TypeError(f"parameter {name}: a broadcast handler has no key; use a weir.Map")
             h.arguments.append(argument)
         if h.timer:
             if h.timer not in self.timers:
-                raise TypeError(f"{self.name} has no timer {h.timer}; a parameter `{h.timer}: weir.EventTimer` of a handler makes one")
+                raise TypeError(f"{self.name} has no timer {h.timer}; declare it with a handler parameter `{h.timer}: weir.EventTimer`")
             self.timers[h.timer] = (self.timers[h.timer][0], h)
         elif not names:
-            raise TypeError("the first parameter is the row")
+            raise TypeError("the first parameter must be the row")
 
     def _input(self, name: str, hint: Any, h: Handler) -> None:
         row = _schema.sheet(hint) if self.gives == COLUMNS else _schema.row(hint)
         for column in h.key:
             if column not in row.names:
-                raise TypeError(f"the key {column} is no field of {hint.__name__}, which has {', '.join(row.names)}")
+                raise TypeError(f"key {column} is not a field of {hint.__name__}, which has {', '.join(row.names)}")
         if any(p.name == name for p in self.inputs):
             raise TypeError(f"two inputs are named {name}, after the first parameter; rename one")
         self.inputs.append(Port(name, row, h.key, h.broadcast))
@@ -266,16 +264,16 @@ class Function(Generic[P, R]):
         if hint in (EventTimer, ProcessingTimer):
             event = hint is EventTimer
             if self.timers.setdefault(name, (event, None))[0] != event:
-                raise TypeError(f"timer {name} is of event time in one handler and of processing time in another")
+                raise TypeError(f"timer {name} uses event time in one handler and processing time in another")
             return GIVEN, 0, hint(list(self.timers).index(name))
         if origin is Output:
             return GIVEN, 0, Output(self._output(name, _schema.row(args[0])))
         if origin is Map:
             key = _schema.of(args[0])
             if key.kind not in _schema.MAP_KEYS or key.nullable:
-                raise TypeError(f"{name}: {args[0]} is no key of a map; take int, str, bytes, bool, date or datetime")
+                raise TypeError(f"{name}: invalid map key type {args[0]}; use int, str, bytes, bool, date or datetime")
             if name in self.shared and options.ttl:
-                raise TypeError(f"{name} belongs to no key, and does not end by itself; del removes what no longer holds")
+                raise TypeError(f"{name} is broadcast state, which does not support a TTL; remove entries with del")
             return GIVEN, 0, Map(self._state(Held(name, "map", self._value(name, args[1]), key, options, name in self.shared)))
         if origin is List:
             return GIVEN, 0, List(self._state(Held(name, "list", self._value(name, args[0]), None, options)))
@@ -286,21 +284,19 @@ class Function(Generic[P, R]):
             made = object.__new__(hint)
             self.configs.append(made)
             return GIVEN, 0, made
-        raise TypeError(
-            f"parameter {name}: {getattr(hint, '__name__', hint)} is nothing that a handler is given; state is a class with @weir.state"
-        )
+        raise TypeError(f"parameter {name}: unsupported type {getattr(hint, '__name__', hint)}; for state, use a class with @weir.state")
 
     def _value(self, name: str, hint: Any) -> _schema.Type:
         t = _schema.of(hint)
         if t.nullable:
-            raise TypeError(f"{name}: its values cannot be None; leave them out")
+            raise TypeError(f"{name}: values cannot be None")
         return t
 
     def _output(self, name: str, row: _schema.Type) -> int:
         for i, o in enumerate(self.outputs):
             if o.name == name:
                 if o.row != row:
-                    raise TypeError(f"output {name} has another type of row in another handler")
+                    raise TypeError(f"output {name} has a different row type in another handler")
                 return i
         self.outputs.append(Port(name, row))
         return len(self.outputs) - 1
@@ -309,7 +305,7 @@ class Function(Generic[P, R]):
         for i, known in enumerate(self.states):
             if known.name == s.name:
                 if (known.kind, known.value, known.key) != (s.kind, s.value, s.key):
-                    raise TypeError(f"state {s.name} has another type in another handler")
+                    raise TypeError(f"state {s.name} has a different type in another handler")
                 if s.options != Keep():
                     known.options = s.options
                 return i
@@ -372,5 +368,5 @@ def process(call: Callable[P, R]) -> Function[P, R]:
 def keyed(*, key: str | tuple[str, ...]) -> Callable[[Callable[P, R]], Function[P, R]]:
     """Declares a keyed function with state and timers."""
     if not key:
-        raise TypeError("a key names one column or more: @weir.keyed(key='user')")
+        raise TypeError("a key requires at least one column: @weir.keyed(key='user')")
     return lambda call: Function(call, _names(key))

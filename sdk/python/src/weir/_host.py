@@ -30,7 +30,7 @@ class Host(Protocol):
 
 class _Nobody:
     def __getattr__(self, name: str) -> Any:
-        raise RuntimeError("this works only while a function runs; in a test, run it by weir.testing.Harness")
+        raise RuntimeError("this is available only in a running function; in a test, use weir.testing.Harness")
 
 
 current: Host = _Nobody()

@@ -63,7 +63,7 @@ def load(assets: dict[str, bytes]) -> tuple[Any, ...]:
     """Imports the script, and gives its functions in the form of function_read in base/bridge.c."""
     main = assets.get(MAIN)
     if main is None:
-        raise LookupError("this module is the interpreter: it needs a script. Name the script where a module is wanted: clicks.py")
+        raise LookupError("this module is the Python runtime and requires a script; use the script as the module, such as clicks.py")
     _host.current = _weir
     _host.assets = {name: data for name, data in assets.items() if not name.startswith(SOURCES)}
     sys.meta_path.insert(

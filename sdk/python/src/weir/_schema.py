@@ -47,7 +47,7 @@ float32 = Annotated[float, Narrow("float32", FLOAT32)]
 def decimal(precision: int, scale: int) -> Narrow:
     """Sets the precision and scale of a Decimal: Annotated[Decimal, weir.decimal(10, 2)]."""
     if not 1 <= precision <= 38 or not 0 <= scale <= precision:
-        raise ValueError(f"decimal({precision}, {scale}): precision is 1 to 38, and scale no more")
+        raise ValueError(f"decimal({precision}, {scale}): the precision must be 1 to 38, and the scale must not exceed it")
     return Narrow(f"decimal({precision},{scale})", DECIMAL, precision, scale)
 
 
@@ -101,13 +101,13 @@ def hints(of: Any) -> dict[str, Any]:
     try:
         return typing.get_type_hints(of, include_extras=True)
     except NameError as e:
-        raise TypeError(f"{of.__qualname__}: {e}; a type has to be known at the top of the module") from None
+        raise TypeError(f"{of.__qualname__}: {e}; types must be defined at module level") from None
 
 
 def values(hint: Any) -> Any:
     """The hint of one value of a whole column."""
     if typing.get_origin(hint) is not Sequence:
-        raise TypeError(f"{hint} is no whole column; write Sequence[float], which has a value for each row")
+        raise TypeError(f"{hint} is not a valid column of a vectorized function; use a type such as Sequence[float]")
     return typing.get_args(hint)[0]
 
 
@@ -119,7 +119,7 @@ def sheet(cls: Any) -> Type:
 def row(cls: Any, level: int = 0, whole: bool = False) -> Type:
     """The type of a dataclass."""
     if not isinstance(cls, type) or not dataclasses.is_dataclass(cls):
-        raise TypeError(f"{getattr(cls, '__name__', cls)} is no dataclass: rows are instances of dataclasses")
+        raise TypeError(f"{getattr(cls, '__name__', cls)} is not a dataclass: rows must be dataclasses")
     known = hints(cls)
     names = tuple(f.name for f in dataclasses.fields(cls))
     if not names:
@@ -140,7 +140,7 @@ def optional(hint: Any) -> tuple[Any, bool]:
         return hint, False
     rest = [a for a in typing.get_args(hint) if a is not type(None)]
     if len(rest) != 1:
-        raise TypeError(f"{hint}: a column has one type, and maybe None")
+        raise TypeError(f"{hint}: a column must have one type, optionally with None")
     return rest[0], len(rest) < len(typing.get_args(hint))
 
 
@@ -163,18 +163,18 @@ def _one(hint: Any, level: int) -> Type:
     if hint in _PLAIN:
         return Type(*_PLAIN[hint])
     if getattr(hint, "__qualname__", "") == "Decimal":
-        raise TypeError("a Decimal has a precision: Annotated[Decimal, weir.decimal(10, 2)]")
+        raise TypeError("a Decimal requires a precision: Annotated[Decimal, weir.decimal(10, 2)]")
     if origin is list:
         item = of(args[0], level + 1)
         return Type(f"list<{item}>", LIST, kids=(item,))
     if origin is dict:
         key, value = of(args[0], level + 2), of(args[1], level + 2)
         if key.kind not in MAP_KEYS or key.nullable:
-            raise TypeError(f"{args[0]} is no key of a dict here: take int, str, bytes, bool, date or datetime")
+            raise TypeError(f"invalid dict key type {args[0]}: use int, str, bytes, bool, date or datetime")
         return Type(f"map<{key},{value}>", MAP, kids=(key, value))
     if dataclasses.is_dataclass(hint):
         return row(hint, level)
-    raise TypeError(f"{hint} is no column; columns are bool, int, float, str, bytes, date, datetime, Decimal, list, dict and dataclasses")
+    raise TypeError(f"{hint} is not a valid column; use bool, int, float, str, bytes, date, datetime, Decimal, list, dict or a dataclass")
 
 
 def decimal_in(number: int, scale: int) -> Decimal:

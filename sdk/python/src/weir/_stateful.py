@@ -239,9 +239,7 @@ class Stateful(Function[P, R]):
                 raise TypeError(f"{h.where}: {e}") from None
         if missing := self.asks - self.answers.keys():
             name = missing.pop()
-            raise TypeError(
-                f"{self.handlers[0].where}: nothing handles the answers of {name}; write @{self.name}.answer above a function {name}"
-            )
+            raise TypeError(f"{self.handlers[0].where}: {name} has no response handler; add @{self.name}.answer to a function named {name}")
         self.kept = [i for i, s in enumerate(self.states) if s.kind == "value"]
         self.handlers = [Handler(self.receive, arguments=[(ROW, 0, None), *((STATE, i, None) for i in self.kept)])]
 
@@ -250,13 +248,13 @@ class Stateful(Function[P, R]):
         if missing := [name for name in h.parameters if name not in known]:
             raise TypeError(f"parameter {missing[0]} has no type")
         if not h.parameters or known.get("return", type(None)) is not type(None):
-            raise TypeError("the first parameter is the message, and nothing is returned; mail.reply(...) answers")
+            raise TypeError("the first parameter must be the message, and the handler must return None; use mail.reply(...)")
         of = known[h.parameters[0]]
         if not answers:
             if of not in (str, bytes) and not dataclasses.is_dataclass(of):
-                raise TypeError(f"{getattr(of, '__name__', of)} is no message; messages are dataclasses, str and bytes")
+                raise TypeError(f"{getattr(of, '__name__', of)} is not a valid message; use a dataclass, str or bytes")
             if name_of(of) in self.messages:
-                raise TypeError(f"messages of type {name_of(of)} have two handlers; tell them apart by @weir.typename(...)")
+                raise TypeError(f"messages of type {name_of(of)} have two handlers; distinguish them with @weir.typename(...)")
             self.messages[name_of(of)] = of, h
         h.arguments = [(ROW, 0, None), *(self._argument(name, known[name], False) for name in h.parameters[1:])]
 
@@ -273,7 +271,7 @@ class Stateful(Function[P, R]):
                 raise TypeError(f'{name}: say which egress it is: Annotated[weir.Egress[...], "namespace/name"]')
             return GIVEN, 0, Egress(self._output("egress", _schema.row(Given)), to)
         if bare in (EventTimer, ProcessingTimer, Kind) or typing.get_origin(bare) is Output:
-            raise TypeError(f"{name}: a function with an address has neither timers nor rows; it sends itself a message with after=...")
+            raise TypeError(f"{name}: a stateful function has no timers or outputs; send a delayed message with after=...")
         return super()._argument(name, hint, fired)
 
     def receive(self, message: Received, *states: Any) -> None:

@@ -144,8 +144,8 @@ class Harness:
             self._call(handler, row, at)
             if rehearsed is not None and self._emitted[before[2] :] != rehearsed:
                 raise Failed(
-                    f"{handler.where} answered otherwise when it was called again: "
-                    f"it keeps something outside of its state (WEIR_SEED={self._seed})"
+                    f"{handler.where} returned a different result when it was called again: "
+                    f"it keeps data outside of its state (WEIR_SEED={self._seed})"
                 )
         except Exception as e:
             self._state, self._timers = before[:2]

@@ -23,10 +23,10 @@ pub fn aggregate(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
     check(&options, &["name"])?;
     let find = |name: &str| m.all.iter().find(|f| f.name.to_string() == name);
     let (Some(add), Some(result)) = (find("add"), find("result")) else {
-        return Err(Wrong::at(m.of.span(), "it has fn add(&mut self, ...) and fn result(&self) -> ..."));
+        return Err(Wrong::at(m.of.span(), "an aggregate requires fn add(&mut self, ...) and fn result(&self) -> ..."));
     };
     if add.params.is_empty() || result.returns.is_empty() {
-        return Err(Wrong::at(m.of.span(), "add takes the arguments of a row, and result gives the value"));
+        return Err(Wrong::at(m.of.span(), "add must take the arguments of a row, and result must return the value"));
     }
     let one = add.params.len() == 1;
     let (mut fields, mut arguments) = (TokenStream::new(), TokenStream::new());

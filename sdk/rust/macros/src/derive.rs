@@ -37,7 +37,7 @@ fn check_options(s: &Struct, known: &[&str], above: &[&str]) -> Result<()> {
     let fields = s.fields.iter().flat_map(|f| &f.options).map(|o| (o, known));
     for (o, known) in fields.chain(s.options.iter().map(|o| (o, above))) {
         if !known.contains(&o.name.as_str()) {
-            return Err(Wrong::at(o.at, format!("there is no option {} here; there is: {}", o.name, known.join(", "))));
+            return Err(Wrong::at(o.at, format!("unknown option {}; available: {}", o.name, known.join(", "))));
         }
         if o.value.is_none() {
             return Err(Wrong::at(o.at, format!("{} wants a value: {0} = ...", o.name)));
@@ -65,7 +65,7 @@ pub fn state(item: TokenStream) -> Result<TokenStream> {
     let s = structure(item)?;
     check_options(&s, &["name", "id"], &[])?;
     if s.lifetime.is_some() {
-        return Err(Wrong::at(s.name.span(), "state outlives the call: it owns its texts, as String"));
+        return Err(Wrong::at(s.name.span(), "state cannot borrow: use String instead of &str"));
     }
     let ids = ids(&s)?;
     let mut all = columns(&s)?;
@@ -92,7 +92,7 @@ fn refs(s: &Struct) -> Vec<&Field> {
 /// What makes a struct a row.
 fn columns(s: &Struct) -> Result<TokenStream> {
     if s.fields.is_empty() {
-        return Err(Wrong::at(s.name.span(), "a row has a field at least"));
+        return Err(Wrong::at(s.name.span(), "a row requires at least one field"));
     }
     let f = refs(s);
     let borrowed = |lifetime| match &s.lifetime {
@@ -175,7 +175,7 @@ fn ids(s: &Struct) -> Result<Vec<u32>> {
         if !seen.insert(*id) {
             return Err(Wrong::at(
                 f.name.span(),
-                format!("two fields have the id {id}: a field without one has its place for an id"),
+                format!("two fields have the id {id}: a field without an id uses its position"),
             ));
         }
     }
@@ -230,7 +230,10 @@ pub fn json(item: TokenStream) -> Result<TokenStream> {
     let s = structure(item)?;
     check_options(&s, &["name"], &["typename"])?;
     if s.lifetime.is_some() {
-        return Err(Wrong::at(s.name.span(), "a value that is read from JSON owns its texts, as String"));
+        return Err(Wrong::at(
+            s.name.span(),
+            "a value that is read from JSON cannot borrow: use String instead of &str",
+        ));
     }
     let f = refs(&s);
     let typename = s.options.first().and_then(|o| o.value.as_deref()).unwrap_or("io.weir/json");

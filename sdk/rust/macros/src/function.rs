@@ -105,7 +105,7 @@ fn belongs(given: TokenStream, item: TokenStream) -> Result<(String, Vec<Opt>, H
 
 pub fn check(options: &[Opt], known: &[&str]) -> Result<()> {
     match options.iter().find(|o| !known.contains(&o.name.as_str())) {
-        Some(o) => Err(Wrong::at(o.at, format!("there is no option {} here; there is: {}", o.name, known.join(", ")))),
+        Some(o) => Err(Wrong::at(o.at, format!("unknown option {}; available: {}", o.name, known.join(", ")))),
         None => Ok(()),
     }
 }
@@ -133,16 +133,19 @@ fn number(n: usize) -> TokenStream {
 fn piece(h: &Handler, of: &str, what: &TokenStream, first: First, options: &[Opt]) -> Result<TokenStream> {
     let Some((lead, others)) = h.params.split_first() else {
         let why = match first {
-            First::Row | First::Rule => "the first parameter is the row: fn count(row: Visit)",
+            First::Row | First::Rule => "the first parameter must be the row: fn count(row: Visit)",
             First::Time => "the first parameter is the time that the timer was set for: at: weir::Timestamp",
-            First::Message { .. } => "the first parameter is the message",
+            First::Message { .. } => "the first parameter must be the message",
         };
         return Err(Wrong::at(h.name.span(), why));
     };
     let (mut declare, mut take, mut arguments, mut settle, mut put) = <(_, _, _, _, _)>::default();
     for (i, f) in others.iter().enumerate() {
         let Some((mutable, ty)) = reference(f.ty.clone()) else {
-            return Err(Wrong::at(f.name.span(), "behind the first parameter all are references: total: &mut Total"));
+            return Err(Wrong::at(
+                f.name.span(),
+                "all parameters after the first must be references: total: &mut Total",
+            ));
         };
         let with = [
             ("__I", number(i)),
@@ -286,12 +289,13 @@ fn param_options(f: &Field) -> Result<TokenStream> {
     let mut all = String::new();
     for o in &f.options {
         let value = o.value.clone().unwrap_or_default();
-        let whole = |v: &str| v.parse::<u32>().map_err(|_| Wrong::at(o.at, format!("{} wants a whole number", o.name)));
+        let whole = |v: &str| v.parse::<u32>().map_err(|_| Wrong::at(o.at, format!("{} requires an integer", o.name)));
         all.push_str(&match o.name.as_str() {
             "name" => format!("name: {value:?},"),
             "ttl" => format!(
                 "ttl_ms: {},",
-                milliseconds(&value).ok_or_else(|| Wrong::at(o.at, "a time is such as 500ms, 30s, 15m, 24h or 7d"))?
+                milliseconds(&value)
+                    .ok_or_else(|| Wrong::at(o.at, "expected a duration such as 500ms, 30s, 15m, 24h or 7d"))?
             ),
             "on_read" => "on_read: true,".to_owned(),
             name => format!("{name}: {},", whole(&value)?),
@@ -317,7 +321,10 @@ pub fn scalar(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
     let (options, h) = (options(given)?, handler(item)?);
     check(&options, &["name"])?;
     if h.params.is_empty() || h.returns.is_empty() {
-        return Err(Wrong::at(h.name.span(), "it takes arguments, and gives a value: fn fee(amount: i64) -> i64"));
+        return Err(Wrong::at(
+            h.name.span(),
+            "a scalar function must take arguments and return a value: fn fee(amount: i64) -> i64",
+        ));
     }
     let (mut fields, mut arguments) = (TokenStream::new(), TokenStream::new());
     for f in &h.params {
@@ -416,7 +423,7 @@ pub fn columns(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
         }
     }
     if comes == 0 || goes == 0 {
-        let why = "columns come in and go out: fn net(gross: &[f64], out: &mut [f64])";
+        let why = "a vectorized function requires input and output columns: fn net(gross: &[f64], out: &mut [f64])";
         return Err(Wrong::at(h.name.span(), why));
     }
     let mut all = h.item.clone();

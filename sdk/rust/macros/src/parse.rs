@@ -76,17 +76,17 @@ pub fn options(tokens: TokenStream) -> Result<Vec<Opt>> {
     let (mut all, mut rest) = (Vec::new(), tokens.into_iter().peekable());
     while let Some(t) = rest.next() {
         let TokenTree::Ident(name) = &t else {
-            return Err(Wrong::at(t.span(), "an option is a name, or a name = a value"));
+            return Err(Wrong::at(t.span(), "expected an option of the form name or name = value"));
         };
         let mut value = None;
         if is(rest.peek(), '=') {
             rest.next();
-            let v = rest.next().ok_or_else(|| Wrong::at(t.span(), "a value is missing behind ="))?;
-            value = Some(literal(&v).ok_or_else(|| Wrong::at(v.span(), "a value is a text, or a whole number"))?);
+            let v = rest.next().ok_or_else(|| Wrong::at(t.span(), "expected a value after ="))?;
+            value = Some(literal(&v).ok_or_else(|| Wrong::at(v.span(), "expected a string or an integer"))?);
         }
         all.push(Opt { name: name.to_string(), value, at: t.span() });
         if let Some(t) = rest.next().filter(|t| !is(Some(t), ',')) {
-            return Err(Wrong::at(t.span(), "options are parted by commas"));
+            return Err(Wrong::at(t.span(), "options must be separated by commas"));
         }
     }
     Ok(all)
@@ -171,20 +171,22 @@ pub fn structure(item: TokenStream) -> Result<Struct> {
     visibility(&mut rest);
     let kind = rest.next();
     let (true, Some(TokenTree::Ident(name))) = (is_word(kind.as_ref(), "struct"), rest.next()) else {
-        return Err(Wrong::at(Span::call_site(), "this is for structs with named fields"));
+        return Err(Wrong::at(Span::call_site(), "expected a struct with named fields"));
     };
     let mut lifetime = None;
     if is(rest.peek(), '<') {
         let mut inside = rest.by_ref().skip(1).take_while(|t| !is(Some(t), '>'));
         match (inside.next(), inside.next(), inside.next()) {
             (Some(TokenTree::Punct(p)), Some(TokenTree::Ident(i)), None) if p.as_char() == '\'' => lifetime = Some(i),
-            _ => return Err(Wrong::at(name.span(), "such a struct may have one lifetime, and no other parameters")),
+            _ => {
+                return Err(Wrong::at(name.span(), "the struct can have one lifetime and no other generic parameters"));
+            }
         }
     }
     let fields = match rest.next() {
         Some(TokenTree::Group(g)) if g.delimiter() == Delimiter::Brace => self::fields(g.stream())?,
         Some(t) if is(Some(&t), ';') => Vec::new(),
-        _ => return Err(Wrong::at(name.span(), "this is for structs with named fields")),
+        _ => return Err(Wrong::at(name.span(), "expected a struct with named fields")),
     };
     Ok(Struct { name, lifetime, fields, options: above.options })
 }
@@ -195,7 +197,7 @@ fn fields(body: TokenStream) -> Result<Vec<Field>> {
         let above = attributes(&mut rest)?;
         visibility(&mut rest);
         let (Some(TokenTree::Ident(name)), true) = (rest.next(), is(rest.next().as_ref(), ':')) else {
-            return Err(Wrong::at(Span::call_site(), "a field has a name and a type"));
+            return Err(Wrong::at(Span::call_site(), "expected a field with a name and a type"));
         };
         all.push(Field { name, ty: until_comma(&mut rest), options: above.options });
     }
@@ -219,7 +221,7 @@ pub fn handler(item: TokenStream) -> Result<Handler> {
     whole.extend(visibility(&mut rest));
     let word = rest.next();
     let (true, Some(TokenTree::Ident(name))) = (is_word(word.as_ref(), "fn"), rest.next()) else {
-        return Err(Wrong::at(Span::call_site(), "this stands above a plain function: fn name(...)"));
+        return Err(Wrong::at(Span::call_site(), "expected a plain function: fn name(...)"));
     };
     whole.extend(word);
     whole.extend([TokenTree::Ident(name.clone())]);
@@ -268,7 +270,7 @@ pub fn methods(item: TokenStream) -> Result<Methods> {
     let (true, Some(TokenTree::Ident(of)), Some(TokenTree::Group(body))) =
         (is_word(word.as_ref(), "impl"), rest.next(), rest.next())
     else {
-        return Err(Wrong::at(Span::call_site(), "this stands above the methods of a struct: impl Mean { ... }"));
+        return Err(Wrong::at(Span::call_site(), "expected an impl block: impl Mean { ... }"));
     };
     let (mut all, mut inside) = (Vec::new(), body.stream().into_iter().peekable());
     while let Some(t) = inside.next() {
@@ -276,7 +278,7 @@ pub fn methods(item: TokenStream) -> Result<Methods> {
             continue;
         }
         let (Some(TokenTree::Ident(name)), Some(TokenTree::Group(list))) = (inside.next(), inside.next()) else {
-            return Err(Wrong::at(t.span(), "such methods have no type parameters"));
+            return Err(Wrong::at(t.span(), "the methods cannot have type parameters"));
         };
         let is_body = |t: &TokenTree| matches!(t, TokenTree::Group(g) if g.delimiter() == Delimiter::Brace);
         let returns = inside.by_ref().take_while(|t| !is_body(t)).skip(2).collect(); // the arrow is two
@@ -298,7 +300,7 @@ fn params(list: TokenStream) -> Result<(Vec<Field>, TokenStream)> {
         }
         let (name, colon) = (rest.next(), rest.next());
         let (Some(TokenTree::Ident(name)), true) = (name, is(colon.as_ref(), ':')) else {
-            return Err(Wrong::at(Span::call_site(), "a parameter of a handler has a name and a type"));
+            return Err(Wrong::at(Span::call_site(), "expected a parameter with a name and a type"));
         };
         let ty = until_comma(&mut rest);
         clean.extend([TokenTree::Ident(name.clone())]);

@@ -55,7 +55,7 @@ final class Declared {
         this.keyed = keyed;
         packageName = model.packageOf(main);
         if (packageName.isEmpty()) {
-            throw new Wrong(main, "put its class into a package");
+            throw new Wrong(main, "its class must be in a package");
         }
         String said = model.doc(main);
         doc = said == null ? "" : said.split("\n\\s*@", 2)[0].trim().replaceAll("\\s+", " ");
@@ -69,23 +69,23 @@ final class Declared {
     /** Takes the handler of an input. */
     void input(ExecutableElement m, List<String> key) {
         if (!address.isEmpty()) {
-            throw new Wrong(m, name + " has addresses and gets messages: write @OnMessage(\"" + name + "\")");
+            throw new Wrong(m, name + " is a stateful function, which receives messages: use @OnMessage(\"" + name + "\")");
         }
         Shape s = rowOf(m);
         List<Column> types = new ArrayList<>();
         for (String k : key) {
             Column is = s.members.stream().filter(c -> c.column().equals(k)).map(Shape.Member::is).findFirst()
-                    .orElseThrow(() -> new Wrong(m, "the key " + k + " is no column of " + s.java() + ": " + s.columns()));
+                    .orElseThrow(() -> new Wrong(m, "the key " + k + " is not a column of " + s.java() + ": " + s.columns()));
             if (is.nodes() != 1) {
                 throw new Wrong(m, "the column " + k + " cannot be a key: it is of the type " + is.type());
             }
             types.add(is);
         }
         if (keyed && key.isEmpty()) {
-            throw new Wrong(m, "say which columns are the key: @Input(value = \"" + name + "\", key = \"...\")");
+            throw new Wrong(m, "specify the key columns: @Input(value = \"" + name + "\", key = \"...\")");
         }
         if (!inputs.isEmpty() && !inputs.get(0).types().stream().map(Column::type).toList().equals(types.stream().map(Column::type).toList())) {
-            throw new Wrong(m, "its key has other types than that of the first input");
+            throw new Wrong(m, "its key types differ from those of the first input");
         }
         add(m, s, key, types);
         rows.add(call(m, s.constant() + ".readFields(in, 0, i)"));
@@ -95,7 +95,7 @@ final class Declared {
     void broadcast(ExecutableElement m) {
         Shape s = rowOf(m);
         if (m.getReturnType().getKind() != TypeKind.VOID) {
-            throw new Wrong(m, "it returns nothing: other rows read what it writes to a SharedMap");
+            throw new Wrong(m, "a broadcast handler must return void: write to a SharedMap instead");
         }
         add(m, s, List.of(), List.of());
         inputs.add(inputs.remove(inputs.size() - 1).known());
@@ -108,7 +108,7 @@ final class Declared {
     private Shape rowOf(ExecutableElement m) {
         check(m);
         if (m.getParameters().isEmpty()) {
-            throw new Wrong(m, "its first parameter is the row, such as: " + m.getSimpleName() + "(Click click)");
+            throw new Wrong(m, "its first parameter must be the row, such as: " + m.getSimpleName() + "(Click click)");
         }
         return model.shape(m.getParameters().get(0).asType(), m.getParameters().get(0));
     }
@@ -126,7 +126,7 @@ final class Declared {
     void timer(ExecutableElement m) {
         check(m);
         if (m.getParameters().isEmpty() || !model.erased(m.getParameters().get(0).asType()).equals("java.time.Instant")) {
-            throw new Wrong(m, "its first parameter is the time that it was set for: " + m.getSimpleName() + "(Instant at)");
+            throw new Wrong(m, "its first parameter must be the timer's time: " + m.getSimpleName() + "(Instant at)");
         }
         firings.put(m.getSimpleName().toString(), call(m, "at"));
     }
@@ -135,7 +135,7 @@ final class Declared {
     void message(ExecutableElement m, boolean answers) {
         check(m);
         if (address.isEmpty()) {
-            throw new Wrong(m, "only a function with addresses gets messages: @Stateful(\"...\")");
+            throw new Wrong(m, "only a stateful function receives messages: @Stateful(\"...\")");
         }
         if (inputs.isEmpty()) {
             inputs.add(Port.letters("messages", "Received", "id:utf8,caller_type:utf8?,caller_id:utf8?,typename:utf8,value:binary?")
@@ -143,7 +143,7 @@ final class Declared {
             outputs.put("messages", Port.letters("messages", "Sent", "type:utf8,id:utf8,typename:utf8,value:binary?,op:int8,delay_ms:int64,token:utf8?"));
         }
         if (m.getParameters().isEmpty() || m.getReturnType().getKind() != TypeKind.VOID) {
-            throw new Wrong(m, "its first parameter is the message, and it returns nothing: mail.reply(...) answers");
+            throw new Wrong(m, "its first parameter must be the message, and it must return void: use mail.reply(...)");
         }
         VariableElement first = m.getParameters().get(0);
         String java = model.java(first.asType());
@@ -151,7 +151,7 @@ final class Declared {
         String given;
         if (answers) {
             if (!java.equals("weir.Response")) {
-                throw new Wrong(first, "what comes of a request is a weir.Response");
+                throw new Wrong(first, "its first parameter must be a weir.Response");
             }
             typename = "io.weir/answer " + m.getSimpleName();
             given = "post.response()";
@@ -167,7 +167,7 @@ final class Declared {
             given = "post.message(" + s.constant() + ")";
         }
         if (messages.putIfAbsent(typename, call(m, given)) != null) {
-            throw new Wrong(m, "messages of type " + typename + " have two handlers: tell them apart by @Message(\"...\") above their classes");
+            throw new Wrong(m, "messages of type " + typename + " have two handlers: distinguish their classes with @Message(\"...\")");
         }
     }
 
@@ -175,7 +175,7 @@ final class Declared {
     void scalar(ExecutableElement m) {
         check(m);
         if (m.getParameters().isEmpty() || m.getReturnType().getKind() == TypeKind.VOID) {
-            throw new Wrong(m, "it takes arguments, and gives a value");
+            throw new Wrong(m, "it must take arguments and return a value");
         }
         List<String> arguments = new ArrayList<>();
         List<String> columnsIn = new ArrayList<>();
@@ -201,7 +201,7 @@ final class Declared {
         check(m);
         List<? extends VariableElement> all = m.getParameters();
         if (all.isEmpty() || m.getReturnType().getKind() == TypeKind.VOID) {
-            throw new Wrong(m, "it takes a record of arrays, and gives one");
+            throw new Wrong(m, "it must take and return a record of arrays");
         }
         List<Whole> in = model.sheet(all.get(0).asType(), all.get(0));
         List<Whole> out = model.sheet(m.getReturnType(), m);
@@ -224,7 +224,7 @@ final class Declared {
         inputs.add(Port.bare(all.get(0).getSimpleName().toString(), Whole.columns(in)));
         outputs.put("out", Port.bare("out", Whole.columns(out)));
         if (!states.isEmpty() || !timers.isEmpty() || outputs.size() > 1) {
-            throw new Wrong(m, "whole columns have neither state nor timers, and what is returned is the only output");
+            throw new Wrong(m, "a vectorized function has no state or timers, and its return value is the only output");
         }
     }
 
@@ -236,7 +236,7 @@ final class Declared {
         ExecutableElement add = methods.get("add");
         ExecutableElement result = methods.get("result");
         if (add == null || add.getParameters().isEmpty() || result == null || !result.getParameters().isEmpty()) {
-            throw new Wrong(of, "it has the methods void add(...), which takes the arguments of a row, and result()");
+            throw new Wrong(of, "it requires the methods void add(...), which takes the arguments of a row, and result()");
         }
         List<Column> takes = new ArrayList<>();
         List<String> fields = new ArrayList<>();
@@ -285,11 +285,11 @@ final class Declared {
 
     private static void check(ExecutableElement m) {
         if (!m.getModifiers().contains(Modifier.STATIC)) {
-            throw new Wrong(m, "it has to be static: nothing but state outlives a call");
+            throw new Wrong(m, "it must be static, because only state survives a call");
         }
         for (Element e = m; e.getKind() != ElementKind.PACKAGE; e = e.getEnclosingElement()) {
             if (e.getModifiers().contains(Modifier.PRIVATE)) {
-                throw new Wrong(e, "it is private, so that nothing can call it");
+                throw new Wrong(e, "it must not be private");
             }
         }
     }
@@ -311,7 +311,7 @@ final class Declared {
         }
         boolean several = List.of("java.util.List", "java.lang.Iterable", "java.util.Collection").contains(model.erased(gives));
         if (!(gives instanceof DeclaredType)) {
-            throw new Wrong(m, "it gives a row, a list of rows, or nothing, but no " + gives);
+            throw new Wrong(m, "it must return a row, a list of rows or void, not " + gives);
         }
         output("out", several ? Model.argument(gives, 0, m) : gives, m);
         return "o_out." + (several ? "giveAll(" : "give(") + call + ")";
@@ -343,10 +343,10 @@ final class Declared {
         }
         String kind = model.erased(t);
         if (broadcasting && !kind.equals("weir.SharedMap") && !kind.equals("weir.Context")) {
-            throw new Wrong(p, "rows that every task knows have no key: their handler takes no " + n + ", and writes a SharedMap");
+            throw new Wrong(p, "a broadcast handler has no key, so it cannot take " + n + ", and writes a SharedMap");
         }
         if (address.isEmpty() && List.of("weir.Mail", "weir.Egress", "weir.Http").contains(kind)) {
-            throw new Wrong(p, "only a function with addresses sends messages: @Stateful(\"...\")");
+            throw new Wrong(p, "only a stateful function sends messages: @Stateful(\"...\")");
         }
         return switch (kind) {
             case "weir.Output" -> {
@@ -366,7 +366,7 @@ final class Declared {
                 boolean event = kind.equals("weir.EventTimer");
                 Boolean known = timers.putIfAbsent(n, event);
                 if (known != null && known != event) {
-                    throw new Wrong(p, "timer " + n + " is of event time in one handler and of processing time in another");
+                    throw new Wrong(p, "timer " + n + " uses event time in one handler and processing time in another");
                 }
                 yield "t_" + n;
             }
@@ -376,7 +376,7 @@ final class Declared {
             case "weir.SharedMap" -> state(p, n, "shared", Model.argument(t, 0, p), Model.argument(t, 1, p));
             default -> {
                 if (!(t instanceof DeclaredType d) || d.asElement().getAnnotation(State.class) == null && p.getAnnotation(State.class) == null) {
-                    throw new Wrong(p, "nothing tells what " + n + " is: a class with @State, a Value, MapState or ListState, a timer, an Output, the Context,"
+                    throw new Wrong(p, "unsupported parameter " + n + ": expected a class with @State, a Value, MapState or ListState, a timer, an Output, the Context,"
                             + " or with @Config or @Asset");
                 }
                 yield state(p, n, "plain", null, t) + ".lend()";
@@ -387,7 +387,7 @@ final class Declared {
     private String egress(VariableElement p, String n, TypeMirror message) {
         Name to = p.getAnnotation(Name.class);
         if (to == null) {
-            throw new Wrong(p, "say which egress it is, as the pipeline's file names it: @Name(\"namespace/name\")");
+            throw new Wrong(p, "specify the egress name from the pipeline file: @Name(\"namespace/name\")");
         }
         if (!List.of("java.lang.String", "byte[]").contains(model.java(message))) {
             model.message(message, p);
@@ -400,7 +400,7 @@ final class Declared {
     private String state(VariableElement p, String n, String kind, TypeMirror key, TypeMirror type) {
         boolean all = kind.equals("shared");
         if (!keyed && !all) {
-            throw new Wrong(p, "only a function with a key has state: @Keyed(\"...\")");
+            throw new Wrong(p, "only a keyed function has state: @Keyed(\"...\")");
         }
         Column is = model.element(type, p);
         Column of = key == null ? null : model.element(key, p);
@@ -419,15 +419,15 @@ final class Declared {
         Kept k = new Kept(n, of != null ? "map" : hosted ? "list" : "value", of == null ? "null" : of.of(), of == null ? "" : of.type(), is.of(),
                 s == null ? "1:value:" + is.type() : s.stored(), s == null ? 0 : s.members.size(), options, kind.equals("plain"), all, model.java(type));
         if (k.millis() < 0) {
-            throw new Wrong(p, "ttl = \"" + options.ttl() + "\" is no time: write 30s, 15m, 24h or 7d");
+            throw new Wrong(p, "ttl = \"" + options.ttl() + "\" is not a duration such as 30s, 15m, 24h or 7d");
         }
         if (all && k.millis() > 0) {
-            throw new Wrong(p, n + " belongs to no key, and has no ttl: remove what no longer holds");
+            throw new Wrong(p, n + " is broadcast state, which does not support a TTL: remove its entries explicitly");
         }
         Kept known = (all ? shared : states).putIfAbsent(n, k);
         if (known != null && (!known.value().equals(k.value()) || !known.keyType().equals(k.keyType()) || known.plain() != k.plain())
                 || (all ? states : shared).containsKey(n)) {
-            throw new Wrong(p, "state " + n + " has another type in another handler");
+            throw new Wrong(p, "state " + n + " has a different type in another handler");
         }
         if (known != null && known.options() == null && options != null) {
             states.put(n, k);
@@ -448,10 +448,10 @@ final class Declared {
             }
         }
         if (!timers.isEmpty() && !keyed) {
-            throw new Wrong(main, "only a function with a key has timers: @Keyed(\"...\")");
+            throw new Wrong(main, "only a keyed function has timers: @Keyed(\"...\")");
         }
         if (!address.isEmpty() && (!timers.isEmpty() || !List.of("messages", "egress", "requests").containsAll(outputs.keySet()))) {
-            throw new Wrong(main, "a function with addresses has neither timers nor rows: it sends messages, to itself by mail.sendAfter(...)");
+            throw new Wrong(main, "a stateful function has no timers or outputs: send a delayed message with mail.sendAfter(...)");
         }
         for (String field : others.keySet()) {
             if (field.startsWith("h_") && !messages.containsKey("io.weir/answer " + field.substring(2))) {

@@ -84,12 +84,12 @@ final class Model {
     /** The columns of a record of arrays. */
     List<Whole> sheet(TypeMirror t, Element where) {
         if (!(t instanceof DeclaredType d) || d.asElement().getKind() != ElementKind.RECORD) {
-            throw new Wrong(where, t + " is no record of arrays, such as: record Points(long[] id, double[] a) {}");
+            throw new Wrong(where, t + " is not a record of arrays, such as: record Points(long[] id, double[] a) {}");
         }
         List<Whole> all = new ArrayList<>();
         for (RecordComponentElement c : ElementFilter.recordComponentsIn(d.asElement().getEnclosedElements())) {
             if (!(c.asType() instanceof ArrayType values)) {
-                throw new Wrong(where, c + " is no whole column, which is an array with a value for each row");
+                throw new Wrong(where, c + " is not an array with one value per row");
             }
             TypeMirror one = values.getComponentType();
             Name own = c.getAnnotation(Name.class);
@@ -123,7 +123,7 @@ final class Model {
     static TypeMirror argument(TypeMirror t, int i, Element where) {
         List<? extends TypeMirror> all = ((DeclaredType) t).getTypeArguments();
         if (all.size() <= i) {
-            throw new Wrong(where, "say what it is of, such as <String>");
+            throw new Wrong(where, "specify the type argument, such as <String>");
         }
         return all.get(i) instanceof WildcardType w && w.getExtendsBound() != null ? w.getExtendsBound() : all.get(i);
     }
@@ -164,7 +164,7 @@ final class Model {
         switch (java) {
             case "java.math.BigDecimal" -> {
                 Decimal d = at.stream().map(e -> e.getAnnotation(Decimal.class)).filter(a -> a != null).findFirst()
-                        .orElseThrow(() -> new Wrong(where, "say how many digits it has: @Decimal(precision = 10, scale = 2)"));
+                        .orElseThrow(() -> new Wrong(where, "specify the precision and scale: @Decimal(precision = 10, scale = 2)"));
                 return Column.decimal(d.precision(), d.scale());
             }
             case "java.util.List" -> {
@@ -194,7 +194,7 @@ final class Model {
 
     private Shape find(TypeMirror t, Element where) {
         if (!(t instanceof DeclaredType d) || t.toString().startsWith("java.")) {
-            throw new Wrong(where, t + " is no column: columns are numbers, boolean, String, byte[], BigDecimal, times of java.time, List, Map and records");
+            throw new Wrong(where, t + " is not a valid column: use numbers, boolean, String, byte[], BigDecimal, java.time types, List, Map or records");
         }
         TypeElement of = (TypeElement) d.asElement();
         String name = of.getQualifiedName().toString();
@@ -203,15 +203,15 @@ final class Model {
             return known;
         }
         if (inside.contains(name)) {
-            throw new Wrong(where, name + " contains itself, which columns cannot");
+            throw new Wrong(where, name + " is recursive, which columns do not support");
         }
         String in = env.getElementUtils().getPackageOf(of).getQualifiedName().toString();
         if (in.isEmpty()) {
-            throw new Wrong(of, "put it into a package");
+            throw new Wrong(of, "it must be in a package");
         }
         for (Element e = of; e.getKind() != ElementKind.PACKAGE; e = e.getEnclosingElement()) {
             if (e.getModifiers().contains(Modifier.PRIVATE)) {
-                throw new Wrong(e, "it is private, so that no other code can read it");
+                throw new Wrong(e, "it must not be private");
             }
         }
         Shape s = new Shape(of, in, name.substring(in.length() + 1).replace('.', '_'));
@@ -250,7 +250,7 @@ final class Model {
             return;
         }
         if (constructors.stream().noneMatch(c -> c.getParameters().isEmpty())) {
-            throw new Wrong(of, "state begins as its constructor without parameters makes it: write one, or take a Value of a record");
+            throw new Wrong(of, "a state class requires a constructor without parameters: add one, or use a Value of a record");
         }
         for (VariableElement f : fields) {
             if (f.getModifiers().contains(Modifier.STATIC) || f.getModifiers().contains(Modifier.TRANSIENT)) {
@@ -259,7 +259,7 @@ final class Model {
             String name = f.getSimpleName().toString();
             boolean direct = !f.getModifiers().contains(Modifier.PRIVATE);
             if (direct && f.getModifiers().contains(Modifier.FINAL)) {
-                throw new Wrong(f, "it is final, so that it cannot be kept");
+                throw new Wrong(f, "a state field must not be final");
             }
             String set = direct ? "v." + name + " = %s" : "v.set" + upper(name) + "(%s)";
             to.add(member(f.asType(), List.of(f), state, direct ? "v." + name : getter(of, name), set));

@@ -128,7 +128,7 @@ public final class Processor extends AbstractProcessor {
             throw new Wrong(m, "the module has a pipeline already: " + nameOf(pipeline));
         }
         if (m.getParameters().size() != 1 || !m.getParameters().get(0).asType().toString().equals("weir.Flow")) {
-            throw new Wrong(m, "it takes what it declares the pipeline by: " + nameOf(m) + "(Flow flow)");
+            throw new Wrong(m, "it must take a Flow: " + nameOf(m) + "(Flow flow)");
         }
         Declared.owner(m);
         pipeline = m;
