@@ -76,7 +76,7 @@ func (b *builder) compiler(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return dir, os.Chmod(filepath.Join(dir, "ziglang", "zig"), 0o700) //nolint:gosec // the compiler is an executable
+	return dir, os.Chmod(filepath.Join(dir, "ziglang", "zig"), 0o700)
 }
 
 // python returns a Python 3.11 executable. The runtime embeds bytecode, which is specific to that version.
