@@ -23,6 +23,7 @@ var fuzzedThrough = map[string]string{
 	"abi/frame.ReadContainer":                     "abi/frame.FuzzCall",
 	"abi/frame.ReadStoredHeader":                  "abi/frame.FuzzStored",
 	"platform/engine/runtime/functiontest.Decode": "only tests have it",
+	"platform/record/format/parquet.Decode":       "it only passes its input to the library's decompressor",
 	"platform/record/statefun/wire.ReadRecord":    "platform/record/statefun/wire.FuzzRecords",
 	"platform/store/state.ParsePaneSub":           "segments have checksums, and it reads a number of fixed width",
 	"platform/store/state.ParseTimerSub":          "segments have checksums, and it reads three numbers of fixed width",

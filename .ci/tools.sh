@@ -73,6 +73,8 @@ if ! [ -d bin/opensearch ] && ! {
     missing "OpenSearch with Maven" Elasticsearch
 fi
 
+sh .ci/pgclients.sh || missing "the PostgreSQL client libraries" "PostgreSQL client"
+
 if ! [ -e bin/pyiceberg/with-duckdb ] && ! {
     python3 -m venv bin/pyiceberg &&
         bin/pyiceberg/bin/pip install --quiet --disable-pip-version-check pyiceberg==0.12.0 pyarrow==26.0.1 duckdb==2.0.1 &&
