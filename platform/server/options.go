@@ -205,7 +205,7 @@ func (o Options) normalize() (Options, error) {
 		}
 	}
 	if err := (&trace.Options{To: o.TracesTo, Share: o.TracesShare}).Check(); err != nil {
-		return o, fmt.Errorf("--traces-to, --traces-share: %w", err)
+		return o, fmt.Errorf("--traces-to, --traces-sample-rate: %w", err)
 	}
 	if o.WorkerID == "" {
 		o.WorkerID = "worker-" + o.NodeID

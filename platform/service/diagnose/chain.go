@@ -97,7 +97,7 @@ func (f *Facts) end(p place, otherwise Reason) Cause {
 		if o.Held >= notable {
 			c.Kind, c.Operator = UsedUp, o.ID
 			c.Text = sentence("The functions of %s are throttled %s of the time because namespace %s has reached its CPU quota", o.ID, percent(o.Held), f.Namespace)
-			c.Do = fmt.Sprintf("an administrator can raise the quota: weir namespace limit %s --guest-time N", f.Namespace)
+			c.Do = fmt.Sprintf("an administrator can raise the quota: weir namespace limit %s --cpu N", f.Namespace)
 			return c
 		}
 	}

@@ -152,7 +152,7 @@ func TestEachCauseIsFoundAtTheEndOfItsChain(t *testing.T) {
 		{"a namespace that has used up its share", running(func(f *Facts) {
 			behind(f)
 			f.Stages[1].Tasks[0] = Task{Busy: 1, Operators: []Operator{{ID: "count", Held: 0.8}}}
-		}), UsedUp, []string{"throttled 80% of the time because namespace team has reached its CPU quota"}, "weir namespace limit team --guest-time", nil},
+		}), UsedUp, []string{"throttled 80% of the time because namespace team has reached its CPU quota"}, "weir namespace limit team --cpu", nil},
 
 		{"a checkpoint that waits for a task, which waits for a key", running(func(f *Facts) {
 			f.Checkpoint = Checkpoint{ID: 13, Began: ago(45 * time.Second)}

@@ -126,7 +126,7 @@ func (s *Server) slotFault(slot string, err error) error {
 		}
 		return database.Lasting(err, "logical decoding is disabled on the server at %s (%s); run ALTER SYSTEM SET wal_level = logical and restart it", s.Address(), pg.Message)
 	case tooFewSlots:
-		return database.Lasting(err, "the server at %s has no more replication slots: drop one that nobody reads (SELECT * FROM pg_replication_slots), or raise max_replication_slots", s.Address())
+		return database.Lasting(err, "the server at %s has no free replication slot: drop an unused slot (SELECT * FROM pg_replication_slots), or raise max_replication_slots", s.Address())
 	case noRight:
 		return database.Lasting(err, "user %q is not allowed to use replication (%s); run ALTER ROLE %s REPLICATION", s.User, pg.Message, quote(s.User))
 	}
