@@ -168,7 +168,7 @@ func TestAPipelineLivesAndDiesWithItsResource(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	k := &Keeper{API: c.api, Pipelines: pipelines, Log: slog.New(slog.DiscardHandler)}
+	k := &Reconciler{API: c.api, Pipelines: pipelines, Log: slog.New(slog.DiscardHandler)}
 	go func() { ended <- k.Run(ctx) }()
 	defer func() {
 		cancel()
@@ -270,7 +270,7 @@ func TestTheChartIsTakenAndItsKeeperMayWhatItDoes(t *testing.T) {
 	if err := keeper.do(t.Context(), http.MethodGet, "/apis/"+group+"/v1/namespaces/streams/pipelines/one", "", nil, r); err != nil {
 		t.Fatal(err)
 	}
-	k := &Keeper{API: &keeper}
+	k := &Reconciler{API: &keeper}
 	if err := errors.Join(k.release(t.Context(), r), k.tell(t.Context(), r, status{State: "running"})); err != nil {
 		t.Error(err)
 	}

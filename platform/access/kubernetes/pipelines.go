@@ -74,8 +74,8 @@ func (r *resource) path() string {
 // key is the pipeline in Weir.
 func (r *resource) key() string { return cmp.Or(r.Spec.Namespace, "default") + "/" + r.Metadata.Name }
 
-// Keeper has Weir run what Kubernetes has.
-type Keeper struct {
+// Reconciler has Weir run what Kubernetes has.
+type Reconciler struct {
 	API       *API
 	Pipelines weirv1connect.PipelineServiceClient
 	Log       *slog.Logger
@@ -85,7 +85,7 @@ type Keeper struct {
 }
 
 // Run goes on until ctx ends.
-func (k *Keeper) Run(ctx context.Context) error {
+func (k *Reconciler) Run(ctx context.Context) error {
 	told := ""
 	for ctx.Err() == nil {
 		version, err := k.once(ctx)
@@ -113,7 +113,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 }
 
 // once brings everything up to date, and gives the version of the list that it saw; empty: none.
-func (k *Keeper) once(ctx context.Context) (string, error) {
+func (k *Reconciler) once(ctx context.Context) (string, error) {
 	var list struct {
 		Metadata struct{ ResourceVersion string }
 		Items    []resource
@@ -154,7 +154,7 @@ func (k *Keeper) once(ctx context.Context) (string, error) {
 }
 
 // refuseSecond leaves a pipeline to the resource that had it first.
-func (k *Keeper) refuseSecond(ctx context.Context, r, owner *resource) error {
+func (k *Reconciler) refuseSecond(ctx context.Context, r, owner *resource) error {
 	if r.Metadata.DeletionTimestamp != nil {
 		return k.release(ctx, r)
 	}
@@ -162,7 +162,7 @@ func (k *Keeper) refuseSecond(ctx context.Context, r, owner *resource) error {
 }
 
 // keep brings one pipeline up to date; p is nil if Weir does not have it.
-func (k *Keeper) keep(ctx context.Context, r *resource, p *weirv1.Pipeline) error {
+func (k *Reconciler) keep(ctx context.Context, r *resource, p *weirv1.Pipeline) error {
 	namespace, name, _ := strings.Cut(r.key(), "/")
 	if r.Metadata.DeletionTimestamp != nil {
 		if gone, err := k.remove(ctx, namespace, name, p); err != nil || !gone {
@@ -208,7 +208,7 @@ func reason(err error) string {
 	return ""
 }
 
-func (k *Keeper) apply(ctx context.Context, r *resource, namespace, name string) (*weirv1.Pipeline, error) {
+func (k *Reconciler) apply(ctx context.Context, r *resource, namespace, name string) (*weirv1.Pipeline, error) {
 	file := string(frontend.Named([]byte(r.Spec.File), name))
 	valid, err := k.Pipelines.ValidatePipeline(ctx, connect.NewRequest(&weirv1.ValidatePipelineRequest{Namespace: namespace, File: file}))
 	if err != nil {
@@ -225,7 +225,7 @@ func (k *Keeper) apply(ctx context.Context, r *resource, namespace, name string)
 }
 
 // desire stops or resumes a pipeline whose resource wants that.
-func (k *Keeper) desire(ctx context.Context, r *resource, p *weirv1.Pipeline) (*weirv1.Pipeline, error) {
+func (k *Reconciler) desire(ctx context.Context, r *resource, p *weirv1.Pipeline) (*weirv1.Pipeline, error) {
 	switch stopped := p.GetDesired() == "stopped"; {
 	case r.Spec.Suspend && !stopped:
 		a, err := k.Pipelines.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Namespace: p.GetNamespace(), Name: p.GetName()}))
@@ -244,7 +244,7 @@ func (k *Keeper) desire(ctx context.Context, r *resource, p *weirv1.Pipeline) (*
 }
 
 // remove stops a pipeline, and deletes it when it has stopped.
-func (k *Keeper) remove(ctx context.Context, namespace, name string, p *weirv1.Pipeline) (gone bool, err error) {
+func (k *Reconciler) remove(ctx context.Context, namespace, name string, p *weirv1.Pipeline) (gone bool, err error) {
 	switch {
 	case p == nil:
 		return true, nil
@@ -258,7 +258,7 @@ func (k *Keeper) remove(ctx context.Context, namespace, name string, p *weirv1.P
 }
 
 // release lets Kubernetes forget a resource.
-func (k *Keeper) release(ctx context.Context, r *resource) error {
+func (k *Reconciler) release(ctx context.Context, r *resource) error {
 	left := slices.DeleteFunc(slices.Clone(r.Metadata.Finalizers), func(f string) bool { return f == finalizer })
 	err := k.API.do(ctx, http.MethodPatch, r.path(), mergePatch, map[string]any{"metadata": map[string]any{"finalizers": left, "resourceVersion": r.Metadata.ResourceVersion}}, nil)
 	if isStatus(err, http.StatusNotFound) {
@@ -276,7 +276,7 @@ func shown(p *weirv1.Pipeline) string {
 }
 
 // tell writes a status that has changed.
-func (k *Keeper) tell(ctx context.Context, r *resource, s status) error {
+func (k *Reconciler) tell(ctx context.Context, r *resource, s status) error {
 	if s.State == r.Status.State && s.Message == r.Status.Message && s.ObservedGeneration == r.Status.ObservedGeneration && len(r.Status.Conditions) > 0 {
 		return nil
 	}

@@ -54,8 +54,8 @@ type Committer interface {
 	Committed(checkpoint uint64)
 }
 
-// Informed is an operator that wants to know of commits, but has nothing to show by them.
-type Informed interface {
+// CommitListener is an operator that wants to know of commits, but has nothing to show by them.
+type CommitListener interface {
 	// Inform is called like Committer.Committed.
 	Inform(checkpoint uint64)
 }

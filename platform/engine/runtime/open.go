@@ -62,7 +62,7 @@ func (t *Task) prepare(ctx context.Context) error {
 	}
 	for _, n := range c.nodes {
 		switch n.op.(type) {
-		case operator.Committer, operator.Informed:
+		case operator.Committer, operator.CommitListener:
 			c.listeners = append(c.listeners, listener{n.spec.ID, n.op})
 		}
 	}

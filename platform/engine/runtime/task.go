@@ -168,7 +168,7 @@ func (t *Task) Committed(id uint64) {
 		switch op := l.op.(type) {
 		case operator.Committer:
 			op.Committed(id)
-		case operator.Informed:
+		case operator.CommitListener:
 			op.Inform(id)
 		}
 	}

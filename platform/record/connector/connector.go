@@ -85,32 +85,32 @@ type Source interface {
 // for that, and its pipeline can sleep. See LookoutKind.
 type Watched interface{ Watched() bool }
 
-// Beside is a Source whose splits may be opened beside each other.
-type Beside interface{ Beside() }
+// ConcurrentOpener is a Source whose splits may be opened beside each other.
+type ConcurrentOpener interface{ Beside() }
 
-// Settler is a Source whose positions tell more together than each alone.
-type Settler interface {
+// PositionReconciler is a Source whose positions tell more together than each alone.
+type PositionReconciler interface {
 	// Settle is called before splits are opened after positions, by split, of one
 	// checkpoint. It gives them as they are or moved on, where nothing is between.
 	Settle(ctx context.Context, at map[string]Position) map[string]Position
 }
 
-// Grouped is a Source whose tasks, each with some of the splits, know more together.
-type Grouped interface {
+// GroupJoiner is a Source whose tasks, each with some of the splits, know more together.
+type GroupJoiner interface {
 	// Join is called before splits are opened, with the same text by all tasks that read
 	// at the same time, and by no others.
 	Join(group string) error
 }
 
-// Owned is a Source that holds something outside under a name of its own.
-type Owned interface {
+// OwnerSetter is a Source that holds something outside under a name of its own.
+type OwnerSetter interface {
 	// Own is called before splits are listed, with a text that is this source's of this
 	// pipeline, and no other's, for ever.
 	Own(owner string)
 }
 
-// Holder is a Source that can wait in its splits where another reader has come to.
-type Holder interface {
+// BoundSetter is a Source that can wait in its splits where another reader has come to.
+type BoundSetter interface {
 	// Hold is called before splits are opened, with a text of the connector's own.
 	Hold(text string) error
 }
@@ -125,8 +125,8 @@ type Discoverer interface {
 	Discover(ctx context.Context) ([]Split, error)
 }
 
-// Informed is a Source that shows others how far it was read.
-type Informed interface {
+// CommitListener is a Source that shows others how far it was read.
+type CommitListener interface {
 	// Inform gives positions, by split, of a checkpoint that is committed. An error is no
 	// harm: positions in checkpoints are what counts.
 	Inform(ctx context.Context, at map[string]Position) error
@@ -147,13 +147,13 @@ type Reader interface {
 // io.EOF is a connection that has ended, and not the input.
 func AtEnd(err error) bool { return err == io.EOF } //nolint:errorlint // see above
 
-// Waiter is a Reader that can say how much waits behind its position while nobody calls Next.
-type Waiter interface {
+// LagReporter is a Reader that can say how much waits behind its position while nobody calls Next.
+type LagReporter interface {
 	Waiting(ctx context.Context) (uint64, error)
 }
 
-// Keeper is a Reader with more to remember than is worth writing down for each Fetch.
-type Keeper interface {
+// PositionSnapshotter is a Reader with more to remember than is worth writing down for each Fetch.
+type PositionSnapshotter interface {
 	// Keep gives what a checkpoint holds of a position that the reader gave. It is called beside Next.
 	Keep(p Position) (Position, error)
 }
@@ -211,23 +211,23 @@ type Sink interface {
 	Close() error
 }
 
-// Securer is a Sink to which only what it writes to can say what of a transaction is
+// RecoveryPreparer is a Sink to which only what it writes to can say what of a transaction is
 // visible already, and which does not keep that for ever.
-type Securer interface {
+type RecoveryPreparer interface {
 	// Secure notes it. It is called with the committed transactions of a restored
 	// checkpoint, in their order, before any of them is published by any task.
 	Secure(ctx context.Context, ts []Transaction) error
 }
 
-// Trier is a Sink that can look whether it could write, without writing anything. Of others
+// ConnectionTester is a Sink that can look whether it could write, without writing anything. Of others
 // a writer that is opened says it.
-type Trier interface {
+type ConnectionTester interface {
 	// Try says in a few words what it saw.
 	Try(ctx context.Context) (saw string, err error)
 }
 
-// Counting is a Writer that sends without a transaction, and counts the bytes.
-type Counting interface{ Sent() uint64 }
+// ByteCounter is a Writer that sends without a transaction, and counts the bytes.
+type ByteCounter interface{ Sent() uint64 }
 
 // Pusher is a Writer that can send what was written without waiting until it is
 // stored, so that a frame need not fill up. It may return *Refused, as Flush may.
@@ -270,14 +270,14 @@ type Finisher interface {
 	Finish()
 }
 
-// Ripener is a Writer that keeps output back for a time. Ripe tells whether the next Prepare would give
+// CommitRequester is a Writer that keeps output back for a time. Ripe tells whether the next Prepare would give
 // some of it although nothing more is written: then a checkpoint is worth taking.
-type Ripener interface {
+type CommitRequester interface {
 	Ripe() bool
 }
 
-// Ender is a Writer that adds something behind the last row of input that has ended. One that
+// EndOfInputListener is a Writer that adds something behind the last row of input that has ended. One that
 // only stops for now is not told.
-type Ender interface {
+type EndOfInputListener interface {
 	End()
 }

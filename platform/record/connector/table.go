@@ -75,7 +75,7 @@ type SourceKind struct {
 	// configuration mends is ErrPermanent.
 	Open func(context.Context, Env, Values, *schema.Schema) (Source, error)
 	// Forget gives back what such a source holds outside, once its pipeline is deleted; nil:
-	// it holds nothing. See Owned for the owner.
+	// it holds nothing. See OwnerSetter for the owner.
 	Forget func(ctx context.Context, env Env, v Values, owner string) error
 	// Lookout finds out whether something has come while nobody reads; nil: nobody can, and a
 	// pipeline with such a source stays awake.

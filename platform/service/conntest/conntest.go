@@ -162,7 +162,7 @@ func (t *trial) reach(ctx context.Context) error {
 	}
 	defer s.Close()
 	t.said.Saw = "writable"
-	if s, ok := s.(connector.Trier); ok {
+	if s, ok := s.(connector.ConnectionTester); ok {
 		t.said.Saw, err = s.Try(ctx)
 		return err
 	}

@@ -35,7 +35,7 @@ func (t *trial) read(ctx context.Context) error {
 		return err
 	}
 	defer src.Close()
-	if s, ok := src.(connector.Owned); ok {
+	if s, ok := src.(connector.OwnerSetter); ok {
 		owner := connector.Owner("trial", rand.Text())
 		s.Own(owner)
 		defer t.forget(context.WithoutCancel(ctx), owner)

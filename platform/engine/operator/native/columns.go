@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// Beside is the columns of two inputs; with optional there may be no row of the second.
-func Beside(first, second *schema.Schema, optional bool) (*schema.Schema, error) {
+// JoinSchema is the columns of two inputs; with optional there may be no row of the second.
+func JoinSchema(first, second *schema.Schema, optional bool) (*schema.Schema, error) {
 	fields := slices.Clone(first.Fields)
 	for _, f := range second.Fields {
 		f.Type.Nullable = f.Type.Nullable || optional

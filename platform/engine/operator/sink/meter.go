@@ -7,7 +7,7 @@ const silent = "waiting for a response"
 
 // count adds what the writer has sent at once; the lock is held.
 func (o *Operator) count() {
-	if w, ok := o.writer.(connector.Counting); ok {
+	if w, ok := o.writer.(connector.ByteCounter); ok {
 		now := w.Sent()
 		o.ctx.Meter.BytesOut.Add(now - o.counted)
 		o.counted = now

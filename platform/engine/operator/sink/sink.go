@@ -161,7 +161,7 @@ func (o *Operator) secure(restored []connector.Transaction) error {
 			own = append(own, t)
 		}
 	}
-	if s, ok := o.sink.(connector.Securer); ok && len(own) > 0 {
+	if s, ok := o.sink.(connector.RecoveryPreparer); ok && len(own) > 0 {
 		if err := s.Secure(o.background, own); err != nil {
 			return err
 		}
@@ -173,7 +173,7 @@ func (o *Operator) secure(restored []connector.Transaction) error {
 	if errors.Is(err, errNoLetters) {
 		return nil // publishing says so
 	}
-	if s, ok := s.(connector.Securer); ok && err == nil {
+	if s, ok := s.(connector.RecoveryPreparer); ok && err == nil {
 		err = s.Secure(o.background, letters)
 	}
 	return err
@@ -394,7 +394,7 @@ const ripeEvery = 1_000_000
 
 // Timers lets a checkpoint come when output waits for nothing else, though no more rows do.
 func (o *Operator) Timers(clockMicros int64) error {
-	w, ok := o.writer.(connector.Ripener)
+	w, ok := o.writer.(connector.CommitRequester)
 	if !ok || clockMicros-o.asked < ripeEvery {
 		return nil
 	}
@@ -412,7 +412,7 @@ func (o *Operator) Timers(clockMicros int64) error {
 func (o *Operator) EndOfInput(int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if e, ok := o.writer.(connector.Ender); ok {
+	if e, ok := o.writer.(connector.EndOfInputListener); ok {
 		e.End()
 	}
 	o.finish()

@@ -13,7 +13,7 @@ const maxNoted = 16
 
 // informer tells a source which positions were committed.
 type informer struct {
-	source connector.Informed
+	source connector.CommitListener
 	signal chan struct{} // something was committed
 	done   chan struct{} // closed when nothing more is told
 
@@ -30,7 +30,7 @@ type noted struct {
 
 // newInformer gives nil for a source that has nobody to tell.
 func newInformer(ctx context.Context, s connector.Source, log *slog.Logger) *informer {
-	source, ok := s.(connector.Informed)
+	source, ok := s.(connector.CommitListener)
 	if !ok {
 		return nil
 	}

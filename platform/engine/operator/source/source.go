@@ -142,11 +142,11 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if o.source, err = o.deps.Open(background, o.config.Connector, o.config.Options, rows); err != nil {
 		return fmt.Errorf("open source: %w", err)
 	}
-	if s, ok := o.source.(connector.Owned); ok {
+	if s, ok := o.source.(connector.OwnerSetter); ok {
 		s.Own(connector.Owner(ctx.PipelineUID, ctx.Identity.Operator))
 	}
 	if o.config.Hold != "" {
-		s, ok := o.source.(connector.Holder)
+		s, ok := o.source.(connector.BoundSetter)
 		if !ok {
 			return fmt.Errorf("source connector %s does not support waiting at a position", o.config.Connector)
 		}
@@ -154,7 +154,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 			return err
 		}
 	}
-	if s, ok := o.source.(connector.Grouped); ok && ctx.Parallelism > 1 {
+	if s, ok := o.source.(connector.GroupJoiner); ok && ctx.Parallelism > 1 {
 		if err := s.Join(fmt.Sprintf("%s/%s/%d", ctx.PipelineUID, ctx.Identity.Operator, ctx.Attempt)); err != nil {
 			return err
 		}
@@ -220,7 +220,7 @@ const openAtOnce = 16
 // openReaders begins to read all splits that have not ended.
 func (o *Operator) openReaders(ctx context.Context) error {
 	most := 1
-	if _, ok := o.source.(connector.Beside); ok {
+	if _, ok := o.source.(connector.ConcurrentOpener); ok {
 		most = openAtOnce
 	}
 	readers, errs := make([]connector.Reader, len(o.splits)), make([]error, len(o.splits))
@@ -253,7 +253,7 @@ func (o *Operator) openReaders(ctx context.Context) error {
 // settle takes the positions of all splits together: a task is restored with those of
 // the others too.
 func (o *Operator) settle(ctx context.Context, restored map[string]progress) {
-	source, ok := o.source.(connector.Settler)
+	source, ok := o.source.(connector.PositionReconciler)
 	if !ok {
 		return
 	}

@@ -200,7 +200,7 @@ func (s *split) lagDue() <-chan time.Time {
 
 // count asks how much waits, which the last fetch knew only of its own time.
 func (s *split) count(ctx context.Context) {
-	r, ok := s.reader.(connector.Waiter)
+	r, ok := s.reader.(connector.LagReporter)
 	if !ok {
 		return
 	}
@@ -288,7 +288,7 @@ func (s *split) item() (*snapshot.Item, error) {
 		return nil, nil
 	}
 	position := s.Position
-	if k, ok := s.reader.(connector.Keeper); ok && !s.Ended {
+	if k, ok := s.reader.(connector.PositionSnapshotter); ok && !s.Ended {
 		var err error
 		if position, err = k.Keep(position); err != nil {
 			return nil, fmt.Errorf("split %s: %w", s.id, err)

@@ -268,7 +268,7 @@ func readOne(ctx context.Context, env Environment, kind string, options json.Raw
 		return err
 	}
 	defer source.Close()
-	if owned, ok := source.(connector.Owned); ok {
+	if owned, ok := source.(connector.OwnerSetter); ok {
 		owned.Own("pipeline/source")
 	}
 	splits, err := source.Splits(ctx)

@@ -107,7 +107,7 @@ func (r *trial) put() {
 func (r *trial) run(ctx context.Context, dial Dial, goesOn func() bool) (err error) {
 	source, sink, now := r.Source(r.t, dial), r.Sink(r.t, dial), &r.now
 	defer func() { _ = errors.Join(source.Close(), sink.Close()) }() // a dead process says nothing
-	if o, ok := source.(connector.Owned); ok {
+	if o, ok := source.(connector.OwnerSetter); ok {
 		o.Own(r.t.Name())
 	}
 	if err := publish(ctx, sink, now.txn); err != nil {
@@ -153,7 +153,7 @@ func (r *trial) run(ctx context.Context, dial Dial, goesOn func() bool) (err err
 			continue
 		}
 		next := state{checkpoint: now.checkpoint + 1, at: f.After, seen: maps.Clone(seen)}
-		if k, ok := in.(connector.Keeper); ok {
+		if k, ok := in.(connector.PositionSnapshotter); ok {
 			if next.at, err = k.Keep(f.After); err != nil {
 				return err
 			}
@@ -170,7 +170,7 @@ func (r *trial) run(ctx context.Context, dial Dial, goesOn func() bool) (err err
 		if err := publish(ctx, sink, now.txn); err != nil {
 			return err
 		}
-		if s, ok := source.(connector.Informed); ok {
+		if s, ok := source.(connector.CommitListener); ok {
 			_ = s.Inform(ctx, map[string]connector.Position{splits[0].ID: now.at}) // which is no harm, says the contract
 		}
 	}

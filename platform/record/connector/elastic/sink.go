@@ -43,7 +43,7 @@ func NewSink(cfg SinkConfig) (*Sink, error) {
 	return &Sink{s, &cfg}, err
 }
 
-// Try implements connector.Trier.
+// Try implements connector.ConnectionTester.
 func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	server, err := s.cfg.Server.greet(ctx)
 	if err != nil {

@@ -254,7 +254,7 @@ func TestFoldersOfTimesArePackedAndSaidToBeWhole(t *testing.T) {
 	if marked := successes(t, dir); len(marked) > 0 {
 		t.Errorf("%q are whole while rows may come", marked)
 	}
-	w.(connector.Ender).End()
+	w.(connector.EndOfInputListener).End()
 	w.(connector.Finisher).Finish()
 	put(2)
 	if marked := successes(t, dir); !slices.Equal(marked, []string{"at_day=1970-01-01", "at_day=1970-01-02"}) {

@@ -298,7 +298,7 @@ func (l *lane) Position() connector.Position {
 	return lanePosition{Read: len(l.read) / nameBytes, After: l.after, Open: l.open}.encode()
 }
 
-// Keep implements connector.Keeper.
+// Keep implements connector.PositionSnapshotter.
 func (l *lane) Keep(short connector.Position) (connector.Position, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -214,7 +214,7 @@ func (p *partitioned) Prepare(ctx context.Context, checkpoint uint64) (connector
 	return all, err
 }
 
-// Ripe implements connector.Ripener.
+// Ripe implements connector.CommitRequester.
 func (p *partitioned) Ripe() bool {
 	for _, f := range p.folders {
 		if after := p.sink.cfg.SuccessAfter; f.writer.Ripe() || after > 0 && len(f.writer.open) == 0 && time.Since(f.last) >= after {
@@ -241,7 +241,7 @@ func (p *partitioned) Finish() {
 	}
 }
 
-// End implements connector.Ender: every folder is whole.
+// End implements connector.EndOfInputListener: every folder is whole.
 func (p *partitioned) End() { p.ended = true }
 
 // State is what the open files hold: the length of a folder's name, the name, the length of

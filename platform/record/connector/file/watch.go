@@ -138,7 +138,7 @@ func (s *Source) inBucket(ctx context.Context, after string, isNew func(string) 
 	return names, false, nil
 }
 
-// Settle implements connector.Settler: where there were other lanes, what they have read is dealt
+// Settle implements connector.PositionReconciler: where there were other lanes, what they have read is dealt
 // out anew.
 func (s *Source) Settle(_ context.Context, at map[string]connector.Position) map[string]connector.Position {
 	if s.cfg.Watch <= 0 {

@@ -77,7 +77,7 @@ func readSome(t *testing.T, s *Source, id string, after connector.Position, fetc
 			break
 		}
 	}
-	if at, err = r.(connector.Keeper).Keep(at); err != nil {
+	if at, err = r.(connector.PositionSnapshotter).Keep(at); err != nil {
 		t.Fatal(err)
 	}
 	return rows, rejected, at

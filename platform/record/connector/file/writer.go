@@ -156,7 +156,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 	return t, nil
 }
 
-// Ripe implements connector.Ripener.
+// Ripe implements connector.CommitRequester.
 func (w *writer) Ripe() bool {
 	if w.out != nil || len(w.open) == 0 {
 		return false

@@ -89,13 +89,13 @@ func (s *Source) Discover(ctx context.Context) ([]connector.Split, error) {
 	return named(before, after), err
 }
 
-// Settle implements connector.Settler, and learns from a checkpoint how far the past was read.
+// Settle implements connector.PositionReconciler, and learns from a checkpoint how far the past was read.
 func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) map[string]connector.Position {
 	own := part(at, live)
 	if reading := part(at, past); len(own)+len(reading) > 0 {
 		s.broken = s.gate.restore(reading)
 	}
-	if l, ok := s.cfg.Live.(connector.Settler); ok && len(own) > 0 {
+	if l, ok := s.cfg.Live.(connector.PositionReconciler); ok && len(own) > 0 {
 		for id, p := range l.Settle(ctx, own) {
 			at[live+id] = p
 		}
@@ -114,14 +114,14 @@ func part(at map[string]connector.Position, of string) map[string]connector.Posi
 	return own
 }
 
-// Own implements connector.Owned.
+// Own implements connector.OwnerSetter.
 func (s *Source) Own(owner string) {
-	if l, ok := s.cfg.Live.(connector.Owned); ok {
+	if l, ok := s.cfg.Live.(connector.OwnerSetter); ok {
 		l.Own(owner)
 	}
 }
 
-// Join implements connector.Grouped.
+// Join implements connector.GroupJoiner.
 func (s *Source) Join(group string) error {
 	if s.cfg.NATS == nil {
 		return fmt.Errorf("%w: without a server, a history source requires a single task; set the parallelism to 1", connector.ErrPermanent)
@@ -129,18 +129,18 @@ func (s *Source) Join(group string) error {
 	if err := s.gate.join(s.cfg.NATS, group); err != nil {
 		return err
 	}
-	if l, ok := s.cfg.Live.(connector.Grouped); ok {
+	if l, ok := s.cfg.Live.(connector.GroupJoiner); ok {
 		return l.Join(group)
 	}
 	return nil
 }
 
-// Inform implements connector.Informed: a split of the past is through when a checkpoint has all of it.
+// Inform implements connector.CommitListener: a split of the past is through when a checkpoint has all of it.
 func (s *Source) Inform(ctx context.Context, at map[string]connector.Position) error {
 	for id, p := range part(at, past) {
 		s.gate.committed(id, p)
 	}
-	if l, ok := s.cfg.Live.(connector.Informed); ok {
+	if l, ok := s.cfg.Live.(connector.CommitListener); ok {
 		return l.Inform(ctx, part(at, live))
 	}
 	return nil

@@ -73,17 +73,17 @@ func (r *reader) cut(b *batch.Batch) *batch.Batch {
 	return v
 }
 
-// Waiting implements connector.Waiter.
+// Waiting implements connector.LagReporter.
 func (r *reader) Waiting(ctx context.Context) (uint64, error) {
-	if w, ok := r.Reader.(connector.Waiter); ok {
+	if w, ok := r.Reader.(connector.LagReporter); ok {
 		return w.Waiting(ctx)
 	}
 	return 0, errors.ErrUnsupported
 }
 
-// Keep implements connector.Keeper.
+// Keep implements connector.PositionSnapshotter.
 func (r *reader) Keep(p connector.Position) (connector.Position, error) {
-	if k, ok := r.Reader.(connector.Keeper); ok {
+	if k, ok := r.Reader.(connector.PositionSnapshotter); ok {
 		return k.Keep(p)
 	}
 	return p, nil

@@ -548,7 +548,7 @@ func TestRowsWaitForACommitThroughCheckpointsAndNewColumns(t *testing.T) {
 	err = w.Write(b)
 	b.Release()
 	txn, prepared := w.Prepare(t.Context(), 1)
-	if err := errors.Join(err, prepared); err != nil || len(txn.Chunks) > 0 || w.(connector.Ripener).Ripe() {
+	if err := errors.Join(err, prepared); err != nil || len(txn.Chunks) > 0 || w.(connector.CommitRequester).Ripe() {
 		t.Fatal("one row is worth a commit: ", err)
 	}
 	state := w.State()

@@ -88,7 +88,7 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 	return &writer{sink: s, id: id, table: m, plan: p}, nil
 }
 
-// Try implements connector.Trier.
+// Try implements connector.ConnectionTester.
 func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	m, err := s.catalog.load(ctx)
 	if errors.Is(err, errNoTable) {

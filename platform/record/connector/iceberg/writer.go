@@ -49,7 +49,7 @@ func (w *writer) Write(b *batch.Batch) error {
 	return nil
 }
 
-// Ripe implements connector.Ripener.
+// Ripe implements connector.CommitRequester.
 func (w *writer) Ripe() bool {
 	if len(w.open) == 0 {
 		return false

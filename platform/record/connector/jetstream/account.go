@@ -181,7 +181,7 @@ func (t Topic) lost(partition int, from, to uint64, why string) *connector.DataL
 	return &connector.DataLost{Split: t.Name + "/" + strconv.Itoa(partition), From: from, To: to, Reason: why}
 }
 
-// Settle implements connector.Settler. What is found missing is told by the first reader
+// Settle implements connector.PositionReconciler. What is found missing is told by the first reader
 // that is opened.
 func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) map[string]connector.Position {
 	a := newAccount(s.nc, s.cfg.Topic, at)

@@ -101,9 +101,9 @@ func (r *begun) Next(ctx context.Context) (connector.Fetch, error) {
 	return connector.Fetch{After: next.Position()}, before.Close()
 }
 
-// Waiting implements connector.Waiter.
+// Waiting implements connector.LagReporter.
 func (r *begun) Waiting(ctx context.Context) (uint64, error) {
-	w, ok := r.Reader.(connector.Waiter)
+	w, ok := r.Reader.(connector.LagReporter)
 	if !ok {
 		return 0, nil
 	}

@@ -25,7 +25,7 @@ type taken struct {
 	Past      []byte `json:"past,omitempty"` // older versions tell none
 }
 
-// Join implements connector.Grouped: with the counts of the others, what is missing shows
+// Join implements connector.GroupJoiner: with the counts of the others, what is missing shows
 // also where each task reads some partitions only.
 func (s *Source) Join(group string) error {
 	if s.tally == nil {

@@ -75,7 +75,7 @@ func parseHold(text string) (map[int]place, error) {
 	return out, nil
 }
 
-// Hold implements connector.Holder.
+// Hold implements connector.BoundSetter.
 func (s *Source) Hold(text string) (err error) {
 	s.hold, err = parseHold(text)
 	return err

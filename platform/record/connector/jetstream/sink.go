@@ -104,7 +104,7 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 	return w, nil
 }
 
-// Secure implements connector.Securer: the first transaction of each writer may be there
+// Secure implements connector.RecoveryPreparer: the first transaction of each writer may be there
 // in part.
 func (s *Sink) Secure(ctx context.Context, ts []connector.Transaction) error {
 	seen := map[connector.WriterID]bool{}

@@ -151,7 +151,7 @@ func (s *Source) Splits(context.Context) ([]connector.Split, error) {
 	return splits, nil
 }
 
-// Beside implements connector.Beside: most of the time is spent waiting for the server.
+// Beside implements connector.ConcurrentOpener: most of the time is spent waiting for the server.
 func (s *Source) Beside() {}
 
 // Open starts to read a partition.

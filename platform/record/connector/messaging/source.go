@@ -84,7 +84,7 @@ type Source struct {
 // NewSource returns a source that connects when its split is opened.
 func NewSource(cfg SourceConfig) *Source { return &Source{cfg: cfg} }
 
-// Own implements connector.Owned.
+// Own implements connector.OwnerSetter.
 func (s *Source) Own(owner string) { s.owner = owner }
 
 const split = "messages"

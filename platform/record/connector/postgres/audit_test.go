@@ -188,7 +188,7 @@ func TestAPublicationIsDroppedWithItsLastSlot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		source.(connector.Owned).Own(owner)
+		source.(connector.OwnerSetter).Own(owner)
 		_ = databasetest.Follow(t, source, nil).Close()
 	}
 	for i, want := range []string{"1 1", "0 0"} {

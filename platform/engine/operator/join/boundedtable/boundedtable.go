@@ -60,7 +60,7 @@ func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, er
 	if len(in) != inputs || len(key) == 0 || len(key) != len(c.RightKey) || in[rows].Changelog {
 		return native.Plan{}, native.Refuse("", "a lookup join requires equality keys and an append-only left input")
 	}
-	out, err := native.Beside(in[rows].Schema, in[table].Schema, c.Keep)
+	out, err := native.JoinSchema(in[rows].Schema, in[table].Schema, c.Keep)
 	if err != nil {
 		return native.Plan{}, err
 	}
@@ -113,7 +113,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if len(ctx.Inputs) != inputs || len(ctx.Key) != inputs || ctx.State == nil {
 		return fmt.Errorf("a lookup join requires two keyed inputs, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
-	out, err := native.Beside(ctx.Inputs[rows], ctx.Inputs[table], o.config.Keep)
+	out, err := native.JoinSchema(ctx.Inputs[rows], ctx.Inputs[table], o.config.Keep)
 	if err != nil {
 		return err
 	}

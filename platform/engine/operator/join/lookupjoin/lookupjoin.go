@@ -56,7 +56,7 @@ func (c *Config) output(rows *schema.Schema) (wanted, out *schema.Schema, err er
 	if err != nil {
 		return nil, nil, err
 	}
-	out, err = native.Beside(rows, named, c.Keep)
+	out, err = native.JoinSchema(rows, named, c.Keep)
 	return wanted, out, err
 }
 

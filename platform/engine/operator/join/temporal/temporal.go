@@ -57,7 +57,7 @@ func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, er
 	if len(in) != inputs || len(key) == 0 || len(key) != len(c.RightKey) || in[left].Changelog {
 		return native.Plan{}, native.Refuse("", "a temporal join requires equality keys and an append-only left input")
 	}
-	out, err := native.Beside(in[left].Schema, in[right].Schema, c.Keep)
+	out, err := native.JoinSchema(in[left].Schema, in[right].Schema, c.Keep)
 	if err != nil {
 		return native.Plan{}, err
 	}
@@ -104,7 +104,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if len(ctx.Inputs) != inputs || len(ctx.Key) != inputs || ctx.State == nil {
 		return fmt.Errorf("a temporal join requires two keyed inputs, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
-	out, err := native.Beside(ctx.Inputs[left], ctx.Inputs[right], o.config.Keep)
+	out, err := native.JoinSchema(ctx.Inputs[left], ctx.Inputs[right], o.config.Keep)
 	if err != nil {
 		return err
 	}

@@ -213,7 +213,7 @@ func Mirror(t *testing.T, source connector.Source, change func(*rand.Rand), put 
 		switch random.IntN(4) {
 		case 0: // a checkpoint
 			kept = state{f.Position(), maps.Clone(now.rows)}
-			if s, ok := source.(connector.Informed); ok {
+			if s, ok := source.(connector.CommitListener); ok {
 				if err := s.Inform(t.Context(), map[string]connector.Position{"changes": kept.after}); err != nil {
 					t.Fatal(err)
 				}
