@@ -57,7 +57,7 @@ func TestNamespacesAreIsolatedWithAuthentication(t *testing.T) {
 	const script = "CREATE TABLE t (m STRING) WITH (%s); CREATE TABLE o (m STRING) WITH ('connector' = 'blackhole'); INSERT INTO o SELECT m FROM t;"
 	for _, c := range []struct{ namespace, options, want string }{
 		{"default", "'connector' = 'file', 'path' = '" + dir + "/1.json'", ""},
-		{"team", "'connector' = 'file', 'path' = '" + dir + "/1.json'", "its --folders limit is none"},
+		{"team", "'connector' = 'file', 'path' = '" + dir + "/1.json'", "its --directories limit is none"},
 		{"default", "'connector' = 'file', 'format' = 'raw', 'path' = '" + s.options.DataDir + "/" + firstTokenFile + "'", "data directory and keys are protected"},
 		{"team", "'connector' = 'nats', 'stream' = 'WEIR_default+clicks', 'url' = '" + s.NATSURL() + "'", "the cluster's own NATS"},
 	} {

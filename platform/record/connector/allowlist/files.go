@@ -40,7 +40,7 @@ func (l *Limits) File(path string) (connector.Location, error) {
 	if absolute, err := filepath.Abs(missing); err == nil {
 		missing = absolute
 	}
-	return connector.Location{}, &Refusal{Namespace: l.namespace, What: "file " + path, Limit: "folders", Is: l.folders, Missing: missing}
+	return connector.Location{}, &Refusal{Namespace: l.namespace, What: "file " + path, Limit: "directories", Is: l.folders, Missing: missing}
 }
 
 // resolve returns the absolute path without symbolic links. It proceeds element by element, because ".." after a link
