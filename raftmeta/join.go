@@ -23,7 +23,7 @@ const (
 // ErrJoin is wrapped by *JoinError.
 var ErrJoin = errors.New("the node cannot join")
 
-// JoinError says why a node was not added. Nothing has changed then.
+// JoinError reports why a node was not added. The cluster is unchanged.
 type JoinError struct {
 	ID, Address string
 	Reason      string
@@ -38,18 +38,18 @@ func (e *JoinError) Error() string {
 	return text
 }
 
-// Unwrap makes it an ErrJoin.
+// Unwrap returns ErrJoin.
 func (e *JoinError) Unwrap() error { return ErrJoin }
 
-// Hint is the way out.
+// Hint returns the suggested fix.
 func (e *JoinError) Hint() string {
 	return fmt.Sprintf("start the controller on an empty data directory with --node-id %s --raft-listen %s --await-join, check its log, then add it again", e.ID, e.Address)
 }
 
-// AddVoter adds a node that was opened with StartJoin, or changes a voter's address.
-// A voter that nobody reaches can take the majority away for good. So the node has to
-// answer, by its name; it follows without a vote until it has the whole log; and if
-// it falls silent before, it is taken out again.
+// AddVoter adds a node that was opened with StartJoin, or changes a voter's address. An unreachable
+// voter could permanently cost the majority. The node must therefore respond with its ID, and it
+// replicates as a nonvoter until it has the whole Raft log. If it stops responding before that, it
+// is removed.
 func (n *Node) AddVoter(ctx context.Context, id, address string) error {
 	if n.options.Bind == "" && n.options.Transport == nil {
 		return fmt.Errorf("add controller %s: %w: this node has no Raft address; restart it with --raft-listen", id, ErrOptions)

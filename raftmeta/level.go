@@ -12,9 +12,8 @@ import (
 // raiseTries is how often the processes of a cluster are asked anew because another worker has joined.
 const raiseTries = 5
 
-// Raise brings the catalog to a level, if it is not there: for a proposer whose
-// command, or whatever else it writes, not every version reads. The refusal wraps
-// catalog.ErrOlder and names the processes that have to be upgraded first.
+// Raise raises the catalog to a level, before a command that older versions cannot read. Its error
+// wraps catalog.ErrOlder and names the processes to upgrade.
 func (n *Node) Raise(ctx context.Context, level int) error {
 	for try := 1; ; try++ {
 		view := n.View()

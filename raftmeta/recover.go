@@ -13,10 +13,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// ErrNotLost refuses to recover what is not lost.
+// ErrNotLost is returned for an attempt to recover a cluster that has not lost its majority.
 var ErrNotLost = errors.New("there is nothing to recover")
 
-// Remains is what the folder of a node holds while no process uses it.
+// Remains describes the directory of a stopped node.
 type Remains struct {
 	Members []Member
 	Cluster string
@@ -26,7 +26,7 @@ type Remains struct {
 	Written     time.Time // zero if an image is all there is
 }
 
-// Inspect reads the folder of a node.
+// Inspect reads the directory of a stopped node.
 func Inspect(dir string) (Remains, error) {
 	f, err := openFolder(dir)
 	if err != nil {
@@ -36,10 +36,10 @@ func Inspect(dir string) (Remains, error) {
 	return f.remains, nil
 }
 
-// Recover makes a node the only voter of its cluster, after the majority is lost for
-// good. It takes every entry of its log as agreed on; see catalog.State.Recovered for
-// what becomes of those that it does not have. The other nodes must not start again on
-// their folders: they would go on as the cluster that they were.
+// Recover makes a node the only voter after the majority is permanently lost. It treats every entry
+// of the node's Raft log as committed; see catalog.State.Recovered for the entries that it lacks.
+// The other nodes must not restart with their old directories, because they would continue as the
+// old cluster.
 func Recover(dir, id string) (Remains, error) {
 	f, err := openFolder(dir)
 	if err != nil {

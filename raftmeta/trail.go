@@ -7,17 +7,17 @@ import (
 
 type trailKey struct{}
 
-// Trail tells whether what was proposed in its context may have changed the catalog: until
-// then, whoever asked for it can ask another node for all of it.
+// Trail records whether a proposal in its context may have changed the catalog. Until then, the
+// request can be retried on another node.
 type Trail struct{ changed atomic.Bool }
 
-// WithTrail gives a context that leaves a trail.
+// WithTrail returns a context with a Trail.
 func WithTrail(ctx context.Context) (context.Context, *Trail) {
 	t := new(Trail)
 	return context.WithValue(ctx, trailKey{}, t), t
 }
 
-// Changed tells whether a proposal was taken, or may have been.
+// Changed reports whether a proposal was, or may have been, committed.
 func (t *Trail) Changed() bool { return t.changed.Load() }
 
 // mark notes how a proposal ended.

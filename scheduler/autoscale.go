@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Load is what was measured of a job that runs, about once a second. What is counted begins with the attempt.
+// Load is a measurement of a running job, taken about once per second. Counters start with the
+// attempt.
 type Load struct {
 	At     int64
 	Read   uint64 // records that its sources have read
@@ -16,7 +17,7 @@ type Load struct {
 	Stages []StageLoad
 }
 
-// StageLoad is that of all tasks of a stage together.
+// StageLoad is the load of all tasks of a stage.
 type StageLoad struct {
 	Name   string
 	Tasks  int
@@ -26,16 +27,16 @@ type StageLoad struct {
 	Useful int  // more tasks would have nothing to do; 0: that is not known
 }
 
-// Span is the parallelism that a job has, and between which others load may choose.
+// Span is a job's current parallelism and its autoscaling range.
 type Span struct{ Width, Least, Most int }
 
-// Resize is another parallelism for a job, and why; the zero value: the one that it has is right.
+// Resize is a new parallelism with its reason. The zero value means no change.
 type Resize struct {
 	Width int
 	Why   string
 }
 
-// Patience is how long load has to say the same before a width changes.
+// Patience is how long a load must persist before the parallelism changes.
 type Patience struct {
 	Window int64 // over which rates are taken
 	Press  int64 // that a job is behind, before it gets more tasks
@@ -44,7 +45,7 @@ type Patience struct {
 	CatchUp int64
 }
 
-// DefaultPatience outlasts peaks of a few seconds, and has a lag gone within a minute.
+// DefaultPatience ignores peaks of a few seconds, and clears a lag within a minute.
 var DefaultPatience = Patience{Window: 3 * second, Press: 8 * second, Calm: 60 * second, CatchUp: 20 * second}
 
 const (
@@ -64,8 +65,8 @@ const (
 	mostDoublings = 4 // of a patience that was too short
 )
 
-// Follower follows the load of one job. It knows no clock: measurements go in, wishes come
-// out. All that it knows may be lost; then it watches anew.
+// Follower makes the autoscaling decisions for one job from measurements, without a clock. If its
+// state is lost, it starts observing again.
 type Follower struct {
 	Patience Patience
 
@@ -102,7 +103,7 @@ type rates struct {
 	waited      float64 // of the stage that waits most
 }
 
-// Next takes a measurement.
+// Next processes a measurement.
 func (f *Follower) Next(l Load, at Span) Resize {
 	if f.width != at.Width {
 		f.width, f.samples, f.pressed, f.eased = at.Width, nil, 0, 0
@@ -138,7 +139,7 @@ func (f *Follower) Next(l Load, at Span) Resize {
 	return f.more(&l, &r, at)
 }
 
-// Asleep is for a job that reads nothing, and has not for so long.
+// Asleep returns the decision for a job that has been asleep for a duration.
 func (f *Follower) Asleep(now, lasts int64, at Span) Resize {
 	if at.Width <= at.Least || lasts < f.calm() {
 		return Resize{}

@@ -198,8 +198,8 @@ func (c *Core) alarm(j *job) {
 	}
 }
 
-// Wait says in how many microseconds the core has to be asked again although nothing comes;
-// busy: at every tick.
+// Wait returns the microseconds until the scheduler must run again without an event. If busy is
+// true, it must run at every tick.
 func (c *Core) Wait() (us int64, busy bool) {
 	if busy = len(c.awake) > 0 || len(c.waiting) > 0; busy || len(c.alarms) == 0 {
 		return second, busy

@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/wasmhost/rewrite"
 )
 
-// Warm calls an export of a module once, and gives back a module whose memory is as that
-// left it: what each instance would do first is done. The export takes nothing, and gives
-// the address of a text that says what went wrong, or 0.
+// Warm calls an export once and returns a module whose initial memory is the result, so instances
+// skip that initialization. The export takes no arguments, and returns 0 or the address of an error
+// message.
 func Warm(ctx context.Context, wasm []byte, name string) ([]byte, error) {
 	h, err := NewHost(ctx, Options{})
 	if err != nil {

@@ -12,10 +12,12 @@ import (
 // still have the value, and no other field may find it there.
 const goneMark = "$"
 
-// Adopt says how a function's rows are stored from now on, where rows of the shape stored exist. The result has every
-// field of now, by name, and those that now lacks, marked as gone. The ids in placed are only places in a struct, which
-// every edit moves: such a field keeps its stored id if its name is known, and else gets one that was never used. Any
-// other id is a promise of the author, and is refused if it speaks against the stored names. The error is a *DriftError.
+// Adopt returns the storage schema for a function's rows, given the schema of the rows that are
+// already stored. The result has every current field, matched by name, and marks the other stored
+// fields as removed. The IDs in placed are only struct positions, which change with every edit, so
+// such a field keeps its stored ID if its name is known and otherwise gets an unused ID. Any other
+// ID is explicit, and is rejected if it conflicts with the stored names. The error is a
+// *DriftError.
 func Adopt(stored, now *Schema, placed []int) (*Schema, error) {
 	out := &Schema{}
 	next := 1
@@ -110,7 +112,7 @@ func (s *Schema) renameCandidate(f *Field, now *Schema, placed []int) *Field {
 
 func (f *Field) gone() bool { return strings.HasSuffix(f.Name, goneMark) }
 
-// Named is the field of that name, or nil.
+// Named returns the field with that name, or nil.
 func (s *Schema) Named(name string) *Field {
 	for i := range s.Fields {
 		if s.Fields[i].Name == name {
@@ -120,12 +122,12 @@ func (s *Schema) Named(name string) *Field {
 	return nil
 }
 
-// Live is the schema without fields that are gone.
+// Live returns the schema without removed fields.
 func (s *Schema) Live() *Schema {
 	return &Schema{Fields: slices.DeleteFunc(slices.Clone(s.Fields), func(f Field) bool { return f.gone() })}
 }
 
-// Shown is a schema's text for people: without fields that are gone.
+// Shown formats a schema for display, without removed fields.
 func Shown(text string) string {
 	s, err := Parse(text)
 	if err != nil {

@@ -2,8 +2,8 @@ package row
 
 import "encoding/binary"
 
-// Renumbering writes rows of one shape as rows of another that has the same names under other ids. What the other does
-// not have is left out. It keeps room for its work: one goroutine uses it.
+// Renumbering converts rows to a schema that has the same field names under other IDs, and drops
+// the fields that the target lacks. It is not safe for concurrent use.
 type Renumbering struct {
 	ids   map[int]int
 	moved []movedField
@@ -15,8 +15,8 @@ type movedField struct {
 	value []byte // with its length or scale, without tag
 }
 
-// Renumber makes the ways between a function's own rows and stored ones, of a shape that Adopt gave. Both are nil if each
-// field has one id in both.
+// Renumber returns the conversions between a function's own rows and stored rows, whose schema
+// Adopt returned. Both are nil if the field IDs are identical.
 func Renumber(own, stored *Schema) (toStored, toOwn *Renumbering) {
 	toStored, toOwn = &Renumbering{ids: map[int]int{}}, &Renumbering{ids: map[int]int{}}
 	same := true
@@ -34,7 +34,7 @@ func Renumber(own, stored *Schema) (toStored, toOwn *Renumbering) {
 	return toStored, toOwn
 }
 
-// Append appends the row b in its other numbering.
+// Append appends the row b with its fields renumbered.
 func (n *Renumbering) Append(dst, b []byte) ([]byte, error) {
 	n.moved = n.moved[:0]
 	r := NewReader(b)

@@ -9,13 +9,13 @@ import (
 // raftFolder is where the catalog's log is, below a data folder.
 const raftFolder = "raft"
 
-// Remains tells what a controller's data folder holds of the catalog. No server may use it.
+// Remains describes the catalog in a controller's data directory, which must not be in use.
 func Remains(dataDir string) (raftmeta.Remains, error) {
 	return raftmeta.Inspect(filepath.Join(dataDir, raftFolder))
 }
 
-// Recover makes a controller the only one of its cluster, after the majority is lost
-// for good. No server may use its data folder.
+// Recover makes a controller the only voter after the majority is permanently lost. Its data
+// directory must not be in use.
 func Recover(dataDir, id string) (raftmeta.Remains, error) {
 	return raftmeta.Recover(filepath.Join(dataDir, raftFolder), id)
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Server is a running process. It is an interface to keep builds short: what a struct holds, down to the trees of the
-// log and the catalog, is compiled anew in each package that starts a server.
+// Server is a running server. It is an interface to keep builds fast: with a struct, every
+// importing package would recompile the types of all its fields.
 type Server interface {
 	// URL is where the server answers.
 	URL() string
@@ -28,7 +28,7 @@ type Server interface {
 	Close() error
 }
 
-// Start starts a server and returns when it answers. Close ends it.
+// Start starts a server and returns when it is ready. Close stops it.
 func Start(ctx context.Context, o Options) (Server, error) {
 	s, err := launch(ctx, o)
 	if err != nil {

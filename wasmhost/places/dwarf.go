@@ -11,8 +11,8 @@ import (
 // were inlined. A million lines are more than anybody writes.
 const mostEntries = 1 << 20
 
-// Read gives the places of a module with a code section of so many bytes; nil where it
-// says nothing of any. Sections are the module's custom ones.
+// Read returns the source locations of a module, given the size of its code section and its custom
+// sections. It returns nil if the module has no line tables.
 func Read(section func(name string) []byte, size uint32) (t *Table) {
 	info := section(".debug_info")
 	if info == nil {

@@ -23,7 +23,7 @@ const (
 	mostGoValues    = 1 << 15
 )
 
-// GoStack reads the stack of a Go program out of its memory. Nothing there is trusted.
+// GoStack reads the stack of a Go program from its memory, which it does not trust.
 type GoStack struct {
 	memory, table       []byte
 	functions           int
@@ -31,7 +31,7 @@ type GoStack struct {
 	values, index       uint64
 }
 
-// ReadGo finds the table; nil where the memory is not that of a Go program.
+// ReadGo finds the function table. It returns nil if the memory is not that of a Go program.
 func ReadGo(memory []byte) *GoStack {
 	memory = memory[:min(len(memory), mostGoBytes)]
 	at := bytes.Index(memory, goMark)
@@ -84,7 +84,7 @@ func (s *GoStack) function(n uint32) uint64 {
 	return s.index + uint64(s.number(s.index+uint64(low)*8+4))
 }
 
-// Named is the number of the function with a name, as the engine has it.
+// Named returns the number of the function with a name as the engine reports it.
 func (s *GoStack) Named(name string) (uint32, bool) {
 	for i := range uint64(s.functions) {
 		f := s.index + uint64(s.number(s.index+i*8+4))
@@ -95,7 +95,7 @@ func (s *GoStack) Named(name string) (uint32, bool) {
 	return 0, false
 }
 
-// Numbered is the number of one of the module's own functions, counted from 0.
+// Numbered returns the number of the module's own function at a zero-based index.
 func Numbered(i int) uint32 { return goFirst + uint32(i) }
 
 // each goes through a function's values: the first is from 0 on, each holds until the next.
@@ -156,9 +156,9 @@ func (s *GoStack) place(f uint64, pc uint32) Place {
 	return Place{path.Base(file(own)), int(line)}
 }
 
-// Frames are the functions on the stack, innermost first, those of the user with a place:
-// sp is the stack's end, and running the number of the function that runs, as Named
-// and Numbered have it. Where in its code it was is not known, so its place is where it begins.
+// Frames returns the stack, innermost first, with source locations for the user's functions. sp is
+// the stack pointer, and running is the number of the running function. The location of that
+// function is its first line, because its program counter is unknown.
 func (s *GoStack) Frames(sp uint32, running uint32, most int) (frames []string) {
 	f := s.function(running)
 	if f == 0 {
@@ -184,7 +184,7 @@ func (s *GoStack) Frames(sp uint32, running uint32, most int) (frames []string) 
 	}
 }
 
-// GoFrame is a frame as reports have it: with its place if the function is the user's.
+// GoFrame is a stack frame. It has a source location if the function is the user's.
 func GoFrame(name string, at Place) string {
 	if !isUsers(name) || at.Line <= 0 {
 		return name

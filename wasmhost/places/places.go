@@ -1,7 +1,5 @@
-// Package places tells where in a user's own sources the code of a module comes from. It
-// reads the line tables that compilers write (DWARF), and keeps of them what a report
-// needs: a place for each stretch of code, none for code of libraries. Bytes that make no
-// sense cost places, and nothing else.
+// Package places maps a module's code to lines in the user's source, from its DWARF line tables.
+// Library code has no location. Invalid debug information only causes missing locations.
 package places
 
 import (
@@ -10,7 +8,7 @@ import (
 	"slices"
 )
 
-// Place is a line of the user's. The zero value is none.
+// Place is a line of the user's source. The zero value means unknown.
 type Place struct {
 	File string // from the project's folder, or without any
 	Line int
@@ -18,19 +16,19 @@ type Place struct {
 
 func (p Place) String() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
 
-// Entry says that the code from an offset on comes from a place.
+// Entry maps the code from an offset onward to a location.
 type Entry struct {
 	Offset uint32 // from the beginning of the code section
 	Place  uint32 // index in Table.Places
 }
 
-// Table has the places of a module, ascending by offset.
+// Table holds the locations of a module, sorted by offset.
 type Table struct {
 	Places  []Place // the first one is none
 	Entries []Entry
 }
 
-// At is the place of the code at an offset.
+// At returns the location of the code at an offset.
 func (t *Table) At(offset uint32) (Place, bool) {
 	if t == nil {
 		return Place{}, false
@@ -45,8 +43,8 @@ func (t *Table) At(offset uint32) (Place, bool) {
 	return t.Places[t.Entries[i].Place], true
 }
 
-// Add notes where the code from an offset on comes from, which must not be before the
-// last one. It writes nothing where the place stays the same.
+// Add sets the location from an offset onward. Offsets must not decrease, and an unchanged location
+// adds no entry.
 func (t *Table) Add(offset, place uint32) {
 	n := len(t.Entries)
 	if n > 0 && t.Entries[n-1].Offset == offset {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Segment is a part of the memory that a module begins with.
+// Segment is a part of a module's initial memory.
 type Segment struct {
 	Offset uint32
 	Bytes  []byte
@@ -65,8 +65,7 @@ func segments(memory []byte) []Segment {
 	return out
 }
 
-// Preset gives a module back that begins with this memory, and lacks some exports, which
-// have done their work.
+// Preset returns the module with this initial memory and without the given exports.
 func Preset(wasm, memory []byte, without ...string) ([]byte, error) {
 	m, err := parse(wasm)
 	if err != nil {

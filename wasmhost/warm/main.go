@@ -1,9 +1,7 @@
-// Command warm calls an export of a module, and writes the module back with the memory that
-// it left, so that no instance has to do the same again:
+// Command warm calls an export of a module and rewrites the module with the resulting memory, so
+// instances skip that initialization:
 //
 //	go run ./wasmhost/warm bin/python.wasm weir_warm
-//
-// It must not know what the export does.
 package main
 
 import (

@@ -17,7 +17,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 )
 
-// Replayed is what a recorded call came to when it was made again.
+// Replayed is the result of replaying a recorded call.
 type Replayed struct {
 	Time    time.Time
 	Causes  int

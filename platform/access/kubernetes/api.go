@@ -1,8 +1,8 @@
-// Package kubernetes keeps Weir as a Kubernetes cluster has it: its pipelines are resources there, and its workers as many
-// as the pipelines that run need.
+// Package kubernetes reconciles Pipeline resources with a Weir cluster, and scales its workers to
+// the slots that the running pipelines require.
 //
-// It speaks to the API server by itself, in a few calls of REST: the official client weighs more than the rest of Weir's
-// command line. It must not know how Weir keeps pipelines: it calls Weir's API as everybody does.
+// It calls the Kubernetes REST API directly, because the official client is larger than the rest of
+// the CLI. It uses only Weir's public API.
 package kubernetes
 
 import (
@@ -39,7 +39,7 @@ type API struct {
 	token func() string // read anew: it changes within the hour
 }
 
-// InPod finds the API server of the cluster in which this process is a pod.
+// InPod returns the API server of the cluster in which this process runs.
 func InPod() (*API, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	authority, err := os.ReadFile(filepath.Join(account, "ca.crt"))
@@ -49,8 +49,8 @@ func InPod() (*API, error) {
 	return At("https://"+net.JoinHostPort(host, port), filepath.Join(account, "token"), authority)
 }
 
-// At names an API server. Without a token's file it lets everybody in, as kubectl proxy does; without authorities those
-// of the system are trusted.
+// At returns a client for the API server at an address. Without a token file it sends no
+// credentials, as for kubectl proxy. Without CA certificates it uses the system's trust store.
 func At(url, tokenFile string, authorities []byte) (*API, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if len(authorities) > 0 {

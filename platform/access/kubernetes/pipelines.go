@@ -74,7 +74,7 @@ func (r *resource) path() string {
 // key is the pipeline in Weir.
 func (r *resource) key() string { return cmp.Or(r.Spec.Namespace, "default") + "/" + r.Metadata.Name }
 
-// Reconciler has Weir run what Kubernetes has.
+// Reconciler applies the Pipeline resources of a Kubernetes cluster to Weir.
 type Reconciler struct {
 	API       *API
 	Pipelines weirv1connect.PipelineServiceClient
@@ -84,7 +84,7 @@ type Reconciler struct {
 	moving bool // some pipeline is on its way from one state to another
 }
 
-// Run goes on until ctx ends.
+// Run reconciles until ctx is canceled.
 func (k *Reconciler) Run(ctx context.Context) error {
 	told := ""
 	for ctx.Err() == nil {

@@ -14,7 +14,7 @@ import (
 // fewerAfter is for how long fewer workers have to be enough before some go: each move of tasks costs a pause.
 const fewerAfter = 5 * time.Minute
 
-// Workers are a Deployment that has as many pods as pipelines need slots.
+// Workers is a Deployment that is scaled to the slots that pipelines require.
 type Workers struct {
 	Namespace, Deployment string
 	Least, Most           int

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/wasmhost"
 )
 
-// Declared gives the pipeline that a module declares for itself, as the text of a
-// pipeline file beside it.
+// Declared returns the pipeline that a module declares, as a pipeline file in the module's
+// directory.
 func Declared(ctx context.Context, path string) ([]byte, error) {
 	pushed, err := Inspect(ctx, path)
 	if err != nil {

@@ -27,7 +27,7 @@ import (
 // replayTimeout is more than a server gives a call: whoever looks for a fault has time.
 const replayTimeout = time.Minute
 
-// Replayed is what a recorded call came to when it was made again.
+// Replayed is the result of replaying a recorded call.
 type Replayed struct {
 	Time    time.Time
 	Causes  int
@@ -36,7 +36,7 @@ type Replayed struct {
 	Logs    []string // what the function wrote
 }
 
-// Replay makes recorded calls again, by a module that may be another than the one that was recorded.
+// Replay repeats recorded calls with a module, which may differ from the recorded one.
 func Replay(ctx context.Context, file, module string, tell func(Replayed)) error {
 	f, err := os.Open(file)
 	if err != nil {

@@ -41,8 +41,8 @@ func bundled(script string) ([]frame.Asset, error) {
 	return assets, nil
 }
 
-// Code gives a script with the files that it imports as JavaScript for Node.js, which
-// finds packages itself. Its last line says which lines it was made of.
+// Code bundles a script and its imported files as JavaScript for Node.js, which resolves packages
+// itself. The last line is the source map.
 func Code(script string) ([]byte, error) {
 	files, err := build(script, api.BuildOptions{Platform: api.PlatformNode, Packages: api.PackagesExternal, Sourcemap: api.SourceMapInline})
 	if err != nil {

@@ -12,5 +12,5 @@ var errLight = errors.New("this build (-tags light) cannot bundle TypeScript: us
 
 func bundled(string) ([]frame.Asset, error) { return nil, errLight }
 
-// Code would give a script as JavaScript.
+// Code is not available in light builds.
 func Code(string) ([]byte, error) { return nil, errLight }

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/store/modules/bundle"
 )
 
-// Digest is the name that a module has on a server once it is pushed.
+// Digest returns the digest that a module has on a server after it is pushed.
 func Digest(path string) (string, error) {
 	wasm, assets, err := Read(path)
 	if err != nil {

@@ -63,7 +63,7 @@ func MissingRuntime(path string) (runtimes.Runtime, bool) {
 	return l.runtime, errors.Is(err, ErrNoInterpreter)
 }
 
-// Complete gives a script that came without its interpreter the one that is here.
+// Complete returns the local runtime for a script that was pushed without one.
 func Complete(wasm []byte, assets []frame.Asset) ([]byte, error) {
 	if len(wasm) > 0 {
 		return wasm, nil

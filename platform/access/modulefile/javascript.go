@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/access/runtimes"
 )
 
-// JavaScriptVariable names the interpreter for TypeScript and JavaScript.
+// JavaScriptVariable is the environment variable with the path of the JavaScript runtime.
 const JavaScriptVariable = "WEIR_JAVASCRIPT"
 
 // Assets of the interpreter, as sdk/typescript/src/sandbox.js reads them: the script's

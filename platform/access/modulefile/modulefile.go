@@ -1,7 +1,6 @@
-// Package modulefile reads what a pipeline file or a person names as a module: a file
-// of WebAssembly with the assets beside it, or a script, which goes up as an asset of
-// the interpreter that runs it. So all scripts share one compiled module, and a new
-// version of one compiles nothing. It must not know servers or pipelines.
+// Package modulefile reads a module from disk: a WebAssembly file with its assets, or a script. A
+// script is uploaded as an asset of its runtime, so all scripts share one compiled module and a new
+// version requires no compilation.
 package modulefile
 
 import (
@@ -13,14 +12,14 @@ import (
 	"github.com/weirstream/weir/platform/store/modules/bundle"
 )
 
-// Is says whether a file is a module by its name, and no pipeline's text.
+// Is reports whether a file name denotes a module rather than a pipeline file.
 func Is(path string) bool {
 	_, script := languages[filepath.Ext(path)]
 	return script || filepath.Ext(path) == ".wasm"
 }
 
-// Read gives a module and its assets. A script comes without its interpreter, and with
-// ErrNoInterpreter, where there is none: a server may have it.
+// Read returns a module and its assets. If a script's runtime is not installed, it returns the
+// assets with ErrNoInterpreter, because a server may have the runtime.
 func Read(path string) (wasm []byte, assets []frame.Asset, err error) {
 	if assets, err = bundle.Beside(path); err != nil {
 		return nil, nil, fmt.Errorf("module %s: %w", path, err)

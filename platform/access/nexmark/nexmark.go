@@ -1,6 +1,5 @@
-// Package nexmark measures the queries of the Nexmark benchmark: each runs as a pipeline
-// of a throw-away server in this process, with checkpoints, and its rows are thrown away.
-// It uses the server as anybody would, through its API.
+// Package nexmark runs the Nexmark benchmark. Each query runs as a pipeline, with checkpoints, on a
+// temporary in-process server, and its output is discarded. The package uses only the public API.
 package nexmark
 
 import (
@@ -30,7 +29,7 @@ import (
 	"github.com/weirstream/weir/platform/server"
 )
 
-// Options say what is measured.
+// Options configures the benchmark.
 type Options struct {
 	Queries     []string // of Names; none: all
 	Events      uint64   // of all kinds
@@ -41,7 +40,7 @@ type Options struct {
 	Tell    func(Result) // after each query
 }
 
-// Result is what a query took.
+// Result is the measurement of one query.
 type Result struct {
 	Query   string
 	Events  uint64
@@ -50,10 +49,10 @@ type Result struct {
 	Making  time.Duration // what of it went into making the events
 }
 
-// Rate is events for each second of processor time, without what making them took.
+// Rate returns events per CPU second, excluding the cost of generating the events.
 func (r *Result) Rate() float64 { return float64(r.Events) / (r.CPU - r.Making).Seconds() }
 
-// Names are the queries that need no files, in their order.
+// Names returns the queries that require no files, in order.
 func Names() []string {
 	files, err := texts.Queries.ReadDir(".")
 	if err != nil {
@@ -77,7 +76,7 @@ func Names() []string {
 	return out
 }
 
-// Run measures queries one after the other.
+// Run measures the queries sequentially.
 func Run(ctx context.Context, o Options) error {
 	all := o.Queries
 	if len(all) == 0 {

@@ -1,6 +1,5 @@
-// Package pgwire answers SQL by Postgres's protocol, so that its clients read views and
-// topics as if they were tables. It only reads. It must not know how queries are run, nor
-// where tokens are kept.
+// Package pgwire serves views and topics as read-only tables over the PostgreSQL wire protocol. It
+// does not execute queries or store tokens itself.
 package pgwire
 
 import (
@@ -34,7 +33,7 @@ const (
 	flushBytes = 64 << 10
 )
 
-// Queries answer SQL.
+// Queries executes SQL queries.
 type Queries interface {
 	Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error
 	Describe(ctx context.Context, r *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error)
@@ -42,7 +41,7 @@ type Queries interface {
 	Columns(ctx context.Context, namespace, table string) ([]*weirv1.QueryColumn, error)
 }
 
-// Gate knows tokens.
+// Gate authenticates tokens.
 type Gate interface {
 	// Enter tells who holds a token, if they may read by queries in a namespace.
 	Enter(token, address, namespace string) (auth.Principal, error)
@@ -50,7 +49,7 @@ type Gate interface {
 	Still(auth.Principal) error
 }
 
-// Options is what a server needs.
+// Options configures a server.
 type Options struct {
 	// TLS is what tokens come by. Nil: there is none, since only this machine reaches the port
 	// or a proxy before it has it.
@@ -63,7 +62,7 @@ type Options struct {
 	Log       *slog.Logger
 }
 
-// Server takes clients of a listener.
+// Server accepts PostgreSQL clients on a listener.
 type Server struct {
 	options  Options
 	listener net.Listener
@@ -76,7 +75,7 @@ type Server struct {
 	last     uint32
 }
 
-// Serve begins to take clients. Close ends the listener too.
+// Serve starts to accept clients. Close also closes the listener.
 func Serve(l net.Listener, o Options) *Server {
 	s := &Server{options: o, listener: l, sessions: map[uint32]*session{}}
 	s.ctx, s.stop = context.WithCancel(context.Background())
@@ -84,10 +83,10 @@ func Serve(l net.Listener, o Options) *Server {
 	return s
 }
 
-// Address is where it listens.
+// Address returns the listen address.
 func (s *Server) Address() net.Addr { return s.listener.Addr() }
 
-// Close ends all connections and waits for them.
+// Close closes all connections and waits for them to finish.
 func (s *Server) Close() error {
 	s.stop()
 	err := s.listener.Close()

@@ -13,8 +13,8 @@ const (
 	tokenRecent = 24 * time.Hour      // after it whoever wonders where a worker is finds the reason
 )
 
-// CheckTokens warns of tokens by which workers join and that end: a worker whose token is over ends too.
-// People's tokens end all the time, and they are told.
+// CheckTokens warns about expiring worker tokens, because a worker exits when its token expires.
+// Users' tokens expire routinely and are not reported.
 func CheckTokens(view func() *catalog.State, clock func() time.Time) Check {
 	return Check{Name: "tokens", Do: func(context.Context) ([]Finding, error) {
 		var found []Finding

@@ -47,13 +47,13 @@ type grant struct {
 	Until     int64
 }
 
-// How says where people sign in: by which provider, and the address for their browser.
+// How describes the identity provider and the sign-in URL.
 type How struct {
 	Provider string `json:"provider"`
 	URL      string `json:"url"`
 }
 
-// Issued is what the command line gets.
+// Issued is the token that the CLI receives.
 type Issued struct {
 	Person
 	Token   string    `json:"token"`
@@ -224,7 +224,7 @@ func (h *Handler) redeem(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, Issued{g.Person, token, expires})
 }
 
-// ChallengeOf is what the command line shows of its secret before.
+// ChallengeOf returns the challenge that the CLI derives from its secret.
 func ChallengeOf(verifier string) string {
 	sum := sha256.Sum256([]byte(verifier))
 	return base64.RawURLEncoding.EncodeToString(sum[:])

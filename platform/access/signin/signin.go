@@ -44,7 +44,7 @@ const (
 	maxForm      = 64 << 10
 )
 
-// Options say who the provider is and what its people may.
+// Options configures the identity provider and the mapping of groups to roles.
 type Options struct {
 	Issuer     string // empty: nobody signs in
 	ClientID   string
@@ -58,14 +58,14 @@ type Options struct {
 	PublicURL string
 }
 
-// Person is who has signed in, and what they may.
+// Person is a signed-in user and the user's role.
 type Person struct {
 	Name      string `json:"name"`
 	Role      string `json:"role"`
 	Namespace string `json:"namespace,omitempty"`
 }
 
-// Deps are what is done for people.
+// Deps holds the handler's dependencies.
 type Deps struct {
 	// Issue makes a token that is good until then.
 	Issue func(context.Context, Person, time.Duration) (token string, expires time.Time, err error)
@@ -76,7 +76,7 @@ type Deps struct {
 	Log   *slog.Logger
 }
 
-// Handler answers everything below Path.
+// Handler serves all requests under Path.
 type Handler struct {
 	o     Options
 	d     Deps
@@ -89,7 +89,8 @@ type Handler struct {
 // rule gives a group a role.
 type rule struct{ group, role, namespace string }
 
-// New checks the options. The provider is asked when somebody signs in: it may be down while Weir starts.
+// New validates the options. The provider is contacted only at sign-in, so it may be unavailable
+// while Weir starts.
 func New(o Options, d Deps) (*Handler, error) {
 	h := &Handler{o: o, d: d}
 	issuer, err := url.Parse(o.Issuer)

@@ -3,16 +3,16 @@ package chunkstream
 
 import "io"
 
-// Size is that of the messages' data, but for the last one.
+// Size is the payload size of every message except the last.
 const Size = 1 << 20
 
-// Writer cuts what is written into messages.
+// Writer splits a byte stream into messages.
 type Writer struct {
 	send func([]byte) error
 	buf  []byte
 }
 
-// NewWriter sends pieces by send, which does not keep them.
+// NewWriter returns a writer that passes chunks to send, which must not retain them.
 func NewWriter(send func([]byte) error) *Writer { return &Writer{send: send} }
 
 // Write implements io.Writer.
@@ -28,7 +28,7 @@ func (w *Writer) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Flush sends what is left.
+// Flush sends the buffered bytes.
 func (w *Writer) Flush() error {
 	if len(w.buf) == 0 {
 		return nil
@@ -38,11 +38,10 @@ func (w *Writer) Flush() error {
 	return w.send(rest)
 }
 
-// Message is one with a piece.
+// Message is a message that contains a chunk.
 type Message interface{ GetData() []byte }
 
-// Reader reads the pieces of messages as one text: of first, which came already, and of
-// those that next receives until io.EOF.
+// Reader concatenates the chunk of first and the chunks that next receives until io.EOF.
 func Reader[M Message](first M, next func() (M, error)) io.Reader {
 	return &reader[M]{next: next, rest: first.GetData()}
 }

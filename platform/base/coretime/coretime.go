@@ -1,5 +1,4 @@
-// Package coretime measures benchmarks by the time of a core, which a busy machine does
-// not stretch. It must not know what is measured.
+// Package coretime measures benchmarks in CPU time, which a busy machine does not inflate.
 package coretime
 
 import (
@@ -9,22 +8,22 @@ import (
 	"time"
 )
 
-// Span measures the processor time of a benchmark's own thread, which a busy machine does not stretch.
+// Span measures the CPU time of a benchmark's thread.
 type Span struct{ began time.Duration }
 
-// Start begins to measure, and keeps the goroutine on its thread.
+// Start starts a measurement and locks the goroutine to its thread.
 func Start() Span {
 	runtime.LockOSThread()
 	return Span{used()}
 }
 
-// Report gives the millions of rows that one second of a core handled.
+// Report reports millions of rows per CPU second.
 func (s Span) Report(b *testing.B, rows int) {
 	b.Helper()
 	b.ReportMetric(float64(rows)/s.Spent().Seconds()/1e6, "Mrows/core-s")
 }
 
-// Spent ends the measurement.
+// Spent stops the measurement and returns the CPU time.
 func (s Span) Spent() time.Duration {
 	defer runtime.UnlockOSThread()
 	return used() - s.began

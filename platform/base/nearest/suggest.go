@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// Suggest names what was probably meant: the nearest of the allowed names, or,
-// if none is near, all of them.
+// Suggest returns a hint with the most similar allowed name, or with all names if none is similar.
 func Suggest(got string, allowed []string) string {
 	best, distance := "", 1<<30
 	for _, a := range allowed {

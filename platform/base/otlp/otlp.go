@@ -21,7 +21,7 @@ import (
 // Port is the default port of otlp+http. The default of otlp+https is 443, which hosted collectors use.
 const Port = "4318"
 
-// Options say whose data it is.
+// Options holds the resource attributes of the data.
 type Options struct {
 	Instance string // names this process among others
 	Version  string
@@ -59,13 +59,14 @@ type (
 	}
 )
 
-// Weir is the scope of everything.
+// Weir is the instrumentation scope of all data.
 var Weir = Scope{"weir"}
 
-// Nanos writes a time: numbers of 64 bits are texts.
+// Nanos formats a time as a string, because OTLP JSON encodes 64-bit integers as strings.
 func Nanos(t time.Time) string { return strconv.FormatInt(t.UnixNano(), 10) }
 
-// Open reads an address such as otlp+http://HOST:4318. Where it has no path of its own, it gets the one that is given.
+// Open parses an address such as otlp+http://HOST:4318. The given path is used if the address has
+// none.
 func Open(address, path string, o Options) (*Client, error) {
 	u, err := url.Parse(address)
 	switch {
@@ -161,7 +162,7 @@ func partialSuccess(body []byte) error {
 	return nil
 }
 
-// WithoutAddress leaves out the URL that Go's client puts before an error: it may hold a password.
+// WithoutAddress removes the URL from an HTTP client error, because the URL may contain a password.
 func WithoutAddress(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {

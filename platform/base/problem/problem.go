@@ -1,5 +1,5 @@
-// Package problem has errors as people get them: what is wrong, where in their text it
-// stands, and what to do next. Programs tell an error by what it wraps.
+// Package problem provides user-facing errors with a message, a source position and a hint.
+// Programs identify an error by the error that it wraps.
 package problem
 
 import (
@@ -7,12 +7,12 @@ import (
 	"fmt"
 )
 
-// Pos is a place in a text, both from 1; zero: none.
+// Pos is a 1-based line and column. The zero value means no position.
 type Pos struct{ Line, Column int }
 
 func (p Pos) String() string { return fmt.Sprintf("line %d, column %d", p.Line, p.Column) }
 
-// Problem is something wrong with a text, for its author.
+// Problem is an error in a user's file or script.
 type Problem struct {
 	Pos     Pos
 	Message string
@@ -30,7 +30,7 @@ func (p Problem) Error() string {
 	return text
 }
 
-// Refuse makes an error of a kind, which stands behind the text.
+// Refuse returns an error that wraps kind, whose text follows the message.
 func Refuse(kind error, format string, args ...any) error {
 	return fmt.Errorf("%w: %w", fmt.Errorf(format, args...), kind)
 }
@@ -46,13 +46,12 @@ func (h *hinted) Unwrap() error { return h.error }
 // Hint is what to do next.
 func (h *hinted) Hint() string { return h.hint }
 
-// Hint adds to an error what to do next. It is no part of the error's text.
+// Hint attaches a suggested fix to an error. The hint is not part of the error's text.
 func Hint(err error, text string, args ...any) error {
 	return &hinted{err, fmt.Sprintf(text, args...)}
 }
 
-// HintOf is what to do next about an error, if it or what it wraps knows: any error with
-// a method Hint does.
+// HintOf returns the hint of the first error in the chain that has a Hint method.
 func HintOf(err error) (hint string, ok bool) {
 	var h interface{ Hint() string }
 	if !errors.As(err, &h) {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Vitals are those of a process at one moment.
+// Vitals is a snapshot of a process's resource usage.
 type Vitals struct {
 	Used        float64 // processors that it kept busy, over the last seconds
 	Processors  int     // that it may keep busy
@@ -18,7 +18,7 @@ type Vitals struct {
 // span is over how long processors are counted at least: less jumps, more is late.
 const span = 5 * time.Second
 
-// Meter reads the vitals again and again.
+// Meter samples the resource usage of this process.
 type Meter struct {
 	now  func() time.Time
 	used func() time.Duration // on processors, since the process began
@@ -32,7 +32,7 @@ type reading struct {
 	used time.Duration
 }
 
-// NewMeter makes a meter, which counts from now on.
+// NewMeter returns a meter that starts now.
 func NewMeter() *Meter { return newMeter(time.Now, processorTime) }
 
 func newMeter(now func() time.Time, used func() time.Duration) *Meter {
@@ -42,7 +42,7 @@ func newMeter(now func() time.Time, used func() time.Duration) *Meter {
 	return m
 }
 
-// Read gives the vitals as of now.
+// Read returns the current resource usage.
 func (m *Meter) Read() Vitals {
 	memory, limit := memoryBytes()
 	return Vitals{Used: m.busy(), Processors: runtime.GOMAXPROCS(0), MemoryBytes: memory, LimitBytes: limit}

@@ -8,7 +8,7 @@ import (
 	"connectrpc.com/connect"
 )
 
-// Calls makes clients repeat calls that were refused with Header.
+// Calls returns an interceptor that retries calls that were rejected with Header.
 func Calls() connect.Interceptor { return connect.UnaryInterceptorFunc(repeated) }
 
 func repeated(next connect.UnaryFunc) connect.UnaryFunc {

@@ -1,8 +1,6 @@
-// Package rpcretry repeats calls that a change of leader has cut off, where that does
-// nothing twice: calls that were never sent, that a process refused before it changed
-// anything, and, on the way from one controller to another, those that may be done twice. Of
-// everything else the caller is told that it may have taken effect. It must not know what
-// calls mean.
+// Package rpcretry retries calls that a leader change interrupted, if that is safe: calls that were
+// never sent, calls that were rejected before they changed anything, and idempotent calls between
+// controllers. For any other call, the error says that it may have taken effect.
 package rpcretry
 
 import (
@@ -11,8 +9,8 @@ import (
 	"time"
 )
 
-// Header stands in the refusal of a call that has changed nothing, because the process
-// that was asked does not lead: the call can be repeated as it is.
+// Header marks the response of a process that is not the leader and has changed nothing, so the
+// call can be retried.
 const Header = "Weir-Again"
 
 // Times of trying again. Another leader is there within a second or two.
@@ -21,7 +19,7 @@ const (
 	pause = 50 * time.Millisecond
 )
 
-// NotSent tells whether a call failed before any byte of it was sent.
+// NotSent reports whether a call failed before any byte was sent.
 func NotSent(err error) bool {
 	var dial *net.OpError
 	return errors.As(err, &dial) && dial.Op == "dial"

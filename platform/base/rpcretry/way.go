@@ -21,8 +21,8 @@ var (
 	ErrCut = errors.New("the leader became unavailable before responding: the call may have taken effect, so check before you retry it")
 )
 
-// Way is an http.RoundTripper to whoever leads. It sends a call on to the next leader if the
-// one before died or gave up, for as long as Limit.
+// Way is an http.RoundTripper that sends calls to the current leader. If the leader fails or steps
+// down, it retries with the next leader for up to Limit.
 type Way struct {
 	Next http.RoundTripper
 	// Target gives the leader's URL; empty: none is known at the moment. With an error there

@@ -1,7 +1,6 @@
-// Package stopwatch adds up the time that one goroutine spends with something, so that
-// others can read it at any moment, also while that goes on: a task that waits for
-// minutes would look until then as if it did not wait. It must not know what the time
-// is spent with.
+// Package stopwatch accumulates the time that one goroutine spends in an activity. Other goroutines
+// can read the total at any time, including during the activity, so a task that waits for minutes
+// is reported as waiting.
 package stopwatch
 
 import (
@@ -9,7 +8,7 @@ import (
 	"time"
 )
 
-// Watch is a sum of times. One goroutine starts and stops it, any may read it.
+// Watch accumulates time. One goroutine starts and stops it, and any goroutine can read it.
 type Watch struct {
 	sum   atomic.Int64
 	since atomic.Int64 // since when it runs, from base; 0: it stands
@@ -21,21 +20,21 @@ var base = time.Now()
 // at is a time as a number, which is never 0: what is a nanosecond?
 func at(t time.Time) int64 { return int64(t.Sub(base)) | 1 }
 
-// Start lets it run. It stands.
+// Start starts a stopped watch.
 func (w *Watch) Start(now time.Time) { w.since.Store(at(now)) }
 
-// Lap adds what has passed, and lets it run on.
+// Lap adds the elapsed time to the total and keeps the watch running.
 func (w *Watch) Lap(now time.Time) { w.sum.Add(at(now) - w.since.Swap(at(now))) }
 
-// Stop adds what has passed. It may stand already.
+// Stop adds the elapsed time to the total. It does nothing if the watch is stopped.
 func (w *Watch) Stop(now time.Time) {
 	if since := w.since.Swap(0); since != 0 {
 		w.sum.Add(at(now) - since)
 	}
 }
 
-// Total is the sum so far. It may miss for a moment what is just being added, and never
-// has anything twice: the sum is read first.
+// Total returns the accumulated time. It may briefly miss an interval that is being added, but
+// never counts one twice.
 func (w *Watch) Total() time.Duration {
 	sum, since := w.sum.Load(), w.since.Load()
 	if since != 0 {

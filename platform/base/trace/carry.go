@@ -4,7 +4,7 @@ import "context"
 
 type carried struct{}
 
-// With gives a context that carries a trace on.
+// With returns a context that propagates a trace.
 func With(ctx context.Context, c Context) context.Context {
 	if !c.On() {
 		return ctx
@@ -12,7 +12,7 @@ func With(ctx context.Context, c Context) context.Context {
 	return context.WithValue(ctx, carried{}, c)
 }
 
-// From is the trace that a context carries; the zero one: none.
+// From returns the trace of a context, or the zero Context.
 func From(ctx context.Context) Context {
 	c, _ := ctx.Value(carried{}).(Context)
 	return c

@@ -1,5 +1,5 @@
-// Package trace follows single records and calls through Weir, and tells OpenTelemetry's collectors which parts have
-// handled them, and for how long. It must not know what these parts are.
+// Package trace traces individual records and calls, and exports the spans to OpenTelemetry
+// collectors.
 package trace
 
 import (
@@ -8,16 +8,16 @@ import (
 	"math/rand/v2"
 )
 
-// Header carries a Context between programs, as the W3C's Trace Context has it.
+// Header is the W3C Trace Context header.
 const Header = "traceparent"
 
-// Context names a span of a trace. The zero one: nobody follows this.
+// Context identifies a span of a trace. The zero value means that nothing is traced.
 type Context struct {
 	High, Low uint64 // the trace
 	Span      uint64 // 0: none
 }
 
-// On tells whether somebody follows.
+// On reports whether the context belongs to a trace.
 func (c Context) On() bool { return c.Span != 0 }
 
 const (
@@ -25,7 +25,8 @@ const (
 	sampled     = 1  // of the flags
 )
 
-// Parse reads a header; the zero Context if it is none, or says that its trace is not recorded.
+// Parse parses a header. It returns the zero Context if the header is invalid or the trace is not
+// sampled.
 func Parse(header []byte) Context {
 	// A later version may have more behind these parts.
 	if len(header) < headerBytes || len(header) > headerBytes && (header[headerBytes] != '-' || string(header[:2]) == "00") {
@@ -52,7 +53,7 @@ func Parse(header []byte) Context {
 	return c
 }
 
-// String is the header.
+// String returns the header value.
 func (c Context) String() string {
 	b := make([]byte, 0, headerBytes)
 	b = append(b, "00-"...)

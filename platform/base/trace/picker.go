@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Picker picks the records that a source begins to follow. One goroutine uses it.
+// Picker samples the records that a source traces. It is not safe for concurrent use.
 type Picker struct {
 	tracer *Tracer
 	skip   float64 // records before the next one that chance picks
@@ -15,7 +15,7 @@ type Picker struct {
 	begun  int // in that second
 }
 
-// Picker makes one; nil if nobody follows anything.
+// Picker returns a sampler, or nil if tracing is disabled.
 func (t *Tracer) Picker() *Picker {
 	if t == nil {
 		return nil
@@ -37,7 +37,8 @@ func (p *Picker) draw() float64 {
 	}
 }
 
-// Pick gives which of the next n records chance has picked, in their order, until it is called again.
+// Pick returns the sampled indexes among the next n records, in order. The result is valid until
+// the next call.
 func (p *Picker) Pick(n int) []int {
 	p.picked = p.picked[:0]
 	at := p.skip
@@ -48,7 +49,7 @@ func (p *Picker) Pick(n int) []int {
 	return p.picked
 }
 
-// Begin begins a span of a record that is read, unless as many are followed in this second as may.
+// Begin starts the span of a record that was read, unless the limit per second is reached.
 func (p *Picker) Begin(parent Context, name string) *Span {
 	if second := p.tracer.options.Clock().Truncate(time.Second).Unix(); second != p.second {
 		p.second, p.begun = second, 0

@@ -22,10 +22,10 @@ const (
 	sendLimit = 5 * time.Second
 )
 
-// DefaultShare of the records is followed if nobody says.
+// DefaultShare is the default sample rate.
 const DefaultShare = 0.001
 
-// Options say who is told of what.
+// Options configures the collectors and the sample rate.
 type Options struct {
 	To      []string // addresses as otlp.Open takes them
 	Share   float64  // of the records that come without a trace; 0: none
@@ -36,7 +36,7 @@ type Options struct {
 	Clock             func() time.Time // nil: time.Now
 }
 
-// Check says what is wrong with them; nil: nothing.
+// Check validates the options.
 func (o *Options) Check() error {
 	for _, a := range o.To {
 		if _, err := otlp.Open(a, path, otlp.Options{}); err != nil {
@@ -51,7 +51,7 @@ func (o *Options) Check() error {
 
 const path = "/v1/traces"
 
-// Tracer gathers spans and sends them. All methods of a nil one do nothing.
+// Tracer collects and exports spans. All methods of a nil Tracer do nothing.
 type Tracer struct {
 	options Options
 	clients []*client
@@ -68,7 +68,7 @@ type client struct {
 	down bool
 }
 
-// Start begins to send; nil if nobody is to be told.
+// Start starts a tracer. It returns nil if no collector is configured.
 func Start(o Options) (*Tracer, error) {
 	if err := o.Check(); err != nil || len(o.To) == 0 {
 		return nil, err
@@ -90,7 +90,7 @@ func Start(o Options) (*Tracer, error) {
 	return t, nil
 }
 
-// Close sends what is left.
+// Close exports the remaining spans.
 func (t *Tracer) Close() {
 	if t != nil {
 		t.stop()
@@ -98,7 +98,7 @@ func (t *Tracer) Close() {
 	}
 }
 
-// Kind says what a span is to others, in OpenTelemetry's numbers.
+// Kind is an OpenTelemetry span kind.
 type Kind int
 
 // The kinds.
@@ -110,7 +110,7 @@ const (
 	Consumer      // it takes one
 )
 
-// Span is a part of a record's way. All methods of a nil one do nothing.
+// Span is one step in the processing of a record. All methods of a nil Span do nothing.
 type Span struct {
 	Context
 	tracer     *Tracer
@@ -122,7 +122,7 @@ type Span struct {
 	failed     string
 }
 
-// Begin begins a span, in a trace of its own if the parent is the zero Context.
+// Begin starts a span. If the parent is the zero Context, it starts a new trace.
 func (t *Tracer) Begin(parent Context, kind Kind, name string) *Span {
 	if t == nil {
 		return nil
@@ -135,7 +135,7 @@ func (t *Tracer) Begin(parent Context, kind Kind, name string) *Span {
 	return s
 }
 
-// Of is the span's Context; the zero one of a nil span.
+// Of returns the span's Context, or the zero Context for a nil span.
 func (s *Span) Of() Context {
 	if s == nil {
 		return Context{}
@@ -143,7 +143,7 @@ func (s *Span) Of() Context {
 	return s.Context
 }
 
-// Say adds to what is known of the span; an empty text adds nothing.
+// Say sets an attribute, unless the value is empty.
 func (s *Span) Say(name, text string) *Span {
 	if s != nil && text != "" {
 		s.about = append(s.about, otlp.Attribute{Key: name, Value: otlp.Text{StringValue: text}})
@@ -151,7 +151,7 @@ func (s *Span) Say(name, text string) *Span {
 	return s
 }
 
-// End ends the span; nil: it did what it should.
+// End ends the span with an error, or nil for success.
 func (s *Span) End(err error) {
 	if s == nil {
 		return

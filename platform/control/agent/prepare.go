@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/scheduler"
 )
 
-// Prepare does ahead what takes long of the start of tasks that come here soon: compiling their
-// modules, and loading their state. What fails here fails again when they start, and is reported then.
+// Prepare compiles the modules and preloads the state of tasks that will start on this worker.
+// Errors are ignored, because they recur and are reported when the tasks start.
 func (a *Agent) Prepare(_ uint64, p scheduler.Prepare) {
 	ready, why := false, ""
 	tell := func(done bool) {

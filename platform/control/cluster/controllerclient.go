@@ -13,13 +13,14 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// QueryUID is that of a query's job, which no catalog has: it ends with its namespace.
+// QueryUID returns the UID of an ad hoc query's job. It is not in the catalog, and it ends with the
+// namespace.
 const QueryUID = "query-"
 
 // ReadTokenQueryUID replaces QueryUID if the caller has the read role.
 const ReadTokenQueryUID = QueryUID + "read-"
 
-// ReachOf finds the limits on what connectors reach, of a pipeline's namespace or of one that is named.
+// ReachOf returns the connector allowlists of a pipeline's namespace, or of a named namespace.
 func ReachOf(state *catalog.State, namespace, uid string) (string, catalog.Limits, error) {
 	if p, ok := state.Pipeline(uid); ok {
 		namespace = p.Namespace
@@ -37,7 +38,7 @@ func ReachOf(state *catalog.State, namespace, uid string) (string, catalog.Limit
 	return namespace, catalog.Limits{}, nil
 }
 
-// FindReach asks the controllers for those limits.
+// FindReach requests the connector allowlists from the controllers.
 func (c *Client) FindReach(ctx context.Context, namespace, uid string) (out *weirv1.FindReachResponse, err error) {
 	err = c.insist(ctx, func(s weirv1connect.ClusterServiceClient) error {
 		r, err := s.FindReach(ctx, connect.NewRequest(&weirv1.FindReachRequest{Namespace: namespace, Pipeline: uid}))

@@ -33,10 +33,10 @@ const (
 	maxNamed       = 8                     // processes in a refusal
 )
 
-// SayLevel puts this process's level into an answer.
+// SayLevel adds this process's catalog level to a response.
 func SayLevel(h http.Header) { h.Set(LevelHeader, strconv.Itoa(catalog.HighestLevel)) }
 
-// Survey asks every process of a cluster which level of the catalog it knows.
+// Survey asks every process in the cluster which catalog level it supports.
 type Survey struct {
 	Members func() ([]raftmeta.Member, error)
 	View    func() *catalog.State
@@ -44,7 +44,7 @@ type Survey struct {
 	Self    string // URL of this process, which is not asked
 }
 
-// OlderError refuses a level that not every process knows.
+// OlderError rejects a catalog level that some processes do not support.
 type OlderError struct{ Processes []string }
 
 func (e *OlderError) Error() string {
@@ -55,19 +55,19 @@ func (e *OlderError) Error() string {
 	return "not all processes in the cluster support this feature: " + named
 }
 
-// Hint is the way out.
+// Hint returns the suggested fix.
 func (e *OlderError) Hint() string {
 	return "upgrade these processes, controllers first; to remove a decommissioned controller, run: weir controller remove ID"
 }
 
-// Unwrap makes it a catalog.ErrOlder.
+// Unwrap returns catalog.ErrOlder.
 func (e *OlderError) Unwrap() error { return catalog.ErrOlder }
 
 // process is one to ask.
 type process struct{ name, url string }
 
-// Ask refuses with an *OlderError if a process does not know the level. One that
-// does not answer may have died a moment ago: it is asked until it is given up.
+// Ask returns an *OlderError if a process does not support the level. An unresponsive process may
+// have just failed, so Ask retries until that process is declared lost.
 func (s *Survey) Ask(ctx context.Context, level int) error {
 	deadline := time.Now().Add(surveyPatience)
 	for {

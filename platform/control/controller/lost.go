@@ -14,7 +14,7 @@ const (
 	lostMost = 64
 )
 
-// Lost is a worker that did not leave in order, and has not come back.
+// Lost is a worker that failed and has not rejoined.
 type Lost struct {
 	catalog.Worker
 	At     time.Time
@@ -58,7 +58,7 @@ func (l *losses) add(lost *Lost) {
 	l.list = slices.Delete(l.list, 0, max(len(l.list)-lostMost, 0))
 }
 
-// Lost lists the workers that were lost in the last hours and have not come back.
+// Lost returns the workers that failed in the last hours and have not rejoined.
 func (c *Controller) Lost() []Lost {
 	view, now := c.options.Node.View(), c.options.Clock()
 	c.losses.mu.Lock()

@@ -17,7 +17,7 @@ const (
 	longestAsk = 30 * time.Second // between two questions where nobody answers
 )
 
-// Outside says who can be asked for a source that reads no topic.
+// Outside describes how to poll a source that does not read a topic.
 type Outside struct {
 	Place   string // sources with the same one are asked for together; empty: nobody can be asked
 	Options connector.Values

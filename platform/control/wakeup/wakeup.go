@@ -1,8 +1,6 @@
-// Package wakeup notices that something comes to the topics of pipelines that sleep. It
-// subscribes to their subjects beside their streams, which costs next to nothing and tells
-// at once; but what it hears may not be stored yet, and what it does not hear may be there.
-// So it also looks, ever more seldom, whether their streams have gone on. It must not know
-// what becomes of a pipeline that it rings for.
+// Package wakeup detects new records for sleeping pipelines. It subscribes to the subjects of their
+// topics, which is cheap and immediate. A notification can arrive before its record is stored, or
+// be lost, so the package also polls the streams with an increasing interval.
 package wakeup
 
 import (
@@ -37,7 +35,7 @@ const (
 	mostRetry  = 5 * time.Second
 )
 
-// Options is what a bell needs.
+// Options configures a Bell.
 type Options struct {
 	Conn  *nats.Conn
 	Blobs blob.Store
@@ -52,7 +50,7 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Bell rings for pipelines.
+// Bell notifies its owner when a sleeping pipeline has new input.
 type Bell struct {
 	options Options
 	heard   chan *nats.Msg
@@ -89,7 +87,7 @@ type topic struct {
 	pause    time.Duration
 }
 
-// New makes a bell; Run lets it ring.
+// New returns a Bell. Call Run to start it.
 func New(o Options) *Bell {
 	return &Bell{
 		options: o, heard: make(chan *nats.Msg, 1024), looking: make(chan struct{}, atOnce),
@@ -97,9 +95,9 @@ func New(o Options) *Bell {
 	}
 }
 
-// Listen begins to listen for a pipeline, then looks whether something is there already, and
-// says so by called; and once more when something has come. blind: nobody tells what comes to
-// a source outside, so the pipeline has to read itself. It returns at once.
+// Listen subscribes for a pipeline and returns immediately. It invokes called after checking for
+// unread records, and again when a record arrives. The argument blind means that an external source
+// cannot be watched, so the pipeline must stay awake.
 func (b *Bell) Listen(l scheduler.Listen, called func(news, blind bool)) {
 	s := &sleeper{uid: l.UID, called: called, ends: map[*topic]uint64{}}
 	s.ctx, s.end = context.WithCancel(context.Background())
@@ -164,14 +162,14 @@ func (b *Bell) try(w wish) {
 	}
 }
 
-// Hush ends what Listen has begun.
+// Hush cancels the subscription of one pipeline.
 func (b *Bell) Hush(uid string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.drop(b.sleepers[uid])
 }
 
-// Clear ends it for all.
+// Clear cancels all subscriptions.
 func (b *Bell) Clear() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -293,7 +291,7 @@ func (b *Bell) subscribe(s *sleeper, of jetstream.Topic) error {
 	return nil
 }
 
-// Run lets the bell ring until ctx ends.
+// Run delivers notifications until ctx is canceled.
 func (b *Bell) Run(ctx context.Context) {
 	tick := time.NewTicker(askEvery)
 	defer tick.Stop()

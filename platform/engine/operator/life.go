@@ -5,9 +5,8 @@ import (
 	"fmt"
 )
 
-// Life gives a context for what an operator asks of others. It ends with the task, also while a
-// call of the operator waits for an answer: the task ends behind that call, and could not end it.
-// Who has it calls end in Close.
+// Life returns a context for an operator's external calls. It is canceled when the task stops, even
+// while the operator is blocked in such a call. The caller must call end in Close.
 func (c *Context) Life(parent context.Context) (life context.Context, end func()) {
 	life, cancel := context.WithCancel(parent)
 	watched := make(chan struct{})
@@ -25,8 +24,8 @@ func (c *Context) Life(parent context.Context) (life context.Context, end func()
 	}
 }
 
-// Unless gives an error of who was at work for that life, as one of having been cancelled if it is
-// over: many libraries have words of their own for that.
+// Unless returns a cancellation error if the context is done, and err otherwise. Many libraries
+// report cancellation with their own errors.
 func Unless(life context.Context, err error) error {
 	if err == nil || life.Err() == nil {
 		return err

@@ -54,7 +54,7 @@ type Committer interface {
 	Committed(checkpoint uint64)
 }
 
-// CommitListener is an operator that wants to know of commits, but has nothing to show by them.
+// CommitListener is an operator that is notified of commits but has no output to publish.
 type CommitListener interface {
 	// Inform is called like Committer.Committed.
 	Inform(checkpoint uint64)

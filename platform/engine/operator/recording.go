@@ -1,13 +1,13 @@
 package operator
 
-// Recording is what somebody wants to have of the calls that an operator makes.
+// Recording selects the function calls to record.
 type Recording struct {
 	ID    string // of who asks: another one begins anew
 	Key   []byte // only calls with this key; empty: all
 	Bytes int    // most that is kept until the next question
 }
 
-// Recorded is what was kept since the last question.
+// Recorded contains the calls since the previous request.
 type Recorded struct {
 	Module   string // digest
 	Function string
@@ -16,7 +16,7 @@ type Recorded struct {
 	Dropped  int // that found no room
 }
 
-// RecordedCall is a call with all that the function could know: so it can be made again, and comes to the same.
+// RecordedCall is a call with all of its inputs, so that replaying it gives the same result.
 type RecordedCall struct {
 	Micros int64 // the clock that the function saw
 	Seed   uint64
@@ -27,13 +27,13 @@ type RecordedCall struct {
 	Died   string         // why
 }
 
-// RecordedRead is what a read of state came to.
+// RecordedRead is the result of a state read.
 type RecordedRead struct {
 	Result int64  // length, or -1; of a page of entries how many there are, above 32 bits of their size
 	Bytes  []byte // as the function got them
 }
 
-// Recorder is an operator whose calls can be recorded. Its task asks.
+// Recorder is an operator whose calls can be recorded. Its task collects them.
 type Recorder interface {
 	// Record gives what was recorded since the last question, and goes on for some seconds.
 	Record(Recording) Recorded

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Hear notes why something outside does not take or give what it should, for as long as that
-// lasts; an empty reason ends it. Any goroutine.
+// Hear records why an external system is unavailable. An empty reason clears it. It is safe for
+// concurrent use.
 func (m *Meter) Hear(reason string) {
 	if reason == "" {
 		m.Away.Store(nil)
@@ -20,8 +20,7 @@ func (m *Meter) Hear(reason string) {
 	m.Away.Store(p)
 }
 
-// Newest is what is to be said of the operator: that something does not answer, or else the last
-// Problem.
+// Newest returns the operator's current problem: an unresponsive system, or else the last Problem.
 func (m *Meter) Newest() Problem {
 	if p := m.Away.Load(); p != nil {
 		return Problem{Text: p.Text, Micros: time.Now().UnixMicro(), Since: p.Since} // it lasts
@@ -35,8 +34,8 @@ func (m *Meter) Newest() Problem {
 // silence is how long something outside may take before people hear that it has not answered.
 const silence = 2 * time.Second
 
-// Wait says that something outside has not answered, if it takes long: long before a request has
-// failed. A connector that knows more says so by Hear. One goroutine uses it at a time.
+// Wait reports an external system as unresponsive if a request is slow, long before it fails. A
+// connector can report a more precise reason with Hear. It is not safe for concurrent use.
 type Wait struct {
 	meter *Meter
 	text  string
@@ -47,10 +46,10 @@ type Wait struct {
 	told  *Problem
 }
 
-// NewWait makes one with what is said; Begin and End stand around what may take long.
+// NewWait returns a Wait with a message. Call Begin and End around each request.
 func NewWait(m *Meter, text string) *Wait { return &Wait{meter: m, text: text} }
 
-// Begin begins to wait.
+// Begin marks the start of a request.
 func (w *Wait) Begin() {
 	w.mu.Lock()
 	w.since = time.Now()
@@ -74,7 +73,7 @@ func (w *Wait) tell() {
 	}
 }
 
-// End says that the answer is there, or that nobody waits for it any more.
+// End marks the request as completed or abandoned.
 func (w *Wait) End() {
 	w.timer.Stop()
 	w.mu.Lock()

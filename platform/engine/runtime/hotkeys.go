@@ -22,7 +22,7 @@ const (
 	HeavyShare = 0.2
 )
 
-// HeavyKey is a key that a large share of the rows has which go to a stage.
+// HeavyKey is a hot key: one that accounts for a large share of the rows sent to a stage.
 type HeavyKey struct {
 	Stage jobgraph.StageID // that the rows go to
 	Key   []byte           // its canonical bytes
@@ -113,7 +113,8 @@ func (h *heavy) list() (out []HeavyKey) {
 	return out
 }
 
-// HeavyKeys tells which keys have a large share of the rows that the task has sent lately. Any goroutine.
+// HeavyKeys returns the hot keys among the rows that the task sent recently. It is safe for
+// concurrent use.
 func (t *Task) HeavyKeys() []HeavyKey {
 	var out []HeavyKey
 	for _, h := range t.heavy {

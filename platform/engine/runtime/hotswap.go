@@ -32,9 +32,9 @@ func (h *heirs) close() (err error) {
 	return err
 }
 
-// Renew opens, beside what is at work, the operators that a stage of the same shape has
-// otherwise configured. They take over behind the next barrier that says Swap. It is called
-// from any goroutine once the task has opened; with an error the task stays as it is.
+// Renew opens the changed operators of a stage with the same shape while the old ones keep running.
+// They take over after the next barrier with Swap set. Any goroutine can call it once the task has
+// opened. After an error, the task is unchanged.
 func (t *Task) Renew(stage *jobgraph.Stage, trial bool) error {
 	next, now := &heirs{stage: stage}, t.Stage()
 	if len(stage.Operators) != len(now.Operators) || stage.Parallelism != now.Parallelism {

@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 )
 
-// Still says whether the task does nothing and will not for a while, unless something
-// comes that is noticed without it too.
+// Still reports whether the task is idle and has no work due soon, other than input that can wake
+// it.
 func (t *Task) Still(ahead time.Duration) bool {
 	until := t.still.Load()
 	return until != 0 && until >= sinceMicros(t.services.Clock().Add(ahead))

@@ -28,7 +28,7 @@ const (
 	aheadLimit = 3 * time.Minute
 )
 
-// Next is what a worker is told of an attempt that is to come.
+// Next describes an upcoming attempt to a worker.
 type Next struct {
 	UID      string
 	Revision uint64
@@ -69,8 +69,8 @@ type aheadSpan struct {
 
 var errNotWanted = errors.New("the attempt has already started or was canceled")
 
-// LoadAhead loads state for an attempt that is to come, or brings what it has loaded up to the
-// newest checkpoint. It is called by one goroutine for a pipeline.
+// LoadAhead preloads state for an upcoming attempt, or updates it to the latest checkpoint. Only
+// one goroutine per pipeline may call it.
 func (w *Worker) LoadAhead(ctx context.Context, n Next) error {
 	a := w.aheadFor(n)
 	for i := range n.Graph.Stages {

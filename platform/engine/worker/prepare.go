@@ -8,9 +8,9 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Prepare does what of a graph's start takes long and needs no task, such as compiling
-// modules, while what it will replace still runs. A start without it, or after an error
-// of it, is only slower. One thing after the other: the tasks need the machine.
+// Prepare does the slow parts of starting a graph, such as compiling modules, while the previous
+// revision still runs. It is optional, and its errors only make the start slower. It works
+// sequentially, to leave CPU time for the running tasks.
 func (w *Worker) Prepare(ctx context.Context, g *jobgraph.Graph) error {
 	for _, stage := range g.Stages {
 		for _, o := range stage.Operators {
@@ -28,9 +28,9 @@ func (w *Worker) Prepare(ctx context.Context, g *jobgraph.Graph) error {
 	return nil
 }
 
-// Renew has the tasks of an attempt open the code that a graph of the same shape has for them,
-// beside what they run. They go over to it at the next barrier that says Swap. An error: not
-// all of them can; what is open then waits for a barrier that does not come, or for the end.
+// Renew makes the tasks of an attempt open the new code of a graph with the same shape. They switch
+// to it at the next barrier with Swap set. After an error, the code that was opened stays unused
+// until the attempt ends.
 func (w *Worker) Renew(uid string, attempt uint64, g *jobgraph.Graph, trial bool) error {
 	j := w.job(uid)
 	if j == nil || j.Attempt() != attempt {

@@ -1,6 +1,6 @@
-// Command release makes what people install of Weir: archives, packages for Debian and RPM, container images, the
-// changes, a list of what is inside, and checksums. It needs Go and git, no container engine, and makes the same bytes
-// of a commit each time.
+// Command release builds Weir's release files: archives, Debian and RPM packages, container images,
+// upgrade notes, an SBOM and checksums. It requires only Go and git, and its output is
+// reproducible.
 package main
 
 import (

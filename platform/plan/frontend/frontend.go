@@ -1,5 +1,4 @@
-// Package frontend reads pipelines, however they are written: as a pipeline file or in
-// SQL. It must not know what a pipeline needs to run.
+// Package frontend parses pipelines from pipeline files and SQL scripts.
 package frontend
 
 import (
@@ -13,10 +12,10 @@ import (
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
-// Topics are the tables that SQL has without CREATE TABLE; nil: there are none.
+// Topics provides the topics that SQL can use without CREATE TABLE. It can be nil.
 type Topics = sqlfile.Topics
 
-// Parse reads a pipeline. Either there is a file or there are problems.
+// Parse parses a pipeline. It returns either a file or problems.
 func Parse(text []byte, topics Topics) (*pipelinefile.File, []pipelinefile.Problem) {
 	if !IsSQL(text) {
 		return pipelinefile.Parse(text)
@@ -37,8 +36,8 @@ func Parse(text []byte, topics Topics) (*pipelinefile.File, []pipelinefile.Probl
 	return script.File, nil
 }
 
-// ParseOnce reads a pipeline that runs over input that ends. The rows of a SELECT go to
-// the standard output, as JSON.
+// ParseOnce parses a pipeline for bounded input. The rows of a SELECT go to standard output as
+// JSON.
 func ParseOnce(text []byte) (*pipelinefile.File, []pipelinefile.Problem) {
 	if !IsSQL(text) {
 		return pipelinefile.Parse(text)
@@ -69,14 +68,14 @@ func explained(script *sqlfile.Script) []pipelinefile.Problem {
 
 func plain(text []byte) string { return string(bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))) }
 
-// NameOf is the name of a pipeline that has that of its file.
+// NameOf derives a pipeline name from a file name.
 func NameOf(path string) string {
 	base := filepath.Base(path)
 	return strings.TrimSuffix(base, filepath.Ext(base))
 }
 
-// Named gives a text of SQL that says nothing of its name the name of its file. It
-// stands behind the text, so that places in it stay what they are.
+// Named sets the name of an unnamed SQL script from its file name. It appends the statement, so
+// positions in the script do not change.
 func Named(text []byte, name string) []byte {
 	if !IsSQL(text) || bytes.Contains(text, []byte("'pipeline.name'")) {
 		return text

@@ -10,12 +10,11 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// Tables gives the statement that makes a table or a view which lasts; empty: there is none.
+// Tables returns the statement that creates a persistent table or view, or an empty string.
 type Tables func(name string) string
 
-// Completed puts behind a text of SQL the tables and views that last and that it uses, as
-// they are now. From then on it means the same, whatever becomes of them. Places in the text
-// stay what they are.
+// Completed appends the current definitions of the persistent tables and views that a script uses,
+// so later catalog changes do not affect it. Positions in the script do not change.
 func Completed(text []byte, tables Tables) []byte {
 	statements, errs := syntax.Parse(string(text)) // with its mark of the byte order, if it has one
 	if len(errs) > 0 {
@@ -63,8 +62,7 @@ func made(s syntax.Statement) string {
 // heading is how a statement begins that makes a table which lasts.
 var heading = regexp.MustCompile("^CREATE (TABLE|VIEW) `([^`]*)`")
 
-// Placed gives problems that lie behind a text, in what it was completed with, the name of
-// the table that they are about.
+// Placed attributes problems in the appended definitions to their tables.
 func Placed(text, completed []byte, problems []pipelinefile.Problem) []pipelinefile.Problem {
 	if len(text) == len(completed) {
 		return problems
@@ -87,8 +85,8 @@ func Placed(text, completed []byte, problems []pipelinefile.Problem) []pipelinef
 	return problems
 }
 
-// Lasting tells whether a text does nothing but make, change and drop tables and views that
-// last. before is what stands before it, whose tables are its own.
+// Lasting reports whether a script only creates, alters and drops persistent tables and views.
+// before contains the preceding statements, whose tables are local.
 func Lasting(before, text string) bool {
 	own := map[string]bool{}
 	earlier, _ := syntax.Parse(before)

@@ -6,8 +6,9 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// Questions gives a text for each statement that has rows to show, with what was said before it. Each piece stands where
-// it stood, so places of what is wrong stay right. A text with one such statement, or with none, is given as it is.
+// Questions splits a script into one script per statement that returns rows, each with the
+// preceding definitions and with unchanged positions. A script with at most one such statement is
+// returned unchanged.
 func Questions(text string) []string {
 	statements, errs := syntax.Parse(text)
 	var asked []syntax.Span

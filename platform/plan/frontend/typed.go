@@ -10,12 +10,11 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// Modules gives modules by the names that texts have for them.
+// Modules resolves the module names in a script.
 type Modules func(name string) (planner.Module, bool)
 
-// Typed writes into a text of SQL what it leaves out of its functions and their modules
-// know: what they take and give. From then on it means the same wherever it is read, also
-// where there are no modules. What no module knows stays as it is.
+// Typed adds the omitted argument and return types of UDFs to a script, from their modules, so that
+// the script can be planned without them. Unknown functions are left unchanged.
 func Typed(text []byte, modules Modules) []byte {
 	functions := untyped(text)
 	for i := len(functions) - 1; i >= 0; i-- { // places before the last stay what they are
@@ -36,7 +35,7 @@ func Typed(text []byte, modules Modules) []byte {
 	return text
 }
 
-// LeavesOut tells whether there is something for Typed to write.
+// LeavesOut reports whether a script omits types that Typed would add.
 func LeavesOut(text []byte) bool { return len(untyped(text)) > 0 }
 
 // untyped are the functions of a text that do not say what they give, and aggregates that do
@@ -68,8 +67,8 @@ func functionsOf(text []byte) []*syntax.CreateFunction {
 	return out
 }
 
-// ModulePaths lists the modules that a pipeline names by their files. They may have to be
-// there before the rest of it can be read.
+// ModulePaths returns the modules that a pipeline references by path. They may be required to parse
+// the rest of it.
 func ModulePaths(text []byte) []string {
 	if !IsSQL(text) {
 		f, problems := Parse(text, nil)

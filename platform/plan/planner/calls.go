@@ -104,8 +104,7 @@ func calleeOf(f *manifest.Function) (*callee, error) {
 	return c, err
 }
 
-// Declaration is what a query says of a function behind its name: what it takes and gives.
-// It is empty if a query can call it in neither way.
+// Declaration returns a function's SQL signature, or an empty string if SQL cannot call it.
 func Declaration(f *manifest.Function, aggregate bool) string {
 	if f.Aggregate != nil {
 		if !aggregate {

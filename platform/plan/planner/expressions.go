@@ -119,7 +119,7 @@ func columnOf(raw json.RawMessage, in *schema.Schema) (calc.Column, error) {
 	return calc.Column{Name: c.As, Value: value}, err
 }
 
-// Condition reads a condition over the columns of a schema, such as "delay > 30".
+// Condition parses a condition over the columns of a schema, such as "delay > 30".
 func Condition(text string, in *schema.Schema) (*expr.Node, error) {
 	return bind(text, func(b *scalar.Binder, e syntax.Expr) (*expr.Node, *syntax.Error) { return b.Condition(e, "where") }, in)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Revised is a World in which the pipeline has been before.
+// Revised is a World that has a previous revision of the pipeline.
 type Revised interface {
 	World
 	// Before is the graph whose state the pipeline goes on from; nil: it begins anew.
@@ -172,7 +172,8 @@ func (h *home) alone() (remote int, ok bool) {
 	return h.rooms[0].remote, len(h.keeps) == 0
 }
 
-// RemoteTypes are the patterns of a remote operator, by the outputs of dispatch that it reads.
+// RemoteTypes returns the type patterns of a remote operator, from the dispatch outputs that it
+// reads.
 func RemoteTypes(g *jobgraph.Graph, o *jobgraph.Operator) []string {
 	types := dispatched(g)
 	var out []string
@@ -184,8 +185,7 @@ func RemoteTypes(g *jobgraph.Graph, o *jobgraph.Operator) []string {
 	return out
 }
 
-// TakerOf finds the operator that takes messages to a type, or to a pattern as dispatch has it;
-// nil: nothing in the graph has it.
+// TakerOf returns the operator that handles a function type or dispatch pattern, or nil.
 func TakerOf(g *jobgraph.Graph, typ string) *jobgraph.Operator {
 	types := dispatched(g)
 	routes, err := dispatch.NewRoutes(types)

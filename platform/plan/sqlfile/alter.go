@@ -46,7 +46,7 @@ func (r *reader) alter(s *syntax.Alter) *syntax.Error {
 	return refuse(name, lastingHint, "table %s is not defined in this script", name.Text)
 }
 
-// AlteredView is a view after ALTER VIEW.
+// AlteredView applies ALTER VIEW to a view.
 func AlteredView(v *syntax.CreateView, s *syntax.Alter) (*syntax.CreateView, *syntax.Error) {
 	next := *v
 	switch c := s.Change.(type) {
@@ -60,8 +60,7 @@ func AlteredView(v *syntax.CreateView, s *syntax.Alter) (*syntax.CreateView, *sy
 	return &next, nil
 }
 
-// Altered is a table after ALTER TABLE. What its parts say of each other is held against
-// each other when it is read.
+// Altered applies ALTER TABLE to a table. The result is validated when it is bound.
 func Altered(t *syntax.CreateTable, s *syntax.Alter) (*syntax.CreateTable, *syntax.Error) {
 	next := *t
 	next.Columns, next.Key, next.Folders, next.Options = slices.Clone(t.Columns), slices.Clone(t.Key), slices.Clone(t.Folders), slices.Clone(t.Options)
@@ -221,7 +220,7 @@ func (a *altering) set(c *syntax.SetOptions) *syntax.Error {
 	return nil
 }
 
-// PlainSecret finds an option of a table whose value is a secret, and no reference to one.
+// PlainSecret returns a table option that contains a literal secret instead of a reference.
 func PlainSecret(t *syntax.CreateTable) *syntax.Option {
 	var c *connector.Connector
 	for _, o := range t.Options {

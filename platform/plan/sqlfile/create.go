@@ -67,7 +67,7 @@ func (r *reader) createAs(s *syntax.CreateTable) *syntax.Error {
 	return r.insert(into)
 }
 
-// Merged is a definition behind that of the table that it is like.
+// Merged applies a table definition on top of the table in its LIKE clause.
 func Merged(s, like *syntax.CreateTable) *syntax.CreateTable {
 	out := *s
 	out.Like = nil

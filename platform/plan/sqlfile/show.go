@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// Answer is a table that is ready to be shown.
+// Answer is a result table that is ready for display.
 type Answer struct {
 	Columns []string
 	Rows    [][]string

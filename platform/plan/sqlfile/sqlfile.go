@@ -1,6 +1,5 @@
-// Package sqlfile makes pipelines of SQL: statements are bound, and what they ask for
-// becomes the sources, operators and sinks that a pipeline file has too. It must not
-// know how a pipeline is run.
+// Package sqlfile compiles SQL scripts to pipelines. It binds the statements and produces the same
+// sources, operators and sinks as a pipeline file.
 package sqlfile
 
 import (
@@ -19,17 +18,17 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// ResultSink is the sink of a query that nobody writes into a table.
+// ResultSink is the sink of a query without INSERT INTO.
 const ResultSink = "result"
 
-// Topics are the tables that need no CREATE TABLE.
+// Topics provides the tables that require no CREATE TABLE.
 type Topics interface {
 	// Columns gives the columns of a topic's records; false if there is no such topic.
 	Columns(name string) ([]query.Field, bool, error)
 	Names() []string
 }
 
-// Kept are Topics beside which there is what pipelines keep.
+// Kept is a Topics that also exposes the state of pipelines.
 type Kept interface {
 	// View gives the columns of a view, and its key if it has one; false if there is none.
 	View(name string) (columns []query.Field, key []string, found bool, err error)
@@ -37,7 +36,7 @@ type Kept interface {
 	State(pipeline, operator, at string) (columns []query.Field, err error)
 }
 
-// Listed are Topics that tell which of their Names are those of views.
+// Listed is a Topics that reports which of its Names are views.
 type Listed interface{ Views() []string }
 
 // Rewriter is implemented by Topics whose queries are written in another SQL dialect.
@@ -46,7 +45,7 @@ type Rewriter interface {
 	Rewrite(q *syntax.Query) (*syntax.Query, *syntax.Error)
 }
 
-// Script is what a text of SQL asks for.
+// Script is a compiled SQL script.
 type Script struct {
 	File *pipelinefile.File
 	// Result are the columns of the query whose rows are shown; nil: there is none.
@@ -69,13 +68,13 @@ type Script struct {
 	Warnings []pipelinefile.Problem
 }
 
-// Parse reads statements. Either there is a script or there are problems.
+// Parse compiles statements. It returns either a script or problems.
 func Parse(name, sql string, topics Topics) (*Script, []pipelinefile.Problem) {
 	return parse(name, sql, topics, options{})
 }
 
-// ParseOnce is Parse for input that ends, unless the text says otherwise: results
-// come once, when it has.
+// ParseOnce is Parse with batch mode as the default, in which results are emitted at the end of the
+// input.
 func ParseOnce(name, sql string, topics Topics) (*Script, []pipelinefile.Problem) {
 	return parse(name, sql, topics, options{once: true, asks: true})
 }

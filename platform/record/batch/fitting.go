@@ -7,10 +7,9 @@ import (
 	"github.com/weirstream/weir/abi/key"
 )
 
-// EncodeFitting is Encode for rows of which some may have a key over its limit.
-// Each such row is given to refuse, with the reason and its physical number, and
-// left out. It takes over the caller's reference to b and gives one to what is
-// left, which may have no rows.
+// EncodeFitting is Encode for rows whose keys may exceed the size limit. It passes each such row to
+// refuse, with the reason and its physical index, and removes it. It takes the caller's reference
+// to b and returns a reference to the remaining rows, which may be none.
 func (k *Keyer) EncodeFitting(b *Batch, refuse func(reason string, b *Batch, row int) error) (*Batch, error) {
 	err := k.Encode(b)
 	if !errors.Is(err, key.ErrTooLong) {

@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// Newest leaves of each key of a batch the last row: what stands before it has been
-// replaced by the time that somebody looks. It keeps its memory; one goroutine uses it.
+// Newest keeps only the last row of each key in a batch. It reuses its memory and is not safe for
+// concurrent use.
 type Newest struct {
 	keyer *Keyer
 	// hashes are the keys' own: those that a batch brings along may be of other columns.
@@ -25,14 +25,14 @@ type newestEntry struct {
 
 const leastNewest = 64
 
-// NewNewest makes one for rows of a schema with that key.
+// NewNewest returns a Newest for a schema and key.
 func NewNewest(s *schema.Schema, columns []string) (*Newest, error) {
 	k, err := NewKeyer(s, columns)
 	return &Newest{keyer: k}, err
 }
 
-// Of gives the last rows in their order. It takes over the caller's reference to b and
-// gives one to the result. Refuse is that of Keyer.EncodeFitting.
+// Of returns the last row of each key, in order. It takes the caller's reference to b and returns a
+// reference to the result. Refuse is as in Keyer.EncodeFitting.
 func (n *Newest) Of(b *Batch, refuse func(reason string, b *Batch, row int) error) (*Batch, error) {
 	b, err := n.keyer.EncodeFitting(b, refuse)
 	if err != nil {

@@ -81,35 +81,35 @@ type Source interface {
 	Close() error
 }
 
-// Watched is a Source of which others may notice that something came: then nobody has to read it
-// for that, and its pipeline can sleep. See LookoutKind.
+// Watched is a Source whose new input can be detected without reading it, so its pipeline can sleep.
+// See LookoutKind.
 type Watched interface{ Watched() bool }
 
-// ConcurrentOpener is a Source whose splits may be opened beside each other.
+// ConcurrentOpener is a Source whose splits can be opened concurrently.
 type ConcurrentOpener interface{ Beside() }
 
-// PositionReconciler is a Source whose positions tell more together than each alone.
+// PositionReconciler is a Source that adjusts the restored positions of all splits together.
 type PositionReconciler interface {
 	// Settle is called before splits are opened after positions, by split, of one
 	// checkpoint. It gives them as they are or moved on, where nothing is between.
 	Settle(ctx context.Context, at map[string]Position) map[string]Position
 }
 
-// GroupJoiner is a Source whose tasks, each with some of the splits, know more together.
+// GroupJoiner is a Source whose tasks exchange information about their splits.
 type GroupJoiner interface {
 	// Join is called before splits are opened, with the same text by all tasks that read
 	// at the same time, and by no others.
 	Join(group string) error
 }
 
-// OwnerSetter is a Source that holds something outside under a name of its own.
+// OwnerSetter is a Source that holds a named external resource, such as a replication slot.
 type OwnerSetter interface {
 	// Own is called before splits are listed, with a text that is this source's of this
 	// pipeline, and no other's, for ever.
 	Own(owner string)
 }
 
-// BoundSetter is a Source that can wait in its splits where another reader has come to.
+// BoundSetter is a Source that can pause at the positions that another reader has reached.
 type BoundSetter interface {
 	// Hold is called before splits are opened, with a text of the connector's own.
 	Hold(text string) error
@@ -118,14 +118,14 @@ type BoundSetter interface {
 // Owner is the text for Own.
 func Owner(pipelineUID, operator string) string { return pipelineUID + "/" + operator }
 
-// Discoverer is a Source that gets more splits while it is read.
+// Discoverer is a Source that can get more splits while it is being read.
 type Discoverer interface {
 	// Discover waits until there are more than were listed, and lists all of them, the new
 	// ones last. A new one is opened without a position. io.EOF: there will be no more.
 	Discover(ctx context.Context) ([]Split, error)
 }
 
-// CommitListener is a Source that shows others how far it was read.
+// CommitListener is a Source that reports committed positions to the external system.
 type CommitListener interface {
 	// Inform gives positions, by split, of a checkpoint that is committed. An error is no
 	// harm: positions in checkpoints are what counts.
@@ -147,12 +147,12 @@ type Reader interface {
 // io.EOF is a connection that has ended, and not the input.
 func AtEnd(err error) bool { return err == io.EOF } //nolint:errorlint // see above
 
-// LagReporter is a Reader that can say how much waits behind its position while nobody calls Next.
+// LagReporter is a Reader that can report its lag while Next is not being called.
 type LagReporter interface {
 	Waiting(ctx context.Context) (uint64, error)
 }
 
-// PositionSnapshotter is a Reader with more to remember than is worth writing down for each Fetch.
+// PositionSnapshotter is a Reader whose full position is too large to encode for each Fetch.
 type PositionSnapshotter interface {
 	// Keep gives what a checkpoint holds of a position that the reader gave. It is called beside Next.
 	Keep(p Position) (Position, error)
@@ -211,22 +211,22 @@ type Sink interface {
 	Close() error
 }
 
-// RecoveryPreparer is a Sink to which only what it writes to can say what of a transaction is
-// visible already, and which does not keep that for ever.
+// RecoveryPreparer is a Sink that depends on the external system to tell which part of a transaction
+// is already visible, and whose system does not retain that information indefinitely.
 type RecoveryPreparer interface {
 	// Secure notes it. It is called with the committed transactions of a restored
 	// checkpoint, in their order, before any of them is published by any task.
 	Secure(ctx context.Context, ts []Transaction) error
 }
 
-// ConnectionTester is a Sink that can look whether it could write, without writing anything. Of others
-// a writer that is opened says it.
+// ConnectionTester is a Sink that can test its connection without writing. Other sinks are tested by
+// opening a writer.
 type ConnectionTester interface {
 	// Try says in a few words what it saw.
 	Try(ctx context.Context) (saw string, err error)
 }
 
-// ByteCounter is a Writer that sends without a transaction, and counts the bytes.
+// ByteCounter is a Writer that sends without a transaction and counts the bytes.
 type ByteCounter interface{ Sent() uint64 }
 
 // Pusher is a Writer that can send what was written without waiting until it is
@@ -270,14 +270,14 @@ type Finisher interface {
 	Finish()
 }
 
-// CommitRequester is a Writer that keeps output back for a time. Ripe tells whether the next Prepare would give
-// some of it although nothing more is written: then a checkpoint is worth taking.
+// CommitRequester is a Writer that buffers output for a time. Ripe reports whether the next Prepare
+// would return some of it without further writes, in which case a checkpoint is requested.
 type CommitRequester interface {
 	Ripe() bool
 }
 
-// EndOfInputListener is a Writer that adds something behind the last row of input that has ended. One that
-// only stops for now is not told.
+// EndOfInputListener is a Writer that appends a trailer after the last row of bounded input. It is
+// not called when the pipeline merely stops.
 type EndOfInputListener interface {
 	End()
 }

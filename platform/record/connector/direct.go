@@ -2,36 +2,36 @@ package connector
 
 import "context"
 
-// DirectSink has the methods of a sink that keeps nothing for its checkpoints: its
-// output is visible as it is written. Embed it.
+// DirectSink provides default methods for a sink without transactions, whose output is visible as
+// soon as it is written. Embed it.
 type DirectSink struct{}
 
-// Publish has nothing to do: there are no transactions.
+// Publish does nothing, because there are no transactions.
 func (DirectSink) Publish(context.Context, Transaction) error { return nil }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (DirectSink) Close() error { return nil }
 
-// DirectWriter has the methods of such a sink's writer, but for Write. One that
-// keeps rows back has a Flush of its own.
+// DirectWriter provides default methods, except Write, for the writer of a DirectSink. A writer
+// that buffers rows must override Flush.
 type DirectWriter struct{}
 
-// Prepare gives a transaction of nothing.
+// Prepare returns an empty transaction.
 func (DirectWriter) Prepare(_ context.Context, checkpoint uint64) (Transaction, error) {
 	return Transaction{Checkpoint: checkpoint}, nil
 }
 
-// Flush has nothing to wait for.
+// Flush does nothing.
 func (DirectWriter) Flush(context.Context) error { return nil }
 
-// State is nothing.
+// State returns nil.
 func (DirectWriter) State() []byte { return nil }
 
-// Restore has nothing to take back.
+// Restore does nothing.
 func (DirectWriter) Restore([]byte) error { return nil }
 
-// Recycle has nothing to take back.
+// Recycle does nothing.
 func (DirectWriter) Recycle(Transaction) {}
 
-// Close has nothing to give back.
+// Close does nothing.
 func (DirectWriter) Close() error { return nil }

@@ -11,7 +11,7 @@ const (
 	pageWidth = 116
 )
 
-// Help documents a connector for a terminal, from the specs that its page is made of.
+// Help returns a connector's documentation for a terminal, generated from its specs.
 func (c *Connector) Help() string {
 	text := c.Name + ": " + c.Doc
 	if len(c.Also) > 0 {

@@ -2,8 +2,7 @@ package connector
 
 import "context"
 
-// LookoutKind is how somebody finds out whether something has come to sources that nobody
-// reads, as those of pipelines that sleep.
+// LookoutKind describes how to detect new input for the sources of sleeping pipelines.
 type LookoutKind struct {
 	// Place names what is asked for a source with these options: those of one place share a
 	// lookout. Empty: nobody can be asked for this one.
@@ -12,7 +11,7 @@ type LookoutKind struct {
 	Open func(context.Context, Env, Values) (Lookout, error)
 }
 
-// Lookout asks one place for many sources at once. Several goroutines may use it.
+// Lookout polls one system for many sources together. It is safe for concurrent use.
 type Lookout interface {
 	// News tells for each source whether a reader would have something to do: to read, or to
 	// find out that something is lost. An error says that nothing is known of any.
@@ -20,7 +19,7 @@ type Lookout interface {
 	Close() error
 }
 
-// Left is a source that nobody reads.
+// Left is a source that is not currently being read.
 type Left struct {
 	Options Values
 	At      map[string]Position // where its splits were left

@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// Read reads a configuration, which is a JSON object. All mistakes are reported,
-// each a *FieldError.
+// Read parses a configuration, which is a JSON object. It reports every error as a *FieldError.
 func (s Spec) Read(options json.RawMessage) (Values, error) {
 	v := Values{texts: map[string]string{}, numbers: map[string]int64{}}
 	given := map[string]json.RawMessage{}
@@ -94,8 +93,8 @@ func (s Spec) unknown(near string) string {
 	return "unknown option; valid options are " + strings.Join(s.names(), ", ")
 }
 
-// Settle gives options their own names, and those with dots in them one level:
-// {fields: {a: {min: 1}}} is {fields.a.min: 1}. What it does not know stays.
+// Settle replaces option aliases with their canonical names and flattens nested options: {fields:
+// {a: {min: 1}}} becomes {fields.a.min: 1}. Unknown options are unchanged.
 func (s Spec) Settle(options map[string]any) map[string]any {
 	settled, errs := settle(s, options, func(v any) map[string]any {
 		inner, _ := v.(map[string]any)

@@ -6,12 +6,11 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// Refused names the rows that a writer can never store as they are, say because they
-// are too large for what it writes to. The others are written. Whoever has no other
-// place for them treats it like any permanent failure.
+// Refused lists the rows that a writer can never store, for example because they are too large. The
+// other rows are written. A caller without dead letters treats it as a permanent error.
 type Refused struct{ Rows []RefusedRow }
 
-// RefusedRow is one of them.
+// RefusedRow is one rejected row.
 type RefusedRow struct {
 	// Of is the row's batch, where that is another than the one being written: the
 	// writer keeps it until its next call.
@@ -27,5 +26,5 @@ func (e *Refused) Error() string {
 	return fmt.Sprintf("%d rows were rejected; the first: %v", len(e.Rows), e.Rows[0].Why)
 }
 
-// Unwrap says that writing them again does not help.
+// Unwrap marks the error as permanent.
 func (e *Refused) Unwrap() error { return ErrPermanent }

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// Connector is one line of the table of connectors: all that others know of it.
+// Connector is an entry in the connector registry.
 type Connector struct {
 	Name string // stands in stored graphs for ever
 	Doc  string
@@ -26,7 +26,7 @@ type Connector struct {
 	Lookup  *LookupKind // nil: it cannot be asked for the rows of a key
 }
 
-// LookupKind is a connector's way to answer questions.
+// LookupKind describes a connector's lookup.
 type LookupKind struct {
 	// Spec has the options of a source of the same rows. Those of LookupFields are for who asks.
 	Spec Spec
@@ -34,7 +34,7 @@ type LookupKind struct {
 	Open func(ctx context.Context, env Env, v Values, key []string, rows *schema.Schema) (Lookup, error)
 }
 
-// Lookup finds rows by their keys, as they are then.
+// Lookup returns the current rows for keys.
 type Lookup interface {
 	// Find gives the rows that equal keys; row i is one of key of[i]. The caller releases
 	// them; nil: there are none. The columns of keys are in the order of those that Open was given.
@@ -43,7 +43,7 @@ type Lookup interface {
 	Close() error
 }
 
-// Unanswered names keys whose rows are there and cannot be read.
+// Unanswered lists the keys whose rows exist but cannot be read.
 type Unanswered struct {
 	Keys []int32
 	Why  error
@@ -57,14 +57,14 @@ const (
 	CacheFor  = "cache_for"
 )
 
-// LookupFields are among the options of each connector that can be asked.
+// LookupFields are the options that every connector with a lookup has.
 var LookupFields = []Field{
 	{Name: CacheRows, Also: []string{"lookup.partial-cache.max-rows", "lookup.cache.max-rows"}, Type: Number, Default: "10000",
 		Doc: "The maximum number of lookup results that each task caches in a lookup join (FOR SYSTEM_TIME AS OF PROCTIME()). 0 disables the cache."},
 	{Name: CacheFor, Also: []string{"lookup.partial-cache.expire-after-write", "lookup.cache.ttl"}, Type: Duration, Default: "10s", Doc: "How long a lookup result is cached."},
 }
 
-// SourceKind is a connector's reading half.
+// SourceKind describes a connector's source.
 type SourceKind struct {
 	Spec Spec
 	// About says how sources with these options behave, for the planner: it looks at
@@ -82,15 +82,14 @@ type SourceKind struct {
 	Lookout *LookoutKind
 }
 
-// SinkKind is a connector's writing half.
+// SinkKind describes a connector's sink.
 type SinkKind struct {
 	Spec  Spec
 	About func(Values, *schema.Schema) (SinkTraits, error)
 	Open  func(context.Context, Env, Values, *schema.Schema, SinkPlan) (Sink, error)
 }
 
-// Mode says what the rows of a stream mean to those before them. The rows of a
-// batch carry it in Kinds.
+// Mode is the changelog mode of a stream. Each row carries its kind in the batch's Kinds.
 type Mode string
 
 // The modes.
@@ -102,7 +101,7 @@ const (
 	Upsert Mode = "upsert"
 )
 
-// SourceTraits is how a source behaves.
+// SourceTraits describes a source's behavior.
 type SourceTraits struct {
 	Bounded bool     // it ends by itself
 	Mode    Mode     // of its rows
@@ -112,7 +111,7 @@ type SourceTraits struct {
 	Columns *schema.Schema
 }
 
-// SinkTraits is how a sink behaves. What it has first is what it does best.
+// SinkTraits describes a sink's capabilities, in order of preference.
 type SinkTraits struct {
 	// Takes are the modes of rows that it can write. Upsert only where the options name
 	// a key: by the option key, as KeyColumns reads it, which SQL fills with a PRIMARY KEY.
@@ -121,7 +120,7 @@ type SinkTraits struct {
 	Single     bool // one task only, such as one file
 }
 
-// SinkPlan is what the planner chose of a sink's traits.
+// SinkPlan is the planner's choice among a sink's traits.
 type SinkPlan struct {
 	Mode      Mode
 	Guarantee Guarantee
@@ -131,8 +130,7 @@ type SinkPlan struct {
 	Key []string
 }
 
-// KeyColumns reads an option that names the columns of a key: one, or several with a
-// semicolon between them.
+// KeyColumns parses an option that lists key columns, separated by semicolons.
 func KeyColumns(option string, rows *schema.Schema) []string {
 	if option == "" {
 		return nil
@@ -143,7 +141,7 @@ func KeyColumns(option string, rows *schema.Schema) []string {
 	return strings.Split(option, ";")
 }
 
-// Env is what a connector may use of its server.
+// Env provides the server resources that a connector may use.
 type Env struct {
 	Log *slog.Logger
 	// Dial makes every connection, and Proxy says to whom, where requests may go by one.

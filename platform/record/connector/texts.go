@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// Options makes options of those that SQL has behind WITH, where all are texts in
-// Flink's words: '5', 'true', '10 s', '8 mb'. What is no value of the option's type
-// stays a text, which Read refuses.
+// Options converts the string options of a WITH clause, such as '5', 'true', '10 s' and '8 mb', to
+// typed values. An invalid value stays a string, which Read rejects.
 func (s Spec) Options(with map[string]string) map[string]any {
 	out := make(map[string]any, len(with))
 	for _, option := range slices.Sorted(maps.Keys(with)) {

@@ -5,7 +5,7 @@ import "github.com/weirstream/weir/platform/base/trace"
 // webHeader is trace.Header as Go's HTTP server writes it, which is how records of webhooks have it.
 const webHeader = "Traceparent"
 
-// AppendTraced notes with which trace the record of a row came, if its headers name one.
+// AppendTraced records the trace context of a row, if its record's headers contain one.
 func AppendTraced(to []Traced, row int, headers map[string][]byte) []Traced {
 	value, ok := headers[trace.Header]
 	if !ok {
@@ -14,7 +14,7 @@ func AppendTraced(to []Traced, row int, headers map[string][]byte) []Traced {
 	return AppendTrace(to, row, value)
 }
 
-// AppendTrace does so where the header is at hand.
+// AppendTrace is AppendTraced for a header value.
 func AppendTrace(to []Traced, row int, header []byte) []Traced {
 	if c := trace.Parse(header); c.On() {
 		to = append(to, Traced{int32(row), c})

@@ -2,7 +2,7 @@ package connector
 
 import "context"
 
-// Who is for whom something is opened: a pipeline by its uid, or else a namespace.
+// Who identifies the owner of a source or sink: a pipeline by its UID, or else a namespace.
 type Who struct {
 	PipelineUID, Namespace string
 	Follows                bool // somebody wants to know with which traces records come
@@ -14,25 +14,25 @@ type Who struct {
 
 type whoKey struct{}
 
-// For gives a context that says for whom something is opened with it.
+// For returns a context that carries the owner.
 func For(ctx context.Context, w Who) context.Context { return context.WithValue(ctx, whoKey{}, w) }
 
 type hearKey struct{}
 
-// Heard gives a context whose owner is told why something outside does not answer; see Tell.
+// Heard returns a context that receives the reports of Tell.
 func Heard(ctx context.Context, hear func(reason string)) context.Context {
 	return context.WithValue(ctx, hearKey{}, hear)
 }
 
-// Tell says why a try has failed that is made again, and by an empty reason that one has succeeded
-// since. Any goroutine may do so.
+// Tell reports why an attempt failed and will be retried. An empty reason reports success. It is
+// safe for concurrent use.
 func Tell(ctx context.Context, reason string) {
 	if hear, ok := ctx.Value(hearKey{}).(func(string)); ok {
 		hear(reason)
 	}
 }
 
-// WhoOf reads it; empty: nobody has said it.
+// WhoOf returns the owner of a context, or the zero value.
 func WhoOf(ctx context.Context) Who {
 	w, _ := ctx.Value(whoKey{}).(Who)
 	return w

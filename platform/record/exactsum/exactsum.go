@@ -1,6 +1,5 @@
-// Package exactsum adds float64 values without rounding until the end, so that a sum
-// from which a value was taken back is what it would have been without it. It must
-// not know what is summed.
+// Package exactsum adds float64 values exactly and rounds only the result, so retracting a value
+// restores the previous sum.
 package exactsum
 
 import (
@@ -27,7 +26,7 @@ const (
 	exponentMask = 1<<11 - 1
 )
 
-// Add adds v, or takes it back if sign is -1.
+// Add adds v, or retracts it if sign is -1.
 func Add(acc []byte, v float64, sign int64) {
 	b := math.Float64bits(v)
 	exponent := b >> mantissaBits & exponentMask
@@ -61,7 +60,7 @@ func Add(acc []byte, v float64, sign int64) {
 	}
 }
 
-// Merge adds another sum to one.
+// Merge adds another sum.
 func Merge(acc, other []byte) {
 	carry := uint64(0)
 	for at := 0; at < nanAt; at += 8 {

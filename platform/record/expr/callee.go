@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Callee is a function that is not in the table, such as one of a module. It is handed
-// whole columns, with all rows at once for which its value is needed.
+// Callee is a function that is not built in, such as a UDF. It receives whole columns, with all
+// rows that require its value.
 type Callee interface {
 	// Takes are the columns of its arguments. Where an argument is NULL that may not be, so is the result.
 	Takes() *schema.Schema
@@ -18,7 +18,7 @@ type Callee interface {
 	Call(columns []frame.Column, n int, rows []int32, answers *Answers) error
 }
 
-// Invoke is a call of a function that is not in the table. Its arguments are cast as those of others are.
+// Invoke returns a call of a UDF. Its arguments are cast like those of built-in functions.
 func Invoke(name string, varies bool, result sqltype.Type, takes []sqltype.Type, zone string, args ...*Node) (*Node, error) {
 	b := binding{name: "the function", args: slices.Clone(args), zone: zone}
 	for i, t := range takes {
@@ -29,7 +29,7 @@ func Invoke(name string, varies bool, result sqltype.Type, takes []sqltype.Type,
 	return &Node{Op: OpCall, Name: name, Varies: varies, Type: result.Or(result.Nullable || b.nullable()), Args: b.args}, nil
 }
 
-// Calls visits every call of a function that is not in the table.
+// Calls visits every UDF call.
 func (n *Node) Calls(visit func(*Node)) {
 	if n == nil {
 		return
@@ -42,13 +42,13 @@ func (n *Node) Calls(visit func(*Node)) {
 	}
 }
 
-// Answers takes what a callee gives.
+// Answers receives a callee's results.
 type Answers struct {
 	e *Eval
 	c *called
 }
 
-// Set copies values: that at i is of row rows[i], or of row from+i without rows.
+// Set copies values. The value at index i belongs to row rows[i], or to row from+i if rows is nil.
 func (a *Answers) Set(values *frame.Column, from int, rows []int32) {
 	e, out := a.e, &a.c.out
 	switch values.Type.Kind {
@@ -88,13 +88,13 @@ func (a *Answers) Set(values *frame.Column, from int, rows []int32) {
 	}
 }
 
-// Null says that a row has no value.
+// Null sets a row's result to NULL.
 func (a *Answers) Null(row int32) {
 	a.c.nulls = true
 	a.c.out.setNull(row)
 }
 
-// Fail says why a row cannot have one.
+// Fail fails a row with a reason.
 func (a *Answers) Fail(row int32, reason string) { a.e.fail(row, "%s", reason) }
 
 func each(n, from int, rows []int32, f func(i int, row int32)) {

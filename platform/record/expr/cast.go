@@ -18,12 +18,13 @@ const (
 	tryCastName = "TRY_CAST"
 )
 
-// Cast gives an expression another type. The zone counts between TIMESTAMP and TIMESTAMP_LTZ.
+// Cast converts an expression to another type. The time zone applies between TIMESTAMP and
+// TIMESTAMP_LTZ.
 func Cast(n *Node, to sqltype.Type, zone string) (*Node, error) {
 	return cast(n, to.Or(to.Nullable || n.Type.Nullable), castName, zone)
 }
 
-// TryCast is Cast with NULL for what cannot be cast.
+// TryCast is like Cast, but yields NULL for values that cannot be converted.
 func TryCast(n *Node, to sqltype.Type, zone string) (*Node, error) {
 	return cast(n, to.Null(), tryCastName, zone)
 }

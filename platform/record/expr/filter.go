@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/platform/record/int128"
 )
 
-// Filter gives the rows, of those that are left, for which a condition is TRUE. It
-// writes into out, which has room for them, and may be the selection itself.
+// Filter returns the selected rows for which a condition is TRUE. It writes them to out, which must
+// be large enough and may be the selection itself.
 func (p *Program) Filter(i int, out []int32) []int32 {
 	return p.eval.filter(p.roots[i], p.eval.all, out)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// Fold computes a pure expression without columns; false if it is none, or has no value
-// that can stand in a plan.
+// Fold evaluates a deterministic constant expression. It returns false if the expression is not
+// constant, or if its value cannot be stored in a plan.
 func Fold(n *Node) (*Node, bool) {
 	if n.Op != OpCall || !n.Pure() || !constantArgs(n) {
 		return n, false
@@ -41,8 +41,7 @@ func constantArgs(n *Node) bool {
 	return true
 }
 
-// ParseInterval reads the text of an interval from its first unit to its last:
-// whole months and microseconds.
+// ParseInterval parses an interval literal with the given units into months and microseconds.
 func ParseInterval(s string, first, last Unit) (inMonths, inMicros int64, ok bool) {
 	if first == Year && last == Month {
 		y, m, _ := strings.Cut(s, "-")
@@ -89,7 +88,7 @@ func ParseInterval(s string, first, last Unit) (inMonths, inMicros int64, ok boo
 	return 0, 0, false
 }
 
-// Answer evaluates an expression without columns once and gives its value as text.
+// Answer evaluates a constant expression and returns its value as a string.
 func Answer(n *Node) (string, error) {
 	value, err := once(n, time.Now().UnixMicro())
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Function is an operation of SQL: one entry is all that binding, documentation,
-// completion and running know of it. A name stands in stored plans for ever.
+// Function defines a SQL operation for binding, documentation, completion and execution. Stored
+// plans contain its name, so the name must never change.
 type Function struct {
 	Name    string
 	Args    string // for people, as in "text, start[, length]"; operators have none
@@ -37,8 +37,7 @@ type binding struct {
 	used bool   // the result depends on the zone
 }
 
-// Call binds a function to its arguments: it casts them where the function wants
-// another type, and infers the type of the result.
+// Call binds a function to its arguments. It inserts implicit casts and infers the result type.
 func Call(name string, zone string, args ...*Node) (*Node, error) {
 	f := lookup(strings.ToUpper(name))
 	if f == nil {
@@ -62,12 +61,12 @@ func Call(name string, zone string, args ...*Node) (*Node, error) {
 	return n, nil
 }
 
-// UnknownError is a function that does not exist.
+// UnknownError reports an unknown function.
 type UnknownError struct{ Name string }
 
 func (e *UnknownError) Error() string { return "unknown function " + e.Name }
 
-// Functions are those that are written as calls, by name.
+// Functions returns the functions that have call syntax, by name.
 func Functions() []*Function {
 	lookup("")
 	var out []*Function

@@ -1,8 +1,6 @@
-// Package expr evaluates SQL's expressions over columns. A Node is a typed tree,
-// pure data that stands in plans; a Program runs such trees over batches with one
-// kernel an operation. Whatever an expression does not reach for a row is not
-// computed for it, and an error costs its row alone. The package must not know
-// texts of SQL, tables or operators.
+// Package expr evaluates SQL expressions over columns. A Node is a typed expression tree that plans
+// can store. A Program evaluates such trees over batches, with one kernel per operation. Evaluation
+// is lazy per row, and an error fails only its row.
 package expr
 
 import (
@@ -16,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Op says what a Node is.
+// Op is the kind of a Node.
 type Op string
 
 // The kinds of nodes.
@@ -26,7 +24,7 @@ const (
 	OpCall     Op = "call"
 )
 
-// Node is one expression with its type. It must not be changed once it is part of another.
+// Node is a typed expression. Do not modify a Node after it has become part of another.
 type Node struct {
 	Op    Op           `json:"op"`
 	Name  string       `json:"name,omitempty"` // of a column or a function
@@ -38,7 +36,7 @@ type Node struct {
 	Varies bool `json:"varies,omitempty"`
 }
 
-// Constant is one value; which field holds it follows from the node's type.
+// Constant is one value. The node's type determines which field holds it.
 type Constant struct {
 	Null bool       `json:"null,omitempty"`
 	Int  int64      `json:"int,omitempty"` // integers, booleans, dates, times and intervals
@@ -49,7 +47,8 @@ type Constant struct {
 	Parts []Constant `json:"parts,omitempty"`
 }
 
-// MarshalJSON implements json.Marshaler. JSON has texts alone: other bytes stand beside them, in base 64.
+// MarshalJSON implements json.Marshaler. Bytes that are not valid UTF-8 are stored separately, in
+// base64.
 func (c Constant) MarshalJSON() ([]byte, error) {
 	type plain Constant
 	if utf8.ValidString(c.Text) {
@@ -76,16 +75,16 @@ func (c *Constant) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// Column reads a column of the input.
+// Column returns a reference to an input column.
 func Column(name string, t sqltype.Type) *Node { return &Node{Op: OpColumn, Name: name, Type: t} }
 
-// Literal is a value that stands in the text.
+// Literal returns a constant expression.
 func Literal(t sqltype.Type, v Constant) *Node { return &Node{Op: OpConstant, Type: t, Value: &v} }
 
-// NullOf is NULL as a value of a type.
+// NullOf returns a typed NULL.
 func NullOf(t sqltype.Type) *Node { return Literal(t.Null(), Constant{Null: true}) }
 
-// Text is a literal of text.
+// Text returns a string literal.
 func Text(s string) *Node {
 	length := 0
 	for _, r := range s { // characters beyond 16 bits count twice, as in Java
@@ -94,7 +93,7 @@ func Text(s string) *Node {
 	return Literal(sqltype.Type{Kind: sqltype.Char, Precision: length}, Constant{Text: s})
 }
 
-// Integer is a literal INT, or BIGINT where it needs to be.
+// Integer returns an INT literal, or a BIGINT literal if the value requires it.
 func Integer(v int64) *Node {
 	if v != int64(int32(v)) {
 		return Literal(sqltype.Of(sqltype.BigInt), Constant{Int: v})
@@ -102,14 +101,14 @@ func Integer(v int64) *Node {
 	return Literal(sqltype.Of(sqltype.Int), Constant{Int: v})
 }
 
-// As is an expression under a type that holds all its values as they are.
+// As returns an expression with a wider type that represents its values identically.
 func As(n *Node, t sqltype.Type) *Node {
 	out := *n
 	out.Type = t
 	return &out
 }
 
-// IsNull tells whether the node is the literal NULL.
+// IsNull reports whether the node is the literal NULL.
 func (n *Node) IsNull() bool { return n.Op == OpConstant && n.Value.Null }
 
 // Columns calls visit with the name of every column that the expression reads.
@@ -122,7 +121,7 @@ func (n *Node) Columns(visit func(name string)) {
 	}
 }
 
-// Pure tells whether equal rows always give equal values.
+// Pure reports whether the expression is deterministic.
 func (n *Node) Pure() bool {
 	if n.Op == OpCall {
 		if f := lookup(n.Name); n.Varies || f != nil && f.Impure {
@@ -137,7 +136,7 @@ func (n *Node) Pure() bool {
 	return true
 }
 
-// String is the expression for people and for comparing: equal texts mean equal expressions.
+// String formats the expression. Equal strings mean equal expressions.
 func (n *Node) String() string {
 	switch n.Op {
 	case OpColumn:

@@ -20,7 +20,7 @@ func present(e *Eval, u *unit, i int32, a []*Vector) {
 	}
 }
 
-// Alike tells whether two types hold the same values, wherever NULL and whatever fields are called.
+// Alike reports whether two types are equal, ignoring nullability and field names.
 func Alike(a, b *schema.Type) bool {
 	if a.Kind != b.Kind || a.Precision != b.Precision || a.Scale != b.Scale || a.Children() != b.Children() {
 		return false

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// Column writes a vector as a column of abi, into memory that the batch keeps.
-// Rows outside the selection get some value, which nobody reads.
+// Column converts a vector to an ABI column, in memory that the batch owns. Rows outside the
+// selection have unspecified values.
 func (v *Vector) Column(t *schema.Type, rows int, sel []int32, keep *batch.Batch) frame.Column {
 	out := frame.Column{Type: t, Length: rows}
 	if v.Valid != nil {

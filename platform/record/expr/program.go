@@ -8,11 +8,11 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// MaxNodes bounds one program: a query that needs more is generated, and wrong.
+// MaxNodes is the maximum number of nodes in a program.
 const MaxNodes = 10_000
 
-// Program runs expressions over batches of one schema. It keeps its memory from
-// batch to batch and is used by one goroutine.
+// Program evaluates expressions over batches of one schema. It reuses its memory and is not safe
+// for concurrent use.
 type Program struct {
 	// Callees finds functions that are not in the table; nil: there are none. One that is only to be planned is nil.
 	Callees func(*Node) (Callee, error)
@@ -26,7 +26,7 @@ type Program struct {
 	called map[string]*called // by what is called, with its arguments
 }
 
-// Eval is what kernels see of the batch at hand.
+// Eval is the kernels' view of the current batch.
 type Eval struct {
 	// Now is the clock in microseconds, the same for a whole batch.
 	Now int64
@@ -41,7 +41,7 @@ type Eval struct {
 	broken error      // of a function that is not in the table
 }
 
-// RowError is the first reason why an expression has no value for a row.
+// RowError is the first error of a row.
 type RowError struct {
 	Row  int32 // physical
 	Text string
@@ -67,12 +67,12 @@ type unit struct {
 // kernel computes u.out for the selected rows; nil selects all.
 type kernel func(e *Eval, u *unit, sel []int32)
 
-// NewProgram makes a program without expressions for batches of a schema.
+// NewProgram returns an empty program for a schema.
 func NewProgram(in *schema.Schema) *Program {
 	return &Program{input: in, known: map[string]*unit{}}
 }
 
-// Add compiles an expression and gives its number for Value.
+// Add compiles an expression and returns its index for Value.
 func (p *Program) Add(n *Node) (int, error) {
 	u, err := p.compile(n, false)
 	if err != nil {
@@ -139,7 +139,7 @@ func (p *Program) call(u *unit, lazy bool) error {
 	return nil
 }
 
-// Load makes a batch the one that Value and Filter are about.
+// Load sets the batch for Value and Filter.
 func (p *Program) Load(b *batch.Batch, nowMicros int64) {
 	e := &p.eval
 	e.batch, e.rows, e.all, e.Now = b, b.Physical(), b.Sel, nowMicros
@@ -147,17 +147,16 @@ func (p *Program) Load(b *batch.Batch, nowMicros int64) {
 	e.failed, e.bytes, e.items, e.broken = e.failed[:0], e.bytes[:0], e.items[:0], nil
 }
 
-// Narrow leaves the rows of a selection, which must be among those of before.
+// Narrow restricts the selection to a subset of its rows.
 func (p *Program) Narrow(sel []int32) { p.eval.all = sel }
 
-// Value computes an expression for the rows that are left. The vector holds until the next Load.
+// Value evaluates an expression for the selected rows. The vector is valid until the next Load.
 func (p *Program) Value(i int) *Vector { return p.eval.value(p.roots[i], p.eval.all) }
 
-// Failed are the rows without a value, each with its first reason, in the order
-// in which they were found.
+// Failed returns the failed rows, each with its first error, in the order in which they failed.
 func (p *Program) Failed() []RowError { return p.eval.failed }
 
-// Broken is why no value can be trusted: a function that is not in the table is at its end.
+// Broken returns a fatal UDF error, after which no value is valid.
 func (p *Program) Broken() error { return p.eval.broken }
 
 // value runs a unit, unless its result is there.

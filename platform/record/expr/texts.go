@@ -346,7 +346,7 @@ func reverse(dst []byte, _ *unit, i int32, a []*Vector) []byte {
 	return dst
 }
 
-// MaxTextBytes is how long a text may become that a function makes longer.
+// MaxTextBytes is the maximum size of a string that a function produces.
 const MaxTextBytes = 16 << 20
 
 func repeatText(e *Eval, u *unit, i int32, a []*Vector) {

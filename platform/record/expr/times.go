@@ -38,7 +38,7 @@ func times() []Function {
 	}
 }
 
-// Unit is a span of the calendar.
+// Unit is a calendar unit.
 type Unit string
 
 // The units, from the longest.
@@ -63,7 +63,7 @@ var (
 	months = map[Unit]int64{Millennium: 12_000, Century: 1200, Decade: 120, Year: 12, Quarter: 3, Month: 1}
 )
 
-// ParseUnit reads a unit in the singular or plural, also as SQL_TSI_DAY.
+// ParseUnit parses a unit in the singular or plural, or in the form SQL_TSI_DAY.
 func ParseUnit(s string) (Unit, bool) {
 	u := Unit(strings.TrimPrefix(strings.TrimSuffix(strings.ToUpper(s), "S"), "SQL_TSI_"))
 	return u, micros[u]+months[u] > 0

@@ -35,8 +35,8 @@ func storageOf(t sqltype.Type) storage {
 	return inInts
 }
 
-// Vector is the values of one expression, by physical row. Only rows that were
-// asked for have a meaning. Texts are views on the batch or on the program's memory.
+// Vector holds the values of one expression, by physical row. Only the selected rows are valid.
+// Strings alias the batch or the program's memory.
 type Vector struct {
 	Bools []bool
 	Ints  []int64
@@ -50,7 +50,7 @@ type Vector struct {
 	valid []byte // memory behind Valid, kept for reuse
 }
 
-// Null tells whether a row's value is NULL.
+// Null reports whether a row's value is NULL.
 func (v *Vector) Null(row int32) bool {
 	return v.Valid != nil && v.Valid[row>>3]&(1<<(row&7)) == 0
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// Table is a file that says itself which columns it has, such as one of Parquet. Its rows
-// stand in blocks.
+// Table is a file that contains its own schema, such as a Parquet file. Its rows are stored in
+// blocks.
 type Table interface {
 	// Columns gives those that hold all of its values.
 	Columns() (*schema.Schema, error)
@@ -17,7 +17,7 @@ type Table interface {
 	Rows(columns *schema.Schema, o Options, after Place) (Rows, error)
 }
 
-// Rows are the rows of a Table. They are not for concurrent use.
+// Rows are the rows of a Table. They are not safe for concurrent use.
 type Rows interface {
 	// Read appends at most so many rows to a builder of their columns, each ended with its
 	// number, from 1 on, as the sequence. Those that do not fit go to bad. io.EOF: there are
@@ -34,21 +34,21 @@ type BadRow struct {
 	Why    error
 }
 
-// Place is where a row stands in a table.
+// Place is the position of a row in a table.
 type Place struct {
 	Block int64 `json:"block"` // its number, or the byte where it begins
 	Row   int64 `json:"row"`   // in the block
 	Rows  int64 `json:"rows"`  // before it in the file
 }
 
-// TableWriter writes a Table. It is not for concurrent use.
+// TableWriter writes a Table. It is not safe for concurrent use.
 type TableWriter interface {
 	Write(cols []frame.Column, rows int) error
 	// Close writes the end. It does not close what is written to.
 	Close() error
 }
 
-// Sized is what a table is read from.
+// Sized is a random-access file with a known size.
 type Sized interface {
 	io.ReaderAt
 	Size() int64

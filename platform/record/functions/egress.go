@@ -9,10 +9,10 @@ import (
 // StateFun's egresses of Kafka and Kinesis do: it is then given to "namespace/name/topic",
 // or, where nothing is called that, to "namespace/name".
 
-// MaxNamedTopicBytes is the most that Kafka allows.
+// MaxNamedTopicBytes is Kafka's maximum length of a topic name.
 const MaxNamedTopicBytes = 249
 
-// CutEgress parts the name that a record is given to; topic is empty if it names none.
+// CutEgress splits an egress ID into the egress and its optional topic.
 func CutEgress(name string) (egress, topic string) {
 	if i := strings.IndexByte(name, '/'); i >= 0 {
 		if j := strings.IndexByte(name[i+1:], '/'); j >= 0 {
@@ -22,7 +22,7 @@ func CutEgress(name string) (egress, topic string) {
 	return name, ""
 }
 
-// CheckEgress says whether a text can be the id of an egress, with a topic or without.
+// CheckEgress validates an egress ID, with or without a topic.
 func CheckEgress(text string) error {
 	egress, topic := CutEgress(text)
 	if err := CheckType(egress); err != nil {
@@ -34,7 +34,7 @@ func CheckEgress(text string) error {
 	return nil
 }
 
-// CheckNamedTopic says whether a topic that a record names can be one.
+// CheckNamedTopic validates a topic name that a record specifies.
 func CheckNamedTopic(topic string) error {
 	if !isName(topic) || len(topic) > MaxNamedTopicBytes {
 		return fmt.Errorf("%w: topic %.80q: expected 1 to %d letters, digits, '.', '_' or '-'", ErrAddress, topic, MaxNamedTopicBytes)

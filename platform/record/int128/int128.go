@@ -1,6 +1,5 @@
-// Package int128 is arithmetic on the unscaled values of decimals: 128 bits in
-// two's complement, as abi's columns hold them. Results that do not fit say so.
-// It must not know scales of columns nor texts.
+// Package int128 implements 128-bit two's complement arithmetic for the unscaled values of
+// decimals. Operations report overflow.
 package int128
 
 import (
@@ -20,7 +19,7 @@ type Int struct {
 // Of widens an int64.
 func Of(v int64) Int { return Int{v >> 63, uint64(v)} }
 
-// MaxDigits is how many decimal digits every value below 10^MaxDigits needs at most.
+// MaxDigits is the maximum precision of a decimal.
 const MaxDigits = 38
 
 // powers are 10^0 to 10^38.
@@ -33,10 +32,10 @@ var powers = func() (p [MaxDigits + 1]Int) {
 	return p
 }()
 
-// Pow10 is 10^n for n from 0 to MaxDigits.
+// Pow10 returns 10^n for n from 0 to MaxDigits.
 func Pow10(n int) Int { return powers[n] }
 
-// Sign is -1, 0 or 1.
+// Sign returns -1, 0 or 1.
 func (a Int) Sign() int {
 	switch {
 	case a.Hi < 0:
@@ -47,13 +46,13 @@ func (a Int) Sign() int {
 	return 1
 }
 
-// Neg is -a. The lowest value has no counterpart and stays.
+// Neg returns -a. The minimum value is returned unchanged.
 func (a Int) Neg() Int {
 	lo, borrow := bits.Sub64(0, a.Lo, 0)
 	return Int{-a.Hi - int64(borrow), lo}
 }
 
-// Abs is the magnitude.
+// Abs returns the absolute value.
 func (a Int) Abs() Int {
 	if a.Hi < 0 {
 		return a.Neg()
@@ -76,21 +75,21 @@ func (a Int) Cmp(b Int) int {
 	return 0
 }
 
-// Add is a+b; false if it does not fit.
+// Add returns a+b, or false on overflow.
 func (a Int) Add(b Int) (Int, bool) {
 	lo, carry := bits.Add64(a.Lo, b.Lo, 0)
 	hi := a.Hi + b.Hi + int64(carry)
 	return Int{hi, lo}, (a.Hi < 0) != (b.Hi < 0) || (hi < 0) == (a.Hi < 0)
 }
 
-// Sub is a-b; false if it does not fit.
+// Sub returns a-b, or false on overflow.
 func (a Int) Sub(b Int) (Int, bool) {
 	lo, borrow := bits.Sub64(a.Lo, b.Lo, 0)
 	hi := a.Hi - b.Hi - int64(borrow)
 	return Int{hi, lo}, (a.Hi < 0) == (b.Hi < 0) || (hi < 0) == (a.Hi < 0)
 }
 
-// Mul is a*b; false if it does not fit.
+// Mul returns a*b, or false on overflow.
 func (a Int) Mul(b Int) (Int, bool) {
 	if x, ok := a.Int64(); ok {
 		if y, ok := b.Int64(); ok {
@@ -120,7 +119,8 @@ func (a Int) Mul(b Int) (Int, bool) {
 	return out, true
 }
 
-// QuoRem divides, cut towards zero, with the remainder of the dividend's sign. b is not 0.
+// QuoRem returns the quotient, truncated toward zero, and the remainder with the dividend's sign. b
+// must not be 0.
 func (a Int) QuoRem(b Int) (quotient, remainder Int) {
 	x, y := a.Abs(), b.Abs()
 	var q, r Int
@@ -160,8 +160,8 @@ func (a Int) long(b Int) (quotient, remainder Int) {
 	return Int{0, estimate}, rest
 }
 
-// DivRound is a*10^scale / b with halves rounded away from zero; false if it
-// does not fit. b is not 0.
+// DivRound returns a*10^scale / b, rounded half away from zero, or false on overflow. b must not be
+// 0.
 func (a Int) DivRound(b Int, scale int) (Int, bool) {
 	if scale >= 0 && scale <= MaxDigits {
 		if scaled, ok := a.Mul(powers[scale]); ok {
@@ -199,8 +199,7 @@ func (a Int) divBig(b Int, scale int) (Int, bool) {
 	return FromBig(x)
 }
 
-// Rescale moves the decimal point from one scale to another, with halves rounded
-// away from zero; false if the value does not fit.
+// Rescale converts between scales, rounding half away from zero. It returns false on overflow.
 func (a Int) Rescale(from, to int) (Int, bool) {
 	switch {
 	case to == from:
@@ -217,19 +216,19 @@ func (a Int) Rescale(from, to int) (Int, bool) {
 	return q.halfUp(r, powers[from-to])
 }
 
-// Fits tells whether the value has at most so many decimal digits.
+// Fits reports whether the value has at most the given number of decimal digits.
 func (a Int) Fits(digits int) bool {
 	return digits >= MaxDigits && a.Abs().Cmp(powers[MaxDigits]) < 0 || digits < MaxDigits && a.Abs().Cmp(powers[digits]) < 0
 }
 
-// Int64 narrows; false if the value does not fit.
+// Int64 converts to an int64, or returns false on overflow.
 func (a Int) Int64() (int64, bool) {
 	v := int64(a.Lo)
 	return v, v>>63 == a.Hi
 }
 
-// FromFloat gives the value with so many fractional digits, rounded; false if it has
-// more digits than a decimal can.
+// FromFloat returns the unscaled value of a float, rounded to a scale. It returns false on
+// overflow.
 func FromFloat(v float64, scale int) (Int, bool) {
 	digits, ok := new(big.Int).SetString(strings.Replace(strconv.FormatFloat(v, 'f', scale, 64), ".", "", 1), 10)
 	if !ok {
@@ -239,7 +238,7 @@ func FromFloat(v float64, scale int) (Int, bool) {
 	return out, ok && out.Fits(38)
 }
 
-// Float is the nearest float64 of the value with so many fractional digits.
+// Float returns the nearest float64 for the value at a scale.
 func (a Int) Float(scale int) float64 {
 	if v, ok := a.Int64(); ok && (scale == 0 || scale <= 22 && v > -(1<<53) && v < 1<<53) {
 		return float64(v) / math.Pow10(scale) // both are exact, so the quotient is the nearest
@@ -248,7 +247,7 @@ func (a Int) Float(scale int) float64 {
 	return f
 }
 
-// Big converts for arithmetic that outgrows 128 bits.
+// Big converts to a big.Int.
 func (a Int) Big() *big.Int {
 	m := a.Abs()
 	v := new(big.Int).SetUint64(uint64(m.Hi))
@@ -259,7 +258,7 @@ func (a Int) Big() *big.Int {
 	return v
 }
 
-// FromBig narrows; false if the value does not fit.
+// FromBig converts from a big.Int, or returns false on overflow.
 func FromBig(v *big.Int) (Int, bool) {
 	if v.BitLen() > 127 {
 		return Int{}, false

@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// ErrTooLong says that an expression tried too many ways to match a text.
+// ErrTooLong is returned if a match exceeds the backtracking limit.
 var ErrTooLong = errors.New("the regular expression exceeded the backtracking limit")
 
 // Steps are counted, not time, so that a replay of a record ends as the first try did.
@@ -36,14 +36,14 @@ type instruction struct {
 	from *piece
 }
 
-// Regexp is an expression that was compiled.
+// Regexp is a compiled regular expression.
 type Regexp struct {
 	program []instruction
 	groups  int
 	slots   int
 }
 
-// Compile reads an expression in Java's syntax.
+// Compile parses a regular expression in Java's syntax.
 func Compile(s string) (*Regexp, error) {
 	tree, p, err := parse(s)
 	if err != nil {
@@ -56,7 +56,7 @@ func Compile(s string) (*Regexp, error) {
 	return out, nil
 }
 
-// NumSubexp is the number of groups.
+// NumSubexp returns the number of groups.
 func (re *Regexp) NumSubexp() int { return re.groups }
 
 func (re *Regexp) add(i instruction) bool {
@@ -152,8 +152,8 @@ func (re *Regexp) repeat(n *piece) bool {
 	return true
 }
 
-// Find is where the expression matches first from a place on: the begin and end of all and
-// of each group, -1 where a group is not part of it; nil: nowhere.
+// Find returns the first match from an offset, as the start and end of the match and of each group,
+// with -1 for an unmatched group. It returns nil if there is no match.
 func (re *Regexp) Find(s string, from int) ([]int, error) {
 	m := &matcher{re: re, s: s, slots: make([]int, re.slots), steps: maxSteps, begin: from}
 	for start := from; start <= len(s); start++ {

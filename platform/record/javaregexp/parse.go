@@ -1,6 +1,5 @@
-// Package javaregexp matches regular expressions as Java does, also those that need to
-// try one way after the other: with what stands around a place, and with references to
-// groups. Most expressions need none of that, and package regexp is much quicker for them.
+// Package javaregexp implements Java's regular expressions with backtracking, including lookaround
+// and back references. Package regexp is much faster for expressions that need neither.
 package javaregexp
 
 import (

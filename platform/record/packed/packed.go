@@ -1,6 +1,5 @@
-// Package packed keeps rows as byte strings, one form for each row: equal rows have
-// equal bytes, so that a row that is taken back is found by what it is. It must not
-// know where the bytes are kept.
+// Package packed encodes rows canonically. Equal rows have equal bytes, so a retraction can find
+// its row by value.
 package packed
 
 import (
@@ -13,26 +12,26 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// ErrRow says that bytes are no packed row of the schema.
+// ErrRow is returned for bytes that are not a packed row of the schema.
 var ErrRow = errors.New("damaged packed row")
 
 // Format packs the rows of one schema:
 //
-//	| a bit for each column, set if it has a value | the values that there are, in order |
+//	| one bit per column, set if it is not null | the non-null values, in order |
 //
-// Numbers are little-endian in their own width, texts and lists have their length
-// before them. Zero has one sign and NaN one form.
+// Numbers are little-endian in their own width. Strings and lists have a length prefix. Negative
+// zero and NaN are normalized.
 type Format struct {
 	fields []schema.Field
 	bitmap int
 }
 
-// New makes the format of a schema.
+// New returns the format of a schema.
 func New(s *schema.Schema) *Format {
 	return &Format{fields: s.Fields, bitmap: (len(s.Fields) + 7) / 8}
 }
 
-// Len is the number of columns.
+// Len returns the number of columns.
 func (f *Format) Len() int { return len(f.fields) }
 
 // Append packs a row.
@@ -102,7 +101,7 @@ func plain(v float64) float64 {
 	return v
 }
 
-// Read appends a packed row to the columns of a builder from first on.
+// Read appends a packed row to a builder, starting at the column first.
 func (f *Format) Read(b []byte, out *frame.Builder, first int) error {
 	if len(b) < f.bitmap {
 		return fmt.Errorf("%w: %d bytes", ErrRow, len(b))

@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// Columns gives the type in which a column of abi holds the values. A length, a
-// precision of a time and which of several texts it is stand in SQL's type alone.
+// Columns returns the ABI type that stores the values. Lengths, time precisions and string kinds
+// exist only in the SQL type.
 func (t Type) Columns() (schema.Type, error) {
 	out := schema.Type{Nullable: t.Nullable}
 	switch t.Kind {
@@ -80,7 +80,7 @@ func (t Type) nested(out schema.Type) (schema.Type, error) {
 	return out, err
 }
 
-// FromColumn gives SQL's type of a column.
+// FromColumn returns the SQL type of a column.
 func FromColumn(t schema.Type) (Type, error) {
 	out := Type{Nullable: t.Nullable}
 	switch t.Kind {

@@ -3,7 +3,7 @@ package sqltype
 // digits are those of integers as decimals.
 var digits = map[Kind]int{TinyInt: 3, SmallInt: 5, Int: 10, BigInt: 19}
 
-// AsDecimal is the DECIMAL that holds every value of an exact number.
+// AsDecimal returns the DECIMAL type that holds every value of an exact numeric type.
 func (t Type) AsDecimal() Type {
 	if n, ok := digits[t.Kind]; ok {
 		return DecimalOf(n, 0).Or(t.Nullable)
@@ -21,8 +21,8 @@ func capped(precision, scale int) Type {
 	return DecimalOf(precision, scale)
 }
 
-// Arithmetic is the type of a result of + - * / or %, of two numbers; false if
-// one is none. NULL is allowed if it is on either side.
+// Arithmetic returns the result type of + - * / or %, or false if an operand is not numeric. The
+// result is nullable if either operand is.
 func Arithmetic(op byte, a, b Type) (Type, bool) {
 	nullable := a.Nullable || b.Nullable
 	switch {
@@ -61,8 +61,8 @@ func Arithmetic(op byte, a, b Type) (Type, bool) {
 	return out.Or(nullable), true
 }
 
-// Common is the type that holds the values of both, as CASE, COALESCE, UNION and
-// a list of VALUES need it; false if there is none.
+// Common returns the common supertype for CASE, COALESCE, UNION and VALUES, or false if there is
+// none.
 func Common(a, b Type) (Type, bool) {
 	nullable := a.Nullable || b.Nullable || a.Kind == Null || b.Kind == Null
 	switch {
@@ -146,8 +146,7 @@ func commonNested(a, b Type, nullable bool) (Type, bool) {
 	return out, true
 }
 
-// Comparable tells whether = and <> have a meaning between two types, and with
-// ordered whether < and > have one too.
+// Comparable reports whether two types support = and <>, and with ordered also < and >.
 func Comparable(a, b Type, ordered bool) bool {
 	if ordered && (a.Kind.Nested() || b.Kind.Nested()) {
 		return false

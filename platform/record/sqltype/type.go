@@ -1,6 +1,5 @@
-// Package sqltype has the types of SQL's expressions: what a column means, with
-// its length, precision and whether it may be NULL, beside abi's types, which say
-// how values lie in memory. It must not know expressions, tables or values.
+// Package sqltype defines SQL's logical types, with length, precision and nullability. The ABI's
+// types define the physical layout.
 package sqltype
 
 import (
@@ -9,7 +8,7 @@ import (
 	"strings"
 )
 
-// Kind says which values a type has.
+// Kind is the family of a type.
 type Kind uint8
 
 // The kinds. Their names stand in stored plans.
@@ -42,7 +41,7 @@ const (
 // Unbounded is the length of STRING and BYTES.
 const Unbounded = 1<<31 - 1
 
-// MaxPrecision is that of a DECIMAL.
+// MaxPrecision is the maximum precision of a DECIMAL.
 const MaxPrecision = 38
 
 // Field is a member of a ROW.
@@ -51,8 +50,8 @@ type Field struct {
 	Type Type   `json:"type"`
 }
 
-// Type is a type of SQL. Precision is the number of digits of a DECIMAL, the
-// length of texts and bytes, and the digits behind the second of a time.
+// Type is a SQL type. Precision is the number of digits of a DECIMAL, the length of a string or
+// binary type, or the fractional digits of a time.
 type Type struct {
 	Kind      Kind    `json:"kind"`
 	Nullable  bool    `json:"nullable,omitempty"`
@@ -63,60 +62,60 @@ type Type struct {
 	Fields    []Field `json:"fields,omitempty"`
 }
 
-// Of makes a type without parameters, NOT NULL.
+// Of returns a NOT NULL type without parameters.
 func Of(k Kind) Type { return Type{Kind: k} }
 
-// String and Bytes are the unbounded texts and byte strings, NOT NULL.
+// String returns the unbounded NOT NULL string type.
 func String() Type { return Type{Kind: Varchar, Precision: Unbounded} }
 
-// Bytes is VARBINARY without a limit, NOT NULL.
+// Bytes returns the unbounded NOT NULL binary type.
 func Bytes() Type { return Type{Kind: Varbinary, Precision: Unbounded} }
 
-// DecimalOf makes a DECIMAL, NOT NULL.
+// DecimalOf returns a NOT NULL DECIMAL type.
 func DecimalOf(precision, scale int) Type {
 	return Type{Kind: Decimal, Precision: precision, Scale: scale}
 }
 
-// TimeOf makes a TIME, TIMESTAMP or TIMESTAMP_LTZ with so many digits behind the second, NOT NULL.
+// TimeOf returns a NOT NULL TIME, TIMESTAMP or TIMESTAMP_LTZ type with the given precision.
 func TimeOf(k Kind, precision int) Type { return Type{Kind: k, Precision: precision} }
 
-// Or gives the type with NULL allowed if nullable.
+// Or returns the type, made nullable if nullable is true.
 func (t Type) Or(nullable bool) Type { t.Nullable = nullable; return t }
 
-// Null gives the type with NULL allowed.
+// Null returns the nullable version of the type.
 func (t Type) Null() Type { return t.Or(true) }
 
-// Integer tells whether the kind is one of TINYINT to BIGINT.
+// Integer reports whether the kind is one of TINYINT to BIGINT.
 func (k Kind) Integer() bool { return k >= TinyInt && k <= BigInt }
 
-// Approximate tells whether the kind is FLOAT or DOUBLE.
+// Approximate reports whether the kind is FLOAT or DOUBLE.
 func (k Kind) Approximate() bool { return k == Float || k == Double }
 
-// Exact tells whether the kind is an integer or DECIMAL.
+// Exact reports whether the kind is an integer or DECIMAL.
 func (k Kind) Exact() bool { return k.Integer() || k == Decimal }
 
-// Numeric tells whether the kind is a number.
+// Numeric reports whether the kind is a number.
 func (k Kind) Numeric() bool { return k >= TinyInt && k <= Decimal }
 
-// Text tells whether the kind is CHAR or VARCHAR.
+// Text reports whether the kind is CHAR or VARCHAR.
 func (k Kind) Text() bool { return k == Char || k == Varchar }
 
-// Blob tells whether the kind is BINARY or VARBINARY.
+// Blob reports whether the kind is BINARY or VARBINARY.
 func (k Kind) Blob() bool { return k == Binary || k == Varbinary }
 
-// Instant tells whether the kind is TIMESTAMP or TIMESTAMP_LTZ.
+// Instant reports whether the kind is TIMESTAMP or TIMESTAMP_LTZ.
 func (k Kind) Instant() bool { return k == Timestamp || k == TimestampLTZ }
 
-// Interval tells whether the kind is a span of time.
+// Interval reports whether the kind is an interval.
 func (k Kind) Interval() bool { return k == Months || k == Millis }
 
-// Temporal tells whether the kind is a date or a time.
+// Temporal reports whether the kind is a date or a time.
 func (k Kind) Temporal() bool { return k >= Date && k <= TimestampLTZ }
 
-// Nested tells whether values have parts.
+// Nested reports whether the kind is a composite type.
 func (k Kind) Nested() bool { return k >= Array && k <= Row }
 
-// Equal tells whether both are one type, NULL allowed or not included.
+// Equal reports whether two types are identical, including their nullability.
 func (t Type) Equal(o Type) bool {
 	if t.Kind != o.Kind || t.Nullable != o.Nullable || t.Precision != o.Precision || t.Scale != o.Scale {
 		return false
@@ -126,7 +125,7 @@ func (t Type) Equal(o Type) bool {
 		slices.EqualFunc(t.Fields, o.Fields, func(a, b Field) bool { return a.Name == b.Name && a.Type.Equal(b.Type) })
 }
 
-// Same is Equal but for NULL allowed or not at the top.
+// Same is like Equal, but ignores top-level nullability.
 func (t Type) Same(o Type) bool { return t.Or(false).Equal(o.Or(false)) }
 
 var names = [...]string{
@@ -134,10 +133,10 @@ var names = [...]string{
 	"DATE", "TIME", "TIMESTAMP", "TIMESTAMP_LTZ", "INTERVAL MONTH", "INTERVAL SECOND", "ARRAY", "MAP", "MULTISET", "ROW",
 }
 
-// String is the kind's name in SQL.
+// String returns the kind's SQL name.
 func (k Kind) String() string { return names[k] }
 
-// MarshalText writes the kind's name: numbers of kinds are no part of a stored plan.
+// MarshalText encodes the kind by name, so that stored plans do not depend on its number.
 func (k Kind) MarshalText() ([]byte, error) { return []byte(names[k]), nil }
 
 // UnmarshalText reads a kind's name.
@@ -156,14 +155,14 @@ func (u unknownKind) Error() string {
 	return "unknown type " + strconv.Quote(string(u)) + ": upgrade this process"
 }
 
-// String is the type as SQL writes it, with NOT NULL.
+// String formats the type in SQL, including NOT NULL.
 func (t Type) String() string {
 	var b strings.Builder
 	t.write(&b)
 	return b.String()
 }
 
-// Plain is the type as SQL writes it, without NOT NULL at its end: for messages.
+// Plain formats the type in SQL without a trailing NOT NULL, for messages.
 func (t Type) Plain() string { return t.Or(true).String() }
 
 func (t Type) write(b *strings.Builder) {

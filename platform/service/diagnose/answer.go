@@ -2,7 +2,7 @@ package diagnose
 
 import "time"
 
-// Cause is one thing that holds a pipeline, or the word that nothing does.
+// Cause is one finding about a pipeline.
 type Cause struct {
 	Kind  Reason
 	Text  string    // a few sentences, to the end of the chain
@@ -15,7 +15,7 @@ type Cause struct {
 	Key       string
 }
 
-// Reason names a cause for programs.
+// Reason is the machine-readable identifier of a cause.
 type Reason string
 
 // The reasons.

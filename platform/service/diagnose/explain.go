@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// Explain says what holds a pipeline. The first cause is the one to look at first; there
-// always is one, if only that nothing is to be done.
+// Explain diagnoses a pipeline. It returns at least one cause, the most important first.
 func Explain(f *Facts) []Cause {
 	if c, ok := f.standing(); ok {
 		out := []Cause{c}

@@ -1,11 +1,10 @@
-// Package diagnose finds out what holds a pipeline: facts go in as they are at one moment,
-// sentences come out that follow the chain to its end, with what to do. It is pure, and
-// must not know where the facts come from, nor who reads the sentences.
+// Package diagnose finds the bottleneck of a pipeline. It converts a snapshot of facts to causes
+// with suggested fixes, and has no side effects.
 package diagnose
 
 import "time"
 
-// Facts are what is known of a pipeline. What is not known is zero.
+// Facts is a snapshot of a pipeline. Unknown values are zero.
 type Facts struct {
 	Name, Namespace string
 	Now             time.Time
@@ -42,7 +41,7 @@ type Facts struct {
 	LateRows    []LateRows
 }
 
-// State is where the job stands, in the catalog's words.
+// State is the job's state in the catalog.
 type State string
 
 // The states that say something of their own; in all others its tasks run.
@@ -57,13 +56,13 @@ const (
 	Finished   State = "finished"
 )
 
-// Holder is another pipeline that has slots.
+// Holder is another pipeline that occupies slots.
 type Holder struct {
 	Name  string
 	Slots int
 }
 
-// Checkpoint is the one under way.
+// Checkpoint is the checkpoint in progress.
 type Checkpoint struct {
 	ID    uint64 // 0: there is none
 	Began time.Time
@@ -79,7 +78,7 @@ type Stage struct {
 	Heavy []Key // that a large share of the rows has which come to it
 }
 
-// Task is one parallel instance of a stage. Shares are of the time of the last seconds.
+// Task is one parallel instance of a stage. Shares are fractions of the last few seconds.
 type Task struct {
 	Busy, Waited float64 // at work; waiting for those it sends to
 	Records      float64 // that it takes a second
@@ -88,7 +87,7 @@ type Task struct {
 	Operators    []Operator
 }
 
-// Key is one key and the share of rows that have it, at least.
+// Key is a hot key and a lower bound of its share of the rows.
 type Key struct {
 	Text  string
 	Share float64
@@ -110,7 +109,7 @@ type Operator struct {
 	Splits Splits
 }
 
-// Kind is what an operator does, as far as it matters here.
+// Kind is the category of an operator.
 type Kind uint8
 
 // The kinds.
@@ -122,14 +121,14 @@ const (
 	Lookup // in tables elsewhere
 )
 
-// Trouble is why something outside does not do what it should.
+// Trouble describes a problem with an external system.
 type Trouble struct {
 	Problem string
 	At      time.Time // the last time
 	From    time.Time // since when, if it has lasted since
 }
 
-// Splits is how the partitions stand to each other that a task reads.
+// Splits compares the partitions that a task reads.
 type Splits struct {
 	Reads         int
 	Slow          string // that holds event time back; empty: none does
@@ -141,7 +140,7 @@ type Splits struct {
 	Blocking      bool // the source has no records and holds back the watermark of other sources
 }
 
-// Canary is new code that some of the keys have; zero: all have the same.
+// Canary describes a canary deployment. It is zero if there is none.
 type Canary struct {
 	Share  string // of the keys
 	Since  time.Time
@@ -150,10 +149,10 @@ type Canary struct {
 	Old    Code
 }
 
-// Code is what the functions of a canary have done with one of their codes.
+// Code holds the statistics of one of a canary's two versions.
 type Code struct{ Records, Letters uint64 }
 
-// TakenBack is a revision that failed at once; zero: there is none.
+// TakenBack is a revision that was rolled back automatically. It is zero if there is none.
 type TakenBack struct {
 	Revision uint64
 	At       time.Time

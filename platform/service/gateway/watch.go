@@ -21,7 +21,7 @@ var kinds = map[messagetap.Kind]weirv1.FunctionEvent_Kind{
 	messagetap.Canceled: weirv1.FunctionEvent_KIND_CANCELED, messagetap.Given: weirv1.FunctionEvent_KIND_EGRESS, messagetap.Refused: weirv1.FunctionEvent_KIND_REFUSED,
 }
 
-// Watch gives the last messages of an address, and has more of them kept.
+// Watch returns the recent messages of an address, and keeps recording them.
 func (g *Gateway) Watch(ctx context.Context, r *weirv1.WatchFunctionRequest) (*weirv1.WatchFunctionResponse, error) {
 	address := functions.Address{Type: r.GetType(), ID: r.GetId()}
 	what := "watch " + address.String()

@@ -14,7 +14,7 @@ const (
 	maxTextBytes   = 2 << 10
 )
 
-// Kind is what happened to a pipeline.
+// Kind is the type of an event.
 type Kind string
 
 // The kinds.
@@ -37,7 +37,7 @@ type Event struct {
 	Attempt  uint64 `json:"a,omitempty"`
 }
 
-// Checkpoint is one that was committed.
+// Checkpoint is a committed checkpoint.
 type Checkpoint struct {
 	ID, Attempt, Revision uint64
 	At                    int64 // microseconds
@@ -55,7 +55,7 @@ type line struct {
 	checkpoints  []Checkpoint
 }
 
-// Book keeps the history of pipelines, by uid.
+// Book stores the history of pipelines, by UID.
 type Book struct {
 	mu        sync.Mutex // guards what follows
 	pipelines map[string]*line
@@ -63,7 +63,7 @@ type Book struct {
 	moved     bool  // something has happened that no page has
 }
 
-// New makes an empty book.
+// New returns an empty book.
 func New() *Book { return &Book{pipelines: map[string]*line{}} }
 
 // line finds or begins what is kept of a pipeline; nil: there are too many. The lock is held.
@@ -76,7 +76,7 @@ func (b *Book) line(uid string) *line {
 	return l
 }
 
-// Add takes what has happened since the last reading, at the moment that the point names.
+// Add records the activity since the previous sample, at the point's time.
 func (b *Book) Add(uid string, p Point) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -94,7 +94,7 @@ func (b *Book) Add(uid string, p Point) {
 	l.coarse.add(p)
 }
 
-// Note takes an event.
+// Note records an event.
 func (b *Book) Note(uid string, e Event) {
 	if len(e.Text) > maxTextBytes {
 		e.Text = e.Text[:maxTextBytes] + "…"
@@ -115,7 +115,7 @@ func (l *line) note(e Event) {
 	}
 }
 
-// Committed takes a checkpoint, once.
+// Committed records a checkpoint, ignoring duplicates.
 func (b *Book) Committed(uid string, c Checkpoint) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -147,14 +147,14 @@ func (b *Book) resign() {
 	}
 }
 
-// Forget drops what is known of a pipeline.
+// Forget deletes the history of a pipeline.
 func (b *Book) Forget(uid string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.pipelines, uid)
 }
 
-// Over gives a point for each whole step of the last time, and how long a step is.
+// Over returns one point per complete step of the given period, and the length of a step.
 func (b *Book) Over(uid string, past time.Duration, now time.Time) ([]Point, time.Duration) {
 	end := now.Unix()
 	begin := end - int64(past/time.Second)
@@ -194,7 +194,7 @@ func (l *line) both(begin, end int64) []Point {
 	return out
 }
 
-// Glance is a pipeline in short.
+// Glance is a summary of a pipeline's recent activity.
 type Glance struct {
 	Read, Written    float64 // a second, lately
 	Lag              float64
@@ -203,7 +203,7 @@ type Glance struct {
 	DayWritten       float64
 }
 
-// Glance tells how a pipeline does.
+// Glance returns a pipeline's summary.
 func (b *Book) Glance(uid string, now time.Time) (g Glance) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -247,7 +247,7 @@ func (l *line) recent(now int64) []float32 {
 	return out
 }
 
-// Events gives what happened to a pipeline, the newest first.
+// Events returns a pipeline's events, newest first.
 func (b *Book) Events(uid string) []Event {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -257,7 +257,7 @@ func (b *Book) Events(uid string) []Event {
 	return nil
 }
 
-// Checkpoints gives the last ones of a pipeline, the newest first.
+// Checkpoints returns a pipeline's recent checkpoints, newest first.
 func (b *Book) Checkpoints(uid string) []Checkpoint {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -16,7 +16,7 @@ const (
 	rowsAPage = 500
 )
 
-// Log keeps pages for a day.
+// Log stores pages for a day.
 type Log interface {
 	// Append gives a number by which the page can be dropped.
 	Append(ctx context.Context, page []byte) (uint64, error)
@@ -31,8 +31,8 @@ type row struct {
 	Events []Event `json:"e,omitempty"`
 }
 
-// Keep stores what has happened soon after it has, while leads says so, and takes over what
-// is stored when that begins. So a history outlives its server.
+// Keep persists the history while leads returns true, and loads the stored history when leadership
+// starts.
 func (b *Book) Keep(ctx context.Context, log Log, leads func() bool, known func(uid string) bool, clock func() time.Time, say *slog.Logger) {
 	tick := time.NewTicker(keepEvery)
 	defer tick.Stop()

@@ -1,7 +1,5 @@
-// Package history keeps how pipelines did in the last day: a point every ten seconds for
-// an hour, and one every two minutes for a day, with what happened to them meanwhile. One
-// in which nothing happens costs nothing. It must not know where numbers come from, nor
-// who looks at them.
+// Package history stores the metrics and events of pipelines: one point every ten seconds for an
+// hour, and one every two minutes for a day. An idle pipeline uses no storage.
 package history
 
 import "slices"
@@ -12,7 +10,7 @@ const (
 	coarseStep, coarseKept = 120, 720 // a day
 )
 
-// Point is how a pipeline did within a step, or since it was read before.
+// Point holds a pipeline's metrics for one step, or since the previous sample.
 type Point struct {
 	At int64 `json:"t"` // when the step began, in Unix seconds
 	// Sums of the step: records, and seconds of work and of waiting for others.

@@ -26,7 +26,7 @@ const (
 // stream is a Log in JetStream.
 type stream struct{ nc *nats.Conn }
 
-// OpenLog gives the log of histories of a cluster; nothing is asked yet.
+// OpenLog returns the history log of a cluster. It sends no request.
 func OpenLog(nc *nats.Conn) Log { return stream{nc} }
 
 // Append implements Log.

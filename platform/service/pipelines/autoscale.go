@@ -78,8 +78,7 @@ func (l *loads) update(state *catalog.State, patience scheduler.Patience) {
 	*l = next
 }
 
-// FollowLoad gives pipelines the parallelism that their load asks for, while this node leads,
-// until ctx ends.
+// FollowLoad autoscales pipelines while this node is the leader, until ctx is canceled.
 func (s *Service) FollowLoad(ctx context.Context) {
 	patience, began := s.options.Patience, time.Now()
 	tick := time.NewTicker(min(time.Duration(patience.Window)*time.Microsecond/3, sampleEvery))

@@ -23,8 +23,8 @@ import (
 // succeedEvery is how often successors are looked at.
 const succeedEvery = time.Second
 
-// Succeed gives successors their names when they have come as far, while this node leads,
-// until ctx ends.
+// Succeed completes backfills that have caught up while this node is the leader, until ctx is
+// canceled.
 func (s *Service) Succeed(ctx context.Context) {
 	tick := time.NewTicker(succeedEvery)
 	defer tick.Stop()

@@ -17,9 +17,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// DeleteLetters takes dead letters away: nobody is shown them any more, nor are they
-// replayed. Several stand in a message: their bytes go with the last of it, unless a
-// pipeline reads the topic, which would miss the message.
+// DeleteLetters deletes dead letters, which are then neither listed nor replayed. A message can
+// contain several, and it is removed with the last of them unless a pipeline reads the topic.
 func (s *Service) DeleteLetters(ctx context.Context, r *weirv1.DeleteDeadLettersRequest) (*weirv1.DeleteDeadLettersResponse, error) {
 	p, err := s.find("delete dead letters of", r.GetNamespace(), r.GetName())
 	if err != nil {

@@ -22,8 +22,8 @@ const (
 	maxReasonBytes = 200
 )
 
-// DeadLetters lists a pipeline's dead letters, the oldest first unless it is asked for the
-// newest, and counts them all and by reason.
+// DeadLetters lists a pipeline's dead letters, by default oldest first, and counts them in total
+// and by reason.
 func (s *Service) DeadLetters(ctx context.Context, r *weirv1.ListDeadLettersRequest) (*weirv1.ListDeadLettersResponse, error) {
 	p, err := s.find("list dead letters of", r.GetNamespace(), r.GetName())
 	if err != nil {

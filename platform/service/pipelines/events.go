@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Observe notes what happens to pipelines, and keeps their history, until ctx ends.
+// Observe records the events and history of pipelines until ctx is canceled.
 func (s *Service) Observe(ctx context.Context) {
 	kept := make(chan struct{})
 	go func() {

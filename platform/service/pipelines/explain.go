@@ -25,7 +25,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Explain says what holds a pipeline, and what to do about it.
+// Explain diagnoses a pipeline and suggests fixes.
 func (s *Service) Explain(ctx context.Context, r *weirv1.ExplainPipelineRequest) (*weirv1.ExplainPipelineResponse, error) {
 	p, err := s.find("explain", r.GetNamespace(), r.GetName())
 	if err != nil {

@@ -15,10 +15,10 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// MaxHistoryMinutes is how far back a history goes.
+// MaxHistoryMinutes is the length of the history.
 const MaxHistoryMinutes = 24 * 60
 
-// Standings tells of each pipeline of a namespace how it does.
+// Standings returns a summary of each pipeline in a namespace.
 func (s *Service) Standings(_ context.Context, r *weirv1.ListStandingsRequest) (*weirv1.ListStandingsResponse, error) {
 	out, state, now := &weirv1.ListStandingsResponse{}, s.view(), s.options.Clock()
 	for p := range state.Pipelines(topics.Namespace(r.GetNamespace())) {
@@ -81,7 +81,7 @@ var eventKinds = map[history.Kind]weirv1.HistoryEvent_Kind{
 	history.Finished: weirv1.HistoryEvent_KIND_FINISHED,
 }
 
-// History gives a pipeline's numbers over time, and what happened to it.
+// History returns a pipeline's metrics over time, and its events.
 func (s *Service) History(_ context.Context, r *weirv1.GetHistoryRequest) (*weirv1.GetHistoryResponse, error) {
 	p, err := s.find("get the history of", r.GetNamespace(), r.GetName())
 	if err != nil {
@@ -123,7 +123,7 @@ func (s *Service) History(_ context.Context, r *weirv1.GetHistoryRequest) (*weir
 	return out, nil
 }
 
-// ListTasks gives the tasks of an operator one by one.
+// ListTasks returns the individual tasks of an operator.
 func (s *Service) ListTasks(_ context.Context, r *weirv1.ListTasksRequest) (*weirv1.ListTasksResponse, error) {
 	p, err := s.find("list tasks of", r.GetNamespace(), r.GetName())
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// DefaultLetterLimits is how much a topic of dead letters keeps that Weir makes.
+// DefaultLetterLimits is the default retention of a dead-letter topic.
 var DefaultLetterLimits = catalog.Retention{MaxAgeMs: (30 * 24 * time.Hour).Milliseconds(), MaxBytes: 64 << 20}
 
 // restartSpare is about what a restart takes, the lease of a lost worker included.
@@ -53,8 +53,8 @@ type unseen struct {
 	asked    time.Time
 }
 
-// LettersDropped is how many messages with dead letters the limits of a pipeline's topic of
-// them have removed before anybody listed or replayed them.
+// LettersDropped returns the number of dead-letter messages that retention removed before they were
+// listed or replayed.
 func (s *Service) LettersDropped(ctx context.Context, p *catalog.Pipeline) uint64 {
 	s.mu.Lock()
 	known := s.unseen[p.UID]

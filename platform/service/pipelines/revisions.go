@@ -54,7 +54,7 @@ func pastRevisions(state *catalog.State, p *catalog.Pipeline) []*catalog.PastRev
 	return kept
 }
 
-// Revisions tells what was applied, by whom, and what each revision changed.
+// Revisions lists a pipeline's revisions with their authors and changes.
 func (s *Service) Revisions(ctx context.Context, r *weirv1.ListRevisionsRequest) (*weirv1.ListRevisionsResponse, error) {
 	p, err := s.find("list revisions of", r.GetNamespace(), r.GetName())
 	if err != nil {
@@ -122,8 +122,8 @@ func changed(state *catalog.State, namespace string, was, is *catalog.Revision, 
 	return lines
 }
 
-// Rollback applies an earlier revision again, as it was, modules included. State is carried
-// over as it is when a file is applied.
+// Rollback applies an earlier revision with its original modules. State is carried over as in an
+// apply.
 func (s *Service) Rollback(ctx context.Context, r *weirv1.RollbackPipelineRequest) (*weirv1.RollbackPipelineResponse, error) {
 	for {
 		out, err := s.rollback(ctx, r)

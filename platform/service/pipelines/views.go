@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// View is a materialised view, and the operator that keeps its rows.
+// View is a materialized view and the operator that stores its rows.
 type View struct {
 	view.Config
 	Pipeline *catalog.Pipeline
@@ -47,8 +47,8 @@ func viewsOf(g *jobgraph.Graph) ([]View, error) {
 	return out, nil
 }
 
-// Views lists the materialised views of a namespace by name. An error is about pipelines
-// whose views could not be read; the others are there all the same.
+// Views lists the materialized views of a namespace by name. If some pipelines cannot be read, it
+// returns the other views with an error.
 func (s *Service) Views(ctx context.Context, namespace string) ([]View, error) {
 	var out []View
 	var errs []error

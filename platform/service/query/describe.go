@@ -7,7 +7,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 )
 
-// Describe gives the columns of a query without running it.
+// Describe returns the columns of a query without running it.
 func (s *Service) Describe(ctx context.Context, r *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error) {
 	tables := s.tables(ctx, r.GetNamespace())
 	tables.views.columnsOnly = true
@@ -28,7 +28,7 @@ func (s *Service) Tables(ctx context.Context, namespace string) []string {
 	return slices.Compact(names)
 }
 
-// Columns gives those of a view or a topic; none if there is no such table, or nothing is known of it.
+// Columns returns the columns of a view or topic, or none if they are unknown.
 func (s *Service) Columns(ctx context.Context, namespace, table string) ([]*weirv1.QueryColumn, error) {
 	tables := s.tables(ctx, namespace)
 	tables.views.columnsOnly = true

@@ -27,8 +27,8 @@ func (t *tables) Views() []string {
 	return names
 }
 
-// Check refuses a text that means nothing, and runs none of it. drafts has tables that are
-// about to last, or to go: those have an empty statement.
+// Check validates a script without running it. drafts contains pending changes to persistent
+// tables, with an empty statement for a dropped table.
 func (s *Service) Check(ctx context.Context, namespace, sql string, drafts func(name string) (statement string, found bool)) error {
 	tables := s.tables(ctx, namespace)
 	tables.views.columnsOnly, tables.drafts = true, drafts

@@ -1,6 +1,5 @@
-// Package query answers SQL over what topics and materialised views hold now: it plans a
-// query, runs its job in this process and hands out the rows. Nothing of it is kept. It
-// must not know the API's transport, nor how pipelines run.
+// Package query runs ad hoc SQL queries over topics and materialized views. It plans a query, runs
+// its job in this process and streams the rows, without persisting anything.
 package query
 
 import (
@@ -37,16 +36,17 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// MaxRunning is how many queries run at a time in a process: each has its state in memory.
+// MaxRunning is the maximum number of concurrent queries per process, because each holds its state
+// in memory.
 const MaxRunning = 16
 
 // busyLimit is how long one more waits for its turn.
 const busyLimit = 5 * time.Second
 
-// ErrBusy says that too many queries run.
+// ErrBusy is returned if too many queries are running.
 var ErrBusy = fmt.Errorf("%d queries are already running; retry later, or run the query as a pipeline: %w", MaxRunning, catalog.ErrLimit)
 
-// Pipelines have what queries may use beside topics: functions of modules, and views.
+// Pipelines provides the UDFs and views that queries can use.
 type Pipelines interface {
 	Module(ctx context.Context, namespace, name string) (planner.Module, bool)
 	ModuleNames(namespace string) []string
@@ -57,7 +57,7 @@ type Pipelines interface {
 	HasSecret(namespace, name string) bool
 }
 
-// Options are what the service needs.
+// Options configures the service.
 type Options struct {
 	Topics *topics.Service
 	Blobs  blob.Store // with the checkpoints that views are read of
@@ -81,7 +81,7 @@ type Service struct {
 	dialect Dialect // nil: Flink's
 }
 
-// New makes the service.
+// New returns the service.
 func New(o Options) *Service {
 	return &Service{options: o, running: make(chan struct{}, MaxRunning), number: new(atomic.Uint64)}
 }
@@ -100,7 +100,7 @@ func (s *Service) begin(ctx context.Context) error {
 	}
 }
 
-// Run runs the query of a text to the end of what its topics have now.
+// Run runs a query over the current contents of its topics.
 func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
 	if err := s.begin(ctx); err != nil {
 		return err

@@ -27,8 +27,8 @@ const (
 	recordEvery = 250 * time.Millisecond
 )
 
-// Record gives calls with a key as they are made, until the caller leaves or has enough. It goes on when tasks restart,
-// move, or sleep: calls that are made before they are asked again are missing then.
+// Record streams the calls for a key until the caller disconnects or its limit is reached. It
+// continues when tasks restart, move or sleep, but can miss calls at those moments.
 func (s *Service) Record(ctx context.Context, r *weirv1.RecordCallsRequest, send func(*weirv1.RecordCallsResponse) error) error {
 	t := &target{namespace: namespaceOf(r.GetNamespace()), pipeline: r.GetPipeline(), operator: r.GetOperator()}
 	p, err := s.pipeline(t)

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Watch asks the task that has an address of stateful functions for its messages. The operator is one of the task's.
-// nil: no task runs now.
+// Watch requests an address's messages from the task that owns it. The operator must belong to that
+// task. It returns nil if no task is running.
 func (s *Service) Watch(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, operator string, q messagetap.Question) (*messagetap.Seen, error) {
 	j := &p.Job
 	if !j.State.HasTasks() {

@@ -1,5 +1,4 @@
-// Package tables keeps tables and views of SQL that last: it makes, changes and drops them
-// by their statements. It must not know how queries run, nor how calls reach it.
+// Package tables creates, alters and drops persistent SQL tables and views.
 package tables
 
 import (
@@ -23,7 +22,7 @@ import (
 // mostTries is how often a text is read anew because somebody else has changed a table meanwhile.
 const mostTries = 5
 
-// Options are what the service needs.
+// Options configures the service.
 type Options struct {
 	Node *raftmeta.Node
 	// Check refuses a text that means nothing, with drafts in place of the tables that there are.
@@ -35,10 +34,10 @@ type Options struct {
 	Clock  func() time.Time
 }
 
-// Service keeps tables and views that last.
+// Service manages persistent tables and views.
 type Service struct{ options Options }
 
-// New makes the service.
+// New returns the service.
 func New(o Options) *Service {
 	if o.Clock == nil {
 		o.Clock = time.Now
@@ -46,7 +45,7 @@ func New(o Options) *Service {
 	return &Service{o}
 }
 
-// Define does what a text says, all of it or nothing.
+// Define executes a DDL script atomically.
 func (s *Service) Define(ctx context.Context, r *weirv1.DefineTablesRequest) (*weirv1.DefineTablesResponse, error) {
 	for try := 1; ; try++ {
 		d := &drafts{service: s, ctx: ctx, sql: r.GetSql(), namespace: topics.Namespace(r.GetNamespace()), view: s.options.Node.View(), changed: map[string]*catalog.TableChange{}}

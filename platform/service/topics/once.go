@@ -10,14 +10,14 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// MaxIDBytes bounds the id under which a record is stored once.
+// MaxIDBytes is the maximum size of a deduplication ID.
 const MaxIDBytes = 256
 
 // onceLimit is how long the log may take for such a record.
 const onceLimit = 10 * time.Second
 
-// PublishOnce stores a record before it returns. With an id it does so once, as long as
-// the topic keeps the record: duplicate says that it was there.
+// PublishOnce stores a record synchronously. With an ID, it deduplicates for as long as the topic
+// retains the record, and reports a repeat as duplicate.
 func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec jetstream.Record, id string) (duplicate bool, err error) {
 	t, err := s.find("publish to", namespace, topic)
 	if err != nil {

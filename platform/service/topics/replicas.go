@@ -22,7 +22,8 @@ const (
 	lookLimit = time.Second
 )
 
-// Replicas is how many servers keep a new topic if nobody says: three, if the log has as many.
+// Replicas returns the default number of replicas of a new topic: three, if NATS has that many
+// servers.
 func (s *Service) Replicas() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,7 +51,7 @@ func (s *Service) remake(ctx context.Context, t jetstream.Topic) error {
 	return err
 }
 
-// Single names a topic that one server keeps alone; empty: none is known.
+// Single returns the name of a topic with only one replica, or an empty string.
 func (s *Service) Single(ctx context.Context) string {
 	s.mu.Lock()
 	name, since := s.single, s.options.Clock().Sub(s.looked)

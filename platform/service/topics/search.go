@@ -31,7 +31,7 @@ const (
 	firstWindow, maxWindow = 64, 4096 // sequences
 )
 
-// Search looks for records from the newest back.
+// Search searches records from newest to oldest.
 func (s *Service) Search(ctx context.Context, r *weirv1.SearchRequest) (*weirv1.SearchResponse, error) {
 	c, err := s.find("search", r.GetNamespace(), r.GetTopic())
 	if err != nil {

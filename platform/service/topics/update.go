@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Update changes how long a topic keeps its records: its entry, then its stream. After
-// a crash between the two the same call does the rest.
+// Update changes a topic's retention, first in the catalog and then in its stream. After a crash in
+// between, repeating the call completes it.
 func (s *Service) Update(ctx context.Context, r *weirv1.UpdateTopicRequest) (*weirv1.UpdateTopicResponse, error) {
 	t, err := s.find("update", r.GetNamespace(), r.GetName())
 	if err != nil {

@@ -28,11 +28,10 @@ const (
 	tries     = 3
 )
 
-// Book is the stream of sums as one process writes it, or as anybody reads it.
+// Book reads and writes the usage stream.
 //
-// Each page of a worker has a subject, of which the stream keeps the last message. It is
-// stored behind the one before it or not at all, so that one which was on its way for long
-// does not come behind a newer one.
+// Each page of a worker has its own subject, for which the stream keeps the last message. Writes
+// are conditional on the previous message, so a delayed write cannot replace a newer one.
 type Book struct {
 	nc   *nats.Conn
 	name string // of the process, for ever its own
@@ -40,7 +39,7 @@ type Book struct {
 	last map[string]uint64 // by subject: the sequence of the last page
 }
 
-// OpenBook makes a book; nothing is asked yet.
+// OpenBook returns a book. It sends no request.
 func OpenBook(nc *nats.Conn) *Book {
 	return &Book{nc: nc, name: nats.NewInbox()[len(nats.InboxPrefix):], last: map[string]uint64{}}
 }
@@ -134,7 +133,7 @@ func create(ctx context.Context, js jetstream.JetStream, clustered bool) error {
 	return err
 }
 
-// Oldest is the begin of the first hour of which all sums are there; zero: there are none.
+// Oldest returns the start of the first hour with complete totals, or zero.
 func Oldest(ctx context.Context, nc *nats.Conn, now time.Time) (time.Time, error) {
 	s, err := stream(ctx, nc)
 	if s == nil || err != nil {
@@ -167,7 +166,7 @@ func stream(ctx context.Context, nc *nats.Conn) (jetstream.Stream, error) {
 	return s, nil
 }
 
-// Read gives the rows of an hour, those of one pipeline perhaps several times: by worker.
+// Read returns the rows of an hour. A pipeline has one row per worker.
 func Read(ctx context.Context, nc *nats.Conn, hour int64, take func(*Row)) error {
 	s, err := stream(ctx, nc)
 	if s == nil || err != nil {

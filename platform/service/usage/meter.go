@@ -27,7 +27,7 @@ const (
 	maxStep = time.Minute
 )
 
-// Reading is what a task has used since it began, and holds now.
+// Reading is a task's cumulative usage and its current resources.
 type Reading struct {
 	Namespace, Pipeline string
 	Task                any // which one, comparable
@@ -37,12 +37,12 @@ type Reading struct {
 	StateBytes          int64
 }
 
-// Store keeps a worker's pages: the last one of an hour and number.
+// Store keeps the latest version of each of a worker's pages, by hour and number.
 type Store interface {
 	Put(ctx context.Context, hour int64, page int, text []byte) error
 }
 
-// MeterOptions is what a meter needs.
+// MeterOptions configures a meter.
 type MeterOptions struct {
 	Worker string
 	Read   func() []Reading // all tasks that run here
@@ -51,10 +51,10 @@ type MeterOptions struct {
 	Clock  func() time.Time
 }
 
-// Meter sums up what the tasks of one process use.
+// Meter totals the usage of one process's tasks.
 //
-// Its pages say how much that was in an hour so far, not what has come since the page
-// before. So a page may be stored twice or be left out: the newest says it all.
+// Pages contain the cumulative totals of an hour, not deltas, so a duplicate or missing page is
+// harmless.
 type Meter struct {
 	options MeterOptions
 
@@ -82,7 +82,7 @@ type page struct {
 	aged   bool // memory was held since
 }
 
-// NewMeter makes a meter; Run works it.
+// NewMeter returns a meter. Call Run to start it.
 func NewMeter(o MeterOptions) *Meter {
 	if o.Clock == nil {
 		o.Clock = time.Now
@@ -90,7 +90,7 @@ func NewMeter(o MeterOptions) *Meter {
 	return &Meter{options: o, tasks: map[any]*known{}, hours: map[int64]*hour{}}
 }
 
-// Run reads and stores until ctx ends. Close stores the rest.
+// Run samples and stores usage until ctx is canceled. Close stores the remainder.
 func (m *Meter) Run(ctx context.Context) {
 	tick := time.NewTicker(storeEvery)
 	defer tick.Stop()
@@ -110,7 +110,7 @@ func (m *Meter) Run(ctx context.Context) {
 	}
 }
 
-// Close stores what is not stored yet, when all tasks have ended.
+// Close stores the remaining usage. Call it after all tasks have stopped.
 func (m *Meter) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), lastLimit)
 	defer cancel()
@@ -118,7 +118,7 @@ func (m *Meter) Close() error {
 	return m.store(ctx, true)
 }
 
-// Ended takes the last reading of tasks that have ended.
+// Ended records the final readings of stopped tasks.
 func (m *Meter) Ended(last []Reading) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

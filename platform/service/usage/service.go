@@ -18,13 +18,13 @@ import (
 // maxAnswer is how many sums an answer has at most; others follow.
 const maxAnswer = 1000
 
-// Service tells what pipelines have used.
+// Service reports the resource usage of pipelines.
 type Service struct {
 	nc    *nats.Conn
 	clock func() time.Time
 }
 
-// New makes a service.
+// New returns a service.
 func New(nc *nats.Conn, clock func() time.Time) *Service {
 	if clock == nil {
 		clock = time.Now
@@ -32,7 +32,7 @@ func New(nc *nats.Conn, clock func() time.Time) *Service {
 	return &Service{nc, clock}
 }
 
-// List sends the sums of each hour, those of one after those of the one before.
+// List streams the totals of each hour, in chronological order.
 func (s *Service) List(ctx context.Context, r *weirv1.ListUsageRequest, send func(*weirv1.ListUsageResponse) error) error {
 	now := s.clock()
 	since, until := now.Add(-24*time.Hour), now

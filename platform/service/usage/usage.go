@@ -1,11 +1,10 @@
-// Package usage keeps what pipelines use, in sums by hour that are exact enough for a
-// bill: a worker meters its tasks and stores its own sums, and whoever asks adds up those
-// of all workers. It must not know what tasks do, nor who pays.
+// Package usage records the resource usage of pipelines as hourly totals that are accurate enough
+// for billing. Each worker meters its tasks and stores its own totals, and readers add them up.
 package usage
 
 import "time"
 
-// Sums are what a pipeline has used in some time. They only grow.
+// Sums is a pipeline's cumulative usage over a period.
 type Sums struct {
 	Functions  time.Duration `json:"fn,omitempty"`   // that functions in modules have computed
 	Tasks      time.Duration `json:"task,omitempty"` // that tasks were at work, functions included
@@ -19,7 +18,7 @@ type Sums struct {
 	State      float64       `json:"state,omitempty"` // that tasks held, in byte-seconds
 }
 
-// Add adds others.
+// Add adds other totals.
 func (s *Sums) Add(o *Sums) {
 	s.Functions += o.Functions
 	s.Tasks += o.Tasks
@@ -51,15 +50,15 @@ func grown[T ~int64 | ~uint64](now, before T) T {
 	return now - before
 }
 
-// Row is what a pipeline has used in an hour on one worker.
+// Row is a pipeline's usage in one hour on one worker.
 type Row struct {
 	Namespace string `json:"ns"`
 	Pipeline  string `json:"name"`
 	Sums
 }
 
-// Hour is the number of a time's hour since the epoch.
+// Hour returns the number of hours since the Unix epoch.
 func Hour(t time.Time) int64 { return t.Unix() / 3600 }
 
-// Begin is when an hour begins.
+// Begin returns the start of an hour.
 func Begin(hour int64) time.Time { return time.Unix(hour*3600, 0).UTC() }

@@ -44,20 +44,19 @@ func (s *Server) answerDisk() (err error) {
 	return err
 }
 
-// Disk asks the server at the other end of a connection what is on its disk.
+// Disk asks a NATS server which messages are synced to its disk.
 type Disk struct {
 	conn    *nats.Conn
 	heard   atomic.Bool            // there was an answer
 	foreign atomic.Pointer[string] // the id of a server that does not know the question
 }
 
-// NewDisk makes one of a connection, which it does not close.
+// NewDisk returns a Disk for a connection, which it does not close.
 func NewDisk(conn *nats.Conn) *Disk { return &Disk{conn: conn} }
 
-// Begin is called before something is stored. The function that it gives waits until
-// all that was acknowledged since is on the disk; lost says that the server's machine
-// was started anew meanwhile, and may have lost some of it. A log that is not ours
-// looks after its own disks: there is nothing to wait for.
+// Begin is called before a write. The returned function waits until everything acknowledged since
+// then is synced. It reports lost if the server's machine has restarted in the meantime. It does
+// not wait for an external NATS server.
 func (d *Disk) Begin() func(context.Context) (lost bool, err error) {
 	begun := time.Now()
 	return func(ctx context.Context) (bool, error) {

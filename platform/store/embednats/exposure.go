@@ -28,9 +28,8 @@ func (e *exposure) worst() time.Duration {
 	return max(e.longest, e.before)
 }
 
-// Unsynced is for how long acknowledged messages were off the disk at worst, within the
-// last two minutes: so much a power cut would have taken. 0: each is synced before it is
-// acknowledged.
+// Unsynced returns the longest time within the last two minutes for which acknowledged messages
+// were not synced to disk. It is 0 if messages are synced before they are acknowledged.
 func (s *Server) Unsynced() time.Duration {
 	if s.syncer == nil {
 		return 0

@@ -11,9 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Login is how a client shows an outside NATS who it is, and by what it knows that
-// server. Files are read for each connection, so they may be renewed. The zero value
-// leaves all of it to the URL.
+// Login holds the credentials and TLS files for an external NATS server. Files are read for each
+// connection, so they can be rotated. The zero value uses only the URL.
 type Login struct {
 	// File has credentials as NATS makes them (.creds), the seed of an nkey, or one line as Text.
 	File string
@@ -80,10 +79,10 @@ func (l Login) options() ([]nats.Option, error) {
 	})), nil
 }
 
-// HasLogin tells whether URLs of servers, separated by commas, hold a login.
+// HasLogin reports whether a comma-separated list of URLs contains credentials.
 func HasLogin(urls string) bool { return Public(urls) != urls }
 
-// Public is the same without logins: what may be shown.
+// Public returns the URLs without credentials.
 func Public(urls string) string {
 	servers := strings.Split(urls, ",")
 	for i, server := range servers {

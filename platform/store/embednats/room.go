@@ -40,7 +40,7 @@ func taken(storeDir string) (bytes int64) {
 	return bytes
 }
 
-// Space is what the streams take, and the most that they may.
+// Space returns the storage that streams use, and its limit.
 func (s *Server) Space() (used, limit int64) { return s.recovery.space() }
 
 func (r *recovery) space() (used, limit int64) {

@@ -6,13 +6,14 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Stream is how far a stream has come.
+// Stream is the progress of a stream.
 type Stream struct {
 	Last     uint64 // its last message's sequence
 	Metadata map[string]string
 }
 
-// Streams looks at all streams at once, by name. A question for one of them costs a hundred times as much.
+// Streams returns the state of all streams by name. It is about 100 times cheaper than one request
+// per stream.
 func (s *Server) Streams() (map[string]Stream, error) {
 	detail, err := s.server.JszAccount(&server.JSzOptions{Account: server.DEFAULT_GLOBAL_ACCOUNT, Streams: true, Config: true})
 	if err != nil {

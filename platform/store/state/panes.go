@@ -64,11 +64,11 @@ func PanesOf(b Backend, id ID) (Panes, error) {
 // MaxPaneWidth is the maximum size of a pane's fixed-width values.
 const MaxPaneWidth = 4096
 
-// PaneMemory is rows as a backend lays them out: in blocks of up to 1024, each row
+// PaneMemory is a backend's row layout, in blocks of up to 1024 rows:
 //
-//	| hash 8 | the backend's own 4 | length of the key 4 | key, or if it is longer the backend's own 24 | value |
+//	| hash 8 | reserved 4 | key length 4 | key, or a backend reference for a longer key 24 | value |
 //
-// It is no method call, since each row of a stream comes by here.
+// It is accessed directly because every row of a stream passes through it.
 type PaneMemory struct {
 	Blocks  [][]byte // by row / PaneBlockRows; the last of a pane may have fewer rows
 	Stride  int      // bytes of a row
@@ -116,7 +116,7 @@ func PaneState(name string) string { return panePrefix + name }
 // OfPanes is the inverse of PaneState. It reports whether the name belongs to a pane state.
 func OfPanes(name string) (string, bool) { return strings.CutPrefix(name, panePrefix) }
 
-// PaneSubBytes is the length of the Sub of an entry of panes.
+// PaneSubBytes is the length of the Sub of a pane entry.
 const PaneSubBytes = 8
 
 // AppendPaneSub appends the Sub of a pane's entries.

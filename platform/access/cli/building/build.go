@@ -1,5 +1,5 @@
-// Package building builds the modules of a project, and knows whether a module is still
-// what its source says. It must not know pipelines, nor a server.
+// Package building builds a project's modules and detects whether a module is older than its
+// source.
 package building
 
 import (
@@ -22,7 +22,7 @@ const killed = time.Second
 // noSuchCommand is the exit code of a shell that does not find a program.
 const noSuchCommand = 127
 
-// ErrNoTools says that what a build needs is not on this machine.
+// ErrNoTools is returned if the build tool is not installed.
 var ErrNoTools = errors.New("the build tool is not installed")
 
 // Module is the file that a build writes.
@@ -31,7 +31,7 @@ type Module struct {
 	Command string // that builds it; empty: found out from what stands beside it
 }
 
-// Buildable tells whether there is something that makes the module.
+// Buildable reports whether the module has a build command.
 func (m Module) Buildable() bool {
 	if pipelinefile.IsScript(m.Path) {
 		return false
@@ -46,8 +46,8 @@ func (m Module) beside(name string) bool {
 	return err == nil
 }
 
-// Build makes the module by its command, else by build.sh, the go command or make in its
-// folder, and notes what it was made of.
+// Build builds the module with its command, or else with build.sh, go or make in its directory, and
+// records the digest of its sources.
 func (m Module) Build(ctx context.Context) error {
 	var cmd *exec.Cmd
 	switch {
@@ -82,9 +82,9 @@ func (m Module) Build(ctx context.Context) error {
 	return nil
 }
 
-// Hidden tells whether a file or folder holds nothing that a build reads: what is hidden,
-// copies of an editor, packages of npm, what Python, Cargo and Maven have compiled, and the data folder of a server that
-// runs in the project, which changes all the time.
+// Hidden reports whether a path is irrelevant to a build: hidden files, editor backups, npm
+// packages, the output of Python, Cargo and Maven, and the data directory of a server that runs in
+// the project.
 func Hidden(path string) bool {
 	name := filepath.Base(path)
 	if strings.HasPrefix(name, ".") || strings.HasSuffix(name, "~") || name == "node_modules" || name == "__pycache__" {

@@ -19,7 +19,7 @@ import (
 // run would take longer than the build.
 const largeBytes = 16 << 20
 
-// State is how a module stands to its source.
+// State describes whether a module is up to date with its source.
 type State int
 
 // The states.
@@ -29,16 +29,15 @@ const (
 	Changed // the source is another than the one that it was built from
 )
 
-// Find gives a project's module as it was built last, by whatever command.
+// Find returns a project's module with the command that last built it.
 func Find(path string) Module {
 	m := Module{Path: path}
 	_, _, m.Command = m.noted()
 	return m
 }
 
-// State compares the source with the one that the module was built from. Of a module that
-// was built without weir only the times of files tell which came first; that is noted, so
-// that they need not tell it again.
+// State compares the current source with the source that the module was built from. For a module
+// that weir did not build, it compares modification times and records the result.
 func (m Module) State() State {
 	module, source, _ := m.noted()
 	digest, built, err := m.digest()
@@ -190,8 +189,8 @@ func (m Module) files() (code, beside []file, err error) {
 	return code, beside, nil
 }
 
-// Ours tells whether what this process prints goes to that file, as when somebody keeps it
-// in the project: it changes with every word.
+// Ours reports whether this process's output is redirected to the file, which then changes
+// constantly.
 func Ours(file fs.FileInfo) bool {
 	for _, stream := range []*os.File{os.Stdout, os.Stderr} {
 		if info, err := stream.Stat(); err == nil && os.SameFile(info, file) {

@@ -2,7 +2,7 @@ package dialect
 
 import "strings"
 
-// Type is one of Postgres's that values of Weir have there.
+// Type is a PostgreSQL type that Weir's values can have.
 type Type struct {
 	OID      uint32
 	Name     string // as format_type gives it
@@ -45,7 +45,7 @@ func ElementOf(t string) (string, bool) {
 	return strings.TrimSuffix(element, ">"), ok && !strings.Contains(element, "<")
 }
 
-// TypeOf finds the type of values of a type of Weir's, as text.
+// TypeOf returns the PostgreSQL type for a Weir type name.
 func TypeOf(t string) Type {
 	kind := t
 	if end := strings.IndexAny(t, "(< "); end > 0 {
@@ -61,7 +61,7 @@ func TypeOf(t string) Type {
 	return Types[5] // text, as which anything can be shown
 }
 
-// TypeNumbered finds a type by its number; false if Weir's values have none such.
+// TypeNumbered returns the type with an OID, or false if Weir does not support it.
 func TypeNumbered(oid uint32) (Type, bool) {
 	for _, known := range Types {
 		if known.OID == oid {

@@ -2,7 +2,7 @@ package dialect
 
 import "strings"
 
-// Copy is COPY … TO STDOUT: a query, and how its rows are written.
+// Copy is a COPY … TO STDOUT statement: a query and its output format.
 type Copy struct {
 	Query     *Statement
 	CSV       bool
@@ -19,7 +19,7 @@ func (t *token) sql() string {
 	return t.text
 }
 
-// Copied reads COPY (query) TO STDOUT, and COPY table [(columns)] TO STDOUT.
+// Copied parses COPY (query) TO STDOUT and COPY table [(columns)] TO STDOUT.
 func (s *Statement) Copied() (*Copy, *Error) {
 	c := &Copy{}
 	i := 1

@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// MaxParameters is how many a statement may have.
+// MaxParameters is the maximum number of parameters of a statement.
 const MaxParameters = 1000
 
-// Error is a reason why a text cannot be read, with its place in bytes.
+// Error is a syntax error with its byte offset.
 type Error struct {
 	At      int
 	Message string
@@ -21,7 +21,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
-// Statement is what stands between two semicolons.
+// Statement is one statement of a client's query string.
 type Statement struct {
 	// Words are those in capitals that it begins with, three at most.
 	Words []string
@@ -37,7 +37,7 @@ const ends = 4
 // end is the number of tokens.
 func (s *Statement) end() int { return len(s.tokens) - ends }
 
-// World is what a statement asks of where it runs.
+// World provides the session values that a statement depends on.
 type World struct {
 	User, Database string
 	Process        uint32 // the backend process ID of the session
@@ -50,7 +50,7 @@ type World struct {
 	Table func(name string) uint32
 }
 
-// Parse cuts a text into its statements.
+// Parse splits a query string into statements.
 func Parse(s string) ([]*Statement, *Error) {
 	tokens, err := lex(s)
 	if err != nil {
@@ -103,7 +103,7 @@ func statementOf(tokens []token, begin, end int) (*Statement, *Error) {
 	return s, nil
 }
 
-// Values are the names and texts behind the first words, without punctuation: those of SET and SHOW.
+// Values returns the identifiers and strings after the leading keywords of SET and SHOW.
 func (s *Statement) Values() []string {
 	var out []string
 	for i := 1; i < s.end(); i++ {
@@ -114,13 +114,13 @@ func (s *Statement) Values() []string {
 	return out
 }
 
-// Table is one that a statement reads.
+// Table is a table that a statement reads.
 type Table struct {
 	Schema string // empty: it names none
 	Name   string
 }
 
-// Tables lists the tables that the statement reads anywhere.
+// Tables returns all tables that the statement reads.
 func (s *Statement) Tables() []Table {
 	var out []Table
 	for i := range s.tokens {
@@ -187,7 +187,7 @@ type Text struct {
 
 type place struct{ ours, theirs int }
 
-// Place gives where in the text of the client something stands that Weir has at a byte of its own.
+// Place maps a byte offset in the translated statement to the offset in the client's query.
 func (t *Text) Place(at int) int {
 	i := sort.Search(len(t.places), func(i int) bool { return t.places[i].ours > at })
 	if i == 0 {
@@ -196,7 +196,7 @@ func (t *Text) Place(at int) int {
 	return t.places[i-1].theirs
 }
 
-// In gives the statement in Weir's dialect. Parameters are literals of it, in order.
+// In translates the statement to Weir's dialect, with the parameters as literals.
 func (s *Statement) In(w *World, parameters []string) *Text {
 	o := &writer{Statement: s, world: w, parameters: parameters}
 	o.tokensTo(0, s.end())
@@ -206,10 +206,11 @@ func (s *Statement) In(w *World, parameters []string) *Text {
 // quoteName writes a name in backquotes.
 func quoteName(s string) string { return "`" + strings.ReplaceAll(s, "`", "``") + "`" }
 
-// Quote writes a text as a literal.
+// Quote returns a string as a SQL literal.
 func Quote(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
 
-// Cursor gives the name and the query of DECLARE name CURSOR FOR query; nil: it is none.
+// Cursor returns the name and query of DECLARE name CURSOR FOR query. The query is nil for other
+// statements.
 func (s *Statement) Cursor() (name string, query *Statement) {
 	name, ok := s.tokens[1].name()
 	if !ok || !s.tokens[0].is("DECLARE") {

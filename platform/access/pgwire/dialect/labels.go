@@ -54,8 +54,8 @@ func (s *Statement) item(from, to int) item {
 	return item{from, to, ""}
 }
 
-// Labels gives the names that Postgres gives the columns of a query which has none for
-// them, by the names that Weir gave.
+// Labels maps the names that Weir generated for unnamed result columns to the names that PostgreSQL
+// would use.
 func (s *Statement) Labels(columns []string) []string {
 	first := 0
 	for !s.tokens[first].is("SELECT") {

@@ -132,11 +132,11 @@ func (s *Statement) number(i int) (n int) {
 	return n - 1
 }
 
-// Array stands behind the type of a parameter that is a list of such values.
+// Array is the suffix of an array parameter's type.
 const Array = "[]"
 
-// ParameterTypes gives the types, in Weir's SQL, that parameters have where they stand;
-// empty where that tells nothing.
+// ParameterTypes infers the SQL type of each parameter from its context. A type is empty if it
+// cannot be inferred.
 func (s *Statement) ParameterTypes(w *World) []string {
 	out := make([]string, s.Parameters)
 	o := &writer{Statement: s, world: w}

@@ -1,6 +1,5 @@
-// Package pipenet is a network in memory, for tests in a bubble of virtual time,
-// whose connections can lose their peer without a word. It must not know what is
-// spoken over it.
+// Package pipenet is an in-memory network for tests in virtual time. Its connections can lose their
+// peer silently.
 package pipenet
 
 import (
@@ -10,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// Network leads to one server, which has it as its listener.
+// Network connects clients to one server, which uses it as its listener.
 type Network struct {
 	arriving chan net.Conn
 	done     chan struct{} // closed by Close
@@ -21,12 +20,12 @@ type Network struct {
 	alive []*conn    // that have a peer
 }
 
-// New makes a network.
+// New returns a network.
 func New() *Network {
 	return &Network{arriving: make(chan net.Conn), done: make(chan struct{})}
 }
 
-// Dial connects to the server, whatever the address.
+// Dial connects to the server, regardless of the address.
 func (n *Network) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	n.dials.Add(1)
 	ours, theirs := net.Pipe()
@@ -44,11 +43,11 @@ func (n *Network) Dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	return c, nil
 }
 
-// Dials counts connections, those that did not come about too.
+// Dials returns the number of connection attempts.
 func (n *Network) Dials() int { return int(n.dials.Load()) }
 
-// Lose has every connection of now lose its peer, as when that is unplugged: what is
-// written goes nowhere, and nothing comes, not even an end. New ones have one again.
+// Lose silently disconnects all open connections: writes are discarded, and reads block. New
+// connections are not affected.
 func (n *Network) Lose() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -68,7 +67,7 @@ func (n *Network) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends listening.
+// Close stops listening.
 func (n *Network) Close() error {
 	n.end.Do(func() { close(n.done) })
 	return nil

@@ -1,8 +1,8 @@
-// Package push sends metrics to those who do not ask for them: OpenTelemetry's collectors, StatsD, Datadog, Graphite,
-// and the log. What each gets are the families of /metrics, under the same names.
+// Package push sends the metrics of /metrics to OpenTelemetry collectors, StatsD, Datadog, Graphite
+// and the log.
 //
-// A target that is away costs nothing but its numbers: each sending has a time of its own, none waits for another, and
-// nothing is kept for later. What counts up is sent as it stands then, so that no count is lost.
+// An unavailable target affects only its own data: each export has its own timeout, and nothing is
+// queued. Counters are sent with their current value, so no count is lost.
 package push
 
 import (
@@ -29,7 +29,7 @@ const (
 	sendLimit = 5 * time.Second
 )
 
-// Options say what is sent, and whose it is.
+// Options configures the metrics and their resource attributes.
 type Options struct {
 	Gatherer prometheus.Gatherer
 	Every    time.Duration // 0: DefaultEvery
@@ -46,7 +46,7 @@ type target interface {
 	send(ctx context.Context, families []*dto.MetricFamily, now time.Time) error
 }
 
-// Check says what is wrong with a target's address; nil: nothing.
+// Check validates a target address.
 func Check(address string) error {
 	_, err := open(address, &Options{})
 	return err
@@ -83,7 +83,7 @@ func open(address string, o *Options) (target, error) {
 	return newCollector(address, o)
 }
 
-// Start sends to each address until stop is called, which sends a last time.
+// Start exports to each address until stop is called, which exports one last time.
 func Start(addresses []string, o Options) (stop func(), err error) {
 	if o.Every == 0 {
 		o.Every = DefaultEvery

@@ -1,7 +1,6 @@
-// Package aggfunc has the aggregate functions of SQL. Rows are taken into
-// accumulators of a fixed width and, of a stream of changes, out of them again;
-// accumulators of two parts of a window are merged. What has no fixed width stands
-// on shelves. The package must not know how groups are made, nor when results leave.
+// Package aggfunc implements SQL's aggregate functions. Rows are added to and retracted from
+// fixed-width accumulators, and accumulators can be merged. Variable-size data is stored in
+// Shelves. The caller decides how rows are grouped and when results are emitted.
 package aggfunc
 
 import (
@@ -16,10 +15,11 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// MaxCalls bounds the aggregates of one operator: a shelf's keys begin with the number of a call.
+// MaxCalls is the maximum number of aggregates per operator, because a key in Shelves starts with
+// the call's index.
 const MaxCalls = 100
 
-// MaxValueBytes is the longest value that can be told apart from others on a shelf.
+// MaxValueBytes is the maximum size of a distinct value in Shelves.
 const MaxValueBytes = 4000
 
 // Call is one aggregate over the rows of a group.
@@ -41,11 +41,11 @@ type Call struct {
 	Function string `json:"function,omitempty"`
 }
 
-// Outside tells whether a function of a module computes the aggregate.
+// Outside reports whether the aggregate is a UDF.
 func (c *Call) Outside() bool { return strings.Contains(c.Fn, "#") }
 
-// Shelves keep what has no fixed width: for each group an ordered map of byte
-// strings. Slices that they give hold until the next call that writes.
+// Shelves stores variable-size data as an ordered map of byte strings per group. Returned slices
+// are valid until the next write.
 type Shelves interface {
 	Get(group uint32, key []byte) ([]byte, bool)
 	Put(group uint32, key, value []byte) error
@@ -55,7 +55,7 @@ type Shelves interface {
 	Each(group uint32, prefix []byte, visit func(key, value []byte) bool)
 }
 
-// Rows are on their way into accumulators.
+// Rows is a batch of rows to add to accumulators.
 type Rows struct {
 	Columns []frame.Column
 	Rows    []int32  // physical rows
@@ -93,8 +93,7 @@ type merging struct {
 	group, fromGroup uint32
 }
 
-// Set is the aggregates of one operator. The accumulator of a group begins with
-// the number of its rows.
+// Set is the aggregates of one operator. A group's accumulator starts with its row count.
 type Set struct {
 	Results []schema.Field
 
@@ -126,7 +125,7 @@ type call struct {
 	sub     Rows
 }
 
-// New makes the set for the rows of a schema. With changes rows may be taken back.
+// New returns the set for an input schema. If changes is true, rows can be retracted.
 func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 	if len(calls) > MaxCalls {
 		return nil, fmt.Errorf("%d aggregates exceed the limit of %d: split the query with a view", len(calls), MaxCalls)
@@ -192,13 +191,13 @@ var sameOfDistinct = map[string]bool{"MIN": true, "MAX": true}
 
 type shelved interface{ needsShelf() bool }
 
-// Width is the size of a group's accumulator.
+// Width returns the size of a group's accumulator.
 func (s *Set) Width() int { return s.width }
 
-// Shelved tells whether the functions need shelves.
+// Shelved reports whether the functions require Shelves.
 func (s *Set) Shelved() bool { return s.shelved }
 
-// Valued tells whether the functions need Values.
+// Valued reports whether the functions require Values.
 func (s *Set) Valued() bool { return len(s.once) > 0 }
 
 // additive are functions whose accumulators are words that add up, so that a part can be taken out of a whole.
@@ -208,16 +207,16 @@ func (countRows) addsUp()   {}
 func (countValues) addsUp() {}
 func (sumInts) addsUp()     {}
 
-// Additive tells whether AddWords merges accumulators and takes them apart.
+// Additive reports whether AddWords can merge and subtract accumulators.
 func (s *Set) Additive() bool { return !s.apart }
 
-// RowsAlone tells whether the number of rows is all that is wanted: then Bump takes a row in.
+// RowsAlone reports whether only the row count is required, so that Bump can add a row.
 func (s *Set) RowsAlone() bool { return !s.explicit }
 
 // Bump counts a row.
 func Bump(acc []byte) { bump(acc, 1) }
 
-// AddWords adds one accumulator to another, or with the sign -1 takes it out.
+// AddWords adds one accumulator to another, or subtracts it if the sign is -1.
 func AddWords(into, from []byte, sign int64) {
 	from = from[:len(into)]
 	for at := 0; at+8 <= len(into); at += 8 {
@@ -225,10 +224,10 @@ func AddWords(into, from []byte, sign int64) {
 	}
 }
 
-// Count is the number of rows in a group.
+// Count returns the number of rows in a group.
 func Count(acc []byte) int64 { return load(acc) }
 
-// Refuses says why a row cannot be taken in; empty: it can.
+// Refuses returns the reason why a row cannot be added, or an empty string.
 func (s *Set) Refuses(columns []frame.Column, row int) string {
 	for _, at := range s.texts {
 		if columns[at].Null(row) {
@@ -245,7 +244,7 @@ func (s *Set) Refuses(columns []frame.Column, row int) string {
 	return ""
 }
 
-// Add takes rows into the accumulators of their groups.
+// Add adds rows to the accumulators of their groups.
 func (s *Set) Add(r *Rows) error {
 	if r.Signs == nil {
 		for _, g := range r.Groups {
@@ -314,7 +313,7 @@ func (c *call) filtered(r *Rows) *Rows {
 	return &out
 }
 
-// Merge takes what another group has into one. The other is left as it is.
+// Merge merges another group into a group. The other group is not modified.
 func (s *Set) Merge(into, from []byte, shelves Shelves, group uint32, other Shelves, fromGroup uint32) error {
 	if s.Additive() {
 		AddWords(into, from[:len(into)], 1)
@@ -337,7 +336,7 @@ func (s *Set) Merge(into, from []byte, shelves Shelves, group uint32, other Shel
 	return nil
 }
 
-// Write appends the results of a group to the columns of a builder from first on.
+// Write appends the results of a group to a builder, starting at the column first.
 func (s *Set) Write(acc []byte, shelves Shelves, group uint32, out *batch.Builder, first int) error {
 	for i := range s.calls {
 		c := &s.calls[i]

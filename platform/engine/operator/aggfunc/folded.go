@@ -16,13 +16,13 @@ import (
 // group into bytes, which stand on the group's shelf with the value that it gave last. So
 // the function is asked once a batch, for all groups in it, and never for a result that is known.
 
-// Folder computes such an aggregate.
+// Folder computes a user-defined aggregate.
 type Folder interface {
 	// Fold gives groups their next states, each by answer, whose slices hold until that returns.
 	Fold(values *frame.Column, groups []Fold, answer func(group int, next Folded)) error
 }
 
-// Fold is what happens to a group.
+// Fold is the operation to apply to a group.
 type Fold struct {
 	State  []byte   // nil: the group is new
 	Add    []int32  // rows of the column that come,
@@ -30,7 +30,7 @@ type Fold struct {
 	Merge  [][]byte // states of other parts of the group
 }
 
-// Folded is what a function has made of a group, or why it could not.
+// Folded is a function's result for a group, or its error.
 type Folded struct {
 	State []byte
 	Value *frame.Column
@@ -45,7 +45,7 @@ type Folders interface {
 	Close() error
 }
 
-// MaxStateBytes bounds what a function keeps of a group.
+// MaxStateBytes is the maximum size of a function's state per group.
 const MaxStateBytes = 1 << 20
 
 // Refused is a row for which a function fails.
@@ -82,10 +82,10 @@ func newFolded(c *Call, id byte, at int) (*folded, error) {
 func (*folded) needsShelf() bool { return true }
 func (*folded) width() int       { return 0 }
 
-// Folds tells whether functions of modules compute some of the aggregates.
+// Folds reports whether any aggregate is a UDF.
 func (s *Set) Folds() bool { return len(s.folds) > 0 }
 
-// Bind opens these functions.
+// Bind opens the UDFs.
 func (s *Set) Bind(ctx *operator.Context, folders Folders) (err error) {
 	for _, f := range s.folds {
 		if folders == nil {
@@ -98,8 +98,8 @@ func (s *Set) Bind(ctx *operator.Context, folders Folders) (err error) {
 	return nil
 }
 
-// Try has these functions take rows in before anything else does. Those for which one fails
-// are to be left out, and the others tried again. Add keeps what came of it.
+// Try adds rows to the UDFs before the built-in aggregates see them. The caller must remove the
+// rows that fail and retry the others. Add stores the outcome.
 func (s *Set) Try(r *Rows) ([]Refused, error) {
 	for i := range s.calls {
 		c := &s.calls[i]
@@ -324,7 +324,7 @@ func (fault) UserFault() bool { return true }
 
 var errDistinct = errors.New("user-defined aggregates do not support DISTINCT")
 
-// Choose leaves rows out for which functions of modules fail, and says whether there were any.
+// Choose removes the rows for which a UDF fails, and reports whether there were any.
 func Choose(s *Set, r *Rows, b *batch.Batch, refuse func(why string, b *batch.Batch, row int) error) (refused bool, err error) {
 	for {
 		bad, err := s.Try(r)

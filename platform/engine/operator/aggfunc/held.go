@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Held are shelves in memory, for groups that live as long as one result.
+// Held implements Shelves in memory, for groups that exist only for one result.
 type Held struct{ groups map[uint32][]heldEntry }
 
 type heldEntry struct {
@@ -18,7 +18,7 @@ func (h *Held) find(group uint32, key string) (int, bool) {
 	return slices.BinarySearchFunc(h.groups[group], key, func(e heldEntry, key string) int { return strings.Compare(e.key, key) })
 }
 
-// Reset forgets everything.
+// Reset removes all entries.
 func (h *Held) Reset() { clear(h.groups) }
 
 // Get implements Shelves.

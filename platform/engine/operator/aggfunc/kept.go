@@ -6,8 +6,8 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// Kept are shelves in the keyed state of an operator: a state of form Entries. The
-// keys of a group may have a prefix, such as the pane that they belong to.
+// Kept implements Shelves in an operator's keyed state of the form Entries. A group's keys can have
+// a prefix, such as their pane.
 type Kept struct {
 	Backend state.Backend
 	ID      state.ID
@@ -76,7 +76,7 @@ func before(prefix []byte) []byte {
 	return append(out, 0xff, 0xff, 0xff, 0xff)
 }
 
-// Clear forgets everything of a group.
+// Clear removes all entries of a group.
 func (k *Kept) Clear(group uint32) {
 	if k.Prefix == nil {
 		k.Backend.Clear(k.Slots[group], k.ID)

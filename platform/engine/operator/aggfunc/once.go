@@ -31,9 +31,8 @@ type valueOf struct {
 	wants uint64
 }
 
-// Values are the distinct values of groups: each is a key of its own in the keyed state
-// of an operator, beside those of the groups, so that a batch finds all of its values at
-// once. No key of rows begins with 0.
+// Values stores the distinct values of groups. Each value is a separate key in the operator's keyed
+// state, so a batch looks up all of its values together. Group keys never start with 0.
 //
 //	| 0 | number of the first call 1 | the value as a key | key of the group | -> | a bit for each call that has seen it 8 |
 type Values struct {

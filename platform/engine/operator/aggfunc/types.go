@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Function describes an aggregate function for whoever writes queries.
+// Function documents an aggregate function.
 type Function struct {
 	Name, Doc string
 	// Result gives the type of the result; ok is false if the function does not take the type.
@@ -47,7 +47,7 @@ func text(t sqltype.Type) (sqltype.Type, bool) {
 	return sqltype.String().Or(t.Nullable), t.Kind.Text()
 }
 
-// Functions are all that there are, by their names. It must not be changed.
+// Functions contains all aggregate functions by name. Do not modify it.
 var Functions = map[string]Function{
 	"COUNT":        {"COUNT", "The number of rows, or of non-NULL values.", count},
 	"SUM":          {"SUM", "The sum. Integer sums wrap around on overflow.", sumOf},
@@ -81,14 +81,14 @@ func percentileOf(t sqltype.Type) (sqltype.Type, bool) {
 
 func single(t sqltype.Type) (sqltype.Type, bool) { return t.Null(), true }
 
-// Synonyms are other names of the functions. It must not be changed.
+// Synonyms contains the aliases of the functions. Do not modify it.
 var Synonyms = map[string]string{"VARIANCE": "VAR_SAMP", "STDDEV": "STDDEV_SAMP", Approximate: "COUNT"}
 
-// Approximate is a COUNT of distinct values that may be wrong by a little, and here is not.
+// Approximate is the approximate distinct count, which Weir computes exactly.
 const Approximate = "APPROX_COUNT_DISTINCT"
 
-// TypeOf gives the type of an aggregate's result. Without a key there is a group
-// even if no row ever came, which has no sum.
+// TypeOf returns the result type of an aggregate. Without a key, the group can be empty, so the
+// result can be null.
 func TypeOf(fn string, arg sqltype.Type, keyed bool) (sqltype.Type, error) {
 	f, ok := Functions[fn]
 	if !ok {

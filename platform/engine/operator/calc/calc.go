@@ -1,6 +1,5 @@
-// Package calc is the native operator that computes columns by expressions and
-// keeps the rows for which a condition is true. What only passes through is passed
-// on as it stands. It must not know texts of SQL nor who reads the result.
+// Package calc is the native operator that evaluates projections and a filter. Unchanged columns
+// are passed through without copying.
 package calc
 
 import (
@@ -15,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "calc"
 
 // Column is one column of the output.
@@ -24,13 +23,13 @@ type Column struct {
 	Value *expr.Node `json:"value"`
 }
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Columns []Column   `json:"columns"`
 	Where   *expr.Node `json:"where,omitempty"` // nil: all rows stay
 }
 
-// Plan checks a configuration against the input and infers the output.
+// Plan validates a configuration against the input and infers the output.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -42,7 +41,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	return c.Plan(inputs[0], nil)
 }
 
-// Plan is that of a configuration whose expressions call what the table of functions does not have.
+// Plan validates a configuration whose expressions call UDFs, and infers the output.
 func (c *Config) Plan(in native.Input, callees Callees) (native.Plan, error) {
 	out, err := c.output()
 	if err != nil {
@@ -54,7 +53,7 @@ func (c *Config) Plan(in native.Input, callees Callees) (native.Plan, error) {
 	return native.Plan{Config: *c, Output: out, Changelog: in.Changelog}, nil
 }
 
-// Callees finds functions that expressions call and the table does not have; nil: there are none.
+// Callees resolves the UDFs that expressions call. It is nil if there are none.
 type Callees func(*expr.Node) (expr.Callee, error)
 
 func (c *Config) output() (*schema.Schema, error) {
@@ -107,7 +106,7 @@ func compile(c *Config, in, out *schema.Schema, callees Callees) (*compiled, err
 	return k, nil
 }
 
-// Operator computes over one input.
+// Operator evaluates expressions over one input.
 type Operator struct {
 	operator.Stateless
 	*compiled
@@ -117,7 +116,7 @@ type Operator struct {
 	columns []frame.Column
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the configuration to the input.
@@ -138,7 +137,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// Follows implements operator.Successor: rows are made of rows, and of nothing else.
+// Follows implements operator.Successor. The operator is stateless.
 func (o *Operator) Follows(before operator.Operator, _ json.RawMessage) error {
 	if _, ok := before.(*Operator); !ok {
 		return fmt.Errorf("the previous operator is a %T", before)
@@ -149,7 +148,7 @@ func (o *Operator) Follows(before operator.Operator, _ json.RawMessage) error {
 // Succeed implements operator.Successor.
 func (o *Operator) Succeed(operator.Operator) {}
 
-// Process passes on a view of the batch, with the computed columns beside those that stay.
+// Process emits a view of the batch with the computed columns.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	v := b.View() // has the reference now
 	p := o.program

@@ -1,6 +1,5 @@
-// Package changelognormalize is the native operator that keeps the newest row of each key of a
-// table whose rows replace each other, and tells what each row takes the place of. It
-// must not know where the rows stand.
+// Package changelognormalize is the native operator that converts an upsert stream to a changelog.
+// It stores the latest row of each key, so that it can retract it.
 package changelognormalize
 
 import (
@@ -18,10 +17,10 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "newest"
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct{}
 
 // held is the state: the row of a key.
@@ -45,7 +44,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	}}, nil
 }
 
-// Operator keeps the rows of one input.
+// Operator stores the latest row of each key.
 type Operator struct {
 	operator.Stateless
 	ctx    *operator.Context
@@ -58,7 +57,7 @@ type Operator struct {
 	toastable []int // columns
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the operator to its input.
@@ -74,8 +73,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// Process puts rows in the place of those with their keys. One that is what is there
-// already changes nothing.
+// Process replaces the stored rows of the batch's keys. An identical row produces no output.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
 	if err != nil {
@@ -154,7 +152,7 @@ func (o *Operator) emit(row []byte, time int64, kind batch.Kind) error {
 	return nil
 }
 
-// Barrier freezes the rows.
+// Barrier snapshots the rows.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
 }

@@ -1,6 +1,5 @@
-// Package eventtimebuffer keeps rows until their turn: until the watermark has passed their
-// time, or the input has ended. They are then given out in order, key by key. It must
-// not know what becomes of them.
+// Package eventtimebuffer buffers rows until the watermark passes their time or the input ends, and
+// then releases them in order, key by key.
 package eventtimebuffer
 
 import (
@@ -18,7 +17,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Options say how rows wait.
+// Options configures the order and the release of rows.
 type Options struct {
 	// Time is the column by which rows come in order, as the watermark passes them.
 	// Empty: all wait for the end of the input, and are ordered by Order.
@@ -32,7 +31,7 @@ type Options struct {
 	Refuses func(b *batch.Batch, row int) string
 }
 
-// States are the two states that a queue needs, for rows of a schema.
+// States returns the two states that a queue requires for a schema.
 func States(rows string) []jobgraph.State {
 	return []jobgraph.State{
 		{Name: "waiting", Kind: "map", Form: "hosted", Codec: "sql rows", Value: rows},
@@ -40,13 +39,13 @@ func States(rows string) []jobgraph.State {
 	}
 }
 
-// Entry is a row that is kept: its place in the order, with its number, and the row.
+// Entry is a buffered row with its sort key and sequence number.
 type Entry struct{ Key, Row []byte }
 
-// Place is where the row stands in the order, whatever its number.
+// Place returns the row's sort key without its sequence number.
 func (e *Entry) Place() []byte { return e.Key[:len(e.Key)-ordering.NumberBytes] }
 
-// Queue has the rows of one input that wait.
+// Queue buffers the rows of one input.
 type Queue struct {
 	Format *packed.Format
 
@@ -61,7 +60,7 @@ type Queue struct {
 	cursor  state.Cursor
 }
 
-// New makes the queue of an operator's only input.
+// New returns the queue of an operator's only input.
 func New(ctx *operator.Context, o Options) (*Queue, error) {
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
 		return nil, fmt.Errorf("an event-time buffer requires one keyed input, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
@@ -83,7 +82,7 @@ func New(ctx *operator.Context, o Options) (*Queue, error) {
 	return q, err
 }
 
-// Put has rows wait. It takes b over.
+// Put buffers rows. It takes ownership of b.
 func (q *Queue) Put(b *batch.Batch) error {
 	if q.clock != nil {
 		var late int
@@ -130,7 +129,7 @@ func (q *Queue) refuses(b *batch.Batch, row int) string {
 	return ""
 }
 
-// Read gives the entries of a state up to a place; nil: all.
+// Read returns the entries of a state up to a sort key, or all entries for nil.
 func Read(b state.Backend, cursor *state.Cursor, slot state.Slot, id state.ID, to []byte) []Entry {
 	var out []Entry
 	cursor.Begin(b, slot, id, nil)
@@ -143,7 +142,7 @@ func Read(b state.Backend, cursor *state.Cursor, slot state.Slot, id state.ID, t
 	return out
 }
 
-// Take gives the rows of a key whose turn has come, in order, and forgets them.
+// Take removes and returns the due rows of a key, in order.
 func (q *Queue) Take(slot state.Slot) []Entry {
 	var to []byte
 	if q.clock != nil {
@@ -156,11 +155,11 @@ func (q *Queue) Take(slot state.Slot) []Entry {
 	return out
 }
 
-// AtEnd tells whether rows wait for the end of the input.
+// AtEnd reports whether rows are buffered until the end of the input.
 func (q *Queue) AtEnd() bool { return q.clock == nil }
 
-// Watermark calls release for each key that has rows whose turn has come, then flush,
-// and passes the watermark on. There is none for rows that wait for the end.
+// Watermark calls release for each key with due rows, calls flush, and forwards the watermark. It
+// forwards nothing if rows are buffered until the end of the input.
 func (q *Queue) Watermark(input int, w element.Watermark, release func(state.Slot) error, flush func() error) error {
 	if q.clock == nil {
 		return nil
@@ -168,7 +167,7 @@ func (q *Queue) Watermark(input int, w element.Watermark, release func(state.Slo
 	return q.clock.Advance(q.ctx, input, w, release, flush)
 }
 
-// End calls release for all keys, if their rows waited for the end.
+// End calls release for all keys, if rows were buffered until the end of the input.
 func (q *Queue) End(release func(state.Slot) error, flush func() error) error {
 	if q.clock != nil {
 		return nil
@@ -185,7 +184,7 @@ func (q *Queue) End(release func(state.Slot) error, flush func() error) error {
 	return flush()
 }
 
-// Snapshot freezes the operator's state, with the watermark.
+// Snapshot captures the operator's state and its watermark.
 func (q *Queue) Snapshot() operator.Snapshot {
 	return q.clock.Snapshot(q.ctx)
 }

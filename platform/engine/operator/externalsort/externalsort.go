@@ -1,7 +1,5 @@
-// Package externalsort is the native operator that gives the rows of input that ends in an
-// order, once, when it has ended. Rows are gathered and put in order in memory, as runs
-// that the state keeps block by block: on disk, if that is where state is, there may be any
-// number of them. It must not know where rows come from.
+// Package externalsort is the native operator that sorts bounded input. It sorts runs in memory and
+// stores them in state, so with the disk backend the input can exceed memory.
 package externalsort
 
 import (
@@ -20,10 +18,10 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "sort"
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Order []ordering.By `json:"order,omitempty"`
 	// First and Last are the numbers wanted, from 1; Last 0: to the end.
@@ -43,7 +41,7 @@ const blocks state.ID = 0
 // maxRow is the longest row that is kept, with its place in the order.
 const maxRow = state.MaxValueBytes / 2
 
-// Plan checks a configuration against the input and infers the output.
+// Plan validates a configuration against the input and infers the output.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -90,7 +88,7 @@ type Operator struct {
 	slots []state.Slot
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{most: runBytes} }
 
 // Open binds the configuration to the input.
@@ -115,7 +113,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return nil
 }
 
-// Process gathers rows.
+// Process buffers rows.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
 	for i := range b.Len() {
@@ -137,10 +135,11 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	return nil
 }
 
-// Watermark ends here: all rows come with the end of the input, and would be too late for it.
+// Watermark drops the watermark, because all rows are emitted at the end of the input and would be
+// late.
 func (o *Operator) Watermark(int, element.Watermark) error { return nil }
 
-// Barrier keeps what has been gathered.
+// Barrier snapshots the buffered rows.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	err := o.keep()
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, err
@@ -149,7 +148,7 @@ func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 // maxRows is where output is cut.
 const maxRows = 4096
 
-// EndOfInput gives the rows.
+// EndOfInput emits the sorted rows.
 func (o *Operator) EndOfInput(int) error {
 	last := o.config.Last
 	number := int64(0)

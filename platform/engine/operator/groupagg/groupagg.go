@@ -1,6 +1,5 @@
-// Package groupagg is the native operator behind GROUP BY: it keeps the aggregates of
-// every group and tells what ceases to hold and what holds instead, once a batch.
-// Its input may be changes too. It must not know windows, nor texts of SQL.
+// Package groupagg is the native operator for GROUP BY. It maintains the aggregates of each group
+// and emits their changes once per batch. Its input can be a changelog.
 package groupagg
 
 import (
@@ -21,10 +20,10 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "group"
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Calls   []aggfunc.Call `json:"calls"`
 	Changes bool           `json:"changes,omitempty"` // the input takes rows back
@@ -43,7 +42,8 @@ type Config struct {
 // accumulators is the first state. Distinct values and shelves follow, where there are some.
 const accumulators state.ID = 0
 
-// Plan checks a configuration against the input and infers the output: the key, then the results.
+// Plan validates a configuration against the input and infers the output: the key, then the
+// results.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -141,10 +141,10 @@ type Operator struct {
 	refused bool            // rows of the batch, by one of those
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
-// With makes the operator with aggregates that functions of modules compute.
+// With returns an operator that supports user-defined aggregates.
 func With(f aggfunc.Folders) *Operator { return &Operator{folders: f} }
 
 // Prepare compiles their modules.
@@ -200,7 +200,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// Process takes a batch into its groups.
+// Process adds a batch to its groups.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if o.clock != nil {
 		var late int
@@ -393,8 +393,8 @@ func (o *Operator) emit() error {
 // maxRows is where the results of windows are cut.
 const maxRows = 4096
 
-// Watermark passes on, after the windows that it closes. Where the result waits for the
-// end of the input there is none: all of its rows would come too late for it.
+// Watermark fires the windows that are due and forwards the watermark. It forwards nothing if
+// results are emitted at the end of the input, because they would be late.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	if o.config.AtEnd {
 		return nil
@@ -402,16 +402,15 @@ func (o *Operator) Watermark(input int, w element.Watermark) error {
 	return o.clock.Advance(o.ctx, input, w, o.closeGroup, o.emit)
 }
 
-// Timers has nothing to fire.
+// Timers does nothing.
 func (o *Operator) Timers(int64) error { return nil }
 
-// Barrier freezes the groups.
+// Barrier snapshots the groups.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return o.clock.Snapshot(o.ctx), nil
 }
 
-// EndOfInput gives the results that waited for it, and the one over no rows, where there
-// is to be one: none came, or all were taken back.
+// EndOfInput emits the final results, including the result of a global aggregate over no rows.
 func (o *Operator) EndOfInput(int) error {
 	any := false
 	if o.config.Always {
@@ -443,7 +442,7 @@ func (o *Operator) EndOfInput(int) error {
 	return o.emit()
 }
 
-// Close ends functions of modules.
+// Close closes the UDFs.
 func (o *Operator) Close() error {
 	if o.folders == nil {
 		return nil

@@ -1,5 +1,5 @@
-// Package keytable numbers the distinct keys of a batch, so that what is done once
-// for each key is done once. It must not know what is kept of a key.
+// Package keytable numbers the distinct keys of a batch, so that operators can do per-key work
+// once.
 package keytable
 
 import (
@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// Table numbers the distinct keys of a batch in the order in which they come. It is
-// a small open-addressed table that is emptied by raising its generation.
+// Table numbers the distinct keys of a batch in order of appearance. It is an open-addressing hash
+// table that is cleared by incrementing its generation.
 type Table struct {
 	Slots   []state.Slot // by number
 	First   []int32      // by number: the place in the batch of its first row
@@ -56,7 +56,8 @@ func (t *Table) Fill(slots []state.Slot) {
 	}
 }
 
-// Rows gives the rows of the batch by the number of their key. They are good until the next call.
+// Rows returns the rows of the batch, grouped by key number. The result is valid until the next
+// call.
 func (t *Table) Rows(b *batch.Batch) [][]int32 {
 	for len(t.rows) < len(t.Slots) {
 		t.rows = append(t.rows, nil)

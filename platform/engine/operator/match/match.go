@@ -1,7 +1,5 @@
-// Package match is the native operator behind MATCH_RECOGNIZE: it finds rows that
-// follow each other as a pattern says. All matches that have begun are followed at
-// once; the one that is complete first counts, and says where the next may begin. It
-// must not know texts of SQL.
+// Package match is the native operator for MATCH_RECOGNIZE. It advances all partial matches
+// together. The first to complete is emitted, and determines where the next match can start.
 package match
 
 import (
@@ -24,7 +22,7 @@ const (
 	runs
 )
 
-// Operator looks for a pattern in one input.
+// Operator matches a pattern in one input.
 type Operator struct {
 	*compiled
 	ctx      *operator.Context
@@ -41,7 +39,7 @@ type Operator struct {
 	selected []int32
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the configuration to the input.
@@ -78,7 +76,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return nil
 }
 
-// Process has rows wait for their turn.
+// Process buffers rows until the watermark passes them.
 func (o *Operator) Process(_ int, b *batch.Batch) error { return o.queue.Put(b) }
 
 // release goes on with the pattern over the rows of a key whose turn has come.
@@ -233,7 +231,7 @@ func (errSkip) Error() string {
 	return "AFTER MATCH SKIP TO refers to the first row of the match, which would cause an infinite loop"
 }
 
-// UserFault marks the error for whoever decides about restarts.
+// UserFault marks the error as caused by the user, so that the job is not restarted.
 func (errSkip) UserFault() bool { return true }
 
 // skip says where the next match may begin; only: everywhere but at the start of this one.
@@ -364,21 +362,21 @@ func (o *Operator) flush() error {
 	return operator.Flush(o.ctx.Output, o.out)
 }
 
-// Watermark takes the rows that it has passed, and passes on.
+// Watermark processes the rows that it has passed, and forwards the watermark.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	return o.queue.Watermark(input, w, o.release, o.flush)
 }
 
-// Timers has nothing to fire.
+// Timers does nothing.
 func (o *Operator) Timers(int64) error { return nil }
 
-// Barrier freezes what waits and what has begun.
+// Barrier snapshots the buffered rows and the partial matches.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return o.queue.Snapshot(), nil
 }
 
-// EndOfInput has nothing left: the last watermark passed all rows.
+// EndOfInput does nothing, because the final watermark emitted all results.
 func (o *Operator) EndOfInput(int) error { return nil }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (o *Operator) Close() error { return nil }

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "match"
 
 // Limits of a pattern. A match that grows longer than MaxRows is given up.
@@ -21,7 +21,7 @@ const (
 	MaxRows      = 100_000
 )
 
-// Element is a part of the pattern: rows of one variable, one after the other.
+// Element is a part of the pattern: consecutive rows of one variable.
 type Element struct {
 	Variable int `json:"variable"`
 	Least    int `json:"least"`
@@ -37,7 +37,7 @@ const (
 	Aggregate = "aggregate"
 )
 
-// Reference is a value that conditions and measures read, of the rows of a variable.
+// Reference is a value of a pattern variable that conditions and measures use.
 type Reference struct {
 	Name     string `json:"name"`
 	Kind     string `json:"kind"`
@@ -62,7 +62,7 @@ type Measure struct {
 	Value *expr.Node `json:"value"` // over the references
 }
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Time string `json:"time"`
 	// Order is that of rows of one time; empty: as they came.
@@ -78,7 +78,8 @@ type Config struct {
 	Hidden   int          `json:"hidden,omitempty"`  // key columns that are no part of the output
 }
 
-// Plan checks a configuration against the input and infers the output: the key, then the measures.
+// Plan validates a configuration against the input and infers the output: the key, then the
+// measures.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {

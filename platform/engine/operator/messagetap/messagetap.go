@@ -1,5 +1,5 @@
-// Package messagetap remembers the last messages of addresses of stateful functions, for as long as somebody looks at
-// them. It must not know how messages travel, nor who looks.
+// Package messagetap records the recent messages of stateful function addresses while a user is
+// watching them.
 package messagetap
 
 import (
@@ -25,7 +25,7 @@ const (
 	MaxValueBytes = 1 << 10
 )
 
-// Kind says what happened to a message.
+// Kind describes what happened to a message.
 type Kind uint8
 
 // The kinds.
@@ -38,7 +38,7 @@ const (
 	Refused                  // the function did not take it
 )
 
-// Event is a message that the address got or sent.
+// Event is a message that the address received or sent.
 type Event struct {
 	Number   uint64 // rises; also from one attempt of the task to the next
 	Micros   int64
@@ -51,20 +51,21 @@ type Event struct {
 	Reason   string // of a refusal
 }
 
-// Question is about an address.
+// Question requests the events of an address.
 type Question struct {
 	functions.Address
 	After uint64 // only events behind this number
 }
 
-// Seen is the answer.
+// Seen is the response to a Question.
 type Seen struct {
 	Since  int64 // microseconds: from when on the address is watched
 	Events []Event
 	Full   bool // as many addresses are watched as may: this one is not
 }
 
-// Witness is that of a task, whose goroutine uses it alone. A nil one has seen nothing.
+// Witness records the messages of one task. Only the task's goroutine uses it. A nil Witness
+// records nothing.
 type Witness struct {
 	watched []*watched
 	first   []first
@@ -87,12 +88,12 @@ type watched struct {
 	next   int
 }
 
-// New makes a witness.
+// New returns a Witness.
 func New(clock func() time.Time) *Witness {
 	return &Witness{clock: clock, until: clock().Add(Lasts), opening: true}
 }
 
-// Look gives what was seen of an address, and goes on to watch it for a while.
+// Look returns the recorded events of an address, and keeps watching it for a while.
 func (w *Witness) Look(q Question) Seen {
 	now := w.clock()
 	w.forget(now)
@@ -119,7 +120,7 @@ func (w *Witness) Look(q Question) Seen {
 	return out
 }
 
-// Watches tells whether somebody looks at anything.
+// Watches reports whether any address is being watched.
 func (w *Witness) Watches() bool {
 	if w == nil || len(w.watched) == 0 {
 		return false
@@ -161,7 +162,7 @@ func (w *Witness) find(typ, id []byte) *watched {
 	return nil
 }
 
-// Received notes messages that functions get: rows of functions.Message.
+// Received records incoming messages, which are rows of functions.Message.
 func (w *Witness) Received(b *batch.Batch) {
 	if !w.sees() {
 		return
@@ -178,7 +179,7 @@ func (w *Witness) Received(b *batch.Batch) {
 	}
 }
 
-// Sent notes what functions send: rows of functions.Sent.
+// Sent records outgoing messages, which are rows of functions.Sent.
 func (w *Witness) Sent(b *batch.Batch) {
 	if !w.sees() {
 		return
@@ -202,7 +203,7 @@ func (w *Witness) Sent(b *batch.Batch) {
 	}
 }
 
-// Given notes what functions give to egresses: rows of functions.Egress.
+// Given records egress messages, which are rows of functions.Egress.
 func (w *Witness) Given(b *batch.Batch) {
 	if !w.sees() {
 		return
@@ -217,7 +218,7 @@ func (w *Witness) Given(b *batch.Batch) {
 	}
 }
 
-// Refused notes that a function did not take a message, a row of functions.Message.
+// Refused records that a function rejected a message, which is a row of functions.Message.
 func (w *Witness) Refused(b *batch.Batch, row int, reason string) {
 	if !w.sees() || !b.Schema.Equal(functions.Message) {
 		return

@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// JoinSchema is the columns of two inputs; with optional there may be no row of the second.
+// JoinSchema returns the columns of two inputs. With optional, those of the second are nullable.
 func JoinSchema(first, second *schema.Schema, optional bool) (*schema.Schema, error) {
 	fields := slices.Clone(first.Fields)
 	for _, f := range second.Fields {
@@ -20,7 +20,7 @@ func JoinSchema(first, second *schema.Schema, optional bool) (*schema.Schema, er
 	return out, nil
 }
 
-// Numbered is the columns of an input with one for a row's number; without a name there is none.
+// Numbered returns the input columns and a row number column, unless its name is empty.
 func Numbered(in *schema.Schema, name string) (*schema.Schema, error) {
 	if name == "" {
 		return in, nil

@@ -15,7 +15,7 @@ func OfFloat(f float64) int64 {
 	return b ^ int64(uint64(b>>63)>>1)
 }
 
-// FloatOf is the float that OfFloat made a number of.
+// FloatOf is the inverse of OfFloat.
 func FloatOf(v int64) float64 {
 	if v == math.MaxInt64 {
 		return math.NaN()

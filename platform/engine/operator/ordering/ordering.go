@@ -1,5 +1,4 @@
-// Package ordering gives rows an order as bytes: byte strings compare as the rows do
-// by their columns. It must not know who keeps them.
+// Package ordering encodes sort keys, whose byte order equals the order of their rows.
 package ordering
 
 import (
@@ -12,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/native"
 )
 
-// By is a column by which rows are put in order.
+// By is a sort column.
 type By struct {
 	Column     string `json:"column"`
 	Descending bool   `json:"descending,omitempty"`
@@ -26,7 +25,7 @@ type Order struct {
 	columns []int
 }
 
-// New finds the columns.
+// New resolves the sort columns.
 func New(by []By, in *schema.Schema) (*Order, error) {
 	o := &Order{by: by}
 	for _, b := range by {
@@ -39,10 +38,10 @@ func New(by []By, in *schema.Schema) (*Order, error) {
 	return o, nil
 }
 
-// NumberBytes is the size of what Numbered adds.
+// NumberBytes is the number of bytes that Numbered appends.
 const NumberBytes = 8
 
-// Append appends the place of a row in the order.
+// Append appends the sort key of a row.
 func (o *Order) Append(dst []byte, columns []frame.Column, row int) []byte {
 	for i, c := range o.columns {
 		by, null := &o.by[i], columns[c].Null(row)
@@ -64,8 +63,7 @@ func (o *Order) Append(dst []byte, columns []frame.Column, row int) []byte {
 	return dst
 }
 
-// Numbered appends the number of a row, by which those of one place stand apart; with
-// lastFirst the highest stands first.
+// Numbered appends a sequence number that breaks ties. With lastFirst, higher numbers sort first.
 func Numbered(dst []byte, number int64, lastFirst bool) []byte {
 	if lastFirst {
 		number = math.MaxInt64 - number
@@ -73,8 +71,8 @@ func Numbered(dst []byte, number int64, lastFirst bool) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(number))
 }
 
-// OfTime is the place of a time, where rows are ordered by one alone.
+// OfTime returns the sort key of a time, for rows that are ordered only by time.
 func OfTime(micros int64) []byte { return key.AppendInt(nil, micros) }
 
-// TimeOf is the time of such a place.
+// TimeOf is the inverse of OfTime.
 func TimeOf(place []byte) int64 { return int64(binary.BigEndian.Uint64(place[1:]) ^ 1<<63) }

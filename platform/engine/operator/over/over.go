@@ -1,6 +1,5 @@
-// Package over is the native operator behind OVER: each row gets what a function gives
-// over rows before it. Rows wait until the watermark has passed their time, or the
-// input has ended, and are then taken in order. It must not know texts of SQL.
+// Package over is the native operator for OVER windows. It buffers rows until the watermark passes
+// their time or the input ends, and then processes them in order.
 package over
 
 import (
@@ -25,7 +24,7 @@ const (
 	shelves
 )
 
-// Operator computes over one input.
+// Operator evaluates window functions over one input.
 type Operator struct {
 	ctx    *operator.Context
 	config Config
@@ -40,7 +39,7 @@ type Operator struct {
 	made *batch.Builder // of the output's schema, for live results
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the configuration to the input.
@@ -81,7 +80,7 @@ func (o *Operator) open() error {
 	return nil
 }
 
-// Process has rows wait for their turn.
+// Process buffers rows until they are due.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if o.live != nil {
 		return o.change(b)
@@ -139,7 +138,7 @@ func (o *Operator) flush() error {
 	return operator.Flush(o.ctx.Output, o.out)
 }
 
-// Watermark takes the rows that it has passed, and passes on.
+// Watermark processes the rows that it has passed, and forwards the watermark.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	if o.live != nil {
 		return o.ctx.Output.Watermark(w)
@@ -147,10 +146,10 @@ func (o *Operator) Watermark(input int, w element.Watermark) error {
 	return o.queue.Watermark(input, w, o.release, o.flush)
 }
 
-// Timers has nothing to fire.
+// Timers does nothing.
 func (o *Operator) Timers(int64) error { return nil }
 
-// Barrier freezes what waits and what is in frames.
+// Barrier snapshots the buffered rows and the frames.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	if o.live != nil {
 		return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
@@ -158,7 +157,7 @@ func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return o.queue.Snapshot(), nil
 }
 
-// EndOfInput takes the rows that waited for it.
+// EndOfInput processes the rows that were buffered until the end.
 func (o *Operator) EndOfInput(int) error {
 	if o.live != nil {
 		return nil
@@ -166,5 +165,5 @@ func (o *Operator) EndOfInput(int) error {
 	return o.queue.End(o.release, o.flush)
 }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (o *Operator) Close() error { return nil }

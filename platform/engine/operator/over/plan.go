@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "over"
 
 // Functions of a row's place. Those that look ahead are there only at the end.
@@ -28,7 +28,7 @@ const (
 	CumeDist    = "CUME_DIST"
 )
 
-// Call is a function of a row's place.
+// Call is a window function that depends on a row's position.
 type Call struct {
 	Fn      string       `json:"fn"`
 	Column  string       `json:"column,omitempty"`  // of LAG and LEAD
@@ -38,7 +38,7 @@ type Call struct {
 	As      string       `json:"as"`
 }
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	// Time is the column by which rows come in order, as the watermark passes them.
 	// Empty: all rows wait for the end of the input, and are ordered by Order.
@@ -63,8 +63,8 @@ type Config struct {
 	TTLMs int64 `json:"ttl_ms,omitempty"` // of live results
 }
 
-// Plan checks a configuration against the input and infers the output: its columns,
-// then the results.
+// Plan validates a configuration against the input and infers the output: its columns, then the
+// results.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {

@@ -1,7 +1,5 @@
-// Package rank is the native operator that numbers the rows of each group by an order
-// and gives those with certain numbers: the top ten, the last of each key, the page of
-// a sorted result. What changes in between is told; or, in a window and at the end of
-// bounded input, the result comes once. It must not know where rows come from.
+// Package rank is the native operator for top-N, deduplication and LIMIT with OFFSET. It emits a
+// changelog, or a final result at the end of a window or of bounded input.
 package rank
 
 import (
@@ -24,10 +22,10 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "rank"
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Order []ordering.By `json:"order,omitempty"`
 	// First and Last are the numbers wanted, from 1; Last 0: to the end.
@@ -51,7 +49,7 @@ const (
 	next          // the number of the next row, 8 bytes
 )
 
-// Plan checks a configuration against the input and infers the output.
+// Plan validates a configuration against the input and infers the output.
 func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -125,7 +123,7 @@ type Operator struct {
 	few      few
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the configuration to the input.
@@ -156,7 +154,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// Process takes rows into their groups and tells what changes among those wanted.
+// Process adds rows to their groups and emits the changes within the selected ranks.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	if o.clock != nil {
 		var late int
@@ -381,8 +379,8 @@ func (o *Operator) finish(slot state.Slot) error {
 	return nil
 }
 
-// Watermark passes on, after the windows that it closes. Where the result waits for the
-// end of the input there is none: all of its rows would come too late for it.
+// Watermark fires the windows that are due and forwards the watermark. It forwards nothing if
+// results are emitted at the end of the input, because they would be late.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	if o.config.AtEnd {
 		return nil
@@ -390,15 +388,15 @@ func (o *Operator) Watermark(input int, w element.Watermark) error {
 	return o.clock.Advance(o.ctx, input, w, o.finish, o.flush)
 }
 
-// Timers has nothing to fire.
+// Timers does nothing.
 func (o *Operator) Timers(int64) error { return nil }
 
-// Barrier freezes the groups.
+// Barrier snapshots the groups.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return o.clock.Snapshot(o.ctx), nil
 }
 
-// EndOfInput gives the result that waited for it.
+// EndOfInput emits the final result.
 func (o *Operator) EndOfInput(int) error {
 	if !o.config.AtEnd {
 		return nil
@@ -415,5 +413,5 @@ func (o *Operator) EndOfInput(int) error {
 	return o.flush()
 }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (o *Operator) Close() error { return nil }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// Prepare compiles the modules that stand for endpoints.
+// Prepare compiles the modules that are used as endpoints.
 func (o *Operator) Prepare(ctx context.Context, config json.RawMessage) error {
 	var c Config
 	if err := json.Unmarshal(config, &c); err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// MaxStateBytes is what all states of an address may take together: as much as
-// StateFun's client sends or takes at once.
+// MaxStateBytes is the maximum total state size of an address. It equals the payload limit of
+// StateFun's client.
 const MaxStateBytes = 32 << 20
 
 // partBytes is the most of a value that stands in one entry.

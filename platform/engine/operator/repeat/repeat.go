@@ -1,6 +1,5 @@
-// Package repeat is the native operator that gives each row as often as one of its
-// columns says: INTERSECT ALL and EXCEPT ALL count rows, and give them back by it. It
-// must not know who counted.
+// Package repeat is the native operator that emits each row as many times as one of its columns
+// specifies. INTERSECT ALL and EXCEPT ALL use it.
 package repeat
 
 import (
@@ -13,15 +12,15 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "repeat"
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Times string `json:"times"` // the column; less than one: not at all
 }
 
-// Plan checks a configuration against the input.
+// Plan validates a configuration against the input.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -43,10 +42,10 @@ type Operator struct {
 	at  int
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
-// Open finds the column.
+// Open resolves the count column.
 func (o *Operator) Open(ctx *operator.Context) error {
 	o.ctx, o.Output = ctx, ctx.Output
 	var c Config
@@ -60,7 +59,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 // maxRows is where output is cut.
 const maxRows = 4096
 
-// Process gives a selection in which rows stand as often as they are wanted.
+// Process emits a selection that repeats each row.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
 	var sel []int32

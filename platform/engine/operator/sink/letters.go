@@ -20,7 +20,7 @@ import (
 // No operator has such an id.
 const lettersSuffix = "." + deadletter.SinkID
 
-// LettersOf gives the configuration of the sink of a job's dead letters; nil: it has none.
+// LettersOf returns the configuration of a job's dead-letter sink, or nil.
 func LettersOf(g *jobgraph.Graph) json.RawMessage {
 	for i := range g.Stages {
 		for _, op := range g.Stages[i].Operators {

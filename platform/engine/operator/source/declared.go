@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// Declared is event time as a table of SQL declares it. Both are over the columns
-// that are read, in microseconds.
+// Declared is the event time and watermark of a SQL table, as expressions over the source columns,
+// in microseconds.
 type Declared struct {
 	Time      *expr.Node `json:"time"`
 	Watermark *expr.Node `json:"watermark"` // what is complete once the row has come

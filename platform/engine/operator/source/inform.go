@@ -89,7 +89,7 @@ func (i *informer) close() {
 	}
 }
 
-// Inform says that a checkpoint is in the catalog.
+// Inform reports that a checkpoint is committed.
 func (o *Operator) Inform(checkpoint uint64) {
 	i := o.inform
 	if i == nil {

@@ -7,13 +7,12 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// RecordError says which record failed the job. Reading it again does not help:
-// a restart would only repeat it.
+// RecordError identifies the record that failed the job. A restart would fail again.
 type RecordError struct{ text string }
 
 func (e *RecordError) Error() string { return e.text }
 
-// UserFault marks the error for whoever decides about restarts.
+// UserFault marks the error as caused by the user, so that the job is not restarted.
 func (e *RecordError) UserFault() bool { return true }
 
 // reject sends records that cannot be decoded where the configuration says.

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
-// Standing reads where a checkpoint left the splits of a source that have not ended.
+// Standing returns the positions of a source's unfinished splits in a checkpoint.
 func Standing(items []snapshot.Item) (map[string]connector.Position, error) {
 	at := map[string]connector.Position{}
 	for _, item := range items {
@@ -26,8 +26,8 @@ func Standing(items []snapshot.Item) (map[string]connector.Position, error) {
 	return at, nil
 }
 
-// OnlyWaits tells whether a source of an empty topic does nothing until the first record comes,
-// and reads the same whether it is opened before that or after.
+// OnlyWaits reports whether a source of an empty topic does nothing until the first record arrives,
+// and reads the same records regardless of when it is opened.
 func OnlyWaits(config json.RawMessage) bool {
 	var c Config
 	var topic struct {

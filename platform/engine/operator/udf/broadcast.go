@@ -26,17 +26,17 @@ import (
 // of all copies, and copies have none: a keeper that was restored sends all that it has
 // first, however many tasks there are now. ADR 32 has the reasons.
 
-// MaxBroadcastBytes bounds the broadcast states of a function: each of its tasks has
-// them in memory, and they are sent again with every restart.
+// MaxBroadcastBytes is the maximum total size of a function's broadcast states. Every task holds
+// them in memory and receives them again at each restart.
 const MaxBroadcastBytes = 64 << 20
 
-// HeadStart is for how long, at most, the rows of a function wait for the broadcast
-// inputs when those are read for the first time.
+// HeadStart is the maximum time for which a function's rows wait for the first read of its
+// broadcast inputs.
 const HeadStart = time.Second
 
-// ChangeSchema is that of what a keeper tells copies: an entry of a state that has a
-// value now, or none; without a key all entries of the state are gone. The state holds
-// says that the changes up to here belong together.
+// ChangeSchema is the schema of the broadcast state changes that are sent to the replicas. A change
+// sets or deletes an entry, or clears the state if it has no key. The state holds marks the end of
+// an atomic group of changes.
 var ChangeSchema = schema.MustParse("state:int16,key:binary?,value:binary?")
 
 const (
@@ -219,13 +219,12 @@ func (c *copies) settle() {
 	c.slots = ownKey(c.stored, c.slots[:0])
 }
 
-// Shut tells that rows of an input have to wait, because not all of the changes are
-// here that those before them belong to.
+// Shut reports whether an input must wait, because a group of broadcast changes is incomplete.
 func (o *Operator) Shut(input int) bool {
 	return o.copies != nil && !o.copies.whole && input < len(o.inputs)
 }
 
-// States are those of a function that an operator with the configuration keeps.
+// States returns the function's states that an operator with this configuration stores.
 func (c *Config) States(f *manifest.Function) []manifest.State {
 	if c.Broadcast {
 		return f.BroadcastState

@@ -12,17 +12,17 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// CalcKind is the name in job graphs of a calc whose expressions call functions of modules.
+// CalcKind is the kind, in job graphs, of a calc whose expressions call UDFs.
 const CalcKind = "udf.calc"
 
-// CalcConfig is its part of a job graph.
+// CalcConfig is the configuration of a calc with UDFs.
 type CalcConfig struct {
 	calc.Config
 	Functions map[string]Config `json:"functions"` // by the names that expressions have for them
 }
 
-// Calc computes columns by expressions that call functions of modules. An expression asks
-// for the values that it comes to, so one behind AND or in a CASE costs nothing for other rows.
+// Calc evaluates expressions that call UDFs. Evaluation is lazy, so a call after AND or in a CASE
+// runs only for the rows that reach it.
 type Calc struct {
 	calc.Operator
 	deps   Deps
@@ -32,7 +32,7 @@ type Calc struct {
 	before spent // by operators whose place it has taken
 }
 
-// NewCalc makes the operator.
+// NewCalc returns a calc with UDFs.
 func NewCalc(d Deps) *Calc { return &Calc{deps: d, values: map[string]*value{}} }
 
 // Open starts an instance for each function.
@@ -61,7 +61,7 @@ func (o *Calc) callee(n *expr.Node) (expr.Callee, error) {
 	return v, nil
 }
 
-// Process computes a batch.
+// Process evaluates a batch.
 func (o *Calc) Process(in int, b *batch.Batch) error {
 	err := o.Operator.Process(in, b)
 	meterAll(o.ctx.Meter, o.before, func(yield func(*value)) {
@@ -110,7 +110,7 @@ func (o *Calc) Prepare(ctx context.Context, config json.RawMessage) error {
 	return nil
 }
 
-// Close ends the instances.
+// Close closes the instances.
 func (o *Calc) Close() error {
 	var errs []error
 	for _, v := range o.values {

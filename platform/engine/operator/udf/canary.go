@@ -19,24 +19,24 @@ import (
 // had. Both run in one operator, on one state: a key has one code, whichever task it is in, so
 // its rows, its timers and its state stay in their order. ADR 60 has the reasons.
 
-// AllKeys is a share of all.
+// AllKeys is the share that covers all keys.
 const AllKeys = 10_000
 
-// Canary is what is said of it in a job graph, beside the new code.
+// Canary is the canary configuration in a job graph.
 type Canary struct {
 	Share  int    `json:"share"`  // keys of AllKeys that have the new code
 	Others Config `json:"others"` // the code of the others
 }
 
-// Takes tells by the hash of a key whether it is among the share. Key groups go by the hash's
-// highest bits and this by its lowest, so each task has its share. Who is among a share is among
-// every larger one. It must never change: keys would change their code.
+// Takes reports whether a key's hash is within the canary's share. It uses the lowest bits of the
+// hash and key groups use the highest, so every task has its share. A larger share includes every
+// smaller one. Never change this function: keys would switch code.
 func (c *Canary) Takes(hash uint64) bool {
 	return uint64(uint32(hash))*AllKeys>>32 < uint64(c.Share)
 }
 
-// FitsCanary tells why two functions cannot share keys and their state; nil: they can. Shapes of
-// state are compared where graphs are.
+// FitsCanary returns an error if two functions cannot share keys and state. State schemas are
+// compared with the job graphs instead.
 func FitsCanary(now, was *manifest.Function) error {
 	switch {
 	case !now.Keyed() || !was.Keyed():
@@ -322,5 +322,5 @@ func (o *Operator) blame(format string, args ...any) error {
 
 func (o *Operator) isCanary() bool { return o.of != nil && o.of.parts[ofCanary] == o }
 
-// CanaryFault tells whoever decides what follows that the code before does not have it.
+// CanaryFault marks the error as specific to the canary's code.
 func (e *UserError) CanaryFault() bool { return e.Canary }

@@ -14,7 +14,7 @@ import (
 // A function that keeps a state for groups is called like one that gives values: a row of a
 // call is a group, with its state and whole columns of what comes and goes.
 
-// Aggregates tells why a function does not keep a state for groups; nil: it does.
+// Aggregates returns an error if a function is not an aggregate function.
 func Aggregates(f *manifest.Function) error {
 	if f.Aggregate == nil {
 		return errors.New("it is not an aggregate function")
@@ -22,14 +22,14 @@ func Aggregates(f *manifest.Function) error {
 	return nil
 }
 
-// Folders opens such functions for one operator.
+// Folders opens the user-defined aggregates of one operator.
 type Folders struct {
 	deps  Deps
 	outer *operator.Context
 	open  []*folder
 }
 
-// NewFolders makes it.
+// NewFolders returns a Folders.
 func NewFolders(d Deps) *Folders { return &Folders{deps: d} }
 
 // Open implements accumulate.Folders.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// Prepare compiles the module, which takes seconds on a machine that has not had it.
+// Prepare compiles the module, which takes seconds if it is not cached.
 func (o *Operator) Prepare(ctx context.Context, config json.RawMessage) error {
 	var c Config
 	if err := json.Unmarshal(config, &c); err != nil {

@@ -40,8 +40,8 @@ func sameState(a, b manifest.State) bool {
 	return a.Name == b.Name && a.Kind == b.Kind && a.Form == b.Form && a.Codec == b.Codec && a.Key == b.Key && a.Value == b.Value && slices.Equal(a.Placed, b.Placed)
 }
 
-// Succeed implements operator.Successor: watermarks stand where they stood, what was broadcast is
-// known, and counters count on.
+// Succeed implements operator.Successor. It carries over the watermarks, the broadcast state and
+// the counters.
 func (o *Operator) Succeed(before operator.Operator) {
 	old := before.(*Operator)
 	o.follows = nil
@@ -68,7 +68,7 @@ func (o *Operator) continues(old *Operator) {
 	o.processor.spent = old.worked()
 }
 
-// Follows implements operator.Successor: an operator that computes rows of rows has nothing else.
+// Follows implements operator.Successor. The operator is stateless.
 func (o *Calc) Follows(before operator.Operator, _ json.RawMessage) error {
 	if _, ok := before.(*Calc); !ok {
 		return fmt.Errorf("the previous operator is a %T", before)

@@ -13,8 +13,8 @@ import (
 // A timer is stored under a number. The first version of a function has given it; a later
 // one that names its timers in another order finds them by their names.
 
-// StoredTimers are a function's timers by the number under which they are stored, the zero
-// value for one that it has no more.
+// StoredTimers contains a function's timers by their stored number. A removed timer has the zero
+// value.
 func (c *Config) StoredTimers(f *manifest.Function) []manifest.Timer {
 	if c.Timers == nil {
 		return f.Timers
@@ -28,8 +28,9 @@ func (c *Config) StoredTimers(f *manifest.Function) []manifest.Timer {
 	return out
 }
 
-// AdoptTimers tells under which numbers the timers of a new function are stored where some are
-// set already: as Config.Timers says it. Lost are those that it does not have, or by another clock.
+// AdoptTimers maps the timers of a new function to their stored numbers, in the form of
+// Config.Timers. Timers that the function no longer has, or that changed their time domain, are
+// lost.
 func AdoptTimers(stored, now []manifest.Timer) (names []string, lost []manifest.Timer) {
 	names = make([]string, len(stored), len(stored)+len(now))
 	for i, t := range stored {

@@ -1,5 +1,4 @@
-// Package union is the native operator that has the rows of all its inputs. It must
-// not know what they are.
+// Package union is the native operator that merges the rows of all its inputs.
 package union
 
 import (
@@ -12,10 +11,10 @@ import (
 	"github.com/weirstream/weir/platform/record/element"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "union"
 
-// Plan checks that the inputs are alike.
+// Plan checks that the inputs have the same columns.
 func Plan(_ json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	if len(inputs) < 2 || len(key) > 0 {
 		return native.Plan{}, native.Refuse("", "a union requires several inputs and no key")
@@ -30,13 +29,13 @@ func Plan(_ json.RawMessage, inputs []native.Input, key []string) (native.Plan, 
 	return p, nil
 }
 
-// Operator passes its inputs on.
+// Operator forwards its inputs.
 type Operator struct {
 	operator.Stateless
 	merger *element.Merger
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open counts the inputs.
@@ -48,10 +47,10 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return nil
 }
 
-// Process passes on.
+// Process forwards the batch.
 func (o *Operator) Process(_ int, b *batch.Batch) error { return o.Output.Emit(0, b) }
 
-// Watermark passes on the least of all inputs.
+// Watermark forwards the minimum of all inputs.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	if merged, changed := o.merger.Update(input, w); changed {
 		return o.Output.Watermark(merged)

@@ -1,5 +1,4 @@
-// Package unnest is the native operator that gives a row for each element of a list or
-// map in one of its columns. It must not know where lists come from.
+// Package unnest is the native operator that emits one row per element of a list or map column.
 package unnest
 
 import (
@@ -15,10 +14,10 @@ import (
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "unnest"
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Column string `json:"column"`
 	// As are the names of the new columns: the element, or its members; of a map key and value.
@@ -33,7 +32,7 @@ type Config struct {
 	Where *expr.Node `json:"where,omitempty"`
 }
 
-// Plan checks a configuration against the input and infers the output.
+// Plan validates a configuration against the input and infers the output.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -83,7 +82,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, int, error) {
 	return out, at, nil
 }
 
-// Operator takes lists apart.
+// Operator expands lists and maps.
 type Operator struct {
 	operator.Stateless
 	ctx    *operator.Context
@@ -96,7 +95,7 @@ type Operator struct {
 	of      []int // by row of out, where there is a condition: the row that it came from
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the configuration to the input.
@@ -121,7 +120,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 // maxRows is where output is cut.
 const maxRows = 4096
 
-// Process gives a row for each element.
+// Process emits one row per element.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
 	if o.chosen != nil {

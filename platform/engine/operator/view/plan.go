@@ -1,6 +1,5 @@
-// Package view is the native operator at the end of a materialised view: it keeps the
-// rows of a query's result as keyed state, where whoever asks finds them in checkpoints.
-// It gives nothing out. It must not know where checkpoints are, nor who reads them.
+// Package view is the native operator that stores the rows of a materialized view as keyed state.
+// It has no output, because queries read the rows from checkpoints.
 package view
 
 import (
@@ -12,16 +11,16 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "view"
 
-// Column is a column of the view as SQL has it.
+// Column is a column of the view with its SQL type.
 type Column struct {
 	Name string       `json:"name"`
 	Type sqltype.Type `json:"type"`
 }
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Name    string   `json:"name"`
 	Columns []Column `json:"columns"`
@@ -35,7 +34,7 @@ type Config struct {
 // rows is the only state.
 const rows = "rows"
 
-// Plan checks the input. Without a key the rows are kept by all columns that can be one.
+// Plan validates the input. Without a key, rows are stored by all columns whose types can be keys.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {

@@ -17,7 +17,7 @@ const (
 	portionBytes = 1 << 20
 )
 
-// Reader makes rows of the state that the operator has left in a checkpoint.
+// Reader converts the view's state in a checkpoint to rows.
 type Reader struct {
 	give    func(*batch.Batch) error
 	bytes   int // of what waits
@@ -30,9 +30,9 @@ type Reader struct {
 	columns []frame.Column
 }
 
-// NewReader reads what an operator with that configuration, input and key has kept. It
-// gives the wanted columns, in their order. Rows whose TTL has elapsed at clock are
-// omitted. Give takes the batches over; its error ends Add.
+// NewReader returns a reader for the state of an operator with the given configuration, input and
+// key. It returns the wanted columns in order, and omits rows whose TTL has elapsed at clock. Give
+// takes ownership of each batch, and its error is returned by Add.
 func NewReader(c *Config, in *schema.Schema, by []string, wanted *schema.Schema, clock int64, give func(*batch.Batch) error) (*Reader, error) {
 	l, err := newLayout(in, by)
 	if err != nil {
@@ -51,12 +51,12 @@ func NewReader(c *Config, in *schema.Schema, by []string, wanted *schema.Schema,
 	return r, nil
 }
 
-// DamageError is an entry that is no row.
+// DamageError reports a state entry that is not a valid row.
 type DamageError struct{ error }
 
 func (e DamageError) Unwrap() error { return e.error }
 
-// Add reads an entry of the state. After a DamageError others can be read.
+// Add reads a state entry. Reading can continue after a DamageError.
 func (r *Reader) Add(e *state.Entry) error {
 	if e.State != rows || e.Expires != 0 && e.Expires <= r.clock {
 		return nil
@@ -98,7 +98,7 @@ func (r *Reader) row(by, rest []byte) error {
 	return r.Flush()
 }
 
-// Flush gives the rows that wait.
+// Flush emits the buffered rows.
 func (r *Reader) Flush() error {
 	if r.bytes = 0; r.keys.Len() == 0 {
 		return nil

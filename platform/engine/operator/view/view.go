@@ -16,7 +16,7 @@ import (
 // held is the state's number.
 const held state.ID = 0
 
-// Operator keeps the rows of one input.
+// Operator stores the rows of one input.
 type Operator struct {
 	ctx    *operator.Context
 	config Config
@@ -32,7 +32,7 @@ type Operator struct {
 	bag    []byte
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the operator to its input.
@@ -53,7 +53,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// Process takes rows in, and out again.
+// Process inserts and retracts rows.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
 	if err != nil {
@@ -132,19 +132,19 @@ func (o *Operator) put(slot state.Slot, value []byte, b *batch.Batch, row int) e
 	return nil
 }
 
-// Watermark has nobody to pass it to.
+// Watermark does nothing, because the operator has no output.
 func (o *Operator) Watermark(int, element.Watermark) error { return nil }
 
-// Timers has nothing to fire.
+// Timers does nothing.
 func (o *Operator) Timers(int64) error { return nil }
 
-// Barrier freezes the rows: they are what others see, once the checkpoint is committed.
+// Barrier snapshots the rows, which become visible when the checkpoint is committed.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
 }
 
-// EndOfInput leaves the rows as they are.
+// EndOfInput does nothing.
 func (o *Operator) EndOfInput(int) error { return nil }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (o *Operator) Close() error { return nil }

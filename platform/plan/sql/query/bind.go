@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Options say how queries are meant.
+// Options configures how queries are bound.
 type Options struct {
 	Zone string // of the session, such as Europe/Oslo; empty: UTC
 	// Once: results come once, when all input has ended. Else they come at once and are
@@ -52,7 +52,7 @@ type commonTable struct {
 	visible int // how many of those before it it may use
 }
 
-// Query gives a query its meaning.
+// Query binds a query.
 func (b *Binder) Query(q *syntax.Query) (r *Relation, err *syntax.Error) {
 	defer func() {
 		switch e := recover().(type) {

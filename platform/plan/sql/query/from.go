@@ -72,7 +72,7 @@ func (b *Binder) renamed(at syntax.Node, r *Relation, as *syntax.Name, columns [
 	return r, scopeOf(r, name, outer)
 }
 
-// DistinctNames gives the second of two columns with one name a number.
+// DistinctNames appends a number to each duplicate column name.
 func DistinctNames(columns []Column) []Column {
 	taken := map[string]bool{}
 	for _, c := range columns {
@@ -138,8 +138,8 @@ func (b *Binder) named(t *syntax.TableName) *Relation {
 	return b.scan(table)
 }
 
-// MaxReads bounds how often a statement reads views and tables of WITH. Each time all that
-// they are made of is read again, so views over views would grow beyond all bounds.
+// MaxReads limits how often a statement references views and WITH tables. Each reference is
+// expanded, so nested views would otherwise grow exponentially.
 const MaxReads = 1000
 
 func (b *Binder) commonTable(c *commonTable) *Relation {
@@ -191,7 +191,7 @@ func (b *Binder) scan(t *Table) *Relation {
 	return b.calc(r, nil, columns, values)
 }
 
-// Rename gives an expression over other names of its columns.
+// Rename returns an expression with its columns renamed.
 func Rename(n *expr.Node, names map[string]string) *expr.Node {
 	copied := *n
 	if n.Op == expr.OpColumn {

@@ -1,6 +1,6 @@
-// Package query gives queries their meaning: names become columns, clauses become
-// relations, each with its types, with whether rows may be taken back, and with the
-// window that they belong to. It must not know connectors, operators or job graphs.
+// Package query binds SQL queries to a logical plan. It resolves names to columns and clauses to
+// relations, each with its types, changelog mode and window. It is independent of connectors,
+// operators and job graphs.
 package query
 
 import (
@@ -11,9 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Column is a column of a relation. ID is its name among all columns of a statement,
-// by which expressions know it; Name is what people call it, empty for one that they
-// do not see.
+// Column is a column of a relation. ID is unique within a statement, and expressions refer to it.
+// Name is the visible name, which is empty for a hidden column.
 type Column struct {
 	ID   string
 	Name string
@@ -24,7 +23,7 @@ type Column struct {
 
 func (c *Column) node() *expr.Node { return expr.Column(c.ID, c.Type) }
 
-// Relation is the rows that a part of a query makes.
+// Relation is a node of the logical plan.
 type Relation struct {
 	Columns []Column
 	Changes bool    // rows may be taken back
@@ -38,7 +37,7 @@ type Relation struct {
 // Window names the columns that hold a window.
 type Window struct{ Start, End, Time string }
 
-// Op is what makes the rows of a relation.
+// Op is the operation that produces a relation.
 type Op interface{ Inputs() []*Relation }
 
 // The operations.
@@ -157,8 +156,8 @@ type (
 	}
 )
 
-// Frame is the rows around one that a function is over. What reaches beyond the row is
-// there only at the end of the input.
+// Frame is the frame of a window function. Following rows are available only at the end of the
+// input.
 type Frame struct {
 	Preceding int64 // -1: to the first
 	Skips     int64 // it begins so far behind the row
@@ -166,21 +165,21 @@ type Frame struct {
 	ToLast    bool
 }
 
-// Place is a function of a row's place among others.
+// Place is a window function that depends on a row's position.
 type Place struct {
 	Fn, Column, Default string
 	Offset              int64
 	ID                  string
 }
 
-// Sort is a column by which rows are ordered.
+// Sort is a sort column.
 type Sort struct {
 	Column     string
 	Descending bool
 	NullsApart bool
 }
 
-// Call is an aggregate over a column; empty: over rows.
+// Call is an aggregate over a column, or over rows if the column is empty.
 type Call struct {
 	Fn, Column, Filter string
 	Distinct           bool
@@ -240,7 +239,7 @@ func (o *Apply) Inputs() []*Relation { return o.In }
 // Inputs implements Op.
 func (o *Unnest) Inputs() []*Relation { return []*Relation{o.In} }
 
-// Find gives a column by its ID.
+// Find returns the column with an ID.
 func (r *Relation) Find(id string) *Column {
 	for i := range r.Columns {
 		if r.Columns[i].ID == id {
@@ -250,7 +249,7 @@ func (r *Relation) Find(id string) *Column {
 	return nil
 }
 
-// Visible are the columns that people see.
+// Visible returns the columns that are not hidden.
 func (r *Relation) Visible() []Column {
 	var out []Column
 	for _, c := range r.Columns {
@@ -261,7 +260,7 @@ func (r *Relation) Visible() []Column {
 	return out
 }
 
-// Table is what a name of a query stands for.
+// Table is a table that a query references by name.
 type Table struct {
 	Name    string
 	Columns []Field
@@ -276,14 +275,14 @@ type Table struct {
 	Source any
 }
 
-// Field is a column of a table: read, or computed from others.
+// Field is a physical or computed column of a table.
 type Field struct {
 	Name  string
 	Type  sqltype.Type
 	Value *expr.Node // over the columns that are read, by their names; nil: it is read
 }
 
-// Function is one of a module that takes tables and gives one, or that gives a value.
+// Function is a user-defined table or scalar function.
 type Function struct {
 	Value                  *scalar.Function // nil: it takes tables
 	Name, Module, Function string
@@ -292,7 +291,7 @@ type Function struct {
 	Time                   string // the column that watermarks follow; empty: none
 }
 
-// Catalog finds tables.
+// Catalog resolves table names.
 type Catalog interface {
 	// Table gives a table by its name, or nil; an error is the reason why it cannot be read.
 	Table(name string) (*Table, error)

@@ -5,7 +5,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// Stateful is a Catalog that has what operators of pipelines keep as tables.
+// Stateful is a Catalog that exposes operator state as tables.
 type Stateful interface {
 	// State gives it as of the last checkpoint, or of the one or the savepoint that is named.
 	State(pipeline, operator, at string) (*Table, error)

@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Within says that the rows of a pair lie close in time: the right one's time less the
-// left one's is From to To microseconds.
+// Within is the interval of a join: the right time minus the left time is between From and To
+// microseconds.
 type Within struct {
 	Times    [2]string
 	From, To int64

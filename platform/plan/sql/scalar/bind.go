@@ -1,5 +1,5 @@
-// Package scalar gives the expressions of SQL's syntax their meaning: names become
-// columns, literals values, and every part has a type. It must not know queries.
+// Package scalar binds SQL expressions. It resolves names to columns, parses literals and infers
+// types.
 package scalar
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Scope finds columns by their names.
+// Scope resolves column names.
 type Scope interface {
 	Column(parts []syntax.Name) (*expr.Node, *syntax.Error)
 }
@@ -29,7 +29,7 @@ type Binder struct {
 	Functions func(name string) *Function
 }
 
-// Function is one of a module that gives a value.
+// Function is a user-defined scalar function.
 type Function struct {
 	Title  string // as its author wrote it
 	Name   string // in expressions: module#function
@@ -40,7 +40,7 @@ type Function struct {
 	Aggregate bool
 }
 
-// Bind gives an expression its meaning.
+// Bind resolves and type-checks an expression.
 func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	if b.Before != nil {
 		if n, err := b.Before(e); n != nil || err != nil {
@@ -81,7 +81,7 @@ func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	return nil, refuse(e, "", "this expression is not allowed here")
 }
 
-// Condition binds an expression that is TRUE or not.
+// Condition binds a boolean expression.
 func (b *Binder) Condition(e syntax.Expr, what string) (*expr.Node, *syntax.Error) {
 	n, err := b.Bind(e)
 	if err == nil && n.Type.Kind != sqltype.Boolean && n.Type.Kind != sqltype.Null {
@@ -200,7 +200,7 @@ func (b *Binder) part(e *syntax.Field) (*expr.Node, *syntax.Error) {
 	return folded(b.made(e, "ITEM", of, index))
 }
 
-// Fields goes into a row by the names of fields.
+// Fields accesses the nested fields of a row by name.
 func (b *Binder) Fields(of *expr.Node, names []syntax.Name) (*expr.Node, *syntax.Error) {
 	for _, name := range names {
 		n, err := expr.Call("FIELD", b.Zone, of, expr.Text(name.Text))

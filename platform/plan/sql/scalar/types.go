@@ -16,7 +16,7 @@ var kinds = map[string]sqltype.Kind{
 	"TIMESTAMP": sqltype.Timestamp, "TIMESTAMP_LTZ": sqltype.TimestampLTZ, "ARRAY": sqltype.Array, "MAP": sqltype.Map, "MULTISET": sqltype.Multiset, "ROW": sqltype.Row,
 }
 
-// Type gives a written type its meaning.
+// Type resolves a type declaration.
 func Type(t syntax.Type) (sqltype.Type, *syntax.Error) {
 	kind, ok := kinds[t.Name]
 	if !ok {

@@ -1,5 +1,5 @@
-// Package syntax turns the text of SQL, in Flink's dialect, into trees whose
-// every node knows its place. It must not know types, tables or what a name means.
+// Package syntax parses Flink SQL into syntax trees with source positions. It does not resolve
+// names or types.
 package syntax
 
 import (
@@ -8,10 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// Span is a piece of the text, in bytes.
+// Span is a byte range of the source.
 type Span struct{ From, To int }
 
-// At gives the span itself, for all that embed one.
+// At returns the span, for the nodes that embed one.
 func (s Span) At() Span { return s }
 
 func (s Span) to(end Span) Span { return Span{s.From, end.To} }

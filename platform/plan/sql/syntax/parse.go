@@ -11,7 +11,7 @@ const (
 	MaxDepth     = 200
 )
 
-// Error is a reason why a text is no SQL, with its place.
+// Error is a syntax error with its position.
 type Error struct {
 	Span
 	Message string
@@ -25,8 +25,8 @@ func (e *Error) Error() string {
 	return e.Message + "; " + e.Hint
 }
 
-// Parse reads statements. After an error it goes on behind the next semicolon, so
-// that several are found at once.
+// Parse parses statements. After an error it continues at the next semicolon, so it can report
+// several errors.
 func Parse(s string) ([]Statement, []*Error) {
 	if len(s) > MaxTextBytes {
 		return nil, []*Error{{Message: fmt.Sprintf("the script has %d bytes, the limit is %d", len(s), MaxTextBytes), Hint: "split it into several pipelines"}}
@@ -52,7 +52,7 @@ func Parse(s string) ([]Statement, []*Error) {
 	return out, errs
 }
 
-// ParseExpr reads a single expression, such as a condition in a pipeline file.
+// ParseExpr parses a single expression, such as a condition in a pipeline file.
 func ParseExpr(s string) (Expr, *Error) {
 	if len(s) > MaxTextBytes {
 		return nil, &Error{Message: "the expression is too long"}

@@ -17,7 +17,7 @@ const strongest = 7 // of a sign in front
 
 func (p *parser) expr() Expr { return p.climb(1) }
 
-// Operator makes the call that an operator stands for.
+// Operator returns the call that represents an operator.
 func Operator(at Span, name string, args ...Expr) *Call {
 	whole := at
 	if len(args) > 0 {

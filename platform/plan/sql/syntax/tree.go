@@ -1,9 +1,9 @@
 package syntax
 
-// Node is a part of a tree with its place in the text.
+// Node is a node of a syntax tree with its source position.
 type Node interface{ At() Span }
 
-// Name is an identifier as it was meant: without its quotes.
+// Name is an identifier without its quotes.
 type Name struct {
 	Span
 	Text string
@@ -109,7 +109,7 @@ type Over struct {
 	Rows      bool
 }
 
-// Bound is an end of a frame: so far before or behind the row, or the row itself.
+// Bound is a frame boundary: an offset before or after the row, or the current row.
 type Bound struct {
 	By        Expr
 	Unbounded bool
@@ -123,7 +123,7 @@ type Order struct {
 	NullsLast  *bool
 }
 
-// Type is a type as it was written.
+// Type is a type declaration.
 type Type struct {
 	Span
 	Name      string // in capitals, in its long form
@@ -133,7 +133,7 @@ type Type struct {
 	NotNull   bool
 }
 
-// Query is SELECT and all that may stand around it.
+// Query is a complete query, including WITH, ORDER BY and LIMIT.
 type Query struct {
 	Span
 	With  []CommonTable
@@ -143,7 +143,7 @@ type Query struct {
 	Skip  Expr
 }
 
-// CommonTable is one of WITH.
+// CommonTable is a table of a WITH clause.
 type CommonTable struct {
 	Name    Name
 	Columns []Name
@@ -200,13 +200,13 @@ type Item struct {
 	As    *Name
 }
 
-// NamedWindow is one of WINDOW.
+// NamedWindow is a window of a WINDOW clause.
 type NamedWindow struct {
 	Name Name
 	Over Over
 }
 
-// Table is what stands behind FROM.
+// Table is an item of a FROM clause.
 type Table interface {
 	Node
 	table()
@@ -267,15 +267,15 @@ type (
 	}
 )
 
-// SkipTo is where the next match may begin: PAST LAST ROW, TO NEXT ROW, or TO FIRST and
-// TO LAST of a variable.
+// SkipTo is the AFTER MATCH strategy: PAST LAST ROW, TO NEXT ROW, or TO FIRST and TO LAST of a
+// variable.
 type SkipTo struct {
 	Span
 	Where    string
 	Variable Name
 }
 
-// PatternPart is a variable of a pattern, with how many rows it has; Most 0: any number.
+// PatternPart is a pattern variable with its quantifier. Most is 0 if there is no upper bound.
 type PatternPart struct {
 	Span
 	Name        Name
@@ -299,7 +299,7 @@ type TableArgument struct {
 	Value      Expr
 }
 
-// Statement is what stands between two semicolons.
+// Statement is a SQL statement.
 type Statement interface {
 	Node
 	statement()
@@ -418,7 +418,7 @@ type (
 	}
 )
 
-// Change is what ALTER does.
+// Change is an action of ALTER.
 type Change interface{ change() }
 
 // The changes.
@@ -457,7 +457,7 @@ func (*Take) change()       {}
 func (*SetOptions) change() {}
 func (*Ask) change()        {}
 
-// Place is where a column stands that ALTER TABLE gives: last if it says nothing.
+// Place is the position of a column in ALTER TABLE. The default is last.
 type Place struct {
 	First bool
 	After *Name

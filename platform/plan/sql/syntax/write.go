@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// String is the statement that makes the table. Types and expressions stand in it as they
-// were written, so that it is read again as the same table, wherever its parts came from.
+// String returns the CREATE TABLE statement. It preserves the original spelling of types and
+// expressions, so it parses to the same table.
 func (t *CreateTable) String() string {
 	var parts []string
 	for i := range t.Columns {
@@ -39,7 +39,7 @@ func (t *CreateTable) String() string {
 	return b.String()
 }
 
-// String is the statement that makes the view, with its query as it was written.
+// String returns the CREATE VIEW statement with the original query text.
 func (v *CreateView) String() string {
 	columns := ""
 	if len(v.Columns) > 0 {
@@ -71,8 +71,8 @@ func commented(s string) string {
 	return " COMMENT " + quotedText(s)
 }
 
-// Reads lists the names of the tables that a statement reads, writes or asks about, each
-// once; some may be those of its own WITH.
+// Reads returns the distinct names of the tables that a statement reads, writes or describes. They
+// can include its own WITH tables.
 func Reads(s Statement) (names []string) {
 	seen := map[string]bool{}
 	note := func(path []Name) {
@@ -119,7 +119,8 @@ func Reads(s Statement) (names []string) {
 	return names
 }
 
-// Text tells expressions apart: it is equal for those that say the same, wherever they stand.
+// Text returns a canonical string, which is equal for equal expressions regardless of their
+// position.
 func Text(e Expr) string {
 	var b strings.Builder
 	var write func(v reflect.Value)

@@ -57,8 +57,8 @@ func bucketOf(env connector.Env, v connector.Values) (*bucket.Files, string, err
 // withBuckets are options that came with them, and with folders that are watched.
 var withBuckets = []string{"watch", "settle", "in_order", "splits", "compression", "success_after"}
 
-// HasBuckets tells whether options of files ask for a bucket or a folder that is watched, or for what came
-// with or after those: older workers do not know any of it.
+// HasBuckets reports whether file options use a bucket, a watched directory or a later feature,
+// which older workers do not support.
 func HasBuckets(kind string, options map[string]any) bool {
 	if kind != File {
 		return kind == historyName || kind == icebergName

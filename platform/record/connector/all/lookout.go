@@ -9,21 +9,21 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Outside says who can be asked whether something has come to a source that reads no topic.
+// Outside describes how to poll a source that does not read a topic.
 type Outside struct {
 	Place   string // sources of one place are asked for by one lookout; empty: nobody can be asked
 	Options connector.Values
 	Open    func() (connector.Lookout, error)
 }
 
-// Noticed tells whether there are sources of a connector to which something cannot come unnoticed
-// while nobody reads them.
+// Noticed reports whether new input for a connector's sources can be detected while they are not
+// being read.
 func Noticed(kind string) bool {
 	c, err := find(kind)
 	return err == nil && c.Source != nil && (kind == Topic || c.Source.Lookout != nil)
 }
 
-// Lookout finds who can be asked for a source.
+// Lookout returns the poller for a source.
 func Lookout(ctx context.Context, env Environment, kind string, options json.RawMessage) (out Outside, err error) {
 	s, err := Source(kind)
 	if err != nil || s.Lookout == nil {

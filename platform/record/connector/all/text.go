@@ -9,19 +9,19 @@ import (
 	"github.com/weirstream/weir/platform/record/format/textfile"
 )
 
-// Text is how a connector's records are written, for whoever puts a file in its place.
+// Text describes a connector's record format, so that a file can replace the connector.
 type Text struct {
 	Format  string          // json where they are typed columns
 	Header  textfile.Header // whether CSV has a row of names
 	Options format.Options
 }
 
-// File gives what a file in the place of a source is read by.
+// File returns the options for reading a file in place of a source.
 func (t Text) File() textfile.Options {
 	return textfile.Options{Format: t.Format, Header: t.Header, Said: t.Options, Encoding: t.Options.Encoding}
 }
 
-// SourceText reads the options of a source; they must be right.
+// SourceText returns the format of a source, whose options must be valid.
 func SourceText(kind string, options json.RawMessage) (Text, error) {
 	spec, err := SourceSpec(kind)
 	if err != nil {
@@ -31,7 +31,7 @@ func SourceText(kind string, options json.RawMessage) (Text, error) {
 	return textOf(kind, spec, options, textfile.HeaderIfNamed)
 }
 
-// SinkText reads the options of a sink; they must be right.
+// SinkText returns the format of a sink, whose options must be valid.
 func SinkText(kind string, options json.RawMessage) (Text, error) {
 	spec, err := SinkSpec(kind)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Compression is how files of lines are packed. Readers know it by the first bytes.
+// Compression is the compression of line-based files. Readers detect it from the first bytes.
 type Compression string
 
 // The compressions.

@@ -7,17 +7,19 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Watched implements connector.Watched: whoever sees the folder, too, can look for new files.
+// Watched implements connector.Watched. Any process with access to the directory can poll it for
+// new files.
 func (s *Source) Watched() bool { return s.cfg.Watch > 0 && s.cfg.Shared }
 
-// Left is a folder that was watched, and that nobody reads now.
+// Left is a watched directory that is not currently being read.
 type Left struct {
 	source *Source
 	lanes  []*lane
 	next   time.Time
 }
 
-// NewLeft makes one of where its lanes were left. Of the configuration only what finds files counts.
+// NewLeft returns a Left for the positions of the source's lanes. It uses only the options that
+// select files.
 func NewLeft(ctx context.Context, cfg SourceConfig, at map[string]connector.Position) (*Left, error) {
 	cfg.Lanes = max(cfg.Lanes, 1)
 	out := &Left{source: &Source{cfg, selectionOf(cfg.Path, true)}}
@@ -33,8 +35,8 @@ func NewLeft(ctx context.Context, cfg SourceConfig, at map[string]connector.Posi
 	return out, nil
 }
 
-// News looks whether there is a file to be read, as often as the configuration says. One that
-// is still written is none yet.
+// News reports whether there is an unread file, polling at the configured interval. Files that are
+// still being written do not count.
 func (l *Left) News(ctx context.Context) (bool, error) {
 	if time.Now().Before(l.next) {
 		return false, nil

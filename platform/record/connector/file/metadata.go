@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format/csv"
 )
 
-// Metadata is what a row has of its file, as a column. Such columns stand behind all others.
+// Metadata is a file metadata column. Metadata columns follow all other columns.
 type Metadata string
 
 // What there is.
@@ -28,7 +28,7 @@ const (
 	MetaFolder Metadata = "folder"
 )
 
-// Check says why a column cannot hold it; nil if it can.
+// Check returns an error if a column cannot hold the metadata.
 func (m Metadata) Check(t *schema.Type) error {
 	want, ok := "", false
 	switch m {

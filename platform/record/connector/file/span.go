@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// Span is a span of time by which folders are named: at_day=2026-01-02/.
+// Span is a time unit for partition directories, as in at_day=2026-01-02/.
 type Span string
 
 // spans, with how the time is written that each begins at.
@@ -19,14 +19,14 @@ var spans = []struct {
 	layout string
 }{{"year", "2006"}, {"month", "2006-01"}, {"day", "2006-01-02"}, {"hour", "2006-01-02-15"}}
 
-// ParseSpan reads day(at); ok: it is a span of something.
+// ParseSpan parses an expression such as day(at), and reports whether it is one.
 func ParseSpan(text string) (by Span, column string, ok bool) {
 	name, rest, found := strings.Cut(text, "(")
 	column, closed := strings.CutSuffix(rest, ")")
 	return Span(name), column, found && closed
 }
 
-// Check says why a column cannot be cut into spans; nil if it can.
+// Check returns an error if a column cannot be partitioned by the time unit.
 func (s Span) Check(t *schema.Type) error {
 	if !slices.ContainsFunc(spans, func(k struct {
 		name   Span

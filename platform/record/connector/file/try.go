@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// Try looks whether files could be written.
+// Try checks that files can be written.
 func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	if s.cfg.Bucket != nil {
 		for _, err := range s.cfg.Bucket.List(ctx, s.cfg.Path, "") {

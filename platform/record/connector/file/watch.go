@@ -138,8 +138,8 @@ func (s *Source) inBucket(ctx context.Context, after string, isNew func(string) 
 	return names, false, nil
 }
 
-// Settle implements connector.PositionReconciler: where there were other lanes, what they have read is dealt
-// out anew.
+// Settle implements connector.PositionReconciler. If the number of lanes has changed, it
+// redistributes the files that were read.
 func (s *Source) Settle(_ context.Context, at map[string]connector.Position) map[string]connector.Position {
 	if s.cfg.Watch <= 0 {
 		return at

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Connector is the line of the table.
+// Connector is the connector's registry entry.
 var Connector = connector.Connector{
 	Name: "http",
 	Doc:  "Reads server-sent events or polls an HTTP endpoint, and sends rows as JSON.",

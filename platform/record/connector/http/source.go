@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// Reading is the source, but for the options of formats.
+// Reading is the source's spec without the format options.
 var Reading = messaging.Reading{
 	Doc: "Reads server-sent events, or polls a URL. Each event is read once if the server supports Last-Event-ID. When polling, a " +
 		"JSON array produces one row per element and any other response produces one row; an unchanged response produces none. " +

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Config says what is read, and where the one ends and the other begins.
+// Config configures both sources and the switch between them.
 type Config struct {
 	// Past ends. Its splits stay the same.
 	Past, Live connector.Source
@@ -29,14 +29,14 @@ type Config struct {
 	Log  *slog.Logger
 }
 
-// Source reads one, then the other.
+// Source reads the historical source and then the live source.
 type Source struct {
 	cfg    Config
 	gate   gate
 	broken error // why a checkpoint's positions mean nothing here
 }
 
-// New makes a source. It closes both.
+// New returns a source that takes ownership of both sources.
 func New(cfg Config) *Source {
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
@@ -50,7 +50,7 @@ const (
 	live = "live "
 )
 
-// Splits lists those of the past, then the others.
+// Splits returns the historical splits, then the live ones.
 func (s *Source) Splits(ctx context.Context) ([]connector.Split, error) {
 	before, err := s.cfg.Past.Splits(ctx)
 	if err != nil {
@@ -75,7 +75,7 @@ func named(before, after []connector.Split) []connector.Split {
 	return all
 }
 
-// Discover implements connector.Discoverer: what comes may get more splits.
+// Discover implements connector.Discoverer, because the live source can get more splits.
 func (s *Source) Discover(ctx context.Context) ([]connector.Split, error) {
 	d, ok := s.cfg.Live.(connector.Discoverer)
 	if !ok {
@@ -165,7 +165,7 @@ func (s *Source) Open(ctx context.Context, split connector.Split, after connecto
 	return &reader{Reader: r, source: s}, nil
 }
 
-// Close ends both.
+// Close closes both sources.
 func (s *Source) Close() error {
 	s.gate.leave()
 	return errors.Join(s.cfg.Past.Close(), s.cfg.Live.Close())

@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
-// OpenBucket opens a bucket. Lent has what a catalog says of it, under the names that Iceberg has for that:
-// s3.endpoint, s3.access-key-id and others.
+// OpenBucket opens a bucket. Lent contains the properties that the catalog vended, such as
+// s3.endpoint and s3.access-key-id.
 type OpenBucket func(name string, lent map[string]string) (*bucket.Files, error)
 
 // places reads and writes the files of a table, wherever their locations are: in buckets or on this machine.

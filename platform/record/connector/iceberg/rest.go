@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Catalog says how a table's catalog is reached, which speaks Iceberg's REST protocol.
+// Catalog configures the connection to an Iceberg REST catalog.
 type Catalog struct {
 	Address   string // of the catalog, without /v1
 	Warehouse string // which one, if it has several

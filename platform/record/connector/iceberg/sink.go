@@ -1,6 +1,6 @@
-// Package iceberg adds rows to tables of Apache Iceberg: files of Parquet, and a snapshot that has them once their
-// checkpoint is committed. Tables are those of a catalog that speaks Iceberg's REST protocol, or folders that have
-// their metadata in them. It must not know tasks, nor who reads the tables.
+// Package iceberg appends rows to Apache Iceberg tables. It writes Parquet files and commits a
+// snapshot after their checkpoint is committed. A table belongs to a REST catalog, or is a
+// directory that contains its own metadata.
 package iceberg
 
 import (
@@ -23,7 +23,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
-// Config says what a sink writes to.
+// Config configures a sink.
 type Config struct {
 	Schema *schema.Schema // of the rows
 	// Catalog has the table; nil: Location has its metadata too.
@@ -49,7 +49,7 @@ type Sink struct {
 	changed atomic.Pointer[metadata] // the table for which files were last rewritten, or nil
 }
 
-// NewSink makes a sink. It connects when it is first used.
+// NewSink returns a sink. It connects on first use.
 func NewSink(cfg Config) *Sink {
 	s := &Sink{cfg: cfg, files: &places{bucket: cfg.Bucket, limits: cfg.Limits, local: cfg.Files}}
 	if cfg.Catalog != nil {
@@ -61,7 +61,7 @@ func NewSink(cfg Config) *Sink {
 	return s
 }
 
-// Open starts a writer. The table is made if there is none.
+// Open starts a writer, and creates the table if it does not exist.
 func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Writer, error) {
 	m, err := s.catalog.load(ctx)
 	if errors.Is(err, errNoTable) {
@@ -107,8 +107,8 @@ func (s *Sink) Try(ctx context.Context) (saw string, err error) {
 	return "the table exists and has " + rows, nil
 }
 
-// Publish makes a committed transaction a part of a snapshot. The mark that this leaves is in the table if and only if
-// the rows are: who finds it has nothing to do.
+// Publish adds a committed transaction to a snapshot. It sets a table property atomically with the
+// rows, so repeating it has no effect.
 func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 	if len(t.Chunks) == 0 {
 		return nil
@@ -331,7 +331,7 @@ func summarize(before *snapshot, files []prepared, marks map[string]string) map[
 	return s
 }
 
-// Close ends the sink.
+// Close closes the sink.
 func (s *Sink) Close() error {
 	if s.queue != nil {
 		leaveQueue(s.key)

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/int128"
 )
 
-// Part says by what a new table is partitioned.
+// Part is a partition field of a new table.
 type Part struct {
 	Column string
 	by     transform
@@ -46,7 +46,7 @@ func (t transform) String() string {
 	return t.name
 }
 
-// ParseParts reads day(at);bucket(16,id);city: parts with a semicolon between them.
+// ParseParts parses semicolon-separated partition fields, such as day(at);bucket(16,id);city.
 func ParseParts(text string, rows *schema.Schema) ([]Part, error) {
 	var parts []Part
 	for _, one := range connector.KeyColumns(text, rows) {

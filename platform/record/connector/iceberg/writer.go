@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 )
 
-// MaxOpenBytes bounds the rows that a writer holds.
+// MaxOpenBytes is the maximum size of the rows that a writer buffers.
 const MaxOpenBytes = 512 << 20
 
 // writer gathers rows until a commit is worth it. Until then they are in checkpoints.

@@ -181,8 +181,8 @@ func (t Topic) lost(partition int, from, to uint64, why string) *connector.DataL
 	return &connector.DataLost{Split: t.Name + "/" + strconv.Itoa(partition), From: from, To: to, Reason: why}
 }
 
-// Settle implements connector.PositionReconciler. What is found missing is told by the first reader
-// that is opened.
+// Settle implements connector.PositionReconciler. The first reader that is opened reports any
+// missing records.
 func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) map[string]connector.Position {
 	a := newAccount(s.nc, s.cfg.Topic, at)
 	if a == nil {
@@ -203,8 +203,8 @@ func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) m
 	return a.encoded()
 }
 
-// Lost tells what a source that goes on at the positions of all partitions would miss,
-// by the rule that readers have. An error says why it could not be found out.
+// Lost returns the records that a source would miss if it resumed at the given positions, by the
+// same rule as readers use.
 func Lost(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector.Position) (lost []*connector.DataLost, err error) {
 	t = t.Normalize()
 	if a := newAccount(nc, t, at); a != nil {

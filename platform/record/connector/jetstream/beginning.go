@@ -8,9 +8,9 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Beginning is another stream that holds what a topic begins with: the result of a query,
-// built anew. Whoever reads the topic from its first record on reads that stream to its end,
-// and then the topic's own behind After. Whoever stood in the topic already goes on there.
+// Beginning is a separate stream that holds the backfilled prefix of a topic. A reader that starts
+// at the earliest record reads that stream, and then the topic's own stream from After. Existing
+// readers are not affected.
 type Beginning struct {
 	Topic, Stream string
 	Incarnation   uint64
@@ -24,8 +24,8 @@ func (t Topic) beginning() Topic {
 	return t
 }
 
-// InBeginning tells whether a reader that stands at one of these positions, by split, still
-// reads what the topic begins with.
+// InBeginning reports whether any of the positions, by split, is still in the topic's backfilled
+// prefix.
 func InBeginning(t Topic, at map[string]connector.Position) bool {
 	if t.Begins == nil {
 		return false

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Covers tells whether a reader that stands at one position was given all that one at
-// another was; a position may be nil: nothing was read.
+// Covers reports whether one position is at or after another. A nil position means that nothing was
+// read.
 func Covers(here, there connector.Position) (bool, error) {
 	if there == nil {
 		return true, nil
@@ -35,8 +35,8 @@ func Covers(here, there connector.Position) (bool, error) {
 	return a.reach() >= b.Sequence, nil
 }
 
-// Past tells whether readers at these positions, by split, were given all that a topic had
-// when its stream ended at some sequence.
+// Past reports whether the positions, by split, cover everything up to a sequence of the topic's
+// stream.
 func Past(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector.Position, end uint64) (bool, error) {
 	t = t.Normalize()
 	for partition := range t.Partitions {

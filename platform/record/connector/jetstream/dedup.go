@@ -17,8 +17,8 @@ func (t Topic) onceSubject(partition int, id string) string {
 	return t.root() + fmt.Sprint(partition) + ".o." + hex.EncodeToString(sum[:16])
 }
 
-// PublishOnce stores a record under an id and waits until it is there. As long as the
-// topic keeps it, no other comes under that id: duplicate says that one was there.
+// PublishOnce stores a record with a deduplication ID and waits for the acknowledgement. While the
+// topic retains the record, another with the same ID is not stored and duplicate is true.
 func PublishOnce(ctx context.Context, nc *nats.Conn, t Topic, rec Record, id string) (duplicate bool, err error) {
 	t = t.Normalize()
 	r := record{key: rec.Key, value: rec.Value, timeMicros: rec.TimeMicros, headers: rec.Headers}

@@ -25,8 +25,8 @@ type taken struct {
 	Past      []byte `json:"past,omitempty"` // older versions tell none
 }
 
-// Join implements connector.GroupJoiner: with the counts of the others, what is missing shows
-// also where each task reads some partitions only.
+// Join implements connector.GroupJoiner. With the counts of the other tasks, lost records are
+// detected even if each task reads only some partitions.
 func (s *Source) Join(group string) error {
 	if s.tally == nil {
 		return nil

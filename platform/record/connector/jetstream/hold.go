@@ -27,7 +27,7 @@ type place struct {
 // errHold says that a text is no hold.
 var errHold = errors.New("invalid hold position")
 
-// Hold writes positions, by split, as the places at which others are to wait.
+// Hold encodes positions, by split, as the bounds at which other readers pause.
 func Hold(at map[string]connector.Position) (string, error) {
 	var b strings.Builder
 	for i, split := range slices.Sorted(maps.Keys(at)) {
@@ -116,8 +116,7 @@ func (r *reader) wait(ctx context.Context) (connector.Fetch, error) {
 	return connector.Fetch{}, context.Cause(ctx)
 }
 
-// Reached tells whether readers that stand at these positions, by split, have read all up
-// to a hold. They cannot have read more.
+// Reached reports whether the positions, by split, have reached the bounds of a hold.
 func Reached(ctx context.Context, nc *nats.Conn, t Topic, hold string, at map[string]connector.Position) (bool, error) {
 	t = t.Normalize()
 	places, err := parseHold(hold)

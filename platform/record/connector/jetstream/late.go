@@ -11,7 +11,7 @@ import (
 // most pipelines have and few need, above all those of dead letters, have none until
 // somebody writes to them or waits for what comes. Until then they are empty.
 
-// Empty tells whether a topic has no stream yet.
+// Empty reports whether a topic has no stream yet.
 func Empty(ctx context.Context, nc *nats.Conn, t Topic) (bool, error) {
 	if !t.Late {
 		return false, nil

@@ -28,7 +28,7 @@ func tooLarge(size int, limit int64) error {
 	return fmt.Errorf("%w: it has %d bytes, and the NATS server's limit is %d; make the record smaller or raise max_payload", errTooLarge, size, limit)
 }
 
-// CheckRecord refuses a record that no topic of layout records takes.
+// CheckRecord rejects a record that a topic with the records layout cannot store.
 func CheckRecord(nc *nats.Conn, r Record) error {
 	return checkRecord(record{key: r.Key, value: r.Value, headers: r.Headers}, nc.MaxPayload())
 }

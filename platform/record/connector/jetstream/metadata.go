@@ -5,8 +5,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 )
 
-// Metadata is what a record has beside its value, as a column. Headers and Timestamp can be
-// written too; an offset is the message's sequence in its stream.
+// Metadata is a record metadata column. Headers and Timestamp are also writable. The offset is the
+// message's stream sequence.
 type Metadata = recordmeta.Column
 
 // describe appends the metadata of a record to the rows that were made of it.

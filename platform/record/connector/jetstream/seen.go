@@ -11,7 +11,7 @@ import (
 // It stands in the stream's metadata, which no limit removes.
 const metadataSeen = "weir.seen."
 
-// MarkSeen notes that a reader has seen a topic up to a sequence.
+// MarkSeen records that a reader has seen a topic up to a sequence.
 func MarkSeen(ctx context.Context, nc *nats.Conn, t Topic, reader string, upTo uint64) error {
 	return t.Normalize().edit(ctx, nc, func(c map[string]any) bool {
 		metadata, _ := c["metadata"].(map[string]any)
@@ -28,7 +28,7 @@ func MarkSeen(ctx context.Context, nc *nats.Conn, t Topic, reader string, upTo u
 	})
 }
 
-// Unseen counts the messages that a topic has dropped before a reader saw them.
+// Unseen counts the messages that retention removed before a reader saw them.
 func Unseen(ctx context.Context, nc *nats.Conn, t Topic, reader string) (uint64, error) {
 	s, err := t.Normalize().verify(ctx, nc)
 	if err != nil {

@@ -8,16 +8,16 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Shower takes stored messages apart for people, one after the other.
+// Shower decodes stored messages for display.
 type Shower struct{ one shower }
 
-// Show gives the records of a message that somebody else has read of the stream. What each
-// is given holds until it returns.
+// Show decodes the records of a message that the caller read from the stream. The data passed to
+// each is valid until it returns.
 func (s *Shower) Show(m *nats.Msg, sequence uint64, stored time.Time, partition int, each func(Found) error) error {
 	return s.one.message(m, delivery{stream: sequence, timeNanos: stored.UnixNano()}, partition, each)
 }
 
-// PartitionOf tells in which partition a message stands, by its subject.
+// PartitionOf returns the partition of a message, from its subject.
 func (t Topic) PartitionOf(subject string) (int, bool) {
 	rest, ours := strings.CutPrefix(subject, t.root())
 	number, _, _ := strings.Cut(rest, ".")

@@ -13,15 +13,14 @@ import (
 // Watched implements connector.Watched: see Subjects and Unread.
 func (s *Source) Watched() bool { return true }
 
-// Subjects are those by which every message comes to the topic's stream.
+// Subjects returns the subjects of the topic's stream.
 func (t Topic) Subjects() []string {
 	t = t.Normalize()
 	return []string{t.PublicSubject("*"), t.root() + ">"}
 }
 
-// Unread tells whether a reader that stands at these positions, by split, would have
-// something to do: to read, or to find out that something is lost. end is where the stream
-// ended when it was asked.
+// Unread reports whether a reader at the positions, by split, would find new records or data loss.
+// end is the last sequence of the stream.
 func Unread(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector.Position) (end uint64, unread bool, err error) {
 	t = t.Normalize()
 	s, err := t.streamInfo(ctx, nc)
@@ -50,12 +49,13 @@ func Unread(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector
 	return s.last, false, nil
 }
 
-// Owns tells whether a stream with this metadata is the topic's, and not one that had its name before.
+// Owns reports whether a stream's metadata belongs to this topic and not to an earlier topic with
+// the same name.
 func (t Topic) Owns(metadata map[string]string) bool {
 	return metadata[metadataIncarnation] == strconv.FormatUint(t.Incarnation, 10)
 }
 
-// End is where the topic's stream ends.
+// End returns the last sequence of the topic's stream.
 func End(ctx context.Context, nc *nats.Conn, t Topic) (uint64, error) {
 	s, err := t.Normalize().verify(ctx, nc)
 	return s.last, err

@@ -1,5 +1,5 @@
-// Package kafka is the connector to topics of Apache Kafka, and of whatever else speaks its
-// protocol. It must not know formats, nor when a checkpoint is taken.
+// Package kafka is the connector for Apache Kafka and compatible brokers. It is independent of
+// record formats.
 package kafka
 
 import (
@@ -36,7 +36,7 @@ const (
 	Patience = time.Minute
 )
 
-// Cluster says how brokers are reached.
+// Cluster configures the connection to the brokers.
 type Cluster struct {
 	Brokers   []string
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error)

@@ -9,13 +9,13 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Watched implements connector.Watched: a Lookout notices what comes.
+// Watched implements connector.Watched. A Lookout detects new records.
 func (s *Source) Watched() bool { return true }
 
-// Lookout asks brokers how far topics go, in one question for all who do not read them.
+// Lookout polls the end offsets of topics, with one request for all sleeping sources.
 type Lookout struct{ client *client }
 
-// Left is a topic that nobody reads, and where its reader had come to.
+// Left is a topic that is not currently being read, with its last positions.
 type Left struct {
 	Topic       string
 	Uncommitted bool // see SourceConfig
@@ -23,7 +23,7 @@ type Left struct {
 	At          map[string]connector.Position
 }
 
-// NewLookout makes a lookout. It connects when it is first asked something.
+// NewLookout returns a Lookout. It connects on first use.
 func NewLookout(c Cluster) (*Lookout, error) {
 	cl, err := c.connect("")
 	if err != nil {
@@ -32,7 +32,7 @@ func NewLookout(c Cluster) (*Lookout, error) {
 	return &Lookout{cl}, nil
 }
 
-// News tells for each of these whether a reader would have something to do.
+// News reports for each topic whether it has unread records.
 func (l *Lookout) News(ctx context.Context, of []Left) ([]bool, error) {
 	var ends [2]kadm.ListedOffsets // of committed records, of all
 	for i, list := range []func(context.Context, ...string) (kadm.ListedOffsets, error){l.client.admin.ListCommittedOffsets, l.client.admin.ListEndOffsets} {
@@ -85,7 +85,7 @@ func (t *Left) goesOn(ends, highWatermarks map[int32]kadm.ListedOffset) bool {
 	return false
 }
 
-// Close ends its connections.
+// Close closes its connections.
 func (l *Lookout) Close() error {
 	l.client.Close()
 	return nil

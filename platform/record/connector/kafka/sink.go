@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format/rowkey"
 )
 
-// SinkConfig says what a sink writes and how.
+// SinkConfig configures a sink.
 type SinkConfig struct {
 	Cluster
 	Topic string // empty: each record names one
@@ -45,7 +45,7 @@ var codecs = map[string]kgo.CompressionCodec{
 	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
-// Sink writes to a topic, or to those that records name.
+// Sink writes to one topic, or to the topics that the records name.
 type Sink struct {
 	cfg       SinkConfig
 	client    *client
@@ -53,7 +53,7 @@ type Sink struct {
 	publisher *publisher
 }
 
-// NewSink makes a sink. It connects when it is first used.
+// NewSink returns a sink. It connects on first use.
 func NewSink(cfg SinkConfig) (*Sink, error) {
 	if _, err := newEncoding(cfg, nil, nil); err != nil {
 		return nil, err
@@ -123,7 +123,7 @@ func (s *Sink) open(ctx context.Context, id connector.WriterID) (connector.Write
 	return &directWriter{id: id, encoding: e, client: cl, flight: newFlight()}, nil
 }
 
-// Publish makes a committed transaction visible; see publisher.
+// Publish returns a committed transaction visible; see publisher.
 func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 	if len(t.Chunks) == 0 {
 		return nil
@@ -134,7 +134,7 @@ func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 	return nil
 }
 
-// Close ends the sink and its connections.
+// Close closes the sink and its connections.
 func (s *Sink) Close() error {
 	s.client.Close()
 	return nil

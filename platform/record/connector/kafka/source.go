@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// StartKind says where a partition without a position begins.
+// StartKind selects the start offset of a partition without a position.
 type StartKind string
 
 // The starts.
@@ -29,8 +29,8 @@ const (
 	AtTime    StartKind = "time"
 )
 
-// Start is where partitions without a position begin. One that appears while the
-// source is read begins at its first record, whatever is said here.
+// Start is the start offset of partitions without a position. A partition that is added later
+// always starts at its first record.
 type Start struct {
 	Kind    StartKind
 	Time    time.Time       // with AtTime: of the earliest record
@@ -40,7 +40,7 @@ type Start struct {
 	Latest bool
 }
 
-// SourceConfig says what a source reads and how.
+// SourceConfig configures a source.
 type SourceConfig struct {
 	Cluster
 	Topic  string
@@ -68,7 +68,7 @@ const (
 	fetchWait   = 500 * time.Millisecond
 )
 
-// Source reads a topic: a split is a partition.
+// Source reads a topic, with one split per partition.
 type Source struct {
 	cfg     SourceConfig
 	client  *client
@@ -89,7 +89,7 @@ type standing struct {
 	high       kadm.ListedOffsets // the high watermarks: offsets up to these are valid positions
 }
 
-// NewSource makes a source. It connects when it is first asked something.
+// NewSource returns a source. It connects on first use.
 func NewSource(cfg SourceConfig) (*Source, error) {
 	cl, err := cfg.connect(cfg.Topic)
 	if err != nil {
@@ -98,7 +98,7 @@ func NewSource(cfg SourceConfig) (*Source, error) {
 	return &Source{cfg: cfg, client: cl, fetcher: newFetcher(cl, cfg.Uncommitted)}, nil
 }
 
-// Splits lists the partitions by their numbers.
+// Splits returns the partitions in numeric order.
 func (s *Source) Splits(ctx context.Context) ([]connector.Split, error) {
 	n, _, err := s.partitions(ctx)
 	if err != nil {
@@ -141,7 +141,7 @@ func (s *Source) partitions(ctx context.Context) (n int, id string, err error) {
 	return n, id, err
 }
 
-// Settle is how the source learns that it was read before.
+// Settle tells the source that it is resuming from a checkpoint.
 func (s *Source) Settle(_ context.Context, at map[string]connector.Position) map[string]connector.Position {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -296,7 +296,7 @@ func (s *Source) Open(ctx context.Context, split connector.Split, after connecto
 	return r, nil
 }
 
-// Inform commits positions to the group, for tools to see.
+// Inform commits offsets to the consumer group, for monitoring tools.
 func (s *Source) Inform(ctx context.Context, at map[string]connector.Position) error {
 	if s.cfg.Group == "" || len(at) == 0 {
 		return nil
@@ -342,15 +342,15 @@ func (s *Source) Discover(ctx context.Context) ([]connector.Split, error) {
 	}
 }
 
-// Close ends the source and its connections.
+// Close closes the source and its connections.
 func (s *Source) Close() error {
 	s.fetcher.close()
 	s.client.Close()
 	return nil
 }
 
-// ParseStart reads where a source begins: earliest, latest, group, offsets, or a time; or in
-// Flink's words, whose timestamp is in milliseconds.
+// ParseStart parses a start position: earliest, latest, group, offsets or a time. It also accepts
+// Flink's names, with timestamps in milliseconds.
 func ParseStart(text string, millis int64, offsets string) (Start, error) {
 	switch text {
 	case string(Earliest), "earliest-offset":

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// MaxTransactionBytes bounds what a writer keeps until a checkpoint takes it.
+// MaxTransactionBytes is the maximum size of the records that a writer buffers between checkpoints.
 const MaxTransactionBytes = 512 << 20
 
 // writer keeps records, as they will be published, until their checkpoint is committed.

@@ -1,5 +1,5 @@
-// Package kinesis is the connector to streams of Amazon Kinesis. It must
-// not know formats, nor when a checkpoint is taken.
+// Package kinesis is the connector for Amazon Kinesis Data Streams. It is independent of record
+// formats.
 package kinesis
 
 import (

@@ -1,5 +1,4 @@
-// Package postgres implements the sink, bounded source, lookup and CDC source for PostgreSQL. It must not know when a
-// checkpoint is taken.
+// Package postgres implements the sink, bounded source, lookup and CDC source for PostgreSQL.
 package postgres
 
 import (

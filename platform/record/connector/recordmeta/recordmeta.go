@@ -1,5 +1,4 @@
-// Package recordmeta has what the records of a topic know beside their value, as columns.
-// It must not know which log the topic is of.
+// Package recordmeta provides the metadata columns of topic records, for both JetStream and Kafka.
 package recordmeta
 
 import (
@@ -11,7 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// Column is what such a column holds. They stand behind all others.
+// Column is the kind of a metadata column. Metadata columns follow all other columns.
 type Column string
 
 // What there is.
@@ -24,7 +23,7 @@ const (
 	Offset    Column = "offset"
 )
 
-// Check says why a column cannot hold it; nil if it can.
+// Check returns an error if a column cannot hold the metadata.
 func (m Column) Check(t *schema.Type) error {
 	want, ok := "", false
 	switch m {
@@ -49,7 +48,7 @@ func (m Column) Check(t *schema.Type) error {
 	return nil
 }
 
-// Record is what is known of one.
+// Record is the metadata of one record.
 type Record struct {
 	Key        []byte
 	TimeMicros int64
@@ -59,7 +58,7 @@ type Record struct {
 	Offset     int64
 }
 
-// Append writes it into a column, for as many rows as were made of the record.
+// Append appends the metadata to a column, once for each row of the record.
 func (m Column) Append(to *frame.ColumnBuilder, r *Record, rows int) {
 	for range rows {
 		switch m {

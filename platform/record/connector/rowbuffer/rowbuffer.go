@@ -1,9 +1,8 @@
-// Package rowbuffer holds rows that wait until they are worth a file: columns, batch by batch,
+// Package rowbuffer buffers rows until there are enough for a file. Each batch is stored as
 //
 //	number of rows (4 bytes, little endian) | size (4 bytes) | block of columns
 //
-// Checkpoints have them so, and those of several writers can stand behind each other. It must not know what is made
-// of them.
+// Checkpoints use the same encoding, and the buffers of several writers can be concatenated.
 package rowbuffer
 
 import (
@@ -31,7 +30,7 @@ func Append(dst []byte, b *batch.Batch) []byte {
 	return e.Append(dst, b.Schema, b.Columns, b.Sel, b.Len())
 }
 
-// Each gives the batches, which have all of their rows; they hold until use returns.
+// Each passes every batch to use. A batch has no selection and is valid until use returns.
 func Each(rows []byte, s *schema.Schema, use func(*batch.Batch) error) error {
 	for len(rows) > 0 {
 		if len(rows) < head || len(rows)-head < int(binary.LittleEndian.Uint32(rows[4:])) {

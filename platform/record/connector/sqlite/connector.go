@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// Connector is the line of the table.
+// Connector is the connector's registry entry.
 var Connector = connector.Connector{
 	Name: "sqlite",
 	Doc:  "Reads, looks up and writes tables in SQLite database files.",

@@ -22,14 +22,14 @@ import (
 // busyFor is how long SQLite waits for a lock of somebody else, until it is tried anew.
 const busyFor = 5 * time.Second
 
-// File is one of SQLite.
+// File is a SQLite database file.
 type File struct {
 	Path  string
 	Files connector.Files
 	Log   *slog.Logger
 }
 
-// Use says by what it is reached.
+// Use sets the file system through which the file is accessed.
 func (f *File) Use(env connector.Env) { f.Files, f.Log = env.Files, env.Log }
 
 // resolve authorizes the database and the files that SQLite opens next to it, and returns the database's path.

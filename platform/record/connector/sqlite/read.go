@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// ScanConfig says which table is read, as it is.
+// ScanConfig configures a table scan.
 type ScanConfig struct {
 	File   File
 	Table  string
@@ -49,7 +49,7 @@ func (cfg *ScanConfig) lookUp(ctx context.Context) (*conn, *table, error) {
 	return c, t, nil
 }
 
-// NewScan makes a source. It opens the file when a split is opened.
+// NewScan returns a source. It opens the file when a split is opened.
 func NewScan(cfg ScanConfig) *database.Scan {
 	return &database.Scan{Table: "table " + cfg.Table, Log: cfg.File.Log, Count: cfg.Splits, Time: batch.NoTime, Link: func() database.Ordered { return &ordered{cfg: &cfg} }}
 }
@@ -290,7 +290,7 @@ func (o *ordered) Close() {
 	o.conn, o.busy = nil, nil
 }
 
-// NewLookup makes what finds rows of a table by the columns of a key, which need not be unique.
+// NewLookup returns a lookup by key columns, which need not be unique.
 func NewLookup(cfg ScanConfig) *database.Lookup {
 	return &database.Lookup{Table: "table " + cfg.Table, Log: cfg.File.Log, Link: &asked{cfg: cfg}}
 }

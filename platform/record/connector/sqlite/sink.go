@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// SinkConfig says what a sink writes and how.
+// SinkConfig configures a sink.
 type SinkConfig struct {
 	File      File
 	Table     string
@@ -34,7 +34,7 @@ type Sink struct {
 	cfg *SinkConfig
 }
 
-// NewSink makes a sink. It opens the file when it is first used.
+// NewSink returns a sink. It opens the file on first use.
 func NewSink(cfg SinkConfig) (*Sink, error) {
 	s, err := database.NewSink(database.SinkConfig{Table: "table " + cfg.Table, Schema: cfg.Schema, Key: cfg.Key, Guarantee: cfg.Guarantee, Log: cfg.File.Log,
 		Link: func() database.Link { return &link{cfg: &cfg} }})

@@ -43,10 +43,10 @@ func findTable(name string) *table {
 	return nil
 }
 
-// IsTable tells whether files of a format have their columns themselves.
+// IsTable reports whether files of a format contain their own schema.
 func IsTable(name string) bool { return findTable(name) != nil }
 
-// CheckTable refuses options that mean nothing for files that have their columns themselves.
+// CheckTable rejects options that do not apply to files that contain their own schema.
 func CheckTable(name string, o format.Options) error {
 	if o.Schema != "" && !HasSchema(name) {
 		return fmt.Errorf("format %s does not support the option schema, because its files contain their own schema", name)
@@ -54,7 +54,7 @@ func CheckTable(name string, o format.Options) error {
 	return (&entry{name: name, is: hasSchema | isDerived}).checkOptions(o)
 }
 
-// OfFile gives the format that a file's name tells; empty: none.
+// OfFile returns the format for a file name, or an empty string.
 func OfFile(path string) string {
 	if name := strings.TrimPrefix(strings.ToLower(filepath.Ext(path)), "."); IsTable(name) {
 		return name
@@ -62,10 +62,10 @@ func OfFile(path string) string {
 	return textfile.FormatOf(path)
 }
 
-// OpenTable reads the head of a file of a format.
+// OpenTable reads the header of a file.
 func OpenTable(name string, f format.Sized) (format.Table, error) { return findTable(name).read(f) }
 
-// NewTableWriter begins a file of a format.
+// NewTableWriter starts a file in a format.
 func NewTableWriter(name string, w io.Writer, s *schema.Schema, o format.Options) (format.TableWriter, error) {
 	return findTable(name).write(w, s, o)
 }
@@ -79,7 +79,7 @@ type File struct {
 // Size implements format.Sized.
 func (f File) Size() int64 { return f.Bytes }
 
-// OpenFile looks at a file's size.
+// OpenFile determines a file's size.
 func OpenFile(f *os.File) (File, error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -88,8 +88,8 @@ func OpenFile(f *os.File) (File, error) {
 	return File{f, info.Size()}, nil
 }
 
-// Lines gives the rows of a file as lines of JSON, if it is a table; nil: it is none. The
-// file is closed by whoever opened it.
+// Lines returns the rows of a file as JSON lines, or nil if the file has no schema. The caller
+// closes the file.
 func Lines(f *os.File) (io.Reader, error) {
 	file, err := OpenFile(f)
 	if err != nil || file.Bytes == 0 {

@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// Magic begins a container.
+// Magic is the first bytes of a container file.
 const Magic = "Obj\x01"
 
 // Limits of a container.
@@ -31,7 +31,7 @@ const (
 	leastBlock    = 2 + syncBytes
 )
 
-// Container is a file of records with their schema.
+// Container is an Avro container file.
 type Container struct {
 	file  format.Sized
 	typ   *Type
@@ -44,7 +44,7 @@ type Container struct {
 // errDamaged tells of a file whose bytes are not what they were.
 var errDamaged = errors.New("the file is corrupt or truncated")
 
-// ReadContainer reads the head of a container.
+// ReadContainer reads the header of a container file.
 func ReadContainer(f format.Sized) (*Container, error) {
 	c := &Container{file: f, codec: "null", head: map[string]string{}}
 	in := &counted{r: bufio.NewReader(io.NewSectionReader(f, 0, min(f.Size(), maxHeadBytes)))}
@@ -88,7 +88,7 @@ func ReadContainer(f format.Sized) (*Container, error) {
 	return c, err
 }
 
-// Head gives what stands under a name in the file's head; empty: nothing does.
+// Head returns a metadata value from the file's header, or an empty value.
 func (c *Container) Head(name string) string { return c.head[name] }
 
 // counted reads the parts of a head.

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// Decoder reads records that are one value, alone or framed.
+// Decoder decodes Avro records, with or without schema registry framing.
 type Decoder struct {
 	reading
 	columns *schema.Schema
@@ -29,8 +29,8 @@ type planned struct {
 	err  *format.Error
 }
 
-// NewDecoder makes a decoder of a schema's columns. Alone, records are read by the schema
-// that the options have, or by that of the columns; framed, each names its own.
+// NewDecoder returns a decoder for a schema's columns. Unframed records use the schema from the
+// options, or the one derived from the columns. Framed records identify their own schema.
 func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, error) {
 	d := &Decoder{columns: s, unit: o.TimeUnit, registry: o.Schemas}
 	text := o.Schema

@@ -17,7 +17,7 @@ const (
 	derivedName  = "record"
 )
 
-// SchemaOf gives the schema that stands for columns.
+// SchemaOf derives an Avro schema from columns.
 func SchemaOf(s *schema.Schema) (string, error) {
 	fields := make([]sqltype.Field, len(s.Fields))
 	for i, f := range s.Fields {
@@ -30,8 +30,8 @@ func SchemaOf(s *schema.Schema) (string, error) {
 	return SchemaOfTable(fields)
 }
 
-// SchemaOfTable gives the schema that stands for a table's columns. Their types know how many
-// digits times have.
+// SchemaOfTable derives an Avro schema from SQL columns, whose types include the precision of
+// times.
 func SchemaOfTable(fields []sqltype.Field) (string, error) {
 	t, err := derive(sqltype.Type{Kind: sqltype.Row, Fields: fields}, derivedName)
 	if err != nil {
@@ -163,7 +163,7 @@ func validName(s string) bool {
 	return s != ""
 }
 
-// Columns gives the columns that hold all values of a record.
+// Columns returns the columns for all fields of a record.
 func (t *Type) Columns() (*schema.Schema, error) {
 	if t.Kind != Record {
 		return nil, fmt.Errorf("the top-level Avro type is %s, expected a record", t)

@@ -1,9 +1,6 @@
-// Package avro reads and writes records of Apache Avro (specification 1.12), column by
-// name: alone, behind the number of a schema that a registry has, or in container files.
+// Package avro reads and writes Apache Avro records (specification 1.12): plain, with schema
+// registry framing, or in container files. Fields are matched to columns by name.
 //
-// The schema with which a record was written is held against the columns once, and gives
-// a plan of steps. Decoding runs the plan over the bytes: fields that nobody reads are
-// stepped over, and nothing is allocated per record.
-//
-// It must not know where records come from, nor how a registry is asked.
+// The writer's schema is resolved against the columns once, which yields a decoding plan. Decoding
+// skips unused fields and allocates nothing per record.
 package avro

@@ -35,8 +35,8 @@ type Encoder struct {
 	frame []byte
 }
 
-// NewEncoder makes an encoder of a schema's rows. Framed records name the schema that the
-// options have a number of.
+// NewEncoder returns an encoder for a schema's rows. Framed records carry the schema ID from the
+// options.
 func NewEncoder(s *schema.Schema, o format.Options, framed bool) (*Encoder, error) {
 	text := o.Schema
 	if text == "" {

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// Kind is a type of Avro's.
+// Kind is an Avro type.
 type Kind uint8
 
 // The kinds.
@@ -36,7 +36,7 @@ var kinds = [...]string{"null", "boolean", "int", "long", "float", "double", "by
 
 func (k Kind) String() string { return kinds[k] }
 
-// Type is a type of a schema. Types may contain themselves.
+// Type is a type of a schema. Types can be recursive.
 type Type struct {
 	Kind    Kind
 	Logical string // date, decimal and others; empty: none that holds for the kind
@@ -74,7 +74,7 @@ type parser struct {
 	all   []*Type
 }
 
-// Parse reads the JSON of a schema. Those whose names it uses come before it.
+// Parse parses the JSON of a schema, after the schemas that it references.
 func Parse(text string, needed ...string) (*Type, error) {
 	p := &parser{names: map[string]*Type{}}
 	var t *Type
@@ -312,7 +312,7 @@ func (p *parser) logical(t *Type, v map[string]any) {
 	t.Logical = name
 }
 
-// Nullable gives the type of a union of null and one other, and where the null stands in it.
+// Nullable returns the other type of a union with null, and the index of the null branch.
 func (t *Type) Nullable() (of *Type, null int, ok bool) {
 	if t.Kind != Union || len(t.Branches) != 2 {
 		return t, -1, false
@@ -324,7 +324,7 @@ func (t *Type) Nullable() (of *Type, null int, ok bool) {
 	return t.Branches[1-null], null, true
 }
 
-// String names a type for people.
+// String returns a type's name for messages.
 func (t *Type) String() string {
 	switch {
 	case t.Logical == "decimal":

@@ -15,7 +15,7 @@ import (
 // blockBytes is when a block of a container is full, before compression.
 const blockBytes = 64 << 10
 
-// Writer writes a container, compressed by snappy, which all libraries read.
+// Writer writes a container file with snappy compression, which all libraries support.
 type Writer struct {
 	out     io.Writer
 	encoder *Encoder
@@ -26,7 +26,7 @@ type Writer struct {
 	err     error
 }
 
-// NewWriter begins a container of a schema's rows.
+// NewWriter starts a container file for a schema's rows.
 func NewWriter(out io.Writer, s *schema.Schema, o format.Options) (*Writer, error) {
 	if o.Schema == "" {
 		var err error

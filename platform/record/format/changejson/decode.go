@@ -1,5 +1,5 @@
-// Package changejson reads and writes records of JSON that tell of changes of rows, as
-// Debezium, Flink, Maxwell and Canal write them. It must not know where records are kept.
+// Package changejson reads and writes the JSON changelog formats of Debezium, Flink, Maxwell and
+// Canal.
 package changejson
 
 import (
@@ -39,7 +39,7 @@ var styles = map[string]style{
 	"canal-json":     {[]string{"type", "data", "old"}, (*Decoder).canal},
 }
 
-// Decoder reads such records. It is not for concurrent use.
+// Decoder decodes changelog records. It is not safe for concurrent use.
 type Decoder struct {
 	style
 	rows    *json.Decoder
@@ -54,8 +54,7 @@ type Decoder struct {
 	skipTruncate bool
 }
 
-// NewDecoder makes a decoder of a format. If rows replace each other by a key, what a row
-// was before need not be said.
+// NewDecoder returns a decoder for a format. With a primary key, records need no before image.
 func NewDecoder(name string, rows *schema.Schema, o format.Options) (*Decoder, error) {
 	s, ok := styles[name]
 	if !ok {
@@ -78,8 +77,8 @@ var errChanges = errors.New("a changelog record can contain several rows")
 // Decode implements format.Decoder.
 func (d *Decoder) Decode(*batch.Builder, *format.Record) error { return errChanges }
 
-// DecodeChanges implements format.Changes. A record without a value says nothing: it
-// follows one that deletes, so that the log may forget both.
+// DecodeChanges implements format.Changes. It ignores a tombstone, which only follows a delete for
+// log compaction.
 func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.Kind, error) {
 	d.kinds = d.kinds[:0]
 	if len(rec.Value) == 0 {

@@ -9,8 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format/json"
 )
 
-// Encoder writes a record for each row, which says what the row does. It is not for
-// concurrent use.
+// Encoder writes one changelog record per row. It is not safe for concurrent use.
 type Encoder struct {
 	rows   *json.Encoder
 	around [4][2]string // by kind: what stands before the row and behind it
@@ -28,7 +27,7 @@ var frames = map[string][4][2]string{
 	},
 }
 
-// NewEncoder makes an encoder of a format.
+// NewEncoder returns an encoder of a format.
 func NewEncoder(name string, rows *schema.Schema) (*Encoder, error) {
 	f, ok := frames[name]
 	if !ok {

@@ -1,5 +1,5 @@
-// Package changerow reads Debezium's records where they have a schema: what a row was and is
-// are parts of one record, which another decoder reads. It must not know how.
+// Package changerow decodes Debezium envelopes that have a schema. Another decoder reads the
+// envelope, which contains the before and after images.
 package changerow
 
 import (
@@ -22,7 +22,7 @@ const (
 	op
 )
 
-// Decoder makes changes of envelopes.
+// Decoder converts envelopes to changelog rows.
 type Decoder struct {
 	rows      *schema.Schema
 	key       []int // columns by which rows replace each other; nil: there are none
@@ -35,7 +35,8 @@ type Decoder struct {
 	SkipTruncate bool
 }
 
-// NewDecoder makes a decoder of a schema's rows. Open makes the decoder of envelopes by their columns.
+// NewDecoder returns a decoder for a schema's rows. Open creates the envelope decoder for the
+// envelope's columns.
 func NewDecoder(rows *schema.Schema, keyColumns []string, open func(*schema.Schema) (format.Decoder, error)) (*Decoder, error) {
 	d := &Decoder{rows: rows}
 	for _, name := range keyColumns {
@@ -61,13 +62,13 @@ func NewDecoder(rows *schema.Schema, keyColumns []string, open func(*schema.Sche
 
 var errChanges = errors.New("a changelog record can contain several rows")
 
-// Decode implements format.Decoder. Whoever has a format.Changes calls DecodeChanges.
+// Decode implements format.Decoder. Callers that support format.Changes use DecodeChanges instead.
 func (d *Decoder) Decode(*batch.Builder, *format.Record) error { return errChanges }
 
 const wholeRows = "the record has no before image: log whole rows (REPLICA IDENTITY FULL in PostgreSQL), or declare the table's primary key"
 
-// DecodeChanges implements format.Changes. A record without a value follows one that deletes,
-// so that the log may forget both.
+// DecodeChanges implements format.Changes. It ignores a tombstone, which only follows a delete for
+// log compaction.
 func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.Kind, error) {
 	if len(rec.Value) == 0 {
 		return nil, nil

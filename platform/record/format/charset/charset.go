@@ -1,7 +1,5 @@
-// Package charset gives the text of files as UTF-8, in whatever encoding they
-// were saved. A byte-order mark says which it is; an encoding without one has to
-// be named, because guessing a code page reads letters wrongly in silence. The
-// package must not know what the text says.
+// Package charset converts text files to UTF-8. A byte order mark identifies the encoding. Any
+// other encoding must be specified, because guessing a code page silently corrupts characters.
 package charset
 
 import (
@@ -19,7 +17,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// UTF8 is the encoding of files that name none and have no byte-order mark.
+// UTF8 is the default encoding.
 const UTF8 = "utf-8"
 
 // known is an encoding and the names that people give it.
@@ -65,7 +63,7 @@ var encodings = []known{
 	{"big5", []string{"950"}, traditionalchinese.Big5},
 }
 
-// Names lists the encodings by the names that errors and help use.
+// Names returns the supported encodings, for errors and help.
 func Names() []string {
 	names := make([]string, len(encodings))
 	for i := range encodings {
@@ -74,20 +72,19 @@ func Names() []string {
 	return names
 }
 
-// Check refuses the name of an encoding that is not known; an empty one is fine.
+// Check rejects an unknown encoding. An empty name is valid.
 func Check(name string) error {
 	_, err := find(name)
 	return err
 }
 
-// Decoder decodes texts that are whole, one after the other. It is not for
-// concurrent use.
+// Decoder converts complete texts. It is not safe for concurrent use.
 type Decoder struct {
 	decoder *encoding.Decoder // nil: they are in UTF-8
 	room    []byte
 }
 
-// NewDecoder makes a decoder of an encoding.
+// NewDecoder returns a decoder of an encoding.
 func NewDecoder(name string) (*Decoder, error) {
 	k, err := find(name)
 	if err != nil || k.form == nil {
@@ -96,7 +93,7 @@ func NewDecoder(name string) (*Decoder, error) {
 	return &Decoder{decoder: k.form.NewDecoder()}, nil
 }
 
-// UTF8 gives a text in UTF-8, which holds until the next call; nil stays nil.
+// UTF8 converts a text to UTF-8. The result is valid until the next call, and is nil for nil.
 func (d *Decoder) UTF8(text []byte) ([]byte, error) {
 	if d.decoder == nil || text == nil {
 		return text, nil

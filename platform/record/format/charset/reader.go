@@ -10,14 +10,14 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// ErrNoText marks files that hold no text in any encoding that is read.
+// ErrNoText is returned for a file that is not text in any supported encoding.
 var ErrNoText = errors.New("not a supported text file")
 
 // headBytes is as much of a file as says what it is.
 const headBytes = 4
 
-// Reader gives a file's text as UTF-8, without a byte-order mark. An error of the
-// file other than io.EOF is passed on, and the next Read goes on behind it.
+// Reader converts a file to UTF-8 without a byte order mark. It returns read errors, and the next
+// Read continues after them.
 type Reader struct {
 	in      io.Reader
 	given   *known
@@ -32,18 +32,18 @@ type Reader struct {
 	room []byte // that text lies in
 }
 
-// NewReader reads text of a named encoding; without a name it is UTF-8, or what
-// the byte-order mark says, which counts more than any name.
+// NewReader returns a reader for an encoding, by default UTF-8. A byte order mark overrides the
+// encoding.
 func NewReader(in io.Reader, name string) (*Reader, error) {
 	k, err := find(name)
 	return &Reader{in: in, given: k}, err
 }
 
-// AsItStands tells whether the text's bytes are the file's own, but for a mark of
-// so many bytes in front. It holds once something was read.
+// AsItStands reports whether the output equals the file's bytes, apart from a byte order mark of
+// the returned size. It is valid after the first read.
 func (r *Reader) AsItStands() (mark int, ok bool) { return r.mark, r.decoder == nil }
 
-// Continue reads on in another place of the same file, which is in UTF-8.
+// Continue resumes at another offset of the same UTF-8 file.
 func (r *Reader) Continue(in io.Reader) *Reader {
 	return &Reader{in: in, given: r.given, looked: true, mark: r.mark}
 }
@@ -151,7 +151,7 @@ func (r *Reader) decode(b []byte) (int, error) {
 	return n, nil
 }
 
-// Text gives a whole text as UTF-8, in the way of a Reader.
+// Text converts a complete text to UTF-8, like a Reader.
 func Text(text []byte, name string) ([]byte, error) {
 	r, err := NewReader(bytes.NewReader(text), name)
 	if err != nil {

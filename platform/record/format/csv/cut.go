@@ -5,11 +5,10 @@ import (
 	"strings"
 )
 
-// Cutter finds where the rows of a file end. A line end within quotes belongs to
-// its row, if the quotes are those of a field: they begin it, and behind them it
-// ends. Any other quote costs its row alone, and so does one that is not closed.
+// Cutter finds the row boundaries of a CSV file. A line break is part of a row if it is inside a
+// properly quoted field. A stray or unclosed quote invalidates only its own row.
 //
-// A row is looked at once, however often more of it comes.
+// Each byte is scanned once, even if a row arrives in several parts.
 type Cutter struct {
 	Delimiter byte // 0: not known yet, any that files use
 	Blanks    bool // blanks may stand between a delimiter and the quote
@@ -21,9 +20,9 @@ type Cutter struct {
 	looked int // how far a line end was looked for
 }
 
-// Cut gives the length of the row that text begins with, its line end included; 0
-// if it goes on behind the text. The next call is for the same row, with more text,
-// or behind the row that was found. last: no more text will come.
+// Cut returns the length of the first row in text, including its line break, or 0 if the row is
+// incomplete. The next call must pass either the same row with more text, or the text after the
+// row. last means that no more text follows.
 func (c *Cutter) Cut(text []byte, last bool) int {
 	for {
 		if c.open == 0 {
@@ -58,8 +57,8 @@ func (c *Cutter) Cut(text []byte, last bool) int {
 	}
 }
 
-// Stop ends a row in which a quote is open at the end of the line where the quote
-// stands; 0 if the row has no such place.
+// Stop ends a row with an unclosed quote at the end of that quote's line. It returns 0 if there is
+// no such line.
 func (c *Cutter) Stop(text []byte) int {
 	if c.open == 0 {
 		return 0

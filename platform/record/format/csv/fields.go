@@ -81,20 +81,20 @@ func trimEnd(src []byte) []byte {
 	return bytes.TrimRight(src, "\r") // of programs that write a line end's \n as \r\n once more
 }
 
-// Splitter takes rows apart that nobody decodes.
+// Splitter splits rows into fields without decoding them.
 type Splitter struct {
 	fields
 	kept []byte
 }
 
-// NewSplitter makes a splitter of a file's rows.
+// NewSplitter returns a splitter of a file's rows.
 func NewSplitter(h Head) *Splitter {
 	return &Splitter{fields: fields{delimiter: h.Delimiter, blanks: h.Blanks}}
 }
 
-// Split counts the fields of a row, and those up to the last that is not blank. It
-// gives the field of a number, from 0, which holds until the next call; nil: there
-// is none.
+// Split returns the number of fields in a row, the number up to the last non-blank field, and the
+// field at a zero-based index. The field is valid until the next call, and is nil if it does not
+// exist.
 func (s *Splitter) Split(row []byte, number int) (field []byte, count, filled int, err error) {
 	row = trimEnd(row)
 	for pos := 0; pos <= len(row); {

@@ -10,13 +10,13 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// MaxFields is how many fields a row may have.
+// MaxFields is the maximum number of fields in a row.
 const MaxFields = 4096
 
-// Delimiters are what files separate their fields by, the usual one first.
+// Delimiters lists the delimiters that are detected, most common first.
 const Delimiters = ",;\t|"
 
-// Head is what the row of names at the beginning of a file says of the others.
+// Head is a parsed header row.
 type Head struct {
 	Names     []string
 	Delimiter byte
@@ -26,9 +26,8 @@ type Head struct {
 	Found bool
 }
 
-// ReadHead reads a row of names. What separates them is found if the options do
-// not say it: they are then what gives the columns, or without columns the most
-// names, and a comma where that is as good.
+// ReadHead parses a header row. Unless the options set the delimiter, it chooses the one that
+// matches the columns or, without columns, yields the most names. Ties go to the comma.
 func ReadHead(row []byte, s *schema.Schema, o format.Options) (Head, error) {
 	delimiters := o.Delimiter
 	if delimiters == "" {
@@ -63,7 +62,7 @@ func ReadHead(row []byte, s *schema.Schema, o format.Options) (Head, error) {
 	return best, nil
 }
 
-// Text writes the names on one line, as ReadHead reads them: for HeaderField.
+// Text formats the names for HeaderField, in the form that ReadHead parses.
 func (h *Head) Text() string {
 	var b []byte
 	for i, name := range h.Names {
@@ -128,7 +127,7 @@ func (h *Head) named(s *schema.Schema) int {
 	return n
 }
 
-// Check refuses a header that does not name all columns that a row cannot be without.
+// Check rejects a header that lacks a required column.
 func (h *Head) Check(s *schema.Schema) error {
 	columns, err := h.Columns(s)
 	if err != nil {
@@ -143,11 +142,11 @@ func (h *Head) Check(s *schema.Schema) error {
 	return nil
 }
 
-// Fits tells whether Check finds nothing.
+// Fits reports whether Check succeeds.
 func (h *Head) Fits(s *schema.Schema) bool { return h.Check(s) == nil }
 
-// IsHeader tells whether most fields of a row are names of columns, so that the row is
-// no data, even if it does not name all that are needed.
+// IsHeader reports whether most fields of a row are column names, even if required columns are
+// missing.
 func (h *Head) IsHeader(s *schema.Schema) bool { return 2*h.named(s) > len(h.Names) }
 
 // inOrder tells whether fields can be the columns as they stand: there are as many,
@@ -165,8 +164,8 @@ func (h *Head) inOrder(s *schema.Schema) bool {
 	return true
 }
 
-// Columns gives the column of each field, -1 for none. A name that is a column's
-// to the letter counts more than one that differs in case, blanks or dashes.
+// Columns returns the column of each field, or -1. An exact match takes precedence over one that
+// differs in case, spaces or dashes.
 func (h *Head) Columns(s *schema.Schema) ([]int, error) {
 	columns := make([]int, len(h.Names))
 	field := make([]int, s.Len()) // of each column, from 1
@@ -203,8 +202,7 @@ func (h *Head) Columns(s *schema.Schema) ([]int, error) {
 	return columns, nil
 }
 
-// Fold gives what spellings of a name have in common: "First  Name " and
-// first_name are one.
+// Fold normalizes a name, so that "First  Name " and first_name are equal.
 func Fold(name string) string {
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return unicode.IsSpace(r) || r == '_' || r == '-' })
 	return strings.Join(words, "_")

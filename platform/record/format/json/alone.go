@@ -5,20 +5,20 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// ValueDecoder reads values that stand alone, in no object, as databases have them in
-// columns of JSON. It is not for concurrent use.
+// ValueDecoder decodes standalone JSON values, such as those in a database's JSON column. It is not
+// safe for concurrent use.
 type ValueDecoder struct {
 	decoder Decoder
 	node    node
 }
 
-// NewValueDecoder makes one for values of a type.
+// NewValueDecoder returns a decoder for values of a type.
 func NewValueDecoder(t *schema.Type) *ValueDecoder {
 	// What was begun of a value cannot be taken back here, so names that appear twice are looked for at once.
 	return &ValueDecoder{decoder: Decoder{anyText: true, careful: true}, node: newNode(t, "")}
 }
 
-// Append reads a value into a column of the type. After an error the caller takes the row back.
+// Append decodes a value into a column. After an error, the caller must discard the row.
 func (v *ValueDecoder) Append(to *frame.ColumnBuilder, text []byte) error {
 	if v.node.col != to {
 		v.node.bind(to)
@@ -32,10 +32,10 @@ func (v *ValueDecoder) Append(to *frame.ColumnBuilder, text []byte) error {
 	return d.end()
 }
 
-// ValueEncoder writes values that stand alone.
+// ValueEncoder encodes standalone JSON values.
 type ValueEncoder struct{ written written }
 
-// NewValueEncoder makes one for values of a type.
+// NewValueEncoder returns an encoder for values of a type.
 func NewValueEncoder(t *schema.Type) *ValueEncoder { return &ValueEncoder{prepareType(t)} }
 
 // Append writes the value of a row.

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// KeyText shows canonical key bytes of a schema as JSON: the one value, or a list of them.
+// KeyText formats canonical key bytes as JSON: a single value, or an array for several columns.
 func KeyText(s *schema.Schema, encoded []byte) (string, error) {
 	b := frame.NewBuilder(s)
 	if err := key.Decode(encoded, b); err != nil {

@@ -1,6 +1,4 @@
-// Package parquet reads and writes files of Apache Parquet. Only the columns that are asked
-// for are read. Files may be by any program: lists and maps in each of their forms, decimals
-// in each physical one, times of 96 bits, types of before there were logical ones.
-//
-// It must not know where files lie.
+// Package parquet reads and writes Apache Parquet files, and reads only the requested columns. It
+// supports every encoding of lists, maps and decimals, INT96 timestamps, and legacy converted
+// types.
 package parquet

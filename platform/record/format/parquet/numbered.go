@@ -2,8 +2,8 @@ package parquet
 
 import pq "github.com/parquet-go/parquet-go"
 
-// ID is the number by which a table knows a column, with those of what stands in it: the fields of a struct, the
-// element of a list, the key and the value of a map. 0 is none.
+// ID is a column's field ID, with the IDs of its children: the fields of a struct, the element of a
+// list, or the key and value of a map. 0 means no ID.
 type ID struct {
 	Number int
 	Parts  []ID
@@ -29,14 +29,15 @@ type leafID struct {
 	repeated bool
 }
 
-// Statistics is what a finished file tells of a column that stands in no list.
+// Statistics holds a finished file's statistics for a column that is not inside a list.
 type Statistics struct {
 	Number               int
 	Bytes, Values, Nulls int64
 	Least, Most          []byte // as files have them; nil: not known
 }
 
-// Statistics tells of the numbered columns of a file that was closed, and where its groups of rows begin.
+// Statistics returns the statistics of a closed file's columns with field IDs, and the offsets of
+// its row groups.
 func (w *Writer) Statistics() (columns []Statistics, groups []int64) {
 	file := w.out.File().Metadata()
 	for i := range file.RowGroups {

@@ -15,13 +15,13 @@ import (
 	"github.com/weirstream/weir/platform/record/format/typed"
 )
 
-// Magic begins and ends a file.
+// Magic is the first and last bytes of a file.
 const Magic = "PAR1"
 
 // errDamaged tells of a file whose bytes are not what they were.
 var errDamaged = errors.New("the file is corrupt or truncated")
 
-// Table is a file of Parquet.
+// Table is a Parquet file.
 type Table struct{ file *pq.File }
 
 // guard makes an error of a panic: what is read comes from outside, and the library that
@@ -43,7 +43,7 @@ func damaged(p any) error {
 	return fmt.Errorf("%w: %v", errDamaged, p)
 }
 
-// ReadTable reads the end of a file, where its columns are named.
+// ReadTable reads a file's footer, which contains its schema.
 func ReadTable(f format.Sized) (_ *Table, err error) {
 	defer guard(&err)
 	file, err := pq.OpenFile(f, f.Size(), pq.SkipPageIndex(true), pq.SkipBloomFilters(true), readCodecs())

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/int128"
 )
 
-// Writer writes a file, compressed by snappy, with a dictionary of the texts that repeat.
+// Writer writes a file with snappy compression and dictionary encoding for repeated strings.
 type Writer struct {
 	out    *pq.GenericWriter[any]
 	fields []writing
@@ -59,7 +59,7 @@ func groupOfFields(names []string, nodes []pq.Node) pq.Node {
 	return g
 }
 
-// NewWriter begins a file of a schema's rows.
+// NewWriter starts a file for a schema's rows.
 func NewWriter(out io.Writer, s *schema.Schema, o format.Options) (*Writer, error) {
 	if o.Schema != "" {
 		return nil, errors.New("format parquet does not support the option schema, because the schema is derived from the columns")
@@ -70,7 +70,7 @@ func NewWriter(out io.Writer, s *schema.Schema, o format.Options) (*Writer, erro
 // maxDictionary is how large the dictionary of a column gets: texts that do not repeat stand for themselves.
 const maxDictionary = 1 << 20
 
-// NewNumberedWriter begins a file whose columns have numbers, by which a table knows them.
+// NewNumberedWriter starts a file whose columns have field IDs.
 func NewNumberedWriter(out io.Writer, s *schema.Schema, ids []ID) *Writer {
 	w := &Writer{}
 	root, fields := w.group(s.Fields, ID{Parts: ids}, 0)

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Decoder reads records that are one message, alone or framed.
+// Decoder decodes Protobuf messages, with or without schema registry framing.
 type Decoder struct {
 	columns *schema.Schema
 	unit    format.Unit
@@ -34,7 +34,8 @@ type planned struct {
 	err  *format.Error
 }
 
-// NewDecoder makes a decoder of a schema's columns. Framed records name their messages.
+// NewDecoder returns a decoder for a schema's columns. Framed records identify their own message
+// type.
 func NewDecoder(s *schema.Schema, o format.Options, framed bool) (*Decoder, error) {
 	d := &Decoder{columns: s, unit: o.TimeUnit, registry: o.Schemas}
 	if framed {

@@ -1,8 +1,6 @@
-// Package protobuf reads and writes messages of Protocol Buffers, column by the name of a
-// field: alone, or behind the number of a schema that a registry has.
+// Package protobuf reads and writes Protocol Buffers messages, plain or with schema registry
+// framing. Fields are matched to columns by name.
 //
-// The message's descriptor is held against the columns once. Decoding goes over the bytes
-// and puts each field that is wanted into its column; nothing is allocated per record.
-//
-// It must not know where records come from, nor how a registry is asked.
+// The descriptor is resolved against the columns once. Decoding appends each requested field to its
+// column and allocates nothing per record.
 package protobuf

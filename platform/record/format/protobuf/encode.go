@@ -29,8 +29,8 @@ type Encoder struct {
 	frame  []byte
 }
 
-// NewEncoder makes an encoder of a schema's rows. Framed records name the schema that the
-// options have a number of.
+// NewEncoder returns an encoder for a schema's rows. Framed records carry the schema ID from the
+// options.
 func NewEncoder(s *schema.Schema, o format.Options, framed bool) (*Encoder, error) {
 	m, _, err := messageOf(o)
 	if err != nil {
@@ -299,7 +299,7 @@ func appendInstant(dst []byte, micros int64) []byte {
 	return dst
 }
 
-// CheckText refuses a schema that is no text, which a registry does not take.
+// CheckText rejects a descriptor set, because a registry requires the text of a schema.
 func CheckText(schema string) error {
 	f, err := ParseSchema(schema)
 	if err == nil && f.Path() != fileName {

@@ -17,15 +17,14 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
-// MaxSchemaBytes bounds the text of a schema.
+// MaxSchemaBytes is the maximum size of a schema.
 const MaxSchemaBytes = 4 << 20
 
 // fileName is what a schema without a name is called.
 const fileName = "schema.proto"
 
-// ParseSchema reads the text of a .proto file, which may name others, or a set of descriptors
-// in base 64, as protoc --include_imports --descriptor_set_out writes it. The last file is the
-// one that is meant.
+// ParseSchema parses a .proto file, which may import others, or a base64 descriptor set as written
+// by protoc --include_imports --descriptor_set_out. The last file is the main one.
 func ParseSchema(text string, needed ...format.Needed) (_ protoreflect.FileDescriptor, err error) {
 	if len(text) > MaxSchemaBytes {
 		return nil, fmt.Errorf("the Protobuf schema has %d bytes, but the limit is %d", len(text), MaxSchemaBytes)

@@ -1,6 +1,4 @@
-// Package rowkey makes the keys of records of columns, and rows of such keys: a record
-// without a value says that the row of its key is no more. It must not know where
-// records are kept.
+// Package rowkey encodes columns as record keys, and decodes the keys of tombstones to rows.
 package rowkey
 
 import (
@@ -17,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format/scalar"
 )
 
-// Form is how a key is written.
+// Form is the encoding of a key.
 type Form string
 
 // The forms.
@@ -59,14 +57,14 @@ func newSpec(rows *schema.Schema, columns []string, form Form) (spec, error) {
 	return s, err
 }
 
-// Encoder writes the keys of rows. It is not for concurrent use.
+// Encoder writes the keys of rows. It is not safe for concurrent use.
 type Encoder struct {
 	spec
 	values []frame.Column // those of the key
 	object *json.Encoder
 }
 
-// NewEncoder makes one for rows of a schema.
+// NewEncoder returns an encoder for a schema's rows.
 func NewEncoder(rows *schema.Schema, columns []string, form Form) (*Encoder, error) {
 	s, err := newSpec(rows, columns, form)
 	if err != nil {
@@ -75,14 +73,14 @@ func NewEncoder(rows *schema.Schema, columns []string, form Form) (*Encoder, err
 	return &Encoder{spec: s, values: make([]frame.Column, len(s.index)), object: json.NewEncoder(s.keys)}, nil
 }
 
-// Load takes the columns of the rows that Append is asked for next.
+// Load sets the columns for the following calls of Append.
 func (e *Encoder) Load(columns []frame.Column) {
 	for i, at := range e.index {
 		e.values[i] = columns[at]
 	}
 }
 
-// Append appends the key of a row; false if a part of it is null.
+// Append appends the key of a row. It returns false if a key column is null.
 func (e *Encoder) Append(dst []byte, row int) ([]byte, bool) {
 	for i := range e.values {
 		if e.values[i].Null(row) {
@@ -98,8 +96,8 @@ func (e *Encoder) Append(dst []byte, row int) ([]byte, bool) {
 	return scalar.AppendText(dst, &e.values[0], row), true
 }
 
-// Decoder reads records of a table in which a later one replaces an earlier one of the
-// same key: those with a value by another decoder, those without as what is gone.
+// Decoder decodes the records of an upsert stream. It delegates records with a value to another
+// decoder, and decodes tombstones as deletes.
 type Decoder struct {
 	format.Decoder
 	spec
@@ -114,7 +112,7 @@ type Decoder struct {
 	compared  [2][]byte
 }
 
-// NewDecoder makes one over the decoder of values.
+// NewDecoder wraps a value decoder.
 func NewDecoder(values format.Decoder, rows *schema.Schema, columns []string, form Form) (*Decoder, error) {
 	return NewDecoderWith(values, rows, columns, form, format.Options{AnyText: true})
 }

@@ -13,7 +13,7 @@ const (
 	HasZone      Problem = "has an offset, which a datetime column cannot store: declare the column as timestamp"
 )
 
-// ParseLocal reads a value of the kinds datetime and time, in microseconds.
+// ParseLocal parses a datetime or time value into microseconds.
 func ParseLocal(s []byte, kind schema.Kind) (int64, Problem) {
 	if kind == schema.Time {
 		return parseClock(s)
@@ -51,7 +51,7 @@ func parseClock(s []byte) (int64, Problem) {
 	return micros, ""
 }
 
-// AppendDateTime writes a date and a time on the wall, as AppendTime does but without a zone.
+// AppendDateTime formats a local date and time like AppendTime, but without a time zone.
 func AppendDateTime(dst []byte, micros int64) []byte {
 	dst = AppendTime(dst, micros)
 	return dst[:len(dst)-1]

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/format/json"
 )
 
-// Begin reads what stands before the first record, if no call did so yet.
+// Begin reads the part of the file before the first record, if it has not been read yet.
 func (r *Reader) Begin() error {
 	if r.begun {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// FormatOf gives the format that a file's name tells; empty: none.
+// FormatOf returns the format for a file name, or an empty string.
 func FormatOf(path string) string {
 	path = strings.ToLower(path)
 	for _, packed := range []string{".gz", ".zst", ".zstd"} {

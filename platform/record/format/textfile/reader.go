@@ -1,10 +1,6 @@
-// Package textfile cuts files into the records of a format: lines, rows of CSV, or
-// values of JSON. It reads files as people, spreadsheets and other programs save
-// them, by what their beginning shows: the encoding, the line ends, what separates
-// fields, a list of JSON instead of lines. What cannot be told is refused with a way
-// out and never guessed.
-//
-// It must not know where files lie, nor what becomes of records.
+// Package textfile splits files into records: lines, CSV rows or JSON values. It detects the
+// encoding, line endings, delimiter and JSON arrays from the start of a file. Ambiguous input is
+// rejected with a hint.
 package textfile
 
 import (
@@ -19,10 +15,10 @@ import (
 	"github.com/weirstream/weir/platform/record/format/csv"
 )
 
-// MaxRecordBytes bounds a record.
+// MaxRecordBytes is the maximum size of a record.
 const MaxRecordBytes = 16 << 20
 
-// Header says whether the first row of CSV names the fields.
+// Header specifies whether the first CSV row is a header.
 type Header string
 
 // The headers.
@@ -35,7 +31,7 @@ const (
 	HeaderUnlessData Header = "unless_data"
 )
 
-// Options say what is known of a file.
+// Options describes what is known about a file.
 type Options struct {
 	Format   string         // json, csv or raw
 	Encoding string         // as charset names it; empty: UTF-8, or what a byte-order mark says
@@ -65,7 +61,7 @@ type cutter interface {
 	Cut(text []byte, last bool) int
 }
 
-// Reader reads records. It is not for concurrent use.
+// Reader reads records. It is not safe for concurrent use.
 type Reader struct {
 	o    Options
 	text *charset.Reader
@@ -91,8 +87,8 @@ type Reader struct {
 // firstBuffer is how much is read at once, at first.
 const firstBuffer = 64 << 10
 
-// New makes a reader. An error of in other than io.EOF is passed on by Next, and
-// the call after it goes on where it stood.
+// New returns a reader. Next returns read errors of in, and the following call continues at the
+// same position.
 func New(in io.Reader, o Options) (*Reader, error) {
 	text, err := charset.NewReader(in, o.Encoding)
 	if err != nil {
@@ -104,24 +100,24 @@ func New(in io.Reader, o Options) (*Reader, error) {
 	return &Reader{o: o, text: text, buf: make([]byte, firstBuffer), limit: MaxRecordBytes}, nil
 }
 
-// Said gives the options of the format with what the file's beginning says, for
-// its decoder. It holds after Begin.
+// Said returns the format options for the decoder, including the detected ones. It is valid after
+// Begin.
 func (r *Reader) Said() format.Options { return r.o.Said }
 
-// Notes tell what was found and not said, for the log.
+// Notes returns log messages about the options that were detected.
 func (r *Reader) Notes() []string { return r.notes }
 
-// Listed tells whether Record.Number counts items of a list and not lines.
+// Listed reports whether Record.Number counts array items instead of lines.
 func (r *Reader) Listed() bool { return r.items != nil }
 
-// Position is where the record after the last one given begins, in bytes of the
-// file if it is in UTF-8, else of its text, and how many lines or items stand before.
+// Position returns the offset of the next record and the number of lines or items before it. The
+// offset counts bytes of the file if it is UTF-8, and bytes of the converted text otherwise.
 func (r *Reader) Position() (offset, number int64) { return r.offset, r.number }
 
-// Buffered tells whether something was read that was not given yet.
+// Buffered reports whether there is buffered input that has not been returned.
 func (r *Reader) Buffered() bool { return r.end > r.start }
 
-// Next gives the next record, io.EOF behind the last.
+// Next returns the next record, or io.EOF.
 func (r *Reader) Next() (Record, error) {
 	if err := r.Begin(); err != nil {
 		return Record{}, err

@@ -6,14 +6,13 @@ import (
 	"github.com/weirstream/weir/platform/record/format/csv"
 )
 
-// Seekable tells whether a position counts bytes of the file as it stands.
+// Seekable reports whether positions are byte offsets in the file itself.
 func (r *Reader) Seekable() bool {
 	_, ok := r.text.AsItStands()
 	return ok
 }
 
-// Continue goes on with in, which begins at a position that Position gave. It
-// follows Begin, which has read the file's beginning.
+// Continue resumes with in, which starts at an offset that Position returned. Call Begin first.
 func (r *Reader) Continue(in io.Reader, offset, number int64) {
 	r.text = r.text.Continue(in)
 	r.start, r.end, r.ended = 0, 0, false
@@ -21,7 +20,7 @@ func (r *Reader) Continue(in io.Reader, offset, number int64) {
 	r.restart()
 }
 
-// SkipTo reads on up to a position; io.ErrUnexpectedEOF if the file ends before it.
+// SkipTo reads up to a position. It returns io.ErrUnexpectedEOF if the file ends earlier.
 func (r *Reader) SkipTo(offset, number int64) error {
 	for r.offset < offset {
 		n := min(offset-r.offset, int64(r.end-r.start))

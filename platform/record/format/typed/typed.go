@@ -1,7 +1,6 @@
-// Package typed puts values of formats that have types of their own into columns:
-// integers that stand for times or decimals, numbers of any length, identifiers. What
-// becomes of a value is decided once, for a column; appending allocates nothing. It must
-// not know how a format writes its values.
+// Package typed converts the values of typed formats to columns: integers that represent times or
+// decimals, arbitrary-length numbers, and UUIDs. The conversion is chosen once per column, and
+// appending allocates nothing.
 package typed
 
 import (
@@ -17,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/int128"
 )
 
-// Meaning is what an integer stands for.
+// Meaning is the logical type of an integer.
 type Meaning uint8
 
 // The meanings.
@@ -32,10 +31,10 @@ const (
 	Nanos
 )
 
-// Clock tells the times of day, Instant those since 1970.
+// Clock reports whether the logical type is a time of day.
 func (m Meaning) Clock() bool { return m >= ClockMillis && m <= ClockNanos }
 
-// Instant tells the times since 1970.
+// Instant reports whether the logical type is a time since the Unix epoch.
 func (m Meaning) Instant() bool { return m >= Millis }
 
 // units are what the option time_unit makes of plain numbers.
@@ -59,14 +58,14 @@ const (
 	toDecimal
 )
 
-// Ints puts integers into a column.
+// Ints appends integers to a column.
 type Ints struct {
 	to conversion
 	by int64
 	Decimals
 }
 
-// IntsFor finds out what becomes of integers with a meaning in a column; false: nothing can.
+// IntsFor returns the conversion from a logical type to a column, or false if there is none.
 func IntsFor(m Meaning, t *schema.Type, unit format.Unit) (Ints, bool) {
 	switch k := t.Kind; {
 	case k == schema.Int64:
@@ -95,7 +94,7 @@ func IntsFor(m Meaning, t *schema.Type, unit format.Unit) (Ints, bool) {
 	return Ints{}, false
 }
 
-// Scaled is for integers that are decimals with so many fractional digits.
+// Scaled returns the conversion for decimals with the given scale.
 func Scaled(scale int, t *schema.Type) Ints {
 	return Ints{to: toDecimal, Decimals: DecimalsFor(scale, t)}
 }
@@ -105,7 +104,7 @@ func scaled(unit Meaning) Ints {
 	return [...]Ints{{to: times, by: 1000}, {to: long}, {to: divided, by: 1000}}[min(unit, 2)]
 }
 
-// Append appends a value, or says why it does not fit.
+// Append appends a value, or returns the reason why it does not fit.
 func (i *Ints) Append(c *frame.ColumnBuilder, v int64) (why string) {
 	switch i.to {
 	case long:
@@ -135,7 +134,7 @@ func (i *Ints) Append(c *frame.ColumnBuilder, v int64) (why string) {
 	return ""
 }
 
-// AppendUnsigned is Append for a value without a sign.
+// AppendUnsigned is Append for an unsigned value.
 func (i *Ints) AppendUnsigned(c *frame.ColumnBuilder, v uint64) (why string) {
 	switch {
 	case v <= math.MaxInt64:
@@ -152,15 +151,15 @@ func (i *Ints) AppendUnsigned(c *frame.ColumnBuilder, v uint64) (why string) {
 	return ""
 }
 
-// Decimals puts unscaled numbers into a column of decimals.
+// Decimals appends unscaled numbers to a decimal column.
 type Decimals struct{ from, precision, scale int }
 
-// DecimalsFor is for numbers with so many fractional digits.
+// DecimalsFor returns the conversion for numbers with the given scale.
 func DecimalsFor(scale int, t *schema.Type) Decimals {
 	return Decimals{from: scale, precision: t.Precision, scale: t.Scale}
 }
 
-// Append appends a number exactly, or says why it does not fit.
+// Append appends a number exactly, or returns the reason why it does not fit.
 func (d *Decimals) Append(c *frame.ColumnBuilder, v int128.Int) (why string) {
 	ok := true
 	switch {
@@ -181,7 +180,7 @@ func (d *Decimals) Append(c *frame.ColumnBuilder, v int128.Int) (why string) {
 	return ""
 }
 
-// BigEndian reads a number in two's complement; false if it has more than 128 bits.
+// BigEndian decodes a two's complement number. It returns false if the number exceeds 128 bits.
 func BigEndian(b []byte) (int128.Int, bool) {
 	var sign byte
 	if len(b) > 0 && b[0] >= 0x80 {
@@ -203,7 +202,7 @@ func BigEndian(b []byte) (int128.Int, bool) {
 	return int128.Int{Hi: int64(binary.BigEndian.Uint64(all[:])), Lo: binary.BigEndian.Uint64(all[8:])}, true
 }
 
-// PutBigEndian writes a number into 16 bytes and gives how many of them it needs.
+// PutBigEndian encodes a number in 16 bytes and returns how many of them are significant.
 func PutBigEndian(to *[16]byte, v int128.Int) (size int) {
 	binary.BigEndian.PutUint64(to[:], uint64(v.Hi))
 	binary.BigEndian.PutUint64(to[8:], v.Lo)
@@ -218,7 +217,7 @@ func PutBigEndian(to *[16]byte, v int128.Int) (size int) {
 
 const uuidBytes = 16
 
-// AppendUUID appends the text of an identifier of 16 bytes.
+// AppendUUID formats a 16-byte UUID.
 func AppendUUID(c *frame.ColumnBuilder, id []byte) {
 	var text [36]byte
 	at := 0
@@ -233,7 +232,7 @@ func AppendUUID(c *frame.ColumnBuilder, id []byte) {
 	c.AppendBytes(text[:])
 }
 
-// NoField says that records lack what a column needs, and what was probably meant.
+// NoField returns the error for a missing field, with a suggestion.
 func NoField(column string, names []string) error {
 	near := ""
 	if hint := nearest.Suggest(column, names); hint != "" {

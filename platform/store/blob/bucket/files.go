@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// Access says how a bucket is reached that is somebody else's. What is left out comes from
-// this process's environment, as with OpenS3.
+// Access configures access to a user's bucket. Missing values come from the environment, as in
+// OpenS3.
 type Access struct {
 	Region, Endpoint       string
 	KeyID, Secret, Session string
@@ -21,14 +21,14 @@ type Access struct {
 	PathStyle              *bool // whether the bucket stands in the path; nil: it does at an endpoint that is named
 }
 
-// Files are the objects of a bucket of S3 under whatever names programs gave them. A Store
-// has Weir's own.
+// Files provides access to arbitrary objects in an S3 bucket, whereas a Store holds Weir's own
+// objects.
 type Files struct {
 	store  *Store
 	amazon *amazon // nil for other providers, which support neither List nor Replace
 }
 
-// File is what a bucket tells of an object.
+// File is the metadata of an object.
 type File struct {
 	Key       string
 	SizeBytes int64
@@ -58,10 +58,10 @@ func OpenFiles(bucket string, access Access, limits Limits) (*Files, error) {
 	return &Files{&Store{cloud: a, limits: limits, where: root, say: say}, a}, nil
 }
 
-// Root begins the full names of all files: s3://BUCKET/.
+// Root returns the prefix of all full names: s3://BUCKET/.
 func (f *Files) Root() string { return f.store.where + "/" }
 
-// List gives the files whose keys begin so, in the order of their keys, from behind one on.
+// List returns the files with a prefix in key order, starting after a key.
 func (f *Files) List(ctx context.Context, prefix, after string) iter.Seq2[File, error] {
 	return func(yield func(File, error) bool) {
 		if f.amazon == nil {
@@ -95,7 +95,7 @@ func (f *Files) Stat(ctx context.Context, key string) (File, error) {
 	return File{key, o.size, o.modified}, nil
 }
 
-// Open reads a file from a byte on. A connection that breaks is taken up where it broke.
+// Open reads a file from an offset. It resumes after a broken connection.
 func (f *Files) Open(ctx context.Context, key string, offset int64) (io.ReadCloser, error) {
 	r := &reader{ctx: ctx, store: f.store, name: key, offset: offset, left: -1, tries: f.store.limits.Attempts}
 	if err := r.open(); err != nil {
@@ -104,13 +104,13 @@ func (f *Files) Open(ctx context.Context, key string, offset int64) (io.ReadClos
 	return r, nil
 }
 
-// Create writes a file that is not there yet; blob.ErrExists otherwise. It appears whole.
+// Create writes a new file atomically. It returns blob.ErrExists if the file exists.
 func (f *Files) Create(ctx context.Context, key string, content []byte) error {
 	_, err := f.store.put(ctx, key, bytes.NewReader(content))
 	return err
 }
 
-// Replace writes a file, whether or not there is one.
+// Replace writes a file, overwriting any existing one.
 func (f *Files) Replace(ctx context.Context, key string, b []byte) error {
 	if f.amazon == nil {
 		return fmt.Errorf("replace a file in %s: %w", f.Root(), errors.ErrUnsupported)
@@ -125,7 +125,7 @@ func (f *Files) Replace(ctx context.Context, key string, b []byte) error {
 	return nil
 }
 
-// Remove deletes a file; that there is none is no error.
+// Remove deletes a file. A missing file is not an error.
 func (f *Files) Remove(ctx context.Context, key string) error {
 	if err := f.store.cloud.remove(ctx, key); err != nil && status(err) != http.StatusNotFound {
 		return f.store.describe("delete", key, err)

@@ -15,8 +15,8 @@ import (
 // amazonOptions are the parameters of s3:// URLs.
 const amazonOptions = "region, endpoint, s3ForcePathStyle, profile, role, anonymous, dualstack, fips"
 
-// OpenS3 opens s3://BUCKET/PREFIX. Of the query it knows amazonOptions. Credentials
-// come from the environment, as for every program that uses S3.
+// OpenS3 opens s3://BUCKET/PREFIX with the query parameters in amazonOptions. Credentials come from
+// the environment.
 func OpenS3(ctx context.Context, u *url.URL, limits Limits) (*Store, error) {
 	limits = limits.normalize()
 	s, err := amazonSettingsOf(u.Query())

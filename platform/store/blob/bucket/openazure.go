@@ -11,10 +11,9 @@ import (
 	"strings"
 )
 
-// OpenAzure opens azblob://CONTAINER/PREFIX. Of the query it knows
-// storage_account, domain, protocol and localemu. Credentials are
-// AZURE_STORAGE_ACCOUNT with AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN,
-// AZURE_STORAGE_CONNECTION_STRING, or Azure's default ones.
+// OpenAzure opens azblob://CONTAINER/PREFIX with the query parameters storage_account, domain,
+// protocol and localemu. Credentials are AZURE_STORAGE_ACCOUNT with AZURE_STORAGE_KEY or
+// AZURE_STORAGE_SAS_TOKEN, AZURE_STORAGE_CONNECTION_STRING, or Azure's default credentials.
 func OpenAzure(_ context.Context, u *url.URL, limits Limits) (*Store, error) {
 	limits = limits.normalize()
 	q := u.Query()

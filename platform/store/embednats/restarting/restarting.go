@@ -17,7 +17,7 @@ const subject = "_weir.restarting"
 // askFor bounds the question: who is there answers at once.
 const askFor = time.Second
 
-// Is tells whether the streams behind a connection are on their way back.
+// Is reports whether JetStream is restarting on the connected server.
 func Is(ctx context.Context, nc *nats.Conn) bool {
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
@@ -25,7 +25,7 @@ func Is(ctx context.Context, nc *nats.Conn) bool {
 	return err == nil
 }
 
-// Say answers those who ask, until the subscription or its connection ends.
+// Say responds to Is until the subscription or its connection is closed.
 func Say(nc *nats.Conn) (*nats.Subscription, error) {
 	sub, err := nc.Subscribe(subject, func(m *nats.Msg) { _ = m.Respond(nil) })
 	if err != nil {

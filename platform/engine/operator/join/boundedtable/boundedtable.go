@@ -1,6 +1,5 @@
-// Package boundedtable is the native operator that joins rows, as they come, with a table that
-// was read to its end: names for numbers, places for addresses. Until the table is read
-// the rows wait. What was once given stays as it is. It must not know texts of SQL.
+// Package boundedtable is the native operator that joins a stream with a bounded table. It buffers
+// rows until the table is fully read, and its output is append-only.
 package boundedtable
 
 import (
@@ -21,7 +20,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "lookup"
 
 // The inputs, and the states: rows that wait for the table, and the rows of the table.
@@ -43,7 +42,7 @@ const (
 // itemRead is the snapshot item that says that the table was read to its end.
 const itemRead = "read"
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	RightKey []string `json:"right_key"`
 	Keep     bool     `json:"keep,omitempty"` // rows for which the table has nothing stay, with NULL
@@ -51,7 +50,7 @@ type Config struct {
 	Condition *expr.Node `json:"condition,omitempty"`
 }
 
-// Plan checks a configuration against the inputs and infers the output: the columns of both.
+// Plan validates a configuration against the inputs and infers the output: the columns of both.
 func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -75,7 +74,7 @@ func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, er
 	}}, nil
 }
 
-// Operator looks rows up.
+// Operator joins rows with the table.
 type Operator struct {
 	ctx       *operator.Context
 	config    Config
@@ -101,7 +100,7 @@ type Operator struct {
 	firings  []state.Firing
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{selected: make([]int32, 0, 1), room: maxKnownBytes} }
 
 // Open binds the configuration to the inputs.
@@ -138,7 +137,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return nil
 }
 
-// Process looks rows up, or keeps them until the table is read.
+// Process joins rows, or buffers them until the table is fully read.
 func (o *Operator) Process(input int, b *batch.Batch) error {
 	keyer := o.keyers[input]
 	b, err := keyer.EncodeFitting(b, o.ctx.Refuse)
@@ -323,7 +322,8 @@ func (o *Operator) fits(row, held []byte) (bool, error) {
 	return holds, nil
 }
 
-// Watermark passes on the least of both inputs. The table's last one says that it is read.
+// Watermark forwards the minimum of both inputs. The table's final watermark marks it as fully
+// read.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	if input == table && w.Time == element.MaxTime && !o.read {
 		o.read = true
@@ -360,10 +360,10 @@ func (o *Operator) release() error {
 	}
 }
 
-// Timers has nothing to fire.
+// Timers does nothing.
 func (o *Operator) Timers(int64) error { return nil }
 
-// Barrier freezes the table and the rows that wait.
+// Barrier snapshots the table and the buffered rows.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	out := operator.Snapshot{Keyed: o.ctx.State.Freeze()}
 	if o.read {
@@ -372,8 +372,8 @@ func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return out, nil
 }
 
-// EndOfInput has nothing left: the last watermark released all rows.
+// EndOfInput does nothing, because the final watermark released all rows.
 func (o *Operator) EndOfInput(int) error { return nil }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (o *Operator) Close() error { return nil }

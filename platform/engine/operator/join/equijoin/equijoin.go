@@ -1,7 +1,5 @@
-// Package equijoin is the native operator that joins two inputs whose key columns are
-// equal: inner and outer joins, and the rows of the left that have a partner or have
-// none. Both inputs may be changes. In a join of windows results come when the window
-// ends, and are final. The package must not know where rows come from.
+// Package equijoin is the native operator for inner, outer, semi and anti joins on equal keys. Both
+// inputs can be changelogs. A window join emits final results when the window ends.
 package equijoin
 
 import (
@@ -37,7 +35,7 @@ type Operator struct {
 	appended appended
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the configuration, as the planner completed it, to the inputs.
@@ -64,7 +62,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// Process joins a batch with what the other side has, and keeps it.
+// Process joins a batch with the state of the other input, and stores it.
 func (o *Operator) Process(input int, b *batch.Batch) error {
 	if o.clock != nil {
 		var late int
@@ -264,7 +262,7 @@ func (o *Operator) flush() error {
 	return operator.Flush(o.ctx.Output, o.out)
 }
 
-// Watermark passes on the least of both inputs, after the windows that it closes.
+// Watermark fires the windows that are due and forwards the minimum of both inputs.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	if o.clock == nil {
 		if merged, changed := o.merger.Update(input, w); changed {
@@ -359,16 +357,16 @@ func (o *Operator) nullRow(input int, row []byte) bool {
 	return slices.ContainsFunc(o.sides[input].keys, func(c int) bool { return row[c>>3]&(1<<(c&7)) == 0 })
 }
 
-// Timers has nothing to do: the backend drops what has expired.
+// Timers does nothing, because the state backend removes expired rows.
 func (o *Operator) Timers(int64) error { return nil }
 
-// Barrier freezes both sides.
+// Barrier snapshots both sides.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return o.clock.Snapshot(o.ctx), nil
 }
 
-// EndOfInput keeps the rows of an input that has ended: the other one goes on.
+// EndOfInput keeps the state of the finished input, because the other input continues.
 func (o *Operator) EndOfInput(int) error { return nil }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (o *Operator) Close() error { return nil }

@@ -18,11 +18,11 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// IntervalKind is the name in job graphs of the join of rows that lie close in time.
+// IntervalKind is the kind of the interval join in job graphs.
 const IntervalKind = "interval_join"
 
-// IntervalConfig is that operator's part of a job graph. A pair's times differ by From
-// to To microseconds, both included: the right one's less the left one's.
+// IntervalConfig is the interval join's configuration. The right time minus the left time of a pair
+// is between From and To microseconds, inclusive.
 type IntervalConfig struct {
 	Join        string        `json:"join"` // Inner, Left, Right or Full
 	RightKey    []string      `json:"right_key"`
@@ -53,7 +53,7 @@ func (c *IntervalConfig) schemas(l, r *schema.Schema) (*schema.Schema, error) {
 	return pair, err
 }
 
-// PlanInterval checks a configuration against the inputs and infers the output.
+// PlanInterval validates a configuration against the inputs and infers the output.
 func PlanInterval(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c IntervalConfig
 	if err := native.Decode(raw, &c); err != nil {
@@ -78,11 +78,10 @@ func PlanInterval(raw json.RawMessage, inputs []native.Input, key []string) (nat
 	return p, nil
 }
 
-// Interval joins rows that lie close in time. A row is kept until nothing can come
-// that lies close to it; one that has found no partner by then is given alone, if the
-// join keeps it. So no result is ever taken back.
+// Interval is the interval join. It stores a row until no match can arrive, and an outer join then
+// emits the row if it is unmatched. Results are never retracted.
 //
-// A row stands under its time: | time 8, ordered | as in equijoin | -> as in equijoin
+// Rows are stored by time: | time 8, ordered | as in equijoin | -> as in equijoin
 type Interval struct {
 	pairing
 	ctx    *operator.Context
@@ -98,7 +97,7 @@ type Interval struct {
 	firings []state.Firing
 }
 
-// NewInterval makes the operator.
+// NewInterval returns an interval join.
 func NewInterval() *Interval { return &Interval{} }
 
 // Open binds the configuration to the inputs.
@@ -140,7 +139,7 @@ func (o *Interval) reach(side int) (from, to int64) {
 // late. One that is may still find them: in Flink it does, for half the length of the range.
 func (o *Interval) grace() int64 { return (o.config.To - o.config.From) / 2 }
 
-// Process joins a batch with what the other side has, and keeps it.
+// Process joins a batch with the state of the other input, and stores it.
 func (o *Interval) Process(input int, b *batch.Batch) error {
 	own := o.sides[input]
 	b, err := own.keyer.EncodeFitting(b, o.ctx.Refuse)
@@ -280,8 +279,8 @@ func (o *Interval) flush() error {
 // firingsAtOnce is how many rows' times are looked at in one go.
 const firingsAtOnce = 1024
 
-// Watermark lets go of rows that can find no partner any more. Results may be as old
-// as the range is long, so event time behind the join is that far back.
+// Watermark removes the rows that can no longer match. The output watermark is delayed by the
+// length of the interval, because results can be that old.
 func (o *Interval) Watermark(input int, w element.Watermark) error {
 	merged, moved := o.marks.Update(input, w)
 	if !moved {
@@ -332,16 +331,16 @@ func (o *Interval) expire(number int, slot state.Slot) error {
 	return nil
 }
 
-// Timers has nothing to fire: event time alone lets rows go.
+// Timers does nothing, because only watermarks remove rows.
 func (o *Interval) Timers(int64) error { return nil }
 
-// Barrier freezes both sides.
+// Barrier snapshots both sides.
 func (o *Interval) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze(), Items: []snapshot.Item{o.marks.Item(o.ctx.Task)}}, nil
 }
 
-// EndOfInput keeps the rows of an input that has ended: the other one goes on.
+// EndOfInput keeps the state of the finished input, because the other input continues.
 func (o *Interval) EndOfInput(int) error { return nil }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (o *Interval) Close() error { return nil }

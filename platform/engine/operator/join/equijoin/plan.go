@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "equijoin"
 
 // The joins.
@@ -25,7 +25,7 @@ const (
 
 const sides = 2
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Join string `json:"join"`
 	// RightKey are the key columns of the right input, in the order of the left ones.
@@ -41,8 +41,8 @@ type Config struct {
 	Closes    [sides]string `json:"closes,omitzero"` // columns with the time of the window, if it is a join of windows
 }
 
-// Plan checks a configuration against the inputs and infers the output: the columns
-// of the left, then, but for Semi and Anti, those of the right.
+// Plan validates a configuration against the inputs and infers the output: the left columns, then
+// the right columns except for Semi and Anti.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -87,7 +87,7 @@ func (c *Config) keeps(side int) bool {
 
 func (c *Config) leftOnly() bool { return c.Join == Semi || c.Join == Anti }
 
-// Pair is the columns that a condition sees.
+// Pair returns the columns that the join condition can reference.
 func (c *Config) Pair(l, r *schema.Schema) (*schema.Schema, error) {
 	pair, _, err := c.schemas(l, r)
 	return pair, err

@@ -1,6 +1,5 @@
-// Package lookupjoin is the native operator that joins rows, as they come, with those that another
-// system has for their keys at that time. What was once given stays as it is. It must not know
-// which system that is, nor texts of SQL.
+// Package lookupjoin is the native operator that enriches rows with lookups in an external system
+// at processing time. Its output is append-only.
 package lookupjoin
 
 import (
@@ -18,12 +17,12 @@ import (
 	"github.com/weirstream/weir/platform/record/packed"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "ask"
 
 const rowsAtOnce = 4096 // in a batch that is given
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	// Connector and Options are what Deps.Open makes the lookup of.
 	Connector string          `json:"connector"`
@@ -60,7 +59,7 @@ func (c *Config) output(rows *schema.Schema) (wanted, out *schema.Schema, err er
 	return wanted, out, err
 }
 
-// Plan checks a configuration against the input and infers the output: the columns of both.
+// Plan validates a configuration against the input and infers the output: the columns of both.
 func Plan(raw json.RawMessage, in []native.Input, _ []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -84,13 +83,13 @@ func Plan(raw json.RawMessage, in []native.Input, _ []string) (native.Plan, erro
 	return native.Plan{Config: c, Output: out}, nil
 }
 
-// Deps is what the operator needs from its server.
+// Deps holds the operator's dependencies.
 type Deps struct {
 	// Open makes the connector's lookup of rows by key columns.
 	Open func(ctx context.Context, kind string, options json.RawMessage, key []string, rows *schema.Schema) (connector.Lookup, error)
 }
 
-// Operator asks for the rows of one task: for all keys of a batch at once.
+// Operator performs the lookups of one task, with all keys of a batch together.
 type Operator struct {
 	operator.Stateless
 	deps      Deps
@@ -114,7 +113,7 @@ type Operator struct {
 	selected []int32
 }
 
-// New makes the operator.
+// New returns the operator.
 func New(d Deps) *Operator { return &Operator{deps: d, selected: make([]int32, 0, 1)} }
 
 // Open binds the configuration to the input.
@@ -150,7 +149,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// Process asks for what the rows of a batch need and is not known, and joins them.
+// Process looks up the keys that are not cached and joins the rows.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
 	if err != nil {
@@ -281,7 +280,7 @@ func (o *Operator) fits(b *batch.Batch, row int, held []byte) (bool, error) {
 	return holds, nil
 }
 
-// Close ends the lookup.
+// Close closes the lookup.
 func (o *Operator) Close() error {
 	if o.stop != nil {
 		o.stop()

@@ -1,7 +1,6 @@
-// Package temporal is the native operator that joins rows with what another input held
-// at their time: a rate, a price, the state of a customer. Rows wait until both
-// watermarks have passed their time, so that nothing that comes later changes an
-// answer. It must not know texts of SQL.
+// Package temporal is the native operator that joins each row with the version of a table at the
+// row's event time. It buffers a row until both watermarks have passed its time, so results are
+// final.
 package temporal
 
 import (
@@ -21,7 +20,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "versions"
 
 // The inputs: rows, and what they are joined with.
@@ -31,7 +30,7 @@ const (
 	inputs
 )
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	RightKey []string       `json:"right_key"`
 	Times    [inputs]string `json:"times"`          // columns
@@ -48,7 +47,7 @@ const (
 	next
 )
 
-// Plan checks a configuration against the inputs and infers the output: the columns of both.
+// Plan validates a configuration against the inputs and infers the output: the columns of both.
 func Plan(raw json.RawMessage, in []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -92,7 +91,7 @@ type Operator struct {
 	cursor   state.Cursor
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the configuration to the inputs.
@@ -125,7 +124,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// Process has rows wait, and keeps versions.
+// Process buffers rows and stores versions.
 func (o *Operator) Process(input int, b *batch.Batch) error {
 	if input == left {
 		var late int
@@ -273,7 +272,7 @@ func (o *Operator) fits(row, version []byte) (bool, error) {
 	return len(o.condition.Filter(o.holds, o.selected[:0])) > 0, nil
 }
 
-// Watermark takes the rows that both inputs have passed, and passes on.
+// Watermark joins the rows that both watermarks have passed, and forwards the watermark.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	return o.clock.Advance(o.ctx, input, w, o.release, o.flush)
 }
@@ -282,16 +281,16 @@ func (o *Operator) flush() error {
 	return operator.Flush(o.ctx.Output, o.out)
 }
 
-// Timers has nothing to fire.
+// Timers does nothing.
 func (o *Operator) Timers(int64) error { return nil }
 
-// Barrier freezes rows and versions.
+// Barrier snapshots rows and versions.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return o.clock.Snapshot(o.ctx), nil
 }
 
-// EndOfInput has nothing left: the last watermark passed all rows.
+// EndOfInput does nothing, because the final watermark emitted all results.
 func (o *Operator) EndOfInput(int) error { return nil }
 
-// Close has nothing to give back.
+// Close does nothing.
 func (o *Operator) Close() error { return nil }

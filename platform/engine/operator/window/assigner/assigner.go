@@ -1,6 +1,5 @@
-// Package assigner is the native operator that says to which windows a row belongs:
-// it gives the row once for each of them, with its start, its end and its time, which
-// is the last millisecond in it. It must not know what is computed of a window.
+// Package assigner is the native operator that assigns rows to windows. It emits a row once per
+// window, with the window's start, end and time, which is its last millisecond.
 package assigner
 
 import (
@@ -14,10 +13,10 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "windows"
 
-// MaxPerRow bounds the windows of one row.
+// MaxPerRow is the maximum number of windows per row.
 const MaxPerRow = 10_000
 
 // The kinds of windows.
@@ -27,7 +26,7 @@ const (
 	Cumulate = "cumulate"
 )
 
-// Config is the operator's part of a job graph. Spans are in microseconds.
+// Config is the operator's configuration in a job graph. Durations are in microseconds.
 type Config struct {
 	Window string `json:"window"`
 	Time   string `json:"time"` // the column
@@ -40,7 +39,7 @@ type Config struct {
 	As [3]string `json:"as"`
 }
 
-// Plan checks a configuration against the input and infers the output.
+// Plan validates a configuration against the input and infers the output.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -53,7 +52,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	return native.Plan{Config: c, Output: out, Changelog: inputs[0].Changelog}, err
 }
 
-// Check refuses spans that make no windows.
+// Check rejects invalid window durations.
 func Check(window string, size, slide int64) error {
 	switch {
 	case size <= 0 || slide < 0:
@@ -94,7 +93,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, int, error) {
 	return out, at, nil
 }
 
-// Operator adds the windows.
+// Operator assigns windows.
 type Operator struct {
 	operator.Stateless
 	config  Config
@@ -105,7 +104,7 @@ type Operator struct {
 	out     *batch.Builder
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the configuration to the input.
@@ -127,7 +126,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 // maxRows is where output is cut.
 const maxRows = 4096
 
-// Process gives each row once for each of its windows.
+// Process emits each row once per window.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
 	for i := range b.Len() {

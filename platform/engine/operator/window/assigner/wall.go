@@ -8,7 +8,7 @@ import (
 // maxOffset (microseconds) exceeds the UTC offset of every time zone.
 const maxOffset = int64(24 * time.Hour / time.Microsecond)
 
-// OnTheWall is what a clock shows at an instant, both in microseconds.
+// OnTheWall converts an instant to local time, both in microseconds.
 func OnTheWall(micros int64, zone *time.Location) int64 { return micros + offsetAt(micros, zone) }
 
 // StartInstant returns the first instant at which the local time is at or after wall. It is the
@@ -59,7 +59,7 @@ func transition(from, to int64, zone *time.Location) int64 {
 	return from + 1e6*int64(sort.Search(int((to-from)/1e6), func(i int) bool { return offsetAt(from+int64(i)*1e6, zone) == after }))
 }
 
-// Floor is the last multiple of a unit that is not after v.
+// Floor returns the largest multiple of a unit that is not greater than v.
 func Floor(v, unit int64) int64 {
 	rest := v % unit
 	if rest < 0 {

@@ -1,6 +1,5 @@
-// Package sessionagg is the native operator that aggregates rows which follow each
-// other closely: a session ends when nothing has come for a while, in event time.
-// Its result comes then, once. It must not know where rows come from.
+// Package sessionagg is the native operator that aggregates event-time session windows. It emits
+// each result once, when the session ends.
 package sessionagg
 
 import (
@@ -26,10 +25,10 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "sessions"
 
-// Config is the operator's part of a job graph.
+// Config is the operator's configuration in a job graph.
 type Config struct {
 	Time  string         `json:"time"`
 	Gap   int64          `json:"gap"` // microseconds without a row that end a session
@@ -55,7 +54,7 @@ const (
 
 const headBytes = 16
 
-// Plan checks a configuration against the input and infers the output.
+// Plan validates a configuration against the input and infers the output.
 func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {
@@ -165,10 +164,10 @@ func (o *Operator) another() *session {
 	return s
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
-// With makes the operator with aggregates that functions of modules compute.
+// With returns an operator that supports user-defined aggregates.
 func With(f aggfunc.Folders) *Operator { return &Operator{folders: f} }
 
 // Prepare compiles their modules.
@@ -208,7 +207,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// Process takes rows into their sessions.
+// Process adds rows to their sessions.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
 	if err != nil {
@@ -440,23 +439,23 @@ func (o *Operator) flush() error {
 	return operator.Flush(o.ctx.Output, o.out)
 }
 
-// Watermark passes on, after the sessions that it ends.
+// Watermark fires the sessions that have ended and forwards the watermark.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	return o.clock.Advance(o.ctx, input, w, o.ended, o.flush)
 }
 
-// Timers has nothing to fire.
+// Timers does nothing.
 func (o *Operator) Timers(int64) error { return nil }
 
-// Barrier freezes the sessions.
+// Barrier snapshots the sessions.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return o.clock.Snapshot(o.ctx), nil
 }
 
-// EndOfInput has nothing left: the last watermark ended all sessions.
+// EndOfInput does nothing, because the final watermark emitted all results.
 func (o *Operator) EndOfInput(int) error { return nil }
 
-// Close ends functions of modules.
+// Close closes the UDFs.
 func (o *Operator) Close() error {
 	if o.folders == nil {
 		return nil

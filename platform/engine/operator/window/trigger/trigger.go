@@ -1,7 +1,6 @@
-// Package trigger is what operators over windows have in common. A row carries the
-// time of its window, the last millisecond that belongs to it: once the watermark has
-// passed that, the window closes, its result is given and its state forgotten, and
-// what comes later is late. The package must not know what is computed of a window.
+// Package trigger fires windows for the window operators. Each row carries its window's time, which
+// is the window's last millisecond. When the watermark passes that time, the window emits its
+// result, its state is deleted, and further rows are late.
 package trigger
 
 import (
@@ -15,21 +14,21 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// Millisecond is the grain of event time in SQL: a watermark covers all of its own.
+// Millisecond is the resolution of event time in SQL. A watermark covers its whole millisecond.
 const Millisecond = 1000
 
 // firingsAtOnce is how many windows are taken out of the timers in one go.
 const firingsAtOnce = 1024
 
-// Clock closes the windows of an operator.
+// Clock fires the windows of an operator.
 type Clock struct {
 	*Watermark
 	columns []int // the time of the window, by input
 	firings []state.Firing
 }
 
-// New makes the clock of an operator whose inputs have such columns; restored are the
-// operator's items.
+// New returns the clock of an operator with the given input columns. restored contains the
+// operator's restored items.
 func New(inputs []*schema.Schema, columns []string, restored []snapshot.Item) (*Clock, error) {
 	w, err := NewWatermark(len(inputs), restored)
 	if err != nil {
@@ -51,7 +50,8 @@ func (c *Clock) due(input int, b *batch.Batch, row int) int64 {
 	return b.Columns[c.columns[input]].IntAt(row) + Millisecond - 1
 }
 
-// Open leaves the rows whose windows are open, and counts the others. It takes b over.
+// Open returns the rows whose windows are still open, and counts the others as late. It takes
+// ownership of b.
 func (c *Clock) Open(input int, b *batch.Batch) (open *batch.Batch, late int) {
 	for i := range b.Len() {
 		if c.due(input, b, b.Row(i)) <= c.passed {
@@ -72,12 +72,12 @@ func (c *Clock) Open(input int, b *batch.Batch) (open *batch.Batch, late int) {
 	return v, late
 }
 
-// Arm has the window of a row, which stands in a slot, close in its time.
+// Arm schedules the window of a row in a slot.
 func (c *Clock) Arm(s state.Backend, slot state.Slot, input int, b *batch.Batch, row int) {
 	s.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: c.due(input, b, row)})
 }
 
-// ArmAll is Arm for rows that stand in one slot, and mostly belong to one window.
+// ArmAll is Arm for rows of one slot, which usually share a window.
 func (c *Clock) ArmAll(s state.Backend, slot state.Slot, input int, b *batch.Batch, rows []int32) {
 	armed := int64(0)
 	for i, row := range rows {
@@ -88,9 +88,9 @@ func (c *Clock) ArmAll(s state.Backend, slot state.Slot, input int, b *batch.Bat
 	}
 }
 
-// Advance takes an input's watermark. It calls close for every slot whose window has
-// ended, in the order of their ends, then flush, and passes the watermark on, if it
-// moved. Without a clock no window ends, and the watermark of the only input passes.
+// Advance handles an input's watermark. It calls close for each slot whose window has ended, in
+// order, then calls flush, and forwards the watermark if it advanced. Without a clock, it only
+// forwards the watermark.
 func (c *Clock) Advance(ctx *operator.Context, input int, w element.Watermark, close func(state.Slot) error, flush func() error) error {
 	if c == nil {
 		return ctx.Output.Watermark(w)
@@ -116,7 +116,7 @@ func (c *Clock) Advance(ctx *operator.Context, input int, w element.Watermark, c
 	return ctx.Output.Watermark(merged)
 }
 
-// Snapshot freezes the operator's state, with the watermark if there is a clock.
+// Snapshot captures the operator's state, and the watermark if there is a clock.
 func (c *Clock) Snapshot(ctx *operator.Context) operator.Snapshot {
 	s := operator.Snapshot{Keyed: ctx.State.Freeze()}
 	if c != nil {

@@ -12,13 +12,14 @@ import (
 // restart is late after it.
 const itemWatermark = "watermark"
 
-// Watermark is how far event time has come for an operator, over restarts too.
+// Watermark tracks an operator's event time across restarts.
 type Watermark struct {
 	merger *element.Merger
 	passed int64
 }
 
-// NewWatermark makes that of an operator with so many inputs; restored are the operator's items.
+// NewWatermark returns the watermark of an operator with the given number of inputs. restored
+// contains the operator's restored items.
 func NewWatermark(inputs int, restored []snapshot.Item) (*Watermark, error) {
 	w := &Watermark{merger: element.NewMerger(inputs), passed: element.MinTime}
 	for _, item := range restored {
@@ -34,23 +35,24 @@ func NewWatermark(inputs int, restored []snapshot.Item) (*Watermark, error) {
 	return w, nil
 }
 
-// Passed is the watermark that windows were closed by.
+// Passed returns the watermark up to which windows have fired.
 func (w *Watermark) Passed() int64 { return w.passed }
 
-// Pass moves on by the clock, for windows that go by that.
+// Pass advances the watermark of processing-time windows.
 func (w *Watermark) Pass(to int64) { w.passed = max(w.passed, to) }
 
-// Item is the watermark for a snapshot.
+// Item encodes the watermark for a snapshot.
 func (w *Watermark) Item(task int) snapshot.Item {
 	return snapshot.Item{Kind: itemWatermark, Key: strconv.Itoa(task), Data: [][]byte{strconv.AppendInt(nil, w.passed, 10)}}
 }
 
-// Merge takes an input's watermark and gives the one to pass on, if it moved. It closes nothing.
+// Merge combines an input's watermark with the others, and returns the result if it advanced. It
+// fires nothing.
 func (w *Watermark) Merge(input int, in element.Watermark) (element.Watermark, bool) {
 	return w.merger.Update(input, in)
 }
 
-// Update is Merge for operators that go by event time.
+// Update is Merge for event-time operators.
 func (w *Watermark) Update(input int, in element.Watermark) (element.Watermark, bool) {
 	merged, moved := w.Merge(input, in)
 	if moved {

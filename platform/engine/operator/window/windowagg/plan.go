@@ -12,10 +12,10 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Kind is the operator's name in job graphs.
+// Kind identifies the operator in job graphs.
 const Kind = "window"
 
-// Config is the operator's part of a job graph. Spans are in microseconds.
+// Config is the operator's configuration in a job graph. Durations are in microseconds.
 type Config struct {
 	Window string `json:"window"`         // a kind of the operator windows
 	Time   string `json:"time,omitempty"` // the column; empty: the event time of the row
@@ -37,7 +37,7 @@ type Config struct {
 	Late bool `json:"late,omitempty"`
 }
 
-// Plan checks a configuration against the input and infers the output.
+// Plan validates a configuration against the input and infers the output.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
 	var c Config
 	if err := native.Decode(raw, &c); err != nil {

@@ -1,6 +1,6 @@
-// Package windowagg is the native operator that aggregates by key over windows of event
-// time. It keeps accumulators by slice of time, of which windows are made when they
-// end: a row is taken in once, however many windows it is in. It must not know SQL.
+// Package windowagg is the native operator for keyed window aggregates. It keeps one accumulator
+// per slice of time and merges slices when a window ends, so each row is added once regardless of
+// how many windows contain it.
 package windowagg
 
 import (
@@ -51,7 +51,7 @@ type Operator struct {
 	boundsOf int64    // its local end
 }
 
-// New makes the operator.
+// New returns the operator.
 func New() *Operator { return &Operator{} }
 
 // Open binds the configuration to the input.
@@ -96,7 +96,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return nil
 }
 
-// Process takes rows into the slices of their times.
+// Process adds rows to their slices.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	b, err := o.placed(b)
 	if err != nil {
@@ -223,7 +223,7 @@ func (o *Operator) choose(b *batch.Batch, passed int64) (*batch.Batch, error) {
 	return v, nil
 }
 
-// Watermark closes the windows that have ended.
+// Watermark fires the windows that have ended.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	before := o.clock.Passed()
 	merged, moved := o.clock.Merge(input, w)
@@ -409,7 +409,7 @@ func (o *Operator) flush() error {
 	return operator.Flush(o.ctx.Output, o.out)
 }
 
-// Alarm is when the next window that goes by the clock ends.
+// Alarm returns the end of the next processing-time window.
 func (o *Operator) Alarm() (int64, bool) {
 	if !o.config.Clock || o.windows != nil { // perWindow has timers
 		return 0, false
@@ -425,7 +425,7 @@ func (o *Operator) Alarm() (int64, bool) {
 	return o.frames.due(end), true
 }
 
-// Timers closes windows that go by the clock.
+// Timers fires processing-time windows.
 func (o *Operator) Timers(clockMicros int64) error {
 	if !o.config.Clock {
 		return nil
@@ -439,13 +439,13 @@ func (o *Operator) Timers(clockMicros int64) error {
 	return o.close(before, clockMicros)
 }
 
-// Barrier keeps the slices, and the watermark that windows were closed by.
+// Barrier snapshots the slices and the watermark.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze(), Items: []snapshot.Item{o.clock.Item(o.ctx.Task)}}, nil
 }
 
-// EndOfInput has nothing left: the last watermark has closed all.
+// EndOfInput does nothing, because the final watermark emitted all results.
 func (o *Operator) EndOfInput(int) error { return nil }
 
-// Close frees nothing.
+// Close does nothing.
 func (o *Operator) Close() error { return nil }
