@@ -372,7 +372,7 @@ func TestARowThatAServerRefusesIsADeadLetter(t *testing.T) {
 	}
 	<-s.Ready
 	got := p.letters(t)
-	if len(got) != 1 || string(got[0].Value) != `{"key":"bad","n":1}` || got[0].Sequence != 41 || !strings.HasSuffix(got[0].Reason, "answers 400") || taken.Load() != 3 {
+	if len(got) != 1 || string(got[0].Value) != `{"key":"bad","n":1}` || got[0].Sequence != 41 || !strings.HasSuffix(got[0].Reason, "responded with 400") || taken.Load() != 3 {
 		t.Errorf("letters %v, %d rows taken", got, taken.Load())
 	}
 	if err := op.Close(); err != nil {

@@ -81,13 +81,13 @@ func TestWhatBreaksTheProtocolIsRefusedByName(t *testing.T) {
 	}{
 		{"garbage", [][]byte{[]byte(strings.Repeat("x", 64))}, "bad exchange frame"},
 		{"an element before its channel", [][]byte{markFrame(0)}, "channel 0 of 0"},
-		{"a channel that nobody sends to from elsewhere", [][]byte{openFrame(0, at(1), narrow)}, "no channel 1.0[1]"},
-		{"other columns", [][]byte{openFrame(0, at(0), wide)}, "the sender's are"},
+		{"a channel that nobody sends to from elsewhere", [][]byte{openFrame(0, at(1), narrow)}, "unknown remote channel 1.0[1]"},
+		{"other columns", [][]byte{openFrame(0, at(0), wide)}, "on the sender"},
 		{"a channel twice", [][]byte{open, openFrame(1, at(0), narrow)}, "opened twice"},
-		{"a number out of turn", [][]byte{openFrame(1, at(0), narrow)}, "channel 1 is opened after 0 others"},
-		{"a short opening", [][]byte{raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeOpen }), make([]byte, 8))}, "an opening of 8 bytes"},
-		{"a long opening", [][]byte{raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeOpen }), make([]byte, 800))}, "the limit is 24"},
-		{"a lost element", [][]byte{open, markFrame(1)}, "is at element 0, got 1"},
+		{"a number out of turn", [][]byte{openFrame(1, at(0), narrow)}, "channel 1 opened out of order, after 0 channels"},
+		{"a short opening", [][]byte{raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeOpen }), make([]byte, 8))}, "invalid open message of 8 bytes"},
+		{"a long opening", [][]byte{raw(h(func(h *frame.ExchangeHeader) { h.Kind = frame.ExchangeOpen }), make([]byte, 800))}, "exceeds the limit of 24"},
+		{"a lost element", [][]byte{open, markFrame(1)}, "expected element 0, got 1"},
 		{"a doubled element", [][]byte{open, markFrame(0), markFrame(0)}, "expected element 1, got 0"},
 		{"another attempt", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Attempt++ }), nil)}, "attempt 4"},
 		{"an unknown status", [][]byte{open, raw(h(func(h *frame.ExchangeHeader) { h.Rows = 3 }), nil)}, "status 3"},
@@ -184,7 +184,7 @@ func TestASilentPeerIsGivenUpOnBothSides(t *testing.T) {
 		for err == nil { // until no credit is left, and then for good
 			err = o.Send(t.Context(), element.Element{Kind: element.KindWatermark})
 		}
-		if !errors.Is(err, ErrLost) || !strings.Contains(err.Error(), "silent") || time.Since(begin) > DeadAfter {
+		if !errors.Is(err, ErrLost) || !strings.Contains(err.Error(), "no data received") || time.Since(begin) > DeadAfter {
 			t.Errorf("the sender after %s: %v", time.Since(begin), err)
 		}
 		l.Close()
