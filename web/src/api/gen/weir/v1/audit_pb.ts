@@ -19,7 +19,7 @@ export const file_weir_v1_audit: GenFile = /*@__PURE__*/
  */
 export type ReadAuditRequest = Message<"weir.v1.ReadAuditRequest"> & {
   /**
-   * unset: all that is kept
+   * Unset: all retained entries.
    *
    * @generated from field: google.protobuf.Timestamp since = 1;
    */
@@ -43,7 +43,7 @@ export const ReadAuditRequestSchema: GenMessage<ReadAuditRequest> = /*@__PURE__*
  */
 export type ReadAuditResponse = Message<"weir.v1.ReadAuditResponse"> & {
   /**
-   * the oldest first
+   * Oldest first.
    *
    * @generated from field: repeated weir.v1.AuditEntry entries = 1;
    */
@@ -67,7 +67,7 @@ export type AuditEntry = Message<"weir.v1.AuditEntry"> & {
   time?: Timestamp | undefined;
 
   /**
-   * a token's id, or loopback; empty: nobody who is known
+   * A token ID or "loopback"; empty if the caller is unknown.
    *
    * @generated from field: string who = 2;
    */
@@ -84,7 +84,7 @@ export type AuditEntry = Message<"weir.v1.AuditEntry"> & {
   method: string;
 
   /**
-   * empty: the whole cluster
+   * Empty for cluster-wide calls.
    *
    * @generated from field: string namespace = 5;
    */
@@ -96,7 +96,7 @@ export type AuditEntry = Message<"weir.v1.AuditEntry"> & {
   target: string;
 
   /**
-   * ok, or the code of the refusal
+   * "ok" or the error code.
    *
    * @generated from field: string outcome = 7;
    */
@@ -108,14 +108,14 @@ export type AuditEntry = Message<"weir.v1.AuditEntry"> & {
   remote: string;
 
   /**
-   * what another controller that passed the call on says
+   * The original caller, as reported by the controller that forwarded the call.
    *
    * @generated from field: string forwarded_for = 9;
    */
   forwardedFor: string;
 
   /**
-   * of calls that were gathered; 0: one
+   * The number of calls aggregated in this entry; 0 means one.
    *
    * @generated from field: uint32 count = 10;
    */
@@ -130,7 +130,7 @@ export const AuditEntrySchema: GenMessage<AuditEntry> = /*@__PURE__*/
   messageDesc(file_weir_v1_audit, 2);
 
 /**
- * AuditService tells who changed what by the server that is asked.
+ * AuditService reads the audit log of the server that receives the request.
  *
  * @generated from service weir.v1.AuditService
  */

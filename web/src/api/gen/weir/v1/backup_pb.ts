@@ -19,35 +19,35 @@ export const file_weir_v1_backup: GenFile = /*@__PURE__*/
  */
 export type CreateBackupRequest = Message<"weir.v1.CreateBackupRequest"> & {
   /**
-   * empty: all of them, and the tokens of the cluster
+   * Empty: all namespaces and the cluster-wide tokens.
    *
    * @generated from field: string only_namespace = 1;
    */
   onlyNamespace: string;
 
   /**
-   * names alone: pipelines begin without state
+   * Back up definitions only; restored pipelines start without state.
    *
    * @generated from field: bool no_savepoints = 2;
    */
   noSavepoints: boolean;
 
   /**
-   * those too that users keep
+   * Also include the savepoints that users created.
    *
    * @generated from field: bool all_savepoints = 3;
    */
   allSavepoints: boolean;
 
   /**
-   * stop the pipelines first, so that nothing is published behind their savepoints
+   * Stop the pipelines first, so that no output is published after their savepoints.
    *
    * @generated from field: bool stop = 4;
    */
   stop: boolean;
 
   /**
-   * leave out the state of pipelines that cannot have a savepoint
+   * Omit the state of pipelines that cannot take a savepoint.
    *
    * @generated from field: bool incomplete = 5;
    */
@@ -66,21 +66,21 @@ export const CreateBackupRequestSchema: GenMessage<CreateBackupRequest> = /*@__P
  */
 export type CreateBackupResponse = Message<"weir.v1.CreateBackupResponse"> & {
   /**
-   * the next piece of the archive
+   * The next chunk of the archive.
    *
    * @generated from field: bytes data = 1;
    */
   data: Uint8Array;
 
   /**
-   * what is under way, for a person who waits
+   * A human-readable progress message.
    *
    * @generated from field: string doing = 2;
    */
   doing: string;
 
   /**
-   * of the last message
+   * Set in the last message.
    *
    * @generated from field: weir.v1.BackupSummary summary = 3;
    */
@@ -95,7 +95,7 @@ export const CreateBackupResponseSchema: GenMessage<CreateBackupResponse> = /*@_
   messageDesc(file_weir_v1_backup, 1);
 
 /**
- * BackupSummary says what an archive holds.
+ * BackupSummary describes the contents of an archive.
  *
  * @generated from message weir.v1.BackupSummary
  */
@@ -106,7 +106,7 @@ export type BackupSummary = Message<"weir.v1.BackupSummary"> & {
   cluster: string;
 
   /**
-   * of the Weir that wrote it
+   * The Weir version that wrote the archive.
    *
    * @generated from field: string version = 2;
    */
@@ -153,14 +153,14 @@ export type BackupSummary = Message<"weir.v1.BackupSummary"> & {
   savepoints: number;
 
   /**
-   * of its entries, before they were compressed
+   * The uncompressed size of the entries.
    *
    * @generated from field: uint64 bytes = 11;
    */
   bytes: bigint;
 
   /**
-   * what it does not hold and one might think it does
+   * Notable omissions from the archive.
    *
    * @generated from field: repeated string warnings = 12;
    */
@@ -184,9 +184,9 @@ export type RestoreBackupRequest = Message<"weir.v1.RestoreBackupRequest"> & {
   data: Uint8Array;
 
   /**
-   * Of the first message:
+   * The options are read from the first message.
    *
-   * empty: all that is in it
+   * Empty: all namespaces in the archive.
    *
    * @generated from field: string only_namespace = 2;
    */
@@ -203,8 +203,8 @@ export type RestoreBackupRequest = Message<"weir.v1.RestoreBackupRequest"> & {
   withoutSecrets: boolean;
 
   /**
-   * Where pipelines begin of whose sources a topic is not the one that was backed
-   * up: keep, which ends in data_lost unless the source skips, or start.
+   * Where a pipeline starts if one of its source topics is not the topic that was backed up: "keep", which fails with
+   * data_lost unless the source skips lost data, or "start".
    *
    * @generated from field: string positions = 5;
    */
@@ -223,7 +223,7 @@ export const RestoreBackupRequestSchema: GenMessage<RestoreBackupRequest> = /*@_
  */
 export type RestoredEntry = Message<"weir.v1.RestoredEntry"> & {
   /**
-   * namespace, token, secret, module, topic, savepoint, pipeline, limits
+   * namespace, token, secret, module, topic, savepoint, pipeline or limits.
    *
    * @generated from field: string kind = 1;
    */
@@ -240,14 +240,14 @@ export type RestoredEntry = Message<"weir.v1.RestoredEntry"> & {
   name: string;
 
   /**
-   * made, bound, empty, there already, left out
+   * "made", "bound", "empty", "there already" or "left out".
    *
    * @generated from field: string done = 4;
    */
   done: string;
 
   /**
-   * what to know of it
+   * Additional information.
    *
    * @generated from field: string note = 5;
    */
@@ -276,7 +276,7 @@ export type RestoreBackupResponse = Message<"weir.v1.RestoreBackupResponse"> & {
   entries: RestoredEntry[];
 
   /**
-   * pipelines that ran when the backup was made
+   * The pipelines that were running when the backup was created.
    *
    * @generated from field: repeated weir.v1.RestoredPipeline resume = 3;
    */
@@ -315,7 +315,7 @@ export type RestoredPipeline = Message<"weir.v1.RestoredPipeline"> & {
   name: string;
 
   /**
-   * empty of a dry run
+   * Empty in a dry run.
    *
    * @generated from field: string uid = 3;
    */
@@ -327,7 +327,7 @@ export type RestoredPipeline = Message<"weir.v1.RestoredPipeline"> & {
   savepoint: string;
 
   /**
-   * positions that do not hold here: resuming ends in data_lost
+   * Source positions that are invalid in this cluster; resuming fails with data_lost.
    *
    * @generated from field: repeated string lost = 5;
    */
@@ -342,14 +342,14 @@ export const RestoredPipelineSchema: GenMessage<RestoredPipeline> = /*@__PURE__*
   messageDesc(file_weir_v1_backup, 6);
 
 /**
- * BackupService carries everything that a cluster knows into one archive and from
- * there into another cluster. The records of topics are NATS's and not in it.
+ * BackupService writes the metadata and state of a cluster to one archive and restores it into another cluster. Topic
+ * records are stored in NATS and are not included.
  *
  * @generated from service weir.v1.BackupService
  */
 export const BackupService: GenService<{
   /**
-   * CreateBackup takes savepoints and sends the archive, piece by piece.
+   * CreateBackup takes savepoints and streams the archive in chunks.
    *
    * @generated from rpc weir.v1.BackupService.CreateBackup
    */
@@ -359,8 +359,8 @@ export const BackupService: GenService<{
     output: typeof CreateBackupResponseSchema;
   },
   /**
-   * RestoreBackup takes what CreateBackup sent, checks all of it against itself and
-   * this cluster, and only then makes what is in it.
+   * RestoreBackup receives an archive from CreateBackup. It validates the entire archive and checks it against this
+   * cluster before it creates anything.
    *
    * @generated from rpc weir.v1.BackupService.RestoreBackup
    */

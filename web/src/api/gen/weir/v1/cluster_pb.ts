@@ -39,14 +39,14 @@ export type AboutResponse = Message<"weir.v1.AboutResponse"> & {
   clusterId: string;
 
   /**
-   * URLs
+   * URLs.
    *
    * @generated from field: repeated string controllers = 2;
    */
   controllers: string[];
 
   /**
-   * empty: the log is not reachable from outside this process
+   * Empty if NATS is not reachable from outside this process.
    *
    * @generated from field: string nats_url = 3;
    */
@@ -58,7 +58,7 @@ export type AboutResponse = Message<"weir.v1.AboutResponse"> & {
   blobUrl: string;
 
   /**
-   * the log is synced always
+   * JetStream syncs every write to disk.
    *
    * @generated from field: bool strict = 5;
    */
@@ -80,7 +80,7 @@ export type AboutResponse = Message<"weir.v1.AboutResponse"> & {
   version: string;
 
   /**
-   * what workers show to each other
+   * The key with which workers authenticate to each other.
    *
    * @generated from field: string exchange_key = 9;
    */
@@ -104,14 +104,14 @@ export type JoinRequest = Message<"weir.v1.JoinRequest"> & {
   id: string;
 
   /**
-   * URL where other workers reach its tasks
+   * The URL at which other workers reach this worker's tasks.
    *
    * @generated from field: string address = 2;
    */
   address: string;
 
   /**
-   * the machine
+   * The name of the machine.
    *
    * @generated from field: string node = 3;
    */
@@ -133,7 +133,7 @@ export type JoinRequest = Message<"weir.v1.JoinRequest"> & {
   protocol: number;
 
   /**
-   * the highest of the catalog that it knows
+   * The highest catalog level that the worker supports.
    *
    * @generated from field: uint32 level = 7;
    */
@@ -186,7 +186,7 @@ export const FollowRequestSchema: GenMessage<FollowRequest> = /*@__PURE__*/
  */
 export type FollowResponse = Message<"weir.v1.FollowResponse"> & {
   /**
-   * None: the leader lives.
+   * Unset in a heartbeat from the leader.
    *
    * @generated from oneof weir.v1.FollowResponse.word
    */
@@ -210,7 +210,7 @@ export type FollowResponse = Message<"weir.v1.FollowResponse"> & {
     case: "abort";
   } | {
     /**
-     * report anew what still holds
+     * Resend all reports that still apply.
      *
      * @generated from field: bool again = 4;
      */
@@ -237,7 +237,7 @@ export const FollowResponseSchema: GenMessage<FollowResponse> = /*@__PURE__*/
  */
 export type Assignments = Message<"weir.v1.Assignments"> & {
   /**
-   * what is not named is held no longer
+   * This is a complete list; drop any assignment that it does not include.
    *
    * @generated from field: bool resync = 1;
    */
@@ -249,7 +249,7 @@ export type Assignments = Message<"weir.v1.Assignments"> & {
   assigned: Assigned[];
 
   /**
-   * uids
+   * The UIDs of pipelines that are no longer assigned.
    *
    * @generated from field: repeated string gone = 3;
    */
@@ -268,30 +268,30 @@ export const AssignmentsSchema: GenMessage<Assignments> = /*@__PURE__*/
  */
 export type Assigned = Message<"weir.v1.Assigned"> & {
   /**
-   * the catalog's entry, as JSON
+   * The catalog entry as JSON.
    *
    * @generated from field: bytes pipeline = 1;
    */
   pipeline: Uint8Array;
 
   /**
-   * address by epoch
+   * Worker addresses by epoch.
    *
    * @generated from field: map<uint64, string> workers = 2;
    */
   workers: { [key: string]: string };
 
   /**
-   * Limits of the pipeline's namespace on its guests in this process; 0: none.
+   * The namespace's limits for Wasm guests in this process; 0 means no limit.
    *
-   * of the time of a CPU, in thousandths
+   * CPU time in thousandths of a CPU.
    *
    * @generated from field: uint32 guest_share = 3;
    */
   guestShare: number;
 
   /**
-   * bytes
+   * In bytes.
    *
    * @generated from field: uint64 guest_memory = 4;
    */
@@ -352,35 +352,35 @@ export type PrepareWord = Message<"weir.v1.PrepareWord"> & {
   revision: bigint;
 
   /**
-   * digest
+   * The digest of the job graph.
    *
    * @generated from field: bytes graph = 3;
    */
   graph: Uint8Array;
 
   /**
-   * whose tasks are to go over without a stop; 0: the next one's begin with it
+   * The attempt whose tasks are hot swapped; 0 if the next attempt starts with this revision.
    *
    * @generated from field: uint64 attempt = 4;
    */
   attempt: bigint;
 
   /**
-   * the revision before it ran well, and it has shown nothing yet
+   * The previous revision ran successfully, and this one has not proven itself yet.
    *
    * @generated from field: bool trial = 5;
    */
   trial: boolean;
 
   /**
-   * epochs of the workers that get them, in order
+   * The epoch of the worker that gets each slot, in slot order.
    *
    * @generated from field: repeated uint64 slots = 6;
    */
   slots: bigint[];
 
   /**
-   * The newest checkpoint, from which state can be loaded ahead; 0: there is none.
+   * The latest checkpoint, from which state can be preloaded; 0 if there is none.
    *
    * @generated from field: uint64 checkpoint = 7;
    */
@@ -392,7 +392,7 @@ export type PrepareWord = Message<"weir.v1.PrepareWord"> & {
   checkpointAttempt: bigint;
 
   /**
-   * digest
+   * The digest of the checkpoint's manifest.
    *
    * @generated from field: bytes checkpoint_manifest = 9;
    */
@@ -468,7 +468,7 @@ export type ReportRequest = Message<"weir.v1.ReportRequest"> & {
   lines: WorkerLogLine[];
 
   /**
-   * jobs holds the numbers of everything that runs there
+   * The jobs field contains the metrics of everything that runs on the worker.
    *
    * @generated from field: bool numbers = 6;
    */
@@ -480,7 +480,7 @@ export type ReportRequest = Message<"weir.v1.ReportRequest"> & {
   jobs: JobNumbers[];
 
   /**
-   * with numbers
+   * Set if numbers is true.
    *
    * @generated from field: weir.v1.WorkerVitals vitals = 8;
    */
@@ -561,13 +561,13 @@ export const SourceProgressSchema: GenMessage<SourceProgress> = /*@__PURE__*/
   messageDesc(file_weir_v1_cluster, 12);
 
 /**
- * WorkerVitals is what a process takes of its machine.
+ * WorkerVitals describes the resource usage of a worker process.
  *
  * @generated from message weir.v1.WorkerVitals
  */
 export type WorkerVitals = Message<"weir.v1.WorkerVitals"> & {
   /**
-   * processors
+   * The number of CPUs in use.
    *
    * @generated from field: double used = 1;
    */
@@ -635,7 +635,7 @@ export type JobProgress = Message<"weir.v1.JobProgress"> & {
   count: bigint;
 
   /**
-   * its readers have caught up, nothing is under way, and no timer is due soon
+   * The sources have caught up, no records are in flight, and no timer is due soon.
    *
    * @generated from field: bool still = 4;
    */
@@ -680,7 +680,7 @@ export type WorkerEvent = Message<"weir.v1.WorkerEvent"> & {
     case: "ended";
   } | {
     /**
-     * checkpoint
+     * A checkpoint ID.
      *
      * @generated from field: uint64 published = 5;
      */
@@ -752,21 +752,21 @@ export type TaskFailure = Message<"weir.v1.TaskFailure"> & {
   text: string;
 
   /**
-   * digest of an object, if there is one
+   * The digest of an object with diagnostic data, if there is one.
    *
    * @generated from field: bytes evidence = 4;
    */
   evidence: Uint8Array;
 
   /**
-   * the revision's own doing, which another one may not have
+   * The revision caused the failure, so another revision may not fail.
    *
    * @generated from field: bool own = 5;
    */
   own: boolean;
 
   /**
-   * the doing of code that some of the keys have
+   * The canary's code caused the failure.
    *
    * @generated from field: bool canary = 6;
    */
@@ -864,7 +864,7 @@ export type CheckpointHolding = Message<"weir.v1.CheckpointHolding"> & {
   tasks: string[];
 
   /**
-   * by those tasks so far
+   * The number of records that these tasks have processed.
    *
    * @generated from field: uint64 handled = 3;
    */
@@ -893,7 +893,7 @@ export type CheckpointHeld = Message<"weir.v1.CheckpointHeld"> & {
   kind: string;
 
   /**
-   * to which tasks go over at it; 0: they do not
+   * The revision to which the tasks switch at this checkpoint; 0 if they do not switch.
    *
    * @generated from field: uint64 revision = 3;
    */
@@ -917,21 +917,21 @@ export type RevisionPrepared = Message<"weir.v1.RevisionPrepared"> & {
   revision: bigint;
 
   /**
-   * false: the worker has heard it and begins
+   * False while the worker is still preparing.
    *
    * @generated from field: bool done = 2;
    */
   done: boolean;
 
   /**
-   * the tasks that run can go over to it
+   * The running tasks can be hot swapped to the revision.
    *
    * @generated from field: bool ready = 3;
    */
   ready: boolean;
 
   /**
-   * why they cannot
+   * The reason why they cannot.
    *
    * @generated from field: string reason = 4;
    */
@@ -1076,7 +1076,7 @@ export type TaskNumbers = Message<"weir.v1.TaskNumbers"> & {
   operators: OperatorNumbers[];
 
   /**
-   * checkpoint that waits for it
+   * The checkpoint that is waiting for this task.
    *
    * @generated from field: uint64 owes = 6;
    */
@@ -1096,7 +1096,7 @@ export const TaskNumbersSchema: GenMessage<TaskNumbers> = /*@__PURE__*/
   messageDesc(file_weir_v1_cluster, 26);
 
 /**
- * HeavyKey is a key that a large share of the rows has which a task sends to a stage.
+ * HeavyKey is a hot key: it accounts for a large share of the rows that a task sends to a stage.
  *
  * @generated from message weir.v1.HeavyKey
  */
@@ -1125,7 +1125,7 @@ export const HeavyKeySchema: GenMessage<HeavyKey> = /*@__PURE__*/
   messageDesc(file_weir_v1_cluster, 27);
 
 /**
- * SplitNumbers is how the splits of a source's task stand to each other.
+ * SplitNumbers compares the splits of a source task.
  *
  * @generated from message weir.v1.SplitNumbers
  */
@@ -1136,7 +1136,7 @@ export type SplitNumbers = Message<"weir.v1.SplitNumbers"> & {
   reads: number;
 
   /**
-   * that holds event time back
+   * The split that holds back the watermark.
    *
    * @generated from field: string slow = 2;
    */
@@ -1158,7 +1158,7 @@ export type SplitNumbers = Message<"weir.v1.SplitNumbers"> & {
   drained: bigint;
 
   /**
-   * in which most waits
+   * The split with the largest lag.
    *
    * @generated from field: string behind = 6;
    */
@@ -1375,7 +1375,7 @@ export const DrainRequestSchema: GenMessage<DrainRequest> = /*@__PURE__*/
  */
 export type DrainResponse = Message<"weir.v1.DrainResponse"> & {
   /**
-   * jobs that still have slots of the worker, also where their tasks have not come to it yet.
+   * The number of jobs that still have slots on the worker, including jobs whose tasks have not started there yet.
    *
    * @generated from field: uint32 jobs = 1;
    */
@@ -1451,7 +1451,7 @@ export const FindTopicRequestSchema: GenMessage<FindTopicRequest> = /*@__PURE__*
  */
 export type FindTopicResponse = Message<"weir.v1.FindTopicResponse"> & {
   /**
-   * the catalog's entry, as JSON
+   * The catalog entry as JSON.
    *
    * @generated from field: bytes topic = 1;
    */
@@ -1475,7 +1475,7 @@ export type FindReachRequest = Message<"weir.v1.FindReachRequest"> & {
   namespace: string;
 
   /**
-   * uid; empty: of the namespace
+   * A pipeline UID; empty for the namespace itself.
    *
    * @generated from field: string pipeline = 2;
    */
@@ -1499,7 +1499,7 @@ export type FindReachResponse = Message<"weir.v1.FindReachResponse"> & {
   namespace: string;
 
   /**
-   * as in NamespaceLimits
+   * See NamespaceLimits.
    *
    * @generated from field: string hosts = 2;
    */
@@ -1533,7 +1533,7 @@ export type AnnounceRequest = Message<"weir.v1.AnnounceRequest"> & {
   raftAddress: string;
 
   /**
-   * URL
+   * A URL.
    *
    * @generated from field: string http_address = 3;
    */
@@ -1545,7 +1545,7 @@ export type AnnounceRequest = Message<"weir.v1.AnnounceRequest"> & {
   version: string;
 
   /**
-   * the highest of the catalog that it knows
+   * The highest catalog level that the controller supports.
    *
    * @generated from field: uint32 level = 5;
    */
@@ -1573,15 +1573,14 @@ export const AnnounceResponseSchema: GenMessage<AnnounceResponse> = /*@__PURE__*
   messageDesc(file_weir_v1_cluster, 39);
 
 /**
- * ClusterService is what the processes of a cluster say to each other; it is not
- * for users. Only the controller that leads answers; another one refuses with
- * failed_precondition and names the leader in the header weir-leader.
+ * ClusterService is the internal API between the processes of a cluster. Only the leading controller serves it; other
+ * controllers return failed_precondition and name the leader in the weir-leader header.
  *
  * @generated from service weir.v1.ClusterService
  */
 export const ClusterService: GenService<{
   /**
-   * About tells what a process has to know before it joins.
+   * About returns the information that a process requires before it joins.
    *
    * @generated from rpc weir.v1.ClusterService.About
    */
@@ -1591,7 +1590,7 @@ export const ClusterService: GenService<{
     output: typeof AboutResponseSchema;
   },
   /**
-   * Join registers a worker. The same id again ends the registration before.
+   * Join registers a worker. It replaces any earlier registration with the same ID.
    *
    * @generated from rpc weir.v1.ClusterService.Join
    */
@@ -1601,7 +1600,7 @@ export const ClusterService: GenService<{
     output: typeof JoinResponseSchema;
   },
   /**
-   * Follow is a worker's connection: when it ends, the worker's tasks are given to others.
+   * Follow is a worker's control stream. When it ends, the worker's tasks are reassigned.
    *
    * @generated from rpc weir.v1.ClusterService.Follow
    */
@@ -1611,7 +1610,7 @@ export const ClusterService: GenService<{
     output: typeof FollowResponseSchema;
   },
   /**
-   * Report carries a worker's reports; an answer renews its lease.
+   * Report delivers a worker's reports. A response renews the worker's lease.
    *
    * @generated from rpc weir.v1.ClusterService.Report
    */
@@ -1637,7 +1636,7 @@ export const ClusterService: GenService<{
     output: typeof LeaveResponseSchema;
   },
   /**
-   * FindTopic looks up where a topic's records are.
+   * FindTopic returns where a topic's records are stored.
    *
    * @generated from rpc weir.v1.ClusterService.FindTopic
    */
@@ -1647,7 +1646,7 @@ export const ClusterService: GenService<{
     output: typeof FindTopicResponseSchema;
   },
   /**
-   * FindReach says which hosts and folders the connectors of a pipeline, or of a namespace, may reach.
+   * FindReach returns the hosts and directories that the connectors of a pipeline or namespace may access.
    *
    * @generated from rpc weir.v1.ClusterService.FindReach
    */
@@ -1657,7 +1656,7 @@ export const ClusterService: GenService<{
     output: typeof FindReachResponseSchema;
   },
   /**
-   * Announce enters a controller's addresses into the catalog.
+   * Announce records a controller's addresses in the catalog.
    *
    * @generated from rpc weir.v1.ClusterService.Announce
    */

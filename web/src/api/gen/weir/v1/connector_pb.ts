@@ -24,7 +24,7 @@ export type TryConnectorsRequest = Message<"weir.v1.TryConnectorsRequest"> & {
   namespace: string;
 
   /**
-   * as ValidatePipeline takes it
+   * The same as in ValidatePipeline.
    *
    * @generated from field: string file = 2;
    */
@@ -43,7 +43,7 @@ export const TryConnectorsRequestSchema: GenMessage<TryConnectorsRequest> = /*@_
  */
 export type TryConnectorsResponse = Message<"weir.v1.TryConnectorsResponse"> & {
   /**
-   * of the file; then nothing was tried
+   * Errors in the file. If there are any, no connection is tested.
    *
    * @generated from field: repeated weir.v1.Problem problems = 1;
    */
@@ -67,14 +67,14 @@ export const TryConnectorsResponseSchema: GenMessage<TryConnectorsResponse> = /*
  */
 export type ConnectorTrial = Message<"weir.v1.ConnectorTrial"> & {
   /**
-   * as in GraphOperator
+   * See GraphOperator.
    *
    * @generated from field: string operator = 1;
    */
   operator: string;
 
   /**
-   * source, sink, lookup
+   * source, sink or lookup.
    *
    * @generated from field: string role = 2;
    */
@@ -86,7 +86,7 @@ export type ConnectorTrial = Message<"weir.v1.ConnectorTrial"> & {
   connector: string;
 
   /**
-   * such as the topic or the table; empty: the options have nothing that may show
+   * The topic, table or similar; empty if the options contain nothing that may be shown.
    *
    * @generated from field: string at = 4;
    */
@@ -98,14 +98,14 @@ export type ConnectorTrial = Message<"weir.v1.ConnectorTrial"> & {
   saw: string;
 
   /**
-   * of a source, as JSON
+   * Sample rows from a source, as JSON.
    *
    * @generated from field: repeated string rows = 6;
    */
   rows: string[];
 
   /**
-   * empty: it works
+   * Empty if the test succeeded.
    *
    * @generated from field: string problem = 7;
    */
@@ -125,14 +125,14 @@ export const ConnectorTrialSchema: GenMessage<ConnectorTrial> = /*@__PURE__*/
   messageDesc(file_weir_v1_connector, 2);
 
 /**
- * ConnectorService tells what other systems say to Weir.
+ * ConnectorService tests connections to external systems.
  *
  * @generated from service weir.v1.ConnectorService
  */
 export const ConnectorService: GenService<{
   /**
-   * TryConnectors connects to all that a file reads, asks and writes, from where the server is. It
-   * takes a few records, writes nothing, and says what it saw.
+   * TryConnectors connects from the server to every source, lookup table and sink in a file. It reads a few records,
+   * writes nothing, and reports the results.
    *
    * @generated from rpc weir.v1.ConnectorService.TryConnectors
    */

@@ -17,13 +17,13 @@ export const file_weir_v1_function: GenFile = /*@__PURE__*/
   fileDesc("ChZ3ZWlyL3YxL2Z1bmN0aW9uLnByb3RvEgd3ZWlyLnYxIlsKD0Z1bmN0aW9uTWVzc2FnZRIMCgR0eXBlGAEgASgJEgoKAmlkGAIgASgJEhAKCHR5cGVuYW1lGAMgASgJEhIKBXZhbHVlGAQgASgMSACIAQFCCAoGX3ZhbHVlImUKC1NlbmRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIqCghtZXNzYWdlcxgCIAMoCzIYLndlaXIudjEuRnVuY3Rpb25NZXNzYWdlEhcKD2lkZW1wb3RlbmN5X2tleRgDIAEoCSIxCgxTZW5kUmVzcG9uc2USDgoGc3RvcmVkGAEgASgEEhEKCWR1cGxpY2F0ZRgCIAEoCCKLAQoLQ2FsbFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEikKB21lc3NhZ2UYAiABKAsyGC53ZWlyLnYxLkZ1bmN0aW9uTWVzc2FnZRISCgp0aW1lb3V0X21zGAMgASgNEhEKCWNvbW1pdHRlZBgEIAEoCBIXCg9pZGVtcG90ZW5jeV9rZXkYBSABKAkiWAoMQ2FsbFJlc3BvbnNlEgwKBHR5cGUYASABKAkSCgoCaWQYAiABKAkSEAoIdHlwZW5hbWUYAyABKAkSEgoFdmFsdWUYBCABKAxIAIgBAUIICgZfdmFsdWUiaAoXR2V0RnVuY3Rpb25TdGF0ZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHR5cGUYAiABKAkSCgoCaWQYAyABKAkSEgoKY2hlY2twb2ludBgEIAEoBBIMCgRsaXZlGAUgASgIIsABChhHZXRGdW5jdGlvblN0YXRlUmVzcG9uc2USEAoIcGlwZWxpbmUYASABKAkSJAoGb3JpZ2luGAIgASgLMhQud2Vpci52MS5TdGF0ZU9yaWdpbhIkCgdlbnRyaWVzGAMgAygLMhMud2Vpci52MS5TdGF0ZUVudHJ5EgwKBG1vcmUYBCABKAgSDwoHd2FpdGluZxgFIAEoBBInCgdtYWlsYm94GAYgAygLMhYud2Vpci52MS5GdW5jdGlvbkV2ZW50IlIKFFdhdGNoRnVuY3Rpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR0eXBlGAIgASgJEgoKAmlkGAMgASgJEg0KBWFmdGVyGAQgASgEInkKFVdhdGNoRnVuY3Rpb25SZXNwb25zZRImCgZldmVudHMYASADKAsyFi53ZWlyLnYxLkZ1bmN0aW9uRXZlbnQSKQoFc2luY2UYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXN0YXRlGAMgASgJIv4CCg1GdW5jdGlvbkV2ZW50Eg4KBm51bWJlchgBIAEoBBIoCgR0aW1lGAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIpCgRraW5kGAMgASgOMhsud2Vpci52MS5GdW5jdGlvbkV2ZW50LktpbmQSDAoEdHlwZRgEIAEoCRIKCgJpZBgFIAEoCRIQCgh0eXBlbmFtZRgGIAEoCRISCgV2YWx1ZRgHIAEoDEgAiAEBEhMKC3ZhbHVlX2J5dGVzGAggASgEEhAKCGRlbGF5X21zGAkgASgEEg4KBnJlYXNvbhgKIAEoCSKGAQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASEQoNS0lORF9SRUNFSVZFRBABEg0KCUtJTkRfU0VOVBACEhAKDEtJTkRfREVMQVlFRBADEhEKDUtJTkRfQ0FOQ0VMRUQQBBIPCgtLSU5EX0VHUkVTUxAFEhAKDEtJTkRfUkVGVVNFRBAGQggKBl92YWx1ZSIpChRMaXN0RnVuY3Rpb25zUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiQQoVTGlzdEZ1bmN0aW9uc1Jlc3BvbnNlEigKCWZ1bmN0aW9ucxgBIAMoCzIVLndlaXIudjEuRnVuY3Rpb25UeXBlIoYBCgxGdW5jdGlvblR5cGUSDAoEdHlwZRgBIAEoCRIQCghwaXBlbGluZRgCIAEoCRINCgVzdGF0ZRgDIAEoCRIOCgZtb2R1bGUYBCABKAkSFQoNbW9kdWxlX2RpZ2VzdBgFIAEoCRIQCghmdW5jdGlvbhgGIAEoCRIOCgZyZW1vdGUYByABKAkiNQoSR2V0RnVuY3Rpb25SZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR0eXBlGAIgASgJIqkCChNHZXRGdW5jdGlvblJlc3BvbnNlEicKCGZ1bmN0aW9uGAEgASgLMhUud2Vpci52MS5GdW5jdGlvblR5cGUSCwoDZG9jGAIgASgJEhMKC3BhcmFsbGVsaXNtGAMgASgNEiYKBnN0YXRlcxgEIAMoCzIWLndlaXIudjEuRnVuY3Rpb25TdGF0ZRIpCgdpbmdyZXNzGAUgAygLMhgud2Vpci52MS5GdW5jdGlvbkluZ3Jlc3MSJwoGZWdyZXNzGAYgAygLMhcud2Vpci52MS5GdW5jdGlvbkVncmVzcxIWCg5tZXNzYWdlc190b3BpYxgHIAEoCRIzCg9sYXN0X2NoZWNrcG9pbnQYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIncKDUZ1bmN0aW9uU3RhdGUSDAoEbmFtZRgBIAEoCRIMCgRraW5kGAIgASgJEgwKBGZvcm0YAyABKAkSDQoFY29kZWMYBCABKAkSDQoFdmFsdWUYBSABKAkSDgoGdHRsX21zGAYgASgEEg4KBnR0bF9vbhgHIAEoCSJBCg9GdW5jdGlvbkluZ3Jlc3MSDQoFdG9waWMYASABKAkSDQoFZmllbGQYAiABKAkSEAoIdHlwZW5hbWUYAyABKAkiPgoORnVuY3Rpb25FZ3Jlc3MSCgoCaWQYASABKAkSDQoFdG9waWMYAiABKAkSEQoJZ3VhcmFudGVlGAMgASgJIkQKFUxpc3RRdWFyYW50aW5lUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEdHlwZRgCIAEoCRIKCgJpZBgDIAEoCSJXChZMaXN0UXVhcmFudGluZVJlc3BvbnNlEi8KCWZ1bmN0aW9ucxgBIAMoCzIcLndlaXIudjEuUXVhcmFudGluZWRGdW5jdGlvbhIMCgRtb3JlGAIgASgIIp0BChNRdWFyYW50aW5lZEZ1bmN0aW9uEgwKBHR5cGUYASABKAkSCgoCaWQYAiABKAkSEAoIcGlwZWxpbmUYAyABKAkSDgoGcmVhc29uGAQgASgJEikKBXNpbmNlGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgV0cmllcxgGIAEoDRIQCghtZXNzYWdlcxgHIAEoBCJyChhDb250cm9sUXVhcmFudGluZVJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHR5cGUYAiABKAkSCgoCaWQYAyABKAkSKQoGYWN0aW9uGAQgASgOMhkud2Vpci52MS5RdWFyYW50aW5lQWN0aW9uIhsKGUNvbnRyb2xRdWFyYW50aW5lUmVzcG9uc2UqcAoQUXVhcmFudGluZUFjdGlvbhIhCh1RVUFSQU5USU5FX0FDVElPTl9VTlNQRUNJRklFRBAAEh0KGVFVQVJBTlRJTkVfQUNUSU9OX1JFTEVBU0UQARIaChZRVUFSQU5USU5FX0FDVElPTl9EUk9QEAIy7QQKD0Z1bmN0aW9uU2VydmljZRIzCgRTZW5kEhQud2Vpci52MS5TZW5kUmVxdWVzdBoVLndlaXIudjEuU2VuZFJlc3BvbnNlEjMKBENhbGwSFC53ZWlyLnYxLkNhbGxSZXF1ZXN0GhUud2Vpci52MS5DYWxsUmVzcG9uc2USVwoQR2V0RnVuY3Rpb25TdGF0ZRIgLndlaXIudjEuR2V0RnVuY3Rpb25TdGF0ZVJlcXVlc3QaIS53ZWlyLnYxLkdldEZ1bmN0aW9uU3RhdGVSZXNwb25zZRJOCg1XYXRjaEZ1bmN0aW9uEh0ud2Vpci52MS5XYXRjaEZ1bmN0aW9uUmVxdWVzdBoeLndlaXIudjEuV2F0Y2hGdW5jdGlvblJlc3BvbnNlEk4KDUxpc3RGdW5jdGlvbnMSHS53ZWlyLnYxLkxpc3RGdW5jdGlvbnNSZXF1ZXN0Gh4ud2Vpci52MS5MaXN0RnVuY3Rpb25zUmVzcG9uc2USSAoLR2V0RnVuY3Rpb24SGy53ZWlyLnYxLkdldEZ1bmN0aW9uUmVxdWVzdBocLndlaXIudjEuR2V0RnVuY3Rpb25SZXNwb25zZRJRCg5MaXN0UXVhcmFudGluZRIeLndlaXIudjEuTGlzdFF1YXJhbnRpbmVSZXF1ZXN0Gh8ud2Vpci52MS5MaXN0UXVhcmFudGluZVJlc3BvbnNlEloKEUNvbnRyb2xRdWFyYW50aW5lEiEud2Vpci52MS5Db250cm9sUXVhcmFudGluZVJlcXVlc3QaIi53ZWlyLnYxLkNvbnRyb2xRdWFyYW50aW5lUmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp, file_weir_v1_state]);
 
 /**
- * FunctionMessage is a message to an address.
+ * FunctionMessage is a message to a function address.
  *
  * @generated from message weir.v1.FunctionMessage
  */
 export type FunctionMessage = Message<"weir.v1.FunctionMessage"> & {
   /**
-   * namespace/name
+   * In the form namespace/name.
    *
    * @generated from field: string type = 1;
    */
@@ -35,14 +35,14 @@ export type FunctionMessage = Message<"weir.v1.FunctionMessage"> & {
   id: string;
 
   /**
-   * of the value; empty: io.weir/json
+   * The type name of the value; defaults to io.weir/json.
    *
    * @generated from field: string typename = 3;
    */
   typename: string;
 
   /**
-   * absent: a message of a type name alone
+   * Absent if the message consists only of a type name.
    *
    * @generated from field: optional bytes value = 4;
    */
@@ -71,8 +71,7 @@ export type SendRequest = Message<"weir.v1.SendRequest"> & {
   messages: FunctionMessage[];
 
   /**
-   * idempotency_key: a request with the same one that was stored within the last
-   * two minutes is not stored again.
+   * A request is not stored again if one with the same key was stored within the last two minutes.
    *
    * @generated from field: string idempotency_key = 3;
    */
@@ -91,14 +90,14 @@ export const SendRequestSchema: GenMessage<SendRequest> = /*@__PURE__*/
  */
 export type SendResponse = Message<"weir.v1.SendResponse"> & {
   /**
-   * messages
+   * The number of messages stored.
    *
    * @generated from field: uint64 stored = 1;
    */
   stored: bigint;
 
   /**
-   * they were stored before, by a request of the same key
+   * An earlier request with the same key already stored the messages.
    *
    * @generated from field: bool duplicate = 2;
    */
@@ -127,22 +126,21 @@ export type CallRequest = Message<"weir.v1.CallRequest"> & {
   message?: FunctionMessage | undefined;
 
   /**
-   * 0: ten seconds
+   * Defaults to 10 seconds.
    *
    * @generated from field: uint32 timeout_ms = 3;
    */
   timeoutMs: number;
 
   /**
-   * committed waits until the answer's checkpoint is committed: what it tells of cannot be undone.
+   * Wait until the checkpoint that contains the reply is committed, so that the reply cannot be rolled back.
    *
    * @generated from field: bool committed = 4;
    */
   committed: boolean;
 
   /**
-   * idempotency_key: a call with the same one within two minutes is not made again
-   * but given the answer of the first.
+   * A call with the same key within two minutes is not executed again; it returns the first call's reply.
    *
    * @generated from field: string idempotency_key = 5;
    */
@@ -161,7 +159,7 @@ export const CallRequestSchema: GenMessage<CallRequest> = /*@__PURE__*/
  */
 export type CallResponse = Message<"weir.v1.CallResponse"> & {
   /**
-   * of the address that answered
+   * The function type of the address that replied.
    *
    * @generated from field: string type = 1;
    */
@@ -210,14 +208,14 @@ export type GetFunctionStateRequest = Message<"weir.v1.GetFunctionStateRequest">
   id: string;
 
   /**
-   * 0: the newest
+   * 0: the latest checkpoint.
    *
    * @generated from field: uint64 checkpoint = 4;
    */
   checkpoint: bigint;
 
   /**
-   * what the address holds now, in place of a checkpoint; see StateOrigin
+   * Read the current, uncommitted state instead of a checkpoint; see StateOrigin.
    *
    * @generated from field: bool live = 5;
    */
@@ -251,21 +249,21 @@ export type GetFunctionStateResponse = Message<"weir.v1.GetFunctionStateResponse
   entries: StateEntry[];
 
   /**
-   * the address holds more than one answer gives
+   * The address has more state than fits in one response.
    *
    * @generated from field: bool more = 4;
    */
   more: boolean;
 
   /**
-   * messages in its mailbox: a function of a module has none, as it takes each at once
+   * The number of messages in the mailbox. Always 0 for Wasm functions, which process each message immediately.
    *
    * @generated from field: uint64 waiting = 5;
    */
   waiting: bigint;
 
   /**
-   * the first of them, without a time
+   * The first messages in the mailbox, without timestamps.
    *
    * @generated from field: repeated weir.v1.FunctionEvent mailbox = 6;
    */
@@ -299,7 +297,7 @@ export type WatchFunctionRequest = Message<"weir.v1.WatchFunctionRequest"> & {
   id: string;
 
   /**
-   * number of the last event that is known
+   * The number of the last event that the client has received.
    *
    * @generated from field: uint64 after = 4;
    */
@@ -318,21 +316,21 @@ export const WatchFunctionRequestSchema: GenMessage<WatchFunctionRequest> = /*@_
  */
 export type WatchFunctionResponse = Message<"weir.v1.WatchFunctionResponse"> & {
   /**
-   * oldest first
+   * Oldest first.
    *
    * @generated from field: repeated weir.v1.FunctionEvent events = 1;
    */
   events: FunctionEvent[];
 
   /**
-   * from when on messages are kept; absent: no task has the address now
+   * When recording started; absent if no running task owns the address.
    *
    * @generated from field: google.protobuf.Timestamp since = 2;
    */
   since?: Timestamp | undefined;
 
   /**
-   * of the pipeline
+   * The state of the pipeline.
    *
    * @generated from field: string state = 3;
    */
@@ -347,13 +345,13 @@ export const WatchFunctionResponseSchema: GenMessage<WatchFunctionResponse> = /*
   messageDesc(file_weir_v1_function, 8);
 
 /**
- * FunctionEvent is a message of an address.
+ * FunctionEvent is a message that an address received or sent.
  *
  * @generated from message weir.v1.FunctionEvent
  */
 export type FunctionEvent = Message<"weir.v1.FunctionEvent"> & {
   /**
-   * rises
+   * Increases with each event.
    *
    * @generated from field: uint64 number = 1;
    */
@@ -370,7 +368,7 @@ export type FunctionEvent = Message<"weir.v1.FunctionEvent"> & {
   kind: FunctionEvent_Kind;
 
   /**
-   * of the other address
+   * The function type of the other address.
    *
    * @generated from field: string type = 4;
    */
@@ -387,14 +385,14 @@ export type FunctionEvent = Message<"weir.v1.FunctionEvent"> & {
   typename: string;
 
   /**
-   * its first KiB; absent: it has none
+   * The first KiB of the value; absent if there is no value.
    *
    * @generated from field: optional bytes value = 7;
    */
   value?: Uint8Array | undefined;
 
   /**
-   * of the whole value
+   * The size of the entire value.
    *
    * @generated from field: uint64 value_bytes = 8;
    */
@@ -406,7 +404,7 @@ export type FunctionEvent = Message<"weir.v1.FunctionEvent"> & {
   delayMs: bigint;
 
   /**
-   * of a refusal
+   * The reason why the message was rejected.
    *
    * @generated from field: string reason = 10;
    */
@@ -430,42 +428,42 @@ export enum FunctionEvent_Kind {
   UNSPECIFIED = 0,
 
   /**
-   * from the other address, or from outside
+   * Received from the other address or from an external sender.
    *
    * @generated from enum value: KIND_RECEIVED = 1;
    */
   RECEIVED = 1,
 
   /**
-   * to it; io.weir/call is whoever called through the API
+   * Sent to the other address; io.weir/call stands for an API caller.
    *
    * @generated from enum value: KIND_SENT = 2;
    */
   SENT = 2,
 
   /**
-   * sent to it later
+   * Scheduled for delayed delivery to the other address.
    *
    * @generated from enum value: KIND_DELAYED = 3;
    */
   DELAYED = 3,
 
   /**
-   * a delayed one is not sent
+   * A delayed message was canceled.
    *
    * @generated from enum value: KIND_CANCELED = 4;
    */
   CANCELED = 4,
 
   /**
-   * type names it
+   * Sent to the egress in the type field.
    *
    * @generated from enum value: KIND_EGRESS = 5;
    */
   EGRESS = 5,
 
   /**
-   * it became a dead letter
+   * Became a dead letter.
    *
    * @generated from enum value: KIND_REFUSED = 6;
    */
@@ -513,7 +511,7 @@ export const ListFunctionsResponseSchema: GenMessage<ListFunctionsResponse> = /*
   messageDesc(file_weir_v1_function, 11);
 
 /**
- * FunctionType is a type of stateful functions.
+ * FunctionType describes a type of stateful function.
  *
  * @generated from message weir.v1.FunctionType
  */
@@ -529,14 +527,14 @@ export type FunctionType = Message<"weir.v1.FunctionType"> & {
   pipeline: string;
 
   /**
-   * of the pipeline's job
+   * The state of the pipeline's job.
    *
    * @generated from field: string state = 3;
    */
   state: string;
 
   /**
-   * name; empty: it is deleted
+   * The module name; empty if the module was deleted.
    *
    * @generated from field: string module = 4;
    */
@@ -548,14 +546,14 @@ export type FunctionType = Message<"weir.v1.FunctionType"> & {
   moduleDigest: string;
 
   /**
-   * its name in the module
+   * The function's name in the module.
    *
    * @generated from field: string function = 6;
    */
   function: string;
 
   /**
-   * the URL of its server; empty: it is a module's
+   * The URL of a remote function; empty for a Wasm function.
    *
    * @generated from field: string remote = 7;
    */
@@ -621,14 +619,14 @@ export type GetFunctionResponse = Message<"weir.v1.GetFunctionResponse"> & {
   ingress: FunctionIngress[];
 
   /**
-   * of the whole pipeline
+   * All egresses of the pipeline.
    *
    * @generated from field: repeated weir.v1.FunctionEgress egress = 6;
    */
   egress: FunctionEgress[];
 
   /**
-   * of what comes through the API
+   * The topic that stores messages sent through the API.
    *
    * @generated from field: string messages_topic = 7;
    */
@@ -704,7 +702,7 @@ export type FunctionIngress = Message<"weir.v1.FunctionIngress"> & {
   topic: string;
 
   /**
-   * of the record's JSON that is the id; empty: the record's key
+   * The JSON field that contains the function ID; empty if the record key is used.
    *
    * @generated from field: string field = 2;
    */
@@ -760,14 +758,14 @@ export type ListQuarantineRequest = Message<"weir.v1.ListQuarantineRequest"> & {
   namespace: string;
 
   /**
-   * empty: all
+   * Empty: all types.
    *
    * @generated from field: string type = 2;
    */
   type: string;
 
   /**
-   * with a type: that address alone
+   * Together with type, selects one address.
    *
    * @generated from field: string id = 3;
    */
@@ -791,7 +789,7 @@ export type ListQuarantineResponse = Message<"weir.v1.ListQuarantineResponse"> &
   functions: QuarantinedFunction[];
 
   /**
-   * there are more than one answer has
+   * There are more addresses than fit in one response.
    *
    * @generated from field: bool more = 2;
    */
@@ -840,7 +838,7 @@ export type QuarantinedFunction = Message<"weir.v1.QuarantinedFunction"> & {
   tries: number;
 
   /**
-   * that wait for it
+   * The number of messages waiting for the address.
    *
    * @generated from field: uint64 messages = 7;
    */
@@ -909,14 +907,14 @@ export enum QuarantineAction {
   UNSPECIFIED = 0,
 
   /**
-   * try it again now
+   * Retry the address immediately.
    *
    * @generated from enum value: QUARANTINE_ACTION_RELEASE = 1;
    */
   RELEASE = 1,
 
   /**
-   * give up what waits for it
+   * Discard the messages waiting for the address.
    *
    * @generated from enum value: QUARANTINE_ACTION_DROP = 2;
    */
@@ -930,15 +928,15 @@ export const QuarantineActionSchema: GenEnum<QuarantineAction> = /*@__PURE__*/
   enumDesc(file_weir_v1_function, 0);
 
 /**
- * FunctionService reaches the stateful functions that pipelines run: it stores
- * messages to them, calls them and waits, and shows what they are and hold.
+ * FunctionService provides access to the stateful functions that pipelines run. It sends messages, makes synchronous
+ * calls, and inspects function types and their state.
  *
  * @generated from service weir.v1.FunctionService
  */
 export const FunctionService: GenService<{
   /**
-   * Send stores messages before it answers. They are delivered once, in order per
-   * address, also if the pipeline stands still now.
+   * Send stores messages before it responds. They are delivered exactly once and in order per address, even if the
+   * pipeline is currently stopped.
    *
    * @generated from rpc weir.v1.FunctionService.Send
    */
@@ -948,7 +946,7 @@ export const FunctionService: GenService<{
     output: typeof SendResponseSchema;
   },
   /**
-   * Call sends a message and waits for the first that the function answers its caller.
+   * Call sends a message and waits for the function's first reply.
    *
    * @generated from rpc weir.v1.FunctionService.Call
    */
@@ -958,7 +956,7 @@ export const FunctionService: GenService<{
     output: typeof CallResponseSchema;
   },
   /**
-   * GetFunctionState gives what an address holds in the newest checkpoint; not found if that is nothing.
+   * GetFunctionState returns the state of an address in the latest checkpoint, or not_found if it has none.
    *
    * @generated from rpc weir.v1.FunctionService.GetFunctionState
    */
@@ -968,8 +966,9 @@ export const FunctionService: GenService<{
     output: typeof GetFunctionStateResponseSchema;
   },
   /**
-   * WatchFunction gives the last messages that an address got and sent, and keeps the next ones for some seconds. Of an
-   * address for which nobody has asked, only what came as its task began is known, if that was a moment ago.
+   * WatchFunction returns the most recent messages that an address received and sent, and records further ones for a
+   * few seconds. For an address that was not being watched, only the messages from just after a recent task start are
+   * available.
    *
    * @generated from rpc weir.v1.FunctionService.WatchFunction
    */
@@ -979,7 +978,7 @@ export const FunctionService: GenService<{
     output: typeof WatchFunctionResponseSchema;
   },
   /**
-   * ListFunctions lists the types of a namespace.
+   * ListFunctions lists the function types of a namespace.
    *
    * @generated from rpc weir.v1.FunctionService.ListFunctions
    */
@@ -989,7 +988,7 @@ export const FunctionService: GenService<{
     output: typeof ListFunctionsResponseSchema;
   },
   /**
-   * GetFunction tells of one type: its state, and where its messages come from.
+   * GetFunction describes a function type, including its state and the sources of its messages.
    *
    * @generated from rpc weir.v1.FunctionService.GetFunction
    */
@@ -999,8 +998,8 @@ export const FunctionService: GenService<{
     output: typeof GetFunctionResponseSchema;
   },
   /**
-   * ListQuarantine lists addresses that are set aside because calls of their
-   * server fail, as of the newest checkpoint.
+   * ListQuarantine lists the addresses that are quarantined because calls to their remote function fail, as of the
+   * latest checkpoint.
    *
    * @generated from rpc weir.v1.FunctionService.ListQuarantine
    */
@@ -1010,7 +1009,7 @@ export const FunctionService: GenService<{
     output: typeof ListQuarantineResponseSchema;
   },
   /**
-   * ControlQuarantine stores a command to an address that is set aside.
+   * ControlQuarantine sends a command to a quarantined address.
    *
    * @generated from rpc weir.v1.FunctionService.ControlQuarantine
    */

@@ -29,7 +29,7 @@ export type Module = Message<"weir.v1.Module"> & {
   name: string;
 
   /**
-   * sha256:<hex> of the latest version
+   * The digest of the latest version, as sha256:<hex>.
    *
    * @generated from field: string digest = 3;
    */
@@ -46,7 +46,7 @@ export type Module = Message<"weir.v1.Module"> & {
   pushed?: Timestamp | undefined;
 
   /**
-   * digests, newest first
+   * Digests, newest first.
    *
    * @generated from field: repeated string versions = 6;
    */
@@ -97,14 +97,14 @@ export type PushModuleRequest = Message<"weir.v1.PushModuleRequest"> & {
   name: string;
 
   /**
-   * at most 64 MiB
+   * At most 64 MiB.
    *
    * @generated from field: bytes wasm = 3;
    */
   wasm: Uint8Array;
 
   /**
-   * at most 64, of 32 MiB together
+   * At most 64 assets and 32 MiB in total.
    *
    * @generated from field: repeated weir.v1.Asset assets = 4;
    */
@@ -128,7 +128,7 @@ export type PushModuleResponse = Message<"weir.v1.PushModuleResponse"> & {
   module?: Module | undefined;
 
   /**
-   * the same digest was there already
+   * A version with the same digest already existed.
    *
    * @generated from field: bool unchanged = 2;
    */
@@ -162,7 +162,7 @@ export type GetModuleRequest = Message<"weir.v1.GetModuleRequest"> & {
   namespace: string;
 
   /**
-   * or name@sha256:<hex>
+   * A name, or name@sha256:<hex>.
    *
    * @generated from field: string name = 2;
    */
@@ -186,14 +186,14 @@ export type GetModuleResponse = Message<"weir.v1.GetModuleResponse"> & {
   module?: Module | undefined;
 
   /**
-   * abi/README.md section 9
+   * See abi/README.md, section 9.
    *
    * @generated from field: string manifest_json = 2;
    */
   manifestJson: string;
 
   /**
-   * pipelines
+   * Pipeline names.
    *
    * @generated from field: repeated string used_by = 3;
    */
@@ -304,7 +304,7 @@ export const DeleteModuleResponseSchema: GenMessage<DeleteModuleResponse> = /*@_
   messageDesc(file_weir_v1_module, 10);
 
 /**
- * ModuleService keeps uploaded WebAssembly modules.
+ * ModuleService manages uploaded WebAssembly modules.
  *
  * @generated from service weir.v1.ModuleService
  */

@@ -38,7 +38,7 @@ export const ListStandingsRequestSchema: GenMessage<ListStandingsRequest> = /*@_
  */
 export type ListStandingsResponse = Message<"weir.v1.ListStandingsResponse"> & {
   /**
-   * by name
+   * Sorted by name.
    *
    * @generated from field: repeated weir.v1.Standing standings = 1;
    */
@@ -53,7 +53,7 @@ export const ListStandingsResponseSchema: GenMessage<ListStandingsResponse> = /*
   messageDesc(file_weir_v1_observe, 1);
 
 /**
- * Standing is how a pipeline does.
+ * Standing summarizes the status of a pipeline.
  *
  * @generated from message weir.v1.Standing
  */
@@ -64,14 +64,14 @@ export type Standing = Message<"weir.v1.Standing"> & {
   name: string;
 
   /**
-   * as of Pipeline
+   * See Pipeline.state.
    *
    * @generated from field: string state = 2;
    */
   state: string;
 
   /**
-   * when it came to that state
+   * When the pipeline entered this state.
    *
    * @generated from field: google.protobuf.Timestamp since = 3;
    */
@@ -83,7 +83,7 @@ export type Standing = Message<"weir.v1.Standing"> & {
   asleep: boolean;
 
   /**
-   * why it failed or restarts, in short
+   * A short reason why the pipeline failed or is restarting.
    *
    * @generated from field: string error = 5;
    */
@@ -95,7 +95,7 @@ export type Standing = Message<"weir.v1.Standing"> & {
   parallelism: number;
 
   /**
-   * records a second, lately
+   * The recent throughput in records per second.
    *
    * @generated from field: double read_rate = 7;
    */
@@ -112,28 +112,28 @@ export type Standing = Message<"weir.v1.Standing"> & {
   lagRecords: bigint;
 
   /**
-   * within the last day
+   * The count for the last 24 hours.
    *
    * @generated from field: uint64 dead_letters = 10;
    */
   deadLetters: bigint;
 
   /**
-   * unset: there is none
+   * Unset if there is no checkpoint.
    *
    * @generated from field: google.protobuf.Timestamp last_checkpoint = 11;
    */
   lastCheckpoint?: Timestamp | undefined;
 
   /**
-   * Records read a second within the last hour, in steps of 2 minutes; empty: none were.
+   * Records read per second during the last hour, in steps of 2 minutes; empty if none were read.
    *
    * @generated from field: repeated float recent = 12;
    */
   recent: number[];
 
   /**
-   * for what, if it lacks something to start, or cannot write
+   * What the pipeline is waiting for, if it cannot start or cannot write.
    *
    * @generated from field: string waiting = 13;
    */
@@ -162,7 +162,7 @@ export type GetHistoryRequest = Message<"weir.v1.GetHistoryRequest"> & {
   name: string;
 
   /**
-   * how far back, 1440 at most; 0: 60
+   * The length of the period, at most 1440; defaults to 60.
    *
    * @generated from field: uint32 minutes = 3;
    */
@@ -181,7 +181,7 @@ export const GetHistoryRequestSchema: GenMessage<GetHistoryRequest> = /*@__PURE_
  */
 export type GetHistoryResponse = Message<"weir.v1.GetHistoryResponse"> & {
   /**
-   * of the first step
+   * The start of the first step.
    *
    * @generated from field: google.protobuf.Timestamp begin = 1;
    */
@@ -193,9 +193,9 @@ export type GetHistoryResponse = Message<"weir.v1.GetHistoryResponse"> & {
   stepSeconds: number;
 
   /**
-   * A value for each step. What is not known counts as nothing.
+   * Each series has one value per step. Unknown values are 0.
    *
-   * records a second
+   * Records per second.
    *
    * @generated from field: repeated float read = 3;
    */
@@ -207,35 +207,35 @@ export type GetHistoryResponse = Message<"weir.v1.GetHistoryResponse"> & {
   written: number[];
 
   /**
-   * records that wait at its end
+   * The number of unread records at the end of the step.
    *
    * @generated from field: repeated float lag = 5;
    */
   lag: number[];
 
   /**
-   * that came within the step
+   * The number of dead letters during the step.
    *
    * @generated from field: repeated float dead_letters = 6;
    */
   deadLetters: number[];
 
   /**
-   * share of the time that the busiest operator works
+   * The fraction of time that the busiest operator was busy.
    *
    * @generated from field: repeated float busy = 7;
    */
   busy: number[];
 
   /**
-   * share of the time that the one which waits most for others does so
+   * The highest fraction of time that an operator was backpressured.
    *
    * @generated from field: repeated float held = 8;
    */
   held: number[];
 
   /**
-   * seconds that event time is behind the clock
+   * The number of seconds by which event time lags behind the wall clock.
    *
    * @generated from field: repeated float delay = 9;
    */
@@ -247,35 +247,35 @@ export type GetHistoryResponse = Message<"weir.v1.GetHistoryResponse"> & {
   stateBytes: number[];
 
   /**
-   * the parallelism
+   * The parallelism.
    *
    * @generated from field: repeated float tasks = 11;
    */
   tasks: number[];
 
   /**
-   * the longest that was committed within the step
+   * The duration of the slowest checkpoint committed during the step.
    *
    * @generated from field: repeated float checkpoint_ms = 12;
    */
   checkpointMs: number[];
 
   /**
-   * the newest first, also older ones
+   * Newest first, including events before the period.
    *
    * @generated from field: repeated weir.v1.HistoryEvent events = 13;
    */
   events: HistoryEvent[];
 
   /**
-   * the newest first; files of most are gone
+   * Newest first. The files of most of them have been deleted.
    *
    * @generated from field: repeated weir.v1.Checkpoint checkpoints = 14;
    */
   checkpoints: Checkpoint[];
 
   /**
-   * records within the last day, through all restarts
+   * The number of records read in the last 24 hours, across restarts.
    *
    * @generated from field: uint64 day_read = 15;
    */
@@ -300,7 +300,7 @@ export const GetHistoryResponseSchema: GenMessage<GetHistoryResponse> = /*@__PUR
   messageDesc(file_weir_v1_observe, 4);
 
 /**
- * HistoryEvent is something that happened to a pipeline.
+ * HistoryEvent is an event in the history of a pipeline.
  *
  * @generated from message weir.v1.HistoryEvent
  */
@@ -316,7 +316,7 @@ export type HistoryEvent = Message<"weir.v1.HistoryEvent"> & {
   time?: Timestamp | undefined;
 
   /**
-   * the failure, or the cause
+   * The error or the cause.
    *
    * @generated from field: string text = 3;
    */
@@ -350,35 +350,35 @@ export enum HistoryEvent_Kind {
   UNSPECIFIED = 0,
 
   /**
-   * another one was applied
+   * A new revision was applied.
    *
    * @generated from enum value: KIND_REVISION = 1;
    */
   REVISION = 1,
 
   /**
-   * after a failure, or as a worker was lost
+   * The job restarted after a failure or the loss of a worker.
    *
    * @generated from enum value: KIND_RESTART = 2;
    */
   RESTART = 2,
 
   /**
-   * for good, until somebody does something
+   * The job failed permanently and requires intervention.
    *
    * @generated from enum value: KIND_FAILED = 3;
    */
   FAILED = 3,
 
   /**
-   * load asked for another parallelism
+   * Autoscaling changed the parallelism.
    *
    * @generated from enum value: KIND_WIDTH = 4;
    */
   WIDTH = 4,
 
   /**
-   * as somebody asked for it
+   * The pipeline was stopped on request.
    *
    * @generated from enum value: KIND_STOPPED = 5;
    */
@@ -433,7 +433,7 @@ export const ListTasksRequestSchema: GenMessage<ListTasksRequest> = /*@__PURE__*
  */
 export type ListTasksResponse = Message<"weir.v1.ListTasksResponse"> & {
   /**
-   * by number
+   * Sorted by task index.
    *
    * @generated from field: repeated weir.v1.TaskStatus tasks = 1;
    */
@@ -462,14 +462,14 @@ export type TaskStatus = Message<"weir.v1.TaskStatus"> & {
   worker: string;
 
   /**
-   * of this task alone
+   * The metrics of this task only.
    *
    * @generated from field: weir.v1.OperatorStatus numbers = 3;
    */
   numbers?: OperatorStatus | undefined;
 
   /**
-   * what it met last outside of itself
+   * The task's most recent error from an external system.
    *
    * @generated from field: string problem = 4;
    */
@@ -484,15 +484,14 @@ export const TaskStatusSchema: GenMessage<TaskStatus> = /*@__PURE__*/
   messageDesc(file_weir_v1_observe, 8);
 
 /**
- * ObserveService tells how pipelines do: all at a glance, one over the last day, one task by
- * task. The controller that leads keeps a point every 10 seconds for an hour, and one every
- * 2 minutes for a day.
+ * ObserveService reports pipeline metrics: an overview of all pipelines, the history of one pipeline, and metrics per
+ * task. The leading controller retains one sample per 10 seconds for an hour and one per 2 minutes for a day.
  *
  * @generated from service weir.v1.ObserveService
  */
 export const ObserveService: GenService<{
   /**
-   * ListStandings tells of each pipeline of a namespace how it does, in one line.
+   * ListStandings returns a short summary of each pipeline in a namespace.
    *
    * @generated from rpc weir.v1.ObserveService.ListStandings
    */
@@ -502,7 +501,7 @@ export const ObserveService: GenService<{
     output: typeof ListStandingsResponseSchema;
   },
   /**
-   * GetHistory gives the numbers of a pipeline over time, and what happened to it meanwhile.
+   * GetHistory returns a pipeline's metrics over time and the events in that period.
    *
    * @generated from rpc weir.v1.ObserveService.GetHistory
    */
@@ -512,7 +511,7 @@ export const ObserveService: GenService<{
     output: typeof GetHistoryResponseSchema;
   },
   /**
-   * ListTasks gives the tasks of an operator one by one; none while the pipeline does not run.
+   * ListTasks returns the tasks of an operator. The list is empty while the pipeline is not running.
    *
    * @generated from rpc weir.v1.ObserveService.ListTasks
    */

@@ -24,14 +24,14 @@ export type Problem = Message<"weir.v1.Problem"> & {
   message: string;
 
   /**
-   * what to do next
+   * A suggested fix.
    *
    * @generated from field: string hint = 2;
    */
   hint: string;
 
   /**
-   * from 1; 0: none
+   * Starts at 1; 0 if unknown.
    *
    * @generated from field: uint32 line = 3;
    */
@@ -92,7 +92,7 @@ export type ValidatePipelineRequest = Message<"weir.v1.ValidatePipelineRequest">
   namespace: string;
 
   /**
-   * YAML or JSON text
+   * The file's contents in YAML or JSON.
    *
    * @generated from field: string file = 2;
    */
@@ -116,7 +116,7 @@ export const ValidatePipelineRequestSchema: GenMessage<ValidatePipelineRequest> 
  */
 export type ValidatePipelineResponse = Message<"weir.v1.ValidatePipelineResponse"> & {
   /**
-   * empty: valid
+   * Empty if the file is valid.
    *
    * @generated from field: repeated weir.v1.Problem problems = 1;
    */
@@ -133,7 +133,7 @@ export type ValidatePipelineResponse = Message<"weir.v1.ValidatePipelineResponse
   name: string;
 
   /**
-   * what the file comes to, if it is valid
+   * The resulting job graph, if the file is valid.
    *
    * @generated from field: repeated weir.v1.GraphOperator graph = 4;
    */
@@ -167,7 +167,7 @@ export type StateChange = Message<"weir.v1.StateChange"> & {
   state: string;
 
   /**
-   * shapes
+   * The previous layout of the state.
    *
    * @generated from field: string was = 4;
    */
@@ -237,14 +237,14 @@ export type DiffPipelineRequest = Message<"weir.v1.DiffPipelineRequest"> & {
   file: string;
 
   /**
-   * id; its state is compared instead of the pipeline's
+   * A savepoint ID. Its state is compared instead of the pipeline's.
    *
    * @generated from field: string from_savepoint = 3;
    */
   fromSavepoint: string;
 
   /**
-   * as in ApplyPipelineRequest
+   * See ApplyPipelineRequest.
    *
    * @generated from field: uint32 canary = 4;
    */
@@ -283,22 +283,21 @@ export type DiffPipelineResponse = Message<"weir.v1.DiffPipelineResponse"> & {
   state: StateChange[];
 
   /**
-   * lines: + added, - removed, ~ changed
+   * Lines that start with + (added), - (removed) or ~ (changed).
    *
    * @generated from field: repeated string graph = 4;
    */
   graph: string[];
 
   /**
-   * Views and sinks that are there, and whose results would begin with nothing: what they are
-   * computed of means something else now.
+   * Existing views and sinks whose results would start empty, because the computation that feeds them has changed.
    *
    * @generated from field: repeated string begins_empty = 5;
    */
   beginsEmpty: string[];
 
   /**
-   * how it takes over from tasks that run, and why they have to stop if they do
+   * How the revision replaces the running tasks and, if they must stop, why.
    *
    * @generated from field: string takeover = 6;
    */
@@ -332,43 +331,43 @@ export type ApplyPipelineRequest = Message<"weir.v1.ApplyPipelineRequest"> & {
   allowDroppedState: boolean;
 
   /**
-   * register without starting
+   * Register the pipeline without starting it.
    *
    * @generated from field: bool stopped = 4;
    */
   stopped: boolean;
 
   /**
-   * id of the savepoint to start from; empty: its own state, or none
+   * The ID of the savepoint to start from; empty to use the pipeline's own state, if any.
    *
    * @generated from field: string from_savepoint = 5;
    */
   fromSavepoint: string;
 
   /**
-   * with a savepoint: keep (if empty), start, end
+   * Source positions when starting from a savepoint: keep (the default), start or end.
    *
    * @generated from field: string positions = 6;
    */
   positions: string;
 
   /**
-   * of a pipeline that has published behind the savepoint
+   * Required if the pipeline has published output after the savepoint.
    *
    * @generated from field: bool allow_duplicates = 7;
    */
   allowDuplicates: boolean;
 
   /**
-   * Views that would begin empty are built from their topics by a second pipeline, which takes
-   * the name, and the views', when it has come as far as the one that runs.
+   * Rebuild views that would start empty. A second pipeline computes them from their topics and takes over the names
+   * of the pipeline and its views once it has caught up.
    *
    * @generated from field: bool backfill = 8;
    */
   backfill: boolean;
 
   /**
-   * keys of 10,000 that get the new code, while all others keep the one that they have; 0: all get it
+   * The number of keys per 10,000 that get the new code while the others keep the current code; 0 means all keys.
    *
    * @generated from field: uint32 canary = 9;
    */
@@ -439,14 +438,14 @@ export type Pipeline = Message<"weir.v1.Pipeline"> & {
   revision: bigint;
 
   /**
-   * running, stopped
+   * running or stopped.
    *
    * @generated from field: string desired = 5;
    */
   desired: string;
 
   /**
-   * of the job: created, starting, running, restarting, stopping, stopped, failed, finished
+   * The job's state: created, starting, running, restarting, stopping, stopped, failed or finished.
    *
    * @generated from field: string state = 6;
    */
@@ -478,7 +477,7 @@ export type Pipeline = Message<"weir.v1.Pipeline"> & {
   restarts: bigint;
 
   /**
-   * why it failed or restarts
+   * The reason why the job failed or is restarting.
    *
    * @generated from field: string error = 12;
    */
@@ -490,70 +489,70 @@ export type Pipeline = Message<"weir.v1.Pipeline"> & {
   errorHint: string;
 
   /**
-   * name@digest
+   * In the form name@digest.
    *
    * @generated from field: repeated string modules = 14;
    */
   modules: string[];
 
   /**
-   * that tasks run, or ran last; 0: none yet
+   * The revision that the tasks run or last ran; 0 if none has run yet.
    *
    * @generated from field: uint64 running_revision = 15;
    */
   runningRevision: bigint;
 
   /**
-   * that tasks run at; 0: none run
+   * The parallelism of the running tasks; 0 if none are running.
    *
    * @generated from field: uint32 running_parallelism = 16;
    */
   runningParallelism: number;
 
   /**
-   * of the file as it was applied, which a rescale does not change
+   * The parallelism in the applied file, which rescaling does not change.
    *
    * @generated from field: uint32 file_parallelism = 17;
    */
   fileParallelism: number;
 
   /**
-   * it runs, and holds no slots since then, as nothing happens
+   * When the idle pipeline went to sleep (scaled to zero) and released its slots.
    *
    * @generated from field: google.protobuf.Timestamp asleep_since = 18;
    */
   asleepSince?: Timestamp | undefined;
 
   /**
-   * when a timer wakes it, if there is one
+   * When a timer will wake the pipeline, if one is set.
    *
    * @generated from field: google.protobuf.Timestamp wakes_at = 19;
    */
   wakesAt?: Timestamp | undefined;
 
   /**
-   * topics of which a record wakes it
+   * The topics in which a new record wakes the pipeline.
    *
    * @generated from field: repeated string wakes_on = 20;
    */
   wakesOn: string[];
 
   /**
-   * the pipeline whose name it takes when it has come as far; empty: nobody's
+   * The pipeline that this one replaces once it has caught up; empty if there is none.
    *
    * @generated from field: string succeeds = 21;
    */
   succeeds: string;
 
   /**
-   * load decides on the parallelism; null: the file does
+   * The autoscaling settings; unset if the file fixes the parallelism.
    *
    * @generated from field: weir.v1.FollowedLoad follows = 22;
    */
   follows?: FollowedLoad | undefined;
 
   /**
-   * some keys have other code than the rest; null: all have the same
+   * Set if some keys run different code than the others.
    *
    * @generated from field: weir.v1.Canary canary = 23;
    */
@@ -568,13 +567,13 @@ export const PipelineSchema: GenMessage<Pipeline> = /*@__PURE__*/
   messageDesc(file_weir_v1_pipeline, 9);
 
 /**
- * Canary says which keys have the current revision's code.
+ * Canary describes which keys run the code of the current revision.
  *
  * @generated from message weir.v1.Canary
  */
 export type Canary = Message<"weir.v1.Canary"> & {
   /**
-   * of 10,000 keys
+   * The number of keys per 10,000.
    *
    * @generated from field: uint32 share = 1;
    */
@@ -586,7 +585,7 @@ export type Canary = Message<"weir.v1.Canary"> & {
   since?: Timestamp | undefined;
 
   /**
-   * the revision whose code all other keys have
+   * The revision whose code all other keys run.
    *
    * @generated from field: uint64 others = 3;
    */
@@ -601,7 +600,7 @@ export const CanarySchema: GenMessage<Canary> = /*@__PURE__*/
   messageDesc(file_weir_v1_pipeline, 10);
 
 /**
- * CodeNumbers are of one code of a function, since its task has both.
+ * CodeNumbers holds the metrics of one version of a function since its task started running both versions.
  *
  * @generated from message weir.v1.CodeNumbers
  */
@@ -617,7 +616,7 @@ export type CodeNumbers = Message<"weir.v1.CodeNumbers"> & {
   deadLetters: bigint;
 
   /**
-   * that its calls took
+   * The total duration of its calls.
    *
    * @generated from field: uint64 nanos = 3;
    */
@@ -632,7 +631,7 @@ export const CodeNumbersSchema: GenMessage<CodeNumbers> = /*@__PURE__*/
   messageDesc(file_weir_v1_pipeline, 11);
 
 /**
- * FollowedLoad says between which parallelisms load decides, and what it has decided last.
+ * FollowedLoad describes the autoscaling range and the most recent scaling decision.
  *
  * @generated from message weir.v1.FollowedLoad
  */
@@ -648,7 +647,7 @@ export type FollowedLoad = Message<"weir.v1.FollowedLoad"> & {
   most: number;
 
   /**
-   * null: it has not changed the parallelism yet
+   * Unset if autoscaling has not changed the parallelism yet.
    *
    * @generated from field: google.protobuf.Timestamp since = 3;
    */
@@ -712,7 +711,7 @@ export type OperatorStatus = Message<"weir.v1.OperatorStatus"> & {
   bytesOut: bigint;
 
   /**
-   * of the last seconds, 0..1 per task
+   * The recent fraction of busy time per task, from 0 to 1.
    *
    * @generated from field: double busy_ratio = 9;
    */
@@ -754,28 +753,28 @@ export type OperatorStatus = Message<"weir.v1.OperatorStatus"> & {
   timers: bigint;
 
   /**
-   * sources
+   * Set for sources.
    *
    * @generated from field: uint64 lag_records = 17;
    */
   lagRecords: bigint;
 
   /**
-   * of files, about, that a restore has still to load
+   * The approximate size of the files that a restore has yet to load.
    *
    * @generated from field: uint64 state_left_bytes = 18;
    */
   stateLeftBytes: bigint;
 
   /**
-   * of the new code, where some keys have another; null: there is none here
+   * The metrics of the new code during a canary deployment; unset otherwise.
    *
    * @generated from field: weir.v1.CodeNumbers canary = 19;
    */
   canary?: CodeNumbers | undefined;
 
   /**
-   * of that other one
+   * The metrics of the previous code during a canary deployment.
    *
    * @generated from field: weir.v1.CodeNumbers others = 20;
    */
@@ -790,55 +789,55 @@ export const OperatorStatusSchema: GenMessage<OperatorStatus> = /*@__PURE__*/
   messageDesc(file_weir_v1_pipeline, 13);
 
 /**
- * FunctionsStatus says what stateful functions wait for.
+ * FunctionsStatus describes the pending work of stateful functions.
  *
  * @generated from message weir.v1.FunctionsStatus
  */
 export type FunctionsStatus = Message<"weir.v1.FunctionsStatus"> & {
   /**
-   * messages on their way between functions, not yet taken
+   * The size of the messages in transit between functions.
    *
    * @generated from field: uint64 loop_bytes = 1;
    */
   loopBytes: bigint;
 
   /**
-   * in mailboxes of functions at servers, and requests of functions
+   * Messages in the mailboxes of remote functions, and requests made by functions.
    *
    * @generated from field: uint64 messages_waiting = 2;
    */
   messagesWaiting: bigint;
 
   /**
-   * to servers
+   * Outstanding requests to servers.
    *
    * @generated from field: uint64 requests_in_flight = 3;
    */
   requestsInFlight: bigint;
 
   /**
-   * moments for which senders have delayed messages, as of the last checkpoint
+   * The number of due times with delayed messages, counted per sender, as of the last checkpoint.
    *
    * @generated from field: uint64 delayed = 4;
    */
   delayed: bigint;
 
   /**
-   * addresses with messages for a type that the pipeline does not have, as of the last checkpoint
+   * Addresses with messages for a type that the pipeline does not define, as of the last checkpoint.
    *
    * @generated from field: uint64 parked = 5;
    */
   parked: bigint;
 
   /**
-   * addresses whose calls fail
+   * Addresses whose calls fail.
    *
    * @generated from field: uint64 quarantined = 6;
    */
   quarantined: bigint;
 
   /**
-   * the newest reason for which a call, a request or a message failed
+   * The most recent reason why a call, request or message failed.
    *
    * @generated from field: string problem = 7;
    */
@@ -887,14 +886,14 @@ export type Checkpoint = Message<"weir.v1.Checkpoint"> & {
   published: boolean;
 
   /**
-   * of what this checkpoint added
+   * The size of the data that this checkpoint added.
    *
    * @generated from field: uint64 size_bytes = 6;
    */
   sizeBytes: bigint;
 
   /**
-   * of all that its manifest names
+   * The size of all data that its manifest references.
    *
    * @generated from field: uint64 total_bytes = 7;
    */
@@ -938,7 +937,7 @@ export type PipelineStatus = Message<"weir.v1.PipelineStatus"> & {
   lastCheckpoint?: Checkpoint | undefined;
 
   /**
-   * why the last try did not complete
+   * The reason why the last checkpoint attempt did not complete.
    *
    * @generated from field: string checkpoint_problem = 4;
    */
@@ -965,7 +964,7 @@ export type PipelineStatus = Message<"weir.v1.PipelineStatus"> & {
   lagRecords: bigint;
 
   /**
-   * absent: the pipeline has none
+   * Absent if the pipeline has no stateful functions.
    *
    * @generated from field: weir.v1.FunctionsStatus functions = 9;
    */
@@ -1045,14 +1044,14 @@ export type GetPipelineResponse = Message<"weir.v1.GetPipelineResponse"> & {
   status?: PipelineStatus | undefined;
 
   /**
-   * as applied
+   * The file as it was applied.
    *
    * @generated from field: string file = 2;
    */
   file: string;
 
   /**
-   * what it came to
+   * The resulting job graph.
    *
    * @generated from field: repeated weir.v1.GraphOperator graph = 3;
    */
@@ -1067,8 +1066,8 @@ export const GetPipelineResponseSchema: GenMessage<GetPipelineResponse> = /*@__P
   messageDesc(file_weir_v1_pipeline, 20);
 
 /**
- * GraphOperator is a node of a job's graph. Each comes behind those that it reads
- * from, unless functions send to each other in a cycle.
+ * GraphOperator is a node in a job graph. Operators are listed after their inputs, except where functions send
+ * messages to each other in a cycle.
  *
  * @generated from message weir.v1.GraphOperator
  */
@@ -1084,7 +1083,7 @@ export type GraphOperator = Message<"weir.v1.GraphOperator"> & {
   kind: string;
 
   /**
-   * operators of one stage share their tasks
+   * Operators in the same stage share their tasks.
    *
    * @generated from field: uint32 stage = 3;
    */
@@ -1101,35 +1100,35 @@ export type GraphOperator = Message<"weir.v1.GraphOperator"> & {
   inputs: GraphInput[];
 
   /**
-   * namespace/name that a source or sink is connected to; empty: none
+   * The topic of a source or sink, as namespace/name; empty if there is none.
    *
    * @generated from field: string topic = 6;
    */
   topic: string;
 
   /**
-   * of its main output
+   * The columns of the main output.
    *
    * @generated from field: string columns = 7;
    */
   columns: string;
 
   /**
-   * names of what it keeps by key
+   * The names of the keyed states.
    *
    * @generated from field: repeated string state = 8;
    */
   state: string[];
 
   /**
-   * its rows may take back earlier ones; ValidatePipeline alone tells
+   * The output may contain retractions. Only ValidatePipeline sets this field.
    *
    * @generated from field: bool changes = 9;
    */
   changes: boolean;
 
   /**
-   * JSON, as the operator reads it
+   * The operator's configuration as JSON.
    *
    * @generated from field: string config = 10;
    */
@@ -1148,28 +1147,28 @@ export const GraphOperatorSchema: GenMessage<GraphOperator> = /*@__PURE__*/
  */
 export type GraphInput = Message<"weir.v1.GraphInput"> & {
   /**
-   * that it reads from
+   * The upstream operator.
    *
    * @generated from field: string operator = 1;
    */
   operator: string;
 
   /**
-   * chained, forward, hash, broadcast, rebalance
+   * chained, forward, hash, broadcast or rebalance.
    *
    * @generated from field: string partitioning = 2;
    */
   partitioning: string;
 
   /**
-   * columns, of hash
+   * The key columns for hash partitioning.
    *
    * @generated from field: repeated string key = 3;
    */
   key: string[];
 
   /**
-   * it closes a cycle
+   * The edge closes a cycle.
    *
    * @generated from field: bool feedback = 4;
    */
@@ -1210,7 +1209,7 @@ export const ExplainPipelineRequestSchema: GenMessage<ExplainPipelineRequest> = 
  */
 export type ExplainPipelineResponse = Message<"weir.v1.ExplainPipelineResponse"> & {
   /**
-   * the one to look at first is first; there always is one
+   * Most important first. There is always at least one.
    *
    * @generated from field: repeated weir.v1.Cause causes = 1;
    */
@@ -1225,41 +1224,41 @@ export const ExplainPipelineResponseSchema: GenMessage<ExplainPipelineResponse> 
   messageDesc(file_weir_v1_pipeline, 24);
 
 /**
- * Cause is one thing that holds a pipeline, or the word that nothing does.
+ * Cause is one reason why a pipeline is slow or blocked, or the finding that there is none.
  *
  * @generated from message weir.v1.Cause
  */
 export type Cause = Message<"weir.v1.Cause"> & {
   /**
-   * for programs: slots, failed, key, sink, idle, …
+   * A machine-readable code: slots, failed, key, sink, idle, and so on.
    *
    * @generated from field: string reason = 1;
    */
   reason: string;
 
   /**
-   * a few sentences
+   * A description in a few sentences.
    *
    * @generated from field: string text = 2;
    */
   text: string;
 
   /**
-   * what to do; empty: nothing
+   * A suggested fix; empty if no action is required.
    *
    * @generated from field: string hint = 3;
    */
   hint: string;
 
   /**
-   * absent: not known
+   * Absent if unknown.
    *
    * @generated from field: google.protobuf.Timestamp since = 4;
    */
   since?: Timestamp | undefined;
 
   /**
-   * where the chain ends
+   * The operator at the root of the problem.
    *
    * @generated from field: string operator = 5;
    */
@@ -1276,7 +1275,7 @@ export type Cause = Message<"weir.v1.Cause"> & {
   partition: string;
 
   /**
-   * JSON
+   * The key as JSON.
    *
    * @generated from field: string key = 8;
    */
@@ -1383,14 +1382,14 @@ export type ResumePipelineRequest = Message<"weir.v1.ResumePipelineRequest"> & {
   name: string;
 
   /**
-   * 0: the last
+   * 0: the latest checkpoint.
    *
    * @generated from field: uint64 from_checkpoint = 3;
    */
   fromCheckpoint: bigint;
 
   /**
-   * needed with an older checkpoint
+   * Required to resume from an older checkpoint.
    *
    * @generated from field: bool allow_duplicates = 4;
    */
@@ -1410,8 +1409,8 @@ export const ResumePipelineRequestSchema: GenMessage<ResumePipelineRequest> = /*
   messageDesc(file_weir_v1_pipeline, 30);
 
 /**
- * What becomes of the last checkpoint's output where nothing tells whether it is
- * visible. Unspecified: the job fails and says so.
+ * Doubt selects how to treat the last checkpoint's output if it is unknown whether that output was published. If
+ * unspecified, the job fails with an explanation.
  *
  * @generated from enum weir.v1.ResumePipelineRequest.Doubt
  */
@@ -1422,14 +1421,14 @@ export enum ResumePipelineRequest_Doubt {
   UNSPECIFIED = 0,
 
   /**
-   * it is left out: lost if it never was visible
+   * Skip the output. It is lost if it was not published.
    *
    * @generated from enum value: DOUBT_ASSUME_PUBLISHED = 1;
    */
   ASSUME_PUBLISHED = 1,
 
   /**
-   * it is published: twice if it was visible
+   * Publish the output. It is duplicated if it was already published.
    *
    * @generated from enum value: DOUBT_PUBLISH_AGAIN = 2;
    */
@@ -1479,7 +1478,7 @@ export type RescalePipelineRequest = Message<"weir.v1.RescalePipelineRequest"> &
   parallelism: number;
 
   /**
-   * as the status names it; empty: all whose file says no parallelism of their own
+   * The operator's name in the status; empty for all operators without their own parallelism in the file.
    *
    * @generated from field: string operator = 4;
    */
@@ -1508,14 +1507,14 @@ export type RescalePipelineResponse = Message<"weir.v1.RescalePipelineResponse">
   unchanged: boolean;
 
   /**
-   * as in DiffPipelineResponse
+   * See DiffPipelineResponse.
    *
    * @generated from field: repeated string graph = 3;
    */
   graph: string[];
 
   /**
-   * operators that keep their parallelism, and why
+   * The operators that keep their parallelism, with the reasons.
    *
    * @generated from field: repeated string kept = 4;
    */
@@ -1549,7 +1548,7 @@ export type ListRevisionsRequest = Message<"weir.v1.ListRevisionsRequest"> & {
   name: string;
 
   /**
-   * this one alone, with its file; 0: all that are kept
+   * Return only this revision, including its file; 0 for all retained revisions.
    *
    * @generated from field: uint64 revision = 3;
    */
@@ -1568,7 +1567,7 @@ export const ListRevisionsRequestSchema: GenMessage<ListRevisionsRequest> = /*@_
  */
 export type ListRevisionsResponse = Message<"weir.v1.ListRevisionsResponse"> & {
   /**
-   * the newest first
+   * Newest first.
    *
    * @generated from field: repeated weir.v1.PipelineRevision revisions = 1;
    */
@@ -1597,21 +1596,22 @@ export type PipelineRevision = Message<"weir.v1.PipelineRevision"> & {
   applied?: Timestamp | undefined;
 
   /**
-   * the id of a token; empty: nobody was asked who they are, or Weir itself
+   * The author's token ID; empty if the caller was not authenticated or Weir applied the revision itself.
    *
    * @generated from field: string by = 3;
    */
   by: string;
 
   /**
-   * from the one before: lines of its file, - gone and + new, and ~ what the file does not say; none: that is not kept
+   * Changes from the previous revision: removed (-) and added (+) lines of the file, and other changes (~). Empty if
+   * that revision is no longer retained.
    *
    * @generated from field: repeated string changes = 4;
    */
   changes: string[];
 
   /**
-   * name@digest
+   * In the form name@digest.
    *
    * @generated from field: repeated string modules = 5;
    */
@@ -1628,14 +1628,14 @@ export type PipelineRevision = Message<"weir.v1.PipelineRevision"> & {
   current: boolean;
 
   /**
-   * the earlier revision that it is once more; 0: none
+   * The earlier revision that this one reapplies; 0 if there is none.
    *
    * @generated from field: uint64 again = 8;
    */
   again: bigint;
 
   /**
-   * why it was taken back; empty: it was not
+   * The reason why the revision was rolled back; empty if it was not.
    *
    * @generated from field: string failed = 9;
    */
@@ -1647,14 +1647,14 @@ export type PipelineRevision = Message<"weir.v1.PipelineRevision"> & {
   failedAt?: Timestamp | undefined;
 
   /**
-   * as applied; only of one that is asked for alone
+   * The file as it was applied. Set only if a single revision was requested.
    *
    * @generated from field: string file = 11;
    */
   file: string;
 
   /**
-   * keys of 10,000 that its code was for; 0: all
+   * The number of keys per 10,000 that ran its code; 0 means all keys.
    *
    * @generated from field: uint32 canary = 12;
    */
@@ -1683,7 +1683,7 @@ export type RollbackPipelineRequest = Message<"weir.v1.RollbackPipelineRequest">
   name: string;
 
   /**
-   * 0: the last one before the current that was not taken back
+   * 0: the latest earlier revision that was not rolled back.
    *
    * @generated from field: uint64 revision = 3;
    */
@@ -1712,14 +1712,14 @@ export type RollbackPipelineResponse = Message<"weir.v1.RollbackPipelineResponse
   pipeline?: Pipeline | undefined;
 
   /**
-   * that it is once more
+   * The revision that was reapplied.
    *
    * @generated from field: uint64 revision = 2;
    */
   revision: bigint;
 
   /**
-   * it was that already
+   * The pipeline already matched that revision.
    *
    * @generated from field: bool unchanged = 3;
    */
@@ -1798,7 +1798,7 @@ export type LogsRequest = Message<"weir.v1.LogsRequest"> & {
   follow: boolean;
 
   /**
-   * lines of the past; 0: all that is kept
+   * The number of past lines; 0 for all retained lines.
    *
    * @generated from field: uint32 tail = 4;
    */
@@ -1910,7 +1910,7 @@ export const ListCheckpointsResponseSchema: GenMessage<ListCheckpointsResponse> 
  */
 export type DeadLetter = Message<"weir.v1.DeadLetter"> & {
   /**
-   * its sequence in the dead-letter topic and row
+   * Derived from its sequence number in the dead-letter topic and its row.
    *
    * @generated from field: uint64 id = 1;
    */
@@ -1989,7 +1989,7 @@ export type ListDeadLettersRequest = Message<"weir.v1.ListDeadLettersRequest"> &
   namespace: string;
 
   /**
-   * pipeline
+   * The pipeline name.
    *
    * @generated from field: string name = 2;
    */
@@ -2001,35 +2001,35 @@ export type ListDeadLettersRequest = Message<"weir.v1.ListDeadLettersRequest"> &
   after: bigint;
 
   /**
-   * 0: 100
+   * Defaults to 100.
    *
    * @generated from field: uint32 limit = 4;
    */
   limit: number;
 
   /**
-   * the newest first, from before on
+   * List the newest first, starting at before.
    *
    * @generated from field: bool newest = 5;
    */
   newest: boolean;
 
   /**
-   * only those with a lower id; 0: all
+   * Only dead letters with a lower ID; 0 for all.
    *
    * @generated from field: uint64 before = 6;
    */
   before: bigint;
 
   /**
-   * only those for it, as reasons names it; empty: for any
+   * Only dead letters with this reason, as listed in reasons; empty for all.
    *
    * @generated from field: string reason = 7;
    */
   reason: string;
 
   /**
-   * only those that were not replayed
+   * Only dead letters that have not been replayed.
    *
    * @generated from field: bool open = 8;
    */
@@ -2058,7 +2058,7 @@ export type ListDeadLettersResponse = Message<"weir.v1.ListDeadLettersResponse">
   total: bigint;
 
   /**
-   * of all that are there, the most frequent first
+   * The reasons of all retained dead letters, most frequent first.
    *
    * @generated from field: repeated weir.v1.DeadLetterReason reasons = 3;
    */
@@ -2073,8 +2073,8 @@ export const ListDeadLettersResponseSchema: GenMessage<ListDeadLettersResponse> 
   messageDesc(file_weir_v1_pipeline, 48);
 
 /**
- * DeadLetterReason is what letters have in common: the operator, and the beginning of the
- * text, in which numbers and what stands in quotes do not count.
+ * DeadLetterReason groups dead letters by operator and by the start of their message, ignoring numbers and quoted
+ * values.
  *
  * @generated from message weir.v1.DeadLetterReason
  */
@@ -2095,7 +2095,7 @@ export type DeadLetterReason = Message<"weir.v1.DeadLetterReason"> & {
   letters: bigint;
 
   /**
-   * that were not replayed
+   * The number that have not been replayed.
    *
    * @generated from field: uint64 open = 4;
    */
@@ -2129,21 +2129,21 @@ export type ReplayDeadLettersRequest = Message<"weir.v1.ReplayDeadLettersRequest
   name: string;
 
   /**
-   * empty: all
+   * Empty: all dead letters.
    *
    * @generated from field: repeated uint64 ids = 3;
    */
   ids: bigint[];
 
   /**
-   * Only those with a higher id, so that what was replayed already is left out.
+   * Only dead letters with a higher ID, to skip those that were already replayed.
    *
    * @generated from field: uint64 after = 4;
    */
   after: bigint;
 
   /**
-   * only those for it, as in ListDeadLettersResponse; without ids
+   * Only dead letters with this reason (see ListDeadLettersResponse); not used with ids.
    *
    * @generated from field: string reason = 5;
    */
@@ -2167,7 +2167,7 @@ export type ReplayDeadLettersResponse = Message<"weir.v1.ReplayDeadLettersRespon
   records: bigint;
 
   /**
-   * highest id that was replayed; 0: none was
+   * The highest replayed ID; 0 if none was replayed.
    *
    * @generated from field: uint64 last = 2;
    */
@@ -2196,28 +2196,28 @@ export type DeleteDeadLettersRequest = Message<"weir.v1.DeleteDeadLettersRequest
   name: string;
 
   /**
-   * empty: all that the rest of the request leaves
+   * Empty: all dead letters that match the other fields.
    *
    * @generated from field: repeated uint64 ids = 3;
    */
   ids: bigint[];
 
   /**
-   * as in ListDeadLettersResponse
+   * See ListDeadLettersResponse.
    *
    * @generated from field: string reason = 4;
    */
   reason: string;
 
   /**
-   * only those that were replayed
+   * Only dead letters that have been replayed.
    *
    * @generated from field: bool replayed = 5;
    */
   replayed: boolean;
 
   /**
-   * only those up to this id, so that none goes which nobody has seen; without ids it is needed
+   * Only dead letters up to this ID, which protects newer ones that you have not seen. Required without ids.
    *
    * @generated from field: uint64 up_to = 6;
    */
@@ -2236,7 +2236,7 @@ export const DeleteDeadLettersRequestSchema: GenMessage<DeleteDeadLettersRequest
  */
 export type DeleteDeadLettersResponse = Message<"weir.v1.DeleteDeadLettersResponse"> & {
   /**
-   * that are gone
+   * The number of deleted dead letters.
    *
    * @generated from field: uint64 letters = 1;
    */
@@ -2251,13 +2251,13 @@ export const DeleteDeadLettersResponseSchema: GenMessage<DeleteDeadLettersRespon
   messageDesc(file_weir_v1_pipeline, 53);
 
 /**
- * PipelineService keeps pipelines and tells how their jobs do.
+ * PipelineService manages pipelines and reports the status of their jobs.
  *
  * @generated from service weir.v1.PipelineService
  */
 export const PipelineService: GenService<{
   /**
-   * ValidatePipeline checks a file against the modules and topics that are there.
+   * ValidatePipeline checks a file against the existing modules and topics.
    *
    * @generated from rpc weir.v1.PipelineService.ValidatePipeline
    */
@@ -2267,7 +2267,7 @@ export const PipelineService: GenService<{
     output: typeof ValidatePipelineResponseSchema;
   },
   /**
-   * DiffPipeline says what applying the file would change, state first.
+   * DiffPipeline reports what applying a file would change, starting with state.
    *
    * @generated from rpc weir.v1.PipelineService.DiffPipeline
    */
@@ -2301,7 +2301,7 @@ export const PipelineService: GenService<{
     output: typeof GetPipelineResponseSchema;
   },
   /**
-   * ExplainPipeline says what holds a pipeline, to the end of the chain, and what to do.
+   * ExplainPipeline traces a pipeline's bottleneck or blockage to its root cause and suggests a fix.
    *
    * @generated from rpc weir.v1.PipelineService.ExplainPipeline
    */
@@ -2311,7 +2311,7 @@ export const PipelineService: GenService<{
     output: typeof ExplainPipelineResponseSchema;
   },
   /**
-   * WatchPipeline sends the status at once and at every change, at most once a second.
+   * WatchPipeline sends the status immediately and after every change, at most once per second.
    *
    * @generated from rpc weir.v1.PipelineService.WatchPipeline
    */
@@ -2321,7 +2321,7 @@ export const PipelineService: GenService<{
     output: typeof WatchPipelineResponseSchema;
   },
   /**
-   * StopPipeline takes a last checkpoint, publishes it and gives the slots back.
+   * StopPipeline takes a final checkpoint, publishes its output and releases the slots.
    *
    * @generated from rpc weir.v1.PipelineService.StopPipeline
    */
@@ -2339,7 +2339,7 @@ export const PipelineService: GenService<{
     output: typeof ResumePipelineResponseSchema;
   },
   /**
-   * RescalePipeline gives a pipeline a revision at another parallelism; its file stays as it is.
+   * RescalePipeline creates a revision with a different parallelism. The pipeline file is unchanged.
    *
    * @generated from rpc weir.v1.PipelineService.RescalePipeline
    */
@@ -2349,7 +2349,7 @@ export const PipelineService: GenService<{
     output: typeof RescalePipelineResponseSchema;
   },
   /**
-   * ListRevisions tells what was applied, by whom, and what it changed.
+   * ListRevisions lists the applied revisions with their authors and changes.
    *
    * @generated from rpc weir.v1.PipelineService.ListRevisions
    */
@@ -2359,7 +2359,7 @@ export const PipelineService: GenService<{
     output: typeof ListRevisionsResponseSchema;
   },
   /**
-   * RollbackPipeline applies an earlier revision again, with the modules of then.
+   * RollbackPipeline reapplies an earlier revision with the module versions that it used.
    *
    * @generated from rpc weir.v1.PipelineService.RollbackPipeline
    */
@@ -2377,7 +2377,7 @@ export const PipelineService: GenService<{
     output: typeof DeletePipelineResponseSchema;
   },
   /**
-   * Logs streams what guests and the runtime said of a pipeline.
+   * Logs streams the log lines of a pipeline's guests and of the runtime.
    *
    * @generated from rpc weir.v1.PipelineService.Logs
    */
@@ -2403,7 +2403,7 @@ export const PipelineService: GenService<{
     output: typeof ListDeadLettersResponseSchema;
   },
   /**
-   * ReplayDeadLetters publishes dead letters to the topics they came from once more.
+   * ReplayDeadLetters republishes dead letters to their original topics.
    *
    * @generated from rpc weir.v1.PipelineService.ReplayDeadLetters
    */
@@ -2413,7 +2413,7 @@ export const PipelineService: GenService<{
     output: typeof ReplayDeadLettersResponseSchema;
   },
   /**
-   * DeleteDeadLetters takes dead letters away, for good.
+   * DeleteDeadLetters permanently deletes dead letters.
    *
    * @generated from rpc weir.v1.PipelineService.DeleteDeadLetters
    */

@@ -41,14 +41,14 @@ export const DefineTablesRequestSchema: GenMessage<DefineTablesRequest> = /*@__P
  */
 export type DefineTablesResponse = Message<"weir.v1.DefineTablesResponse"> & {
   /**
-   * a line for each statement
+   * One line per statement.
    *
    * @generated from field: repeated string done = 1;
    */
   done: string[];
 
   /**
-   * such as views that cannot be read any more
+   * Warnings, such as views that have become invalid.
    *
    * @generated from field: repeated string notes = 2;
    */
@@ -77,14 +77,14 @@ export type RunQueryRequest = Message<"weir.v1.RunQueryRequest"> & {
   sql: string;
 
   /**
-   * Go on as records come, until the call is ended, instead of to the end of what is there.
+   * Keep streaming new records until the call is canceled, instead of stopping at the current end of the input.
    *
    * @generated from field: bool follow = 3;
    */
   follow: boolean;
 
   /**
-   * Say now and then how much is read.
+   * Report progress periodically.
    *
    * @generated from field: bool progress = 4;
    */
@@ -108,7 +108,7 @@ export type QueryColumn = Message<"weir.v1.QueryColumn"> & {
   name: string;
 
   /**
-   * as SQL writes it
+   * The SQL type name.
    *
    * @generated from field: string type = 2;
    */
@@ -132,43 +132,42 @@ export type RunQueryResponse = Message<"weir.v1.RunQueryResponse"> & {
   columns: QueryColumn[];
 
   /**
-   * each a JSON array with a value for every column
+   * Each row is a JSON array with one value per column.
    *
    * @generated from field: repeated string rows = 2;
    */
   rows: string[];
 
   /**
-   * such as what a topic's records were taken for
+   * Notes, such as the format that was inferred for a topic.
    *
    * @generated from field: repeated string notes = 3;
    */
   notes: string[];
 
   /**
-   * rows so far that could not be read or computed
+   * The number of rows so far that could not be decoded or computed.
    *
    * @generated from field: uint64 refused = 4;
    */
   refused: bigint;
 
   /**
-   * of the first of them
+   * The reason for the first of these rows.
    *
    * @generated from field: string reason = 5;
    */
   reason: string;
 
   /**
-   * What each of the rows does: 0 a new one, 1 an update takes it back, 2 an update puts it
-   * in that one's place, 3 it is gone. Empty: all are new.
+   * The change kind of each row: 0 insert, 1 update before, 2 update after, 3 delete. Empty if all rows are inserts.
    *
    * @generated from field: bytes kinds = 6;
    */
   kinds: Uint8Array;
 
   /**
-   * With the columns: rows go on coming, and may take back others.
+   * Sent with the columns: the result is unbounded and may contain retractions.
    *
    * @generated from field: bool follows = 7;
    */
@@ -180,21 +179,21 @@ export type RunQueryResponse = Message<"weir.v1.RunQueryResponse"> & {
   changes: boolean;
 
   /**
-   * of EXPLAIN: the operators that the query comes to
+   * The query's operators, for EXPLAIN.
    *
    * @generated from field: repeated weir.v1.GraphOperator graph = 9;
    */
   graph: GraphOperator[];
 
   /**
-   * with progress: records so far,
+   * With progress, the number of records read so far.
    *
    * @generated from field: uint64 read = 10;
    */
   read: bigint;
 
   /**
-   * and those that are known to be left
+   * With progress, the number of records known to remain.
    *
    * @generated from field: uint64 left = 11;
    */
@@ -209,13 +208,13 @@ export const RunQueryResponseSchema: GenMessage<RunQueryResponse> = /*@__PURE__*
   messageDesc(file_weir_v1_query, 4);
 
 /**
- * QueryService runs SQL once, over what topics hold now, and keeps tables and views that last.
+ * QueryService runs ad hoc SQL queries against topics and manages persistent tables and views.
  *
  * @generated from service weir.v1.QueryService
  */
 export const QueryService: GenService<{
   /**
-   * Run streams the rows of the one query in the text. The first answer has its columns.
+   * Run streams the rows of the single query in a SQL script. The first response contains the columns.
    *
    * @generated from rpc weir.v1.QueryService.Run
    */
@@ -225,8 +224,8 @@ export const QueryService: GenService<{
     output: typeof RunQueryResponseSchema;
   },
   /**
-   * DefineTables makes, changes and drops tables and views that last: all that CREATE, ALTER
-   * and DROP in the text say, or nothing of it.
+   * DefineTables creates, alters and drops persistent tables and views. It applies all CREATE, ALTER and DROP
+   * statements in the script atomically.
    *
    * @generated from rpc weir.v1.QueryService.DefineTables
    */

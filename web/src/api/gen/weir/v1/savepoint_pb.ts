@@ -54,7 +54,7 @@ export type Savepoint = Message<"weir.v1.Savepoint"> & {
   created?: Timestamp | undefined;
 
   /**
-   * where it was made, if it was imported
+   * The cluster that created the savepoint, if it was imported.
    *
    * @generated from field: string cluster = 8;
    */
@@ -88,7 +88,7 @@ export type SavepointState = Message<"weir.v1.SavepointState"> & {
   shape: string;
 
   /**
-   * values, list entries, map entries or timers
+   * The number of values, list entries, map entries or timers.
    *
    * @generated from field: uint64 entries = 3;
    */
@@ -117,7 +117,7 @@ export type SavepointPosition = Message<"weir.v1.SavepointPosition"> & {
   split: string;
 
   /**
-   * JSON, as the connector writes it
+   * The connector's position as JSON.
    *
    * @generated from field: string position = 2;
    */
@@ -151,7 +151,7 @@ export type SavepointOperator = Message<"weir.v1.SavepointOperator"> & {
   kind: string;
 
   /**
-   * that wrote it
+   * The number of tasks that wrote the state.
    *
    * @generated from field: uint32 tasks = 3;
    */
@@ -173,7 +173,7 @@ export type SavepointOperator = Message<"weir.v1.SavepointOperator"> & {
   positions: SavepointPosition[];
 
   /**
-   * parts that belong to no key, positions aside
+   * The number of non-keyed state items, excluding source positions.
    *
    * @generated from field: uint32 items = 7;
    */
@@ -241,7 +241,7 @@ export type ListSavepointsRequest = Message<"weir.v1.ListSavepointsRequest"> & {
   namespace: string;
 
   /**
-   * empty: of all
+   * Empty: all pipelines.
    *
    * @generated from field: string pipeline = 2;
    */
@@ -309,14 +309,14 @@ export type GetSavepointResponse = Message<"weir.v1.GetSavepointResponse"> & {
   operators: SavepointOperator[];
 
   /**
-   * of all that its manifest names
+   * The size of all data that its manifest references.
    *
    * @generated from field: uint64 bytes = 3;
    */
   bytes: bigint;
 
   /**
-   * the pipeline file of the revision that wrote it
+   * The pipeline file of the revision that wrote the savepoint.
    *
    * @generated from field: string file = 4;
    */
@@ -357,7 +357,7 @@ export const ExportSavepointRequestSchema: GenMessage<ExportSavepointRequest> = 
  */
 export type ExportSavepointResponse = Message<"weir.v1.ExportSavepointResponse"> & {
   /**
-   * the next piece of the archive
+   * The next chunk of the archive.
    *
    * @generated from field: bytes data = 1;
    */
@@ -376,7 +376,7 @@ export const ExportSavepointResponseSchema: GenMessage<ExportSavepointResponse> 
  */
 export type ImportSavepointRequest = Message<"weir.v1.ImportSavepointRequest"> & {
   /**
-   * in every message
+   * Required in every message.
    *
    * @generated from field: string namespace = 1;
    */
@@ -388,7 +388,7 @@ export type ImportSavepointRequest = Message<"weir.v1.ImportSavepointRequest"> &
   data: Uint8Array;
 
   /**
-   * of the first message; empty: the one it had
+   * Read from the first message; empty to keep the original label.
    *
    * @generated from field: string label = 3;
    */
@@ -460,14 +460,14 @@ export const DeleteSavepointResponseSchema: GenMessage<DeleteSavepointResponse> 
   messageDesc(file_weir_v1_savepoint, 15);
 
 /**
- * SavepointService keeps state that a user asked for: whole, independent of its
- * pipeline, and portable.
+ * SavepointService manages savepoints: complete, portable snapshots of state that users create and that are
+ * independent of their pipeline.
  *
  * @generated from service weir.v1.SavepointService
  */
 export const SavepointService: GenService<{
   /**
-   * CreateSavepoint takes a checkpoint, waits until its output is visible, and keeps it.
+   * CreateSavepoint takes a checkpoint, waits until its output is published, and retains it as a savepoint.
    *
    * @generated from rpc weir.v1.SavepointService.CreateSavepoint
    */
@@ -485,7 +485,7 @@ export const SavepointService: GenService<{
     output: typeof ListSavepointsResponseSchema;
   },
   /**
-   * GetSavepoint tells what is in a savepoint.
+   * GetSavepoint describes the contents of a savepoint.
    *
    * @generated from rpc weir.v1.SavepointService.GetSavepoint
    */
@@ -495,7 +495,7 @@ export const SavepointService: GenService<{
     output: typeof GetSavepointResponseSchema;
   },
   /**
-   * ExportSavepoint sends a savepoint whole, as a tar archive.
+   * ExportSavepoint streams a complete savepoint as a tar archive.
    *
    * @generated from rpc weir.v1.SavepointService.ExportSavepoint
    */
@@ -505,7 +505,7 @@ export const SavepointService: GenService<{
     output: typeof ExportSavepointResponseSchema;
   },
   /**
-   * ImportSavepoint takes what ExportSavepoint sent, and verifies every byte.
+   * ImportSavepoint receives an archive from ExportSavepoint and verifies all of its data.
    *
    * @generated from rpc weir.v1.SavepointService.ImportSavepoint
    */

@@ -34,7 +34,7 @@ export type Secret = Message<"weir.v1.Secret"> & {
   created?: Timestamp | undefined;
 
   /**
-   * when its value was set
+   * When the value was last set.
    *
    * @generated from field: google.protobuf.Timestamp set = 4;
    */
@@ -63,7 +63,7 @@ export type SetSecretRequest = Message<"weir.v1.SetSecretRequest"> & {
   name: string;
 
   /**
-   * 4 bytes to 4 KiB, UTF-8
+   * UTF-8, from 4 bytes to 4 KiB.
    *
    * @generated from field: bytes value = 3;
    */
@@ -116,7 +116,7 @@ export const ListSecretsRequestSchema: GenMessage<ListSecretsRequest> = /*@__PUR
  */
 export type ListSecretsResponse = Message<"weir.v1.ListSecretsResponse"> & {
   /**
-   * by name
+   * Sorted by name.
    *
    * @generated from field: repeated weir.v1.Secret secrets = 1;
    */
@@ -205,8 +205,8 @@ export const OpenSecretResponseSchema: GenMessage<OpenSecretResponse> = /*@__PUR
   messageDesc(file_weir_v1_secret, 8);
 
 /**
- * SecretService keeps values that pipelines use as ${secret:NAME} in the options of
- * their sources and sinks. No call of users gives a value back.
+ * SecretService manages the values that pipelines reference as ${secret:NAME} in source and sink options. No
+ * user-facing call returns a value.
  *
  * @generated from service weir.v1.SecretService
  */
@@ -236,7 +236,7 @@ export const SecretService: GenService<{
     output: typeof DeleteSecretResponseSchema;
   },
   /**
-   * OpenSecret gives a value to a worker that starts a task.
+   * OpenSecret returns a value to a worker that is starting a task.
    *
    * @generated from rpc weir.v1.SecretService.OpenSecret
    */

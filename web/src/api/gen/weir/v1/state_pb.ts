@@ -15,7 +15,7 @@ export const file_weir_v1_state: GenFile = /*@__PURE__*/
   fileDesc("ChN3ZWlyL3YxL3N0YXRlLnByb3RvEgd3ZWlyLnYxIp4BCgtTdGF0ZU9yaWdpbhIQCghvcGVyYXRvchgBIAEoCRISCgpjaGVja3BvaW50GAIgASgEEhEKCXNhdmVwb2ludBgDIAEoCRIQCghyZXZpc2lvbhgEIAEoBBIpCgV0YWtlbhgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASCwoDa2V5GAYgASgJEgwKBGxpdmUYByABKAgi2wEKClN0YXRlRW50cnkSCwoDa2V5GAEgASgJEg0KBXN0YXRlGAIgASgJEgwKBGtpbmQYAyABKAkSDQoFZW50cnkYBCABKAkSDQoFdmFsdWUYBSABKAkSDQoFYnl0ZXMYBiABKAwSEQoJdW5kZWNvZGVkGAcgASgJEisKB2V4cGlyZXMYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWNsb2NrGAkgASgJEicKA2R1ZRgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAimQEKD0dldFN0YXRlUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSEAoIcGlwZWxpbmUYAiABKAkSEAoIb3BlcmF0b3IYAyABKAkSCwoDa2V5GAQgASgJEg0KBXN0YXRlGAUgASgJEhIKCmNoZWNrcG9pbnQYBiABKAQSEQoJc2F2ZXBvaW50GAcgASgJEgwKBGxpdmUYCCABKAgibAoQR2V0U3RhdGVSZXNwb25zZRIkCgZvcmlnaW4YASABKAsyFC53ZWlyLnYxLlN0YXRlT3JpZ2luEiQKB2VudHJpZXMYAiADKAsyEy53ZWlyLnYxLlN0YXRlRW50cnkSDAoEbW9yZRgDIAEoCCKcAQoQRHVtcFN0YXRlUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSEAoIcGlwZWxpbmUYAiABKAkSEAoIb3BlcmF0b3IYAyABKAkSDQoFc3RhdGUYBCABKAkSEgoKY2hlY2twb2ludBgFIAEoBBIRCglzYXZlcG9pbnQYBiABKAkSDQoFbGltaXQYByABKAQSDAoEbGl2ZRgIIAEoCCJtChFEdW1wU3RhdGVSZXNwb25zZRIkCgZvcmlnaW4YASABKAsyFC53ZWlyLnYxLlN0YXRlT3JpZ2luEiQKB2VudHJpZXMYAiADKAsyEy53ZWlyLnYxLlN0YXRlRW50cnkSDAoEbW9yZRgDIAEoCCJnChJSZWNvcmRDYWxsc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEhAKCHBpcGVsaW5lGAIgASgJEhAKCG9wZXJhdG9yGAMgASgJEgsKA2tleRgEIAEoCRINCgVieXRlcxgFIAEoBCJ+ChNSZWNvcmRDYWxsc1Jlc3BvbnNlEhAKCGZ1bmN0aW9uGAEgASgJEg4KBm1vZHVsZRgCIAEoCRIOCgZjb25maWcYAyABKAkSJAoFY2FsbHMYBCADKAsyFS53ZWlyLnYxLlJlY29yZGVkQ2FsbBIPCgdkcm9wcGVkGAUgASgEIqgBCgxSZWNvcmRlZENhbGwSKAoEdGltZRgBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEc2VlZBgCIAEoBBIOCgZjYXVzZXMYAyABKA0SDAoEY2FsbBgEIAEoDBIkCgVyZWFkcxgFIAMoCzIVLndlaXIudjEuUmVjb3JkZWRSZWFkEg4KBmFuc3dlchgGIAEoDBIMCgRkaWVkGAcgASgJIi0KDFJlY29yZGVkUmVhZBIOCgZyZXN1bHQYASABKAMSDQoFYnl0ZXMYAiABKAwy4wEKDFN0YXRlU2VydmljZRJBCghHZXRTdGF0ZRIYLndlaXIudjEuR2V0U3RhdGVSZXF1ZXN0Ghkud2Vpci52MS5HZXRTdGF0ZVJlc3BvbnNlMAESRAoJRHVtcFN0YXRlEhkud2Vpci52MS5EdW1wU3RhdGVSZXF1ZXN0Ghoud2Vpci52MS5EdW1wU3RhdGVSZXNwb25zZTABEkoKC1JlY29yZENhbGxzEhsud2Vpci52MS5SZWNvcmRDYWxsc1JlcXVlc3QaHC53ZWlyLnYxLlJlY29yZENhbGxzUmVzcG9uc2UwAUI4WjZnaXRodWIuY29tL3dlaXJzdHJlYW0vd2Vpci9wbGF0Zm9ybS9hcGkvd2Vpci92MTt3ZWlydjFiBnByb3RvMw", [file_google_protobuf_timestamp]);
 
 /**
- * StateOrigin says what was read.
+ * StateOrigin identifies the state that was read.
  *
  * @generated from message weir.v1.StateOrigin
  */
@@ -31,14 +31,14 @@ export type StateOrigin = Message<"weir.v1.StateOrigin"> & {
   checkpoint: bigint;
 
   /**
-   * empty: it is a checkpoint of the pipeline
+   * Empty if the state is from a checkpoint of the pipeline.
    *
    * @generated from field: string savepoint = 3;
    */
   savepoint: string;
 
   /**
-   * of the pipeline, that wrote it
+   * The pipeline revision that wrote the state.
    *
    * @generated from field: uint64 revision = 4;
    */
@@ -50,15 +50,15 @@ export type StateOrigin = Message<"weir.v1.StateOrigin"> & {
   taken?: Timestamp | undefined;
 
   /**
-   * the key columns with their types
+   * The key columns and their types.
    *
    * @generated from field: string key = 6;
    */
   key: string;
 
   /**
-   * What a task held at the time taken, between two batches: not committed. If the job
-   * restarts it goes on from the checkpoint, or a later one, and may come to other values.
+   * The state was read from a running task between two batches and is not committed. If the job restarts, it resumes
+   * from the checkpoint or a later one and may compute different values.
    *
    * @generated from field: bool live = 7;
    */
@@ -77,70 +77,70 @@ export const StateOriginSchema: GenMessage<StateOrigin> = /*@__PURE__*/
  */
 export type StateEntry = Message<"weir.v1.StateEntry"> & {
   /**
-   * JSON: the value of the key column, or a list of them
+   * The value of the key column, or a list of values, as JSON.
    *
    * @generated from field: string key = 1;
    */
   key: string;
 
   /**
-   * $timers for timers
+   * The state name; $timers for timers.
    *
    * @generated from field: string state = 2;
    */
   state: string;
 
   /**
-   * value, reducing, aggregating, list, map, timer; empty: the graph does not know the state
+   * value, reducing, aggregating, list, map or timer; empty if the job graph does not declare the state.
    *
    * @generated from field: string kind = 3;
    */
   kind: string;
 
   /**
-   * JSON: the key within a map, the number within a list; the name of a timer
+   * The map key or list index as JSON, or the name of a timer.
    *
    * @generated from field: string entry = 4;
    */
   entry: string;
 
   /**
-   * JSON; empty where only the bytes are known
+   * The value as JSON; empty if it cannot be decoded.
    *
    * @generated from field: string value = 5;
    */
   value: string;
 
   /**
-   * as stored, where value is empty
+   * The stored bytes, if value is empty.
    *
    * @generated from field: bytes bytes = 6;
    */
   bytes: Uint8Array;
 
   /**
-   * why bytes of a known shape are shown as they are
+   * The reason why a value with a known layout could not be decoded.
    *
    * @generated from field: string undecoded = 7;
    */
   undecoded: string;
 
   /**
-   * when its time to live ends; may be past
+   * When the TTL expires; may be in the past.
    *
    * @generated from field: google.protobuf.Timestamp expires = 8;
    */
   expires?: Timestamp | undefined;
 
   /**
-   * of a timer: event_time, processing_time
+   * For a timer, event_time or processing_time.
    *
    * @generated from field: string clock = 9;
    */
   clock: string;
 
   /**
-   * of a timer
+   * For a timer, when it fires.
    *
    * @generated from field: google.protobuf.Timestamp due = 10;
    */
@@ -174,21 +174,21 @@ export type GetStateRequest = Message<"weir.v1.GetStateRequest"> & {
   operator: string;
 
   /**
-   * the value; of several columns a JSON list, or values with commas between
+   * The key value. For several columns, a JSON list or comma-separated values.
    *
    * @generated from field: string key = 4;
    */
   key: string;
 
   /**
-   * empty: all
+   * Empty: all states.
    *
    * @generated from field: string state = 5;
    */
   state: string;
 
   /**
-   * 0: the last one, unless a savepoint is named
+   * 0: the latest checkpoint, unless a savepoint is specified.
    *
    * @generated from field: uint64 checkpoint = 6;
    */
@@ -200,7 +200,7 @@ export type GetStateRequest = Message<"weir.v1.GetStateRequest"> & {
   savepoint: string;
 
   /**
-   * what the task holds now, in place of a checkpoint
+   * Read the task's current state instead of a checkpoint.
    *
    * @generated from field: bool live = 8;
    */
@@ -219,7 +219,7 @@ export const GetStateRequestSchema: GenMessage<GetStateRequest> = /*@__PURE__*/
  */
 export type GetStateResponse = Message<"weir.v1.GetStateResponse"> & {
   /**
-   * in the first message
+   * Set in the first message.
    *
    * @generated from field: weir.v1.StateOrigin origin = 1;
    */
@@ -231,7 +231,7 @@ export type GetStateResponse = Message<"weir.v1.GetStateResponse"> & {
   entries: StateEntry[];
 
   /**
-   * in the last message: there are more entries than one call gives
+   * Set in the last message if there are more entries than one call returns.
    *
    * @generated from field: bool more = 3;
    */
@@ -265,14 +265,14 @@ export type DumpStateRequest = Message<"weir.v1.DumpStateRequest"> & {
   operator: string;
 
   /**
-   * empty: all
+   * Empty: all states.
    *
    * @generated from field: string state = 4;
    */
   state: string;
 
   /**
-   * 0: the last one, unless a savepoint is named
+   * 0: the latest checkpoint, unless a savepoint is specified.
    *
    * @generated from field: uint64 checkpoint = 5;
    */
@@ -284,14 +284,14 @@ export type DumpStateRequest = Message<"weir.v1.DumpStateRequest"> & {
   savepoint: string;
 
   /**
-   * of entries; 0: as many as one call gives
+   * The maximum number of entries; 0 for the server's limit.
    *
    * @generated from field: uint64 limit = 7;
    */
   limit: bigint;
 
   /**
-   * what the tasks hold now, in place of a checkpoint
+   * Read the tasks' current state instead of a checkpoint.
    *
    * @generated from field: bool live = 8;
    */
@@ -310,7 +310,7 @@ export const DumpStateRequestSchema: GenMessage<DumpStateRequest> = /*@__PURE__*
  */
 export type DumpStateResponse = Message<"weir.v1.DumpStateResponse"> & {
   /**
-   * in the first message
+   * Set in the first message.
    *
    * @generated from field: weir.v1.StateOrigin origin = 1;
    */
@@ -322,7 +322,7 @@ export type DumpStateResponse = Message<"weir.v1.DumpStateResponse"> & {
   entries: StateEntry[];
 
   /**
-   * in the last message: the limit was reached, and there are more
+   * Set in the last message if the limit was reached and more entries exist.
    *
    * @generated from field: bool more = 3;
    */
@@ -356,14 +356,14 @@ export type RecordCallsRequest = Message<"weir.v1.RecordCallsRequest"> & {
   operator: string;
 
   /**
-   * as in GetState; empty: all calls
+   * See GetStateRequest; empty to record all calls.
    *
    * @generated from field: string key = 4;
    */
   key: string;
 
   /**
-   * after which it ends; 0: 64 MiB
+   * Stop after recording this many bytes; defaults to 64 MiB.
    *
    * @generated from field: uint64 bytes = 5;
    */
@@ -387,28 +387,28 @@ export type RecordCallsResponse = Message<"weir.v1.RecordCallsResponse"> & {
   function: string;
 
   /**
-   * digest
+   * The module's digest.
    *
    * @generated from field: string module = 2;
    */
   module: string;
 
   /**
-   * the function's own, JSON
+   * The function's configuration as JSON.
    *
    * @generated from field: string config = 3;
    */
   config: string;
 
   /**
-   * none in the first message: it says that calls are recorded from now on
+   * Empty in the first message, which signals that recording has started.
    *
    * @generated from field: repeated weir.v1.RecordedCall calls = 4;
    */
   calls: RecordedCall[];
 
   /**
-   * calls that came faster than they were fetched
+   * The number of calls that were dropped because the client read too slowly.
    *
    * @generated from field: uint64 dropped = 5;
    */
@@ -427,7 +427,7 @@ export const RecordCallsResponseSchema: GenMessage<RecordCallsResponse> = /*@__P
  */
 export type RecordedCall = Message<"weir.v1.RecordedCall"> & {
   /**
-   * the clock that the function saw
+   * The time that the function observed.
    *
    * @generated from field: google.protobuf.Timestamp time = 1;
    */
@@ -439,7 +439,7 @@ export type RecordedCall = Message<"weir.v1.RecordedCall"> & {
   seed: bigint;
 
   /**
-   * rows and timers that it is about
+   * The number of rows and timers in the call.
    *
    * @generated from field: uint32 causes = 3;
    */
@@ -451,14 +451,14 @@ export type RecordedCall = Message<"weir.v1.RecordedCall"> & {
   call: Uint8Array;
 
   /**
-   * of state that does not travel with calls
+   * Reads of state that is not passed with the call.
    *
    * @generated from field: repeated weir.v1.RecordedRead reads = 5;
    */
   reads: RecordedRead[];
 
   /**
-   * empty: the call died
+   * Empty if the call crashed.
    *
    * @generated from field: bytes answer = 6;
    */
@@ -500,14 +500,13 @@ export const RecordedReadSchema: GenMessage<RecordedRead> = /*@__PURE__*/
   messageDesc(file_weir_v1_state, 9);
 
 /**
- * StateService reads the keyed state that a checkpoint or a savepoint holds, or what
- * running tasks hold now, which is committed nowhere yet.
+ * StateService reads keyed state from a checkpoint or a savepoint, or the uncommitted state of running tasks.
  *
  * @generated from service weir.v1.StateService
  */
 export const StateService: GenService<{
   /**
-   * GetState gives all that an operator holds for one key; not found if that is nothing.
+   * GetState returns an operator's state for one key, or not_found if there is none.
    *
    * @generated from rpc weir.v1.StateService.GetState
    */
@@ -517,9 +516,9 @@ export const StateService: GenService<{
     output: typeof GetStateResponseSchema;
   },
   /**
-   * DumpState gives what an operator holds: of a checkpoint, which is one moment, in
-   * order of key hashes; of running tasks key by key in no order, each key, up to 1 MiB
-   * of it, as it was at a moment of the call. A key that is there all the while comes once.
+   * DumpState returns an operator's state. A checkpoint is a consistent snapshot and is returned in key hash order.
+   * Live state is returned in no particular order: each key, up to 1 MiB of its state, is read at some time during
+   * the call, and a key that exists throughout the call is returned exactly once.
    *
    * @generated from rpc weir.v1.StateService.DumpState
    */
@@ -529,8 +528,8 @@ export const StateService: GenService<{
     output: typeof DumpStateResponseSchema;
   },
   /**
-   * RecordCalls gives the calls of a function in which a key comes, as they are made, with all that the function saw: what
-   * it was given, its state, its clock. So they can be made again elsewhere.
+   * RecordCalls streams the function calls that involve a key as they happen. Each call includes its input, state and
+   * clock, so that it can be replayed elsewhere.
    *
    * @generated from rpc weir.v1.StateService.RecordCalls
    */

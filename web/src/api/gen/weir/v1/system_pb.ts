@@ -15,7 +15,7 @@ export const file_weir_v1_system: GenFile = /*@__PURE__*/
   fileDesc("ChR3ZWlyL3YxL3N5c3RlbS5wcm90bxIHd2Vpci52MSLMAQoJTmFtZXNwYWNlEgwKBG5hbWUYASABKAkSKwoHY3JlYXRlZBgCIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGdG9waWNzGAMgASgNEg8KB21vZHVsZXMYBCABKA0SEQoJcGlwZWxpbmVzGAUgASgNEigKBmxpbWl0cxgGIAEoCzIYLndlaXIudjEuTmFtZXNwYWNlTGltaXRzEiYKBHVzZWQYByABKAsyGC53ZWlyLnYxLk5hbWVzcGFjZUxpbWl0cyK5AgoPTmFtZXNwYWNlTGltaXRzEhIKBXNsb3RzGAEgASgNSACIAQESFgoJcGlwZWxpbmVzGAIgASgNSAGIAQESFAoHbW9kdWxlcxgDIAEoDUgCiAEBEhkKDG1vZHVsZV9ieXRlcxgEIAEoBEgDiAEBEhgKC2d1ZXN0X3NoYXJlGAUgASgNSASIAQESGQoMZ3Vlc3RfbWVtb3J5GAYgASgESAWIAQESEgoFaG9zdHMYByABKAlIBogBARIUCgdmb2xkZXJzGAggASgJSAeIAQFCCAoGX3Nsb3RzQgwKCl9waXBlbGluZXNCCgoIX21vZHVsZXNCDwoNX21vZHVsZV9ieXRlc0IOCgxfZ3Vlc3Rfc2hhcmVCDwoNX2d1ZXN0X21lbW9yeUIICgZfaG9zdHNCCgoIX2ZvbGRlcnMiUwoZU2V0TmFtZXNwYWNlTGltaXRzUmVxdWVzdBIMCgRuYW1lGAEgASgJEigKBmxpbWl0cxgCIAEoCzIYLndlaXIudjEuTmFtZXNwYWNlTGltaXRzIkMKGlNldE5hbWVzcGFjZUxpbWl0c1Jlc3BvbnNlEiUKCW5hbWVzcGFjZRgBIAEoCzISLndlaXIudjEuTmFtZXNwYWNlIiYKFkNyZWF0ZU5hbWVzcGFjZVJlcXVlc3QSDAoEbmFtZRgBIAEoCSJAChdDcmVhdGVOYW1lc3BhY2VSZXNwb25zZRIlCgluYW1lc3BhY2UYASABKAsyEi53ZWlyLnYxLk5hbWVzcGFjZSIXChVMaXN0TmFtZXNwYWNlc1JlcXVlc3QiQAoWTGlzdE5hbWVzcGFjZXNSZXNwb25zZRImCgpuYW1lc3BhY2VzGAEgAygLMhIud2Vpci52MS5OYW1lc3BhY2UiJgoWRGVsZXRlTmFtZXNwYWNlUmVxdWVzdBIMCgRuYW1lGAEgASgJIhkKF0RlbGV0ZU5hbWVzcGFjZVJlc3BvbnNlIhMKEUdldFZlcnNpb25SZXF1ZXN0InMKEkdldFZlcnNpb25SZXNwb25zZRIPCgd2ZXJzaW9uGAEgASgJEhIKCmdvX3ZlcnNpb24YAiABKAkSEQoJYWJpX21ham9yGAMgASgNEhEKCWFiaV9taW5vchgEIAEoDRISCgpjbHVzdGVyX2lkGAUgASgJIg8KDURvY3RvclJlcXVlc3QiwgEKB0ZpbmRpbmcSKwoIc2V2ZXJpdHkYASABKA4yGS53ZWlyLnYxLkZpbmRpbmcuU2V2ZXJpdHkSDQoFY2hlY2sYAiABKAkSDAoEdGV4dBgDIAEoCRIMCgRoaW50GAQgASgJIl8KCFNldmVyaXR5EhgKFFNFVkVSSVRZX1VOU1BFQ0lGSUVEEAASDwoLU0VWRVJJVFlfT0sQARIUChBTRVZFUklUWV9XQVJOSU5HEAISEgoOU0VWRVJJVFlfRVJST1IQAyI0Cg5Eb2N0b3JSZXNwb25zZRIiCghmaW5kaW5ncxgBIAMoCzIQLndlaXIudjEuRmluZGluZzL5AwoNU3lzdGVtU2VydmljZRJKCgpHZXRWZXJzaW9uEhoud2Vpci52MS5HZXRWZXJzaW9uUmVxdWVzdBobLndlaXIudjEuR2V0VmVyc2lvblJlc3BvbnNlIgOQAgESOQoGRG9jdG9yEhYud2Vpci52MS5Eb2N0b3JSZXF1ZXN0Ghcud2Vpci52MS5Eb2N0b3JSZXNwb25zZRJUCg9DcmVhdGVOYW1lc3BhY2USHy53ZWlyLnYxLkNyZWF0ZU5hbWVzcGFjZVJlcXVlc3QaIC53ZWlyLnYxLkNyZWF0ZU5hbWVzcGFjZVJlc3BvbnNlElYKDkxpc3ROYW1lc3BhY2VzEh4ud2Vpci52MS5MaXN0TmFtZXNwYWNlc1JlcXVlc3QaHy53ZWlyLnYxLkxpc3ROYW1lc3BhY2VzUmVzcG9uc2UiA5ACARJUCg9EZWxldGVOYW1lc3BhY2USHy53ZWlyLnYxLkRlbGV0ZU5hbWVzcGFjZVJlcXVlc3QaIC53ZWlyLnYxLkRlbGV0ZU5hbWVzcGFjZVJlc3BvbnNlEl0KElNldE5hbWVzcGFjZUxpbWl0cxIiLndlaXIudjEuU2V0TmFtZXNwYWNlTGltaXRzUmVxdWVzdBojLndlaXIudjEuU2V0TmFtZXNwYWNlTGltaXRzUmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
 
 /**
- * Namespace holds topics, modules and pipelines apart from those of others.
+ * Namespace isolates a set of topics, modules and pipelines.
  *
  * @generated from message weir.v1.Namespace
  */
@@ -26,7 +26,7 @@ export type Namespace = Message<"weir.v1.Namespace"> & {
   name: string;
 
   /**
-   * unset: it is there from the beginning
+   * Unset for the built-in namespace.
    *
    * @generated from field: google.protobuf.Timestamp created = 2;
    */
@@ -48,14 +48,14 @@ export type Namespace = Message<"weir.v1.Namespace"> & {
   pipelines: number;
 
   /**
-   * 0 or unset: no limit
+   * 0 or unset means no limit.
    *
    * @generated from field: weir.v1.NamespaceLimits limits = 6;
    */
   limits?: NamespaceLimits | undefined;
 
   /**
-   * of what limits bound
+   * The current usage of each limited resource.
    *
    * @generated from field: weir.v1.NamespaceLimits used = 7;
    */
@@ -74,53 +74,53 @@ export const NamespaceSchema: GenMessage<Namespace> = /*@__PURE__*/
  */
 export type NamespaceLimits = Message<"weir.v1.NamespaceLimits"> & {
   /**
-   * of pipelines that are to run, together
+   * The total for all pipelines whose desired state is running.
    *
    * @generated from field: optional uint32 slots = 1;
    */
   slots?: number | undefined;
 
   /**
-   * running or not
+   * Includes stopped pipelines.
    *
    * @generated from field: optional uint32 pipelines = 2;
    */
   pipelines?: number | undefined;
 
   /**
-   * names
+   * The number of module names.
    *
    * @generated from field: optional uint32 modules = 3;
    */
   modules?: number | undefined;
 
   /**
-   * of all versions that are kept
+   * The total for all retained versions.
    *
    * @generated from field: optional uint64 module_bytes = 4;
    */
   moduleBytes?: bigint | undefined;
 
   /**
-   * Of guests, in each worker process; what is used is in the workers' metrics.
+   * Limits for Wasm guests, per worker process. The workers' metrics report the usage.
    *
-   * of the time of a CPU, in thousandths: 50 to 1,000,000
+   * CPU time in thousandths of a CPU, from 50 to 1,000,000.
    *
    * @generated from field: optional uint32 guest_share = 5;
    */
   guestShare?: number | undefined;
 
   /**
-   * bytes of instances, the most that each may grow to
+   * The total of the instances' maximum memory sizes, in bytes.
    *
    * @generated from field: optional uint64 guest_memory = 6;
    */
   guestMemory?: bigint | undefined;
 
   /**
-   * What connectors may reach, with commas between; empty: anything, "none": nothing.
+   * Comma-separated lists of what connectors may access. Empty allows everything, and "none" allows nothing.
    *
-   * db.example.com, *.example.com, 10.0.0.0/8, each with :PORT or without
+   * For example db.example.com, *.example.com or 10.0.0.0/8, each with an optional :PORT.
    *
    * @generated from field: optional string hosts = 7;
    */
@@ -149,7 +149,7 @@ export type SetNamespaceLimitsRequest = Message<"weir.v1.SetNamespaceLimitsReque
   name: string;
 
   /**
-   * what is unset stays as it is; 0 takes a limit away
+   * Unset fields are unchanged; 0 removes a limit.
    *
    * @generated from field: weir.v1.NamespaceLimits limits = 2;
    */
@@ -232,7 +232,7 @@ export const ListNamespacesRequestSchema: GenMessage<ListNamespacesRequest> = /*
  */
 export type ListNamespacesResponse = Message<"weir.v1.ListNamespacesResponse"> & {
   /**
-   * by name
+   * Sorted by name.
    *
    * @generated from field: repeated weir.v1.Namespace namespaces = 1;
    */
@@ -420,7 +420,7 @@ export const DoctorResponseSchema: GenMessage<DoctorResponse> = /*@__PURE__*/
   messageDesc(file_weir_v1_system, 14);
 
 /**
- * SystemService tells about the server itself.
+ * SystemService reports on the server and manages namespaces.
  *
  * @generated from service weir.v1.SystemService
  */
@@ -434,7 +434,7 @@ export const SystemService: GenService<{
     output: typeof GetVersionResponseSchema;
   },
   /**
-   * Doctor checks what pipelines rely on and says what to do about each finding.
+   * Doctor checks the prerequisites of pipelines and suggests a fix for each finding.
    *
    * @generated from rpc weir.v1.SystemService.Doctor
    */
@@ -470,8 +470,8 @@ export const SystemService: GenService<{
     output: typeof DeleteNamespaceResponseSchema;
   },
   /**
-   * SetNamespaceLimits changes what a namespace may have. What it has already stays;
-   * what would grow beyond a limit is refused with RESOURCE_EXHAUSTED.
+   * SetNamespaceLimits changes a namespace's limits. Existing objects are not affected; requests that would exceed a
+   * limit fail with RESOURCE_EXHAUSTED.
    *
    * @generated from rpc weir.v1.SystemService.SetNamespaceLimits
    */

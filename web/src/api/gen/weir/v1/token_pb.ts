@@ -15,7 +15,7 @@ export const file_weir_v1_token: GenFile = /*@__PURE__*/
   fileDesc("ChN3ZWlyL3YxL3Rva2VuLnByb3RvEgd3ZWlyLnYxIsoBCgVUb2tlbhIKCgJpZBgBIAEoCRIMCgRyb2xlGAIgASgJEhEKCW5hbWVzcGFjZRgDIAEoCRINCgVsYWJlbBgEIAEoCRIrCgdjcmVhdGVkGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgdleHBpcmVzGAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIrCgdyZXZva2VkGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCJUChJDcmVhdGVUb2tlblJlcXVlc3QSDAoEcm9sZRgBIAEoCRIRCgluYW1lc3BhY2UYAiABKAkSDgoGdHRsX21zGAMgASgDEg0KBWxhYmVsGAQgASgJIkQKE0NyZWF0ZVRva2VuUmVzcG9uc2USHQoFdG9rZW4YASABKAsyDi53ZWlyLnYxLlRva2VuEg4KBmJlYXJlchgCIAEoCSITChFMaXN0VG9rZW5zUmVxdWVzdCI0ChJMaXN0VG9rZW5zUmVzcG9uc2USHgoGdG9rZW5zGAEgAygLMg4ud2Vpci52MS5Ub2tlbiIgChJSZXZva2VUb2tlblJlcXVlc3QSCgoCaWQYASABKAkiNAoTUmV2b2tlVG9rZW5SZXNwb25zZRIdCgV0b2tlbhgBIAEoCzIOLndlaXIudjEuVG9rZW4y7gEKDFRva2VuU2VydmljZRJICgtDcmVhdGVUb2tlbhIbLndlaXIudjEuQ3JlYXRlVG9rZW5SZXF1ZXN0Ghwud2Vpci52MS5DcmVhdGVUb2tlblJlc3BvbnNlEkoKCkxpc3RUb2tlbnMSGi53ZWlyLnYxLkxpc3RUb2tlbnNSZXF1ZXN0Ghsud2Vpci52MS5MaXN0VG9rZW5zUmVzcG9uc2UiA5ACARJICgtSZXZva2VUb2tlbhIbLndlaXIudjEuUmV2b2tlVG9rZW5SZXF1ZXN0Ghwud2Vpci52MS5SZXZva2VUb2tlblJlc3BvbnNlQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_google_protobuf_timestamp]);
 
 /**
- * Token is what is known of a token; its secret is not.
+ * Token describes a token without its secret.
  *
  * @generated from message weir.v1.Token
  */
@@ -26,14 +26,14 @@ export type Token = Message<"weir.v1.Token"> & {
   id: string;
 
   /**
-   * admin, deploy, read or worker
+   * admin, deploy, read or worker.
    *
    * @generated from field: string role = 2;
    */
   role: string;
 
   /**
-   * empty: all
+   * Empty: all namespaces.
    *
    * @generated from field: string namespace = 3;
    */
@@ -50,14 +50,14 @@ export type Token = Message<"weir.v1.Token"> & {
   created?: Timestamp | undefined;
 
   /**
-   * unset: never
+   * Unset if the token never expires.
    *
    * @generated from field: google.protobuf.Timestamp expires = 6;
    */
   expires?: Timestamp | undefined;
 
   /**
-   * unset: it was not
+   * Unset if the token has not been revoked.
    *
    * @generated from field: google.protobuf.Timestamp revoked = 7;
    */
@@ -81,21 +81,21 @@ export type CreateTokenRequest = Message<"weir.v1.CreateTokenRequest"> & {
   role: string;
 
   /**
-   * empty: all
+   * Empty: all namespaces.
    *
    * @generated from field: string namespace = 2;
    */
   namespace: string;
 
   /**
-   * 0: it never expires
+   * 0: the token never expires.
    *
    * @generated from field: int64 ttl_ms = 3;
    */
   ttlMs: bigint;
 
   /**
-   * what it is for, at most 128 bytes
+   * The token's purpose, at most 128 bytes.
    *
    * @generated from field: string label = 4;
    */
@@ -119,7 +119,7 @@ export type CreateTokenResponse = Message<"weir.v1.CreateTokenResponse"> & {
   token?: Token | undefined;
 
   /**
-   * the token in whole; it is told this once
+   * The complete token. It is returned only this once.
    *
    * @generated from field: string bearer = 2;
    */
@@ -151,7 +151,7 @@ export const ListTokensRequestSchema: GenMessage<ListTokensRequest> = /*@__PURE_
  */
 export type ListTokensResponse = Message<"weir.v1.ListTokensResponse"> & {
   /**
-   * by id; those that are over too, for a while
+   * Sorted by ID. Includes recently expired and revoked tokens.
    *
    * @generated from field: repeated weir.v1.Token tokens = 1;
    */
@@ -200,8 +200,8 @@ export const RevokeTokenResponseSchema: GenMessage<RevokeTokenResponse> = /*@__P
   messageDesc(file_weir_v1_token, 6);
 
 /**
- * TokenService makes and takes back the tokens that calls carry, as the header
- * "Authorization: Bearer TOKEN". An admin of one namespace sees and makes tokens of that namespace only.
+ * TokenService creates and revokes the tokens that clients send in the header "Authorization: Bearer TOKEN". A
+ * namespace administrator can list and create only the tokens of that namespace.
  *
  * @generated from service weir.v1.TokenService
  */
@@ -223,7 +223,7 @@ export const TokenService: GenService<{
     output: typeof ListTokensResponseSchema;
   },
   /**
-   * RevokeToken takes a token back: calls with it are refused at once, and streams end with their next message.
+   * RevokeToken revokes a token. New calls are rejected immediately, and open streams end at their next message.
    *
    * @generated from rpc weir.v1.TokenService.RevokeToken
    */

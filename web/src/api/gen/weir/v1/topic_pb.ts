@@ -39,7 +39,7 @@ export type Topic = Message<"weir.v1.Topic"> & {
   layout: Layout;
 
   /**
-   * the JetStream stream that holds it
+   * The JetStream stream that stores the topic.
    *
    * @generated from field: string stream = 5;
    */
@@ -56,21 +56,21 @@ export type Topic = Message<"weir.v1.Topic"> & {
   created?: Timestamp | undefined;
 
   /**
-   * 0: kept for ever
+   * 0: unlimited retention.
    *
    * @generated from field: uint64 max_age_ms = 8;
    */
   maxAgeMs: bigint;
 
   /**
-   * 0: no limit
+   * 0: no limit.
    *
    * @generated from field: uint64 max_bytes = 9;
    */
   maxBytes: bigint;
 
   /**
-   * what a pipeline made it for, such as dead_letter; empty: somebody made it
+   * The purpose of a topic that a pipeline created, such as dead_letter; empty if a user created it.
    *
    * @generated from field: string system = 10;
    */
@@ -126,7 +126,7 @@ export type CreateTopicRequest = Message<"weir.v1.CreateTopicRequest"> & {
   name: string;
 
   /**
-   * 1..256; 0: 8
+   * From 1 to 256; defaults to 8.
    *
    * @generated from field: uint32 partitions = 3;
    */
@@ -148,7 +148,7 @@ export type CreateTopicRequest = Message<"weir.v1.CreateTopicRequest"> & {
   maxBytes: bigint;
 
   /**
-   * servers of the log that keep it, 1..5; 0: three if there are as many
+   * The number of NATS servers that store the topic, from 1 to 5; defaults to 3 if that many exist.
    *
    * @generated from field: uint32 replicas = 7;
    */
@@ -194,14 +194,14 @@ export type UpdateTopicRequest = Message<"weir.v1.UpdateTopicRequest"> & {
   name: string;
 
   /**
-   * 0: for ever; absent: as it is
+   * 0: unlimited retention; absent: unchanged.
    *
    * @generated from field: optional uint64 max_age_ms = 3;
    */
   maxAgeMs?: bigint | undefined;
 
   /**
-   * 0: no limit; absent: as it is
+   * 0: no limit; absent: unchanged.
    *
    * @generated from field: optional uint64 max_bytes = 4;
    */
@@ -289,7 +289,7 @@ export type GetTopicResponse = Message<"weir.v1.GetTopicResponse"> & {
   partitions: PartitionInfo[];
 
   /**
-   * pipelines
+   * Pipeline names.
    *
    * @generated from field: repeated string read_by = 7;
    */
@@ -301,14 +301,14 @@ export type GetTopicResponse = Message<"weir.v1.GetTopicResponse"> & {
   writtenBy: string[];
 
   /**
-   * a working `nats pub` line; empty if plain NATS clients have nowhere to connect
+   * A working `nats pub` command; empty if NATS clients cannot connect directly.
    *
    * @generated from field: string publish_example = 9;
    */
   publishExample: string;
 
   /**
-   * servers of the log that keep it
+   * The number of NATS servers that store the topic.
    *
    * @generated from field: uint32 replicas = 10;
    */
@@ -428,14 +428,14 @@ export type Record = Message<"weir.v1.Record"> & {
   sequence: bigint;
 
   /**
-   * within the frame at that sequence
+   * The row within the frame at that sequence number.
    *
    * @generated from field: uint32 row = 7;
    */
   row: number;
 
   /**
-   * Value as JSON where the record came in a frame of typed columns.
+   * The value as JSON, if the record was stored in a frame of typed columns.
    *
    * @generated from field: string json = 8;
    */
@@ -464,7 +464,7 @@ export type PublishRequest = Message<"weir.v1.PublishRequest"> & {
   topic: string;
 
   /**
-   * at most 8 MiB in all
+   * At most 8 MiB in total.
    *
    * @generated from field: repeated weir.v1.Record records = 3;
    */
@@ -505,7 +505,7 @@ export type Frame = Message<"weir.v1.Frame"> & {
   partition: number;
 
   /**
-   * abi/README.md section 6
+   * See abi/README.md, section 6.
    *
    * @generated from field: bytes data = 2;
    */
@@ -594,7 +594,7 @@ export type ReadRequest = Message<"weir.v1.ReadRequest"> & {
     case: "end";
   } | {
     /**
-     * of the stream
+     * A sequence number in the stream.
      *
      * @generated from field: uint64 sequence = 5;
      */
@@ -603,21 +603,21 @@ export type ReadRequest = Message<"weir.v1.ReadRequest"> & {
   } | { case: undefined; value?: undefined };
 
   /**
-   * stop at what was last when the call began
+   * Stop at the record that was last when the call started.
    *
    * @generated from field: bool until_end = 6;
    */
   untilEnd: boolean;
 
   /**
-   * records; 0: none
+   * The maximum number of records; 0 for no limit.
    *
    * @generated from field: uint64 limit = 7;
    */
   limit: bigint;
 
   /**
-   * empty: all
+   * Empty: all partitions.
    *
    * @generated from field: repeated uint32 partitions = 8;
    */
@@ -663,49 +663,49 @@ export type SearchRequest = Message<"weir.v1.SearchRequest"> & {
   topic: string;
 
   /**
-   * Only what stands before: a sequence, and a row of its message; 0: the end.
+   * Search only before this sequence number and row; 0 starts at the end of the topic.
    *
    * @generated from field: uint64 before = 3;
    */
   before: bigint;
 
   /**
-   * 0: nothing of that message
+   * 0 excludes the entire message at that sequence number.
    *
    * @generated from field: uint32 before_row = 4;
    */
   beforeRow: number;
 
   /**
-   * only what was stored before; with before 0
+   * Only records stored before this time; used if before is 0.
    *
    * @generated from field: google.protobuf.Timestamp before_time = 5;
    */
   beforeTime?: Timestamp | undefined;
 
   /**
-   * empty: all
+   * Empty: all partitions.
    *
    * @generated from field: repeated uint32 partitions = 6;
    */
   partitions: number[];
 
   /**
-   * that records have, in whole
+   * Only records with exactly this key.
    *
    * @generated from field: optional bytes key = 7;
    */
   key?: Uint8Array | undefined;
 
   /**
-   * text in key, value or headers, in any case; empty: any record
+   * A case-insensitive substring of the key, value or headers; empty matches all records.
    *
    * @generated from field: string contains = 8;
    */
   contains: string;
 
   /**
-   * records; 0: 50, at most 500
+   * The maximum number of records, at most 500; defaults to 50.
    *
    * @generated from field: uint32 limit = 9;
    */
@@ -724,14 +724,14 @@ export const SearchRequestSchema: GenMessage<SearchRequest> = /*@__PURE__*/
  */
 export type SearchResponse = Message<"weir.v1.SearchResponse"> & {
   /**
-   * the newest first
+   * Newest first.
    *
    * @generated from field: repeated weir.v1.Record records = 1;
    */
   records: Record[];
 
   /**
-   * Where to go on; before is 0 if everything was looked at.
+   * The position at which to continue; before is 0 if the search is complete.
    *
    * @generated from field: uint64 before = 2;
    */
@@ -743,14 +743,14 @@ export type SearchResponse = Message<"weir.v1.SearchResponse"> & {
   beforeRow: number;
 
   /**
-   * records that were looked at
+   * The number of records scanned.
    *
    * @generated from field: uint64 looked = 4;
    */
   looked: bigint;
 
   /**
-   * when the earliest of them was stored
+   * When the oldest scanned record was stored.
    *
    * @generated from field: google.protobuf.Timestamp back_to = 5;
    */
@@ -769,7 +769,7 @@ export const SearchResponseSchema: GenMessage<SearchResponse> = /*@__PURE__*/
  */
 export enum Layout {
   /**
-   * frames
+   * Defaults to frames.
    *
    * @generated from enum value: LAYOUT_UNSPECIFIED = 0;
    */
@@ -793,7 +793,7 @@ export const LayoutSchema: GenEnum<Layout> = /*@__PURE__*/
   enumDesc(file_weir_v1_topic, 0);
 
 /**
- * TopicService keeps topics: named, partitioned logs in JetStream.
+ * TopicService manages topics: named, partitioned logs in JetStream.
  *
  * @generated from service weir.v1.TopicService
  */
@@ -823,7 +823,7 @@ export const TopicService: GenService<{
     output: typeof ListTopicsResponseSchema;
   },
   /**
-   * UpdateTopic changes how long a topic keeps its records.
+   * UpdateTopic changes a topic's retention.
    *
    * @generated from rpc weir.v1.TopicService.UpdateTopic
    */
@@ -841,7 +841,7 @@ export const TopicService: GenService<{
     output: typeof DeleteTopicResponseSchema;
   },
   /**
-   * Publish stores records, in order per key, before it answers.
+   * Publish stores records, in order per key, before it responds.
    *
    * @generated from rpc weir.v1.TopicService.Publish
    */
@@ -851,7 +851,7 @@ export const TopicService: GenService<{
     output: typeof PublishResponseSchema;
   },
   /**
-   * PublishFrames stores ready-made frames, each of one partition.
+   * PublishFrames stores encoded frames, each of which belongs to one partition.
    *
    * @generated from rpc weir.v1.TopicService.PublishFrames
    */
@@ -861,7 +861,7 @@ export const TopicService: GenService<{
     output: typeof PublishFramesResponseSchema;
   },
   /**
-   * Read streams records of all partitions, in order per partition.
+   * Read streams records from all partitions, in order per partition.
    *
    * @generated from rpc weir.v1.TopicService.Read
    */
@@ -871,8 +871,8 @@ export const TopicService: GenService<{
     output: typeof ReadResponseSchema;
   },
   /**
-   * Search looks for records from the newest back. It reads so much at most, and says how far
-   * it came: the next call goes on there.
+   * Search scans records from newest to oldest. Each call scans a limited amount and returns the position at which
+   * the next call continues.
    *
    * @generated from rpc weir.v1.TopicService.Search
    */

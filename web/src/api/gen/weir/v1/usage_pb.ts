@@ -19,21 +19,21 @@ export const file_weir_v1_usage: GenFile = /*@__PURE__*/
  */
 export type ListUsageRequest = Message<"weir.v1.ListUsageRequest"> & {
   /**
-   * empty: all
+   * Empty: all namespaces.
    *
    * @generated from field: string namespace = 1;
    */
   namespace: string;
 
   /**
-   * a moment of the first hour; absent: 24 hours ago
+   * Any time within the first hour; defaults to 24 hours ago.
    *
    * @generated from field: google.protobuf.Timestamp since = 2;
    */
   since?: Timestamp | undefined;
 
   /**
-   * a moment of the last hour; absent: now
+   * Any time within the last hour; defaults to now.
    *
    * @generated from field: google.protobuf.Timestamp until = 3;
    */
@@ -48,7 +48,7 @@ export const ListUsageRequestSchema: GenMessage<ListUsageRequest> = /*@__PURE__*
   messageDesc(file_weir_v1_usage, 0);
 
 /**
- * Usage is what a pipeline has used within an hour; one that it has used nothing in is left out.
+ * Usage is a pipeline's resource usage during one hour. Hours without usage are omitted.
  *
  * @generated from message weir.v1.Usage
  */
@@ -64,35 +64,35 @@ export type Usage = Message<"weir.v1.Usage"> & {
   pipeline: string;
 
   /**
-   * its begin
+   * The start of the hour.
    *
    * @generated from field: google.protobuf.Timestamp hour = 3;
    */
   hour?: Timestamp | undefined;
 
   /**
-   * that functions in modules have computed
+   * The execution time of Wasm functions.
    *
    * @generated from field: double function_seconds = 4;
    */
   functionSeconds: number;
 
   /**
-   * that tasks were at work, functions included
+   * The busy time of tasks, including functions.
    *
    * @generated from field: double task_seconds = 5;
    */
   taskSeconds: number;
 
   /**
-   * of functions in modules
+   * Calls of Wasm functions.
    *
    * @generated from field: uint64 calls = 6;
    */
   calls: bigint;
 
   /**
-   * to functions at servers, and of functions
+   * Requests to remote functions and requests made by functions.
    *
    * @generated from field: uint64 requests = 7;
    */
@@ -119,14 +119,14 @@ export type Usage = Message<"weir.v1.Usage"> & {
   bytesOut: bigint;
 
   /**
-   * of functions
+   * The memory of functions.
    *
    * @generated from field: double memory_byte_seconds = 12;
    */
   memoryByteSeconds: number;
 
   /**
-   * that tasks held
+   * The state held by tasks.
    *
    * @generated from field: double state_byte_seconds = 13;
    */
@@ -150,7 +150,7 @@ export type ListUsageResponse = Message<"weir.v1.ListUsageResponse"> & {
   usage: Usage[];
 
   /**
-   * in the first answer: the hour with which the sums begin
+   * Set in the first response: the first hour that the totals cover.
    *
    * @generated from field: google.protobuf.Timestamp from = 2;
    */
@@ -165,13 +165,13 @@ export const ListUsageResponseSchema: GenMessage<ListUsageResponse> = /*@__PURE_
   messageDesc(file_weir_v1_usage, 2);
 
 /**
- * UsageService tells what pipelines use.
+ * UsageService reports the resource usage of pipelines.
  *
  * @generated from service weir.v1.UsageService
  */
 export const UsageService: GenService<{
   /**
-   * ListUsage gives sums by pipeline and hour, the earliest hour first.
+   * ListUsage returns totals per pipeline and hour, earliest hour first.
    *
    * @generated from rpc weir.v1.UsageService.ListUsage
    */

@@ -36,7 +36,7 @@ export type Worker = Message<"weir.v1.Worker"> & {
   address: string;
 
   /**
-   * the machine
+   * The name of the machine.
    *
    * @generated from field: string node = 4;
    */
@@ -48,7 +48,7 @@ export type Worker = Message<"weir.v1.Worker"> & {
   slots: number;
 
   /**
-   * slots that hold tasks
+   * The number of slots in use.
    *
    * @generated from field: uint32 used = 6;
    */
@@ -75,23 +75,24 @@ export type Worker = Message<"weir.v1.Worker"> & {
   registered?: Timestamp | undefined;
 
   /**
-   * NAMESPACE/NAME of those with tasks here
+   * The pipelines with tasks on this worker, as NAMESPACE/NAME.
    *
    * @generated from field: repeated string pipelines = 11;
    */
   pipelines: string[];
 
   /**
-   * What its process takes of the machine. All 0: it has not said yet, or its version does not.
+   * The resource usage of the process. All values are 0 if it has not reported yet or its version does not report
+   * them.
    *
-   * over the last seconds
+   * Averaged over the last few seconds.
    *
    * @generated from field: double processors_used = 12;
    */
   processorsUsed: number;
 
   /**
-   * that it may use
+   * The number of CPUs available to the process.
    *
    * @generated from field: uint32 processors = 13;
    */
@@ -103,15 +104,15 @@ export type Worker = Message<"weir.v1.Worker"> & {
   memoryBytes: bigint;
 
   /**
-   * that there are for it; 0: not known
+   * The memory available to the process; 0 if unknown.
    *
    * @generated from field: uint64 memory_limit_bytes = 15;
    */
   memoryLimitBytes: bigint;
 
   /**
-   * When it was given up, if it did not leave in order and has not come back for some hours. Pipelines are
-   * then those that had tasks there.
+   * When the worker was declared lost, if it did not shut down gracefully and has not returned since; such workers
+   * are listed for a few hours. The pipelines field then lists those that had tasks on it.
    *
    * @generated from field: google.protobuf.Timestamp lost = 16;
    */
@@ -148,7 +149,7 @@ export const ListWorkersRequestSchema: GenMessage<ListWorkersRequest> = /*@__PUR
  */
 export type ListWorkersResponse = Message<"weir.v1.ListWorkersResponse"> & {
   /**
-   * by id
+   * Sorted by ID.
    *
    * @generated from field: repeated weir.v1.Worker workers = 1;
    */
@@ -172,7 +173,7 @@ export type ReadWorkerLogRequest = Message<"weir.v1.ReadWorkerLogRequest"> & {
   id: string;
 
   /**
-   * lines; 0: all that are kept
+   * The number of lines; 0 for all retained lines.
    *
    * @generated from field: uint32 tail = 2;
    */
@@ -191,7 +192,7 @@ export const ReadWorkerLogRequestSchema: GenMessage<ReadWorkerLogRequest> = /*@_
  */
 export type ReadWorkerLogResponse = Message<"weir.v1.ReadWorkerLogResponse"> & {
   /**
-   * oldest first
+   * Oldest first.
    *
    * @generated from field: repeated weir.v1.LogLine lines = 1;
    */
@@ -274,7 +275,7 @@ export type ClusterController = Message<"weir.v1.ClusterController"> & {
   leads: boolean;
 
   /**
-   * when the leader heard of it last, if it does not answer
+   * When the leader last received a response, if the controller is unreachable.
    *
    * @generated from field: google.protobuf.Timestamp silent_since = 7;
    */
@@ -306,7 +307,7 @@ export const ListControllersRequestSchema: GenMessage<ListControllersRequest> = 
  */
 export type ListControllersResponse = Message<"weir.v1.ListControllersResponse"> & {
   /**
-   * by id
+   * Sorted by ID.
    *
    * @generated from field: repeated weir.v1.ClusterController controllers = 1;
    */
@@ -386,7 +387,7 @@ export const RemoveControllerResponseSchema: GenMessage<RemoveControllerResponse
   messageDesc(file_weir_v1_worker, 13);
 
 /**
- * WorkerService shows the processes of a cluster and empties workers.
+ * WorkerService lists the processes of a cluster and drains workers.
  *
  * @generated from service weir.v1.WorkerService
  */
@@ -400,7 +401,7 @@ export const WorkerService: GenService<{
     output: typeof ListWorkersResponseSchema;
   },
   /**
-   * ReadWorkerLog gives the last lines that a worker's process logged, whatever they are about.
+   * ReadWorkerLog returns the most recent lines of a worker's server log.
    *
    * @generated from rpc weir.v1.WorkerService.ReadWorkerLog
    */
@@ -410,7 +411,7 @@ export const WorkerService: GenService<{
     output: typeof ReadWorkerLogResponseSchema;
   },
   /**
-   * DrainWorker gives a worker's tasks to others; no new ones are placed on it.
+   * DrainWorker moves a worker's tasks to other workers and stops scheduling new tasks on it.
    *
    * @generated from rpc weir.v1.WorkerService.DrainWorker
    */
@@ -428,7 +429,7 @@ export const WorkerService: GenService<{
     output: typeof ListControllersResponseSchema;
   },
   /**
-   * AddController makes a process that was started with --await-join a voter.
+   * AddController adds a process that was started with --await-join as a voting member.
    *
    * @generated from rpc weir.v1.WorkerService.AddController
    */

@@ -20,7 +20,7 @@ export const file_grpc_health_v1_health: GenFile = /*@__PURE__*/
  */
 export type HealthCheckRequest = Message<"grpc.health.v1.HealthCheckRequest"> & {
   /**
-   * empty: the whole server
+   * Empty: the whole server.
    *
    * @generated from field: string service = 1;
    */
@@ -71,7 +71,7 @@ export enum HealthCheckResponse_ServingStatus {
   NOT_SERVING = 2,
 
   /**
-   * used by Watch only
+   * Used only by Watch.
    *
    * @generated from enum value: SERVICE_UNKNOWN = 3;
    */
@@ -85,13 +85,13 @@ export const HealthCheckResponse_ServingStatusSchema: GenEnum<HealthCheckRespons
   enumDesc(file_grpc_health_v1_health, 1, 0);
 
 /**
- * Health tells load balancers and orchestrators whether a service takes calls.
+ * Health reports to load balancers and orchestrators whether a service accepts calls.
  *
  * @generated from service grpc.health.v1.Health
  */
 export const Health: GenService<{
   /**
-   * Check answers once. An unknown service is the error not_found.
+   * Check returns the current status. For an unknown service, it fails with not_found.
    *
    * @generated from rpc grpc.health.v1.Health.Check
    */
@@ -101,7 +101,7 @@ export const Health: GenService<{
     output: typeof HealthCheckResponseSchema;
   },
   /**
-   * Watch sends the status at once and at every change; an unknown service has the status SERVICE_UNKNOWN.
+   * Watch sends the status immediately and after every change. An unknown service has the status SERVICE_UNKNOWN.
    *
    * @generated from rpc grpc.health.v1.Health.Watch
    */
