@@ -44,7 +44,7 @@ CREATE TABLE cities (city STRING, part BIGINT, n BIGINT, PRIMARY KEY (part, city
 		}
 	}
 	for _, c := range []struct{ table, want string }{
-		{"a INT, k INT METADATA FROM 'key'", "line 1, column 24: metadata.k: key is BYTES or STRING"},
+		{"a INT, k INT METADATA FROM 'key'", "line 1, column 24: metadata.k: metadata key has type BYTES or STRING"},
 		{"a INT, k INT METADATA FROM 'kay'", `"kay" is not one of`},
 		{"k BYTES METADATA FROM 'key'", "must not be a metadata column"},
 	} {
