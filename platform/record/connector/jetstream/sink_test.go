@@ -492,7 +492,7 @@ func TestASinksConfigurationIsRefusedWithAWayOut(t *testing.T) {
 		want string
 	}{
 		{SinkConfig{Topic: topic, Schema: rowSchema, Key: "kex"}, "not found in [key n]"},
-		{SinkConfig{Topic: topic, Schema: rowSchema, Guarantee: "twice"}, "choose exactly_once or at_least_once"},
+		{SinkConfig{Topic: topic, Schema: rowSchema, Guarantee: "twice"}, "expected exactly_once or at_least_once"},
 		{SinkConfig{Topic: Topic{Name: "t", Layout: Records}, Schema: rowSchema}, "use format"},
 		{SinkConfig{Topic: topic, Schema: rowSchema, Raw: true}, "format raw requires the columns"},
 		{SinkConfig{Topic: topic, Schema: schema.MustParse("k:list<int8>"), Key: "k"}, "cannot be used as a key"},
