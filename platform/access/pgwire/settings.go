@@ -48,6 +48,10 @@ func (s settings) set(name, value string) error {
 			return wrong("only UTF8 is supported")
 		}
 		value = "UTF8"
+	case "extra_float_digits":
+		if n, err := strconv.Atoi(value); err == nil && n < 1 {
+			return wrong("floats are always returned with full precision; use a value from 1 to 3")
+		}
 	case "datestyle":
 		if !strings.HasPrefix(strings.ToUpper(value), "ISO") {
 			return wrong("only the ISO style is supported")

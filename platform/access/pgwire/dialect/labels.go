@@ -1,6 +1,7 @@
 package dialect
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -167,7 +168,7 @@ func (w *writer) groups(i int) int {
 		for t := &w.tokens[to]; t.kind != atEnd && !t.is(",") && !t.is(")") && !(t.kind == word && clause[t.upper]); t = &w.tokens[to] {
 			to = max(to, t.match) + 1
 		}
-		if it := w.meant(items, from, to); it != nil && it.to <= i {
+		if it := w.meant(items, first, from, to); it != nil && it.to <= i {
 			w.put(from, "(")
 			w.repeats = true
 			w.tokensTo(it.from, it.to)
@@ -185,7 +186,7 @@ func (w *writer) groups(i int) int {
 }
 
 // meant finds the column of the result that a single token of GROUP BY names; nil: it names none.
-func (w *writer) meant(items []item, from, to int) *item {
+func (w *writer) meant(items []item, first, from, to int) *item {
 	t := &w.tokens[from]
 	if to != from+1 {
 		return nil
@@ -195,9 +196,56 @@ func (w *writer) meant(items []item, from, to int) *item {
 	}
 	name, ok := t.name()
 	for i := range items {
-		if ok && items[i].as == name && w.columnType(from) == "" { // a column of the input comes first
-			return &items[i]
+		if ok && items[i].as == name && w.columnType(from) == "" && !w.derives(first+1, from, name, w.withTables(first)) {
+			return &items[i] // only if the input has no such column
 		}
 	}
 	return nil
+}
+
+// derives reports whether a subquery or a column list in a range of tokens defines a column, including in the
+// WITH tables that the range references. Each table is removed from tables when it is searched.
+func (s *Statement) derives(from, to int, column string, tables map[string][2]int) bool {
+	for i := from; i < to; i++ {
+		t := &s.tokens[i]
+		if t.is("SELECT") && slices.ContainsFunc(s.items(i), func(it item) bool { return it.as == column }) || s.lists(i, column) {
+			return true
+		}
+		name, _ := t.name()
+		if table, ok := tables[name]; ok && slices.ContainsFunc([]string{"FROM", "JOIN", ","}, s.tokens[i-1].is) {
+			delete(tables, name)
+			if s.derives(table[0], table[1], column, tables) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// lists reports whether a token opens a parenthesized list of names that contains a column.
+func (s *Statement) lists(open int, column string) (found bool) {
+	if !s.tokens[open].is("(") {
+		return false
+	}
+	for i := open + 1; i < s.tokens[open].match; i += 2 {
+		name, ok := s.tokens[i].name()
+		if next := &s.tokens[i+1]; !ok || !next.is(",") && !next.is(")") {
+			return false
+		}
+		found = found || name == column
+	}
+	return found
+}
+
+// withTables returns the token range of each definition "name [(columns)] AS (query)" that ends before a token.
+func (s *Statement) withTables(before int) map[string][2]int {
+	tables := map[string][2]int{}
+	for i := range before {
+		name, ok := s.tokens[i].name()
+		as := max(i+1, s.tokens[i+1].match+1)
+		if ok && s.tokens[as].is("AS") && s.tokens[as+1].is("(") && s.tokens[as+1].match < before {
+			tables[name] = [2]int{i + 1, s.tokens[as+1].match}
+		}
+	}
+	return tables
 }

@@ -151,6 +151,9 @@ func (l *lexer) next() *Error {
 				end += n
 			}
 		}
+		if r, _ := utf8.DecodeRuneInString(rest[end:]); r == '_' || unicode.IsLetter(r) { // 0x10 is not 0 AS x10
+			return &Error{from, "trailing junk after numeric literal"}
+		}
 		l.at += end
 		l.add(number, from, rest[:end])
 		return nil

@@ -104,6 +104,9 @@ func (r *rewriter) literal(e *syntax.Literal) syntax.Expr {
 		if _, fraction, _ := strings.Cut(e.Text, "."); len(fraction) > len("000") {
 			return r.reject(e, "an interval with fractions of a millisecond")
 		}
+		if text := strings.TrimSpace(e.Text); strings.HasPrefix(text, "-") && strings.Contains(text, " ") { // the sign would apply only to the days
+			return r.reject(e, "a negative interval with both days and a time")
+		}
 	case "DATE", "TIME", "TIMESTAMP":
 		return castTo(literalAt(e, "TEXT", e.Text), syntax.Type{Name: e.Kind})
 	}

@@ -138,6 +138,13 @@ SELECT k, (SELECT sum(w.n) FROM v w WHERE w.g = v.g), (SELECT count(*) FROM v w 
 SELECT (SELECT n FROM v)
 SELECT a.k, b.k FROM v a LEFT JOIN v b ON a.n = b.n AND a.k < b.k ORDER BY 1, 2
 SELECT * FROM (SELECT k, g FROM v) a JOIN (SELECT n, g FROM v WHERE n = 1) b USING (g) ORDER BY k
+SELECT left(c, 0) AS c, count(*) FROM (SELECT g c FROM v) t GROUP BY c ORDER BY 2, 1
+SELECT 1 AS c, count(*) FROM (SELECT g FROM v) t (c) GROUP BY c ORDER BY 2
+WITH a (c) AS (SELECT g FROM v), b AS (SELECT * FROM a) SELECT 1 AS c, count(*) FROM b GROUP BY c ORDER BY 2
+WITH a AS (SELECT n > 1 AS c FROM v GROUP BY c), b AS (SELECT n > 2 AS c FROM v GROUP BY c) SELECT * FROM a UNION ALL SELECT * FROM b ORDER BY 1
+SELECT 1_000
+SELECT 0x10
+? TIMESTAMP '2026-01-01 00:00:00' + interval '-1 2:00:00' day to second
 WITH totals AS (SELECT g, sum(n) FROM v GROUP BY g) SELECT max(sum) FROM totals
 ? SELECT DISTINCT ON (g) g, k FROM v ORDER BY g, k
 ? SELECT s FROM v ORDER BY s COLLATE "en-x-icu"
