@@ -76,6 +76,19 @@ func TestApplyStopsBeforeResultsBecomeStale(t *testing.T) {
 	until(ctx, t, url, "SELECT balance FROM total", []string{"[550]"})
 }
 
+func TestABackfillThatWouldRebuildNothingSaysSo(t *testing.T) {
+	_, _, apply := runAccounts(t, accountsScript)
+	r, err := apply(&weirv1.ApplyPipelineRequest{File: accountsScript, Backfill: true})
+	if err != nil || len(r.GetWarnings()) != 1 || !strings.Contains(r.GetWarnings()[0].GetMessage(), "--backfill has no effect") {
+		t.Errorf("apply returned the warnings %v and error %v", r.GetWarnings(), err)
+	}
+	const fromEnd = `CREATE TABLE recent (id INT) WITH ('connector' = 'topic', 'topic' = 'accounts', 'start' = 'latest');
+CREATE MATERIALIZED VIEW total AS SELECT COUNT(*) AS n FROM (SELECT id FROM accounts UNION ALL SELECT id FROM recent);`
+	if _, err := apply(&weirv1.ApplyPipelineRequest{File: accountsScript + fromEnd, Backfill: true}); err == nil || !strings.Contains(err.Error(), "starts at the end of its topic") {
+		t.Errorf("a backfill from the end of a topic returned %v", err)
+	}
+}
+
 func TestAcceptedStaleResultsAreReported(t *testing.T) {
 	_, _, apply := runAccounts(t, accountsScript)
 	r, err := apply(&weirv1.ApplyPipelineRequest{File: strings.Replace(accountsScript, "> 10", "> 100", 1), AllowDroppedState: true})

@@ -53,6 +53,7 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 	}
 	slices.Sort(diff.BeginsEmpty)
 	if diff.BeginsEmpty = slices.Compact(diff.GetBeginsEmpty()); len(diff.GetBeginsEmpty()) == 0 {
+		p.Warnings = append(p.Warnings, pipelinefile.Problem{Message: "--backfill has no effect, because no view or topic has a changed query", Hint: recomputeHint})
 		return nil, nil //nolint:nilnil // as above
 	}
 	if r.GetStopped() || r.GetFromSavepoint() != "" {
@@ -74,6 +75,9 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 		return nil, err
 	}
 	if err := s.finish(ctx, p); err != nil {
+		return nil, err
+	}
+	if err := s.warnOfReaders(ctx, p, renewed); err != nil {
 		return nil, err
 	}
 	s.typing.Lock()
@@ -120,6 +124,8 @@ func buildable(p *planned) error {
 				return refuse("move that sink to a separate pipeline, or use --allow-dropped-state to apply the change without the earlier input", "sink %s would write all results to %s again", o.ID, endpoint(o))
 			case o.Kind == source.Kind && kind != connectors.Topic:
 				return refuse("use --allow-dropped-state to apply the change without the earlier input", "source %s reads %s", o.ID, endpoint(o))
+			case startsAtEnd(o):
+				return refuse("remove the 'start' option", "source %s starts at the end of its topic", o.ID)
 			}
 		}
 	}

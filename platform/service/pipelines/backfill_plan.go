@@ -133,25 +133,37 @@ func (s *Service) renewable(ctx context.Context, p *planned) ([]*catalog.Topic, 
 			return refuse("use --allow-dropped-state to apply the change without the earlier input", "the pipeline reads topic %s with several sources, whose positions may differ", twice[i])
 		}
 	}
-	for i := range p.Graph.Stages {
-		o := &p.Graph.Stages[i].Operators[0] // a source heads its stage
-		if at := startOf(o); at == string(jetstream.Latest) || at == "end" {
-			return refuse("remove the 'start' option", "source %s starts at the end of its topic", o.ID)
-		}
-	}
 	return out, nil
 }
 
-func startOf(o *jobgraph.Operator) string {
+// warnOfReaders adds a warning for each pipeline that reads a backfilled topic, because it keeps its old results.
+func (s *Service) warnOfReaders(ctx context.Context, p *planned, renewed []*catalog.Topic) error {
+	for _, t := range renewed {
+		users, err := s.Users(ctx, t.Namespace, t.Name)
+		if err != nil {
+			return err
+		}
+		for _, reader := range users.Readers {
+			p.Warnings = append(p.Warnings, pipelinefile.Problem{Hint: recomputeHint,
+				Message: fmt.Sprintf("pipeline %s reads topic %s and keeps what it computed from the old records", reader, t.Name)})
+		}
+	}
+	return nil
+}
+
+const recomputeHint = "to recompute an unchanged pipeline, delete it and apply it again, with an empty destination"
+
+// startsAtEnd reports whether an operator is a source that skips the existing records of its topic.
+func startsAtEnd(o *jobgraph.Operator) bool {
 	var c struct {
 		Options struct {
 			Start string `json:"start"`
 		} `json:"options"`
 	}
 	if o.Kind != source.Kind || json.Unmarshal(o.Config, &c) != nil {
-		return ""
+		return false
 	}
-	return c.Options.Start
+	return c.Options.Start == string(jetstream.Latest) || c.Options.Start == "end"
 }
 
 // builtGraph is what a successor runs until it has the name.

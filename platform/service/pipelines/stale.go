@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/format/rowkey"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -68,6 +69,30 @@ func (r *result) describeSink(o *jobgraph.Operator) {
 	}
 	r.destination, r.key = fingerprint(parts...), options["key"]
 	r.maintained = options["path"] != "-" && (c.Mode != connector.Append || r.key != nil && slices.Contains(upsertingConnectors, c.Connector))
+	if key, ok := r.key.(string); ok { // records with another key encoding do not replace the existing ones
+		format, _ := options["key_format"].(string)
+		r.key = []any{key, format == string(rowkey.JSON) || format == "" && strings.Contains(key, ";")}
+	}
+}
+
+// decodingOptions are the source options that determine which value a valid record has.
+var decodingOptions = []string{"time_unit", "dates", "decimal", "encoding", "fields", "null"}
+
+// decodedDifferently reports whether a source reads the same records as other values in two revisions. Setting an
+// option for the first time does not count, because that is how users fix dead letters before they replay them.
+func decodedDifferently(from, to *jobgraph.Graph, source string) bool {
+	var configs [2]struct {
+		Options map[string]any `json:"options"`
+	}
+	for i, g := range []*jobgraph.Graph{from, to} {
+		if _, o, ok := g.Operator(source); ok {
+			_ = json.Unmarshal(o.Config, &configs[i]) // options are optional
+		}
+	}
+	return slices.ContainsFunc(decodingOptions, func(name string) bool {
+		was, is := configs[0].Options[name], configs[1].Options[name]
+		return was != nil && is != nil && fingerprint(was) != fingerprint(is)
+	})
 }
 
 // continues reports whether r has the same rows as an earlier result, and no other columns.
@@ -112,6 +137,9 @@ func staleResults(from, to *jobgraph.Graph, byName bool) (stale []staleResult) {
 			if old := &before[i]; old.destination == r.destination || byName && old.name == r.name {
 				existed, continued = true, continued || r.continues(old)
 			}
+		}
+		if slices.ContainsFunc(r.input.sources, func(source string) bool { return decodedDifferently(from, to, source) }) {
+			continued = false
 		}
 		sameSink := slices.ContainsFunc(before, func(old result) bool { return old.destination == r.destination && old.name == r.name })
 		if r.maintained && !continued && (sameSink || slices.ContainsFunc(r.input.sources, wasRead)) {

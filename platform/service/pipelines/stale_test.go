@@ -85,6 +85,19 @@ INSERT INTO plain SELECT city FROM sales WHERE amount > 5;
 	})
 }
 
+func TestEditsOfEncodingOptionsThatLeaveStaleResults(t *testing.T) {
+	checkEdits(t, `SET 'pipeline.name' = 'p';
+CREATE TABLE events (k STRING, ts TIMESTAMP_LTZ(3)) WITH ('connector' = 'topic', 'topic' = 'e', 'format' = 'json', 'time_unit' = 'ms');
+CREATE TABLE years (k STRING, y BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'y');
+INSERT INTO years SELECT k, MAX(YEAR(ts)) FROM events GROUP BY k;`, []revision{
+		{"'ms'", "'s'", "~sink years"},
+		{"'topic' = 'y'", "'topic' = 'y', 'key_format' = 'json'", "~sink years"},
+
+		{"'topic' = 'y'", "'topic' = 'y', 'key_format' = 'raw'", ""},
+		{"'ms'", "'ms', 'null' = 'n/a'", ""},
+	})
+}
+
 func TestEditsOfAPipelineFileThatLeaveStaleResults(t *testing.T) {
 	checkEdits(t, `pipeline: p
 sources:
