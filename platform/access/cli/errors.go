@@ -117,8 +117,9 @@ func explainWire(err error, wire *connect.Error) *failure {
 // without saying twice what both sides were doing.
 func plain(err error, wire *connect.Error) string {
 	message := wire.Message()
-	if wire.Code() == connect.CodeNotFound {
-		message = strings.TrimSuffix(message, ": not found") // the words before say so
+	// Servers append the class of an error, which the message and the exit code already convey.
+	for _, class := range []string{": not found", ": invalid", ": refused"} {
+		message = strings.TrimSuffix(message, class)
 	}
 	doing, _, _ := strings.Cut(err.Error(), wire.Error())
 	// One side may quote a name where the other does not.
