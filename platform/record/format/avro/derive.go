@@ -117,19 +117,19 @@ func derivePlain(t sqltype.Type, name string) (any, error) {
 		return derivedItems{Type: "array", Items: items}, err
 	case sqltype.Multiset:
 		if !t.Elem.Kind.Text() {
-			return nil, errors.New("Avro map keys must be strings")
+			return nil, errors.New("the keys of an Avro map must be strings")
 		}
 		return derivedItems{Type: "map", Values: "int"}, nil
 	case sqltype.Map:
 		if !t.Key.Kind.Text() {
-			return nil, fmt.Errorf("Avro map keys must be strings, not %s", t.Key.Plain())
+			return nil, fmt.Errorf("the keys of an Avro map must be strings, not %s", t.Key.Plain())
 		}
 		values, err := derive(*t.Elem, name)
 		return derivedItems{Type: "map", Values: values}, err
 	case sqltype.Row:
 		return deriveRecord(t, name)
 	}
-	return nil, fmt.Errorf("Avro has no type for %s", t.Plain())
+	return nil, fmt.Errorf("type %s has no Avro equivalent", t.Plain())
 }
 
 func deriveRecord(t sqltype.Type, name string) (any, error) {

@@ -42,7 +42,7 @@ func TestColumnsMakeTheSchemaThatFlinkMakes(t *testing.T) {
 			t.Errorf("%s:\nhave %s (%v)\nwant %s", columns, got, err, want)
 		}
 	}
-	for columns, why := range map[string]string{"`a b`:int32": "only letters, digits and underscores", "m:map<int32,bool>": "map keys must be strings"} {
+	for columns, why := range map[string]string{"`a b`:int32": "only letters, digits and underscores", "m:map<int32,bool>": "keys of an Avro map must be strings"} {
 		if _, err := SchemaOf(schema.MustParse(columns)); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %v", columns, err)
 		}

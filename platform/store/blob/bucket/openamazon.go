@@ -65,7 +65,7 @@ func amazonSettingsOf(q url.Values) (s amazonSettings, err error) {
 	}
 	s.region, s.endpoint, s.profile = take("region"), take("endpoint"), take("profile")
 	if s.role = take("role"); s.role != "" && !strings.HasPrefix(s.role, "arn:") {
-		return s, fmt.Errorf("role=%s: expected a full ARN, starting with arn:", s.role)
+		return s, fmt.Errorf("role=%s: expected a full ARN with the prefix \"arn:\"", s.role)
 	}
 	// These were about another client's ways, and change nothing here.
 	for _, old := range []string{"hostname_immutable", "rate_limiter_capacity", "request_checksum_calculation", "response_checksum_validation", "awssdk"} {

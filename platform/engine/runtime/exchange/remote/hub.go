@@ -270,7 +270,7 @@ func lost(err error) error {
 	}
 	var timeout net.Error
 	if errors.As(err, &timeout) && timeout.Timeout() {
-		return fmt.Errorf("%w: no data received for %s", ErrLost, time.Duration(DeadAfter))
+		return fmt.Errorf("%w: no data received for %s", ErrLost, DeadAfter)
 	}
 	return fmt.Errorf("%w: %w", ErrLost, err)
 }
