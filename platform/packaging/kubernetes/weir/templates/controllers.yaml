@@ -46,7 +46,7 @@ spec:
             - --listen=0.0.0.0:7070
             - --advertise=$(POD).{{ $domain }}:7070
             - --auth=on
-            - --first-tokens=/etc/weir/tokens/tokens
+            - --initial-tokens=/etc/weir/tokens/tokens
             - --secrets-key-file=/etc/weir/key/secrets.key
             {{- if gt $n 1 }}
             - --node-id=$(POD)
