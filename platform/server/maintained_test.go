@@ -78,7 +78,12 @@ func TestApplyStopsBeforeResultsBecomeStale(t *testing.T) {
 
 func TestABackfillThatWouldRebuildNothingSaysSo(t *testing.T) {
 	_, _, apply := runAccounts(t, accountsScript)
-	r, err := apply(&weirv1.ApplyPipelineRequest{File: accountsScript, Backfill: true})
+	const views = `SET 'pipeline.name' = 'views'; CREATE TABLE accounts (id INT) WITH ('connector' = 'topic', 'topic' = 'accounts');
+CREATE MATERIALIZED VIEW ids AS SELECT id FROM accounts;`
+	if _, err := apply(&weirv1.ApplyPipelineRequest{File: views}); err != nil {
+		t.Fatal(err)
+	}
+	r, err := apply(&weirv1.ApplyPipelineRequest{File: views, Backfill: true})
 	if err != nil || len(r.GetWarnings()) != 1 || !strings.Contains(r.GetWarnings()[0].GetMessage(), "--backfill has no effect") {
 		t.Errorf("apply returned the warnings %v and error %v", r.GetWarnings(), err)
 	}
