@@ -1,0 +1,110 @@
+package source
+
+import (
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/element"
+)
+
+// passWatermark emits the merged watermark if it says something new. The end of
+// all splits is told by the end of input.
+func (o *Operator) passWatermark() error {
+	w := o.merger.Current()
+	if len(o.splits) == 0 {
+		if !o.growth.open() {
+			return nil
+		}
+		w.Status = element.Idle
+	} else if o.idleness != nil && w.Status != element.Finished {
+		w = o.idleness.watermark(o)
+	}
+	if w == o.passed || w.Status == element.Finished {
+		return nil
+	}
+	o.passed = w
+	return o.ctx.Output.Watermark(w)
+}
+
+// idleAt is when a split becomes idle; false: it does not, or is.
+func (o *Operator) idleAt(s *split) (int64, bool) {
+	if s.Ended || s.Idle || s.drainedAt == 0 || s.waiting() || o.config.IdleMs == NeverIdle {
+		return 0, false
+	}
+	after := o.config.IdleMs * 1000
+	if after <= 0 {
+		after = DefaultIdle.Microseconds()
+	}
+	return s.drainedAt + after, true
+}
+
+// Alarm is when the next split becomes idle: windows, and others who wait for the slots, need
+// not wait until the task looks at its timers anyway.
+func (o *Operator) Alarm() (micros int64, found bool) {
+	if o.drained || o.declared != nil && o.declared.clock {
+		return 0, false
+	}
+	if p := o.idleness; p != nil {
+		if p.pending(o) {
+			return p.checked + adoptEvery, true
+		}
+		return 0, false
+	}
+	for _, s := range o.splits {
+		if at, tires := o.idleAt(s); tires && (!found || at < micros) {
+			micros, found = at, true
+		}
+	}
+	return micros, found
+}
+
+// markIdle finds the splits that have been drained for long. A split with a
+// backlog is never idle, however slow it is.
+func (o *Operator) markIdle(now int64) error {
+	if o.declared != nil && o.declared.clock {
+		o.tick(now)
+		return nil
+	}
+	if o.idleness != nil {
+		o.idleness.update(o, now)
+		return o.passWatermark()
+	}
+	for i, s := range o.splits {
+		if at, tires := o.idleAt(s); !tires || now < at {
+			continue
+		}
+		s.Idle = true
+		o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: element.Idle})
+	}
+	return nil
+}
+
+// Resting is true while every split is idle or has ended, if others notice what comes then.
+func (o *Operator) Resting() bool {
+	if o.declared != nil && o.declared.clock && !o.Done() {
+		return false // windows end by the clock, also while nothing comes
+	}
+	switch o.merger.Current().Status {
+	case element.Finished:
+		return true
+	case element.Idle:
+		return o.watched()
+	}
+	if len(o.splits) == 0 {
+		return true
+	}
+	if o.idleness == nil && o.config.IdleMs != NeverIdle {
+		return false
+	}
+	now := o.ctx.Clock()
+	for _, s := range o.splits {
+		if !s.Ended && !s.caughtUp(now) {
+			return false
+		}
+	}
+	return (o.idleness == nil || o.idleness.resting(o)) && o.watched()
+}
+
+// watched reports whether new records wake a sleeping pipeline.
+func (o *Operator) watched() bool {
+	s, ok := o.source.(connector.Watched)
+	return ok && s.Watched()
+}
