@@ -55,6 +55,8 @@ const (
 	LevelCanary
 	// LevelBehind is for savepoints of a job that stands still and has never run its newest revision.
 	LevelBehind
+	// LevelPlanVersion2 is for graphs of SQL plan version 2, including the operators and options that only they use.
+	LevelPlanVersion2
 
 	afterHighest
 )
@@ -86,6 +88,8 @@ var brings = [afterHighest]string{
 	LevelUnborn:     "pipelines that start asleep",
 	LevelCanary:     "canary deployments for a share of the keys",
 	LevelBehind:     "savepoints of pipelines that have not run their latest revision",
+
+	LevelPlanVersion2: "SQL pipelines with plan version 2",
 }
 
 // Brings describes the features that a level enables.

@@ -21,8 +21,10 @@ const (
 	// NamedTimers: timers of a function may be stored under other numbers than it gives
 	// them, which its configuration then says.
 	NamedTimers = 5
+	// PlanVersioned: the graph records a PlanVersion.
+	PlanVersioned = 6
 
-	newestVersion = NamedTimers
+	newestVersion = PlanVersioned
 )
 
 // Limits of one graph. A graph past one of them is refused by Validate.
@@ -40,10 +42,15 @@ type Graph struct {
 	Version int     `json:"version"`
 	Stages  []Stage `json:"stages"`
 	Edges   []Edge  `json:"edges"`
+	// PlanVersion is the version of the SQL planner that produced the graph. It is zero for version 1 and for pipeline files.
+	PlanVersion int `json:"plan_version,omitempty"`
 }
 
 // Lowest is the lowest version that expresses the graph, but for Renumbered and NamedTimers, which do not show.
 func (g *Graph) Lowest() int {
+	if g.PlanVersion != 0 {
+		return PlanVersioned
+	}
 	lowest := FormatVersion
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {

@@ -48,7 +48,7 @@ func TestAGoodGraphIsValid(t *testing.T) {
 
 func TestEveryFaultOfAGraphIsNamed(t *testing.T) {
 	for text, spoil := range map[string]func(*Graph){
-		"has version 7":                           func(g *Graph) { g.Version = 7 },
+		"has version 99":                          func(g *Graph) { g.Version = 99 },
 		"has no stage":                            func(g *Graph) { g.Stages = nil },
 		"has 257 stages":                          func(g *Graph) { g.Stages = make([]Stage, 257) },
 		"has 1025 edges":                          func(g *Graph) { g.Edges = make([]Edge, 1025) },
@@ -178,7 +178,7 @@ func TestTheDigestOfAGraphIsForEver(t *testing.T) {
 }
 
 func TestUnknownFieldsAndVersionsAreRefused(t *testing.T) {
-	for _, text := range []string{`{"version":6}`, `{"version":1,"colour":1}`, `{"version":1}{}`, `[]`, ``, `{`} {
+	for _, text := range []string{`{"version":99}`, `{"version":1,"colour":1}`, `{"version":1}{}`, `[]`, ``, `{`} {
 		if _, err := Decode([]byte(text)); !errors.Is(err, ErrFormat) {
 			t.Errorf("%s: %v", text, err)
 		}

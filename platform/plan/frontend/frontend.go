@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -17,10 +18,23 @@ type Topics = sqlfile.Topics
 
 // Parse parses a pipeline. It returns either a file or problems.
 func Parse(text []byte, topics Topics) (*pipelinefile.File, []pipelinefile.Problem) {
+	return ParseVersion(text, topics, planversion.Latest)
+}
+
+// ScriptName returns the pipeline name that a SQL script sets. It is empty for a pipeline file.
+func ScriptName(text []byte) string {
+	if !IsSQL(text) {
+		return ""
+	}
+	return sqlfile.PipelineName(plain(text))
+}
+
+// ParseVersion is Parse with the plan version that applies unless the script sets one.
+func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pipelinefile.File, []pipelinefile.Problem) {
 	if !IsSQL(text) {
 		return pipelinefile.Parse(text)
 	}
-	script, problems := sqlfile.Parse("", plain(text), topics)
+	script, problems := sqlfile.ParseVersion("", plain(text), topics, version)
 	if len(problems) > 0 {
 		return nil, problems
 	}

@@ -51,7 +51,7 @@ func MakeScaled(f *pipelinefile.File, w World, scale Scale) (*Plan, []pipelinefi
 		return nil, l.problems
 	}
 	p := &physical{logical: l, places: map[*node]place{}, plan: &Plan{
-		File: f, Graph: &jobgraph.Graph{Version: jobgraph.FormatVersion}, Guarantee: connector.AtLeastOnce, Warnings: l.warnings, Changes: map[string]bool{},
+		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: l.warnings, Changes: map[string]bool{},
 	}}
 	for _, n := range l.nodes {
 		if err := p.node(n); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -29,6 +30,7 @@ import (
 // the text changes neither a name nor the state that is kept by it.
 type lowering struct {
 	file    *pipelinefile.File
+	version planversion.Version
 	zone    string
 	once    bool
 	ttl     int64

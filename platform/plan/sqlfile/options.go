@@ -6,11 +6,13 @@ import (
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // options are what SET says.
 type options struct {
+	version     planversion.Version
 	zone        string
 	once        bool
 	asks        bool  // it is a question: nothing is kept
@@ -29,6 +31,7 @@ func (o *options) apply(f *pipelinefile.File) {
 	if o.name != "" {
 		f.Name = text(o.name)
 	}
+	f.PlanVersion = o.version.Stored()
 	f.Follow(o.parallelism)
 	f.Checkpoint = o.checkpoint
 	f.State.Backend = text(o.backend)
@@ -37,6 +40,7 @@ func (o *options) apply(f *pipelinefile.File) {
 
 // settings are the options of SET, under the names that Flink gives them where it has them.
 var settings = map[string]func(o *options, value string) (hint string){
+	planVersionOption: checkPlanVersion,
 	"table.local-time-zone": func(o *options, v string) string {
 		v = zoneName(v)
 		if _, err := time.LoadLocation(v); err != nil || v == "" {

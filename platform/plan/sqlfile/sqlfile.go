@@ -85,6 +85,7 @@ func parse(name, sql string, topics Topics, o options) (*Script, []pipelinefile.
 	for _, e := range errs {
 		r.problem(e)
 	}
+	r.options.choosePlanVersion(statements)
 	r.foresee(statements)
 	for _, s := range statements {
 		r.next(s)
@@ -195,7 +196,7 @@ func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { retur
 
 // ask binds a query; inner: it stands in others.
 func (r *reader) ask(q *syntax.Query, inner bool) (*query.Relation, *syntax.Error) {
-	b := &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Options: query.Options{Zone: r.options.zone, Once: r.options.once, Inner: inner, Span: span}}
+	b := &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Options: query.Options{Zone: r.options.zone, Once: r.options.once, Inner: inner, Span: span, PlanVersion: r.options.version}}
 	return b.Query(q)
 }
 
@@ -387,7 +388,7 @@ func (r *reader) finish() {
 		return
 	}
 	r.script.Once = r.options.once
-	l := &lowering{file: r.script.File, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, pos: r.pos, functions: r.functions}
+	l := &lowering{file: r.script.File, version: r.options.version, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, pos: r.pos, functions: r.functions}
 	r.options.apply(r.script.File)
 	for i := range r.outputs {
 		o := &r.outputs[i]

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 )
@@ -38,7 +39,7 @@ func TestReleasedSQLCasesKeepTheirJobGraphs(t *testing.T) {
 		}
 		for _, q := range queries {
 			t.Run(q.Name, func(t *testing.T) {
-				script, problems := sqlfile.Parse("test", q.SQL, nil)
+				script, problems := sqlfile.ParseVersion("test", q.SQL, nil, planversion.V1)
 				if len(problems) > 0 {
 					t.Fatalf("the script is rejected: %v", problems)
 				}

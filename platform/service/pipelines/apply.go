@@ -68,6 +68,9 @@ func (s *Service) Apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 
 func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
 	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile())
+	if err == nil && r.GetFromSavepoint() == "" {
+		p, err = s.fitCluster(ctx, p)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}

@@ -23,6 +23,9 @@ import (
 // operators and connectors.
 func levelOf(g *jobgraph.Graph) int {
 	level := catalog.LevelReleased
+	if g.PlanVersion != 0 {
+		level = catalog.LevelPlanVersion2
+	}
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {
 			o := &g.Stages[i].Operators[j]

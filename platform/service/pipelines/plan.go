@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -65,7 +66,16 @@ func (s *Service) plan(ctx context.Context, namespace, text string) (*planned, e
 
 // planText plans a text that says everything itself, as it is kept.
 func (s *Service) planText(ctx context.Context, namespace, text string) (*planned, error) {
-	file, problems := frontend.Parse([]byte(text), nil)
+	version, err := s.planVersion(ctx, topics.Namespace(namespace), []byte(text))
+	if err != nil {
+		return nil, err
+	}
+	return s.planAs(ctx, namespace, text, version)
+}
+
+// planAs is planText with the plan version that applies unless the text sets one.
+func (s *Service) planAs(ctx context.Context, namespace, text string, version planversion.Version) (*planned, error) {
+	file, problems := frontend.ParseVersion([]byte(text), nil, version)
 	if len(problems) > 0 {
 		return nil, &ProblemsError{Pipeline: nameOf(file), Problems: problems}
 	}

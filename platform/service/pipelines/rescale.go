@@ -8,7 +8,6 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -109,12 +108,6 @@ func (s *Service) again(ctx context.Context, old *catalog.Pipeline, rev *catalog
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("read its file: %w", err)
 	}
-	file, problems := frontend.Parse(text, nil)
-	if len(problems) > 0 {
-		return nil, nil, nil, &ProblemsError{Pipeline: old.Name, Problems: problems}
-	}
-	file.Namespace.Value = old.Namespace
-	file = s.kept(ctx, file, text, rev.Graph, rev.Spec)
 	graph, err := s.graph(ctx, old.Current.Graph)
 	if err != nil {
 		return nil, nil, nil, err
@@ -123,6 +116,11 @@ func (s *Service) again(ctx context.Context, old *catalog.Pipeline, rev *catalog
 	if err != nil {
 		return nil, nil, nil, err
 	}
+	file, err := parseLike(same, old.Namespace, text)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	file = s.kept(ctx, file, text, rev.Graph, rev.Spec)
 	w := &pinned{world{ctx: func() context.Context { return ctx }, state: s.view(), namespace: old.Namespace, store: s.options.Modules, same: same, before: graph}, rev.Modules}
 	p := &planned{namespace: old.Namespace, text: text, old: old, oldGraph: graph}
 	if rev.Canary != 0 {

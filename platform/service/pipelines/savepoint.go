@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -69,7 +70,13 @@ func (s *Service) compareWith(ctx context.Context, p *planned, id string) error 
 		return problem.Hint(problem.Refuse(catalog.ErrDamaged, "savepoint %s: %w", id, err), "import it from an export, or use another savepoint")
 	}
 	p.savepoint, p.saved, p.oldGraph = sp, m, graph
-	if err := s.make(ctx, s.view(), p, s.kept(ctx, p.File, p.text, sp.Graph, sp.Spec)); err != nil {
+	file := p.File
+	if planversion.Of(graph) != planversion.Of(p.Graph) {
+		if file, err = parseLike(graph, p.namespace, p.text); err != nil {
+			return err
+		}
+	}
+	if err := s.make(ctx, s.view(), p, s.kept(ctx, file, p.text, sp.Graph, sp.Spec)); err != nil {
 		return err
 	}
 	return s.finish(ctx, p)

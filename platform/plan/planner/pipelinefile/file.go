@@ -45,6 +45,8 @@ type File struct {
 	Operators   []Operator
 	Sinks       []Sink
 	Functions   *Functions // nil: the pipeline has none
+	// PlanVersion is the plan version of a SQL script, as the job graph records it.
+	PlanVersion int `json:",omitempty"`
 }
 
 // Checkpoint is how often checkpoints are taken; zero fields take the defaults.

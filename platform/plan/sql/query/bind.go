@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -23,6 +24,8 @@ type Options struct {
 	Inner bool
 	// Span reads a length of time as options have it.
 	Span func(string) (time.Duration, bool)
+	// PlanVersion is the plan version of the script. Version 1 must keep producing the released plans.
+	PlanVersion planversion.Version
 }
 
 // Binder binds the queries of one statement.
