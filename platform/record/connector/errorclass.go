@@ -43,3 +43,12 @@ func TransientStatus(status int) bool {
 	}
 	return status >= http.StatusInternalServerError
 }
+
+// InvalidConfig marks an error as Permanent without changing its message.
+func InvalidConfig(err error) error { return invalidConfig{err} }
+
+type invalidConfig struct{ error }
+
+func (invalidConfig) Is(target error) bool { return target == ErrPermanent }
+
+func (c invalidConfig) Unwrap() error { return c.error }

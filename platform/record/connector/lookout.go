@@ -1,6 +1,10 @@
 package connector
 
-import "context"
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+)
 
 // LookoutKind describes how to detect new input for the sources of sleeping pipelines.
 type LookoutKind struct {
@@ -24,4 +28,13 @@ type Left struct {
 	Options Values
 	At      map[string]Position // where its splits were left
 	Known   any                 // what the lookout has made of them, for itself
+}
+
+// PlaceOf returns a digest of the values of fields, for LookoutKind.Place. Secrets cannot be read from it.
+func PlaceOf(v Values, fields []Field) string {
+	sum := sha256.New()
+	for _, f := range fields {
+		sum.Write([]byte(f.Name + "\x00" + v.Text(f.Name) + "\x00"))
+	}
+	return hex.EncodeToString(sum.Sum(nil))
 }

@@ -200,3 +200,6 @@ func Nearest(name string, names []string) string {
 	}
 	return best
 }
+
+// SecretPrefix starts a reference to a secret that has not been resolved yet.
+const SecretPrefix = "${secret:"

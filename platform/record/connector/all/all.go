@@ -16,40 +16,56 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/blackhole"
+	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector/datagen"
 	"github.com/weirstream/weir/platform/record/connector/elastic"
+	"github.com/weirstream/weir/platform/record/connector/file"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
+	"github.com/weirstream/weir/platform/record/connector/http"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/record/connector/messaging"
+	"github.com/weirstream/weir/platform/record/connector/mqtt"
+	corenats "github.com/weirstream/weir/platform/record/connector/nats"
 	"github.com/weirstream/weir/platform/record/connector/nexmark"
 	"github.com/weirstream/weir/platform/record/connector/printer"
+	"github.com/weirstream/weir/platform/record/connector/rabbitmq"
 	"github.com/weirstream/weir/platform/record/connector/sqlite"
+	"github.com/weirstream/weir/platform/record/connector/topic"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 
 // connectors are what a pipeline file may name.
 var connectors = slices.Concat([]connector.Connector{
-	topicConnector,
-	fileConnector,
+	topic.Connector,
+	file.Connector,
 	datagen.Connector,
 	nexmark.Connector,
 }, heavy, []connector.Connector{
 	historyConnector,
 	sqlite.Connector,
 	elastic.Connector,
-	natsConnector,
-	rabbitmqConnector,
-	mqttConnector,
+	corenats.Kind.Connector(),
+	rabbitmq.Kind.Connector(),
+	mqtt.Kind.Connector(),
 	httpConnector,
 	printer.Connector,
 	blackhole.Connector,
 })
+
+// httpConnector combines the HTTP sink with a message source.
+var httpConnector = func() connector.Connector {
+	c := http.Connector
+	c.Source = messaging.Kind{Name: c.Name, Source: &http.Reading}.Connector().Source
+	return c
+}()
 
 // placed are what only the planner names.
 var placed = []connector.Connector{valuesConnector, viewConnector, stateConnector, resultConnector, repliesConnector}
 
 // The kinds of connectors that others know by name.
 const (
-	Topic     = "topic"
-	File      = "file"
+	Topic     = topic.Name
+	File      = file.Name
 	kafkaName = "kafka"
 
 	historyName = "history"
@@ -128,7 +144,7 @@ func Later(kind string) bool { return kind != Topic && kind != File && kind != R
 // take back others: older workers refuse them. The key of a sink is older.
 func TellsChanges(options map[string]any, reads bool) bool {
 	for option := range options {
-		if option == keyFormat.Name || strings.HasPrefix(option, metadataPrefix) {
+		if option == formatoptions.KeyFormat.Name || strings.HasPrefix(option, formatoptions.MetadataPrefix) {
 			return true
 		}
 	}
@@ -143,7 +159,7 @@ var later = []string{"schema", "message", "fields", "any_text", "ignore_bad_valu
 // have a schema, or for what came with those: older workers do not know any of it.
 func HasSchema(kind string, reads bool, options map[string]any) bool {
 	for option := range options {
-		if slices.Contains(later, option) || kind == File && strings.HasPrefix(option, metadataPrefix) {
+		if slices.Contains(later, option) || kind == File && strings.HasPrefix(option, formatoptions.MetadataPrefix) {
 			return true
 		}
 	}
@@ -199,27 +215,19 @@ func SinkSpec(kind string) (connector.Spec, error) {
 	return s.Spec, nil
 }
 
-// mistake is an error of options: only who wrote them can mend it.
-type mistake struct{ error }
-
-// Is tells whoever decides about restarts that another one does not help.
-func (mistake) Is(target error) bool { return target == connector.ErrPermanent }
-
-func (m mistake) Unwrap() error { return m.error }
-
 // OpenSource makes a source that gives rows of that schema. What only another
 // pipeline file can mend is refused with connector.ErrPermanent.
 func OpenSource(ctx context.Context, env Environment, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error) {
 	s, err := Source(kind)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	if options, err = env.reveal(ctx, options); err != nil {
 		return nil, err
 	}
 	v, err := s.Spec.Read(options)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	return s.Open(ctx, env.env(ctx), v, rows)
 }
@@ -229,14 +237,14 @@ func OpenSource(ctx context.Context, env Environment, kind string, options json.
 func OpenSink(ctx context.Context, env Environment, kind string, options json.RawMessage, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
 	s, err := Sink(kind)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	if options, err = env.reveal(ctx, options); err != nil {
 		return nil, err
 	}
 	v, err := s.Spec.Read(options)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	return s.Open(ctx, env.env(ctx), v, rows, plan)
 }
@@ -271,14 +279,34 @@ func OpenLookup(ctx context.Context, env Environment, kind string, options json.
 		err = fmt.Errorf("connector %q does not support lookup joins", kind)
 	}
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	if options, err = env.reveal(ctx, options); err != nil {
 		return nil, err
 	}
 	v, err := c.Lookup.Spec.Read(options)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	return c.Lookup.Open(ctx, env.env(ctx), v, key, rows)
+}
+
+// withBuckets are options that came with them, and with folders that are watched.
+var withBuckets = []string{"watch", "settle", "in_order", "splits", "compression", "success_after"}
+
+// HasBuckets reports whether file options use a bucket, a watched directory or a later feature,
+// which older workers do not support.
+func HasBuckets(kind string, options map[string]any) bool {
+	if kind != File {
+		return kind == historyName || kind == icebergName
+	}
+	for option := range options {
+		if slices.Contains(withBuckets, option) {
+			return true
+		}
+	}
+	path, _ := options["path"].(string)
+	partition, _ := options["partition"].(string)
+	_, _, remote := bucketoptions.Split(path)
+	return remote || strings.Contains(partition, "(")
 }

@@ -5,6 +5,8 @@ package all
 import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/iceberg"
+	"github.com/weirstream/weir/platform/record/connector/kafka"
+	"github.com/weirstream/weir/platform/record/connector/kinesis"
 	"github.com/weirstream/weir/platform/record/connector/mysql"
 	"github.com/weirstream/weir/platform/record/connector/postgres"
 	"github.com/weirstream/weir/platform/record/connector/redis"
@@ -13,13 +15,13 @@ import (
 // heavy are connectors whose clients take long to compile. A program built with -tags light, for a first look, has none
 // of them and names them in leftOut.
 var heavy = []connector.Connector{
-	kafkaConnector,
+	kafka.Connector,
 	postgresConnector,
 	postgres.CDC,
 	mysql.Connector,
 	mysql.CDC,
 	iceberg.Connector,
-	kinesisConnector,
+	kinesis.Kind.Connector(),
 	redis.Connector,
 }
 

@@ -13,9 +13,10 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/file"
 	"github.com/weirstream/weir/platform/record/connector/hybrid"
+	"github.com/weirstream/weir/platform/record/connector/topic"
 )
 
-// Options of the two sources of a history stand behind these.
+// Options of the two sources of a history stand formatoptions.SplitMetadata these.
 const (
 	filesPrefix = "files."
 	livePrefix  = "live."
@@ -37,7 +38,7 @@ INSERT INTO counts SELECT city, COUNT(*) FROM clicks GROUP BY city;`,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			h, err := historyOf(v, rows)
 			if err == nil {
-				err = errors.Join(hiddenAll(filesPrefix, fileSource, v), hiddenAll(livePrefix, h.live.Spec, v))
+				err = errors.Join(hiddenAll(filesPrefix, file.Connector.Source.Spec, v), hiddenAll(livePrefix, h.live.Spec, v))
 			}
 			return connector.SourceTraits{Needs: []string{v.Text("time")}}, err
 		},
@@ -84,7 +85,7 @@ func historyOf(v connector.Values, rows *schema.Schema) (h halves, err error) {
 		return h, historySource.Fault("time", "column %s has type %s, expected a timestamp", v.Text("time"), rows.Fields[h.column].Type)
 	}
 	// The table of connectors would refer to itself.
-	kinds := slices.Concat([]connector.Connector{topicConnector}, heavy)
+	kinds := slices.Concat([]connector.Connector{topic.Connector}, heavy)
 	i := slices.IndexFunc(kinds, func(c connector.Connector) bool {
 		return c.Source != nil && (c.Name == v.Text("live.connector") || slices.Contains(c.Also, v.Text("live.connector")))
 	})
@@ -92,10 +93,10 @@ func historyOf(v connector.Values, rows *schema.Schema) (h halves, err error) {
 		return h, historySource.Fault("live.connector", "connector %q is not supported for live data; use topic or kafka", v.Text("live.connector"))
 	}
 	h.live = kinds[i].Source
-	if h.files, err = half(filesPrefix, fileSource, v); err != nil {
+	if h.files, err = half(filesPrefix, file.Connector.Source.Spec, v); err != nil {
 		return h, err
 	}
-	if _, err := fileConnector.Source.About(h.files, rows); err != nil {
+	if _, err := file.Connector.Source.About(h.files, rows); err != nil {
 		return h, inner(filesPrefix, err)
 	}
 	if h.then, err = half(livePrefix, h.live.Spec, v); err != nil {
@@ -129,7 +130,7 @@ func half(prefix string, spec connector.Spec, v connector.Values) (connector.Val
 func hiddenAll(prefix string, spec connector.Spec, v connector.Values) error {
 	for _, name := range v.Given() {
 		option, ok := strings.CutPrefix(name, prefix)
-		if f, _ := spec.Field(option); ok && f != nil && f.Type == connector.Secret && !strings.Contains(v.Text(name), hidden) {
+		if f, _ := spec.Field(option); ok && f != nil && f.Type == connector.Secret && !strings.Contains(v.Text(name), connector.SecretPrefix) {
 			return historySource.Fault(name, "this option is a secret and cannot be written in the file; run weir secret set NAME and use ${secret:NAME}")
 		}
 	}
@@ -148,11 +149,11 @@ func inner(prefix string, err error) error {
 func openHistory(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
 	h, err := historyOf(v, rows)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
-	cfg, err := fileSourceConfig(env, h.files, rows)
+	cfg, err := file.ReadSourceConfig(env, h.files, rows)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	cfg.Watch, cfg.Once = time.Second, true
 	before, err := file.NewSource(cfg)
@@ -163,5 +164,5 @@ func openHistory(ctx context.Context, env connector.Env, v connector.Values, row
 	if err != nil {
 		return nil, fmt.Errorf("open the live source: %w", err)
 	}
-	return hybrid.New(hybrid.Config{Past: before, Live: after, Column: h.column, Until: h.until, NATS: env.Ours.(Environment).NATS, Log: env.Log}), nil
+	return hybrid.New(hybrid.Config{Past: before, Live: after, Column: h.column, Until: h.until, NATS: env.Ours.(topic.Cluster).NATS, Log: env.Log}), nil
 }

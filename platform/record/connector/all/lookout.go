@@ -2,8 +2,6 @@ package all
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 
 	"github.com/weirstream/weir/platform/record/connector"
@@ -33,21 +31,10 @@ func Lookout(ctx context.Context, env Environment, kind string, options json.Raw
 		return out, err
 	}
 	if out.Options, err = s.Spec.Read(options); err != nil {
-		return out, mistake{err}
+		return out, connector.InvalidConfig(err)
 	}
 	e := env.env(ctx)
 	out.Place = s.Lookout.Place(e, out.Options)
 	out.Open = func() (connector.Lookout, error) { return s.Lookout.Open(ctx, e, out.Options) }
 	return out, nil
-}
-
-// placeOf is made of the options that are among fields, but for some. Secrets cannot be read from it.
-func placeOf(v connector.Values, fields []connector.Field, but string) string {
-	sum := sha256.New()
-	for _, f := range fields {
-		if f.Name != but {
-			sum.Write([]byte(f.Name + "\x00" + v.Text(f.Name) + "\x00"))
-		}
-	}
-	return hex.EncodeToString(sum.Sum(nil))
 }

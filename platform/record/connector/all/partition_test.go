@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/file"
 	"github.com/weirstream/weir/platform/record/format"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
 )
@@ -98,11 +99,11 @@ func TestFoldersHavePartitions(t *testing.T) {
 		}
 	}
 	for with, why := range map[string]string{`"path":"x.csv","partition":"city"`: "end the path with /", `"path":"x/","partition":"town"`: `column "town" not found`, `"path":"x/","partition":"city;x;day"`: "must not be a partition column"} {
-		v, err := fileSink.Read(json.RawMessage("{" + with + "}"))
+		v, err := file.Connector.Sink.Spec.Read(json.RawMessage("{" + with + "}"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := aboutFileSink(v, wide); err == nil || !strings.Contains(err.Error(), why) {
+		if _, err := file.Connector.Sink.About(v, wide); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("%s: %v", with, err)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/replies"
+	"github.com/weirstream/weir/platform/record/connector/topic"
 	"github.com/weirstream/weir/platform/record/connector/values"
 )
 
@@ -23,7 +24,7 @@ var valuesConnector = connector.Connector{
 		Open: func(_ context.Context, _ connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
 			s, err := values.New(v.Text("rows"), rows)
 			if err != nil {
-				return nil, mistake{err}
+				return nil, connector.InvalidConfig(err)
 			}
 			return s, nil
 		},
@@ -45,7 +46,7 @@ func kept(name, doc string, fields ...connector.Field) connector.Connector {
 			return connector.SourceTraits{Bounded: true}, nil
 		},
 		Open: func(context.Context, connector.Env, connector.Values, *schema.Schema) (connector.Source, error) {
-			return nil, mistake{errors.New("this source is only available in queries; use weir sql")}
+			return nil, connector.InvalidConfig(errors.New("this source is only available in queries; use weir sql"))
 		},
 	}}
 }
@@ -59,7 +60,7 @@ var resultConnector = connector.Connector{
 			return connector.SinkTraits{Takes: []connector.Mode{connector.Retract, connector.Append}, Guarantees: []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce}}, nil
 		},
 		Open: func(context.Context, connector.Env, connector.Values, *schema.Schema, connector.SinkPlan) (connector.Sink, error) {
-			return nil, mistake{errors.New("query results can only be returned to a client; run the query with weir sql")}
+			return nil, connector.InvalidConfig(errors.New("query results can only be returned to a client; run the query with weir sql"))
 		},
 	},
 }
@@ -78,11 +79,11 @@ var repliesConnector = connector.Connector{
 
 func openReplies(_ context.Context, env connector.Env, _ connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
 	if plan.Guarantee != connector.AtLeastOnce {
-		return nil, mistake{fmt.Errorf("replies are sent immediately, so the guarantee must be %s", connector.AtLeastOnce)}
+		return nil, connector.InvalidConfig(fmt.Errorf("replies are sent immediately, so the guarantee must be %s", connector.AtLeastOnce))
 	}
-	s, err := replies.New(env.Ours.(Environment).NATS, rows)
+	s, err := replies.New(env.Ours.(topic.Cluster).NATS, rows)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	return s, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/record/connector/topic"
 )
 
 // This file resolves and authorizes every name that a connector uses: hosts, files, topics and secrets. It does so
@@ -27,7 +28,8 @@ func (env Environment) limits(ctx context.Context) (*allowlist.Limits, error) {
 
 // env returns the environment of one connector. Limits are read on every use, so that changes apply immediately.
 func (env Environment) env(ctx context.Context) connector.Env {
-	e := connector.Env{Log: env.Log, Dial: new(net.Dialer).DialContext, Proxy: http.ProxyFromEnvironment, Alone: env.Alone, Stdin: env.Stdin, Stdout: env.Stdout, Ours: env}
+	e := connector.Env{Log: env.Log, Dial: new(net.Dialer).DialContext, Proxy: http.ProxyFromEnvironment, Alone: env.Alone, Stdin: env.Stdin, Stdout: env.Stdout}
+	e.Ours = topic.Cluster{NATS: env.NATS, Find: env.topic}
 	if e.Log == nil {
 		e.Log = slog.New(slog.DiscardHandler)
 	}

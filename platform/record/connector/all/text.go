@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/file"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/textfile"
@@ -45,14 +47,14 @@ func textOf(kind string, spec connector.Spec, options json.RawMessage, header te
 	if err != nil {
 		return Text{}, err
 	}
-	t := Text{Format: v.Text("format"), Header: header, Options: formatOptions(v)}
+	t := Text{Format: v.Text("format"), Header: header, Options: formatoptions.Of(v)}
 	if kind == File {
-		t.Format, t.Header = formatOf(v), textfile.Header(v.Text("header"))
-		if spec.Kind == fileSource.Kind {
-			t.Header = sourceHeader(v)
+		t.Format, t.Header = file.FormatOf(v), textfile.Header(v.Text("header"))
+		if spec.Kind == file.Connector.Source.Spec.Kind {
+			t.Header = file.SourceHeader(v)
 		}
 	}
-	if t.Format == "" || t.Format == columnsFormat || formats.HasSchema(t.Format) || formats.IsTable(t.Format) {
+	if t.Format == "" || t.Format == formatoptions.Columns || formats.HasSchema(t.Format) || formats.IsTable(t.Format) {
 		t.Options.Schema, t.Options.Message = "", ""
 		t.Format = "json"
 	}

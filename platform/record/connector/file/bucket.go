@@ -1,12 +1,10 @@
-package all
+package file
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
-	"github.com/weirstream/weir/platform/record/connector/file"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
@@ -24,7 +22,7 @@ func checkPlace(spec connector.Spec, v connector.Values) error {
 		return spec.Fault("path", "objects in a bucket cannot be appended to: specify a directory, ending in /")
 	case remote && v.Text("access_key") != "" && v.Text("secret_key") == "":
 		return spec.Fault("secret_key", "this option is required with access_key")
-	case reads && v.Duration("watch") > 0 && path == file.Stdio:
+	case reads && v.Duration("watch") > 0 && path == Stdio:
 		return spec.Fault("watch", "standard input cannot be watched for new files")
 	case reads && v.Flag("in_order") && v.Number("splits") > 1:
 		return spec.Fault("in_order", "in_order requires a single task: remove the splits option")
@@ -52,24 +50,4 @@ func bucketOf(env connector.Env, v connector.Values) (*bucket.Files, string, err
 	}
 	files, err := bucketoptions.Open(env, v, name, nil, false)
 	return files, key, err
-}
-
-// withBuckets are options that came with them, and with folders that are watched.
-var withBuckets = []string{"watch", "settle", "in_order", "splits", "compression", "success_after"}
-
-// HasBuckets reports whether file options use a bucket, a watched directory or a later feature,
-// which older workers do not support.
-func HasBuckets(kind string, options map[string]any) bool {
-	if kind != File {
-		return kind == historyName || kind == icebergName
-	}
-	for option := range options {
-		if slices.Contains(withBuckets, option) {
-			return true
-		}
-	}
-	path, _ := options["path"].(string)
-	partition, _ := options["partition"].(string)
-	_, _, remote := bucketoptions.Split(path)
-	return remote || strings.Contains(partition, "(")
 }

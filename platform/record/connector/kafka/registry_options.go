@@ -1,6 +1,4 @@
-//go:build !light
-
-package all
+package kafka
 
 import (
 	"context"
@@ -10,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/connector/registry"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 	"github.com/weirstream/weir/platform/record/format"
@@ -29,8 +28,8 @@ const registryPrefix = "registry_"
 
 // registryFields are the options of connectors whose records can reference a schema registry.
 var registryFields = slices.Concat([]connector.Field{
-	renamedField(schemaField, flinks("schema")...),
-	messageField,
+	renamedField(formatoptions.SchemaField, flinks("schema")...),
+	formatoptions.MessageField,
 	{Name: "registry", Also: append(flinks("url"), flinks("schema-registry.url")...), Type: connector.Text, Doc: "The URL of the schema registry, such as http://registry:8081."},
 	{Name: "registry_login", Also: flinks("basic-auth.user-info"), Type: connector.Secret, Doc: "Basic authentication credentials for the schema registry, as user:password."},
 	{Name: "registry_token", Also: flinks("bearer-auth.token"), Type: connector.Secret, Doc: "A bearer token for the schema registry, as an alternative to registry_login."},
@@ -57,7 +56,7 @@ func checkRegistry(spec connector.Spec, v connector.Values) error {
 		return spec.Fault("registry", "format %s requires the URL of a schema registry, such as http://registry:8081", name)
 	case !formats.IsFramed(name) && address != "":
 		return spec.Fault("registry", "a schema registry applies only to the formats %s, %s and %s", framedFormats[0].Name, framedFormats[1].Name, framedChanges[0].Name)
-	case address == "" || strings.Contains(address, hidden):
+	case address == "" || strings.Contains(address, connector.SecretPrefix):
 		return nil
 	}
 	_, err := registryConfig(spec, v)
@@ -88,16 +87,16 @@ func registryOf(spec connector.Spec, env connector.Env, v connector.Values) (*re
 // register checks that the rows fit the output schema, and then obtains its ID from the registry.
 func register(ctx context.Context, spec connector.Spec, env connector.Env, v connector.Values, name string, rows *schema.Schema, o *format.Options) error {
 	if _, err := formats.NewEncoder(name, rows, *o); err != nil {
-		return mistake{err}
+		return connector.InvalidConfig(err)
 	}
 	kind, text, err := formats.ToRegister(name, rows, *o)
 	if err != nil {
-		return mistake{err}
+		return connector.InvalidConfig(err)
 	}
 	o.Schema = text
 	c, err := registryOf(spec, env, v)
 	if err != nil {
-		return mistake{err}
+		return connector.InvalidConfig(err)
 	}
 	defer c.Close()
 	subject := v.Text("subject")

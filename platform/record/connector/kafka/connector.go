@@ -1,6 +1,4 @@
-//go:build !light
-
-package all
+package kafka
 
 import (
 	"context"
@@ -9,15 +7,17 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/kafka"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
+	"github.com/weirstream/weir/platform/record/connector/recordmeta"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/raw"
 	"github.com/weirstream/weir/platform/record/format/rowkey"
 )
 
-var kafkaConnector = connector.Connector{
-	Name: kafkaName,
+// Connector reads and writes Kafka topics.
+var Connector = connector.Connector{
+	Name: "kafka",
 	Doc:  "Topics in Apache Kafka and Kafka-compatible systems.",
 	Also: []string{"upsert-kafka"},
 	Example: `
@@ -29,49 +29,49 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Source: &connector.SourceKind{
-		Spec: kafkaSource,
+		Spec: sourceSpec,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			traits := connector.SourceTraits{Bounded: v.Flag("bounded")}
-			_, err := kafkaSourceConfig(connector.Env{}, v)
+			_, err := sourceConfig(connector.Env{}, v)
 			own := rows
 			if err == nil {
-				own, _, err = metadataOf(kafkaSource, v, rows)
+				own, _, err = formatoptions.SplitMetadata(sourceSpec, v, rows, recordmeta.Column.Check)
 			}
 			if err == nil {
-				err = checkRegistry(kafkaSource, v)
+				err = checkRegistry(sourceSpec, v)
 			}
 			if err == nil {
-				err = checkRead(kafkaSource, v, v.Text("format"), own)
+				err = formatoptions.CheckRead(sourceSpec, v, v.Text("format"), own)
 			}
 			if err == nil {
-				err = readModeOf(kafkaSource, v, own, &traits)
+				err = formatoptions.SetReadMode(sourceSpec, v, own, &traits)
 			}
 			return traits, err
 		},
-		Open:    openKafkaSource,
-		Lookout: &connector.LookoutKind{Place: kafkaPlace, Open: openKafkaLookout},
+		Open:    openSource,
+		Lookout: &connector.LookoutKind{Place: lookoutPlace, Open: openLookout},
 	},
 	Sink: &connector.SinkKind{
-		Spec:  kafkaSink,
-		About: aboutKafkaSink,
-		Open:  openKafkaSink,
+		Spec:  sinkSpec,
+		About: aboutSink,
+		Open:  openSink,
 	},
 }
 
-var kafkaSource = connector.Spec{
+var sourceSpec = connector.Spec{
 	Kind: "kafka source",
 	Doc: "Reads all partitions of a topic, including those added later, and resumes from the offsets in the pipeline's " +
 		"checkpoints. A row's timestamp is the record's timestamp. The raw format provides the columns key, value, ts and " +
 		"headers. The other formats skip records without a value.",
-	Fields: slices.Concat([]connector.Field{brokersField, {Name: "topic", Type: connector.Text, Public: true, Required: true, Doc: "The name of the topic."}}, kafkaFields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "The record format. Defaults to json, or to raw if the columns are those of a plain byte stream.", Choices: slices.Concat(readFormats, bareFormats, framedFormats, framedChanges)},
-		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(kafka.Earliest),
+	Fields: slices.Concat([]connector.Field{brokersField, {Name: "topic", Type: connector.Text, Public: true, Required: true, Doc: "The name of the topic."}}, clusterFields, []connector.Field{
+		{Name: "format", Type: connector.Text, Doc: "The record format. Defaults to json, or to raw if the columns are those of a plain byte stream.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats, framedFormats, framedChanges)},
+		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Earliest),
 			Doc: "Where to start if there is no checkpoint: earliest, latest, group (the consumer group's committed offsets), offsets, or " +
 				"an RFC 3339 timestamp. Partitions that are added later are read from the beginning."},
 		{Name: "start_offsets", Also: []string{"scan.startup.specific-offsets"}, Type: connector.Text, Public: true,
 			Doc: "If start is offsets: the first offset to read in each partition, such as 0:42;1:300. Other partitions start as with group."},
-		{Name: "start_otherwise", Also: []string{"properties.auto.offset.reset"}, Type: connector.Text, Default: string(kafka.Earliest), Doc: "Where to start if a partition has no committed or specified offset, or if that offset is out of range.",
-			Choices: []connector.Choice{{Name: string(kafka.Earliest)}, {Name: string(kafka.Latest)}}},
+		{Name: "start_otherwise", Also: []string{"properties.auto.offset.reset"}, Type: connector.Text, Default: string(Earliest), Doc: "Where to start if a partition has no committed or specified offset, or if that offset is out of range.",
+			Choices: []connector.Choice{{Name: string(Earliest)}, {Name: string(Latest)}}},
 		{Name: "start_millis", Also: []string{"scan.startup.timestamp-millis"}, Type: connector.Number, Doc: "If start is timestamp, as in Flink: the start time in milliseconds since the Unix epoch."},
 		{Name: "group", Also: []string{"properties.group.id"}, Type: connector.Text, Public: true,
 			Doc: "The consumer group to which offsets are committed at each checkpoint, for monitoring. Pipelines with the same group do " +
@@ -82,12 +82,12 @@ var kafkaSource = connector.Spec{
 		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if records were deleted before they were read.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
 		{Name: "discover_every", Also: []string{"scan.topic-partition-discovery.interval"}, Type: connector.Duration, Default: "30s", Doc: "How often to check for new partitions. 0s disables partition discovery."},
-	}, readKeyFields, registryFields, readFields, []connector.Field{readMetadata}),
+	}, formatoptions.ReadKeyFields, registryFields, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata}),
 }
 
 const readCommitted = "read_committed"
 
-var kafkaSink = connector.Spec{
+var sinkSpec = connector.Spec{
 	Kind: "kafka sink",
 	Doc: "Writes to a topic. With exactly_once, each task writes one transaction per checkpoint, which read_committed consumers " +
 		"see atomically and exactly once. The transaction also records the checkpoint number in a consumer group named after its " +
@@ -99,11 +99,11 @@ var kafkaSink = connector.Spec{
 		{Name: "topic_header", Type: connector.Text, Public: true,
 			Doc: "For the raw format: the header that selects each record's topic, overriding the topic option. The header itself is not " +
 				"written. A missing topic is created if the brokers allow it (auto.create.topics.enable); otherwise its records become dead letters."},
-	}, kafkaFields, []connector.Field{
-		{Name: "format", Type: connector.Text, Doc: "The record format. Defaults to json, or to raw if the columns are those of a plain byte stream.", Choices: slices.Concat(formatNames, bareFormats, framedFormats)},
+	}, clusterFields, []connector.Field{
+		{Name: "format", Type: connector.Text, Doc: "The record format. Defaults to json, or to raw if the columns are those of a plain byte stream.", Choices: slices.Concat(formatoptions.TextFormats, formatoptions.BareFormats, framedFormats)},
 		{Name: "key", Type: connector.Text, Public: true, Doc: "The key column, or several separated by semicolons. The key determines the partition in the same way as in Kafka's Java " +
 			"client. An updating stream is written as upserts, with a tombstone for each delete."},
-		keyFormat,
+		formatoptions.KeyFormat,
 		{Name: "compression", Also: []string{"properties.compression.type"}, Type: connector.Text, Default: "none", Doc: "The compression codec for record batches.",
 			Choices: []connector.Choice{{Name: "none"}, {Name: "gzip"}, {Name: "snappy"}, {Name: "lz4"}, {Name: "zstd"}}},
 		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee, for use in SQL. A pipeline file has its own field for it.",
@@ -112,63 +112,63 @@ var kafkaSink = connector.Spec{
 		{Name: "transaction_timeout", Also: []string{"properties.transaction.timeout.ms"}, Type: connector.Duration, Default: "1m",
 			Doc: "The time after which the brokers abort an unfinished transaction. Until then, it can block read_committed consumers of the topic."},
 		subjectField,
-	}, registryFields, writeFields),
+	}, registryFields, formatoptions.WriteFields),
 }
 
 const atLeastOnce = "at-least-once"
 
-func kafkaSourceConfig(env connector.Env, v connector.Values) (cfg kafka.SourceConfig, err error) {
-	if cfg.Cluster, err = kafkaCluster(kafkaSource, env, v); err != nil {
+func sourceConfig(env connector.Env, v connector.Values) (cfg SourceConfig, err error) {
+	if cfg.Cluster, err = clusterOf(sourceSpec, env, v); err != nil {
 		return cfg, err
 	}
 	cfg.Topic, cfg.Group, cfg.Bounded = v.Text("topic"), v.Text("group"), v.Flag("bounded")
 	cfg.Uncommitted = v.Text("isolation") != readCommitted
 	cfg.OnDataLost, cfg.DiscoverEvery = connector.LostPolicy(v.Text("on_data_lost")), v.Duration("discover_every")
-	if cfg.Start, err = kafka.ParseStart(v.Text("start"), v.Number("start_millis"), v.Text("start_offsets")); err != nil {
-		return cfg, kafkaSource.Fault("start", "%v", err)
+	if cfg.Start, err = ParseStart(v.Text("start"), v.Number("start_millis"), v.Text("start_offsets")); err != nil {
+		return cfg, sourceSpec.Fault("start", "%v", err)
 	}
-	cfg.Start.Latest = v.Text("start_otherwise") == string(kafka.Latest)
-	if cfg.Start.Kind == kafka.AtGroup && cfg.Group == "" {
-		return cfg, kafkaSource.Fault("group", "this option is required if start is %s", kafka.AtGroup)
+	cfg.Start.Latest = v.Text("start_otherwise") == string(Latest)
+	if cfg.Start.Kind == AtGroup && cfg.Group == "" {
+		return cfg, sourceSpec.Fault("group", "this option is required if start is %s", AtGroup)
 	}
 	return cfg, nil
 }
 
-func openKafkaSource(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
-	cfg, err := kafkaSourceConfig(env, v)
+func openSource(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
+	cfg, err := sourceConfig(env, v)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	cfg.Schema = rows
 	cfg.Hear = func(reason string) { connector.Tell(ctx, reason) }
-	if rows, cfg.Metadata, err = metadataOf(kafkaSource, v, rows); err != nil {
-		return nil, mistake{err}
+	if rows, cfg.Metadata, err = formatoptions.SplitMetadata(sourceSpec, v, rows, recordmeta.Column.Check); err != nil {
+		return nil, connector.InvalidConfig(err)
 	}
-	name := messageFormat(v, rows)
+	name := formatoptions.MessageFormat(v, rows)
 	cfg.Tombstones = name == "raw"
 	for i := range rows.Fields {
 		if cfg.Tombstones && raw.PartOf(rows, i) == schema.Raw().Index("value") {
 			cfg.Tombstones = rows.Fields[i].Type.Nullable
 		}
 	}
-	options := keyed(v, rows)
+	options := formatoptions.WithKey(v, rows)
 	cfg.Tombstones = cfg.Tombstones || len(options.Key) > 0
 	if formats.IsFramed(name) {
-		if options.Schemas, err = registryOf(kafkaSource, env, v); err != nil {
-			return nil, mistake{err}
+		if options.Schemas, err = registryOf(sourceSpec, env, v); err != nil {
+			return nil, connector.InvalidConfig(err)
 		}
 	}
-	if cfg.NewDecoder, err = decoders(name, rows, options); err != nil {
-		return nil, mistake{err}
+	if cfg.NewDecoder, err = formatoptions.Decoders(name, rows, options); err != nil {
+		return nil, connector.InvalidConfig(err)
 	}
-	s, err := kafka.NewSource(cfg)
+	s, err := NewSource(cfg)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	return s, nil
 }
 
-func aboutKafkaSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
+func aboutSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
 	traits := connector.SinkTraits{Takes: []connector.Mode{connector.Append}, Guarantees: []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce}}
 	if v.Text("delivery") == atLeastOnce {
 		traits.Guarantees = traits.Guarantees[1:]
@@ -179,66 +179,66 @@ func aboutKafkaSink(v connector.Values, rows *schema.Schema) (connector.SinkTrai
 		}
 		if rows != nil {
 			if _, err := rowkey.NewEncoder(rows, key, rowkey.Form(v.Text("key_format"))); err != nil {
-				return traits, kafkaSink.Fault("key", "%v", err)
+				return traits, sinkSpec.Fault("key", "%v", err)
 			}
 		}
 	}
-	_, err := kafkaSinkConfig(connector.Env{}, v)
+	_, err := sinkConfig(connector.Env{}, v)
 	if err == nil {
-		err = checkRegistry(kafkaSink, v)
+		err = checkRegistry(sinkSpec, v)
 	}
 	if err == nil {
-		err = checkWritten(kafkaSink, v, v.Text("format"), rows)
+		err = formatoptions.CheckWrite(sinkSpec, v, v.Text("format"), rows)
 	}
 	return traits, err
 }
 
-func kafkaSinkConfig(env connector.Env, v connector.Values) (cfg kafka.SinkConfig, err error) {
-	if cfg.Cluster, err = kafkaCluster(kafkaSink, env, v); err != nil {
+func sinkConfig(env connector.Env, v connector.Values) (cfg SinkConfig, err error) {
+	if cfg.Cluster, err = clusterOf(sinkSpec, env, v); err != nil {
 		return cfg, err
 	}
 	cfg.Topic, cfg.TopicHeader, cfg.Compression = v.Text("topic"), v.Text("topic_header"), v.Text("compression")
 	if cfg.Topic == "" && cfg.TopicHeader == "" {
-		return cfg, kafkaSink.Fault("topic", "this option is required unless topic_header is set")
+		return cfg, sinkSpec.Fault("topic", "this option is required unless topic_header is set")
 	}
 	if cfg.TopicHeader != "" && v.Has("format") && v.Text("format") != "raw" {
-		return cfg, kafkaSink.Fault("topic_header", "this option requires the raw format, the only one with headers")
+		return cfg, sinkSpec.Fault("topic_header", "this option requires the raw format, the only one with headers")
 	}
 	cfg.Prefix, cfg.TransactionTimeout = v.Text("transactional_id_prefix"), v.Duration("transaction_timeout")
 	if cfg.TransactionTimeout < time.Second {
-		return cfg, kafkaSink.Fault("transaction_timeout", "the timeout must be at least 1s")
+		return cfg, sinkSpec.Fault("transaction_timeout", "the timeout must be at least 1s")
 	}
 	return cfg, nil
 }
 
-func openKafkaSink(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
-	cfg, err := kafkaSinkConfig(env, v)
+func openSink(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
+	cfg, err := sinkConfig(env, v)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	cfg.Hear = func(reason string) { connector.Tell(ctx, reason) }
 	cfg.Schema, cfg.Guarantee, cfg.Mode = rows, plan.Guarantee, plan.Mode
 	if key := connector.KeyColumns(v.Text("key"), rows); len(key) > 0 {
-		if cfg.NewKey, err = maker(func() (*rowkey.Encoder, error) {
+		if cfg.NewKey, err = formatoptions.Factory(func() (*rowkey.Encoder, error) {
 			return rowkey.NewEncoder(rows, key, rowkey.Form(v.Text("key_format")))
 		}); err != nil {
-			return nil, mistake{err}
+			return nil, connector.InvalidConfig(err)
 		}
 	}
-	if name := messageFormat(v, rows); name != "raw" {
-		options := formatOptions(v)
+	if name := formatoptions.MessageFormat(v, rows); name != "raw" {
+		options := formatoptions.Of(v)
 		if formats.IsFramed(name) {
-			if err := register(ctx, kafkaSink, env, v, name, rows, &options); err != nil {
+			if err := register(ctx, sinkSpec, env, v, name, rows, &options); err != nil {
 				return nil, err
 			}
 		}
-		if cfg.NewEncoder, err = maker(func() (format.Encoder, error) { return formats.NewEncoder(name, rows, options) }); err != nil {
-			return nil, mistake{err}
+		if cfg.NewEncoder, err = formatoptions.Factory(func() (format.Encoder, error) { return formats.NewEncoder(name, rows, options) }); err != nil {
+			return nil, connector.InvalidConfig(err)
 		}
 	}
-	s, err := kafka.NewSink(cfg)
+	s, err := NewSink(cfg)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	return s, nil
 }

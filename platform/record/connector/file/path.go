@@ -1,4 +1,4 @@
-package all
+package file
 
 import (
 	"strings"

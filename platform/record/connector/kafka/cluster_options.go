@@ -1,6 +1,4 @@
-//go:build !light
-
-package all
+package kafka
 
 import (
 	"cmp"
@@ -9,7 +7,6 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
-	"github.com/weirstream/weir/platform/record/connector/kafka"
 	"github.com/weirstream/weir/platform/record/connector/tlsoptions"
 )
 
@@ -24,13 +21,13 @@ const (
 var brokersField = connector.Field{Name: "brokers", Also: []string{"properties.bootstrap.servers"}, Type: connector.Text, Public: true, Required: true,
 	Doc: "A comma-separated list of bootstrap brokers, such as kafka-1:9092,kafka-2:9092."}
 
-// kafkaFields are the connection options of sources and sinks.
-var kafkaFields = []connector.Field{
+// clusterFields are the connection options of sources and sinks.
+var clusterFields = []connector.Field{
 	{Name: "security", Also: []string{"properties.security.protocol"}, Type: connector.Text, Default: plaintext, Doc: "The security protocol.", Choices: []connector.Choice{
 		{Name: plaintext, Doc: "no encryption or authentication"}, {Name: ssl, Doc: "TLS"}, {Name: saslPlaintext, Doc: "SASL authentication without TLS"}, {Name: saslSSL, Doc: "SASL authentication over TLS"}}},
-	{Name: "mechanism", Also: []string{"properties.sasl.mechanism"}, Type: connector.Text, Default: kafka.Plain, Doc: "The SASL mechanism.", Choices: []connector.Choice{
-		{Name: kafka.Plain}, {Name: kafka.Scram256}, {Name: kafka.Scram512},
-		{Name: kafka.OAuthBearer, Doc: "OAuth 2.0, with token or token_server"}, {Name: kafka.MSKIAM, Doc: "IAM access control of Amazon MSK"}}},
+	{Name: "mechanism", Also: []string{"properties.sasl.mechanism"}, Type: connector.Text, Default: Plain, Doc: "The SASL mechanism.", Choices: []connector.Choice{
+		{Name: Plain}, {Name: Scram256}, {Name: Scram512},
+		{Name: OAuthBearer, Doc: "OAuth 2.0, with token or token_server"}, {Name: MSKIAM, Doc: "IAM access control of Amazon MSK"}}},
 	{Name: "username", Type: connector.Text, Doc: "The SASL user name, or the OAuth client ID."},
 	{Name: "password", Type: connector.Secret, Doc: "The SASL password, or the OAuth client secret."},
 	{Name: "jaas", Also: []string{"properties.sasl.jaas.config"}, Type: connector.Secret,
@@ -49,12 +46,12 @@ var kafkaFields = []connector.Field{
 
 // mechanismOptions lists the options that apply to only one SASL mechanism.
 var mechanismOptions = []struct{ option, mechanism string }{
-	{"token", kafka.OAuthBearer}, {"token_server", kafka.OAuthBearer}, {"scope", kafka.OAuthBearer},
-	{"access_key", kafka.MSKIAM}, {"secret_key", kafka.MSKIAM}, {"session_token", kafka.MSKIAM},
+	{"token", OAuthBearer}, {"token_server", OAuthBearer}, {"scope", OAuthBearer},
+	{"access_key", MSKIAM}, {"secret_key", MSKIAM}, {"session_token", MSKIAM},
 }
 
-// kafkaCluster reads the connection options. While a pipeline is only validated, env is the zero value.
-func kafkaCluster(spec connector.Spec, env connector.Env, v connector.Values) (c kafka.Cluster, err error) {
+// clusterOf reads the connection options. While a pipeline is only validated, env is the zero value.
+func clusterOf(spec connector.Spec, env connector.Env, v connector.Values) (c Cluster, err error) {
 	c.Dial, c.Proxy, c.Log = env.Dial, env.Proxy, env.Log
 	for broker := range strings.SplitSeq(v.Text("brokers"), ",") {
 		if broker = strings.TrimSpace(broker); broker == "" || strings.Contains(broker, "/") {
@@ -82,7 +79,7 @@ func kafkaCluster(spec connector.Spec, env connector.Env, v connector.Values) (c
 	}
 	switch c.Mechanism {
 	case "":
-	case kafka.MSKIAM:
+	case MSKIAM:
 		err = readIAM(&c, spec, env, v)
 	default:
 		err = readLogin(&c, spec, v)
@@ -90,11 +87,11 @@ func kafkaCluster(spec connector.Spec, env connector.Env, v connector.Values) (c
 	return c, err
 }
 
-func readIAM(c *kafka.Cluster, spec connector.Spec, env connector.Env, v connector.Values) error {
-	c.AWS = kafka.AWSKeys{ID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token")}
+func readIAM(c *Cluster, spec connector.Spec, env connector.Env, v connector.Values) error {
+	c.AWS = AWSKeys{ID: v.Text("access_key"), Secret: v.Text("secret_key"), Session: v.Text("session_token")}
 	switch {
 	case v.Has("username") || v.Has("password") || len(jaasOptions(v.Text("jaas"))) > 0:
-		return spec.Fault("mechanism", "%s does not support a user name, a password or JAAS options: set access_key and secret_key", kafka.MSKIAM)
+		return spec.Fault("mechanism", "%s does not support a user name, a password or JAAS options: set access_key and secret_key", MSKIAM)
 	case (c.AWS.ID == "") != (c.AWS.Secret == ""):
 		return spec.Fault("secret_key", "access_key and secret_key must be set together")
 	case env.Guest && c.AWS.ID == "":
@@ -103,7 +100,7 @@ func readIAM(c *kafka.Cluster, spec connector.Spec, env connector.Env, v connect
 	return nil
 }
 
-func readLogin(c *kafka.Cluster, spec connector.Spec, v connector.Values) error {
+func readLogin(c *Cluster, spec connector.Spec, v connector.Values) error {
 	c.Username, c.Password = v.Text("username"), v.Text("password")
 	jaas := jaasOptions(v.Text("jaas"))
 	username, password := cmp.Or(jaas["username"], jaas["clientId"]), cmp.Or(jaas["password"], jaas["clientSecret"])
@@ -111,19 +108,19 @@ func readLogin(c *kafka.Cluster, spec connector.Spec, v connector.Values) error 
 		if c.Username+c.Password != "" {
 			return spec.Fault("jaas", "set either jaas, or username and password, but not both")
 		}
-		if c.Username, c.Password = username, password; strings.Contains(login, hidden) && username == "" {
+		if c.Username, c.Password = username, password; strings.Contains(login, connector.SecretPrefix) && username == "" {
 			return nil // the whole configuration is a secret that has not been resolved yet
 		}
 	}
-	if c.Mechanism == kafka.OAuthBearer {
-		c.OAuth = kafka.OAuth{Token: v.Text("token"), TokenServer: v.Text("token_server"), Scopes: strings.Fields(cmp.Or(v.Text("scope"), jaas["scope"])), Extensions: map[string]string{}}
+	if c.Mechanism == OAuthBearer {
+		c.OAuth = OAuth{Token: v.Text("token"), TokenServer: v.Text("token_server"), Scopes: strings.Fields(cmp.Or(v.Text("scope"), jaas["scope"])), Extensions: map[string]string{}}
 		for option, value := range jaas {
 			if name, ok := strings.CutPrefix(option, "extension_"); ok {
 				c.OAuth.Extensions[name] = value
 			}
 		}
 		if (c.OAuth.Token == "") == (c.OAuth.TokenServer == "") {
-			return spec.Fault("token_server", "%s requires either token or token_server", kafka.OAuthBearer)
+			return spec.Fault("token_server", "%s requires either token or token_server", OAuthBearer)
 		}
 	}
 	if c.OAuth.Token == "" && (c.Username == "" || c.Password == "") {

@@ -1,4 +1,4 @@
-package all
+package file
 
 import (
 	"context"
@@ -6,25 +6,24 @@ import (
 
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
-	"github.com/weirstream/weir/platform/record/connector/file"
 )
 
-// filePlace is a folder that is watched. One on a disk is that of the process that looks.
-func filePlace(env connector.Env, v connector.Values) string {
+// lookoutPlace is a folder that is watched. One on a disk is that of the process that looks.
+func lookoutPlace(env connector.Env, v connector.Values) string {
 	if _, _, remote := bucketoptions.Split(v.Text("path")); v.Duration("watch") == 0 || !remote && !env.Alone {
 		return ""
 	}
-	return placeOf(v, append([]connector.Field{{Name: "path"}}, bucketoptions.Fields...), "")
+	return connector.PlaceOf(v, append([]connector.Field{{Name: "path"}}, bucketoptions.Fields...))
 }
 
-type fileLookout struct{ env connector.Env }
+type lookout struct{ env connector.Env }
 
-func openFileLookout(_ context.Context, env connector.Env, _ connector.Values) (connector.Lookout, error) {
-	return fileLookout{env}, nil
+func openLookout(_ context.Context, env connector.Env, _ connector.Values) (connector.Lookout, error) {
+	return lookout{env}, nil
 }
 
 // News implements connector.Lookout.
-func (l fileLookout) News(ctx context.Context, of []*connector.Left) ([]bool, error) {
+func (l lookout) News(ctx context.Context, of []*connector.Left) ([]bool, error) {
 	news := make([]bool, len(of))
 	for i, left := range of {
 		known, err := l.left(ctx, left)
@@ -38,8 +37,8 @@ func (l fileLookout) News(ctx context.Context, of []*connector.Left) ([]bool, er
 	return news, nil
 }
 
-func (l fileLookout) left(ctx context.Context, left *connector.Left) (*file.Left, error) {
-	if known, ok := left.Known.(*file.Left); ok {
+func (l lookout) left(ctx context.Context, left *connector.Left) (*Left, error) {
+	if known, ok := left.Known.(*Left); ok {
 		return known, nil
 	}
 	v := withLocalPath(left.Options, false)
@@ -47,7 +46,7 @@ func (l fileLookout) left(ctx context.Context, left *connector.Left) (*file.Left
 	if err != nil {
 		return nil, err
 	}
-	known, err := file.NewLeft(ctx, file.SourceConfig{
+	known, err := NewLeft(ctx, SourceConfig{
 		Files: l.env.Files, Bucket: place, Path: path, Log: l.env.Log,
 		Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
 	}, left.At)
@@ -55,4 +54,4 @@ func (l fileLookout) left(ctx context.Context, left *connector.Left) (*file.Left
 	return known, err
 }
 
-func (fileLookout) Close() error { return nil }
+func (lookout) Close() error { return nil }

@@ -1,4 +1,4 @@
-package all
+package file
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
-	"github.com/weirstream/weir/platform/record/connector/file"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/csv"
@@ -19,8 +19,12 @@ import (
 	"github.com/weirstream/weir/platform/record/format/textfile"
 )
 
-var fileConnector = connector.Connector{
-	Name: File,
+// Name is the name of the connector in job graphs.
+const Name = "file"
+
+// Connector reads and writes files.
+var Connector = connector.Connector{
+	Name: Name,
 	Doc:  "Reads and writes files on the server or in S3, and standard input and output.",
 	Also: []string{"filesystem"},
 	Example: `
@@ -33,81 +37,81 @@ CREATE TABLE cities (city STRING, amount INT) PARTITIONED BY (city) WITH (
 );
 INSERT INTO cities SELECT city, amount FROM landed;`,
 	Source: &connector.SourceKind{
-		Spec: fileSource,
+		Spec: sourceSpec,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			v = withLocalPath(v, false)
 			traits := connector.SourceTraits{Bounded: v.Duration("watch") == 0}
-			name := formatOf(v)
-			if err := checkTable(fileSource, v); err != nil {
+			name := FormatOf(v)
+			if err := checkTable(sourceSpec, v); err != nil {
 				return traits, err
 			}
-			if err := checkPlace(fileSource, v); err != nil {
+			if err := checkPlace(sourceSpec, v); err != nil {
 				return traits, err
 			}
-			rows, _, err := behind(fileSource, v, rows, file.Metadata.Check)
+			rows, _, err := formatoptions.SplitMetadata(sourceSpec, v, rows, Metadata.Check)
 			if err != nil {
 				return traits, err
 			}
 			if v.Text("schema") != "" || !formats.IsTable(name) { // without one, it is in the files
-				if err := checkRead(fileSource, v, name, rows); err != nil {
+				if err := formatoptions.CheckRead(sourceSpec, v, name, rows); err != nil {
 					return traits, err
 				}
 			}
-			return traits, readModeOf(fileSource, v, rows, &traits)
+			return traits, formatoptions.SetReadMode(sourceSpec, v, rows, &traits)
 		},
-		Open:    openFileSource,
-		Lookout: &connector.LookoutKind{Place: filePlace, Open: openFileLookout},
+		Open:    openSource,
+		Lookout: &connector.LookoutKind{Place: lookoutPlace, Open: openLookout},
 	},
-	Sink: &connector.SinkKind{Spec: fileSink, About: aboutFileSink, Open: openFileSink},
+	Sink: &connector.SinkKind{Spec: sinkSpec, About: aboutSink, Open: openSink},
 }
 
-// aboutFileSink says that only a folder's files appear whole.
-func aboutFileSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
-	name := formatOf(v) // from the extension, before the path becomes a directory
+// aboutSink says that only a folder's files appear whole.
+func aboutSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
+	name := FormatOf(v) // from the extension, before the path becomes a directory
 	v = withLocalPath(v, true).WithText("format", name)
 	rows, partition, err := partitionOf(v, rows)
 	if err != nil {
 		return connector.SinkTraits{}, err
 	}
-	takes, err := writtenModes(fileSink, v, rows)
+	takes, err := formatoptions.WriteModes(sinkSpec, v, rows)
 	traits := connector.SinkTraits{Takes: takes, Guarantees: []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce}}
 	if err == nil {
-		err = checkTable(fileSink, v)
+		err = checkTable(sinkSpec, v)
 	}
 	if err == nil {
-		err = checkPlace(fileSink, v)
+		err = checkPlace(sinkSpec, v)
 	}
 	if err == nil {
-		err = checkWritten(fileSink, v, formatOf(v), rows)
+		err = formatoptions.CheckWrite(sinkSpec, v, FormatOf(v), rows)
 	}
 	if !strings.HasSuffix(v.Text("path"), "/") {
-		if err == nil && formats.IsTable(formatOf(v)) {
-			err = fileSink.Fault("path", "format %s requires a directory; end the path with /", formatOf(v))
+		if err == nil && formats.IsTable(FormatOf(v)) {
+			err = sinkSpec.Fault("path", "format %s requires a directory; end the path with /", FormatOf(v))
 		}
 		if err == nil && len(partition) > 0 {
-			err = fileSink.Fault("partition", "partitioning requires a directory; end the path with /")
+			err = sinkSpec.Fault("partition", "partitioning requires a directory; end the path with /")
 		}
 		if err == nil && (v.Has("compression") || v.Has("success_after")) {
-			err = fileSink.Fault("path", "compression and success_after require a directory; end the path with /")
+			err = sinkSpec.Fault("path", "compression and success_after require a directory; end the path with /")
 		}
 		traits.Single, traits.Guarantees = true, traits.Guarantees[1:]
 	}
 	if v.Duration("success_after") > 0 {
 		traits.Single = true
 	}
-	if err == nil && v.Has("compression") && formats.IsTable(formatOf(v)) {
-		err = fileSink.Fault("compression", "%s files are already compressed", formatOf(v))
+	if err == nil && v.Has("compression") && formats.IsTable(FormatOf(v)) {
+		err = sinkSpec.Fault("compression", "%s files are already compressed", FormatOf(v))
 	}
 	return traits, err
 }
 
 // partitionOf finds the columns that name folders, and gives those that files have.
-func partitionOf(v connector.Values, rows *schema.Schema) (own *schema.Schema, partition []file.Part, err error) {
+func partitionOf(v connector.Values, rows *schema.Schema) (own *schema.Schema, partition []Part, err error) {
 	if rows == nil || v.Text("partition") == "" {
 		return rows, nil, nil
 	}
 	for _, name := range connector.KeyColumns(v.Text("partition"), rows) {
-		by, column, span := file.ParseSpan(name)
+		by, column, span := ParseSpan(name)
 		if span && rows.Index(name) < 0 {
 			name = column
 		} else {
@@ -116,30 +120,30 @@ func partitionOf(v connector.Values, rows *schema.Schema) (own *schema.Schema, p
 		at := rows.Index(name)
 		switch {
 		case at < 0:
-			return nil, nil, fileSink.Fault("partition", "column %q not found; the columns are %s", name, strings.Join(rows.Names(), ", "))
+			return nil, nil, sinkSpec.Fault("partition", "column %q not found; the columns are %s", name, strings.Join(rows.Names(), ", "))
 		case by != "":
 			if err := by.Check(&rows.Fields[at].Type); err != nil {
-				return nil, nil, fileSink.Fault("partition", "%v", err)
+				return nil, nil, sinkSpec.Fault("partition", "%v", err)
 			}
 		case !rows.Fields[at].Type.Kind.Keyable():
-			return nil, nil, fileSink.Fault("partition", "column %s has type %s, which cannot be used for partitioning", name, rows.Fields[at].Type)
+			return nil, nil, sinkSpec.Fault("partition", "column %s has type %s, which cannot be used for partitioning", name, rows.Fields[at].Type)
 		}
-		partition = append(partition, file.Part{Column: at, By: by})
+		partition = append(partition, Part{Column: at, By: by})
 	}
 	var fields []schema.Field
 	for i, f := range rows.Fields {
-		if !slices.Contains(partition, file.Part{Column: i}) {
+		if !slices.Contains(partition, Part{Column: i}) {
 			fields = append(fields, f)
 		}
 	}
 	if len(fields) == 0 {
-		return nil, nil, fileSink.Fault("partition", "at least one column must not be a partition column")
+		return nil, nil, sinkSpec.Fault("partition", "at least one column must not be a partition column")
 	}
 	own, err = schema.New(fields...)
 	return own, partition, err
 }
 
-var fileSource = connector.Spec{
+var sourceSpec = connector.Spec{
 	Kind: "file source",
 	Doc: "Reads JSON Lines, CSV or plain text (optionally compressed with gzip or zstd), Parquet, or Avro container files. With " +
 		"watch, the source keeps reading new files in a directory: each file name is read once, and an unreadable file becomes a " +
@@ -147,8 +151,8 @@ var fileSource = connector.Spec{
 	Fields: slices.Concat([]connector.Field{
 		{Name: "path", Type: connector.Text, Public: true, Doc: "A file, a directory or a pattern such as logs/*.jsonl, either local (optionally as a file:// URI) or in a bucket " +
 			"(s3://BUCKET/logs/). Use - for standard input.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "The file format. By default it is inferred from the file extension, falling back to json.", Choices: slices.Concat(readFormats, tableFormats)},
-		schemaField,
+		{Name: "format", Type: connector.Text, Doc: "The file format. By default it is inferred from the file extension, falling back to json.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.TableFormats)},
+		formatoptions.SchemaField,
 		{Name: "header", Type: connector.Text, Doc: "Whether the first line of a CSV file is a header. If this option is omitted, a first line that names no column and is a " +
 			"valid row is read as data.", Default: "yes", Choices: yesNo},
 		{Name: "watch", Also: []string{"source.monitor-interval"}, Type: connector.Duration, Doc: "How often to check a directory for new files, such as 10s. If omitted, the source reads the existing files and finishes."},
@@ -156,44 +160,44 @@ var fileSource = connector.Spec{
 		{Name: "in_order", Type: connector.Flag, Doc: "With watch, declares that new file names sort after all earlier ones, as names that start with a timestamp do. Weir " +
 			"then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
 		{Name: "splits", Type: connector.Number, Default: "1", Doc: "With watch, the number of tasks that can read the directory in parallel. With 1, files are read in name order."},
-	}, bucketoptions.Fields, readFields, []connector.Field{fileMetadata}),
+	}, bucketoptions.Fields, formatoptions.ReadFields, []connector.Field{metadataField}),
 }
 
-var fileSink = connector.Spec{
+var sinkSpec = connector.Spec{
 	Kind: "file sink",
 	Doc:  "Writes files to a directory, where each file appears atomically, or appends to a single file or standard output.",
 	Fields: slices.Concat([]connector.Field{
 		{Name: "path", Type: connector.Text, Public: true, Doc: "A directory: a path that ends with /, a file:// URI, or a bucket prefix (s3://BUCKET/out/). With at_least_once, it can " +
 			"also be a single file, or - for standard output.", Required: true},
-		{Name: "format", Type: connector.Text, Doc: "The file format. By default it is inferred from the file extension, falling back to json.", Choices: slices.Concat(writeFormats, tableFormats)},
-		schemaField,
+		{Name: "format", Type: connector.Text, Doc: "The file format. By default it is inferred from the file extension, falling back to json.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.TableFormats)},
+		formatoptions.SchemaField,
 		{Name: "header", Type: connector.Text, Doc: "Whether CSV files start with a header line.", Default: "yes", Choices: yesNo},
 		{Name: "partition", Type: connector.Text, Doc: "The partition columns, separated by semicolons, outermost first. Each creates directories named COLUMN=value/ and is " +
 			"not stored in the files. For a time column, use year(at), month(at), day(at) or hour(at), which create directories such " +
 			"as at_day=2026-01-02/."},
 		{Name: "roll_bytes", Type: connector.Size, Doc: "The size at which a file in a directory is rolled.", Default: "8MiB"},
 		{Name: "roll_interval", Type: connector.Duration, Doc: "The age at which a file in a directory is rolled.", Default: "10s"},
-		{Name: "compression", Type: connector.Text, Doc: "The compression of text files in a directory. By default they are not compressed.", Choices: []connector.Choice{{Name: string(file.Gzip)}, {Name: string(file.Zstd)}}},
+		{Name: "compression", Type: connector.Text, Doc: "The compression of text files in a directory. By default they are not compressed.", Choices: []connector.Choice{{Name: string(Gzip)}, {Name: string(Zstd)}}},
 		{Name: "success_after", Also: []string{"sink.partition-commit.delay"}, Type: connector.Duration,
 			Doc: "Writes an empty _SUCCESS file to a directory that has received no rows for this long, and to every directory at the end " +
 				"of the input. The sink then runs as a single task. By default no such file is written."},
-	}, bucketoptions.Fields, writeFields),
+	}, bucketoptions.Fields, formatoptions.WriteFields),
 }
 
 // checkTable refuses options that say nothing of files which have their columns themselves.
 func checkTable(spec connector.Spec, v connector.Values) error {
-	name := formatOf(v)
+	name := FormatOf(v)
 	if !formats.IsTable(name) {
 		return nil
 	}
-	if err := formats.CheckTable(name, formatOptions(v)); err != nil {
+	if err := formats.CheckTable(name, formatoptions.Of(v)); err != nil {
 		return spec.Fault("format", "%v", err)
 	}
 	return nil
 }
 
-// formatOf gives the format that was asked for, or that the name's ending says.
-func formatOf(v connector.Values) string {
+// FormatOf gives the format that was asked for, or that the name's ending says.
+func FormatOf(v connector.Values) string {
 	if name := v.Text("format"); name != "" {
 		return name
 	}
@@ -203,27 +207,28 @@ func formatOf(v connector.Values) string {
 	return "json"
 }
 
-// sourceHeader returns how a source treats the first line of CSV. By default it also accepts Flink's files, which have no header.
-func sourceHeader(v connector.Values) textfile.Header {
+// SourceHeader returns how a source treats the first line of CSV. By default it also accepts Flink's files, which have no header.
+func SourceHeader(v connector.Values) textfile.Header {
 	if !slices.Contains(v.Given(), "header") {
 		return textfile.HeaderUnlessData
 	}
 	return textfile.Header(v.Text("header"))
 }
 
-func openFileSource(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
-	cfg, err := fileSourceConfig(env, v, rows)
+func openSource(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
+	cfg, err := ReadSourceConfig(env, v, rows)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
-	return file.NewSource(cfg)
+	return NewSource(cfg)
 }
 
-func fileSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema) (cfg file.SourceConfig, err error) {
+// ReadSourceConfig returns the configuration of a source with the given options.
+func ReadSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema) (cfg SourceConfig, err error) {
 	v = withLocalPath(v, false)
-	name, options := formatOf(v), formatOptions(v)
+	name, options := FormatOf(v), formatoptions.Of(v)
 	all := rows
-	rows, metadata, err := behind(fileSource, v, rows, file.Metadata.Check)
+	rows, metadata, err := formatoptions.SplitMetadata(sourceSpec, v, rows, Metadata.Check)
 	if err != nil {
 		return cfg, err
 	}
@@ -231,10 +236,10 @@ func fileSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema
 	if err != nil {
 		return cfg, err
 	}
-	cfg = file.SourceConfig{
+	cfg = SourceConfig{
 		Files: env.Files, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
 		Path: path, Schema: all, Records: rows, Metadata: metadata, Stdin: env.Stdin, Log: env.Log,
-		Text:       textfile.Options{Format: name, Header: sourceHeader(v), Said: options, Encoding: options.Encoding},
+		Text:       textfile.Options{Format: name, Header: SourceHeader(v), Said: options, Encoding: options.Encoding},
 		NewDecoder: func(o format.Options) (format.Decoder, error) { return formats.NewDecoder(name, rows, o) },
 	}
 	if formats.IsTable(name) {
@@ -255,20 +260,20 @@ func fileSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema
 	return cfg, nil
 }
 
-func openFileSink(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
-	name, options := formatOf(v), formatOptions(v)
+func openSink(_ context.Context, env connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
+	name, options := FormatOf(v), formatoptions.Of(v)
 	v = withLocalPath(v, true)
 	all := rows
 	rows, partition, err := partitionOf(v, rows)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
 	place, path, err := bucketOf(env, v)
 	if err != nil {
-		return nil, mistake{err}
+		return nil, connector.InvalidConfig(err)
 	}
-	cfg := file.SinkConfig{
-		Files: env.Files, Bucket: place, Compression: file.Compression(v.Text("compression")), SuccessAfter: v.Duration("success_after"),
+	cfg := SinkConfig{
+		Files: env.Files, Bucket: place, Compression: Compression(v.Text("compression")), SuccessAfter: v.Duration("success_after"),
 		Path: path, Schema: rows, Rows: all, Partition: partition, Guarantee: plan.Guarantee, Stdout: env.Stdout, Log: env.Log, Suffix: "." + name, Quoted: name == "csv",
 		RollBytes: int(v.Number("roll_bytes")), RollAfter: v.Duration("roll_interval"),
 		NewEncoder: func() (format.Encoder, error) { return formats.NewEncoder(name, rows, options) },
@@ -279,14 +284,19 @@ func openFileSink(_ context.Context, env connector.Env, v connector.Values, rows
 	}
 	if formats.IsTable(name) {
 		cfg.NewTable = func(w io.Writer) (format.TableWriter, error) { return formats.NewTableWriter(name, w, rows, options) }
-		return file.NewSink(cfg)
+		return NewSink(cfg)
 	}
 	e, err := cfg.NewEncoder()
 	if err != nil {
-		return nil, mistake{fmt.Errorf("file sink %s: %w", cfg.Path, err)}
+		return nil, connector.InvalidConfig(fmt.Errorf("file sink %s: %w", cfg.Path, err))
 	}
 	if c, ok := e.(*csv.Encoder); ok && v.Text("header") == "yes" {
 		cfg.Header = string(c.AppendHeader(nil))
 	}
-	return file.NewSink(cfg)
+	return NewSink(cfg)
 }
+
+var metadataField = connector.Field{Name: formatoptions.MetadataPrefix + connector.AnyName, Type: connector.Text, Doc: "The file metadata to read into the column. Metadata columns must come after all other columns.",
+	Choices: []connector.Choice{{Name: string(MetaPath)}, {Name: string(MetaName)}, {Name: string(MetaSize)}, {Name: string(MetaTime)}, {Name: string(MetaFolder), Doc: "the value from a partition directory named COLUMN=value/"}}}
+
+var yesNo = []connector.Choice{{Name: "yes"}, {Name: "no"}}

@@ -1,6 +1,4 @@
-//go:build !light
-
-package all
+package kafka
 
 import (
 	"encoding/json"
@@ -25,15 +23,15 @@ func marshal(t *testing.T, options map[string]any) json.RawMessage {
 func about(t *testing.T, with map[string]string) (connector.SourceTraits, connector.SinkTraits, error) {
 	t.Helper()
 	with["brokers"], with["topic"] = "kafka-1:9092, kafka-2:9092", "t"
-	v, err := kafkaSource.Read(marshal(t, kafkaSource.Options(with)))
+	v, err := sourceSpec.Read(marshal(t, sourceSpec.Options(with)))
 	if err == nil {
-		source, err := kafkaConnector.Source.About(v, rows)
+		source, err := Connector.Source.About(v, rowSchema)
 		return source, connector.SinkTraits{}, err
 	}
-	if v, err = kafkaSink.Read(marshal(t, kafkaSink.Options(with))); err != nil {
+	if v, err = sinkSpec.Read(marshal(t, sinkSpec.Options(with))); err != nil {
 		return connector.SourceTraits{}, connector.SinkTraits{}, err
 	}
-	sink, err := kafkaConnector.Sink.About(v, rows)
+	sink, err := Connector.Sink.About(v, rowSchema)
 	return connector.SourceTraits{}, sink, err
 }
 
@@ -68,7 +66,7 @@ func TestOptionsOfKafkaThatDoNotFitTogetherAreRefused(t *testing.T) {
 			t.Errorf("%s: %q", text, o)
 		}
 	}
-	_, traits, err := about(t, map[string]string{"sink.delivery-guarantee": "at-least-once", "key": rows.Fields[0].Name})
+	_, traits, err := about(t, map[string]string{"sink.delivery-guarantee": "at-least-once", "key": rowSchema.Fields[0].Name})
 	if err != nil || len(traits.Guarantees) != 1 || traits.Guarantees[0] != connector.AtLeastOnce || len(traits.Takes) != 2 {
 		t.Errorf("%+v, %v", traits, err)
 	}
@@ -76,11 +74,11 @@ func TestOptionsOfKafkaThatDoNotFitTogetherAreRefused(t *testing.T) {
 
 func TestKafkaClustersDoNotShareALookout(t *testing.T) {
 	place := func(brokers, topic string) string {
-		v, err := kafkaSource.Read(marshal(t, map[string]any{"brokers": brokers, "topic": topic}))
+		v, err := sourceSpec.Read(marshal(t, map[string]any{"brokers": brokers, "topic": topic}))
 		if err != nil {
 			t.Fatal(err)
 		}
-		return kafkaPlace(connector.Env{}, v)
+		return lookoutPlace(connector.Env{}, v)
 	}
 	if place("a:9092", "t") == place("b:9092", "t") || place("a:9092", "t") != place("a:9092", "u") {
 		t.Error("sources must share a lookout exactly if they have the same brokers")
@@ -88,11 +86,11 @@ func TestKafkaClustersDoNotShareALookout(t *testing.T) {
 }
 
 func TestANamespaceWithLimitsCannotUseTheServersIAMIdentity(t *testing.T) {
-	v, err := kafkaSource.Read(marshal(t, map[string]any{"brokers": "a:9098", "topic": "t", "security": saslSSL, "mechanism": "AWS_MSK_IAM"}))
+	v, err := sourceSpec.Read(marshal(t, map[string]any{"brokers": "a:9098", "topic": "t", "security": saslSSL, "mechanism": "AWS_MSK_IAM"}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := kafkaCluster(kafkaSource, connector.Env{Guest: true}, v); !errors.Is(err, bucketoptions.ErrServerCredentials) {
+	if _, err := clusterOf(sourceSpec, connector.Env{Guest: true}, v); !errors.Is(err, bucketoptions.ErrServerCredentials) {
 		t.Error(err)
 	}
 }

@@ -1,0 +1,83 @@
+// Package formatoptions declares the options for record formats, keys and metadata that connectors share.
+package formatoptions
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/format/csv"
+)
+
+// Columns is the format that writes typed columns.
+const Columns = "columns"
+
+// TextFormats are the formats without a schema.
+var TextFormats = []connector.Choice{{Name: "json", Doc: "a JSON object"}, {Name: "csv", Doc: "comma-separated values"}, {Name: "raw", Doc: "unmodified bytes"}}
+
+// formatFields are the options of formats that any connector passes on.
+var formatFields = []connector.Field{
+	{Name: "time_unit", Type: connector.Text, Doc: "The unit of numeric timestamps.", Choices: []connector.Choice{
+		{Name: "s", Doc: "seconds"}, {Name: "ms", Doc: "milliseconds"}, {Name: "us", Doc: "microseconds"}, {Name: "ns", Doc: "nanoseconds"}}},
+	{Name: "null", Type: connector.Text, Doc: "The string that represents NULL in CSV (empty by default), and in JSON for non-string columns."},
+	{Name: "delimiter", Type: connector.Text, Doc: "The CSV field delimiter. By default it is detected from the header, falling back to a comma."},
+}
+
+// ReadFields are the format options of sources.
+var ReadFields = append(slices.Clone(formatFields),
+	connector.Field{Name: "encoding", Type: connector.Text, Doc: "The character encoding of text that is not UTF-8, such as windows-1252."},
+	connector.Field{Name: "fields", Type: connector.Text, Doc: "The names of the CSV fields, separated by semicolons, for data without a header. The default is the columns in their declared order."},
+	connector.Field{Name: "any_text", Type: connector.Flag, Doc: "Allows a string column to accept any JSON value, as its JSON text."},
+	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Doc: "In JSON and CSV, reads an invalid value as NULL if its column is nullable. Otherwise the record becomes a dead letter."},
+	connector.Field{Name: "on_truncate", Type: connector.Text, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",
+		Choices: []connector.Choice{{Name: "fail", Doc: "the job fails"}, {Name: "skip", Doc: "the event is ignored, and the deleted rows remain in results"}}},
+	connector.Field{Name: "decimal", Type: connector.Text, Doc: "The decimal separator of numbers in CSV. If set, numbers may also contain thousands separators.", Choices: []connector.Choice{{Name: "."}, {Name: ","}}},
+	connector.Field{Name: "dates", Type: connector.Text, Doc: "The field order of CSV dates that end with the year, such as 31/12/2006.", Choices: []connector.Choice{{Name: "dmy", Doc: "day first"}, {Name: "mdy", Doc: "month first"}}},
+)
+
+// WriteFields are the format options of sinks.
+var WriteFields = append(slices.Clone(formatFields),
+	connector.Field{Name: "spreadsheet", Type: connector.Flag, Doc: "Writes CSV for spreadsheets: adds a byte-order mark, and prefixes strings that look like formulas with '."},
+)
+
+// headerOf writes the names of fields as the header that they would have.
+func headerOf(v connector.Values) string {
+	if !v.Has("fields") {
+		return ""
+	}
+	delimiter, err := csv.CheckDelimiter(v.Text("delimiter"))
+	if err != nil {
+		return "" // whoever makes the decoder says it
+	}
+	var b strings.Builder
+	for i, name := range strings.Split(v.Text("fields"), ";") {
+		if i > 0 {
+			b.WriteByte(delimiter)
+		}
+		b.WriteString(`"` + strings.ReplaceAll(name, `"`, `""`) + `"`)
+	}
+	return b.String()
+}
+
+// Of returns the format options in v.
+func Of(v connector.Values) format.Options {
+	return format.Options{
+		Header: headerOf(v), Schema: v.Text("schema"), Message: v.Text("message"), AnyText: v.Flag("any_text"), Lenient: v.Flag("ignore_bad_values"),
+		TimeUnit: format.Unit(v.Text("time_unit")), Encoding: v.Text("encoding"), Null: v.Text("null"), NullGiven: v.Has("null"),
+		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal"), Dates: v.Text("dates"), Spreadsheet: v.Flag("spreadsheet"),
+		SkipTruncate: v.Text("on_truncate") == "skip",
+	}
+}
+
+// MessageFormat returns the configured format, or the default for the columns.
+func MessageFormat(v connector.Values, rows *schema.Schema) string {
+	if name := v.Text("format"); name != "" {
+		return name
+	}
+	if rows.Equal(schema.Raw()) {
+		return "raw"
+	}
+	return "json"
+}

@@ -1,0 +1,206 @@
+// Package topic declares the connector for Weir's own topics. Package jetstream implements its source and sink.
+package topic
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/record/connector/recordmeta"
+	"github.com/weirstream/weir/platform/record/format"
+	formats "github.com/weirstream/weir/platform/record/format/all"
+	"github.com/weirstream/weir/platform/record/format/rowkey"
+)
+
+// Name is the name of the connector in job graphs.
+const Name = "topic"
+
+// Cluster is the value of connector.Env.Ours.
+type Cluster struct {
+	NATS *nats.Conn
+	// Find looks up a topic in the catalog, if the caller may use it.
+	Find func(ctx context.Context, name string) (jetstream.Topic, error)
+}
+
+// Connector reads and writes topics.
+var Connector = connector.Connector{
+	Name: Name,
+	Doc:  "Reads and writes topics in this cluster.",
+	Source: &connector.SourceKind{
+		Spec:  sourceSpec,
+		About: aboutSource,
+		Open:  openSource,
+	},
+	Sink: &connector.SinkKind{
+		Spec:  sinkSpec,
+		About: aboutSink,
+		Open:  openSink,
+	},
+}
+
+func aboutSource(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
+	traits := connector.SourceTraits{Bounded: v.Flag("bounded")}
+	own, _, err := formatoptions.SplitMetadata(sourceSpec, v, rows, recordmeta.Column.Check)
+	if err != nil {
+		return traits, err
+	}
+	if err := formatoptions.CheckRead(sourceSpec, v, v.Text("format"), own); err != nil {
+		return traits, err
+	}
+	err = formatoptions.SetReadMode(sourceSpec, v, own, &traits)
+	return traits, err
+}
+
+func aboutSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, error) {
+	own, _, err := formatoptions.SplitMetadata(sinkSpec, v, rows, recordmeta.Column.Check)
+	if err != nil {
+		return connector.SinkTraits{}, err
+	}
+	if err := formatoptions.CheckWrite(sinkSpec, v, v.Text("format"), own); err != nil {
+		return connector.SinkTraits{}, err
+	}
+	takes, err := formatoptions.WriteModes(sinkSpec, v, own)
+	return connector.SinkTraits{Takes: takes, Guarantees: []connector.Guarantee{connector.ExactlyOnce, connector.AtLeastOnce}}, err
+}
+
+var sourceSpec = connector.Spec{
+	Kind: "topic source",
+	Doc:  "Reads a topic. Typed columns are matched by name; other records are decoded with the format.",
+	Fields: append([]connector.Field{
+		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
+		{Name: "format", Type: connector.Text, Doc: "The record format. The default is json, or raw if the columns are those of a raw byte stream.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.BareFormats)},
+		formatoptions.SchemaField, formatoptions.MessageField,
+		{Name: "start", Type: connector.Text, Public: true, Doc: "Where to start reading if there is no checkpoint: earliest, latest, a sequence number, or a time (RFC 3339).", Default: "earliest"},
+		{Name: "bounded", Type: connector.Flag, Doc: "Stops after reading the records that existed at startup."},
+		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if unread records have been deleted.", Default: string(connector.FailOnLoss),
+			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "reading continues, and the pipeline status shows a warning"}}},
+	}, slices.Concat(formatoptions.ReadKeyFields, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
+}
+
+var sinkSpec = connector.Spec{
+	Kind: "topic sink",
+	Doc:  "Writes to a topic, using the topic's layout.",
+	Fields: append([]connector.Field{
+		{Name: "topic", Type: connector.Text, Public: true, Doc: "The name of a topic in the pipeline's namespace.", Required: true},
+		{Name: "format", Type: connector.Text, Doc: "The record format. The default is columns, or json if the topic's layout is records.", Choices: slices.Concat([]connector.Choice{{Name: formatoptions.Columns, Doc: "typed frames"}}, formatoptions.WriteFormats, formatoptions.BareFormats)},
+		formatoptions.SchemaField, formatoptions.MessageField,
+		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. Without a key, records are distributed round-robin. An updating stream is " +
+			"written as upserts, and a delete as a record without a value."},
+		formatoptions.KeyFormat,
+		{Name: "codec", Type: connector.Text, Doc: "The compression codec for frames.", Default: frame.CodecNone.String(),
+			Choices: []connector.Choice{{Name: frame.CodecNone.String(), Doc: "no compression"}, {Name: frame.CodecS2.String(), Doc: "quickly"}, {Name: frame.CodecZstd.String(), Doc: "smaller but slower"}}},
+	}, append(slices.Clone(formatoptions.WriteFields), formatoptions.WriteMetadata)...),
+}
+
+func openSource(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
+	cluster := env.Ours.(Cluster)
+	topic, err := cluster.Find(ctx, v.Text("topic"))
+	if err != nil {
+		return nil, err
+	}
+	own, metadata, err := formatoptions.SplitMetadata(sourceSpec, v, rows, recordmeta.Column.Check)
+	if err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	cfg := jetstream.SourceConfig{Metadata: metadata, Topic: topic, Schema: rows, OnDataLost: connector.LostPolicy(v.Text("on_data_lost")), Log: env.Log}
+	if v.Flag("bounded") {
+		cfg.Bound = connector.UntilEnd
+	}
+	if cfg.Start, err = parseStart(v.Text("start")); err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	name := v.Text("format")
+	plain := rows.Equal(schema.Raw())
+	if name == "" && !plain {
+		name = "json"
+	}
+	if name != "" && !(plain && name == "raw") {
+		if cfg.NewDecoder, err = formatoptions.Decoders(name, own, formatoptions.WithKey(v, own)); err != nil {
+			return nil, connector.InvalidConfig(err)
+		}
+	}
+	src, err := jetstream.NewSource(cluster.NATS, cfg) // it looks at nothing but cfg
+	if err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	return src, nil
+}
+
+// parseStart reads where a source begins: earliest, latest, a sequence, or a time.
+func parseStart(text string) (jetstream.Start, error) {
+	switch text {
+	case "", string(jetstream.Earliest), "start":
+		return jetstream.Start{Kind: jetstream.Earliest}, nil
+	case string(jetstream.Latest), "end":
+		return jetstream.Start{Kind: jetstream.Latest}, nil
+	}
+	if n, err := strconv.ParseUint(text, 10, 64); err == nil && n > 0 {
+		return jetstream.Start{Kind: jetstream.AtSequence, Sequence: n}, nil
+	}
+	if at, err := time.Parse(time.RFC3339Nano, text); err == nil {
+		return jetstream.Start{Kind: jetstream.AtTime, Time: at}, nil
+	}
+	return jetstream.Start{}, fmt.Errorf("invalid start %q: expected earliest, latest, a sequence number of at least 1, or a time such as 2026-01-02T15:04:05Z", text)
+}
+
+func openSink(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
+	cluster := env.Ours.(Cluster)
+	topic, err := cluster.Find(ctx, v.Text("topic"))
+	if err != nil {
+		return nil, err
+	}
+	own, metadata, err := formatoptions.SplitMetadata(sinkSpec, v, rows, recordmeta.Column.Check)
+	if err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	cfg := jetstream.SinkConfig{Metadata: metadata, Topic: topic, Schema: rows, Guarantee: plan.Guarantee, Mode: plan.Mode, Way: plan.Key, Key: v.Text("key")}
+	key, form := connector.KeyColumns(cfg.Key, rows), rowkey.Form(v.Text("key_format"))
+	if len(key) > 1 || form == rowkey.JSON && len(key) > 0 {
+		if _, err := rowkey.NewEncoder(rows, key, form); err != nil {
+			return nil, connector.InvalidConfig(err)
+		}
+		cfg.Key, cfg.NewKey = "", func() *rowkey.Encoder {
+			e, err := rowkey.NewEncoder(rows, key, form)
+			if err != nil {
+				panic(err) // the same call succeeded above
+			}
+			return e
+		}
+	}
+	if cfg.Codec, err = frame.ParseCodec(v.Text("codec")); err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	name := v.Text("format")
+	plain := rows.Equal(schema.Raw())
+	if name == "" && (topic.Normalize().Layout == jetstream.Records || plan.Mode != connector.Append || metadata != nil) && !plain {
+		name = "json"
+	}
+	switch {
+	case plain && (name == "raw" || name == ""):
+		cfg.Raw = true
+	case name != "" && name != formatoptions.Columns:
+		if _, err := formats.NewEncoder(name, own, formatoptions.Of(v)); err != nil {
+			return nil, connector.InvalidConfig(err)
+		}
+		cfg.NewEncoder = func() format.Encoder {
+			e, err := formats.NewEncoder(name, own, formatoptions.Of(v))
+			if err != nil {
+				panic(err) // the same call succeeded above
+			}
+			return e
+		}
+	}
+	sink, err := jetstream.NewSink(cluster.NATS, cfg) // it looks at nothing but cfg
+	if err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	return sink, nil
+}
