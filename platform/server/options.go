@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/access/signin"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/metrics/push"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -95,6 +96,10 @@ type Options struct {
 	// EagerBytes is up to which size a task's state of an operator is loaded before
 	// the task reads, for what is larger is loaded while it is used. 0: DefaultEagerBytes, below 0: none.
 	EagerBytes int64
+	// MemoryBytes is the memory limit of the process. 0: memory.DefaultLimit.
+	MemoryBytes int64
+	// QueryBytes is the memory limit of each ad hoc query. 0: half of the budget.
+	QueryBytes int64
 	// StateBytes is the memory of all keyed state on disk in this process. 0: pebble.DefaultMemoryBytes.
 	StateBytes int64
 	// CacheBytes is how much of the disk objects of a store that is far away may take.
@@ -195,6 +200,15 @@ func (o Options) normalize() (Options, error) {
 	}
 	if o.EagerBytes == 0 {
 		o.EagerBytes = DefaultEagerBytes
+	}
+	if o.MemoryBytes == 0 {
+		o.MemoryBytes = memory.DefaultLimit()
+	}
+	if o.MemoryBytes < memory.MinLimit {
+		return o, fmt.Errorf("invalid --memory-limit %s: the minimum is %s", memory.FormatBytes(o.MemoryBytes), memory.FormatBytes(memory.MinLimit))
+	}
+	if o.QueryBytes == 0 {
+		o.QueryBytes = memory.Budget(o.MemoryBytes) / 2
 	}
 	if o.StateBytes != 0 && o.StateBytes < pebble.MinMemoryBytes {
 		return o, fmt.Errorf("invalid --state-memory %d: the minimum is %d MiB", o.StateBytes>>20, pebble.MinMemoryBytes>>20)

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
 	"github.com/weirstream/weir/platform/base/logbook"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/control/agent"
 	"github.com/weirstream/weir/platform/control/cluster"
@@ -88,6 +89,7 @@ type process struct {
 	logs          *logbook.Book // of pipelines
 	journal       *logbook.Book // of this process
 	users         *userMetrics
+	memory        *memory.Account
 	quotas        quota.Accounts // of a worker
 	usage         *usage.Meter   // of a worker
 	disk          backends.Disk  // of a worker: keyed state that is kept on disk
@@ -137,6 +139,9 @@ func (s *process) start(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, startLimit)
 	defer cancel()
 	if err := s.claim(); err != nil {
+		return err
+	}
+	if err := s.openBudget(); err != nil {
 		return err
 	}
 	var err error

@@ -58,6 +58,7 @@ func (s *process) answerQueries() *query.Service {
 	return query.New(query.Options{
 		Topics: s.topics, Pipelines: s.pipelines, Blobs: s.blobs, ManifestName: controller.ManifestName,
 		DumpState: s.state.Dump, OpenSource: s.openSource, NewOperator: s.newOperator, NewState: s.newState, Log: s.log(), Clock: s.options.Clock,
+		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(),
 	})
 }
 

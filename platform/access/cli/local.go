@@ -98,8 +98,9 @@ type ServerOptions struct {
 	Join        []string // URLs of controllers, for a process that is none
 	Advertise   string   // host:port where other processes reach Listen; empty: Listen itself
 	EagerMiB    int      // of state that is loaded before a task reads
-	StateMiB    int      // memory of all state on disk
-	CacheMiB    int      // disk for objects of a store that is far away
+	Memory      MemoryLimits
+	StateMiB    int // memory of all state on disk
+	CacheMiB    int // disk for objects of a store that is far away
 	// LetterAge and LetterBytes are how much a new topic of dead letters keeps; 0: all.
 	LetterAge   time.Duration
 	LetterBytes uint64
@@ -147,6 +148,7 @@ type WorkerOptions struct {
 	NATSLogin NATSLogin
 	Slots     int
 	EagerMiB  int
+	Memory    MemoryLimits
 	StateMiB  int
 	CacheMiB  int
 	Pushing

@@ -128,6 +128,7 @@ port has no authentication. The Raft port requires a client certificate if
 		"the same list on each")
 	f.IntVar(&o.Slots, "slots", 0, "number of task slots on this server (0: 64)")
 	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "operator state up to this many MiB is restored before a task starts; larger state is loaded on demand (0: always on demand)")
+	memoryFlags(cmd, &o.Memory)
 	f.IntVar(&o.StateMiB, "state-memory", DefaultStateMiB, "memory in MiB shared by all disk-backed state; at least 16, and at least 1 per stateful operator of each task")
 	f.IntVar(&o.CacheMiB, "blob-cache", DefaultCacheMiB, "size in MiB of the local disk cache for a remote object store (0: disabled)")
 	patienceFlag(cmd, &o.Leaving)

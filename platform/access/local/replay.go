@@ -90,7 +90,7 @@ type replay struct {
 	opening  *wasmhost.Opening
 	instance *wasmhost.Instance
 	handle   uint32
-	memory
+	recordedHost
 }
 
 // open makes an instance with the function of a message, if the last one is gone or has another.
@@ -111,7 +111,7 @@ func (r *replay) open(ctx context.Context, m *weirv1.RecordCallsResponse) error 
 		return err
 	}
 	r.function = m.GetFunction()
-	r.opening = module.Opening("", udf.OpenRequest(udf.Config{Config: json.RawMessage(m.GetConfig())}, known, f, assets), wasmhost.InstanceOptions{Imports: &r.memory})
+	r.opening = module.Opening("", udf.OpenRequest(udf.Config{Config: json.RawMessage(m.GetConfig())}, known, f, assets), wasmhost.InstanceOptions{Imports: &r.recordedHost})
 	r.instance, r.handle, err = r.opening.Instance(ctx)
 	return err
 }
@@ -120,7 +120,7 @@ func (r *replay) call(ctx context.Context, m *weirv1.RecordCallsResponse, c *wei
 	if err := r.open(ctx, m); err != nil {
 		return Replayed{}, err
 	}
-	r.memory = memory{reads: c.GetReads()}
+	r.recordedHost = recordedHost{reads: c.GetReads()}
 	out := Replayed{Time: c.GetTime().AsTime(), Causes: int(c.GetCauses())}
 	answer, err := r.instance.Call(ctx, r.handle, len(c.GetCall()), func(dst []byte) { copy(dst, c.GetCall()) }, wasmhost.CallOptions{
 		Deadline: time.Now().Add(replayTimeout), ClockMicros: c.GetTime().AsTime().UnixMicro(), Seed: c.GetSeed(),
@@ -177,14 +177,14 @@ func difference(was, is []byte) string {
 	return "the order of the result's sections"
 }
 
-// memory is what a function sees of its host: the reads of the recording, one after the other.
-type memory struct {
+// recordedHost replays the recorded state reads of a function in order.
+type recordedHost struct {
 	reads   []*weirv1.RecordedRead
 	strayed bool
 	lines   []string
 }
 
-func (m *memory) next(dst []byte) int64 {
+func (m *recordedHost) next(dst []byte) int64 {
 	if len(m.reads) == 0 || len(m.reads[0].GetBytes()) > len(dst) {
 		m.strayed = true
 		return -1
@@ -196,30 +196,30 @@ func (m *memory) next(dst []byte) int64 {
 }
 
 // Log implements wasmhost.Imports.
-func (m *memory) Log(_ int, line []byte) { m.lines = append(m.lines, string(line)) }
+func (m *recordedHost) Log(_ int, line []byte) { m.lines = append(m.lines, string(line)) }
 
 // Metric implements wasmhost.Imports.
-func (m *memory) Metric(int, []byte, float64) {}
+func (m *recordedHost) Metric(int, []byte, float64) {}
 
 // StateGet implements wasmhost.Imports.
-func (m *memory) StateGet(_ wasmhost.Access, _, _ uint32, _, dst []byte) (int64, error) {
+func (m *recordedHost) StateGet(_ wasmhost.Access, _, _ uint32, _, dst []byte) (int64, error) {
 	return m.next(dst), nil
 }
 
 // StateScan implements wasmhost.Imports.
-func (m *memory) StateScan(_ wasmhost.Access, _, _ uint32, _, dst []byte) (entries, size uint32, err error) {
+func (m *recordedHost) StateScan(_ wasmhost.Access, _, _ uint32, _, dst []byte) (entries, size uint32, err error) {
 	result := max(m.next(dst), 0)
 	return uint32(result >> 32), uint32(result), nil
 }
 
 // StatePut implements wasmhost.Imports.
-func (m *memory) StatePut(wasmhost.Access, uint32, uint32, []byte, []byte) error { return nil }
+func (m *recordedHost) StatePut(wasmhost.Access, uint32, uint32, []byte, []byte) error { return nil }
 
 // StateDelete implements wasmhost.Imports.
-func (m *memory) StateDelete(wasmhost.Access, uint32, uint32, []byte) error { return nil }
+func (m *recordedHost) StateDelete(wasmhost.Access, uint32, uint32, []byte) error { return nil }
 
 // StateAppend implements wasmhost.Imports.
-func (m *memory) StateAppend(wasmhost.Access, uint32, uint32, []byte) error { return nil }
+func (m *recordedHost) StateAppend(wasmhost.Access, uint32, uint32, []byte) error { return nil }
 
 // StateClear implements wasmhost.Imports.
-func (m *memory) StateClear(wasmhost.Access, uint32, uint32) error { return nil }
+func (m *recordedHost) StateClear(wasmhost.Access, uint32, uint32) error { return nil }

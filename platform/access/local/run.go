@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -79,9 +80,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	begun := map[string]bool{}
 	var left left
 	r := &reporter{ended: make(chan struct{}), failed: make(chan error, 1)}
+	budget := memory.NewRoot(memory.Budget(memory.DefaultLimit()))
 	kept := &disk{log: quiet(o.Log)}
 	w := worker.New(worker.Options{
 		ID: "local", Log: quiet(o.Log), Blobs: memblob.New(memblob.Options{}), Clock: time.Now, Reporter: r,
+		OpenAccount: func(pipeline string) *memory.Account { return budget.Child(memory.Pipeline, pipeline, 0) },
 		NewState: func(at jobgraph.Backend, o state.Options) (state.Backend, error) {
 			b, err := kept.open(at, o)
 			return left.watch(o.Descriptors, b), err

@@ -22,3 +22,6 @@ func memoryBytes() (used, limit int64) {
 	metrics.Read(s)
 	return int64(s[0].Value.Uint64() - s[1].Value.Uint64()), 0
 }
+
+// MemoryLimit returns 0, because the limit is not known on this system.
+func MemoryLimit() int64 { return 0 }

@@ -33,11 +33,12 @@ func runServer(ctx context.Context, o cli.ServerOptions) error {
 	}
 	defer memory.Tend()()
 	s, err := server.Start(ctx, server.Options{
-		DataDir: o.DataDir, Listen: o.Listen, Postgres: o.Postgres, Auth: o.Auth, PlainHTTP: o.PlainHTTP, TLS: o.TLS, SecretsKeyFile: o.SecretsKey, FirstTokens: o.FirstTokens, Durability: durabilityOf(o.Durability), BlobURL: o.BlobURL, NATSURL: o.NATSURL, NATSLogin: natsLogin(o.NATSLogin), LogBytes: int64(min(o.LogBytes, math.MaxInt64)), NATSListen: o.NATSListen,
+		DataDir: o.DataDir, Listen: o.Listen, Postgres: o.Postgres, Auth: o.Auth, PlainHTTP: o.PlainHTTP, TLS: o.TLS, SecretsKeyFile: o.SecretsKey, FirstTokens: o.FirstTokens, Durability: durabilityOf(o.Durability), BlobURL: o.BlobURL, NATSURL: o.NATSURL, NATSLogin: natsLogin(o.NATSLogin), LogBytes: signed(o.LogBytes), NATSListen: o.NATSListen,
 		NodeID: o.NodeID, RaftListen: o.RaftListen, RaftPeers: peers, AwaitJoin: o.AwaitJoin, Slots: o.Slots, Version: build().Version, Revision: build().Revision, Log: log,
+		MemoryBytes: signed(o.Memory.ProcessBytes), QueryBytes: signed(o.Memory.QueryBytes),
 		EagerBytes: orNone(o.EagerMiB), StateBytes: orNone(o.StateMiB), CacheBytes: orNone(o.CacheMiB),
 		MetricsTo: o.MetricsTo, MetricsEvery: o.MetricsEvery, MetricsHeaders: o.MetricsHeaders, TracesTo: o.TracesTo, TracesShare: o.TracesShare,
-		LetterAge: cmp.Or(o.LetterAge, -1), LetterBytes: cmp.Or(int64(min(o.LetterBytes, math.MaxInt64)), -1),
+		LetterAge: cmp.Or(o.LetterAge, -1), LetterBytes: cmp.Or(signed(o.LetterBytes), -1),
 		Roles: rolesOf(o.Roles), Join: o.Join, Advertise: o.Advertise, Trust: o.Trust, SignIn: o.SignIn, Token: o.Token,
 	})
 	if err != nil {
@@ -65,6 +66,8 @@ func orNone(mib int) int64 {
 	}
 	return int64(mib) << 20
 }
+
+func signed(bytes uint64) int64 { return int64(min(bytes, math.MaxInt64)) }
 
 func natsLogin(l cli.NATSLogin) embednats.Login {
 	return embednats.Login{File: l.File, Text: l.Text, CA: l.TLS.CA, Cert: l.TLS.Cert, Key: l.TLS.Key}

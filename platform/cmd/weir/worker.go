@@ -32,6 +32,7 @@ func runWorker(ctx context.Context, o cli.WorkerOptions) error {
 		return err
 	}
 	options := server.Options{
+		MemoryBytes: signed(o.Memory.ProcessBytes), QueryBytes: signed(o.Memory.QueryBytes),
 		EagerBytes: orNone(o.EagerMiB), StateBytes: orNone(o.StateMiB), CacheBytes: orNone(o.CacheMiB),
 		MetricsTo: o.MetricsTo, MetricsEvery: o.MetricsEvery, MetricsHeaders: o.MetricsHeaders, TracesTo: o.TracesTo, TracesShare: o.TracesShare,
 		Roles: []server.Role{server.RoleWorker}, Join: o.Join, DataDir: o.DataDir, Listen: o.Listen, Advertise: o.Advertise,

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -191,4 +192,9 @@ type Context struct {
 	Tracer *trace.Tracer
 	// Watermarks shares the progress of sources among tasks. If it is nil, each task is on its own.
 	Watermarks *WatermarkTracker
+	// Memory is the operator's account, from which it reserves its buffers. The task closes it after the operator.
+	// It can be nil, which grants everything.
+	Memory *memory.Account
+	// SpillDir is the directory of CreateSpillFile. If it is empty, the system's temporary directory is used.
+	SpillDir string
 }

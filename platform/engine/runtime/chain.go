@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/messagetap"
@@ -41,6 +42,7 @@ type node struct {
 	spec    *jobgraph.Operator
 	state   state.Backend
 	meter   *operator.Meter
+	memory  *memory.Account
 	routes  [][]route
 	refused *letters
 	about   *operator.Context   // that op was opened with
@@ -360,6 +362,7 @@ func (c *chain) close() error {
 		if n.state != nil {
 			errs = append(errs, n.state.Close())
 		}
+		n.memory.Close()
 	}
 	return errors.Join(errs...)
 }

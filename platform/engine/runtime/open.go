@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/messagetap"
 	"github.com/weirstream/weir/platform/engine/runtime/barrier"
@@ -142,6 +143,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 	if err != nil {
 		return err
 	}
+	n.memory = t.services.Memory.Child(memory.Operator, n.spec.ID, 0)
 	if Keyed(n.spec) {
 		if n.state, err = t.services.NewState(n.spec, groups); err != nil {
 			return fmt.Errorf("restore state: %w", err)
@@ -181,6 +183,8 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		Tracer:  n.chain.tracer,
 
 		Watermarks: t.services.Watermarks,
+		Memory:     n.memory,
+		SpillDir:   t.services.SpillDir,
 	}
 	n.about = about
 	if _, ok := n.op.(operator.Gatherer); ok {

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -92,6 +93,9 @@ type Services struct {
 	Spans  map[string]trace.Kind
 	// Watermarks is passed to operators; see operator.Context.
 	Watermarks *operator.WatermarkTracker
+	// Memory is the job's account, below which each operator gets its own; nil means unlimited.
+	Memory   *memory.Account
+	SpillDir string
 }
 
 // Groups is a range of key groups, both ends inclusive.

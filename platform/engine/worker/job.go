@@ -30,6 +30,9 @@ type pending struct {
 
 func newJob(o Options, s Start) *Job {
 	j := &Job{options: o, pipeline: s.Pipeline, uid: s.UID}
+	if o.OpenAccount != nil {
+		j.memory = o.OpenAccount(s.Pipeline)
+	}
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	return j
 }
@@ -156,6 +159,7 @@ func (j *Job) stop() {
 	}
 	releaseAll(j.early)
 	j.early = nil
+	j.memory.Close()
 }
 
 // trigger begins a checkpoint. The same one again, from a leader that finishes what

@@ -241,6 +241,8 @@ func (r *region) services() runtime.Services {
 		Tracer:      r.job.options.Tracer,
 		Spans:       r.job.options.Spans,
 		Watermarks:  r.watermarks,
+		Memory:      r.job.memory,
+		SpillDir:    r.job.options.SpillDir,
 	}
 }
 

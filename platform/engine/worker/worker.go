@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime"
@@ -35,6 +36,10 @@ type Options struct {
 	NewOperator func(kind string) (operator.Operator, error)
 	NewState    func(jobgraph.Backend, state.Options) (state.Backend, error)
 	Reporter    Reporter
+	// OpenAccount opens the memory account of a job, which the worker closes; nil means unlimited.
+	OpenAccount func(pipeline string) *memory.Account
+	// SpillDir is passed to operators; see operator.Context.
+	SpillDir string
 	// EagerBytes is up to which size, in the store, an operator's state is loaded
 	// before its task reads; more of it is loaded while it is used.
 	EagerBytes int64
@@ -174,6 +179,9 @@ func (w *Worker) Start(s Start) error {
 	regions, err := j.begin(s)
 	if err != nil {
 		s.ahead.close()
+		if begun {
+			j.memory.Close()
+		}
 		return fmt.Errorf("start attempt %d of pipeline %s: %w", s.Attempt, s.Pipeline, err)
 	}
 	if begun {
@@ -276,6 +284,7 @@ type Job struct {
 	options  Options
 	pipeline string // name
 	uid      string
+	memory   *memory.Account
 	ctx      context.Context // of parts that are being written
 	cancel   context.CancelFunc
 	writing  sync.WaitGroup

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -71,6 +72,10 @@ type Options struct {
 	NewState    func(jobgraph.Backend, state.Options) (state.Backend, error)
 	Log         *slog.Logger
 	Clock       func() time.Time
+	// Memory is the account of the process, and MemoryLimit is the limit of each query.
+	Memory      *memory.Account
+	MemoryLimit int64
+	SpillDir    string
 }
 
 // Service runs queries.
@@ -228,6 +233,10 @@ func (s *Service) run(ctx context.Context, plan *planner.Plan, tables *tables, p
 	uid := fmt.Sprintf("%s%d.%s", prefix, s.number.Add(1), tables.namespace)
 	w := worker.New(worker.Options{
 		ID: uid, Log: s.options.Log, Blobs: memblob.New(memblob.Options{}), Clock: s.options.Clock, Reporter: end, NewState: s.options.NewState,
+		SpillDir: s.options.SpillDir,
+		OpenAccount: func(string) *memory.Account {
+			return s.options.Memory.Namespace(tables.namespace).Child(memory.Query, uid, s.options.MemoryLimit)
+		},
 		NewOperator: func(kind string) (operator.Operator, error) {
 			switch kind {
 			case sink.Kind:

@@ -9,7 +9,6 @@ import (
 )
 
 func TestMemoryIsGivenBackWhenABurstIsOver(t *testing.T) {
-	const mib = 1 << 20
 	for _, c := range []struct {
 		name  string
 		grown []uint64 // a step, in MiB; then 100 steps at rest

@@ -1,7 +1,3 @@
-// Package memory gives back to the machine what a burst has left in the Go heap.
-// The collector only looks for garbage once the heap has grown by as much as
-// lives in it, so a process that comes to rest behind a burst would keep all of
-// it for minutes. It must not know what the process does.
 package memory
 
 import (

@@ -1,0 +1,242 @@
+// Package memory divides the memory of a process among namespaces, pipelines, queries and operators, and returns
+// unused heap to the operating system.
+//
+// Accounts form a tree: the process, its namespaces, their pipelines and queries, and their operators. A reservation
+// counts against every ancestor and never blocks. Besides its own limit, an account is bound by a dynamic share: it can
+// hold at most a fixed multiple of what its parent could still reserve. An account that is alone therefore gets most of
+// the memory but never all of it, and its share shrinks as its siblings grow. Memory that can be spilled has a smaller
+// multiple, so it is rejected first and leaves room for memory that cannot.
+package memory
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sync"
+)
+
+// The multiples of its parent's available memory that an account can hold.
+const (
+	requiredShare  = 8 // 89% of the parent for an only child
+	spillableShare = 4 // 80%
+)
+
+// unlimited is the available memory of an account without any limit. It can be multiplied by a share.
+const unlimited = math.MaxInt64 / (4 * requiredShare)
+
+// Scope is the level of an account in the tree.
+type Scope string
+
+// The scopes.
+const (
+	Process   Scope = "process"
+	Namespace Scope = "namespace"
+	Pipeline  Scope = "pipeline"
+	Query     Scope = "query"
+	Operator  Scope = "operator"
+)
+
+// Account tracks reserved memory. It is safe for concurrent use, and a nil account grants everything. All accounts of
+// a process share one lock, so reserve per batch or buffer, not per row.
+type Account struct {
+	mu     *sync.Mutex // of the tree; guards the fields after name
+	parent *Account
+	scope  Scope
+	name   string
+
+	limit    int64 // 0: only the share applies
+	used     int64 // including descendants
+	own      int64 // excluding descendants
+	peak     int64
+	children map[*Account]struct{}
+	closed   bool
+}
+
+// NewRoot returns the account of a process, from which limit bytes can be reserved. A limit of 0 means unlimited.
+func NewRoot(limit int64) *Account {
+	return &Account{mu: new(sync.Mutex), scope: Process, limit: limit}
+}
+
+// Child opens an account below a, which the caller must close. A limit of 0 means that only its share applies.
+func (a *Account) Child(scope Scope, name string, limit int64) *Account {
+	if a == nil {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.child(scope, name, limit)
+}
+
+func (a *Account) child(scope Scope, name string, limit int64) *Account {
+	c := &Account{mu: a.mu, parent: a, scope: scope, name: name, limit: limit, closed: a.closed}
+	if a.children == nil {
+		a.children = map[*Account]struct{}{}
+	}
+	a.children[c] = struct{}{}
+	return c
+}
+
+// Namespace returns the account of a namespace below a, and opens it on first use.
+func (a *Account) Namespace(name string) *Account {
+	if a == nil {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for c := range a.children {
+		if c.scope == Namespace && c.name == name {
+			return c
+		}
+	}
+	return a.child(Namespace, name, 0)
+}
+
+// SetLimit changes the limit. Existing reservations remain.
+func (a *Account) SetLimit(limit int64) {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.limit = limit
+}
+
+// Reserve reserves memory that cannot be spilled, or returns a *LimitError.
+func (a *Account) Reserve(bytes int64) error {
+	if a == nil {
+		return nil
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if available, binding := a.available(requiredShare); bytes > 0 && bytes > available {
+		return a.limitError(binding, available, bytes)
+	}
+	a.add(bytes)
+	return nil
+}
+
+// ReserveSpillable reserves memory for data that could be written to disk instead. If it returns false, the caller
+// spills and releases what it holds, and uses Reserve for the minimum that it requires to make progress.
+func (a *Account) ReserveSpillable(bytes int64) bool {
+	if a == nil {
+		return true
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if available, _ := a.available(spillableShare); bytes > available {
+		return false
+	}
+	a.add(bytes)
+	return true
+}
+
+// ShouldSpill reports whether the account holds more than its share of spillable memory. That can become true without
+// a reservation of its own, when other accounts grow.
+func (a *Account) ShouldSpill() bool { return !a.ReserveSpillable(0) }
+
+// Charge records memory that is already allocated, even if that exceeds a limit.
+func (a *Account) Charge(bytes int64) {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.add(bytes)
+}
+
+// Release returns memory that was reserved from or charged to this account.
+func (a *Account) Release(bytes int64) { a.Charge(-bytes) }
+
+// Used returns the memory that the account and its descendants hold.
+func (a *Account) Used() int64 {
+	if a == nil {
+		return 0
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.used
+}
+
+// Close releases everything that the account and its descendants hold. Later reservations are not recorded.
+func (a *Account) Close() {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.close()
+}
+
+func (a *Account) close() {
+	for c := range a.children {
+		c.close()
+	}
+	a.add(-a.own)
+	a.closed = true
+	if a.parent != nil {
+		delete(a.parent.children, a)
+	}
+}
+
+func (a *Account) add(bytes int64) {
+	if a.closed {
+		return
+	}
+	bytes = max(bytes, -a.own)
+	a.own += bytes
+	for p := a; p != nil; p = p.parent {
+		p.used += bytes
+		p.peak = max(p.peak, p.used)
+	}
+}
+
+// available returns how much more the account can hold, which is negative above its share, and the account whose limit
+// determines that.
+func (a *Account) available(share int64) (bytes int64, binding *Account) {
+	bytes, binding = unlimited, a
+	if a.parent != nil {
+		bytes, binding = a.parent.available(share)
+		// The operators of a job fail together, so they do not keep required memory from each other.
+		if a.scope != Operator || share == spillableShare {
+			bytes = min(bytes, (share*bytes-a.used)/(share+1))
+		}
+	}
+	if a.limit > 0 && a.limit-a.used <= bytes {
+		return a.limit - a.used, a
+	}
+	return bytes, binding
+}
+
+// Usage is a snapshot of an account.
+type Usage struct {
+	Scope      Scope
+	Name       string
+	Used, Peak int64
+	// Limit is the most that the account could hold now, given its own limit and its share; 0 means unlimited.
+	Limit    int64
+	Children []Usage // sorted by name, without operators
+}
+
+// Usage returns a snapshot of the account and its descendants.
+func (a *Account) Usage() Usage {
+	if a == nil {
+		return Usage{}
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.usage()
+}
+
+func (a *Account) usage() Usage {
+	u := Usage{Scope: a.scope, Name: a.name, Used: a.used, Peak: a.peak}
+	if available, binding := a.available(requiredShare); binding.limit > 0 {
+		u.Limit = max(a.used+available, 1)
+	}
+	for c := range a.children {
+		if c.scope != Operator {
+			u.Children = append(u.Children, c.usage())
+		}
+	}
+	slices.SortFunc(u.Children, func(x, y Usage) int { return cmp.Compare(x.Name, y.Name) })
+	return u
+}

@@ -1,0 +1,27 @@
+package procstats
+
+import (
+	"testing"
+	"testing/fstest"
+)
+
+func TestCgroupLimit(t *testing.T) {
+	for _, c := range []struct {
+		name, groups string
+		files        map[string]string
+		want         int64
+	}{
+		{"container", "0::/\n", map[string]string{"memory.max": "1000\n"}, 1000},
+		{"unlimited", "0::/\n", map[string]string{"memory.max": "max\n"}, 0},
+		{"systemd slice", "0::/a.slice/weir.service\n", map[string]string{"a.slice/memory.max": "500", "a.slice/weir.service/memory.max": "700"}, 500},
+		{"version 1", "5:cpu:/x\n4:memory:/docker/abc\n", map[string]string{"memory/memory.limit_in_bytes": "300"}, 300},
+	} {
+		files := fstest.MapFS{}
+		for name, text := range c.files {
+			files[name] = &fstest.MapFile{Data: []byte(text)}
+		}
+		if got := cgroupLimit(files, c.groups); got != c.want {
+			t.Errorf("%s: got %d, want %d", c.name, got, c.want)
+		}
+	}
+}
