@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/all"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/runtime/runtimetest"
 	"github.com/weirstream/weir/platform/engine/worker/workertest"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -116,8 +116,8 @@ func BenchmarkMessagesRound(b *testing.B) {
 				case "unraw":
 					return &unraw{}, nil
 				}
-				if make := all.Placed[kind]; make != nil {
-					return make(), nil
+				if d, _ := registry.Lookup(kind); d.StatefulFunctions {
+					return d.New(registry.Deps{}), nil
 				}
 				return w.NewOperator(kind)
 			})

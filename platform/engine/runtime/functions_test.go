@@ -14,10 +14,10 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/all"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/outbox"
 	"github.com/weirstream/weir/platform/engine/operator/parked"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/runtime/functiontest"
 	"github.com/weirstream/weir/platform/engine/runtime/runtimetest"
 	"github.com/weirstream/weir/platform/engine/worker/workertest"
@@ -332,8 +332,8 @@ func commandsKilledAtRandom(t *testing.T, seed uint64) {
 			case "unraw":
 				return &unraw{}, nil
 			}
-			if make := all.Placed[kind]; make != nil {
-				return make(), nil
+			if d, _ := registry.Lookup(kind); d.StatefulFunctions {
+				return d.New(registry.Deps{}), nil
 			}
 			return w.NewOperator(kind)
 		})

@@ -5,29 +5,24 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/engine/operator/all"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/project"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/view"
 )
 
 // native resolves an operator of a kind that Weir itself has.
 func (l *logical) native(n *node) {
 	o := n.operator
-	kind, ok := all.Natives[o.Kind.Value]
-	translate := translated[o.Kind.Value]
+	origin, translate := registry.PipelineFile, translated[o.Kind.Value]
 	if o.Relational {
-		kind, ok = all.Relational[o.Kind.Value]
-		translate = nil
+		origin, translate = registry.SQL, nil
 	}
-	ok = ok || translate != nil
-	if !ok {
-		var kinds []string
-		for k := range all.Natives {
-			kinds = append(kinds, k)
-		}
+	kind, _ := registry.Lookup(o.Kind.Value)
+	if kind.Origin != origin && translate == nil {
+		kinds := registry.Kinds(registry.PipelineFile)
 		for k := range translated {
 			kinds = append(kinds, k)
 		}
@@ -78,7 +73,8 @@ func (l *logical) native(n *node) {
 			return
 		}
 		if to != "" {
-			name, kind, config, relational = to, all.Relational[to], encode(made), true
+			name, config, relational = to, encode(made), true
+			kind, _ = registry.Lookup(to)
 		}
 	}
 	if len(o.Calls) > 0 && len(inputs) == 1 {

@@ -22,7 +22,7 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/all"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/runtime"
@@ -317,7 +317,7 @@ func runInto(t testing.TB, sql string, out *result) (*result, error) {
 			case sink.Kind:
 				return &sinkOf{Operator: &capture{mu: &mu, out: out}}, nil
 			}
-			if op, ok := all.New(kind); ok {
+			if op, err := registry.New(kind, registry.Deps{}); err == nil {
 				if _, gathers := op.(operator.Gatherer); pieces > 0 && !gathers {
 					op = &cut{op}
 				}

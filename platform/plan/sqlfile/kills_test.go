@@ -15,7 +15,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/all"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/worker/workertest"
@@ -250,9 +250,5 @@ func killable(kind string, out *epochs, permits chan struct{}) (operator.Operato
 	case sink.Kind:
 		return &epochSink{all: out, rows: map[string]int{}}, nil
 	}
-	op, ok := all.New(kind)
-	if !ok {
-		return nil, fmt.Errorf("there is no operator %q", kind)
-	}
-	return op, nil
+	return registry.New(kind, registry.Deps{})
 }

@@ -13,10 +13,10 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/all"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/outbox"
 	"github.com/weirstream/weir/platform/engine/operator/parked"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/worker/workertest"
@@ -176,8 +176,8 @@ func start(t testing.TB, config remote.Config, width int, modules ...udf.Deps) *
 				return remote.New(modules[0]), nil
 			}
 		}
-		if make := all.Placed[kind]; make != nil {
-			return make(), nil
+		if d, _ := registry.Lookup(kind); d.StatefulFunctions {
+			return d.New(registry.Deps{}), nil
 		}
 		return nil, fmt.Errorf("no operator %s", kind)
 	})

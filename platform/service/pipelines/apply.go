@@ -14,6 +14,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -114,7 +115,7 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 
 // change gives the pipeline that is there, if there is one, what was planned for it.
 func (s *Service) change(ctx context.Context, p *planned, c *catalog.ApplyPipeline) (catalog.Result, error) {
-	if p.Messages != "" || levelOf(p.Graph) >= catalog.LevelViews {
+	if p.Messages != "" || registry.RequiredLevel(p.Graph) >= catalog.LevelViews {
 		// Types and views are unique: between the look and the entry no other pipeline may come by one of them.
 		s.typing.Lock()
 		defer s.typing.Unlock()
@@ -139,7 +140,7 @@ func (s *Service) change(ctx context.Context, p *planned, c *catalog.ApplyPipeli
 
 // enter keeps what a plan says, and has the catalog name it.
 func (s *Service) enter(ctx context.Context, p *planned, c *catalog.ApplyPipeline) (catalog.Result, error) {
-	if err := s.options.Node.Raise(ctx, max(levelOf(p.Graph), catalog.Needs(c), p.levelOfLoad())); err != nil {
+	if err := s.options.Node.Raise(ctx, max(registry.RequiredLevel(p.Graph), catalog.Needs(c), p.levelOfLoad())); err != nil {
 		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
 	}
 	if err := s.letSleep(ctx, p); err != nil {

@@ -159,9 +159,6 @@ func canaryOf(o *jobgraph.Operator) *udf.Canary {
 	return c.Canary
 }
 
-// hasCanary finds what workers below LevelCanary would run for all keys.
-func hasCanary(o *jobgraph.Operator) bool { return canaryOf(o) != nil }
-
 // withoutCanary is a graph in which all keys have the code of the others.
 func withoutCanary(g *jobgraph.Graph) (*jobgraph.Graph, error) {
 	out := *g

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/control/cluster"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -55,7 +56,7 @@ func TestADifferenceSaysWhichKeysGetWhichCode(t *testing.T) {
 func TestACanaryIsKeptWhereOnlyTheParallelismChanges(t *testing.T) {
 	a, b := catalog.Digest{1}, catalog.Digest{2}
 	runs := tried(t, counting(b.String(), `{}`), counting(a.String(), `{}`), 500)
-	if levelOf(runs) != catalog.LevelCanary || levelOf(counting(a.String(), `{}`)) != catalog.LevelReleased {
+	if registry.RequiredLevel(runs) != catalog.LevelCanary || registry.RequiredLevel(counting(a.String(), `{}`)) != catalog.LevelReleased {
 		t.Error("the level of a graph does not tell whether it has a canary")
 	}
 	p := &planned{shared: runs, canary: 500, old: &catalog.Pipeline{Current: catalog.Revision{Modules: []catalog.Digest{b, a}}}, modules: []catalog.Digest{b}}

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
-	natives "github.com/weirstream/weir/platform/engine/operator/all"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/project"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/operator/union"
@@ -72,7 +72,7 @@ func (ls *lineages) of(s stream) *lineage {
 	}
 	o := &ls.graph.Stages[s.stage].Operators[s.operator]
 	var l *lineage
-	if _, placed := natives.Placed[o.Kind]; placed || o.Kind == source.Kind {
+	if d, _ := registry.Lookup(o.Kind); d.StatefulFunctions || o.Kind == source.Kind {
 		l = rootLineage(o, s.output) // stateful functions form a cycle, and are not traced
 	} else {
 		ls.known[s] = &lineage{} // ends any other cycle

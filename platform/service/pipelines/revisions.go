@@ -10,6 +10,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -25,7 +26,7 @@ func (s *Service) sign(ctx context.Context, p *planned, c *catalog.ApplyPipeline
 		return err
 	}
 	c.By = auth.From(ctx).ID
-	c.Alike = p.old != nil && p.savepoint == nil && jobgraph.Alike(p.oldGraph, p.Graph, mayDiffer)
+	c.Alike = p.old != nil && p.savepoint == nil && jobgraph.Alike(p.oldGraph, p.Graph, registry.HotSwap())
 	return nil
 }
 

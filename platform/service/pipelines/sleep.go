@@ -8,8 +8,8 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/control/cluster"
-	natives "github.com/weirstream/weir/platform/engine/operator/all"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/view"
@@ -87,8 +87,8 @@ func onlyWaits(g *jobgraph.Graph) bool {
 		case view.Kind, lookupjoin.Kind:
 			return true
 		}
-		_, native := natives.Natives[o.Kind]
-		return !native && !natives.Later(o.Kind)
+		d, _ := registry.Lookup(o.Kind)
+		return d.Origin == registry.Internal
 	})
 }
 

@@ -1,4 +1,4 @@
-package pipelines
+package registry
 
 import (
 	"encoding/json"
@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// What older workers would take for something else waits until there are none.
-func TestGraphsThatTellChangesNeedTheirLevel(t *testing.T) {
+// A job graph is not assigned to workers that would misread it.
+func TestRequiredLevel(t *testing.T) {
 	for _, c := range []struct {
 		kind, config string
 		want         int
@@ -34,7 +34,7 @@ func TestGraphsThatTellChangesNeedTheirLevel(t *testing.T) {
 		{"sort", `{}`, catalog.LevelOnce},
 	} {
 		g := &jobgraph.Graph{Stages: []jobgraph.Stage{{Operators: []jobgraph.Operator{{Kind: c.kind, Config: json.RawMessage(c.config)}}}}}
-		if got := levelOf(g); got != c.want {
+		if got := RequiredLevel(g); got != c.want {
 			t.Errorf("%s %s needs level %d, want %d", c.kind, c.config, got, c.want)
 		}
 	}

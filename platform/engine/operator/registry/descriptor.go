@@ -1,0 +1,102 @@
+// Package registry describes every operator kind: how it is planned and created, and what a cluster must support to
+// run it. The planner, the server, local runs and tests all use it. To add an operator, add its package and one entry
+// in registry.go.
+package registry
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Origin is the kind of input from which the planner creates an operator.
+type Origin uint8
+
+const (
+	// Internal operators are placed by the planner itself, for example for connectors and Wasm functions.
+	Internal Origin = iota
+	// PipelineFile operators are selected by `kind` in a pipeline file.
+	PipelineFile
+	// SQL operators implement the nodes of a logical plan.
+	SQL
+)
+
+// Deps connects operators to the process that runs them. An operator whose dependencies are missing fails when it
+// needs them.
+type Deps struct {
+	Source    source.Deps
+	Sink      sink.Deps
+	Lookup    lookupjoin.Deps
+	Functions udf.Deps
+	// AuthorizeFile returns an error if a pipeline may not read a file. If it is nil, all files are allowed.
+	AuthorizeFile func(pipelineUID, path string) error
+}
+
+// Descriptor describes an operator kind.
+type Descriptor struct {
+	Kind        string // stored in job graphs, so it never changes
+	Description string // one line for users
+	Origin      Origin
+	// Plan validates a configuration against its inputs. It is nil for Internal operators.
+	Plan func(config json.RawMessage, inputs []native.Input, key []string) (native.Plan, error)
+	New  func(Deps) operator.Operator
+	// Level is the lowest catalog level at which all workers support the kind.
+	Level int
+	// ConfigLevel, if set, returns the catalog level that the options in a configuration require.
+	ConfigLevel func(config json.RawMessage) int
+	// HotSwap is what may differ between two revisions if running tasks are to switch at a barrier.
+	HotSwap jobgraph.Free
+	// StatefulFunctions marks the parts of the stateful functions stage, which form a cycle.
+	StatefulFunctions bool
+}
+
+// Lookup returns the descriptor of an operator kind.
+func Lookup(kind string) (Descriptor, bool) {
+	i := slices.IndexFunc(descriptors, func(d Descriptor) bool { return d.Kind == kind })
+	if i < 0 {
+		return Descriptor{}, false
+	}
+	return descriptors[i], true
+}
+
+// Kinds returns the sorted kinds of the operators with one of the given origins.
+func Kinds(origins ...Origin) []string {
+	var kinds []string
+	for i := range descriptors {
+		if slices.Contains(origins, descriptors[i].Origin) {
+			kinds = append(kinds, descriptors[i].Kind)
+		}
+	}
+	slices.Sort(kinds)
+	return kinds
+}
+
+// New creates an operator.
+func New(kind string, deps Deps) (operator.Operator, error) {
+	d, ok := Lookup(kind)
+	if !ok {
+		return nil, fmt.Errorf("operator kind %q is not supported by this version; supported kinds are %s",
+			kind, strings.Join(Kinds(Internal, PipelineFile, SQL), ", "))
+	}
+	return d.New(deps), nil
+}
+
+// HotSwap returns, per operator kind, what may differ between the job graphs of a hot swap.
+func HotSwap() jobgraph.Leeway {
+	leeway := jobgraph.Leeway{}
+	for i := range descriptors {
+		if d := &descriptors[i]; d.HotSwap != 0 {
+			leeway[d.Kind] = d.HotSwap
+		}
+	}
+	return leeway
+}

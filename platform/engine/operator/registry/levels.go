@@ -1,0 +1,86 @@
+package registry
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// RequiredLevel returns the catalog level that a job graph requires. Workers below that level would reject or, worse,
+// ignore one of its operators or options.
+func RequiredLevel(g *jobgraph.Graph) int {
+	level := levelIf(g.PlanVersion != 0, catalog.LevelPlanVersion2)
+	for i := range g.Stages {
+		for j := range g.Stages[i].Operators {
+			o := &g.Stages[i].Operators[j]
+			d, _ := Lookup(o.Kind)
+			level = max(level, d.Level, levelIf(o.Broadcasts(), catalog.LevelBroadcast))
+			if d.ConfigLevel != nil {
+				level = max(level, d.ConfigLevel(o.Config))
+			}
+		}
+	}
+	return level
+}
+
+func levelIf(used bool, level int) int {
+	if used {
+		return level
+	}
+	return catalog.LevelReleased
+}
+
+// decoded adapts a function of a typed configuration to Descriptor.ConfigLevel. An invalid configuration requires no
+// level, because every version rejects it.
+func decoded[Config any](level func(*Config) int) func(json.RawMessage) int {
+	return func(raw json.RawMessage) int {
+		var c Config
+		if json.Unmarshal(raw, &c) != nil {
+			return catalog.LevelReleased
+		}
+		return level(&c)
+	}
+}
+
+// connectorConfig is the part of a source or sink configuration that determines its level.
+type connectorConfig struct {
+	Connector string         `json:"connector"`
+	Mode      connector.Mode `json:"mode"`
+	Options   map[string]any `json:"options"`
+}
+
+func (c *connectorConfig) level(isSource bool) int {
+	return max(
+		levelIf(connectors.Later(c.Connector), catalog.LevelConnectors),
+		levelIf(connectors.TellsChanges(c.Options, isSource), catalog.LevelChanges),
+		levelIf(connectors.HasSchema(c.Connector, isSource, c.Options), catalog.LevelFormats),
+		levelIf(connectors.HasBuckets(c.Connector, c.Options), catalog.LevelBuckets),
+	)
+}
+
+func sourceLevel(c *connectorConfig) int { return c.level(true) }
+
+func sinkLevel(c *connectorConfig) int {
+	changelog := c.Mode == connector.Upsert || c.Mode == connector.Retract && !connectors.Later(c.Connector)
+	return max(c.level(false), levelIf(changelog, catalog.LevelChanges))
+}
+
+func functionLevel(c *udf.Config) int { return levelIf(c.Canary != nil, catalog.LevelCanary) }
+
+func aggregateCallsLevel(calls []aggfunc.Call) int {
+	return levelIf(slices.ContainsFunc(calls, func(call aggfunc.Call) bool { return call.Outside() }), catalog.LevelFolds)
+}
+
+func groupLevel(c *groupagg.Config) int {
+	return max(aggregateCallsLevel(c.Calls), levelIf(c.AtEnd, catalog.LevelOnce))
+}
+
+func sessionLevel(c *sessionagg.Config) int { return aggregateCallsLevel(c.Calls) }
