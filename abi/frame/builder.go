@@ -144,6 +144,12 @@ func (c *ColumnBuilder) present() {
 
 // AppendNull appends a null. A column that is not nullable gets the zero value: false, 0, empty.
 func (c *ColumnBuilder) AppendNull() {
+	c.appendZeroValue()
+	c.absent()
+}
+
+// absent notes that the next value is null, if the column is nullable.
+func (c *ColumnBuilder) absent() {
 	null := c.typ.Nullable
 	if null && c.validity == nil {
 		c.validity = c.valid[:0]
@@ -154,7 +160,6 @@ func (c *ColumnBuilder) AppendNull() {
 			c.validity = append(c.validity, byte(1<<min(8, c.length-i)-1))
 		}
 	}
-	c.appendZeroValue()
 	if c.validity != nil && null {
 		if c.length&7 == 0 {
 			c.validity = append(c.validity, 0)

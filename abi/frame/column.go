@@ -196,8 +196,10 @@ func VarLen(t *schema.Type, offsets []int32, bytes, validity []byte) Column {
 	return Column{Type: t, Length: len(offsets) - 1, Values: bytesOf(offsets), Bytes: bytes, Validity: validity}
 }
 
-func aligned(b []byte) bool {
-	return len(b) == 0 || uintptr(unsafe.Pointer(unsafe.SliceData(b)))%8 == 0
+func aligned(b []byte) bool { return alignedTo(b, 8) }
+
+func alignedTo(b []byte, width int) bool {
+	return len(b) == 0 || uintptr(unsafe.Pointer(unsafe.SliceData(b)))%uintptr(width) == 0
 }
 
 // alignedCopy copies b to an address divisible by 8.

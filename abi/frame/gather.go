@@ -343,27 +343,26 @@ func gatherFixed(dst []byte, c *Column, sel []int32, rows int) {
 		return
 	}
 	switch width {
+	case 16:
+		for i, r := range sel {
+			*(*[16]byte)(dst[i*16:]) = [16]byte(src[int(r)*16:])
+		}
 	case 8:
 		gather[uint64](dst, src, sel)
 	case 4:
 		gather[uint32](dst, src, sel)
 	case 2:
 		gather[int16](dst, src, sel)
-	case 1:
-		for i, r := range sel {
-			dst[i] = src[r]
-		}
 	default:
 		for i, r := range sel {
-			copy(dst[i*width:(i+1)*width], src[int(r)*width:])
+			dst[i] = src[r]
 		}
 	}
 }
 
 func gather[T fixed](dst, src []byte, sel []int32) {
 	n := len(sel)
-	if !aligned(dst) || !aligned(src) {
-		width := len(dst) / n
+	if width := len(dst) / n; !alignedTo(dst, width) || !alignedTo(src, width) {
 		for i, r := range sel {
 			copy(dst[i*width:(i+1)*width], src[int(r)*width:])
 		}
@@ -388,9 +387,7 @@ func gatherBytes(offsets, dst []byte, c *Column, sel []int32, rows int) {
 	le.PutUint32(offsets, 0)
 	if c.Validity == nil {
 		for i, r := range sel {
-			v := from[src[r]:src[r+1]]
-			copy(dst[end:], v)
-			end += len(v)
+			end += copyValue(dst[end:], from[src[r]:], int(src[r+1]-src[r]))
 			le.PutUint32(offsets[i*4+4:], uint32(end))
 		}
 		return
@@ -401,6 +398,16 @@ func gatherBytes(offsets, dst []byte, c *Column, sel []int32, rows int) {
 		}
 		le.PutUint32(offsets[i*4+4:], uint32(end))
 	}
+}
+
+// copyValue copies n bytes and returns n. It can overwrite the bytes of dst that follow them, because a move of
+// constant size is several times faster than a call of copy for short values.
+func copyValue(dst, src []byte, n int) int {
+	if n <= 16 && len(dst) >= 16 && len(src) >= 16 {
+		*(*[16]byte)(dst) = [16]byte(src)
+		return n
+	}
+	return copy(dst, src[:n])
 }
 
 func putOffsets(dst []byte, c *Column, sel []int32, rows int) {

@@ -2,6 +2,7 @@ package batch
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -41,6 +42,19 @@ func (b *Builder) EndRead(time int64, sequence uint64, row int32) {
 	b.EndRow(time)
 	b.sequences = append(b.sequences, sequence)
 	b.rows = append(b.rows, row)
+}
+
+// EndReads ends n rows without event times that have consecutive sequences, starting at first.
+func (b *Builder) EndReads(first uint64, n int) {
+	times, sequences, rows := len(b.times), len(b.sequences), len(b.rows)
+	b.times = slices.Grow(b.times, n)[:times+n]
+	b.sequences = slices.Grow(b.sequences, n)[:sequences+n]
+	b.rows = slices.Grow(b.rows, n)[:rows+n]
+	clear(b.rows[rows:])
+	newTimes, newSequences := b.times[times:][:n], b.sequences[sequences:][:n]
+	for i := range newTimes {
+		newTimes[i], newSequences[i] = NoTime, first+uint64(i)
+	}
 }
 
 // EndReadChange is EndRead for a row of a changelog.
