@@ -38,7 +38,7 @@ func (s *process) outside(ctx context.Context, uid, kind string, options []byte)
 
 // trials connects to what a file names, and no more.
 func (s *process) trials() *conntest.Service {
-	return conntest.New(conntest.Options{Plan: s.pipelines.PlanFile, Env: s.environment, Hide: s.hidden.Text})
+	return conntest.New(conntest.Options{Plan: s.pipelines.Deploy.PlanFile, Env: s.environment, Hide: s.hidden.Text})
 }
 
 // findTopic looks a topic up in the catalog.

@@ -80,7 +80,7 @@ func TestNamespacesAreIsolatedWithAuthentication(t *testing.T) {
 			t.Errorf("query with role %s: %v", role, err)
 		}
 	}
-	_, _, err = s.pipelines.PlanFile(as(catalog.RoleDeploy), "default", "pipeline: p\nnamespace: team\nsources: {in: {topic: a}}\nsinks: {out: {input: in, topic: b}}\n")
+	_, _, err = s.pipelines.Deploy.PlanFile(as(catalog.RoleDeploy), "default", "pipeline: p\nnamespace: team\nsources: {in: {topic: a}}\nsinks: {out: {input: in, topic: b}}\n")
 	if !strings.Contains(fmt.Sprint(err), "the token is for namespace default") {
 		t.Errorf("a file for another namespace: %v", err)
 	}

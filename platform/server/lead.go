@@ -64,9 +64,6 @@ func (s *process) lead(ctx, running context.Context) error {
 	s.tasks.Go(func() { s.controller.Run(deciding) })
 	s.tasks.Go(func() { s.keepHouse(running) })
 	s.tasks.Go(func() { s.pipelines.Run(running) })
-	s.tasks.Go(func() { s.pipelines.Observe(running) })
-	s.tasks.Go(func() { s.pipelines.Succeed(running) })
-	s.tasks.Go(func() { s.pipelines.FollowLoad(running) })
 	s.tasks.Go(func() { s.announce(running) })
 	return nil
 }

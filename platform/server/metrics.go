@@ -59,7 +59,7 @@ func (s *process) snapshot() metrics.Snapshot {
 		if last := p.Job.Last; last != nil {
 			m.Checkpoint = s.checkpointNumbers(p.UID, last, m.Checkpoint)
 		}
-		m.Operators, m.LettersDropped = s.tasksHere(p.UID), s.pipelines.LettersDropped(ctx, p)
+		m.Operators, m.LettersDropped = s.tasksHere(p.UID), s.pipelines.DeadLetters.LettersDropped(ctx, p)
 		out.Pipelines = append(out.Pipelines, m)
 	}
 	return out

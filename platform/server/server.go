@@ -28,7 +28,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/service/backup"
 	"github.com/weirstream/weir/platform/service/gateway"
-	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/components"
 	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/statereader"
@@ -79,7 +79,7 @@ type process struct {
 	session       *cluster.Session       // of a worker
 	hub           *remote.Hub            // of a worker: where records of other workers arrive
 	topics        *topics.Service
-	pipelines     *pipelines.Service
+	pipelines     *components.Components
 	savepoints    *savepoints.Service
 	backup        *backup.Service
 	state         *statereader.Service

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/service/backup"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/components"
 	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/statereader"
@@ -22,7 +23,7 @@ import (
 // services makes what the API calls.
 func (s *process) services() error {
 	s.topics = topics.New(topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Trouble: s.natsTrouble, Log: s.log(), Clock: s.options.Clock})
-	s.pipelines = pipelines.New(pipelines.Options{
+	s.pipelines = components.New(pipelines.Options{
 		Node: s.node, Blobs: s.blobs, Modules: s.modules, Topics: s.topics, Logs: s.logs, Jobs: s.controller, Tasks: s,
 		ManifestName: controller.ManifestName, TotalBytes: controller.TotalBytes,
 		Report: func(uid string) (pipelines.Report, bool) {
@@ -37,7 +38,7 @@ func (s *process) services() error {
 		Version: s.options.Version, Clock: s.options.Clock,
 	})
 	s.backup = backup.New(backup.Options{
-		Node: s.node, Topics: s.topics, Modules: s.modules, Pipelines: s.pipelines, Savepoints: s.savepoints, Secrets: s.ring,
+		Node: s.node, Topics: s.topics, Modules: s.modules, Pipelines: s.pipelines.Service, Savepoints: s.savepoints, Secrets: s.ring,
 		Make: s.makeSavepoint, Version: s.options.Version, Clock: s.options.Clock,
 	})
 	s.state = statereader.New(statereader.Options{
@@ -48,7 +49,7 @@ func (s *process) services() error {
 	s.topics.SetUsers(s.pipelines.Users)
 	var err error
 	s.functions, err = gateway.New(gateway.Options{Tracer: s.tracer,
-		Node: s.node, Topics: s.topics, Pipelines: s.pipelines, State: s.state, Log: s.log(), Clock: s.options.Clock,
+		Node: s.node, Topics: s.topics, Pipelines: s.pipelines.Service, State: s.state, Log: s.log(), Clock: s.options.Clock,
 	})
 	return err
 }
@@ -56,7 +57,7 @@ func (s *process) services() error {
 // answerQueries makes what answers SQL, by whatever way it comes.
 func (s *process) answerQueries() *query.Service {
 	return query.New(query.Options{
-		Topics: s.topics, Pipelines: s.pipelines, Blobs: s.blobs, ManifestName: controller.ManifestName,
+		Topics: s.topics, Pipelines: s.pipelines.Deploy, Blobs: s.blobs, ManifestName: controller.ManifestName,
 		DumpState: s.state.Dump, OpenSource: s.openSource, NewOperator: s.newOperator, NewState: s.newState, Log: s.log(), Clock: s.options.Clock,
 		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(),
 	})

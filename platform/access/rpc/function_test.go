@@ -30,7 +30,7 @@ func shop(t *testing.T) *guarded {
 	t.Helper()
 	g := newGuardedWith(t, func(d *rpc.Deps) {
 		var err error
-		d.Functions, err = gateway.New(gateway.Options{Node: d.Node, Topics: d.Topics, Pipelines: d.Pipelines})
+		d.Functions, err = gateway.New(gateway.Options{Node: d.Node, Topics: d.Topics, Pipelines: d.Pipelines.Service})
 		must(t, err)
 		t.Cleanup(func() { must(t, d.Functions.Close()) })
 	})

@@ -34,7 +34,7 @@ func TestAReplayThatEndsInItsMiddleGoesOnWithoutLossOrRepetition(t *testing.T) {
 			cancel()
 			return failpoint.ErrInjected
 		})
-		_, err := w.pipelines.Replay(ctx, &weirv1.ReplayDeadLettersRequest{Name: "sums"})
+		_, err := w.pipelines.DeadLetters.Replay(ctx, &weirv1.ReplayDeadLettersRequest{Name: "sums"})
 		disarm()
 		if !errors.Is(err, failpoint.ErrInjected) {
 			t.Fatalf("%s %d was not reached: %v", c.place, c.n, err)
@@ -59,7 +59,7 @@ func TestAReplayInDoubtIsLeftToWhoNamesTheLetters(t *testing.T) {
 	w := registered(t)
 	w.bury(t, "a")
 	disarm := failpoint.Fail(failpoint.ReplayNoted, 1)
-	_, err := w.pipelines.Replay(t.Context(), &weirv1.ReplayDeadLettersRequest{Name: "sums"})
+	_, err := w.pipelines.DeadLetters.Replay(t.Context(), &weirv1.ReplayDeadLettersRequest{Name: "sums"})
 	disarm()
 	if !errors.Is(err, failpoint.ErrInjected) {
 		t.Fatal(err)

@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/service/backup"
 	"github.com/weirstream/weir/platform/service/conntest"
 	"github.com/weirstream/weir/platform/service/gateway"
-	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/components"
 	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/savepoints"
 	"github.com/weirstream/weir/platform/service/statereader"
@@ -46,7 +46,7 @@ const (
 type Deps struct {
 	Node       *raftmeta.Node
 	Topics     *topics.Service
-	Pipelines  *pipelines.Service
+	Pipelines  *components.Components
 	Savepoints *savepoints.Service
 	State      *statereader.Service
 	Queries    *query.Service    // nil: nothing answers SQL

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/components"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/embednats"
@@ -46,7 +47,7 @@ type world struct {
 	secrets   weirv1connect.SecretServiceClient
 	audit     weirv1connect.AuditServiceClient
 	topics    *topics.Service
-	pipelines *pipelines.Service
+	pipelines *components.Components
 	closing   chan struct{}
 }
 
@@ -85,7 +86,7 @@ func newWorldWith(t *testing.T, change func(*rpc.Deps)) *world {
 
 	w.topics = topics.New(topics.Options{Node: w.node, Conn: w.conn, NATSURL: "nats://127.0.0.1:4222"})
 	t.Cleanup(func() { must(t, w.topics.Close()) })
-	w.pipelines = pipelines.New(pipelines.Options{
+	w.pipelines = components.New(pipelines.Options{
 		Node: w.node, Blobs: w.blobs, Modules: store, Topics: w.topics, Logs: w.logs, Jobs: noJobs{}, Tasks: noJobs{},
 		ManifestName: controller.ManifestName, TotalBytes: controller.TotalBytes,
 		Deleted:  func(_ context.Context, uid string) error { w.deleted = append(w.deleted, uid); return nil },
@@ -101,7 +102,7 @@ func newWorldWith(t *testing.T, change func(*rpc.Deps)) *world {
 		Checks: []rpc.Check{
 			rpc.CheckDisk(t.TempDir()), rpc.CheckNATS(w.conn, func() string { return "" }, func() (int64, int64) { return 0, 0 }), rpc.CheckTopics(w.node, w.conn, true), rpc.CheckRaft(w.node),
 			rpc.CheckClock(w.node, time.Now), rpc.CheckCheckpoints(w.node, w.blobs, controller.ManifestName, controller.TotalBytes),
-			rpc.CheckPipelines(w.node, w.pipelines.CheckpointProblem, w.pipelines.WaitsFor),
+			rpc.CheckPipelines(w.node, w.pipelines.Status.CheckpointProblem, w.pipelines.Status.WaitsFor),
 		},
 	}
 	change(&deps)

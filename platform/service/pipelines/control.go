@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -19,7 +20,7 @@ const logLines = 500
 // Stop says that a pipeline is to stop. Its last checkpoint and the output that
 // belongs to it take their time: its state tells when it has.
 func (s *Service) Stop(ctx context.Context, r *weirv1.StopPipelineRequest) (*weirv1.StopPipelineResponse, error) {
-	p, err := s.find("stop", r.GetNamespace(), r.GetName())
+	p, err := s.Find("stop", r.GetNamespace(), r.GetName())
 	if err != nil {
 		return nil, err
 	}
@@ -32,7 +33,7 @@ func (s *Service) Stop(ctx context.Context, r *weirv1.StopPipelineRequest) (*wei
 
 // Resume starts a pipeline that does not run, from its last checkpoint or an older one.
 func (s *Service) Resume(ctx context.Context, r *weirv1.ResumePipelineRequest) (*weirv1.ResumePipelineResponse, error) {
-	p, err := s.find("resume", r.GetNamespace(), r.GetName())
+	p, err := s.Find("resume", r.GetNamespace(), r.GetName())
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +44,7 @@ func (s *Service) Resume(ctx context.Context, r *weirv1.ResumePipelineRequest) (
 		return nil, problem.Hint(problem.Refuse(ErrRefused, "resume pipeline %s from checkpoint %d: output published after that checkpoint would be duplicated", p.Name, from.Checkpoint),
 			"add --allow-duplicates if consumers tolerate duplicates, or resume without a checkpoint ID")
 	}
-	if from != (catalog.StartFrom{}) && !atRest(p) {
+	if from != (catalog.StartFrom{}) && !AtRest(p) {
 		err := problem.Refuse(ErrRefused, "resume pipeline %s from checkpoint %d: the job is %s, and must be stopped first", p.Name, from.Checkpoint, p.Shown())
 		return nil, problem.Hint(err, "run weir pipeline stop %s, which waits until the job has stopped, then retry", p.Name)
 	}
@@ -82,54 +83,53 @@ var doubts = map[weirv1.ResumePipelineRequest_Doubt]catalog.Doubt{
 }
 
 func (s *Service) desire(ctx context.Context, p *catalog.Pipeline, c *catalog.SetDesired) (*weirv1.Pipeline, error) {
-	c.At, c.UID = s.now(), p.UID
-	if _, err := s.options.Node.Propose(ctx, c); err != nil {
+	c.At, c.UID = s.Now(), p.UID
+	if _, err := s.Options.Node.Propose(ctx, c); err != nil {
 		return nil, err
 	}
-	state := s.view()
+	state := s.Catalog()
 	now, ok := state.Pipeline(p.UID)
 	if !ok {
 		return nil, problem.Refuse(catalog.ErrConflict, "pipeline %s was deleted concurrently", p.Name)
 	}
-	return s.message(state, now), nil
+	return s.Describe(state, now), nil
 }
 
 // Delete removes a pipeline that does not run, with its state and checkpoints.
 func (s *Service) Delete(ctx context.Context, r *weirv1.DeletePipelineRequest) (*weirv1.DeletePipelineResponse, error) {
-	p, err := s.find("delete", r.GetNamespace(), r.GetName())
+	p, err := s.Find("delete", r.GetNamespace(), r.GetName())
 	if err != nil {
 		return nil, err
 	}
-	if runs(p) {
+	if Runs(p) {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInUse, "delete pipeline %s: its job is %s", p.Name, p.Shown()), "stop it first: weir pipeline stop %s", p.Name)
 	}
 	// First, so that after a crash the pipeline is there to be deleted again.
-	if err := s.dropTopics(ctx, p.Namespace, p.Name); err != nil {
+	if err := s.DropFunctionTopics(ctx, p.Namespace, p.Name); err != nil {
 		return nil, fmt.Errorf("delete pipeline %s: %w", p.Name, err)
 	}
-	if err := s.remove(ctx, p); err != nil {
+	if err := s.Remove(ctx, p); err != nil {
 		return nil, err
 	}
 	return &weirv1.DeletePipelineResponse{}, nil
 }
 
-// remove takes a pipeline out of the catalog, and then what was left of it.
-func (s *Service) remove(ctx context.Context, p *catalog.Pipeline) error {
+// Remove takes a pipeline out of the catalog, and then what was left of it.
+func (s *Service) Remove(ctx context.Context, p *catalog.Pipeline) error {
 	g, err := s.Graph(ctx, p)
 	if err != nil {
 		g = nil // it may be damaged, and then nothing tells what its sources hold
 	}
 	past := s.PastGraphs(ctx, p)
-	if _, err := s.options.Node.Propose(ctx, &catalog.DeletePipeline{At: s.now(), UID: p.UID}); err != nil {
+	if _, err := s.Options.Node.Propose(ctx, &catalog.DeletePipeline{At: s.Now(), UID: p.UID}); err != nil {
 		return err
 	}
-	s.options.Logs.Forget(catalog.Key(p.Namespace, p.Name))
-	s.live.forget(p.UID)
-	if s.options.Release != nil && g != nil {
-		s.options.Release(ctx, p, g, past)
+	s.Options.Logs.Forget(catalog.Key(p.Namespace, p.Name))
+	if s.Options.Release != nil && g != nil {
+		s.Options.Release(ctx, p, g, past)
 	}
-	if s.options.Deleted != nil {
-		if err := s.options.Deleted(ctx, p.UID); err != nil {
+	if s.Options.Deleted != nil {
+		if err := s.Options.Deleted(ctx, p.UID); err != nil {
 			return problem.Hint(fmt.Errorf("pipeline %s was deleted, but some of its files were not: %w", p.Name, err), "the files only use disk space; weir doctor checks the storage")
 		}
 	}
@@ -138,15 +138,15 @@ func (s *Service) remove(ctx context.Context, p *catalog.Pipeline) error {
 
 // Logs gives the lines of a pipeline that are kept and, with follow, those that come until ctx ends.
 func (s *Service) Logs(ctx context.Context, r *weirv1.LogsRequest, send func(*weirv1.LogsResponse) error) error {
-	p, err := s.find("read logs of", r.GetNamespace(), r.GetName())
+	p, err := s.Find("read logs of", r.GetNamespace(), r.GetName())
 	if err != nil {
 		return err
 	}
 	key, tail := catalog.Key(p.Namespace, p.Name), int(r.GetTail())
 	if !r.GetFollow() {
-		return sendLines(s.options.Logs.Tail(key, tail), send)
+		return sendLines(s.Options.Logs.Tail(key, tail), send)
 	}
-	past, fresh := s.options.Logs.Follow(ctx, key, tail)
+	past, fresh := s.Options.Logs.Follow(ctx, key, tail)
 	if err := sendLines(past, send); err != nil {
 		return err
 	}
@@ -186,4 +186,16 @@ func sendLines(lines []logbook.Line, send func(*weirv1.LogsResponse) error) erro
 		lines = lines[n:]
 	}
 	return nil
+}
+
+func levelName(l logbook.Line) string {
+	switch {
+	case l.Level >= slog.LevelError:
+		return "error"
+	case l.Level >= slog.LevelWarn:
+		return "warn"
+	case l.Level >= slog.LevelInfo:
+		return "info"
+	}
+	return "debug"
 }

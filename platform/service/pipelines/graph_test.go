@@ -2,11 +2,10 @@ package pipelines
 
 import (
 	"fmt"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 func TestAGraphIsToldByItsOperators(t *testing.T) {

@@ -2,23 +2,22 @@ package pipelines
 
 import (
 	"fmt"
-	"strings"
-	"testing"
-
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"strings"
+	"testing"
 )
 
 func TestAJobThatLostDataIsToldBothWaysOut(t *testing.T) {
 	err := fmt.Errorf("read split t/0: %w", &connector.DataLost{Split: "t/0", From: 3, To: 9, Reason: "purged"})
 	p := &catalog.Pipeline{Name: "flights"}
-	got := errorHint(p, &catalog.JobError{Class: catalog.ErrorUser, Text: err.Error()})
+	got := ErrorHint(p, &catalog.JobError{Class: catalog.ErrorUser, Text: err.Error()})
 	for _, want := range []string{"options: {on_data_lost: skip}", "weir pipeline resume flights --from-checkpoint"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("the hint %q lacks %q", got, want)
 		}
 	}
-	if other := errorHint(p, &catalog.JobError{Class: catalog.ErrorUser, Text: "trap"}); strings.Contains(other, "on_data_lost") {
+	if other := ErrorHint(p, &catalog.JobError{Class: catalog.ErrorUser, Text: "trap"}); strings.Contains(other, "on_data_lost") {
 		t.Errorf("a trap gets the hint %q", other)
 	}
 }
@@ -28,7 +27,7 @@ func TestAnErrorThatAJobHasGotOverIsNotShown(t *testing.T) {
 	for state, shown := range map[catalog.JobState]bool{
 		catalog.JobRestarting: true, catalog.JobStarting: true, catalog.JobFailed: true, catalog.JobRunning: false, catalog.JobStopping: false, catalog.JobDormant: false,
 	} {
-		if got := trouble(&catalog.Pipeline{Job: catalog.Job{State: state, Error: lost}}); (got != nil) != shown {
+		if got := CurrentError(&catalog.Pipeline{Job: catalog.Job{State: state, Error: lost}}); (got != nil) != shown {
 			t.Errorf("a job that is %s shows %v", state, got)
 		}
 	}

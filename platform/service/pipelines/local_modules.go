@@ -3,12 +3,14 @@ package pipelines
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/abi/manifest"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // maxLocalModules limits the local modules of one request.
@@ -17,15 +19,15 @@ const maxLocalModules = 256
 // localModulesKey is the context key of a []planner.Module.
 type localModulesKey struct{}
 
-// withLocalModules returns a context in which planning sees the given modules as if they had
+// WithLocalModules returns a context in which planning sees the given modules as if they had
 // been pushed. The client supplies their manifests, so such a plan must never be applied.
-func withLocalModules(ctx context.Context, list []*weirv1.LocalModule) (context.Context, error) {
+func WithLocalModules(ctx context.Context, list []*weirv1.LocalModule) (context.Context, error) {
 	if len(list) > maxLocalModules {
 		return nil, problem.Refuse(catalog.ErrInvalid, "the request has %d local modules; the limit is %d", len(list), maxLocalModules)
 	}
 	modules := make([]planner.Module, len(list))
 	for i, m := range list {
-		digest, err := catalogDigest(m.GetDigest())
+		digest, err := ParseDigest(m.GetDigest())
 		if err != nil || digest.IsZero() {
 			return nil, problem.Refuse(catalog.ErrInvalid, "local module %q has an invalid digest", m.GetName())
 		}
@@ -38,11 +40,15 @@ func withLocalModules(ctx context.Context, list []*weirv1.LocalModule) (context.
 	return context.WithValue(ctx, localModulesKey{}, modules), nil
 }
 
-// localModule returns the first local module of ctx that matches.
-func localModule(ctx context.Context, match func(planner.Module) bool) (planner.Module, bool) {
+// LocalModule returns the first local module of ctx that matches.
+func LocalModule(ctx context.Context, match func(planner.Module) bool) (planner.Module, bool) {
 	modules, _ := ctx.Value(localModulesKey{}).([]planner.Module)
 	if i := slices.IndexFunc(modules, match); i >= 0 {
 		return modules[i], true
 	}
 	return planner.Module{}, false
+}
+
+func ParseDigest(text string) (catalog.Digest, error) {
+	return jobgraph.ParseDigest(strings.TrimPrefix(text, "sha256:"))
 }

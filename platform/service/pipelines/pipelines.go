@@ -1,9 +1,9 @@
-// Package pipelines serves pipelines: it checks and applies their files, tells
-// how their jobs do, and shows their logs, checkpoints and dead letters. It must
-// not know how tasks run, how a checkpoint is decided, nor how calls reach it.
+// Package pipelines finds, describes, stops, resumes and deletes pipelines, and reads their stored files and job
+// graphs. Its subpackages build on it, and package components wires them together.
 package pipelines
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -21,7 +21,6 @@ import (
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/service/history"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/modules"
@@ -32,6 +31,22 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"github.com/weirstream/weir/scheduler"
 )
+
+// PutObject stores an object that is named by its content.
+func (s *Service) PutObject(ctx context.Context, name string, b []byte) error {
+	_, err := s.Options.Blobs.Put(ctx, name, bytes.NewReader(b))
+	if errors.Is(err, blob.ErrExists) {
+		return nil
+	}
+	return err
+}
+
+func followsLoad(l *catalog.Load) *weirv1.FollowedLoad {
+	if l == nil {
+		return nil
+	}
+	return &weirv1.FollowedLoad{Least: uint32(l.Least), Most: uint32(l.Most), Since: Timestamp(l.Since), Cause: l.Cause}
+}
 
 // MaxListed bounds a list of pipelines.
 const MaxListed = 10000
@@ -90,10 +105,7 @@ type Options struct {
 
 // Service serves pipelines.
 type Service struct {
-	options Options
-	live    live
-	history *history.Book
-	meters  meters // of sample alone
+	Options Options
 
 	// naming is held, shared, from keeping a graph or a file until the catalog names
 	// it, and alone by the sweep while it deletes one.
@@ -102,14 +114,12 @@ type Service struct {
 
 	typing sync.Mutex // held while a pipeline with stateful functions is applied
 
-	mu     sync.Mutex // guards what follows
-	uses   map[catalog.Digest]uses
-	unseen map[string]unseen // by uid
-	short  map[string]string // by uid of successors: what they wait for
-	types  map[string]string // type with its namespace -> uid of the pipeline that had it when it was last looked for
+	mu    sync.Mutex // guards what follows
+	uses  map[catalog.Digest]Uses
+	types map[string]string // type with its namespace -> uid of the pipeline that had it when it was last looked for
 }
 
-// New makes a service. Run keeps its rates.
+// New returns a service with defaults for the options that are not set.
 func New(o Options) *Service {
 	if o.Clock == nil {
 		o.Clock = time.Now
@@ -135,7 +145,7 @@ func New(o Options) *Service {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Service{options: o, live: live{jobs: map[string]*lately{}}, history: history.New(), meters: meters{began: o.Clock(), jobs: map[string]*meter{}}, uses: map[catalog.Digest]uses{}, unseen: map[string]unseen{}, short: map[string]string{}, types: map[string]string{}}
+	return &Service{Options: o, uses: map[catalog.Digest]Uses{}, types: map[string]string{}}
 }
 
 // ProblemsError says what is wrong with a pipeline file, with places and hints.
@@ -155,15 +165,24 @@ func (e *ProblemsError) Error() string {
 // Unwrap makes it an invalid value.
 func (e *ProblemsError) Unwrap() error { return catalog.ErrInvalid }
 
+// Problems makes messages of problems.
+func Problems(list []pipelinefile.Problem) []*weirv1.Problem {
+	var out []*weirv1.Problem
+	for _, p := range list {
+		out = append(out, &weirv1.Problem{Message: p.Message, Hint: p.Hint, Line: uint32(p.Pos.Line), Column: uint32(p.Pos.Column)})
+	}
+	return out
+}
+
 // ErrRefused says that a pipeline's state forbids what was asked.
 var ErrRefused = errors.New("refused")
 
-func (s *Service) now() int64 { return s.options.Clock().UnixMicro() }
+func (s *Service) Now() int64 { return s.Options.Clock().UnixMicro() }
 
-func (s *Service) view() *catalog.State { return s.options.Node.View() }
+func (s *Service) Catalog() *catalog.State { return s.Options.Node.View() }
 
-func (s *Service) find(what, namespace, name string) (*catalog.Pipeline, error) {
-	p, ok := s.view().PipelineNamed(topics.Namespace(namespace), name)
+func (s *Service) Find(what, namespace, name string) (*catalog.Pipeline, error) {
+	p, ok := s.Catalog().PipelineNamed(topics.Namespace(namespace), name)
 	if !ok {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s pipeline %q: no such pipeline in namespace %s", what, name, topics.Namespace(namespace)),
 			"weir pipeline list shows the existing pipelines; weir pipeline apply FILE creates one")
@@ -171,9 +190,9 @@ func (s *Service) find(what, namespace, name string) (*catalog.Pipeline, error) 
 	return p, nil
 }
 
-// trouble is the error that keeps a job from running. One that it has got over is
+// CurrentError is the error that keeps a job from running. One that it has got over is
 // history, which its log keeps.
-func trouble(p *catalog.Pipeline) *catalog.JobError {
+func CurrentError(p *catalog.Pipeline) *catalog.JobError {
 	switch p.Shown() {
 	case catalog.JobRestarting, catalog.JobStarting, catalog.JobFailed:
 		return p.Job.Error
@@ -181,11 +200,11 @@ func trouble(p *catalog.Pipeline) *catalog.JobError {
 	return nil
 }
 
-// message is a pipeline as the catalog has it.
-func (s *Service) message(state *catalog.State, p *catalog.Pipeline) *weirv1.Pipeline {
+// Describe is a pipeline as the catalog has it.
+func (s *Service) Describe(state *catalog.State, p *catalog.Pipeline) *weirv1.Pipeline {
 	out := &weirv1.Pipeline{
 		Namespace: p.Namespace, Name: p.Name, Uid: p.UID, Revision: p.Current.Shown(p.Current.Number), Desired: string(p.Desired), State: string(p.Shown()),
-		Attempt: p.Job.Attempt, Parallelism: uint32(p.Current.Slots()), Created: stamp(p.Created), Updated: stamp(p.Current.Applied),
+		Attempt: p.Job.Attempt, Parallelism: uint32(p.Current.Slots()), Created: Timestamp(p.Created), Updated: Timestamp(p.Current.Applied),
 		Restarts: p.Job.Restarts, RunningRevision: p.Current.Shown(p.Job.Revision), Follows: followsLoad(p.Current.Load), FileParallelism: uint32(p.Current.Slots()),
 	}
 	switch {
@@ -195,7 +214,7 @@ func (s *Service) message(state *catalog.State, p *catalog.Pipeline) *weirv1.Pip
 		out.RunningParallelism = out.Parallelism
 	}
 	if r := &p.Current; r.Canary != 0 {
-		out.Canary = &weirv1.Canary{Share: uint32(r.Canary), Since: stamp(r.Applied), Others: r.Before}
+		out.Canary = &weirv1.Canary{Share: uint32(r.Canary), Since: Timestamp(r.Applied), Others: r.Before}
 	}
 	if p.Succeeds != nil {
 		if old, ok := state.Pipeline(p.Succeeds.UID); ok {
@@ -205,15 +224,15 @@ func (s *Service) message(state *catalog.State, p *catalog.Pipeline) *weirv1.Pip
 	if p.Current.FileSlots != 0 {
 		out.FileParallelism = uint32(p.Current.FileSlots)
 	}
-	if e := trouble(p); e != nil {
-		out.Error, out.ErrorHint = e.Text, errorHint(p, e)
+	if e := CurrentError(p); e != nil {
+		out.Error, out.ErrorHint = e.Text, ErrorHint(p, e)
 	}
-	out.Modules = moduleTexts(state, p.Namespace, p.Current.Modules)
+	out.Modules = ModuleReferences(state, p.Namespace, p.Current.Modules)
 	return out
 }
 
-// moduleTexts names modules with their versions.
-func moduleTexts(state *catalog.State, namespace string, modules []catalog.Digest) (out []string) {
+// ModuleReferences names modules with their versions.
+func ModuleReferences(state *catalog.State, namespace string, modules []catalog.Digest) (out []string) {
 	for _, d := range modules {
 		out = append(out, ModuleName(state, namespace, d)+"@sha256:"+d.String())
 	}
@@ -223,8 +242,8 @@ func moduleTexts(state *catalog.State, namespace string, modules []catalog.Diges
 // dataLost begins the text of every connector.DataLost; the catalog keeps only texts.
 const dataLost = "data_lost in split "
 
-// errorHint says what a failure of a class wants of whoever reads it.
-func errorHint(p *catalog.Pipeline, e *catalog.JobError) string {
+// ErrorHint says what a failure of a class wants of whoever reads it.
+func ErrorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 	base := p.Job.Base
 	switch {
 	case strings.Contains(e.Text, dataLost) && p.Job.Last == nil && base != nil:
@@ -252,7 +271,7 @@ func errorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 	return fmt.Sprintf("the pipeline restarts automatically; see weir pipeline logs %s and weir doctor for details", p.Name)
 }
 
-func stamp(micros int64) *timestamppb.Timestamp {
+func Timestamp(micros int64) *timestamppb.Timestamp {
 	if micros == 0 {
 		return nil
 	}
@@ -271,21 +290,21 @@ func ModuleName(state *catalog.State, namespace string, d catalog.Digest) string
 
 // List gives a namespace's pipelines by name.
 func (s *Service) List(ctx context.Context, r *weirv1.ListPipelinesRequest) (*weirv1.ListPipelinesResponse, error) {
-	out, state := &weirv1.ListPipelinesResponse{}, s.view()
+	out, state := &weirv1.ListPipelinesResponse{}, s.Catalog()
 	for p := range state.Pipelines(topics.Namespace(r.GetNamespace())) {
 		if len(out.Pipelines) == MaxListed {
 			return nil, problem.Refuse(catalog.ErrTooLarge, "list pipelines: namespace %s has more than %d pipelines, the limit for one list; use several namespaces", topics.Namespace(r.GetNamespace()), MaxListed)
 		}
-		m := s.message(state, p)
-		s.asleep(ctx, p, m)
+		m := s.Describe(state, p)
+		s.DescribeSleep(ctx, p, m)
 		out.Pipelines = append(out.Pipelines, m)
 	}
 	return out, nil
 }
 
-// object reads an object and holds it against its digest.
-func (s *Service) object(ctx context.Context, name string, want catalog.Digest) ([]byte, error) {
-	b, err := blob.ReadRange(ctx, s.options.Blobs, name, 0, -1)
+// ReadObject reads an object and holds it against its digest.
+func (s *Service) ReadObject(ctx context.Context, name string, want catalog.Digest) ([]byte, error) {
+	b, err := blob.ReadRange(ctx, s.Options.Blobs, name, 0, -1)
 	if err != nil {
 		return nil, err
 	}
@@ -295,9 +314,9 @@ func (s *Service) object(ctx context.Context, name string, want catalog.Digest) 
 	return b, nil
 }
 
-// graph reads a revision's graph.
-func (s *Service) graph(ctx context.Context, d catalog.Digest) (*jobgraph.Graph, error) {
-	b, err := s.object(ctx, objects.Graph(d), d)
+// StoredGraph reads a revision's graph.
+func (s *Service) StoredGraph(ctx context.Context, d catalog.Digest) (*jobgraph.Graph, error) {
+	b, err := s.ReadObject(ctx, objects.Graph(d), d)
 	if err != nil {
 		return nil, fmt.Errorf("read graph %s: %w", d.Short(), err)
 	}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"sync"
-
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -14,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"sync"
 )
 
 // Typing is what others hold from Taken until the catalog has the pipeline.
@@ -22,28 +21,28 @@ func (s *Service) Typing() sync.Locker { return &s.typing }
 // Taken finds another pipeline of the namespace that has what only one may have of a
 // graph, a type of stateful functions or a view; empty if none has.
 func (s *Service) Taken(ctx context.Context, state *catalog.State, namespace, pipeline string, g *jobgraph.Graph) (other, taken string, err error) {
-	if other, taken, err = s.typeTaken(ctx, state, namespace, pipeline, g); err != nil || other != "" {
+	if other, taken, err = s.TypeTaken(ctx, state, namespace, pipeline, g); err != nil || other != "" {
 		return other, "the functions of type " + taken, err
 	}
-	other, taken, err = s.viewTaken(ctx, state, namespace, pipeline, g)
+	other, taken, err = s.ViewTaken(ctx, state, namespace, pipeline, g)
 	return other, "the view " + taken, err
 }
 
 // Definition gives the graph and the file of a revision, as they are kept.
 func (s *Service) Definition(ctx context.Context, r *catalog.Revision) (graph, file []byte, err error) {
-	if graph, err = s.object(ctx, objects.Graph(r.Graph), r.Graph); err != nil {
+	if graph, err = s.ReadObject(ctx, objects.Graph(r.Graph), r.Graph); err != nil {
 		return nil, nil, err
 	}
-	file, err = s.object(ctx, objects.File(r.Spec), r.Spec)
+	file, err = s.ReadObject(ctx, objects.File(r.Spec), r.Spec)
 	return graph, file, err
 }
 
 // KeepDefinition takes what Definition gave elsewhere. The caller holds Naming until the catalog names both.
 func (s *Service) KeepDefinition(ctx context.Context, graph, file []byte) error {
-	if err := s.keep(ctx, objects.Graph(jobgraph.DigestOf(graph)), graph); err != nil {
+	if err := s.PutObject(ctx, objects.Graph(jobgraph.DigestOf(graph)), graph); err != nil {
 		return fmt.Errorf("store job graph: %w", err)
 	}
-	if err := s.keep(ctx, objects.File(jobgraph.DigestOf(file)), file); err != nil {
+	if err := s.PutObject(ctx, objects.File(jobgraph.DigestOf(file)), file); err != nil {
 		return fmt.Errorf("store pipeline file: %w", err)
 	}
 	return nil
@@ -51,8 +50,8 @@ func (s *Service) KeepDefinition(ctx context.Context, graph, file []byte) error 
 
 // TopicsOf lists the topics, by namespace/name, that a graph reads and writes.
 func TopicsOf(g *jobgraph.Graph) (reads, writes []string) {
-	u := topicsOf(g)
-	return u.reads, u.writes
+	u := GraphUses(g)
+	return u.Reads, u.Writes
 }
 
 // Reading is where a source stands in a topic.
@@ -66,13 +65,13 @@ func (s *Service) Readings(ctx context.Context, g *jobgraph.Graph, m *snapshot.M
 	var out []Reading
 	for i := range g.Stages {
 		o := &g.Stages[i].Operators[0] // a source heads its stage
-		kind, at := connection(o)
+		kind, at := Connection(o)
 		if o.Kind != source.Kind || kind != connectors.Topic {
 			continue
 		}
 		positions := map[string]connector.Position{}
 		for _, ref := range m.Items(o.ID, snapshot.KindSplit) {
-			item, err := snapshot.OpenItem(ctx, s.options.Blobs, ref)
+			item, err := snapshot.OpenItem(ctx, s.Options.Blobs, ref)
 			if err != nil {
 				return nil, fmt.Errorf("read a position of source %s: %w", o.ID, err)
 			}

@@ -3,11 +3,10 @@ package pipelines
 import (
 	"context"
 	"fmt"
-	"sync"
-	"time"
-
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"sync"
+	"time"
 )
 
 // OrphanAge is how long a graph, a pipeline file or a failure's text stays after it was first seen
@@ -20,7 +19,7 @@ const OrphanAge = time.Hour
 func (s *Service) Sweep(ctx context.Context, now time.Time) (deleted []string, err error) {
 	var names []string
 	for _, folder := range []string{objects.Graphs, objects.Plans, objects.Files, objects.Failures} {
-		for info, err := range s.options.Blobs.List(ctx, folder) {
+		for info, err := range s.Options.Blobs.List(ctx, folder) {
 			if err != nil {
 				return nil, fmt.Errorf("garbage-collect pipeline definitions: %w", err)
 			}
@@ -65,12 +64,12 @@ func (s *Service) discard(ctx context.Context, name string) (bool, error) {
 	if s.named()[name] {
 		return false, nil
 	}
-	return true, s.options.Blobs.Delete(ctx, name)
+	return true, s.Options.Blobs.Delete(ctx, name)
 }
 
 // named are the objects that the catalog names.
 func (s *Service) named() map[string]bool {
-	named, state := map[string]bool{}, s.view()
+	named, state := map[string]bool{}, s.Catalog()
 	definition := func(graph, text catalog.Digest) {
 		named[objects.Graph(graph)], named[objects.File(text)], named[objects.Plan(graph, text)] = true, true, true
 	}

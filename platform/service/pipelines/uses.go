@@ -3,25 +3,24 @@ package pipelines
 import (
 	"context"
 	"fmt"
-	"slices"
-
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/planner"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"slices"
 )
 
-// maxUses bounds the graphs whose topics are remembered.
-const maxUses = 1 << 14
+// MaxUses bounds the graphs whose topics are remembered.
+const MaxUses = 1 << 14
 
-// uses are the topics, by namespace/name, that a graph reads and writes, its types of
+// Uses are the topics, by namespace/name, that a graph reads and writes, its types of
 // stateful functions and its materialised views.
-type uses struct {
-	reads, writes, types []string
+type Uses struct {
+	Reads, Writes, types []string
 	views                []View   // without their pipeline
-	letters              string   // the topic of its dead letters; empty: there is none
+	DeadLetters          string   // the topic of its dead letters; empty: there is none
 	outside              []string // what it reads that is no topic
 }
 
@@ -30,8 +29,8 @@ type uses struct {
 func (s *Service) Users(ctx context.Context, namespace, topic string) (topics.Users, error) {
 	var out topics.Users
 	key := catalog.Key(namespace, topic)
-	for p := range s.view().Pipelines("") {
-		u, err := s.usesOf(ctx, p)
+	for p := range s.Catalog().Pipelines("") {
+		u, err := s.UsesOf(ctx, p)
 		if err != nil {
 			return out, fmt.Errorf("pipeline %s: %w", catalog.Key(p.Namespace, p.Name), err)
 		}
@@ -39,68 +38,68 @@ func (s *Service) Users(ctx context.Context, namespace, topic string) (topics.Us
 		if p.Namespace != namespace {
 			name = catalog.Key(p.Namespace, p.Name)
 		}
-		reads, writes := slices.Contains(u.reads, key), slices.Contains(u.writes, key)
+		reads, writes := slices.Contains(u.Reads, key), slices.Contains(u.Writes, key)
 		if reads {
 			out.Readers = append(out.Readers, name)
 		}
 		if writes {
 			out.Writers = append(out.Writers, name)
 		}
-		if (reads || writes) && runs(p) {
+		if (reads || writes) && Runs(p) {
 			out.Running = append(out.Running, name)
 		}
 	}
 	return out, nil
 }
 
-// runs tells whether a pipeline has tasks, or will have without anybody's doing.
-func runs(p *catalog.Pipeline) bool {
+// Runs tells whether a pipeline has tasks, or will have without anybody's doing.
+func Runs(p *catalog.Pipeline) bool {
 	return p.Job.State.Active() || p.Desired == catalog.DesiredRunning && p.Job.State != catalog.JobFailed && p.Job.State != catalog.JobFinished
 }
 
-func (s *Service) usesOf(ctx context.Context, p *catalog.Pipeline) (uses, error) {
+func (s *Service) UsesOf(ctx context.Context, p *catalog.Pipeline) (Uses, error) {
 	s.mu.Lock()
 	u, ok := s.uses[p.Current.Graph]
 	s.mu.Unlock()
 	if ok {
 		return u, nil
 	}
-	g, err := s.graph(ctx, p.Current.Graph)
+	g, err := s.StoredGraph(ctx, p.Current.Graph)
 	if err != nil {
 		return u, err
 	}
-	u = topicsOf(g)
-	u.types = typesOf(g)
-	if u.views, err = viewsOf(g); err != nil {
+	u = GraphUses(g)
+	u.types = FunctionTypes(g)
+	if u.views, err = ViewsOf(g); err != nil {
 		return u, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.uses) >= maxUses {
+	if len(s.uses) >= MaxUses {
 		clear(s.uses)
 	}
 	s.uses[p.Current.Graph] = u
 	return u, nil
 }
 
-func topicsOf(g *jobgraph.Graph) uses {
-	var u uses
+func GraphUses(g *jobgraph.Graph) Uses {
+	var u Uses
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {
 			o := &g.Stages[i].Operators[j]
-			kind, at := connection(o)
+			kind, at := Connection(o)
 			if kind != connectors.Topic {
 				if o.Kind == source.Kind {
-					u.outside = append(u.outside, endpoint(o))
+					u.outside = append(u.outside, Endpoint(o))
 				}
 				continue
 			}
 			if o.Kind == source.Kind {
-				u.reads = append(u.reads, at.Topic)
+				u.Reads = append(u.Reads, at.Topic)
 			} else {
-				u.writes = append(u.writes, at.Topic)
+				u.Writes = append(u.Writes, at.Topic)
 				if planner.IsDeadLetters(o.ID) {
-					u.letters = at.Topic
+					u.DeadLetters = at.Topic
 				}
 			}
 		}

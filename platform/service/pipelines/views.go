@@ -10,10 +10,18 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/view"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
+
+// succeeds tells whether a pipeline is built to take the name of another.
+func succeeds(state *catalog.State, p *catalog.Pipeline, name string) bool {
+	if p.Succeeds == nil {
+		return false
+	}
+	old, ok := state.Pipeline(p.Succeeds.UID)
+	return ok && old.Name == name
+}
 
 // View is a materialized view and the operator that stores its rows.
 type View struct {
@@ -24,8 +32,8 @@ type View struct {
 	Key      []string // by which the operator keeps the rows
 }
 
-// viewsOf lists the views of a graph, each without its pipeline.
-func viewsOf(g *jobgraph.Graph) ([]View, error) {
+// ViewsOf lists the views of a graph, each without its pipeline.
+func ViewsOf(g *jobgraph.Graph) ([]View, error) {
 	var out []View
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {
@@ -52,11 +60,11 @@ func viewsOf(g *jobgraph.Graph) ([]View, error) {
 func (s *Service) Views(ctx context.Context, namespace string) ([]View, error) {
 	var out []View
 	var errs []error
-	for p := range s.view().Pipelines(namespace) {
+	for p := range s.Catalog().Pipelines(namespace) {
 		if p.Hidden() {
 			continue
 		}
-		u, err := s.usesOf(ctx, p)
+		u, err := s.UsesOf(ctx, p)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("read the views of pipeline %s: %w", p.Name, err))
 			continue
@@ -70,28 +78,9 @@ func (s *Service) Views(ctx context.Context, namespace string) ([]View, error) {
 	return out, errors.Join(errs...)
 }
 
-// viewsFree refuses names that views of another pipeline of the namespace have.
-func (s *Service) viewsFree(ctx context.Context, state *catalog.State, p *planned) error {
-	mine, err := viewsOf(p.Graph)
-	if err != nil {
-		return err
-	}
-	for _, v := range mine {
-		if t, ok := state.Table(p.namespace, v.Name); ok {
-			return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, "rename one of them; SHOW TABLES in weir sql lists the existing names", "a persistent table or view named %s already exists", t.Name)
-		}
-	}
-	other, taken, err := s.viewTaken(ctx, state, p.namespace, p.File.Name.Value, p.Graph)
-	if err != nil || other == "" {
-		return err
-	}
-	return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, fmt.Sprintf("rename the view, or delete the other pipeline: weir pipeline delete %s", other),
-		"pipeline %s already has a materialized view %s", other, taken)
-}
-
-// viewTaken finds another pipeline of the namespace that has a view of a graph's; empty if none has.
-func (s *Service) viewTaken(ctx context.Context, state *catalog.State, namespace, pipeline string, g *jobgraph.Graph) (other, taken string, err error) {
-	mine, err := viewsOf(g)
+// ViewTaken finds another pipeline of the namespace that has a view of a graph's; empty if none has.
+func (s *Service) ViewTaken(ctx context.Context, state *catalog.State, namespace, pipeline string, g *jobgraph.Graph) (other, taken string, err error) {
+	mine, err := ViewsOf(g)
 	if err != nil || len(mine) == 0 {
 		return "", "", err
 	}
@@ -99,7 +88,7 @@ func (s *Service) viewTaken(ctx context.Context, state *catalog.State, namespace
 		if other.Name == pipeline || other.Succeeded || succeeds(state, other, pipeline) {
 			continue
 		}
-		u, err := s.usesOf(ctx, other)
+		u, err := s.UsesOf(ctx, other)
 		if err != nil {
 			return "", "", fmt.Errorf("read the views of pipeline %s: %w", other.Name, err)
 		}

@@ -14,7 +14,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
@@ -93,7 +93,7 @@ func (s *Service) operator(ctx context.Context, m *snapshot.Manifest, o *snapsho
 		return nil, err
 	}
 	texts := map[string]string{state.TimerState: timersShape}
-	for _, shape := range pipelines.Shapes(graph) {
+	for _, shape := range deploy.Shapes(graph) {
 		if shape.Operator == o.Operator {
 			texts[shape.State] = shape.Text
 		}

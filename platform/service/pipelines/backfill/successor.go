@@ -1,0 +1,233 @@
+package backfill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// Progress says what a successor waits for.
+func (s *Service) Progress(p *catalog.Pipeline) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	text := "backfill in progress; this pipeline replaces the original when it has caught up"
+	if old, ok := s.Catalog().Pipeline(p.Succeeds.UID); ok && old.Name != p.Name { // else they change names at this moment
+		text = fmt.Sprintf("backfill in progress; this pipeline replaces %s when it has caught up", old.Name)
+	}
+	if short := s.short[p.UID]; short != "" {
+		text += ": " + short
+	}
+	return text
+}
+
+// A successor takes a name in three steps, each one entry of the catalog, so that whoever
+// leads goes on from where the last leader was: it is made, beside the pipeline that has the
+// name; the names are exchanged, if neither has moved since their checkpoints were compared;
+// the other one is deleted when it has stopped.
+
+// succeedEvery is how often successors are looked at.
+const succeedEvery = time.Second
+
+// Run completes backfills that have caught up while this node is the leader, until ctx is
+// canceled.
+func (s *Service) Run(ctx context.Context) {
+	tick := time.NewTicker(succeedEvery)
+	defer tick.Stop()
+	swept := time.Now()
+	known := &comparisons{ends: map[string]uint64{}, made: map[string]comparison{}}
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if !s.Options.Node.Leads() {
+			continue
+		}
+		state, short := s.Catalog(), map[string]string{}
+		for p := range state.HiddenPipelines() {
+			why, err := s.succeed(ctx, state, p, known)
+			if err != nil && !errors.Is(err, catalog.ErrStale) {
+				why = err.Error()
+			}
+			short[p.UID] = why
+		}
+		if len(short) == 0 {
+			clear(known.ends)
+			clear(known.made)
+		}
+		s.mu.Lock()
+		s.short = short
+		s.mu.Unlock()
+		if time.Since(swept) >= beginningsEvery {
+			swept = time.Now()
+			if err := s.sweepBeginnings(ctx); err != nil && ctx.Err() == nil {
+				s.Options.Topics.Log().Warn("failed to delete some unused backfill topics; retrying in one minute", "error", err)
+			}
+		}
+	}
+}
+
+// comparisons are what is known of successors since this node looks at them.
+type comparisons struct {
+	ends map[string]uint64     // where topics ended at the first look, by uid and topic
+	made map[string]comparison // the last one, by uid
+}
+
+// comparison is of two checkpoints. Only others may come to something else.
+type comparison struct {
+	mine, theirs uint64
+	short        string
+}
+
+// succeed takes one step, if it can be taken; short says what it waits for.
+func (s *Service) succeed(ctx context.Context, state *catalog.State, p *catalog.Pipeline, known *comparisons) (short string, err error) {
+	if p.Succeeded {
+		if pipelines.Runs(p) {
+			return "", nil
+		}
+		return "", s.Remove(ctx, p)
+	}
+	old, ok := state.Pipeline(p.Succeeds.UID)
+	if !ok {
+		return "the original pipeline was deleted", nil
+	}
+	if !p.Succeeds.Graph.IsZero() {
+		return s.handOver(ctx, p, old, known.ends)
+	}
+	if p.Shown() != catalog.JobRunning || p.Job.Last == nil {
+		return "the backfill is not running or has no checkpoint yet", nil
+	}
+	c := &catalog.TakeOver{At: s.Now(), UID: p.UID, Checkpoint: p.Job.Last.ID}
+	if old.Job.Last != nil {
+		c.Behind = old.Job.Last.ID
+	}
+	if m := known.made[p.UID]; m.short != "" && m.mine == c.Checkpoint && m.theirs == c.Behind {
+		return m.short, nil
+	}
+	if short, err = s.behind(ctx, p, old, known.ends); short != "" || err != nil {
+		if err == nil {
+			known.made[p.UID] = comparison{c.Checkpoint, c.Behind, short}
+		}
+		return short, err
+	}
+	if _, err := s.Options.Node.Propose(ctx, c); err != nil {
+		return "", err
+	}
+	return "", failpoint.Hit(failpoint.NameTaken)
+}
+
+// behind says where the last checkpoint of a successor lacks something that the other's has;
+// of topics that the other does not read, something that was there when this began.
+func (s *Service) behind(ctx context.Context, p, old *catalog.Pipeline, ends map[string]uint64) (string, error) {
+	mine, err := s.SourcePositions(ctx, p)
+	if err != nil {
+		return "", err
+	}
+	theirs, err := s.SourcePositions(ctx, old)
+	if err != nil {
+		return "", err
+	}
+	shared := map[string]bool{}
+	for _, there := range theirs {
+		shared[there.Topic] = true
+		t, _ := s.topic(there.Topic)
+		for _, here := range mine {
+			if here.Topic != there.Topic {
+				continue
+			}
+			for partition, position := range there.Positions {
+				covers, err := covers(t, here.Positions[partition], position)
+				if err != nil {
+					return "", fmt.Errorf("partition %s of topic %s: %w", partition, there.Topic, err)
+				}
+				if !covers {
+					return fmt.Sprintf("partition %s of topic %s has not caught up", partition, there.Topic), nil
+				}
+			}
+		}
+	}
+	for _, here := range mine {
+		if shared[here.Topic] {
+			continue
+		}
+		if past, err := s.past(ctx, p, here, ends); err != nil || !past {
+			return "the backlog of topic " + here.Topic + " has not been read yet", err
+		}
+	}
+	return "", nil
+}
+
+// covers tells whether a reader of a partition has all that another one has. What the topic
+// begins with stands before its own records.
+func covers(t *catalog.Topic, here, there connector.Position) (bool, error) {
+	if t != nil && t.Begins != nil && here != nil {
+		of := topics.Convert(t)
+		begins := func(p connector.Position) bool {
+			return jetstream.InBeginning(of, map[string]connector.Position{"": p})
+		}
+		if first, second := begins(here), begins(there); first != second {
+			return second, nil
+		}
+	}
+	return jetstream.Covers(here, there)
+}
+
+func (s *Service) past(ctx context.Context, p *catalog.Pipeline, here pipelines.Reading, ends map[string]uint64) (bool, error) {
+	namespace, name, _ := strings.Cut(here.Topic, "/")
+	found, ok := s.Catalog().Topic(namespace, name)
+	if !ok {
+		return false, fmt.Errorf("topic %s was deleted: %w", here.Topic, catalog.ErrNotFound)
+	}
+	topic, conn, key := topics.Convert(found), s.Options.Topics.Conn(), p.UID+" "+here.Topic
+	if _, looked := ends[key]; !looked {
+		end, err := jetstream.End(ctx, conn, topic)
+		if err != nil {
+			return false, err
+		}
+		ends[key] = end
+	}
+	return jetstream.Past(ctx, conn, topic, here.Positions, ends[key])
+}
+
+// SourcePositions gives where all sources of a pipeline that read topics are at its last checkpoint;
+// one that has read nothing yet is at no position.
+func (s *Service) SourcePositions(ctx context.Context, p *catalog.Pipeline) ([]pipelines.Reading, error) {
+	g, err := s.StoredGraph(ctx, p.Current.Graph)
+	if err != nil {
+		return nil, err
+	}
+	var known []pipelines.Reading
+	if last := p.Job.Last; last != nil {
+		m, err := snapshot.ReadManifest(ctx, s.Options.Blobs, s.Options.ManifestName(p.UID, *last), snapshot.Digest(last.Manifest))
+		if err != nil {
+			return nil, fmt.Errorf("read checkpoint %d of pipeline %s: %w", last.ID, p.Name, err)
+		}
+		if known, err = s.Readings(ctx, g, m); err != nil {
+			return nil, err
+		}
+	}
+	fresh := map[string]int{} // sources without a position, by topic
+	for _, topic := range pipelines.GraphUses(g).Reads {
+		fresh[topic]++
+	}
+	for _, r := range known {
+		fresh[r.Topic]--
+	}
+	for topic, n := range fresh {
+		for range n {
+			known = append(known, pipelines.Reading{Topic: topic, Positions: map[string]connector.Position{}})
+		}
+	}
+	return known, nil
+}

@@ -1,0 +1,44 @@
+// Package components wires the pipeline services together.
+package components
+
+import (
+	"context"
+	"sync"
+
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/autoscale"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/pipelines/deadletters"
+	"github.com/weirstream/weir/platform/service/pipelines/deploy"
+	"github.com/weirstream/weir/platform/service/pipelines/status"
+)
+
+// Components contains all pipeline services.
+type Components struct {
+	*pipelines.Service
+	Deploy      *deploy.Service
+	Status      *status.Service
+	DeadLetters *deadletters.Service
+
+	backfill  *backfill.Service
+	autoscale *autoscale.Service
+}
+
+// New creates the services.
+func New(o pipelines.Options) *Components {
+	base := pipelines.New(o)
+	c := &Components{Service: base, DeadLetters: deadletters.New(base), backfill: backfill.New(base)}
+	c.Status = status.New(base, c.backfill, c.DeadLetters)
+	c.Deploy = deploy.New(base, c.backfill, c.Status)
+	c.autoscale = autoscale.New(base, c.Deploy, c.Status)
+	return c
+}
+
+// Run runs the background work of all services until ctx is canceled.
+func (c *Components) Run(ctx context.Context) {
+	var loops sync.WaitGroup
+	for _, loop := range []func(context.Context){c.Status.Run, c.Status.Observe, c.backfill.Run, c.autoscale.Run} {
+		loops.Go(func() { loop(ctx) })
+	}
+	loops.Wait()
+}

@@ -1,0 +1,138 @@
+package deadletters
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	nats_js "github.com/nats-io/nats.go/jetstream"
+	"github.com/weirstream/weir/abi/frame"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/deadletter"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"slices"
+)
+
+// DeleteLetters deletes dead letters, which are then neither listed nor replayed. A message can
+// contain several, and it is removed with the last of them unless a pipeline reads the topic.
+func (s *Service) DeleteLetters(ctx context.Context, r *weirv1.DeleteDeadLettersRequest) (*weirv1.DeleteDeadLettersResponse, error) {
+	p, err := s.Find("delete dead letters of", r.GetNamespace(), r.GetName())
+	if err != nil {
+		return nil, err
+	}
+	what := "delete dead letters of pipeline " + p.Name
+	ids := slices.Clone(r.GetIds())
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	switch {
+	case len(ids) > MaxReplayIDs:
+		return nil, problem.Refuse(catalog.ErrInvalid, "%s: %d IDs exceed the limit of %d; select by reason or by highest ID instead", what, len(ids), MaxReplayIDs)
+	case len(ids) == 0 && r.GetUpTo() == 0:
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: specify IDs, or the highest ID to delete", what), "specify the newest ID that you have reviewed")
+	case len(ids) > 0:
+		if err := s.missing(ctx, p, ids, what); err != nil {
+			return nil, err
+		}
+	}
+	t, err := s.letterTopic(ctx, p)
+	if err != nil || t == nil {
+		return &weirv1.DeleteDeadLettersResponse{}, err
+	}
+	b, err := s.openReplay(ctx, p, t, connector.AssumePublished)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", what, err)
+	}
+	out := &weirv1.DeleteDeadLettersResponse{}
+	previous := uint64(0)
+	err = s.scan(ctx, p, 0, func(l *letter) error {
+		if previous == 0 {
+			b.done, b.gone = b.done.since(l.id), b.gone.since(l.id)
+		}
+		_, named := slices.BinarySearch(ids, l.id)
+		all := len(ids) == 0 && l.id <= r.GetUpTo() && asked(r.GetReason(), reasonOf(l.reason)) && (!r.GetReplayed() || b.done.has(l.id))
+		if (named || all) && !b.gone.has(l.id) {
+			b.gone = b.gone.add(l.id)
+			out.Letters++
+		}
+		b.gone = b.gone.join(previous, l.id)
+		previous = l.id
+		return nil
+	})
+	if err == nil && out.Letters > 0 {
+		if runs := len(b.done) + len(b.gone); runs > maxIDRuns {
+			return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "%s: replayed and deleted dead letters would form %d separate ranges, the limit is %d", what, runs, maxIDRuns), "also delete the dead letters between them")
+		}
+		err = b.append(ctx, &note{Done: b.done, Gone: b.gone})
+	}
+	if err == nil && out.Letters > 0 {
+		err = s.dropMessages(ctx, p, t, b.gone)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", what, err)
+	}
+	return out, nil
+}
+
+// dropMessages deletes the messages of which every letter is gone.
+func (s *Service) dropMessages(ctx context.Context, p *catalog.Pipeline, t *catalog.Topic, gone idRuns) error {
+	if users, err := s.Users(ctx, t.Namespace, t.Name); err != nil || len(users.Readers) > 0 {
+		return err
+	}
+	// Otherwise messages would count as dropped before anybody saw them.
+	end, err := s.lettersEnd(ctx, p)
+	if err == nil {
+		err = s.sawLetters(ctx, p, end)
+	}
+	if err != nil {
+		return err
+	}
+	js, err := nats_js.New(s.Options.Topics.Conn())
+	if err != nil {
+		return err
+	}
+	topic := topics.Convert(t).Normalize()
+	stream, err := js.Stream(ctx, topic.Stream)
+	if err != nil {
+		return err
+	}
+	var whole []uint64
+	key := catalog.Key(p.Namespace, p.Name)
+	err = s.Options.Topics.Scan(ctx, topic, topics.Range{UntilEnd: true}, func(m topics.Message) error {
+		if !gone.has(m.Sequence * letterRows) { // its first row may be another pipeline's, and then it stays anyway
+			return nil
+		}
+		rows, own := rowsOf(m.Data, key)
+		for row := range rows {
+			if !own || !gone.has(m.Sequence*letterRows+uint64(row)) {
+				return nil
+			}
+		}
+		whole = append(whole, m.Sequence)
+		return nil
+	})
+	for _, sequence := range whole {
+		if err == nil {
+			err = stream.DeleteMsg(ctx, sequence)
+		}
+		if errors.Is(err, nats_js.ErrMsgDeleteUnsuccessful) || errors.Is(err, nats_js.ErrMsgNotFound) {
+			err = nil // somebody else was quicker
+		}
+	}
+	return err
+}
+
+// rowsOf counts the rows of a message with letters, and tells whether all are of one pipeline.
+func rowsOf(data []byte, pipeline string) (rows int, own bool) {
+	stored, _, err := frame.DecodeStored(data, nil)
+	if err != nil || !stored.Schema.Equal(deadletter.Schema) {
+		return 1, false
+	}
+	for row := range stored.Rows {
+		if column(stored.Columns, "pipeline").StringAt(row) != pipeline {
+			return stored.Rows, false
+		}
+	}
+	return stored.Rows, true
+}

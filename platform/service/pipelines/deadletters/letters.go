@@ -1,0 +1,179 @@
+package deadletters
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/weirstream/weir/abi/frame"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/deadletter"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// Limits of dead letters.
+const (
+	DefaultLetters = 100
+	MaxLetters     = 1000  // in one list
+	MaxReplayIDs   = 10000 // named in one call
+	replayBatch    = 500   // published at a time
+	replayBytes    = 4 << 20
+	maxListBytes   = 8 << 20 // of keys and values in one list
+	// letterRows parts an id: it is the sequence of the letter's frame times
+	// this, plus its row, so that ids are unique, rise, and can be read.
+	letterRows = 100000
+)
+
+// letter is a dead letter as it is stored.
+type letter struct {
+	id        uint64
+	row       int
+	time      int64
+	eventTime int64 // batch.NoTime: none
+	operator  string
+	reason    string
+	topic     string // empty: unknown
+	partition int32
+	sequence  int64
+	sourceRow int32
+	key       []byte // nil: none
+	value     []byte
+	decoded   bool
+	replayed  bool // as far as a list knows
+}
+
+// column finds a column of dead letters by its name.
+func column(columns []frame.Column, name string) *frame.Column {
+	return &columns[deadletter.Schema.Index(name)]
+}
+
+// letters reads the letters of a pipeline out of a message; others of the topic are left out.
+func letters(m topics.Message, pipeline string, give func(*letter) error) error {
+	if !frame.IsStored(m.Data) {
+		return nil // somebody's own record in a topic that is shared
+	}
+	stored, _, err := frame.DecodeStored(m.Data, nil)
+	if err == nil {
+		err = frame.ValidateUTF8(stored.Columns)
+	}
+	if err != nil {
+		return fmt.Errorf("dead letters at sequence %d: %w", m.Sequence, err)
+	}
+	if !stored.Schema.Equal(deadletter.Schema) {
+		return nil
+	}
+	c := stored.Columns
+	for row := range stored.Rows {
+		if column(c, "pipeline").StringAt(row) != pipeline {
+			continue
+		}
+		l := &letter{
+			id: m.Sequence*letterRows + uint64(row), row: row, time: column(c, "time").Int64s()[row], eventTime: batch.NoTime,
+			operator: column(c, "operator").StringAt(row), reason: column(c, "reason").StringAt(row), decoded: column(c, "decoded").Bool(row),
+		}
+		if row < len(stored.Times) {
+			l.eventTime = stored.Times[row]
+		}
+		if t := column(c, "topic"); !t.Null(row) {
+			l.topic = t.StringAt(row)
+			l.partition, l.sequence, l.sourceRow = column(c, "partition").Int32s()[row], column(c, "sequence").Int64s()[row], column(c, "row").Int32s()[row]
+		}
+		if k := column(c, "key"); !k.Null(row) {
+			l.key = append([]byte{}, k.BytesAt(row)...)
+		}
+		if v := column(c, "value"); !v.Null(row) {
+			l.value = append([]byte{}, v.BytesAt(row)...)
+		}
+		if err := give(l); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *letter) message() *weirv1.DeadLetter {
+	return &weirv1.DeadLetter{
+		Id: l.id, Row: uint32(l.row), Time: timestamppb.New(time.UnixMicro(l.time)), Operator: l.operator, Reason: l.reason, Topic: l.topic,
+		Partition: uint32(l.partition), Sequence: uint64(l.sequence), SourceRow: uint32(l.sourceRow), Key: l.key, Value: l.value, Replayed: l.replayed,
+	}
+}
+
+// letterTopic is the topic of a pipeline's dead letters; none if it was never made.
+func (s *Service) letterTopic(ctx context.Context, p *catalog.Pipeline) (*catalog.Topic, error) {
+	text, err := s.ReadObject(ctx, objects.File(p.Current.Spec), p.Current.Spec)
+	if err != nil {
+		return nil, fmt.Errorf("read its file: %w", err)
+	}
+	name := planner.DeadLetterTopic(p.Name)
+	if f, _ := frontend.Parse(text, nil); f != nil && f.DeadLetters.Value != "" {
+		name = f.DeadLetters.Value
+	}
+	t, ok := s.Catalog().Topic(p.Namespace, name)
+	if !ok {
+		return nil, nil
+	}
+	return t, nil
+}
+
+// scan gives a pipeline's letters from a sequence on, up to the last one.
+func (s *Service) scan(ctx context.Context, p *catalog.Pipeline, from uint64, give func(*letter) error) error {
+	t, err := s.letterTopic(ctx, p)
+	if err != nil || t == nil {
+		return err
+	}
+	return s.Options.Topics.Scan(ctx, topics.Convert(t), topics.Range{From: from, UntilEnd: true}, func(m topics.Message) error {
+		return letters(m, catalog.Key(p.Namespace, p.Name), give)
+	})
+}
+
+// lettersEnd is where the topic of a pipeline's dead letters ends, if it has limits.
+func (s *Service) lettersEnd(ctx context.Context, p *catalog.Pipeline) (uint64, error) {
+	t := s.limitedLetters(ctx, p)
+	if t == nil {
+		return 0, nil
+	}
+	return jetstream.End(ctx, s.Options.Topics.Conn(), topics.Convert(t))
+}
+
+func (s *Service) missing(ctx context.Context, p *catalog.Pipeline, ids []uint64, what string) error {
+	found := map[uint64]bool{}
+	err := s.scan(ctx, p, firstSequence(ids), func(l *letter) error {
+		if _, wanted := slices.BinarySearch(ids, l.id); wanted {
+			found[l.id] = true
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	var missing []string
+	for _, id := range ids {
+		if !found[id] {
+			missing = append(missing, fmt.Sprint(id))
+		}
+	}
+	if len(missing) > 0 {
+		const most = 10
+		return problem.Hint(problem.Refuse(catalog.ErrNotFound, "%s: dead letter %s not found", what, trimmed(missing, most)), "weir deadletter list %s shows the IDs", p.Name)
+	}
+	return nil
+}
+
+// trimmed shortens a list of names for a text.
+func trimmed(names []string, most int) string {
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}

@@ -1,0 +1,285 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// DefaultRetain is how many checkpoints besides the last are kept of a pipeline whose file says nothing.
+const DefaultRetain = 2
+
+// Validate checks a file and changes nothing.
+func (s *Service) Validate(ctx context.Context, r *weirv1.ValidatePipelineRequest) (*weirv1.ValidatePipelineResponse, error) {
+	ctx, err := pipelines.WithLocalModules(ctx, r.GetLocalModules())
+	if err != nil {
+		return nil, fmt.Errorf("validate pipeline: %w", err)
+	}
+	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile())
+	var bad *pipelines.ProblemsError
+	if errors.As(err, &bad) {
+		return &weirv1.ValidatePipelineResponse{Name: bad.Pipeline, Problems: pipelines.Problems(bad.Problems)}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("validate pipeline: %w", err)
+	}
+	out := &weirv1.ValidatePipelineResponse{Name: p.File.Name.Value, Warnings: pipelines.Problems(p.Warnings), Graph: pipelines.Operators(p.Graph)}
+	for _, op := range out.GetGraph() {
+		op.Changes = p.Changes[op.GetOperator()]
+	}
+	return out, nil
+}
+
+// PlanFile gives the graph that a file comes to, and the namespace that it is for. What is wrong with the
+// file is a *ProblemsError.
+func (s *Service) PlanFile(ctx context.Context, namespace, text string) (of string, g *jobgraph.Graph, err error) {
+	p, err := s.plan(ctx, namespace, text)
+	if err != nil {
+		return "", nil, err
+	}
+	return p.namespace, p.Graph, nil
+}
+
+// Apply makes a pipeline or gives it a new revision. If load changes its parallelism meanwhile,
+// it is planned again for that one.
+func (s *Service) Apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
+	for {
+		out, err := s.apply(ctx, r)
+		if !errors.Is(err, errMoved) {
+			return out, err
+		}
+	}
+}
+
+func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
+	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile())
+	if err == nil && r.GetFromSavepoint() == "" {
+		p, err = s.fitCluster(ctx, p)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("apply pipeline: %w", err)
+	}
+	name := p.File.Name.Value
+	if r.GetCanary() != 0 {
+		if err := s.applyCanary(ctx, p, r); err != nil {
+			return nil, err
+		}
+	}
+	if out, err := s.beside(ctx, p, r); out != nil || err != nil {
+		return out, err
+	}
+	from, err := s.startFrom(ctx, p, r)
+	if err != nil {
+		return nil, err
+	}
+	diff := p.diff()
+	if err := p.allowed(diff, r.GetAllowDroppedState()); err != nil {
+		return nil, err
+	}
+	c := &catalog.ApplyPipeline{Name: name, From: from}
+	if r.GetStopped() {
+		c.Desired = catalog.DesiredStopped
+	}
+	result, err := s.change(ctx, p, c)
+	if err != nil {
+		return nil, err
+	}
+	if r.GetFromSavepoint() != "" && !r.GetStopped() {
+		if err := s.startAgain(ctx, result.UID); err != nil {
+			return nil, fmt.Errorf("apply pipeline %s: %w", name, err)
+		}
+	}
+	state := s.Catalog()
+	now, ok := state.Pipeline(result.UID)
+	if !ok {
+		return nil, problem.Refuse(catalog.ErrConflict, "apply pipeline %s: the pipeline was deleted concurrently", name)
+	}
+	return &weirv1.ApplyPipelineResponse{Pipeline: s.Describe(state, now), Unchanged: result.Unchanged, Diff: diff, Warnings: pipelines.Problems(p.Warnings)}, nil
+}
+
+// change gives the pipeline that is there, if there is one, what was planned for it.
+func (s *Service) change(ctx context.Context, p *planned, c *catalog.ApplyPipeline) (catalog.Result, error) {
+	if p.Messages != "" || registry.RequiredLevel(p.Graph) >= catalog.LevelViews {
+		// Types and views are unique: between the look and the entry no other pipeline may come by one of them.
+		s.Typing().Lock()
+		defer s.Typing().Unlock()
+		if err := s.namesFree(ctx, s.Catalog(), p); err != nil {
+			return catalog.Result{}, err
+		}
+	}
+	if p.functionsReturn() {
+		if err := s.DropFunctionTopics(ctx, p.namespace, c.Name); err != nil {
+			return catalog.Result{}, fmt.Errorf("apply pipeline %s: delete earlier messages to its functions: %w", c.Name, err)
+		}
+	}
+	if p.old != nil {
+		c.Expect = p.old.Current.Number
+	}
+	result, err := s.enter(ctx, p, c)
+	if err != nil {
+		err = s.moved(p.old, err)
+	}
+	return result, err
+}
+
+// enter keeps what a plan says, and has the catalog name it.
+func (s *Service) enter(ctx context.Context, p *planned, c *catalog.ApplyPipeline) (catalog.Result, error) {
+	if err := s.Options.Node.Raise(ctx, max(registry.RequiredLevel(p.Graph), catalog.Needs(c), p.levelOfLoad())); err != nil {
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
+	}
+	if err := s.letSleep(ctx, p); err != nil {
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: enable sleep: %w", c.Name, err)
+	}
+	if err := s.sign(ctx, p, c); err != nil {
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
+	}
+	c.At, c.Namespace, c.Nonce, c.Revision, c.Asleep = s.Now(), p.namespace, nonce(), p.revision(), s.beginsAsleep(p, c)
+	s.Naming().Lock()
+	defer s.Naming().Unlock()
+	commands := []catalog.Command{c}
+	if letters := s.letterEntry(p); letters != nil {
+		commands = []catalog.Command{letters, c}
+	}
+	if err := together( // each waits for the disk, several times
+		func() error { return s.makeTopics(ctx, p, len(commands) == 1) },
+		func() error { return about("store job graph", s.keepPlan(ctx, p)) },
+		func() error { return about("store pipeline file", s.PutObject(ctx, objects.File(p.spec), p.text)) },
+	); err != nil {
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
+	}
+	outcomes, err := s.Options.Node.ProposeAll(ctx, commands...)
+	if err != nil {
+		return catalog.Result{}, err
+	}
+	last := outcomes[len(outcomes)-1]
+	if last.Err == nil && outcomes[0].Err != nil { // somebody else has made it, or this says why not
+		last.Err = s.makeTopics(ctx, p, true)
+	}
+	return last.Result, last.Err
+}
+
+// together does things beside each other, and gives the first error in their order.
+func together(do ...func() error) error {
+	errs := make([]error, len(do))
+	var all sync.WaitGroup
+	for i, f := range do {
+		all.Go(func() { errs[i] = f() })
+	}
+	all.Wait()
+	return cmp.Or(errs...)
+}
+
+func about(what string, err error) error {
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return nil
+}
+
+// startAgain lets a job that has failed or finished begin at the savepoint that it was
+// given. The same file is no new revision, which would start it by itself.
+func (s *Service) startAgain(ctx context.Context, uid string) error {
+	p, ok := s.Catalog().Pipeline(uid)
+	if !ok || p.Desired != catalog.DesiredRunning || p.Job.State != catalog.JobFailed && p.Job.State != catalog.JobFinished {
+		return nil
+	}
+	_, err := s.Options.Node.Propose(ctx, &catalog.SetDesired{At: s.Now(), UID: uid, Desired: catalog.DesiredRunning})
+	return err
+}
+
+// Diff says what applying a file would change.
+func (s *Service) Diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*weirv1.DiffPipelineResponse, error) {
+	ctx, err := pipelines.WithLocalModules(ctx, r.GetLocalModules())
+	if err != nil {
+		return nil, fmt.Errorf("diff pipeline: %w", err)
+	}
+	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile())
+	if err != nil {
+		return nil, fmt.Errorf("diff pipeline: %w", err)
+	}
+	if r.GetCanary() != 0 {
+		if err := s.giveCanary(ctx, p, "diff pipeline "+p.File.Name.Value, int(r.GetCanary())); err != nil {
+			return nil, err
+		}
+	}
+	if id := r.GetFromSavepoint(); id != "" {
+		if err := s.compareWith(ctx, p, id); err != nil {
+			return nil, err
+		}
+	}
+	return p.diff(), nil
+}
+
+// allowed refuses to lose state that nobody agreed to lose, and to read state as what it is not.
+func (p *planned) allowed(diff *weirv1.DiffPipelineResponse, drop bool) error {
+	if p.savepoint == nil && (p.old == nil || !holdsState(p.old)) {
+		return nil
+	}
+	for _, c := range diff.GetState() {
+		where := fmt.Sprintf("apply pipeline %s: state %s of operator %s", p.File.Name.Value, c.GetState(), c.GetOperator())
+		switch {
+		case p.elsewhere && c.GetState() == positions:
+			continue
+		case c.GetKind() == weirv1.StateChange_KIND_INCOMPATIBLE:
+			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s was %s and cannot be read as %s", where, c.GetWas(), c.GetNow()),
+				"keep the old schema, or rename the state or the operator and discard the old state with --allow-dropped-state")
+		case c.GetKind() == weirv1.StateChange_KIND_DROPPED && !drop:
+			empty, way := "", ""
+			if len(diff.GetBeginsEmpty()) > 0 {
+				empty, way = ", and "+strings.Join(diff.GetBeginsEmpty(), ", ")+" would start empty", ", or "+p.rebuildHint()
+			}
+			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s (%s) would be lost%s", where, c.GetWas(), empty),
+				"add --allow-dropped-state to discard the state%s; weir pipeline diff FILE shows all changes", way)
+		}
+	}
+	return p.checkResults(drop)
+}
+
+// holdsState tells whether anything could be lost.
+func holdsState(p *catalog.Pipeline) bool {
+	return p.Job.Last != nil || p.Job.Base != nil || p.Job.State.Active()
+}
+
+func (p *planned) revision() catalog.Revision {
+	delivery := catalog.AtLeastOnce
+	if p.Guarantee == connector.ExactlyOnce {
+		delivery = catalog.ExactlyOnce
+	}
+	graph, sleep := p.graph, p.sleep
+	if p.built != nil { // it waits, and must not be taken for one that has nothing to do
+		graph, sleep = p.built.Digest, 0
+	}
+	cp := p.File.Checkpoint
+	retain := cp.Retain
+	if retain == 0 {
+		retain = DefaultRetain
+	}
+	return catalog.Revision{
+		Graph: graph, Spec: p.spec, Modules: slices.Clone(p.modules), Widths: catalog.Widths(p.Graph), FileSlots: p.fileSlots, Delivery: delivery,
+		IntervalMs: cp.Interval.Milliseconds(), PauseMs: cp.MinPause.Milliseconds(), TimeoutMs: cp.Timeout.Milliseconds(),
+		Retain: retain, MaxRestart: p.File.MaxRestarts, SleepMs: sleep.Milliseconds(), Load: p.load(), Canary: p.canary,
+	}
+}
+
+func nonce() string {
+	var b [4]byte
+	if _, err := rand.Read(b[:]); err != nil {
+		panic(err) // the operating system has no randomness: nothing can go on
+	}
+	return hex.EncodeToString(b[:])
+}

@@ -1,0 +1,161 @@
+package deploy
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/abi/manifest"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// types is a world with one module of stateful functions: count keeps a number, note nothing.
+type types struct{}
+
+func (types) Module(string) (planner.Module, bool) {
+	const function = `{"name":"NAME","type":"a/NAME","inputs":[{"name":"messages","columns":"id:utf8,typename:utf8,value:binary?","key":["id"]}],
+		"outputs":[{"name":"messages","columns":"type:utf8,id:utf8,typename:utf8,value:binary?,op:int8,delay_ms:int64,token:utf8?"}]STATE}`
+	count := strings.NewReplacer("NAME", "count", "STATE", `,"state":[{"name":"n","kind":"value","form":"framed","codec":"row","value":"1:n:int64"}]`).Replace(function)
+	note := strings.NewReplacer("NAME", "note", "STATE", "").Replace(function)
+	m, err := manifest.Parse([]byte(`{"abi":{"major":1,"minor":0},"functions":[` + count + "," + note + "]}"))
+	if err != nil {
+		panic(err)
+	}
+	return planner.Module{Name: "m", Digest: strings.Repeat("ab", 32), Manifest: m}, true
+}
+
+func (types) ModuleNames() []string { return []string{"m"} }
+
+func (types) Topic(name string) (jetstream.Topic, bool) {
+	return jetstream.Topic{Name: name}, true
+}
+
+func (types) HasSecret(string) bool { return false }
+
+func (types) TopicNames() []string { return nil }
+
+func TestADiffOfFunctionsSpeaksOfTypes(t *testing.T) {
+	graph := func(text string) *jobgraph.Graph {
+		f, problems := pipelinefile.Parse([]byte("pipeline: p\nerrors: fail\nfunctions:\n  modules: m\n" + text))
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		p, problems := planner.Make(f, types{})
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		return p.Graph
+	}
+	both, one := graph(""), graph("  types: a/note\n")
+	diff := func(from, to *jobgraph.Graph) (lines []string) {
+		for _, c := range stateChanges(from, to) {
+			if c.GetKind() != weirv1.StateChange_KIND_KEPT {
+				lines = append(lines, strings.ToLower(strings.TrimPrefix(c.GetKind().String(), "KIND_"))+" "+c.GetOperator()+"."+c.GetState())
+			}
+		}
+		return append(lines, graphLines(from, to)...)
+	}
+	for name, c := range map[string]struct {
+		got, want []string
+	}{
+		"a type more":    {diff(one, both), []string{"new a/count.n", "+ type a/count"}},
+		"a type less":    {diff(both, one), []string{"dropped a/count.n", "- type a/count"}},
+		"the same":       {diff(both, graph("")), nil},
+		"told otherwise": {diff(both, graph("  config: {a/count: {x: 1}}\n")), []string{"~ type a/count: config.x was not set, is 1"}},
+		"an egress more": {diff(both, graph("  egress: [{id: a/out, topic: t}]\n")), []string{"+ sink functions.egress.a/out (topic default/t)"}},
+		"an ingress more": {diff(one, graph("  types: a/note\n  ingress: [{topic: t, to: a/note}]\n")), []string{"new functions.ingress.t.positions",
+			"+ source functions.ingress.t (topic default/t)", "+ operator functions.router.t (ingress)", "+ functions.router.t -> functions.dispatch, hash by id", "+ functions.ingress.t -> functions.router.t"}},
+	} {
+		if !slices.Equal(c.got, c.want) {
+			t.Errorf("%s: %q, want %q", name, c.got, c.want)
+		}
+	}
+}
+
+func TestStateIsKeptWhereItsOldFormCanBeRead(t *testing.T) {
+	value := func(codec, fields string, version int) *shape {
+		return &shape{name: "s", state: jobgraph.State{Kind: "value", Codec: codec, Value: fields, Version: version}, key: [][]string{{"k"}}}
+	}
+	rekeyed := value("row", "1:a:int32", 0)
+	rekeyed.key = [][]string{{"other"}}
+	list := value("row", "1:a:int32", 0)
+	list.state.Kind = "list"
+	old := value("row", "1:a:int32", 0)
+	for name, c := range map[string]struct {
+		was, now *shape
+		kept     bool
+	}{
+		"the same":                    {old, value("row", "1:a:int32", 0), true},
+		"a field more":                {old, value("row", "1:a:int32,2:b:utf8?", 0), true},
+		"a field renamed and widened": {old, value("row", "1:c:int64", 0), true},
+		"an id with another meaning":  {old, value("row", "1:a:utf8", 0), false},
+		"the codec differs":           {old, value("opaque", "", 0), false},
+		"the state kind differs":      {old, list, false},
+		"another key":                 {old, rekeyed, false},
+		"a later version of a codec":  {value("opaque", "", 1), value("opaque", "", 2), false},
+	} {
+		if why := incompatible(c.was, c.now); (why == "") != c.kept {
+			t.Errorf("%s: %q", name, why)
+		}
+	}
+}
+
+func TestStateIsTakenOverByTheNamesOfItsFields(t *testing.T) {
+	m, err := manifest.Parse([]byte(`{"abi":{"major":1,"minor":0},"functions":[{"name":"f","inputs":[{"name":"in","columns":"k:utf8","key":["k"]}],"state":[
+		{"name":"s","kind":"value","form":"framed","codec":"row","value":"1:errors:int64,2:clicks:int64","placed":[1,2]}]}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	own := &m.Functions[0].State[0]
+	for name, c := range map[string]struct {
+		was, now string // now empty: refused
+		moved    bool
+	}{
+		"a field in front of another": {"1:clicks:int64", "1:clicks:int64,2:errors:int64", true},
+		"as it was":                   {"1:errors:int64,2:clicks:int64", "1:errors:int64,2:clicks:int64", false},
+		"another type":                {"1:clicks:utf8", "", false},
+	} {
+		old := &jobgraph.Operator{State: []jobgraph.State{{Name: "s", Kind: "value", Codec: "row", Value: c.was}}}
+		now := jobgraph.State{Name: "s", Kind: "value", Codec: "row", Value: own.Value}
+		moved, err := adoptState(old, &now, own)
+		if c.now == "" {
+			if err == nil {
+				t.Errorf("%s: it is taken for %s", name, now.Value)
+			}
+			continue
+		}
+		if err != nil || moved != c.moved || now.Value != c.now {
+			t.Errorf("%s: %s, moved %v, %v; want %s, %v", name, now.Value, moved, err, c.now, c.moved)
+		}
+	}
+}
+
+func TestADiffSaysOldAndNewValues(t *testing.T) {
+	op := func(config string, inputs ...string) *jobgraph.Operator {
+		return &jobgraph.Operator{Config: []byte(config), Inputs: inputs}
+	}
+	long := strings.Repeat("ab", 60)
+	for _, c := range []struct {
+		old, now *jobgraph.Operator
+		want     string
+	}{
+		{op(`{"a":1,"b":{"c":"x","d":true}}`), op(`{"b":{"d":true,"c":"y"},"a":1}`), "b.c was x, is y"},
+		{op(`{"a":1}`), op(`{"e":{"f":[1,2]}}`), "a was 1, is not set; e.f was not set, is [1,2]"},
+		{op(`{"l":[{"n":1},{"n":2}]}`), op(`{"l":[{"n":1},{"n":3}]}`), "l[1].n was 2, is 3"},
+		{op(`{"l":[1]}`), op(`{"l":[1,12345678901234567890]}`), "l was [1], is [1,12345678901234567890]"},
+		{op(`{"a":""}`), op(`{"a":"<b>"}`), `a was "", is <b>`},
+		{op("", "a:int32"), op("", "a:int64", "b:utf8"), "input 1 was a:int32, is a:int64"},
+		{op(`{"a":"` + long + `1"}`), op(`{"a":"` + long + `2"}`), "a was " + long[:40] + "…" + long[81:] + "1, is " + long[:40] + "…" + long[81:] + "2"},
+		{op(`{"m":"` + strings.Repeat("0a", 32) + `"}`), op(`{"m":"` + strings.Repeat("1b", 32) + `"}`), "m was 0a0a0a0a0a0a, is 1b1b1b1b1b1b"},
+		{op(`{}`), op(`{"a":1,"b":1,"c":1,"d":1,"e":1,"f":1,"g":1,"h":1}`), "a was not set, is 1; b was not set, is 1; c was not set, is 1; d was not set, is 1; e was not set, is 1; f was not set, is 1; and 2 more"},
+		{op(`{"a":1}`), op(`{"a":1}`), ""},
+	} {
+		if got := values(c.old, c.now); got != c.want {
+			t.Errorf("%s to %s: %q, want %q", c.old.Config, c.now.Config, got, c.want)
+		}
+	}
+}

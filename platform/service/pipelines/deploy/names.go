@@ -1,0 +1,68 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// namesFree refuses types of functions and views that another pipeline of the namespace has.
+func (s *Service) namesFree(ctx context.Context, state *catalog.State, p *planned) error {
+	if err := s.typesFree(ctx, state, p); err != nil {
+		return err
+	}
+	return s.viewsFree(ctx, state, p)
+}
+
+// typesFree refuses types that another pipeline of the namespace has: an address
+// would be in two places.
+func (s *Service) typesFree(ctx context.Context, state *catalog.State, p *planned) error {
+	if p.Messages == "" {
+		return nil
+	}
+	other, taken, err := s.TypeTaken(ctx, state, p.namespace, p.File.Name.Value, p.Graph)
+	if err != nil || other == "" {
+		return err
+	}
+	return misplaced(p.File, typePos(p.File, taken), fmt.Sprintf("exclude the type from one of them with types:, or delete the other pipeline: weir pipeline delete %s", other),
+		"pipeline %s already runs function type %s", other, taken)
+}
+
+// typePos is where a file takes a type.
+func typePos(f *pipelinefile.File, name string) pipelinefile.Pos {
+	for _, t := range f.Functions.Types {
+		if t.Value == name {
+			return t.Pos
+		}
+	}
+	for _, r := range f.Functions.Remote {
+		for _, t := range r.Types {
+			if t.Value == name {
+				return t.Pos
+			}
+		}
+	}
+	return f.Functions.Pos
+}
+
+// viewsFree refuses names that views of another pipeline of the namespace have.
+func (s *Service) viewsFree(ctx context.Context, state *catalog.State, p *planned) error {
+	mine, err := pipelines.ViewsOf(p.Graph)
+	if err != nil {
+		return err
+	}
+	for _, v := range mine {
+		if t, ok := state.Table(p.namespace, v.Name); ok {
+			return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, "rename one of them; SHOW TABLES in weir sql lists the existing names", "a persistent table or view named %s already exists", t.Name)
+		}
+	}
+	other, taken, err := s.ViewTaken(ctx, state, p.namespace, p.File.Name.Value, p.Graph)
+	if err != nil || other == "" {
+		return err
+	}
+	return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, fmt.Sprintf("rename the view, or delete the other pipeline: weir pipeline delete %s", other),
+		"pipeline %s already has a materialized view %s", other, taken)
+}

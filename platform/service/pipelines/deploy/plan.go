@@ -1,0 +1,213 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// planned is a file that can be applied.
+type planned struct {
+	*planner.Plan
+	namespace string
+	text      []byte
+	encoded   []byte // the graph as it is stored
+	graph     catalog.Digest
+	spec      catalog.Digest
+	modules   []catalog.Digest
+	old       *catalog.Pipeline // as it stands; nil: it is new
+	oldGraph  *jobgraph.Graph
+	// savepoint is what it is to start from, if anything; oldGraph is then that of the savepoint.
+	savepoint *catalog.Savepoint
+	saved     *snapshot.Manifest
+	// unreadable says of states that the new functions cannot take over why not.
+	unreadable map[namedState]string
+	lost       []*weirv1.StateChange  // timers that functions do not have any more
+	sleep      time.Duration          // how long nothing has to happen before it sleeps; 0: it never does
+	built      *backfill.StagingGraph // of a successor, until it has the name; nil: it has its own at once
+	fileSlots  int                    // of its file, where it has other ones; else 0
+	canary     int                    // keys of catalog.AllKeys that get its code; 0: all
+	shared     *jobgraph.Graph        // whose canary it keeps, as only its parallelism changes; nil: it keeps none
+	elsewhere  bool                   // sources begin at their topics' start or end, whatever their positions were
+}
+
+// plan reads a file and plans it against what is there. What is wrong with the
+// file is a *ProblemsError.
+func (s *Service) plan(ctx context.Context, namespace, text string) (*planned, error) {
+	known := s.worldOf(ctx, topics.Namespace(namespace))
+	typed := frontend.Typed([]byte(text), known.Module)
+	if known.err != nil {
+		return nil, known.err
+	}
+	whole := typed
+	if frontend.IsSQL(typed) {
+		whole = frontend.Completed(typed, tablesOf(known.state, known.namespace))
+	}
+	p, err := s.planText(ctx, namespace, string(whole))
+	var bad *pipelines.ProblemsError
+	if errors.As(err, &bad) {
+		bad.Problems = frontend.Placed(typed, whole, bad.Problems)
+	}
+	return p, err
+}
+
+// planText plans a text that says everything itself, as it is kept.
+func (s *Service) planText(ctx context.Context, namespace, text string) (*planned, error) {
+	version, err := s.planVersion(ctx, topics.Namespace(namespace), []byte(text))
+	if err != nil {
+		return nil, err
+	}
+	return s.planAs(ctx, namespace, text, version)
+}
+
+// planAs is planText with the plan version that applies unless the text sets one.
+func (s *Service) planAs(ctx context.Context, namespace, text string, version planversion.Version) (*planned, error) {
+	file, problems := frontend.ParseVersion([]byte(text), nil, version)
+	if len(problems) > 0 {
+		return nil, &pipelines.ProblemsError{Pipeline: nameOf(file), Problems: problems}
+	}
+	p := &planned{namespace: topics.Namespace(namespace), text: []byte(text)}
+	if own := file.Namespace; own.Value != "" {
+		if namespace != "" && namespace != catalog.DefaultNamespace && namespace != own.Value {
+			return nil, misplaced(file, own.Pos, "remove one of the two settings", "the file specifies namespace %s, but the request specifies %s", own.Value, namespace)
+		}
+		if caller := auth.From(ctx); !caller.Sees(own.Value) {
+			return nil, misplaced(file, own.Pos, "remove the namespace from the file, or use another token", "the file is for namespace %s, but the token is for namespace %s", own.Value, caller.Namespace)
+		}
+		p.namespace = own.Value
+	}
+	file.Namespace.Value = p.namespace
+	state := s.Catalog()
+	if _, ok := state.Namespace(p.namespace); !ok {
+		return nil, misplaced(file, file.Namespace.Pos, "create it first: weir namespace create "+p.namespace, "namespace %q not found", p.namespace)
+	}
+	if err := s.recall(ctx, state, p, file.Name.Value); err != nil {
+		return nil, err
+	}
+	if p.old != nil {
+		file = s.kept(ctx, file, p.text, p.old.Current.Graph, p.old.Current.Spec).At(widthOf(p.old))
+	}
+	if err := s.make(ctx, state, p, file); err != nil {
+		return nil, err
+	}
+	if err := deadLetterTopic(state, p); err != nil {
+		return nil, err
+	}
+	if err := functionTopics(state, p); err != nil {
+		return nil, err
+	}
+	if err := s.namesFree(ctx, state, p); err != nil {
+		return nil, err
+	}
+	p.Warnings = append(p.Warnings, s.RetentionWarnings(state, pipelines.GraphUses(p.Graph).Reads, file.Checkpoint.Interval)...)
+	return p, s.finish(ctx, p)
+}
+
+// recall reads what is there.
+func (s *Service) recall(ctx context.Context, state *catalog.State, p *planned, name string) (err error) {
+	old, ok := state.PipelineNamed(p.namespace, name)
+	if !ok {
+		return nil
+	}
+	p.old = old
+	p.oldGraph, err = s.StoredGraph(ctx, old.Current.Graph)
+	return err
+}
+
+// make plans the file for the state that it goes on from.
+func (s *Service) make(ctx context.Context, state *catalog.State, p *planned, file *pipelinefile.File) error {
+	same, err := s.graphOf(ctx, state, p.namespace, file.Name.Value, p.text)
+	if err != nil {
+		return err
+	}
+	w := &world{ctx: func() context.Context { return ctx }, state: state, namespace: p.namespace, store: s.Options.Modules, same: same, before: p.oldGraph}
+	plan, problems := planner.Make(file, w)
+	if w.err != nil {
+		return w.err
+	}
+	if len(problems) > 0 {
+		return &pipelines.ProblemsError{Pipeline: file.Name.Value, Problems: problems}
+	}
+	p.Plan = plan
+	return p.widest(file, w)
+}
+
+// graphOf gives the graph by which the same file runs already; nil: it is new, or has changed.
+func (s *Service) graphOf(ctx context.Context, state *catalog.State, namespace, name string, text []byte) (*jobgraph.Graph, error) {
+	old, ok := state.PipelineNamed(namespace, name)
+	if !ok || old.Current.Spec != jobgraph.DigestOf(text) {
+		return nil, nil
+	}
+	return s.StoredGraph(ctx, old.Current.Graph)
+}
+
+// finish computes what is stored.
+func (s *Service) finish(ctx context.Context, p *planned) error {
+	p.spec, p.modules = jobgraph.DigestOf(p.text), nil
+	for _, m := range p.Modules {
+		d, err := pipelines.ParseDigest(m)
+		if err != nil {
+			return err
+		}
+		p.modules = append(p.modules, d)
+	}
+	p.sleep = p.sleepsAfter(s.Catalog())
+	if err := p.keepCanary(); err != nil {
+		return err
+	}
+	return s.settle(ctx, p)
+}
+
+// settle fits the graph to the state that it goes on from, which oldGraph describes, and encodes it.
+func (s *Service) settle(ctx context.Context, p *planned) (err error) {
+	if err = s.adopt(ctx, p); err == nil {
+		p.encoded, err = jobgraph.Encode(p.Graph)
+	}
+	if err != nil {
+		return fmt.Errorf("plan pipeline %s: %w", p.File.Name.Value, err)
+	}
+	p.graph = jobgraph.DigestOf(p.encoded)
+	return nil
+}
+
+// deadLetterTopic holds the topic of dead letters, if it is there, against what is written to it.
+func deadLetterTopic(state *catalog.State, p *planned) error {
+	if p.DeadLetters == "" {
+		return nil
+	}
+	t, ok := state.Topic(p.namespace, p.DeadLetters)
+	switch {
+	case ok && t.Layout != catalog.LayoutFrames:
+		return misplaced(p.File, p.File.DeadLetters.Pos, "set dead_letters: to a new topic name; the topic is created automatically",
+			"dead-letter topic %s has layout %s, but the frames layout is required", t.Name, t.Layout)
+	case !pipelinefile.ValidName(p.DeadLetters):
+		return misplaced(p.File, p.File.DeadLetters.Pos, fmt.Sprintf("use letters, digits, _ and -, starting with a letter, up to %d characters", pipelinefile.MaxNameBytes),
+			"invalid topic name %q", p.DeadLetters)
+	}
+	return nil
+}
+
+func misplaced(f *pipelinefile.File, at pipelinefile.Pos, hint, format string, args ...any) error {
+	return &pipelines.ProblemsError{Pipeline: nameOf(f), Problems: []pipelinefile.Problem{{Pos: at, Message: fmt.Sprintf(format, args...), Hint: hint}}}
+}
+
+func nameOf(f *pipelinefile.File) string {
+	if f == nil {
+		return ""
+	}
+	return f.Name.Value
+}

@@ -1,0 +1,37 @@
+package deploy
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/store/blob/memblob"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+func TestAnUnchangedTextGoesOnAsItWasPlanned(t *testing.T) {
+	s := &Service{Service: pipelines.New(pipelines.Options{Blobs: memblob.New(memblob.Options{})})}
+	text, graph := []byte("INSERT INTO counts …"), []byte("a graph")
+	named := func(operator string) *pipelinefile.File {
+		return &pipelinefile.File{Namespace: pipelinefile.Text{Value: "n"}, Operators: []pipelinefile.Operator{{Name: pipelinefile.Text{Value: operator}}}}
+	}
+	p := &planned{text: text, encoded: graph, graph: jobgraph.DigestOf(graph), spec: jobgraph.DigestOf(text)}
+	now := named("as a later build names it")
+	operator := func(text []byte) string {
+		return s.kept(t.Context(), now, text, p.graph, p.spec).Operators[0].Name.Value
+	}
+	if got := operator(text); got != "as a later build names it" {
+		t.Errorf("with no plan kept it is %q", got)
+	}
+	p.Plan = &planner.Plan{File: named("as it was")}
+	if err := s.keepPlan(t.Context(), p); err != nil {
+		t.Fatal(err)
+	}
+	if got := operator(text); got != "as it was" {
+		t.Errorf("the same text has %q", got)
+	}
+	if got := operator([]byte("INSERT INTO counts … WHERE …")); got != "as a later build names it" {
+		t.Errorf("another text has %q", got)
+	}
+}

@@ -1,0 +1,203 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/store/objects"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"github.com/weirstream/weir/scheduler"
+)
+
+// Rescale gives a pipeline a revision at another parallelism: its file planned
+// again, with the modules that run. Nothing else changes, so all state is kept. The
+// region stops at a barrier, what it prepared is published, and the next attempt
+// takes state by key groups at the new parallelism.
+func (s *Service) Rescale(ctx context.Context, r *weirv1.RescalePipelineRequest) (*weirv1.RescalePipelineResponse, error) {
+	old, err := s.Find("rescale", r.GetNamespace(), r.GetName())
+	if err != nil {
+		return nil, err
+	}
+	if err := refuseBuilt("rescale", old); err != nil {
+		return nil, err
+	}
+	n := int(r.GetParallelism())
+	if n < 1 || n > jobgraph.MaxParallelism {
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "rescale pipeline %s to %d", old.Name, n), "choose a parallelism of 1 to %d", jobgraph.MaxParallelism)
+	}
+	if l := old.Current.Load; l != nil {
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "rescale pipeline %s: it is autoscaled from %d to %d", old.Name, l.Least, l.Most),
+			"set a fixed parallelism, or another min and max, in its file, then run weir pipeline apply FILE")
+	}
+	p, own, kept, err := s.planRescale(ctx, old, n, r.GetOperator())
+	if err != nil {
+		return nil, fmt.Errorf("rescale pipeline %s: %w", old.Name, err)
+	}
+	out := &weirv1.RescalePipelineResponse{Kept: kept, Graph: graphLines(p.oldGraph, p.Graph), Warnings: pipelines.Problems(p.Warnings)}
+	if p.graph == old.Current.Graph {
+		out.Unchanged, out.Pipeline = true, s.Describe(s.Catalog(), old)
+		return out, nil
+	}
+	revision := p.revision()
+	if own != revision.Slots() {
+		revision.FileSlots = own
+	}
+	if old.Desired == catalog.DesiredRunning {
+		if err := scheduler.Room(s.Catalog(), old.UID, revision.Slots()); err != nil {
+			return nil, fmt.Errorf("rescale pipeline %s: it %w", old.Name, err)
+		}
+	}
+	s.Naming().Lock()
+	defer s.Naming().Unlock()
+	if err := s.keepPlan(ctx, p); err != nil {
+		return nil, fmt.Errorf("rescale pipeline %s: store job graph: %w", old.Name, err)
+	}
+	c := &catalog.ApplyPipeline{At: s.Now(), Namespace: old.Namespace, Name: old.Name, Revision: revision, Expect: old.Current.Number}
+	if err := s.sign(ctx, p, c); err != nil {
+		return nil, fmt.Errorf("rescale pipeline %s: %w", old.Name, err)
+	}
+	result, err := s.Options.Node.Propose(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	state := s.Catalog()
+	now, ok := state.Pipeline(result.UID)
+	if !ok {
+		return nil, problem.Refuse(catalog.ErrConflict, "rescale pipeline %s: the pipeline was deleted concurrently", old.Name)
+	}
+	out.Pipeline = s.Describe(state, now)
+	return out, nil
+}
+
+// planRescale plans the current revision's file anew. own is the slots that the file alone would take.
+func (s *Service) planRescale(ctx context.Context, old *catalog.Pipeline, n int, operator string) (p *planned, own int, kept []string, err error) {
+	p, file, w, err := s.again(ctx, old, &old.Current)
+	if err != nil {
+		return nil, 0, nil, err
+	}
+	scale, kept, err := scaleTo(file, p.oldGraph, n, operator)
+	if err != nil {
+		return nil, 0, nil, err
+	}
+	alone, problems := planner.Make(file, w)
+	if len(problems) == 0 {
+		p.Plan, problems = planner.MakeScaled(file, w, scale)
+	}
+	switch {
+	case w.err != nil:
+		return nil, 0, nil, w.err
+	case len(problems) > 0:
+		return nil, 0, nil, &pipelines.ProblemsError{Pipeline: old.Name, Problems: problems}
+	}
+	if err := s.finish(ctx, p); err != nil {
+		return nil, 0, nil, err
+	}
+	return p, slices.Max(catalog.Widths(alone.Graph)), kept, p.allowed(p.diff(), false)
+}
+
+// again reads what a revision was planned of, to plan it once more for the state that is there.
+func (s *Service) again(ctx context.Context, old *catalog.Pipeline, rev *catalog.Revision) (*planned, *pipelinefile.File, *pinned, error) {
+	text, err := s.ReadObject(ctx, objects.File(rev.Spec), rev.Spec)
+	if err != nil {
+		return nil, nil, nil, fmt.Errorf("read its file: %w", err)
+	}
+	graph, err := s.StoredGraph(ctx, old.Current.Graph)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	same, err := s.StoredGraph(ctx, rev.Graph)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	file, err := parseLike(same, old.Namespace, text)
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	file = s.kept(ctx, file, text, rev.Graph, rev.Spec)
+	w := &pinned{world{ctx: func() context.Context { return ctx }, state: s.Catalog(), namespace: old.Namespace, store: s.Options.Modules, same: same, before: graph}, rev.Modules}
+	p := &planned{namespace: old.Namespace, text: text, old: old, oldGraph: graph}
+	if rev.Canary != 0 {
+		p.canary, p.shared = rev.Canary, same
+		w.modules = slices.DeleteFunc(slices.Clone(w.modules), func(d catalog.Digest) bool { return onlyOthers(same, d) })
+	}
+	return p, file, w, nil
+}
+
+// scaleTo says at which parallelism each source, operator and sink of a file is to
+// run: the one that is named at n and the others as they run now, or all at n
+// that follow the pipeline's own parallelism. kept tells of those that do not. At 0 all
+// stay as they run.
+func scaleTo(file *pipelinefile.File, now *jobgraph.Graph, n int, operator string) (scale planner.Scale, kept []string, err error) {
+	scale = planner.Scale{}
+	var ids []string
+	part := func(id string, own int, single bool) {
+		ids = append(ids, id)
+		width := 0
+		at := id
+		if at == planner.FunctionsStage {
+			at = planner.DispatchID // the head of their stage
+		}
+		if stage, _, ok := now.Operator(at); ok {
+			width = now.Stages[stage].Parallelism
+			scale[id] = width
+		}
+		switch {
+		case n == 0:
+		case operator == id && single && n > 1 && width == 1:
+			err = problem.Hint(problem.Refuse(pipelines.ErrRefused, "sink %s writes a single file and cannot have more than one task", id), "write to a directory (a path that ends in /)")
+		case operator == id, operator == "" && own == 0 && !(single && width == 1):
+			scale[id] = n
+		case operator == "" && own != 0 && width != n:
+			kept = append(kept, fmt.Sprintf("%s stays at %d because the file sets its parallelism; use --operator %s to change it", id, width, id))
+		case operator == "" && single && n > 1:
+			kept = append(kept, id+" stays at 1 because it writes a single file")
+		}
+	}
+	for i := range file.Sources {
+		part(file.Sources[i].Name.Value, 0, false)
+	}
+	for i := range file.Operators {
+		part(file.Operators[i].Name.Value, file.Operators[i].Parallelism, false)
+	}
+	for i := range file.Sinks {
+		f := &file.Sinks[i]
+		part(planner.SinkID(f.Name.Value), f.Parallelism, f.File.Value != "" && !strings.HasSuffix(f.File.Value, "/"))
+	}
+	if fn := file.Functions; fn != nil {
+		part(planner.FunctionsStage, fn.Parallelism, false)
+		for i := range fn.Ingress {
+			part(planner.IngressID(fn.Ingress[i].Name.Value), 0, false)
+		}
+	}
+	if operator != "" && !slices.Contains(ids, operator) {
+		return nil, nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "unknown operator %q", operator), "its operators are %s", strings.Join(ids, ", "))
+	}
+	return scale, kept, err
+}
+
+// pinned is a world in which a module is the version that a revision uses,
+// whatever was pushed since: a rescale changes the parallelism and nothing else.
+type pinned struct {
+	world
+	modules []catalog.Digest
+}
+
+// Module finds the newest version among those that the revision uses.
+func (w *pinned) Module(name string) (planner.Module, bool) {
+	if m, ok := w.state.Module(w.namespace, name); ok {
+		for _, v := range slices.Backward(m.Versions) {
+			if slices.Contains(w.modules, v.Digest) {
+				return w.world.Module(name + "@sha256:" + v.Digest.String())
+			}
+		}
+	}
+	return w.world.Module(name)
+}

@@ -1,0 +1,86 @@
+package deploy
+
+import (
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"testing"
+	"time"
+)
+
+func TestWhoSaysNothingSleepsUnlessItWasAwakeBefore(t *testing.T) {
+	apply := func(state *catalog.State, c catalog.Command) *catalog.State {
+		t.Helper()
+		next, _, err := state.Apply(c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return next
+	}
+	spec := jobgraph.DigestOf([]byte("as it was"))
+	stored := func(sleepMs int64) *catalog.Pipeline {
+		return &catalog.Pipeline{Current: catalog.Revision{Spec: spec, SleepMs: sleepMs}}
+	}
+	empty := catalog.New()
+	used := apply(empty, &catalog.ApplyPipeline{Namespace: catalog.DefaultNamespace, Name: "old", Revision: catalog.Revision{
+		Graph: spec, Spec: spec, Widths: []int{1}, Delivery: catalog.AtLeastOnce,
+	}})
+	raised := apply(used, &catalog.RaiseLevel{Level: catalog.LevelSleep})
+	const never, silent = pipelinefile.NoLimit, 0
+	for _, c := range []struct {
+		name  string
+		says  time.Duration
+		old   *catalog.Pipeline
+		same  bool // its file has not changed
+		state *catalog.State
+		want  time.Duration
+	}{
+		{"the first of a catalog", silent, nil, false, empty, 10 * time.Second},
+		{"a new one", silent, nil, false, raised, 10 * time.Second},
+		{"a new one beside those of an older version", silent, nil, false, used, 0},
+		{"one that asks for it there", 3 * time.Second, nil, false, used, 3 * time.Second},
+		{"one that never sleeps", never, nil, false, raised, 0},
+		{"a stored one, applied again", silent, stored(0), true, raised, 0},
+		{"a stored one that sleeps, applied again", silent, stored(10_000), true, raised, 10 * time.Second},
+		{"a stored one with another file", silent, stored(0), false, raised, 10 * time.Second},
+		{"a stored one that slept and shall not", never, stored(10_000), false, raised, 0},
+	} {
+		p := &planned{Plan: &planner.Plan{File: &pipelinefile.File{SleepAfter: c.says}}, old: c.old}
+		if c.same {
+			p.spec = spec
+		}
+		if got := p.sleepsAfter(c.state); got != c.want {
+			t.Errorf("%s sleeps after %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestOnlyWhoDoesNothingBeforeARecordComesSleepsFromTheBeginning(t *testing.T) {
+	const topic = `{"connector":"topic","options":{"topic":"default/t"}}`
+	for _, c := range []struct {
+		kind, config string
+		want         bool
+	}{
+		{"source", topic, true},
+		{"source", `{"connector":"topic","options":{"topic":"default/t","start":"earliest"}}`, true},
+		{"source", `{"connector":"topic","options":{"topic":"default/t","start":"latest"}}`, false},
+		{"source", `{"connector":"topic","options":{"topic":"default/t","bounded":true}}`, false},
+		{"source", `{"connector":"topic","options":{"topic":"default/t"},"hold":"x"}`, false},
+		{"source", `{"connector":"topic","options":{"topic":"default/t"},"declared":{"time":{"op":"call","name":"PROCTIME"},"watermark":{"op":"call","name":"PROCTIME"}}}`, false},
+		{"source", `{"connector":"kafka","options":{"topic":"t"}}`, false},
+		{"sink", topic, true},
+		{"sink", `{"connector":"print"}`, false},
+		{"aggregate", `{}`, true},
+		{"group", `{}`, true},
+		{"view", `{}`, false},
+		{"ask", `{}`, false},
+		{"udf", `{}`, false},
+		{"dispatch", `{}`, false},
+	} {
+		g := &jobgraph.Graph{Stages: []jobgraph.Stage{{Operators: []jobgraph.Operator{{Kind: "source", Config: []byte(topic)}, {Kind: c.kind, Config: []byte(c.config)}}}}}
+		if got := onlyWaits(g); got != c.want {
+			t.Errorf("%s %s only waits: %t", c.kind, c.config, got)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package deploy
+
+import (
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"strings"
+	"testing"
+)
+
+// revision replaces old with now in a pipeline. want lists the changed (~) and added (+) results.
+type revision struct{ old, now, want string }
+
+func checkEdits(t *testing.T, text string, edits []revision) {
+	t.Helper()
+	graph := func(text string) *jobgraph.Graph {
+		t.Helper()
+		f, problems := frontend.Parse([]byte(text), nil)
+		if len(problems) > 0 {
+			t.Fatalf("%v in\n%s", problems, text)
+		}
+		p, problems := planner.Make(f, types{})
+		if len(problems) > 0 {
+			t.Fatalf("%v in\n%s", problems, text)
+		}
+		return p.Graph
+	}
+	was := graph(text)
+	for _, e := range edits {
+		if !strings.Contains(text, e.old) {
+			t.Fatalf("the pipeline does not contain %q", e.old)
+		}
+		var got []string
+		for _, s := range staleResults(was, graph(strings.ReplaceAll(text, e.old, e.now)), false) {
+			got = append(got, map[bool]string{false: "~", true: "+"}[s.added]+s.name)
+		}
+		if strings.Join(got, ", ") != e.want {
+			t.Errorf("replacing %q with %q: stale results are %q, want %q", e.old, e.now, got, e.want)
+		}
+	}
+}
+
+func TestEditsOfSQLThatLeaveStaleResults(t *testing.T) {
+	checkEdits(t, `SET 'pipeline.name' = 'p';
+CREATE TABLE accounts (id INT, balance INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'accounts');
+CREATE TABLE sales (id INT, city STRING, amount INT, note STRING) WITH ('connector' = 'topic', 'topic' = 'sales', 'format' = 'json');
+CREATE TABLE returns (id INT, amount INT) WITH ('connector' = 'topic', 'topic' = 'returns');
+CREATE TABLE rich (id INT, balance INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'r');
+CREATE TABLE latest (id INT, amount INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'l');
+CREATE TABLE spare (id INT, amount INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 's');
+CREATE TABLE pairs (id INT, amount INT) WITH ('connector' = 'topic', 'topic' = 'p', 'format' = 'changelog-json');
+CREATE TABLE plain (city STRING) WITH ('connector' = 'topic', 'topic' = 'c');
+INSERT INTO rich SELECT id, balance FROM accounts WHERE balance > 10 AND id > 0;
+INSERT INTO latest SELECT id, amount * 2 FROM sales;
+INSERT INTO pairs SELECT a.id, s.amount FROM accounts a JOIN sales s ON a.id = s.id;
+INSERT INTO plain SELECT city FROM sales WHERE amount > 5;
+-- end`, []revision{
+		{"balance > 10", "balance > 100", "~sink rich"},
+		{" AND id > 0", "", "~sink rich"},
+		{"SELECT id, balance FROM", "SELECT id, -balance FROM", "~sink rich"},
+		{"amount * 2", "amount * 3", "~sink latest"},
+		{"amount * 2 FROM sales", "amount * 2 FROM returns", "~sink latest"},
+		{"a JOIN", "a LEFT JOIN", "~sink pairs"},
+		{"a.id = s.id", "a.id = s.amount", "~sink pairs"},
+		{"a.id, s.amount", "a.id, a.balance", "~sink pairs"},
+		{"'topic' = 'r'", "'topic' = 'r2'", "+sink rich"},
+		{"-- end", "INSERT INTO spare SELECT id, amount FROM sales;", "+sink spare"},
+		{"-- end", "INSERT INTO latest SELECT id, balance FROM accounts;", "~sink latest"},
+		{"-- end", "CREATE MATERIALIZED VIEW most AS SELECT city, MAX(amount) AS a FROM sales GROUP BY city;", "+view most"},
+
+		{"-- end", "", ""},
+		{"-- end", "SET 'parallelism.default' = '4';", ""},
+		{"-- end", "SET 'table.exec.state.ttl' = '1 d';", ""},
+		{"-- end", "INSERT INTO plain SELECT note FROM sales;", ""},
+		{"-- end", "INSERT INTO spare SELECT id, amount FROM returns;", ""},
+		{"-- end", "CREATE MATERIALIZED VIEW total AS SELECT SUM(amount) AS a FROM returns;", ""},
+		{"amount > 5", "amount > 6", ""},
+		{"balance > 10 AND id > 0", "id > 0 AND balance > 10", ""},
+		{"FROM accounts WHERE balance > 10 AND", "FROM (SELECT * FROM accounts WHERE balance > 10) AS x WHERE", ""},
+		{"rich", "wealthy", ""},
+		{"latest (id INT, amount INT", "latest (id INT, amount INT NOT NULL", ""},
+		{"'format' = 'json'", "'format' = 'json', 'json.ignore-parse-errors' = 'true'", ""},
+		{"INSERT INTO latest SELECT id, amount * 2 FROM sales;", "", ""},
+	})
+}
+
+func TestEditsOfEncodingOptionsThatLeaveStaleResults(t *testing.T) {
+	checkEdits(t, `SET 'pipeline.name' = 'p';
+CREATE TABLE events (k STRING, ts TIMESTAMP_LTZ(3)) WITH ('connector' = 'topic', 'topic' = 'e', 'format' = 'json', 'time_unit' = 'ms');
+CREATE TABLE years (k STRING, y BIGINT, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'y');
+INSERT INTO years SELECT k, MAX(YEAR(ts)) FROM events GROUP BY k;`, []revision{
+		{"'ms'", "'s'", "~sink years"},
+		{"'topic' = 'y'", "'topic' = 'y', 'key_format' = 'json'", "~sink years"},
+
+		{"'topic' = 'y'", "'topic' = 'y', 'key_format' = 'raw'", ""},
+		{"'ms'", "'ms', 'null' = 'n/a'", ""},
+	})
+}
+
+func TestEditsOfAPipelineFileThatLeaveStaleResults(t *testing.T) {
+	checkEdits(t, `pipeline: p
+sources:
+  sales: {topic: sales, format: json, columns: "city:utf8,amount:int64,tax:int64"}
+operators:
+  large:
+    kind: project
+    input: sales
+    config: {columns: [city, amount], where: [{column: amount, op: ">", value: 10}]}
+  sums:
+    kind: aggregate
+    input: large
+    key: [city]
+    config: {aggregates: [{fn: sum, column: amount, as: total}], emit: changelog}
+sinks:
+  totals: {input: sums, topic: totals, format: json, key: city}
+  copies: {input: large, topic: copies, format: json}
+`, []revision{
+		{"value: 10", "value: 20", "~sink totals"},
+		{"[city, amount]", "[city, {column: tax, as: amount}]", "~sink totals"},
+		{"sinks:", "sinks:\n  log: {input: sums, topic: log, format: changelog-json}", "+sink log"},
+
+		{"[city, amount]", "[city, amount, tax]", ""},
+		{"tax:int64", "tax:int64,note:utf8?", ""},
+		{"large", "big", ""},
+		{"sinks:", "sinks:\n  more: {input: sales, topic: more, format: json}", ""},
+	})
+}

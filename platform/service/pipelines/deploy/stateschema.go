@@ -1,0 +1,120 @@
+package deploy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/abi/row"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"slices"
+)
+
+// namedState is a state of an operator.
+type namedState struct{ operator, state string }
+
+// adopt gives the planned states of functions the shapes under which they are
+// stored already: a field belongs to its name, wherever an edit has put it. What
+// cannot be told apart is noted, for whoever shows or refuses the difference.
+func (s *Service) adopt(ctx context.Context, p *planned) error {
+	p.unreadable, p.lost, p.Graph.Version = map[namedState]string{}, nil, p.Graph.Lowest()
+	for i := range p.Graph.Stages {
+		for j := range p.Graph.Stages[i].Operators {
+			o := &p.Graph.Stages[i].Operators[j]
+			if o.Kind != udf.Kind {
+				continue
+			}
+			if err := s.adoptTimers(ctx, p, o); err != nil {
+				return err
+			}
+			if len(o.State) == 0 {
+				continue
+			}
+			var old *jobgraph.Operator
+			if p.oldGraph != nil {
+				_, old, _ = p.oldGraph.Operator(o.ID)
+			}
+			states, err := s.statesOf(ctx, o)
+			if err != nil {
+				return err
+			}
+			for k := range o.State {
+				own := &states[k]
+				o.State[k].Value = own.Value // an earlier comparison may have left another
+				if old == nil || own.Row() == nil {
+					continue
+				}
+				moved, err := adoptState(old, &o.State[k], own)
+				if err != nil {
+					p.unreadable[namedState{o.ID, own.Name}] = drifted(err)
+				}
+				if moved {
+					p.Graph.Version = max(p.Graph.Version, jobgraph.Renumbered)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// adoptState takes over the shape of a state of the same name; moved says that the function numbers its fields otherwise.
+func adoptState(old *jobgraph.Operator, now *jobgraph.State, own *manifest.State) (moved bool, err error) {
+	for i := range old.State {
+		was := &old.State[i]
+		if was.Name != now.Name || was.Codec != now.Codec || was.Kind != now.Kind || was.Value == now.Value {
+			continue
+		}
+		stored, err := row.Parse(was.Value)
+		if err != nil {
+			return false, fmt.Errorf("read the stored schema of state %s: %w", was.Name, err)
+		}
+		shape, err := row.Adopt(stored, own.Row(), own.Placed)
+		if err != nil {
+			return false, err
+		}
+		now.Value = shape.String()
+		toStored, _ := row.Renumber(own.Row(), shape)
+		return toStored != nil, nil
+	}
+	return false, nil
+}
+
+// drifted says why a shape cannot be read as another, to somebody who sees both.
+func drifted(err error) string {
+	var drift *row.DriftError
+	if errors.As(err, &drift) {
+		return drift.Reason + ": " + drift.Hint
+	}
+	return err.Error()
+}
+
+// statesOf are those of the function that an operator of the graph runs.
+func (s *Service) statesOf(ctx context.Context, o *jobgraph.Operator) ([]manifest.State, error) {
+	var c udf.Config
+	if err := json.Unmarshal(o.Config, &c); err != nil {
+		return nil, fmt.Errorf("read the configuration of operator %s: %w", o.ID, err)
+	}
+	f, err := s.function(ctx, &c)
+	if err != nil {
+		return nil, fmt.Errorf("operator %s: %w", o.ID, err)
+	}
+	if states := c.States(f); len(states) == len(o.State) {
+		return states, nil
+	}
+	return nil, fmt.Errorf("operator %s: module %s has no function %s with matching states", o.ID, c.Module, c.Function)
+}
+
+// unreadableStates marks in a difference what adopt could not tell apart.
+func (p *planned) unreadableStates(changes []*weirv1.StateChange) {
+	planned := shapes(p.Graph)
+	for _, c := range changes {
+		why := p.unreadable[namedState{c.GetOperator(), c.GetState()}]
+		i := slices.IndexFunc(planned, func(s shape) bool { return s.operator == c.GetOperator() && s.name == c.GetState() })
+		if why != "" && i >= 0 { // it replaces a reason that comes from comparing fields by position
+			c.Kind, c.Now = weirv1.StateChange_KIND_INCOMPATIBLE, planned[i].String()+": "+why
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package deploy
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"github.com/weirstream/weir/abi"
+	"github.com/weirstream/weir/abi/manifest"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// adoptTimers gives a function the numbers under which the timers of the one before it are stored:
+// a timer belongs to its name. Those that are lost are noted.
+func (s *Service) adoptTimers(ctx context.Context, p *planned, o *jobgraph.Operator) error {
+	var now, was udf.Config
+	if err := json.Unmarshal(o.Config, &now); err != nil {
+		return fmt.Errorf("read the configuration of operator %s: %w", o.ID, err)
+	}
+	if now.Broadcast || now.Address != "" {
+		return nil // neither has timers
+	}
+	before := now.Timers
+	now.Timers = nil // an earlier comparison may have left others
+	if p.oldGraph != nil {
+		if _, old, ok := p.oldGraph.Operator(o.ID); ok && old.Kind == udf.Kind {
+			if err := json.Unmarshal(old.Config, &was); err != nil {
+				return fmt.Errorf("read the previous configuration of operator %s: %w", o.ID, err)
+			}
+			if err := s.timersLike(ctx, p, o.ID, &was, &now); err != nil {
+				return err
+			}
+		}
+	}
+	if now.Timers != nil {
+		p.Graph.Version = max(p.Graph.Version, jobgraph.NamedTimers)
+	}
+	if before == nil && now.Timers == nil {
+		return nil
+	}
+	b, err := json.Marshal(now)
+	o.Config = b
+	return err
+}
+
+func (s *Service) timersLike(ctx context.Context, p *planned, operator string, was, now *udf.Config) error {
+	if was.Module == now.Module && was.Function == now.Function {
+		now.Timers = was.Timers
+		return nil
+	}
+	f, err := s.function(ctx, now)
+	if err != nil {
+		return err
+	}
+	var stored []manifest.Timer
+	old, err := s.function(ctx, was)
+	switch {
+	case err == nil:
+		if err := p.inputsInPlace(operator, old, f); err != nil {
+			return err
+		}
+		stored = was.StoredTimers(old)
+	case !errors.Is(err, blob.ErrNotFound):
+		return err
+	case was.Timers == nil && len(f.Timers) < 2:
+		return nil // one timer has no order
+	case was.Timers == nil: // a savepoint may be of a module that is not here
+		p.lost = append(p.lost, &weirv1.StateChange{Operator: operator, State: "timers", Kind: weirv1.StateChange_KIND_DROPPED,
+			Was: "set by module " + was.Module + ", which is required to resolve their names; push it to keep them"})
+		stored = make([]manifest.Timer, abi.MaxTimers)
+	default:
+		for _, name := range was.Timers {
+			one := manifest.Timer{}
+			for _, t := range f.Timers {
+				if t.Name == name {
+					one = t
+				}
+			}
+			stored = append(stored, one)
+		}
+	}
+	var lost []manifest.Timer
+	now.Timers, lost = udf.AdoptTimers(stored, f.Timers)
+	for _, t := range lost {
+		p.lost = append(p.lost, &weirv1.StateChange{Operator: operator, State: t.Name, Kind: weirv1.StateChange_KIND_DROPPED, Was: "timer in " + clockOf(t.Kind)})
+	}
+	return nil
+}
+
+func clockOf(k manifest.TimerKind) string {
+	if k == manifest.ProcessingTime {
+		return "processing time"
+	}
+	return "event time"
+}
+
+// function is that which an operator runs.
+func (s *Service) function(ctx context.Context, c *udf.Config) (*manifest.Function, error) {
+	m, err := s.Manifest(ctx, c.Module)
+	if err != nil {
+		return nil, fmt.Errorf("read the manifest of module %s: %w", c.Module, err)
+	}
+	f := m.Function(c.Function)
+	if f == nil {
+		return nil, fmt.Errorf("module %s has no function %s", c.Module, c.Function)
+	}
+	return f, nil
+}

@@ -1,0 +1,62 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// letterEntry makes the topic of dead letters together with the pipeline, where an entry is all it takes.
+func (s *Service) letterEntry(p *planned) catalog.Command {
+	if p.DeadLetters == "" {
+		return nil
+	}
+	return s.Options.Topics.SystemEntry(p.namespace, p.DeadLetters, topics.SystemDeadLetters, *s.Options.Letters)
+}
+
+// makeTopics makes the topics that a plan needs and nobody else makes.
+func (s *Service) makeTopics(ctx context.Context, p *planned, letters bool) error {
+	if p.DeadLetters != "" && letters {
+		if _, err := s.Options.Topics.CreateSystem(ctx, p.namespace, p.DeadLetters, topics.SystemDeadLetters, *s.Options.Letters); err != nil {
+			return fmt.Errorf("create dead-letter topic: %w", err)
+		}
+	}
+	if p.Messages == "" {
+		return nil
+	}
+	for _, t := range pipelines.FunctionTopics(p.File.Name.Value) {
+		if _, err := s.Options.Topics.CreateSystem(ctx, p.namespace, t.Name, t.System, catalog.Retention{MaxAgeMs: t.Retention.Milliseconds()}); err != nil {
+			return fmt.Errorf("create topic %s for stateful functions: %w", t.Name, err)
+		}
+	}
+	return nil
+}
+
+// functionsReturn says whether a pipeline that did without functions for a while
+// has some again. Their state went with them, and so did the position up to which
+// messages had been read: they begin with new topics. While the last checkpoint is
+// one of a revision with functions, everything is still there.
+func (p *planned) functionsReturn() bool {
+	if p.Messages == "" || p.old == nil || p.savepoint != nil || len(pipelines.FunctionTypes(p.oldGraph)) > 0 {
+		return false
+	}
+	last := p.old.Job.Last
+	return last != nil && p.old.Current.Covers(last.Revision)
+}
+
+// functionTopics refuses a pipeline whose own topics are somebody else's.
+func functionTopics(state *catalog.State, p *planned) error {
+	if p.Messages == "" {
+		return nil
+	}
+	for _, t := range pipelines.FunctionTopics(p.File.Name.Value) {
+		if found, ok := state.Topic(p.namespace, t.Name); ok && found.System != t.System {
+			return misplaced(p.File, p.File.Name.Pos, "rename the pipeline, or delete the topic",
+				"the stateful functions of pipeline %s require the topic name %s, but a topic with that name already exists", p.File.Name.Value, t.Name)
+		}
+	}
+	return nil
+}

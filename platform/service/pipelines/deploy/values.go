@@ -1,0 +1,117 @@
+package deploy
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Limits of what a line of a diff says of an operator.
+const (
+	maxShownValues = 6
+	maxValueRunes  = 80
+)
+
+// values tells what of an operator is another than it was, by the names in its
+// configuration, with old and new; empty if it is nothing of that.
+func values(old, now *jobgraph.Operator) string {
+	var out []string
+	from, errFrom := decoded(old.Config)
+	to, errTo := decoded(now.Config)
+	if errFrom == nil && errTo == nil {
+		out = compared(nil, "", from, to)
+	}
+	for _, s := range []struct {
+		what     string
+		was, are []string
+	}{{"input", old.Inputs, now.Inputs}, {"output", old.Outputs, now.Outputs}} {
+		// One that comes or goes does so with a wire, which the diff has as well.
+		for i := range min(len(s.was), len(s.are)) {
+			out = compared(out, s.what+" "+strconv.Itoa(i+1), s.was[i], s.are[i])
+		}
+	}
+	if more := len(out) - maxShownValues; more > 0 {
+		out = append(out[:maxShownValues], fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(out, "; ")
+}
+
+func decoded(config json.RawMessage) (v any, err error) {
+	if len(config) == 0 {
+		return nil, nil
+	}
+	d := json.NewDecoder(bytes.NewReader(config))
+	d.UseNumber()
+	err = d.Decode(&v)
+	if o, ok := v.(map[string]any); ok {
+		delete(o, "timers") // under which numbers they are stored is nobody's concern
+	}
+	return v, err
+}
+
+// compared goes down to the values that differ.
+func compared(out []string, at string, was, is any) []string {
+	a, objectA := was.(map[string]any)
+	b, objectB := is.(map[string]any)
+	if (objectA || was == nil) && (objectB || is == nil) && (objectA || objectB) {
+		names := make([]string, 0, len(a)+len(b))
+		for name := range a {
+			names = append(names, name)
+		}
+		for name := range b {
+			if _, both := a[name]; !both {
+				names = append(names, name)
+			}
+		}
+		slices.Sort(names)
+		for _, name := range names {
+			out = compared(out, strings.TrimPrefix(at+"."+name, "."), a[name], b[name])
+		}
+		return out
+	}
+	old, now := shown(was), shown(is)
+	if listA, ok := was.([]any); ok {
+		if listB, ok := is.([]any); ok && len(listA) == len(listB) {
+			for i := range listA {
+				out = compared(out, fmt.Sprintf("%s[%d]", at, i), listA[i], listB[i])
+			}
+			return out
+		}
+	}
+	if old == now {
+		return out
+	}
+	return append(out, fmt.Sprintf("%s was %s, is %s", at, cut(old), cut(now)))
+}
+
+func shown(v any) string {
+	if v == nil {
+		return "not set"
+	}
+	if text, ok := v.(string); ok && text != "" {
+		if d, err := jobgraph.ParseDigest(text); err == nil {
+			return d.Short()
+		}
+		return text
+	}
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	if err := e.Encode(v); err != nil {
+		return fmt.Sprint(v)
+	}
+	return strings.TrimSpace(b.String())
+}
+
+// cut shortens a value in its middle: digests and lists differ at either end.
+func cut(text string) string {
+	r := []rune(text)
+	if len(r) <= maxValueRunes {
+		return text
+	}
+	return string(r[:maxValueRunes/2]) + "…" + string(r[len(r)-maxValueRunes/2:])
+}

@@ -1,0 +1,248 @@
+package status
+
+import (
+	"context"
+	"github.com/weirstream/weir/platform/control/cluster"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"sync"
+	"time"
+)
+
+// Rates are of the last few seconds.
+const (
+	SampleInterval = time.Second
+	sampleKept     = 5
+)
+
+// live keeps samples of the jobs that run here, for rates.
+type live struct {
+	mu       sync.Mutex // guards what follows
+	jobs     map[string]*lately
+	revision uint64              // of the catalog when run was listed
+	run      []*catalog.Pipeline // those that have tasks
+	finished []*catalog.Pipeline
+	begins   int // that were to start then, or were made since
+}
+
+// lately is the newest samples of an attempt, oldest first.
+type lately struct {
+	attempt uint64
+	samples []sample
+	tasks   []cluster.TaskNumbers // of the newest one
+	counted counts                // by attempts that ended by falling asleep
+	behind  time.Time             // since when something waits to be read, at every sample; zero: nothing does
+	// Of the job:
+	restarts, revision uint64
+	slept              bool // after this attempt
+}
+
+// sample is the time that tasks had spent at some moment.
+type sample struct {
+	at     time.Time
+	busy   map[taskID]time.Duration
+	waited map[taskID]time.Duration
+	spent  map[taskID]spent
+	tasks  []cluster.TaskNumbers // what it was taken of
+}
+
+// spent is what a task has handled, and what functions took, by operator.
+type spent struct {
+	records             uint64
+	calls, worked, held []uint64 // nanoseconds
+}
+
+type taskID struct{ stage, index int }
+
+func idOf(t *cluster.TaskNumbers) taskID { return taskID{t.Stage, t.Index} }
+
+func take(tasks []cluster.TaskNumbers, at time.Time) sample {
+	s := sample{at: at, tasks: tasks, busy: map[taskID]time.Duration{}, waited: map[taskID]time.Duration{}, spent: map[taskID]spent{}}
+	for i := range tasks {
+		id := idOf(&tasks[i])
+		s.spent[id] = spentBy(&tasks[i])
+		s.busy[id], s.waited[id] = tasks[i].Busy, tasks[i].Waited
+	}
+	return s
+}
+
+// Run takes samples until ctx ends.
+func (s *Service) Run(ctx context.Context) {
+	tick := time.NewTicker(SampleInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			s.sample()
+		}
+	}
+}
+
+func (s *Service) sample() {
+	leads := s.Options.Node.Leads()
+	if !leads {
+		s.meters.began = s.Options.Clock() // who leads has counted until then
+	}
+	for _, p := range s.live.running(s.Catalog()) {
+		if tasks := s.Options.Tasks.Tasks(p.UID, p.Job.Attempt); len(tasks) > 0 {
+			now := s.Options.Clock()
+			s.live.before(p)
+			s.live.note(p.UID, p.Job.Attempt, take(tasks, now))
+			if leads { // who does not hears of the tasks of its own process alone
+				s.history.Add(p.UID, s.meters.read(p, tasks, now))
+			}
+		}
+	}
+	s.meters.sweep()
+	for _, p := range s.live.finishedJobs() {
+		s.sampleFinal(p)
+	}
+}
+
+// running lists the pipelines that have tasks, and forgets what was known of others but of
+// those that sleep or have finished. It goes through all only when the catalog has moved.
+func (l *live) running(state *catalog.State) []*catalog.Pipeline {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if state.Revision == l.revision {
+		return l.run
+	}
+	l.revision, l.run, l.finished, l.begins = state.Revision, nil, nil, 0
+	known := make(map[string]*lately, len(l.jobs))
+	for p := range state.Pipelines("") {
+		runs, h := p.Job.State.HasTasks(), l.jobs[p.UID]
+		if runs {
+			l.run = append(l.run, p)
+		} else if p.Job.State == catalog.JobCreated && p.Desired == catalog.DesiredRunning {
+			l.begins++
+		}
+		if p.Job.State == catalog.JobFinished {
+			l.finished = append(l.finished, p)
+		}
+		switch {
+		case h == nil:
+		case runs, p.Job.State == catalog.JobFinished:
+			known[p.UID] = h
+		case p.Job.State == catalog.JobDormant:
+			h.samples, h.slept = nil, true // only its sums are still told
+			known[p.UID] = h
+		}
+	}
+	l.jobs = known
+	return l.run
+}
+
+// CountStart counts a new pipeline, and reports whether many others are already running or starting.
+func (s *Service) CountStart() (crowded bool) { return s.live.begin() }
+
+// begin tells whether a crowd runs already as one more pipeline is made.
+func (l *live) begin() (crowded bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.run)+l.begins >= crowd {
+		return true
+	}
+	l.begins++
+	return false
+}
+
+func (l *live) note(uid string, attempt uint64, s sample) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.jobs[uid]
+	if h == nil || h.attempt != attempt {
+		h = &lately{attempt: attempt}
+		l.jobs[uid] = h
+	}
+	switch {
+	case !waitsFor(s.tasks):
+		h.behind = time.Time{}
+	case h.behind.IsZero():
+		h.behind = s.at
+	}
+	h.tasks, s.tasks = s.tasks, nil
+	if len(h.samples) == sampleKept {
+		h.samples = append(h.samples[:0], h.samples[1:]...)
+	}
+	h.samples = append(h.samples, s)
+}
+
+// rates is the share of the time since the oldest kept sample that tasks were busy, and waited.
+func (l *live) rates(uid string, attempt uint64, now sample) (busy, waited map[taskID]float64) {
+	busy, waited = map[taskID]float64{}, map[taskID]float64{}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.jobs[uid]
+	if h == nil || h.attempt != attempt || len(h.samples) == 0 {
+		return busy, waited
+	}
+	old := h.samples[0]
+	span := now.at.Sub(old.at)
+	if span <= 0 {
+		return busy, waited
+	}
+	for id, d := range now.busy {
+		busy[id] = ratio(d-old.busy[id], span)
+		waited[id] = ratio(now.waited[id]-old.waited[id], span)
+		// Waiting for others is no work, though a task that waits is at it.
+		busy[id] = max(busy[id]-waited[id], 0)
+	}
+	return busy, waited
+}
+
+// past gives the oldest kept sample, and since when something waits to be read.
+func (l *live) past(uid string, attempt uint64) (sample, time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	h := l.jobs[uid]
+	if h == nil || h.attempt != attempt || len(h.samples) == 0 {
+		return sample{}, time.Time{}
+	}
+	return h.samples[0], h.behind
+}
+
+func spentBy(t *cluster.TaskNumbers) spent {
+	var s spent
+	for i := range t.Operators {
+		o := &t.Operators[i]
+		if i == 0 {
+			s.records = o.RecordsIn
+		}
+		s.calls, s.worked, s.held = append(s.calls, o.GuestNanos), append(s.worked, o.GuestProcessorNanos), append(s.held, o.GuestHeldNanos)
+	}
+	return s
+}
+
+// waitsFor tells whether anything waits to be read.
+func waitsFor(tasks []cluster.TaskNumbers) bool {
+	for i := range tasks {
+		for k := range tasks[i].Operators {
+			if tasks[i].Operators[k].Lag > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// perSecond is how much a counter has grown; 0 without a sample before.
+func perSecond(now, before uint64, span time.Duration) float64 {
+	if now < before || span <= 0 || span > time.Hour {
+		return 0
+	}
+	return float64(now-before) / span.Seconds()
+}
+
+func ratio(d, span time.Duration) float64 { return min(max(float64(d)/float64(span), 0), 1) }
+
+// hasWatermark tells a time from none, and from the end of all input.
+func hasWatermark(micros int64) bool {
+	return micros != 0 && micros != element.MinTime && micros != element.MaxTime
+}
+
+// crowd is how many pipelines may have tasks before a new one, which has nothing to do, does not
+// start. A start shows at once what is wrong with it. But of ten thousand that are made each
+// would cost 10 ms of a processor, and most would wait for slots.
+const crowd = 16

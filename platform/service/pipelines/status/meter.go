@@ -1,0 +1,140 @@
+package status
+
+import (
+	"github.com/weirstream/weir/platform/control/cluster"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/service/history"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"maps"
+	"time"
+)
+
+// meters turn the counters of tasks, which begin anew with each attempt, into what has
+// happened from one look to the next.
+type meters struct {
+	began time.Time // to lead: counters of tasks that are older say nothing of what came since
+	jobs  map[string]*meter
+	round uint64
+}
+
+// meter is what a job's tasks had counted when they were read last.
+type meter struct {
+	attempt, round uint64
+	at             time.Time
+	tasks          map[taskID]tally
+}
+
+// tally is what a task has counted.
+type tally struct {
+	read, written, dead uint64
+	busy, waited        time.Duration
+}
+
+// read gives what has happened to a job since it was read last.
+func (m *meters) read(p *catalog.Pipeline, tasks []cluster.TaskNumbers, now time.Time) history.Point {
+	job := m.jobs[p.UID]
+	whole := len(p.Job.Regions) <= 1 // its tasks began together
+	switch {
+	case job == nil:
+		job = &meter{attempt: p.Job.Attempt, at: now, tasks: map[taskID]tally{}}
+		if time.UnixMicro(p.Job.Since).Before(m.began) {
+			for i := range tasks {
+				job.tasks[idOf(&tasks[i])], _ = tallyOf(&tasks[i])
+			}
+		}
+		m.jobs[p.UID] = job
+	case job.attempt != p.Job.Attempt && whole:
+		clear(job.tasks)
+	}
+	job.attempt, job.round = p.Job.Attempt, m.round
+	out := history.Point{At: now.Unix(), Tasks: float32(p.Job.Slots.Len())}
+	span := now.Sub(job.at)
+	job.at = now
+	var busy, held []shares // by stage
+	earliest := int64(0)
+	for i := range tasks {
+		t := &tasks[i]
+		id := idOf(t)
+		is, stands := tallyOf(t)
+		was := job.tasks[id]
+		if is.read < was.read || is.written < was.written || is.busy < was.busy { // its region began anew
+			was = tally{}
+		}
+		job.tasks[id] = is
+		out.Read += float32(is.read - was.read)
+		out.Written += float32(is.written - was.written)
+		out.Dead += float32(is.dead - min(was.dead, is.dead))
+		out.Lag += float32(stands.lag)
+		out.State += float32(stands.state)
+		if w := stands.watermark; w != 0 && (earliest == 0 || w < earliest) {
+			earliest = w
+		}
+		waited := is.waited - min(was.waited, is.waited)
+		busy, held = add(busy, t.Stage, is.busy-was.busy-waited), add(held, t.Stage, waited)
+	}
+	out.Busy, out.Held = most(busy, span), most(held, span)
+	if earliest != 0 {
+		out.Delay = float32(max(now.Sub(time.UnixMicro(earliest)).Seconds(), 0))
+	}
+	return out
+}
+
+// sweep forgets jobs that were not read in this round.
+func (m *meters) sweep() {
+	maps.DeleteFunc(m.jobs, func(_ string, job *meter) bool { return job.round != m.round })
+	m.round++
+}
+
+// standing is how a task stands.
+type standing struct {
+	lag, state uint64
+	watermark  int64 // 0: none
+}
+
+func tallyOf(t *cluster.TaskNumbers) (c tally, s standing) {
+	c.busy, c.waited = t.Busy, t.Waited
+	for i := range t.Operators {
+		o := &t.Operators[i]
+		c.dead += o.DeadLetters
+		s.lag += o.Lag
+		s.state += uint64(max(o.StateBytes, 0))
+		if w := o.WatermarkMicros; hasWatermark(w) && (s.watermark == 0 || w < s.watermark) {
+			s.watermark = w
+		}
+		switch {
+		case o.Kind == source.Kind:
+			c.read += o.RecordsOut
+		case o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID):
+			c.written += o.RecordsIn
+		}
+	}
+	return c, s
+}
+
+// shares is a time that the tasks of a stage have spent together.
+type shares struct {
+	sum   time.Duration
+	tasks int
+}
+
+func add(list []shares, stage int, d time.Duration) []shares {
+	for len(list) <= stage {
+		list = append(list, shares{})
+	}
+	list[stage].sum += max(d, 0)
+	list[stage].tasks++
+	return list
+}
+
+// most is how long the tasks did something, on average, in the stage that did it longest.
+func most(list []shares, span time.Duration) float32 {
+	longest := 0.0
+	for _, s := range list {
+		if s.tasks > 0 {
+			longest = max(longest, s.sum.Seconds()/float64(s.tasks))
+		}
+	}
+	return float32(min(longest, span.Seconds()))
+}
