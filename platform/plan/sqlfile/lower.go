@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/rules"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -134,7 +135,7 @@ func (l *lowering) add(kind string, config any, inputs []string, key []string, p
 func text(s string) pipelinefile.Text { return pipelinefile.Text{Value: s} }
 
 func (l *lowering) relation(r *query.Relation) *place {
-	r = flatten(r)
+	r = rules.MergeCalcs(r)
 	switch op := r.Op.(type) {
 	case *query.Scan:
 		return l.scan(r, op)

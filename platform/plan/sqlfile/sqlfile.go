@@ -392,14 +392,10 @@ func (r *reader) finish() {
 	r.options.apply(r.script.File)
 	for i := range r.outputs {
 		o := &r.outputs[i]
-		w := wanted{}
-		for _, c := range o.rows.Visible() {
-			w.add(c.ID)
-		}
 		if o.rows.Changes && r.options.once {
 			o.rows = &query.Relation{Columns: o.rows.Columns, Bounded: true, Op: &query.Rank{In: o.rows, First: 1, AtEnd: true}}
 		}
-		o.rows = prune(o.rows, w)
+		o.rows = r.optimizer().Optimize(o.rows)
 		l.tables(o.rows)
 	}
 	if err := r.sources(l); err != nil {

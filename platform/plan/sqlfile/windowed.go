@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/rules"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -17,7 +18,7 @@ func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
 	if op.Close == "" || op.In.Changes || l.file.State.Backend.Value == pipelinefile.Disk {
 		return nil
 	}
-	in := flatten(op.In)
+	in := rules.MergeCalcs(op.In)
 	c, ok := in.Op.(*query.Calc)
 	if !ok {
 		return nil

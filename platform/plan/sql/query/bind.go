@@ -286,7 +286,7 @@ func (b *Binder) extend(in *Relation, more []Column, values []*expr.Node) *Relat
 func (b *Binder) filter(in *Relation, where *expr.Node) *Relation {
 	if w, ok := in.Op.(*Windows); ok { // rows are chosen before they are put into windows
 		var before, after []*expr.Node
-		for _, c := range conjuncts(where) {
+		for _, c := range Conjuncts(where) {
 			if _, ofWindow := reads(c, w.In); ofWindow || !c.Pure() {
 				after = append(after, c)
 			} else {
@@ -310,21 +310,6 @@ func (b *Binder) filter(in *Relation, where *expr.Node) *Relation {
 		values[i] = columns[i].node()
 	}
 	return b.calc(in, where, columns, values)
-}
-
-// conjuncts are the parts of a condition that all have to be true.
-func conjuncts(n *expr.Node) []*expr.Node {
-	if n == nil {
-		return nil
-	}
-	if n.Op == expr.OpCall && n.Name == "AND" {
-		var out []*expr.Node
-		for _, a := range n.Args {
-			out = append(out, conjuncts(a)...)
-		}
-		return out
-	}
-	return []*expr.Node{n}
 }
 
 // all is the condition that all parts are true; nil without any.

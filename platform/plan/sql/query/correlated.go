@@ -33,7 +33,7 @@ func (b *Binder) pull(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 	case *Calc:
 		in, conditions := b.pull(at, op.In)
 		var own []*expr.Node
-		for _, c := range conjuncts(op.Where) {
+		for _, c := range Conjuncts(op.Where) {
 			if speaksOfOuter(c) {
 				conditions = append(conditions, c)
 			} else {
@@ -141,7 +141,7 @@ func (b *Binder) pullJoin(at syntax.Node, r *Relation, op *Join) (*Relation, []*
 		*side, conditions = in, append(conditions, found...)
 	}
 	var rest []*expr.Node
-	for _, c := range conjuncts(op.Condition) {
+	for _, c := range Conjuncts(op.Condition) {
 		if !speaksOfOuter(c) {
 			rest = append(rest, c)
 			continue

@@ -63,7 +63,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 			l = b.withSingle(l, &one)
 			return one.node, nil
 		}
-		parts = append(parts, conjuncts(must(on.Condition(t.On, "ON")))...)
+		parts = append(parts, Conjuncts(must(on.Condition(t.On, "ON")))...)
 	}
 	var after []*expr.Node
 	if kind == "inner" {
@@ -158,28 +158,10 @@ func (b *Binder) joined(at syntax.Node, kind string, l, r *Relation, parts []*ex
 	j.Left, j.Keys[0] = b.keyed(l, keys[0])
 	j.Right, j.Keys[1] = b.keyed(r, keys[1])
 	j.Condition = b.all(at, rest)
-	out := &Relation{Bounded: l.Bounded && r.Bounded, Op: j}
-	out.Changes = j.Within == nil && (kind != "inner" || l.Changes || r.Changes)
-	if w := windowsOf(l, r, keys); w {
+	if windowsOf(l, r, keys) {
 		j.Close = [2]string{l.Window.Time, r.Window.Time}
-		out.Changes = false
-		side := l
-		if kind == "right" {
-			side = r
-		}
-		out.Window = side.Window
 	}
-	for i, side := range []*Relation{j.Left, j.Right} {
-		if i == 1 && (kind == "semi" || kind == "anti") {
-			break
-		}
-		for _, c := range side.Columns {
-			c.Type.Nullable = c.Type.Nullable || kind == "full" || kind == "left" && i == 1 || kind == "right" && i == 0
-			c.Time = c.Time && (out.Window != nil || j.Within != nil)
-			out.Columns = append(out.Columns, c)
-		}
-	}
-	return out
+	return j.Relation()
 }
 
 // foreign tells whether a part of a condition calls a function of a module, which a join does not know.

@@ -19,7 +19,7 @@ func (b *Binder) lateral(t *syntax.Join, right *syntax.TableQuery, l *Relation, 
 	r, rs := b.renamed(right, r, right.As, right.Columns, "", outer)
 	both := &scope{tables: append(slices.Clone(ls.tables), rs.tables...), outer: outer}
 	if t.On != nil {
-		conditions = append(conditions, conjuncts(must(b.binder(both).Condition(t.On, "ON")))...)
+		conditions = append(conditions, Conjuncts(must(b.binder(both).Condition(t.On, "ON")))...)
 	}
 	kind := "inner"
 	if t.Kind == "LEFT" {
@@ -108,7 +108,7 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 	both := &scope{tables: append(slices.Clone(ls.tables), rs.tables...), outer: outer}
 	var keys [2][]*expr.Node
 	var rest []*expr.Node
-	for _, c := range conjuncts(must(b.binder(both).Condition(t.On, "ON"))) {
+	for _, c := range Conjuncts(must(b.binder(both).Condition(t.On, "ON"))) {
 		if a, v, null := b.equal(c, l, r); a != nil && !null {
 			keys[0], keys[1] = append(keys[0], a), append(keys[1], v)
 		} else {

@@ -371,7 +371,7 @@ func (x *selection) split(in *Relation, op *Over, results []Column) *Relation {
 func (b *Binder) pushRank(in *Relation, where *expr.Node) *expr.Node {
 	var rest []*expr.Node
 	taken := false
-	for _, c := range conjuncts(where) {
+	for _, c := range Conjuncts(where) {
 		if boundsRank(in, c) {
 			taken = true
 			continue

@@ -7,13 +7,6 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// Within is the interval of a join: the right time minus the left time is between From and To
-// microseconds.
-type Within struct {
-	Times    [2]string
-	From, To int64
-}
-
 // within finds bounds on the difference of two times in a condition, and gives the
 // parts that say something else. Nil: there are none, or on one side alone.
 func within(parts []*expr.Node, l, r *Relation) (*Within, []*expr.Node) {

@@ -1,13 +1,19 @@
-package sqlfile
+package rules
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 )
 
-// wanted are columns by their ids.
+// pruneColumns removes the columns that do not contribute to the visible columns of the result.
+func pruneColumns(_ *Optimizer, r *query.Relation) *query.Relation {
+	return prune(r, wanted{}.add(query.IDs(r.Visible())...))
+}
+
+// wanted is a set of column IDs.
 type wanted map[string]bool
 
 func (w wanted) add(ids ...string) wanted {
@@ -32,8 +38,7 @@ func (w wanted) of(columns []query.Column) []query.Column {
 	return slices.DeleteFunc(slices.Clone(columns), func(c query.Column) bool { return !w[c.ID] })
 }
 
-// prune gives a relation without the columns that nobody wants. It may keep others
-// that its operator gives anyway.
+// prune returns a relation with the wanted columns, and possibly others that its operator emits anyway.
 func prune(r *query.Relation, w wanted) *query.Relation {
 	out := *r
 	switch op := r.Op.(type) {
@@ -43,8 +48,7 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 			out.Columns = r.Columns[:1] // a row without columns cannot be counted
 		}
 	case *query.Calc:
-		in, where := pushed(op.In, op.Where)
-		c := query.Calc{Where: where}
+		c := query.Calc{Where: op.Where}
 		out.Columns = nil
 		for i, col := range r.Columns {
 			if w[col.ID] {
@@ -54,7 +58,7 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 		if len(out.Columns) == 0 {
 			out.Columns, c.Values = r.Columns[:1], op.Values[:1]
 		}
-		c.In = prune(in, wanted{}.read(c.Values...).read(c.Where))
+		c.In = prune(op.In, wanted{}.read(c.Values...).read(c.Where))
 		out.Op = &c
 	case *query.Windows:
 		n := *op
@@ -135,14 +139,14 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 	case *query.Unnest:
 		n := *op
 		own := r.Columns[len(op.In.Columns):]
-		n.In = trimmed(op.In, w.without(own).add(op.Column))
+		n.In = trimmed(op.In, w.copy().read(op.Where).without(own).add(op.Column))
 		out.Columns = append(slices.Clone(n.In.Columns), own...)
 		out.Op = &n
 	case *query.Apply:
 		n := *op
 		n.In = nil
-		for _, in := range op.In { // which columns it wants, the module knows
-			n.In = append(n.In, prune(in, wanted{}.add(ids(in.Visible())...)))
+		for _, in := range op.In { // only the module knows which columns it reads
+			n.In = append(n.In, prune(in, wanted{}.add(query.IDs(in.Visible())...)))
 		}
 		out.Op = &n
 	case *query.Union:
@@ -180,13 +184,7 @@ func pruneOver(out *query.Relation, op *query.Over, w wanted) *query.Relation {
 	return out
 }
 
-func (w wanted) copy() wanted {
-	out := wanted{}
-	for id := range w {
-		out[id] = true
-	}
-	return out
-}
+func (w wanted) copy() wanted { return maps.Clone(w) }
 
 func (w wanted) without(columns []query.Column) wanted {
 	out := w.copy()
@@ -196,7 +194,7 @@ func (w wanted) without(columns []query.Column) wanted {
 	return out
 }
 
-// trimmed is prune for operators that keep rows: nothing is kept that nobody wants.
+// trimmed is like prune, but returns only the wanted columns. It is for operators that store their input.
 func trimmed(r *query.Relation, w wanted) *query.Relation {
 	r = prune(r, w)
 	columns := w.of(r.Columns)

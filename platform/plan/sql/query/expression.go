@@ -1,0 +1,61 @@
+package query
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// Conjuncts returns the operands of nested ANDs, in the order of their evaluation.
+func Conjuncts(n *expr.Node) []*expr.Node {
+	if n == nil {
+		return nil
+	}
+	if n.Op != expr.OpCall || n.Name != "AND" {
+		return []*expr.Node{n}
+	}
+	var out []*expr.Node
+	for _, a := range n.Args {
+		out = append(out, Conjuncts(a)...)
+	}
+	return out
+}
+
+// And returns the conjunction of the conditions that are not nil, or nil if there are none.
+func And(conditions ...*expr.Node) *expr.Node {
+	conditions = slices.DeleteFunc(slices.Clone(conditions), func(n *expr.Node) bool { return n == nil })
+	switch len(conditions) {
+	case 0:
+		return nil
+	case 1:
+		return conditions[0]
+	}
+	nullable := slices.ContainsFunc(conditions, func(n *expr.Node) bool { return n.Type.Nullable })
+	return &expr.Node{Op: expr.OpCall, Name: "AND", Type: boolean.Or(nullable), Args: conditions}
+}
+
+// Substitute replaces columns by expressions.
+func Substitute(n *expr.Node, values map[string]*expr.Node) *expr.Node {
+	switch {
+	case n == nil:
+		return nil
+	case n.Op == expr.OpColumn:
+		return cmp.Or(values[n.Name], n)
+	}
+	out := *n
+	out.Args = make([]*expr.Node, len(n.Args))
+	for i, a := range n.Args {
+		out.Args[i] = Substitute(a, values)
+	}
+	return &out
+}
+
+// IDs returns the IDs of columns.
+func IDs(columns []Column) []string {
+	var out []string
+	for _, c := range columns {
+		out = append(out, c.ID)
+	}
+	return out
+}

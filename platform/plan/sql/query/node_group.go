@@ -1,0 +1,36 @@
+package query
+
+// Group aggregates rows by key. Without keys, all rows are one group.
+type Group struct {
+	In    *Relation
+	Keys  []string
+	Calls []Call
+	// Close is the key column with the window time. If it is set, a group is emitted when its window ends.
+	Close string
+	TTL   int64 // milliseconds; 0 selects the TTL of the script
+}
+
+// Call is an aggregate of a column, or of rows if the column is empty.
+type Call struct {
+	Fn, Column, Filter string
+	Distinct           bool
+	Separator          string
+	Fractions          []float64 // the fractions of PERCENTILE
+	Several            bool      // PERCENTILE returns an array
+	ID                 string    // the result column
+}
+
+// Inputs implements Op.
+func (o *Group) Inputs() []*Relation { return []*Relation{o.In} }
+
+func (o *Group) withInputs(in []*Relation) Op {
+	c := *o
+	c.In = in[0]
+	return &c
+}
+
+func (o *Group) String() string {
+	return describe("Group", "by", list(o.Keys), "window", o.Close, "calls", formatCalls(o.Calls))
+}
+
+func (o *Group) uniqueKeys(*Relation) [][]string { return [][]string{o.Keys} }

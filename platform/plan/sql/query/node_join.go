@@ -1,0 +1,123 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// The kinds of a Join.
+const (
+	Inner = "inner"
+	Left  = "left"
+	Right = "right"
+	Full  = "full"
+	Semi  = "semi"
+	Anti  = "anti"
+)
+
+// Join pairs the rows whose keys are equal and for which the condition is true.
+type Join struct {
+	Kind        string
+	Left, Right *Relation
+	Keys        [2][]string // without keys, every pair of rows is tested
+	NullsMatch  []int       // the indexes of the keys in which NULL equals NULL
+	Condition   *expr.Node
+	Close       [2]string // the window time of each input of a window join
+	Within      *Within   // the bounds of an interval join, or nil
+	TTL         [2]int64  // milliseconds per input; 0 selects the TTL of the script
+}
+
+// Within is the interval of a join: the right time minus the left time is between From and To
+// microseconds.
+type Within struct {
+	Times    [2]string
+	From, To int64
+}
+
+// Inputs implements Op.
+func (o *Join) Inputs() []*Relation { return []*Relation{o.Left, o.Right} }
+
+func (o *Join) withInputs(in []*Relation) Op {
+	c := *o
+	c.Left, c.Right = in[0], in[1]
+	return &c
+}
+
+// LeftOnly reports whether the result has only the columns of the left input.
+func (o *Join) LeftOnly() bool { return o.Kind == Semi || o.Kind == Anti }
+
+// Preserves reports whether the result contains the unmatched rows of an input: 0 is left and 1 is right.
+func (o *Join) Preserves(side int) bool {
+	if side == 0 {
+		return o.Kind == Left || o.Kind == Full || o.Kind == Anti
+	}
+	return o.Kind == Right || o.Kind == Full
+}
+
+// Regular reports whether the join is neither an interval join nor a window join.
+func (o *Join) Regular() bool { return o.Within == nil && o.Close[0] == "" }
+
+// Relation returns the result of the join.
+func (o *Join) Relation() *Relation {
+	r := &Relation{Bounded: o.Left.Bounded && o.Right.Bounded}
+	for side, in := range o.Inputs() {
+		if side == 1 && o.LeftOnly() {
+			break
+		}
+		for _, c := range in.Columns {
+			c.Type.Nullable = c.Type.Nullable || o.Preserves(1-side)
+			r.Columns = append(r.Columns, c)
+		}
+	}
+	return r.With(o)
+}
+
+func (o *Join) derive(r *Relation) {
+	r.Changes = o.Regular() && (o.Kind != Inner || o.Left.Changes || o.Right.Changes)
+	switch {
+	case o.Close[0] == "":
+	case o.Kind == Right:
+		r.Window = o.Right.Window
+	default:
+		r.Window = o.Left.Window
+	}
+	for i := range r.Columns {
+		c := &r.Columns[i]
+		c.Time = !o.Regular() && cmp.Or(o.Left.Find(c.ID), o.Right.Find(c.ID)).Time
+	}
+}
+
+func (o *Join) String() string {
+	name := "Join " + o.Kind
+	var keys []string
+	for i := range o.Keys[0] {
+		operator := " = "
+		if slices.Contains(o.NullsMatch, i) {
+			operator = " <=> "
+		}
+		keys = append(keys, formatID(o.Keys[0][i])+operator+formatID(o.Keys[1][i]))
+	}
+	interval := ""
+	if w := o.Within; w != nil {
+		interval = fmt.Sprintf("%s - %s in %s..%s", w.Times[1], w.Times[0], formatSpan(w.From), formatSpan(w.To))
+	}
+	return describe(name, "keys", strings.Join(keys, ", "), "window", o.Close[0], "interval", interval, "on", Format(o.Condition))
+}
+
+// uniqueKeys returns the keys of an input whose rows each have at most one partner.
+func (o *Join) uniqueKeys(*Relation) (keys [][]string) {
+	if o.LeftOnly() {
+		return o.Left.UniqueKeys()
+	}
+	if !o.Preserves(1) && o.Right.UniqueOn(o.Keys[1]...) {
+		return o.Left.UniqueKeys()
+	}
+	if !o.Preserves(0) && o.Left.UniqueOn(o.Keys[0]...) {
+		return o.Right.UniqueKeys()
+	}
+	return nil
+}

@@ -1,0 +1,49 @@
+package query
+
+import "fmt"
+
+// Rank numbers the rows of each key in an order, and keeps those from First to Last.
+type Rank struct {
+	In          *Relation
+	Keys        []string
+	Order       []Sort
+	First, Last int64  // a Last of 0 means no limit
+	Number      string // the column with the row number, or empty
+	LastWins    bool   // of rows that sort equally, the latest comes first
+	Close       string // the window time, if rows are emitted when their window ends
+	AtEnd       bool   // rows are emitted at the end of the input
+}
+
+// Sort is a sort column.
+type Sort struct {
+	Column     string
+	Descending bool
+	NullsApart bool
+}
+
+// Inputs implements Op.
+func (o *Rank) Inputs() []*Relation { return []*Relation{o.In} }
+
+func (o *Rank) withInputs(in []*Relation) Op {
+	c := *o
+	c.In = in[0]
+	return &c
+}
+
+func (o *Rank) String() string {
+	rows := ""
+	switch {
+	case o.Last > 0:
+		rows = fmt.Sprintf("%d..%d", max(o.First, 1), o.Last)
+	case o.First > 1:
+		rows = fmt.Sprintf("%d..", o.First)
+	}
+	return describe("Rank", "by", list(o.Keys), "order", formatOrder(o.Order), "rows", rows, "window", o.Close)
+}
+
+func (o *Rank) uniqueKeys(*Relation) [][]string {
+	if o.Last == max(o.First, 1) {
+		return [][]string{o.Keys}
+	}
+	return o.In.UniqueKeys()
+}

@@ -1,0 +1,23 @@
+package query
+
+// Sessions aggregates the rows of a key that are less than a gap apart.
+type Sessions struct {
+	In    *Relation
+	Time  string
+	Gap   int64 // microseconds
+	Keys  []string
+	Calls []Call
+}
+
+// Inputs implements Op.
+func (o *Sessions) Inputs() []*Relation { return []*Relation{o.In} }
+
+func (o *Sessions) withInputs(in []*Relation) Op {
+	c := *o
+	c.In = in[0]
+	return &c
+}
+
+func (o *Sessions) String() string {
+	return describe("Sessions", "by", list(o.Keys), "gap", formatSpan(o.Gap), "calls", formatCalls(o.Calls))
+}
