@@ -219,20 +219,8 @@ func (t *table) about() error {
 		}
 		refused = err
 	}
-	if sink := t.connector.Sink; sink != nil {
-		columns, err := physical(t.written())
-		if err != nil {
-			return err
-		}
-		options := t.given(sink.Spec, t.written())
-		if src := t.connector.Source; src != nil {
-			leave(options, sink.Spec, src.Spec)
-		}
-		v, err := sink.Spec.Read(raw(options))
-		if err == nil {
-			_, err = sink.About(v, columns)
-		}
-		if err == nil || refused == nil {
+	if t.connector.Sink != nil {
+		if _, err := t.sinkTraits(); err == nil || refused == nil {
 			return err
 		}
 	}
@@ -346,19 +334,7 @@ func (t *table) sink(s *pipelinefile.Sink, at syntax.Node) *syntax.Error {
 	}
 	s.Connector, s.Topic, s.File, s.Format, s.Key, s.Options = t.place(t.connector.Sink.Spec, t.written())
 	s.Replaces = len(t.Key) > 0
-	given := t.given(t.connector.Sink.Spec, t.written())
-	if src := t.connector.Source; src != nil {
-		leave(given, t.connector.Sink.Spec, src.Spec)
-	}
-	v, err := t.connector.Sink.Spec.Read(raw(given))
-	if err != nil {
-		return refuse(at, "", "table %s: %v", t.Name, err)
-	}
-	columns, err := physical(t.written())
-	if err != nil {
-		return refuse(at, "", "table %s: %v", t.Name, err)
-	}
-	traits, err := t.connector.Sink.About(v, columns)
+	traits, err := t.sinkTraits()
 	if err != nil {
 		return refuse(at, "", "table %s: %v", t.Name, err)
 	}
@@ -367,6 +343,24 @@ func (t *table) sink(s *pipelinefile.Sink, at syntax.Node) *syntax.Error {
 		s.Parallelism = 1
 	}
 	return nil
+}
+
+// sinkTraits validates the options for writing the table, and returns the capabilities of its sink.
+func (t *table) sinkTraits() (connector.SinkTraits, error) {
+	sink := t.connector.Sink
+	columns, err := physical(t.written())
+	if err != nil {
+		return connector.SinkTraits{}, err
+	}
+	options := t.given(sink.Spec, t.written())
+	if src := t.connector.Source; src != nil {
+		leave(options, sink.Spec, src.Spec)
+	}
+	v, err := sink.Spec.Read(raw(options))
+	if err != nil {
+		return connector.SinkTraits{}, err
+	}
+	return sink.About(v, columns)
 }
 
 // emptyTexts tells whether a text that is empty in the file is an empty text and no

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 func TestDurationsInFlinkSyntax(t *testing.T) {
@@ -24,8 +26,8 @@ func TestDurationsInFlinkSyntax(t *testing.T) {
 }
 
 func TestTimeZoneAsAnOffset(t *testing.T) {
-	for text, hours := range map[string]int{"GMT+08:00": 8, "GMT-11:00": -11, "GMT+00:00": 0, "GMT+10:00": 10} {
-		zone, err := time.LoadLocation(zoneName(text))
+	for text, hours := range map[string]int{"GMT+08:00": 8, "GMT-11:00": -11, "GMT+00:00": 0, "GMT+10:00": 10, "GMT-13:00": -13, "UTC+2": 2} {
+		zone, err := timezone.Load(zoneName(text))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -168,6 +168,8 @@ func (l *lowering) relation(r *query.Relation) *place {
 		out := *in
 		out.from = l.add(repeat.Kind, repeat.Config{Times: in.names[op.Times]}, []string{in.from}, nil, 0)
 		return &out
+	case *query.TemporalFilter:
+		return l.temporalFilter(op)
 	case *query.Over:
 		return l.over(r, op)
 	case *query.Match:
@@ -216,6 +218,9 @@ func (l *lowering) scan(r *query.Relation, op *query.Scan) *place {
 			if n, err := expr.Call("COALESCE", "", value, expr.Text("")); err == nil {
 				value, computes = expr.As(n, col.Type), true
 			}
+		}
+		if col.Type.Kind == sqltype.Variant {
+			value, computes = expr.NormalizedVariant(value), true
 		}
 		c.Columns = append(c.Columns, calc.Column{Name: col.Name, Value: value})
 	}

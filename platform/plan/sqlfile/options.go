@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 // options are what SET says.
@@ -43,8 +44,8 @@ var settings = map[string]func(o *options, value string) (hint string){
 	planVersionOption: checkPlanVersion,
 	"table.local-time-zone": func(o *options, v string) string {
 		v = zoneName(v)
-		if _, err := time.LoadLocation(v); err != nil || v == "" {
-			return "use a time zone such as Europe/Oslo, UTC, or a whole-hour offset such as GMT+08:00"
+		if _, err := timezone.Load(v); err != nil || v == "" {
+			return "use a time zone such as Europe/Oslo or UTC, or an offset such as GMT+08:00"
 		}
 		o.zone = v
 		return ""
@@ -133,7 +134,7 @@ func wrongSpan(ok bool) string {
 func (r *reader) set(s *syntax.Set) *syntax.Error {
 	apply, ok := settings[s.Option.Key]
 	if instead := idles(s.Option.Key); !ok && instead != "" {
-		r.script.Warnings = append(r.script.Warnings, pipelinefile.Problem{Pos: r.pos(s.Option.Span), Message: "'" + s.Option.Key + "' has no effect: " + instead, Hint: "remove the setting"})
+		r.warn(s.Option, "remove the setting", "'"+s.Option.Key+"' has no effect: "+instead)
 		return nil
 	}
 	if !ok {

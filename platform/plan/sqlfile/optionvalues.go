@@ -50,5 +50,9 @@ func zoneName(v string) string {
 	if m == nil {
 		return v
 	}
-	return "Etc/GMT" + map[string]string{"+": "-", "-": "+"}[m[1]] + m[2]
+	name := "Etc/GMT" + map[string]string{"+": "-", "-": "+"}[m[1]] + m[2]
+	if _, err := time.LoadLocation(name); err != nil {
+		return v
+	}
+	return name
 }

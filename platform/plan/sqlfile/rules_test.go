@@ -107,9 +107,9 @@ func TestTheClockIsAskedOfTheRowsThatAreWritten(t *testing.T) {
 CREATE TABLE seen (id INT, name STRING, n BIGINT, at TIMESTAMP_LTZ(3), PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'seen');
 `
 	for sql, want := range map[string]string{
-		"SELECT id, 'all', COUNT(*), NOW() FROM people GROUP BY id":                                                                        "source group calc sink",
-		"SELECT a.id, b.name, 1, NOW() FROM people AS a LEFT JOIN people AS b ON a.id = b.id":                                              "source calc calc equijoin calc rank calc sink",
-		"SELECT id, 'all', n, NOW() FROM (SELECT id, COUNT(*) AS n FROM people GROUP BY id) WHERE NOW() > TIMESTAMP '2026-01-01 00:00:00'": "source group calc newest calc sink",
+		"SELECT id, 'all', COUNT(*), NOW() FROM people GROUP BY id":                                             "source group calc sink",
+		"SELECT a.id, b.name, 1, NOW() FROM people AS a LEFT JOIN people AS b ON a.id = b.id":                   "source calc calc equijoin calc rank calc sink",
+		"SELECT id, 'all', n, NOW() FROM (SELECT id, COUNT(*) AS n FROM people GROUP BY id) WHERE RAND() < 0.5": "source group calc newest calc sink",
 	} {
 		script, problems := sqlfile.Parse("test", tables+"INSERT INTO seen "+sql, nil)
 		if len(problems) > 0 {

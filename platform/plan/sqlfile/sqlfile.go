@@ -196,8 +196,13 @@ func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { retur
 
 // ask binds a query; inner: it stands in others.
 func (r *reader) ask(q *syntax.Query, inner bool) (*query.Relation, *syntax.Error) {
-	b := &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Options: query.Options{Zone: r.options.zone, Once: r.options.once, Inner: inner, Span: span, PlanVersion: r.options.version}}
+	b := r.binder()
+	b.Options.Inner = inner
 	return b.Query(q)
+}
+
+func (r *reader) binder() *query.Binder {
+	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Options: query.Options{Zone: r.options.zone, Once: r.options.once, Span: span, PlanVersion: r.options.version}}
 }
 
 func (r *reader) show(s *syntax.Show) *syntax.Error {
@@ -208,7 +213,7 @@ func (r *reader) show(s *syntax.Show) *syntax.Error {
 			return err
 		}
 	}
-	rows, err := r.query(q)
+	rows, err := r.maintainedQuery(q)
 	if err != nil {
 		return err
 	}
@@ -233,7 +238,11 @@ func (r *reader) insert(s *syntax.Insert) *syntax.Error {
 		}
 		t = other
 	}
-	rows, err := r.query(s.Query)
+	bind := r.query
+	if t.acceptsUpdates() {
+		bind = r.maintainedQuery
+	}
+	rows, err := bind(s.Query)
 	if err != nil {
 		return err
 	}

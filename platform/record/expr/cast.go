@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/record/int128"
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 // The names under which casts stand in plans.
@@ -40,6 +41,9 @@ func cast(n *Node, to sqltype.Type, name, zone string) (*Node, error) {
 	if n.IsNull() {
 		return NullOf(to), nil
 	}
+	if from.Kind == sqltype.Variant && to.Kind != sqltype.Variant && !to.Kind.Nested() {
+		return cast(variantScalar(n), to.Null(), name, zone)
+	}
 	if !castable(from.Kind, to.Kind) {
 		return nil, fmt.Errorf("%s cannot be cast to %s", from.Plain(), to.Plain())
 	}
@@ -59,6 +63,8 @@ func castable(from, to sqltype.Kind) bool {
 		return to == from || to.Text()
 	case to.Nested():
 		return false
+	case to == sqltype.Variant:
+		return from == to
 	case from == to, from.Text(), to.Text():
 		return !from.Interval() && !to.Interval() || from == to || to.Text()
 	case from.Numeric() && to.Numeric(), from.Blob() && to.Blob(), from.Instant() && to.Instant():
@@ -77,7 +83,7 @@ func castable(from, to sqltype.Kind) bool {
 func prepareCast(u *unit) error {
 	from, to := u.args[0].node.Type, u.node.Type
 	if u.node.Zone != "" {
-		zone, err := time.LoadLocation(u.node.Zone)
+		zone, err := timezone.Load(u.node.Zone)
 		if err != nil {
 			return fmt.Errorf("time zone %q: %w", u.node.Zone, err)
 		}
@@ -237,7 +243,7 @@ func appendValue(dst []byte, t sqltype.Type, v *Vector, i int32) []byte {
 		return appendReal(dst, v.Reals[i], 64)
 	case sqltype.Decimal:
 		return appendDecimal(dst, v.Wides[i], t.Scale)
-	case sqltype.Char, sqltype.Varchar, sqltype.Binary, sqltype.Varbinary:
+	case sqltype.Char, sqltype.Varchar, sqltype.Binary, sqltype.Varbinary, sqltype.Variant:
 		return append(dst, v.Texts[i]...)
 	case sqltype.Date:
 		return appendDate(dst, v.Ints[i])

@@ -276,8 +276,14 @@ func bindItem(b *binding) (sqltype.Type, error) {
 		key, err := Cast(b.args[1], t.Key.Or(b.args[1].Type.Nullable), b.zone)
 		b.args[1] = key
 		return t.Elem.Null(), err
+	case sqltype.Variant:
+		if index := b.args[1].Type; !index.Kind.Integer() && !index.Kind.Text() {
+			return t, fmt.Errorf("the index of a VARIANT must be an integer or a string, got %s", index.Plain())
+		}
+		b.name = variantItemName
+		return t.Null(), nil
 	}
-	return t, fmt.Errorf("cannot subscript type %s: expected an array or a map", t.Plain())
+	return t, fmt.Errorf("cannot subscript type %s: expected an array, a map or a VARIANT", t.Plain())
 }
 
 func itemAt(e *Eval, u *unit, i int32, a []*Vector) {

@@ -174,7 +174,7 @@ var table struct {
 func lookup(name string) *Function {
 	table.once.Do(func() {
 		table.byName = map[string]*Function{}
-		for _, list := range [][]Function{operators(), conditionals(), mathematics(), texts(), patterns(), encodings(), times(), timeTexts(), collections(), documents(), postgresFunctions()} {
+		for _, list := range [][]Function{operators(), conditionals(), mathematics(), texts(), patterns(), encodings(), times(), timeTexts(), collections(), documents(), variants(), structuredObjects(), postgresFunctions()} {
 			for i := range list {
 				table.byName[list[i].Name] = &list[i]
 			}

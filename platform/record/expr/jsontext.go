@@ -77,6 +77,8 @@ func appendJSON(dst []byte, t sqltype.Type, v *Constant) []byte {
 			said = said[:at+1] + "+" + said[at+1:]
 		}
 		return append(dst, said...)
+	case k == sqltype.Variant:
+		return appendVariant(dst, v.Text)
 	case k.Blob():
 		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), []byte(v.Text)), '"')
 	case k == sqltype.Array:

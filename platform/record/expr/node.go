@@ -6,6 +6,7 @@ package expr
 import (
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -166,6 +167,8 @@ func (n *Node) constant() string {
 	switch k := n.Type.Kind; {
 	case k.Text(), k.Blob():
 		return fmt.Sprintf("'%s'", strings.ReplaceAll(v.Text, "'", "''"))
+	case k == sqltype.Variant:
+		return strconv.Quote(v.Text) + ":VARIANT"
 	case k == sqltype.Decimal:
 		return string(appendDecimal(nil, v.Wide, n.Type.Scale))
 	case k.Approximate():

@@ -8,43 +8,81 @@ import (
 )
 
 // appendPattern writes a time by the letters of Java's DateTimeFormatter, which
-// Flink's DATE_FORMAT takes. A letter that is not known is refused.
-func appendPattern(dst []byte, t time.Time, pattern string) ([]byte, error) {
-	for i := 0; i < len(pattern); {
-		c := pattern[i]
-		if c == '\'' {
-			end := strings.IndexByte(pattern[i+1:], '\'')
-			switch {
-			case end < 0:
-				return dst, fmt.Errorf("unterminated quote in date pattern %q", pattern)
-			case end == 0:
-				dst = append(dst, '\'')
-			default:
-				dst = append(dst, pattern[i+1:i+1+end]...)
-			}
-			i += end + 2
-			continue
-		}
-		n := 1
-		for i+n < len(pattern) && pattern[i+n] == c {
-			n++
-		}
-		i += n
-		if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' {
-			var ok bool
-			if dst, ok = appendField(dst, t, c, n); !ok {
-				return dst, fmt.Errorf("date pattern %q contains the unsupported letter %q; use y M d H h K k m s S n A a E e D Q Y w W G, and put literal text "+
-					"in single quotes", pattern, strings.Repeat(string(c), n))
-			}
-			continue
-		}
-		for range n {
-			if c != '[' && c != ']' { // around what may be missing in a text that is read
-				dst = append(dst, c)
+// Flink's DATE_FORMAT takes. An unknown letter is an error. Offsets and zones are supported only if zoned is set.
+func appendPattern(dst []byte, t time.Time, pattern string, zoned bool) ([]byte, error) {
+	for pattern != "" {
+		token, rest, ok := nextToken(pattern)
+		switch {
+		case !ok:
+			return dst, fmt.Errorf("unterminated quote in date pattern %q", pattern)
+		case token.letter == 0:
+			dst = append(dst, token.literal...)
+		case token.letter == '[' || token.letter == ']':
+		case zoned && token.isZone():
+			dst = appendZone(dst, t, token)
+		default:
+			if dst, ok = appendField(dst, t, token.letter, token.count); !ok {
+				return dst, fmt.Errorf("the date pattern contains the unsupported letter %q; use y M d H h K k m s S n A a E e D Q Y w W G, and put literal text "+
+					"in single quotes", strings.Repeat(string(token.letter), token.count))
 			}
 		}
+		pattern = rest
 	}
 	return dst, nil
+}
+
+func appendZone(dst []byte, t time.Time, token patternToken) []byte {
+	switch token.letter {
+	case 'z':
+		return t.AppendFormat(dst, "MST")
+	case 'V':
+		return append(dst, t.Location().String()...)
+	case 'Z':
+		return t.AppendFormat(dst, "-0700")
+	case 'x':
+		dst = t.AppendFormat(dst, "-"+offsetLayout(token))
+	default:
+		dst = t.AppendFormat(dst, "Z"+offsetLayout(token))
+	}
+	return dst
+}
+
+func offsetLayout(token patternToken) string {
+	return [...]string{"07", "0700", "07:00"}[min(token.count, 3)-1]
+}
+
+// patternToken is a run of one pattern letter, a bracket of an optional section, or literal text.
+type patternToken struct {
+	letter  byte // 0 for literal text
+	count   int
+	literal string
+}
+
+func (t patternToken) isZone() bool { return strings.IndexByte("XxZzV", t.letter) >= 0 }
+
+// nextToken splits the first token from a pattern. It returns false for an unterminated quote.
+func nextToken(pattern string) (token patternToken, rest string, ok bool) {
+	switch c := pattern[0]; {
+	case c == '[' || c == ']':
+		return patternToken{letter: c, count: 1}, pattern[1:], true
+	case c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z':
+		n := 1
+		for n < len(pattern) && pattern[n] == c {
+			n++
+		}
+		return patternToken{letter: c, count: n}, pattern[n:], true
+	case c != '\'':
+		return patternToken{literal: pattern[:1]}, pattern[1:], true
+	case strings.HasPrefix(pattern, "''"):
+		return patternToken{literal: "'"}, pattern[2:], true
+	}
+	token.literal, rest, ok = strings.Cut(pattern[1:], "'")
+	for ok && strings.HasPrefix(rest, "'") { // two quotes in quoted text are one quote
+		var more string
+		more, rest, ok = strings.Cut(rest[1:], "'")
+		token.literal += "'" + more
+	}
+	return token, rest, ok
 }
 
 func appendField(dst []byte, t time.Time, c byte, n int) ([]byte, bool) {
@@ -127,92 +165,6 @@ func appendField(dst []byte, t time.Time, c byte, n int) ([]byte, bool) {
 		dst = append(dst, '0')
 	}
 	return append(dst, digits...), n <= 4 || strings.IndexByte("yunA", c) >= 0 && n <= 19
-}
-
-// parsePattern reads a time by a pattern.
-func parsePattern(s, pattern string) (int64, bool) {
-	v, rest, ok := parseBeginning(s, pattern)
-	return v, ok && rest == ""
-}
-
-// parseBeginning reads a time by a pattern, and gives what stands behind it. Parts that the
-// pattern lacks are the first; a day that its month lacks is the month's last.
-func parseBeginning(s, pattern string) (micros int64, rest string, ok bool) {
-	values := map[byte]int{'y': 1970, 'M': 1, 'd': 1}
-	afternoon := 0
-	for i := 0; i < len(pattern); {
-		c := pattern[i]
-		n := 1
-		for i+n < len(pattern) && pattern[i+n] == c {
-			n++
-		}
-		switch {
-		case c == '\'':
-			end := strings.IndexByte(pattern[i+1:], '\'')
-			if end < 0 || !strings.HasPrefix(s, pattern[i+1:i+1+end]) {
-				return 0, "", false
-			}
-			s, n = s[end:], end+2
-		case c == 'a':
-			if len(s) < 2 {
-				return 0, "", false
-			}
-			switch strings.ToUpper(s[:2]) {
-			case "PM":
-				afternoon = 12
-			case "AM":
-			default:
-				return 0, "", false
-			}
-			s = s[2:]
-		case c == 'M' && n >= 3:
-			month, length := monthNamed(s, n)
-			if month == 0 {
-				return 0, "", false
-			}
-			values[c], s = month, s[length:]
-		case c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z':
-			most := max(n, 2) // one letter takes two digits too
-			if c == 'y' && n != 2 {
-				most = 4
-			} else if c == 'S' {
-				most = n
-			}
-			digits := 0
-			for digits < len(s) && digits < most && s[digits] >= '0' && s[digits] <= '9' {
-				digits++
-			}
-			v, err := strconv.Atoi(s[:digits])
-			if err != nil || digits < min(n, most) {
-				return 0, "", false
-			}
-			switch {
-			case c == 'y' && n == 2:
-				v += 2000
-			case c == 'S':
-				v, _ = strconv.Atoi((s[:digits] + "000000")[:6]) // digits, checked above
-			}
-			if c == 'u' {
-				c = 'y'
-			}
-			values[c], s = v, s[digits:]
-		default:
-			if !strings.HasPrefix(s, pattern[i:i+n]) {
-				return 0, "", false
-			}
-			s = s[n:]
-		}
-		i += n
-	}
-	hour := values['H'] + values['h']%12 + afternoon
-	if values['M'] < 1 || values['M'] > 12 || hour > 23 || values['m'] > 59 || values['s'] > 59 {
-		return 0, "", false
-	}
-	days, ok := smartDate(values['y'], values['M'], values['d'])
-	if day := values['D']; day > 0 { // of the year
-		days += int64(day - 1)
-	}
-	return days*microsPerDay + int64(hour*3600+values['m']*60+values['s'])*microsPerSecond + int64(values['S']), s, ok
 }
 
 func monthNamed(s string, letters int) (month, length int) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 // PostgresPrefix starts the names of the operations that have PostgreSQL's semantics. Each
@@ -63,7 +64,7 @@ func postgresFunctions() []Function {
 func HasPostgres(name string) bool { return lookup(PostgresPrefix+name) != nil }
 
 func (f pgFunction) prepare(u *unit) error {
-	zone, err := time.LoadLocation(u.node.Zone)
+	zone, err := timezone.Load(u.node.Zone)
 	if err != nil {
 		return fmt.Errorf("load time zone %q: %w", u.node.Zone, err)
 	}

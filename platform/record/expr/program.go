@@ -17,6 +17,9 @@ type Program struct {
 	// Callees finds functions that are not in the table; nil: there are none. One that is only to be planned is nil.
 	Callees func(*Node) (Callee, error)
 
+	// Watermark returns the current watermark for CURRENT_WATERMARK. If it is nil, that function is rejected.
+	Watermark func() (micros int64, ok bool)
+
 	roots []*unit
 	eval  Eval
 	input *schema.Schema
@@ -30,6 +33,8 @@ type Program struct {
 type Eval struct {
 	// Now is the clock in microseconds, the same for a whole batch.
 	Now int64
+
+	clocks []int64 // by physical row, in place of Now; usually nil
 
 	batch  *batch.Batch
 	rows   int     // physical
@@ -132,6 +137,9 @@ func (p *Program) call(u *unit, lazy bool) error {
 	if f == nil {
 		return p.outside(u)
 	}
+	if f.Name == CurrentWatermark {
+		return p.prepareWatermark(u)
+	}
 	u.run = f.run
 	if f.prepare != nil {
 		return f.prepare(u)
@@ -143,8 +151,15 @@ func (p *Program) call(u *unit, lazy bool) error {
 func (p *Program) Load(b *batch.Batch, nowMicros int64) {
 	e := &p.eval
 	e.batch, e.rows, e.all, e.Now = b, b.Physical(), b.Sel, nowMicros
+	e.clocks = nil
 	e.turn++
 	e.failed, e.bytes, e.items, e.broken = e.failed[:0], e.bytes[:0], e.items[:0], nil
+}
+
+// LoadAt is like Load, but evaluates each physical row at its own time.
+func (p *Program) LoadAt(b *batch.Batch, clocks []int64) {
+	p.Load(b, 0)
+	p.eval.clocks = clocks
 }
 
 // Narrow restricts the selection to a subset of its rows.

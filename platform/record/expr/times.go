@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 var (
@@ -32,6 +33,7 @@ func times() []Function {
 		{Name: "MINUS TIME", least: 3, most: 3, bind: bindApart, run: byRow(apart), prepare: prepareZone},
 		now("CURRENT_TIMESTAMP", "Returns the current timestamp, evaluated when the row is processed.", instant, func(v int64) int64 { return cutTo(v, 3) }),
 		procTime(),
+		currentWatermark(),
 		now("LOCALTIMESTAMP", "Returns the current date and time in the session time zone.", wall, func(v int64) int64 { return cutTo(v, 3) }),
 		now("CURRENT_DATE", "Returns the current date in the session time zone.", date, func(v int64) int64 { return floorDiv(v, microsPerDay) }),
 		now("CURRENT_TIME", "Returns the current time of day in the session time zone.", sqltype.TimeOf(sqltype.Time, 0), func(v int64) int64 { return cutTo(floorMod(v, microsPerDay), 0) }),
@@ -175,7 +177,7 @@ func prepareZone(u *unit) error {
 	if u.node.Zone == "" {
 		return nil
 	}
-	zone, err := time.LoadLocation(u.node.Zone)
+	zone, err := timezone.Load(u.node.Zone)
 	if err != nil {
 		return fmt.Errorf("time zone %q: %w", u.node.Zone, err)
 	}
@@ -429,11 +431,18 @@ func now(name, doc string, t sqltype.Type, of func(micros int64) int64) Function
 		},
 		run: func(e *Eval, u *unit, _ []int32) {
 			u.out.Valid = nil
-			v := e.Now
-			if zone, ok := u.memory.(*time.Location); ok {
-				v = toLocal(zone, v)
+			at := func(v int64) int64 {
+				if zone, ok := u.memory.(*time.Location); ok {
+					v = toLocal(zone, v)
+				}
+				return of(v)
 			}
-			repeat(u.out.Ints, of(v))
+			if e.clocks == nil {
+				repeat(u.out.Ints, at(e.Now))
+			}
+			for i, v := range e.clocks {
+				u.out.Ints[i] = at(v)
+			}
 		}}
 }
 

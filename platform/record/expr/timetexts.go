@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 // usual is how FROM_UNIXTIME and UNIX_TIMESTAMP write a time unless told otherwise.
@@ -39,7 +40,7 @@ func timeTexts() []Function {
 				return text.Null(), err
 			}, prepare: prepareZone, run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
 				zone, _ := u.memory.(*time.Location) // prepared
-				u.written(e, i, toLocal(zone, a[0].Ints[i]*microsPerSecond), givenPattern(a, i))
+				u.formatted(e, i, time.Unix(a[0].Ints[i], 0).In(zone), givenPattern(a, i), true)
 			})},
 		{Name: "CONVERT_TZ", Args: "text, from_zone, to_zone", Doc: "Converts a date-time string from one time zone to another. An unknown time zone is treated as UTC.", Example: "CONVERT_TZ('2024-01-01 12:00:00', 'UTC', 'Asia/Tokyo')", Answer: "2024-01-01 21:00:00",
 			least: 3, most: 3, bind: gives(text.Null(), text), run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
@@ -53,14 +54,11 @@ func timeTexts() []Function {
 	}
 }
 
-func zoneOr(name string) *time.Location {
-	for _, form := range []string{"GMT-07:00", "GMT-07"} {
-		if at, err := time.Parse(form, name); err == nil {
-			return at.Location()
-		}
-	}
-	zone, err := time.LoadLocation(name)
-	if err != nil {
+// zoneOr returns a zone, or UTC for an ID that Java's TimeZone does not know, which includes offsets without GMT.
+func zoneOr(id string) *time.Location {
+	_, isOffset := timezone.Offset(id)
+	zone, err := timezone.Load(id)
+	if err != nil || isOffset && !strings.HasPrefix(id, "GMT") {
 		return time.UTC
 	}
 	return zone
@@ -75,8 +73,12 @@ func givenPattern(a []*Vector, i int32) string {
 
 // written makes a time by a pattern the row's result; a pattern that is none gives NULL.
 func (u *unit) written(e *Eval, i int32, micros int64, pattern string) {
+	u.formatted(e, i, wallClock(micros), pattern, false)
+}
+
+func (u *unit) formatted(e *Eval, i int32, t time.Time, pattern string, zoned bool) {
 	start := len(e.bytes)
-	out, err := appendPattern(e.bytes, wallClock(micros), pattern)
+	out, err := appendPattern(e.bytes, t, pattern, zoned)
 	if err != nil {
 		u.null(e, i)
 		return
@@ -92,7 +94,7 @@ func (b *binding) checkPattern(i int) error {
 	}
 	err := b.want(i, text)
 	if p := b.args[i]; err == nil && p.Op == OpConstant && !p.Value.Null {
-		_, err = appendPattern(nil, wallClock(0), p.Value.Text)
+		_, err = appendPattern(nil, wallClock(0), p.Value.Text, b.name != "DATE_FORMAT")
 	}
 	return err
 }
@@ -179,7 +181,7 @@ func parsed(usually func(string) (int64, bool), of func(micros int64) int64) ker
 		var ok bool
 		if len(a) > 1 {
 			var rest string
-			v, rest, ok = parseBeginning(a[0].Texts[i], a[1].Texts[i])
+			v, _, rest, ok = parseBeginning(a[0].Texts[i], a[1].Texts[i])
 			ok = ok && (rest == "" || u.node.Type.Kind == sqltype.Date)
 			v = of(v)
 		} else {
@@ -193,15 +195,21 @@ func parsed(usually func(string) (int64, bool), of func(micros int64) int64) ker
 
 func unixTime(e *Eval, u *unit, i int32, a []*Vector) {
 	if len(a) == 0 {
-		u.out.Ints[i] = floorDiv(e.Now, microsPerSecond)
+		now := e.Now
+		if e.clocks != nil {
+			now = e.clocks[i]
+		}
+		u.out.Ints[i] = floorDiv(now, microsPerSecond)
 		return
 	}
 	if a[0].Null(i) || len(a) > 1 && a[1].Null(i) {
 		u.null(e, i)
 		return
 	}
-	v, _, ok := parseBeginning(a[0].Texts[i], givenPattern(a, i))
-	zone, _ := u.memory.(*time.Location) // prepared
+	v, zone, _, ok := parseBeginning(a[0].Texts[i], givenPattern(a, i))
+	if zone == nil {
+		zone, _ = u.memory.(*time.Location) // prepared
+	}
 	if u.out.Ints[i] = floorDiv(toInstant(zone, v), microsPerSecond); !ok {
 		u.out.Ints[i] = math.MinInt64 // as Flink says it
 	}

@@ -27,7 +27,7 @@ func storageOf(t sqltype.Type) storage {
 		return inReals
 	case k == sqltype.Decimal:
 		return inWides
-	case k.Text(), k.Blob():
+	case k.Text(), k.Blob(), k == sqltype.Variant:
 		return inTexts
 	case k.Nested():
 		return inItems

@@ -21,7 +21,7 @@ func (t Type) Columns() (schema.Type, error) {
 		out.Kind = schema.Float64
 	case Decimal:
 		out.Kind, out.Precision, out.Scale = schema.Decimal, t.Precision, t.Scale
-	case Char, Varchar:
+	case Char, Varchar, Variant:
 		out.Kind = schema.Utf8
 	case Binary, Varbinary:
 		out.Kind = schema.Binary

@@ -36,6 +36,7 @@ const (
 	Map
 	Multiset
 	Row
+	Variant // semi-structured data, stored as normalized JSON text
 )
 
 // Unbounded is the length of STRING and BYTES.
@@ -130,7 +131,7 @@ func (t Type) Same(o Type) bool { return t.Or(false).Equal(o.Or(false)) }
 
 var names = [...]string{
 	"NULL", "BOOLEAN", "TINYINT", "SMALLINT", "INT", "BIGINT", "FLOAT", "DOUBLE", "DECIMAL", "CHAR", "VARCHAR", "BINARY", "VARBINARY",
-	"DATE", "TIME", "TIMESTAMP", "TIMESTAMP_LTZ", "INTERVAL MONTH", "INTERVAL SECOND", "ARRAY", "MAP", "MULTISET", "ROW",
+	"DATE", "TIME", "TIMESTAMP", "TIMESTAMP_LTZ", "INTERVAL MONTH", "INTERVAL SECOND", "ARRAY", "MAP", "MULTISET", "ROW", "VARIANT",
 }
 
 // String returns the kind's SQL name.

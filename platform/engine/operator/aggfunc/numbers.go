@@ -2,6 +2,7 @@ package aggfunc
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 
@@ -300,15 +301,19 @@ func (s sumExactly) add(r *Rows) error {
 	return nil
 }
 
-func (s sumExactly) merge(*merging) error { return errMerge }
+func (sumExactly) merge(m *merging) error {
+	bump(m.into, load(m.from))
+	exactsum.Merge(m.into[valuesBytes:], m.from[valuesBytes:])
+	return nil
+}
 
 func (s sumExactly) write(acc []byte, _ Shelves, _ uint32, out *frame.ColumnBuilder) error {
 	writeFloat(load(acc), exactsum.Value(acc[valuesBytes:]), s.mean, out)
 	return nil
 }
 
-// errMerge is a mistake of the planner: windows take rows that are never taken back.
-var errMerge = fmt.Errorf("window accumulators with retractions cannot be merged")
+// errMerge indicates a planner bug: windows never use the accumulators that return it.
+var errMerge = errors.New("these accumulators cannot be merged")
 
 // deviation is a variance or its root. It keeps the number, the sum and the sum of squares.
 type deviation struct {

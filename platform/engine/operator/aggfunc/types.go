@@ -39,7 +39,9 @@ func sampleOf(t sqltype.Type) (sqltype.Type, bool) {
 	return t.Null(), ok
 }
 
-func ordered(t sqltype.Type) (sqltype.Type, bool) { return t, !t.Kind.Nested() && !t.Kind.Interval() }
+func ordered(t sqltype.Type) (sqltype.Type, bool) {
+	return t, t.Kind != sqltype.Variant && !t.Kind.Nested() && !t.Kind.Interval()
+}
 
 func count(sqltype.Type) (sqltype.Type, bool) { return sqltype.Of(sqltype.BigInt), true }
 

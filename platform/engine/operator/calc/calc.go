@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -78,11 +79,13 @@ type compiled struct {
 	where   int   // -1: none
 	values  []int // by column: its expression, or -1
 	passed  []int // by column: the input's column that it is
+
+	watermark *trigger.Watermark // set by Open
 }
 
 func compile(c *Config, in, out *schema.Schema, callees Callees) (*compiled, error) {
 	k := &compiled{program: expr.NewProgram(in), where: -1}
-	k.program.Callees = callees
+	k.program.Callees, k.program.Watermark = callees, k.currentWatermark
 	var err error
 	if c.Where != nil {
 		if k.where, err = k.program.Add(c.Where); err != nil {
@@ -114,6 +117,8 @@ type Operator struct {
 	ctx     *operator.Context
 	out     *schema.Schema
 	columns []frame.Column
+
+	checkpointsWatermark bool
 }
 
 // New returns the operator.
@@ -133,11 +138,15 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if o.out, err = c.output(); err != nil {
 		return err
 	}
-	o.compiled, err = compile(&c, ctx.Inputs[0], o.out, o.Callees)
+	if o.compiled, err = compile(&c, ctx.Inputs[0], o.out, o.Callees); err != nil {
+		return err
+	}
+	o.checkpointsWatermark = c.readsWatermark()
+	o.watermark, err = trigger.NewWatermark(1, ctx.Restored)
 	return err
 }
 
-// Follows implements operator.Successor. The operator is stateless.
+// Follows implements operator.Successor. The operator has no keyed state.
 func (o *Operator) Follows(before operator.Operator, _ json.RawMessage) error {
 	if _, ok := before.(*Operator); !ok {
 		return fmt.Errorf("the previous operator is a %T", before)
@@ -146,7 +155,11 @@ func (o *Operator) Follows(before operator.Operator, _ json.RawMessage) error {
 }
 
 // Succeed implements operator.Successor.
-func (o *Operator) Succeed(operator.Operator) {}
+func (o *Operator) Succeed(before operator.Operator) {
+	if previous, ok := before.(*Operator); ok {
+		o.watermark = previous.watermark
+	}
+}
 
 // Process emits a view of the batch with the computed columns.
 func (o *Operator) Process(_ int, b *batch.Batch) error {

@@ -18,12 +18,16 @@ func (o *Operator) arm(b *batch.Batch) {
 
 // closeGroup gives the result of a group whose window, or whole input, has ended, and forgets it.
 func (o *Operator) closeGroup(slot state.Slot) error {
-	if o.config.AtEnd || o.set.Folds() {
+	if o.config.AtEnd || o.config.Changes || o.set.Folds() {
 		acc, any := o.ctx.State.Get(slot, accumulators)
 		if !any && o.rows.Values != nil { // it is no group, but a distinct value of one
 			o.ctx.State.Clear(slot, o.rows.Values.ID)
 		}
 		if !any || aggfunc.Count(acc) <= 0 {
+			if any && o.kept != nil {
+				o.kept.Slots = []state.Slot{slot}
+				o.kept.Clear(0)
+			}
 			o.ctx.State.Clear(slot, accumulators)
 			return nil // what it had was taken back
 		}

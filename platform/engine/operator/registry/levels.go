@@ -83,4 +83,6 @@ func groupLevel(c *groupagg.Config) int {
 	return max(aggregateCallsLevel(c.Calls), levelIf(c.AtEnd, catalog.LevelOnce))
 }
 
-func sessionLevel(c *sessionagg.Config) int { return aggregateCallsLevel(c.Calls) }
+func sessionLevel(c *sessionagg.Config) int {
+	return max(aggregateCallsLevel(c.Calls), levelIf(c.Changes, catalog.LevelPlanVersion2))
+}

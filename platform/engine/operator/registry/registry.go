@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/repeat"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/operator/union"
 	"github.com/weirstream/weir/platform/engine/operator/unnest"
@@ -149,6 +150,10 @@ var descriptors = []Descriptor{
 		Kind: lookupjoin.Kind, Description: "Lookup join with an external table",
 		Origin: SQL, Plan: lookupjoin.Plan, Level: catalog.LevelRelations,
 		New: func(d Deps) operator.Operator { return lookupjoin.New(d.Lookup) },
+	},
+	{
+		Kind: temporalfilter.Kind, Description: "Inserts and retracts rows as the current time passes their bounds",
+		Origin: SQL, Plan: temporalfilter.Plan, New: plain(temporalfilter.New), Level: catalog.LevelPlanVersion2,
 	},
 	{
 		Kind: view.Kind, Description: "Stores the rows of a materialized view",

@@ -24,6 +24,8 @@ type Options struct {
 	Inner bool
 	// Span reads a length of time as options have it.
 	Span func(string) (time.Duration, bool)
+	// Maintained is set if the result can be updated, so that conditions on the current time become temporal filters.
+	Maintained bool
 	// PlanVersion is the plan version of the script. Version 1 must keep producing the released plans.
 	PlanVersion planversion.Version
 }
@@ -35,6 +37,8 @@ type Binder struct {
 	// Functions are those of modules, by their names in capitals.
 	Functions map[string]*Function
 	Options   Options
+	// ClockFilters is a result of Query.
+	ClockFilters ClockFilters
 
 	used     map[string]bool
 	numbered map[string]int // the highest number that a name was given
@@ -284,6 +288,9 @@ func (b *Binder) extend(in *Relation, more []Column, values []*expr.Node) *Relat
 
 // filter keeps the rows for which a condition is true.
 func (b *Binder) filter(in *Relation, where *expr.Node) *Relation {
+	if temporal, others := b.splitTemporal(Conjuncts(where)); len(temporal) > 0 {
+		return b.filterOverTime(in, temporal, others)
+	}
 	if w, ok := in.Op.(*Windows); ok { // rows are chosen before they are put into windows
 		var before, after []*expr.Node
 		for _, c := range Conjuncts(where) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -316,8 +317,8 @@ func (w *windowArguments) order(t *syntax.TableCall) []*syntax.TableArgument {
 func (b *Binder) windowed(t *syntax.TableCall, r *Relation, s *scope, args []*syntax.TableArgument, form string) *Relation {
 	time := must(s.Column(args[1].Descriptor[:1]))
 	b.timeOf(args[1].Descriptor[0], r, time, t.Name.Text)
-	if r.Changes {
-		fail(t, "apply the window to an append-only table, before any aggregation or outer join", "window table functions are not supported on an updating input")
+	if r.Changes && b.Options.PlanVersion < planversion.V2 {
+		fail(t, "move the pipeline to plan version 2 with weir pipeline apply --replan", "window table functions on an updating input require plan version 2")
 	}
 	var spans []int64
 	for _, a := range args[2:] {

@@ -37,6 +37,7 @@ type groups struct {
 
 	window   *Window // of GROUP BY TUMBLE(…), whose columns are keys
 	of       string  // what that was written of
+	byClock  bool    // the window is in processing time
 	columns  []Column
 	values   []*expr.Node // what is computed of the rows before they are grouped
 	calls    []Call
@@ -175,6 +176,7 @@ func (g *groups) groupWindow(c *syntax.Call) {
 	}
 	time := must(g.b.binder(g.inner).Bind(c.Args[0]))
 	g.b.timeOf(c.Args[0], g.in, time, c.Name.Text)
+	g.byClock = g.in.Find(time.Name).Now
 	var spans []int64
 	for _, a := range c.Args[1:] {
 		spans = append(spans, g.b.span(a, g.inner))
@@ -194,7 +196,7 @@ func (g *groups) groupWindow(c *syntax.Call) {
 // parts of a group window, by the end of the function's name.
 var windowParts = map[string]func(*Window) string{
 	"_START": func(w *Window) string { return w.Start }, "_END": func(w *Window) string { return w.End },
-	"_ROWTIME": func(w *Window) string { return w.Time },
+	"_ROWTIME": func(w *Window) string { return w.Time }, "_PROCTIME": func(w *Window) string { return w.Time },
 }
 
 // before binds aggregates and keys. What is neither is made of them.
@@ -268,6 +270,9 @@ func (g *groups) windowPart(c *syntax.Call) *expr.Node {
 			}
 			if g.windowText(c) != g.of {
 				fail(c, "use the same arguments as in GROUP BY", "the arguments of %s do not match the window in GROUP BY", c.Name.Text)
+			}
+			if suffix == "_PROCTIME" {
+				return g.processingTimeOf(c)
 			}
 			n := g.in.Find(part(g.window)).node()
 			if suffix == "_ROWTIME" {

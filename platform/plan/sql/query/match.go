@@ -74,11 +74,11 @@ func (b *Binder) match(t *syntax.Match, outer *scope) *Relation {
 	}
 	for _, it := range t.Measures {
 		n := m.bind(it.Value)
-		c := Column{ID: b.id(it.As.Text), Name: it.As.Text, Type: n.Type, Time: isRowTime(it.Value)}
+		c := Column{ID: b.id(it.As.Text), Name: it.As.Text, Type: n.Type, Time: isRowTime(it.Value), Now: n.Op == expr.OpCall && n.Name == "PROCTIME"}
 		out.Columns = append(out.Columns, c)
 		op.Spec.Measures = append(op.Spec.Measures, match.Measure{Name: c.ID, Value: n})
 	}
-	op.Spec.References = m.refs
+	op.In, op.Spec.References = m.in, m.refs
 	return out
 }
 
@@ -141,22 +141,18 @@ func (m *matcher) bind(e syntax.Expr) *expr.Node { return must(m.binder().Bind(e
 
 // Column implements scalar.Scope: a column is that of the last row of its variable.
 func (m *matcher) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
-	return m.value(match.Last, parts, 0)
-}
-
-// value is a column of the first or last row of a variable, or of all.
-func (m *matcher) value(kind string, parts []syntax.Name, offset int) (*expr.Node, *syntax.Error) {
-	variable := -1
-	if len(parts) > 1 {
-		if at := slices.Index(m.variables, parts[0].Text); at >= 0 {
-			variable, parts = at, parts[1:]
-		}
-	}
+	variable, parts := m.splitVariable(parts)
+	fields := parts[1:]
 	n, err := m.rows.Column(parts)
+	if err == nil && n.Op != expr.OpColumn { // a field of a ROW column
+		n, err = m.rows.Column(parts[:1])
+	} else {
+		fields = nil
+	}
 	if err != nil {
 		return nil, err
 	}
-	return m.reference(match.Reference{Kind: kind, Variable: variable, Column: n.Name, Offset: offset}, n.Type.Null()), nil
+	return m.binder().Fields(m.reference(match.Reference{Kind: match.Last, Variable: variable, Column: n.Name}, n.Type.Null()), fields)
 }
 
 func (m *matcher) reference(r match.Reference, t sqltype.Type) *expr.Node {
@@ -180,8 +176,10 @@ func (m *matcher) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	switch name := c.Name.Text; name {
 	case "FIRST", "LAST":
 		return m.nth(c, strings.ToLower(name))
-	case "PREV", "NEXT", "CLASSIFIER", "MATCH_NUMBER", "MATCH_PROCTIME":
+	case "PREV", "NEXT", "CLASSIFIER", "MATCH_NUMBER":
 		fail(c.Name, "use LAST(x, 1) for the previous row of a variable", "%s is not supported", name)
+	case "MATCH_PROCTIME":
+		return m.b.call(c, "PROCTIME"), nil
 	case "MATCH_ROWTIME":
 		t := m.in.Find(m.time).Type
 		n := m.reference(match.Reference{Kind: match.Last, Variable: -1, Column: m.time}, t.Null())
@@ -204,15 +202,57 @@ func (m *matcher) nth(c *syntax.Call, kind string) (*expr.Node, *syntax.Error) {
 		}
 		offset = int(n)
 	}
-	column, ok := first(c.Args).(*syntax.Column)
-	if !ok || len(c.Args) > 2 {
-		fail(c, "", "%s takes a column of a pattern variable and an optional offset", c.Name.Text)
+	if len(c.Args) == 0 || len(c.Args) > 2 {
+		fail(c, "", "%s takes a value and an optional offset", c.Name.Text)
 	}
-	return m.value(kind, column.Parts, offset)
+	variable, column := m.operand(c.Args[0])
+	return m.reference(match.Reference{Kind: kind, Variable: variable, Column: column.Name, Offset: offset}, column.Type.Null()), nil
+}
+
+// operandScope resolves the columns of an expression that is evaluated for single rows of one pattern variable.
+type operandScope struct {
+	*matcher
+	variable int // -1 for the rows of all variables
+	resolved bool
+}
+
+// Column implements scalar.Scope.
+func (s *operandScope) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
+	variable, rest := s.splitVariable(parts)
+	if s.resolved && variable != s.variable {
+		return nil, &syntax.Error{Span: parts[0].Span, Message: "the argument of a function over rows must reference a single pattern variable", Hint: "qualify all its columns with the same variable"}
+	}
+	s.variable, s.resolved = variable, true
+	return s.rows.Column(rest)
+}
+
+// splitVariable returns the pattern variable that qualifies a column, or -1, and the rest of the name.
+func (m *matcher) splitVariable(parts []syntax.Name) (int, []syntax.Name) {
+	if at := slices.Index(m.variables, parts[0].Text); at >= 0 && len(parts) > 1 {
+		return at, parts[1:]
+	}
+	return -1, parts
+}
+
+// operand binds the argument of an aggregate, FIRST or LAST, and returns it as an input column.
+func (m *matcher) operand(e syntax.Expr) (variable int, column *expr.Node) {
+	scope := &operandScope{matcher: m, variable: -1}
+	binder := m.b.binder(m.rows)
+	binder.Scope = scope
+	n := must(binder.Bind(e))
+	if n.Type.Kind == sqltype.Null {
+		fail(e, "use CAST(NULL AS type)", "cannot determine the type of NULL")
+	}
+	var ids []string
+	m.in, ids = m.b.keyed(m.in, []*expr.Node{n})
+	return scope.variable, expr.Column(ids[0], n.Type)
 }
 
 // aggregate is over all rows of the one variable that the argument names.
 func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
+	if c.Filter != nil {
+		fail(c.Filter, "use CASE WHEN … THEN value END as the argument", "FILTER is not supported in MATCH_RECOGNIZE")
+	}
 	if c.Distinct {
 		fail(c, "", "%s(DISTINCT …) is not supported in MATCH_RECOGNIZE", c.Name.Text)
 	}
@@ -220,16 +260,24 @@ func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 	call := aggfunc.Call{Fn: fn, Distinct: c.Distinct, Separator: ","}
 	arg := sqltype.Type{}
 	switch a := first(c.Args).(type) {
-	case nil, *syntax.Star:
-	case *syntax.Column:
-		parts := a.Parts
-		if at := slices.Index(m.variables, parts[0].Text); at >= 0 && len(parts) > 1 {
-			r.Variable, parts = at, parts[1:]
+	case nil:
+	case *syntax.Star:
+		if len(a.Table) == 1 {
+			if r.Variable = slices.Index(m.variables, a.Table[0].Text); r.Variable < 0 {
+				fail(a, "", "unknown pattern variable %s", a.Table[0].Text)
+			}
 		}
-		n := must(m.rows.Column(parts))
-		call.Column, arg = n.Name, n.Type
 	default:
-		fail(a, "compute the expression in a subquery before MATCH_RECOGNIZE", "the argument of %s in MATCH_RECOGNIZE must be a column", fn)
+		var column *expr.Node
+		r.Variable, column = m.operand(a)
+		call.Column, arg = column.Name, column.Type
+	}
+	if len(c.Args) > 1 {
+		separator := must(m.b.binder(m.rows).Bind(c.Args[1]))
+		if fn != "LISTAGG" || len(c.Args) > 2 || separator.Op != expr.OpConstant || !separator.Type.Kind.Text() {
+			fail(c, "", "%s takes one argument in MATCH_RECOGNIZE", fn)
+		}
+		call.Separator = separator.Value.Text
 	}
 	t, err := aggfunc.TypeOf(fn, arg, false)
 	if err != nil {

@@ -266,7 +266,7 @@ func (x *selection) ranked(in *Relation, o *over) *Relation {
 	in, op.Order = x.orderedBy(in, o)
 	op.In = in
 	out := &Relation{Columns: append(slices.Clone(in.Columns), Column{ID: o.id, Type: o.typ}), Changes: !op.AtEnd, Bounded: in.Bounded, Op: op}
-	if w := in.Window; w != nil && slices.Contains(op.Keys, w.Start) && slices.Contains(op.Keys, w.End) {
+	if w := in.Window; w != nil && !x.updatesWindows(in) && slices.Contains(op.Keys, w.Start) && slices.Contains(op.Keys, w.End) {
 		op.Close, op.AtEnd, out.Changes, out.Window = w.Time, false, false, w
 	}
 	// The last row of a key by time: one that comes later with the same time takes its place.

@@ -262,6 +262,8 @@ func (b *Binder) ordered(q *syntax.Query, r *Relation, order []Sort) *Relation {
 	} else if !b.Options.Once {
 		byTime := len(order) > 0 && !order[0].Descending && r.Find(order[0].Column).Time
 		switch {
+		case len(order) > 0 && !byTime && !order[0].Descending && r.Find(order[0].Column).Now && !r.Changes && q.Skip == nil:
+			return r // rows arrive in the order of their processing time
 		case len(order) > 0 && !byTime:
 			fail(q.Order[0].By, "add LIMIT", "in streaming mode, ORDER BY without LIMIT must start with a time attribute in ascending order")
 		case r.Bounded:

@@ -109,6 +109,11 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 			out.Columns = append(out.Columns, *r.Find(n.Number))
 		}
 		out.Op = &n
+	case *query.TemporalFilter:
+		n := *op
+		n.In = trimmed(op.In, w.copy().add(op.Keys...))
+		out.Columns = slices.DeleteFunc(slices.Clone(r.Columns), func(c query.Column) bool { return n.In.Find(c.ID) == nil })
+		out.Op = &n
 	case *query.Repeat:
 		n := *op
 		n.In = trimmed(op.In, w.copy().add(op.Times))

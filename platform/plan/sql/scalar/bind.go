@@ -18,6 +18,11 @@ type Scope interface {
 	Column(parts []syntax.Name) (*expr.Node, *syntax.Error)
 }
 
+// TimeAttributes is a Scope whose rows can have a watermark.
+type TimeAttributes interface {
+	IsTimeAttribute(column string) bool
+}
+
 // Binder binds expressions of one scope.
 type Binder struct {
 	Scope Scope
@@ -158,6 +163,12 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 	if err != nil {
 		return nil, b.refusedCall(e, err)
 	}
+	if name == expr.CurrentWatermark {
+		if scope, ok := b.Scope.(TimeAttributes); !ok || !scope.IsTimeAttribute(args[0].Name) {
+			return nil, refuse(e, "pass the column of WATERMARK FOR; regular joins and non-windowed aggregations do not preserve time attributes",
+				"the argument of %s is not an event-time attribute", name)
+		}
+	}
 	return fold(n), nil
 }
 
@@ -234,6 +245,9 @@ func (b *Binder) refusedCall(e *syntax.Call, err error) *syntax.Error {
 	}
 	if here := otherDialects[strings.ToUpper(e.Name.Text)]; here != "" {
 		hint = "use " + here + " instead"
+	}
+	if e.Name.Text == "SOURCE_WATERMARK" {
+		return refuse(e.Name, "use WATERMARK FOR ts AS ts - INTERVAL '5' SECOND", "SOURCE_WATERMARK is not supported, because no connector provides its own watermarks")
 	}
 	return refuse(e.Name, hint, "unknown function %s", e.Name.Text)
 }

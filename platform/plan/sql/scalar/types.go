@@ -14,6 +14,7 @@ var kinds = map[string]sqltype.Kind{
 	"FLOAT": sqltype.Float, "DOUBLE": sqltype.Double, "DECIMAL": sqltype.Decimal, "CHAR": sqltype.Char, "VARCHAR": sqltype.Varchar, "STRING": sqltype.Varchar,
 	"BINARY": sqltype.Binary, "VARBINARY": sqltype.Varbinary, "BYTES": sqltype.Varbinary, "DATE": sqltype.Date, "TIME": sqltype.Time,
 	"TIMESTAMP": sqltype.Timestamp, "TIMESTAMP_LTZ": sqltype.TimestampLTZ, "ARRAY": sqltype.Array, "MAP": sqltype.Map, "MULTISET": sqltype.Multiset, "ROW": sqltype.Row,
+	"VARIANT": sqltype.Variant,
 }
 
 // Type resolves a type declaration.

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 // Kind identifies the operator in job graphs.
@@ -119,7 +120,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	o.time, o.out = at, batch.NewBuilder(out)
 	o.instant = ctx.Inputs[0].Fields[at].Type.Kind == schema.Timestamp
-	o.zone, err = time.LoadLocation(o.config.Zone)
+	o.zone, err = timezone.Load(o.config.Zone)
 	return err
 }
 

@@ -11,16 +11,15 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/frame"
-	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/keytable"
 	"github.com/weirstream/weir/platform/engine/operator/native"
-	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -33,6 +32,8 @@ type Config struct {
 	Time  string         `json:"time"`
 	Gap   int64          `json:"gap"` // microseconds without a row that end a session
 	Calls []aggfunc.Call `json:"calls"`
+	// Changes is set if the input contains retractions. As in Flink, a retraction does not shrink or split its session.
+	Changes bool `json:"changes,omitempty"`
 	// Hidden are key columns, the first ones, that are no part of the output.
 	Hidden int    `json:"hidden,omitempty"`
 	Zone   string `json:"zone,omitempty"` // in which start and end are given, for a time that is an instant
@@ -60,14 +61,18 @@ func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native
 	if err := native.Decode(raw, &c); err != nil {
 		return native.Plan{}, err
 	}
-	if len(inputs) != 1 || len(groupKey) == 0 || inputs[0].Changelog {
-		return native.Plan{}, native.Refuse("", "a session window requires one append-only input and a key")
+	if len(inputs) != 1 || len(groupKey) == 0 {
+		return native.Plan{}, native.Refuse("", "a session window requires one input and a key")
 	}
+	c.Changes = inputs[0].Changelog
 	out, set, err := c.build(inputs[0].Schema, groupKey)
 	if err != nil {
 		return native.Plan{}, err
 	}
 	calls, _ := json.Marshal(c.Calls) // plain data
+	if c.Changes {                    // the accumulators have another layout
+		calls = append(calls, " with retractions"...)
+	}
 	p := native.Plan{Config: c, Output: out, Key: [][]string{groupKey}}
 	p.State = []jobgraph.State{
 		{Name: "sessions", Kind: "map", Form: "hosted", Codec: "sql sessions", Value: string(calls)},
@@ -84,7 +89,7 @@ func (c *Config) build(in *schema.Schema, groupKey []string) (*schema.Schema, *a
 	if at < 0 || c.Gap <= 0 {
 		return nil, nil, native.Refuse("", "a session window requires a time column and a gap")
 	}
-	set, err := aggfunc.New(c.Calls, in, false)
+	set, err := aggfunc.New(c.Calls, in, c.Changes)
 	if err != nil {
 		return nil, nil, native.Refuse("", "%v", err)
 	}
@@ -196,7 +201,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if err != nil {
 		return err
 	}
-	if o.zone, err = time.LoadLocation(o.config.Zone); err != nil {
+	if o.zone, err = timezone.Load(o.config.Zone); err != nil {
 		return err
 	}
 	o.set, o.time, o.keys, o.out = set, in.Index(o.config.Time), frame.NewBuilder(keys), batch.NewBuilder(out)
@@ -301,6 +306,15 @@ func (o *Operator) place(start, end int64) *session {
 func (o *Operator) add(b *batch.Batch, slot state.Slot) error {
 	r := &o.rows
 	r.Columns, r.Rows, r.Accs, r.Groups, r.Shelves = b.Columns, o.taken, r.Accs[:0], r.Groups[:0], nil
+	if r.Signs = nil; b.Kinds != nil {
+		for _, row := range o.taken {
+			sign := int8(1)
+			if batch.TakesBack(b.Kinds[row]) {
+				sign = -1
+			}
+			r.Signs = append(r.Signs, sign)
+		}
+	}
 	var kept *aggfunc.Kept
 	if o.set.Shelved() {
 		kept = &aggfunc.Kept{Backend: o.ctx.State, ID: shelves}
@@ -381,67 +395,6 @@ func (o *Operator) store(slot state.Slot) error {
 		}
 	}
 	return nil
-}
-
-// ended gives the sessions of a key that have ended.
-func (o *Operator) ended(slot state.Slot) error {
-	o.load(slot)
-	for _, s := range o.all {
-		if s.end-1 > o.clock.Passed() {
-			o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: s.end - 1})
-			continue
-		}
-		if err := o.write(slot, s); err != nil {
-			return err
-		}
-		o.ctx.State.DeleteEntry(slot, open, startKey(s.start))
-	}
-	return nil
-}
-
-func (o *Operator) write(slot state.Slot, s *session) error {
-	encoded, _ := o.ctx.State.Key(slot)
-	o.keys.Reset()
-	if err := key.Decode(encoded, o.keys); err != nil {
-		return fmt.Errorf("read the key of a session: %w", err)
-	}
-	columns := o.keys.Columns()[o.config.Hidden:]
-	for i := range columns {
-		o.out.Column(i).AppendFrom(&columns[i], 0)
-	}
-	var kept *aggfunc.Kept
-	var from aggfunc.Shelves
-	if o.set.Shelved() {
-		kept = &aggfunc.Kept{Backend: o.ctx.State, ID: shelves, Slots: []state.Slot{slot}, Prefix: [][]byte{binary.BigEndian.AppendUint64(nil, s.number)}}
-		from = kept
-	}
-	if err := o.set.Write(s.acc, from, 0, o.out, len(columns)); err != nil {
-		return err
-	}
-	n := len(columns) + len(o.set.Results)
-	o.out.Column(n).AppendInt64(assigner.OnTheWall(s.start, o.zone))
-	o.out.Column(n + 1).AppendInt64(assigner.OnTheWall(s.end, o.zone))
-	o.out.Column(n + 2).AppendInt64(s.end - trigger.Millisecond)
-	o.out.EndRow(batch.NoTime)
-	if kept != nil {
-		kept.Clear(0)
-	}
-	if o.out.Len() >= maxRows {
-		return o.flush()
-	}
-	return nil
-}
-
-// maxRows is where output is cut.
-const maxRows = 4096
-
-func (o *Operator) flush() error {
-	return operator.Flush(o.ctx.Output, o.out)
-}
-
-// Watermark fires the sessions that have ended and forwards the watermark.
-func (o *Operator) Watermark(input int, w element.Watermark) error {
-	return o.clock.Advance(o.ctx, input, w, o.ended, o.flush)
 }
 
 // Timers does nothing.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/record/sqltype/timezone"
 )
 
 // frames is the geometry of windows on the clock of a wall: which slice of time a row
@@ -31,7 +32,7 @@ func newFrames(c *Config, instants bool) (*frames, error) {
 		return nil, fmt.Errorf("unknown window type %q; upgrade this process", c.Window)
 	}
 	if instants && c.Zone != "" && c.Zone != "UTC" {
-		zone, err := time.LoadLocation(c.Zone)
+		zone, err := timezone.Load(c.Zone)
 		if err != nil {
 			return nil, fmt.Errorf("time zone %q: %w", c.Zone, err)
 		}

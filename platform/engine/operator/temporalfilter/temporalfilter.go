@@ -1,0 +1,266 @@
+package temporalfilter
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+const (
+	// maxBatchRows is the maximum number of rows in an output batch.
+	maxBatchRows = 4096
+	// firingsPerStep is the maximum number of timers that are handled together.
+	firingsPerStep = 1024
+
+	digestBytes = 16
+	countBytes  = 8
+	statusBytes = 17
+)
+
+// status describes the rows of a key.
+type status struct {
+	visible bool  // the rows are in the result
+	due     int64 // the time of the key's timer, or never
+	entries int64
+}
+
+func (st *status) timer() state.Timer { return state.Timer{Kind: state.ProcessingTime, Time: st.due} }
+
+// Operator filters one input by the current time.
+type Operator struct {
+	ctx      *operator.Context
+	config   Config
+	schedule *schedule
+	keyer    *batch.Keyer
+	format   *packed.Format
+	samples  *batch.Builder // one row of each key whose timer has fired
+	out      *batch.Builder
+
+	slots   []state.Slot
+	firings []state.Firing
+	cursor  state.Cursor
+	entry   []byte
+}
+
+// New returns the operator.
+func New() *Operator { return &Operator{} }
+
+// Open binds the configuration to the input.
+func (o *Operator) Open(ctx *operator.Context) error {
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	in := ctx.Inputs[0]
+	o.ctx, o.format, o.samples, o.out = ctx, packed.New(in), batch.NewBuilder(in), batch.NewBuilder(in)
+	var err error
+	if o.keyer, err = batch.NewKeyer(in, ctx.Key[0]); err != nil {
+		return err
+	}
+	o.schedule, err = newSchedule(o.config.Condition, in)
+	return err
+}
+
+// Process stores the rows for which the condition can still change, and forwards those for which it is true.
+func (o *Operator) Process(_ int, b *batch.Batch) error {
+	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
+	if err != nil {
+		return err
+	}
+	defer b.Release()
+	o.schedule.compute(b, o.ctx.Clock())
+	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
+	for i, slot := range o.slots {
+		if err := o.apply(slot, b, b.Row(i)); err != nil {
+			return err
+		}
+	}
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// apply handles one change. If the key has state, its status applies even if its timer is overdue, so that the timer later
+// retracts exactly the rows that were emitted.
+func (o *Operator) apply(slot state.Slot, b *batch.Batch, row int) error {
+	kind, delta := batch.Insert, int64(1)
+	if batch.TakesBack(b.Kind(row)) {
+		kind, delta = batch.Delete, -1
+	}
+	st, stored := o.status(slot)
+	if !stored {
+		if delta < 0 {
+			return nil // the row has expired
+		}
+		if reason, failed := o.schedule.failed[row]; failed {
+			return o.ctx.Refuse(reason, b, row)
+		}
+		st = status{visible: o.schedule.visible[row], due: o.schedule.due[row]}
+	}
+	if o.requiresState(&st) {
+		o.entry = o.format.Append(append(o.entry[:0], make([]byte, countBytes)...), b.Columns, row)
+		if len(o.entry) > state.MaxValueBytes {
+			if delta < 0 {
+				return nil
+			}
+			return o.ctx.Refuse("the row is too large for a temporal filter: select fewer columns", b, row)
+		}
+		if applied, err := o.count(slot, &st, delta); err != nil || !applied {
+			return err
+		}
+		o.store(slot, &st, !stored)
+	}
+	if st.visible {
+		for c := range b.Columns {
+			o.out.Column(c).AppendFrom(&b.Columns[c], row)
+		}
+		o.out.EndChange(batch.NoTime, kind)
+	}
+	return nil
+}
+
+func (o *Operator) requiresState(st *status) bool {
+	return st.due != never || st.visible && o.config.Changes
+}
+
+// count changes the multiplicity of the row in o.entry. It returns false for the retraction of an unknown row.
+func (o *Operator) count(slot state.Slot, st *status, delta int64) (applied bool, err error) {
+	digest := sha256.Sum256(o.entry[countBytes:])
+	key, n := digest[:digestBytes], delta
+	if old, ok := o.ctx.State.GetEntry(slot, rowsState, key); ok {
+		n += int64(binary.LittleEndian.Uint64(old))
+		st.entries--
+	}
+	if n <= 0 {
+		o.ctx.State.DeleteEntry(slot, rowsState, key)
+		return n == 0, nil
+	}
+	st.entries++
+	binary.LittleEndian.PutUint64(o.entry, uint64(n))
+	if err := o.ctx.State.PutEntry(slot, rowsState, key, o.entry); err != nil {
+		return false, fmt.Errorf("store a row of a temporal filter: %w", err)
+	}
+	return true, nil
+}
+
+func (o *Operator) status(slot state.Slot) (status, bool) {
+	v, ok := o.ctx.State.Get(slot, statusState)
+	if !ok {
+		return status{}, false
+	}
+	return status{visible: v[0] != 0, due: int64(binary.LittleEndian.Uint64(v[1:])), entries: int64(binary.LittleEndian.Uint64(v[9:]))}, true
+}
+
+// store writes the status of a key, or deletes a key that no longer requires state. arm also sets its timer.
+func (o *Operator) store(slot state.Slot, st *status, arm bool) {
+	s := o.ctx.State
+	if st.entries == 0 || !o.requiresState(st) {
+		s.Clear(slot, statusState)
+		s.Clear(slot, rowsState)
+		if st.due != never {
+			s.DeleteTimer(slot, st.timer())
+		}
+		return
+	}
+	v := s.Mutable(slot, statusState, statusBytes)
+	if v[0] = 0; st.visible {
+		v[0] = 1
+	}
+	binary.LittleEndian.PutUint64(v[1:], uint64(st.due))
+	binary.LittleEndian.PutUint64(v[9:], uint64(st.entries))
+	if arm && st.due != never {
+		s.SetTimer(slot, st.timer())
+	}
+}
+
+// Timers evaluates the condition again for the keys that are due, and inserts or retracts their rows.
+func (o *Operator) Timers(now int64) error {
+	for {
+		if next, ok := o.ctx.State.NextTimer(state.ProcessingTime); !ok || next > now {
+			break
+		}
+		if o.firings = o.ctx.State.Due(state.ProcessingTime, now, firingsPerStep, o.firings[:0]); len(o.firings) == 0 {
+			break
+		}
+		if err := o.fire(now); err != nil {
+			return err
+		}
+	}
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+func (o *Operator) fire(now int64) error {
+	for _, f := range o.firings {
+		o.cursor.Begin(o.ctx.State, f.Slot, rowsState, nil)
+		_, entry, ok := o.cursor.Next()
+		if !ok {
+			return fmt.Errorf("a timer of a temporal filter has no rows: %w", state.ErrDamaged)
+		}
+		if err := o.read(entry, o.samples); err != nil {
+			return err
+		}
+		o.samples.EndRow(batch.NoTime)
+	}
+	samples := o.samples.Finish("", 0)
+	o.schedule.compute(samples, now)
+	samples.Release()
+	for i, f := range o.firings {
+		st, _ := o.status(f.Slot)
+		if st.visible != o.schedule.visible[i] {
+			if err := o.emitAll(f.Slot, st.visible); err != nil {
+				return err
+			}
+		}
+		st.visible, st.due = o.schedule.visible[i], o.schedule.due[i]
+		o.store(f.Slot, &st, true)
+	}
+	return nil
+}
+
+func (o *Operator) read(entry []byte, into *batch.Builder) error {
+	if err := o.format.Read(entry[countBytes:], into.Rows, 0); err != nil {
+		return fmt.Errorf("read a row of a temporal filter: %w", err)
+	}
+	return nil
+}
+
+// emitAll inserts or retracts all rows of a key.
+func (o *Operator) emitAll(slot state.Slot, retract bool) error {
+	kind := batch.Insert
+	if retract {
+		kind = batch.Delete
+	}
+	o.cursor.Begin(o.ctx.State, slot, rowsState, nil)
+	for _, entry, ok := o.cursor.Next(); ok; _, entry, ok = o.cursor.Next() {
+		for range binary.LittleEndian.Uint64(entry) {
+			if err := o.read(entry, o.out); err != nil {
+				return err
+			}
+			if o.out.EndChange(batch.NoTime, kind); o.out.Len() < maxBatchRows {
+				continue
+			}
+			if err := operator.Flush(o.ctx.Output, o.out); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Watermark forwards the watermark.
+func (o *Operator) Watermark(_ int, w element.Watermark) error { return o.ctx.Output.Watermark(w) }
+
+// Barrier snapshots the rows and their timers.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
+}
+
+// EndOfInput brings the result up to date for the last time.
+func (o *Operator) EndOfInput(int) error { return o.Timers(o.ctx.Clock()) }
+
+// Close does nothing.
+func (o *Operator) Close() error { return nil }

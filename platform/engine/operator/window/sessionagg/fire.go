@@ -1,0 +1,77 @@
+package sessionagg
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// ended gives the sessions of a key that have ended.
+func (o *Operator) ended(slot state.Slot) error {
+	o.load(slot)
+	for _, s := range o.all {
+		if s.end-1 > o.clock.Passed() {
+			o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: s.end - 1})
+			continue
+		}
+		if err := o.write(slot, s); err != nil {
+			return err
+		}
+		o.ctx.State.DeleteEntry(slot, open, startKey(s.start))
+	}
+	return nil
+}
+
+func (o *Operator) write(slot state.Slot, s *session) error {
+	var kept *aggfunc.Kept
+	var from aggfunc.Shelves
+	if o.set.Shelved() {
+		kept = &aggfunc.Kept{Backend: o.ctx.State, ID: shelves, Slots: []state.Slot{slot}, Prefix: [][]byte{binary.BigEndian.AppendUint64(nil, s.number)}}
+		from = kept
+		defer kept.Clear(0)
+	}
+	if o.config.Changes && aggfunc.Count(s.acc) <= 0 {
+		return nil
+	}
+	encoded, _ := o.ctx.State.Key(slot)
+	o.keys.Reset()
+	if err := key.Decode(encoded, o.keys); err != nil {
+		return fmt.Errorf("read the key of a session: %w", err)
+	}
+	columns := o.keys.Columns()[o.config.Hidden:]
+	for i := range columns {
+		o.out.Column(i).AppendFrom(&columns[i], 0)
+	}
+	if err := o.set.Write(s.acc, from, 0, o.out, len(columns)); err != nil {
+		return err
+	}
+	n := len(columns) + len(o.set.Results)
+	o.out.Column(n).AppendInt64(assigner.OnTheWall(s.start, o.zone))
+	o.out.Column(n + 1).AppendInt64(assigner.OnTheWall(s.end, o.zone))
+	o.out.Column(n + 2).AppendInt64(s.end - trigger.Millisecond)
+	o.out.EndRow(batch.NoTime)
+	if o.out.Len() >= maxRows {
+		return o.flush()
+	}
+	return nil
+}
+
+// maxRows is where output is cut.
+const maxRows = 4096
+
+func (o *Operator) flush() error {
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// Watermark fires the sessions that have ended and forwards the watermark.
+func (o *Operator) Watermark(input int, w element.Watermark) error {
+	return o.clock.Advance(o.ctx, input, w, o.ended, o.flush)
+}

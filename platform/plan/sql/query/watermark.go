@@ -1,0 +1,33 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// IsTimeAttribute implements scalar.TimeAttributes.
+func (s *scope) IsTimeAttribute(id string) bool {
+	return slices.ContainsFunc(s.tables, func(t visible) bool {
+		return slices.ContainsFunc(t.columns, func(c Column) bool { return c.ID == id && c.Time })
+	})
+}
+
+// updatesWindows reports whether the rows of windows can be retracted. Only an aggregation fires such windows; a top-N
+// query or a join over them is a regular, updating one.
+func (b *Binder) updatesWindows(r *Relation) bool {
+	return r.Changes && b.Options.PlanVersion >= planversion.V2
+}
+
+// processingTimeOf binds TUMBLE_PROCTIME and its siblings. The time of a processing-time window is itself a time
+// attribute, so further windows can be applied to it.
+func (g *groups) processingTimeOf(c *syntax.Call) *expr.Node {
+	if !g.byClock {
+		return g.b.call(c, "PROCTIME")
+	}
+	time := g.in.Find(g.window.Time)
+	time.Now = true
+	return time.node()
+}

@@ -1,0 +1,155 @@
+package sqlfile_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
+	"github.com/weirstream/weir/platform/engine/worker/workertest"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/store/blob/memblob"
+)
+
+// Row n arrives n seconds after the start of virtual time, which is midnight. Its time is given by eventSecond.
+const agingEvents = `
+CREATE TABLE events (n INT, ts AS TIMESTAMPADD(SECOND, MOD(n * 7, 90) - 20, TIMESTAMP '2000-01-01 00:00:00'))
+WITH ('connector' = 'datagen', 'rows-per-second' = '1', 'fields.n.kind' = 'sequence');
+`
+
+func eventSecond(n int) int { return n*7%90 - 20 }
+
+// After every checkpoint, the committed result equals the query over the rows that have arrived, at the current time. That
+// holds while the source is quiet, and through kills and rescaling.
+func TestTemporalFiltersFollowTheClock(t *testing.T) {
+	each := func(keep func(n, age int) bool) func(arrived, now int) []int {
+		return func(arrived, now int) (rows []int) {
+			for n := range arrived {
+				if keep(n, now-eventSecond(n)) {
+					rows = append(rows, n)
+				}
+			}
+			return rows
+		}
+	}
+	recent := each(func(_, age int) bool { return age < 10 })
+	const from = "SELECT n FROM events WHERE "
+	for query, model := range map[string]func(arrived, now int) []int{
+		from + "ts > NOW() - INTERVAL '10' SECOND":                                                                          recent,
+		from + "LOCALTIMESTAMP < ts + INTERVAL '10' SECOND":                                                                 recent,
+		from + "NOT TIMESTAMPADD(SECOND, -10, CURRENT_TIMESTAMP) >= ts":                                                     recent,
+		from + "UNIX_TIMESTAMP(CAST(ts AS STRING)) * 1000 > (UNIX_TIMESTAMP() - 10) * 1000":                                 recent,
+		from + "TIMESTAMPDIFF(SECOND, ts, CAST(NOW() AS TIMESTAMP(3))) < 10":                                                recent,
+		"SELECT n FROM events WHERE n IN (SELECT n FROM events WHERE ts > NOW() - INTERVAL '10' SECOND)":                    recent,
+		"SELECT n FROM events AS e WHERE EXISTS (SELECT * FROM events WHERE n = e.n AND ts > NOW() - INTERVAL '10' SECOND)": recent,
+		from + "ts <= CURRENT_TIMESTAMP":                                                                                    each(func(_, age int) bool { return age >= 0 }),
+		from + "ts BETWEEN NOW() - INTERVAL '20' SECOND AND NOW() + INTERVAL '5' SECOND":                                    each(func(_, age int) bool { return age >= -5 && age <= 20 }),
+		from + "NOW() NOT BETWEEN ts AND ts + INTERVAL '15' SECOND AND n > 3":                                               each(func(n, age int) bool { return n > 3 && (age < 0 || age > 15) }),
+		from + "n = 0 OR TIMESTAMPADD(SECOND, n / n, ts) > NOW()":                                                           each(func(n, age int) bool { return n == 0 || age < 1 }),
+		from + "FLOOR(ts TO MINUTE) = FLOOR(LOCALTIMESTAMP TO MINUTE)": func(arrived, now int) []int {
+			return each(func(n, _ int) bool { return (eventSecond(n)+60)/60 == (now+60)/60 })(arrived, now)
+		},
+		from + "NOW() < TIMESTAMP '2000-01-01 00:01:10'": func(arrived, now int) []int {
+			return each(func(int, int) bool { return now < 70 })(arrived, now)
+		},
+		// The input of the filter is a changelog.
+		"SELECT MAX(n) FROM events GROUP BY MOD(n, 5) HAVING LAST_VALUE(ts) < NOW() AND MAX(n) >= 0": func(arrived, now int) []int {
+			return each(func(n, age int) bool { return n+5 >= arrived && age > 0 })(arrived, now)
+		},
+	} {
+		t.Run(query, func(t *testing.T) {
+			seed := rand.Uint64()
+			t.Logf("seed %x", seed)
+			synctest.Test(t, func(t *testing.T) { followClock(t, agingEvents+query, model, rand.New(rand.NewPCG(seed, 1))) })
+		})
+	}
+}
+
+func followClock(t *testing.T, script string, model func(arrived, now int) []int, r *rand.Rand) {
+	const quietAfter, end = 50, 110 // seconds
+	output, permits := &epochs{sealed: map[uint64][]map[string]int{}}, make(chan struct{})
+	run := workertest.New(t, graphOf(t, script, 2), memblob.New(memblob.Options{}), func(kind string) (operator.Operator, error) {
+		return killable(kind, output, permits)
+	})
+	run.Start()
+	defer run.Worker.Close()
+	synctest.Wait()
+	got, arrived := map[string]int{}, 0
+	for now := 0; now < end; {
+		step := 1 + r.IntN(6)
+		time.Sleep(time.Duration(step)*time.Second - time.Second/2)
+		if now += step; arrived > 0 && r.IntN(3) == 0 { // timers have fired since the last checkpoint
+			run.Kill()
+			run.SetGraph(graphOf(t, script, 1+r.IntN(3)))
+			run.Start()
+		}
+		time.Sleep(time.Second / 2)
+		if synctest.Wait(); now < quietAfter {
+			permits <- struct{}{}
+			arrived = now + 1
+		}
+		synctest.Wait()
+		id := run.Trigger()
+		if synctest.Wait(); !run.Commit(id) {
+			t.Fatalf("checkpoint %d is not acknowledged: %v", id, run.Heard().Failures)
+		}
+		run.Notice()
+		for _, rows := range output.sealed[id] {
+			for row, n := range rows {
+				got[row] += n
+			}
+		}
+		maps.DeleteFunc(got, func(_ string, n int) bool { return n == 0 })
+		want := map[string]int{}
+		for _, n := range model(arrived, now) {
+			want[strconv.Itoa(n)]++
+		}
+		if !maps.Equal(got, want) {
+			t.Fatalf("after %d s and %d rows, the result is %v, want %v", now, arrived, got, want)
+		}
+	}
+}
+
+func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
+	const (
+		recent = " FROM sales WHERE sold_at > NOW() - INTERVAL '1' HOUR"
+		sinks  = `CREATE TABLE log (city STRING) WITH ('connector' = 'topic', 'topic' = 'log', 'format' = 'json');
+			CREATE TABLE keyed (city STRING, PRIMARY KEY (city) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'keyed', 'format' = 'json');
+			CREATE TABLE changes (city STRING) WITH ('connector' = 'topic', 'topic' = 'changes', 'format' = 'debezium-json');`
+		view = "CREATE MATERIALIZED VIEW v AS "
+	)
+	for _, c := range []struct {
+		statement string
+		temporal  bool
+		warning   string
+	}{
+		{view + "SELECT city" + recent, true, ""},
+		{view + "SELECT city FROM sales WHERE CAST(sold_at AS DATE) = CURRENT_DATE", true, ""},
+		{"INSERT INTO keyed SELECT city" + recent, true, ""},
+		{"INSERT INTO changes SELECT city" + recent, true, ""},
+		{"INSERT INTO log SELECT city" + recent, false, ""},
+		{"SET 'pipeline.plan-version' = '1';" + view + "SELECT city" + recent, false, ""},
+		{"SET 'execution.runtime-mode' = 'batch'; SELECT city" + recent, false, ""},
+		{view + "SELECT city FROM sales WHERE HOUR(sold_at) = HOUR(NOW())", false, "its form is not supported"},
+		{view + "SELECT COUNT(*) AS n" + recent + " GROUP BY TUMBLE(sold_at, INTERVAL '1' MINUTE)", false, "not a time attribute"},
+	} {
+		script, problems := sqlfile.Parse("test", sales+sinks+c.statement, nil)
+		if len(problems) > 0 {
+			t.Errorf("%s: %v", c.statement, problems)
+			continue
+		}
+		temporal := false
+		for _, o := range script.File.Operators {
+			temporal = temporal || o.Kind.Value == temporalfilter.Kind
+		}
+		if warnings := fmt.Sprint(script.Warnings); temporal != c.temporal || (c.warning == "") != (warnings == "[]") || !strings.Contains(warnings, c.warning) {
+			t.Errorf("%s: temporal filter %t with warnings %s, want %t and %q", c.statement, temporal, warnings, c.temporal, c.warning)
+		}
+	}
+}
