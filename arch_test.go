@@ -44,7 +44,7 @@ var layers = []string{
 
 	"platform/control/cluster", "platform/control/controller", "platform/control/wakeup", "platform/control/agent",
 
-	"platform/plan/sql", "platform/plan/planner", "platform/plan/planversion", "platform/plan/sqlfile", "platform/plan/frontend",
+	"platform/plan/planversion", "platform/plan/lineage", "platform/plan/sql", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/frontend",
 
 	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/conntest", "platform/service/query", "platform/service/tables", "platform/service/savepoints", "platform/service/backup", "platform/service/statereader", "platform/service/gateway",
 

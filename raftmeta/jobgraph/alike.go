@@ -92,6 +92,7 @@ func (g *Graph) common(free Leeway) *Graph {
 		s.Operators = slices.Clone(s.Operators)
 		for j := range s.Operators {
 			o := &s.Operators[j]
+			o.Label, o.Line, o.Incomplete = "", 0, false
 			may := free[o.Kind]
 			if may&Config != 0 {
 				o.Config = []byte("null")

@@ -5,7 +5,11 @@
 // is pure and must not know where a graph came from nor how it is run.
 package jobgraph
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"fmt"
+	"iter"
+)
 
 // Versions of the stored form. A graph has the lowest one that expresses it, so
 // that older processes run what they understand and refuse the rest by name.
@@ -21,7 +25,7 @@ const (
 	// NamedTimers: timers of a function may be stored under other numbers than it gives
 	// them, which its configuration then says.
 	NamedTimers = 5
-	// PlanVersioned: the graph records a PlanVersion.
+	// PlanVersioned: the graph records a PlanVersion, and its operators have labels.
 	PlanVersioned = 6
 
 	newestVersion = PlanVersioned
@@ -99,6 +103,37 @@ type Operator struct {
 	Backend Backend `json:"backend,omitempty"`
 	// Upstream wires each input to an operator of the same stage; -1 is an edge into the stage.
 	Upstream []Port `json:"upstream,omitempty"`
+	// Label describes the operator for users, and Line is the line of its SQL statement. Only graphs with a
+	// PlanVersion have them.
+	Label string `json:"label,omitempty"`
+	Line  int    `json:"line,omitempty"`
+	// Incomplete marks a sink whose destination may differ from its query's result, because a change was applied
+	// without a backfill. Only graphs with a PlanVersion record it.
+	Incomplete bool `json:"incomplete,omitempty"`
+}
+
+// Title names the operator in messages: by its label and line if it has them, and otherwise by its ID.
+func (o *Operator) Title() string {
+	switch {
+	case o.Label == "":
+		return o.ID
+	case o.Line == 0:
+		return fmt.Sprintf("%q", o.Label)
+	}
+	return fmt.Sprintf("%q (line %d)", o.Label, o.Line)
+}
+
+// Operators yields every operator with its stage.
+func (g *Graph) Operators() iter.Seq2[*Stage, *Operator] {
+	return func(yield func(*Stage, *Operator) bool) {
+		for i := range g.Stages {
+			for j := range g.Stages[i].Operators {
+				if !yield(&g.Stages[i], &g.Stages[i].Operators[j]) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // Backend is where keyed state is kept while a job runs.

@@ -72,6 +72,7 @@ func (a *app) pipelineDiff() *cobra.Command {
 		o      outputFormat
 		from   savepointFlags
 		code   bool
+		replan bool
 		canary share
 	)
 	cmd := &cobra.Command{
@@ -96,7 +97,7 @@ revision. With --exit-code, the command exits with code 8 if there are changes.`
 			if err != nil {
 				return err
 			}
-			r, err := c.pipelines.DiffPipeline(cmd.Context(), connect.NewRequest(&weirv1.DiffPipelineRequest{Namespace: a.namespace, File: string(text), FromSavepoint: from.id, Canary: uint32(canary), LocalModules: local}))
+			r, err := c.pipelines.DiffPipeline(cmd.Context(), connect.NewRequest(&weirv1.DiffPipelineRequest{Namespace: a.namespace, File: string(text), FromSavepoint: from.id, Canary: uint32(canary), LocalModules: local, Replan: replan}))
 			if err != nil {
 				return a.refusedFile(args[0], text, fmt.Errorf("diff %s: %w", args[0], err))
 			}
@@ -112,6 +113,7 @@ revision. With --exit-code, the command exits with code 8 if there are changes.`
 		}),
 	}
 	cmd.Flags().BoolVar(&code, "exit-code", false, "exit with code 8 if there are changes")
+	cmd.Flags().BoolVar(&replan, "replan", false, "preview a move to the latest plan version")
 	cmd.Flags().Var(&canary, "canary", "preview a canary deployment to this percentage of keys, such as 5%")
 	a.savepointFlag(cmd, &from)
 	outputFlag(cmd, &o, formatTable, formatJSON)
@@ -197,6 +199,7 @@ func (a *app) pipelineApply() *cobra.Command {
 		duplicates     bool
 		build          bool
 		backfill       bool
+		replan         bool
 		noWait         bool
 		canary         share
 	)
@@ -217,6 +220,9 @@ weir pipeline diff to preview an update.
 With --backfill, materialized views and topics whose query has changed are rebuilt
 from their source topics by a second pipeline, NAME-next. Readers see the old results
 until it has caught up. The pipelines are then swapped atomically.
+
+With --replan, a SQL pipeline moves to the latest plan version. State whose meaning
+stays the same is kept; otherwise the rules for a changed query apply.
 
 With --canary 5%, new function code handles only that percentage of the keys, until
 you apply the file without --canary or roll back. weir pipeline status compares the
@@ -252,7 +258,7 @@ prints a warning; --build rebuilds it.`,
 				return err
 			}
 			asked := false
-			if !allow && !backfill && canary == 0 && from.id == "" {
+			if !allow && !backfill && !replan && canary == 0 && from.id == "" {
 				if asked, err = a.mayDrop(cmd.Context(), c, text); err != nil {
 					return err
 				}
@@ -261,7 +267,7 @@ prints a warning; --build rebuilds it.`,
 			p := a.startProgress(waiting("applying " + args[0]))
 			r, err := c.pipelines.ApplyPipeline(cmd.Context(), connect.NewRequest(&weirv1.ApplyPipelineRequest{
 				Namespace: a.namespace, File: string(text), AllowDroppedState: allow, Stopped: stopped,
-				FromSavepoint: from.id, Positions: from.positions, AllowDuplicates: duplicates, Backfill: backfill, Canary: uint32(canary),
+				FromSavepoint: from.id, Positions: from.positions, AllowDuplicates: duplicates, Backfill: backfill, Replan: replan, Canary: uint32(canary),
 			}))
 			p.end()
 			if err != nil {
@@ -304,6 +310,7 @@ prints a warning; --build rebuilds it.`,
 	f := cmd.Flags()
 	f.BoolVar(&allow, "allow-dropped-state", false, "apply the change even if it drops state")
 	f.BoolVar(&backfill, "backfill", false, "rebuild changed views and topics from their sources while the old ones remain readable")
+	f.BoolVar(&replan, "replan", false, "move a SQL pipeline to the latest plan version")
 	f.Var(&canary, "canary", "deploy new function code to this percentage of keys, such as 5%")
 	f.BoolVar(&build, "build", false, "build modules that are missing or whose source has changed")
 	noWaitFlag(cmd, &noWait)

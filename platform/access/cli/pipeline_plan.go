@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"connectrpc.com/connect"
@@ -39,13 +41,14 @@ changelog. Use -o dot to render the plan with Graphviz.`,
 				_, err := fmt.Fprint(a.env.Stdout, dotOf(graph))
 				return err
 			}
-			t := newTable("OPERATOR", "KIND", "TASKS", "INPUT", "STATE", "OUTPUT")
+			labels := labelsOf(graph)
+			t := newTable(labels.head("OPERATOR", "KIND", "TASKS", "INPUT", "STATE", "OUTPUT")...)
 			for _, op := range graph {
 				gives := op.GetColumns()
 				if op.GetChanges() {
 					gives = "changelog of " + gives
 				}
-				t.row(op.GetOperator(), op.GetKind(), fmt.Sprint(op.GetParallelism()), dash(readsOf(op)), dash(strings.Join(op.GetState(), ", ")), dash(gives))
+				t.row(labels.row(op, op.GetOperator(), op.GetKind(), fmt.Sprint(op.GetParallelism()), dash(readsOf(op)), dash(strings.Join(op.GetState(), ", ")), dash(gives))...)
 			}
 			return t.print(a.env.Stdout, a.out())
 		}),
@@ -96,6 +99,36 @@ func (a *app) validated(cmd *cobra.Command, c *clients, name, text string, local
 	return r.Msg.GetGraph(), nil
 }
 
+// labeled is an operator in a plan or a status.
+type labeled interface {
+	GetLabel() string
+	GetLine() uint32
+}
+
+// labelColumn is the last column of a table of operators. It is omitted if no operator has a label.
+type labelColumn bool
+
+func labelsOf[T labeled](operators []T) labelColumn {
+	return labelColumn(slices.ContainsFunc(operators, func(op T) bool { return op.GetLabel() != "" }))
+}
+
+func (c labelColumn) head(names ...string) []string {
+	if c {
+		return append(names, "DESCRIPTION")
+	}
+	return names
+}
+
+func (c labelColumn) row(op labeled, cells ...string) []string {
+	switch {
+	case !bool(c):
+		return cells
+	case op.GetLine() == 0:
+		return append(cells, dash(op.GetLabel()))
+	}
+	return append(cells, fmt.Sprintf("%s (line %d)", op.GetLabel(), op.GetLine()))
+}
+
 func readsOf(op *weirv1.GraphOperator) string {
 	if op.GetTopic() != "" && len(op.GetInputs()) == 0 {
 		return "topic " + op.GetTopic()
@@ -122,7 +155,7 @@ func dotOf(graph []*weirv1.GraphOperator) string {
 	var b strings.Builder
 	b.WriteString("digraph pipeline {\n  rankdir=LR;\n  node [shape=box];\n")
 	for _, op := range graph {
-		label := op.GetOperator()
+		label := cmp.Or(op.GetLabel(), op.GetOperator())
 		if op.GetKind() != label {
 			label += "\n" + op.GetKind()
 		}

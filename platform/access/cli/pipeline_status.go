@@ -127,11 +127,12 @@ func (a *app) statusText(s *weirv1.PipelineStatus) string {
 		return b.String()
 	}
 	b.WriteByte('\n')
-	t := newTable("OPERATOR", "KIND", ">TASKS", ">IN", ">OUT", ">LAG", ">BUSY", ">BACKPR.", ">KEYS", ">STATE", ">TIMERS", ">LATE", ">DEAD", "WATERMARK")
+	labels := labelsOf(s.GetOperators())
+	t := newTable(labels.head("OPERATOR", "KIND", ">TASKS", ">IN", ">OUT", ">LAG", ">BUSY", ">BACKPR.", ">KEYS", ">STATE", ">TIMERS", ">LATE", ">DEAD", "WATERMARK")...)
 	for _, op := range s.GetOperators() {
-		t.row(op.GetOperator(), op.GetKind(), fmt.Sprint(op.GetTasks()), count(op.GetRecordsIn()), count(op.GetRecordsOut()),
+		t.row(labels.row(op, op.GetOperator(), op.GetKind(), fmt.Sprint(op.GetTasks()), count(op.GetRecordsIn()), count(op.GetRecordsOut()),
 			count(op.GetLagRecords()), percent(op.GetBusyRatio()), percent(op.GetBackpressuredRatio()),
-			count(op.GetStateKeys()), size(op.GetStateBytes()), count(op.GetTimers()), count(op.GetLateRecords()), count(op.GetDeadLetters()), moment(op.GetWatermark()))
+			count(op.GetStateKeys()), size(op.GetStateBytes()), count(op.GetTimers()), count(op.GetLateRecords()), count(op.GetDeadLetters()), moment(op.GetWatermark()))...)
 	}
 	_ = t.print(&b, p)
 	if t := canaryTable(s.GetOperators()); t != nil {

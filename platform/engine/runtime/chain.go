@@ -174,7 +174,7 @@ func (n *node) wrap(err error) error {
 	if errors.As(err, &inner) {
 		return err
 	}
-	return &operatorError{operator: n.spec.ID, err: err}
+	return &operatorError{operator: n.spec.Title(), err: err}
 }
 
 // barrier snapshots every operator in the order of the stream.

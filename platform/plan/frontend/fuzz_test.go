@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 // Whatever a text is, it gives a file or problems, and those are in the text.
@@ -18,7 +20,7 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Add([]byte("pipeline: clicks\nsources:\n  clicks: {topic: clicks}"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		file, problems := Parse(text, nil)
+		file, problems := ParseVersion(text, nil, planversion.Version(1+len(text)%2))
 		once, problemsOnce := ParseOnce(text)
 		if file == nil && len(problems) == 0 || once == nil && len(problemsOnce) == 0 {
 			t.Fatalf("%q: neither a file nor a problem", text)

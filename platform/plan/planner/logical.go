@@ -21,6 +21,7 @@ import (
 type node struct {
 	name        string
 	pos         pipelinefile.Pos
+	line        int // of the SQL statement that it belongs to; 0 if unknown
 	source      *pipelinefile.Source
 	operator    *pipelinefile.Operator
 	sink        *pipelinefile.Sink
@@ -37,9 +38,10 @@ type node struct {
 	kind        string   // of a native operator
 	modules     []string // digests of those whose functions its expressions call
 	native      native.Plan
-	replaced    bool // others stand in for it
-	keeps       bool // it handles the broadcast inputs of function, for one that reads what they write
-	done, busy  bool // while outputs are resolved
+	adapts      *node // the stateful operator whose output this projection adapts
+	replaced    bool  // others stand in for it
+	keeps       bool  // it handles the broadcast inputs of function, for one that reads what they write
+	done, busy  bool  // while outputs are resolved
 }
 
 // port is an output of a node.
@@ -79,7 +81,7 @@ func resolve(f *pipelinefile.File, w World, scale Scale) *logical {
 	for _, written := range f.Sources {
 		s := &written
 		shorten(&s.Connector, &s.Options, &s.Topic, &s.File)
-		n := &node{name: s.Name.Value, pos: s.Pos, source: s, parallelism: width, letters: l.deadLetters(s.Errors)}
+		n := &node{name: s.Name.Value, pos: s.Pos, line: s.Line, source: s, parallelism: width, letters: l.deadLetters(s.Errors)}
 		if s.Alone {
 			n.parallelism, n.alone = 1, true
 		}
@@ -87,7 +89,7 @@ func resolve(f *pipelinefile.File, w World, scale Scale) *logical {
 	}
 	for i := range f.Operators {
 		o := &f.Operators[i]
-		n := &node{name: o.Name.Value, pos: o.Pos, operator: o, parallelism: width, letters: l.deadLetters(o.Errors)}
+		n := &node{name: o.Name.Value, pos: o.Pos, line: o.Line, operator: o, parallelism: width, letters: l.deadLetters(o.Errors)}
 		if o.Parallelism > 0 {
 			n.parallelism = o.Parallelism
 		}
@@ -97,7 +99,7 @@ func resolve(f *pipelinefile.File, w World, scale Scale) *logical {
 		s := &written
 		whole := s.File.Value != "" && !strings.HasSuffix(s.File.Value, "/")
 		shorten(&s.Connector, &s.Options, &s.Topic, &s.File)
-		n := &node{name: s.Name.Value, pos: s.Pos, sink: s, parallelism: width}
+		n := &node{name: s.Name.Value, pos: s.Pos, line: s.Pos.Line, sink: s, parallelism: width}
 		switch {
 		case s.Parallelism > 0:
 			n.parallelism = s.Parallelism

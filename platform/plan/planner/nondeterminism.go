@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -165,7 +166,7 @@ func (*logical) apart(in port, c *calc.Config, more func(*expr.Node) string) (ke
 	}
 	rows := columns{in.node.outputs[in.output].schema}
 	for _, name := range way {
-		at := slices.IndexFunc(c.Columns, func(of calc.Column) bool { return PreservedColumn(of.Value) == name })
+		at := slices.IndexFunc(c.Columns, func(of calc.Column) bool { return lineage.PreservedColumn(of.Value) == name })
 		if at >= 0 {
 			key = append(key, c.Columns[at].Name)
 			continue

@@ -33,6 +33,11 @@ type Plan struct {
 	Writes            []string
 	Warnings          []pipelinefile.Problem
 	Changes           map[string]bool // operators whose rows may take back earlier ones
+	// IDs maps the names in a SQL script's File to the IDs in the graph.
+	IDs map[string]string
+	// Reused is true for the IDs of SQL operators that can read the state of the previous revision, even if the
+	// descriptions of their states differ.
+	Reused map[string]bool
 }
 
 // Scale is a parallelism by operator id, in place of what the file says.
@@ -50,8 +55,19 @@ func MakeScaled(f *pipelinefile.File, w World, scale Scale) (*Plan, []pipelinefi
 	if len(l.problems) > 0 {
 		return nil, l.problems
 	}
+	plan, problems := l.build()
+	if r, ok := w.(Revised); ok && len(problems) == 0 && l.isSQL() {
+		return l.identify(plan, r.Before())
+	}
+	return plan, problems
+}
+
+// build places the nodes in stages.
+func (l *logical) build() (*Plan, []pipelinefile.Problem) {
+	f := l.file
 	p := &physical{logical: l, places: map[*node]place{}, plan: &Plan{
-		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: l.warnings, Changes: map[string]bool{},
+		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Clone(l.warnings),
+		Changes: map[string]bool{}, IDs: map[string]string{}, Reused: map[string]bool{},
 	}}
 	for _, n := range l.nodes {
 		if err := p.node(n); err != nil {
@@ -220,6 +236,7 @@ func (p *physical) operator(n *node) (jobgraph.Operator, error) {
 	}
 	b, err := json.Marshal(config)
 	op.Config = b
+	p.label(n, &op)
 	return op, err
 }
 

@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/project"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/expr"
 )
 
 // Where rows replace each other by a key, whoever takes them relies on two things: a
@@ -24,7 +24,7 @@ func (l *logical) beside(id, kind string, config any, key []string, from port, p
 	for _, k := range key {
 		o.Key = append(o.Key, text(k))
 	}
-	n := &node{name: id, pos: pos, operator: o, parallelism: from.node.parallelism, letters: l.deadLetters(errors), inputs: []port{from}}
+	n := &node{name: id, pos: pos, line: from.node.line, operator: o, parallelism: from.node.parallelism, letters: l.deadLetters(errors), inputs: []port{from}}
 	if width, ok := l.scale[id]; ok {
 		n.parallelism = width
 	}
@@ -94,7 +94,7 @@ func wayOf(p port) ([]string, bool) {
 		return append(slices.Clone(n.key[0]), c.Number), c.Number != ""
 	case calc.Config:
 		return renamed(n, func(column string) string {
-			i := slices.IndexFunc(c.Columns, func(to calc.Column) bool { return PreservedColumn(to.Value) == column })
+			i := slices.IndexFunc(c.Columns, func(to calc.Column) bool { return lineage.PreservedColumn(to.Value) == column })
 			if i < 0 {
 				return ""
 			}
@@ -113,22 +113,6 @@ func wayOf(p port) ([]string, bool) {
 		})
 	}
 	return nil, false
-}
-
-// PreservedColumn returns the column whose values an expression passes on without loss, or "" if there is none.
-func PreservedColumn(n *expr.Node) string {
-	switch {
-	case n.Op == expr.OpColumn:
-		return n.Name
-	case n.Op != expr.OpCall || len(n.Args) == 0:
-		return ""
-	}
-	from, to := n.Args[0].Type, n.Type
-	wider := from.Kind == to.Kind && from.Precision <= to.Precision && from.Scale == to.Scale || from.Kind.Integer() && to.Kind.Integer() && from.Kind < to.Kind
-	if n.Name == "REQUIRED" || n.Name == "CAST" && wider {
-		return PreservedColumn(n.Args[0])
-	}
-	return ""
 }
 
 // renamed is the way of the input under the names of the output.

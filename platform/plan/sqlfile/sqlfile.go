@@ -415,6 +415,7 @@ func (r *reader) finish() {
 		if err := r.sink(l, &r.outputs[i]); err != nil {
 			r.problem(err)
 		}
+		r.noteLines(r.outputs[i].at)
 	}
 }
 

@@ -393,6 +393,7 @@ type StateChange struct {
 	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
 	Was           string                 `protobuf:"bytes,4,opt,name=was,proto3" json:"was,omitempty"` // The previous layout of the state.
 	Now           string                 `protobuf:"bytes,5,opt,name=now,proto3" json:"now,omitempty"`
+	Label         string                 `protobuf:"bytes,6,opt,name=label,proto3" json:"label,omitempty"` // Describes an operator of a SQL pipeline, with its line if that is known.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -462,6 +463,13 @@ func (x *StateChange) GetNow() string {
 	return ""
 }
 
+func (x *StateChange) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
 type DiffPipelineRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -469,6 +477,7 @@ type DiffPipelineRequest struct {
 	FromSavepoint string                 `protobuf:"bytes,3,opt,name=from_savepoint,json=fromSavepoint,proto3" json:"from_savepoint,omitempty"` // A savepoint ID. Its state is compared instead of the pipeline's.
 	Canary        uint32                 `protobuf:"varint,4,opt,name=canary,proto3" json:"canary,omitempty"`                                   // See ApplyPipelineRequest.
 	LocalModules  []*LocalModule         `protobuf:"bytes,5,rep,name=local_modules,json=localModules,proto3" json:"local_modules,omitempty"`
+	Replan        bool                   `protobuf:"varint,6,opt,name=replan,proto3" json:"replan,omitempty"` // See ApplyPipelineRequest.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -538,6 +547,13 @@ func (x *DiffPipelineRequest) GetLocalModules() []*LocalModule {
 	return nil
 }
 
+func (x *DiffPipelineRequest) GetReplan() bool {
+	if x != nil {
+		return x.Replan
+	}
+	return false
+}
+
 type DiffPipelineResponse struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
 	Name   string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -546,7 +562,8 @@ type DiffPipelineResponse struct {
 	Graph  []string               `protobuf:"bytes,4,rep,name=graph,proto3" json:"graph,omitempty"` // Lines that start with + (added), - (removed) or ~ (changed).
 	// Existing views and sinks whose results would start empty, because the computation that feeds them has changed.
 	BeginsEmpty   []string `protobuf:"bytes,5,rep,name=begins_empty,json=beginsEmpty,proto3" json:"begins_empty,omitempty"`
-	Takeover      string   `protobuf:"bytes,6,opt,name=takeover,proto3" json:"takeover,omitempty"` // How the revision replaces the running tasks and, if they must stop, why.
+	Takeover      string   `protobuf:"bytes,6,opt,name=takeover,proto3" json:"takeover,omitempty"`   // How the revision replaces the running tasks and, if they must stop, why.
+	Backfills     []string `protobuf:"bytes,7,rep,name=backfills,proto3" json:"backfills,omitempty"` // The views and sinks that applying the file would backfill without being asked to.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -623,6 +640,13 @@ func (x *DiffPipelineResponse) GetTakeover() string {
 	return ""
 }
 
+func (x *DiffPipelineResponse) GetBackfills() []string {
+	if x != nil {
+		return x.Backfills
+	}
+	return nil
+}
+
 type ApplyPipelineRequest struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Namespace         string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -632,11 +656,12 @@ type ApplyPipelineRequest struct {
 	FromSavepoint     string                 `protobuf:"bytes,5,opt,name=from_savepoint,json=fromSavepoint,proto3" json:"from_savepoint,omitempty"`        // The ID of the savepoint to start from; empty to use the pipeline's own state, if any.
 	Positions         string                 `protobuf:"bytes,6,opt,name=positions,proto3" json:"positions,omitempty"`                                     // Source positions when starting from a savepoint: keep (the default), start or end.
 	AllowDuplicates   bool                   `protobuf:"varint,7,opt,name=allow_duplicates,json=allowDuplicates,proto3" json:"allow_duplicates,omitempty"` // Required if the pipeline has published output after the savepoint.
-	// Rebuild views that would start empty. A second pipeline computes them from their topics and takes over the names
-	// of the pipeline and its views once it has caught up.
+	// Rebuild the results from the sources. A second pipeline computes them and takes over the names of the pipeline and
+	// its views once it has caught up.
 	Backfill bool `protobuf:"varint,8,opt,name=backfill,proto3" json:"backfill,omitempty"`
 	// The number of keys per 10,000 that get the new code while the others keep the current code; 0 means all keys.
 	Canary        uint32 `protobuf:"varint,9,opt,name=canary,proto3" json:"canary,omitempty"`
+	Replan        bool   `protobuf:"varint,10,opt,name=replan,proto3" json:"replan,omitempty"` // Move a SQL pipeline to the latest plan version.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -732,6 +757,13 @@ func (x *ApplyPipelineRequest) GetCanary() uint32 {
 		return x.Canary
 	}
 	return 0
+}
+
+func (x *ApplyPipelineRequest) GetReplan() bool {
+	if x != nil {
+		return x.Replan
+	}
+	return false
 }
 
 type ApplyPipelineResponse struct {
@@ -1236,6 +1268,8 @@ type OperatorStatus struct {
 	StateLeftBytes     uint64                 `protobuf:"varint,18,opt,name=state_left_bytes,json=stateLeftBytes,proto3" json:"state_left_bytes,omitempty"` // The approximate size of the files that a restore has yet to load.
 	Canary             *CodeNumbers           `protobuf:"bytes,19,opt,name=canary,proto3" json:"canary,omitempty"`                                          // The metrics of the new code during a canary deployment; unset otherwise.
 	Others             *CodeNumbers           `protobuf:"bytes,20,opt,name=others,proto3" json:"others,omitempty"`                                          // The metrics of the previous code during a canary deployment.
+	Label              string                 `protobuf:"bytes,21,opt,name=label,proto3" json:"label,omitempty"`                                            // See GraphOperator.
+	Line               uint32                 `protobuf:"varint,22,opt,name=line,proto3" json:"line,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -1408,6 +1442,20 @@ func (x *OperatorStatus) GetOthers() *CodeNumbers {
 		return x.Others
 	}
 	return nil
+}
+
+func (x *OperatorStatus) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *OperatorStatus) GetLine() uint32 {
+	if x != nil {
+		return x.Line
+	}
+	return 0
 }
 
 // FunctionsStatus describes the pending work of stateful functions.
@@ -1942,6 +1990,8 @@ type GraphOperator struct {
 	State         []string               `protobuf:"bytes,8,rep,name=state,proto3" json:"state,omitempty"`      // The names of the keyed states.
 	Changes       bool                   `protobuf:"varint,9,opt,name=changes,proto3" json:"changes,omitempty"` // The output may contain retractions. Only ValidatePipeline sets this field.
 	Config        string                 `protobuf:"bytes,10,opt,name=config,proto3" json:"config,omitempty"`   // The operator's configuration as JSON.
+	Label         string                 `protobuf:"bytes,11,opt,name=label,proto3" json:"label,omitempty"`     // Describes an operator of a SQL pipeline, for example "aggregation by city: SUM(amount)".
+	Line          uint32                 `protobuf:"varint,12,opt,name=line,proto3" json:"line,omitempty"`      // The line of its SQL statement; 0 if unknown.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2044,6 +2094,20 @@ func (x *GraphOperator) GetConfig() string {
 		return x.Config
 	}
 	return ""
+}
+
+func (x *GraphOperator) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *GraphOperator) GetLine() uint32 {
+	if x != nil {
+		return x.Line
+	}
+	return 0
 }
 
 type GraphInput struct {
@@ -4173,32 +4237,35 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\bproblems\x18\x01 \x03(\v2\x10.weir.v1.ProblemR\bproblems\x12,\n" +
 	"\bwarnings\x18\x02 \x03(\v2\x10.weir.v1.ProblemR\bwarnings\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12,\n" +
-	"\x05graph\x18\x04 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\xf6\x01\n" +
+	"\x05graph\x18\x04 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\x8c\x02\n" +
 	"\vStateChange\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.weir.v1.StateChange.KindR\x04kind\x12\x1a\n" +
 	"\boperator\x18\x02 \x01(\tR\boperator\x12\x14\n" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12\x10\n" +
 	"\x03was\x18\x04 \x01(\tR\x03was\x12\x10\n" +
-	"\x03now\x18\x05 \x01(\tR\x03now\"b\n" +
+	"\x03now\x18\x05 \x01(\tR\x03now\x12\x14\n" +
+	"\x05label\x18\x06 \x01(\tR\x05label\"b\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tKIND_KEPT\x10\x01\x12\f\n" +
 	"\bKIND_NEW\x10\x02\x12\x10\n" +
 	"\fKIND_DROPPED\x10\x03\x12\x15\n" +
-	"\x11KIND_INCOMPATIBLE\x10\x04\"\xc1\x01\n" +
+	"\x11KIND_INCOMPATIBLE\x10\x04\"\xd9\x01\n" +
 	"\x13DiffPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12%\n" +
 	"\x0efrom_savepoint\x18\x03 \x01(\tR\rfromSavepoint\x12\x16\n" +
 	"\x06canary\x18\x04 \x01(\rR\x06canary\x129\n" +
-	"\rlocal_modules\x18\x05 \x03(\v2\x14.weir.v1.LocalModuleR\flocalModules\"\xc3\x01\n" +
+	"\rlocal_modules\x18\x05 \x03(\v2\x14.weir.v1.LocalModuleR\flocalModules\x12\x16\n" +
+	"\x06replan\x18\x06 \x01(\bR\x06replan\"\xe1\x01\n" +
 	"\x14DiffPipelineResponse\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06exists\x18\x02 \x01(\bR\x06exists\x12*\n" +
 	"\x05state\x18\x03 \x03(\v2\x14.weir.v1.StateChangeR\x05state\x12\x14\n" +
 	"\x05graph\x18\x04 \x03(\tR\x05graph\x12!\n" +
 	"\fbegins_empty\x18\x05 \x03(\tR\vbeginsEmpty\x12\x1a\n" +
-	"\btakeover\x18\x06 \x01(\tR\btakeover\"\xb6\x02\n" +
+	"\btakeover\x18\x06 \x01(\tR\btakeover\x12\x1c\n" +
+	"\tbackfills\x18\a \x03(\tR\tbackfills\"\xce\x02\n" +
 	"\x14ApplyPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12.\n" +
@@ -4208,7 +4275,9 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\tpositions\x18\x06 \x01(\tR\tpositions\x12)\n" +
 	"\x10allow_duplicates\x18\a \x01(\bR\x0fallowDuplicates\x12\x1a\n" +
 	"\bbackfill\x18\b \x01(\bR\bbackfill\x12\x16\n" +
-	"\x06canary\x18\t \x01(\rR\x06canary\"\xc5\x01\n" +
+	"\x06canary\x18\t \x01(\rR\x06canary\x12\x16\n" +
+	"\x06replan\x18\n" +
+	" \x01(\bR\x06replan\"\xc5\x01\n" +
 	"\x15ApplyPipelineResponse\x12-\n" +
 	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\x12\x1c\n" +
 	"\tunchanged\x18\x02 \x01(\bR\tunchanged\x121\n" +
@@ -4252,7 +4321,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x05least\x18\x01 \x01(\rR\x05least\x12\x12\n" +
 	"\x04most\x18\x02 \x01(\rR\x04most\x120\n" +
 	"\x05since\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12\x14\n" +
-	"\x05cause\x18\x04 \x01(\tR\x05cause\"\xb3\x05\n" +
+	"\x05cause\x18\x04 \x01(\tR\x05cause\"\xdd\x05\n" +
 	"\x0eOperatorStatus\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -4280,7 +4349,9 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"lagRecords\x12(\n" +
 	"\x10state_left_bytes\x18\x12 \x01(\x04R\x0estateLeftBytes\x12,\n" +
 	"\x06canary\x18\x13 \x01(\v2\x14.weir.v1.CodeNumbersR\x06canary\x12,\n" +
-	"\x06others\x18\x14 \x01(\v2\x14.weir.v1.CodeNumbersR\x06others\"\xb6\x02\n" +
+	"\x06others\x18\x14 \x01(\v2\x14.weir.v1.CodeNumbersR\x06others\x12\x14\n" +
+	"\x05label\x18\x15 \x01(\tR\x05label\x12\x12\n" +
+	"\x04line\x18\x16 \x01(\rR\x04line\"\xb6\x02\n" +
 	"\x0fFunctionsStatus\x12\x1d\n" +
 	"\n" +
 	"loop_bytes\x18\x01 \x01(\x04R\tloopBytes\x12)\n" +
@@ -4328,7 +4399,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x13GetPipelineResponse\x12/\n" +
 	"\x06status\x18\x01 \x01(\v2\x17.weir.v1.PipelineStatusR\x06status\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12,\n" +
-	"\x05graph\x18\x03 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\x9c\x02\n" +
+	"\x05graph\x18\x03 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\xc6\x02\n" +
 	"\rGraphOperator\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -4340,7 +4411,9 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x05state\x18\b \x03(\tR\x05state\x12\x18\n" +
 	"\achanges\x18\t \x01(\bR\achanges\x12\x16\n" +
 	"\x06config\x18\n" +
-	" \x01(\tR\x06config\"z\n" +
+	" \x01(\tR\x06config\x12\x14\n" +
+	"\x05label\x18\v \x01(\tR\x05label\x12\x12\n" +
+	"\x04line\x18\f \x01(\rR\x04line\"z\n" +
 	"\n" +
 	"GraphInput\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\"\n" +

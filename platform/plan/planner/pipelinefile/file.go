@@ -98,6 +98,7 @@ type Source struct {
 	// rows as they come runs in that task, and watermarks come in step with them.
 	Alone bool
 	Pos   Pos
+	Line  int `json:",omitempty"` // of the CREATE TABLE statement, from plan version 2 on
 }
 
 // How long nothing happens before a pipeline sleeps. To fall asleep and to wake costs as
@@ -138,6 +139,7 @@ type Operator struct {
 	MemoryMiB   int             // of an instance; 0: the default
 	Config      json.RawMessage `json:",omitempty"`
 	Pos         Pos
+	Line        int `json:",omitempty"` // of the first SQL statement that uses it, from plan version 2 on
 }
 
 // Call is a function of a module that expressions call.

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -30,7 +29,7 @@ func (s *Service) Validate(ctx context.Context, r *weirv1.ValidatePipelineReques
 	if err != nil {
 		return nil, fmt.Errorf("validate pipeline: %w", err)
 	}
-	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile())
+	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile(), false)
 	var bad *pipelines.ProblemsError
 	if errors.As(err, &bad) {
 		return &weirv1.ValidatePipelineResponse{Name: bad.Pipeline, Problems: pipelines.Problems(bad.Problems)}, nil
@@ -48,7 +47,7 @@ func (s *Service) Validate(ctx context.Context, r *weirv1.ValidatePipelineReques
 // PlanFile gives the graph that a file comes to, and the namespace that it is for. What is wrong with the
 // file is a *ProblemsError.
 func (s *Service) PlanFile(ctx context.Context, namespace, text string) (of string, g *jobgraph.Graph, err error) {
-	p, err := s.plan(ctx, namespace, text)
+	p, err := s.plan(ctx, namespace, text, false)
 	if err != nil {
 		return "", nil, err
 	}
@@ -67,7 +66,7 @@ func (s *Service) Apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 }
 
 func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
-	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile())
+	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile(), r.GetReplan())
 	if err == nil && r.GetFromSavepoint() == "" {
 		p, err = s.fitCluster(ctx, p)
 	}
@@ -86,6 +85,11 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 	from, err := s.startFrom(ctx, p, r)
 	if err != nil {
 		return nil, err
+	}
+	if r.GetAllowDroppedState() {
+		if err := s.discardState(ctx, p, func() error { return s.remake(ctx, p) }); err != nil {
+			return nil, fmt.Errorf("apply pipeline %s: %w", name, err)
+		}
 	}
 	diff := p.diff()
 	if err := p.allowed(diff, r.GetAllowDroppedState()); err != nil {
@@ -208,7 +212,7 @@ func (s *Service) Diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*wei
 	if err != nil {
 		return nil, fmt.Errorf("diff pipeline: %w", err)
 	}
-	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile())
+	p, err := s.plan(ctx, r.GetNamespace(), r.GetFile(), r.GetReplan())
 	if err != nil {
 		return nil, fmt.Errorf("diff pipeline: %w", err)
 	}
@@ -223,36 +227,6 @@ func (s *Service) Diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*wei
 		}
 	}
 	return p.diff(), nil
-}
-
-// allowed refuses to lose state that nobody agreed to lose, and to read state as what it is not.
-func (p *planned) allowed(diff *weirv1.DiffPipelineResponse, drop bool) error {
-	if p.savepoint == nil && (p.old == nil || !holdsState(p.old)) {
-		return nil
-	}
-	for _, c := range diff.GetState() {
-		where := fmt.Sprintf("apply pipeline %s: state %s of operator %s", p.File.Name.Value, c.GetState(), c.GetOperator())
-		switch {
-		case p.elsewhere && c.GetState() == positions:
-			continue
-		case c.GetKind() == weirv1.StateChange_KIND_INCOMPATIBLE:
-			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s was %s and cannot be read as %s", where, c.GetWas(), c.GetNow()),
-				"keep the old schema, or rename the state or the operator and discard the old state with --allow-dropped-state")
-		case c.GetKind() == weirv1.StateChange_KIND_DROPPED && !drop:
-			empty, way := "", ""
-			if len(diff.GetBeginsEmpty()) > 0 {
-				empty, way = ", and "+strings.Join(diff.GetBeginsEmpty(), ", ")+" would start empty", ", or "+p.rebuildHint()
-			}
-			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s (%s) would be lost%s", where, c.GetWas(), empty),
-				"add --allow-dropped-state to discard the state%s; weir pipeline diff FILE shows all changes", way)
-		}
-	}
-	return p.checkResults(drop)
-}
-
-// holdsState tells whether anything could be lost.
-func holdsState(p *catalog.Pipeline) bool {
-	return p.Job.Last != nil || p.Job.Base != nil || p.Job.State.Active()
 }
 
 func (p *planned) revision() catalog.Revision {

@@ -40,8 +40,10 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 	}
 	diff := p.diff()
 	diff.BeginsEmpty = append(diff.GetBeginsEmpty(), rewritten(p.oldGraph, p.Graph)...)
-	for _, r := range p.stale() {
-		diff.BeginsEmpty = append(diff.BeginsEmpty, r.name)
+	for _, o := range p.outcomes() {
+		if o.stale {
+			diff.BeginsEmpty = append(diff.BeginsEmpty, o.name)
+		}
 	}
 	slices.Sort(diff.BeginsEmpty)
 	if diff.BeginsEmpty = slices.Compact(diff.GetBeginsEmpty()); len(diff.GetBeginsEmpty()) == 0 {
@@ -63,10 +65,7 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 		return nil, nil //nolint:nilnil // nobody has seen anything of it
 	}
 	p.old, p.oldGraph = nil, nil // it begins with nothing, so it need not be as the other is
-	if err := s.make(ctx, s.Catalog(), p, p.File); err != nil {
-		return nil, err
-	}
-	if err := s.finish(ctx, p); err != nil {
+	if err := s.remake(ctx, p); err != nil {
 		return nil, err
 	}
 	if err := s.warnOfReaders(ctx, p, renewed); err != nil {

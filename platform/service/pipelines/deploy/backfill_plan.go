@@ -25,7 +25,7 @@ func rewritten(from, to *jobgraph.Graph) (names []string) {
 		for _, o := range sinks {
 			at := slices.IndexFunc(before[topic], func(b *jobgraph.Operator) bool { return b.ID == o.ID })
 			if at >= 0 && origin(from, o.ID) != origin(to, o.ID) {
-				names = append(names, resultOf(o))
+				names = append(names, resultName(o))
 			}
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/outbox"
 	"github.com/weirstream/weir/platform/engine/operator/parked"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -28,19 +30,17 @@ func (p *planned) diff() *weirv1.DiffPipelineResponse {
 	if from == nil {
 		from = &jobgraph.Graph{}
 	}
-	out.State = slices.Concat(stateChanges(from, p.Graph), p.unsavedRows(), p.lost)
+	out.State = slices.Concat(stateChanges(from, p.Graph, p.Reused), p.unsavedRows(), p.lost)
 	p.unreadableStates(out.State)
 	out.Graph = graphLines(from, p.Graph)
-	out.BeginsEmpty = beginsEmpty(from, p.Graph, out.GetState())
-	for _, s := range p.stale() {
-		if s.added {
-			out.BeginsEmpty = append(out.BeginsEmpty, s.name)
-		} else if !slices.Contains(out.GetBeginsEmpty(), s.name) {
-			out.Graph = append(out.Graph, "~ "+s.String())
+	for _, o := range p.outcomes() {
+		switch {
+		case o.startsEmpty && o.fate != added, o.stale && o.fate == added:
+			out.BeginsEmpty = append(out.BeginsEmpty, o.name)
+		case o.stale:
+			out.Graph = append(out.Graph, "~ "+o.String())
 		}
 	}
-	slices.Sort(out.BeginsEmpty)
-	out.BeginsEmpty = slices.Compact(out.GetBeginsEmpty())
 	out.Takeover = p.takeover()
 	if p.old != nil {
 		if was := time.Duration(p.old.Current.SleepMs) * time.Millisecond; was != p.sleep {
@@ -63,6 +63,8 @@ func whenAsleep(after time.Duration) string {
 // shape is a state as it is compared.
 type shape struct {
 	operator, name string
+	title          string // of a SQL operator
+	summary        string // describes the state of a built-in SQL operator in place of its encoding
 	state          jobgraph.State
 	key            [][]string
 	input          string // of a source: what its positions are in
@@ -71,6 +73,9 @@ type shape struct {
 func (s *shape) String() string {
 	if s.name == positions && s.input != "" {
 		return s.input
+	}
+	if s.summary != "" {
+		return s.summary
 	}
 	text := s.state.Kind + " " + s.state.Codec
 	if value := s.state.Value; value != "" {
@@ -97,18 +102,26 @@ func shapes(g *jobgraph.Graph) []shape {
 	for i := range g.Stages {
 		for j := range g.Stages[i].Operators {
 			o := &g.Stages[i].Operators[j]
+			title, summary := "", planner.Label(o)
+			if summary != "" {
+				title = planner.Title(o)
+			}
+			if o.Kind == udf.Kind {
+				summary = ""
+			}
 			if o.Kind == source.Kind {
-				out = append(out, shape{operator: o.ID, name: positions, input: pipelines.Endpoint(o)})
+				out = append(out, shape{operator: o.ID, title: title, name: positions, input: pipelines.Endpoint(o)})
 			}
 			for _, st := range o.State {
-				out = append(out, shape{operator: o.ID, name: st.Name, state: st, key: o.Key})
+				out = append(out, shape{operator: o.ID, title: title, summary: summary, name: st.Name, state: st, key: o.Key})
 			}
 		}
 	}
 	return out
 }
 
-func stateChanges(from, to *jobgraph.Graph) []*weirv1.StateChange {
+// stateChanges compares the states of two graphs. The planner has verified those of the reused operators.
+func stateChanges(from, to *jobgraph.Graph, reused map[string]bool) []*weirv1.StateChange {
 	old, now := shapes(from), shapes(to)
 	find := func(list []shape, s *shape) *shape {
 		for i := range list {
@@ -121,10 +134,10 @@ func stateChanges(from, to *jobgraph.Graph) []*weirv1.StateChange {
 	var out []*weirv1.StateChange
 	for i := range now {
 		n := &now[i]
-		c := &weirv1.StateChange{Operator: n.operator, State: n.name, Now: n.String(), Kind: weirv1.StateChange_KIND_NEW}
+		c := &weirv1.StateChange{Operator: n.operator, Label: n.title, State: n.name, Now: n.String(), Kind: weirv1.StateChange_KIND_NEW}
 		if o := find(old, n); o != nil {
 			c.Was, c.Kind = o.String(), weirv1.StateChange_KIND_KEPT
-			if why := incompatible(o, n); why != "" {
+			if why := incompatible(o, n); why != "" && !reused[n.operator] {
 				c.Kind, c.Now = weirv1.StateChange_KIND_INCOMPATIBLE, c.Now+": "+why
 			}
 		}
@@ -132,7 +145,7 @@ func stateChanges(from, to *jobgraph.Graph) []*weirv1.StateChange {
 	}
 	for i := range old {
 		if o := &old[i]; find(now, o) == nil {
-			out = append(out, &weirv1.StateChange{Operator: o.operator, State: o.name, Was: o.String(), Kind: weirv1.StateChange_KIND_DROPPED})
+			out = append(out, &weirv1.StateChange{Operator: o.operator, Label: o.title, State: o.name, Was: o.String(), Kind: weirv1.StateChange_KIND_DROPPED})
 		}
 	}
 	return out
@@ -197,11 +210,14 @@ func graphLines(from, to *jobgraph.Graph) []string {
 		for j := range to.Stages[i].Operators {
 			o := &to.Stages[i].Operators[j]
 			if at, _, ok := from.Operator(o.ID); ok && from.Stages[at].Parallelism != to.Stages[i].Parallelism {
-				lines = append(lines, fmt.Sprintf("~ operator %s: parallelism was %d, is %d", o.ID, from.Stages[at].Parallelism, to.Stages[i].Parallelism))
+				lines = append(lines, fmt.Sprintf("~ operator %s: parallelism was %d, is %d", planner.Title(o), from.Stages[at].Parallelism, to.Stages[i].Parallelism))
 			}
 		}
 	}
 	lines = append(lines, moved(from, to)...)
+	if isGenerated(from) || isGenerated(to) {
+		return lines // the connections between the operators of SQL follow from the query
+	}
 	old, now := wires(from), wires(to)
 	for _, w := range now {
 		if !slices.Contains(old, w) {
@@ -214,6 +230,10 @@ func graphLines(from, to *jobgraph.Graph) []string {
 		}
 	}
 	return lines
+}
+
+func isGenerated(g *jobgraph.Graph) bool {
+	return pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool { return planner.Label(o) != "" })
 }
 
 // follows tells whether an operator is what it is because of the types that it
@@ -230,7 +250,7 @@ func moved(from, to *jobgraph.Graph) (lines []string) {
 		for j := range to.Stages[i].Operators {
 			o := &to.Stages[i].Operators[j]
 			if _, was, ok := from.Operator(o.ID); ok && was.Backend != o.Backend {
-				lines = append(lines, fmt.Sprintf("~ operator %s: state was %s, is %s", o.ID, where[was.Backend], where[o.Backend]))
+				lines = append(lines, fmt.Sprintf("~ operator %s: state was %s, is %s", planner.Title(o), where[was.Backend], where[o.Backend]))
 			}
 		}
 	}
@@ -244,6 +264,9 @@ func describe(g *jobgraph.Graph, id string) string {
 	}
 	if at := pipelines.Endpoint(o); at != "" {
 		return fmt.Sprintf("%s %s (%s)", o.Kind, id, at)
+	}
+	if planner.Label(o) != "" {
+		return "operator " + planner.Title(o)
 	}
 	return fmt.Sprintf("operator %s (%s)", id, o.Kind)
 }

@@ -52,7 +52,7 @@ func TestADiffOfFunctionsSpeaksOfTypes(t *testing.T) {
 	}
 	both, one := graph(""), graph("  types: a/note\n")
 	diff := func(from, to *jobgraph.Graph) (lines []string) {
-		for _, c := range stateChanges(from, to) {
+		for _, c := range stateChanges(from, to, nil) {
 			if c.GetKind() != weirv1.StateChange_KIND_KEPT {
 				lines = append(lines, strings.ToLower(strings.TrimPrefix(c.GetKind().String(), "KIND_"))+" "+c.GetOperator()+"."+c.GetState())
 			}

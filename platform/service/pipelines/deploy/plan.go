@@ -43,11 +43,14 @@ type planned struct {
 	canary     int                    // keys of catalog.AllKeys that get its code; 0: all
 	shared     *jobgraph.Graph        // whose canary it keeps, as only its parallelism changes; nil: it keeps none
 	elsewhere  bool                   // sources begin at their topics' start or end, whatever their positions were
+	replan     bool                   // it moves to the latest plan version
+	accepted   bool                   // the user accepts lost state and stale results
+	discarded  []string               // operators of oldGraph whose state is not to be reused
 }
 
 // plan reads a file and plans it against what is there. What is wrong with the
 // file is a *ProblemsError.
-func (s *Service) plan(ctx context.Context, namespace, text string) (*planned, error) {
+func (s *Service) plan(ctx context.Context, namespace, text string, replan bool) (*planned, error) {
 	known := s.worldOf(ctx, topics.Namespace(namespace))
 	typed := frontend.Typed([]byte(text), known.Module)
 	if known.err != nil {
@@ -57,7 +60,15 @@ func (s *Service) plan(ctx context.Context, namespace, text string) (*planned, e
 	if frontend.IsSQL(typed) {
 		whole = frontend.Completed(typed, tablesOf(known.state, known.namespace))
 	}
-	p, err := s.planText(ctx, namespace, string(whole))
+	version, err := s.planVersion(ctx, known.namespace, whole, replan)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.planText(ctx, namespace, string(whole), version)
+	if err == nil {
+		p.replan = replan
+		p.warnOfChangedJoins()
+	}
 	var bad *pipelines.ProblemsError
 	if errors.As(err, &bad) {
 		bad.Problems = frontend.Placed(typed, whole, bad.Problems)
@@ -65,17 +76,8 @@ func (s *Service) plan(ctx context.Context, namespace, text string) (*planned, e
 	return p, err
 }
 
-// planText plans a text that says everything itself, as it is kept.
-func (s *Service) planText(ctx context.Context, namespace, text string) (*planned, error) {
-	version, err := s.planVersion(ctx, topics.Namespace(namespace), []byte(text))
-	if err != nil {
-		return nil, err
-	}
-	return s.planAs(ctx, namespace, text, version)
-}
-
-// planAs is planText with the plan version that applies unless the text sets one.
-func (s *Service) planAs(ctx context.Context, namespace, text string, version planversion.Version) (*planned, error) {
+// planText plans a self-contained text, as it is stored, with the plan version that applies unless the text sets one.
+func (s *Service) planText(ctx context.Context, namespace, text string, version planversion.Version) (*planned, error) {
 	file, problems := frontend.ParseVersion([]byte(text), nil, version)
 	if len(problems) > 0 {
 		return nil, &pipelines.ProblemsError{Pipeline: nameOf(file), Problems: problems}
@@ -134,7 +136,7 @@ func (s *Service) make(ctx context.Context, state *catalog.State, p *planned, fi
 	if err != nil {
 		return err
 	}
-	w := &world{ctx: func() context.Context { return ctx }, state: state, namespace: p.namespace, store: s.Options.Modules, same: same, before: p.oldGraph}
+	w := &world{ctx: func() context.Context { return ctx }, state: state, namespace: p.namespace, store: s.Options.Modules, same: same, before: p.oldGraph, discarded: p.discarded, elsewhere: p.elsewhere}
 	plan, problems := planner.Make(file, w)
 	if w.err != nil {
 		return w.err
@@ -144,6 +146,14 @@ func (s *Service) make(ctx context.Context, state *catalog.State, p *planned, fi
 	}
 	p.Plan = plan
 	return p.widest(file, w)
+}
+
+// remake plans the file again after a change to what it continues from.
+func (s *Service) remake(ctx context.Context, p *planned) error {
+	if err := s.make(ctx, s.Catalog(), p, p.File); err != nil {
+		return err
+	}
+	return s.finish(ctx, p)
 }
 
 // graphOf gives the graph by which the same file runs already; nil: it is new, or has changed.
@@ -175,6 +185,7 @@ func (s *Service) finish(ctx context.Context, p *planned) error {
 // settle fits the graph to the state that it goes on from, which oldGraph describes, and encodes it.
 func (s *Service) settle(ctx context.Context, p *planned) (err error) {
 	if err = s.adopt(ctx, p); err == nil {
+		p.markIncomplete()
 		p.encoded, err = jobgraph.Encode(p.Graph)
 	}
 	if err != nil {

@@ -39,7 +39,7 @@ func (s *Service) kept(ctx context.Context, file *pipelinefile.File, text []byte
 		return file
 	}
 	stored, err := pipelinefile.Stored(b)
-	if err != nil {
+	if err != nil || stored.PlanVersion != file.PlanVersion {
 		return file
 	}
 	stored.Namespace = file.Namespace

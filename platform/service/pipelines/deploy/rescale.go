@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -83,12 +84,12 @@ func (s *Service) planRescale(ctx context.Context, old *catalog.Pipeline, n int,
 	if err != nil {
 		return nil, 0, nil, err
 	}
-	scale, kept, err := scaleTo(file, p.oldGraph, n, operator)
-	if err != nil {
-		return nil, 0, nil, err
-	}
 	alone, problems := planner.Make(file, w)
 	if len(problems) == 0 {
+		var scale planner.Scale
+		if scale, kept, err = scaleTo(file, alone.IDs, p.oldGraph, n, operator); err != nil {
+			return nil, 0, nil, err
+		}
 		p.Plan, problems = planner.MakeScaled(file, w, scale)
 	}
 	switch {
@@ -134,11 +135,12 @@ func (s *Service) again(ctx context.Context, old *catalog.Pipeline, rev *catalog
 // scaleTo says at which parallelism each source, operator and sink of a file is to
 // run: the one that is named at n and the others as they run now, or all at n
 // that follow the pipeline's own parallelism. kept tells of those that do not. At 0 all
-// stay as they run.
-func scaleTo(file *pipelinefile.File, now *jobgraph.Graph, n int, operator string) (scale planner.Scale, kept []string, err error) {
+// stay as they run. graphIDs translates the names in the file where the graph has other IDs.
+func scaleTo(file *pipelinefile.File, graphIDs map[string]string, now *jobgraph.Graph, n int, operator string) (scale planner.Scale, kept []string, err error) {
 	scale = planner.Scale{}
 	var ids []string
-	part := func(id string, own int, single bool) {
+	part := func(name string, own int, single bool) {
+		id := cmp.Or(graphIDs[name], name)
 		ids = append(ids, id)
 		width := 0
 		at := id
@@ -147,14 +149,14 @@ func scaleTo(file *pipelinefile.File, now *jobgraph.Graph, n int, operator strin
 		}
 		if stage, _, ok := now.Operator(at); ok {
 			width = now.Stages[stage].Parallelism
-			scale[id] = width
+			scale[name] = width
 		}
 		switch {
 		case n == 0:
 		case operator == id && single && n > 1 && width == 1:
 			err = problem.Hint(problem.Refuse(pipelines.ErrRefused, "sink %s writes a single file and cannot have more than one task", id), "write to a directory (a path that ends in /)")
 		case operator == id, operator == "" && own == 0 && !(single && width == 1):
-			scale[id] = n
+			scale[name] = n
 		case operator == "" && own != 0 && width != n:
 			kept = append(kept, fmt.Sprintf("%s stays at %d because the file sets its parallelism; use --operator %s to change it", id, width, id))
 		case operator == "" && single && n > 1:

@@ -81,7 +81,7 @@ func (s *Service) Revisions(ctx context.Context, r *weirv1.ListRevisionsRequest)
 			m.Failed, m.FailedAt = s.status.FailureText(ctx, k.Failed), pipelines.Timestamp(k.Failed.At)
 		}
 		if before != nil {
-			m.Changes = changed(state, p.Namespace, &before.Revision, &k.Revision, from, string(file))
+			m.Changes = revisionChanges(state, p.Namespace, &before.Revision, &k.Revision, from, string(file))
 		}
 		before, from = k, string(file)
 		if r.GetRevision() != 0 && r.GetRevision() != k.Number() {
@@ -104,9 +104,9 @@ func notKept(what string, p *catalog.Pipeline, revision uint64) error {
 		"weir pipeline revisions %s shows them", p.Name)
 }
 
-// changed says what a revision has other than the one before it: the lines of its file, and what
+// revisionChanges says what a revision has other than the one before it: the lines of its file, and what
 // the file does not say.
-func changed(state *catalog.State, namespace string, was, is *catalog.Revision, from, to string) []string {
+func revisionChanges(state *catalog.State, namespace string, was, is *catalog.Revision, from, to string) []string {
 	lines := fileLines(from, to)
 	versions := map[string]catalog.Digest{}
 	for _, d := range was.Modules {
@@ -151,7 +151,14 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.planBack(ctx, old, &to.Revision)
+	p, err := s.planBack(ctx, old, &to.Revision, nil)
+	if err == nil && r.GetAllowDroppedState() {
+		first := p
+		err = s.discardState(ctx, first, func() (err error) {
+			p, err = s.planBack(ctx, old, &to.Revision, first.discarded)
+			return err
+		})
+	}
 	if err != nil {
 		return nil, fmt.Errorf("roll back pipeline %s to revision %d: %w", old.Name, to.Number(), err)
 	}
@@ -190,12 +197,19 @@ func earlier(state *catalog.State, p *catalog.Pipeline, number uint64) (*catalog
 }
 
 // planBack plans a revision once more, with its modules, and as wide as it was.
-func (s *Service) planBack(ctx context.Context, old *catalog.Pipeline, rev *catalog.Revision) (*planned, error) {
+func (s *Service) planBack(ctx context.Context, old *catalog.Pipeline, rev *catalog.Revision, discarded []string) (*planned, error) {
 	p, file, w, err := s.again(ctx, old, rev)
 	if err != nil {
 		return nil, err
 	}
-	scale, _, err := scaleTo(file, w.same, 0, "")
+	then := *w // the IDs of that revision
+	then.before = w.same
+	var graphIDs map[string]string
+	if plan, problems := planner.Make(file, &then); len(problems) == 0 {
+		graphIDs = plan.IDs
+	}
+	w.discarded, p.accepted = discarded, discarded != nil
+	scale, _, err := scaleTo(file, graphIDs, w.same, 0, "")
 	if err != nil {
 		return nil, err
 	}

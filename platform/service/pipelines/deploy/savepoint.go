@@ -72,7 +72,7 @@ func (s *Service) compareWith(ctx context.Context, p *planned, id string) error 
 	}
 	p.savepoint, p.saved, p.oldGraph = sp, m, graph
 	file := p.File
-	if planversion.Of(graph) != planversion.Of(p.Graph) {
+	if planversion.Of(graph) != planversion.Of(p.Graph) && !p.replan {
 		if file, err = parseLike(graph, p.namespace, p.text); err != nil {
 			return err
 		}

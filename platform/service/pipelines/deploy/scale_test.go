@@ -22,7 +22,7 @@ func TestFunctionsAreRescaledTogetherAndIngressesByThemselves(t *testing.T) {
 		planner.FunctionsStage: {"functions": 5, "functions.ingress.t": 2},
 		planner.IngressID("t"): {"functions": 2, "functions.ingress.t": 5},
 	} {
-		scale, _, err := scaleTo(f, now.Graph, 5, operator)
+		scale, _, err := scaleTo(f, nil, now.Graph, 5, operator)
 		if err != nil || !maps.Equal(scale, want) {
 			t.Errorf("%q: %v, %v, want %v", operator, scale, err, want)
 			continue
@@ -38,7 +38,7 @@ func TestFunctionsAreRescaledTogetherAndIngressesByThemselves(t *testing.T) {
 			}
 		}
 	}
-	if _, _, err := scaleTo(f, now.Graph, 5, "a/count"); err == nil || !strings.Contains(err.Error(), `unknown operator "a/count"`) {
+	if _, _, err := scaleTo(f, nil, now.Graph, 5, "a/count"); err == nil || !strings.Contains(err.Error(), `unknown operator "a/count"`) {
 		t.Errorf("one type alone: %v", err)
 	}
 }

@@ -1,11 +1,10 @@
 package deploy
 
 import (
-	"github.com/weirstream/weir/platform/plan/frontend"
-	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/platform/plan/planversion"
 )
 
 // revision replaces old with now in a pipeline. want lists the changed (~) and added (+) results.
@@ -13,29 +12,26 @@ type revision struct{ old, now, want string }
 
 func checkEdits(t *testing.T, text string, edits []revision) {
 	t.Helper()
-	graph := func(text string) *jobgraph.Graph {
-		t.Helper()
-		f, problems := frontend.Parse([]byte(text), nil)
-		if len(problems) > 0 {
-			t.Fatalf("%v in\n%s", problems, text)
-		}
-		p, problems := planner.Make(f, types{})
-		if len(problems) > 0 {
-			t.Fatalf("%v in\n%s", problems, text)
-		}
-		return p.Graph
+	for version := planversion.V1; version <= planversion.Latest; version++ {
+		checkEditsWith(t, text, edits, version)
 	}
-	was := graph(text)
+}
+
+func checkEditsWith(t *testing.T, text string, edits []revision, version planversion.Version) {
+	t.Helper()
+	was := revise(t, nil, text, version).Graph
 	for _, e := range edits {
 		if !strings.Contains(text, e.old) {
 			t.Fatalf("the pipeline does not contain %q", e.old)
 		}
 		var got []string
-		for _, s := range staleResults(was, graph(strings.ReplaceAll(text, e.old, e.now)), false) {
-			got = append(got, map[bool]string{false: "~", true: "+"}[s.added]+s.name)
+		for _, s := range revise(t, was, strings.ReplaceAll(text, e.old, e.now), version).outcomes {
+			if s.stale {
+				got = append(got, map[bool]string{false: "~", true: "+"}[s.fate == added]+s.name)
+			}
 		}
 		if strings.Join(got, ", ") != e.want {
-			t.Errorf("replacing %q with %q: stale results are %q, want %q", e.old, e.now, got, e.want)
+			t.Errorf("version %d, replacing %q with %q: stale results are %q, want %q", version, e.old, e.now, got, e.want)
 		}
 	}
 }
@@ -64,6 +60,8 @@ INSERT INTO plain SELECT city FROM sales WHERE amount > 5;
 		{"a.id = s.id", "a.id = s.amount", "~sink pairs"},
 		{"a.id, s.amount", "a.id, a.balance", "~sink pairs"},
 		{"'topic' = 'r'", "'topic' = 'r2'", "+sink rich"},
+		{"'topic' = 'sales'", "'topic' = 'sales', 'json.ignore-parse-errors' = 'true'", "~sink latest, ~sink pairs"},
+		{"'topic' = 'sales'", "'topic' = 'sales', 'start' = 'latest'", "~sink latest, ~sink pairs"},
 		{"-- end", "INSERT INTO spare SELECT id, amount FROM sales;", "+sink spare"},
 		{"-- end", "INSERT INTO latest SELECT id, balance FROM accounts;", "~sink latest"},
 		{"-- end", "CREATE MATERIALIZED VIEW most AS SELECT city, MAX(amount) AS a FROM sales GROUP BY city;", "+view most"},
@@ -79,7 +77,7 @@ INSERT INTO plain SELECT city FROM sales WHERE amount > 5;
 		{"FROM accounts WHERE balance > 10 AND", "FROM (SELECT * FROM accounts WHERE balance > 10) AS x WHERE", ""},
 		{"rich", "wealthy", ""},
 		{"latest (id INT, amount INT", "latest (id INT, amount INT NOT NULL", ""},
-		{"'format' = 'json'", "'format' = 'json', 'json.ignore-parse-errors' = 'true'", ""},
+		{"'topic' = 'sales'", "'topic' = 'sales', 'start' = 'earliest'", ""},
 		{"INSERT INTO latest SELECT id, amount * 2 FROM sales;", "", ""},
 	})
 }

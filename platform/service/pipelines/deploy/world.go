@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggregate"
@@ -28,6 +29,8 @@ type world struct {
 	before    *jobgraph.Graph // whose state the pipeline goes on from; nil: it begins anew
 	err       error           // why a module's manifest could not be read
 	same      *jobgraph.Graph // by which the same file runs already; nil: it is new, or has changed
+	discarded []string        // operators of before whose state is not to be reused
+	elsewhere bool            // sources do not continue at their positions
 }
 
 // Renewed implements planner.Renewal.
@@ -47,6 +50,12 @@ func (w *world) BoundsTime() bool {
 
 // Before implements planner.Revised.
 func (w *world) Before() *jobgraph.Graph { return w.before }
+
+// Discards implements planner.Continuation.
+func (w *world) Discards(operatorID string) bool { return slices.Contains(w.discarded, operatorID) }
+
+// ResetsOffsets implements planner.Continuation.
+func (w *world) ResetsOffsets() bool { return w.elsewhere }
 
 // Module finds the latest version of a module, or the one that name@sha256:<hex> names.
 func (w *world) Module(name string) (planner.Module, bool) {

@@ -170,6 +170,7 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 			"list %s shows the remaining ones and clears this warning; weir topic set raises the limits", n, p.Name))
 	}
 	s.numbers(p, out)
+	s.addLabels(ctx, p, out)
 	s.addStalledLag(ctx, p, out)
 	return out
 }

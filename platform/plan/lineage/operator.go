@@ -1,0 +1,176 @@
+package lineage
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// The configuration of any operator is interpreted by the names of its JSON fields. A field that is not listed here
+// counts as it is written, so a new operator or option is treated conservatively.
+var (
+	// tuningFields do not define the result.
+	tuningFields = []string{"ttl", "ttl_ms", "per", "options", "cache_rows", "cache_ms", "quick"}
+	// columnFields contain names of input columns.
+	columnFields = []string{"column", "filter", "default", "time", "times", "closes", "key", "right_key"}
+	// resultFields contain names of output columns, which are identified by their position in the field.
+	resultFields = []string{"as", "number"}
+)
+
+// derived returns the lineage of an operator that is neither a projection nor a union. Its rows depend on its key, its
+// configuration and the rows of its inputs. An aggregate call defines only its own column.
+func (t *Tracer) derived(o *jobgraph.Operator, output int, inputs []*Stream) *Stream {
+	scope := &scope{purpose: t.purpose, inputs: inputs, results: map[string]string{}, external: o.Kind == lookupjoin.Kind}
+	config := t.configOf(o)
+	prefix, _ := config["right_prefix"].(string)
+	scope.extractResults(config)
+	var rows []string
+	var keys [][]string
+	for i, in := range inputs {
+		rows = append(rows, in.Rows())
+		if i < len(o.Key) {
+			keys = append(keys, in.Values(o.Key[i]))
+		}
+	}
+	if len(keys) == 1 {
+		slices.Sort(keys[0])
+	}
+	s := &Stream{origin: Fingerprint(o.Kind, output, scope.canonical("", config), keys, rows), Columns: map[string]string{}, Sources: sourcesOf(inputs)}
+	for _, name := range outputColumns(o, output) {
+		passed := cmp.Or(scope.input(name), scope.input(strings.TrimPrefix(name, prefix)))
+		switch {
+		case o.Kind == udf.Kind:
+			s.Columns[name] = Fingerprint(name, passed)
+		case scope.results[name] != "" || passed != "":
+			s.Columns[name] = cmp.Or(scope.results[name], passed)
+		default: // it may be computed from anything
+			parts := []any{name}
+			for _, in := range inputs {
+				parts = append(parts, in.Columns)
+			}
+			s.Columns[name] = Fingerprint(parts...)
+		}
+	}
+	return s
+}
+
+// Values returns the lineage of the named columns.
+func (s *Stream) Values(columns []string) []string {
+	values := make([]string, len(columns))
+	for i, name := range columns {
+		values[i] = s.Columns[name]
+	}
+	return values
+}
+
+func (t *Tracer) configOf(o *jobgraph.Operator) map[string]any {
+	config := map[string]any{}
+	d := json.NewDecoder(bytes.NewReader(o.Config))
+	d.UseNumber()
+	_ = d.Decode(&config) // some operators have no configuration
+	switch {
+	case o.Kind != udf.Kind:
+		return config
+	case t.purpose == OfState:
+		return map[string]any{"function": config["function"], "broadcast": config["broadcast"]}
+	}
+	return nil
+}
+
+// scope resolves the column names in the configuration of an operator.
+type scope struct {
+	purpose  Purpose
+	inputs   []*Stream
+	results  map[string]string // the lineage of the columns that the operator computes, by name
+	external bool              // the right key names columns of an external table
+}
+
+// input returns the lineage of an input column, or an empty string if there is no such column.
+func (s *scope) input(name string) string {
+	var parts []any
+	for i, in := range s.inputs {
+		if value, ok := in.Columns[name]; ok {
+			parts = append(parts, i, value)
+		}
+	}
+	if parts == nil {
+		return ""
+	}
+	return Fingerprint(parts...)
+}
+
+// extractResults removes the definitions of output columns from a configuration, and records their lineage.
+func (s *scope) extractResults(config map[string]any) {
+	calls := map[string]string{}
+	for field, value := range config {
+		list, isList := value.([]any)
+		if !isList {
+			list = []any{value}
+		}
+		defining := 0
+		for i, item := range list {
+			switch item := item.(type) {
+			case string:
+				if slices.Contains(resultFields, field) {
+					calls[item], defining = Fingerprint(field, i), defining+1
+				}
+			case map[string]any:
+				as := "as"
+				if field == "measures" {
+					as = "name"
+				}
+				if name, _ := item[as].(string); name != "" && isList {
+					definition := maps.Clone(item)
+					delete(definition, as)
+					calls[name], defining = Fingerprint(field, s.canonical(field, definition)), defining+1
+				}
+			}
+		}
+		if value == nil || defining == len(list) {
+			delete(config, field)
+		}
+	}
+	s.results = calls
+	delete(s.results, "")
+}
+
+// canonical returns a configuration value without tuning, and with column names replaced by their lineage.
+func (s *scope) canonical(field string, value any) any {
+	switch v := value.(type) {
+	case string:
+		column := cmp.Or(s.input(v), s.results[v])
+		if column != "" && slices.Contains(columnFields, field) && (field != "right_key" || !s.external) {
+			return column
+		}
+		return []string{v, s.input(v)} // in case that it names a column
+	case []any:
+		out := make([]any, len(v))
+		for i, item := range v {
+			out[i] = s.canonical(field, item)
+		}
+		return out
+	case map[string]any:
+		out := map[string]any{}
+		for name, item := range v {
+			switch {
+			case slices.Contains(tuningFields, name), name == "module" && s.purpose == OfState:
+			case name == "type", name == "value" && v["op"] == string(expr.OpConstant):
+				out[name] = item
+			case name == "name" && v["op"] == string(expr.OpColumn):
+				out[name] = s.canonical("column", item)
+			default:
+				out[name] = s.canonical(name, item)
+			}
+		}
+		return out
+	}
+	return value
+}

@@ -1,0 +1,319 @@
+package planner
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// State identity. The state of a SQL operator belongs to what the operator means, as package lineage describes it.
+// After a script has been resolved, each stateful operator is matched with an operator of the previous revision that
+// has the same meaning and stores at least the required columns. It then takes that operator's ID, under which the
+// state is stored. If the stored layout differs, the old operator continues to run between two projections (adapter.go).
+//
+// State is reused only if all state upstream of it is reused too. An operator that starts empty no longer retracts the
+// rows that it emitted before, so what was computed from them would be wrong.
+
+// Continuation is a Revised world that restricts how the previous revision is continued.
+type Continuation interface {
+	// Discards reports whether the state of an operator must not be reused.
+	Discards(operatorID string) bool
+	// ResetsOffsets reports whether the sources start anew, so that they may read other topics with the same state.
+	ResetsOffsets() bool
+}
+
+// idHashLength is the number of hexadecimal digits by which IDs tell operators apart.
+const idHashLength = 10
+
+// identity matches the operators of a plan with those of the previous revision.
+type identity struct {
+	*logical
+	before  *jobgraph.Graph
+	claimed map[string]bool // IDs of the previous revision that are continued or discarded
+	taken   map[string]bool // IDs in the new revision
+	reused  map[*node]bool
+
+	resetsOffsets bool
+}
+
+// described is an operator with the lineage of its inputs and output.
+type described struct {
+	*jobgraph.Operator
+	inputs []*lineage.Stream
+	output *lineage.Stream
+}
+
+func describe(t *lineage.Tracer, o *jobgraph.Operator) *described {
+	return &described{o, t.Inputs(o.ID), t.Output(o.ID)}
+}
+
+// meaning identifies the rows that the operator emits, or stores if it is a view.
+func (d *described) meaning() string { return d.Kind + d.output.Rows() }
+
+// layout identifies the meaning, the columns and the encoding of the operator's state.
+func (d *described) layout() string {
+	parts := []any{d.meaning(), encodingOf(d.State), typedColumns(d.Outputs[0], d.output)}
+	for i, in := range d.inputs {
+		parts = append(parts, typedColumns(d.Inputs[i], in))
+		if i < len(d.Key) {
+			parts = append(parts, in.Values(d.Key[i]))
+		}
+	}
+	return lineage.Fingerprint(parts...)
+}
+
+// encodingOf describes states without their TTL and the names of their columns.
+func encodingOf(states []jobgraph.State) string {
+	var parts []any
+	for i := range states {
+		s := &states[i]
+		parts = append(parts, s.Name, s.Kind, s.Form, s.Codec, s.Width, s.Version)
+	}
+	return lineage.Fingerprint(parts...)
+}
+
+func typedColumns(columns string, s *lineage.Stream) (out []string) {
+	for _, f := range fieldsOf(columns) {
+		out = append(out, s.Columns[f.Name]+f.Type.String())
+	}
+	return out
+}
+
+func fieldsOf(columns string) []schema.Field {
+	s, err := schema.Parse(columns)
+	if err != nil {
+		return nil // graphs are validated
+	}
+	return s.Fields
+}
+
+// isSQL reports whether the pipeline was compiled from a script. Operators of pipeline files keep their given names.
+func (l *logical) isSQL() bool {
+	return l.file.PlanVersion != 0 || slices.ContainsFunc(l.file.Operators, func(o pipelinefile.Operator) bool { return o.Relational })
+}
+
+// identify gives the sources and the stateful operators of a plan their final IDs, and returns the resulting plan.
+func (l *logical) identify(first *Plan, before *jobgraph.Graph) (*Plan, []pipelinefile.Problem) {
+	id := &identity{logical: l, before: cmp.Or(before, &jobgraph.Graph{}), claimed: map[string]bool{}, taken: map[string]bool{}, reused: map[*node]bool{}}
+	if w, ok := l.world.(Continuation); ok {
+		id.resetsOffsets = w.ResetsOffsets()
+		for _, o := range id.before.Operators() {
+			id.claimed[o.ID] = w.Discards(o.ID)
+		}
+	}
+	written := map[*node]string{}
+	for _, n := range l.nodes {
+		written[n] = n.id()
+	}
+	id.matchSources(first.Graph)
+	plan, problems := l.build()
+	if len(problems) > 0 {
+		return nil, problems
+	}
+	id.matchOperators(plan.Graph)
+	if plan, problems = l.build(); len(problems) > 0 {
+		return nil, problems
+	}
+	for n, name := range written {
+		plan.IDs[name] = cmp.Or(n.adapts, n).id()
+	}
+	for n := range id.reused {
+		plan.Reused[n.id()] = n.source == nil && n.function == nil
+	}
+	return plan, nil
+}
+
+// matchSources lets each source continue at the offsets of a source that read the same data.
+func (id *identity) matchSources(g *jobgraph.Graph) {
+	sources := map[*node]lineage.Connector{}
+	for _, n := range id.nodes {
+		if _, o, ok := g.Operator(n.id()); ok && n.source != nil {
+			sources[n] = lineage.ConnectorOf(o)
+		}
+	}
+	sameName := func(n *node, old *jobgraph.Operator) bool {
+		return isVariant(old.ID, n.name) && (id.resetsOffsets || lineage.ConnectorOf(old).Location() == sources[n].Location())
+	}
+	renamed := func(n *node, old *jobgraph.Operator) bool {
+		was, is := lineage.ConnectorOf(old), sources[n]
+		return was.Location() == is.Location() && lineage.Fingerprint(was.Options["start"]) == lineage.Fingerprint(is.Options["start"]) &&
+			(id.file.PlanVersion != 0 || is.Kind == connectors.Values)
+	}
+	for _, matches := range []func(*node, *jobgraph.Operator) bool{sameName, renamed} {
+		for _, n := range id.nodes {
+			for _, old := range id.before.Operators() {
+				if n.source != nil && !id.reused[n] && old.Kind == kindSource && !id.claimed[old.ID] &&
+					matches(n, old) {
+					id.claim(n, old.ID)
+				}
+			}
+		}
+	}
+	for _, n := range id.nodes {
+		if n.source != nil && !id.reused[n] {
+			n.name = id.unused(n.name)
+		}
+	}
+}
+
+func (id *identity) claim(n *node, old string) {
+	n.name, id.reused[n], id.claimed[old], id.taken[old] = old, true, true, true
+}
+
+// isVariant reports whether an ID is name, or was derived from it by unused.
+func isVariant(id, name string) bool { return id == name || strings.HasPrefix(id, name+".") }
+
+// unused returns an ID under which no state is stored: name itself, if possible.
+func (id *identity) unused(name string) string {
+	var existing []string
+	for _, o := range id.before.Operators() {
+		if isVariant(o.ID, name) {
+			existing = append(existing, o.ID)
+		}
+	}
+	chosen := name
+	for n := 0; id.taken[chosen] || chosen == name && len(existing) > 0; n++ {
+		chosen = name + "." + lineage.Fingerprint(name, existing, n)[:idHashLength/2]
+	}
+	id.taken[chosen] = true
+	return chosen
+}
+
+// matchOperators matches the stateful operators, upstream first.
+func (id *identity) matchOperators(g *jobgraph.Graph) {
+	was, is := lineage.New(id.before, lineage.OfState), lineage.New(g, lineage.OfState)
+	candidates := map[string][]*described{}
+	for _, o := range id.before.Operators() {
+		if len(o.State) > 0 || o.Kind == udf.Kind {
+			d := describe(was, o)
+			candidates[d.meaning()] = append(candidates[d.meaning()], d)
+		}
+	}
+	nodes, operators, upstream := map[string]*node{}, map[*node]*described{}, map[*node][]*node{}
+	var stateful []*node
+	for _, n := range id.nodes {
+		if _, o, _ := g.Operator(n.id()); len(o.State) > 0 || n.function != nil {
+			nodes[o.ID], operators[n], stateful = n, describe(is, o), append(stateful, n)
+		}
+	}
+	for _, n := range stateful {
+		for _, o := range is.Upstream(n.id())[1:] {
+			if nodes[o.ID] != nil {
+				upstream[n] = append(upstream[n], nodes[o.ID])
+			}
+		}
+	}
+	continued := map[*node]bool{}
+	for waiting := stateful; len(waiting) > 0; {
+		var ready, later []*node
+		for _, n := range waiting {
+			switch {
+			case slices.ContainsFunc(upstream[n], func(u *node) bool { return slices.Contains(waiting, u) }):
+				later = append(later, n)
+			case !slices.ContainsFunc(upstream[n], func(u *node) bool { return !continued[u] }):
+				ready = append(ready, n)
+			}
+		}
+		id.matchAll(ready, operators, candidates, continued)
+		waiting = later
+	}
+	for _, n := range stateful {
+		if !continued[n] {
+			n.name = id.unused(id.freshName(n, operators[n]))
+		}
+	}
+	id.dropUnread()
+}
+
+// matchAll continues as many of the nodes as possible. Closer matches are made first, so that an operator that has
+// not changed does not lose its state to one that would need only a part of it.
+func (id *identity) matchAll(nodes []*node, operators map[*node]*described, candidates map[string][]*described, continued map[*node]bool) {
+	type matcher func(n *node, now, old *described) (holder *node)
+	when := func(condition func(now, old *described) bool) matcher {
+		return func(n *node, now, old *described) *node {
+			if condition(now, old) && sameLayout(now, old) {
+				return n
+			}
+			return nil
+		}
+	}
+	var holders []*node
+	for _, match := range []matcher{
+		when(func(now, old *described) bool { return now.ID == old.ID }),
+		when(func(now, old *described) bool {
+			return lineage.Fingerprint(now.Inputs, now.Outputs, now.Label) == lineage.Fingerprint(old.Inputs, old.Outputs, old.Label)
+		}),
+		when(func(_, _ *described) bool { return true }),
+		id.adapt,
+	} {
+		for _, n := range nodes {
+			for _, old := range candidates[operators[n].meaning()] {
+				if continued[n] || id.claimed[old.ID] {
+					continue
+				}
+				if holder := match(n, operators[n], old); holder != nil {
+					id.claim(holder, old.ID)
+					continued[n], holders = true, append(holders, n)
+				}
+			}
+		}
+	}
+	for _, n := range nodes {
+		for _, holder := range holders {
+			continued[n] = continued[n] || id.share(n, operators[n], holder, operators[holder])
+		}
+	}
+}
+
+// sameLayout reports whether an operator can read the state of another one with the same meaning as it is.
+func sameLayout(now, old *described) bool {
+	if now.Kind != udf.Kind {
+		return now.layout() == old.layout()
+	}
+	for i, in := range now.inputs { // the state's schema is the function's own concern
+		for name, value := range in.Columns {
+			if was, ok := old.inputs[i].Columns[name]; ok && was != value {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// freshName returns the ID of an operator that starts empty. In plan version 2, the hash of the configuration that the
+// SQL compiler has put into the name is replaced by a hash of the layout.
+func (id *identity) freshName(n *node, d *described) string {
+	cut := strings.LastIndexByte(n.name, '_')
+	if id.file.PlanVersion == 0 || cut < 0 || strings.Contains(n.name, ".") {
+		return n.name
+	}
+	return n.name[:cut+1] + d.layout()[:idHashLength]
+}
+
+// dropUnread removes the operators whose only readers now share another operator.
+func (id *identity) dropUnread() {
+	needed := map[*node]bool{}
+	var visit func(n *node)
+	visit = func(n *node) {
+		if !needed[n] {
+			needed[n] = true
+			for _, in := range n.inputs {
+				visit(in.node)
+			}
+		}
+	}
+	for _, n := range id.nodes {
+		if n.sink != nil || n.kind == view.Kind {
+			visit(n)
+		}
+	}
+	id.nodes = slices.DeleteFunc(id.nodes, func(n *node) bool { return !needed[n] })
+}

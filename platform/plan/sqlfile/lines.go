@@ -1,0 +1,26 @@
+package sqlfile
+
+import (
+	"cmp"
+
+	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+)
+
+// noteLines assigns a statement's line to the operators and sources that have none yet. Plans of version 1 record no lines.
+func (r *reader) noteLines(statement syntax.Node) {
+	if r.options.version < planversion.V2 {
+		return
+	}
+	f, line := r.script.File, r.pos(statement.At()).Line
+	for i := range f.Operators {
+		f.Operators[i].Line = cmp.Or(f.Operators[i].Line, line)
+	}
+	for i := range f.Sources {
+		s := &f.Sources[i]
+		if t := r.tables[s.Name.Value]; s.Line == 0 && t != nil && t.definition != nil {
+			s.Line = r.pos(t.definition.At()).Line
+		}
+		s.Line = cmp.Or(s.Line, line)
+	}
+}

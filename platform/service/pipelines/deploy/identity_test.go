@@ -1,0 +1,179 @@
+package deploy
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// revised is a world in which every topic exists and the pipeline has a previous revision.
+type revised struct {
+	types
+	before *jobgraph.Graph
+}
+
+func (w revised) Before() *jobgraph.Graph { return w.before }
+
+// edit is a planned revision, compared with the previous one.
+type edit struct {
+	*planner.Plan
+	changes  []*weirv1.StateChange
+	outcomes []outcome
+}
+
+func revise(t *testing.T, before *jobgraph.Graph, text string, version planversion.Version) edit {
+	t.Helper()
+	f, problems := frontend.ParseVersion([]byte(text), nil, version)
+	if len(problems) > 0 {
+		t.Fatalf("%v in\n%s", problems, text)
+	}
+	p, problems := planner.Make(f, revised{before: before})
+	if len(problems) > 0 {
+		t.Fatalf("%v in\n%s", problems, text)
+	}
+	if before == nil {
+		return edit{Plan: p}
+	}
+	changes := stateChanges(before, p.Graph, p.Reused)
+	return edit{p, changes, outcomes(before, p.Graph, changes, false)}
+}
+
+// lost returns the kinds of the operators whose state is dropped or unreadable.
+func (e edit) lost(before *jobgraph.Graph) string {
+	var kinds []string
+	for _, c := range e.changes {
+		if c.GetKind() == weirv1.StateChange_KIND_DROPPED || c.GetKind() == weirv1.StateChange_KIND_INCOMPATIBLE {
+			_, o, _ := before.Operator(c.GetOperator())
+			kinds = append(kinds, o.Kind)
+		}
+	}
+	slices.Sort(kinds)
+	return strings.Join(slices.Compact(kinds), " ")
+}
+
+const identityTables = `SET 'pipeline.name' = 'p';
+CREATE TABLE sales (id INT, city STRING, amount INT, tax INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'topic', 'topic' = 'sales');
+CREATE TABLE shops (id INT, name STRING, size INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'shops');
+CREATE TABLE log (city STRING, a INT, b BIGINT) WITH ('connector' = 'topic', 'topic' = 'log');
+`
+
+func TestStateIsIdentifiedByItsMeaning(t *testing.T) {
+	const (
+		grouped = "CREATE MATERIALIZED VIEW v AS SELECT city, SUM(amount) AS total, MAX(tax) AS top FROM sales WHERE amount > 0 AND id > 0 GROUP BY city;"
+		joined  = "CREATE MATERIALIZED VIEW v AS SELECT s.city, s.tax, h.name FROM sales s JOIN shops h ON s.id = h.id;"
+		keyed   = "CREATE MATERIALIZED VIEW v AS SELECT id, name FROM shops;"
+		window  = "INSERT INTO log SELECT city, SUM(amount), COUNT(tax) FROM TABLE(TUMBLE(TABLE sales, DESCRIPTOR(ts), INTERVAL '1' HOUR)) GROUP BY city, window_start, window_end;"
+		ranked  = "CREATE MATERIALIZED VIEW v AS SELECT city, amount, tax FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY city ORDER BY amount DESC) AS n FROM sales) WHERE n = 1;"
+		ttl     = "SET 'table.exec.state.ttl' = '1 d'; CREATE MATERIALIZED"
+	)
+	for _, c := range []struct{ query, old, now, lost string }{
+		{grouped, "CREATE MATERIALIZED", ttl, ""},
+		{joined, "CREATE MATERIALIZED", ttl, ""},
+		{ranked, "CREATE MATERIALIZED", ttl, ""},
+		{grouped, "CREATE MATERIALIZED", "SET 'state.backend.type' = 'disk'; SET 'parallelism.default' = '3'; CREATE MATERIALIZED", ""},
+		{grouped, "CREATE MATERIALIZED", "INSERT INTO log SELECT CAST(ts AS STRING), id, 1 FROM sales; CREATE MATERIALIZED", ""},
+		{grouped, "tax INT,", "tax INT, note STRING,", ""},
+		{keyed, "size INT,", "size INT, note STRING,", ""},
+		{grouped, "amount INT, tax INT", "tax INT, amount INT", ""},
+		{grouped, "AS total", "AS revenue", ""},
+		{grouped, "VIEW v", "VIEW w", ""},
+		{grouped, "amount > 0 AND id > 0", "id > 0 AND amount > 0", ""},
+		{grouped, "SUM(amount) AS total, MAX(tax) AS top", "MAX(tax) AS top, SUM(amount) AS total", ""},
+		{grouped, ", MAX(tax) AS top", "", ""},
+		{grouped, "SUM(amount) AS total, ", "", ""},
+		{window, "COUNT(tax)", "CAST(NULL AS BIGINT)", ""},
+		{ranked, "amount, tax FROM", "amount FROM", ""},
+		{keyed, "id, name FROM", "id FROM", ""},
+		{joined, "h.name", "h.name AS shop", ""},
+
+		{grouped, "MAX(tax)", "MIN(tax)", "group view"},
+		{grouped, "MAX(tax)", "MAX(tax + 1)", "group view"},
+		{grouped, "AS top", "AS top, COUNT(*) AS n", "group view"},
+		{grouped, "amount > 0", "amount > 1", "group view"},
+		{grouped, "tax INT,", "tax BIGINT,", "group view"},
+		{grouped, "'topic' = 'sales'", "'topic' = 'sales2'", "group source view"},
+		{window, "'1' HOUR", "'2' HOUR", "window"},
+		{keyed, "id, name FROM", "id, name, size FROM", "newest view"},
+		{joined, "s.city, s.tax", "s.city, s.amount", "equijoin view"},
+		{joined, "h.name", "1 AS name", "equijoin view"}, // retractions must match the stored rows
+		{joined, "s JOIN", "s LEFT JOIN", "equijoin view"},
+	} {
+		for version := planversion.V1; version <= planversion.Latest; version++ {
+			text := identityTables + c.query
+			if !strings.Contains(text, c.old) {
+				t.Fatalf("the script does not contain %q", c.old)
+			}
+			was, edited := revise(t, nil, text, version).Graph, strings.Replace(text, c.old, c.now, 1)
+			e := revise(t, was, edited, version)
+			if got := e.lost(was); got != c.lost {
+				t.Errorf("version %d, %q in place of %q in %s\nloses the state of %q, want %q", version, c.now, c.old, c.query, got, c.lost)
+			}
+			first, _ := e.Graph.Digest()
+			if second, _ := revise(t, e.Graph, edited, version).Graph.Digest(); first != second {
+				t.Errorf("version %d, %q in place of %q: applying the script again changes the job graph", version, c.now, c.old)
+			}
+		}
+	}
+}
+
+func TestADroppedAggregateCannotComeBack(t *testing.T) {
+	const both = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT city, SUM(amount) AS total, COUNT(*) AS n FROM sales GROUP BY city;"
+	one := revise(t, revise(t, nil, both, planversion.V2).Graph, strings.Replace(both, ", COUNT(*) AS n", "", 1), planversion.V2).Graph
+	for _, text := range []string{both, strings.Replace(both, "COUNT(*)", "CAST(NULL AS BIGINT)", 1)} {
+		if lost := revise(t, one, text, planversion.V2).lost(one); !strings.Contains(lost, "view") {
+			t.Errorf("only the state of %q is lost by\n%s", lost, text)
+		}
+	}
+}
+
+func TestRenamingATableKeepsItsOffsetsAndState(t *testing.T) {
+	const text = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT name, COUNT(*) AS n FROM shops GROUP BY name;"
+	was := revise(t, nil, text, planversion.V2).Graph
+	e := revise(t, was, strings.NewReplacer("TABLE shops", "TABLE stores", "FROM shops", "FROM stores").Replace(text), planversion.V2)
+	if lost := e.lost(was); lost != "" || e.outcomes[0].stale {
+		t.Errorf("the state of %q is lost, and the view has the outcome %v", lost, e.outcomes[0])
+	}
+}
+
+func TestQueriesThatShareAnOperatorCanDiverge(t *testing.T) {
+	const query = " AS SELECT city, SUM(amount) AS total, MAX(tax) AS top FROM sales GROUP BY city;"
+	const text = identityTables + "CREATE MATERIALIZED VIEW v" + query + "CREATE MATERIALIZED VIEW w" + query
+	was := revise(t, nil, text, planversion.V2).Graph
+	for _, edited := range []string{strings.Replace(text, "AS total", "AS revenue", 1), strings.Replace(text, ", MAX(tax) AS top", "", 1)} {
+		for _, c := range revise(t, was, edited, planversion.V2).changes {
+			if c.GetKind() != weirv1.StateChange_KIND_KEPT {
+				t.Errorf("%v in\n%s", c, edited)
+			}
+		}
+	}
+}
+
+func TestReplanningKeepsStateWithTheSameMeaning(t *testing.T) {
+	const text = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT name, SUM(size) AS n FROM shops WHERE size > 0 GROUP BY name;"
+	was := revise(t, nil, text, planversion.V1).Graph
+	if e := revise(t, was, text, planversion.V2); e.lost(was) != "" || e.outcomes[0].stale || e.Graph.PlanVersion != 2 {
+		t.Errorf("the changes are %v", e.changes)
+	}
+}
+
+func TestLostStateIsNamedByItsLabelAndLine(t *testing.T) {
+	const text = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT city, MAX(amount) AS most FROM sales GROUP BY city;"
+	for version, want := range map[planversion.Version]string{
+		planversion.V1: `apply pipeline p: the state of "aggregation by city: MAX(amount)" and the state of "view v" would be lost, and view v would start empty`,
+		planversion.V2: `apply pipeline p: the state of "aggregation by city: MAX(amount)" (line 5) and the state of "view v" (line 5) would be lost, and view v would start empty`,
+	} {
+		was := revise(t, nil, text, version).Graph
+		p := &planned{Plan: revise(t, was, strings.Replace(text, "MAX", "MIN", 1), version).Plan, oldGraph: was, savepoint: &catalog.Savepoint{}, saved: &snapshot.Manifest{}}
+		if err := p.allowed(p.diff(), false); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("got  %v\nwant %s", err, want)
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// allowed rejects a plan that loses state, unless drop accepts that, and one that would misread state.
+func (p *planned) allowed(diff *weirv1.DiffPipelineResponse, drop bool) error {
+	if !p.continuesState() {
+		return nil
+	}
+	name := p.File.Name.Value
+	var lost []string
+	for _, c := range diff.GetState() {
+		switch {
+		case p.elsewhere && c.GetState() == positions:
+		case c.GetKind() == weirv1.StateChange_KIND_INCOMPATIBLE:
+			hint := "keep the old schema, or rename the state or the operator and discard the old state with --allow-dropped-state"
+			if p.IDs[c.GetOperator()] != "" || c.GetLabel() != "" {
+				hint = "keep the old schema, or add --allow-dropped-state to discard the state"
+			}
+			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "apply pipeline %s: state %s of operator %s was %s and cannot be read as %s",
+				name, c.GetState(), cmp.Or(c.GetLabel(), c.GetOperator()), c.GetWas(), c.GetNow()), "%s", hint)
+		case c.GetKind() == weirv1.StateChange_KIND_DROPPED && !drop && !slices.Contains(lost, lostState(c)):
+			lost = append(lost, lostState(c))
+		}
+	}
+	if len(lost) == 0 {
+		return p.checkResults(drop)
+	}
+	if more := len(lost) - maxNamedStates; more > 0 {
+		lost = append(lost[:maxNamedStates], fmt.Sprintf("%d more", more))
+	}
+	empty, way := "", ""
+	if len(diff.GetBeginsEmpty()) > 0 {
+		empty, way = ", and "+strings.Join(diff.GetBeginsEmpty(), ", ")+" would start empty", ", or "+p.rebuildHint()
+	}
+	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "apply pipeline %s: %s would be lost%s", name, strings.Join(lost, " and "), empty),
+		"add --allow-dropped-state to discard the state%s; weir pipeline diff FILE shows all changes", way)
+}
+
+// maxNamedStates is the number of lost states that an error message names.
+const maxNamedStates = 3
+
+func lostState(c *weirv1.StateChange) string {
+	switch {
+	case c.GetLabel() == "":
+		return fmt.Sprintf("state %s of operator %s (%s)", c.GetState(), c.GetOperator(), c.GetWas())
+	case c.GetState() == positions:
+		return "the offsets of " + c.GetLabel()
+	}
+	return "the state of " + c.GetLabel()
+}
+
+// holdsState reports whether a pipeline has any state to lose.
+func holdsState(p *catalog.Pipeline) bool {
+	return p.Job.Last != nil || p.Job.Base != nil || p.Job.State.Active()
+}
+
+// discardState plans a SQL script again, by calling plan, for a user who accepts lost state. State that cannot be read
+// is discarded. If the stored rows of a table with a primary key do not suffice, its source starts over, because
+// changes alone would never restore the rows that stay the same.
+func (s *Service) discardState(ctx context.Context, p *planned, plan func() error) error {
+	if !p.continuesState() {
+		return nil
+	}
+	traced := lineage.New(p.Graph, lineage.OfState)
+	for _, c := range p.diff().GetState() {
+		_, o, planned := p.Graph.Operator(c.GetOperator())
+		switch {
+		case c.GetKind() == weirv1.StateChange_KIND_INCOMPATIBLE && c.GetState() != positions:
+			p.discarded = append(p.discarded, c.GetOperator())
+		case planned && c.GetKind() == weirv1.StateChange_KIND_NEW && o.Kind == changelognormalize.Kind && !p.elsewhere:
+			if from := traced.Upstream(o.ID)[1]; from.Kind == source.Kind {
+				p.discarded = append(p.discarded, from.ID)
+			}
+		}
+	}
+	if p.accepted = true; len(p.discarded) == 0 {
+		return s.settle(ctx, p)
+	}
+	warnings := p.Warnings
+	err := plan()
+	p.Warnings = warnings
+	return err
+}
+
+// markIncomplete records in the graph which sinks do not equal their queries, so that a later backfill rewrites them.
+func (p *planned) markIncomplete() {
+	if p.Graph.PlanVersion == 0 {
+		return
+	}
+	for _, o := range p.outcomes() {
+		o.Incomplete = o.Kind == sink.Kind && (o.previous != nil && o.previous.Incomplete || p.accepted && o.maintained && (o.stale || o.startsEmpty && o.fate != added))
+	}
+}

@@ -1,0 +1,140 @@
+package deploy
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/format/rowkey"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// A maintained result is a materialized view, a keyed sink or a changelog sink: it is expected to equal its
+// query over the whole input. A new revision continues at the source positions of the old one, so a maintained
+// result whose query changes keeps stale rows, and one that is added misses the earlier input.
+
+// result is a view or a sink.
+type result struct {
+	*jobgraph.Operator
+	name        string // for users, such as "view revenue"
+	destination string // identifies where the rows are stored
+	key         string // identifies how rows replace each other
+	maintained  bool
+	input       *lineage.Stream
+	upstream    []*jobgraph.Operator // including its own operator
+}
+
+// upsertingConnectors replace rows by their key option even if their input is append-only.
+var upsertingConnectors = []string{"postgres", "mysql", "sqlite", "elasticsearch", "redis"}
+
+// resultName returns the name of a view or a sink for messages, and an empty string for other operators.
+func resultName(o *jobgraph.Operator) string {
+	switch {
+	case o.Kind == view.Kind:
+		var c view.Config
+		if json.Unmarshal(o.Config, &c) == nil {
+			return "view " + c.Name
+		}
+	case o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID):
+		return "sink " + strings.TrimPrefix(o.ID, planner.SinkID(""))
+	}
+	return ""
+}
+
+func resultsOf(g *jobgraph.Graph) (results []*result) {
+	t := lineage.New(g, lineage.OfResults)
+	for _, o := range g.Operators() {
+		name := resultName(o)
+		if name == "" {
+			continue
+		}
+		r := &result{Operator: o, name: name, destination: name, maintained: o.Kind == view.Kind, upstream: t.Upstream(o.ID)}
+		if o.Kind == sink.Kind {
+			r.describeSink()
+		}
+		if in := t.Inputs(o.ID); len(in) == 1 {
+			r.input, results = in[0], append(results, r)
+		}
+	}
+	return results
+}
+
+func (r *result) describeSink() {
+	var c sink.Config
+	to := lineage.ConnectorOf(r.Operator)
+	if json.Unmarshal(r.Config, &c) != nil || to.Options == nil {
+		return // a sink without options stores nothing
+	}
+	key, _ := to.Options["key"].(string)
+	r.destination = to.Location()
+	r.maintained = to.Options["path"] != "-" && (c.Mode != connector.Append || key != "" && slices.Contains(upsertingConnectors, c.Connector))
+	if key != "" { // records with another key encoding do not replace the existing ones
+		format, _ := to.Options["key_format"].(string)
+		r.key = lineage.Fingerprint(key, format == string(rowkey.JSON) || format == "" && strings.Contains(key, ";"))
+	}
+}
+
+// fate is what a new revision does to a result.
+type fate uint8
+
+// The fates, from the best to the worst.
+const (
+	continued fate = iota // it has the same query, and all state that it is computed from is kept
+	restarted             // it has the same query, but some of that state starts empty
+	narrowed              // it has the same rows, but constants have replaced some of its columns
+	changed
+	added
+)
+
+// fateAfter compares r with an earlier result. It does not consider state.
+func (r *result) fateAfter(old *result) fate {
+	if r.input.Rows() != old.input.Rows() || r.key != old.key {
+		return changed
+	}
+	worst, stored := continued, slices.Collect(maps.Values(old.input.Columns))
+	for name, value := range r.input.Columns {
+		switch was, existed := old.input.Columns[name]; {
+		case was == value, r.Kind == view.Kind && (slices.Contains(stored, value) || planner.IsUnusedColumn(name)):
+		case existed && r.input.IsConstant(name) && !old.input.IsConstant(name):
+			worst = narrowed
+		default:
+			return changed
+		}
+	}
+	return worst
+}
+
+var (
+	// decodingOptions are the source options that determine which value a valid record has. Setting one for the first
+	// time is no change, because that is how users fix dead letters before they replay them.
+	decodingOptions = []string{"time_unit", "dates", "decimal", "encoding", "fields", "null"}
+	// defaultStarts are the spellings of the start option that read a source's whole history.
+	defaultStarts = []any{nil, "", "earliest", "start", "initial"}
+)
+
+// readsDifferently reports whether a source would produce other rows from the records that it has already read.
+func readsDifferently(from, to *jobgraph.Graph, source string) bool {
+	_, before, existed := from.Operator(source)
+	_, after, exists := to.Operator(source)
+	if !existed || !exists {
+		return false
+	}
+	was, is := lineage.ConnectorOf(before).Options, lineage.ConnectorOf(after).Options
+	selection := func(options map[string]any) string {
+		start := options["start"]
+		if slices.Contains(defaultStarts, start) {
+			start = nil
+		}
+		return lineage.Fingerprint(start, strings.EqualFold(fmt.Sprint(options["ignore_bad_values"]), "true"))
+	}
+	return selection(was) != selection(is) || slices.ContainsFunc(decodingOptions, func(name string) bool {
+		return was[name] != nil && is[name] != nil && lineage.Fingerprint(was[name]) != lineage.Fingerprint(is[name])
+	})
+}
