@@ -20,7 +20,8 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Add([]byte("pipeline: clicks\nsources:\n  clicks: {topic: clicks}"))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		file, problems := ParseVersion(text, nil, planversion.Version(1+len(text)%2))
+		_, _ = ParseVersion(text, nil, planversion.V1) // must not panic
+		file, problems := Parse(text, nil)
 		once, problemsOnce := ParseOnce(text)
 		if file == nil && len(problems) == 0 || once == nil && len(problemsOnce) == 0 {
 			t.Fatalf("%q: neither a file nor a problem", text)
