@@ -1,8 +1,46 @@
 package sqlfile
 
-import "github.com/weirstream/weir/platform/plan/sql/rules"
+import (
+	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/rules"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/file"
+)
 
 // optimizer returns the optimizer for the current settings.
 func (r *reader) optimizer() *rules.Optimizer {
-	return &rules.Optimizer{Version: r.options.version}
+	return &rules.Optimizer{Version: r.options.version, Batch: r.options.once, Zone: r.zone(), Rows: r.estimatedRows, ByClock: r.ByClock}
+}
+
+// Typical sizes, for estimating the rows of a file from its size.
+const (
+	bytesPerValue    = 8
+	bytesPerString   = 16
+	compressionRatio = 3
+)
+
+// estimatedRows estimates the rows of a table, or returns 0. Only local runs look at files: a server must
+// authorize file access, and the job graph of a pipeline must not depend on when it was applied.
+func (r *reader) estimatedRows(of *query.Table) float64 {
+	t, _ := of.Source.(*table)
+	if t == nil || t.connector == nil || t.connector.Name != connectors.File || !r.options.asks || r.topics != nil {
+		return 0
+	}
+	if _, known := r.fileRows[t]; !known {
+		width := 0
+		for _, f := range t.read() {
+			if f.Type.Kind.Text() {
+				width += bytesPerString
+			} else {
+				width += bytesPerValue
+			}
+		}
+		rows := float64(file.TotalSize(connector.Files{}, t.with["path"])) / float64(width)
+		if t.with["format"] == "parquet" {
+			rows *= compressionRatio
+		}
+		r.fileRows[t] = rows
+	}
+	return r.fileRows[t]
 }

@@ -80,7 +80,7 @@ func ParseOnce(name, sql string, topics Topics) (*Script, []pipelinefile.Problem
 }
 
 func parse(name, sql string, topics Topics, o options) (*Script, []pipelinefile.Problem) {
-	r := &reader{text: sql, options: o, tables: map[string]*table{}, views: map[string]*syntax.CreateView{}, functions: map[string]*query.Function{}, topics: topics, script: &Script{File: &pipelinefile.File{Name: text(name)}}}
+	r := &reader{text: sql, options: o, tables: map[string]*table{}, views: map[string]*syntax.CreateView{}, functions: map[string]*query.Function{}, topics: topics, fileRows: map[*table]float64{}, script: &Script{File: &pipelinefile.File{Name: text(name)}}}
 	statements, errs := syntax.Parse(sql)
 	for _, e := range errs {
 		r.problem(e)
@@ -112,6 +112,7 @@ type reader struct {
 	options   options
 	script    *Script
 	outputs   []output
+	fileRows  map[*table]float64 // estimated sizes
 	problems  []pipelinefile.Problem
 }
 
@@ -202,7 +203,7 @@ func (r *reader) ask(q *syntax.Query, inner bool) (*query.Relation, *syntax.Erro
 }
 
 func (r *reader) binder() *query.Binder {
-	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Options: query.Options{Zone: r.options.zone, Once: r.options.once, Span: span, PlanVersion: r.options.version}}
+	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Options: query.Options{Zone: r.options.zone, Once: r.options.once, Span: span, Optimize: r.optimizer().OptimizeClause, PlanVersion: r.options.version}}
 }
 
 func (r *reader) show(s *syntax.Show) *syntax.Error {

@@ -22,6 +22,8 @@ type Options struct {
 	Once bool
 	// Inner: the query stands in others, where its order means nothing.
 	Inner bool
+	// Optimize applies the rules that determine the properties of a FROM and a WHERE clause.
+	Optimize func(*Relation) *Relation
 	// Span reads a length of time as options have it.
 	Span func(string) (time.Duration, bool)
 	// Maintained is set if the result can be updated, so that conditions on the current time become temporal filters.
@@ -112,6 +114,9 @@ func (b *Binder) id(name string) string {
 	b.used[out] = true
 	return out
 }
+
+// optimizes reports whether rules choose the keys and the kinds of joins. In plan version 1 the binder does.
+func (b *Binder) optimizes() bool { return b.Options.PlanVersion >= planversion.V2 }
 
 func (b *Binder) zone() string {
 	if b.Options.Zone == "" {

@@ -34,14 +34,14 @@ func (b *Binder) pull(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 		in, conditions := b.pull(at, op.In)
 		var own []*expr.Node
 		for _, c := range Conjuncts(op.Where) {
-			if speaksOfOuter(c) {
+			if Correlated(c) {
 				conditions = append(conditions, c)
 			} else {
 				own = append(own, c)
 			}
 		}
 		columns, values := slices.Clone(r.Columns), slices.Clone(op.Values)
-		if slices.ContainsFunc(values, speaksOfOuter) {
+		if slices.ContainsFunc(values, Correlated) {
 			each := b.each(at, append(slices.Clone(conditions), values...))
 			in, conditions = b.joined(at, "inner", each.rows, in, each.of(conditions)), each.same
 			values = each.of(values)
@@ -142,7 +142,7 @@ func (b *Binder) pullJoin(at syntax.Node, r *Relation, op *Join) (*Relation, []*
 	}
 	var rest []*expr.Node
 	for _, c := range Conjuncts(op.Condition) {
-		if !speaksOfOuter(c) {
+		if !Correlated(c) {
 			rest = append(rest, c)
 			continue
 		}
@@ -305,7 +305,8 @@ func need(conditions []*expr.Node, visit func(id string)) {
 	}
 }
 
-func speaksOfOuter(n *expr.Node) (found bool) {
+// Correlated reports whether an expression references a column of an enclosing query.
+func Correlated(n *expr.Node) (found bool) {
 	n.Columns(func(name string) { found = found || isOuter(name) })
 	return found
 }

@@ -15,7 +15,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 	switch right := t.Right.(type) {
 	case *syntax.TableName:
 		if right.AsOf != nil {
-			return b.versions(t, right, l, ls, outer)
+			return b.versions(t, right, b.Options.Optimize(l), ls, outer)
 		}
 	case *syntax.TableCall:
 		if right.Name.Text == "UNNEST" {
@@ -138,11 +138,14 @@ func (b *Binder) joined(at syntax.Node, kind string, l, r *Relation, parts []*ex
 		}
 		l, r = b.settled(l, nil), b.settled(r, nil)
 	}
+	if b.optimizes() {
+		return (&Join{Kind: kind, Left: l, Right: r, Condition: b.all(at, parts)}).Relation()
+	}
 	j := &Join{Kind: kind}
 	var keys [2][]*expr.Node
 	var rest []*expr.Node
 	for _, p := range parts {
-		a, c, null := b.equal(p, l, r)
+		a, c, null := Equality(p, l, r, b.zone())
 		if a == nil {
 			rest = append(rest, p)
 			continue
@@ -168,7 +171,7 @@ func (b *Binder) joined(at syntax.Node, kind string, l, r *Relation, parts []*ex
 func (b *Binder) foreign(n *expr.Node, l, r *Relation) (found bool) {
 	n.Calls(func(*expr.Node) { found = true })
 	if found { // unless it is a key, which is computed before
-		key, _, _ := b.equal(n, l, r)
+		key, _, _ := Equality(n, l, r, b.zone())
 		found = key == nil
 	}
 	return found
@@ -190,8 +193,9 @@ func windowsOf(l, r *Relation, keys [2][]*expr.Node) bool {
 	return pair(l.Window.Start, r.Window.Start) && pair(l.Window.End, r.Window.End)
 }
 
-// equal takes apart l = r; nil if it is none between the two sides.
-func (b *Binder) equal(n *expr.Node, l, r *Relation) (left, right *expr.Node, nullsMatch bool) {
+// Equality returns the operands of a condition that equates a value of l with a value of r, cast to types
+// whose keys are comparable. It returns nil for any other condition.
+func Equality(n *expr.Node, l, r *Relation, zone string) (left, right *expr.Node, nullsMatch bool) {
 	if n.Op != expr.OpCall || len(n.Args) != 2 || n.Name != "=" && n.Name != "IS NOT DISTINCT FROM" {
 		return nil, nil, false
 	}
@@ -221,10 +225,10 @@ func (b *Binder) equal(n *expr.Node, l, r *Relation) (left, right *expr.Node, nu
 			return nil, nil, false
 		}
 		var err error
-		if a, err = expr.Cast(a, common.Or(a.Type.Nullable), b.zone()); err != nil {
+		if a, err = expr.Cast(a, common.Or(a.Type.Nullable), zone); err != nil {
 			return nil, nil, false
 		}
-		if c, err = expr.Cast(c, common.Or(c.Type.Nullable), b.zone()); err != nil {
+		if c, err = expr.Cast(c, common.Or(c.Type.Nullable), zone); err != nil {
 			return nil, nil, false
 		}
 	}

@@ -109,7 +109,7 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 	var keys [2][]*expr.Node
 	var rest []*expr.Node
 	for _, c := range Conjuncts(must(b.binder(both).Condition(t.On, "ON"))) {
-		if a, v, null := b.equal(c, l, r); a != nil && !null {
+		if a, v, null := Equality(c, l, r, b.zone()); a != nil && !null {
 			keys[0], keys[1] = append(keys[0], a), append(keys[1], v)
 		} else {
 			rest = append(rest, c)

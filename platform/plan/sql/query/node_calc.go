@@ -22,6 +22,16 @@ func Project(in *Relation, columns []Column) *Relation {
 	return (&Relation{Columns: columns, Bounded: in.Bounded}).With(c)
 }
 
+// Extend returns a relation with additional columns.
+func Extend(in *Relation, columns []Column, values []*expr.Node) *Relation {
+	if len(columns) == 0 {
+		return in
+	}
+	out := Project(in, slices.Concat(in.Columns, columns))
+	copy(out.Op.(*Calc).Values[len(in.Columns):], values)
+	return out
+}
+
 // Filter returns the rows for which all conditions are true.
 func Filter(in *Relation, conditions ...*expr.Node) *Relation {
 	if len(conditions) == 0 {

@@ -27,8 +27,11 @@ type Join struct {
 	NullsMatch  []int       // the indexes of the keys in which NULL equals NULL
 	Condition   *expr.Node
 	Close       [2]string // the window time of each input of a window join
-	Within      *Within   // the bounds of an interval join, or nil
-	TTL         [2]int64  // milliseconds per input; 0 selects the TTL of the script
+	// OnlyWindowTime is set if the other time attributes lose that role in a window join, which emits rows
+	// after the watermark has passed them.
+	OnlyWindowTime bool
+	Within         *Within  // the bounds of an interval join, or nil
+	TTL            [2]int64 // milliseconds per input; 0 selects the TTL of the script
 }
 
 // Within is the interval of a join: the right time minus the left time is between From and To
@@ -36,6 +39,7 @@ type Join struct {
 type Within struct {
 	Times    [2]string
 	From, To int64
+	Delay    int64 // how much longer than the interval requires the join holds back its watermark
 }
 
 // Inputs implements Op.
@@ -87,7 +91,8 @@ func (o *Join) derive(r *Relation) {
 	}
 	for i := range r.Columns {
 		c := &r.Columns[i]
-		c.Time = !o.Regular() && cmp.Or(o.Left.Find(c.ID), o.Right.Find(c.ID)).Time
+		c.Time = !o.Regular() && cmp.Or(o.Left.Find(c.ID), o.Right.Find(c.ID)).Time &&
+			(!o.OnlyWindowTime || slices.Contains(o.Close[:], c.ID))
 	}
 }
 

@@ -1,6 +1,10 @@
 package query
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/platform/record/expr"
+)
 
 // Rank numbers the rows of each key in an order, and keeps those from First to Last.
 type Rank struct {
@@ -28,6 +32,41 @@ func (o *Rank) withInputs(in []*Relation) Op {
 	c := *o
 	c.In = in[0]
 	return &c
+}
+
+// Restrict narrows First and Last by a comparison of the row number with a constant. It reports whether that
+// replaces the condition.
+func (o *Rank) Restrict(c *expr.Node) bool {
+	if c.Op != expr.OpCall || len(c.Args) != 2 || c.Args[0].Op != expr.OpColumn || c.Args[0].Name != o.Number {
+		return false
+	}
+	n, ok := integer(c.Args[1])
+	if !ok {
+		return false
+	}
+	first, last := int64(1), int64(0)
+	switch c.Name {
+	case "=":
+		first, last = n, n
+	case "<=":
+		last = n
+	case "<":
+		last = n - 1
+	case ">=":
+		first = n
+	case ">":
+		first = n + 1
+	default:
+		return false
+	}
+	if last < 1 && c.Name[0] != '>' {
+		return false // no row qualifies, which Last cannot express
+	}
+	o.First = max(o.First, first)
+	if last > 0 && (o.Last == 0 || last < o.Last) {
+		o.Last = last
+	}
+	return true
 }
 
 func (o *Rank) String() string {

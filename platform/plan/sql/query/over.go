@@ -268,6 +268,10 @@ func (x *selection) ranked(in *Relation, o *over) *Relation {
 	out := &Relation{Columns: append(slices.Clone(in.Columns), Column{ID: o.id, Type: o.typ}), Changes: !op.AtEnd, Bounded: in.Bounded, Op: op}
 	if w := in.Window; w != nil && !x.updatesWindows(in) && slices.Contains(op.Keys, w.Start) && slices.Contains(op.Keys, w.End) {
 		op.Close, op.AtEnd, out.Changes, out.Window = w.Time, false, false, w
+		for i := range out.Columns { // rows are emitted after the watermark has passed their other times
+			c := &out.Columns[i]
+			c.Time = c.Time && (c.ID == w.Time || !x.optimizes())
+		}
 	}
 	// The last row of a key by time: one that comes later with the same time takes its place.
 	op.LastWins = len(op.Order) == 1 && op.Order[0].Descending && in.Find(op.Order[0].Column).Time
@@ -388,37 +392,8 @@ func boundsRank(in *Relation, c *expr.Node) bool {
 	if c.Op != expr.OpCall || len(c.Args) != 2 || c.Args[0].Op != expr.OpColumn {
 		return false
 	}
-	n, ok := integer(c.Args[1])
-	if !ok {
-		return false
-	}
 	r := rankOf(in, c.Args[0].Name)
-	if r == nil {
-		return false
-	}
-	first, last := int64(1), int64(0)
-	switch c.Name {
-	case "=":
-		first, last = n, n
-	case "<=":
-		last = n
-	case "<":
-		last = n - 1
-	case ">=":
-		first = n
-	case ">":
-		first = n + 1
-	default:
-		return false
-	}
-	if last < 1 && (c.Name == "=" || c.Name == "<=" || c.Name == "<") {
-		return false // nothing is wanted: the condition says so
-	}
-	r.First = max(r.First, first)
-	if last > 0 && (r.Last == 0 || last < r.Last) {
-		r.Last = last
-	}
-	return true
+	return r != nil && r.Restrict(Rename(c, map[string]string{c.Args[0].Name: r.Number}))
 }
 
 // rankOf finds the rank that numbers a column, through what only passes it on.

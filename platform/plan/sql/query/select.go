@@ -111,7 +111,7 @@ func (b *Binder) values(v *syntax.Values, outer *scope) *Relation {
 			row[i] = b.cast(v.Rows[j][i], row[i], r.Columns[i].Type)
 		}
 	}
-	if slices.ContainsFunc(rows, func(row []*expr.Node) bool { return slices.ContainsFunc(row, speaksOfOuter) }) {
+	if slices.ContainsFunc(rows, func(row []*expr.Node) bool { return slices.ContainsFunc(row, Correlated) }) {
 		u := &Union{}
 		for _, row := range rows {
 			one, _ := b.from(nil, nil)

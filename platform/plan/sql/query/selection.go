@@ -40,6 +40,9 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 		refuseAggregates(s.Where, "WHERE", "use HAVING, or compute the aggregate in a subquery")
 		in = b.where(in, names, s.Where)
 	}
+	if _, joins := s.From.(*syntax.Join); joins || s.Where != nil {
+		in = b.Options.Optimize(in)
+	}
 	b.around = in
 	x := &selection{Binder: b, names: names, windows: map[string]*syntax.Over{}}
 	for i := range s.Windows {
@@ -81,6 +84,9 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 	}
 	if having != nil {
 		in = b.filter(in, having)
+	}
+	if len(x.singles)+len(x.marks) > 0 {
+		in = b.Options.Optimize(in)
 	}
 	if in = x.number(in); qualify != nil {
 		in = b.filter(in, qualify)

@@ -9,9 +9,13 @@ import (
 
 // where keeps the rows for which a condition is true. Queries in it become joins.
 func (b *Binder) where(in *Relation, names *scope, e syntax.Expr) *Relation {
+	conditions := parts(e)
+	if b.optimizes() && containsQuery(e) {
+		in, conditions = b.filterFirst(in, names, conditions)
+	}
 	b.around = in
 	var plain []*expr.Node
-	for _, part := range parts(e) {
+	for _, part := range conditions {
 		var joined bool
 		if in, joined = b.semi(in, names, part); joined {
 			continue
@@ -33,6 +37,30 @@ func (b *Binder) where(in *Relation, names *scope, e syntax.Expr) *Relation {
 		plain = append(plain, must(sb.Condition(part, "WHERE")))
 	}
 	return b.filter(in, b.all(e, plain))
+}
+
+// filterFirst applies the conditions that can precede the subqueries of a WHERE clause, and returns the
+// others. A correlated subquery is then evaluated for the joined and filtered rows only.
+func (b *Binder) filterFirst(in *Relation, names *scope, conditions []syntax.Expr) (_ *Relation, rest []syntax.Expr) {
+	var first []*expr.Node
+	for _, c := range conditions {
+		if !containsQuery(c) {
+			if n := must(b.binder(names).Condition(c, "WHERE")); Movable(n) {
+				first = append(first, n)
+				continue
+			}
+		}
+		rest = append(rest, c)
+	}
+	return b.filter(in, And(first...)), rest
+}
+
+func containsQuery(e syntax.Expr) (found bool) {
+	walk(e, func(e syntax.Expr) bool {
+		found = found || isQuery(e)
+		return !found
+	})
+	return found
 }
 
 // parts are the parts of a condition as it was written.
@@ -175,8 +203,12 @@ func (b *Binder) marked(in *Relation, m *mark) *Relation {
 	} else {
 		// Equal, or perhaps: no comparison is FALSE.
 		perhaps := slices.Clone(m.conditions)
+		test := "IS NOT FALSE"
+		if b.optimizes() && len(m.compared) == 1 {
+			test = "IS NULL" // the remaining rows have no equal value
+		}
 		for _, c := range m.compared {
-			perhaps = append(perhaps, b.call(m.at, "IS NOT FALSE", c))
+			perhaps = append(perhaps, b.call(m.at, test, c))
 		}
 		part(b.joined(m.at, "semi", rest, m.rows, perhaps), expr.Constant{Null: true})
 		part(b.joined(m.at, "anti", rest, m.rows, perhaps), expr.Constant{})
@@ -217,6 +249,9 @@ func (b *Binder) single(names *scope, q *syntax.Subquery) single {
 	}
 	defer func(before *Group) { b.sparse = before }(b.sparse)
 	b.sparse, _ = resultOf(r, value.ID) // to lack the row is NULL, too
+	if b.optimizes() && nullOnEmpty(r, value.ID) {
+		b.sparse = topGroup(r)
+	}
 	r, out.conditions = b.correlated(q, r)
 	out.rows, out.column, out.id = r, value.ID, b.id("value")
 	out.node = expr.Column(out.id, value.Type.Null())
@@ -252,6 +287,21 @@ func resultOf(r *Relation, id string) (*Group, string) {
 		}
 	}
 	return nil, ""
+}
+
+// nullOnEmpty reports whether a column is computed from a global aggregation and is NULL if that has no
+// input. A correlated subquery then needs no row for the outer rows that match nothing.
+func nullOnEmpty(r *Relation, id string) bool {
+	switch op := r.Op.(type) {
+	case *Calc:
+		at := slices.Index(IDs(r.Columns), id)
+		return at >= 0 && PropagatesNull(op.Values[at], func(id string) bool { return nullOnEmpty(op.In, id) })
+	case *Group:
+		return len(op.Keys) == 0 && slices.ContainsFunc(op.Calls, func(c Call) bool {
+			return c.ID == id && slices.Contains([]string{"SUM", "AVG", "MIN", "MAX"}, c.Fn)
+		})
+	}
+	return false
 }
 
 // alwaysOne tells whether a relation has one row whatever there is: aggregates of everything.

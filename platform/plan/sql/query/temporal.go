@@ -32,7 +32,7 @@ func (b *Binder) splitTemporal(conditions []*expr.Node) (temporal, others []*exp
 
 func isTemporal(condition *expr.Node) bool {
 	thresholds, ok := expr.ClockThresholds(condition)
-	return ok && len(thresholds) > 0 && !speaksOfOuter(condition)
+	return ok && len(thresholds) > 0 && !Correlated(condition)
 }
 
 // filterOverTime filters by temporal conditions and by others. The others come first, so that fewer rows are stored,
@@ -40,7 +40,7 @@ func isTemporal(condition *expr.Node) bool {
 func (b *Binder) filterOverTime(in *Relation, temporal, others []*expr.Node) *Relation {
 	var before, after []*expr.Node
 	for _, c := range others {
-		if speaksOfOuter(c) {
+		if Correlated(c) {
 			after = append(after, c)
 		} else {
 			before = append(before, c)

@@ -10,9 +10,11 @@ package rules
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // Rewrite transforms a plan.
@@ -29,14 +31,65 @@ var version1 = []Rule{
 	{"prune-columns", pruneColumns},
 }
 
-// Optimizer applies the rules of a plan version.
+// clauseRules determine the kind of each join, and with it the time attributes and the changelog mode.
+// Until extract-join-keys has run, the keys of a version 2 join are part of its condition.
+var clauseRules = []Rule{
+	{"normalize-conditions", normalizeConditions},
+	{"simplify-outer-joins", simplifyOuterJoins},
+	{"push-filters", pushFilters},
+	{"window-joins", windowJoins},
+	{"interval-joins", intervalJoins},
+	{"avoid-cross-joins", avoidCrossJoins},
+	{"window-joins", windowJoins},
+	{"interval-joins", intervalJoins},
+}
+
+var version2 = slices.Concat(clauseRules, []Rule{
+	{"split-disjunctions", splitDisjunctions},
+	{"transitive-filters", transitiveFilters},
+	{"remove-empty-inputs", removeEmptyInputs},
+	{"order-joins-by-size", orderJoinsBySize},
+	{"null-aware-anti-joins", nullAwareAntiJoins},
+	{"extract-join-keys", extractJoinKeys},
+	{"prune-columns", pruneColumns},
+	{"delay-watermarks", delayWatermarks},
+})
+
+// Optimizer applies the rules of a plan version to one statement.
 type Optimizer struct {
 	Version planversion.Version
+	Batch   bool
+	Zone    string // the session time zone
+	// Rows estimates the number of rows of a bounded table. It returns 0 if the size is unknown.
+	Rows func(*query.Table) float64
+	// ByClock returns a copy of a table whose watermark follows processing time.
+	ByClock func(*query.Table) *query.Table
+
+	generated int // the number of columns that rules have added
+}
+
+// OptimizeClause rewrites the FROM and WHERE clauses of a query while it is being bound. The clauses above
+// them depend on the result: a window, for example, requires the time attribute that only an interval
+// join preserves.
+func (o *Optimizer) OptimizeClause(r *query.Relation) *query.Relation {
+	if o.Version < planversion.V2 {
+		return r
+	}
+	return o.apply(clauseRules, r)
 }
 
 // Optimize rewrites the plan of a complete statement.
 func (o *Optimizer) Optimize(r *query.Relation) *query.Relation {
-	return o.apply(version1, r)
+	if o.Version < planversion.V2 {
+		return o.apply(version1, r)
+	}
+	return o.apply(version2, r)
+}
+
+// column returns a new hidden column. SQL text cannot contain the first character of its ID.
+func (o *Optimizer) column(name string, t sqltype.Type) query.Column {
+	o.generated++
+	return query.Column{ID: "\x00" + name + strconv.Itoa(o.generated), Type: t}
 }
 
 func (o *Optimizer) apply(rules []Rule, r *query.Relation) *query.Relation {
@@ -44,13 +97,4 @@ func (o *Optimizer) apply(rules []Rule, r *query.Relation) *query.Relation {
 		r = rule.Rewrite(o, r)
 	}
 	return r
-}
-
-// mapInputs returns a relation over the results of f for its inputs.
-func mapInputs(r *query.Relation, f func(*query.Relation) *query.Relation) *query.Relation {
-	inputs := slices.Clone(r.Op.Inputs())
-	for i, in := range inputs {
-		inputs[i] = f(in)
-	}
-	return r.WithInputs(inputs...)
 }

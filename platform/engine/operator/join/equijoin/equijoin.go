@@ -235,13 +235,7 @@ func (o *Operator) alone(input int, row []byte, sign int64) error {
 }
 
 func (o *Operator) emit(l, r []byte, sign int64) error {
-	var err error
-	if o.config.leftOnly() {
-		err = o.sides[0].format.Read(l, o.out.Rows, 0)
-	} else {
-		err = o.pair(o.out, l, r)
-	}
-	if err != nil {
+	if err := o.appendResult(o.out, l, r, o.config.leftOnly()); err != nil {
 		return err
 	}
 	switch {

@@ -24,33 +24,31 @@ const IntervalKind = "interval_join"
 // IntervalConfig is the interval join's configuration. The right time minus the left time of a pair
 // is between From and To microseconds, inclusive.
 type IntervalConfig struct {
-	Join        string        `json:"join"` // Inner, Left, Right or Full
+	Join        string        `json:"join"`
 	RightKey    []string      `json:"right_key"`
 	RightPrefix string        `json:"right_prefix,omitempty"`
 	Times       [sides]string `json:"times"`
 	From        int64         `json:"from"`
 	To          int64         `json:"to"`
 	Condition   *expr.Node    `json:"condition,omitempty"`
+	// Delay holds back the output watermark by additional microseconds, for other time columns of the inputs.
+	Delay int64 `json:"delay,omitempty"`
 }
 
-func (c *IntervalConfig) schemas(l, r *schema.Schema) (*schema.Schema, error) {
-	if c.Join == Semi || c.Join == Anti {
-		return nil, native.Refuse("", "an interval join cannot be a %s join", c.Join)
-	}
+func (c *IntervalConfig) schemas(l, r *schema.Schema) (pair, out *schema.Schema, err error) {
 	for i, s := range [sides]*schema.Schema{l, r} {
 		at := s.Index(c.Times[i])
 		if at < 0 {
-			return nil, native.Refuse("", "unknown column %q", c.Times[i])
+			return nil, nil, native.Refuse("", "unknown column %q", c.Times[i])
 		}
 		if k := s.Fields[at].Type.Kind; k != schema.Timestamp && k != schema.DateTime {
-			return nil, native.Refuse("", "column %s has type %s, but an interval join requires timestamps", c.Times[i], s.Fields[at].Type)
+			return nil, nil, native.Refuse("", "column %s has type %s, but an interval join requires timestamps", c.Times[i], s.Fields[at].Type)
 		}
 	}
 	if c.From > c.To {
-		return nil, native.Refuse("", "the time range of the interval join ends before it starts")
+		return nil, nil, native.Refuse("", "the time range of the interval join ends before it starts")
 	}
-	pair, _, err := (&Config{Join: c.Join, RightPrefix: c.RightPrefix}).schemas(l, r)
-	return pair, err
+	return (&Config{Join: c.Join, RightPrefix: c.RightPrefix}).schemas(l, r)
 }
 
 // PlanInterval validates a configuration against the inputs and infers the output.
@@ -62,12 +60,12 @@ func PlanInterval(raw json.RawMessage, inputs []native.Input, key []string) (nat
 	if len(inputs) != sides || len(key) == 0 || len(key) != len(c.RightKey) || inputs[0].Changelog || inputs[1].Changelog {
 		return native.Plan{}, native.Refuse("", "an interval join requires two append-only inputs with the same number of key columns")
 	}
-	out, err := c.schemas(inputs[0].Schema, inputs[1].Schema)
+	pair, out, err := c.schemas(inputs[0].Schema, inputs[1].Schema)
 	if err != nil {
 		return native.Plan{}, err
 	}
 	if c.Condition != nil {
-		if _, err := expr.NewProgram(out).Add(c.Condition); err != nil {
+		if _, err := expr.NewProgram(pair).Add(c.Condition); err != nil {
 			return native.Plan{}, native.Refuse("", "%v", err)
 		}
 	}
@@ -109,7 +107,7 @@ func (o *Interval) Open(ctx *operator.Context) error {
 	if len(ctx.Inputs) != sides || len(ctx.Key) != sides || ctx.State == nil {
 		return fmt.Errorf("a join requires two keyed inputs, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
-	out, err := o.config.schemas(ctx.Inputs[0], ctx.Inputs[1])
+	pair, out, err := o.config.schemas(ctx.Inputs[0], ctx.Inputs[1])
 	if err != nil {
 		return err
 	}
@@ -117,7 +115,7 @@ func (o *Interval) Open(ctx *operator.Context) error {
 		o.times[i] = ctx.Inputs[i].Index(name)
 	}
 	o.out = batch.NewBuilder(out)
-	if o.pairing, err = newPairing(ctx, out, o.config.Condition, nil); err != nil {
+	if o.pairing, err = newPairing(ctx, pair, o.config.Condition, nil); err != nil {
 		return err
 	}
 	o.marks, err = trigger.NewWatermark(sides, ctx.Restored)
@@ -126,6 +124,8 @@ func (o *Interval) Open(ctx *operator.Context) error {
 
 // keeps tells whether rows of a side are in the result without a partner.
 func (o *Interval) keeps(side int) bool { return (&Config{Join: o.config.Join}).keeps(side) }
+
+func (o *Interval) leftOnly() bool { return (&Config{Join: o.config.Join}).leftOnly() }
 
 // reach is from when to when the partners lie of a row of a side, as seen from its own time.
 func (o *Interval) reach(side int) (from, to int64) {
@@ -171,7 +171,13 @@ func (o *Interval) row(input int, b *batch.Batch, row int, slot state.Slot) erro
 	if err != nil {
 		return err
 	}
-	for i := range found {
+	if o.leftOnly() && input == 0 && len(found) > 0 { // the result for this row is final
+		if o.config.Join == Semi {
+			return o.emit(own.row, nil, 1)
+		}
+		return nil
+	}
+	for i := 0; i < len(found) && o.config.Join != Anti; i++ {
 		l, r := own.row, found[i].row
 		if input == 1 {
 			l, r = r, l
@@ -233,6 +239,13 @@ func (o *Interval) partners(input int, slot state.Slot, at int64) ([]stored, err
 		times[string(key[timeBytes:])] = timeOf(key)
 	}
 	found, err := o.holding(input, o.sides[input].row, found)
+	if o.leftOnly() && input == 1 { // a left row is stored only until its first partner arrives
+		for _, e := range found {
+			o.key = append(appendTime(o.key[:0], times[string(e.key)]), e.key...)
+			o.ctx.State.DeleteEntry(slot, other.id, o.key)
+		}
+		return found, err
+	}
 	if err != nil || !o.keeps(1-input) {
 		return found, err
 	}
@@ -260,7 +273,7 @@ func (o *Interval) alone(input int, row []byte, times int64) error {
 
 func (o *Interval) emit(l, r []byte, times int64) error {
 	for range times {
-		if err := o.pair(o.out, l, r); err != nil {
+		if err := o.appendResult(o.out, l, r, o.leftOnly()); err != nil {
 			return err
 		}
 		if o.out.EndRow(batch.NoTime); o.out.Len() >= maxRows {
@@ -303,7 +316,7 @@ func (o *Interval) Watermark(input int, w element.Watermark) error {
 		return err
 	}
 	if merged.Time != element.MaxTime && merged.Time != element.MinTime {
-		merged.Time -= max(0, o.config.To, -o.config.From) + o.grace()
+		merged.Time -= max(0, o.config.To, -o.config.From) + o.grace() + o.config.Delay
 	}
 	return o.ctx.Output.Watermark(merged)
 }

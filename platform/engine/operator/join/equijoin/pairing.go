@@ -81,6 +81,14 @@ func (p *pairing) chosen(b *batch.Batch, sel []int32) ([]int32, error) {
 	return sel, nil
 }
 
+// appendResult appends the columns of a result: the left row for a semi or anti join, otherwise the pair.
+func (p *pairing) appendResult(out *batch.Builder, l, r []byte, leftOnly bool) error {
+	if leftOnly {
+		return p.sides[0].format.Read(l, out.Rows, 0)
+	}
+	return p.pair(out, l, r)
+}
+
 // pair appends a row of both sides; nil: that side is NULL.
 func (p *pairing) pair(out *batch.Builder, l, r []byte) error {
 	first := 0

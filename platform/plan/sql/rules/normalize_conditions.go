@@ -1,0 +1,163 @@
+package rules
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// normalizeConditions gives equivalent conditions of filters and joins one form, so that later rules match
+// that form only.
+func normalizeConditions(_ *Optimizer, root *query.Relation) *query.Relation {
+	return bottomUp(root, func(r *query.Relation) *query.Relation {
+		switch op := r.Op.(type) {
+		case *query.Calc:
+			if op.Where != nil {
+				return r.With(&query.Calc{In: op.In, Where: query.And(normalize(op.Where)...), Values: op.Values})
+			}
+		case *query.Join:
+			if op.Condition != nil {
+				j := *op
+				j.Condition = query.And(normalize(op.Condition)...)
+				return r.With(&j)
+			}
+		}
+		return r
+	})
+}
+
+// normalize returns the distinct conjuncts of a condition. It folds constants, moves NOT inward, puts the
+// constant of a comparison on the right, and factors common conjuncts out of OR. The result is TRUE for the
+// same rows, but can be FALSE where the condition is NULL.
+func normalize(condition *expr.Node) []*expr.Node {
+	return conjuncts(foldConstants(condition))
+}
+
+func foldConstants(n *expr.Node) *expr.Node {
+	if n.Op != expr.OpCall {
+		return n
+	}
+	out := *n
+	out.Args = make([]*expr.Node, len(n.Args))
+	for i, a := range n.Args {
+		out.Args[i] = foldConstants(a)
+	}
+	folded, _ := expr.Fold(&out)
+	return folded
+}
+
+var (
+	mirrored = map[string]string{"=": "=", "<>": "<>", "<": ">", "<=": ">=", ">": "<", ">=": "<="}
+	negated  = map[string]string{
+		"=": "<>", "<>": "=", "<": ">=", "<=": ">", ">": "<=", ">=": "<", "AND": "OR", "OR": "AND",
+		"IS NULL": "IS NOT NULL", "IS NOT NULL": "IS NULL", "IS NOT TRUE": "IS TRUE", "IS FALSE": "IS NOT FALSE",
+		"IS DISTINCT FROM": "IS NOT DISTINCT FROM",
+	}
+)
+
+func conjuncts(n *expr.Node) []*expr.Node {
+	switch {
+	case isFalse(n):
+		return []*expr.Node{truth(false)}
+	case n.Op == expr.OpConstant:
+		return nil
+	case isCall(n, "AND"):
+		var all []*expr.Node
+		for _, a := range n.Args {
+			all = append(all, conjuncts(a)...)
+		}
+		return distinct(all)
+	case isCall(n, "OR"):
+		return factor(n)
+	case isCall(n, "IS TRUE"):
+		return conjuncts(n.Args[0])
+	case isCall(n, "NOT"):
+		if inverse := negate(n.Args[0]); inverse != nil {
+			return conjuncts(inverse)
+		}
+	case n.Op == expr.OpCall && mirrored[n.Name] != "" && n.Args[0].Op == expr.OpConstant:
+		return []*expr.Node{predicate(mirrored[n.Name], n.Args[1], n.Args[0])}
+	}
+	return []*expr.Node{n}
+}
+
+// negate returns NOT n without NOT at the root, or nil if there is no such form.
+func negate(n *expr.Node) *expr.Node {
+	switch {
+	case isCall(n, "NOT"):
+		return n.Args[0]
+	case n.Op != expr.OpCall || negated[n.Name] == "":
+		return nil
+	case isCall(n, "AND", "OR"):
+		args := make([]*expr.Node, len(n.Args))
+		for i, a := range n.Args {
+			args[i] = foldConstants(predicate("NOT", a))
+		}
+		return predicate(negated[n.Name], args...)
+	case n.Args[0].Type.Kind.Approximate() || n.Args[0].Type.Kind.Nested(): // NaN and nested NULLs are unordered
+		return nil
+	}
+	return predicate(negated[n.Name], n.Args...)
+}
+
+// fingerprint is equal for equal conditions, regardless of the operand order of an equality.
+func fingerprint(n *expr.Node) string {
+	if !isCall(n, "=") {
+		return n.String()
+	}
+	a, b := n.Args[0].String(), n.Args[1].String()
+	return min(a, b) + " = " + max(a, b)
+}
+
+// distinct removes repeated conjuncts. It reduces a conjunction that contains FALSE to FALSE.
+func distinct(all []*expr.Node) []*expr.Node {
+	if slices.ContainsFunc(all, isFalse) {
+		return []*expr.Node{truth(false)}
+	}
+	seen := map[string]bool{}
+	return slices.DeleteFunc(slices.Clone(all), func(c *expr.Node) bool {
+		key := fingerprint(c)
+		repeated := seen[key] && c.Pure()
+		seen[key] = true
+		return repeated
+	})
+}
+
+// factor rewrites (a AND b) OR (a AND c) to a AND (b OR c).
+func factor(or *expr.Node) []*expr.Node {
+	var branches [][]*expr.Node
+	counts := map[string]int{}
+	for _, a := range or.Args {
+		branch := conjuncts(a)
+		if len(branch) == 1 && isFalse(branch[0]) {
+			continue
+		}
+		branches = append(branches, branch)
+		for _, c := range branch {
+			if c.Pure() {
+				counts[fingerprint(c)]++
+			}
+		}
+	}
+	if len(branches) == 0 {
+		return []*expr.Node{truth(false)}
+	}
+	if len(branches) == 1 {
+		return branches[0]
+	}
+	specific := func(c *expr.Node) bool { return counts[fingerprint(c)] < len(branches) || query.CanFail(c) }
+	common := slices.DeleteFunc(slices.Clone(branches[0]), specific)
+	var rest []*expr.Node
+	for _, branch := range branches {
+		switch c := query.And(slices.DeleteFunc(branch, func(c *expr.Node) bool { return !specific(c) })...); {
+		case c == nil:
+			return common
+		case isCall(c, "OR"):
+			rest = append(rest, c.Args...)
+		default:
+			rest = append(rest, c)
+		}
+	}
+	return append(common, disjunction(rest))
+}
