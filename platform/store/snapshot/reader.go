@@ -44,6 +44,11 @@ type openSegment struct {
 // OpenReader opens an operator's segments in a range of key groups. An operator
 // that the checkpoint does not know has no entries: no error.
 func OpenReader(ctx context.Context, store blob.Store, m *Manifest, operator string, g Groups) (*Reader, error) {
+	return openReader(ctx, store, m, operator, g, nil)
+}
+
+// openReader is OpenReader, but it does not read the indexes that are known.
+func openReader(ctx context.Context, store blob.Store, m *Manifest, operator string, g Groups, known map[segmentID]*segmentIndex) (*Reader, error) {
 	r := &Reader{store: store, operator: operator, checkpoint: m.Meta.Checkpoint, groups: g}
 	o := m.Operator(operator)
 	if o == nil {
@@ -61,13 +66,13 @@ func OpenReader(ctx context.Context, store blob.Store, m *Manifest, operator str
 			i := slices.IndexFunc(all, func(s *openSegment) bool { return s.same(ref.Extent) })
 			if i < 0 {
 				i = len(all)
-				all = append(all, &openSegment{SegmentRef: ref})
+				all = append(all, &openSegment{SegmentRef: ref, index: known[ref.id()]})
 			}
 			unit.live = append(unit.live, all[i])
 		}
 		r.units = append(r.units, unit)
 	}
-	if err := r.readTails(ctx, all); err != nil {
+	if err := r.readTails(ctx, slices.DeleteFunc(all, func(s *openSegment) bool { return s.index != nil })); err != nil {
 		return nil, fmt.Errorf("open operator %s, key groups %s, of checkpoint %d: %w", operator, g, m.Meta.Checkpoint, err)
 	}
 	return r, nil
