@@ -132,6 +132,9 @@ func (t Topic) root() string { return internalRoot + t.Namespace + "." + t.Name 
 
 // PartitionFilter matches every message of a partition.
 func (t Topic) PartitionFilter(partition int) string {
+	if partition == allPartitions {
+		return t.root() + ">"
+	}
 	return t.root() + strconv.Itoa(partition) + ".>"
 }
 
