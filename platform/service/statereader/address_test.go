@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/parked"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/format/keytext"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -42,7 +43,7 @@ func TestStateOfAddressesIsFoundByTypeAndID(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, id := range ids {
-		key, err := parseKey(s.key, `["com.example/cart","`+id+`"]`)
+		key, err := keytext.Parse(s.key, `["com.example/cart","`+id+`"]`)
 		if err != nil || string(key) != string(keyer.Bytes[keyer.Offsets[i]:keyer.Offsets[i+1]]) {
 			t.Errorf("%q: key %x, %v", id, key, err)
 		}

@@ -12,6 +12,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/runtime"
+	"github.com/weirstream/weir/platform/record/format/keytext"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -176,7 +177,7 @@ func (s *Service) getLive(ctx context.Context, t *target, text string, give func
 		return err
 	}
 	if out.seen == 0 {
-		return problem.Hint(fmt.Errorf("key %s currently has no state in operator %s: %w", shorten(text), t.operator, catalog.ErrNotFound), "records that are still queued in the operator's inputs are not reflected yet")
+		return problem.Hint(fmt.Errorf("key %s currently has no state in operator %s: %w", keytext.Quote(text), t.operator, catalog.ErrNotFound), "records that are still queued in the operator's inputs are not reflected yet")
 	}
 	return out.flush()
 }

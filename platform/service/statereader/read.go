@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/abi/key"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/record/format/keytext"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
@@ -88,7 +89,7 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetStateRequest, send func(
 		if t.savepoint != "" {
 			of, hint = "savepoint "+t.savepoint, fmt.Sprintf("list its keys with weir state dump %s %s --savepoint %s", t.pipeline, t.operator, t.savepoint)
 		}
-		return problem.Hint(fmt.Errorf("key %s has no state in operator %s of %s: %w", shorten(r.GetKey()), t.operator, of, catalog.ErrNotFound), "%s", hint)
+		return problem.Hint(fmt.Errorf("key %s has no state in operator %s of %s: %w", keytext.Quote(r.GetKey()), t.operator, of, catalog.ErrNotFound), "%s", hint)
 	}
 	return err
 }
@@ -98,7 +99,7 @@ func (s *shapes) find(text string) (wanted []byte, hash uint64, err error) {
 	if s.broadcast {
 		s.entries = map[string][]byte{}
 		for name, sh := range s.states {
-			entry, refused := parseKey(sh.entry, text)
+			entry, refused := keytext.Parse(sh.entry, text)
 			if refused != nil {
 				err = refused // another state may have keys of that type
 				continue
@@ -110,7 +111,7 @@ func (s *shapes) find(text string) (wanted []byte, hash uint64, err error) {
 		}
 		return []byte{}, key.Hash(nil), err
 	}
-	if wanted, err = parseKey(s.key, text); err != nil {
+	if wanted, err = keytext.Parse(s.key, text); err != nil {
 		return nil, 0, err
 	}
 	if s.address {

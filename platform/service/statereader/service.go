@@ -30,9 +30,8 @@ import (
 // Limits of one call.
 const (
 	MaxEntries  = 1_000_000
-	MaxKeyBytes = 64 << 10 // of a key as text
-	pageEntries = 512      // in one message
-	pageBytes   = 1 << 20  // after which a message goes out
+	pageEntries = 512     // in one message
+	pageBytes   = 1 << 20 // after which a message goes out
 )
 
 // Options is what a service needs.

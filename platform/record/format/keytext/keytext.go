@@ -1,4 +1,5 @@
-package statereader
+// Package keytext parses the text form of a state or view key.
+package keytext
 
 import (
 	"encoding/json"
@@ -15,12 +16,15 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// parseKey makes the canonical bytes of a key that a person wrote: the value of
-// the one column, or a JSON list of all columns' values, or those with commas between.
-func parseKey(s *schema.Schema, text string) ([]byte, error) {
+// MaxBytes is the maximum length of a key's text.
+const MaxBytes = 64 << 10
+
+// Parse returns the canonical bytes of a key. The text is the value of a single column, a JSON array with one value per
+// column, or the values separated by commas.
+func Parse(s *schema.Schema, text string) ([]byte, error) {
 	encoded, err := keyBytes(s, text)
 	if err != nil {
-		return nil, problem.Hint(fmt.Errorf("key %s: %w: %w", shorten(text), err, catalog.ErrInvalid), "the key is %s; write several columns as a JSON array or separated by commas, and put a string that starts with [ in a JSON array", s)
+		return nil, problem.Hint(fmt.Errorf("key %s: %w: %w", Quote(text), err, catalog.ErrInvalid), "the key is %s; write several columns as a JSON array or separated by commas, and put a string that starts with [ in a JSON array", s)
 	}
 	return encoded, nil
 }
@@ -28,7 +32,8 @@ func parseKey(s *schema.Schema, text string) ([]byte, error) {
 // maxShownKey is how much of a wrong key an error repeats.
 const maxShownKey = 80
 
-func shorten(text string) string {
+// Quote formats a key for an error message, shortening it if necessary.
+func Quote(text string) string {
 	switch {
 	case len(text) > maxShownKey:
 		return fmt.Sprintf("%q…", strings.ToValidUTF8(text[:maxShownKey], ""))
@@ -39,8 +44,8 @@ func shorten(text string) string {
 }
 
 func keyBytes(s *schema.Schema, text string) ([]byte, error) {
-	if len(text) > MaxKeyBytes {
-		return nil, fmt.Errorf("it has %d bytes, the limit is %d", len(text), MaxKeyBytes)
+	if len(text) > MaxBytes {
+		return nil, fmt.Errorf("it has %d bytes, the limit is %d", len(text), MaxBytes)
 	}
 	values, err := keyValues(s, text)
 	if err != nil {
@@ -115,5 +120,5 @@ func keyValue(f *schema.Field, text string) (json.RawMessage, error) {
 	if trimmed := strings.TrimSpace(text); json.Valid([]byte(trimmed)) {
 		return json.RawMessage(trimmed), nil
 	}
-	return nil, fmt.Errorf("column %s: expected %s, got %s", f.Name, f.Type, shorten(text))
+	return nil, fmt.Errorf("column %s: expected %s, got %s", f.Name, f.Type, Quote(text))
 }
