@@ -35,6 +35,7 @@ import (
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/usage"
+	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 	"github.com/weirstream/weir/platform/store/blob/cacheblob"
@@ -83,6 +84,7 @@ type process struct {
 	savepoints    *savepoints.Service
 	backup        *backup.Service
 	state         *statereader.Service
+	views         *views.Service
 	queries       *query.Service
 	tables        *tables.Service
 	functions     *gateway.Gateway
@@ -396,6 +398,9 @@ func (s *process) Close() error {
 	}
 	if s.hub != nil {
 		s.hub.Close()
+	}
+	if s.views != nil {
+		s.views.Close()
 	}
 	if s.functions != nil {
 		errs = append(errs, s.functions.Close())

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/service/statereader"
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -44,6 +45,7 @@ func (s *process) services() error {
 	s.state = statereader.New(statereader.Options{
 		Node: s.node, Blobs: s.blobs, Modules: s.modules, ManifestName: controller.ManifestName, Look: s.look,
 	})
+	s.views = views.New(views.Options{Node: s.node, Blobs: s.blobs, List: s.pipelines.Views, ManifestName: controller.ManifestName, Clock: s.options.Clock})
 	s.queries = s.answerQueries()
 	s.tables = tables.New(tables.Options{Node: s.node, Check: s.queries.Check, Views: s.pipelines.Views, Typing: s.pipelines.Typing(), Clock: s.options.Clock})
 	s.topics.SetUsers(s.pipelines.Users)
@@ -57,7 +59,7 @@ func (s *process) services() error {
 // answerQueries makes what answers SQL, by whatever way it comes.
 func (s *process) answerQueries() *query.Service {
 	return query.New(query.Options{
-		Topics: s.topics, Pipelines: s.pipelines.Deploy, Blobs: s.blobs, ManifestName: controller.ManifestName,
+		Topics: s.topics, Views: s.views, Pipelines: s.pipelines.Deploy, Blobs: s.blobs, ManifestName: controller.ManifestName,
 		DumpState: s.state.Dump, OpenSource: s.openSource, NewOperator: s.newOperator, NewState: s.newState, Log: s.log(), Clock: s.options.Clock,
 		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(),
 	})

@@ -134,6 +134,11 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 	m.sql, m.catalog = m.sql+views, tables
 	m.before = len(m.sql)
 	m.sql += m.text.SQL
+	if len(tables) == 0 {
+		ctx, done := c.running()
+		defer done(nil)
+		m.ready = c.server.options.Queries.Lookup(ctx, c.namespace, m.text.SQL)
+	}
 	return m, nil
 }
 

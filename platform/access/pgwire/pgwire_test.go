@@ -39,6 +39,8 @@ func (numbers) Run(_ context.Context, r *weirv1.RunQueryRequest, send func(*weir
 	return nil
 }
 
+func (numbers) Lookup(context.Context, string, string) *weirv1.RunQueryResponse { return nil }
+
 func (numbers) Describe(context.Context, *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error) {
 	return numberColumn, nil
 }

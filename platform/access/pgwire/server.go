@@ -36,6 +36,8 @@ const (
 // Queries executes SQL queries.
 type Queries interface {
 	Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error
+	// Lookup returns the result of a lookup by key, or nil if the query needs Run.
+	Lookup(ctx context.Context, namespace, sql string) *weirv1.RunQueryResponse
 	Describe(ctx context.Context, r *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error)
 	Tables(ctx context.Context, namespace string) []string
 	Columns(ctx context.Context, namespace, table string) ([]*weirv1.QueryColumn, error)

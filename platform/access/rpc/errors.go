@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/gateway"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/query"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/modules"
@@ -51,6 +52,7 @@ var codes = []struct {
 	{gateway.ErrUnread, connect.CodeUnavailable},
 	{gateway.ErrClosed, connect.CodeUnavailable},
 	{errNoLeader, connect.CodeUnavailable},
+	{errClosing, connect.CodeUnavailable},
 	{auth.ErrUnauthenticated, connect.CodeUnauthenticated},
 	{auth.ErrDenied, connect.CodePermissionDenied},
 	{auth.ErrThrottled, connect.CodeResourceExhausted},
@@ -118,8 +120,9 @@ func codeOf(err error) connect.Code {
 	}
 	var bad pipelinefile.Problem
 	var lost *connector.DataLost
+	var evaluation *query.EvaluationError
 	switch {
-	case errors.As(err, &bad):
+	case errors.As(err, &bad), errors.As(err, &evaluation):
 		return connect.CodeInvalidArgument
 	case errors.As(err, &lost):
 		return connect.CodeDataLoss

@@ -16,7 +16,6 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
-	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/service/gateway"
@@ -92,10 +91,9 @@ type functionPages struct {
 	audit   *audit.Log // nil: nothing is written down
 }
 
-func (h *functionPages) handle(mux *http.ServeMux) {
+func (h *functionPages) routes() []route {
 	const path = auth.FunctionsPath + "{ns}/{name}/{id...}"
-	mux.HandleFunc("PUT "+path, h.page("Send", h.send))
-	mux.HandleFunc("POST "+path, h.page("Call", h.call))
+	return []route{{pattern: "PUT " + path, handler: h.page("Send", h.send)}, {pattern: "POST " + path, handler: h.page("Call", h.call)}}
 }
 
 func (h *functionPages) page(method string, do func(http.ResponseWriter, *http.Request, string, *weirv1.FunctionMessage) error) http.HandlerFunc {
@@ -199,32 +197,4 @@ func (h *functionPages) call(w http.ResponseWriter, r *http.Request, namespace s
 	w.Header().Set("Content-Type", content)
 	_, _ = w.Write(a.GetValue()) // the caller is gone if it fails
 	return nil
-}
-
-// pageStatuses are those of plain HTTP by code; what is not in it is the server's fault.
-var pageStatuses = map[connect.Code]int{
-	connect.CodeInvalidArgument: http.StatusBadRequest, connect.CodeNotFound: http.StatusNotFound, connect.CodeAborted: http.StatusConflict,
-	connect.CodeFailedPrecondition: http.StatusConflict, connect.CodeResourceExhausted: http.StatusTooManyRequests,
-	connect.CodePermissionDenied: http.StatusForbidden, connect.CodeUnauthenticated: http.StatusUnauthorized,
-	connect.CodeDeadlineExceeded: http.StatusGatewayTimeout, connect.CodeUnavailable: http.StatusServiceUnavailable, connect.CodeCanceled: 499,
-}
-
-// refusePage answers an error as Connect does: {"code","message"}, with the way out.
-func refusePage(w http.ResponseWriter, err error) {
-	out := struct {
-		Code    string `json:"code"`
-		Message string `json:"message"`
-		Hint    string `json:"hint,omitempty"`
-	}{codeOf(err).String(), err.Error(), ""}
-	out.Hint, _ = problem.HintOf(err)
-	status, ok := pageStatuses[codeOf(err)]
-	switch {
-	case errors.Is(err, catalog.ErrTooLarge):
-		status = http.StatusRequestEntityTooLarge
-	case !ok:
-		status = http.StatusInternalServerError
-	}
-	w.Header().Set("Content-Type", jsonContent)
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(out) // the caller is gone if it fails
 }

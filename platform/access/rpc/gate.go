@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -70,6 +71,10 @@ func (g *Gate) wrap(next http.Handler) http.Handler {
 		}
 		if errors.Is(err, auth.ErrUnauthenticated) {
 			w.Header().Set("WWW-Authenticate", "Bearer")
+		}
+		if strings.HasPrefix(r.URL.Path, "/v1/") {
+			refusePage(w, err)
+			return
 		}
 		if errorWriter.IsSupported(r) {
 			_ = errorWriter.Write(w, r, wire(err)) // the caller is gone if it fails

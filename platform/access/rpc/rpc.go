@@ -28,6 +28,7 @@ import (
 	"github.com/weirstream/weir/platform/service/tables"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/usage"
+	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/raftmeta"
 )
@@ -51,6 +52,7 @@ type Deps struct {
 	State      *statereader.Service
 	Queries    *query.Service    // nil: nothing answers SQL
 	Tables     *tables.Service   // with Queries
+	Views      *views.Service    // with Queries
 	Trials     *conntest.Service // nil: connectors cannot be tried
 	Functions  *gateway.Gateway  // nil: nothing answers for functions
 	Usage      *usage.Service    // nil: nobody knows what pipelines use
@@ -90,7 +92,9 @@ func New(d Deps) http.Handler {
 	large[0] = connect.WithReadMaxBytes(MaxModuleBytes + moduleSlack)
 	mux := http.NewServeMux()
 	mux.Handle(weirv1connect.NewTopicServiceHandler(&topicHandler{d.Topics}, small...))
-	(&topicPages{d.Topics, d.Audit}).handle(mux)
+	for _, r := range d.routes() {
+		mux.Handle(r.pattern, r.handler)
+	}
 	mux.Handle(weirv1connect.NewModuleServiceHandler(&moduleHandler{node: d.Node, store: d.Modules}, large...))
 	mux.Handle(weirv1connect.NewPipelineServiceHandler(&pipelineHandler{d.Pipelines}, small...))
 	mux.Handle(weirv1connect.NewObserveServiceHandler(&observeHandler{d.Pipelines}, small...))
@@ -108,12 +112,11 @@ func New(d Deps) http.Handler {
 	}
 	if d.Queries != nil {
 		names = append(slices.Clip(names), weirv1connect.QueryServiceName)
-		mux.Handle(weirv1connect.NewQueryServiceHandler(&queryHandler{d.Queries, d.Tables}, small...))
+		mux.Handle(weirv1connect.NewQueryServiceHandler(&queryHandler{d.Queries, d.Tables, d.Views}, small...))
 	}
 	if d.Functions != nil {
 		names = append(slices.Clip(names), weirv1connect.FunctionServiceName)
 		mux.Handle(weirv1connect.NewFunctionServiceHandler(&functionHandler{d.Functions}, small...))
-		(&functionPages{d.Functions, d.Audit}).handle(mux)
 	}
 	if d.Trials != nil {
 		names = append(slices.Clip(names), weirv1connect.ConnectorServiceName)

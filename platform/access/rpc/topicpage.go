@@ -1,13 +1,12 @@
 package rpc
 
 import (
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/auth/audit"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -22,14 +21,10 @@ type topicPages struct {
 	audit  *audit.Log // nil: nothing is written down
 }
 
-func (h *topicPages) handle(mux *http.ServeMux) {
-	mux.HandleFunc("POST "+auth.TopicsPath+"{topic}", h.post)
-}
-
 func (h *topicPages) post(w http.ResponseWriter, r *http.Request) {
 	namespace, topic := r.URL.Query().Get("namespace"), r.PathValue("topic")
 	duplicate := false
-	err := auth.AccessTo(r.URL.Path).AdmitNamespace(auth.From(r.Context()), namespace)
+	err := admit(r, weirv1connect.TopicServicePublishProcedure, namespace)
 	if err == nil {
 		duplicate, err = h.store(w, r, namespace, topic)
 	}
@@ -58,12 +53,9 @@ func (h *topicPages) store(w http.ResponseWriter, r *http.Request, namespace, to
 	if err != nil {
 		return false, err
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxRequestBytes))
-	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
-		return false, fmt.Errorf("the request body exceeds the limit of %d bytes: %w", MaxRequestBytes, catalog.ErrTooLarge)
-	}
+	body, err := readBody(w, r, MaxRequestBytes)
 	if err != nil {
-		return false, fmt.Errorf("read the body: %w", err)
+		return false, err
 	}
 	rec := jetstream.Record{Key: key, Value: append([]byte{}, body...), Headers: map[string][]byte{}}
 	for name, values := range r.Header {

@@ -109,8 +109,11 @@ var methods = map[string]map[string]Access{
 		"RestoreBackup": {admins, Everywhere},
 	},
 	"weir.v1.QueryService": {
-		"Run":          {readers, InNamespace},
-		"DefineTables": {deploys, InNamespace},
+		"Run":           {readers, InNamespace},
+		"DefineTables":  {deploys, InNamespace},
+		"ListViews":     {readers, InNamespace},
+		"LookupView":    {readers, InNamespace},
+		"SubscribeView": {readers, InNamespace},
 	},
 	"weir.v1.ConnectorService": {
 		"TryConnectors": {deploys, InNamespace},
@@ -182,6 +185,10 @@ var paths = map[string]Access{
 	"/metrics": {readers, Everywhere},
 
 	MetricsAccessPath: {readers, Everywhere},
+
+	OpenAPIPath: {nobody, Filtered},
+	SQLPath:     {readers, InNamespace},
+	ViewsPath:   {readers, InNamespace},
 }
 
 // MetricsAccessPath says nothing but whether the caller may read metrics: workers,
@@ -197,6 +204,21 @@ const FunctionsPath = "/v1/functions/"
 
 // TopicsPath begins the paths of records for topics over plain HTTP.
 const TopicsPath = "/v1/topics/"
+
+// Paths of the plain HTTP API.
+const (
+	OpenAPIPath = "/v1/openapi.json"
+	SQLPath     = "/v1/sql"
+	ViewsPath   = "/v1/views"
+	// RecordsSuffix follows TopicsPath and a topic name in the path that reads the topic.
+	RecordsSuffix = "/records"
+)
+
+// readsData reports whether a path of the plain HTTP API reads a topic or a view.
+func readsData(path string) bool {
+	topic, ok := strings.CutPrefix(path, TopicsPath)
+	return ok && strings.HasSuffix(topic, RecordsSuffix) || strings.HasPrefix(path, ViewsPath+"/")
+}
 
 // SignInPath begins the paths where people come who have no token yet.
 const SignInPath = "/login"
@@ -216,6 +238,9 @@ func AccessTo(path string) Access {
 	}
 	if strings.HasPrefix(path, InternalPath) {
 		return Access{workers, Everywhere}
+	}
+	if readsData(path) {
+		return Access{readers, InNamespace}
 	}
 	if strings.HasPrefix(path, FunctionsPath) || strings.HasPrefix(path, TopicsPath) {
 		return Access{deploys, InNamespace}
@@ -245,6 +270,9 @@ func (a Access) Admit(p Principal, path string) error {
 	}
 	if strings.HasPrefix(path, TopicsPath) {
 		name = "publishing to a topic"
+	}
+	if readsData(path) {
+		name = "reading a topic or view"
 	}
 	for _, r := range a.Roles {
 		if r != p.Role {

@@ -73,7 +73,9 @@ type answer struct {
 // Open implements operator.Operator.
 func (a *answer) Open(ctx *operator.Context) error {
 	a.letters = planner.IsDeadLetters(ctx.Operator)
-	a.encoder = json.NewEncoder(ctx.Inputs[0])
+	if a.encoder = json.NewEncoder(ctx.Inputs[0]); a.fail != nil {
+		a.encoder.KeepNonFinite()
+	}
 	return nil
 }
 
@@ -99,12 +101,6 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 	var row []byte
 	for i := range b.Len() {
 		row = a.encoder.AppendValues(row[:0], b.Columns, b.Row(i))
-		if a.fail != nil {
-			var err error
-			if row, err = withSpecialFloats(row, b.Columns, b.Row(i)); err != nil {
-				return err
-			}
-		}
 		if b.Kinds != nil {
 			m.Kinds = append(m.Kinds, b.Kind(b.Row(i)))
 		}

@@ -1,11 +1,11 @@
 package query
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 
 	"github.com/weirstream/weir/abi/key"
@@ -14,8 +14,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/blob"
-	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -23,7 +23,7 @@ import (
 // heldSource gives the rows of a view to a query's job.
 type heldSource struct {
 	*held
-	blobs  blob.Store
+	views  *views.Service
 	wanted *schema.Schema
 	// nowMicros is the time of the query. Rows expire by it, because an idle pipeline takes no checkpoints.
 	nowMicros int64
@@ -74,43 +74,59 @@ func (r *pushedReader) give(ctx context.Context, f connector.Fetch) error {
 	}
 }
 
-// read goes through the operator's state.
+var errLimitReached = errors.New("the query has enough rows")
+
+// read reads the rows of the view that the query can need.
 func (s *heldSource) read(ctx context.Context, give func(connector.Fetch) error) error {
 	if s.manifest == nil {
 		return nil
 	}
-	groups := snapshot.AllGroups()
-	first, last := groups.Hashes()
-	if s.only != nil {
-		first = key.Hash(s.only)
-		last = first
-		group := uint16(first >> (64 - snapshot.GroupBits))
-		groups = snapshot.Groups{First: group, Last: group}
-	}
+	enough := s.limit.counter(s.wanted, s.nowMicros)
 	rows, err := view.NewReader(&s.Config, s.Input, s.Key, s.wanted, max(s.manifest.Meta.TakenMicros, s.nowMicros), func(b *batch.Batch) error {
-		return give(connector.Fetch{Batch: b, Bytes: 1})
+		last := enough(b)
+		if err := give(connector.Fetch{Batch: b, Bytes: 1}); err != nil || !last {
+			return err
+		}
+		return errLimitReached
 	})
 	if err != nil {
 		return err
 	}
-	files, err := snapshot.OpenReader(ctx, s.blobs, s.manifest, s.Operator, groups)
-	if err != nil {
-		return swept(err)
-	}
-	err = files.Range(ctx, first, last, func(e state.Entry) error {
-		if s.only != nil && !bytes.Equal(e.Key, s.only) {
-			return nil
-		}
+	err = s.entries(ctx, func(e state.Entry) error {
 		err := rows.Add(&e)
 		if damage := (view.DamageError{}); errors.As(err, &damage) { // one row, and not the query
 			return give(connector.Fetch{Rejected: []connector.Rejected{{Reason: err.Error(), Position: "view " + s.Name}}})
 		}
 		return err
 	})
-	if err != nil {
-		return swept(err)
+	if err == nil {
+		err = rows.Flush()
 	}
-	return rows.Flush()
+	if errors.Is(err, errLimitReached) {
+		return nil
+	}
+	return swept(err)
+}
+
+// entries visits the state entries of the wanted keys, or of all keys.
+func (s *heldSource) entries(ctx context.Context, visit func(state.Entry) error) error {
+	table, err := s.views.OpenTable(ctx, &s.View, s.manifest)
+	if err != nil {
+		return err
+	}
+	if s.keys == nil {
+		return table.Range(ctx, 0, math.MaxUint64, visit)
+	}
+	for _, by := range s.keys {
+		e, found, err := table.Get(ctx, key.Hash(by), by)
+		if found {
+			err = visit(e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // swept tells a checkpoint that was given up while it was read from others that cannot be read.

@@ -1,50 +1,124 @@
 package query
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Only what a query cannot want otherwise is left unread.
-func TestAKeyIsReadAloneWhereTheQueryWantsNoOther(t *testing.T) {
-	oslo5 := key.AppendInt(key.AppendBytes(nil, []byte("Oslo"), key.Inner), 5)
-	for _, c := range []struct {
-		where string
-		want  []byte
-	}{
-		{"WHERE city = 'Oslo' AND id = 5", oslo5},
-		{"WHERE 5 = id AND n > 1 AND city = 'Oslo'", oslo5},
-		{"WHERE city = 'Oslo'", nil},
-		{"WHERE city = 'Oslo' OR id = 5", nil},
-		{"WHERE NOT (city = 'Oslo' AND id = 5)", nil},
-		{"WHERE city = 'Oslo' AND id = 5.5", nil},
-		{"WHERE city = 'Oslo' AND id = 5 AND id = 6", oslo5}, // the condition refuses the row
-		{"WHERE city = 'Oslo' AND id = 3000000000", nil},
-		{"WHERE CAST(city AS VARCHAR(2)) = 'Os' AND id = 5", nil},
-		{"WHERE city = CAST('Oslo and more' AS VARCHAR(4)) AND id = 5", oslo5},
-		{"WHERE UPPER(city) = 'Oslo' AND id = 5", nil},
-		{"WHERE city = 'Oslo' AND id = 5 UNION ALL SELECT city, id, n FROM v", nil},
-		{"", nil},
-	} {
-		v := pipelines.View{Config: view.Config{Name: "v", Columns: []view.Column{
-			{Name: "city", Type: sqltype.String()}, {Name: "id", Type: sqltype.Of(sqltype.Int)}, {Name: "n", Type: sqltype.Of(sqltype.BigInt)},
-		}}, Pipeline: &catalog.Pipeline{Name: "p"}, Input: schema.MustParse("city:utf8,id:int32,n:int64"), Key: []string{"city", "id"}}
-		tables := &tables{views: &views{listed: true, known: []pipelines.View{v}, held: map[string]*held{}}}
-		script, problems := sqlfile.ParseOnce("query", "SELECT city, id, n FROM v "+c.where, tables)
-		if len(problems) > 0 {
-			t.Errorf("%s: %v", c.where, problems)
-			continue
+// narrowed plans a query over a view v with the given key, and returns how the view is read.
+func narrowed(t *testing.T, d Dialect, key, sql string) *held {
+	t.Helper()
+	v := pipelines.View{Config: view.Config{Name: "v", Columns: []view.Column{
+		{Name: "city", Type: sqltype.String()}, {Name: "id", Type: sqltype.Of(sqltype.Int)}, {Name: "n", Type: sqltype.Of(sqltype.BigInt)},
+		{Name: "d", Type: sqltype.Of(sqltype.Date)}, {Name: "ts", Type: sqltype.TimeOf(sqltype.Timestamp, 3)}, {Name: "price", Type: sqltype.Type{Kind: sqltype.Decimal, Precision: 10, Scale: 2}},
+	}}, Pipeline: &catalog.Pipeline{Name: "p"}, Key: strings.Fields(key)}
+	var fields []schema.Field
+	for _, c := range v.Columns {
+		stored, err := c.Type.Columns()
+		if err != nil {
+			t.Fatal(err)
 		}
-		tables.narrow(script.File)
-		if got := tables.views.held["v"].only; string(got) != string(c.want) {
-			t.Errorf("%s: the key is %q, want %q", c.where, got, c.want)
+		fields = append(fields, schema.Field{Name: c.Name, Type: stored})
+	}
+	var err error
+	if v.Input, err = schema.New(fields...); err != nil {
+		t.Fatal(err)
+	}
+	tables := &tables{dialect: d, views: &queryViews{listed: true, known: []pipelines.View{v}, held: map[string]*held{}}}
+	script, problems := sqlfile.ParseOnce("query", sql, tables)
+	if len(problems) > 0 {
+		t.Fatalf("%s: %v", sql, problems)
+	}
+	tables.narrow(script.File)
+	return tables.views.held["v"]
+}
+
+func TestFiltersOnKeysReadOnlyThoseKeys(t *testing.T) {
+	const scan = "scan"
+	for _, c := range []struct{ key, where, want string }{
+		{"city id", "city = 'Oslo' AND id = 5", `["Oslo",5]`},
+		{"city id", "5 = id AND n > 1 AND city = 'Oslo'", `["Oslo",5]`},
+		{"city id", "city IN ('Oslo', 'Rome') AND id IN (5, 6)", `["Oslo",5] ["Oslo",6] ["Rome",5] ["Rome",6]`},
+		{"city id", "(city = 'Oslo' AND id = 5) OR (id = 6 AND city = 'Rome' AND n > 0)", `["Oslo",5] ["Rome",6]`},
+		{"city id", "city = 'Oslo'", scan},
+		{"city id", "city = 'Oslo' OR id = 5", scan},
+		{"city id", "NOT (city = 'Oslo' AND id = 5)", scan},
+		{"city id", "CAST(city AS VARCHAR(2)) = 'Os' AND id = 5", scan},
+		{"city id", "city = CAST('Oslo and more' AS VARCHAR(4)) AND id = 5", `["Oslo",5]`},
+		{"city id", "UPPER(city) = 'Oslo' AND id = 5", scan},
+		{"id", "id = 5 UNION ALL SELECT city, id, n FROM v", scan},
+		{"id", "id = 5.5", scan},
+		{"id", "id IN (7, 5, 7, 3000000000)", "5 7"},
+		{"id", "id = 5 OR n = 1", scan},
+		{"id", "id NOT IN (5, 7)", scan},
+		{"id", "id = 2 + 3", "5"},
+		{"id", "ARRAY_CONTAINS(ARRAY[5, 7], id)", "5 7"},
+		{"id", "pg: id = PG_ANY('{5,NULL,7}')", "5 7"},
+		{"id", "pg: id = PG_ANY(ARRAY[5, 7])", "5 7"},
+		{"id", "pg: id = PG_ANY(CAST('{5,7}' AS BIGINT ARRAY))", "5 7"},
+		{"id", "pg: id <> PG_ANY('{5,7}')", scan},
+		{"id", "pg: id IN ('5', 7) OR id = CAST('9' AS BIGINT)", "5 7 9"},
+		{"city id", "pg: (city, id) IN (('Oslo', 5), ('Rome', 6))", `["Oslo",5] ["Rome",6]`},
+		{"d", "d = DATE '2026-01-02'", "2026-01-02"},
+		{"ts", "ts = TIMESTAMP '2026-01-02 03:04:05'", "2026-01-02T03:04:05"},
+		{"ts", "pg: ts = CAST('2026-01-02 03:04:05' AS TIMESTAMP(6))", "2026-01-02T03:04:05"},
+		{"price", "price IN (1.5, 2)", "1.50 2.00"},
+		{"price", "price = 1.555", scan},
+	} {
+		var d Dialect
+		where, postgres := strings.CutPrefix(c.where, "pg: ")
+		if postgres {
+			d = dialect.Rewrite
+		}
+		h := narrowed(t, d, c.key, "SELECT city, id, n FROM v WHERE "+where)
+		by, err := h.Input.Project(h.Key...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var keys []string
+		for _, k := range h.keys {
+			text, err := json.KeyText(by, k)
+			if err != nil {
+				t.Fatal(err)
+			}
+			keys = append(keys, strings.Trim(text, `"`))
+		}
+		if h.keys == nil {
+			keys = []string{scan}
+		}
+		if !slices.Equal(keys, strings.Fields(c.want)) {
+			t.Errorf("%s: reads %s, want %s", c.where, keys, c.want)
+		}
+	}
+}
+
+func TestLimitWithoutOrderEndsTheScan(t *testing.T) {
+	for sql, want := range map[string]int64{
+		"SELECT * FROM v LIMIT 10":                             10,
+		"SELECT id + 1 FROM v WHERE n > 3 LIMIT 10 OFFSET 5":   15,
+		"SELECT * FROM v FETCH FIRST 3 ROWS ONLY":              3,
+		"SELECT COUNT(*) FROM (SELECT id FROM v LIMIT 7) AS t": 7,
+		"SELECT * FROM v ORDER BY n LIMIT 10":                  0,
+		"SELECT DISTINCT city FROM v LIMIT 10":                 0,
+		"SELECT COUNT(*) FROM v LIMIT 1":                       0,
+		"SELECT * FROM v OFFSET 5 ROWS":                        0,
+	} {
+		var got int64
+		if l := narrowed(t, nil, "id", sql).limit; l != nil {
+			got = l.rows
+		}
+		if got != want {
+			t.Errorf("%s: the limit is %d, want %d", sql, got, want)
 		}
 	}
 }

@@ -29,6 +29,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -61,6 +62,7 @@ type Pipelines interface {
 // Options configures the service.
 type Options struct {
 	Topics *topics.Service
+	Views  *views.Service
 	Blobs  blob.Store // with the checkpoints that views are read of
 	// ManifestName says where manifests are kept.
 	ManifestName func(uid string, cp catalog.Checkpoint) string
@@ -84,6 +86,7 @@ type Service struct {
 	running chan struct{} // has one for each query that runs
 	number  *atomic.Uint64
 	dialect Dialect // nil: Flink's
+	strict  bool    // see Strict
 }
 
 // New returns the service.
@@ -107,6 +110,11 @@ func (s *Service) begin(ctx context.Context) error {
 
 // Run runs a query over the current contents of its topics.
 func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
+	if !r.GetFollow() {
+		if rows := s.Lookup(ctx, r.GetNamespace(), r.GetSql()); rows != nil {
+			return send(rows)
+		}
+	}
 	if err := s.begin(ctx); err != nil {
 		return err
 	}
@@ -150,7 +158,7 @@ func columnsOf(script *sqlfile.Script) (out []*weirv1.QueryColumn) {
 
 func (s *Service) tables(ctx context.Context, namespace string) *tables {
 	t := &tables{ctx: ctx, topics: s.options.Topics, pipelines: s.options.Pipelines, namespace: topics.Namespace(namespace), dialect: s.dialect, supplied: suppliedTables(ctx)}
-	t.views = &views{service: s, held: map[string]*held{}, manifests: map[string]*snapshot.Manifest{}}
+	t.views = &queryViews{service: s, held: map[string]*held{}, manifests: map[string]*snapshot.Manifest{}}
 	return t
 }
 
@@ -222,7 +230,7 @@ func (s *Service) run(ctx context.Context, plan *planner.Plan, tables *tables, p
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	out := newAnswers(ctx)
-	if s.dialect != nil {
+	if s.strict {
 		out.fail, out.sources = cancel, sourcesOf(plan.Graph)
 	}
 	end := &ending{ended: make(chan struct{}), cancel: cancel}
@@ -308,7 +316,7 @@ type tables struct {
 	ctx         context.Context
 	topics      *topics.Service
 	pipelines   Pipelines
-	views       *views
+	views       *queryViews
 	namespace   string
 	notes       []string
 	dialect     Dialect

@@ -15,9 +15,9 @@ import (
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
-// views are the materialised views that a query may read. All of one pipeline are read at
+// queryViews are the materialized views that a query may read. All of one pipeline are read at
 // one checkpoint, however long the query takes.
-type views struct {
+type queryViews struct {
 	service   *Service
 	known     []pipelines.View
 	unread    error // why there may be more
@@ -33,7 +33,8 @@ type views struct {
 type held struct {
 	pipelines.View
 	manifest *snapshot.Manifest // nil: there is none yet, so it has no rows
-	only     []byte             // the key whose rows alone are wanted; nil: all
+	keys     [][]byte           // whose rows the query needs; nil for all
+	limit    *limit             // nil if the query needs all rows
 }
 
 func (t *tables) list() []pipelines.View {
@@ -101,9 +102,12 @@ func (t *tables) hold(h *held) error {
 		return nil
 	}
 	h.manifest = m
-	age := t.views.service.now().Sub(time.UnixMicro(m.Meta.TakenMicros))
-	t.notes = append(t.notes, fmt.Sprintf("%s as of checkpoint %d of pipeline %s, %s ago", h.Name, m.Meta.Checkpoint, p.Name, ageOf(age)))
+	t.notes = append(t.notes, checkpointNote(&h.View, &m.Meta, t.views.service.now()))
 	return nil
+}
+
+func checkpointNote(v *pipelines.View, m *snapshot.Meta, now time.Time) string {
+	return fmt.Sprintf("%s as of checkpoint %d of pipeline %s, %s ago", v.Name, m.Checkpoint, v.Pipeline.Name, ageOf(now.Sub(time.UnixMicro(m.TakenMicros))))
 }
 
 func (s *Service) now() time.Time {
@@ -140,5 +144,5 @@ func (t *tables) open(ctx context.Context, kind string, options json.RawMessage,
 	if h == nil {
 		return nil, fmt.Errorf("the query was planned without view %q", o.View)
 	}
-	return &heldSource{held: h, blobs: t.views.service.options.Blobs, wanted: rows, nowMicros: t.views.service.now().UnixMicro()}, nil
+	return &heldSource{held: h, views: t.views.service.options.Views, wanted: rows, nowMicros: t.views.service.now().UnixMicro()}, nil
 }

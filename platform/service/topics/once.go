@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -19,12 +20,9 @@ const onceLimit = 10 * time.Second
 // PublishOnce stores a record synchronously. With an ID, it deduplicates for as long as the topic
 // retains the record, and reports a repeat as duplicate.
 func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec jetstream.Record, id string) (duplicate bool, err error) {
-	t, err := s.find("publish to", namespace, topic)
+	t, err := s.findForID(namespace, topic, id)
 	if err != nil {
 		return false, err
-	}
-	if len(id) > MaxIDBytes {
-		return false, problem.Refuse(catalog.ErrInvalid, "publish to topic %s: the idempotency key has %d bytes (the limit is %d)", t.Name, len(id), MaxIDBytes)
 	}
 	if err := jetstream.CheckRecord(s.options.Conn, rec); err != nil {
 		return false, problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: %w", t.Name, err)
@@ -32,6 +30,46 @@ func (s *Service) PublishOnce(ctx context.Context, namespace, topic string, rec 
 	if id == "" {
 		return false, s.PublishRecords(ctx, t, []jetstream.Record{rec})
 	}
+	return s.publishOnce(ctx, t, rec, id)
+}
+
+// PublishBatch stores records in order. With an ID, it stores them one at a time and skips those that an earlier call with
+// the same ID and the same records has stored.
+func (s *Service) PublishBatch(ctx context.Context, r *weirv1.PublishRequest, id string) (duplicates int, err error) {
+	if id == "" {
+		_, err = s.Publish(ctx, r)
+		return 0, err
+	}
+	t, err := s.findForID(r.GetNamespace(), r.GetTopic(), id)
+	if err != nil {
+		return 0, err
+	}
+	records, err := s.checkRecords(t, r, true)
+	if err != nil {
+		return 0, err
+	}
+	for i, rec := range records {
+		duplicate, err := s.publishOnce(ctx, t, rec, fmt.Sprintf("%s\x00%d", id, i))
+		if err != nil {
+			return 0, err
+		}
+		if duplicate {
+			duplicates++
+		}
+	}
+	return duplicates, nil
+}
+
+// findForID finds the topic of a request that can have a deduplication ID.
+func (s *Service) findForID(namespace, topic, id string) (*catalog.Topic, error) {
+	t, err := s.find("publish to", namespace, topic)
+	if err == nil && len(id) > MaxIDBytes {
+		return nil, problem.Refuse(catalog.ErrInvalid, "publish to topic %s: the idempotency key has %d bytes (the limit is %d)", t.Name, len(id), MaxIDBytes)
+	}
+	return t, err
+}
+
+func (s *Service) publishOnce(ctx context.Context, t *catalog.Topic, rec jetstream.Record, id string) (duplicate bool, err error) {
 	limit := onceLimit
 	if t.Replicas > 1 {
 		limit = jetstream.ElectionTimeout

@@ -151,6 +151,18 @@ func (s *Service) Publish(ctx context.Context, r *weirv1.PublishRequest) (*weirv
 	if err != nil {
 		return nil, err
 	}
+	records, err := s.checkRecords(t, r, t.Layout == catalog.LayoutRecords)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.PublishRecords(ctx, t, records); err != nil {
+		return nil, err
+	}
+	return &weirv1.PublishResponse{Records: uint64(len(records))}, nil
+}
+
+// checkRecords validates and converts the records of a request. With plain, each must fit a NATS message of its own.
+func (s *Service) checkRecords(t *catalog.Topic, r *weirv1.PublishRequest, plain bool) ([]jetstream.Record, error) {
 	records := make([]jetstream.Record, 0, len(r.GetRecords()))
 	total := 0
 	for i, rec := range r.GetRecords() {
@@ -164,7 +176,7 @@ func (s *Service) Publish(ctx context.Context, r *weirv1.PublishRequest) (*weirv
 		size := len(rec.Key) + len(rec.Value)
 		for name, value := range rec.GetHeaders() {
 			size += len(name) + len(value)
-			if err := checkHeader(t, name, value); err != nil {
+			if err := checkHeader(name, value); plain && err != nil {
 				return nil, problem.Refuse(catalog.ErrInvalid, "publish to topic %s: record %d: %w", t.Name, i, err)
 			}
 		}
@@ -172,7 +184,7 @@ func (s *Service) Publish(ctx context.Context, r *weirv1.PublishRequest) (*weirv
 			return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: record %d has %d bytes, the limit is %d", t.Name, i, size, limit),
 				"make the record smaller, or raise max_payload on the NATS server")
 		}
-		if t.Layout == catalog.LayoutRecords {
+		if plain {
 			if err := jetstream.CheckRecord(s.options.Conn, out); err != nil {
 				return nil, problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: record %d: %w", t.Name, i, err)
 			}
@@ -183,17 +195,12 @@ func (s *Service) Publish(ctx context.Context, r *weirv1.PublishRequest) (*weirv
 	if total > MaxPublishBytes {
 		return nil, problem.Hint(problem.Refuse(catalog.ErrTooLarge, "publish to topic %s: the request has %d bytes, the limit is %d", t.Name, total, MaxPublishBytes), "publish fewer records per request")
 	}
-	if err := s.PublishRecords(ctx, t, records); err != nil {
-		return nil, err
-	}
-	return &weirv1.PublishResponse{Records: uint64(len(records))}, nil
+	return records, nil
 }
 
 // checkHeader refuses what cannot be a header of a NATS message, which records of that layout are.
-func checkHeader(t *catalog.Topic, name string, value []byte) error {
+func checkHeader(name string, value []byte) error {
 	switch {
-	case t.Layout != catalog.LayoutRecords:
-		return nil
 	case strings.HasPrefix(name, "Nats-") || strings.HasPrefix(name, "Weir-"):
 		return fmt.Errorf("header %s: names that start with Nats- or Weir- are reserved; rename the header", name)
 	case name == "" || strings.ContainsAny(name, ": \r\n") || bytes.ContainsAny(value, "\r\n"):

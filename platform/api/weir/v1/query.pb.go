@@ -373,6 +373,421 @@ func (x *RunQueryResponse) GetLeft() uint64 {
 	return 0
 }
 
+type MaterializedView struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Pipeline      string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	Columns       []*QueryColumn         `protobuf:"bytes,3,rep,name=columns,proto3" json:"columns,omitempty"`
+	Key           []string               `protobuf:"bytes,4,rep,name=key,proto3" json:"key,omitempty"` // The columns of the unique key; empty if the view has none.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MaterializedView) Reset() {
+	*x = MaterializedView{}
+	mi := &file_weir_v1_query_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MaterializedView) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MaterializedView) ProtoMessage() {}
+
+func (x *MaterializedView) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_query_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MaterializedView.ProtoReflect.Descriptor instead.
+func (*MaterializedView) Descriptor() ([]byte, []int) {
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *MaterializedView) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *MaterializedView) GetPipeline() string {
+	if x != nil {
+		return x.Pipeline
+	}
+	return ""
+}
+
+func (x *MaterializedView) GetColumns() []*QueryColumn {
+	if x != nil {
+		return x.Columns
+	}
+	return nil
+}
+
+func (x *MaterializedView) GetKey() []string {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+type ListViewsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListViewsRequest) Reset() {
+	*x = ListViewsRequest{}
+	mi := &file_weir_v1_query_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListViewsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListViewsRequest) ProtoMessage() {}
+
+func (x *ListViewsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_query_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListViewsRequest.ProtoReflect.Descriptor instead.
+func (*ListViewsRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ListViewsRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+type ListViewsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Views         []*MaterializedView    `protobuf:"bytes,1,rep,name=views,proto3" json:"views,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListViewsResponse) Reset() {
+	*x = ListViewsResponse{}
+	mi := &file_weir_v1_query_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListViewsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListViewsResponse) ProtoMessage() {}
+
+func (x *ListViewsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_query_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListViewsResponse.ProtoReflect.Descriptor instead.
+func (*ListViewsResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ListViewsResponse) GetViews() []*MaterializedView {
+	if x != nil {
+		return x.Views
+	}
+	return nil
+}
+
+type LookupViewRequest struct {
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Namespace string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	View      string                 `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	// Each key is a JSON array with one value per key column, or the plain value of a single column.
+	Keys          []string `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LookupViewRequest) Reset() {
+	*x = LookupViewRequest{}
+	mi := &file_weir_v1_query_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LookupViewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LookupViewRequest) ProtoMessage() {}
+
+func (x *LookupViewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_query_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LookupViewRequest.ProtoReflect.Descriptor instead.
+func (*LookupViewRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *LookupViewRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *LookupViewRequest) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *LookupViewRequest) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+type LookupViewResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Rows          []string               `protobuf:"bytes,1,rep,name=rows,proto3" json:"rows,omitempty"`              // JSON objects, in the order of the keys. A key without a row is skipped.
+	Checkpoint    uint64                 `protobuf:"varint,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // 0 if the pipeline has no checkpoint yet.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LookupViewResponse) Reset() {
+	*x = LookupViewResponse{}
+	mi := &file_weir_v1_query_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LookupViewResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LookupViewResponse) ProtoMessage() {}
+
+func (x *LookupViewResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_query_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LookupViewResponse.ProtoReflect.Descriptor instead.
+func (*LookupViewResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *LookupViewResponse) GetRows() []string {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *LookupViewResponse) GetCheckpoint() uint64 {
+	if x != nil {
+		return x.Checkpoint
+	}
+	return 0
+}
+
+type SubscribeViewRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	View          string                 `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	Keys          []string               `protobuf:"bytes,3,rep,name=keys,proto3" json:"keys,omitempty"`     // As in LookupViewRequest; empty for all rows.
+	Cursor        string                 `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"` // The cursor of the last response that was applied; empty to start with a snapshot.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubscribeViewRequest) Reset() {
+	*x = SubscribeViewRequest{}
+	mi := &file_weir_v1_query_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubscribeViewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubscribeViewRequest) ProtoMessage() {}
+
+func (x *SubscribeViewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_query_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubscribeViewRequest.ProtoReflect.Descriptor instead.
+func (*SubscribeViewRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *SubscribeViewRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *SubscribeViewRequest) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *SubscribeViewRequest) GetKeys() []string {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *SubscribeViewRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+type SubscribeViewResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Set when a snapshot begins: discard all rows before you apply this response. It happens at the start, and whenever the
+	// changes since the cursor are not available.
+	Snapshot      *MaterializedView `protobuf:"bytes,1,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
+	Rows          []string          `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`              // JSON objects.
+	Kinds         []byte            `protobuf:"bytes,3,opt,name=kinds,proto3" json:"kinds,omitempty"`            // The change kind of each row: 0 insert, 1 update before, 2 update after, 3 delete.
+	Cursor        string            `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`          // Resumes the subscription after this response.
+	Consistent    bool              `protobuf:"varint,5,opt,name=consistent,proto3" json:"consistent,omitempty"` // After this response, the rows equal the view at a committed checkpoint.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubscribeViewResponse) Reset() {
+	*x = SubscribeViewResponse{}
+	mi := &file_weir_v1_query_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubscribeViewResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubscribeViewResponse) ProtoMessage() {}
+
+func (x *SubscribeViewResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_query_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubscribeViewResponse.ProtoReflect.Descriptor instead.
+func (*SubscribeViewResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_query_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *SubscribeViewResponse) GetSnapshot() *MaterializedView {
+	if x != nil {
+		return x.Snapshot
+	}
+	return nil
+}
+
+func (x *SubscribeViewResponse) GetRows() []string {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+func (x *SubscribeViewResponse) GetKinds() []byte {
+	if x != nil {
+		return x.Kinds
+	}
+	return nil
+}
+
+func (x *SubscribeViewResponse) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+func (x *SubscribeViewResponse) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
 var File_weir_v1_query_proto protoreflect.FileDescriptor
 
 const file_weir_v1_query_proto_rawDesc = "" +
@@ -404,10 +819,45 @@ const file_weir_v1_query_proto_rawDesc = "" +
 	"\x05graph\x18\t \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\x12\x12\n" +
 	"\x04read\x18\n" +
 	" \x01(\x04R\x04read\x12\x12\n" +
-	"\x04left\x18\v \x01(\x04R\x04left2\x99\x01\n" +
+	"\x04left\x18\v \x01(\x04R\x04left\"\x84\x01\n" +
+	"\x10MaterializedView\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
+	"\bpipeline\x18\x02 \x01(\tR\bpipeline\x12.\n" +
+	"\acolumns\x18\x03 \x03(\v2\x14.weir.v1.QueryColumnR\acolumns\x12\x10\n" +
+	"\x03key\x18\x04 \x03(\tR\x03key\"0\n" +
+	"\x10ListViewsRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"D\n" +
+	"\x11ListViewsResponse\x12/\n" +
+	"\x05views\x18\x01 \x03(\v2\x19.weir.v1.MaterializedViewR\x05views\"Y\n" +
+	"\x11LookupViewRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04view\x18\x02 \x01(\tR\x04view\x12\x12\n" +
+	"\x04keys\x18\x03 \x03(\tR\x04keys\"H\n" +
+	"\x12LookupViewResponse\x12\x12\n" +
+	"\x04rows\x18\x01 \x03(\tR\x04rows\x12\x1e\n" +
+	"\n" +
+	"checkpoint\x18\x02 \x01(\x04R\n" +
+	"checkpoint\"t\n" +
+	"\x14SubscribeViewRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04view\x18\x02 \x01(\tR\x04view\x12\x12\n" +
+	"\x04keys\x18\x03 \x03(\tR\x04keys\x12\x16\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\"\xb0\x01\n" +
+	"\x15SubscribeViewResponse\x125\n" +
+	"\bsnapshot\x18\x01 \x01(\v2\x19.weir.v1.MaterializedViewR\bsnapshot\x12\x12\n" +
+	"\x04rows\x18\x02 \x03(\tR\x04rows\x12\x14\n" +
+	"\x05kinds\x18\x03 \x01(\fR\x05kinds\x12\x16\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x05 \x01(\bR\n" +
+	"consistent2\x80\x03\n" +
 	"\fQueryService\x12<\n" +
 	"\x03Run\x12\x18.weir.v1.RunQueryRequest\x1a\x19.weir.v1.RunQueryResponse0\x01\x12K\n" +
-	"\fDefineTables\x12\x1c.weir.v1.DefineTablesRequest\x1a\x1d.weir.v1.DefineTablesResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
+	"\fDefineTables\x12\x1c.weir.v1.DefineTablesRequest\x1a\x1d.weir.v1.DefineTablesResponse\x12G\n" +
+	"\tListViews\x12\x19.weir.v1.ListViewsRequest\x1a\x1a.weir.v1.ListViewsResponse\"\x03\x90\x02\x01\x12J\n" +
+	"\n" +
+	"LookupView\x12\x1a.weir.v1.LookupViewRequest\x1a\x1b.weir.v1.LookupViewResponse\"\x03\x90\x02\x01\x12P\n" +
+	"\rSubscribeView\x12\x1d.weir.v1.SubscribeViewRequest\x1a\x1e.weir.v1.SubscribeViewResponse0\x01B8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 
 var (
 	file_weir_v1_query_proto_rawDescOnce sync.Once
@@ -421,27 +871,43 @@ func file_weir_v1_query_proto_rawDescGZIP() []byte {
 	return file_weir_v1_query_proto_rawDescData
 }
 
-var file_weir_v1_query_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_weir_v1_query_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_weir_v1_query_proto_goTypes = []any{
-	(*DefineTablesRequest)(nil),  // 0: weir.v1.DefineTablesRequest
-	(*DefineTablesResponse)(nil), // 1: weir.v1.DefineTablesResponse
-	(*RunQueryRequest)(nil),      // 2: weir.v1.RunQueryRequest
-	(*QueryColumn)(nil),          // 3: weir.v1.QueryColumn
-	(*RunQueryResponse)(nil),     // 4: weir.v1.RunQueryResponse
-	(*GraphOperator)(nil),        // 5: weir.v1.GraphOperator
+	(*DefineTablesRequest)(nil),   // 0: weir.v1.DefineTablesRequest
+	(*DefineTablesResponse)(nil),  // 1: weir.v1.DefineTablesResponse
+	(*RunQueryRequest)(nil),       // 2: weir.v1.RunQueryRequest
+	(*QueryColumn)(nil),           // 3: weir.v1.QueryColumn
+	(*RunQueryResponse)(nil),      // 4: weir.v1.RunQueryResponse
+	(*MaterializedView)(nil),      // 5: weir.v1.MaterializedView
+	(*ListViewsRequest)(nil),      // 6: weir.v1.ListViewsRequest
+	(*ListViewsResponse)(nil),     // 7: weir.v1.ListViewsResponse
+	(*LookupViewRequest)(nil),     // 8: weir.v1.LookupViewRequest
+	(*LookupViewResponse)(nil),    // 9: weir.v1.LookupViewResponse
+	(*SubscribeViewRequest)(nil),  // 10: weir.v1.SubscribeViewRequest
+	(*SubscribeViewResponse)(nil), // 11: weir.v1.SubscribeViewResponse
+	(*GraphOperator)(nil),         // 12: weir.v1.GraphOperator
 }
 var file_weir_v1_query_proto_depIdxs = []int32{
-	3, // 0: weir.v1.RunQueryResponse.columns:type_name -> weir.v1.QueryColumn
-	5, // 1: weir.v1.RunQueryResponse.graph:type_name -> weir.v1.GraphOperator
-	2, // 2: weir.v1.QueryService.Run:input_type -> weir.v1.RunQueryRequest
-	0, // 3: weir.v1.QueryService.DefineTables:input_type -> weir.v1.DefineTablesRequest
-	4, // 4: weir.v1.QueryService.Run:output_type -> weir.v1.RunQueryResponse
-	1, // 5: weir.v1.QueryService.DefineTables:output_type -> weir.v1.DefineTablesResponse
-	4, // [4:6] is the sub-list for method output_type
-	2, // [2:4] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	3,  // 0: weir.v1.RunQueryResponse.columns:type_name -> weir.v1.QueryColumn
+	12, // 1: weir.v1.RunQueryResponse.graph:type_name -> weir.v1.GraphOperator
+	3,  // 2: weir.v1.MaterializedView.columns:type_name -> weir.v1.QueryColumn
+	5,  // 3: weir.v1.ListViewsResponse.views:type_name -> weir.v1.MaterializedView
+	5,  // 4: weir.v1.SubscribeViewResponse.snapshot:type_name -> weir.v1.MaterializedView
+	2,  // 5: weir.v1.QueryService.Run:input_type -> weir.v1.RunQueryRequest
+	0,  // 6: weir.v1.QueryService.DefineTables:input_type -> weir.v1.DefineTablesRequest
+	6,  // 7: weir.v1.QueryService.ListViews:input_type -> weir.v1.ListViewsRequest
+	8,  // 8: weir.v1.QueryService.LookupView:input_type -> weir.v1.LookupViewRequest
+	10, // 9: weir.v1.QueryService.SubscribeView:input_type -> weir.v1.SubscribeViewRequest
+	4,  // 10: weir.v1.QueryService.Run:output_type -> weir.v1.RunQueryResponse
+	1,  // 11: weir.v1.QueryService.DefineTables:output_type -> weir.v1.DefineTablesResponse
+	7,  // 12: weir.v1.QueryService.ListViews:output_type -> weir.v1.ListViewsResponse
+	9,  // 13: weir.v1.QueryService.LookupView:output_type -> weir.v1.LookupViewResponse
+	11, // 14: weir.v1.QueryService.SubscribeView:output_type -> weir.v1.SubscribeViewResponse
+	10, // [10:15] is the sub-list for method output_type
+	5,  // [5:10] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_query_proto_init() }
@@ -456,7 +922,7 @@ func file_weir_v1_query_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_query_proto_rawDesc), len(file_weir_v1_query_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

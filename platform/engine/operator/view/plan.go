@@ -31,8 +31,8 @@ type Config struct {
 	TTLMs int64 `json:"ttl_ms,omitempty"`
 }
 
-// rows is the only state.
-const rows = "rows"
+// State is the name of the only state.
+const State = "rows"
 
 // Plan validates the input. Without a key, rows are stored by all columns whose types can be keys.
 func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
@@ -58,7 +58,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	if err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
-	state := jobgraph.State{Name: rows, Kind: "value", Form: "framed", Codec: "sql row", Value: l.rest.String()}
+	state := jobgraph.State{Name: State, Kind: "value", Form: "framed", Codec: "sql row", Value: l.rest.String()}
 	if c.Counted {
 		state.Codec = "sql counted rows"
 	}

@@ -58,7 +58,7 @@ func (e DamageError) Unwrap() error { return e.error }
 
 // Add reads a state entry. Reading can continue after a DamageError.
 func (r *Reader) Add(e *state.Entry) error {
-	if e.State != rows || e.Expires != 0 && e.Expires <= r.clock {
+	if e.State != State || e.Expires != 0 && e.Expires <= r.clock {
 		return nil
 	}
 	if !r.counted {

@@ -13,3 +13,8 @@ func (e *Encoder) AppendValues(dst []byte, cols []frame.Column, row int) []byte 
 	}
 	return append(dst, ']')
 }
+
+// AppendValue writes the value of one column.
+func (e *Encoder) AppendValue(dst []byte, cols []frame.Column, column, row int) []byte {
+	return appendValue(dst, &e.types[column], &cols[column], row)
+}

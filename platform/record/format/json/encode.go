@@ -25,6 +25,8 @@ type written struct {
 	types []written
 	// fraction makes floating-point values always have a fraction or an exponent.
 	fraction bool
+	// nonFinite makes NaN and the infinities strings instead of null.
+	nonFinite bool
 }
 
 // NewEncoder makes an encoder of a schema's rows.
@@ -36,14 +38,20 @@ func NewEncoder(s *schema.Schema) *Encoder {
 // KeepFractions makes e write integral floating-point values as 1.0 rather than 1, for readers that infer types from
 // values. It returns e.
 func (e *Encoder) KeepFractions() *Encoder {
-	keepFractions(e.types)
+	eachType(e.types, func(w *written) { w.fraction = true })
 	return e
 }
 
-func keepFractions(types []written) {
+// KeepNonFinite makes e write "NaN", "Infinity" and "-Infinity" rather than null. It returns e.
+func (e *Encoder) KeepNonFinite() *Encoder {
+	eachType(e.types, func(w *written) { w.nonFinite = true })
+	return e
+}
+
+func eachType(types []written, visit func(*written)) {
 	for i := range types {
-		types[i].fraction = true
-		keepFractions(types[i].types)
+		visit(&types[i])
+		eachType(types[i].types, visit)
 	}
 }
 
@@ -147,8 +155,16 @@ func appendMap(dst []byte, w *written, c *frame.Column, row int) []byte {
 }
 
 func (w *written) appendFloat(dst []byte, f float64, size int) []byte {
-	if math.IsNaN(f) || math.IsInf(f, 0) {
+	switch {
+	case !math.IsNaN(f) && !math.IsInf(f, 0):
+	case !w.nonFinite:
 		return append(dst, "null"...)
+	case f > 0:
+		return append(dst, `"Infinity"`...)
+	case f < 0:
+		return append(dst, `"-Infinity"`...)
+	default:
+		return append(dst, `"NaN"`...)
 	}
 	from := len(dst)
 	dst = strconv.AppendFloat(dst, f, 'g', -1, size)

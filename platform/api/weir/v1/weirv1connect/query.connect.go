@@ -38,6 +38,13 @@ const (
 	// QueryServiceDefineTablesProcedure is the fully-qualified name of the QueryService's DefineTables
 	// RPC.
 	QueryServiceDefineTablesProcedure = "/weir.v1.QueryService/DefineTables"
+	// QueryServiceListViewsProcedure is the fully-qualified name of the QueryService's ListViews RPC.
+	QueryServiceListViewsProcedure = "/weir.v1.QueryService/ListViews"
+	// QueryServiceLookupViewProcedure is the fully-qualified name of the QueryService's LookupView RPC.
+	QueryServiceLookupViewProcedure = "/weir.v1.QueryService/LookupView"
+	// QueryServiceSubscribeViewProcedure is the fully-qualified name of the QueryService's
+	// SubscribeView RPC.
+	QueryServiceSubscribeViewProcedure = "/weir.v1.QueryService/SubscribeView"
 )
 
 // QueryServiceClient is a client for the weir.v1.QueryService service.
@@ -47,6 +54,12 @@ type QueryServiceClient interface {
 	// DefineTables creates, alters and drops persistent tables and views. It applies all CREATE, ALTER and DROP
 	// statements in the script atomically.
 	DefineTables(context.Context, *connect.Request[v1.DefineTablesRequest]) (*connect.Response[v1.DefineTablesResponse], error)
+	// ListViews lists the materialized views of a namespace.
+	ListViews(context.Context, *connect.Request[v1.ListViewsRequest]) (*connect.Response[v1.ListViewsResponse], error)
+	// LookupView returns the rows of a materialized view that have the given keys, from its latest committed checkpoint.
+	LookupView(context.Context, *connect.Request[v1.LookupViewRequest]) (*connect.Response[v1.LookupViewResponse], error)
+	// SubscribeView streams a snapshot of a materialized view and then its committed changes.
+	SubscribeView(context.Context, *connect.Request[v1.SubscribeViewRequest]) (*connect.ServerStreamForClient[v1.SubscribeViewResponse], error)
 }
 
 // NewQueryServiceClient constructs a client for the weir.v1.QueryService service. By default, it
@@ -72,13 +85,36 @@ func NewQueryServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithSchema(queryServiceMethods.ByName("DefineTables")),
 			connect.WithClientOptions(opts...),
 		),
+		listViews: connect.NewClient[v1.ListViewsRequest, v1.ListViewsResponse](
+			httpClient,
+			baseURL+QueryServiceListViewsProcedure,
+			connect.WithSchema(queryServiceMethods.ByName("ListViews")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
+		lookupView: connect.NewClient[v1.LookupViewRequest, v1.LookupViewResponse](
+			httpClient,
+			baseURL+QueryServiceLookupViewProcedure,
+			connect.WithSchema(queryServiceMethods.ByName("LookupView")),
+			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+			connect.WithClientOptions(opts...),
+		),
+		subscribeView: connect.NewClient[v1.SubscribeViewRequest, v1.SubscribeViewResponse](
+			httpClient,
+			baseURL+QueryServiceSubscribeViewProcedure,
+			connect.WithSchema(queryServiceMethods.ByName("SubscribeView")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
 // queryServiceClient implements QueryServiceClient.
 type queryServiceClient struct {
-	run          *connect.Client[v1.RunQueryRequest, v1.RunQueryResponse]
-	defineTables *connect.Client[v1.DefineTablesRequest, v1.DefineTablesResponse]
+	run           *connect.Client[v1.RunQueryRequest, v1.RunQueryResponse]
+	defineTables  *connect.Client[v1.DefineTablesRequest, v1.DefineTablesResponse]
+	listViews     *connect.Client[v1.ListViewsRequest, v1.ListViewsResponse]
+	lookupView    *connect.Client[v1.LookupViewRequest, v1.LookupViewResponse]
+	subscribeView *connect.Client[v1.SubscribeViewRequest, v1.SubscribeViewResponse]
 }
 
 // Run calls weir.v1.QueryService.Run.
@@ -91,6 +127,21 @@ func (c *queryServiceClient) DefineTables(ctx context.Context, req *connect.Requ
 	return c.defineTables.CallUnary(ctx, req)
 }
 
+// ListViews calls weir.v1.QueryService.ListViews.
+func (c *queryServiceClient) ListViews(ctx context.Context, req *connect.Request[v1.ListViewsRequest]) (*connect.Response[v1.ListViewsResponse], error) {
+	return c.listViews.CallUnary(ctx, req)
+}
+
+// LookupView calls weir.v1.QueryService.LookupView.
+func (c *queryServiceClient) LookupView(ctx context.Context, req *connect.Request[v1.LookupViewRequest]) (*connect.Response[v1.LookupViewResponse], error) {
+	return c.lookupView.CallUnary(ctx, req)
+}
+
+// SubscribeView calls weir.v1.QueryService.SubscribeView.
+func (c *queryServiceClient) SubscribeView(ctx context.Context, req *connect.Request[v1.SubscribeViewRequest]) (*connect.ServerStreamForClient[v1.SubscribeViewResponse], error) {
+	return c.subscribeView.CallServerStream(ctx, req)
+}
+
 // QueryServiceHandler is an implementation of the weir.v1.QueryService service.
 type QueryServiceHandler interface {
 	// Run streams the rows of the single query in a SQL script. The first response contains the columns.
@@ -98,6 +149,12 @@ type QueryServiceHandler interface {
 	// DefineTables creates, alters and drops persistent tables and views. It applies all CREATE, ALTER and DROP
 	// statements in the script atomically.
 	DefineTables(context.Context, *connect.Request[v1.DefineTablesRequest]) (*connect.Response[v1.DefineTablesResponse], error)
+	// ListViews lists the materialized views of a namespace.
+	ListViews(context.Context, *connect.Request[v1.ListViewsRequest]) (*connect.Response[v1.ListViewsResponse], error)
+	// LookupView returns the rows of a materialized view that have the given keys, from its latest committed checkpoint.
+	LookupView(context.Context, *connect.Request[v1.LookupViewRequest]) (*connect.Response[v1.LookupViewResponse], error)
+	// SubscribeView streams a snapshot of a materialized view and then its committed changes.
+	SubscribeView(context.Context, *connect.Request[v1.SubscribeViewRequest], *connect.ServerStream[v1.SubscribeViewResponse]) error
 }
 
 // NewQueryServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -119,12 +176,38 @@ func NewQueryServiceHandler(svc QueryServiceHandler, opts ...connect.HandlerOpti
 		connect.WithSchema(queryServiceMethods.ByName("DefineTables")),
 		connect.WithHandlerOptions(opts...),
 	)
+	queryServiceListViewsHandler := connect.NewUnaryHandler(
+		QueryServiceListViewsProcedure,
+		svc.ListViews,
+		connect.WithSchema(queryServiceMethods.ByName("ListViews")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
+	queryServiceLookupViewHandler := connect.NewUnaryHandler(
+		QueryServiceLookupViewProcedure,
+		svc.LookupView,
+		connect.WithSchema(queryServiceMethods.ByName("LookupView")),
+		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
+		connect.WithHandlerOptions(opts...),
+	)
+	queryServiceSubscribeViewHandler := connect.NewServerStreamHandler(
+		QueryServiceSubscribeViewProcedure,
+		svc.SubscribeView,
+		connect.WithSchema(queryServiceMethods.ByName("SubscribeView")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/weir.v1.QueryService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case QueryServiceRunProcedure:
 			queryServiceRunHandler.ServeHTTP(w, r)
 		case QueryServiceDefineTablesProcedure:
 			queryServiceDefineTablesHandler.ServeHTTP(w, r)
+		case QueryServiceListViewsProcedure:
+			queryServiceListViewsHandler.ServeHTTP(w, r)
+		case QueryServiceLookupViewProcedure:
+			queryServiceLookupViewHandler.ServeHTTP(w, r)
+		case QueryServiceSubscribeViewProcedure:
+			queryServiceSubscribeViewHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -140,4 +223,16 @@ func (UnimplementedQueryServiceHandler) Run(context.Context, *connect.Request[v1
 
 func (UnimplementedQueryServiceHandler) DefineTables(context.Context, *connect.Request[v1.DefineTablesRequest]) (*connect.Response[v1.DefineTablesResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.QueryService.DefineTables is not implemented"))
+}
+
+func (UnimplementedQueryServiceHandler) ListViews(context.Context, *connect.Request[v1.ListViewsRequest]) (*connect.Response[v1.ListViewsResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.QueryService.ListViews is not implemented"))
+}
+
+func (UnimplementedQueryServiceHandler) LookupView(context.Context, *connect.Request[v1.LookupViewRequest]) (*connect.Response[v1.LookupViewResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.QueryService.LookupView is not implemented"))
+}
+
+func (UnimplementedQueryServiceHandler) SubscribeView(context.Context, *connect.Request[v1.SubscribeViewRequest], *connect.ServerStream[v1.SubscribeViewResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.QueryService.SubscribeView is not implemented"))
 }

@@ -1,0 +1,93 @@
+package query
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/calc"
+	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// limit says that a query needs only the first rows of a source that pass a calc operator.
+type limit struct {
+	rows int64
+	calc *calc.Config
+}
+
+// limitAfter returns the limit of a chain of calc operators that starts at first and ends in LIMIT without ORDER BY, or nil.
+// Only the first operator may drop rows.
+func limitAfter(f *pipelinefile.File, first *pipelinefile.Operator) *limit {
+	o, last := first, calcOf(first)
+	if last == nil {
+		return nil
+	}
+	for {
+		o = onlyReader(f, o.Name.Value)
+		c := calcOf(o)
+		if c == nil {
+			break
+		}
+		if c.Where != nil || slices.ContainsFunc(c.Columns, func(c calc.Column) bool { return c.Value.Op == expr.OpCall }) {
+			return nil
+		}
+		last = c
+	}
+	var r rank.Config
+	if o == nil || o.Kind.Value != rank.Kind || json.Unmarshal(o.Config, &r) != nil || len(r.Order) > 0 || r.Last == 0 || r.LastWins || r.Changes {
+		return nil
+	}
+	for _, key := range o.Key {
+		if !slices.ContainsFunc(last.Columns, func(c calc.Column) bool { return c.Name == key.Value && c.Value.Op == expr.OpConstant }) {
+			return nil
+		}
+	}
+	return &limit{rows: r.Last, calc: calcOf(first)}
+}
+
+// counter returns a function that receives the source's batches and reports whether they contain enough rows. Without a
+// limit, or if the operator's result is not predictable, they never do.
+func (l *limit) counter(in *schema.Schema, nowMicros int64) func(*batch.Batch) bool {
+	never := func(*batch.Batch) bool { return false }
+	if l == nil {
+		return never
+	}
+	nodes := []*expr.Node{l.calc.Where}
+	for _, c := range l.calc.Columns {
+		nodes = append(nodes, c.Value)
+	}
+	program, where, values := expr.NewProgram(in), -1, []int(nil)
+	for i, n := range nodes {
+		if n == nil {
+			continue
+		}
+		switch number, err := program.Add(n); {
+		case err != nil || !n.Pure():
+			return never
+		case i == 0:
+			where = number
+		default:
+			values = append(values, number)
+		}
+	}
+	missing := l.rows
+	return func(b *batch.Batch) bool {
+		program.Load(b, nowMicros)
+		passed := b.Len()
+		if where >= 0 {
+			selected := program.Filter(where, make([]int32, 0, b.Physical()))
+			program.Narrow(selected)
+			if passed = len(selected); passed == 0 {
+				return false
+			}
+		}
+		for _, value := range values {
+			program.Value(value)
+		}
+		missing -= int64(max(passed-len(program.Failed()), 0))
+		return missing <= 0
+	}
+}

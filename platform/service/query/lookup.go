@@ -1,0 +1,236 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/weirstream/weir/abi/frame"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/format/json"
+	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/service/views"
+)
+
+// maxLookupSQLBytes is the length of the longest script that Lookup parses.
+const maxLookupSQLBytes = 16 << 10
+
+// Lookup answers a query that only selects columns of a materialized view by key, without planning it or starting a job.
+// It returns nil for any other query and after any error: the planner then produces the result or the message. It therefore
+// accepts only forms whose meaning is the same in every dialect.
+func (s *Service) Lookup(ctx context.Context, namespace, sql string) (out *weirv1.RunQueryResponse) {
+	q := parseLookup(sql)
+	if q == nil {
+		return nil
+	}
+	err := s.options.Views.Read(ctx, namespace, q.name, func(v *views.Version) (err error) {
+		out, err = s.lookup(ctx, lookup{q, v, s.dialect != nil})
+		return err
+	})
+	if err != nil {
+		return nil
+	}
+	return out
+}
+
+// lookupQuery is SELECT items FROM name [AS alias] WHERE condition [LIMIT limit].
+type lookupQuery struct {
+	*syntax.Select
+	name, alias string
+	limit       int
+}
+
+func parseLookup(sql string) *lookupQuery {
+	if len(sql) > maxLookupSQLBytes {
+		return nil
+	}
+	statements, errs := syntax.Parse(sql)
+	if len(errs) > 0 || len(statements) != 1 {
+		return nil
+	}
+	show, ok := statements[0].(*syntax.Show)
+	if !ok || len(show.Query.With) > 0 || len(show.Query.Order) > 0 || show.Query.Skip != nil {
+		return nil
+	}
+	s, ok := show.Query.Body.(*syntax.Select)
+	if !ok || s.Where == nil || s.Distinct || s.Group != nil || s.Having != nil || s.Qualify != nil || len(s.Windows)+len(s.Lifetimes) > 0 {
+		return nil
+	}
+	from, ok := s.From.(*syntax.TableName)
+	if !ok || len(from.Options)+len(from.Columns) > 0 || from.AsOf != nil || len(from.Parts) > 2 || len(from.Parts) == 2 && from.Parts[0].Text != "public" {
+		return nil
+	}
+	q := &lookupQuery{Select: s, name: from.Parts[len(from.Parts)-1].Text, limit: views.MaxKeys}
+	if q.alias = q.name; from.As != nil {
+		q.alias = from.As.Text
+	}
+	if show.Query.Limit != nil {
+		l, ok := show.Query.Limit.(*syntax.Literal)
+		if !ok || l.Kind != "NUMBER" {
+			return nil
+		}
+		if q.limit, _ = strconv.Atoi(l.Text); q.limit < 1 {
+			return nil
+		}
+	}
+	return q
+}
+
+// lookup binds a lookupQuery to a version of its view.
+type lookup struct {
+	*lookupQuery
+	view *views.Version
+	// untyped means that a string literal takes the type of the column that it is compared with, as in PostgreSQL.
+	untyped bool
+}
+
+// lookup returns nil if the query is not a plain lookup.
+func (s *Service) lookup(ctx context.Context, l lookup) (*weirv1.RunQueryResponse, error) {
+	v := l.view
+	columns, positions := l.projection()
+	if v.Counted || v.Empty || columns == nil {
+		return nil, nil
+	}
+	keys, exact := keysOf(&v.View, l.condition(l.Where))
+	if !exact || len(keys) > views.MaxKeys {
+		return nil, nil
+	}
+	encoder := v.Encoder()
+	if !s.strict {
+		encoder = json.NewEncoder(v.Input)
+	}
+	now := s.now()
+	out := &weirv1.RunQueryResponse{Columns: columns, Notes: []string{checkpointNote(&v.View, &v.Checkpoint, now)}}
+	row, size := make([]byte, 0, 128), 0
+	for _, by := range keys {
+		value, err := v.Get(ctx, by, v.Clock(now.UnixMicro()))
+		if err != nil {
+			return nil, err
+		}
+		if value == nil {
+			continue
+		}
+		err = v.Decode(by, value, func(decoded []frame.Column) {
+			row = append(row[:0], '[')
+			for _, position := range positions {
+				row = append(encoder.AppendValue(row, decoded, position, 0), ',')
+			}
+			row[len(row)-1] = ']'
+		})
+		if size += len(row); err != nil || size > views.MaxLookupBytes {
+			return nil, err
+		}
+		if out.Rows = append(out.Rows, string(row)); len(out.Rows) == l.limit {
+			break
+		}
+	}
+	return out, nil
+}
+
+// projection returns the result's columns and their positions in the view's input, or nil if an item is not a column.
+func (l *lookup) projection() (columns []*weirv1.QueryColumn, positions []int) {
+	add := func(c *view.Column, name string) {
+		columns, positions = append(columns, &weirv1.QueryColumn{Name: name, Type: c.Type.Plain()}), append(positions, l.view.Input.Index(c.Name))
+	}
+	for _, item := range l.Items {
+		if star, ok := item.Value.(*syntax.Star); ok && l.qualifies(star.Table) {
+			for i := range l.view.Columns {
+				add(&l.view.Columns[i], l.view.Columns[i].Name)
+			}
+			continue
+		}
+		switch c := l.column(item.Value); {
+		case c == nil:
+			return nil, nil
+		case item.As != nil:
+			add(c, item.As.Text)
+		default:
+			add(c, c.Name)
+		}
+	}
+	for i, c := range columns { // the planner renames duplicates
+		if positions[i] < 0 || slices.ContainsFunc(columns[:i], func(o *weirv1.QueryColumn) bool { return o.GetName() == c.GetName() }) {
+			return nil, nil
+		}
+	}
+	return columns, positions
+}
+
+func (l *lookup) qualifies(table []syntax.Name) bool {
+	return len(table) == 0 || len(table) == 1 && table[0].Text == l.alias
+}
+
+// column returns the column of the view that an expression names, or nil.
+func (l *lookup) column(e syntax.Expr) *view.Column {
+	c, ok := e.(*syntax.Column)
+	if !ok || !l.qualifies(c.Parts[:len(c.Parts)-1]) {
+		return nil
+	}
+	if i := slices.IndexFunc(l.view.Columns, func(o view.Column) bool { return o.Name == c.Parts[len(c.Parts)-1].Text }); i >= 0 {
+		return &l.view.Columns[i]
+	}
+	return nil
+}
+
+// condition converts comparisons of columns with literals, combined by AND, OR and IN. Any other part becomes nil.
+func (l *lookup) condition(e syntax.Expr) *expr.Node {
+	switch e := e.(type) {
+	case *syntax.In:
+		if e.Not || e.Query != nil {
+			return nil
+		}
+		out := &expr.Node{Op: expr.OpCall, Name: "OR"}
+		for _, item := range e.List {
+			out.Args = append(out.Args, l.equality(e.Value, item))
+		}
+		return out
+	case *syntax.Call:
+		switch {
+		case !e.Operator || len(e.Args) != 2:
+		case e.Name.Text == "AND" || e.Name.Text == "OR":
+			return &expr.Node{Op: expr.OpCall, Name: e.Name.Text, Args: []*expr.Node{l.condition(e.Args[0]), l.condition(e.Args[1])}}
+		case e.Name.Text == "=" && l.column(e.Args[0]) == nil:
+			return l.equality(e.Args[1], e.Args[0])
+		case e.Name.Text == "=":
+			return l.equality(e.Args[0], e.Args[1])
+		}
+	}
+	return nil
+}
+
+// castBits are the types to which drivers cast parameters, with the widths of the integers.
+var castBits = map[string]int{"SMALLINT": 16, "INT": 32, "INTEGER": 32, "BIGINT": 64, "STRING": 0}
+
+// equality converts the comparison of an integer or string column with a literal, which can have a cast.
+func (l *lookup) equality(left, right syntax.Expr) *expr.Node {
+	bits, cast := 0, false
+	for c, ok := right.(*syntax.Cast); ok; c, ok = right.(*syntax.Cast) {
+		inner, known := castBits[c.Type.Name]
+		if !known || len(c.Type.Precision) > 0 || cast && inner != bits {
+			return nil
+		}
+		right, bits, cast = c.Value, inner, true
+	}
+	c := l.column(left)
+	literal, ok := right.(*syntax.Literal)
+	if c == nil || !ok {
+		return nil
+	}
+	var value expr.Constant
+	switch text := literal.Kind == "TEXT"; {
+	case c.Type.Kind == sqltype.Varchar && text && bits == 0:
+		value.Text = literal.Text
+	case c.Type.Kind.Integer() && (cast && bits > 0 && (text || literal.Kind == "NUMBER") || !cast && (text && l.untyped || literal.Kind == "NUMBER")):
+		var err error
+		if value.Int, err = strconv.ParseInt(literal.Text, 10, cmp.Or(bits, 64)); err != nil || strconv.FormatInt(value.Int, 10) != literal.Text {
+			return nil
+		}
+	default:
+		return nil
+	}
+	return &expr.Node{Op: expr.OpCall, Name: "=", Args: []*expr.Node{expr.Column(c.Name, c.Type), expr.Literal(c.Type, value)}}
+}

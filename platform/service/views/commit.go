@@ -1,0 +1,164 @@
+package views
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// maxCommitBytes bounds the changes between two positions. Subscribers receive a new snapshot instead of larger ones.
+const maxCommitBytes = 32 << 20
+
+var errCommitTooLarge = errors.New("too many changes")
+
+// position identifies the rows of a view at one moment.
+type position struct {
+	definition string
+	checkpoint uint64
+	// clock is the time by which rows have expired, in microseconds. It is 0 for a view without a TTL.
+	clock int64
+}
+
+func (p position) String() string {
+	return p.definition + "." + strconv.FormatUint(p.checkpoint, 10) + "." + strconv.FormatInt(p.clock, 10)
+}
+
+// parseCursor splits a cursor into its position and the fingerprint of its keys.
+func parseCursor(cursor string) (p position, keys string, err error) {
+	if parts := strings.Split(cursor, "."); len(parts) == 4 {
+		checkpoint, badCheckpoint := strconv.ParseUint(parts[1], 10, 64)
+		clock, badClock := strconv.ParseInt(parts[2], 10, 64)
+		if badCheckpoint == nil && badClock == nil {
+			return position{parts[0], checkpoint, clock}, parts[3], nil
+		}
+	}
+	return p, "", fmt.Errorf("invalid cursor %.80q", cursor)
+}
+
+// moment is a version with the time by which its rows have expired.
+type moment struct {
+	*Version
+	clock int64
+}
+
+func (m moment) position() position {
+	p := position{definition: m.id, checkpoint: m.Checkpoint.Checkpoint}
+	if m.TTLMs > 0 {
+		p.clock = m.clock
+	}
+	return p
+}
+
+// Change is the change of the rows of one key. Subscribers share it and must not modify it.
+type Change struct {
+	Key []byte
+	// Value is the stored value after the change, or nil if the key has no rows.
+	Value []byte
+	hash  uint64
+	rows  []row
+}
+
+// row is an element of a changelog that is repeated count times.
+type row struct {
+	kind   batch.Kind
+	object string
+	count  int64
+}
+
+func compareChanges(a, b Change) int {
+	return cmp.Or(cmp.Compare(a.hash, b.hash), bytes.Compare(a.Key, b.Key))
+}
+
+// change encodes the difference between two stored values of a key. The result has no rows if there is none.
+func (d *definition) change(hash uint64, by, before, after []byte) (c Change, err error) {
+	err = d.Diff(before, after, func(kind batch.Kind, rest []byte, count int64) error {
+		object, err := d.object(by, rest)
+		c.rows = append(c.rows, row{kind, object, count})
+		return err
+	})
+	if len(c.rows) > 0 {
+		c.hash, c.Key, c.Value = hash, bytes.Clone(by), bytes.Clone(after)
+	}
+	return c, err
+}
+
+// overheadBytes approximates the memory of a commit, a change or a row, without its contents.
+const overheadBytes = 96
+
+func (c *Change) size() int {
+	n := overheadBytes + len(c.Key) + len(c.Value)
+	for _, r := range c.rows {
+		n += overheadBytes + len(r.object)
+	}
+	return n
+}
+
+// commit contains the changes between two positions, sorted by compareChanges. It is immutable.
+type commit struct {
+	from, to position
+	changes  []Change
+	bytes    int
+}
+
+// diff computes the changes between two moments of one definition. Unless their clocks differ, it reads only the keys that
+// were written in between.
+func diff(ctx context.Context, from, to moment) (*commit, error) {
+	c := &commit{from: from.position(), to: to.position(), bytes: overheadBytes}
+	compare := func(hash uint64, by []byte) error {
+		before, err := from.Get(ctx, by, from.clock)
+		if err != nil {
+			return err
+		}
+		after, err := to.Get(ctx, by, to.clock)
+		if err != nil {
+			return err
+		}
+		change, err := to.change(hash, by, before, after)
+		if err != nil || len(change.rows) == 0 {
+			return err
+		}
+		if c.bytes += change.size(); c.bytes > maxCommitBytes {
+			return errCommitTooLarge
+		}
+		c.changes = append(c.changes, change)
+		return nil
+	}
+	if err := to.table.ChangedKeys(ctx, from.table, compare); err != nil || c.from.clock == c.to.clock {
+		return c, err
+	}
+	err := to.table.Range(ctx, 0, math.MaxUint64, func(e state.Entry) error {
+		if expired(&e, from.clock) == expired(&e, to.clock) {
+			return nil
+		}
+		return compare(e.Hash, e.Key)
+	})
+	slices.SortFunc(c.changes, compareChanges)
+	c.changes = slices.CompactFunc(c.changes, func(a, b Change) bool { return compareChanges(a, b) == 0 })
+	return c, err
+}
+
+// appendKeys appends the changes of some keys.
+func (c *commit) appendKeys(dst []Change, keys [][]byte) []Change {
+	for _, by := range keys {
+		if i, found := slices.BinarySearchFunc(c.changes, Change{hash: key.Hash(by), Key: by}, compareChanges); found {
+			dst = append(dst, c.changes[i])
+		}
+	}
+	return dst
+}
+
+// below returns the changes of the keys whose hashes are less than end.
+func (c *commit) below(end uint64) []Change {
+	n, _ := slices.BinarySearchFunc(c.changes, end, func(c Change, end uint64) int { return cmp.Compare(c.hash, end) })
+	return c.changes[:n:n]
+}

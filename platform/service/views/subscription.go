@@ -1,0 +1,188 @@
+package views
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+const (
+	// SnapshotCursor is the cursor of a subscriber whose rows equal no committed state. Resuming from it starts a snapshot.
+	SnapshotCursor = "snapshot"
+	// Heartbeat is the longest time between two events.
+	Heartbeat = 15 * time.Second
+	// chunkBlocks is the number of segment blocks per event of a snapshot.
+	chunkBlocks = 8
+)
+
+// Request describes a subscription.
+type Request struct {
+	Namespace, View string
+	Keys            []string // empty for all rows
+	Cursor          string   // empty to start with a snapshot
+}
+
+// Event is one step of a subscription.
+type Event struct {
+	// View describes the view.
+	View *Version
+	// Reset tells the subscriber to discard its rows before it applies Changes.
+	Reset   bool
+	Changes []Change
+	// Cursor resumes the subscription after this event. It is SnapshotCursor until a snapshot is complete.
+	Cursor string
+}
+
+// subscription tracks which rows one subscriber has.
+//
+// A snapshot is sent in chunks of ascending key hashes, each from the feed's current head. In between, the subscriber
+// receives the commits for the hashes that it already has. A slow subscriber therefore depends on no old checkpoint.
+type subscription struct {
+	feed     *feed
+	request  Request
+	filter   string   // the fingerprint of the request's keys
+	keys     [][]byte // nil for all
+	at       position
+	complete bool   // the snapshot is complete
+	nextHash uint64 // of the snapshot's next chunk
+}
+
+// Follow passes a snapshot of a view to emit, and then its committed changes, until ctx ends or emit fails. If the cursor's
+// position is still available, it omits the snapshot. It calls emit at least once per Heartbeat.
+func (s *Service) Follow(ctx context.Context, r Request, emit func(*Event) error) error {
+	sub := &subscription{request: r, filter: fingerprint(fmt.Sprintf("%q", slices.Sorted(slices.Values(r.Keys))))}
+	if r.Cursor != "" && r.Cursor != SnapshotCursor {
+		at, filter, err := parseCursor(r.Cursor)
+		if err != nil {
+			return problem.Hint(problem.Refuse(catalog.ErrInvalid, "%w", err), "pass the cursor of a received event, or omit it to start with a snapshot")
+		}
+		if filter == sub.filter {
+			sub.at, sub.complete = at, true
+		}
+	}
+	var err error
+	if sub.feed, err = s.join(ctx, name{topics.Namespace(r.Namespace), r.View}); err != nil {
+		return err
+	}
+	defer sub.feed.leave()
+	if sub.keys, err = sub.feed.latest().parseKeys(r.Keys); err != nil {
+		return err
+	}
+	if sub.complete {
+		sub.feed.bridge(ctx, sub.at)
+	}
+	return sub.run(ctx, emit)
+}
+
+func (s *subscription) run(ctx context.Context, emit func(*Event) error) error {
+	heartbeat := time.NewTicker(Heartbeat)
+	defer heartbeat.Stop()
+	for due := true; ctx.Err() == nil; {
+		p, err := s.feed.since(s.at)
+		if err != nil {
+			return err
+		}
+		wasComplete := s.complete
+		e, wait, err := s.step(ctx, &p)
+		if err != nil {
+			return err
+		}
+		if due || e.Reset || len(e.Changes) > 0 || s.complete != wasComplete {
+			if e.Cursor = SnapshotCursor; s.complete {
+				e.Cursor = s.at.String() + "." + s.filter
+			}
+			if err := emit(&e); err != nil {
+				return err
+			}
+		}
+		if due = false; wait {
+			select {
+			case <-p.advanced:
+			case <-heartbeat.C:
+				due = true
+			case <-ctx.Done():
+			}
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// step returns the next event, and whether nothing follows it until the feed advances.
+func (s *subscription) step(ctx context.Context, p *progress) (e Event, wait bool, err error) {
+	if e.View, e.Reset = p.head.Version, p.lost; p.lost {
+		s.at, s.complete, s.nextHash = p.head.position(), false, 0
+		if s.keys, err = p.head.parseKeys(s.request.Keys); err != nil {
+			return e, false, err
+		}
+	}
+	for _, c := range p.commits {
+		switch s.at = c.to; {
+		case !s.complete:
+			e.Changes = append(e.Changes, c.below(s.nextHash)...)
+		case s.keys != nil:
+			e.Changes = c.appendKeys(e.Changes, s.keys)
+		case len(p.commits) == 1:
+			e.Changes = c.changes
+		default:
+			e.Changes = append(e.Changes, c.changes...)
+		}
+	}
+	if atHead := s.at == p.head.position(); s.complete || !atHead {
+		return e, atHead, nil
+	}
+	chunk, err := s.readChunk(ctx, p.head)
+	if errors.Is(err, blob.ErrNotFound) && !p.head.isLatest(s.feed.service.options.Node.View()) {
+		return e, true, nil // the checkpoint was garbage-collected, and the feed is about to advance
+	}
+	e.Changes = append(e.Changes, chunk...)
+	return e, s.complete, err
+}
+
+// readChunk reads the next part of the snapshot.
+func (s *subscription) readChunk(ctx context.Context, head moment) (chunk []Change, err error) {
+	add := func(hash uint64, by, value []byte) error {
+		c, err := head.change(hash, by, nil, value)
+		if len(c.rows) > 0 {
+			chunk = append(chunk, c)
+		}
+		return err
+	}
+	for _, by := range s.keys {
+		value, err := head.Get(ctx, by, head.clock)
+		if err == nil {
+			err = add(key.Hash(by), by, value)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	last := uint64(math.MaxUint64)
+	if s.keys == nil {
+		span := last / uint64(max(head.table.Blocks(0, last)/chunkBlocks, 1))
+		last = s.nextHash + min(span, last-s.nextHash)
+		err = head.table.Range(ctx, s.nextHash, last, func(e state.Entry) error {
+			if expired(&e, head.clock) {
+				return nil
+			}
+			if e.Value == nil {
+				e.Value = []byte{} // the key contains all columns
+			}
+			return add(e.Hash, e.Key, e.Value)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	s.nextHash, s.complete = last+1, last == math.MaxUint64
+	return chunk, nil
+}
