@@ -61,6 +61,7 @@ func (t *Table) Rows(columns *schema.Schema, o format.Options, after format.Plac
 	if r.parts, err = p.fields(t.file.Root(), columns.Fields, ""); err != nil {
 		return nil, err
 	}
+	r.flat = flat(r.parts)
 	for _, c := range p.leaves {
 		r.leaves = append(r.leaves, leaf{column: c.Index(), values: make([]pq.Value, valuesAtOnce)})
 	}
@@ -85,7 +86,8 @@ type leaf struct {
 	values []pq.Value
 	at, n  int // values[at:n] are still to come
 	ended  bool
-	begun  bool // something of the row at hand was taken
+	begun  bool   // something of the row at hand was taken
+	vector vector // used instead of values while pages are read as columns
 }
 
 // more tells whether there is another value, and makes it stand at values[at].
@@ -150,6 +152,7 @@ func (l *leaf) next() *pq.Value {
 func (l *leaf) another(rep int) bool { return l.more() && l.values[l.at].RepetitionLevel() >= rep }
 
 func (l *leaf) close() error {
+	l.vector.at, l.vector.rows, l.vector.hasDictionary = 0, 0, false
 	l.release()
 	if l.pages == nil {
 		return nil
@@ -169,6 +172,9 @@ type rows struct {
 	open     bool
 	failed   *format.Error
 	rowBytes int // size of the strings in the current row
+
+	flat          bool  // see readColumns
+	columnarBlock int64 // the first row group that can be read as columns; earlier ones have failed to
 }
 
 // Place implements format.Rows.
@@ -196,16 +202,28 @@ func (r *rows) Read(b *batch.Builder, most int, bad func(format.BadRow)) (err er
 			}
 		}
 	}
-	for size := 0; most > 0 && size < maxReadBytes; most, size = most-1, size+r.rowBytes {
-		r.rowBytes = 0
+	for size := 0; most > 0 && size < maxReadBytes; {
 		if err := r.group(); err != nil {
 			return err
 		}
+		if r.flat && r.place.Block >= r.columnarBlock {
+			n, bytes := r.readColumns(b, most, maxReadBytes-size)
+			whole, most, size = whole+n, most-n, size+bytes
+			if n == 0 {
+				r.columnarBlock, r.failed = r.place.Block+1, nil
+				if err := r.close(); err != nil {
+					return err
+				}
+			}
+			continue
+		}
+		r.rowBytes = 0
 		r.place.Row++
 		r.place.Rows++
 		for i := range r.parts {
 			r.value(&r.parts[i])
 		}
+		most, size = most-1, size+r.rowBytes
 		if r.failed == nil {
 			b.EndRead(batch.NoTime, uint64(r.place.Rows), 0)
 			whole++

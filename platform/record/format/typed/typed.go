@@ -134,6 +134,11 @@ func (i *Ints) Append(c *frame.ColumnBuilder, v int64) (why string) {
 	return ""
 }
 
+// Unscaled reports whether the column stores the integers as they are, provided that they fit.
+func (i *Ints) Unscaled() bool {
+	return i.to == whole || i.to == long || i.to == toDecimal && i.from == i.scale
+}
+
 // AppendUnsigned is Append for an unsigned value.
 func (i *Ints) AppendUnsigned(c *frame.ColumnBuilder, v uint64) (why string) {
 	switch {
