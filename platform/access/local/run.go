@@ -106,7 +106,7 @@ func Run(ctx context.Context, o Options) (err error) {
 		left.tell(quiet(o.Log), true)
 		err = errors.Join(err, kept.close())
 	}()
-	if err := w.Start(worker.Start{Pipeline: p.file.Name.Value, UID: localUID, Attempt: 1, Graph: plan.Graph}); err != nil {
+	if err := w.Start(worker.Start{Pipeline: p.file.Name.Value, UID: localUID, Attempt: 1, Graph: plan.Graph, Ephemeral: true}); err != nil {
 		return err
 	}
 	return r.wait(ctx, newSettling(w.Job(localUID).Tasks()), func() {

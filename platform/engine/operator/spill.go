@@ -6,6 +6,9 @@ import (
 	"os"
 )
 
+// ErrEphemeral is returned for a barrier by an operator that has relied on Context.Ephemeral.
+var ErrEphemeral = errors.New("cannot take a checkpoint of a job that was started without checkpoints")
+
 // CreateSpillFile creates a temporary file in SpillDir. The file has no name, so closing it frees its space, and so
 // does a crash.
 func (c *Context) CreateSpillFile() (*os.File, error) {

@@ -184,6 +184,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 
 		Watermarks: t.services.Watermarks,
 		Memory:     n.memory,
+		Ephemeral:  t.spec.Job.Ephemeral,
 		SpillDir:   t.services.SpillDir,
 	}
 	n.about = about

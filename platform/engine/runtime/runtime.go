@@ -48,6 +48,7 @@ type Job struct {
 	Attempt     uint64
 	Doubt       connector.Doubt // about output of the checkpoint that it starts from
 	Trial       bool            // see operator.Context
+	Ephemeral   bool            // likewise
 	DeadLetters json.RawMessage // configuration of the sink of dead letters; nil: there is none
 }
 

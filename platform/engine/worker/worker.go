@@ -127,6 +127,8 @@ type Start struct {
 	Doubt connector.Doubt
 	// Trial: the revision has shown nothing yet, and one that ran well can take its place.
 	Trial bool
+	// Ephemeral promises that no checkpoint is ever triggered; see operator.Context.
+	Ephemeral bool
 	// Slots says who holds each slot: slot i is the i-th task of every stage that
 	// is wide enough. None: all are here.
 	Slots []Peer

@@ -327,7 +327,7 @@ func runInto(t testing.TB, sql string, out *result) (*result, error) {
 		},
 	})
 	defer w.Close()
-	if err := w.Start(worker.Start{Pipeline: "test", UID: "test", Attempt: 1, Graph: plan.Graph}); err != nil {
+	if err := w.Start(worker.Start{Pipeline: "test", UID: "test", Attempt: 1, Graph: plan.Graph, Ephemeral: true}); err != nil {
 		return nil, err
 	}
 	select {

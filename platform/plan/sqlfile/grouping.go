@@ -47,13 +47,13 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	for i, name := range named(results, taken) {
 		out.names[results[i].ID] = name
 	}
-	c.Calls, c.Changes, c.Closes, c.TTLMs = calls(op.Calls, r, in, out), op.In.Changes, in.names[op.Close], cmp.Or(op.TTL, l.ttl)
+	c.Calls, c.Changes, c.Closes, c.TTLMs = calls(op.Calls, r, in, out), l.retracts(op.In), in.names[op.Close], cmp.Or(op.TTL, l.ttl)
 	if op.Close == "" {
 		c.Closes, c.AtEnd = "", l.once
 	} else {
 		c.TTLMs = 0
 	}
-	out.from = l.add(groupagg.Kind, c, []string{in.from}, in.all(keys), width)
+	out.from = l.aggregation(c, op.In, in, in.all(keys), width)
 	return out
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/plan/sql/query"
@@ -35,6 +36,11 @@ func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 	}
 	if op.Condition != nil {
 		c.Condition = out.rename(op.Condition)
+	}
+	if l.usesHashJoin(op) {
+		hash := hashjoin.Config{Join: c.Join, RightKey: c.RightKey, NullsMatch: c.NullsMatch, Condition: c.Condition}
+		out.from = l.add(hashjoin.Kind, hash, []string{left.from, right.from}, left.all(keys[0]), width)
+		return out
 	}
 	if w := op.Within; w != nil {
 		near := equijoin.IntervalConfig{Join: op.Kind, RightKey: c.RightKey, Times: [2]string{left.names[w.Times[0]], right.names[w.Times[1]]}, From: w.From, To: w.To, Delay: w.Delay, Condition: c.Condition}

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -127,9 +128,6 @@ func TestRandomQueriesAreExactThroughKills(t *testing.T) {
 	}
 	for _, path := range paths {
 		c := readCase(t, folder, path)
-		if c.answers["streaming"] == "" {
-			continue
-		}
 		var text strings.Builder
 		for _, name := range strings.Split(c.keys["tables"], ", ") {
 			b, err := os.ReadFile(filepath.Join(c.tables, name+".sql"))
@@ -139,15 +137,21 @@ func TestRandomQueriesAreExactThroughKills(t *testing.T) {
 			text.WriteString(strings.ReplaceAll(string(b), "${tables}/"+name+".jsonl", filepath.Join(scattered, name)+"/"))
 		}
 		text.WriteString(c.sql)
-		t.Run(c.name, func(t *testing.T) {
-			calm, err := runInto(t, text.String(), &result{counts: map[string]int{}})
-			if err != nil {
-				t.Fatal(err)
+		for _, mode := range []string{"streaming", "batch"} {
+			if c.answers[mode] == "" {
+				continue
 			}
-			seed := rand.Uint64()
-			t.Logf("seed %x", seed)
-			synctest.Test(t, func(t *testing.T) { through(t, text.String(), calm.counts, rand.New(rand.NewPCG(seed, 1))) })
-		})
+			text := "SET 'execution.runtime-mode' = '" + mode + "';\n" + text.String()
+			t.Run(c.name+"/"+mode, func(t *testing.T) {
+				calm, err := runInto(t, text, &result{counts: map[string]int{}})
+				if err != nil {
+					t.Fatal(err)
+				}
+				seed := rand.Uint64()
+				t.Logf("seed %x", seed)
+				synctest.Test(t, func(t *testing.T) { through(t, text, calm.counts, rand.New(rand.NewPCG(seed, 1))) })
+			})
+		}
 	}
 }
 
@@ -190,6 +194,7 @@ func through(t *testing.T, text string, want map[string]int, r *rand.Rand) {
 		}
 		if ended = run.Heard().Ended; ended || r.IntN(3) > 0 {
 			id := run.Trigger()
+			time.Sleep(time.Second) // virtual: an operator that emits all keys pauses while they are being restored
 			synctest.Wait()
 			if !run.Commit(id) {
 				t.Fatalf("checkpoint %d is not acknowledged", id)

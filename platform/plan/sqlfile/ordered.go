@@ -15,12 +15,15 @@ func (l *lowering) rank(r *query.Relation, op *query.Rank) *place {
 		return l.over(r, &query.Over{In: op.In, Keys: op.Keys, Time: op.Order[0].Column, Rows: true, Frame: query.Frame{Preceding: -1}, Places: []query.Place{{Fn: over.RowNumber, ID: number.ID}}})
 	}
 	in := l.relation(op.In)
+	if onlyRemovesRetractions(op) && l.batchOperators() && !l.retracts(op.In) {
+		return in
+	}
 	keys, width := op.Keys, 0
 	if len(keys) == 0 {
 		in = l.one(op.In, in, "all")
 		keys, width = []string{""}, 1
 	}
-	if op.AtEnd && len(op.Keys) == 0 && (op.Last == 0 || op.In.Changes) {
+	if op.AtEnd && len(op.Keys) == 0 && (op.Last == 0 || l.retracts(op.In)) {
 		return l.sorted(r, op, in)
 	}
 	c := rank.Config{First: op.First, Last: op.Last, LastWins: op.LastWins, AtEnd: op.AtEnd}

@@ -256,7 +256,7 @@ func (s *Service) run(ctx context.Context, plan *planner.Plan, tables *tables, p
 		},
 	})
 	defer w.Close()
-	if err := w.Start(worker.Start{Pipeline: uid, UID: uid, Attempt: 1, Graph: plan.Graph}); err != nil {
+	if err := w.Start(worker.Start{Pipeline: uid, UID: uid, Attempt: 1, Graph: plan.Graph, Ephemeral: true}); err != nil {
 		return err
 	}
 	var tick <-chan time.Time // never, without progress

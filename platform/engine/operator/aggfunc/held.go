@@ -6,8 +6,15 @@ import (
 	"strings"
 )
 
-// Held implements Shelves in memory, for groups that exist only for one result.
-type Held struct{ groups map[uint32][]heldEntry }
+// Held implements Shelves in memory. Keys and prefixes must not be empty.
+type Held struct{ groups map[heldID][]heldEntry }
+
+// heldID identifies the entries of one call in one group. Calls are stored separately so that each can append to its
+// entries without moving those of another.
+type heldID struct {
+	group uint32
+	call  byte
+}
 
 type heldEntry struct {
 	key   string
@@ -15,7 +22,7 @@ type heldEntry struct {
 }
 
 func (h *Held) find(group uint32, key string) (int, bool) {
-	return slices.BinarySearchFunc(h.groups[group], key, func(e heldEntry, key string) int { return strings.Compare(e.key, key) })
+	return slices.BinarySearchFunc(h.groups[heldID{group, key[0]}], key, func(e heldEntry, key string) int { return strings.Compare(e.key, key) })
 }
 
 // Reset removes all entries.
@@ -24,7 +31,7 @@ func (h *Held) Reset() { clear(h.groups) }
 // Get implements Shelves.
 func (h *Held) Get(group uint32, key []byte) ([]byte, bool) {
 	if at, ok := h.find(group, string(key)); ok {
-		return h.groups[group][at].value, true
+		return h.groups[heldID{group, key[0]}][at].value, true
 	}
 	return nil, false
 }
@@ -32,28 +39,28 @@ func (h *Held) Get(group uint32, key []byte) ([]byte, bool) {
 // Put implements Shelves.
 func (h *Held) Put(group uint32, key, value []byte) error {
 	if h.groups == nil {
-		h.groups = map[uint32][]heldEntry{}
+		h.groups = map[heldID][]heldEntry{}
 	}
 	at, ok := h.find(group, string(key))
 	if ok {
-		h.groups[group][at].value = bytes.Clone(value)
+		h.groups[heldID{group, key[0]}][at].value = bytes.Clone(value)
 		return nil
 	}
-	h.groups[group] = slices.Insert(h.groups[group], at, heldEntry{string(key), bytes.Clone(value)})
+	h.groups[heldID{group, key[0]}] = slices.Insert(h.groups[heldID{group, key[0]}], at, heldEntry{string(key), bytes.Clone(value)})
 	return nil
 }
 
 // Delete implements Shelves.
 func (h *Held) Delete(group uint32, key []byte) {
 	if at, ok := h.find(group, string(key)); ok {
-		h.groups[group] = slices.Delete(h.groups[group], at, at+1)
+		h.groups[heldID{group, key[0]}] = slices.Delete(h.groups[heldID{group, key[0]}], at, at+1)
 	}
 }
 
 // Each implements Shelves.
 func (h *Held) Each(group uint32, prefix []byte, visit func(key, value []byte) bool) {
 	at, _ := h.find(group, string(prefix))
-	for _, e := range h.groups[group][at:] {
+	for _, e := range h.groups[heldID{group, prefix[0]}][at:] {
 		if !strings.HasPrefix(e.key, string(prefix)) || !visit([]byte(e.key), e.value) {
 			return
 		}

@@ -37,6 +37,8 @@ type Config struct {
 	AtEnd bool `json:"at_end,omitempty"`
 	// TTLMs is how long a group is kept after its last change; 0: for ever.
 	TTLMs int64 `json:"ttl_ms,omitempty"`
+	// Partial is set if the last input column contains partial accumulators. It is the schema that Calls refer to.
+	Partial string `json:"partial,omitempty"`
 }
 
 // accumulators is the first state. Distinct values and shelves follow, where there are some.
@@ -97,7 +99,11 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 func (c *Config) final() bool { return c.Closes != "" || c.AtEnd }
 
 func (c *Config) build(in *schema.Schema, key []string) (*schema.Schema, *aggfunc.Set, error) {
-	set, err := aggfunc.New(c.Calls, in, c.Changes)
+	arguments, err := c.Arguments(in)
+	if err != nil {
+		return nil, nil, native.Refuse("", "%v", err)
+	}
+	set, err := aggfunc.New(c.Calls, arguments, c.Changes)
 	if err != nil {
 		return nil, nil, native.Refuse("", "%v", err)
 	}
@@ -137,6 +143,8 @@ type Operator struct {
 	clock   *trigger.Clock // nil: there is no window
 	keyRows *frame.Builder
 
+	answered bool // a global aggregate has emitted its final result
+
 	folders aggfunc.Folders // nil: no function of a module can be asked
 	refused bool            // rows of the batch, by one of those
 }
@@ -154,7 +162,7 @@ func (o *Operator) Prepare(ctx context.Context, config json.RawMessage) error {
 
 // Open binds the configuration to the input.
 func (o *Operator) Open(ctx *operator.Context) error {
-	o.ctx = ctx
+	o.ctx, o.answered = ctx, wasAnswered(ctx.Restored)
 	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
 		return fmt.Errorf("read configuration: %w", err)
 	}
@@ -234,6 +242,9 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 
 // add applies rows to their accumulators, except those that a user-defined aggregate rejects.
 func (o *Operator) add(b *batch.Batch, rows *aggfunc.Rows) (err error) {
+	if o.config.Partial != "" {
+		return o.mergePartial(rows)
+	}
 	if o.set.Folds() {
 		if o.refused, err = aggfunc.Choose(o.set, rows, b, o.ctx.Refuse); err != nil {
 			return err
@@ -407,39 +418,11 @@ func (o *Operator) Timers(int64) error { return nil }
 
 // Barrier snapshots the groups.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
-	return o.clock.Snapshot(o.ctx), nil
-}
-
-// EndOfInput emits the final results, including the result of a global aggregate over no rows.
-func (o *Operator) EndOfInput(int) error {
-	any := false
-	if o.config.Always {
-		for range o.ctx.State.Keys() {
-			any = true
-			break
-		}
+	s := o.clock.Snapshot(o.ctx)
+	if o.answered {
+		s.Items = append(s.Items, answeredItem)
 	}
-	if o.config.AtEnd {
-		if err := state.Each(o.ctx.State, o.ctx.Clock, o.closeGroup); err != nil {
-			return err
-		}
-		if err := o.emit(); err != nil {
-			return err
-		}
-	}
-	if any || !o.config.Always {
-		return nil
-	}
-	acc := make([]byte, o.set.Width())
-	if err := o.set.Write(acc, &aggfunc.Held{}, 0, o.out, 0); err != nil {
-		return err
-	}
-	if o.config.AtEnd {
-		o.out.EndRow(batch.NoTime)
-	} else {
-		o.out.EndChange(batch.NoTime, batch.Insert)
-	}
-	return o.emit()
+	return s, nil
 }
 
 // Close closes the UDFs.

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -31,6 +32,9 @@ type Spec struct {
 	// DeadLetters: a row that cannot be taken goes to Run.Refused; without them it fails the job.
 	DeadLetters bool
 	Restored    []snapshot.Item // what it starts from beside its state
+	// Ephemeral and Memory are passed to the operator; see operator.Context.
+	Ephemeral bool
+	Memory    *memory.Account
 }
 
 // MustPlan plans the operator or fails the test.
@@ -100,6 +104,7 @@ func Open(t testing.TB, spec Spec, keep Retention, segments ...[]state.Entry) *R
 		State: r.State, Shapes: plan.State, Output: (*output)(r), Refuse: r.refuse, Log: slog.New(slog.DiscardHandler),
 		Clock: func() int64 { return r.Clock }, Wake: func() {}, Fail: func(err error) { t.Error(err) },
 		Restored: spec.Restored, Published: func(uint64) {}, Crowded: func() bool { return false }, Meter: &operator.Meter{},
+		Ephemeral: spec.Ephemeral, Memory: spec.Memory,
 	})
 	if err != nil {
 		t.Fatalf("open: %v", err)

@@ -9,10 +9,12 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/externalsort"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/ingress"
 	"github.com/weirstream/weir/platform/engine/operator/join"
 	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/match"
@@ -102,6 +104,14 @@ var descriptors = []Descriptor{
 		New: func(d Deps) operator.Operator { return groupagg.With(udf.NewFolders(d.Functions)) },
 	},
 	{
+		Kind: hashagg.PartialKind, Description: "Partial aggregation of bounded input before the shuffle",
+		Origin: SQL, Plan: hashagg.PlanPartial, New: plain(hashagg.NewPartial), Level: catalog.LevelPlanVersion2,
+	},
+	{
+		Kind: hashagg.Kind, Description: "Hash aggregation of bounded input",
+		Origin: SQL, Plan: hashagg.Plan, New: plain(hashagg.New), Level: catalog.LevelPlanVersion2,
+	},
+	{
 		Kind: assigner.Kind, Description: "Assigns rows to tumbling, hopping or cumulative windows",
 		Origin: SQL, Plan: assigner.Plan, New: plain(assigner.New), Level: catalog.LevelRelations, HotSwap: jobgraph.Name,
 	},
@@ -133,6 +143,10 @@ var descriptors = []Descriptor{
 	{
 		Kind: equijoin.Kind, Description: "Regular join or window join",
 		Origin: SQL, Plan: equijoin.Plan, New: plain(equijoin.New), Level: catalog.LevelRelations,
+	},
+	{
+		Kind: hashjoin.Kind, Description: "Hash join of bounded inputs",
+		Origin: SQL, Plan: hashjoin.Plan, New: plain(hashjoin.New), Level: catalog.LevelPlanVersion2,
 	},
 	{
 		Kind: equijoin.IntervalKind, Description: "Interval join",

@@ -1,0 +1,74 @@
+package groupagg
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// answeredItem records that a global aggregate has emitted its final result. Its input ends again after a restore, and
+// its empty state would then look like an input without rows.
+var answeredItem = snapshot.Item{Kind: "answered", Key: "0", Data: [][]byte{{1}}}
+
+func wasAnswered(restored []snapshot.Item) bool {
+	return slices.ContainsFunc(restored, func(i snapshot.Item) bool { return i.Kind == answeredItem.Kind })
+}
+
+// Arguments returns the schema that the calls refer to, given the operator's input.
+func (c *Config) Arguments(in *schema.Schema) (*schema.Schema, error) {
+	if c.Partial == "" {
+		return in, nil
+	}
+	if last := in.Fields[len(in.Fields)-1]; last.Type.Kind != schema.Binary {
+		return nil, fmt.Errorf("column %s has type %s, but partial accumulators are binary", last.Name, last.Type)
+	}
+	return schema.Parse(c.Partial)
+}
+
+// mergePartial merges partial accumulators into their groups.
+func (o *Operator) mergePartial(rows *aggfunc.Rows) error {
+	partial := &rows.Columns[len(rows.Columns)-1]
+	for i, row := range rows.Rows {
+		if err := o.set.Merge(rows.Accs[rows.Groups[i]], partial.BytesAt(int(row)), nil, 0, nil, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// EndOfInput emits the final results, including the result of a global aggregate over no rows.
+func (o *Operator) EndOfInput(int) error {
+	empty := o.config.Always && !o.answered
+	o.answered = o.config.Always
+	if empty {
+		for range o.ctx.State.Keys() {
+			empty = false
+			break
+		}
+	}
+	if o.config.AtEnd {
+		if err := state.Each(o.ctx.State, o.ctx.Clock, o.closeGroup); err != nil {
+			return err
+		}
+		if err := o.emit(); err != nil {
+			return err
+		}
+	}
+	if !empty {
+		return nil
+	}
+	if err := o.set.Write(make([]byte, o.set.Width()), &aggfunc.Held{}, 0, o.out, 0); err != nil {
+		return err
+	}
+	if o.config.AtEnd {
+		o.out.EndRow(batch.NoTime)
+	} else {
+		o.out.EndChange(batch.NoTime, batch.Insert)
+	}
+	return o.emit()
+}
