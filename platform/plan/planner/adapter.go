@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/view"
@@ -36,7 +37,7 @@ const unusedColumn = "$unused"
 func IsUnusedColumn(name string) bool { return strings.HasPrefix(name, unusedColumn) }
 
 // aggregating are the kinds that store accumulators, and no rows.
-var aggregating = []string{groupagg.Kind, windowagg.Kind, sessionagg.Kind}
+var aggregating = []string{groupagg.Kind, hashagg.Kind, windowagg.Kind, sessionagg.Kind}
 
 func unusedValue(t sqltype.Type) *expr.Node {
 	n := *expr.NullOf(t)

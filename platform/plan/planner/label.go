@@ -11,7 +11,9 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
 	"github.com/weirstream/weir/platform/engine/operator/over"
@@ -80,7 +82,7 @@ func label(o *jobgraph.Operator) string {
 		}
 	case udf.Kind:
 		text = "function " + c.Function + by
-	case groupagg.Kind:
+	case groupagg.Kind, hashagg.Kind:
 		text = "aggregation" + by + callsLabel(c.Calls)
 	case windowagg.Kind:
 		text = strings.ToUpper(c.Window) + " window aggregation" + by + callsLabel(c.Calls)
@@ -88,6 +90,8 @@ func label(o *jobgraph.Operator) string {
 		text = "SESSION window aggregation" + by + callsLabel(c.Calls)
 	case over.Kind:
 		text = "OVER aggregation" + by + callsLabel(append(c.Calls, c.Places...))
+	case hashjoin.Kind:
+		text = c.Join + " hash join" + joinLabel(o.Key)
 	case equijoin.Kind:
 		text = c.Join + " join" + joinLabel(o.Key)
 	case equijoin.IntervalKind:

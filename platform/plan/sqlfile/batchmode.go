@@ -49,7 +49,11 @@ func (l *lowering) aggregation(c groupagg.Config, rows *query.Relation, in *plac
 		fields = append(fields, query.Field{Name: in.names[column.ID], Type: column.Type})
 	}
 	if arguments, err := columnsOf(fields); err == nil && hashagg.Mergeable(c.Calls) {
-		from = l.add(hashagg.PartialKind, hashagg.PartialConfig{Keys: key, Calls: c.Calls, Hidden: c.Hidden}, []string{from}, nil, 0)
+		partial := hashagg.PartialConfig{Keys: key, Calls: slices.Clone(c.Calls), Hidden: c.Hidden}
+		for i := range partial.Calls {
+			partial.Calls[i].As = "" // the calls have no columns of their own, so they all count for the lineage of the rows
+		}
+		from = l.add(hashagg.PartialKind, partial, []string{from}, nil, 0)
 		c.Partial = arguments
 	}
 	c.TTLMs = 0 // a group must not expire before its only result

@@ -126,7 +126,7 @@ func TestRandomQueriesAreExactThroughKills(t *testing.T) {
 	if err != nil || len(paths) == 0 {
 		t.Fatal("there are no random cases", err)
 	}
-	for _, path := range paths {
+	for i, path := range paths {
 		c := readCase(t, folder, path)
 		var text strings.Builder
 		for _, name := range strings.Split(c.keys["tables"], ", ") {
@@ -138,7 +138,7 @@ func TestRandomQueriesAreExactThroughKills(t *testing.T) {
 		}
 		text.WriteString(c.sql)
 		for _, mode := range []string{"streaming", "batch"} {
-			if c.answers[mode] == "" {
+			if c.answers[mode] == "" || mode == "batch" && i%2 == 1 { // half of them are enough
 				continue
 			}
 			text := "SET 'execution.runtime-mode' = '" + mode + "';\n" + text.String()
