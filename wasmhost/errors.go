@@ -17,23 +17,23 @@ var (
 	ErrStack          = errors.New("stack limit exceeded")
 	ErrTrap           = errors.New("guest trapped")
 	ErrOutputTooLarge = errors.New("output limit exceeded")
-	ErrBadPointer     = errors.New("bad pointer from guest")
-	ErrBadAnswer      = errors.New("answer breaks the contract")
+	ErrBadPointer     = errors.New("invalid pointer from guest")
+	ErrBadAnswer      = errors.New("the guest's result violates the ABI")
 	ErrExit           = errors.New("guest exited")
-	ErrWait           = errors.New("guest tried to wait")
-	ErrImport         = errors.New("import refused")
+	ErrWait           = errors.New("guest tried to block")
+	ErrImport         = errors.New("import call rejected")
 )
 
 var (
 	// ErrInstanceDead is the answer to any call after one that ended badly.
-	ErrInstanceDead = errors.New("instance is dead: close it and make a new one")
+	ErrInstanceDead = errors.New("the instance is no longer usable: close it and create a new one")
 	// ErrInvalidModule wraps what the compiler says about a module whose
 	// sections are fine and whose code is not.
 	ErrInvalidModule = errors.New("invalid module")
 	// ErrInputTooLarge refuses an argument above abi's limits, before the call.
 	ErrInputTooLarge = errors.New("input limit exceeded")
 	// ErrOpen carries a guest's own refusal to open a function.
-	ErrOpen = errors.New("guest refused to open the function")
+	ErrOpen = errors.New("the guest failed to open the function")
 )
 
 // Trap reports how and where a call ended badly.

@@ -125,7 +125,7 @@ func (in *Instance) room(export string, size int) ([]byte, uint32, error) {
 		if in.memory.denied {
 			return nil, 0, in.fail(exportAlloc, ErrMemory, "%s", in.memory.detail())
 		}
-		return nil, 0, in.fail(exportAlloc, ErrMemory, "the guest has no room for %d bytes; raise the function's memory limit", size)
+		return nil, 0, in.fail(exportAlloc, ErrMemory, "the guest cannot allocate %d bytes; raise the function's memory limit", size)
 	}
 	dst, ok := in.mem.Read(ptr, uint32(size))
 	if !ok || ptr%8 != 0 {
@@ -154,7 +154,7 @@ func (in *Instance) answer(export string, options CallOptions) ([]byte, error) {
 	}
 	out, ok := in.mem.Read(ptr, length)
 	if !ok {
-		return nil, in.fail(export, ErrBadPointer, "answer of %d bytes at %d, the memory has %d", length, ptr, in.mem.Size())
+		return nil, in.fail(export, ErrBadPointer, "the result has %d bytes at address %d, but the memory has only %d", length, ptr, in.mem.Size())
 	}
 	return out, nil
 }
@@ -162,7 +162,7 @@ func (in *Instance) answer(export string, options CallOptions) ([]byte, error) {
 // readOpened reads an opened container: a handle and a progress word, or a refusal.
 func readOpened(b []byte) (f function, refusal string, err error) {
 	if len(b) < abi.ContainerHeaderSize || u32At(b, 0) != abi.MagicContainer || uint64(u32At(b, 4)) > uint64(len(b)) {
-		return f, "", fmt.Errorf("no container of %d bytes", len(b))
+		return f, "", fmt.Errorf("%d bytes are not a valid container", len(b))
 	}
 	kind, sections := u32At(b, 8)&0xffff, int(u32At(b, 8)>>16)
 	if kind != abi.ContainerOpened || abi.ContainerHeaderSize+sections*abi.ContainerEntrySize > len(b) {
@@ -172,7 +172,7 @@ func readOpened(b []byte) (f function, refusal string, err error) {
 		e := b[abi.ContainerHeaderSize+i*abi.ContainerEntrySize:]
 		id, flags, offset, length := u32At(e, 0)&0xffff, u32At(e, 0)>>16, u32At(e, 8), u32At(e, 12)
 		if uint64(offset)+uint64(length) > uint64(len(b)) {
-			return f, "", fmt.Errorf("section %d at %d of %d bytes lies outside", id, offset, length)
+			return f, "", fmt.Errorf("section %d at offset %d with %d bytes is out of bounds", id, offset, length)
 		}
 		body := b[offset : offset+length]
 		switch {
@@ -181,10 +181,10 @@ func readOpened(b []byte) (f function, refusal string, err error) {
 		case id == abi.OpenedSectionError:
 			return f, nonEmpty(string(body)), nil
 		case flags&abi.SectionMustUnderstand != 0:
-			return f, "", fmt.Errorf("unknown section %d in opened: upgrade the host", id)
+			return f, "", fmt.Errorf("unknown section %d in the result of weir_open: upgrade the host", id)
 		}
 	}
-	return f, "", fmt.Errorf("neither handle nor error")
+	return f, "", fmt.Errorf("the result contains neither a handle nor an error")
 }
 
 func nonEmpty(s string) string {

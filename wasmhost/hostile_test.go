@@ -187,7 +187,7 @@ func TestEachMisdeedGetsItsNamedErrorAndOtherInstancesGoOn(t *testing.T) {
 		{"an answer above the call's own limit", cmdAnswerLarge, 1001, ErrOutputTooLarge, "1001 bytes, the limit is 1000", CallOptions{MaxOutputBytes: 1000}},
 		{"a log line beyond the memory", cmdLogBeyond, 0, ErrBadPointer, "", CallOptions{}},
 		{"a state buffer beyond the memory", cmdStateBeyond, 0, ErrBadPointer, "", CallOptions{}},
-		{"state that is not granted", cmdStatePut, 0, ErrImport, "hosted state is not granted", CallOptions{}},
+		{"state that is not granted", cmdStatePut, 0, ErrImport, "hosted state is not available", CallOptions{}},
 		{"a guest that waits", cmdSleep, 0, ErrWait, "use a timer", CallOptions{}},
 		{"a guest that exits", cmdExit, 0, ErrExit, "code 3", CallOptions{}},
 		{"an unreachable instruction", cmdTrap, 0, ErrTrap, "unreachable", CallOptions{}},

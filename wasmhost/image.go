@@ -36,7 +36,7 @@ type image struct {
 // takeImage copies an instance that has been opened and has handled no call.
 func (in *Instance) takeImage(m *Module, handle uint32, limitBytes uint64) (*image, error) {
 	if in.dead || in.stats.Calls > 0 {
-		return nil, fmt.Errorf("take image of %s: the instance has been called, or has ended", m.digest)
+		return nil, fmt.Errorf("take image of %s: the instance has already been called or closed", m.digest)
 	}
 	im := &image{module: m, pages: in.mem.Size() / pageBytes, opened: slices.Clone(in.opened), handle: handle}
 	for _, g := range m.report.Globals {

@@ -87,7 +87,7 @@ func (c *guestCall) must(err error) {
 func (c *guestCall) bytes(ptr, length uint32) []byte {
 	b, ok := c.mem.Read(ptr, length)
 	if !ok {
-		panic(&stop{kind: ErrBadPointer, detail: fmt.Sprintf("an import got %d bytes at %d, the memory has %d", length, ptr, c.mem.Size())})
+		panic(&stop{kind: ErrBadPointer, detail: fmt.Sprintf("an import was called with %d bytes at address %d, but the memory has only %d", length, ptr, c.mem.Size())})
 	}
 	return b
 }
@@ -106,7 +106,7 @@ func (c *guestCall) key(at int) []byte {
 // state gives the imports, or ends the call if they are not there.
 func (c *guestCall) state() Imports {
 	if c.in.imports == nil {
-		panic(&stop{kind: ErrImport, detail: "hosted state is not granted; declare a state of form hosted, or run under a host that has one"})
+		panic(&stop{kind: ErrImport, detail: "hosted state is not available; declare a hosted state, or run on a host that supports it"})
 	}
 	return c.in.imports
 }
@@ -121,7 +121,7 @@ var weirImports = []hostImport{
 	{"metric", types{i32, i32, i32, f64}, nil, func(c *guestCall) {
 		kind, name := c.u32(0), c.limited(c.u32(1), c.u32(2), maxMetricBytes, "metric name")
 		if kind > MetricGauge || !metricName(name) {
-			panic(&stop{kind: ErrImport, detail: fmt.Sprintf("metric %q of kind %d: names are [a-z_][a-z0-9_]*, kinds 0 and 1", name, kind)})
+			panic(&stop{kind: ErrImport, detail: fmt.Sprintf("invalid metric %q of kind %d: the name must match [a-z_][a-z0-9_]*, and the kind must be 0 or 1", name, kind)})
 		}
 		if c.in.imports != nil {
 			c.in.imports.Metric(int(kind), name, api.DecodeF64(c.stack[3]))
@@ -198,7 +198,7 @@ func offer(ctx context.Context, r wazero.Runtime, module string, table []hostImp
 		b.NewFunctionBuilder().WithGoModuleFunction(h.wazero(), h.params, h.results).WithName(h.name).Export(h.name)
 	}
 	if _, err := b.Instantiate(ctx); err != nil {
-		return fmt.Errorf("offer host module %s: %w", module, err)
+		return fmt.Errorf("register host module %s: %w", module, err)
 	}
 	return nil
 }

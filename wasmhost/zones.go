@@ -36,7 +36,7 @@ var zones = sync.OnceValue(func() map[string]string {
 	for _, f := range r.File {
 		at, err := f.DataOffset()
 		if err != nil || f.Method != zip.Store {
-			panic("zoneinfo.zip: " + f.Name + " cannot be read where it stands")
+			panic("zoneinfo.zip: " + f.Name + " cannot be read in place")
 		}
 		out[f.Name] = zoneArchive[at : at+int64(f.UncompressedSize64)]
 	}

@@ -26,7 +26,7 @@ func TestTheConstantsInTheSDKsAreThoseOfTheContract(t *testing.T) {
 			t.Fatal(err)
 		}
 		if string(have) != string(want) {
-			t.Errorf("%s is not up to date: go run ./abi/abigen -lang %s -out %s", path, lang, path[len("../../"):])
+			t.Errorf("%s is out of date: run go run ./abi/abigen -lang %s -out %s", path, lang, path[len("../../"):])
 		}
 	}
 }

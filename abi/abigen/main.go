@@ -22,8 +22,8 @@ import (
 
 func main() {
 	lang := flag.String("lang", "", "go, c, rust or java")
-	out := flag.String("out", "", "the file to write")
-	check := flag.Bool("check", false, "write nothing, end with 1 if the file is not up to date")
+	out := flag.String("out", "", "output file")
+	check := flag.Bool("check", false, "write nothing, and exit with code 1 if the file is out of date")
 	flag.Parse()
 	if err := run(*lang, *out, *check); err != nil {
 		fmt.Fprintln(os.Stderr, "abigen:", err)
@@ -33,7 +33,7 @@ func main() {
 
 func run(lang, out string, check bool) error {
 	if out == "" {
-		return errors.New("no -out FILE: name the file to write")
+		return errors.New("-out FILE is required")
 	}
 	have, err := os.ReadFile(out)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -47,7 +47,7 @@ func run(lang, out string, check bool) error {
 		return nil
 	}
 	if check {
-		return fmt.Errorf("%s is not up to date: go run ./abi/abigen -lang %s -out %s", out, lang, out)
+		return fmt.Errorf("%s is out of date: run go run ./abi/abigen -lang %s -out %s", out, lang, out)
 	}
 	if err := os.WriteFile(out, want, 0o644); err != nil {
 		return fmt.Errorf("write %s: %w", out, err)

@@ -20,7 +20,7 @@ func render(lang string, have []byte) ([]byte, error) {
 	case "java":
 		return renderJava(), nil
 	}
-	return nil, fmt.Errorf("unknown -lang %q: go, c, rust or java", lang)
+	return nil, fmt.Errorf("unknown -lang %q: use go, c, rust or java", lang)
 }
 
 func renderGo() ([]byte, error) {
@@ -127,7 +127,7 @@ func renderC(have []byte) ([]byte, error) {
 	before, rest, ok := bytes.Cut(have, []byte(beginC))
 	_, after, closed := bytes.Cut(rest, []byte(endC))
 	if !ok || !closed {
-		return nil, fmt.Errorf("no lines %q and %q to write between", beginC[:len(beginC)-1], endC[:len(endC)-1])
+		return nil, fmt.Errorf("marker lines %q and %q not found", beginC[:len(beginC)-1], endC[:len(endC)-1])
 	}
 	return bytes.Join([][]byte{before, []byte(beginC), b.Bytes(), []byte(endC), after}, nil), nil
 }

@@ -60,7 +60,7 @@ func (b *Builder) Truncate(n int) {
 func (b *Builder) Columns() []Column {
 	for i := range b.cols {
 		if b.cols[i].length != b.cols[0].length {
-			panic(fmt.Sprintf("frame: column %s has %d values, column %s has %d: append one to each per row",
+			panic(fmt.Sprintf("frame: column %s has %d values, but column %s has %d; append one value to each column per row",
 				b.schema.Fields[i].Name, b.cols[i].length, b.schema.Fields[0].Name, b.cols[0].length))
 		}
 		b.cols[i].view(&b.views[i])

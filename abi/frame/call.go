@@ -75,7 +75,7 @@ func (w *CallWriter) Prepare(sig *Signature, c *Call) (size int, err error) {
 		}
 	}
 	if n := w.layout.Size(); n > MaxCallBytes {
-		return 0, fmt.Errorf("%w of function %s: %w: %d bytes for %d causes, the cap is %d: pass fewer rows, or refuse the one", ErrCall, sig.Name, ErrCallSize, n, c.CauseCount(), MaxCallBytes)
+		return 0, fmt.Errorf("%w of function %s: %w: %d bytes for %d causes, the limit is %d; pass fewer or smaller rows", ErrCall, sig.Name, ErrCallSize, n, c.CauseCount(), MaxCallBytes)
 	}
 	return w.layout.Size(), nil
 }
@@ -120,19 +120,19 @@ func checkCall(sig *Signature, c *Call) error {
 	rows := c.RowCount()
 	switch {
 	case c.Columns != nil && len(c.Causes) > 0 && c.Causes[0].Kind != abi.CauseRow:
-		return errors.New("rows and firings together: they are two calls")
+		return errors.New("a call cannot contain both rows and timer firings")
 	case c.Columns == nil && c.Causes == nil:
-		return errors.New("neither rows nor firings")
+		return errors.New("the call contains neither rows nor timer firings")
 	case c.CauseCount() == 0 || rows > MaxRows:
-		return fmt.Errorf("%d causes with %d rows, want 1 to %d", c.CauseCount(), rows, MaxRows)
+		return fmt.Errorf("%d causes with %d rows, expected 1 to %d", c.CauseCount(), rows, MaxRows)
 	case c.Columns != nil && (c.Input < 0 || c.Input >= len(sig.Inputs)):
-		return fmt.Errorf("input %d, the function has %d", c.Input, len(sig.Inputs))
+		return fmt.Errorf("input %d is out of range: the function has %d inputs", c.Input, len(sig.Inputs))
 	case sig.Key == nil && c.Slots != 0 || sig.Key != nil && c.Slots == 0 && c.Columns != nil:
 		return fmt.Errorf("%d slots", c.Slots)
 	case sig.Key != nil && c.Columns != nil && len(c.RowSlots) != rows:
 		return fmt.Errorf("%d row slots for %d rows", len(c.RowSlots), rows)
 	case sig.Key != nil && len(c.States) != len(sig.States):
-		return fmt.Errorf("values of %d states, the function has %d", len(c.States), len(sig.States))
+		return fmt.Errorf("the call has values for %d states, but the function has %d", len(c.States), len(sig.States))
 	}
 	if c.Columns != nil {
 		most := rows
@@ -151,7 +151,7 @@ func checkCall(sig *Signature, c *Call) error {
 	}
 	for i := range sig.States {
 		if v := &c.States[i]; sig.States[i].Framed && (v.Column == nil && len(v.Values) != c.Slots || v.Column != nil && v.Column.Length != c.Slots) {
-			return fmt.Errorf("state %s has not one value per slot, %d", sig.States[i].Name, c.Slots)
+			return fmt.Errorf("state %s must have one value for each of the %d slots", sig.States[i].Name, c.Slots)
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func (r *CallReader) Read(sig *Signature, b []byte) (*Call, error) {
 func (r *CallReader) read(sig *Signature, c Container) error {
 	head, ok := c.Section(abi.CallSectionCall, 0)
 	if !ok || len(head) < abi.CallHeaderSize {
-		return fmt.Errorf("call section has %d bytes, want %d", len(head), abi.CallHeaderSize)
+		return fmt.Errorf("the call section has %d bytes, expected %d", len(head), abi.CallHeaderSize)
 	}
 	le := binary.LittleEndian
 	causes := int(le.Uint32(head[24:]))
@@ -56,11 +56,11 @@ func (r *CallReader) read(sig *Signature, c Container) error {
 		}
 	}
 	if r.call.CauseCount() != causes || causes == 0 {
-		return fmt.Errorf("call section says %d causes, have %d", causes, r.call.CauseCount())
+		return fmt.Errorf("the call section declares %d causes, but the call has %d", causes, r.call.CauseCount())
 	}
 	if sig.Key == nil {
 		if r.call.Slots != 0 {
-			return fmt.Errorf("%d slots, the function is not keyed", r.call.Slots)
+			return fmt.Errorf("the call has %d slots, but the function is not keyed", r.call.Slots)
 		}
 		return nil
 	}
@@ -76,7 +76,7 @@ func (r *CallReader) readRows(sig *Signature, c Container) (err error) {
 			continue
 		}
 		if found || int(sec.Index) >= len(sig.Inputs) {
-			return fmt.Errorf("rows of input %d: one input of %d a call", sec.Index, len(sig.Inputs))
+			return fmt.Errorf("unexpected rows for input %d: a call contains rows for only one of the %d inputs", sec.Index, len(sig.Inputs))
 		}
 		found = true
 		call.Input = int(sec.Index)
@@ -111,7 +111,7 @@ func (r *CallReader) readRows(sig *Signature, c Container) (err error) {
 			return fmt.Errorf("meta: %w", err)
 		}
 		if n != call.Rows {
-			return fmt.Errorf("meta has %d rows, want %d", n, call.Rows)
+			return fmt.Errorf("the metadata has %d rows, expected %d", n, call.Rows)
 		}
 		call.Meta = r.meta
 	}
@@ -120,7 +120,7 @@ func (r *CallReader) readRows(sig *Signature, c Container) (err error) {
 
 func (r *CallReader) readCauses(sig *Signature, b []byte) error {
 	if len(b) == 0 || len(b)%abi.CauseSize != 0 {
-		return fmt.Errorf("causes section has %d bytes, want %d for each", len(b), abi.CauseSize)
+		return fmt.Errorf("the causes section has %d bytes, expected %d per cause", len(b), abi.CauseSize)
 	}
 	le := binary.LittleEndian
 	r.causes = r.causes[:0]
@@ -128,13 +128,13 @@ func (r *CallReader) readCauses(sig *Signature, b []byte) error {
 		c := Cause{Kind: b[0], Number: le.Uint16(b[2:]), Slot: le.Uint32(b[4:]), Row: le.Uint32(b[8:]), Time: int64(le.Uint64(b[16:]))}
 		switch {
 		case c.Kind == abi.CauseRow && (int(c.Row) >= r.call.Rows || int(c.Number) != r.call.Input):
-			return fmt.Errorf("cause is row %d of input %d, have %d rows of input %d", c.Row, c.Number, r.call.Rows, r.call.Input)
+			return fmt.Errorf("a cause refers to row %d of input %d, but the call has %d rows of input %d", c.Row, c.Number, r.call.Rows, r.call.Input)
 		case firing(c.Kind) && (int(c.Number) >= len(sig.Timers) || sig.Timers[c.Number].Kind != c.Kind || r.call.Columns != nil):
-			return fmt.Errorf("cause of kind %d is no firing of a timer %d", c.Kind, c.Number)
+			return fmt.Errorf("a cause of kind %d is not a valid firing of timer %d", c.Kind, c.Number)
 		case c.Kind != abi.CauseRow && c.Kind != abi.CauseEndOfInput && !firing(c.Kind):
 			return fmt.Errorf("unknown cause kind %d: upgrade the guest", c.Kind)
 		case c.Kind != abi.CauseEndOfInput && sig.Key != nil && uint64(c.Slot) >= uint64(r.call.Slots):
-			return fmt.Errorf("cause has slot %d of %d", c.Slot, r.call.Slots)
+			return fmt.Errorf("a cause refers to slot %d, but the call has %d slots", c.Slot, r.call.Slots)
 		}
 		r.causes = append(r.causes, c)
 	}
@@ -152,7 +152,7 @@ func (r *CallReader) readKeyed(sig *Signature, c Container) error {
 		call.RowSlots = u32s(b)
 		for i, s := range call.RowSlots {
 			if uint64(s) >= uint64(call.Slots) {
-				return fmt.Errorf("row %d has slot %d of %d", i, s, call.Slots)
+				return fmt.Errorf("row %d refers to slot %d, but the call has %d slots", i, s, call.Slots)
 			}
 		}
 	}

@@ -67,19 +67,19 @@ type Container struct {
 func ReadContainer(b []byte, kind Kind) (Container, error) {
 	le := binary.LittleEndian
 	if len(b) < abi.ContainerHeaderSize {
-		return Container{}, fmt.Errorf("%w: %d bytes, the header of %s has %d", ErrContainer, len(b), kind, abi.ContainerHeaderSize)
+		return Container{}, fmt.Errorf("%w: got %d bytes, but the header of %s requires %d", ErrContainer, len(b), kind, abi.ContainerHeaderSize)
 	}
 	if m := le.Uint32(b); m != abi.MagicContainer {
-		return Container{}, fmt.Errorf("%w: magic %08x, want %08x (WRC1) of %s", ErrContainer, m, uint32(abi.MagicContainer), kind)
+		return Container{}, fmt.Errorf("%w: magic number %08x, expected %08x (WRC1) in %s", ErrContainer, m, uint32(abi.MagicContainer), kind)
 	}
 	size, n := le.Uint32(b[4:]), int(le.Uint16(b[10:]))
 	switch {
 	case uint64(size) != uint64(len(b)) || size%8 != 0:
-		return Container{}, fmt.Errorf("%w: size of %s is %d, have %d bytes, and it must be divisible by 8", ErrContainer, kind, size, len(b))
+		return Container{}, fmt.Errorf("%w: %s declares a size of %d, but has %d bytes; the size must match and be a multiple of 8", ErrContainer, kind, size, len(b))
 	case size > abi.MaxContainerBytes:
-		return Container{}, fmt.Errorf("%w: %s of %d bytes, the limit is %d: send less at once", ErrContainer, kind, size, abi.MaxContainerBytes)
+		return Container{}, fmt.Errorf("%w: %s has %d bytes, the limit is %d; send less data per call", ErrContainer, kind, size, abi.MaxContainerBytes)
 	case Kind(le.Uint16(b[8:])) != kind:
-		return Container{}, fmt.Errorf("%w: it is %s, want %s", ErrContainer, Kind(le.Uint16(b[8:])), kind)
+		return Container{}, fmt.Errorf("%w: got %s, expected %s", ErrContainer, Kind(le.Uint16(b[8:])), kind)
 	case n > abi.MaxSections:
 		return Container{}, fmt.Errorf("%w: %d sections in %s, the limit is %d", ErrContainer, n, kind, abi.MaxSections)
 	case le.Uint32(b[12:]) != 0:
@@ -106,7 +106,7 @@ func (c Container) check(i int, kind Kind) error {
 	id, flags, index, off, length := le.Uint16(e), le.Uint16(e[2:]), le.Uint32(e[4:]), uint64(le.Uint32(e[8:])), uint64(le.Uint32(e[12:]))
 	data := uint64(abi.ContainerHeaderSize + c.n*abi.ContainerEntrySize)
 	if off%8 != 0 || off < data || off > uint64(len(c.b)) || length > uint64(len(c.b))-off {
-		return fmt.Errorf("%w: section %d (%d) of %s at %d with %d bytes is outside of %d..%d or not divisible by 8",
+		return fmt.Errorf("%w: section %d (%d) of %s at offset %d with %d bytes is outside the range %d..%d or is not 8-byte aligned",
 			ErrContainer, id, index, kind, off, length, data, len(c.b))
 	}
 	if flags&abi.SectionMustUnderstand != 0 && !knows(kind, id) {
@@ -115,7 +115,7 @@ func (c Container) check(i int, kind Kind) error {
 	for j := range i {
 		o := c.entry(j)
 		if le.Uint16(o) == id && le.Uint32(o[4:]) == index {
-			return fmt.Errorf("%w: section %d (%d) of %s stands twice", ErrContainer, id, index, kind)
+			return fmt.Errorf("%w: duplicate section %d (%d) in %s", ErrContainer, id, index, kind)
 		}
 		oOff, oLen := uint64(le.Uint32(o[8:])), uint64(le.Uint32(o[12:]))
 		if length > 0 && oLen > 0 && off < oOff+oLen && oOff < off+length {

@@ -60,14 +60,14 @@ type blockReader struct {
 
 func openBlock(b []byte, nodes int) (blockReader, error) {
 	if len(b) < abi.BlockHeaderSize {
-		return blockReader{}, fmt.Errorf("%w: %d bytes, the header has %d", ErrBlock, len(b), abi.BlockHeaderSize)
+		return blockReader{}, fmt.Errorf("%w: got %d bytes, but the header requires %d", ErrBlock, len(b), abi.BlockHeaderSize)
 	}
 	le := binary.LittleEndian
 	rows, have, size := le.Uint32(b), le.Uint32(b[4:]), le.Uint32(b[8:])
 	data := abi.BlockHeaderSize + abi.BlockNodeSize*nodes
 	switch {
 	case uint64(size) != uint64(len(b)):
-		return blockReader{}, fmt.Errorf("%w: size says %d, the section has %d bytes", ErrBlock, size, len(b))
+		return blockReader{}, fmt.Errorf("%w: the declared size is %d, but the section has %d bytes", ErrBlock, size, len(b))
 	case size%8 != 0:
 		return blockReader{}, fmt.Errorf("%w: size %d is not divisible by 8", ErrBlock, size)
 	case uint64(have) != uint64(nodes):
@@ -75,7 +75,7 @@ func openBlock(b []byte, nodes int) (blockReader, error) {
 	case le.Uint32(b[12:]) != 0:
 		return blockReader{}, fmt.Errorf("%w: reserved bytes 12..15 are not zero", ErrBlock)
 	case data > len(b):
-		return blockReader{}, fmt.Errorf("%w: %d bytes, %d nodes alone have %d", ErrBlock, len(b), nodes, data)
+		return blockReader{}, fmt.Errorf("%w: got %d bytes, but %d nodes require %d", ErrBlock, len(b), nodes, data)
 	case rows > MaxRows:
 		return blockReader{}, fmt.Errorf("%w: %d rows, the limit is %d: send smaller blocks", ErrBlock, rows, MaxRows)
 	}
@@ -95,7 +95,7 @@ func (d *blockReader) node(c *Column, want int) error {
 	length := le.Uint32(n)
 	validity, values, bytes, bytesSize := le.Uint32(n[4:]), le.Uint32(n[8:]), le.Uint32(n[12:]), le.Uint32(n[16:])
 	if want != anyLength && uint64(length) != uint64(want) {
-		return fmt.Errorf("%s node has length %d, want %d", c.Type.Kind, length, want)
+		return fmt.Errorf("%s node has length %d, expected %d", c.Type.Kind, length, want)
 	}
 	// A value takes at least a bit somewhere, so this bounds every size computed below.
 	if uint64(length) > uint64(len(d.b))*8 {
@@ -109,7 +109,7 @@ func (d *blockReader) node(c *Column, want int) error {
 	var err error
 	if validity != 0 {
 		if !c.Type.Nullable {
-			return fmt.Errorf("%s is not nullable but has validity", c.Type.Kind)
+			return fmt.Errorf("%s is not nullable but has a validity bitmap", c.Type.Kind)
 		}
 		if c.Length > 0 {
 			if c.Validity, err = d.buffer("validity", validity, bitmapSize(c.Length)); err != nil {
@@ -118,12 +118,12 @@ func (d *blockReader) node(c *Column, want int) error {
 		}
 	}
 	if !c.Type.Kind.VarLen() && (bytes != 0 || bytesSize != 0) {
-		return fmt.Errorf("%s node has bytes", c.Type.Kind)
+		return fmt.Errorf("%s node has an unexpected data buffer", c.Type.Kind)
 	}
 	switch kind := c.Type.Kind; {
 	case kind == schema.Struct:
 		if values != 0 {
-			return errors.New("struct node has values")
+			return errors.New("struct node has an unexpected values buffer")
 		}
 		for i := range c.Children {
 			if err := d.node(&c.Children[i], c.Length); err != nil {
@@ -151,7 +151,7 @@ func (d *blockReader) buffer(what string, offset uint32, size int) ([]byte, erro
 		return nil, fmt.Errorf("%s offset %d is not divisible by 8", what, offset)
 	}
 	if from < d.data || from > len(d.b) || size > len(d.b)-from {
-		return nil, fmt.Errorf("%s at %d with %d bytes are outside of the block's %d..%d", what, offset, size, d.data, len(d.b))
+		return nil, fmt.Errorf("%s at offset %d with %d bytes is outside the block's range %d..%d", what, offset, size, d.data, len(d.b))
 	}
 	return d.b[from : from+size : from+size], nil
 }
@@ -188,7 +188,7 @@ func (d *blockReader) list(c *Column, values uint32) (err error) {
 
 func checkOffsets(offsets []int32, end int) error {
 	if offsets[0] != 0 {
-		return fmt.Errorf("offsets begin with %d, not 0", offsets[0])
+		return fmt.Errorf("the first offset is %d, expected 0", offsets[0])
 	}
 	// The loop folds the comparison into one word: a branch per offset would cost more than the check is worth.
 	var bad int32
@@ -202,7 +202,7 @@ func checkOffsets(offsets []int32, end int) error {
 		return offsetsFault(offsets)
 	}
 	if int(prev) != end {
-		return fmt.Errorf("the last offset is %d, want %d", prev, end)
+		return fmt.Errorf("the last offset is %d, expected %d", prev, end)
 	}
 	return nil
 }
@@ -211,11 +211,11 @@ func offsetsFault(offsets []int32) error {
 	prev := int32(0)
 	for i, o := range offsets {
 		if o < prev {
-			return fmt.Errorf("offset %d is %d, below the one before, %d", i, o, prev)
+			return fmt.Errorf("offset %d is %d, which is less than the previous offset %d", i, o, prev)
 		}
 		prev = o
 	}
-	return errors.New("offsets decrease")
+	return errors.New("offsets are not in ascending order")
 }
 
 // ValidateUTF8 checks every present value of every utf8 column, nested ones too.

@@ -101,7 +101,7 @@ type Effects struct {
 func (e *Effects) Decode(sig *Signature, call *Call, b []byte) error {
 	e.reset(sig, call)
 	if most := call.outputLimit(); len(b) > most+abi.EffectsSlackBytes {
-		return e.fault("container", 0, -1, fmt.Errorf("%w: %d bytes, max output bytes is %d: return more before it is passed", ErrSize, len(b), most))
+		return e.fault("container", 0, -1, fmt.Errorf("%w: %d bytes exceed the output limit of %d; return with status more before reaching the limit", ErrSize, len(b), most))
 	}
 	if !aligned(b) {
 		b = alignedCopy(b)
@@ -150,7 +150,7 @@ func (e *Effects) reset(sig *Signature, call *Call) {
 func (e *Effects) result(c Container) error {
 	b, ok := c.Section(abi.EffectsSectionResult, 0)
 	if !ok || len(b) != abi.ResultSize {
-		return fmt.Errorf("%w: the section has %d bytes, want %d", ErrResult, len(b), abi.ResultSize)
+		return fmt.Errorf("%w: the section has %d bytes, expected %d", ErrResult, len(b), abi.ResultSize)
 	}
 	le := binary.LittleEndian
 	consumed, causes := le.Uint32(b), e.call.CauseCount()
@@ -162,15 +162,15 @@ func (e *Effects) result(c Container) error {
 	switch e.Status {
 	case abi.StatusDone:
 		if e.Consumed != causes {
-			return fmt.Errorf("%w: done, but consumed %d of %d causes", ErrResult, consumed, causes)
+			return fmt.Errorf("%w: the status is done, but only %d of %d causes were consumed", ErrResult, consumed, causes)
 		}
 	case abi.StatusMore:
 		if e.Consumed == 0 || e.Consumed == causes {
-			return fmt.Errorf("%w: more, but consumed %d of %d causes: some, not all, have to be", ErrResult, consumed, causes)
+			return fmt.Errorf("%w: the status is more, but %d of %d causes were consumed; expected at least one and fewer than all", ErrResult, consumed, causes)
 		}
 	case abi.StatusFailed:
 		if e.Consumed == causes {
-			return fmt.Errorf("%w: failed, but consumed all %d causes", ErrResult, causes)
+			return fmt.Errorf("%w: the status is failed, but all %d causes were consumed", ErrResult, causes)
 		}
 		if e.Code > abi.CodeCallUnread {
 			return fmt.Errorf("%w: unknown code %d: upgrade the host", ErrResult, e.Code)
@@ -198,11 +198,11 @@ func (e *Effects) section(c Container, s Section) error {
 		return e.output(c, s)
 	case abi.EffectsSectionCauses, abi.EffectsSectionTimes, abi.EffectsSectionKinds:
 		if _, ok := c.Section(abi.EffectsSectionOutput, s.Index); !ok {
-			return e.fault("output", int(s.Index), -1, fmt.Errorf("%w %d without rows of that output", ErrSection, s.ID))
+			return e.fault("output", int(s.Index), -1, fmt.Errorf("%w %d: the result has no rows for that output", ErrSection, s.ID))
 		}
 	case abi.EffectsSectionWrites:
 		if uint64(s.Index) >= uint64(len(e.Writes)) || !e.sig.States[s.Index].Framed {
-			return e.fault("state", int(s.Index), -1, fmt.Errorf("%w: only framed states are written by frame", ErrStateIndex))
+			return e.fault("state", int(s.Index), -1, fmt.Errorf("%w: only framed states can be written in the result frame", ErrStateIndex))
 		}
 		return e.writes(int(s.Index), s.Body)
 	case abi.EffectsSectionChanges:
@@ -221,7 +221,7 @@ func (e *Effects) output(c Container, s Section) (err error) {
 	}
 	causes, ok := c.Section(abi.EffectsSectionCauses, s.Index)
 	if !ok || len(causes) != 4*o.Rows {
-		return e.fault("output", index, -1, fmt.Errorf("%w: causes have %d bytes, want 4 for each of %d rows", ErrSection, len(causes), o.Rows))
+		return e.fault("output", index, -1, fmt.Errorf("%w: the causes have %d bytes, expected 4 for each of %d rows", ErrSection, len(causes), o.Rows))
 	}
 	o.Causes = u32s(causes)
 	prev := uint32(0)
@@ -238,7 +238,7 @@ func (e *Effects) output(c Container, s Section) (err error) {
 	}
 	if b, ok := c.Section(abi.EffectsSectionKinds, s.Index); ok {
 		if !e.sig.Changelog {
-			return e.fault("output", index, -1, fmt.Errorf("%w: row kinds without the capability %s", ErrSection, abi.CapabilityChangelog))
+			return e.fault("output", index, -1, fmt.Errorf("%w: row kinds require the capability %s", ErrSection, abi.CapabilityChangelog))
 		}
 		if o.Kinds, err = kindsOf(b, o.Rows); err != nil {
 			return e.fault("output", index, -1, fmt.Errorf("%w: %w", ErrSection, err))
@@ -249,9 +249,9 @@ func (e *Effects) output(c Container, s Section) (err error) {
 
 func (e *Effects) causeFault(cause, prev int64) error {
 	if cause < 0 || cause >= int64(e.Consumed) {
-		return fmt.Errorf("%w: %d, consumed is %d", ErrCause, cause, e.Consumed)
+		return fmt.Errorf("%w: %d, but only %d causes were consumed", ErrCause, cause, e.Consumed)
 	}
-	return fmt.Errorf("%w: %d after %d: causes do not decrease", ErrCause, cause, prev)
+	return fmt.Errorf("%w: %d follows %d, but causes must be in ascending order", ErrCause, cause, prev)
 }
 
 // keyed checks the columns cause and slot that state writes and timers begin with.
@@ -273,7 +273,7 @@ func (e *Effects) slotFault(cause int, slot int32) error {
 	if slot < 0 || int(slot) >= e.call.Slots {
 		return fmt.Errorf("%w: %d, the call has %d", ErrSlot, slot, e.call.Slots)
 	}
-	return fmt.Errorf("%w: %d under cause %d, whose slot is %d: a function touches the state of its cause's key only", ErrSlot, slot, cause, e.call.Slot(cause))
+	return fmt.Errorf("%w: %d was written for cause %d, whose slot is %d; a function can modify only the state of the current key", ErrSlot, slot, cause, e.call.Slot(cause))
 }
 
 func (e *Effects) writes(index int, b []byte) (err error) {
@@ -289,7 +289,7 @@ func (e *Effects) writes(index int, b []byte) (err error) {
 	offsets := w.Value.Offsets()
 	for i := range w.Rows {
 		if size := offsets[i+1] - offsets[i]; size > limit && !w.Value.Null(i) {
-			return e.fault("state", index, i, fmt.Errorf("%w: %s has %d bytes, max_bytes is %d: raise it (at most %d) or declare the state hosted",
+			return e.fault("state", index, i, fmt.Errorf("%w: %s has %d bytes, but max_bytes is %d; raise it (up to %d) or use hosted state",
 				ErrStateSize, e.sig.States[index].Name, size, limit, abi.MaxStateValueBytes))
 		}
 	}
@@ -312,9 +312,9 @@ func (e *Effects) timers(b []byte) (err error) {
 		case n < 0 || int(n) >= len(e.sig.Timers):
 			return e.fault("timers", 0, i, fmt.Errorf("%w: number %d, the function has %d", ErrTimer, n, len(e.sig.Timers)))
 		case uint8(t.Kinds[i]) != e.sig.Timers[n].Kind:
-			return e.fault("timers", 0, i, fmt.Errorf("%w: %s has kind %d, not %d", ErrTimer, e.sig.Timers[n].Name, e.sig.Timers[n].Kind, t.Kinds[i]))
+			return e.fault("timers", 0, i, fmt.Errorf("%w: %s has kind %d, expected %d", ErrTimer, e.sig.Timers[n].Name, e.sig.Timers[n].Kind, t.Kinds[i]))
 		case t.Ops[i] != abi.TimerSet && t.Ops[i] != abi.TimerDelete:
-			return e.fault("timers", 0, i, fmt.Errorf("%w: operation %d, want 0 set or 1 delete", ErrTimer, t.Ops[i]))
+			return e.fault("timers", 0, i, fmt.Errorf("%w: invalid operation %d, expected 0 (set) or 1 (delete)", ErrTimer, t.Ops[i]))
 		case t.Times[i] == abi.NoTime:
 			return e.fault("timers", 0, i, fmt.Errorf("%w: %s has no time", ErrTimer, e.sig.Timers[n].Name))
 		}

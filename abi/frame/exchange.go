@@ -83,7 +83,7 @@ func (h *ExchangeHeader) Put(b []byte) {
 // ReadExchangeHeader reads and checks the header at the beginning of b.
 func ReadExchangeHeader(b []byte) (ExchangeHeader, error) {
 	if len(b) < abi.ExchangeHeaderSize {
-		return ExchangeHeader{}, fmt.Errorf("%w: %d bytes, the header has %d", ErrExchange, len(b), abi.ExchangeHeaderSize)
+		return ExchangeHeader{}, fmt.Errorf("%w: got %d bytes, but the header requires %d", ErrExchange, len(b), abi.ExchangeHeaderSize)
 	}
 	le := binary.LittleEndian
 	h := ExchangeHeader{
@@ -224,7 +224,7 @@ func (e *Encoder) AppendBatch(dst []byte, h *ExchangeHeader, s *schema.Schema, r
 // reused when they are of the schema, and so is its origin.
 func DecodeBatch(h *ExchangeHeader, body []byte, s *schema.Schema, r *ExchangeRows) error {
 	if h.Kind != ExchangeBatch || len(body) != h.Size {
-		return fmt.Errorf("%w: kind %d with %d bytes, want a batch of %d", ErrExchange, h.Kind, len(body), h.Size)
+		return fmt.Errorf("%w: kind %d has %d bytes, but a batch requires %d", ErrExchange, h.Kind, len(body), h.Size)
 	}
 	if !aligned(body) {
 		body = alignedCopy(body)
@@ -244,14 +244,14 @@ func DecodeBatch(h *ExchangeHeader, body []byte, s *schema.Schema, r *ExchangeRo
 		return fmt.Errorf("%w: %w", ErrExchange, err)
 	}
 	if rows != h.Rows {
-		return fmt.Errorf("%w: header says %d rows, the block has %d", ErrExchange, h.Rows, rows)
+		return fmt.Errorf("%w: the header declares %d rows, but the block has %d", ErrExchange, h.Rows, rows)
 	}
 	origin := r.Origin
 	*r = ExchangeRows{Rows: rows, Columns: r.Columns}
 	rest := body[size:]
 	take := func(n int) ([]byte, error) {
 		if len(rest) < align8(n) {
-			return nil, fmt.Errorf("%w: the body ends early: %d bytes left, want %d", ErrExchange, len(rest), align8(n))
+			return nil, fmt.Errorf("%w: the body is truncated: %d bytes remain, expected %d", ErrExchange, len(rest), align8(n))
 		}
 		b := rest[:n:n]
 		rest = rest[align8(n):]
@@ -290,7 +290,7 @@ func DecodeBatch(h *ExchangeHeader, body []byte, s *schema.Schema, r *ExchangeRo
 		}
 		topic := binary.LittleEndian.Uint32(head[4:])
 		if topic > MaxExchangeTopic {
-			return fmt.Errorf("%w: a topic's name of %d bytes, the limit is %d", ErrExchange, topic, MaxExchangeTopic)
+			return fmt.Errorf("%w: the topic name has %d bytes, the limit is %d", ErrExchange, topic, MaxExchangeTopic)
 		}
 		name, err := take(int(topic))
 		if err != nil {
@@ -321,7 +321,7 @@ func DecodeBatch(h *ExchangeHeader, body []byte, s *schema.Schema, r *ExchangeRo
 		}
 	}
 	if len(rest) != 0 {
-		return fmt.Errorf("%w: %d bytes after the body", ErrExchange, len(rest))
+		return fmt.Errorf("%w: %d trailing bytes after the body", ErrExchange, len(rest))
 	}
 	return nil
 }

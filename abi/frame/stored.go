@@ -30,7 +30,7 @@ const MaxStoredRaw = abi.MaxStoredRawBytes
 // Refusals of a stored frame. Each error names the numbers too.
 var (
 	ErrStored      = errors.New("bad stored frame")
-	ErrNotStored   = fmt.Errorf("%w: no magic", ErrStored)
+	ErrNotStored   = fmt.Errorf("%w: missing magic number", ErrStored)
 	ErrVersion     = fmt.Errorf("%w: unknown version", ErrStored)
 	ErrCodec       = fmt.Errorf("%w: unknown codec", ErrStored)
 	ErrTruncated   = fmt.Errorf("%w: length", ErrStored)
@@ -46,7 +46,7 @@ func ParseCodec(name string) (Codec, error) {
 			return Codec(c), nil
 		}
 	}
-	return 0, fmt.Errorf("unknown codec %q: have none, s2, zstd", name)
+	return 0, fmt.Errorf("unknown codec %q: expected none, s2 or zstd", name)
 }
 
 var codecNames = [...]string{"none", "s2", "zstd"}
@@ -95,7 +95,7 @@ func (e *StoredEncoder) Append(dst []byte, f *Stored, codec Codec) ([]byte, erro
 	}
 	size := e.lay(f, rows)
 	if size > MaxStoredRaw || rows > MaxRows {
-		return dst, fmt.Errorf("encode stored frame: %w: %d rows with %d bytes, the limits are %d and %d: write fewer rows a frame",
+		return dst, fmt.Errorf("encode stored frame: %w: %d rows with %d bytes, the limits are %d and %d; write fewer rows per frame",
 			ErrTooLarge, rows, size, MaxRows, MaxStoredRaw)
 	}
 	start := len(dst)

@@ -28,13 +28,13 @@ func IsStored(msg []byte) bool {
 func ReadStoredHeader(msg []byte) (StoredHeader, error) {
 	le := binary.LittleEndian
 	if len(msg) < abi.StoredHeaderSize {
-		return StoredHeader{}, fmt.Errorf("%w: %d bytes, the header has %d", ErrTruncated, len(msg), abi.StoredHeaderSize)
+		return StoredHeader{}, fmt.Errorf("%w: got %d bytes, but the header requires %d", ErrTruncated, len(msg), abi.StoredHeaderSize)
 	}
 	if m := le.Uint32(msg); m != abi.MagicStored {
-		return StoredHeader{}, fmt.Errorf("%w: it begins with %08x, want %08x (WEIR)", ErrNotStored, m, uint32(abi.MagicStored))
+		return StoredHeader{}, fmt.Errorf("%w: it starts with %08x, expected %08x (WEIR)", ErrNotStored, m, uint32(abi.MagicStored))
 	}
 	if msg[4] != abi.StoredVersion {
-		return StoredHeader{}, fmt.Errorf("%w %d: this Weir reads version %d, upgrade it", ErrVersion, msg[4], abi.StoredVersion)
+		return StoredHeader{}, fmt.Errorf("%w %d: this version of Weir reads only version %d; upgrade it", ErrVersion, msg[4], abi.StoredVersion)
 	}
 	h := StoredHeader{
 		Codec: Codec(msg[5]), Fingerprint: le.Uint64(msg[8:]),
@@ -42,14 +42,14 @@ func ReadStoredHeader(msg []byte) (StoredHeader, error) {
 	}
 	switch {
 	case h.BodySize != len(msg)-abi.StoredHeaderSize:
-		return h, fmt.Errorf("%w: body size %d, have %d bytes", ErrTruncated, h.BodySize, len(msg)-abi.StoredHeaderSize)
+		return h, fmt.Errorf("%w: the declared body size is %d, but the body has %d bytes", ErrTruncated, h.BodySize, len(msg)-abi.StoredHeaderSize)
 	case h.RawSize > MaxStoredRaw:
 		return h, fmt.Errorf("%w: %d bytes before compression, the limit is %d", ErrTooLarge, h.RawSize, MaxStoredRaw)
 	case h.Rows > MaxRows:
 		return h, fmt.Errorf("%w: %d rows, the limit is %d", ErrTooLarge, h.Rows, MaxRows)
 	}
 	if sum := storedChecksum(msg); sum != le.Uint32(msg[28:]) {
-		return h, fmt.Errorf("%w: header says %08x, the bytes have %08x: the message is damaged", ErrChecksum, le.Uint32(msg[28:]), sum)
+		return h, fmt.Errorf("%w: the header has %08x, but the computed checksum is %08x; the message is corrupt", ErrChecksum, le.Uint32(msg[28:]), sum)
 	}
 	if h.Codec > CodecZstd {
 		return h, fmt.Errorf("%w %d: upgrade Weir", ErrCodec, uint8(h.Codec))
@@ -105,7 +105,7 @@ func (d *StoredDecoder) Decode(msg, buf []byte, f *Stored) ([]byte, error) {
 		return buf, fmt.Errorf("%w: %w", ErrStored, err)
 	}
 	if f.Rows != h.Rows {
-		return buf, fmt.Errorf("%w: header says %d rows, the block has %d", ErrStored, h.Rows, f.Rows)
+		return buf, fmt.Errorf("%w: the header declares %d rows, but the block has %d", ErrStored, h.Rows, f.Rows)
 	}
 	f.Selection, f.Times, f.Kinds = nil, nil, nil
 	if b, ok := c.Section(abi.StoredSectionTimes, 0); ok {
@@ -125,7 +125,7 @@ func (d *StoredDecoder) schema(c Container, fingerprint uint64) (*schema.Schema,
 	text, ok := c.Section(abi.StoredSectionSchema, 0)
 	if !ok {
 		if fingerprint != schema.Raw().Fingerprint() {
-			return nil, fmt.Errorf("%w: header says %016x and no schema stands in the frame", ErrFingerprint, fingerprint)
+			return nil, fmt.Errorf("%w: the header refers to schema %016x, but the frame contains no schema", ErrFingerprint, fingerprint)
 		}
 		return schema.Raw(), nil
 	}
@@ -138,7 +138,7 @@ func (d *StoredDecoder) schema(c Container, fingerprint uint64) (*schema.Schema,
 func inflate(stored, buf []byte, h StoredHeader) (body, kept []byte, err error) {
 	if h.Codec == CodecNone {
 		if h.RawSize != len(stored) {
-			return nil, buf, fmt.Errorf("%w: raw size %d, the body has %d", ErrTruncated, h.RawSize, len(stored))
+			return nil, buf, fmt.Errorf("%w: the declared size is %d, but the body has %d bytes", ErrTruncated, h.RawSize, len(stored))
 		}
 		if aligned(stored) {
 			return stored, buf, nil
@@ -152,7 +152,7 @@ func inflate(stored, buf []byte, h StoredHeader) (body, kept []byte, err error) 
 	case CodecS2:
 		// s2.Decode would make a buffer of whatever length the body claims.
 		if n, err := s2.DecodedLen(stored); err != nil || n != h.RawSize {
-			return nil, buf, fmt.Errorf("%w: raw size %d, the s2 body says %d (%v)", ErrTruncated, h.RawSize, n, err)
+			return nil, buf, fmt.Errorf("%w: the declared size is %d, but the s2 body declares %d (%v)", ErrTruncated, h.RawSize, n, err)
 		}
 		body, err = s2.Decode(buf, stored)
 	default:
@@ -162,7 +162,7 @@ func inflate(stored, buf []byte, h StoredHeader) (body, kept []byte, err error) 
 		return nil, buf, fmt.Errorf("%w: %s body: %w", ErrStored, h.Codec, err)
 	}
 	if len(body) != h.RawSize {
-		return nil, buf, fmt.Errorf("%w: raw size %d, the %s body has %d", ErrTruncated, h.RawSize, h.Codec, len(body))
+		return nil, buf, fmt.Errorf("%w: the declared size is %d, but the %s body has %d bytes", ErrTruncated, h.RawSize, h.Codec, len(body))
 	}
 	return body, buf, nil
 }
@@ -177,7 +177,7 @@ func room(buf []byte, n int) []byte {
 
 func timesOf(b []byte, rows int) ([]int64, error) {
 	if len(b) != 8*rows {
-		return nil, fmt.Errorf("times section has %d bytes, want 8 for each of %d rows", len(b), rows)
+		return nil, fmt.Errorf("the times section has %d bytes, expected 8 for each of %d rows", len(b), rows)
 	}
 	if !aligned(b) {
 		b = alignedCopy(b)
@@ -192,11 +192,11 @@ var noTimes = []int64{}
 
 func kindsOf(b []byte, rows int) ([]byte, error) {
 	if len(b) != rows {
-		return nil, fmt.Errorf("kinds section has %d bytes, want one for each of %d rows", len(b), rows)
+		return nil, fmt.Errorf("the kinds section has %d bytes, expected one for each of %d rows", len(b), rows)
 	}
 	for i, k := range b {
 		if k > abi.KindDelete {
-			return nil, fmt.Errorf("kind of row %d is %d, want 0..%d", i, k, abi.KindDelete)
+			return nil, fmt.Errorf("row %d has invalid kind %d, expected 0 to %d", i, k, abi.KindDelete)
 		}
 	}
 	return b, nil

@@ -58,8 +58,8 @@ func divmod10(hi, lo uint64) (qh, ql uint64, digit byte) {
 }
 
 var (
-	errTruncated   = errors.New("the bytes end early")
-	errDecimal     = errors.New("no canonical decimal")
+	errTruncated   = errors.New("the key is truncated")
+	errDecimal     = errors.New("the decimal is not in canonical form")
 	errDecimalSize = errors.New("decimal does not fit the column's type")
 )
 

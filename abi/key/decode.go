@@ -17,7 +17,7 @@ var ErrKey = errors.New("bad key bytes")
 
 var (
 	errNull      = errors.New("null in a column that is not nullable")
-	errCanonical = errors.New("not the canonical form")
+	errCanonical = errors.New("not in canonical form")
 	errRange     = errors.New("value does not fit the column's type")
 	errUTF8      = errors.New("not UTF-8")
 )
@@ -41,7 +41,7 @@ func Decode(key []byte, b *frame.Builder) error {
 	}
 	if len(rest) != 0 {
 		b.Truncate(rows)
-		return fmt.Errorf("%w: %d bytes after the columns of %s", ErrKey, len(rest), s)
+		return fmt.Errorf("%w: %d trailing bytes after the columns of %s", ErrKey, len(rest), s)
 	}
 	return nil
 }
@@ -70,7 +70,7 @@ func takeColumn(b []byte, c *frame.ColumnBuilder, place Place) ([]byte, error) {
 	case tag == tagNull:
 		return nil, errNull
 	case tag != tagValue:
-		return nil, fmt.Errorf("tag %02x, want 01 (null) or 02", tag)
+		return nil, fmt.Errorf("invalid tag %02x, expected 01 (null) or 02", tag)
 	}
 	switch t.Kind {
 	case schema.Bool:
@@ -94,7 +94,7 @@ func takeColumn(b []byte, c *frame.ColumnBuilder, place Place) ([]byte, error) {
 	case schema.Utf8, schema.Binary:
 		return takeBytes(b, c, place)
 	case schema.List, schema.Struct, schema.Map:
-		return nil, fmt.Errorf("a %s is not a key", t.Kind)
+		return nil, fmt.Errorf("a %s cannot be a key", t.Kind)
 	}
 	if len(b) < 8 {
 		return nil, errTruncated

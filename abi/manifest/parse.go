@@ -89,7 +89,7 @@ func checkJSON(text []byte) error {
 			open = open[:top]
 		}
 		if len(open) > MaxDepth {
-			return fmt.Errorf("more than %d levels of JSON", MaxDepth)
+			return fmt.Errorf("the JSON is nested more than %d levels deep", MaxDepth)
 		}
 	}
 }
@@ -175,7 +175,7 @@ func (f *Function) check() error {
 		}
 	}
 	if !f.Keyed() && len(f.State)+len(f.Timers) > 0 {
-		return errors.New("state or timers without a key: give every input a key")
+		return errors.New("state and timers require a key: declare a key for every input")
 	}
 	for i := range f.State {
 		if err := states.add("state", f.State[i].Name); err != nil {
@@ -205,7 +205,7 @@ func (f *Function) check() error {
 			return err
 		}
 		if t.Kind != EventTime && t.Kind != ProcessingTime {
-			return fmt.Errorf("timer %s: kind %q, want %s or %s", t.Name, t.Kind, EventTime, ProcessingTime)
+			return fmt.Errorf("timer %s: invalid kind %q, expected %s or %s", t.Name, t.Kind, EventTime, ProcessingTime)
 		}
 	}
 	return nil
@@ -247,7 +247,7 @@ func (i *Input) check(first *Input) (err error) {
 
 func (s *State) check() (err error) {
 	if s.Form != Framed && s.Form != Hosted {
-		return fmt.Errorf("form %q, want %s or %s", s.Form, Framed, Hosted)
+		return fmt.Errorf("invalid form %q, expected %s or %s", s.Form, Framed, Hosted)
 	}
 	switch s.Kind {
 	case Value, Reducing, Aggregating:
@@ -260,7 +260,7 @@ func (s *State) check() (err error) {
 		}
 	case List:
 	default:
-		return fmt.Errorf("kind %q, want %s, %s, %s, %s or %s", s.Kind, Value, Reducing, Aggregating, List, Map)
+		return fmt.Errorf("invalid kind %q, expected %s, %s, %s, %s or %s", s.Kind, Value, Reducing, Aggregating, List, Map)
 	}
 	if s.Version < 0 || s.TTLMs < 0 {
 		return fmt.Errorf("version %d and ttl_ms %d must not be negative", s.Version, s.TTLMs)
@@ -269,7 +269,7 @@ func (s *State) check() (err error) {
 		s.TTLOn = OnWrite
 	}
 	if s.TTLOn != OnWrite && s.TTLOn != OnReadWrite {
-		return fmt.Errorf("ttl_on %q, want %s or %s", s.TTLOn, OnWrite, OnReadWrite)
+		return fmt.Errorf("invalid ttl_on %q, expected %s or %s", s.TTLOn, OnWrite, OnReadWrite)
 	}
 	if err := s.checkSize(); err != nil {
 		return err
@@ -291,7 +291,7 @@ func (s *State) checkSize() error {
 		s.MaxBytes = abi.DefaultStateValueBytes
 	}
 	if s.MaxBytes < 0 || s.MaxBytes > abi.MaxStateValueBytes {
-		return fmt.Errorf("max_bytes %d, the limit is %d: declare the state hosted", s.MaxBytes, abi.MaxStateValueBytes)
+		return fmt.Errorf("max_bytes is %d, but the limit is %d: use hosted state", s.MaxBytes, abi.MaxStateValueBytes)
 	}
 	return nil
 }
@@ -299,7 +299,7 @@ func (s *State) checkSize() error {
 func (s *State) checkKey() error {
 	if s.Kind != Map {
 		if s.Key != "" {
-			return fmt.Errorf("key %q of a %s state: only a map has keys", s.Key, s.Kind)
+			return fmt.Errorf("unexpected key %q for a %s state: only maps have keys", s.Key, s.Kind)
 		}
 		return nil
 	}
@@ -308,7 +308,7 @@ func (s *State) checkKey() error {
 		return fmt.Errorf("key: %w", err)
 	}
 	if t.Nullable {
-		return fmt.Errorf("key %s is nullable: map keys are never null, drop the ?", s.Key)
+		return fmt.Errorf("key %s is nullable, but map keys cannot be null: remove the ?", s.Key)
 	}
 	ks, err := schema.New(schema.Field{Name: "key", Type: t})
 	if err != nil {
@@ -328,22 +328,22 @@ func (s *State) checkCodec() (err error) {
 			return fmt.Errorf("value: %w", err)
 		}
 		if s.Kind == List && s.Form == Framed && (len(s.row.Fields) != 1 || s.row.Fields[0].Type.Kind != schema.List) {
-			return fmt.Errorf("value %q of a framed list: want one field of a list type, as 1:value:list<int64>", s.Value)
+			return fmt.Errorf("invalid value %q for a framed list: expected one field of a list type, such as 1:value:list<int64>", s.Value)
 		}
 		return nil
 	case s.Codec == CodecBytes, s.Codec == CodecJSON, strings.HasPrefix(s.Codec, CodecProtobuf) && len(s.Codec) > len(CodecProtobuf):
 		if s.Value != "" {
-			return fmt.Errorf("value %q with codec %s: only codec %s has one", s.Value, s.Codec, CodecRow)
+			return fmt.Errorf("unexpected value schema %q for codec %s: only codec %s has a schema", s.Value, s.Codec, CodecRow)
 		}
 		return nil
 	}
-	return fmt.Errorf("codec %q, want %s, %s, %s or %s<full name>", s.Codec, CodecRow, CodecBytes, CodecJSON, CodecProtobuf)
+	return fmt.Errorf("invalid codec %q, expected %s, %s, %s or %s<full name>", s.Codec, CodecRow, CodecBytes, CodecJSON, CodecProtobuf)
 }
 
 func (m *Manifest) checkCapabilities(f *Function) error {
 	for i := range f.State {
 		if f.State[i].Form == Hosted && !m.Needs(f, abi.CapabilityHostedState) {
-			return fmt.Errorf("state %s is hosted, but %q is not among requires", f.State[i].Name, abi.CapabilityHostedState)
+			return fmt.Errorf("state %s is hosted, but the manifest does not list %q in requires", f.State[i].Name, abi.CapabilityHostedState)
 		}
 	}
 	if f.PlainInputs() < len(f.Inputs) && (!m.Needs(f, abi.CapabilityBroadcast) || f.Type != "") {
@@ -361,7 +361,7 @@ func (m *Manifest) checkCapabilities(f *Function) error {
 		}
 	}
 	if nested != "" && !m.Needs(f, abi.CapabilityNested) {
-		return fmt.Errorf("%s has list, struct or map columns, but %q is not among requires", nested, abi.CapabilityNested)
+		return fmt.Errorf("%s has list, struct or map columns, but the manifest does not list %q in requires", nested, abi.CapabilityNested)
 	}
 	return nil
 }
@@ -407,7 +407,7 @@ func (n names) add(what, name string) error {
 // CheckName tells whether name may be that of a function, input, output, state or timer.
 func CheckName(name string) error {
 	if name == "" || len(name) > abi.MaxIdentifierBytes {
-		return fmt.Errorf("name %.80q has %d bytes, want 1 to %d", name, len(name), abi.MaxIdentifierBytes)
+		return fmt.Errorf("name %.80q has %d bytes, expected 1 to %d", name, len(name), abi.MaxIdentifierBytes)
 	}
 	for _, c := range []byte(name) {
 		if !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_' || c == '-') {

@@ -33,7 +33,7 @@ func (f *Function) checkStateful() error {
 	namespace, name, ok := strings.Cut(f.Type, "/")
 	switch {
 	case !ok || !typeName(namespace) || !typeName(name) || len(f.Type) > maxTypeBytes:
-		return fmt.Errorf("type %q: want namespace/name of letters, digits, '.', '_' and '-', at most %d bytes", f.Type, maxTypeBytes)
+		return fmt.Errorf("invalid type %q: expected namespace/name, using letters, digits, '.', '_' and '-', with at most %d bytes", f.Type, maxTypeBytes)
 	case namespace == ownNamespace:
 		return fmt.Errorf("type %q: the namespace %s is reserved", f.Type, ownNamespace)
 	case len(f.Inputs) != 1 || f.Inputs[0].Name != messagesName || len(f.Inputs[0].Key) != 1 || f.Inputs[0].Key[0] != messageKey:

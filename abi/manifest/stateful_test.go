@@ -16,8 +16,8 @@ func TestAFunctionWithATypeTakesAndGivesMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range [][3]string{
-		{"com.example/counter", "counter", "want namespace/name"},
-		{"com.example/counter", "a/b/c", "want namespace/name"},
+		{"com.example/counter", "counter", "expected namespace/name"},
+		{"com.example/counter", "a/b/c", "expected namespace/name"},
 		{"com.example/counter", "io.weir/call", "is reserved"},
 		{`"key":["id"]`, `"key":["typename"]`, "one input"},
 		{`"name":"messages","columns":"id`, `"name":"rows","columns":"id`, "one input"},

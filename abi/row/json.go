@@ -94,7 +94,7 @@ func appendText(dst []byte, s string) []byte {
 
 func appendValue(dst []byte, t *schema.Type, wire Wire, v *Reader) ([]byte, error) {
 	if want := wireOf(t.Kind); wire != want && !(t.Kind == schema.Float64 && wire == WireFloat32) {
-		return nil, fmt.Errorf("%w: wire %d, %s has wire %d", ErrRow, wire, t, want)
+		return nil, fmt.Errorf("%w: got wire type %d, but %s has wire type %d", ErrRow, wire, t, want)
 	}
 	switch t.Kind {
 	case schema.Bool:
@@ -233,7 +233,7 @@ func FromJSON(s *Schema, text []byte) ([]byte, error) {
 
 func parseObject(fields []member, text []byte, level int) ([]byte, error) {
 	if level > maxJSONLevels {
-		return nil, fmt.Errorf("more than %d levels", maxJSONLevels)
+		return nil, fmt.Errorf("nested more than %d levels deep", maxJSONLevels)
 	}
 	var values map[string]json.RawMessage
 	if err := json.Unmarshal(text, &values); err != nil {
@@ -277,7 +277,7 @@ func parseValue(t *schema.Type, text json.RawMessage, level int) (out []byte, er
 		return parseList(t, text, level+1)
 	case schema.Decimal, schema.Utf8, schema.Binary, schema.Timestamp, schema.DateTime:
 		if err = json.Unmarshal(text, &s); err != nil {
-			return nil, fmt.Errorf("want a string for %s: %w", t, err)
+			return nil, fmt.Errorf("expected a string for %s: %w", t, err)
 		}
 	default:
 		v, err := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, intBits(t.Kind))
@@ -322,7 +322,7 @@ func parseFloat(k schema.Kind, text json.RawMessage) ([]byte, error) {
 func parseDecimal(t *schema.Type, s string) ([]byte, error) {
 	whole, fraction, _ := cutPoint(s)
 	if len(fraction) > t.Scale {
-		return nil, fmt.Errorf("decimal %q has %d digits after the point, %s has %d", s, len(fraction), t, t.Scale)
+		return nil, fmt.Errorf("decimal %q has %d fractional digits, but %s allows %d", s, len(fraction), t, t.Scale)
 	}
 	for len(fraction) < t.Scale {
 		fraction += "0"
@@ -346,11 +346,11 @@ func cutPoint(s string) (whole, fraction string, found bool) {
 
 func parseList(t *schema.Type, text json.RawMessage, level int) ([]byte, error) {
 	if level > maxJSONLevels {
-		return nil, fmt.Errorf("more than %d levels", maxJSONLevels)
+		return nil, fmt.Errorf("nested more than %d levels deep", maxJSONLevels)
 	}
 	var items []json.RawMessage
 	if err := json.Unmarshal(text, &items); err != nil {
-		return nil, fmt.Errorf("want a list for %s: %w", t, err)
+		return nil, fmt.Errorf("expected a list for %s: %w", t, err)
 	}
 	body := AppendCount(nil, len(items))
 	var err error
@@ -360,7 +360,7 @@ func parseList(t *schema.Type, text json.RawMessage, level int) ([]byte, error) 
 		} else {
 			var pair []json.RawMessage
 			if err := json.Unmarshal(item, &pair); err != nil || len(pair) != 2 || isNull(pair[0]) {
-				return nil, fmt.Errorf("want [key, value] for an entry of %s, have %.40s", t, item)
+				return nil, fmt.Errorf("expected [key, value] for an entry of %s, got %.40s", t, item)
 			}
 			if body, err = parseElement(body, t.Key, pair[0], level); err == nil {
 				body, err = parseElement(body, t.Elem, pair[1], level)

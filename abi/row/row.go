@@ -147,7 +147,7 @@ func (r *Reader) Next() (id int, wire Wire, ok bool) {
 	}
 	next := tag >> 3
 	if next == 0 || next > MaxID || int(next) <= r.id {
-		return r.fail(fmt.Sprintf("field id %d after %d: ids ascend, from 1 to %d", next, r.id, MaxID))
+		return r.fail(fmt.Sprintf("field ID %d follows %d, but IDs must be in ascending order from 1 to %d", next, r.id, MaxID))
 	}
 	r.id, r.wire = int(next), Wire(tag&7)
 	if !r.take(r.wire) {
@@ -164,7 +164,7 @@ func (r *Reader) fail(reason string) (int, Wire, bool) {
 func (r *Reader) uvarint() (uint64, bool) {
 	v, n := binary.Uvarint(r.b[r.pos:])
 	if n <= 0 {
-		r.fail("no varint")
+		r.fail("invalid varint")
 		return 0, false
 	}
 	r.pos += n
@@ -190,14 +190,14 @@ func (r *Reader) take(w Wire) bool {
 	case WireBytes:
 		size, ok = r.uvarint()
 	default:
-		r.fail(fmt.Sprintf("unknown wire %d", w))
+		r.fail(fmt.Sprintf("unknown wire type %d", w))
 		return false
 	}
 	if !ok {
 		return false
 	}
 	if size > uint64(len(r.b)-r.pos) {
-		r.fail(fmt.Sprintf("value of %d bytes, %d are left", size, len(r.b)-r.pos))
+		r.fail(fmt.Sprintf("the value has %d bytes, but only %d remain", size, len(r.b)-r.pos))
 		return false
 	}
 	r.value = r.b[r.pos : r.pos+int(size) : r.pos+int(size)]
@@ -254,7 +254,7 @@ func NewList(b []byte) (l List, n int, err error) {
 // Next reads one element of the wire; null tells that it is absent. The accessors of Reader then give its value.
 func (l *List) Next(w Wire) (v *Reader, null bool, err error) {
 	if l.r.err == nil && l.r.pos == len(l.r.b) {
-		l.r.fail("the list ends early")
+		l.r.fail("the list is truncated")
 	}
 	if l.r.err != nil {
 		return nil, false, l.r.err
@@ -271,14 +271,14 @@ func (l *List) Next(w Wire) (v *Reader, null bool, err error) {
 		}
 		return &l.r, false, nil
 	}
-	l.r.fail(fmt.Sprintf("element mark %d, want 0 (null) or 1", mark))
+	l.r.fail(fmt.Sprintf("invalid element marker %d, expected 0 (null) or 1", mark))
 	return nil, false, l.r.err
 }
 
 // End checks that nothing follows the last element.
 func (l *List) End() error {
 	if l.r.err == nil && l.r.pos != len(l.r.b) {
-		l.r.fail("bytes after the last element")
+		l.r.fail("trailing bytes after the last element")
 	}
 	return l.r.err
 }

@@ -29,10 +29,10 @@ func Parse(text string) (*Schema, error) {
 		digits, rest, ok := strings.Cut(part, ":")
 		id, err := strconv.Atoi(digits)
 		if !ok || err != nil || id < 1 || id > MaxID || strconv.Itoa(id) != digits {
-			return nil, fmt.Errorf("row schema, field %d: want `id:name:type` with an id from 1 to %d, have %q", i, MaxID, part)
+			return nil, fmt.Errorf("row schema, field %d: expected `id:name:type` with an ID from 1 to %d, got %q", i, MaxID, part)
 		}
 		if id <= last {
-			return nil, fmt.Errorf("row schema, field %d: id %d after %d: list the fields by ascending id, each once", i, id, last)
+			return nil, fmt.Errorf("row schema, field %d: ID %d follows %d; list the fields in ascending order of unique IDs", i, id, last)
 		}
 		last = id
 		one, err := schema.Parse(rest)

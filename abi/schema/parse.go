@@ -83,7 +83,7 @@ func (p *parser) eat(c byte) bool {
 
 func (p *parser) expect(c byte) error {
 	if !p.eat(c) {
-		return p.err("want %q, have %s", c, p.have())
+		return p.err("expected %q, got %s", c, p.have())
 	}
 	return nil
 }
@@ -129,7 +129,7 @@ func (p *parser) fields(level int, closing string) ([]Field, error) {
 		if closing == "" && p.pos == len(p.text) || closing != "" && p.eat(closing[0]) {
 			return fields, nil
 		}
-		return nil, p.err("want ',' or the end of the fields, have %s", p.have())
+		return nil, p.err("expected ',' or the end of the fields, got %s", p.have())
 	}
 }
 
@@ -143,7 +143,7 @@ func (p *parser) name() (string, error) {
 	}
 	name := p.text[start:p.pos]
 	if name == "" {
-		return "", p.err("want a field name, have %s (quote names with special characters in backticks)", p.have())
+		return "", p.err("expected a field name, got %s (quote names with special characters in backticks)", p.have())
 	}
 	if name[0] >= '0' && name[0] <= '9' {
 		return "", p.errAt(start, "a name that begins with a digit must be quoted in backticks")
@@ -172,14 +172,14 @@ func (p *parser) quotedName(start int) (string, error) {
 		return "", p.errAt(start, strings.TrimPrefix(err.Error(), "schema: "))
 	}
 	if bare(name) {
-		return "", p.errAt(start, fmt.Sprintf("name %s needs no backquotes: write it bare", name))
+		return "", p.errAt(start, fmt.Sprintf("name %s does not require backticks: remove them", name))
 	}
 	return name, nil
 }
 
 func (p *parser) typ(level int) (Type, error) {
 	if level > MaxLevels {
-		return Type{}, p.err("more than %d levels: flatten the record", MaxLevels)
+		return Type{}, p.err("nested more than %d levels deep: flatten the record", MaxLevels)
 	}
 	start := p.pos
 	for p.pos < len(p.text) && (p.text[p.pos] >= 'a' && p.text[p.pos] <= 'z' || p.text[p.pos] >= '0' && p.text[p.pos] <= '9') {
@@ -190,9 +190,10 @@ func (p *parser) typ(level int) (Type, error) {
 	switch t.Kind {
 	case Invalid:
 		if start == p.pos {
-			return t, p.err("want a type, have %s", p.have())
+			return t, p.err("expected a type, got %s", p.have())
 		}
-		return t, p.errAt(start, fmt.Sprintf("unknown type %q: have bool, int8 to int64, float32, float64, decimal(p,s), utf8, binary, date32, timestamp, datetime, time, list<>, struct<>, map<>", clip(p.text[start:p.pos])))
+		return t, p.errAt(start, fmt.Sprintf("unknown type %q: expected bool, int8 to int64, float32, float64, decimal(p,s), utf8, binary, date32, timestamp, "+
+			"datetime, time, list<>, struct<> or map<>", clip(p.text[start:p.pos])))
 	case Decimal:
 		err = p.decimal(&t)
 	case List:
@@ -246,7 +247,7 @@ func (p *parser) number() (int, error) {
 		p.pos++
 	}
 	if p.pos == start {
-		return 0, p.err("want a number, have %s", p.have())
+		return 0, p.err("expected a number, got %s", p.have())
 	}
 	if p.text[start] == '0' && p.pos-start > 1 {
 		return 0, p.errAt(start, "numbers must not have leading zeros")
@@ -276,7 +277,7 @@ func (p *parser) mapping(t *Type, level int) error {
 		return err
 	}
 	if k.Nullable {
-		return p.errAt(at, "map keys are never null: drop the ?")
+		return p.errAt(at, "map keys cannot be null: remove the ?")
 	}
 	if err := p.expect(','); err != nil {
 		return err

@@ -125,7 +125,7 @@ func (s *Schema) Project(names ...string) (*Schema, error) {
 	for i, n := range names {
 		j := s.Index(n)
 		if j < 0 {
-			return nil, fmt.Errorf("schema: no field %s: have %v", quoted(n), s.Names())
+			return nil, fmt.Errorf("schema: field %s not found; the fields are %v", quoted(n), s.Names())
 		}
 		fields[i] = s.Fields[j]
 	}
@@ -147,7 +147,7 @@ func checkFields(total *int, add int) error {
 func checkName(name string) error {
 	switch {
 	case name == "":
-		return fmt.Errorf("schema: empty field name: names have 1 to %d bytes", MaxNameBytes)
+		return fmt.Errorf("schema: empty field name: a name must have 1 to %d bytes", MaxNameBytes)
 	case len(name) > MaxNameBytes:
 		return fmt.Errorf("schema: name %q... has %d bytes, the limit is %d: shorten it", name[:16], len(name), MaxNameBytes)
 	case !utf8.ValidString(name):

@@ -176,7 +176,7 @@ func entriesOf(t *Type) *Type {
 // finish copies a type deeply, checks it and fills in what is derived. level is that of the type itself, from 1.
 func finish(t Type, level int, total *int) (Type, error) {
 	if level > MaxLevels {
-		return t, fmt.Errorf("schema: more than %d levels: flatten the record", MaxLevels)
+		return t, fmt.Errorf("schema: nested more than %d levels deep: flatten the record", MaxLevels)
 	}
 	out := Type{Kind: t.Kind, Nullable: t.Nullable, nodes: 1}
 	switch t.Kind {
@@ -207,7 +207,7 @@ func finish(t Type, level int, total *int) (Type, error) {
 			return t, fmt.Errorf("schema: map without key or value type")
 		}
 		if t.Key.Nullable {
-			return t, fmt.Errorf("schema: map key %s is nullable: map keys are never null, drop the ?", t.Key)
+			return t, fmt.Errorf("schema: map key %s is nullable, but map keys cannot be null: remove the ?", t.Key)
 		}
 		k, err := finish(*t.Key, level+1, total)
 		if err != nil {
@@ -254,10 +254,10 @@ func finishStruct(out *Type, fields []Field, level int, total *int) error {
 
 func checkDecimal(precision, scale int) error {
 	if precision < 1 || precision > MaxPrecision {
-		return fmt.Errorf("schema: decimal precision %d is not in 1..%d", precision, MaxPrecision)
+		return fmt.Errorf("schema: decimal precision %d must be between 1 and %d", precision, MaxPrecision)
 	}
 	if scale < 0 || scale > precision {
-		return fmt.Errorf("schema: decimal scale %d is not in 0..%d (the precision)", scale, precision)
+		return fmt.Errorf("schema: decimal scale %d must be between 0 and the precision, %d", scale, precision)
 	}
 	return nil
 }

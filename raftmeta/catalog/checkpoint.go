@@ -189,7 +189,7 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 	at := slices.IndexFunc(job.Retained, func(c Checkpoint) bool { return c.ID == from.Checkpoint })
 	switch {
 	case from.Checkpoint != 0 && at < 0:
-		return refuse(ErrNotFound, "%s: checkpoint %d is not retained; list the checkpoints to see which are", what, from.Checkpoint)
+		return refuse(ErrNotFound, "%s: checkpoint %d is not retained; weir checkpoint list shows the retained checkpoints", what, from.Checkpoint)
 	case from.Checkpoint != 0:
 		back := job.Retained[at]
 		tx.result.Dropped = append(tx.result.Dropped, *job.Last)
@@ -200,7 +200,7 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 	case from.Savepoint != "":
 		sp, ok := tx.Savepoint(from.Savepoint)
 		if !ok || sp.Namespace != p.Namespace {
-			return refuse(ErrNotFound, "%s: savepoint %s; list the savepoints to see which exist", what, from.Savepoint)
+			return refuse(ErrNotFound, "%s: savepoint %s not found; weir savepoint list shows the existing savepoints", what, from.Savepoint)
 		}
 		job.Base = &Base{Savepoint: sp.ID, UID: sp.UID, Checkpoint: sp.Checkpoint, Manifest: sp.Manifest, Positions: from.Positions}
 	default:

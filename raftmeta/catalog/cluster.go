@@ -287,7 +287,7 @@ func checkName(what, name string) error {
 		b := name[i]
 		ok := b >= 'a' && b <= 'z' || b >= 'A' && b <= 'Z' || b >= '0' && b <= '9' || b == '_' || b == '-' && i > 0
 		if !ok {
-			return refuse(ErrInvalid, "%s name %q contains %q at byte %d: use letters, digits, '_' and '-', and do not start with '-'", what, name, b, i)
+			return refuse(ErrInvalid, "invalid %s name %q: unexpected character %q at byte %d; use letters, digits, '_' and '-', and do not start with '-'", what, name, b, i)
 		}
 	}
 	return nil

@@ -84,7 +84,7 @@ func (c *DeleteModule) apply(tx *txn) error {
 	what := "delete module " + c.Name
 	m, ok := tx.Module(c.Namespace, c.Name)
 	if !ok {
-		return refuse(ErrNotFound, "%s: list the modules to see which exist", what)
+		return refuse(ErrNotFound, "%s: the module does not exist", what)
 	}
 	if _, ok := m.Version(c.Digest); !ok && !c.Digest.IsZero() {
 		return refuse(ErrNotFound, "%s: it has no version %s", what, c.Digest.Short())

@@ -136,7 +136,7 @@ type DeleteSavepoint struct {
 
 func (c *DeleteSavepoint) apply(tx *txn) error {
 	if _, ok := tx.Savepoint(c.ID); !ok {
-		return refuse(ErrNotFound, "delete savepoint %s: list the savepoints to see which exist", c.ID)
+		return refuse(ErrNotFound, "delete savepoint %s: the savepoint does not exist", c.ID)
 	}
 	for p := range tx.Pipelines("") {
 		if b := p.Job.Base; b != nil && b.Savepoint == c.ID {

@@ -89,7 +89,7 @@ func (c *CreateTopic) apply(tx *txn) error {
 		return err
 	}
 	if old, ok := tx.Topic(c.Namespace, c.Name); ok {
-		return refuse(ErrExists, "%s: it has %d partitions and was created at %s; choose a different name or delete the topic", what, old.Partitions,
+		return refuse(ErrExists, "%s: a topic with this name exists (partitions: %d, created at %s)", what, old.Partitions,
 			time.UnixMicro(old.Created).UTC().Format(time.RFC3339))
 	}
 	if c.Partitions < 1 || c.Partitions > MaxPartitions {
@@ -172,7 +172,7 @@ func (c *SetTopicRetention) apply(tx *txn) error {
 	what := "set retention of topic " + c.Name
 	t, ok := tx.Topic(c.Namespace, c.Name)
 	if !ok {
-		return refuse(ErrNotFound, "%s: list the topics to see which exist", what)
+		return refuse(ErrNotFound, "%s: the topic does not exist", what)
 	}
 	if err := c.Retention.check(what); err != nil {
 		return err
@@ -198,7 +198,7 @@ type DeleteTopic struct {
 func (c *DeleteTopic) apply(tx *txn) error {
 	t, ok := tx.Topic(c.Namespace, c.Name)
 	if !ok {
-		return refuse(ErrNotFound, "delete topic %s: list the topics to see which exist", c.Name)
+		return refuse(ErrNotFound, "delete topic %s: the topic does not exist", c.Name)
 	}
 	if c.Incarnation != 0 && c.Incarnation != t.Incarnation {
 		return refuse(ErrStale, "delete topic %s: its current incarnation is %d, not %d", c.Name, t.Incarnation, c.Incarnation)

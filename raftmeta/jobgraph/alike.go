@@ -68,7 +68,7 @@ func (g *Graph) missing(in *Graph) string {
 func unlike(old, now *Operator, was, is int) string {
 	switch {
 	case was != is:
-		return fmt.Sprintf("parallelism was %d, is %d", was, is)
+		return fmt.Sprintf("parallelism changed from %d to %d", was, is)
 	case old.Kind != now.Kind:
 		return fmt.Sprintf("operator %s changed from kind %s to %s", now.ID, old.Kind, now.Kind)
 	case !bytes.Equal(old.Config, now.Config):

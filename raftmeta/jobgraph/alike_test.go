@@ -28,7 +28,7 @@ func TestGraphsAreAlikeThatDifferInTheCodeOfFunctions(t *testing.T) {
 		"another version":     {func(g *Graph) { g.Version = NamedTimers }, ""},
 		"spaces":              {func(g *Graph) { g.Stages[0].Operators[0].Config = json.RawMessage(`{ "topic": "t" }`) }, ""},
 		"another topic":       {func(g *Graph) { g.Stages[0].Operators[0].Config = json.RawMessage(`{"topic":"u"}`) }, "operator in has a different configuration"},
-		"another parallelism": {func(g *Graph) { g.Stages[0].Parallelism = 3 }, "parallelism was 2, is 3"},
+		"another parallelism": {func(g *Graph) { g.Stages[0].Parallelism = 3 }, "parallelism changed from 2 to 3"},
 		"another state":       {func(g *Graph) { g.Stages[0].Operators[2].State[0].Value = "1:n:int64,2:m:int64?" }, "operator f has a different state layout"},
 		"other columns":       {func(g *Graph) { g.Stages[0].Operators[0].Outputs = []string{"k:utf8"} }, "operator in has different columns"},
 		"one operator more":   {func(g *Graph) { g.Stages[0].Operators = append(g.Stages[0].Operators, Operator{ID: "g", Kind: "udf"}) }, "operator g is new"},

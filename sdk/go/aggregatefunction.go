@@ -121,7 +121,7 @@ func (h *grouping[A, Acc, R]) load(c *guest.Call, i int) error {
 		h.row.Merge = append(h.row.Merge, state)
 	}
 	if !ok || !fits {
-		return errors.New("the call has wrong offsets")
+		return errors.New("the call has invalid offsets")
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (h *grouping[A, Acc, R]) group(c *guest.Call) error {
 	}
 	if len(h.row.Remove) > 0 {
 		if h.Remove == nil {
-			return errors.New("the function cannot take values out")
+			return errors.New("the function does not support retractions")
 		}
 		if err := h.Remove(&acc, h.row.Remove); err != nil {
 			return err
@@ -159,11 +159,11 @@ func (h *grouping[A, Acc, R]) group(c *guest.Call) error {
 	}
 	for _, state := range h.row.Merge {
 		if h.Merge == nil {
-			return errors.New("the function cannot merge parts of a group")
+			return errors.New("the function does not support merging accumulators")
 		}
 		var part Acc
 		if err := h.acc.Decode(unsafe.Pointer(&part), state); err != nil {
-			return errors.New("decode a part of a group: " + err.Error())
+			return errors.New("decode an accumulator to merge: " + err.Error())
 		}
 		if err := h.Merge(&acc, &part); err != nil {
 			return err

@@ -86,7 +86,7 @@ func (s *BroadcastState[K, V]) Clear(ctx *Context) {
 
 func (s *BroadcastState[K, V]) changes(ctx *Context) {
 	if ctx.call.Fn.Whole != s.m.fn {
-		panic("weir: broadcast state " + s.m.state.Name + " is written by handlers of broadcast inputs only, and read by the others")
+		panic("weir: broadcast state " + s.m.state.Name + " can be written only by handlers of broadcast inputs; other handlers can only read it")
 	}
 }
 

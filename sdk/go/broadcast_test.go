@@ -122,7 +122,7 @@ func TestWhatBelongsToAKeyIsNotThereForBroadcastRowsAndTheOtherWayRound(t *testi
 	if len(failures) != 3 {
 		t.Fatalf("failures: %v", failures)
 	}
-	for i, want := range []string{"has no key", "has no key", "written by handlers of broadcast inputs only"} {
+	for i, want := range []string{"has no key", "has no key", "written only by handlers of broadcast inputs"} {
 		if !strings.Contains(failures[i].Text, want) {
 			t.Errorf("%d: %.200s", i, failures[i].Text)
 		}

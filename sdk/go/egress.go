@@ -132,11 +132,11 @@ func (s *stateful) answer(ctx *Context, m *received) error {
 		Error   string            `json:"error"`
 	}
 	if err := json.Unmarshal(m.Value, &a); err != nil {
-		return errors.New("read the answer to a request: " + err.Error())
+		return errors.New("read the response to a request: " + err.Error())
 	}
 	handle := s.answers[a.Handler]
 	if handle == nil {
-		return errors.New("an answer to requests \"" + a.Handler + "\", which this version of the function does not make")
+		return errors.New("received a response for requests \"" + a.Handler + "\", which this version of the function does not declare")
 	}
 	return handle(ctx, &Answer{a.Payload, a.Status, a.Headers, a.Body, a.Error})
 }

@@ -103,7 +103,7 @@ func (l *ListState[T]) All(ctx *Context) iter.Seq[T] {
 func (l *ListState[T]) next(ctx *Context, v *T, b []byte) []byte {
 	var err error
 	if len(b) == 0 {
-		err = errors.New("it ends early")
+		err = errors.New("it is truncated")
 	} else if b[0] == 0 {
 		return b[1:]
 	} else if b, err = l.elem.DecodeValue(unsafe.Pointer(v), b[1:]); err == nil {
@@ -239,7 +239,7 @@ func (l *ListState[T]) load(ctx *Context) *listSlot {
 			return s
 		}
 	}
-	ctx.call.Fault(abi.CodeStateUndecodable, errors.New("state \""+l.state.Name+"\": its value is no list"))
+	ctx.call.Fault(abi.CodeStateUndecodable, errors.New("state \""+l.state.Name+"\": its value is not a list"))
 	return s
 }
 

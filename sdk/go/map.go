@@ -121,7 +121,7 @@ func (m *MapState[K, V]) all(ctx *Context, slot uint32) iter.Seq2[K, V] {
 			var v V
 			k, ok := decodeKey[K](kb)
 			if !ok {
-				ctx.call.Fault(abi.CodeStateUndecodable, errors.New("state \""+m.state.Name+"\": a key is no "+m.state.Key))
+				ctx.call.Fault(abi.CodeStateUndecodable, errors.New("state \""+m.state.Name+"\": a key is not a valid "+m.state.Key))
 				return
 			}
 			m.decode(ctx, &v, vb)

@@ -36,7 +36,7 @@ func Out[T any](f *Function) *Output[T] {
 // Side declares a side output.
 func Side[T any](f *Function, name string) *Output[T] {
 	if len(f.fn.Outputs) == 0 {
-		f.fn.Fail(errors.New("side output \"" + name + "\" without a main output: declare that first with weir.Out"))
+		f.fn.Fail(errors.New("side output \"" + name + "\" requires a main output: declare one first with weir.Out"))
 	}
 	return output[T](f, name)
 }

@@ -213,4 +213,4 @@ func (h *values[A, R]) Store(b *wire.Builder) {
 	h.gives.Store(b, unsafe.Pointer(unsafe.SliceData(h.made)), unsafe.Sizeof(h.made[0]), len(h.made))
 }
 
-var errListed = errors.New("this function takes rows, and no list of causes")
+var errListed = errors.New("this function accepts only rows, not a list of causes")

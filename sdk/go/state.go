@@ -42,7 +42,7 @@ const (
 func MaxBytes(n int) StateOption {
 	return func(s *guest.State) error {
 		if n < 1 || n > abi.MaxFramedBytes {
-			return errors.New("at most " + strconv.Itoa(n) + " bytes: must be from 1 to " + strconv.Itoa(abi.MaxFramedBytes) + "; keep more in a weir.MapOf or a list with weir.Hosted")
+			return errors.New("at most " + strconv.Itoa(n) + " bytes: must be from 1 to " + strconv.Itoa(abi.MaxFramedBytes) + "; store larger data in a weir.MapOf or a list with weir.Hosted")
 		}
 		s.MaxBytes = n
 		return nil

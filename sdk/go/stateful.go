@@ -114,7 +114,7 @@ const answerTypename = "io.weir/answer"
 
 func (f *Function) mustBeStateful(what string) bool {
 	if f.stateful == nil {
-		f.fn.Fail(errors.New(what + " belongs to a function that weir.Stateful declares"))
+		f.fn.Fail(errors.New(what + " requires a function declared with weir.Stateful"))
 		return false
 	}
 	return true
@@ -180,7 +180,7 @@ func (s *stateful) receive(ctx *Context, m *received) error {
 	for _, h := range s.handlers {
 		known = append(known, h.typename)
 	}
-	return errors.New("no handler for messages of type " + strconv.Quote(m.Typename) + ", there are some for " + strings.Join(known, ", "))
+	return errors.New("no handler for messages of type " + strconv.Quote(m.Typename) + "; handlers exist for " + strings.Join(known, ", "))
 }
 
 // Self returns the address that received the message.

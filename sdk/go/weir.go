@@ -74,7 +74,7 @@ func Process(name string, opts ...FunctionOption) *Function { return declare(nam
 func Keyed(name string, key ...string) *Function {
 	f := declare(name, key, nil)
 	if len(key) == 0 {
-		f.fn.Fail(errors.New("weir.Keyed without key columns: name them, or use weir.Process"))
+		f.fn.Fail(errors.New("weir.Keyed requires key columns: name them, or use weir.Process"))
 	}
 	return f
 }
@@ -109,9 +109,9 @@ func check(ctx *Context, fn *guest.Function) {
 //go:noinline
 func wrongContext(ctx *Context, fn *guest.Function) {
 	if ctx.call.Fn.Whole == fn {
-		panic("weir: a row of a broadcast input of function " + fn.Name + " has no key: its handler writes broadcast state, and has no state of a key, no timers and no outputs")
+		panic("weir: a row of a broadcast input of function " + fn.Name + " has no key: its handler can write broadcast state, but cannot use keyed state, timers or outputs")
 	}
-	panic("weir: something declared for function " + fn.Name + " was used in function " + ctx.call.Fn.Name)
+	panic("weir: a state, timer or output declared for function " + fn.Name + " was used in function " + ctx.call.Fn.Name)
 }
 
 // checkWhole is check for what rows of broadcast inputs may use too.

@@ -197,7 +197,7 @@ func TestAPanicCostsItsRowAlone(t *testing.T) {
 func TestAGoroutineAtWorkAfterTheCallIsNamed(t *testing.T) {
 	h := weirtest.New(t, "shop", weirtest.Settled())
 	h.Send("clicks", click{"ann", 77, nil})
-	if f := h.Failures(); len(f) != 1 || !strings.Contains(f[0].Text, "a goroutine that a handler started is still at work") {
+	if f := h.Failures(); len(f) != 1 || !strings.Contains(f[0].Text, "a goroutine started by a handler is still running") {
 		t.Errorf("failures: %v", f)
 	}
 }
@@ -234,7 +234,7 @@ func TestACallReturnsEarlyBeforeItsOutputIsFull(t *testing.T) {
 	if n := len(h.Output("out")); n != 12 {
 		t.Errorf("%d rows came, want 12: 4 for each of the first three", n)
 	}
-	if f := h.Failures(); len(f) != 3 || !strings.Contains(f[0].Text, "the limit of a call is 8388608") {
+	if f := h.Failures(); len(f) != 3 || !strings.Contains(f[0].Text, "the limit per call is 8388608") {
 		t.Errorf("failures: %d", len(f))
 	}
 }

@@ -25,7 +25,7 @@ var kindNames = map[Kind]string{
 	UnsupportedFeature: "unsupported feature",
 	UnknownImport:      "unknown import",
 	MissingExport:      "missing export",
-	OverLimit:          "over limit",
+	OverLimit:          "limit exceeded",
 	ReservedName:       "reserved name",
 }
 

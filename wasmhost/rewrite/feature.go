@@ -21,7 +21,7 @@ var (
 	featRelaxedSIMD = feature{"relaxed SIMD",
 		"build without it: clang -mno-relaxed-simd, rustc -C target-feature=-relaxed-simd"}
 	featComponent = feature{"the component model",
-		"upload a core module; `wasm-tools component unbundle` takes one out of a component"}
+		"upload a core module; `wasm-tools component unbundle` extracts one from a component"}
 )
 
 func featureOfOpcode(op int) feature {

@@ -194,7 +194,7 @@ func parse(wasm []byte) (*module, error) {
 	m := &module{start: -1, dataCount: -1}
 	if !bytes.Equal(r.bytes(4), wasmMagic) {
 		return nil, &Error{Kind: Malformed, Offset: 0, Msg: "not a WebAssembly module: the magic number is missing",
-			Hint: "upload the .wasm file that the toolchain wrote"}
+			Hint: "upload the compiled .wasm file"}
 	}
 	version := r.bytes(4)
 	if bytes.Equal(version, componentMark) {

@@ -102,7 +102,7 @@ func (p Policy) checkImport(m *module, im *importEntry) error {
 	}
 	if got := textType(m.types[im.typ]); got != want {
 		return &Error{Kind: UnknownImport, Offset: im.at,
-			Msg:  fmt.Sprintf("import %s has type (%s) -> (%s), want (%s) -> (%s)", name, got.Params, got.Results, want.Params, want.Results),
+			Msg:  fmt.Sprintf("import %s has type (%s) -> (%s), expected (%s) -> (%s)", name, got.Params, got.Results, want.Params, want.Results),
 			Hint: "build against the SDK of this server's version"}
 	}
 	return nil
@@ -170,7 +170,7 @@ func (p Policy) checkExports(m *module) error {
 		want := p.Exports[n]
 		if got := textType(m.types[m.funcTypeIndex(m.exports[i].idx)]); got != want {
 			return &Error{Kind: MissingExport, Offset: m.exports[i].at,
-				Msg:  fmt.Sprintf("export %s has type (%s) -> (%s), want (%s) -> (%s)", n, got.Params, got.Results, want.Params, want.Results),
+				Msg:  fmt.Sprintf("export %s has type (%s) -> (%s), expected (%s) -> (%s)", n, got.Params, got.Results, want.Params, want.Results),
 				Hint: "build against the SDK of this server's version"}
 		}
 	}

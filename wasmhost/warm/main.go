@@ -22,7 +22,7 @@ func main() {
 
 func run(args []string) error {
 	if len(args) != 2 {
-		return errors.New("name a module and its export")
+		return errors.New("usage: specify a module and an export")
 	}
 	wasm, err := os.ReadFile(args[0])
 	if err != nil {
@@ -36,6 +36,6 @@ func run(args []string) error {
 	if err := os.WriteFile(draft, out, 0o644); err != nil {
 		return err
 	}
-	fmt.Printf("%s: %.1f MB, and %.1f MB with what %s leaves\n", args[0], float64(len(wasm))/1e6, float64(len(out))/1e6, args[1])
+	fmt.Printf("%s: %.1f MB, or %.1f MB including the memory initialized by %s\n", args[0], float64(len(wasm))/1e6, float64(len(out))/1e6, args[1])
 	return os.Rename(draft, args[0])
 }

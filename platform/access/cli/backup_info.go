@@ -91,7 +91,7 @@ func (a *app) printBackup(s *archive.Summary) error {
 		t.row("module", m.Namespace, m.Name, fmt.Sprintf("%d versions, latest %s", len(m.Versions), m.Versions[len(m.Versions)-1].Digest.Short()))
 	}
 	for _, v := range c.Topics {
-		t.row("topic", v.Namespace, v.Name, fmt.Sprintf("%d partitions, %s, stream %s, incarnation %d", v.Partitions, v.Layout, v.Stream, v.Incarnation))
+		t.row("topic", v.Namespace, v.Name, fmt.Sprintf("%s, %s, stream %s, incarnation %d", many(uint64(v.Partitions), "partition"), v.Layout, v.Stream, v.Incarnation))
 	}
 	for _, v := range c.Pipelines {
 		t.row("pipeline", v.Namespace, v.Name, pipelineText(&v))

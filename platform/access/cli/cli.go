@@ -11,9 +11,9 @@ import (
 	"errors"
 	"io"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
 	"github.com/weirstream/weir/platform/base/auth/tlsfiles"
@@ -139,8 +139,8 @@ The default is ` + DefaultServer + `.`,
 		if hint := plainFile(cmd, err); hint != "" {
 			return usageError(err, "%s", hint)
 		}
-		if strings.Contains(err.Error(), `unknown unit "d" in duration`) {
-			return usageError(err, "specify days in hours; for example, one week is 168h")
+		if invalid := (*pflag.InvalidValueError)(nil); errors.As(err, &invalid) {
+			return flagValueError(cmd, invalid)
 		}
 		return usageError(err, "see: %s --help", cmd.CommandPath())
 	})

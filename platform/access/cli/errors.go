@@ -118,7 +118,7 @@ func explainWire(err error, wire *connect.Error) *failure {
 func plain(err error, wire *connect.Error) string {
 	message := wire.Message()
 	// Servers append the class of an error, which the message and the exit code already convey.
-	for _, class := range []string{": not found", ": invalid", ": refused"} {
+	for _, class := range []string{": not found", ": invalid", ": refused", ": already exists", ": in use", ": conflict"} {
 		message = strings.TrimSuffix(message, class)
 	}
 	doing, _, _ := strings.Cut(err.Error(), wire.Error())

@@ -355,8 +355,8 @@ func (f *fake) RescalePipeline(_ context.Context, r *connect.Request[weirv1.Resc
 
 func (f *fake) ListRevisions(_ context.Context, r *connect.Request[weirv1.ListRevisionsRequest]) (*connect.Response[weirv1.ListRevisionsResponse], error) {
 	list := []*weirv1.PipelineRevision{
-		{Revision: 4, Applied: someTime, Current: true, Again: 2, Changes: []string{"~ module alert: was 0123456789ab, is cdef01234567"}},
-		{Revision: 3, Applied: someTime, By: "k7", Failed: "function alert died of its first record\n  at main.alert", FailedAt: someTime, Changes: []string{"- sleep: never", "+ sleep: {after: 10s}", "~ module alert: was cdef01234567, is 0123456789ab"}},
+		{Revision: 4, Applied: someTime, Current: true, Again: 2, Changes: []string{"~ module alert: changed from 0123456789ab to cdef01234567"}},
+		{Revision: 3, Applied: someTime, By: "k7", Failed: "function alert died of its first record\n  at main.alert", FailedAt: someTime, Changes: []string{"- sleep: never", "+ sleep: {after: 10s}", "~ module alert: changed from cdef01234567 to 0123456789ab"}},
 		{Revision: 2, Applied: someTime, By: "k7"},
 	}
 	if n := r.Msg.GetRevision(); n != 0 {
@@ -395,7 +395,7 @@ func (f *fake) ListCheckpoints(context.Context, *connect.Request[weirv1.ListChec
 func (f *fake) ListDeadLetters(_ context.Context, r *connect.Request[weirv1.ListDeadLettersRequest]) (*connect.Response[weirv1.ListDeadLettersResponse], error) {
 	resp := &weirv1.ListDeadLettersResponse{Total: 2}
 	if r.Msg.GetAfter() < 17 {
-		resp.Letters = []*weirv1.DeadLetter{{Id: 17, Time: someTime, Operator: "flights", Reason: `column "delay": want int32, have the string "late" (byte 9)`, Topic: "flights", Partition: 3, Sequence: 120, SourceRow: 5, Key: []byte("DTW"), Value: []byte(`{"delay":"late"}`)}}
+		resp.Letters = []*weirv1.DeadLetter{{Id: 17, Time: someTime, Operator: "flights", Reason: `column "delay": expected int32, got the string "late" (byte 9)`, Topic: "flights", Partition: 3, Sequence: 120, SourceRow: 5, Key: []byte("DTW"), Value: []byte(`{"delay":"late"}`)}}
 	}
 	return connect.NewResponse(resp), nil
 }

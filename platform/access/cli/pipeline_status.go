@@ -103,7 +103,7 @@ func (a *app) statusText(s *weirv1.PipelineStatus) string {
 		"attempt", fmt.Sprintf("%d, %s", pl.GetAttempt(), many(pl.GetRestarts(), "restart")),
 		"parallelism", parallelismLine(pl),
 		"modules", modulesLine(pl.GetModules()),
-		"records", fmt.Sprintf("%s in, %s out, %s behind", count(s.GetRecordsIn()), count(s.GetRecordsOut()), count(s.GetLagRecords())),
+		"records", fmt.Sprintf("%s in, %s out, lag %s", count(s.GetRecordsIn()), count(s.GetRecordsOut()), count(s.GetLagRecords())),
 		"checkpoint", checkpointLine(s.GetLastCheckpoint()),
 		"functions", functionsLine(s.GetFunctions()),
 		"last error", functionsProblem(s.GetFunctions()),
@@ -231,7 +231,7 @@ func checkpointLine(c *weirv1.Checkpoint) string {
 	line := fmt.Sprintf("%d at %s, %s", c.GetId(), moment(c.GetCommitted()), published)
 	switch added, total, took := cost(c); {
 	case added != "-":
-		line += fmt.Sprintf(", %s new of %s, took %s", added, total, took)
+		line += fmt.Sprintf(", %s written (%s total), took %s", added, total, took)
 	case total != "-":
 		line += ", " + total
 	}

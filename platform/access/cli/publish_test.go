@@ -174,7 +174,7 @@ func TestALineWithoutEndIsRefusedWithItsLimit(t *testing.T) {
 	f, url := newFake(t)
 	run(t, url, "", Local{}, "topic", "create", "t")
 	_, errs, exit := run(t, url, strings.Repeat("x", textfile.MaxRecordBytes+1), Local{}, "topic", "publish", "t", "--file", "-", "--format", "raw")
-	if exit != ExitRefused || !strings.Contains(errs, "line 1: it has more than 16 MiB, the limit of a record") || len(f.topics["t"].records) != 0 {
+	if exit != ExitRefused || !strings.Contains(errs, "line 1: the record exceeds the limit of 16 MiB") || len(f.topics["t"].records) != 0 {
 		t.Errorf("exit %d: %s", exit, errs)
 	}
 }

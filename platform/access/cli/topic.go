@@ -69,7 +69,7 @@ Nats-Msg-Id within two minutes is stored only once.`,
 				return printJSON(a.env.Stdout, r.Msg.GetTopic())
 			}
 			t := r.Msg.GetTopic()
-			a.confirm("created topic %s: %d partitions, layout %s", t.GetName(), t.GetPartitions(), layoutWord(t.GetLayout()))
+			a.confirm("created topic %s: %s, layout %s", t.GetName(), many(uint64(t.GetPartitions()), "partition"), layoutWord(t.GetLayout()))
 			return nil
 		}),
 	}

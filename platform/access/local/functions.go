@@ -40,7 +40,7 @@ func (p *project) inputs() (all []input) {
 
 // errLine says that a line cannot be what it is to be. It is the mistake of who
 // wrote the line, and no dead letter.
-var errLine = errors.New("bad line")
+var errLine = errors.New("invalid line")
 
 // addressed says whether a line is a message to an address.
 func addressed(line []byte) bool {

@@ -43,11 +43,11 @@ var goPlugins = []plugin{
 }
 
 func main() {
-	program := flag.String("plugin", "", "`program` to use instead of those for Go")
-	options := flag.String("options", "", "what to tell it")
-	out := flag.String("out", "", "`folder` for what it writes (default: the folder of the .proto files)")
+	program := flag.String("plugin", "", "plugin `program` to use instead of the Go plugins")
+	options := flag.String("options", "", "options for the plugin")
+	out := flag.String("out", "", "output `directory` (default: the directory of the .proto files)")
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "usage: generate [flags] DIR   (the folder that imports are relative to: platform/api)")
+		fmt.Fprintln(os.Stderr, "usage: generate [flags] DIR   (the import root, such as platform/api)")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -130,7 +130,7 @@ func protoFiles(root string) ([]string, error) {
 	})
 	slices.Sort(protos)
 	if err == nil && len(protos) == 0 {
-		err = fmt.Errorf("no .proto files below %s", root)
+		err = fmt.Errorf("no .proto files found under %s", root)
 	}
 	return protos, err
 }

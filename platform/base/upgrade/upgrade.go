@@ -32,7 +32,7 @@ type RefusedError struct {
 }
 
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("refused with status %d: %s", e.Status, e.Text)
+	return fmt.Sprintf("rejected with status %d: %s", e.Status, e.Text)
 }
 
 // Accept answers a request for a protocol and gives its connection, which the
@@ -44,8 +44,8 @@ func Accept(w http.ResponseWriter, r *http.Request, known ...string) (net.Conn, 
 	if protocol == "" {
 		list := strings.Join(known, ", ")
 		w.Header().Set("Upgrade", list)
-		http.Error(w, "this address speaks "+list+" only, by an HTTP/1.1 upgrade", http.StatusUpgradeRequired)
-		return nil, fmt.Errorf("accept %s: asked for %q", list, r.Header.Get("Upgrade"))
+		http.Error(w, "this endpoint supports only the protocol "+list+", through an HTTP/1.1 upgrade", http.StatusUpgradeRequired)
+		return nil, fmt.Errorf("accept %s: the client requested %q", list, r.Header.Get("Upgrade"))
 	}
 	conn, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
@@ -117,7 +117,7 @@ func connect(ctx context.Context, u *url.URL, c *tls.Config) (net.Conn, error) {
 		c.NextProtos = []string{"http/1.1"} // HTTP/2 has no upgrade
 		return (&tls.Dialer{Config: c}).DialContext(ctx, "tcp", withPort(u, "443"))
 	}
-	return nil, fmt.Errorf("scheme %q: use http or https", u.Scheme)
+	return nil, fmt.Errorf("unsupported scheme %q: use http or https", u.Scheme)
 }
 
 func withPort(u *url.URL, port string) string {

@@ -55,7 +55,7 @@ func sourceOf(ctx context.Context, root string) (s source, err error) {
 		after = append(after, "^"+tag)
 	}
 	if !versionTag.MatchString(tag) {
-		return s, fmt.Errorf("the tag %s is no version like v1.2.3 or v1.2.3-rc.1", tag)
+		return s, fmt.Errorf("the tag %s is not a version such as v1.2.3 or v1.2.3-rc.1", tag)
 	}
 	count, err := git(ctx, root, after...)
 	if err != nil {

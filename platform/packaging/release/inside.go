@@ -36,7 +36,7 @@ func insideOf(programs []string, interpreters []interpreter) (inside, error) {
 	for _, program := range programs {
 		info, err := buildinfo.ReadFile(program)
 		if err != nil {
-			return in, fmt.Errorf("%s does not say what it is made of: %w", program, err)
+			return in, fmt.Errorf("read the build information of %s: %w", program, err)
 		}
 		in.goVersion = strings.TrimPrefix(info.GoVersion, "go")
 		for _, m := range info.Deps {
@@ -178,10 +178,10 @@ func (in inside) writeNotices(ctx context.Context, w io.Writer, root string) err
 			had = true
 		}
 		if !had {
-			return fmt.Errorf("%s has no licence in %s", name, folders[name])
+			return fmt.Errorf("no license file for %s found in %s", name, folders[name])
 		}
 	}
-	fmt.Fprintln(w, "Weir is built with the work of others. These are their terms.")
+	fmt.Fprintln(w, "Weir includes third-party software under the following licenses.")
 	for _, t := range slices.SortedFunc(maps.Values(texts), func(a, b *text) int {
 		return cmp.Or(slices.Compare(a.names, b.names), bytes.Compare(a.text, b.text))
 	}) {
@@ -191,7 +191,7 @@ func (in inside) writeNotices(ctx context.Context, w io.Writer, root string) err
 	}
 	console, err := os.ReadFile(filepath.Join(root, "web", "dist", "licenses.txt"))
 	if err != nil {
-		return fmt.Errorf("the licences of what is in the console, which go tool task console writes: %w", err)
+		return fmt.Errorf("read the console's licenses (run go tool task console to generate them): %w", err)
 	}
 	_, err = fmt.Fprintf(w, "\n%s\n%s\n\n%s", strings.Repeat("=", 80), consoleSources, console)
 	return err

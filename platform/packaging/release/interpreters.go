@@ -26,11 +26,11 @@ func interpretersIn(dir string, log io.Writer) (found []interpreter, err error) 
 	for _, i := range interpreters {
 		i.file, i.license = filepath.Join(dir, i.file), filepath.Join(dir, i.license)
 		if _, err := os.Stat(i.file); errors.Is(err, fs.ErrNotExist) {
-			fmt.Fprintf(log, "warning: %s is missing, so functions in %s will need its package; go tool task %s makes it\n", i.file, i.language, i.task)
+			fmt.Fprintf(log, "warning: %s is missing, so %s functions will require a separate runtime installation; build it with go tool task %s\n", i.file, i.language, i.task)
 			continue
 		}
 		if _, err := os.Stat(i.license); err != nil {
-			return nil, fmt.Errorf("%s cannot go without its licence, which go tool task %s brings: %w", i.file, i.task, err)
+			return nil, fmt.Errorf("%s cannot be released without its license; fetch it with go tool task %s: %w", i.file, i.task, err)
 		}
 		found = append(found, i)
 	}

@@ -45,14 +45,14 @@ func main() {
 }
 
 func run(ctx context.Context) error {
-	root := flag.String("root", ".", "the repository")
-	out := flag.String("out", "", "folder for what is made (default: dist in the repository)")
-	targets := flag.String("targets", "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64", "systems and processors")
-	interpreters := flag.String("interpreters", "", "folder with python.wasm and javascript.wasm, which run scripts (default: bin in the repository)")
-	program := flag.String("program", "", "take this program instead of building one, to look at packages quickly")
+	root := flag.String("root", ".", "repository root")
+	out := flag.String("out", "", "output directory (default: dist in the repository)")
+	targets := flag.String("targets", "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64", "target platforms, as OS/ARCH")
+	interpreters := flag.String("interpreters", "", "directory that contains the script runtimes python.wasm and javascript.wasm (default: bin in the repository)")
+	program := flag.String("program", "", "package this binary instead of building one")
 	flag.Parse()
 	if flag.NArg() > 0 {
-		return fmt.Errorf("%q is no flag", flag.Arg(0))
+		return fmt.Errorf("unexpected argument %q", flag.Arg(0))
 	}
 	abs, err := filepath.Abs(*root)
 	if err != nil {
@@ -68,7 +68,7 @@ func run(ctx context.Context) error {
 	for t := range strings.SplitSeq(*targets, ",") {
 		system, arch, ok := strings.Cut(t, "/")
 		if !ok || system != "linux" && system != "darwin" {
-			return fmt.Errorf("-targets: %q: write linux/amd64, for example", t)
+			return fmt.Errorf("invalid -targets value %q: expected a platform such as linux/amd64", t)
 		}
 		o.targets = append(o.targets, target{system, arch})
 	}
@@ -92,7 +92,7 @@ func release(ctx context.Context, o options) error {
 	}
 	fmt.Fprintf(o.log, "weir %s of commit %.12s\n", s.version, s.commit)
 	if s.changed {
-		fmt.Fprintln(o.log, "warning: there are changes that are not committed, so nobody can make the same again")
+		fmt.Fprintln(o.log, "warning: the working tree has uncommitted changes, so this release is not reproducible")
 	}
 	interpreters, err := interpretersIn(o.interpreters, o.log)
 	if err != nil {

@@ -54,9 +54,9 @@ func packageOf(s source, t target, p parts) *nfpm.Info {
 		Name: "weir", Arch: t.arch, Platform: "linux", Version: s.version, MTime: s.when, DisableGlobbing: true,
 		Section: "net", Priority: "optional", License: "Apache-2.0",
 		Maintainer: "Weir <https://github.com/weirstream/weir>", Homepage: "https://github.com/weirstream/weir",
-		Description: "Stateful functions and SQL over streams\n" +
-			"One program with log, state, sandbox, scheduler, API and command line, and units\n" +
-			"for a server and a worker, which are off until they are enabled.",
+		Description: "Stateful stream processing with SQL and WebAssembly functions\n" +
+			"A single binary that contains the server, the worker and the CLI. The systemd\n" +
+			"units for the server and the worker are disabled by default.",
 		Overridables: nfpm.Overridables{
 			Recommends: []string{"ca-certificates"},
 			Scripts: nfpm.Scripts{

@@ -183,7 +183,7 @@ func set(options map[string]any, name, value string) {
 func encode(v any) json.RawMessage {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic(fmt.Sprintf("planner: options are plain data: %v", err))
+		panic(fmt.Sprintf("planner: cannot encode options: %v", err))
 	}
 	return b
 }

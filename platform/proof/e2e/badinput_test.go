@@ -77,7 +77,7 @@ func TestABadRecordAmongAThousandCostsOnlyItself(t *testing.T) {
 	for _, l := range letters {
 		byRow[l.SourceRow] = l
 	}
-	for row, reason := range map[uint32]string{undecodable: "not JSON", refused: "poisonous"} {
+	for row, reason := range map[uint32]string{undecodable: "invalid JSON", refused: "poisonous"} {
 		l := byRow[row]
 		if l == nil {
 			t.Errorf("no dead letter of row %d among %v", row, letters)
@@ -113,7 +113,7 @@ func (w *world) letters(t *testing.T, pipeline string, n int) []*weirv1.DeadLett
 func TestABadRecordFailsTheJobWhereThatIsAsked(t *testing.T) {
 	w := together(t)
 	for _, c := range []struct{ name, value, reason string }{
-		{"strict-json", `{"key":`, "not JSON"},
+		{"strict-json", `{"key":`, "invalid JSON"},
 		{"strict-row", `{"key":"poison","seq":1,"value":1}`, "poisonous"},
 	} {
 		w.topic(t, c.name+"-in", 1)

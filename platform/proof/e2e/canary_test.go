@@ -298,7 +298,7 @@ SET 'pipeline.name' = 'asked';
 	}{
 		{"a new pipeline", one("fresh", "named", "named", 1), 500, "the pipeline is new"},
 		{"a function without a key", one("plain", "named", "named", 1), 500, "function named cannot have a canary: it has no key"},
-		{"another parallelism", one("plain", "named", "named", 2), 500, "parallelism was 1, is 2"},
+		{"another parallelism", one("plain", "named", "named", 2), 500, "parallelism changed from 1 to 2"},
 		{"another operator", one("plain", "other", "named", 1), 500, "operator other is new"},
 		{"one that is stopped", one("stopped", "named", "named", 1), 500, "the pipeline is stopped"},
 		{"a condition of SQL", query(2), 500, "a canary can only change the code of keyed functions"},

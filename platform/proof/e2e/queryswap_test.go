@@ -76,7 +76,7 @@ func TestAQueryGetsAnotherConditionWithoutAStop(t *testing.T) {
 		read := s.RecordsIn
 		w.waitFor(t, "leaves", "to read on", func(s *weirv1.PipelineStatus) bool { return s.RecordsIn > read })
 	}
-	const runsOn, stops = "hot swap: tasks keep running", "parallelism was 1, is 2"
+	const runsOn, stops = "hot swap: tasks keep running", "parallelism changed from 1 to 2"
 	if out := w.mustWeir(t, leavesOut(2, 1), "pipeline", "apply", "-"); !strings.Contains(out, runsOn) {
 		t.Errorf("it does not say that %s:\n%s", runsOn, out)
 	}

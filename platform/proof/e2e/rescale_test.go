@@ -172,7 +172,7 @@ func TestARescaleOfOneOperatorKeepsTheOthersAndTheFileRulesAtTheNextApply(t *tes
 	}
 	weir("pipeline", "rescale", "onealone", "--parallelism", "3", "--operator", "chaos")
 	tasks(map[string]uint32{"in": 2, "chaos": 3, "sink.reached": 2})
-	if diff := weir("pipeline", "diff", "-"); !strings.Contains(diff, "~ operator chaos: parallelism was 3, is 2") {
+	if diff := weir("pipeline", "diff", "-"); !strings.Contains(diff, "~ operator chaos: parallelism changed from 3 to 2") {
 		t.Errorf("the difference to the file is not shown:\n%s", diff)
 	}
 	if status := weir("pipeline", "status", "onealone"); !strings.Contains(status, "3 (rescaled; the file specifies 2)") {

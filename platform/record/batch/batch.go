@@ -125,7 +125,7 @@ func (b *Batch) Kind(row int) Kind {
 // Retain adds a reference.
 func (b *Batch) Retain() *Batch {
 	if b.refs.Add(1) <= 1 {
-		panic("batch: retained after its last release")
+		panic("batch: retained after it was released")
 	}
 	return b
 }

@@ -111,7 +111,7 @@ func (b *Builder) Reset() {
 // SetBlock makes a block that we wrote ourselves the batch's columns and keeps its buffer.
 func (b *Batch) SetBlock(buf *Buffer, rows int) {
 	if err := b.DecodeBlock(buf, rows); err != nil {
-		panic(fmt.Sprintf("batch: own block does not decode: %v", err))
+		panic(fmt.Sprintf("batch: cannot decode an internal block: %v", err))
 	}
 }
 
@@ -129,7 +129,7 @@ func (b *Batch) DecodeBlock(buf *Buffer, rows int) error {
 		return err
 	}
 	if got != rows {
-		return fmt.Errorf("a block has %d rows, want %d", got, rows)
+		return fmt.Errorf("a block has %d rows, expected %d", got, rows)
 	}
 	b.rows = got
 	return nil

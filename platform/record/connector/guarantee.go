@@ -45,8 +45,8 @@ const (
 	PublishAgain    Doubt = "publish_again"    // they are published: twice if they were visible; ErrUnpublishable stays
 )
 
-// ErrPermanent marks failures that trying again does not help.
-var ErrPermanent = errors.New("trying again does not help")
+// ErrPermanent marks failures that non-retryable error.
+var ErrPermanent = errors.New("non-retryable error")
 
 // Plain is what an error says without the mark, for whoever will not try again.
 func Plain(err error) string {

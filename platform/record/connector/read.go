@@ -63,7 +63,7 @@ func (s Spec) Read(options json.RawMessage) (Values, error) {
 		}
 	}
 	for _, f := range missing {
-		errs = append(errs, s.fault(f.Name, "this option is required: "+f.Doc))
+		errs = append(errs, s.fault(f.Name, "this option is required. "+f.Doc))
 	}
 	slices.Sort(v.given)
 	return v, errors.Join(errs...)

@@ -27,7 +27,7 @@ func TestOptionsAreReadWithDefaults(t *testing.T) {
 
 func TestEveryMistakeInOptionsIsReportedWithAWayOut(t *testing.T) {
 	for options, want := range map[string][]string{
-		`{}`:                                    {`"topic": this option is required: Where.`},
+		`{}`:                                    {`"topic": this option is required. Where.`},
 		`{"topic":1}`:                           {"expected a string, got 1"},
 		`{"topic":"t","format":"jsno"}`:         {`"jsno" is not one of json, csv: did you mean "json"?`},
 		`{"topic":"t","formta":"csv"}`:          {`unknown option; did you mean "format"?`},

@@ -7,9 +7,11 @@ package format
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
@@ -118,7 +120,7 @@ const (
 )
 
 // NotUTF8 is the reason of a text column for bytes that are none.
-const NotUTF8 = "is not UTF-8: save the text as UTF-8, or set encoding to what it is, such as windows-1252"
+const NotUTF8 = "is not valid UTF-8: save the data as UTF-8, or set encoding to its actual encoding, such as windows-1252"
 
 // Options are what a pipeline file may say of a format; each format refuses
 // those it does not know.
@@ -184,4 +186,10 @@ func (u Unit) Scale() (digits int, ok bool) {
 		return -3, true
 	}
 	return 0, false
+}
+
+// TypeName returns the name of a column type for a message about a value. Whether the column is nullable does not
+// matter there.
+func TypeName(t *schema.Type) string {
+	return strings.TrimSuffix(t.String(), "?")
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // ErrRow is returned for bytes that are not a packed row of the schema.
-var ErrRow = errors.New("damaged packed row")
+var ErrRow = errors.New("corrupt packed row")
 
 // Format packs the rows of one schema:
 //
@@ -116,7 +116,7 @@ func (f *Format) Read(b []byte, out *frame.Builder, first int) error {
 		r.value(c)
 	}
 	if r.short || len(r.b) > 0 {
-		return fmt.Errorf("%w: its end is not where it should be", ErrRow)
+		return fmt.Errorf("%w: unexpected length", ErrRow)
 	}
 	return nil
 }

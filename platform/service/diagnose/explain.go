@@ -335,7 +335,7 @@ func (f *Facts) canary() (Cause, bool) {
 	}
 	text := sentence("A canary runs the new code for %s of the keys, and all other keys use revision %d", c.Share, c.Others)
 	if c.New.Letters*max(c.Old.Records, 1) > 2*c.Old.Letters*c.New.Records && c.New.Letters > 0 {
-		text += sentence(" The canary sent %s of %s records to the dead letters, compared with %s of %s for the old code", count(c.New.Letters), count(c.New.Records), count(c.Old.Letters), count(c.Old.Records))
+		text += sentence(" The canary rejected %s of %s records as dead letters, compared with %s of %s for the old code", count(c.New.Letters), count(c.New.Records), count(c.Old.Letters), count(c.Old.Records))
 	}
 	return Cause{Kind: HasCanary, Since: c.Since, Text: text,
 		Do: "weir pipeline status " + f.Name + " compares both versions; promote the canary with weir pipeline apply FILE, or remove it with weir pipeline rollback " + f.Name}, true
@@ -367,7 +367,7 @@ func (f *Facts) notes() (out []Cause) {
 	}
 	if letters > 0 {
 		out = append(out, Cause{Kind: Refuses, Do: "weir deadletter list " + f.Name,
-			Text: sentence("%s records were rejected and sent to the dead letters since the tasks started", count(letters))})
+			Text: sentence("%s records were rejected as dead letters since the tasks started", count(letters))})
 	}
 	return out
 }

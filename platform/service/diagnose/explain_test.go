@@ -270,7 +270,7 @@ func TestACanaryIsTheLastOfAllToldWithWhatSpeaksAgainstIt(t *testing.T) {
 	}{
 		{Canary{Share: "5%", Since: ago(time.Hour), Others: 3, New: Code{Records: 50}, Old: Code{Records: 950}}, []string{"A canary runs the new code for 5% of the keys, and all other keys use revision 3."}, "dead"},
 		{Canary{Share: "5%", Others: 3, New: Code{50, 1}, Old: Code{950, 19}}, nil, "dead"}, // as many of both
-		{Canary{Share: "5%", Others: 3, New: Code{50, 20}, Old: Code{950, 2}}, []string{"The canary sent 20 of 50 records to the dead letters, compared with 2 of 950 for the old code."}, "are none"},
+		{Canary{Share: "5%", Others: 3, New: Code{50, 20}, Old: Code{950, 2}}, []string{"The canary rejected 20 of 50 records as dead letters, compared with 2 of 950 for the old code."}, "are none"},
 	} {
 		all := Explain(running(func(f *Facts) { f.Canary = c.canary }))
 		last := all[len(all)-1]

@@ -35,7 +35,7 @@ func remoteOf(g *jobgraph.Graph, typ string) *jobgraph.Operator {
 func addressKey(typ, id string) string {
 	b, err := json.Marshal([]string{typ, id})
 	if err != nil {
-		panic(fmt.Sprintf("gateway: texts are JSON: %v", err))
+		panic(fmt.Sprintf("gateway: cannot encode a string as JSON: %v", err))
 	}
 	return string(b)
 }

@@ -69,7 +69,7 @@ func (s stream) Drop(ctx context.Context, page uint64) error {
 
 func create(ctx context.Context, js jetstream.JetStream, clustered bool) error {
 	c := jetstream.StreamConfig{
-		Name: Stream, Description: "Weir: how pipelines did in the last day", Subjects: []string{subject}, Storage: jetstream.FileStorage,
+		Name: Stream, Description: "Weir: pipeline metrics of the last day", Subjects: []string{subject}, Storage: jetstream.FileStorage,
 		MaxAge: kept, MaxMsgs: maxPages, Discard: jetstream.DiscardOld, Compression: jetstream.S2Compression, Replicas: 1,
 	}
 	if clustered {

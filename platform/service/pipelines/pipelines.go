@@ -155,9 +155,9 @@ type ProblemsError struct {
 }
 
 func (e *ProblemsError) Error() string {
-	text := fmt.Sprintf("the pipeline file has %d errors, the first: %s", len(e.Problems), e.Problems[0].Error())
+	text := fmt.Sprintf("found %d errors; the first is: %s", len(e.Problems), e.Problems[0].Error())
 	if len(e.Problems) == 1 {
-		text = "invalid pipeline file: " + e.Problems[0].Error()
+		text = e.Problems[0].Error()
 	}
 	return text
 }

@@ -115,7 +115,7 @@ func newest(ctx context.Context, js jetstream.JetStream, subject string) (uint64
 // create makes the stream, with one copy where there are too few servers.
 func create(ctx context.Context, js jetstream.JetStream, clustered bool) error {
 	c := jetstream.StreamConfig{
-		Name: Stream, Description: "Weir: what pipelines use, by hour", Subjects: []string{root + ">"}, Storage: jetstream.FileStorage,
+		Name: Stream, Description: "Weir: hourly resource usage of pipelines", Subjects: []string{root + ">"}, Storage: jetstream.FileStorage,
 		MaxMsgsPerSubject: 1, MaxAge: Kept, MaxMsgs: MaxPages, Discard: jetstream.DiscardOld, Compression: jetstream.S2Compression, Replicas: 1,
 	}
 	if clustered {

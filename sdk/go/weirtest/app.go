@@ -140,7 +140,7 @@ func (a *App) Of(typ string) *Harness {
 	a.t.Helper()
 	h := a.functions[typ]
 	if h == nil {
-		a.t.Fatalf("no function of the package has the type %s, there are %v", typ, a.types)
+		a.t.Fatalf("no function in the package has the type %s; available types: %v", typ, a.types)
 	}
 	return h
 }
@@ -175,7 +175,7 @@ func (a *App) Settle() {
 	a.t.Helper()
 	for n := 0; len(a.waiting) > 0; n++ {
 		if n > maxDeliveries {
-			a.t.Fatalf("%d deliveries, and still there are messages: a loop of functions never ends", n)
+			a.t.Fatalf("messages are still pending after %d deliveries: the functions are in an endless loop", n)
 		}
 		// Some of what waits for one type, in its order: so of two senders either may come first, of one sender never the later.
 		typ := a.waiting[a.rng.IntN(len(a.waiting))].to.Type
@@ -237,7 +237,7 @@ func (a *App) collect(typ string, h *Harness) {
 			a.delayed = append(a.delayed, later{m, a.clock + row.DelayMs*1000, a.number, token})
 		case 2:
 			if token == "" {
-				a.t.Errorf("%s cancels without a token", from)
+				a.t.Errorf("%s canceled a message without a token", from)
 			}
 		}
 	})
@@ -321,7 +321,7 @@ func (a *App) Answer(asked Asked, answer weir.Answer) {
 	a.t.Helper()
 	at := slices.IndexFunc(a.asked, func(r Asked) bool { return r.number == asked.number })
 	if at < 0 {
-		a.t.Fatalf("the request of %s to %s has been answered before", asked.From, asked.URL)
+		a.t.Fatalf("the request from %s to %s has already been answered", asked.From, asked.URL)
 	}
 	a.asked = slices.Delete(a.asked, at, at+1)
 	value, err := json.Marshal(map[string]any{

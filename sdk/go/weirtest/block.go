@@ -66,7 +66,7 @@ func encodeColumn(nodes []nodeBytes, t typ, values []any) ([]nodeBytes, error) {
 			continue
 		}
 		if !t.null {
-			return nil, fmt.Errorf("value %d is null; the column may not be", i)
+			return nil, fmt.Errorf("value %d is null, but the column is not nullable", i)
 		}
 		if n.valid == nil {
 			n.valid = make([]byte, (len(values)+7)/8)
@@ -101,7 +101,7 @@ func encodeColumn(nodes []nodeBytes, t typ, values []any) ([]nodeBytes, error) {
 }
 
 func (n *nodeBytes) add(t typ, i int, v any) error {
-	wrong := fmt.Errorf("a %T is no %s", v, t.name)
+	wrong := fmt.Errorf("a %T is not a valid %s", v, t.name)
 	switch t.name {
 	case "bool":
 		b, ok := v.(bool)
@@ -179,7 +179,7 @@ func encodeHeaders(nodes []nodeBytes, n nodeBytes, values []any) ([]nodeBytes, e
 	for i, v := range values {
 		h, ok := v.(map[string][]byte)
 		if !ok && v != nil {
-			return nil, fmt.Errorf("value %d: a %T is no map of headers", i, v)
+			return nil, fmt.Errorf("value %d: a %T is not a map of headers", i, v)
 		}
 		for _, k := range slices.Sorted(maps.Keys(h)) {
 			ks, vs = append(ks, k), append(vs, h[k])
@@ -235,18 +235,18 @@ func (r *blockReader) column(t typ) ([]any, error) {
 	r.node++
 	length := int(le.Uint32(e))
 	if length > 8*len(r.data) {
-		return nil, fmt.Errorf("length %d is beyond the block", length)
+		return nil, fmt.Errorf("length %d exceeds the block", length)
 	}
 	var valid []byte
 	if at := le.Uint32(e[4:]); at != 0 {
 		if !t.null {
-			return nil, fmt.Errorf("it has a validity buffer, though it may not be null")
+			return nil, fmt.Errorf("it has a validity buffer, but is not nullable")
 		}
 		valid = r.data[at : int(at)+(length+7)/8]
 	}
 	at := le.Uint32(e[8:])
 	if at%8 != 0 {
-		return nil, fmt.Errorf("values at %d, no multiple of 8", at)
+		return nil, fmt.Errorf("values at offset %d are not 8-byte aligned", at)
 	}
 	body := r.data[at:]
 	size := le.Uint32(e[16:])

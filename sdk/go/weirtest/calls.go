@@ -153,8 +153,8 @@ func (h *Harness) repeat(b *batch, frame []byte, slots []*keyState, answer []byt
 	if trap == "" && bytes.Equal(again, answer) {
 		return
 	}
-	h.t.Fatalf("function %s answered the same call differently the second time: it keeps something outside of its state (a package variable, a cache), or depends on chance "+
-		"other than Context.Rand (the order of a Go map, time.Now); seed %d", h.fn.Name, h.seed)
+	h.t.Fatalf("function %s is non-deterministic: it returned different results for the same call. Do not keep data outside its state (package variables, caches), or use randomness "+
+		"other than Context.Rand (Go map order, time.Now); seed %d", h.fn.Name, h.seed)
 }
 
 // broadcast tells whether a batch has rows of a broadcast input.

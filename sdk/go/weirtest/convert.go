@@ -19,7 +19,7 @@ func toValues(cols []column, row any) ([]any, error) {
 		v = v.Elem()
 	}
 	if v.Kind() != reflect.Struct {
-		return nil, fmt.Errorf("a row is a struct, not a %T", row)
+		return nil, fmt.Errorf("a row must be a struct, got %T", row)
 	}
 	if err := collect(v, "", cols, found); err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func scalar(t typ, x any) (any, error) {
 	if d, ok := x.(weir.Decimal); ok {
 		scaled, ok := d.Rescale(uint8(t.scale))
 		if !ok {
-			return nil, fmt.Errorf("%s loses digits", d)
+			return nil, fmt.Errorf("%s would lose digits", d)
 		}
 		n, _ := new(big.Int).SetString(strings.Replace(scaled.String(), ".", "", 1), 10)
 		return n, nil
@@ -145,7 +145,7 @@ func toValue(v reflect.Value) (any, error) {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		return v.Int(), nil
 	}
-	return nil, fmt.Errorf("a %s is no column", v.Type())
+	return nil, fmt.Errorf("a %s is not a valid column type", v.Type())
 }
 
 // fromValues fills a struct with the values of a schema's columns, by name.
@@ -229,11 +229,11 @@ func fromValue(x any, t typ, v reflect.Value) error {
 			return nil
 		}
 		if !v.CanInt() || v.OverflowInt(y) {
-			return fmt.Errorf("%d does not fit a %s", y, v.Type())
+			return fmt.Errorf("%d is out of range for %s", y, v.Type())
 		}
 		v.SetInt(y)
 	default:
-		return fmt.Errorf("a %T does not fit a %s", x, v.Type())
+		return fmt.Errorf("a %T cannot be converted to %s", x, v.Type())
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (h *Harness) take(b *batch, o *overlay, answer []byte) (consumed int, faile
 	case status == 2 && consumed < b.len():
 		failed = string(find(sections, 2, 0))
 		if failed == "" {
-			failed = "(no text)"
+			failed = "(no message)"
 		}
 	default:
 		return 0, "", fmt.Errorf("status %d with %d of %d causes consumed", status, consumed, b.len())
@@ -80,7 +80,7 @@ func (h *Harness) takeOutput(b *batch, sections []section, s section, consumed i
 		for c := range values {
 			row.Values[c] = values[c][i]
 			if text, ok := values[c][i].(string); ok && !utf8.ValidString(text) {
-				return fmt.Errorf("output %s: column %s is no valid UTF-8: %q (a string of a row that was kept from an earlier call?)", out.Name, out.cols[c].name, text)
+				return fmt.Errorf("output %s: column %s is not valid UTF-8: %q (check whether the function retains a string from an earlier call)", out.Name, out.cols[c].name, text)
 			}
 		}
 		at := int64(noTime)
@@ -108,7 +108,7 @@ func (h *Harness) takeOutput(b *batch, sections []section, s section, consumed i
 
 func (h *Harness) takeWrites(o *overlay, s section, consumed int) error {
 	if int(s.index) >= len(h.fn.State) || h.fn.State[s.index].Form != "framed" {
-		return fmt.Errorf("writes of state %d, which is not framed", s.index)
+		return fmt.Errorf("the result writes state %d, which is not framed", s.index)
 	}
 	state := h.fn.State[s.index]
 	values, rows, err := decodeBlock(writeSchema, s.body)
@@ -150,7 +150,7 @@ func (h *Harness) takeTimers(o *overlay, s section, consumed int) error {
 			return fmt.Errorf("timer %d, slot %d, operation %d, cause %d of %d", number, slot, op, causes[i], consumed)
 		}
 		if want := map[string]int64{"event": causeEvent, "processing": causeProcessing}[h.fn.Timers[number].Kind]; kind != want {
-			return fmt.Errorf("timer %s is of kind %d, not %d", h.fn.Timers[number].Name, want, kind)
+			return fmt.Errorf("timer %s has kind %d, expected %d", h.fn.Timers[number].Name, want, kind)
 		}
 		t := timer{int(number), values[5][i].(int64)}
 		if op == 0 {

@@ -52,18 +52,18 @@ func encodeContainer(kind uint16, sections ...section) []byte {
 // decodeContainer reads a container of a kind.
 func decodeContainer(kind uint16, b []byte) ([]section, error) {
 	if len(b) < 16 || string(b[:4]) != "WRC1" || le.Uint16(b[8:]) != kind || int(le.Uint32(b[4:])) != len(b) || len(b)%8 != 0 {
-		return nil, fmt.Errorf("%d bytes are no container of kind %d", len(b), kind)
+		return nil, fmt.Errorf("%d bytes are not a valid container of kind %d", len(b), kind)
 	}
 	var sections []section
 	for i := range int(le.Uint16(b[10:])) {
 		if 32+16*i > len(b) {
-			return nil, fmt.Errorf("the table of sections does not fit")
+			return nil, fmt.Errorf("the section table is truncated")
 		}
 		e := b[16+16*i:]
 		s := section{id: le.Uint16(e), must: le.Uint16(e[2:])&1 != 0, index: le.Uint32(e[4:])}
 		at, n := uint64(le.Uint32(e[8:])), uint64(le.Uint32(e[12:]))
 		if at%8 != 0 || at+n > uint64(len(b)) {
-			return nil, fmt.Errorf("section %d lies outside of its container", s.id)
+			return nil, fmt.Errorf("section %d is outside its container", s.id)
 		}
 		s.body = b[at : at+n]
 		sections = append(sections, s)

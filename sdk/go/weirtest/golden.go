@@ -121,7 +121,7 @@ func (h *Harness) inputLine(line map[string]json.RawMessage) error {
 		if ok {
 			at, err := time.Parse(time.RFC3339Nano, s)
 			if err != nil || len(line) > 1 {
-				return fmt.Errorf("want {%q: an RFC 3339 time} and nothing else", field)
+				return fmt.Errorf("expected an object with the single field %q, set to an RFC 3339 time", field)
 			}
 			move(at)
 			return nil
@@ -133,7 +133,7 @@ func (h *Harness) inputLine(line map[string]json.RawMessage) error {
 	}
 	if !ok {
 		if len(h.fn.Inputs) > 1 {
-			return fmt.Errorf("function %s has %d inputs: say which with \"@input\"", h.fn.Name, len(h.fn.Inputs))
+			return fmt.Errorf("function %s has %d inputs: select one with \"@input\"", h.fn.Name, len(h.fn.Inputs))
 		}
 		name = h.fn.Inputs[0].Name
 	}
@@ -218,5 +218,5 @@ func difference(want, got []string) error {
 	if count == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d expected lines, %d came; %d differ (- expected, + came):\n%s", len(want), len(got), count, strings.Join(diff, "\n"))
+	return fmt.Errorf("expected %d lines, got %d; %d differ (- expected, + actual):\n%s", len(want), len(got), count, strings.Join(diff, "\n"))
 }

@@ -212,7 +212,7 @@ func (h *Harness) describe(name string) error {
 		}
 	}
 	if h.fn.Name == "" {
-		return fmt.Errorf("the module has no function %s, only %s", name, strings.Join(names, ", "))
+		return fmt.Errorf("the module has no function %s; available functions: %s", name, strings.Join(names, ", "))
 	}
 	return h.fn.parse(h)
 }
@@ -303,7 +303,7 @@ func (h *Harness) SendAt(input string, at time.Time, rows ...any) {
 func (h *Harness) SendKind(input string, kind weir.RowKind, rows ...any) {
 	h.t.Helper()
 	if !h.changelog() && kind != weir.Insert {
-		h.t.Fatalf("send %s to %s: function %s is declared without weir.Changelog, so a host gives it plain rows only", kind, input, h.fn.Name)
+		h.t.Fatalf("send %s to %s: function %s is declared without weir.Changelog, so it receives only inserts", kind, input, h.fn.Name)
 	}
 	for _, row := range rows {
 		h.Send(input, row)
@@ -350,7 +350,7 @@ func (h *Harness) Advance(watermark time.Time) {
 func (h *Harness) advance(watermark int64) {
 	h.t.Helper()
 	if watermark < h.watermark {
-		h.t.Fatalf("the watermark would go back from %d to %d", h.watermark, watermark)
+		h.t.Fatalf("the watermark cannot move backward from %d to %d", h.watermark, watermark)
 	}
 	h.watermark = watermark
 	h.fire()
@@ -361,7 +361,7 @@ func (h *Harness) AdvanceClock(clock time.Time) {
 	h.t.Helper()
 	h.flush()
 	if clock.UnixMicro() < h.clock {
-		h.t.Fatalf("the clock would go back to %v", clock)
+		h.t.Fatalf("the clock cannot move backward to %v", clock)
 	}
 	h.clock = clock.UnixMicro()
 	h.fire()

@@ -25,7 +25,7 @@ func fromJSON(t typ, text json.RawMessage) (any, error) {
 			return nil, err
 		}
 	}
-	wrong := fmt.Errorf("%s is no %s", text, t.name)
+	wrong := fmt.Errorf("%s is not a valid %s", text, t.name)
 	switch t.name {
 	case "bool":
 		var b bool

@@ -26,7 +26,7 @@ func encodeNested(nodes []nodeBytes, n nodeBytes, t typ, values []any) ([]nodeBy
 			for i, v := range values {
 				fields, ok := v.(map[string]any)
 				if !ok && v != nil {
-					return nil, fmt.Errorf("value %d: a %T is no struct", i, v)
+					return nil, fmt.Errorf("value %d: a %T is not a struct", i, v)
 				}
 				if column[i] = fields[f.name]; v == nil && !f.typ.null {
 					column[i] = zeroOf(f.typ) // under a null stands anything
@@ -53,7 +53,7 @@ func encodeNested(nodes []nodeBytes, n nodeBytes, t typ, values []any) ([]nodeBy
 				first, second = append(first, e.key), append(second, e.value)
 			}
 		default:
-			return nil, fmt.Errorf("value %d: a %T is no %s", i, v, t.name)
+			return nil, fmt.Errorf("value %d: a %T is not a valid %s", i, v, t.name)
 		}
 		n.values = le.AppendUint32(n.values, uint32(len(first)))
 	}
@@ -206,7 +206,7 @@ func toNested(t typ, v reflect.Value) (any, error) {
 
 func toHeaders(t typ, v reflect.Value) (any, error) {
 	if v.Kind() != reflect.Map {
-		return nil, fmt.Errorf("a %s is no map", v.Type())
+		return nil, fmt.Errorf("a %s is not a map", v.Type())
 	}
 	if v.IsNil() && t.null {
 		return nil, nil

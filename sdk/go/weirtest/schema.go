@@ -32,7 +32,7 @@ func parseSchema(text string) ([]column, error) {
 	p := &schemaParser{text: text}
 	cols, err := p.fields()
 	if err == nil && p.at < len(text) {
-		err = fmt.Errorf("%q follows", text[p.at:])
+		err = fmt.Errorf("unexpected trailing text %q", text[p.at:])
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read schema %q: %w", text, err)
@@ -56,7 +56,7 @@ func (p *schemaParser) fields() ([]column, error) {
 			return nil, err
 		}
 		if !p.take(":") {
-			return nil, fmt.Errorf("no colon behind %q", name)
+			return nil, fmt.Errorf("expected a colon after %q", name)
 		}
 		t, err := p.typ()
 		if err != nil {
@@ -82,11 +82,11 @@ func (p *schemaParser) name() (string, error) {
 				p.at++
 			}
 		}
-		return "", fmt.Errorf("a quoted name does not end")
+		return "", fmt.Errorf("unterminated quoted name")
 	}
 	n := strings.IndexAny(p.text[p.at:], ":,<>() ")
 	if n <= 0 {
-		return "", fmt.Errorf("a name is missing at %d", p.at)
+		return "", fmt.Errorf("expected a name at offset %d", p.at)
 	}
 	p.at += n
 	return p.text[p.at-n : p.at], nil
@@ -117,7 +117,7 @@ func (p *schemaParser) typ() (typ, error) {
 			return t, err
 		}
 		if !p.take(">") {
-			return t, fmt.Errorf("struct does not end")
+			return t, fmt.Errorf("unterminated struct")
 		}
 	case "list", "map":
 		if !p.take("<") {
@@ -134,7 +134,7 @@ func (p *schemaParser) typ() (typ, error) {
 			}
 		}
 		if !p.take(">") {
-			return t, fmt.Errorf("%s does not end", t.name)
+			return t, fmt.Errorf("unterminated %s", t.name)
 		}
 	default:
 		if _, ok := widths[t.name]; !ok {

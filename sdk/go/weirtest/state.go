@@ -97,7 +97,7 @@ func (h *Harness) fire() {
 			return
 		}
 		if round == limit {
-			h.t.Fatalf("function %s: timers fire without end: a handler sets one that is due at once", h.fn.Name)
+			h.t.Fatalf("function %s: timers fire endlessly, because a handler keeps setting a timer that is already due", h.fn.Name)
 		}
 		slices.SortFunc(due, func(a, b fired) int { return cmp.Or(cmp.Compare(a.time, b.time), cmp.Compare(a.id, b.id)) })
 		if !h.settled {
@@ -246,7 +246,7 @@ func (h *Harness) hosted(state, slot uint32) map[string][]byte {
 		switch {
 		case slot == everyone:
 		case int(state) >= len(h.fn.State) || h.fn.State[state].Form != "hosted" || int(slot) >= len(h.overlay.slots):
-			panic(fmt.Sprintf("weirtest: state %d, slot %d is no hosted state of the call", state, slot))
+			panic(fmt.Sprintf("weirtest: state %d, slot %d is not a hosted state of this call", state, slot))
 		default:
 			k = h.overlay.slots[slot]
 		}
@@ -263,7 +263,7 @@ func (h *Harness) hosted(state, slot uint32) map[string][]byte {
 func (h *Harness) book(op hostedOp) {
 	op.cause = guest.Progress
 	if (op.slot == everyone) != h.overlay.writer {
-		panic(fmt.Sprintf("weirtest: a write of state %d, slot %d by a row that may not do it", op.state, op.slot))
+		panic(fmt.Sprintf("weirtest: the current row is not allowed to write state %d, slot %d", op.state, op.slot))
 	}
 	h.overlay.ops = append(h.overlay.ops, op)
 	m := h.hosted(op.state, op.slot)

@@ -35,8 +35,8 @@ test('what never ran, or was stopped, is stopped', () => {
 
 test('a problem is its reason', () => {
   expect(brief('sink.shop cannot write: http://shop answers 503')).toBe('http://shop answers 503')
-  expect(brief('http sink: tried for 26.4s: http://shop answers 503')).toBe('http://shop answers 503')
-  expect(brief('operator sink.dst: open writer p1.sink.dst.0: file /out: trying again does not help: open /out: no such file')).toBe('file /out: open /out: no such file')
+  expect(brief('http sink: failed after retrying for 26.4s: http://shop answers 503')).toBe('http://shop answers 503')
+  expect(brief('operator sink.dst: open writer p1.sink.dst.0: file /out: non-retryable error: open /out: no such file')).toBe('file /out: open /out: no such file')
   expect(brief('slots: 3 are missing')).toBe('slots: 3 are missing')
 })
 

@@ -96,7 +96,7 @@ func (f *fake) Logs(ctx context.Context, _ *connect.Request[weirv1.LogsRequest],
 func (f *fake) ListDeadLetters(_ context.Context, r *connect.Request[weirv1.ListDeadLettersRequest]) (*connect.Response[weirv1.ListDeadLettersResponse], error) {
 	out := &weirv1.ListDeadLettersResponse{}
 	if r.Msg.GetAfter() < 7 {
-		out.Letters = []*weirv1.DeadLetter{{Id: 7, Operator: "op", Topic: "clicks", Sequence: 3, Reason: "not JSON"}}
+		out.Letters = []*weirv1.DeadLetter{{Id: 7, Operator: "op", Topic: "clicks", Sequence: 3, Reason: "invalid JSON"}}
 	}
 	return connect.NewResponse(out), nil
 }
@@ -222,7 +222,7 @@ func TestRecordsAndLogsAreShownAndTheFolderIsRemoved(t *testing.T) {
 	f.wait(t, "push m as it is")
 	shown.wait(t, `counts {"from":"counts"}`)
 	f.wait(t, "info op hello")
-	letters.wait(t, "dead letter op clicks/0@3.0: not JSON")
+	letters.wait(t, "dead letter op clicks/0@3.0: invalid JSON")
 	cancel()
 	<-ended
 	if _, err := os.Stat(data); !errors.Is(err, os.ErrNotExist) {

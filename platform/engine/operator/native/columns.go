@@ -15,7 +15,7 @@ func JoinSchema(first, second *schema.Schema, optional bool) (*schema.Schema, er
 	}
 	out, err := schema.New(fields...)
 	if err != nil {
-		return nil, Refuse("", "the columns of both sides: %v", err)
+		return nil, Refuse("", "cannot combine the columns of both inputs: %v", err)
 	}
 	return out, nil
 }
@@ -27,7 +27,7 @@ func Numbered(in *schema.Schema, name string) (*schema.Schema, error) {
 	}
 	out, err := schema.New(append(slices.Clone(in.Fields), schema.Field{Name: name, Type: schema.Of(schema.Int64)})...)
 	if err != nil {
-		return nil, Refuse("", "the result has %v", err)
+		return nil, Refuse("", "invalid output columns: %v", err)
 	}
 	return out, nil
 }

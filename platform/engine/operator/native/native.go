@@ -58,7 +58,7 @@ func Decode(raw json.RawMessage, into any) error {
 		return Refuse("", "config: %v", err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return Refuse("", "config: there is more than one value")
+		return Refuse("", "config: unexpected data after the first value")
 	}
 	return nil
 }

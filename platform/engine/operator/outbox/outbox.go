@@ -88,7 +88,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		want++
 	}
 	if len(ctx.Outputs) != want {
-		return fmt.Errorf("%d outputs for %d egresses, want %d", len(ctx.Outputs), len(c.Egress), want)
+		return fmt.Errorf("%d outputs for %d egresses, expected %d", len(ctx.Outputs), len(c.Egress), want)
 	}
 	o.checked = map[string]bool{functions.CallType: true}
 	o.outgoing, o.outgoingReplies = batch.NewBuilder(functions.Message), batch.NewBuilder(functions.Message)
@@ -125,7 +125,7 @@ func (o *Operator) sent(b *batch.Batch) error {
 		case ops[row] == functions.OpDelay:
 			o.later = append(o.later, int32(row))
 		case ops[row] != functions.OpSend:
-			if err := o.refuse(b, row, fmt.Errorf("operation %d: want 0 to 2", ops[row])); err != nil {
+			if err := o.refuse(b, row, fmt.Errorf("invalid operation %d: expected 0 to 2", ops[row])); err != nil {
 				return err
 			}
 		case string(types.BytesAt(row)) == functions.CallType:

@@ -176,7 +176,7 @@ func (o *Operator) specItems() (items []snapshot.Item) {
 		}
 		b, err := json.Marshal(specs)
 		if err != nil {
-			panic(fmt.Sprintf("remote: specs are plain data: %v", err))
+			panic(fmt.Sprintf("remote: cannot encode state specs: %v", err))
 		}
 		items = append(items, snapshot.Item{Kind: itemSpecs, Key: typ, Data: [][]byte{b}})
 	}

@@ -62,7 +62,7 @@ func (o *Operator) maxAhead() string {
 
 // warnAhead shows in the pipeline's status what happened to such rows.
 func (o *Operator) warnAhead(furthest int64) {
-	became := "they were sent to the dead letters"
+	became := "they became dead letters"
 	if o.dead == nil {
 		became = "they were processed but did not advance the watermark"
 	}

@@ -17,7 +17,7 @@ func TestARecordFromFarAheadOfTheClockMovesNoWatermark(t *testing.T) {
 		letters      int
 		warning      string
 	}{
-		{"dead letters", `{"event_time":"at","max_ahead_ms":3600000,"dead_letters":true}`, []int64{1, 3, 4}, 1, "they were sent to the dead letters"},
+		{"dead letters", `{"event_time":"at","max_ahead_ms":3600000,"dead_letters":true}`, []int64{1, 3, 4}, 1, "they became dead letters"},
 		{"none", `{"event_time":"at","max_ahead_ms":3600000}`, []int64{1, 2, 3, 4}, 0, "did not advance the watermark"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

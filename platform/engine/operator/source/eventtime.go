@@ -91,7 +91,7 @@ func (o *Operator) refuse(b *batch.Batch, bad func(row int) bool, reason func(ro
 type errNullTime string
 
 func (e errNullTime) Error() string {
-	return "a row has no event time: column " + string(e) + " is null; make the column non-nullable, or send such rows to the dead letters"
+	return "a row has no event time: column " + string(e) + " is null; make the column non-nullable, or set errors: dead_letter to skip such rows"
 }
 
 // UserFault marks the error for whoever decides about restarts.

@@ -198,7 +198,7 @@ func (c *copies) take(b *batch.Batch) error {
 		switch {
 		case c.whole:
 		case int(id) >= len(c.states) || id < 0:
-			return fmt.Errorf("a change of broadcast state %d, the function has %d", id, len(c.states))
+			return fmt.Errorf("invalid broadcast state index %d: the function has %d broadcast states", id, len(c.states))
 		case keys.Null(row):
 			c.stored.Clear(c.slots[0], state.ID(id))
 		case values.Null(row):

@@ -63,7 +63,7 @@ func (f *firingCauses) prepare(from, n int) {
 		o.pick = append(o.pick, int32(from+i))
 		k, _ := o.ctx.State.Key(d.Slot)
 		if err := key.Decode(k, f.keys); err != nil {
-			panic("udf: own key does not decode: " + err.Error())
+			panic("udf: cannot decode a stored key: " + err.Error())
 		}
 	}
 	c.Clock, c.Seed = o.clock, o.rng.Uint64()

@@ -97,7 +97,7 @@ func OpenRequest(c Config, m *manifest.Manifest, f *manifest.Function, assets []
 	}
 	text, err := json.Marshal(schemas)
 	if err != nil {
-		panic(fmt.Sprintf("udf: schemas are plain text: %v", err))
+		panic(fmt.Sprintf("udf: cannot encode a schema: %v", err))
 	}
 	parts := []struct {
 		id   uint16

@@ -133,20 +133,20 @@ func (h *overlay) place(number, slot uint32) (hostedPlace, error) {
 	sig := h.o.sig
 	switch {
 	case int(number) >= len(sig.States):
-		return hostedPlace{}, fmt.Errorf("state %d of function %s: it has %d", number, sig.Name, len(sig.States))
+		return hostedPlace{}, fmt.Errorf("invalid state index %d: function %s has %d states", number, sig.Name, len(sig.States))
 	case sig.States[number].Framed:
 		return hostedPlace{}, fmt.Errorf("state %s of function %s is framed, not hosted", sig.States[number].Name, sig.Name)
 	case int(slot) >= len(h.o.table.Slots):
-		return hostedPlace{}, fmt.Errorf("slot %d: the call has %d", slot, len(h.o.table.Slots))
+		return hostedPlace{}, fmt.Errorf("invalid slot %d: the call has %d slots", slot, len(h.o.table.Slots))
 	}
 	return hostedPlace{state.ID(number), slot}, nil
 }
 
 func (h *overlay) otherKind(number uint32) error {
 	if h.lists[number] {
-		return fmt.Errorf("state %s is a list: append to it, scan it or clear it", h.o.sig.States[number].Name)
+		return fmt.Errorf("state %s is a list, which supports only append, scan and clear", h.o.sig.States[number].Name)
 	}
-	return fmt.Errorf("state %s is a map: append is for lists", h.o.sig.States[number].Name)
+	return fmt.Errorf("state %s is a map, which does not support append", h.o.sig.States[number].Name)
 }
 
 func (h *overlay) write(at wasmhost.Access, number, slot uint32, op hostedOp, key, value []byte) error {
@@ -156,13 +156,13 @@ func (h *overlay) write(at wasmhost.Access, number, slot uint32, op hostedOp, ke
 	}
 	switch {
 	case p.slot == abi.BroadcastSlot:
-		return fmt.Errorf("write of broadcast state %s: only rows of broadcast inputs can write it", h.o.copies.states[number].Name)
+		return fmt.Errorf("cannot write broadcast state %s: only rows of broadcast inputs can modify it", h.o.copies.states[number].Name)
 	case op != opClear && h.lists[number] != (op == opAppend):
 		return h.otherKind(number)
 	case int(at.Cause) >= h.o.call.CauseCount():
-		return fmt.Errorf("write of state %s outside of a cause: set the progress word first", h.o.sig.States[number].Name)
+		return fmt.Errorf("cannot write state %s while no row or timer is being processed: set the progress word first", h.o.sig.States[number].Name)
 	case h.o.keeper == nil && h.o.call.Slot(int(at.Cause)) != slot:
-		return fmt.Errorf("write of state %s in slot %d under cause %d, whose slot is %d", h.o.sig.States[number].Name, slot, at.Cause, h.o.call.Slot(int(at.Cause)))
+		return fmt.Errorf("cannot write state %s in slot %d while processing cause %d, whose slot is %d", h.o.sig.States[number].Name, slot, at.Cause, h.o.call.Slot(int(at.Cause)))
 	case len(h.writes) >= MaxHostedWrites:
 		return fmt.Errorf("reached the limit of %d hosted state writes per call: return earlier with status more", MaxHostedWrites)
 	case op == opPut && h.room < MaxHostedBytes && len(h.bytes)+len(key)+len(value) > h.room:

@@ -50,7 +50,7 @@ func TestAPoisonedRecordInABatchOfAThousandCostsOnlyItself(t *testing.T) {
 		"it runs for ever":          {"loop", "time limit exceeded", 3, true},
 		"it takes all memory":       {"bomb", "memory limit exceeded", 3, false},
 		"its state is too large":    {"text 2000", "the limit is 1000", 0, false},
-		"its output is too large":   {"fill 9000", "emit less for one row", 0, false},
+		"its output is too large":   {"fill 9000", "emit less data per row", 0, false},
 		"it does what is not there": {"nothing", "no operation nothing", 0, false},
 	} {
 		for _, at := range []int{0, 371, rows - 1} {
@@ -236,7 +236,7 @@ func TestACallThatWouldBeTooLargeIsCutAndARecordThatIsByItselfIsRefused(t *testi
 	if len(r.rows[0]) != 60 || r.rows[0][58].Values[1] != "sum 30" || len(r.letters()) != 1 {
 		t.Fatalf("%d rows and %d dead letters, want 60 and one", len(r.rows[0]), len(r.letters()))
 	}
-	if reason := letter(r.letters()[0])["reason"].(string); !strings.Contains(reason, "call too large") || !strings.Contains(reason, "the cap is 8388608") {
+	if reason := letter(r.letters()[0])["reason"].(string); !strings.Contains(reason, "call too large") || !strings.Contains(reason, "the limit is 8388608") {
 		t.Errorf("the reason is %s", reason)
 	}
 	if n := r.meter.GuestTraps.Load(); n != 0 {

@@ -65,7 +65,7 @@ type Config struct {
 func (c *Config) text() json.RawMessage {
 	b, err := json.Marshal(c)
 	if err != nil {
-		panic(fmt.Sprintf("udf: a configuration that was read cannot be written: %v", err))
+		panic(fmt.Sprintf("udf: cannot encode the configuration: %v", err))
 	}
 	return b
 }

@@ -18,9 +18,9 @@ func TestCSVFilesAreReadWithAndWithoutHeader(t *testing.T) {
 		{"a,1\nb,2\n", "", "a=1 b=2"},
 		{"x,1,a\n", `,"fields":"unused;n;key"`, "a=1"},
 		{"key,unused,n\na,x,1\n", `,"fields":"unused;n;key"`, "a=1"},
-		{"a,1\nb,2\n", `,"header":"yes"`, "names none of the columns"},
-		{"name,count\na,1\n", "", "names none of the columns"}, // the first line is not a valid row
-		{"a,1,\n", "", "names none of the columns"},            // fields cannot be matched by position
+		{"a,1\nb,2\n", `,"header":"yes"`, "contains none of the columns"},
+		{"name,count\na,1\n", "", "contains none of the columns"}, // the first line is not a valid row
+		{"a,1,\n", "", "contains none of the columns"},            // fields cannot be matched by position
 	} {
 		path := t.TempDir() + "/1.csv"
 		if err := os.WriteFile(path, []byte(c.content), 0o600); err != nil {

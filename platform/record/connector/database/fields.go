@@ -8,7 +8,7 @@ import (
 const AtLeastOnce = "at-least-once"
 
 // DeliveryField is the option for a sink's delivery guarantee.
-var DeliveryField = connector.Field{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee in SQL. A pipeline file has a separate field for it.",
+var DeliveryField = connector.Field{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee, for use in SQL. In a pipeline file, use the sink's guarantee field.",
 	Choices: []connector.Choice{{Name: "exactly-once", Doc: "rows become visible when their checkpoint completes"}, {Name: AtLeastOnce, Doc: "rows become visible immediately and may be written again after a failure"}}}
 
 // MarksField is the option that names the checkpoint table.

@@ -105,7 +105,7 @@ func (r *scanReader) open(ctx context.Context) (err error) {
 func (r *scanReader) Position() connector.Position {
 	p, err := json.Marshal(r.at)
 	if err != nil {
-		panic("database: positions are plain data: " + err.Error())
+		panic("database: cannot encode a position: " + err.Error())
 	}
 	return p
 }

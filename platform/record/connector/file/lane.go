@@ -68,7 +68,7 @@ func parseLanePosition(p connector.Position) (lanePosition, error) {
 func (p lanePosition) encode() connector.Position {
 	b, err := json.Marshal(p)
 	if err != nil {
-		panic("file: a position is plain data: " + err.Error())
+		panic("file: cannot encode a position: " + err.Error())
 	}
 	return b
 }

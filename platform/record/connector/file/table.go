@@ -105,7 +105,7 @@ func (r *tableReader) reject(bad format.BadRow) connector.Rejected {
 func (r *tableReader) Position() connector.Position {
 	p, err := json.Marshal(r.rows.Place())
 	if err != nil {
-		panic("file: a place is plain numbers: " + err.Error())
+		panic("file: cannot encode a position: " + err.Error())
 	}
 	return p
 }

@@ -78,7 +78,7 @@ func (s *sink) request(ctx context.Context, body []byte, key string) (refused, e
 		}
 		wait := max(retry.Next(), after)
 		if time.Since(begin)+wait > s.retryFor {
-			return nil, fmt.Errorf("http sink: tried for %s: %w", time.Since(begin).Round(time.Millisecond), err)
+			return nil, fmt.Errorf("http sink: failed after retrying for %s: %w", time.Since(begin).Round(time.Millisecond), err)
 		}
 		told = true
 		connector.Tell(ctx, err.Error())

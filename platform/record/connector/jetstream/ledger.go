@@ -191,7 +191,7 @@ func (l *ledger) create(ctx context.Context) error {
 	js, err := nats_js.New(l.nc)
 	if err == nil {
 		_, err = js.CreateStream(ctx, nats_js.StreamConfig{
-			Name: l.stream.Stream, Description: "Weir: what exactly-once sinks have published to topics with limits", Subjects: []string{l.root() + ">"},
+			Name: l.stream.Stream, Description: "Weir: progress of exactly-once sinks that write to topics with retention limits", Subjects: []string{l.root() + ">"},
 			Storage: nats_js.FileStorage, Replicas: l.stream.Replicas, MaxMsgsPerSubject: 1, MaxAge: ledgersKept,
 		})
 	}

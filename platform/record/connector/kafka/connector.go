@@ -106,7 +106,7 @@ var sinkSpec = connector.Spec{
 		formatoptions.KeyFormat,
 		{Name: "compression", Also: []string{"properties.compression.type"}, Type: connector.Text, Default: "none", Doc: "The compression codec for record batches.",
 			Choices: []connector.Choice{{Name: "none"}, {Name: "gzip"}, {Name: "snappy"}, {Name: "lz4"}, {Name: "zstd"}}},
-		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee, for use in SQL. A pipeline file has its own field for it.",
+		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee, for use in SQL. In a pipeline file, use the sink's guarantee field.",
 			Choices: []connector.Choice{{Name: "exactly-once"}, {Name: atLeastOnce}}},
 		{Name: "transactional_id_prefix", Also: []string{"sink.transactional-id-prefix"}, Type: connector.Text, Public: true, Default: "weir-", Doc: "The prefix of transactional IDs and of their consumer groups."},
 		{Name: "transaction_timeout", Also: []string{"properties.transaction.timeout.ms"}, Type: connector.Duration, Default: "1m",

@@ -320,7 +320,7 @@ func (pr *producer) leaveMark(ctx context.Context, queues []queue, checkpoint ui
 		}
 		has[queues[i].topic] = true
 		partition := kmsg.NewTxnOffsetCommitRequestTopicPartition()
-		partition.Offset, partition.Metadata = int64(checkpoint), kmsg.StringPtr("the checkpoint that was published last")
+		partition.Offset, partition.Metadata = int64(checkpoint), kmsg.StringPtr("the last published checkpoint")
 		topic := kmsg.NewTxnOffsetCommitRequestTopic()
 		topic.Topic, topic.Partitions = queues[i].topic, []kmsg.TxnOffsetCommitRequestTopicPartition{partition}
 		commit.Topics = append(commit.Topics, topic)

@@ -105,7 +105,7 @@ func (d *reading) value(n *node) {
 	case integer:
 		v := d.long()
 		if why := n.ints.Append(n.col, v); why != "" {
-			d.fail(n, fmt.Sprintf("%d %s %s", v, why, n.column))
+			d.fail(n, fmt.Sprintf("%d %s %s", v, why, format.TypeName(n.column)))
 		}
 	case text:
 		t := d.take(d.long())
@@ -222,7 +222,7 @@ func (d *reading) rare(n *node) {
 			why = n.decimals.Append(n.col, v)
 		}
 		if why != "" {
-			d.fail(n, fmt.Sprintf("the number %s %s", why, n.column))
+			d.fail(n, fmt.Sprintf("the number %s %s", why, format.TypeName(n.column)))
 		}
 	case standing:
 		src, pos := d.src, d.pos

@@ -122,7 +122,7 @@ func TestARecordOfAnOlderOrNewerSchemaIsResolved(t *testing.T) {
 		{"n:timestamp", `"long"`, "", "0261" + "04", `{"n":"1970-01-01T00:00:00.002Z"}`}, // time_unit says so
 		{"n:utf8", `["null","int","string"]`, "", "0261" + "04" + "0278", `{"n":"x"}`},
 		{"n:utf8", `["null","int","string"]`, "", "0261" + "02" + "02", `column "n": expected utf8, got int (byte 8)`},
-		{"n:utf8", `["null","string"]`, "", "0261" + "00", `column "n": is null and not nullable (byte 8)`},
+		{"n:utf8", `["null","string"]`, "", "0261" + "00", `column "n": is null, but the column is not nullable (byte 8)`},
 		{"more:int32?", `"int"`, "", "0261" + "02", `{"more":null}`},
 		{"more:int32", `"int"`, `[{"name":"more","type":["null","int"],"default":7}]`, "0261" + "02", `{"more":7}`},
 		{"more:list<utf8>", `"int"`, `[{"name":"more","type":{"type":"array","items":"string"},"default":["a"]}]`, "0261" + "02", `{"more":["a"]}`},
@@ -130,7 +130,7 @@ func TestARecordOfAnOlderOrNewerSchemaIsResolved(t *testing.T) {
 		{"n:utf8", `{"type":"enum","name":"e","symbols":["A","B"]}`, `[{"name":"n","type":{"type":"enum","name":"e","symbols":["A","?"],"default":"?"}}]`, "0261" + "02", `{"n":"?"}`},
 		{"n:int32", `"string"`, "", "", `schema 7 does not match the columns: column "n": the Avro type string cannot be read as int32 (byte 0)`},
 		{"cty:utf8", `"int"`, "", "", `schema 7 does not match the columns: column "cty" is not nullable, but the records have no such field: did you mean "city"? (byte 0)`},
-		{"n:int8", `"int"`, "", "0261" + "8002", `column "n": 128 is out of range of int8 (byte 9)`},
+		{"n:int8", `"int"`, "", "0261" + "8002", `column "n": 128 is out of range for int8 (byte 9)`},
 	} {
 		s := schema.MustParse(c.columns)
 		o := format.Options{TimeUnit: format.Millis, Schemas: known{7: fmt.Sprintf(clickSchema, c.writer)}}

@@ -292,7 +292,7 @@ func (c *planner) union(n node, r *Type) (node, error) {
 		case err == nil:
 			some = some || b.Kind != Null
 		case b.Kind == Null:
-			part = node{do: refuse, path: n.path, reason: "is null and not nullable"}
+			part = node{do: refuse, path: n.path, reason: "is null, but the column is not nullable"}
 		default:
 			part = node{do: refuse, path: n.path, reason: fmt.Sprintf("expected %s, got %s", n.column, b)}
 			if first == nil {

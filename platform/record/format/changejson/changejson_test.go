@@ -78,7 +78,7 @@ func TestRecordsOfOtherToolsBecomeChanges(t *testing.T) {
 func TestWhatIsNoChangeIsRefusedWithTheReason(t *testing.T) {
 	for _, c := range []struct{ name, value, want string }{
 		{"debezium-json", `{"id":1}`, "no op"},
-		{"debezium-json", `[]`, "want an object"},
+		{"debezium-json", `[]`, "expected a JSON object"},
 		{"debezium-json", `{"op":"x","after":{"id":1}}`, "c, r, u and d"},
 		{"debezium-json", `{"op":"u","before":null,"after":{"id":1}}`, "REPLICA IDENTITY FULL"},
 		{"debezium-json", `{"op":"u","before":{"id":1},"after":{"id":"x"}}`, "id"},

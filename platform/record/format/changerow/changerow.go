@@ -147,7 +147,7 @@ func (d *Decoder) row(b *batch.Builder, image *frame.Column, kind batch.Kind) er
 			b.Column(i).AppendNull()
 			continue
 		case c.Null(0) && !f.Type.Nullable:
-			return &format.Error{Column: f.Name, Reason: "is null and not nullable"}
+			return &format.Error{Column: f.Name, Reason: "is null, but the column is not nullable"}
 		}
 		b.Column(i).AppendFrom(c, 0)
 	}

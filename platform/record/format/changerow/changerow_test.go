@@ -19,13 +19,13 @@ func TestEnvelopesBecomeChanges(t *testing.T) {
 		{"", `{"op":"r","before":null,"after":{"id":1,"name":"a","note":"n"},"source":{}}`, `0{"id":1,"name":"a","note":"n"}`},
 		{"", `{"op":"u","before":{"id":1,"name":"a"},"after":{"id":1,"name":"b"}}`, `1{"id":1,"name":"a","note":null} 2{"id":1,"name":"b","note":null}`},
 		{"", `{"op":"u","after":{"id":1,"name":"b"}}`, "REPLICA IDENTITY FULL"},
-		{"", `{"op":"u","before":{"id":1},"after":{"id":1,"name":"b"}}`, `column "name": is null and not nullable`},
+		{"", `{"op":"u","before":{"id":1},"after":{"id":1,"name":"b"}}`, `column "name": is null, but the column is not nullable`},
 		{"id", `{"op":"u","before":{"id":1},"after":{"id":1,"name":"b"}}`, `2{"id":1,"name":"b","note":null}`},
 		{"id", `{"op":"u","before":{"id":1},"after":{"id":2,"name":"b"}}`, `3{"id":1,"name":"","note":null} 2{"id":2,"name":"b","note":null}`},
 		{"id", `{"op":"t"}`, "truncated"},
 		{"id", `{"op":"d","before":{"id":1}}`, `3{"id":1,"name":"","note":null}`}, // of what is gone the key counts
 		{"", `{"op":"d","before":{"id":1,"name":"a"}}`, `3{"id":1,"name":"a","note":null}`},
-		{"", `{"op":"m"}`, ``}, {"", ``, ``}, {"", `{"op":"x"}`, "the supported values are c, r, u and d"}, {"", `{`, "not JSON"},
+		{"", `{"op":"m"}`, ``}, {"", ``, ``}, {"", `{"op":"x"}`, "the supported values are c, r, u and d"}, {"", `{`, "invalid JSON"},
 	} {
 		var key []string
 		if c.key != "" {

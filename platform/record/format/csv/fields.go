@@ -28,9 +28,9 @@ func (f *fields) field(src []byte, pos int) (field []byte, quoted bool, next int
 		case delimiter:
 			return src[pos:i], false, i + 1, nil
 		case '"':
-			return nil, false, 0, &format.Error{Offset: i, Reason: `a quote within a field: put the field in quotes and double the quote`}
+			return nil, false, 0, &format.Error{Offset: i, Reason: `unexpected quote in an unquoted field: enclose the field in quotes and double the quote`}
 		case '\n':
-			return nil, false, 0, &format.Error{Offset: i, Reason: "a line end outside quotes: one record is one row"}
+			return nil, false, 0, &format.Error{Offset: i, Reason: "unexpected line break outside quotes: a record must contain exactly one row"}
 		}
 	}
 	return src[pos:], false, len(src) + 1, nil
@@ -57,9 +57,9 @@ func (f *fields) quoted(src []byte, start int) (field []byte, next int, err *for
 		case src[i+1] == f.delimiter:
 			return field, i + 2, nil
 		}
-		return nil, 0, &format.Error{Offset: i + 1, Reason: "text behind a closing quote"}
+		return nil, 0, &format.Error{Offset: i + 1, Reason: "unexpected text after a closing quote"}
 	}
-	return nil, 0, &format.Error{Offset: len(src), Reason: "a quote is not closed"}
+	return nil, 0, &format.Error{Offset: len(src), Reason: "unterminated quoted field"}
 }
 
 func (f *fields) undouble(field []byte) []byte {

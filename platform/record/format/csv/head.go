@@ -134,10 +134,10 @@ func (h *Head) Check(s *schema.Schema) error {
 		return err
 	}
 	if h.named(s) == 0 {
-		return fmt.Errorf("the header names none of the columns %s: it has %s", strings.Join(s.Names(), ", "), strings.Join(h.Names, ", "))
+		return fmt.Errorf("the header contains none of the columns %s; its fields are %s", strings.Join(s.Names(), ", "), strings.Join(h.Names, ", "))
 	}
 	if names := missing(s, columns); len(names) > 0 {
-		return fmt.Errorf("the header has no field %q, whose column is not nullable: it has %s", names[0], strings.Join(h.Names, ", "))
+		return fmt.Errorf("the header has no field %q, but that column is not nullable; its fields are %s", names[0], strings.Join(h.Names, ", "))
 	}
 	return nil
 }
@@ -173,7 +173,7 @@ func (h *Head) Columns(s *schema.Schema) ([]int, error) {
 		columns[i] = s.Index(name)
 		if c := columns[i]; c >= 0 {
 			if field[c] > 0 {
-				return nil, fmt.Errorf("the header names column %q twice", name)
+				return nil, fmt.Errorf("the header contains column %q twice", name)
 			}
 			field[c] = i + 1
 		}
@@ -195,7 +195,7 @@ func (h *Head) Columns(s *schema.Schema) ([]int, error) {
 			continue
 		}
 		if field[c] > 0 {
-			return nil, fmt.Errorf("the header has %q and %q for column %q: rename one", h.Names[field[c]-1], name, s.Fields[c].Name)
+			return nil, fmt.Errorf("header fields %q and %q both match column %q: rename one", h.Names[field[c]-1], name, s.Fields[c].Name)
 		}
 		columns[i], field[c] = c, i+1
 	}

@@ -10,7 +10,7 @@ import (
 func (d *Decoder) plain(t []byte) (number []byte, reason string) {
 	if d.options.Decimal == "" {
 		if d.guessed && d.delimiter == ';' && twoValued(t) {
-			return nil, fmt.Sprintf(`%q may mean thousands or thousandths, because semicolons separate the fields: set decimal to "." or ","`, t)
+			return nil, fmt.Sprintf(`%q is ambiguous in a semicolon-separated file, because its separator could be a decimal or a thousands separator: set decimal to "." or ","`, t)
 		}
 		return t, ""
 	}
@@ -21,7 +21,7 @@ func (d *Decoder) plain(t []byte) (number []byte, reason string) {
 	out, ok := ungroup(d.number[:0], t, point)
 	d.number = out
 	if !ok {
-		return nil, fmt.Sprintf("%q is not a number with %q before its fraction", t, d.options.Decimal)
+		return nil, fmt.Sprintf("%q is not a number with the decimal separator %q", t, d.options.Decimal)
 	}
 	return out, ""
 }
@@ -34,7 +34,7 @@ func (d *Decoder) otherPoint(t []byte) string {
 	}
 	for _, point := range []byte{'.', ','} {
 		if _, ok := ungroup(nil, t, point); ok && bytes.ContainsAny(t, ", '\u00a0\u202f") {
-			return `; if its comma or point has another meaning, set decimal to "," or "."`
+			return `; if it uses another decimal separator, set decimal to "," or "."`
 		}
 	}
 	return ""

@@ -30,7 +30,7 @@ func (d *Decoder) value(b *batch.Builder, i int, t []byte, quoted bool) (reason 
 			col.AppendNull()
 			return ""
 		}
-		return "is null and not nullable"
+		return "is null, but the column is not nullable"
 	}
 	switch f.Type.Kind {
 	case schema.Utf8:
@@ -45,7 +45,7 @@ func (d *Decoder) value(b *batch.Builder, i int, t []byte, quoted bool) (reason 
 		}
 		n, err := base64.StdEncoding.Decode(d.binary[:size], t)
 		if err != nil {
-			return fmt.Sprintf("%q is not base 64", t)
+			return fmt.Sprintf("%q is not valid Base64", t)
 		}
 		col.AppendBytes(d.binary[:n])
 	case schema.Bool:
@@ -55,7 +55,7 @@ func (d *Decoder) value(b *batch.Builder, i int, t []byte, quoted bool) (reason 
 		case "false", "FALSE", "False", "0":
 			col.AppendBool(false)
 		default:
-			return fmt.Sprintf("want true or false, have %q", t)
+			return fmt.Sprintf("expected true or false, got %q", t)
 		}
 	case schema.Date32:
 		v, p := scalar.ParseDate(d.dateOf(t))
@@ -85,7 +85,7 @@ func (d *Decoder) value(b *batch.Builder, i int, t []byte, quoted bool) (reason 
 func (d *Decoder) refuse(i int, t []byte, at int, reason string) *format.Error {
 	f := &d.schema.Fields[i]
 	if f.Type.Nullable && !f.Type.Kind.VarLen() && !d.options.NullGiven && !bytes.ContainsAny(t, "0123456789") {
-		reason += fmt.Sprintf("; if that stands for null, set null to %q", trimBlanks(t))
+		reason += fmt.Sprintf("; to read it as NULL, set the null option to %q", trimBlanks(t))
 	}
 	return &format.Error{Column: f.Name, Offset: at, Reason: reason}
 }
@@ -108,10 +108,10 @@ func (d *Decoder) numeric(col *frame.ColumnBuilder, typ *schema.Type, t []byte) 
 		size := typ.Kind.Width() * 8
 		v, err := strconv.ParseFloat(unsafe.String(unsafe.SliceData(n), len(n)), size)
 		if errors.Is(err, strconv.ErrRange) {
-			return fmt.Sprintf("%s is out of range of %s", t, typ)
+			return fmt.Sprintf("%s is out of range for %s", t, format.TypeName(typ))
 		}
 		if err != nil {
-			return fmt.Sprintf("want %s, have %q%s", typ, t, d.otherPoint(t))
+			return fmt.Sprintf("expected %s, got %q%s", format.TypeName(typ), t, d.otherPoint(t))
 		}
 		if size == 32 {
 			col.AppendFloat32(float32(v))
@@ -121,7 +121,7 @@ func (d *Decoder) numeric(col *frame.ColumnBuilder, typ *schema.Type, t []byte) 
 	case schema.Decimal:
 		v, p := scalar.ParseDecimal(n, typ.Precision, typ.Scale)
 		if p != "" {
-			return fmt.Sprintf("%q %s: it is %s%s", t, p, typ, d.otherPoint(t))
+			return fmt.Sprintf("%q %s (the column type is %s)%s", t, p, format.TypeName(typ), d.otherPoint(t))
 		}
 		col.AppendDecimal(v.Hi, v.Lo)
 	default:
@@ -130,7 +130,7 @@ func (d *Decoder) numeric(col *frame.ColumnBuilder, typ *schema.Type, t []byte) 
 			return fmt.Sprintf("%q %s%s", t, p, d.otherPoint(t))
 		}
 		if !col.AppendInt(v) {
-			return fmt.Sprintf("%s is out of range of %s", t, typ)
+			return fmt.Sprintf("%s is out of range for %s", t, format.TypeName(typ))
 		}
 	}
 	return ""

@@ -47,7 +47,7 @@ func NewDecoder(s *schema.Schema, o format.Options) (*Decoder, error) {
 }
 
 // errRepeated asks for a second, careful reading.
-var errRepeated = errors.New("a name appears twice")
+var errRepeated = errors.New("duplicate field name")
 
 // Decode implements format.Decoder.
 func (d *Decoder) Decode(b *batch.Builder, rec *format.Record) error {
@@ -79,7 +79,7 @@ func (d *Decoder) record(value []byte) error {
 		if err := d.skip(0); err != nil {
 			return err
 		}
-		return &format.Error{Reason: "want an object, have " + what(c)}
+		return &format.Error{Reason: "expected a JSON object, got " + what(c)}
 	}
 	if err := d.object(d.root, 0); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (d *Decoder) object(o *object, depth int) error {
 	}
 	for k := 0; ; k++ {
 		if d.blanks() != '"' {
-			return d.syntax("a name in quotes")
+			return d.syntax("a quoted field name")
 		}
 		i := o.expected(k, d.src[d.pos:])
 		var err error
@@ -164,7 +164,7 @@ func (d *Decoder) absent(o *object, base int) error {
 			continue
 		}
 		if !n.typ.Nullable {
-			return &format.Error{Column: n.path, Offset: d.pos, Reason: "is missing and not nullable"}
+			return &format.Error{Column: n.path, Offset: d.pos, Reason: "is missing, but the column is not nullable"}
 		}
 		n.col.AppendNull()
 	}

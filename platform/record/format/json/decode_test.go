@@ -90,36 +90,36 @@ func longMap(n int) string {
 
 func TestRefusalsNameColumnAndWhatWasFound(t *testing.T) {
 	for _, c := range []struct{ name, columns, record, want string }{
-		{"a string where an integer belongs", "delay:int32", `{"delay":"late"}`, `column "delay": want int32, have the string "late" (byte 9)`},
-		{"an empty string where a number belongs", "a:int32?", `{"a":""}`, `column "a": want int32?, have the string ""; if that stands for null, set null to "" (byte 5)`},
-		{"a number with a word in quotes", "f:float64", `{"f":"12 kg"}`, `column "f": want float64, have the string "12 kg" (byte 5)`},
-		{"a number in quotes that is too large", "a:int8", `{"a":"128"}`, `column "a": 128 is out of range of int8 (byte 5)`},
-		{"infinity where an integer belongs", "a:int64", `{"a":"Infinity"}`, `column "a": want int64, have the string "Infinity" (byte 5)`},
-		{"an object where text belongs", "s:utf8", `{"s":{"a":1}}`, `column "s": want utf8, have the object {"a":1} (byte 5)`},
-		{"a number where a boolean belongs", "b:bool", `{"b":1}`, `column "b": want bool, have the number 1 (byte 5)`},
-		{"a boolean where a time belongs", "t:timestamp", `{"t":true}`, `column "t": want timestamp, have the boolean true (byte 5)`},
-		{"too large for the type", "a:int8", `{"a":128}`, `column "a": 128 is out of range of int8 (byte 5)`},
+		{"a string where an integer belongs", "delay:int32", `{"delay":"late"}`, `column "delay": expected int32, got the string "late" (byte 9)`},
+		{"an empty string where a number belongs", "a:int32?", `{"a":""}`, `column "a": expected int32, got the string ""; to read it as NULL, set the null option to "" (byte 5)`},
+		{"a number with a word in quotes", "f:float64", `{"f":"12 kg"}`, `column "f": expected float64, got the string "12 kg" (byte 5)`},
+		{"a number in quotes that is too large", "a:int8", `{"a":"128"}`, `column "a": 128 is out of range for int8 (byte 5)`},
+		{"infinity where an integer belongs", "a:int64", `{"a":"Infinity"}`, `column "a": expected int64, got the string "Infinity" (byte 5)`},
+		{"an object where text belongs", "s:utf8", `{"s":{"a":1}}`, `column "s": expected utf8, got the object {"a":1} (byte 5)`},
+		{"a number where a boolean belongs", "b:bool", `{"b":1}`, `column "b": expected bool, got the number 1 (byte 5)`},
+		{"a boolean where a time belongs", "t:timestamp", `{"t":true}`, `column "t": expected timestamp, got the boolean true (byte 5)`},
+		{"too large for the type", "a:int8", `{"a":128}`, `column "a": 128 is out of range for int8 (byte 5)`},
 		{"too large for 64 bits", "a:int64", `{"a":9223372036854775808}`, `column "a": 9223372036854775808 is out of range (byte 5)`},
 		{"a fraction in an integer", "a:int64", `{"a":1.5}`, `column "a": 1.5 is not an integer (byte 5)`},
-		{"a float beyond its range", "a:float64", `{"a":1e400}`, `column "a": 1e400 is out of range of float64 (byte 5)`},
-		{"a decimal with too many digits behind the point", "a:decimal(5,2)", `{"a":1.234}`, `column "a": 1.234 has more fractional digits than the column: it is decimal(5,2) (byte 5)`},
-		{"a decimal that is no number", "a:decimal(5,2)", `{"a":"x"}`, `column "a": x is not a number: it is decimal(5,2) (byte 5)`},
-		{"an integer time without a unit", "a:timestamp", `{"a":15}`, `column "a": has the number 15, but no unit is declared: set time_unit to s, ms, us or ns (byte 5)`},
-		{"a time without a zone", "a:timestamp", `{"a":"2001-01-01T00:00:00"}`, `column "a": "2001-01-01T00:00:00" has no zone: add Z or an offset like +02:00 (byte 5)`},
-		{"text that is not UTF-8", "a:utf8", "{\"a\":\"\xff\"}", `column "a": is not UTF-8: save the text as UTF-8, or set encoding to what it is, such as windows-1252 (byte 5)`},
+		{"a float beyond its range", "a:float64", `{"a":1e400}`, `column "a": 1e400 is out of range for float64 (byte 5)`},
+		{"a decimal with too many digits behind the point", "a:decimal(5,2)", `{"a":1.234}`, `column "a": 1.234 has more fractional digits than the column (the column type is decimal(5,2)) (byte 5)`},
+		{"a decimal that is no number", "a:decimal(5,2)", `{"a":"x"}`, `column "a": x is not a number (the column type is decimal(5,2)) (byte 5)`},
+		{"an integer time without a unit", "a:timestamp", `{"a":15}`, `column "a": is the number 15, but no time unit is set: set time_unit to s, ms, us or ns (byte 5)`},
+		{"a time without a zone", "a:timestamp", `{"a":"2001-01-01T00:00:00"}`, `column "a": "2001-01-01T00:00:00" has no time zone: add Z or an offset such as +02:00 (byte 5)`},
+		{"text that is not UTF-8", "a:utf8", "{\"a\":\"\xff\"}", `column "a": is not valid UTF-8: save the data as UTF-8, or set encoding to its actual encoding, such as windows-1252 (byte 5)`},
 		{"text that is not base 64", "a:binary", `{"a":"!"}`, `column "a": "!" is not base 64 (byte 5)`},
-		{"null where none may be", "a:int32", `{"a":null}`, `column "a": is null and not nullable (byte 5)`},
-		{"a missing field that may not be", "a:int32,b:int32", `{"a":1}`, `column "b": is missing and not nullable (byte 7)`},
-		{"a place within a nested column", "o:struct<l:list<struct<n:int32>>>", `{"o":{"l":[{"n":1},{"n":"x"}]}}`, `column "o.l[].n": want int32, have the string "x" (byte 24)`},
-		{"a map key of the wrong type", "m:map<int32,int32>", `{"m":{"x":1}}`, `column "m{key}": want int32 as a name, have "x" (byte 10)`},
-		{"a list as the record", "a:int32", `[1]`, `want an object, have the list (byte 0)`},
-		{"nothing as the record", "a:int32", ``, `not JSON: want a value, have the end (byte 0)`},
-		{"something behind the record", "a:int32", `{"a":1}{`, `not JSON: want the end of the record, have '{' (byte 7)`},
-		{"a leading zero", "a:int32", `{"a":01}`, `not JSON: want a comma or }, have '1' (byte 6)`},
-		{"a cut escape", "a:utf8", `{"a":"\u12"}`, `not JSON: want an escape like \n or \u00e9, have '\\' (byte 6)`},
-		{"a line end in a string", "a:utf8", "{\"a\":\"x\ny\"}", `not JSON: want no control character in a string, have '\n' (byte 7)`},
-		{"a trailing comma", "a:int32", `{"a":1,}`, `not JSON: want a name in quotes, have '}' (byte 7)`},
-		{"a long value is cut in the message", "a:int32", `{"a":"` + strings.Repeat("é", 40) + `"}`, `column "a": want int32, have the string "` + strings.Repeat("é", 19) + `… (byte 5)`},
+		{"null where none may be", "a:int32", `{"a":null}`, `column "a": is null, but the column is not nullable (byte 5)`},
+		{"a missing field that may not be", "a:int32,b:int32", `{"a":1}`, `column "b": is missing, but the column is not nullable (byte 7)`},
+		{"a place within a nested column", "o:struct<l:list<struct<n:int32>>>", `{"o":{"l":[{"n":1},{"n":"x"}]}}`, `column "o.l[].n": expected int32, got the string "x" (byte 24)`},
+		{"a map key of the wrong type", "m:map<int32,int32>", `{"m":{"x":1}}`, `column "m{key}": expected a map key of type int32, got "x" (byte 10)`},
+		{"a list as the record", "a:int32", `[1]`, `expected a JSON object, got the array (byte 0)`},
+		{"nothing as the record", "a:int32", ``, `invalid JSON: expected a value, got the end of the record (byte 0)`},
+		{"something behind the record", "a:int32", `{"a":1}{`, `invalid JSON: expected the end of the record, got '{' (byte 7)`},
+		{"a leading zero", "a:int32", `{"a":01}`, `invalid JSON: expected a comma or }, got '1' (byte 6)`},
+		{"a cut escape", "a:utf8", `{"a":"\u12"}`, `invalid JSON: expected an escape sequence such as \n or \u00e9, got '\\' (byte 6)`},
+		{"a line end in a string", "a:utf8", "{\"a\":\"x\ny\"}", `invalid JSON: expected an escaped control character, got '\n' (byte 7)`},
+		{"a trailing comma", "a:int32", `{"a":1,}`, `invalid JSON: expected a quoted field name, got '}' (byte 7)`},
+		{"a long value is cut in the message", "a:int32", `{"a":"` + strings.Repeat("é", 40) + `"}`, `column "a": expected int32, got the string "` + strings.Repeat("é", 19) + `… (byte 5)`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got, err := decodeOne(t, c.columns, c.record, format.Options{})
@@ -136,7 +136,7 @@ func TestRefusalsNameColumnAndWhatWasFound(t *testing.T) {
 func TestDeepNestingIsRefusedWithItsLimit(t *testing.T) {
 	deep := `{"x":` + strings.Repeat("[", 100000) + strings.Repeat("]", 100000) + `}`
 	_, err := decodeOne(t, "a:int32?", deep, format.Options{})
-	if err == nil || !strings.Contains(err.Error(), "nested deeper than 512 levels") {
+	if err == nil || !strings.Contains(err.Error(), "nested more than 512 levels") {
 		t.Errorf("got %v", err)
 	}
 }

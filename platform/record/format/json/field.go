@@ -40,7 +40,7 @@ func (f *Finder) FindRaw(record []byte) (text []byte, ok bool, err error) {
 		if err := f.skip(0); err != nil {
 			return nil, false, err
 		}
-		return nil, false, &format.Error{Reason: "want an object, have " + what(c)}
+		return nil, false, &format.Error{Reason: "expected a JSON object, got " + what(c)}
 	}
 	if err = f.find(0); err == nil {
 		err = f.end()
@@ -81,7 +81,7 @@ func (m *Members) Each(object []byte, visit func(name, value []byte) error) erro
 		if err := m.skip(0); err != nil {
 			return err
 		}
-		return &format.Error{Reason: "want an object, have " + what(c)}
+		return &format.Error{Reason: "expected a JSON object, got " + what(c)}
 	}
 	err := m.members(0, func(name []byte) error {
 		from := m.pos

@@ -22,12 +22,12 @@ type scanner struct {
 
 // syntax is the error of a text that is no JSON.
 func (s *scanner) syntax(want string) error {
-	return &format.Error{Offset: s.pos, Reason: fmt.Sprintf("not JSON: want %s, have %s", want, s.have())}
+	return &format.Error{Offset: s.pos, Reason: fmt.Sprintf("invalid JSON: expected %s, got %s", want, s.have())}
 }
 
 func (s *scanner) have() string {
 	if s.pos >= len(s.src) {
-		return "the end"
+		return "the end of the record"
 	}
 	r, _ := utf8.DecodeRune(s.src[s.pos:])
 	return fmt.Sprintf("%q", r)
@@ -80,13 +80,13 @@ func (s *scanner) text() (t []byte, ascii bool, err error) {
 			return s.escaped(start, i)
 		case c < 0x20:
 			s.pos = i
-			return nil, false, s.syntax("no control character in a string")
+			return nil, false, s.syntax("an escaped control character")
 		default:
 			high |= uint64(c)
 		}
 	}
 	s.pos = len(src)
-	return nil, false, s.syntax("the end of a string")
+	return nil, false, s.syntax("a closing quote")
 }
 
 // escaped goes on with a string at its first escape.
@@ -99,14 +99,14 @@ func (s *scanner) escaped(start, i int) ([]byte, bool, error) {
 			return out, false, nil
 		case c < 0x20:
 			s.pos, s.scratch = i, out
-			return nil, false, s.syntax("no control character in a string")
+			return nil, false, s.syntax("an escaped control character")
 		case c != '\\':
 			out = append(out, c)
 			i++
 		default:
 			s.pos, s.scratch = i, out
 			if i+1 >= len(s.src) {
-				return nil, false, s.syntax("the end of a string")
+				return nil, false, s.syntax("a closing quote")
 			}
 			if plain := escapes[s.src[i+1]]; plain != 0 {
 				out = append(out, plain)
@@ -115,14 +115,14 @@ func (s *scanner) escaped(start, i int) ([]byte, bool, error) {
 			}
 			r, size := unescape(s.src[i:])
 			if size == 0 {
-				return nil, false, s.syntax(`an escape like \n or \u00e9`)
+				return nil, false, s.syntax(`an escape sequence such as \n or \u00e9`)
 			}
 			out = utf8.AppendRune(out, r)
 			i += size
 		}
 	}
 	s.pos, s.scratch = i, out
-	return nil, false, s.syntax("the end of a string")
+	return nil, false, s.syntax("a closing quote")
 }
 
 var escapes = [256]byte{'"': '"', '\\': '\\', '/': '/', 'b': '\b', 'f': '\f', 'n': '\n', 'r': '\r', 't': '\t'}
@@ -243,7 +243,7 @@ func (s *scanner) skip(depth int) error {
 // which is valid until then.
 func (s *scanner) members(depth int, each func(name []byte) error) error {
 	if depth >= MaxDepth {
-		return &format.Error{Offset: s.pos, Reason: fmt.Sprintf("nested deeper than %d levels: flatten the record", MaxDepth)}
+		return &format.Error{Offset: s.pos, Reason: fmt.Sprintf("nested more than %d levels deep: flatten the record", MaxDepth)}
 	}
 	s.pos++
 	if s.blanks() == '}' {
@@ -252,7 +252,7 @@ func (s *scanner) members(depth int, each func(name []byte) error) error {
 	}
 	for {
 		if s.blanks() != '"' {
-			return s.syntax("a name in quotes")
+			return s.syntax("a quoted field name")
 		}
 		name, _, err := s.text()
 		if err != nil {
@@ -281,7 +281,7 @@ func (s *scanner) members(depth int, each func(name []byte) error) error {
 // elements reads a list at its bracket; each reads one element.
 func (s *scanner) elements(depth int, each func() error) error {
 	if depth >= MaxDepth {
-		return &format.Error{Offset: s.pos, Reason: fmt.Sprintf("nested deeper than %d levels: flatten the record", MaxDepth)}
+		return &format.Error{Offset: s.pos, Reason: fmt.Sprintf("nested more than %d levels deep: flatten the record", MaxDepth)}
 	}
 	s.pos++
 	if s.blanks() == ']' {

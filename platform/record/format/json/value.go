@@ -24,7 +24,7 @@ func (d *Decoder) value(n *node, depth int) error {
 			return err
 		}
 		if !n.typ.Nullable {
-			return d.refuse(n, d.pos-len("null"), "is null and not nullable")
+			return d.refuse(n, d.pos-len("null"), "is null, but the column is not nullable")
 		}
 		n.col.AppendNull()
 		return nil
@@ -94,7 +94,7 @@ func (d *Decoder) value(n *node, depth int) error {
 		}
 		return d.mapping(n, depth)
 	}
-	return d.refuse(n, at, "has a type that JSON cannot fill")
+	return d.refuse(n, at, "has a type that cannot be read from JSON")
 }
 
 // written appends a value as it is written, without the blanks between its parts.
@@ -222,7 +222,7 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 		// ParseFloat keeps nothing of a text that it can read.
 		f, err := strconv.ParseFloat(unsafe.String(unsafe.SliceData(t), len(t)), size)
 		if err != nil {
-			return d.refuse(n, at, fmt.Sprintf("%s is out of range of %s", clip(t), n.typ))
+			return d.refuse(n, at, fmt.Sprintf("%s is out of range for %s", clip(t), format.TypeName(n.typ)))
 		}
 		if size == 32 {
 			n.col.AppendFloat32(float32(f))
@@ -234,7 +234,7 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 		return d.decimal(n, at, t)
 	case schema.Timestamp:
 		if !d.units {
-			return d.refuse(n, at, fmt.Sprintf("has the number %s, but no unit is declared: set time_unit to s, ms, us or ns", clip(t)))
+			return d.refuse(n, at, fmt.Sprintf("is the number %s, but no time unit is set: set time_unit to s, ms, us or ns", clip(t)))
 		}
 		v, p := scalar.ScaleTime(t, d.unit)
 		if p != "" {
@@ -248,7 +248,7 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 		return d.refuse(n, at, fmt.Sprintf("%s %s", clip(t), p))
 	}
 	if !n.col.AppendInt(v) {
-		return d.refuse(n, at, fmt.Sprintf("%s is out of range of %s", clip(t), n.typ))
+		return d.refuse(n, at, fmt.Sprintf("%s is out of range for %s", clip(t), format.TypeName(n.typ)))
 	}
 	return nil
 }
@@ -256,7 +256,7 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 func (d *Decoder) decimal(n *node, at int, t []byte) error {
 	v, p := scalar.ParseDecimal(t, n.typ.Precision, n.typ.Scale)
 	if p != "" {
-		return d.refuse(n, at, fmt.Sprintf("%s %s: it is %s", clip(t), p, n.typ))
+		return d.refuse(n, at, fmt.Sprintf("%s %s (the column type is %s)", clip(t), p, format.TypeName(n.typ)))
 	}
 	n.col.AppendDecimal(v.Hi, v.Lo)
 	return nil
@@ -277,7 +277,7 @@ func (d *Decoder) fromText(n *node, at int, t []byte, ascii bool) error {
 		}
 		got, err := base64.StdEncoding.Decode(d.binary[:size], t)
 		if err != nil {
-			return d.refuse(n, at, fmt.Sprintf("%q is not base 64", clip(t)))
+			return d.refuse(n, at, fmt.Sprintf("%q is not valid Base64", clip(t)))
 		}
 		n.col.AppendBytes(d.binary[:got])
 	case schema.Date32:
@@ -326,7 +326,7 @@ func (d *Decoder) mapKey(n *node, name []byte) error {
 			}
 		}
 	}
-	return d.refuse(n, d.pos, fmt.Sprintf("want %s as a name, have %q", n.typ, clip(name)))
+	return d.refuse(n, d.pos, fmt.Sprintf("expected a map key of type %s, got %q", format.TypeName(n.typ), clip(name)))
 }
 
 // wrong refuses a value of another type than the column's, and says what it is.
@@ -336,9 +336,9 @@ func (d *Decoder) wrong(n *node, c byte) error {
 		return err
 	}
 	have := d.src[at:d.pos]
-	reason := fmt.Sprintf("want %s, have %s %s", n.typ, what(c), clip(have))
+	reason := fmt.Sprintf("expected %s, got %s %s", format.TypeName(n.typ), what(c), clip(have))
 	if c == '"' && d.null == nil && n.typ.Nullable && !bytes.ContainsAny(have, "0123456789") {
-		reason += fmt.Sprintf("; if that stands for null, set null to %s", clip(have))
+		reason += fmt.Sprintf("; to read it as NULL, set the null option to %s", clip(have))
 	}
 	return d.refuse(n, at, reason)
 }
@@ -355,7 +355,7 @@ func what(c byte) string {
 	case '{':
 		return "the object"
 	case '[':
-		return "the list"
+		return "the array"
 	case 't', 'f':
 		return "the boolean"
 	case 'n':

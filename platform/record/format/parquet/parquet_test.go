@@ -139,13 +139,13 @@ func TestARowThatDoesNotFitCostsItself(t *testing.T) {
 	f := open(t, "orders-snappy.parquet")
 	got := read(t, f, "note:utf8,lines:list<struct<sku:utf8>>?,id:int64", true)
 	want := []string{
-		`column "note": is null and not nullable (byte 0)`, `column "note": is null and not nullable (byte 0)`,
+		`column "note": is null, but the column is not nullable (byte 0)`, `column "note": is null, but the column is not nullable (byte 0)`,
 		`{"note":"nöte 0","lines":[],"id":1099511627776}`, `{"note":"nöte 2","lines":null,"id":1099511627778}`,
 		`{"note":"nöte 1","lines":[{"sku":"r"},{"sku":"r"},{"sku":"r"}],"id":1099511627780}`,
 	}
 	same(t, "rows", got, want)
 	got = read(t, f, "lines:list<struct<sku:utf8>>?,small:int8", true)
-	want = []string{`column "lines[]": is null and not nullable (byte 0)`, `{"lines":[],"small":0}`, `{"lines":[{"sku":"p"}],"small":-1}`, `{"lines":null,"small":-2}`, `{"lines":[{"sku":"r"},{"sku":"r"},{"sku":"r"}],"small":-4}`}
+	want = []string{`column "lines[]": is null, but the column is not nullable (byte 0)`, `{"lines":[],"small":0}`, `{"lines":[{"sku":"p"}],"small":-1}`, `{"lines":null,"small":-2}`, `{"lines":[{"sku":"r"},{"sku":"r"},{"sku":"r"}],"small":-4}`}
 	same(t, "lists", got, want)
 	for columns, why := range map[string]string{
 		"nte:utf8":        `did you mean "note"?`,

@@ -305,7 +305,7 @@ func (r *rows) null(n *node) {
 		r.leaves[l].next()
 	}
 	if !n.column.Nullable {
-		r.fail(n, "is null and not nullable")
+		r.fail(n, "is null, but the column is not nullable")
 		return
 	}
 	n.col.AppendNull()
@@ -339,7 +339,7 @@ func (r *rows) value(n *node) {
 			return
 		}
 		if !n.column.Nullable {
-			r.fail(n, "is null and not nullable")
+			r.fail(n, "is null, but the column is not nullable")
 			return
 		}
 		n.col.AppendNull()

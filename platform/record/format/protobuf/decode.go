@@ -290,7 +290,7 @@ func (d *Decoder) missing(n *node) error {
 	case n.presence && n.column.Nullable:
 		n.col.AppendNull()
 	case n.presence && n.message != nil, n.presence && n.do == instant:
-		return d.refuse(n, nil, "is missing and not nullable")
+		return d.refuse(n, nil, "is missing, but the column is not nullable")
 	case n.standard != nil:
 		_, err := d.value(n, n.standard)
 		return err
@@ -377,7 +377,7 @@ func (d *Decoder) value(n *node, rest []byte) ([]byte, error) {
 		}
 	}
 	if why != "" {
-		return nil, d.refuse(n, rest, "the number %s %s", why, n.column)
+		return nil, d.refuse(n, rest, "the number %s %s", why, format.TypeName(n.column))
 	}
 	return rest[size:], nil
 }

@@ -211,7 +211,7 @@ func TestWhatDoesNotFitIsRefusedWithItsCause(t *testing.T) {
 	d, b := decoder(t, "id:int32,note:utf8", format.Options{Schema: orderSchema, Message: "Order"}, false)
 	for record, want := range map[string]string{
 		"0d01000000":           `column "id": field 1 has an unexpected wire type: the record may be a different message type (byte 1)`,
-		"08ffffffffffffffff7f": `column "id": the number is out of range of int32 (byte 1)`,
+		"08ffffffffffffffff7f": `column "id": the number is out of range for int32 (byte 1)`,
 		"4a01ff":               `column "note": the string is not valid UTF-8 (byte 0)`,
 		"4a05":                 `column "note": the message is truncated or has a different type (byte 1)`,
 	} {

@@ -116,7 +116,7 @@ func (d *Decoder) fill(c *frame.ColumnBuilder, part int, rec *format.Record) err
 		return nil
 	}
 	if !c.Type().Nullable {
-		return &format.Error{Column: schema.Raw().Fields[part].Name, Reason: "is absent and not nullable"}
+		return &format.Error{Column: schema.Raw().Fields[part].Name, Reason: "is missing, but the column is not nullable"}
 	}
 	c.AppendNull()
 	return nil

@@ -74,7 +74,7 @@ func TestKeysAreWrittenAndReadBack(t *testing.T) {
 func TestAKeyThatIsNoneIsRefused(t *testing.T) {
 	rows := schema.MustParse(columns)
 	for _, c := range []struct{ column, key, want string }{
-		{"n", "x", "key"}, {"n", "", "key"}, {"n", "1,\"n\":2", "key"}, {"n", "99999999999", "key"}, {"name", "\xff", "not UTF-8"}, {"ok", "yes", "key"}, {"day", "soon", "key"},
+		{"n", "x", "key"}, {"n", "", "key"}, {"n", "1,\"n\":2", "key"}, {"n", "99999999999", "key"}, {"name", "\xff", "not valid UTF-8"}, {"ok", "yes", "key"}, {"day", "soon", "key"},
 	} {
 		b := batch.NewBuilder(rows)
 		if _, err := decoder(t, rows, []string{c.column}, Auto).DecodeChanges(b, &format.Record{Key: []byte(c.key)}); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -8,8 +8,8 @@ import (
 
 // The problems of times on the wall.
 const (
-	NotADateTime Problem = "is not a date and time like 2006-01-02T15:04:05"
-	NotAClock    Problem = "is not a time of day like 15:04:05"
+	NotADateTime Problem = "is not a date and time such as 2006-01-02T15:04:05"
+	NotAClock    Problem = "is not a time of day such as 15:04:05"
 	HasZone      Problem = "has an offset, which a datetime column cannot store: declare the column as timestamp"
 )
 

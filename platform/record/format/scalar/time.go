@@ -4,9 +4,9 @@ import "bytes"
 
 // The problems of times.
 const (
-	NotATime Problem = "is not an RFC 3339 time like 2006-01-02T15:04:05Z"
-	NoZone   Problem = "has no zone: add Z or an offset like +02:00"
-	NotADate Problem = "is not a date like 2006-01-02"
+	NotATime Problem = "is not an RFC 3339 timestamp such as 2006-01-02T15:04:05Z"
+	NoZone   Problem = "has no time zone: add Z or an offset such as +02:00"
+	NotADate Problem = "is not a date such as 2006-01-02"
 )
 
 const (

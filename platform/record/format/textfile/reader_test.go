@@ -175,7 +175,7 @@ func TestWhatCannotBeReadNamesItsCause(t *testing.T) {
 	}{
 		{"a title above the header", "csv", "People of 1843\n\nid,name,size\n1,Ada,5\n", `line 1 ("People of 1843") is not a header, but line 3 is; delete the lines above the header`},
 		{"group names above the header", "csv", "who,,how\nid;name;size\n", `line 1 ("who,,how") is not a header, but line 2 is; delete the lines above the header`},
-		{"a header without a column that is needed", "csv", "name,size\nAda,5\n", `line 1: the header has no field "id", whose column is not nullable: it has name, size; if the file has no header, set header to no`},
+		{"a header without a column that is needed", "csv", "name,size\nAda,5\n", `line 1: the header has no field "id", but that column is not nullable; its fields are name, size; if the file has no header, set header to no`},
 		{"UTF-32", "json", "\xff\xfe\x00\x00{\x00\x00\x00", "the encoding is UTF-32; save the file as UTF-8"},
 		{"a workbook", "csv", "PK\x03\x04\x14", "this is an Excel workbook or a ZIP archive; save the sheet as CSV UTF-8"},
 	} {
@@ -254,7 +254,7 @@ func TestARecordThatIsTooLongCostsItself(t *testing.T) {
 		if len(got) != 4 || got[0] != "1:1,a," || got[2] != "3:3,b," || !strings.HasPrefix(got[3], "4:4,xxx") {
 			t.Fatalf("%s: %d records, %.100q", kind, len(got), got)
 		}
-		if !strings.HasPrefix(got[1], "2:2,xxx") || !strings.HasSuffix(got[1], "(it has more than 16 MiB, the limit of a record: split it, or is the file no text?)") || len(got[1]) > 2000 {
+		if !strings.HasPrefix(got[1], "2:2,xxx") || !strings.HasSuffix(got[1], "(the record exceeds the limit of 16 MiB: split it, or check that this is a text file)") || len(got[1]) > 2000 {
 			t.Errorf("%s: %d bytes, %.100q", kind, len(got[1]), got[1])
 		}
 	}

@@ -42,7 +42,7 @@ var units = map[format.Unit]Meaning{format.Millis: Millis, format.Micros: Micros
 
 // The reasons why a value does not fit.
 const (
-	TooLarge = "is out of range of"
+	TooLarge = "is out of range for"
 	Inexact  = "has more fractional digits than"
 )
 

@@ -103,7 +103,7 @@ func (e *Endpoint) attempt(budget context.Context, target, key string, request [
 func statusError(resp *http.Response, body string) error {
 	text := resp.Status
 	if to := resp.Header.Get("Location"); to != "" && resp.StatusCode/100 == 3 {
-		text += ", a redirect to " + to + " that is not followed"
+		text += ", a redirect to " + to + ", which Weir does not follow"
 	}
 	if body != "" {
 		text += ": " + body

@@ -166,7 +166,7 @@ func TestRepliesAreReadAsProtobufDoes(t *testing.T) {
 		}
 		if nameless(m) {
 			if err := ours.Read(b); !errors.Is(err, ErrReply) {
-				t.Fatalf("a state without a name: %v", err)
+				t.Fatalf("a state has no name: %v", err)
 			}
 			continue
 		}

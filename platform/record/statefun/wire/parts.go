@@ -158,7 +158,7 @@ func (r *Reply) incomplete(n protowire.Number, f field) error {
 		return err
 	})
 	if err == nil && s.Name == "" {
-		err = errors.New("a state without a name")
+		err = errors.New("a state has no name")
 	}
 	r.Missing = append(r.Missing, s)
 	return err
@@ -169,7 +169,7 @@ func (s *Spec) expiration(n protowire.Number, f field) error {
 	switch n {
 	case expirationMode:
 		if v, err = f.varint(); err == nil && v > uint64(AfterInvoke) {
-			err = fmt.Errorf("a state with the unknown expiration %d", v)
+			err = fmt.Errorf("a state has the unknown expiration mode %d", v)
 		}
 		s.Expiration = Expiration(v)
 	case expirationMs:

@@ -38,12 +38,12 @@ func TestADifferenceSaysWhichKeysGetWhichCode(t *testing.T) {
 		from, to *jobgraph.Graph
 		want     string
 	}{
-		{"it begins", old(), tried(t, fresh(), old(), 500), "for 5% of the keys, config.by was 1, is 2; module was old, is new"},
+		{"it begins", old(), tried(t, fresh(), old(), 500), "for 5% of the keys, config.by changed from 1 to 2; module changed from old to new"},
 		{"it grows", tried(t, fresh(), old(), 500), tried(t, fresh(), old(), 2550), "canary share changes from 5% to 25.5% of the keys"},
-		{"another takes its place", tried(t, fresh(), old(), 500), tried(t, counting("third", `{"by":1}`), old(), 500), "for 5% of the keys, module was old, is third"},
+		{"another takes its place", tried(t, fresh(), old(), 500), tried(t, counting("third", `{"by":1}`), old(), 500), "for 5% of the keys, module changed from old to third"},
 		{"all get it", tried(t, fresh(), old(), 500), fresh(), "the canary for 5% of the keys is promoted to all keys"},
 		{"it goes", tried(t, fresh(), old(), 500), old(), "the 5% of the keys return from the canary to the stable code"},
-		{"all get something else", tried(t, fresh(), old(), 500), third, "module was old, is third"},
+		{"all get something else", tried(t, fresh(), old(), 500), third, "module changed from old to third"},
 	} {
 		if got := graphLines(c.from, c.to); len(got) != 1 || !strings.HasSuffix(got[0], ": "+c.want) {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)

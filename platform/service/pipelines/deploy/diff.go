@@ -44,10 +44,10 @@ func (p *planned) diff() *weirv1.DiffPipelineResponse {
 	out.Takeover = p.takeover()
 	if p.old != nil {
 		if was := time.Duration(p.old.Current.SleepMs) * time.Millisecond; was != p.sleep {
-			out.Graph = append(out.Graph, fmt.Sprintf("~ sleep: was %s, is %s", whenAsleep(was), whenAsleep(p.sleep)))
+			out.Graph = append(out.Graph, fmt.Sprintf("~ sleep: changed from %s to %s", whenAsleep(was), whenAsleep(p.sleep)))
 		}
 		if was, is := whoseWidth(p.old.Current.Load), whoseWidth(p.load()); was != is {
-			out.Graph = append(out.Graph, fmt.Sprintf("~ parallelism: was %s, is %s", was, is))
+			out.Graph = append(out.Graph, fmt.Sprintf("~ parallelism: changed from %s to %s", was, is))
 		}
 	}
 	return out
@@ -210,7 +210,7 @@ func graphLines(from, to *jobgraph.Graph) []string {
 		for j := range to.Stages[i].Operators {
 			o := &to.Stages[i].Operators[j]
 			if at, _, ok := from.Operator(o.ID); ok && from.Stages[at].Parallelism != to.Stages[i].Parallelism {
-				lines = append(lines, fmt.Sprintf("~ operator %s: parallelism was %d, is %d", planner.Title(o), from.Stages[at].Parallelism, to.Stages[i].Parallelism))
+				lines = append(lines, fmt.Sprintf("~ operator %s: parallelism changed from %d to %d", planner.Title(o), from.Stages[at].Parallelism, to.Stages[i].Parallelism))
 			}
 		}
 	}

@@ -65,7 +65,7 @@ func TestADiffOfFunctionsSpeaksOfTypes(t *testing.T) {
 		"a type more":    {diff(one, both), []string{"new a/count.n", "+ type a/count"}},
 		"a type less":    {diff(both, one), []string{"dropped a/count.n", "- type a/count"}},
 		"the same":       {diff(both, graph("")), nil},
-		"told otherwise": {diff(both, graph("  config: {a/count: {x: 1}}\n")), []string{"~ type a/count: config.x was not set, is 1"}},
+		"told otherwise": {diff(both, graph("  config: {a/count: {x: 1}}\n")), []string{"~ type a/count: config.x changed from (unset) to 1"}},
 		"an egress more": {diff(both, graph("  egress: [{id: a/out, topic: t}]\n")), []string{"+ sink functions.egress.a/out (topic default/t)"}},
 		"an ingress more": {diff(one, graph("  types: a/note\n  ingress: [{topic: t, to: a/note}]\n")), []string{"new functions.ingress.t.positions",
 			"+ source functions.ingress.t (topic default/t)", "+ operator functions.router.t (ingress)", "+ functions.router.t -> functions.dispatch, hash by id", "+ functions.ingress.t -> functions.router.t"}},
@@ -143,15 +143,15 @@ func TestADiffSaysOldAndNewValues(t *testing.T) {
 		old, now *jobgraph.Operator
 		want     string
 	}{
-		{op(`{"a":1,"b":{"c":"x","d":true}}`), op(`{"b":{"d":true,"c":"y"},"a":1}`), "b.c was x, is y"},
-		{op(`{"a":1}`), op(`{"e":{"f":[1,2]}}`), "a was 1, is not set; e.f was not set, is [1,2]"},
-		{op(`{"l":[{"n":1},{"n":2}]}`), op(`{"l":[{"n":1},{"n":3}]}`), "l[1].n was 2, is 3"},
-		{op(`{"l":[1]}`), op(`{"l":[1,12345678901234567890]}`), "l was [1], is [1,12345678901234567890]"},
-		{op(`{"a":""}`), op(`{"a":"<b>"}`), `a was "", is <b>`},
-		{op("", "a:int32"), op("", "a:int64", "b:utf8"), "input 1 was a:int32, is a:int64"},
+		{op(`{"a":1,"b":{"c":"x","d":true}}`), op(`{"b":{"d":true,"c":"y"},"a":1}`), "b.c changed from x to y"},
+		{op(`{"a":1}`), op(`{"e":{"f":[1,2]}}`), "a changed from 1 to (unset); e.f changed from (unset) to [1,2]"},
+		{op(`{"l":[{"n":1},{"n":2}]}`), op(`{"l":[{"n":1},{"n":3}]}`), "l[1].n changed from 2 to 3"},
+		{op(`{"l":[1]}`), op(`{"l":[1,12345678901234567890]}`), "l changed from [1] to [1,12345678901234567890]"},
+		{op(`{"a":""}`), op(`{"a":"<b>"}`), `a changed from "" to <b>`},
+		{op("", "a:int32"), op("", "a:int64", "b:utf8"), "input 1 changed from a:int32 to a:int64"},
 		{op(`{"a":"` + long + `1"}`), op(`{"a":"` + long + `2"}`), "a was " + long[:40] + "…" + long[81:] + "1, is " + long[:40] + "…" + long[81:] + "2"},
-		{op(`{"m":"` + strings.Repeat("0a", 32) + `"}`), op(`{"m":"` + strings.Repeat("1b", 32) + `"}`), "m was 0a0a0a0a0a0a, is 1b1b1b1b1b1b"},
-		{op(`{}`), op(`{"a":1,"b":1,"c":1,"d":1,"e":1,"f":1,"g":1,"h":1}`), "a was not set, is 1; b was not set, is 1; c was not set, is 1; d was not set, is 1; e was not set, is 1; f was not set, is 1; and 2 more"},
+		{op(`{"m":"` + strings.Repeat("0a", 32) + `"}`), op(`{"m":"` + strings.Repeat("1b", 32) + `"}`), "m changed from 0a0a0a0a0a0a to 1b1b1b1b1b1b"},
+		{op(`{}`), op(`{"a":1,"b":1,"c":1,"d":1,"e":1,"f":1,"g":1,"h":1}`), "a changed from (unset) to 1; b changed from (unset) to 1; c changed from (unset) to 1; d changed from (unset) to 1; e changed from (unset) to 1; f changed from (unset) to 1; and 2 more"},
 		{op(`{"a":1}`), op(`{"a":1}`), ""},
 	} {
 		if got := values(c.old, c.now); got != c.want {

@@ -115,11 +115,11 @@ func revisionChanges(state *catalog.State, namespace string, was, is *catalog.Re
 	for _, d := range is.Modules {
 		name := pipelines.ModuleName(state, namespace, d)
 		if before, ok := versions[name]; ok && before != d {
-			lines = append(lines, fmt.Sprintf("~ module %s: was %s, is %s", name, before.Short(), d.Short()))
+			lines = append(lines, fmt.Sprintf("~ module %s: changed from %s to %s", name, before.Short(), d.Short()))
 		}
 	}
 	if a, b := was.Slots(), is.Slots(); a != b && len(lines) == 0 && (was.Load == nil || is.Load == nil) { // what load has chosen is nobody's change
-		lines = append(lines, fmt.Sprintf("~ parallelism: was %d, is %d", a, b))
+		lines = append(lines, fmt.Sprintf("~ parallelism: changed from %d to %d", a, b))
 	}
 	return lines
 }

@@ -85,12 +85,12 @@ func compared(out []string, at string, was, is any) []string {
 	if old == now {
 		return out
 	}
-	return append(out, fmt.Sprintf("%s was %s, is %s", at, cut(old), cut(now)))
+	return append(out, fmt.Sprintf("%s changed from %s to %s", at, cut(old), cut(now)))
 }
 
 func shown(v any) string {
 	if v == nil {
-		return "not set"
+		return "(unset)"
 	}
 	if text, ok := v.(string); ok && text != "" {
 		if d, err := jobgraph.ParseDigest(text); err == nil {

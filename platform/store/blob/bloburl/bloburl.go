@@ -25,7 +25,7 @@ type Options struct {
 }
 
 // Known lists the schemes with an example each.
-const Known = "s3://BUCKET/PREFIX?region=NAME, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX?storage_account=NAME, file:///FOLDER, mem://"
+const Known = "s3://BUCKET/PREFIX?region=NAME, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX?storage_account=NAME, file:///DIRECTORY, mem://"
 
 // Open opens a store. It makes no request to a bucket: blob.Probe does.
 func Open(ctx context.Context, address string, o Options) (blob.Store, error) {
@@ -36,7 +36,7 @@ func Open(ctx context.Context, address string, o Options) (blob.Store, error) {
 	switch u.Scheme {
 	case "file":
 		if u.Host != "" || u.Path == "" || u.RawQuery != "" {
-			return nil, fmt.Errorf("%w: %q: a directory URL has the form file:///FOLDER, with three slashes and no query", ErrURL, address)
+			return nil, fmt.Errorf("%w: %q: a directory URL has the form file:///DIRECTORY, with three slashes and no query", ErrURL, address)
 		}
 		return fileblob.Open(u.Path, fileblob.Options{Sync: o.Sync})
 	case "mem":

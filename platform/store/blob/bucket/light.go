@@ -26,5 +26,6 @@ func loadAmazon(_ context.Context, s *amazonSettings, access Access, _ Limits) (
 }
 
 func azureBearer(*http.Client) (func(*http.Request) error, error) {
-	return nil, errors.New("identities of Microsoft Entra are not available in a build with -tags light: set AZURE_STORAGE_KEY or AZURE_STORAGE_SAS_TOKEN, or build without the tag")
+	return nil, errors.New("Microsoft Entra identities are not available in a build with -tags light: set AZURE_STORAGE_KEY or " +
+		"AZURE_STORAGE_SAS_TOKEN, or build without the tag")
 }

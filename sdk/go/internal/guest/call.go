@@ -162,7 +162,7 @@ func (c *Call) seal(s *State) bool {
 	c.Bytes += grown
 	if size > s.MaxBytes {
 		c.Fault(abi.CodeStateTooLarge, errors.New("state "+quote(s.Name)+": the value would have "+strconv.Itoa(size)+" bytes; the limit is "+strconv.Itoa(s.MaxBytes)+
-			": raise it with weir.MaxBytes, or keep the entries hosted, in a weir.MapOf or a list with weir.Hosted"))
+			": raise it with weir.MaxBytes, or use hosted state (weir.MapOf, or a list with weir.Hosted)"))
 		c.fail(nil)
 		return false
 	}
@@ -178,7 +178,7 @@ func (c *Call) full() bool {
 			c.consumed, c.status = c.Cause, abi.StatusMore
 			return false
 		}
-		c.Fault(abi.CodeUser, errors.New("one cause has effects of about "+strconv.Itoa(c.Bytes)+" bytes; the limit of a call is "+strconv.Itoa(c.max)+": emit less for one row"))
+		c.Fault(abi.CodeUser, errors.New("the output of one row or timer has about "+strconv.Itoa(c.Bytes)+" bytes; the limit per call is "+strconv.Itoa(c.max)+": emit less data per row"))
 		c.fail(nil)
 		return false
 	}

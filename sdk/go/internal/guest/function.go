@@ -231,7 +231,7 @@ func (f *Function) check() error {
 		complain("broadcast state requires a broadcast input: declare one with weir.Broadcast")
 	}
 	if len(f.Inputs) > abi.MaxPerFunction || len(f.Outputs) > abi.MaxPerFunction || len(f.States) > abi.MaxPerFunction || len(f.Timers) > abi.MaxPerFunction {
-		complain("at most 64 inputs, 64 outputs, 64 states and 64 timers: split it")
+		complain("a function can have at most 64 inputs, 64 outputs, 64 states and 64 timers: split it")
 	}
 	return errors.Join(errs...)
 }

@@ -130,12 +130,12 @@ func assetNamed(frame *wire.Container, want string) (content []byte, err error) 
 
 func asset(body []byte) (name string, content []byte, err error) {
 	if len(body) < 4 {
-		return "", nil, errors.New("an asset without a name")
+		return "", nil, errors.New("an asset has no name")
 	}
 	n := int(le.Uint32(body))
 	at := (4 + n + 7) &^ 7
 	if n > len(body)-4 || at > len(body) {
-		return "", nil, errors.New("an asset with a wrong name length")
+		return "", nil, errors.New("an asset has an invalid name length")
 	}
 	return string(body[4 : 4+n]), body[at:], nil
 }
@@ -152,7 +152,7 @@ func hasLine(lines, line string) bool {
 // Call answers weir_call.
 func (in *Instance) Call(handle int, data []byte) []byte {
 	if handle < 0 || handle >= len(in.opened) {
-		Fatal("call with handle " + strconv.Itoa(handle) + ", which no open returned")
+		Fatal("call with handle " + strconv.Itoa(handle) + ", which is not open")
 	}
 	o := &in.opened[handle]
 	c := o.fn.Call
@@ -177,7 +177,7 @@ func (in *Instance) Call(handle int, data []byte) []byte {
 	c.run()
 	if runtime.NumGoroutine() > goroutines && stillWorking(goroutines) {
 		finished = true
-		Fatal("function " + quote(o.fn.Name) + ": a goroutine that a handler started is still at work when the call returns: wait for it; nothing survives a call")
+		Fatal("function " + quote(o.fn.Name) + ": a goroutine started by a handler is still running at the end of the call: wait for it before returning")
 	}
 	finished = true
 	Progress = abi.NoProgress

@@ -21,7 +21,7 @@ func (c *Call) begin(o *opened, data []byte) error {
 	}
 	head, ok := f.Find(abi.SectionCall, 0)
 	if !ok || len(head) < headerBytes {
-		return errors.New("the call section is missing or short")
+		return errors.New("the call section is missing or truncated")
 	}
 	c.Clock, c.Watermark, c.Seed = int64(le.Uint64(head)), int64(le.Uint64(head[8:])), le.Uint64(head[16:])
 	c.Causes, c.Slots, c.Attempt = le.Uint32(head[24:]), le.Uint32(head[28:]), le.Uint32(head[32:])
@@ -67,7 +67,7 @@ func (c *Call) beginRows() error {
 	rows := 0
 	err := c.frame.Each(abi.SectionRows, func(index uint32, body []byte) error {
 		if c.input >= 0 || int(index) >= len(c.Fn.Inputs) {
-			return errors.New("rows of input " + strconv.Itoa(int(index)) + " of " + strconv.Itoa(len(c.Fn.Inputs)) + ", one input a call")
+			return errors.New("rows of input " + strconv.Itoa(int(index)) + " of " + strconv.Itoa(len(c.Fn.Inputs)) + ", but a call can contain only one input")
 		}
 		c.input = int(index)
 		err := c.Rows.Parse(body, c.Fn.Inputs[index].Columns.Kinds)
@@ -79,7 +79,7 @@ func (c *Call) beginRows() error {
 	}
 	if body, ok := c.frame.Find(abi.SectionCauses, 0); ok {
 		if len(body) < int(c.Causes)*causeBytes {
-			return errors.New("the causes section is short")
+			return errors.New("the causes section is truncated")
 		}
 		c.causes = body
 	} else if c.input < 0 || rows != int(c.Causes) {
@@ -89,7 +89,7 @@ func (c *Call) beginRows() error {
 		c.slots = u32s(body)
 	}
 	if c.Fn.Keyed() && rows > 0 && len(c.slots) < rows {
-		return errors.New("the slots section is missing or short")
+		return errors.New("the slots section is missing or truncated")
 	}
 	for _, slot := range c.slots {
 		if slot >= c.Slots {
@@ -98,12 +98,12 @@ func (c *Call) beginRows() error {
 	}
 	if body, ok := c.frame.Find(abi.SectionTimes, 0); ok {
 		if c.times = i64s(body); len(c.times) < rows {
-			return errors.New("the times section is short")
+			return errors.New("the times section is truncated")
 		}
 	}
 	if body, ok := c.frame.Find(abi.SectionKinds, 0); ok {
 		if c.kinds = body; len(body) < rows {
-			return errors.New("the kinds section is short")
+			return errors.New("the kinds section is truncated")
 		}
 		for _, kind := range body {
 			if kind > abi.RowDelete {
@@ -181,7 +181,7 @@ func (c *Call) handle(x cause) error {
 		return c.Fn.Inputs[c.input].Handler.One(c, int(x.row))
 	case abi.CauseEventTimer, abi.CauseProcessingTimer:
 		if int(x.number) >= len(c.Fn.Timers) || c.Fn.Timers[x.number].Kind != x.kind || x.slot >= c.Slots {
-			Fatal("cause " + strconv.Itoa(int(c.Cause)) + " fires timer " + strconv.Itoa(int(x.number)) + ", which the function has not")
+			Fatal("cause " + strconv.Itoa(int(c.Cause)) + " fires timer " + strconv.Itoa(int(x.number)) + ", which the function does not declare")
 		}
 		return c.Fn.Timers[x.number].Fired(x.time)
 	case abi.CauseEndOfInput:

@@ -125,7 +125,7 @@ func (s *State) Bytes(slot uint32) []byte {
 	}
 	b, ok := s.Column.Slice(int(slot))
 	if !ok {
-		Fatal("state " + quote(s.Name) + ": wrong offsets in the frame")
+		Fatal("state " + quote(s.Name) + ": invalid offsets in the frame")
 	}
 	return b
 }

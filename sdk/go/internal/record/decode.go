@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/sdk/go/internal/wire"
 )
 
-var errTruncated = errors.New("the row ends in mid-field")
+var errTruncated = errors.New("the row is truncated within a field")
 
 // Decode reads a row into the zero value at p. Strings and bytes are views of b.
 func (r *Row) Decode(p unsafe.Pointer, b []byte) error { return r.decodeFields(p, b) }
@@ -25,7 +25,7 @@ func (s *Shape) decodeFields(p unsafe.Pointer, b []byte) error {
 		tag, n := wire.Uvarint(b)
 		id := tag >> 3
 		if n == 0 || id <= last || id > abi.MaxFieldID {
-			return errors.New("a damaged field id after field " + strconv.Itoa(int(last)))
+			return errors.New("invalid field ID after field " + strconv.Itoa(int(last)))
 		}
 		last = id
 		b = b[n:]
@@ -196,7 +196,7 @@ func (s *Shape) decodeList(p unsafe.Pointer, b []byte) error {
 		}
 	}
 	if len(b) > 0 {
-		return errors.New("bytes follow the last element")
+		return errors.New("trailing bytes after the last element")
 	}
 	*(*sliceHeader)(p) = sliceHeader{data, int(count), int(count)}
 	return nil

@@ -30,7 +30,7 @@ func KeyOf(t reflect.Type, names []string, kinds []wire.Kind) (*Columns, error) 
 		for n, name := range names {
 			if name == col.name {
 				if kinds[n] != col.kind {
-					return nil, errors.New("key column " + strconv.Quote(name) + " is no " + kindTexts[col.kind])
+					return nil, errors.New("key column " + strconv.Quote(name) + " is not a valid " + kindTexts[col.kind])
 				}
 				col.node, found = n, true
 			}

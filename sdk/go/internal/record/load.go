@@ -24,7 +24,7 @@ func (c *Columns) Load(dst unsafe.Pointer, stride uintptr, block *wire.Block, fr
 			field := unsafe.Add(dst, col.off)
 			for row := from; row < from+n; row++ {
 				if !col.nested.load(reflect.NewAt(col.nested.typ, field).Elem(), block, col.node, row) {
-					return errors.New("column " + strconv.Quote(col.name) + " has wrong offsets")
+					return errors.New("column " + strconv.Quote(col.name) + " has invalid offsets")
 				}
 				field = unsafe.Add(field, stride)
 			}
@@ -35,7 +35,7 @@ func (c *Columns) Load(dst unsafe.Pointer, stride uintptr, block *wire.Block, fr
 			at, step = col.spare(n), col.elem.Size()
 		}
 		if !col.loadValues(at, step, block, src, from, n) {
-			return errors.New("column " + strconv.Quote(col.name) + " has wrong offsets")
+			return errors.New("column " + strconv.Quote(col.name) + " has invalid offsets")
 		}
 		if col.null != notNull {
 			col.loadNulls(unsafe.Add(dst, col.off), stride, at, step, src, from, n)

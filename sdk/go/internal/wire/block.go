@@ -28,7 +28,7 @@ func (b *Block) Parse(data []byte, kinds []Kind) error {
 		return errors.New("column block: " + strconv.Itoa(len(data)) + " bytes are too few")
 	}
 	if uintptr(unsafe.Pointer(unsafe.SliceData(data)))%8 != 0 {
-		return errors.New("column block: its address is no multiple of 8")
+		return errors.New("column block: its address is not a multiple of 8")
 	}
 	rows := int(binary.LittleEndian.Uint32(data))
 	nodes := int(binary.LittleEndian.Uint32(data[4:]))
@@ -82,7 +82,7 @@ func (c *Column) parse(data, e []byte, kind Kind) error {
 
 func buffer(data []byte, at uint32, n int) ([]byte, error) {
 	if at%8 != 0 || int(at)+n > len(data) || (n > 0 && at < blockHeader) {
-		return nil, errors.New("a buffer of " + strconv.Itoa(n) + " bytes at " + strconv.Itoa(int(at)) + " lies outside of the block")
+		return nil, errors.New("a buffer of " + strconv.Itoa(n) + " bytes at " + strconv.Itoa(int(at)) + " is outside the block")
 	}
 	return data[at : int(at)+n : int(at)+n], nil
 }

@@ -44,7 +44,7 @@ func (c *Container) Parse(data []byte, kind uint16, known uint64, upgrade string
 		return errors.New("read " + name + ": " + strconv.Itoa(len(data)) + " bytes are too few for a container")
 	}
 	if binary.LittleEndian.Uint32(data) != abi.Magic {
-		return errors.New("read " + name + ": wrong magic")
+		return errors.New("read " + name + ": invalid magic number")
 	}
 	size := binary.LittleEndian.Uint32(data[4:])
 	if uint64(size) > uint64(len(data)) || size%8 != 0 || size < containerHeader {
@@ -69,7 +69,7 @@ func (c *Container) Parse(data []byte, kind uint16, known uint64, upgrade string
 			length: binary.LittleEndian.Uint32(e[12:]),
 		}
 		if s.offset%8 != 0 || s.offset < table || uint64(s.offset)+uint64(s.length) > uint64(size) {
-			return errors.New("read " + name + ": section " + strconv.Itoa(int(s.id)) + " lies outside of it")
+			return errors.New("read " + name + ": section " + strconv.Itoa(int(s.id)) + " is out of bounds")
 		}
 		if s.id >= 64 || known&(1<<s.id) == 0 {
 			if binary.LittleEndian.Uint16(e[2:])&abi.MustUnderstand != 0 {
@@ -79,7 +79,7 @@ func (c *Container) Parse(data []byte, kind uint16, known uint64, upgrade string
 		}
 		for _, o := range c.sections {
 			if o.id == s.id && o.index == s.index {
-				return errors.New("read " + name + ": section " + strconv.Itoa(int(s.id)) + " stands twice")
+				return errors.New("read " + name + ": section " + strconv.Itoa(int(s.id)) + " appears twice")
 			}
 		}
 		c.sections = append(c.sections, s)
