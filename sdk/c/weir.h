@@ -1,22 +1,20 @@
-/* weir.h: write a Weir function in C11 (or C++20). One header, no dependencies.
+/*
+ * weir.h: the Weir SDK for C11 and C++20. It is a single header without dependencies.
  *
- * Include it wherever you need it; in exactly one file write
+ * Include it wherever you need it. In exactly one source file, write
  *
  *     #define WEIR_IMPLEMENTATION
  *     #include "weir.h"
  *
- * and list your functions there with WEIR_MODULE. README.md beside this file has a hello world.
+ * and list your functions there with WEIR_MODULE. README.md has a complete example.
  *
- * How it works: the host calls a function with a frame of causes (rows, or timer firings) and the state they need; the
- * header walks the causes, hands each to your handler, gathers what the handler does, and answers with a frame of effects.
- * A handler that calls weir_fail loses its own effects only. Reads are in place: strings point into the frame and live as
- * long as the call. Nothing survives a call but state and timers: globals are a cache that the host may drop at any time.
+ * The host calls a function with a batch of causes (rows or timer firings) and their state. The SDK passes each
+ * cause to your handler, collects the effects and returns them to the host. If a handler calls weir_fail, only the
+ * effects of that cause are discarded. Strings point into the input and are valid until the call ends. Only state
+ * and timers persist between calls; treat globals as a cache that the host can drop at any time.
  *
- * The header needs no libc: memory comes from memory.grow, and copies compile to bulk memory instructions (-mbulk-memory).
- * It lives beside wasi-libc without sharing its heap. Compiled natively it uses malloc, so that tests and sanitizers see
- * every buffer. It must not know pipelines, tasks, or anything of the platform beyond the contract in abi/README.md.
- *
- * Names beginning with weirp_ or WEIRP_ are private. SPDX-License-Identifier: Apache-2.0
+ * The SDK does not require libc. It allocates with memory.grow, and copies compile to bulk memory instructions
+ * (-mbulk-memory).
  */
 #ifndef WEIR_H
 #define WEIR_H
@@ -29,7 +27,7 @@
 extern "C" {
 #endif
 
-/* ---- Constants of the contract ------------------------------------------------------------------------------------ */
+/* ---- ABI constants ------------------------------------------------------------------------------------------------ */
 
 /* weir:constants begin */
 enum {
@@ -136,10 +134,10 @@ enum {
 };
 /* weir:constants end */
 
-/* No event time. */
+/* The value of a missing event time. */
 #define WEIR_NO_TIME INT64_MIN
 
-/* No slot: the function is not keyed. */
+/* The slot of a function that is not keyed. */
 #define WEIR_NO_SLOT UINT32_MAX
 
 /* Times are microseconds since the Unix epoch. */
@@ -147,7 +145,7 @@ enum {
 #define WEIR_MINUTE (60 * WEIR_SECOND)
 #define WEIR_HOUR (60 * WEIR_MINUTE)
 
-/* Text of a failure longer than this is cut. */
+/* Longer error messages are truncated. */
 #define WEIR_MAX_TEXT_BYTES 1024
 
 /* ---- Values ------------------------------------------------------------------------------------------------------- */
@@ -170,27 +168,32 @@ typedef enum weir_type {
     WEIR_MAP
 } weir_type;
 
-/* Text or bytes, not ended by a zero. One that you read lives until the call ends; one that you store in state must live
- * as long, so copy what stands on the stack with weir_keep. */
+/*
+ * A string or byte sequence that is not zero-terminated. A value that you read is valid until the call ends. A value
+ * that you store in state must remain valid that long, so copy stack data with weir_keep.
+ */
 typedef struct weir_bytes {
     const char *p;
     uint32_t n;
 } weir_bytes;
 
-/* 128 bits, two's complement; the scale is the column's. */
+/* A 128-bit two's complement integer. The column's type defines the scale. */
 typedef struct weir_dec128 {
     uint64_t lo;
     int64_t hi;
 } weir_dec128;
 
-/* A buffer that grows and is reused. Zero is an empty one. `failed` says that memory ran out and bytes are missing. */
+/*
+ * A growable, reusable buffer. The zero value is empty. `failed` is set if an allocation failed and bytes are
+ * missing.
+ */
 typedef struct weir_buf {
     unsigned char *p;
     uint32_t n, cap;
     bool failed;
 } weir_buf;
 
-/* weir_lit("abc") is the text abc; weir_text takes a zero-ended string. */
+/* weir_lit("abc") wraps a string literal; weir_text wraps a zero-terminated string. */
 static inline uint32_t weirp_length(const char *s) {
     uint32_t n = 0;
     if (__builtin_constant_p(__builtin_strlen(s))) return (uint32_t)__builtin_strlen(s);
@@ -216,24 +219,29 @@ static inline bool weir_eq(weir_bytes a, weir_bytes b) {
     return true;
 }
 
-/* ---- What a module declares --------------------------------------------------------------------------------------- */
+/* ---- Module declarations ------------------------------------------------------------------------------------------ */
 
 typedef struct weir_ctx weir_ctx;
 typedef struct weir_open_info weir_open_info;
 
-/* A handler takes the current cause: weir_fail inside it drops the effects of this cause alone. A batch handler takes
- * them all and walks them with weir_next; what it does before the first weir_next must have no effects. */
+/*
+ * A handler processes the current cause, and weir_fail discards only the effects of that cause. A batch handler
+ * iterates over all causes with weir_next, and must have no effects before its first call of weir_next.
+ */
 typedef void (*weir_handler)(weir_ctx *c);
-/* A handler of columns takes n rows at once: weir_in_f64s and its like have their values, weir_out_f64s room for those that go
- * out, one for each row. If it fails, fewer rows are tried, down to the one that is to blame: it must keep nothing. */
+/*
+ * A column handler processes n rows at once and produces one output row per input row. Read the input with
+ * weir_in_f64s and similar functions, and write the output with weir_out_f64s. If the handler fails, it is retried
+ * with fewer rows until the failing row is isolated, so it must be stateless.
+ */
 typedef void (*weir_column_handler)(weir_ctx *c, uint32_t n);
 
 typedef struct weir_input {
     const char *name;
     const char *columns; /* a schema: "key:int64,value:int64?" */
-    const char *key;     /* names of key columns, parted by commas; NULL = not keyed */
-    weir_handler row;    /* instead of the function's own, for this input */
-    bool broadcast;      /* every task knows its rows, which have no key: they write states that are broadcast. Such inputs stand last */
+    const char *key;     /* comma-separated key columns; NULL if not keyed */
+    weir_handler row;    /* overrides the function's row handler for this input */
+    bool broadcast;      /* every task receives all rows, which have no key and can write broadcast state; declare such inputs last */
 } weir_input;
 
 typedef struct weir_output {
@@ -241,7 +249,7 @@ typedef struct weir_output {
     const char *columns;
 } weir_output;
 
-/* A member of a C struct and its id in stored state. Made by WEIR_FIELD and WEIR_NULLABLE. */
+/* A member of a C struct and its ID in stored state. Create it with WEIR_FIELD or WEIR_NULLABLE. */
 typedef struct weir_field {
     uint32_t id;
     const char *name;
@@ -253,18 +261,18 @@ typedef struct weir_field {
 
 typedef struct weir_state {
     const char *name;
-    const weir_field *fields; /* with WEIR_VALUE: the struct's fields; NULL: the value is a weir_bytes */
-    uint32_t size;            /* of the struct */
+    const weir_field *fields; /* set by WEIR_VALUE; if NULL, the value is a weir_bytes */
+    uint32_t size;            /* size of the struct */
     const char *kind;         /* "value" (default), "reducing", "aggregating", "list", "map" */
     const char *form;         /* "framed", "hosted"; default: hosted for map, else framed */
     const char *codec;        /* default "row"; "bytes", "json", "protobuf:Type" for opaque values */
-    const char *value;        /* codec row without fields: "1:value:list<int64>" */
-    const char *key;          /* map: type of the key */
-    uint32_t version;         /* 0 counts as 1 */
-    int64_t ttl_ms;           /* 0 = kept for ever */
+    const char *value;        /* schema for codec row if fields is NULL, such as "1:value:list<int64>" */
+    const char *key;          /* key type of a map */
+    uint32_t version;         /* 0 means 1 */
+    int64_t ttl_ms;           /* 0 means no TTL */
     const char *ttl_on;       /* "write" (default), "read_write" */
-    uint32_t max_bytes;       /* framed; 0 = 64 KiB */
-    bool broadcast;           /* a map that belongs to no key: rows of inputs that are broadcast write it, all others read it. Such states stand last */
+    uint32_t max_bytes;       /* limit for framed state; 0 means 64 KiB */
+    bool broadcast;           /* a map without a key that broadcast inputs write and all other inputs read; declare such states last */
 } weir_state;
 
 typedef enum weir_timer_kind { WEIR_EVENT_TIME = 0, WEIR_PROCESSING_TIME = 1 } weir_timer_kind;
@@ -272,31 +280,33 @@ typedef enum weir_timer_kind { WEIR_EVENT_TIME = 0, WEIR_PROCESSING_TIME = 1 } w
 typedef struct weir_timer {
     const char *name;
     weir_timer_kind kind;
-    weir_handler fire; /* instead of the function's own, for this timer */
+    weir_handler fire; /* overrides the function's timer handler for this timer */
 } weir_timer;
 
-/* Lists end with an entry without a name; the macros below put it there. */
+/* Each list ends with an entry that has no name. The macros below add that entry. */
 typedef struct weir_function {
     const char *name;
-    const char *type; /* of a stateful function: "namespace/name"; then WEIR_MESSAGES are its input and output 0 */
+    const char *type; /* "namespace/name" of a stateful function, whose input must be WEIR_MESSAGES */
     const char *doc;
     const weir_input *inputs;
     const weir_output *outputs;
     const weir_state *state;
     const weir_timer *timers;
-    weir_handler row;     /* once for each row */
-    weir_handler batch;   /* or: once for each call with rows */
-    weir_handler fire;    /* once for each timer firing */
-    weir_handler end;     /* once when an input has ended; may be NULL */
-    const char *requires_; /* capabilities beyond those that follow from the state, parted by commas */
-    const char *(*open)(weir_open_info *o); /* returns NULL, or why the config will not do; may be NULL */
-    weir_column_handler columns; /* instead of row: whole columns, of a function with one input without a key, and one output */
+    weir_handler row;     /* called for each row */
+    weir_handler batch;   /* alternatively, called once per batch of rows */
+    weir_handler fire;    /* called for each timer firing */
+    weir_handler end;     /* called when an input ends; can be NULL */
+    const char *requires_; /* comma-separated capabilities, in addition to those that the state requires */
+    const char *(*open)(weir_open_info *o); /* returns NULL, or an error message for an invalid config; can be NULL */
+    weir_column_handler columns; /* alternative to row, for an unkeyed function with one input and one output */
     const char *aggregate; /* see WEIR_AGGREGATES: "", "removes", "merges" or "removes,merges" */
 } weir_function;
 
-/* A stateful function has the input WEIR_MESSAGES, the output WEIR_SENT and, after it, maybe WEIR_EGRESS and WEIR_REQUESTS.
- * Its key is the id of its address; the columns of its input are weir_message_column, those it sends are weir_sent_column,
- * those it gives to an egress weir_egress_column. */
+/*
+ * A stateful function has the input WEIR_MESSAGES and the output WEIR_SENT, optionally followed by WEIR_EGRESS and
+ * WEIR_REQUESTS. Its key is the ID of its address. weir_message_column, weir_sent_column and weir_egress_column list
+ * the columns of received messages, sent messages and egress records.
+ */
 #define WEIR_MESSAGES {.name = "messages", .columns = "id:utf8,caller_type:utf8?,caller_id:utf8?,typename:utf8,value:binary?", .key = "id"}
 #define WEIR_SENT {.name = "messages", .columns = "type:utf8,id:utf8,typename:utf8,value:binary?,op:int8,delay_ms:int64,token:utf8?"}
 #define WEIR_EGRESS {.name = "egress", .columns = "egress:utf8,typename:utf8,key:binary?,value:binary?"}
@@ -310,30 +320,34 @@ enum weir_sent_column {
 enum weir_egress_column { WEIR_EGRESS_NAME, WEIR_EGRESS_TYPENAME, WEIR_EGRESS_KEY, WEIR_EGRESS_VALUE };
 enum weir_sent_op { WEIR_SEND, WEIR_SEND_AFTER, WEIR_CANCEL };
 
-/* What weir_open was told. Valid until `open` returns; keep what you need (globals are fine: they are set again by
- * every open) and leave a pointer in *user for weir_user. */
+/*
+ * The arguments of weir_open. They are valid until `open` returns, so copy what you need. You can store it in
+ * globals, because `open` runs for every instance, or set *user and read it with weir_user.
+ */
 struct weir_open_info {
     const weir_function *function;
     weir_bytes config;       /* a JSON object */
-    weir_bytes capabilities; /* granted ones, one a line */
+    weir_bytes capabilities; /* granted capabilities, one per line */
     void *user;
     const unsigned char *weirp_container;
 };
 
 #ifdef WEIR_LATE
-/* An interpreter finds out what its functions are when it is given a script. It defines WEIR_LATE, and weir_load instead of
- * WEIR_MODULE: called before every describe and open, it reads the assets, and sets the two things below. The answer is NULL,
- * or why the script will not do. */
+/*
+ * An interpreter discovers its functions when it loads a script. It defines WEIR_LATE, and implements weir_load
+ * instead of using WEIR_MODULE. weir_load is called before every describe and open call. It reads the assets, sets
+ * the two variables below, and returns NULL or an error message.
+ */
 extern const weir_function *weir_functions;
-extern weir_bytes weir_manifest; /* the text of abi/README.md, section 9 */
+extern weir_bytes weir_manifest; /* the manifest, as specified in abi/README.md, section 9 */
 const char *weir_load(const weir_open_info *o);
 #else
-/* The module's functions. Write it once, in the file with WEIR_IMPLEMENTATION. */
+/* The module's functions. Declare them once, in the file that defines WEIR_IMPLEMENTATION. */
 extern const weir_function weir_functions[];
 #endif
 #define WEIR_MODULE(...) const weir_function weir_functions[] = {__VA_ARGS__, WEIRP_END}
 
-/* Optional: a dataflow in JSON, the fields of a pipeline file: WEIR_GRAPH("{\"...\":...}"); */
+/* Optionally declares a pipeline as JSON with the fields of a pipeline file: WEIR_GRAPH("{\"...\":...}"); */
 extern const char *const weir_graph __attribute__((weak));
 #define WEIR_GRAPH(json) const char *const weir_graph = json
 
@@ -349,26 +363,33 @@ extern const char *const weir_graph __attribute__((weak));
 #define WEIR_STATES(...) WEIRP_LIST(weir_state, __VA_ARGS__)
 #define WEIR_TIMERS(...) WEIRP_LIST(weir_timer, __VA_ARGS__)
 
-/* A function that gives a value, for queries: {.name = "hypot", WEIR_GIVES("a:float64,b:float64", "float64"), .columns = hypot}.
- * It emits one row for each, of the one column 0. */
+/*
+ * Declares a scalar function for SQL: {.name = "hypot", WEIR_GIVES("a:float64,b:float64", "float64"), .columns =
+ * hypot}. The function emits one row per input row, with the result in column 0.
+ */
 #define WEIR_GIVES(arguments, type) \
     .inputs = WEIR_INPUTS({.name = "in", .columns = arguments}), .outputs = WEIR_OUTPUTS({.name = "out", .columns = "value:" type})
 
-/* A function that gives the value of a group of rows and keeps a state for it, for queries:
+/*
+ * Declares an aggregate function with an accumulator for SQL:
  *
  *     {.name = "range", WEIR_AGGREGATES("float64", "float64"), .aggregate = "merges", .row = range}
  *
- * A row is a group. Column WEIR_GROUP_STATE is what the function gave as its state last, null for a new group; WEIR_GROUP_ADD,
- * WEIR_GROUP_REMOVE and WEIR_GROUP_MERGE are lists of the values that come, of those that go, and of states of other parts of
- * the group. It emits one row for each: the next state in column 0, as it likes to pack it, and the value in column 1. */
+ * Each input row represents a group. Column WEIR_GROUP_STATE is the previous accumulator, or null for a new group.
+ * WEIR_GROUP_ADD, WEIR_GROUP_REMOVE and WEIR_GROUP_MERGE are lists of added values, retracted values and
+ * accumulators to merge. The function emits one row per group: the new accumulator in column 0, in any encoding, and
+ * the result in column 1.
+ */
 #define WEIR_AGGREGATES(argument, type) \
     .inputs = WEIR_INPUTS({.name = "in", .columns = "state:binary?,add:list<" argument ">,remove:list<" argument ">,merge:list<binary>"}), \
     .outputs = WEIR_OUTPUTS({.name = "out", .columns = "state:binary,value:" type}), .requires_ = "nested"
 enum weir_group_column { WEIR_GROUP_STATE, WEIR_GROUP_ADD, WEIR_GROUP_REMOVE, WEIR_GROUP_MERGE };
 
-/* WEIR_FIELDS(acc, WEIR_FIELD(acc, 1, count, int64), WEIR_NULLABLE(acc, 2, last, timestamp, has_last));
- * maps struct acc to stored fields, by id: reorder and rename members as you like, never reuse an id. A member whose C type
- * is not the one of its column type does not compile. Ids ascend. */
+/*
+ * WEIR_FIELDS(acc, WEIR_FIELD(acc, 1, count, int64), WEIR_NULLABLE(acc, 2, last, timestamp, has_last)); maps struct
+ * acc to stored fields by ID. You can reorder and rename members, but never reuse an ID. List the IDs in ascending
+ * order. A member whose C type does not match its column type is a compile error.
+ */
 #define WEIR_FIELDS(T, ...) static const weir_field T##_fields[] = {__VA_ARGS__, WEIRP_END}
 #define WEIR_FIELD(T, id, member, type) \
     {id, #member, #type, WEIRP_T_##type, 0, 0, false, WEIRP_OFFSET(T, member, weirp_c_##type), 0}
@@ -376,7 +397,7 @@ enum weir_group_column { WEIR_GROUP_STATE, WEIR_GROUP_ADD, WEIR_GROUP_REMOVE, WE
     {id, #member, #type "?", WEIRP_T_##type, 0, 0, true, WEIRP_OFFSET(T, member, weirp_c_##type), WEIRP_OFFSET(T, present, bool)}
 #define WEIR_FIELD_DECIMAL(T, id, member, precision, scale) \
     {id, #member, "decimal(" #precision "," #scale ")", WEIR_DECIMAL, precision, scale, false, WEIRP_OFFSET(T, member, weir_dec128), 0}
-/* In a state: {.name = "acc", WEIR_VALUE(acc)} */
+/* Sets the value type of a state: {.name = "acc", WEIR_VALUE(acc)} */
 #define WEIR_VALUE(T) .fields = T##_fields, .size = sizeof(T)
 
 typedef bool weirp_c_bool;
@@ -408,7 +429,7 @@ extern "C" {
 #else
 #define WEIRP_SAME(T, m, C) __builtin_types_compatible_p(__typeof__(((T *)0)->m), C)
 #endif
-/* The negative array size is the compiler's way of saying: this member has not the C type of its column type. */
+/* A compile error about a negative array size means that a member's C type does not match its column type. */
 #define WEIRP_OFFSET(T, m, C) ((uint16_t)(offsetof(T, m) + 0 * sizeof(char[WEIRP_SAME(T, m, C) ? 1 : -1])))
 
 /* ---- The call ----------------------------------------------------------------------------------------------------- */
@@ -495,20 +516,20 @@ typedef struct weirp_timer_op {
 } weirp_timer_op;
 
 struct weir_ctx {
-    /* The current cause; read freely, never write. */
-    uint32_t cause; /* its index in this call */
+    /* The current cause. These fields are read-only. */
+    uint32_t cause; /* index within this call */
     uint32_t kind;  /* WEIR_CAUSE_ROW, ... */
-    uint32_t row;   /* of the frame */
-    uint32_t slot;  /* of its key, in this call; WEIR_NO_SLOT if the function is not keyed */
-    uint32_t input; /* of a row or an end of input */
-    uint32_t timer; /* of a firing */
-    int64_t time;   /* the row's event time (WEIR_NO_TIME if unknown), or the timer's */
+    uint32_t row;   /* row index in the input */
+    uint32_t slot;  /* slot of the key in this call, or WEIR_NO_SLOT if the function is not keyed */
+    uint32_t input; /* input of a row or of an end-of-input event */
+    uint32_t timer; /* timer of a firing */
+    int64_t time;   /* the row's event time (WEIR_NO_TIME if unknown), or the timer's time */
 
     /* The call. */
     int64_t clock, watermark;
     uint64_t seed;
     uint32_t causes, slots, rows, attempt, first_group, last_group, max_output, flags;
-    void *user; /* what `open` left */
+    void *user; /* the pointer that `open` set */
 
     /* Private. */
     weirp_table *ins;
@@ -552,7 +573,10 @@ typedef struct weir_row {
 
 #define WEIRP_IS(type) (1u << (type))
 
-/* Refuses the current cause: its effects are dropped and its row goes where the pipeline sends bad rows. Return after it. */
+/*
+ * Rejects the current cause. Its effects are discarded, and its row becomes a dead letter or fails the job, as the
+ * pipeline is configured. Return immediately after this call.
+ */
 void weir_fail(weir_ctx *c, const char *text);
 void weir_fail_bytes(weir_ctx *c, weir_bytes text);
 
@@ -563,8 +587,10 @@ bool weirp_advance(weir_ctx *c);
 bool weirp_finish_cause(weir_ctx *c);
 extern volatile uint32_t weirp_progress;
 
-/* Moves to the next cause; false when there is none, or this one failed, or the frame of effects is full. For batch
- * handlers; a row handler is called once for each. */
+/*
+ * Advances a batch handler to the next cause. It returns false if there are no more causes, the current one failed,
+ * or the output is full.
+ */
 static inline bool weir_next(weir_ctx *c) {
     if (c->active && (c->attention || c->used > c->max_output) && !weirp_finish_cause(c)) return false;
     uint32_t i = c->cause + 1;
@@ -648,17 +674,24 @@ bool weirp_bit(weir_ctx *c, const weirp_table *t, uint32_t col, uint32_t i);
     static inline weir_bytes weir_##prefix##str(weir_ctx *c, uint32_t col) { return weirp_var(c, table, col, index); } \
     static inline int64_t weir_##prefix##int(weir_ctx *c, uint32_t col) { return weirp_integer(c, table, col, index); }
 
-/* weir_null, weir_bool, weir_i8 ... weir_i64 (also timestamp), weir_f32, weir_f64, weir_decimal, weir_str (utf8 and binary),
- * weir_int (any integer, widened): the current row's columns, by their position among the declared ones. A column read as
- * what it is not fails the cause and says so. The value under a null is zero or rubbish: ask weir_null first. */
+/*
+ * weir_null, weir_bool, weir_i8 ... weir_i64 (also for timestamps), weir_f32, weir_f64, weir_decimal, weir_str (utf8
+ * and binary) and weir_int (any integer, widened) read a column of the current row by its declared position. Reading
+ * a column as the wrong type fails the cause. The value of a null column is undefined, so check weir_null first.
+ */
 WEIRP_READERS(, c->in, c->row)
-/* weir_key_i64 ...: the current key's columns, by their position in the key; for rows and firings alike. */
+/* weir_key_i64 and similar functions read a column of the current key by position, for both rows and timer firings. */
 WEIRP_READERS(key_, (&c->keys), c->slot)
-/* weir_meta_int(c, 0 partition, 1 sequence, 2 row of the message): with the capability "positions". */
+/*
+ * weir_meta_int(c, i) returns the partition (0), sequence (1) or row within the message (2). It requires the
+ * capability "positions".
+ */
 WEIRP_READERS(meta_, (&c->meta), c->row)
 
-/* The whole column for batch handlers: weir_i64s(c, col)[c->row]. If it is of another type, the cause fails, and there are
- * zeros. */
+/*
+ * Batch handlers can read a whole column, as in weir_i64s(c, col)[c->row]. If the column has another type, the cause
+ * fails and the values are zero.
+ */
 const void *weirp_column(weir_ctx *c, uint32_t col, uint32_t mask);
 static inline const int32_t *weir_i32s(weir_ctx *c, uint32_t col) {
     return (const int32_t *)weirp_column(c, col, WEIRP_IS(WEIR_INT32) | WEIRP_IS(WEIR_DATE32)); }
@@ -667,16 +700,18 @@ static inline const int64_t *weir_i64s(weir_ctx *c, uint32_t col) {
 static inline const double *weir_f64s(weir_ctx *c, uint32_t col) {
     return (const double *)weirp_column(c, col, WEIRP_IS(WEIR_FLOAT64)); }
 
-/* Nested columns (with the capability "nested"): the column itself, its children, and a list's or map's range in them. */
+/* Access to a nested column, its children, and the range of a list or map in them. Requires the capability "nested". */
 static inline const weir_col *weir_column(weir_ctx *c, uint32_t col) {
     return col < c->in->columns ? &c->in->nodes[c->in->top[col]] : NULL; }
 const weir_col *weir_child(const weir_col *k, uint32_t n);
 bool weir_range(const weir_col *k, uint32_t i, uint32_t *from, uint32_t *to);
 static inline bool weir_is_null_at(const weir_col *k, uint32_t i) { return i >= k->length || !weirp_valid(k, i); }
-weir_bytes weir_str_at(const weir_col *k, uint32_t i); /* numbers stand in k->values, as in ((const int64_t *)k->values)[i] */
+weir_bytes weir_str_at(const weir_col *k, uint32_t i); /* numbers are in k->values, as in ((const int64_t *)k->values)[i] */
 
-/* The current row's list of numbers, where they stand: const double *x = weir_items(c, WEIR_GROUP_ADD, WEIR_FLOAT64, &n).
- * Of another type it is empty, and the cause fails. */
+/*
+ * Returns the current row's list of numbers without copying: const double *x = weir_items(c, WEIR_GROUP_ADD,
+ * WEIR_FLOAT64, &n). If the column has another type, the list is empty and the cause fails.
+ */
 static inline const void *weir_items(weir_ctx *c, uint32_t col, weir_type type, uint32_t *n) {
     const weir_col *list = weir_column(c, col), *items = list ? weir_child(list, 0) : NULL;
     uint32_t from = 0, to = 0;
@@ -689,17 +724,19 @@ static inline const void *weir_items(weir_ctx *c, uint32_t col, weir_type type, 
     return items->values + (size_t)from * items->width;
 }
 
-/* Row kind with the capability "changelog": WEIR_ROW_INSERT, ... */
+/* Returns the row kind, such as WEIR_ROW_INSERT. Requires the capability "changelog". */
 static inline uint32_t weir_kind(weir_ctx *c) { return c->kinds && c->row < c->rows ? c->kinds[c->row] : WEIR_ROW_INSERT; }
 
 static inline void *weir_user(weir_ctx *c) { return c->user; }
-/* The same sequence for the same call: randomness and the clock come from the host alone. */
+/* Returns a pseudorandom number. The host provides the seed, so a repeated call produces the same sequence. */
 uint64_t weir_random(weir_ctx *c);
 
 /* ---- Writing ------------------------------------------------------------------------------------------------------ */
 
-/* Adds a row to an output: null where the column may be null, zero (or empty) elsewhere, until set. Its event time is the
- * cause's unless weir_set_time says another. */
+/*
+ * Adds a row to an output. Nullable columns start as null, and others as zero or empty. The row has the event time
+ * of the cause unless you call weir_set_time.
+ */
 static inline weir_row weir_emit(weir_ctx *c, uint32_t output);
 
 static inline weirp_ocol *weirp_ocell(weir_row r, uint32_t col, uint32_t mask) {
@@ -747,21 +784,27 @@ static inline weir_row weir_emit(weir_ctx *c, uint32_t output) {
         if (k) ((C *)(void *)k->values.p)[r.i] = v; }
 WEIRP_FIXED(WEIRP_SETTER)
 void weir_set_bool(weir_row r, uint32_t col, bool v);
-void weir_set_str(weir_row r, uint32_t col, weir_bytes v); /* copies; utf8 must be UTF-8: the host checks */
+void weir_set_str(weir_row r, uint32_t col, weir_bytes v); /* copies the value; the host validates UTF-8 */
 void weir_set_null(weir_row r, uint32_t col);
 void weir_set_time(weir_row r, int64_t time);
-void weir_set_kind(weir_row r, uint32_t kind); /* with "changelog" */
+void weir_set_kind(weir_row r, uint32_t kind); /* requires "changelog" */
 
-/* Nested columns (with the capability "nested"). A place is a value inside of one, or the column's own in a row: a list of
- * structs is filled by weir_place stop = weir_add(weir_cell(r, STOPS)); weir_put_str(weir_member(stop, 0), name);
- * A place that may be null is null until something is put, added or reached below it; weir_present makes an empty list of it.
- * Lists and maps are filled in order: add to the last value only, before the next weir_emit. */
+/*
+ * Writing nested columns requires the capability "nested". A weir_place refers to a column of a row or to a value
+ * inside it. For example, to fill a list of structs:
+ *
+ *     weir_place stop = weir_add(weir_cell(r, STOPS));
+ *     weir_put_str(weir_member(stop, 0), name);
+ *
+ * A nullable value is null until you write to it or to one of its children; weir_present makes it an empty list.
+ * Fill lists and maps in order: you can add only to the last value, before the next weir_emit.
+ */
 typedef struct weir_place {
     weirp_out *o;
     uint32_t node, i;
 } weir_place;
 weir_place weir_cell(weir_row r, uint32_t col);
-weir_place weir_member(weir_place structure, uint32_t n); /* the n-th member of a struct; of a map's entry: 0 the key, 1 the value */
+weir_place weir_member(weir_place structure, uint32_t n); /* the n-th member of a struct, or the key (0) or value (1) of a map entry */
 weir_place weir_add(weir_place list);                     /* a new element of a list, or a new entry of a map */
 void weir_present(weir_place p);
 
@@ -776,7 +819,7 @@ void weir_put_str(weir_place p, weir_bytes v);
 
 /* ---- Messages of stateful functions ------------------------------------------------------------------------------- */
 
-/* Sends a message; output 0 is WEIR_SENT. Everything is copied. */
+/* Sends a message through output 0, WEIR_SENT. All arguments are copied. */
 static inline weir_row weir_send(weir_ctx *c, weir_bytes type, weir_bytes id, weir_bytes typename_, weir_bytes value) {
     weir_row r = weir_emit(c, 0);
     weir_set_str(r, WEIR_SENT_TYPE, type);
@@ -786,7 +829,7 @@ static inline weir_row weir_send(weir_ctx *c, weir_bytes type, weir_bytes id, we
     return r;
 }
 
-/* Sends a message later. weir_set_str(row, WEIR_SENT_TOKEN, ...) gives it a token, by which weir_cancel drops it. */
+/* Sends a delayed message. To make it cancelable, set a token with weir_set_str(row, WEIR_SENT_TOKEN, ...). */
 static inline weir_row weir_send_after(weir_ctx *c, int64_t delay_ms, weir_bytes type, weir_bytes id, weir_bytes typename_, weir_bytes value) {
     weir_row r = weir_send(c, type, id, typename_, value);
     weir_set_i8(r, WEIR_SENT_OP, WEIR_SEND_AFTER);
@@ -794,7 +837,7 @@ static inline weir_row weir_send_after(weir_ctx *c, int64_t delay_ms, weir_bytes
     return r;
 }
 
-/* Drops what this address sent with the token and is not delivered yet. */
+/* Cancels the undelivered messages that this address sent with the token. */
 static inline void weir_cancel(weir_ctx *c, weir_bytes token) {
     weir_row r = weir_emit(c, 0);
     weir_set_i8(r, WEIR_SENT_OP, WEIR_CANCEL);
@@ -803,9 +846,10 @@ static inline void weir_cancel(weir_ctx *c, weir_bytes token) {
 
 /* ---- Whole columns -------------------------------------------------------------------------------------------------- */
 
-/* What a handler of columns reads and fills: [0], or i = 0, belongs to the first of its rows. Numbers are arrays: weir_in_i8s,
- * ... weir_in_f64s, weir_in_decimals; weir_out_i8s and so on. Where a column has another type, the rows fail, and what is read
- * or written there is lost. */
+/*
+ * The input and output of a column handler. Index 0 is its first row. Numeric columns are arrays: weir_in_i8s ...
+ * weir_in_f64s, weir_in_decimals, weir_out_i8s and so on. If a column has another type, the rows fail.
+ */
 void *weirp_out_column(weir_ctx *c, uint32_t output, uint32_t col, uint32_t mask);
 #define WEIRP_COLUMNS(name, C, mask) \
     static inline const C *weir_in_##name##s(weir_ctx *c, uint32_t col) { \
@@ -816,14 +860,19 @@ WEIRP_FIXED(WEIRP_COLUMNS)
 static inline bool weir_in_null(weir_ctx *c, uint32_t col, uint32_t i) { return weirp_is_null(c, c->in, col, c->row + i); }
 static inline bool weir_in_bool(weir_ctx *c, uint32_t col, uint32_t i) { return weirp_bit(c, c->in, col, c->row + i); }
 static inline weir_bytes weir_in_str(weir_ctx *c, uint32_t col, uint32_t i) { return weirp_var(c, c->in, col, c->row + i); }
-/* Columns that may be null hold values unless weir_out_null says otherwise. Texts of a column are set in the order of rows;
- * those that are left out are empty. */
+/*
+ * Nullable output columns are non-null unless you call weir_out_null. Set the strings of a column in row order;
+ * strings that you skip are empty.
+ */
 void weir_out_null(weir_ctx *c, uint32_t output, uint32_t col, uint32_t i);
 void weir_out_bool(weir_ctx *c, uint32_t output, uint32_t col, uint32_t i, bool v);
 void weir_out_str(weir_ctx *c, uint32_t output, uint32_t col, uint32_t i, weir_bytes v);
 
-/* The same in a batch handler: takes all rows that are left (fewer if the cap of output comes first; call again until it
- * returns 0) and adds one output row for each. c->row is the first of them. What fails is laid to that one. */
+/*
+ * The equivalent for batch handlers: takes the remaining rows, starting at c->row, and adds one output row for each.
+ * It takes fewer rows if the output limit is near, so call it until it returns 0. A failure is attributed to the
+ * first row.
+ */
 uint32_t weir_bulk(weir_ctx *c, uint32_t output);
 
 /* ---- State and timers of the current key ---------------------------------------------------------------------------*/
@@ -857,21 +906,23 @@ static inline __attribute__((always_inline)) void *weirp_edit(weir_ctx *c, uint3
     return value;
 }
 
-/* The struct stored for this key, or NULL. */
+/* Returns the struct stored for the current key, or NULL. */
 #define weir_get(T, c, state) ((const T *)weirp_get((c), (state)))
-/* The struct stored for this key to change in place, all zero if there was none; writing it is what happens when the
- * handler returns without weir_fail. For a state without fields T is weir_bytes. */
+/*
+ * Returns the struct stored for the current key for modification, or a zeroed one. It is written when the handler
+ * returns without calling weir_fail. For a state without fields, T is weir_bytes.
+ */
 #define weir_edit(T, c, state) ((T *)weirp_edit((c), (state), sizeof(T)))
 void weir_clear(weir_ctx *c, uint32_t state);
-/* A copy that lives until the call ends. */
+/* Returns a copy that is valid until the call ends. */
 weir_bytes weir_keep(weir_ctx *c, weir_bytes b);
 
 void weir_timer_set(weir_ctx *c, uint32_t timer, int64_t time);
 void weir_timer_delete(weir_ctx *c, uint32_t timer, int64_t time);
 
-/* ---- Hosted state: maps and lists that do not travel in the frame -------------------------------------------------- */
+/* ---- Hosted state: maps and lists that are accessed through the host ----------------------------------------------- */
 
-/* A map key in canonical bytes. */
+/* A map key in its canonical encoding. */
 typedef struct weir_mapkey {
     uint32_t n;
     bool bad;
@@ -883,16 +934,20 @@ void weir_mapkey_f64(weir_mapkey *k, double v); /* float32 as well */
 void weir_mapkey_decimal(weir_mapkey *k, weir_dec128 v, uint32_t scale);
 void weir_mapkey_bytes(weir_mapkey *k, weir_bytes v); /* utf8, binary */
 
-/* Values are bytes in the state's codec: weir_row_encode and weir_row_decode turn them from and to structs. What get and scan
- * return lives until the call ends. Errors of the host end the call. */
+/*
+ * Values are bytes in the state's codec; convert structs with weir_row_encode and weir_row_decode. Results of get
+ * and scan are valid until the call ends. A host error aborts the call.
+ */
 bool weir_map_get(weir_ctx *c, uint32_t state, const weir_mapkey *k, weir_bytes *value);
 void weir_map_put(weir_ctx *c, uint32_t state, const weir_mapkey *k, weir_bytes value);
 void weir_map_delete(weir_ctx *c, uint32_t state, const weir_mapkey *k);
 void weir_list_append(weir_ctx *c, uint32_t state, weir_bytes value);
 void weir_hosted_clear(weir_ctx *c, uint32_t state);
 
-/* for (weir_scan s = weir_scan_begin(c, ITEMS); weir_scan_next(&s);) use(s.key, s.value);
- * Entries come in canonical key order (a list's in the order of its indices) and live until the next page is read. */
+/*
+ * for (weir_scan s = weir_scan_begin(c, ITEMS); weir_scan_next(&s);) use(s.key, s.value); Map entries are returned
+ * in canonical key order and list elements in index order. They are valid until the next page is read.
+ */
 typedef struct weir_scan {
     weir_bytes key, value;
     weir_ctx *weirp_c;
@@ -902,12 +957,12 @@ typedef struct weir_scan {
 } weir_scan;
 weir_scan weir_scan_begin(weir_ctx *c, uint32_t state);
 bool weir_scan_next(weir_scan *s);
-/* Only if you leave the loop before its end. */
+/* Required only if you leave the loop early. */
 void weir_scan_end(weir_scan *s);
 
 /* ---- Rows of state, for values that are not one struct -------------------------------------------------------------- */
 
-bool weir_row_decode(const weir_field *fields, void *out, weir_bytes row); /* `out` must be zero before */
+bool weir_row_decode(const weir_field *fields, void *out, weir_bytes row); /* `out` must be zeroed */
 void weir_row_encode(const weir_field *fields, const void *in, weir_buf *to);
 
 void weir_put(weir_buf *b, const void *p, uint32_t n);
@@ -915,7 +970,10 @@ void weir_put_uvarint(weir_buf *b, uint64_t v);
 void weir_put_tag(weir_buf *b, uint32_t id, uint32_t wire);
 static inline void weir_put_int(weir_buf *b, int64_t v) { weir_put_uvarint(b, (uint64_t)v << 1 ^ (uint64_t)(v >> 63)); }
 void weir_put_text(weir_buf *b, const char *s);
-/* Reads advance *at; false at the end or on rubbish, which leaves *at where it was. */
+/*
+ * These functions advance *at. At the end of the input or on invalid data, they return false and leave *at
+ * unchanged.
+ */
 bool weir_take_uvarint(weir_bytes *at, uint64_t *v);
 bool weir_take_int(weir_bytes *at, int64_t *v);
 bool weir_take_tag(weir_bytes *at, uint32_t *id, uint32_t *wire);
@@ -931,7 +989,10 @@ void weir_buf_free(weir_buf *b);
 
 void weir_log(uint32_t level, const char *text);
 void weir_log_bytes(uint32_t level, weir_bytes text);
-/* weir_assert(n > 0): if it does not hold, the row is a dead letter whose reason names this line, and the instance is thrown away. */
+/*
+ * If the condition of weir_assert(n > 0) is false, the row becomes a dead letter that names this line, and the
+ * instance is discarded.
+ */
 #define weir_assert(holds) ((holds) ? (void)0 : weirp_panic(WEIRP_FILE, __LINE__, #holds))
 #ifdef __FILE_NAME__
 #define WEIRP_FILE __FILE_NAME__
@@ -942,17 +1003,19 @@ __attribute__((noreturn)) void weirp_panic(const char *file, uint32_t line, cons
 void weir_count(const char *name, double add); /* [a-z_][a-z0-9_]*, at most 64 bytes */
 void weir_gauge(const char *name, double value);
 
-/* A member of the config's top level; false if it is not there or of another type. Text is taken as it stands: one with
- * escapes is not found. */
+/*
+ * These functions read a top-level field of the config, and return false if it is missing or has another type.
+ * Strings with escape sequences are not supported.
+ */
 bool weir_config_str(const weir_open_info *o, const char *name, weir_bytes *v);
 bool weir_config_int(const weir_open_info *o, const char *name, int64_t *v);
-/* An asset of the bundle, by its name. */
+/* Reads an asset of the module by name. */
 bool weir_asset(const weir_open_info *o, const char *name, weir_bytes *v);
 
-/* ---- Without Wasm: the same dispatcher for tests --------------------------------------------------------------------- */
+/* ---- Native build: the same dispatcher for tests --------------------------------------------------------------------- */
 
 #ifndef __wasm__
-typedef struct weir_native_host { /* any may be NULL: log and metric then go nowhere, state is empty */
+typedef struct weir_native_host { /* any member can be NULL; logs and metrics are then discarded, and state is empty */
     void *arg;
     void (*log)(void *arg, uint32_t level, weir_bytes text);
     void (*metric)(void *arg, uint32_t kind, weir_bytes name, double value);
@@ -964,7 +1027,7 @@ typedef struct weir_native_host { /* any may be NULL: log and metric then go now
     int64_t (*state_scan)(void *arg, uint32_t state, uint32_t slot, const weir_bytes *after, void *p, uint32_t cap);
 } weir_native_host;
 extern weir_native_host weir_host;
-/* Arguments at addresses divisible by 8. Results live until the next of these calls. */
+/* Arguments must be 8-byte aligned. A result is valid until the next of these calls. */
 weir_bytes weir_native_describe(const void *p, uint32_t n);
 weir_bytes weir_native_open(const void *p, uint32_t n);
 weir_bytes weir_native_call(uint32_t handle, const void *p, uint32_t n);

@@ -149,7 +149,7 @@ func TestADiffSaysOldAndNewValues(t *testing.T) {
 		{op(`{"l":[1]}`), op(`{"l":[1,12345678901234567890]}`), "l changed from [1] to [1,12345678901234567890]"},
 		{op(`{"a":""}`), op(`{"a":"<b>"}`), `a changed from "" to <b>`},
 		{op("", "a:int32"), op("", "a:int64", "b:utf8"), "input 1 changed from a:int32 to a:int64"},
-		{op(`{"a":"` + long + `1"}`), op(`{"a":"` + long + `2"}`), "a was " + long[:40] + "…" + long[81:] + "1, is " + long[:40] + "…" + long[81:] + "2"},
+		{op(`{"a":"` + long + `1"}`), op(`{"a":"` + long + `2"}`), "a changed from " + long[:40] + "…" + long[81:] + "1 to " + long[:40] + "…" + long[81:] + "2"},
 		{op(`{"m":"` + strings.Repeat("0a", 32) + `"}`), op(`{"m":"` + strings.Repeat("1b", 32) + `"}`), "m changed from 0a0a0a0a0a0a to 1b1b1b1b1b1b"},
 		{op(`{}`), op(`{"a":1,"b":1,"c":1,"d":1,"e":1,"f":1,"g":1,"h":1}`), "a changed from (unset) to 1; b changed from (unset) to 1; c changed from (unset) to 1; d changed from (unset) to 1; e changed from (unset) to 1; f changed from (unset) to 1; and 2 more"},
 		{op(`{"a":1}`), op(`{"a":1}`), ""},
