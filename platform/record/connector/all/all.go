@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/bucketoptions"
 	"github.com/weirstream/weir/platform/record/connector/datagen"
 	"github.com/weirstream/weir/platform/record/connector/elastic"
+	"github.com/weirstream/weir/platform/record/connector/faker"
 	"github.com/weirstream/weir/platform/record/connector/file"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	"github.com/weirstream/weir/platform/record/connector/http"
@@ -39,6 +40,7 @@ var connectors = slices.Concat([]connector.Connector{
 	topic.Connector,
 	file.Connector,
 	datagen.Connector,
+	faker.Connector,
 	nexmark.Connector,
 }, heavy, []connector.Connector{
 	historyConnector,

@@ -60,6 +60,7 @@ var accesses = map[string][]access{
 	"mqtt":          {{"source sink", `"url":"mqtt://{host}","topic":"t"`}},
 	"kinesis":       {{"source sink", `"stream":"s",` + bucketOptions}},
 	"http":          {{"source sink", `"url":"http://{host}/"`}},
+	"faker":         {{"source lookup", `"fields.key.expression":"k","fields.at.expression":"2026-01-01"`}},
 	"datagen":       {{"source", ""}},
 	"nexmark":       {{"source", ""}},
 	"print":         {{"sink", ""}},

@@ -31,20 +31,24 @@ const (
 	timesRate     = 10_000
 )
 
+// RateFields are the options that determine which rows are generated, and when.
+var RateFields = []connector.Field{
+	{Name: "rows_per_second", Also: []string{"rows-per-second"}, Type: connector.Number, Default: "10000",
+		Doc: "The number of rows per second across all splits. With 0, rows are generated as fast as they are consumed, with " +
+			"timestamps that correspond to a rate of 10000."},
+	{Name: "number_of_rows", Also: []string{"number-of-rows"}, Type: connector.Number, Default: "0", Doc: "The total number of rows. With 0, the source is unbounded unless a sequence has an end."},
+	{Name: "seed", Type: connector.Number, Default: "0", Doc: "The random seed. A different seed generates different rows."},
+	{Name: "start_time", Type: connector.Text, Doc: "The timestamp of the first row, such as 2026-01-02T15:04:05Z. Defaults to the time at which the source is first opened."},
+	{Name: "splits", Also: []string{"scan.parallelism"}, Type: connector.Number, Default: "1", Doc: "The number of splits, which limits the parallelism. Changing it restarts the source from the first row."},
+}
+
 var spec = connector.Spec{
 	Kind: "datagen source",
 	Doc: "Generates rows deterministically from their row numbers and the seed. Row n is due n / rows_per_second seconds after " +
 		"the first row, whether or not the source is being read, so the source catches up after a pause. This time is the row's " +
 		"timestamp and the value of its time columns. For nested types, set options under fields.NAME.element (lists), " +
 		"fields.NAME.key and fields.NAME.value (maps), or fields.NAME.MEMBER (structs).",
-	Fields: []connector.Field{
-		{Name: "rows_per_second", Also: []string{"rows-per-second"}, Type: connector.Number, Default: "10000",
-			Doc: "The number of rows per second across all splits. With 0, rows are generated as fast as they are consumed, with " +
-				"timestamps that correspond to a rate of 10000."},
-		{Name: "number_of_rows", Also: []string{"number-of-rows"}, Type: connector.Number, Default: "0", Doc: "The total number of rows. With 0, the source is unbounded unless a sequence has an end."},
-		{Name: "seed", Type: connector.Number, Default: "0", Doc: "The random seed. A different seed generates different rows."},
-		{Name: "start_time", Type: connector.Text, Doc: "The timestamp of the first row, such as 2026-01-02T15:04:05Z. Defaults to the time at which the source is first opened."},
-		{Name: "splits", Also: []string{"scan.parallelism"}, Type: connector.Number, Default: "1", Doc: "The number of splits, which limits the parallelism. Changing it restarts the source from the first row."},
+	Fields: append(slices.Clone(RateFields), []connector.Field{
 		{Name: "fields.#.kind", Type: connector.Text, Doc: "How the column's values are generated. Defaults to random.", Choices: []connector.Choice{
 			{Name: random, Doc: "random values within the range"}, {Name: sequence, Doc: "consecutive values from start to end"}}},
 		{Name: "fields.#.min", Type: connector.Value, Doc: "The minimum random value. Defaults to the minimum of the type, or 0 for floating-point and decimal types."},
@@ -55,14 +59,14 @@ var spec = connector.Spec{
 		{Name: "fields.#.start", Type: connector.Value, Doc: "The first value of a sequence. Defaults to 0."},
 		{Name: "fields.#.end", Type: connector.Value, Doc: "The last value of a sequence. The source ends when it is reached."},
 		{Name: "fields.#.null_rate", Also: []string{"fields.#.null-rate"}, Type: connector.Value, Doc: "The fraction of values that are NULL, from 0 to 1. Defaults to 0."},
-	},
+	}...),
 }
 
 func about(v connector.Values, columns *schema.Schema) (connector.SourceTraits, error) {
 	if columns == nil {
 		return connector.SourceTraits{}, fmt.Errorf("%s: declare the columns to generate", spec.Kind)
 	}
-	s, err := newSource(v, columns)
+	s, err := newSource(v, columns, nil)
 	if err != nil {
 		return connector.SourceTraits{}, err
 	}
@@ -76,7 +80,7 @@ func about(v connector.Values, columns *schema.Schema) (connector.SourceTraits, 
 }
 
 func open(_ context.Context, _ connector.Env, v connector.Values, columns *schema.Schema) (connector.Source, error) {
-	s, err := newSource(v, columns)
+	s, err := newSource(v, columns, nil)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", connector.ErrPermanent, err)
 	}
@@ -86,6 +90,7 @@ func open(_ context.Context, _ connector.Env, v connector.Values, columns *schem
 type source struct {
 	columns *schema.Schema
 	values  connector.Values
+	custom  Generator // nil for datagen's own values
 	seed    uint64
 	splits  uint64
 	last    uint64 // the number of rows
@@ -93,8 +98,8 @@ type source struct {
 	clock
 }
 
-func newSource(v connector.Values, columns *schema.Schema) (*source, error) {
-	s := &source{columns: columns, values: v, seed: uint64(v.Number("seed")), splits: uint64(v.Number("splits")), last: math.MaxInt64,
+func newSource(v connector.Values, columns *schema.Schema, custom Generator) (*source, error) {
+	s := &source{custom: custom, columns: columns, values: v, seed: uint64(v.Number("seed")), splits: uint64(v.Number("splits")), last: math.MaxInt64,
 		clock: clock{rate: uint64(v.Number("rows_per_second")), paced: true}}
 	if s.splits < 1 || s.splits > maxSplits {
 		return nil, spec.Fault("splits", "must be between 1 and %d", maxSplits)

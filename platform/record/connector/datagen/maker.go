@@ -27,6 +27,9 @@ type maker struct {
 	last    uint64 // rows that the sequences have
 	ends    bool   // one of them has an end
 
+	custom Generator
+	err    error // the first error of a custom value
+
 	values connector.Values
 	used   map[string]bool // options of columns
 }
@@ -45,7 +48,7 @@ type column struct {
 type value func(to *frame.ColumnBuilder, row, key uint64, at int64)
 
 func newMaker(s *source) (*maker, error) {
-	m := &maker{builder: batch.NewBuilder(s.columns), last: math.MaxInt64, values: s.values, used: map[string]bool{}}
+	m := &maker{builder: batch.NewBuilder(s.columns), last: math.MaxInt64, values: s.values, custom: s.custom, used: map[string]bool{}}
 	for i, f := range s.columns.Fields {
 		c, width, err := m.column("fields."+f.Name, s.seed, &f.Type)
 		if err != nil {
@@ -58,7 +61,7 @@ func newMaker(s *source) (*maker, error) {
 		return nil, spec.Fault("fields", "a row has about %d MiB, but the limit is %d MiB: reduce the length of its strings and lists", m.width>>20, maxRowBytes>>20)
 	}
 	for _, name := range s.values.Given() {
-		if path, ok := strings.CutPrefix(name, "fields."); ok && !m.used[name] {
+		if path, ok := strings.CutPrefix(name, "fields."); ok && !m.used[name] && s.custom == nil {
 			return nil, spec.Fault(name, "%s", m.why(path, s.columns))
 		}
 	}
@@ -86,7 +89,9 @@ func (m *maker) row(n uint64, at int64) {
 		c := &m.columns[i]
 		c.append(c.to, n, n, at)
 	}
-	m.builder.EndRow(at)
+	if m.err == nil {
+		m.builder.EndRow(at)
+	}
 }
 
 func (c *column) append(to *frame.ColumnBuilder, row, key uint64, at int64) {
@@ -106,7 +111,7 @@ func (m *maker) column(path string, seed uint64, t *schema.Type) (column, int, e
 			return c, 0, spec.Fault(path+".null_rate", "invalid value %s: expected a number from 0 to 1", text)
 		}
 		if rate > 0 && !t.Nullable {
-			return c, 0, spec.Fault(path+".null_rate", "the column has type %s, which is not nullable: make it nullable (append ? to the type in a pipeline file)", t)
+			return c, 0, spec.Fault(path+".null_rate", "the column has type %s, which is not nullable: remove NOT NULL, or append ? to the type in a pipeline file", t)
 		}
 		if c.always = rate == 1; c.always {
 			c.nulls = 1
@@ -117,9 +122,12 @@ func (m *maker) column(path string, seed uint64, t *schema.Type) (column, int, e
 	var width int
 	var err error
 	kind, _ := m.option(path + ".kind")
-	if kind == sequence {
+	switch {
+	case m.custom != nil && !t.Kind.Nested():
+		c.make, width, err = m.generated(path, c.seed, t)
+	case kind == sequence:
 		c.make, width, err = m.sequence(path, t)
-	} else {
+	default:
 		c.make, width, err = m.random(path, c.seed, t)
 	}
 	return c, width, err

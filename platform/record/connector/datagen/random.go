@@ -240,11 +240,14 @@ func (m *maker) members(path string, seed uint64, t *schema.Type) (value, int, e
 // elements makes lists and maps of one length. Two equal keys of a map are no
 // mistake in a column, and rare.
 func (m *maker) elements(path string, seed uint64, t *schema.Type) (value, int, error) {
-	n, err := m.length(path, defaultItems)
+	items, of := int64(defaultItems), path+".element"
+	if m.custom != nil {
+		items = 1
+	}
+	n, err := m.length(path, items)
 	if err != nil {
 		return nil, 0, err
 	}
-	of := path + ".element"
 	var names column
 	width := 0
 	if t.Kind == schema.Map {

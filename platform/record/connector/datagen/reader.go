@@ -52,6 +52,10 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	}
 	for range n {
 		r.row(r.next, r.at(r.next))
+		if r.err != nil {
+			r.builder.Reset()
+			return connector.Fetch{}, connector.InvalidConfig(r.err)
+		}
 		r.next += r.splits
 	}
 	b := r.builder.Finish("", 0)
