@@ -155,6 +155,9 @@ func (q *Queue) Take(slot state.Slot) []Entry {
 	return out
 }
 
+// Passed returns the watermark up to which rows have been released. The queue must have a time column.
+func (q *Queue) Passed() int64 { return q.clock.Passed() }
+
 // AtEnd reports whether rows are buffered until the end of the input.
 func (q *Queue) AtEnd() bool { return q.clock == nil }
 

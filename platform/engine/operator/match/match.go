@@ -37,6 +37,9 @@ type Operator struct {
 	sets     []*aggfunc.Set
 	cursor   state.Cursor
 	selected []int32
+	walk     walk
+	// memoryless is set if runs in the same state can be merged.
+	memoryless bool
 }
 
 // New returns the operator.
@@ -60,6 +63,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if o.compiled, err = o.config.compile(refs); err != nil {
 		return err
 	}
+	o.memoryless = o.config.memoryless()
 	o.read, o.refs, o.out, o.time = batch.NewBuilder(in), batch.NewBuilder(refs), batch.NewBuilder(out), in.Index(o.config.Time)
 	for _, k := range ctx.Key[0][o.config.Hidden:] {
 		o.keys = append(o.keys, in.Index(k))
@@ -82,7 +86,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error { return o.queue.Put(b) 
 // release goes on with the pattern over the rows of a key whose turn has come.
 func (o *Operator) release(slot state.Slot) error {
 	fresh := o.queue.Take(slot)
-	if len(fresh) == 0 {
+	if len(fresh) == 0 && !o.config.timesOut() {
 		return nil
 	}
 	s := o.ctx.State
@@ -92,6 +96,9 @@ func (o *Operator) release(slot state.Slot) error {
 		return err
 	}
 	old := eventtimebuffer.Read(s, &o.cursor, slot, rows, nil)
+	if len(old)+len(fresh) == 0 {
+		return nil
+	}
 	for _, list := range [][]eventtimebuffer.Entry{old, fresh} {
 		for i := range list {
 			if err := o.queue.Format.Read(list[i].Row, o.read.Rows, 0); err != nil {
@@ -105,6 +112,14 @@ func (o *Operator) release(slot state.Slot) error {
 	for i := len(old); i < b.Physical(); i++ {
 		if live, err = o.step(b, i, live); err != nil {
 			return err
+		}
+	}
+	if o.config.timesOut() {
+		if live, err = o.expire(b, o.queue.Passed(), live); err != nil {
+			return err
+		}
+		if len(live) > 0 { // the runs are ordered by their start
+			s.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: o.deadline(b, &live[0])})
 		}
 	}
 	return o.keep(slot, old, fresh, live)
@@ -135,226 +150,6 @@ func (o *Operator) keep(slot state.Slot, old, fresh []eventtimebuffer.Entry, liv
 	if err := s.Put(slot, runs, appendRuns(nil, live)); err != nil {
 		return fmt.Errorf("store %d partial matches: %w", len(live), err)
 	}
-	return nil
-}
-
-// step follows all runs by one row, and begins one with it.
-func (o *Operator) step(b *batch.Batch, row int, live []run) ([]run, error) {
-	var next, done []run
-	for _, r := range append(live, run{start: row, element: -1}) {
-		if o.config.Within > 0 && r.start < row && o.timeAt(b, row)-o.timeAt(b, r.start) >= o.config.Within || len(r.taken) >= MaxRows {
-			continue
-		}
-		for _, n := range o.follow(b, row, &r) {
-			if o.complete(&n) {
-				done = append(done, n)
-			} else {
-				next = append(next, n)
-			}
-		}
-	}
-	return o.finish(b, row, next, done)
-}
-
-func (o *Operator) timeAt(b *batch.Batch, row int) int64 { return b.Columns[o.time].IntAt(row) }
-
-// follow gives the ways in which a run can take a row.
-func (o *Operator) follow(b *batch.Batch, row int, r *run) []run {
-	var out []run
-	from := r.element + 1
-	if r.element >= 0 {
-		e := &o.config.Pattern[r.element]
-		room := e.Most == 0 || r.count < e.Most
-		fits := (room || e.Greedy) && o.fits(b, row, r, e.Variable)
-		if room && fits {
-			out = append(out, r.with(e.Variable, r.element, r.count+1))
-		}
-		// What fits a greedy part is never the beginning of the next, even where that part is full.
-		if r.count < e.Least || fits && e.Greedy {
-			return out
-		}
-	}
-	for ; from < len(o.config.Pattern); from++ {
-		e := &o.config.Pattern[from]
-		fits := o.fits(b, row, r, e.Variable)
-		if fits {
-			out = append(out, r.with(e.Variable, from, 1))
-		}
-		if e.Least > 0 || fits && e.Greedy {
-			break
-		}
-	}
-	return out
-}
-
-// complete tells whether the pattern can end with the run's last row.
-func (o *Operator) complete(r *run) bool {
-	if r.count < o.config.Pattern[r.element].Least {
-		return false
-	}
-	for _, e := range o.config.Pattern[r.element+1:] {
-		if e.Least > 0 {
-			return false
-		}
-	}
-	return true
-}
-
-// finish gives the matches that a row completed, the earliest begun first, and drops
-// the runs that they rule out.
-func (o *Operator) finish(b *batch.Batch, row int, live, done []run) ([]run, error) {
-	for len(done) > 0 {
-		first := 0
-		for i := range done {
-			if done[i].start < done[first].start {
-				first = i
-			}
-		}
-		m := done[first]
-		if err := o.emit(b, &m); err != nil {
-			return nil, err
-		}
-		from, only := o.skip(&m, row)
-		if from == m.start && !only {
-			return nil, errSkip{}
-		}
-		out := func(r run) bool { return r.start < from && !only || only && r.start == m.start }
-		live, done = without(live, out), without(done, out)
-	}
-	return live, nil
-}
-
-// errSkip is a mistake of the query.
-type errSkip struct{}
-
-func (errSkip) Error() string {
-	return "AFTER MATCH SKIP TO refers to the first row of the match, which would cause an infinite loop"
-}
-
-// UserFault marks the error as caused by the user, so that the job is not restarted.
-func (errSkip) UserFault() bool { return true }
-
-// skip says where the next match may begin; only: everywhere but at the start of this one.
-func (o *Operator) skip(m *run, row int) (from int, only bool) {
-	switch o.config.Skip {
-	case PastLastRow:
-		return row + 1, false
-	case ToFirst:
-		for i, v := range m.taken {
-			if int(v) == o.config.SkipTo {
-				return m.start + i, false
-			}
-		}
-	case ToLast:
-		for i := len(m.taken) - 1; i >= 0; i-- {
-			if int(m.taken[i]) == o.config.SkipTo {
-				return m.start + i, false
-			}
-		}
-	}
-	return 0, true
-}
-
-func without(list []run, out func(run) bool) []run {
-	kept := list[:0]
-	for _, r := range list {
-		if !out(r) {
-			kept = append(kept, r)
-		}
-	}
-	return kept
-}
-
-// fits tells whether a row can be one of a variable, behind those of a run.
-func (o *Operator) fits(b *batch.Batch, row int, r *run, variable int) bool {
-	at := o.defines[variable]
-	if at < 0 {
-		return true
-	}
-	with := r.with(variable, 0, 0)
-	one := o.resolve(b, &with)
-	defer one.Release()
-	o.program.Load(one, o.ctx.Clock())
-	if cap(o.selected) == 0 {
-		o.selected = make([]int32, 0, 8)
-	}
-	return len(o.program.Filter(at, o.selected[:0])) > 0
-}
-
-// resolve gives the references of a run as one row.
-func (o *Operator) resolve(b *batch.Batch, r *run) *batch.Batch {
-	o.refs.Column(0).AppendBool(true)
-	for i := range o.config.References {
-		ref, out := &o.config.References[i], o.refs.Column(i+1)
-		if o.sets[i] != nil {
-			o.aggregate(o.sets[i], b, r, ref, i+1)
-			continue
-		}
-		if at, ok := r.find(ref); ok {
-			out.AppendFrom(&b.Columns[o.columns[i]], at)
-		} else {
-			out.AppendNull()
-		}
-	}
-	o.refs.EndRow(batch.NoTime)
-	return o.refs.Finish("", 0)
-}
-
-// find gives the row that a reference means.
-func (r *run) find(ref *Reference) (int, bool) {
-	left := ref.Offset
-	for n := range r.taken {
-		i := n
-		if ref.Kind == Last {
-			i = len(r.taken) - 1 - n
-		}
-		if ref.Variable >= 0 && int(r.taken[i]) != ref.Variable {
-			continue
-		}
-		if left == 0 {
-			return r.start + i, true
-		}
-		left--
-	}
-	return 0, false
-}
-
-func (o *Operator) aggregate(set *aggfunc.Set, b *batch.Batch, r *run, ref *Reference, column int) {
-	in := aggfunc.Rows{Columns: b.Columns, Accs: [][]byte{make([]byte, set.Width())}, Shelves: &aggfunc.Held{}}
-	for i, v := range r.taken {
-		if ref.Variable < 0 || int(v) == ref.Variable {
-			in.Rows, in.Groups = append(in.Rows, int32(r.start+i)), append(in.Groups, 0)
-		}
-	}
-	if err := set.Add(&in); err != nil {
-		o.refs.Column(column).AppendNull()
-		return
-	}
-	if err := set.Write(in.Accs[0], in.Shelves, 0, o.refs, column); err != nil {
-		o.refs.Column(column).AppendNull()
-	}
-}
-
-// emit gives the measures of a match.
-func (o *Operator) emit(b *batch.Batch, m *run) error {
-	one := o.resolve(b, m)
-	defer one.Release()
-	o.program.Load(one, o.ctx.Clock())
-	for i, c := range o.keys {
-		o.out.Column(i).AppendFrom(&b.Columns[c], m.start)
-	}
-	for i, at := range o.measures {
-		v, keep := o.program.Value(at), batch.New(one.Schema)
-		out := o.out.Column(len(o.keys) + i)
-		column := v.Column(out.Type(), 1, nil, keep)
-		out.AppendFrom(&column, 0)
-		keep.Release()
-	}
-	if failed := o.program.Failed(); len(failed) > 0 {
-		o.out.Cancel()
-		return o.ctx.Refuse(failed[0].Text, b, m.end()-1)
-	}
-	o.out.EndRow(batch.NoTime)
 	return nil
 }
 

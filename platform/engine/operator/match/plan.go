@@ -2,6 +2,7 @@ package match
 
 import (
 	"encoding/json"
+	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
@@ -19,15 +20,24 @@ const Kind = "match"
 const (
 	MaxVariables = 100
 	MaxRows      = 100_000
+	MaxElements  = 10_000
+	// MaxRuns is the maximum number of partial matches of one key. More of them fail the job.
+	MaxRuns = 100_000
 )
 
-// Element is a part of the pattern: consecutive rows of one variable.
+// Branch is the variable of an element that takes no rows and only leads to others.
+const Branch = -1
+
+// Element is a state of the pattern's automaton: consecutive rows of one variable, or a branch.
 type Element struct {
 	Variable int `json:"variable"`
 	Least    int `json:"least"`
 	Most     int `json:"most"` // 0: any number
 	// Greedy: a row that can belong to it does.
 	Greedy bool `json:"greedy,omitempty"`
+	// Next are the successors of a branch, in order of preference. The successor of a variable is the next element. The
+	// index after the last element is the end of the pattern.
+	Next []int `json:"next,omitempty"`
 }
 
 // The kinds of references.
@@ -35,6 +45,8 @@ const (
 	First     = "first"
 	Last      = "last"
 	Aggregate = "aggregate"
+	// RowTime is the time of the last row, or the last millisecond of Within for a result that is emitted at that time.
+	RowTime = "rowtime"
 )
 
 // Reference is a value of a pattern variable that conditions and measures use.
@@ -76,6 +88,35 @@ type Config struct {
 	SkipTo   int          `json:"skip_to,omitempty"` // a variable
 	Within   int64        `json:"within,omitempty"`  // microseconds; 0: for ever
 	Hidden   int          `json:"hidden,omitempty"`  // key columns that are no part of the output
+	// Absent is a variable that no row may match between the end of the pattern and the end of Within.
+	Absent *int `json:"absent,omitempty"`
+	// Timeouts also emits partial matches for which Within has elapsed.
+	Timeouts bool `json:"timeouts,omitempty"`
+}
+
+// timesOut reports whether results are emitted when Within elapses.
+func (c *Config) timesOut() bool { return c.Absent != nil || c.Timeouts }
+
+// Extended reports whether the pattern is more than a sequence of variables, which is all that older workers support.
+func (c *Config) Extended() bool {
+	return c.timesOut() || slices.ContainsFunc(c.Pattern, func(e Element) bool { return e.Variable == Branch })
+}
+
+// memoryless reports whether the conditions read only the current row. Partial matches in the same state then have the same
+// future.
+func (c *Config) memoryless() bool {
+	memoryless := true
+	for variable, condition := range c.Defines {
+		if condition == nil {
+			continue
+		}
+		condition.Columns(func(name string) {
+			memoryless = memoryless && slices.ContainsFunc(c.References, func(r Reference) bool {
+				return r.Name == name && r.Kind == Last && r.Offset == 0 && (r.Variable < 0 || r.Variable == variable)
+			})
+		})
+	}
+	return memoryless
 }
 
 // Plan validates a configuration against the input and infers the output: the key, then the
@@ -98,7 +139,11 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 	if _, err := c.compile(refs); err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
-	shape, _ := json.Marshal([]any{c.Pattern, c.Defines}) // plain data
+	parts := []any{c.Pattern, c.Defines}
+	if c.timesOut() {
+		parts = append(parts, c.Absent, c.Timeouts, c.Within)
+	}
+	shape, _ := json.Marshal(parts) // plain data
 	in := inputs[0].Schema.String()
 	return native.Plan{Config: c, Output: out, Key: [][]string{key}, State: append(eventtimebuffer.States(in),
 		jobgraph.State{Name: "rows", Kind: "map", Form: "hosted", Codec: "sql rows", Value: in},

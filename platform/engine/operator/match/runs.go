@@ -1,6 +1,7 @@
 package match
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 )
@@ -10,7 +11,16 @@ type run struct {
 	start   int    // the row that it began with, by number in the window
 	element int    // of the pattern, that the last row belongs to
 	count   int    // rows of that element
-	taken   []byte // by row: its variable
+	taken   []byte // by row: its variable, or skipped
+	expired bool   // it is emitted because Within has elapsed; never stored
+}
+
+// skipped marks the rows that follow a complete match while it waits for the end of Within.
+const skipped = 0xff
+
+func (r *run) withoutSkipped() []byte {
+	taken, _, _ := bytes.Cut(r.taken, []byte{skipped})
+	return taken
 }
 
 func (r *run) end() int { return r.start + len(r.taken) }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -86,3 +87,5 @@ func groupLevel(c *groupagg.Config) int {
 func sessionLevel(c *sessionagg.Config) int {
 	return max(aggregateCallsLevel(c.Calls), levelIf(c.Changes, catalog.LevelPlanVersion2))
 }
+
+func matchLevel(c *match.Config) int { return levelIf(c.Extended(), catalog.LevelPlanVersion2) }

@@ -138,7 +138,7 @@ var descriptors = []Descriptor{
 	},
 	{
 		Kind: match.Kind, Description: "Pattern recognition (MATCH_RECOGNIZE)",
-		Origin: SQL, Plan: match.Plan, New: plain(match.New), Level: catalog.LevelRelations,
+		Origin: SQL, Plan: match.Plan, New: plain(match.New), Level: catalog.LevelRelations, ConfigLevel: decoded(matchLevel),
 	},
 	{
 		Kind: equijoin.Kind, Description: "Regular join or window join",

@@ -24,6 +24,8 @@ type matcher struct {
 	refs      []match.Reference
 	types     []sqltype.Type
 	time      string
+	elements  []match.Element
+	timesOut  bool // results can be emitted when WITHIN has elapsed
 }
 
 func (b *Binder) match(t *syntax.Match, outer *scope) *Relation {
@@ -89,24 +91,15 @@ func isRowTime(e syntax.Expr) bool {
 
 // pattern reads variables, their conditions, and where the next match may begin.
 func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
-	number := func(name syntax.Name) int {
-		at := slices.Index(m.variables, name.Text)
-		if at < 0 {
-			at = len(m.variables)
-			m.variables = append(m.variables, name.Text)
-		}
-		if at >= match.MaxVariables {
-			fail(name, "", "the pattern has more than %d variables", match.MaxVariables)
-		}
-		return at
+	rejectGreedyEnd(t.Pattern)
+	m.sequence(t.Pattern)
+	spec.Pattern, spec.Timeouts = m.elements, t.Timeouts
+	if t.Absent != nil {
+		absent := m.variable(*t.Absent)
+		spec.Absent = &absent
 	}
-	for i, p := range t.Pattern {
-		e := match.Element{Variable: number(p.Name), Least: p.Least, Most: p.Most}
-		e.Greedy = !p.Reluctant && p.Most != 1 && p.Least != p.Most
-		if e.Greedy && i == len(t.Pattern)-1 {
-			fail(p, "end the pattern with a variable that has no quantifier, or use "+p.Name.Text+"+?", "a pattern cannot end with a greedy quantifier")
-		}
-		spec.Pattern = append(spec.Pattern, e)
+	if m.timesOut = t.Absent != nil || t.Timeouts; m.timesOut && t.Within == nil {
+		fail(t, "add WITHIN INTERVAL '10' MINUTE after the pattern", "[^…] and SHOW TIMEOUT MATCHES require a time limit")
 	}
 	spec.Defines = make([]*expr.Node, len(m.variables))
 	for _, d := range t.Define {
@@ -118,7 +111,9 @@ func (m *matcher) pattern(t *syntax.Match, spec *match.Config) {
 		spec.Defines[at] = must(n, err)
 	}
 	if t.Within != nil {
-		spec.Within = m.b.span(t.Within, m.rows)
+		if spec.Within = m.b.span(t.Within, m.rows); m.timesOut && spec.Within <= 0 {
+			fail(t.Within, "", "the interval of WITHIN must be positive")
+		}
 	}
 	spec.Skip = match.ToNextRow // as Flink does where nothing is said
 	if s := t.Skip; s != nil {
@@ -182,7 +177,11 @@ func (m *matcher) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
 		return m.b.call(c, "PROCTIME"), nil
 	case "MATCH_ROWTIME":
 		t := m.in.Find(m.time).Type
-		n := m.reference(match.Reference{Kind: match.Last, Variable: -1, Column: m.time}, t.Null())
+		kind := match.Last
+		if m.timesOut {
+			kind = match.RowTime
+		}
+		n := m.reference(match.Reference{Kind: kind, Variable: -1, Column: m.time}, t.Null())
 		n.Type.Nullable = false
 		return n, nil
 	}

@@ -25,6 +25,7 @@ func (p *parser) match(of Table) *Match {
 	}
 	switch {
 	case p.eat("ONE", "ROW", "PER", "MATCH"):
+		m.Timeouts = p.eat("SHOW", "TIMEOUT", "MATCHES")
 	case p.eat("ALL", "ROWS", "PER", "MATCH"):
 		m.AllRows = true
 	}
@@ -32,8 +33,12 @@ func (p *parser) match(of Table) *Match {
 		m.Skip = p.skipTo(from)
 	}
 	p.expect("PATTERN", "(")
-	for !p.is(")") {
-		m.Pattern = append(m.Pattern, p.patternPart())
+	m.Pattern = p.patternChoices()
+	if from := p.here().Span; p.eat("[", "^") {
+		absent := p.name("a variable")
+		if m.Absent = &absent; !p.eat("]") || !p.is(")") {
+			panic(&Error{Span: from, Message: "[^…] must contain one variable and end the pattern"})
+		}
 	}
 	p.expect(")")
 	if p.eat("WITHIN") {
@@ -73,13 +78,46 @@ func (p *parser) skipTo(from Span) *SkipTo {
 	return s
 }
 
-// patternPart reads a variable and how often it may come.
+// patternChoices reads sequences that are separated by |. Several of them become one group.
+func (p *parser) patternChoices() []PatternPart {
+	defer p.deeper()()
+	group := PatternPart{Span: p.here().Span, Least: 1, Most: 1}
+	for {
+		sequence := []PatternPart{p.patternPart()}
+		for !p.is(")") && !p.is("|") && !p.is(",") && !p.is("-") && !p.is("[") {
+			sequence = append(sequence, p.patternPart())
+		}
+		if group.Choices = append(group.Choices, sequence); !p.eat("|") {
+			break
+		}
+	}
+	if len(group.Choices) == 1 {
+		return group.Choices[0]
+	}
+	return []PatternPart{group}
+}
+
+// patternPart reads a variable or a group, and its quantifier.
 func (p *parser) patternPart() PatternPart {
 	from := p.here().Span
-	if p.is("(") || p.is("|") || p.is("{") || p.is("^") || p.is("$") || p.is("PERMUTE") {
-		panic(&Error{Span: from, Message: "groups, alternatives and exclusions are not supported in a pattern", Hint: "list variables, each optionally followed by +, *, ? or {n,m}"})
+	part := PatternPart{Least: 1, Most: 1}
+	switch {
+	case p.is("^") || p.is("$"):
+		panic(&Error{Span: from, Message: "anchors are not supported in a pattern"})
+	case p.eat("("):
+		part.Choices = [][]PatternPart{p.patternChoices()}
+		p.expect(")")
+	case p.eat("{", "-"): // an exclusion, which has no effect with ONE ROW PER MATCH
+		part.Choices = [][]PatternPart{p.patternChoices()}
+		p.expect("-", "}")
+	case p.eat("PERMUTE", "("):
+		for part.Permute = true; len(part.Choices) == 0 || p.eat(","); {
+			part.Choices = append(part.Choices, p.patternChoices())
+		}
+		p.expect(")")
+	default:
+		part.Name = p.name("a variable")
 	}
-	part := PatternPart{Name: p.name("a variable"), Least: 1, Most: 1}
 	loop := true
 	switch {
 	case p.eat("*"):
@@ -88,7 +126,7 @@ func (p *parser) patternPart() PatternPart {
 		part.Least, part.Most = 1, 0
 	case p.eat("?"):
 		part.Least = 0
-	case p.eat("{"):
+	case !p.ahead(1).is("-") && p.eat("{"):
 		part.Least, part.Most = p.times()
 		p.expect("}")
 	default:

@@ -253,6 +253,8 @@ type (
 		AllRows   bool
 		Skip      *SkipTo // nil: it says nothing
 		Pattern   []PatternPart
+		Absent    *Name // the variable of a final [^B]
+		Timeouts  bool  // SHOW TIMEOUT MATCHES
 		Within    Expr
 		Define    []Definition
 	}
@@ -275,10 +277,12 @@ type SkipTo struct {
 	Variable Name
 }
 
-// PatternPart is a pattern variable with its quantifier. Most is 0 if there is no upper bound.
+// PatternPart is a pattern variable or a group, with its quantifier. Most is 0 if there is no upper bound.
 type PatternPart struct {
 	Span
-	Name        Name
+	Name        Name            // of a variable
+	Choices     [][]PatternPart // of a group: its alternatives, or the arguments of PERMUTE
+	Permute     bool
 	Least, Most int
 	Reluctant   bool
 }
