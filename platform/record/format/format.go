@@ -134,6 +134,8 @@ type Options struct {
 	// NullGiven: somebody chose Null. It then stands for null in quotes too, but for
 	// columns of text, which may hold it.
 	NullGiven bool
+	// EmptyText makes an empty CSV field of a string column an empty string instead of null.
+	EmptyText bool
 	// Delimiter separates the fields of CSV. Empty: what the header shows, else a comma.
 	Delimiter string
 	// DelimiterFound: it was the file that said Delimiter.

@@ -23,12 +23,9 @@ var KeyFormat = connector.Field{Name: "key_format", Also: []string{"key.format"}
 	Doc:     "The format of the record key. The default is raw for one key column and json for several.",
 	Choices: []connector.Choice{{Name: string(rowkey.Raw), Doc: "the column's value as a string"}, {Name: string(rowkey.JSON), Doc: "a JSON object with the key columns"}}}
 
-// ReadKeyFields are the options that read a topic as an upsert stream.
-var ReadKeyFields = []connector.Field{
-	{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. If set, the topic is read as an upsert stream: a record replaces the previous " +
-		"record with the same key, and a record without a value deletes the key."},
-	KeyFormat,
-}
+// UpsertKey is the option that makes a source an upsert stream.
+var UpsertKey = connector.Field{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns, separated by semicolons. If set, the topic is read as an upsert stream: a record replaces the previous " +
+	"record with the same key, and a record without a value deletes the key."}
 
 // SetReadMode sets the changelog mode and the key of a source.
 func SetReadMode(spec connector.Spec, v connector.Values, rows *schema.Schema, traits *connector.SourceTraits) error {

@@ -29,6 +29,7 @@ var formatFields = []connector.Field{
 var ReadFields = append(slices.Clone(formatFields),
 	connector.Field{Name: "encoding", Type: connector.Text, Doc: "The character encoding of text that is not UTF-8, such as windows-1252."},
 	connector.Field{Name: "fields", Type: connector.Text, Doc: "The names of the CSV fields, separated by semicolons, for data without a header. The default is the columns in their declared order."},
+	connector.Field{Name: "empty_text", Type: connector.Flag, Doc: "In CSV, reads an empty field of a string column as an empty string instead of NULL. SQL sets this option unless null is set."},
 	connector.Field{Name: "any_text", Type: connector.Flag, Doc: "Allows a string column to accept any JSON value, as its JSON text."},
 	connector.Field{Name: "ignore_bad_values", Type: connector.Flag, Doc: "In JSON and CSV, reads an invalid value as NULL if its column is nullable. Otherwise the record becomes a dead letter."},
 	connector.Field{Name: "on_truncate", Type: connector.Text, Doc: "How CDC formats handle a truncate event, which does not identify the deleted rows. The default is fail.",
@@ -67,7 +68,7 @@ func Of(v connector.Values) format.Options {
 		Header: headerOf(v), Schema: v.Text("schema"), Message: v.Text("message"), AnyText: v.Flag("any_text"), Lenient: v.Flag("ignore_bad_values"),
 		TimeUnit: format.Unit(v.Text("time_unit")), Encoding: v.Text("encoding"), Null: v.Text("null"), NullGiven: v.Has("null"),
 		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal"), Dates: v.Text("dates"), Spreadsheet: v.Flag("spreadsheet"),
-		SkipTruncate: v.Text("on_truncate") == "skip",
+		EmptyText: v.Flag("empty_text"), SkipTruncate: v.Text("on_truncate") == "skip",
 	}
 }
 

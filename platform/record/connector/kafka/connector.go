@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/format/raw"
-	"github.com/weirstream/weir/platform/record/format/rowkey"
 )
 
 // Connector reads and writes Kafka topics.
@@ -29,25 +28,8 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Source: &connector.SourceKind{
-		Spec: sourceSpec,
-		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
-			traits := connector.SourceTraits{Bounded: v.Flag("bounded")}
-			_, err := sourceConfig(connector.Env{}, v)
-			own := rows
-			if err == nil {
-				own, _, err = formatoptions.SplitMetadata(sourceSpec, v, rows, recordmeta.Column.Check)
-			}
-			if err == nil {
-				err = checkRegistry(sourceSpec, v)
-			}
-			if err == nil {
-				err = formatoptions.CheckRead(sourceSpec, v, v.Text("format"), own)
-			}
-			if err == nil {
-				err = formatoptions.SetReadMode(sourceSpec, v, own, &traits)
-			}
-			return traits, err
-		},
+		Spec:    sourceSpec,
+		About:   aboutSource,
 		Open:    openSource,
 		Lookout: &connector.LookoutKind{Place: lookoutPlace, Open: openLookout},
 	},
@@ -82,7 +64,8 @@ var sourceSpec = connector.Spec{
 		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if records were deleted before they were read.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "continue reading and show a warning in the pipeline status"}}},
 		{Name: "discover_every", Also: []string{"scan.topic-partition-discovery.interval"}, Type: connector.Duration, Default: "30s", Doc: "How often to check for new partitions. 0s disables partition discovery."},
-	}, formatoptions.ReadKeyFields, registryFields, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata}),
+		formatoptions.UpsertKey, keyColumnsField,
+	}, keyFields, registryFields, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata}),
 }
 
 const readCommitted = "read_committed"
@@ -103,7 +86,6 @@ var sinkSpec = connector.Spec{
 		{Name: "format", Type: connector.Text, Doc: "The record format. Defaults to json, or to raw if the columns are those of a plain byte stream.", Choices: slices.Concat(formatoptions.TextFormats, formatoptions.BareFormats, framedFormats)},
 		{Name: "key", Type: connector.Text, Public: true, Doc: "The key column, or several separated by semicolons. The key determines the partition in the same way as in Kafka's Java " +
 			"client. An updating stream is written as upserts, with a tombstone for each delete."},
-		formatoptions.KeyFormat,
 		{Name: "compression", Also: []string{"properties.compression.type"}, Type: connector.Text, Default: "none", Doc: "The compression codec for record batches.",
 			Choices: []connector.Choice{{Name: "none"}, {Name: "gzip"}, {Name: "snappy"}, {Name: "lz4"}, {Name: "zstd"}}},
 		{Name: "delivery", Also: []string{"sink.delivery-guarantee"}, Type: connector.Text, Default: "exactly-once", Doc: "The delivery guarantee, for use in SQL. In a pipeline file, use the sink's guarantee field.",
@@ -111,8 +93,8 @@ var sinkSpec = connector.Spec{
 		{Name: "transactional_id_prefix", Also: []string{"sink.transactional-id-prefix"}, Type: connector.Text, Public: true, Default: "weir-", Doc: "The prefix of transactional IDs and of their consumer groups."},
 		{Name: "transaction_timeout", Also: []string{"properties.transaction.timeout.ms"}, Type: connector.Duration, Default: "1m",
 			Doc: "The time after which the brokers abort an unfinished transaction. Until then, it can block read_committed consumers of the topic."},
-		subjectField,
-	}, registryFields, formatoptions.WriteFields),
+		subjectField, keySubjectField,
+	}, keyFields, registryFields, formatoptions.WriteFields),
 }
 
 const atLeastOnce = "at-least-once"
@@ -134,6 +116,31 @@ func sourceConfig(env connector.Env, v connector.Values) (cfg SourceConfig, err 
 	return cfg, nil
 }
 
+func aboutSource(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
+	traits := connector.SourceTraits{Bounded: v.Flag("bounded")}
+	if _, err := sourceConfig(connector.Env{}, v); err != nil {
+		return traits, err
+	}
+	rows, _, err := formatoptions.SplitMetadata(sourceSpec, v, rows, recordmeta.Column.Check)
+	if err != nil {
+		return traits, err
+	}
+	layout, err := layoutOf(sourceSpec, v, rows)
+	if layout.split != nil {
+		traits.Needs = layout.columns
+	}
+	if err == nil {
+		err = checkRegistry(sourceSpec, v)
+	}
+	if err == nil {
+		err = formatoptions.CheckRead(sourceSpec, v, v.Text("format"), layout.value)
+	}
+	if err == nil {
+		err = formatoptions.SetReadMode(sourceSpec, withTextKey(v), rows, &traits)
+	}
+	return traits, err
+}
+
 func openSource(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
 	cfg, err := sourceConfig(env, v)
 	if err != nil {
@@ -144,21 +151,24 @@ func openSource(ctx context.Context, env connector.Env, v connector.Values, rows
 	if rows, cfg.Metadata, err = formatoptions.SplitMetadata(sourceSpec, v, rows, recordmeta.Column.Check); err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
-	name := formatoptions.MessageFormat(v, rows)
-	cfg.Tombstones = name == "raw"
-	for i := range rows.Fields {
-		if cfg.Tombstones && raw.PartOf(rows, i) == schema.Raw().Index("value") {
-			cfg.Tombstones = rows.Fields[i].Type.Nullable
+	layout, err := layoutOf(sourceSpec, v, rows)
+	if err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	name, options := formatoptions.MessageFormat(v, rows), formatoptions.WithKey(withTextKey(v), rows)
+	cfg.Tombstones = name == "raw" && layout.value != nil
+	for i := 0; cfg.Tombstones && i < layout.value.Len(); i++ {
+		if raw.PartOf(layout.value, i) == schema.Raw().Index("value") {
+			cfg.Tombstones = layout.value.Fields[i].Type.Nullable
 		}
 	}
-	options := formatoptions.WithKey(v, rows)
 	cfg.Tombstones = cfg.Tombstones || len(options.Key) > 0
 	if formats.IsFramed(name) {
 		if options.Schemas, err = registryOf(sourceSpec, env, v); err != nil {
 			return nil, connector.InvalidConfig(err)
 		}
 	}
-	if cfg.NewDecoder, err = formatoptions.Decoders(name, rows, options); err != nil {
+	if cfg.NewDecoder, err = layout.decoders(env, name, options); err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
 	s, err := NewSource(cfg)
@@ -173,22 +183,29 @@ func aboutSink(v connector.Values, rows *schema.Schema) (connector.SinkTraits, e
 	if v.Text("delivery") == atLeastOnce {
 		traits.Guarantees = traits.Guarantees[1:]
 	}
-	if key := connector.KeyColumns(v.Text("key"), rows); len(key) > 0 {
-		if v.Text("format") != "raw" {
+	layout, err := layoutOf(sinkSpec, v, rows)
+	if err != nil {
+		return traits, err
+	}
+	if layout.split != nil && layout.value == nil {
+		return traits, sinkSpec.Fault("value_fields", "%s requires at least one column that is not in the key", exceptKey)
+	}
+	if len(layout.columns) > 0 {
+		if v.Text("format") != "raw" || layout.split != nil {
 			traits.Takes = append(traits.Takes, connector.Upsert)
 		}
 		if rows != nil {
-			if _, err := rowkey.NewEncoder(rows, key, rowkey.Form(v.Text("key_format"))); err != nil {
+			if _, err := layout.keyEncoder(rows, layout.keyOptions()); err != nil {
 				return traits, sinkSpec.Fault("key", "%v", err)
 			}
 		}
 	}
-	_, err := sinkConfig(connector.Env{}, v)
+	_, err = sinkConfig(connector.Env{}, v)
 	if err == nil {
 		err = checkRegistry(sinkSpec, v)
 	}
 	if err == nil {
-		err = formatoptions.CheckWrite(sinkSpec, v, v.Text("format"), rows)
+		err = formatoptions.CheckWrite(sinkSpec, v, v.Text("format"), layout.value)
 	}
 	return traits, err
 }
@@ -218,21 +235,23 @@ func openSink(ctx context.Context, env connector.Env, v connector.Values, rows *
 	}
 	cfg.Hear = func(reason string) { connector.Tell(ctx, reason) }
 	cfg.Schema, cfg.Guarantee, cfg.Mode = rows, plan.Guarantee, plan.Mode
-	if key := connector.KeyColumns(v.Text("key"), rows); len(key) > 0 {
-		if cfg.NewKey, err = formatoptions.Factory(func() (*rowkey.Encoder, error) {
-			return rowkey.NewEncoder(rows, key, rowkey.Form(v.Text("key_format")))
-		}); err != nil {
-			return nil, connector.InvalidConfig(err)
+	layout, err := layoutOf(sinkSpec, v, rows)
+	if err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	if len(layout.columns) > 0 {
+		if cfg.NewKey, err = layout.keyEncoders(ctx, env, rows); err != nil {
+			return nil, err
 		}
 	}
-	if name := formatoptions.MessageFormat(v, rows); name != "raw" {
+	if name := formatoptions.MessageFormat(v, rows); name != "raw" || layout.split != nil {
 		options := formatoptions.Of(v)
 		if formats.IsFramed(name) {
-			if err := register(ctx, sinkSpec, env, v, name, rows, &options); err != nil {
+			if err := register(ctx, sinkSpec, env, v, name, layout.value, &options); err != nil {
 				return nil, err
 			}
 		}
-		if cfg.NewEncoder, err = formatoptions.Factory(func() (format.Encoder, error) { return formats.NewEncoder(name, rows, options) }); err != nil {
+		if cfg.NewEncoder, err = formatoptions.Factory(func() (format.Encoder, error) { return layout.valueEncoder(name, options) }); err != nil {
 			return nil, connector.InvalidConfig(err)
 		}
 	}

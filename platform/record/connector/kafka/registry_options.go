@@ -54,7 +54,7 @@ func checkRegistry(spec connector.Spec, v connector.Values) error {
 	switch {
 	case formats.IsFramed(name) && address == "":
 		return spec.Fault("registry", "format %s requires the URL of a schema registry, such as http://registry:8081", name)
-	case !formats.IsFramed(name) && address != "":
+	case !formats.IsFramed(name) && v.Text("key_format") != framedAvroKey && address != "":
 		return spec.Fault("registry", "a schema registry applies only to the formats %s, %s and %s", framedFormats[0].Name, framedFormats[1].Name, framedChanges[0].Name)
 	case address == "" || strings.Contains(address, connector.SecretPrefix):
 		return nil

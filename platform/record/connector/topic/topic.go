@@ -82,7 +82,7 @@ var sourceSpec = connector.Spec{
 		{Name: "bounded", Type: connector.Flag, Doc: "Stops after reading the records that existed at startup."},
 		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if unread records have been deleted.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "the job fails"}, {Name: string(connector.SkipLoss), Doc: "reading continues, and the pipeline status shows a warning"}}},
-	}, slices.Concat(formatoptions.ReadKeyFields, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
+	}, slices.Concat([]connector.Field{formatoptions.UpsertKey, formatoptions.KeyFormat}, formatoptions.ReadFields, []connector.Field{formatoptions.ReadMetadata})...),
 }
 
 var sinkSpec = connector.Spec{

@@ -26,6 +26,10 @@ func (d *Decoder) value(b *batch.Builder, i int, t []byte, quoted bool) (reason 
 	}
 	if (!quoted || d.options.NullGiven && !text) && string(t) == d.options.Null {
 		// Empty text in a text column that cannot be null is empty text.
+		if d.options.EmptyText && f.Type.Kind == schema.Utf8 && len(t) == 0 {
+			col.AppendBytes(nil)
+			return ""
+		}
 		if f.Type.Nullable || text && len(t) == 0 {
 			col.AppendNull()
 			return ""

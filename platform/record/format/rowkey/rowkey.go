@@ -61,7 +61,7 @@ func newSpec(rows *schema.Schema, columns []string, form Form) (spec, error) {
 type Encoder struct {
 	spec
 	values []frame.Column // those of the key
-	object *json.Encoder
+	object format.Encoder
 }
 
 // NewEncoder returns an encoder for a schema's rows.
@@ -71,6 +71,16 @@ func NewEncoder(rows *schema.Schema, columns []string, form Form) (*Encoder, err
 		return nil, err
 	}
 	return &Encoder{spec: s, values: make([]frame.Column, len(s.index)), object: json.NewEncoder(s.keys)}, nil
+}
+
+// NewEncoderWith returns an encoder that passes the key columns, in their order, to the encoder of a record format.
+func NewEncoderWith(rows *schema.Schema, columns []string, keys format.Encoder) (*Encoder, error) {
+	e, err := NewEncoder(rows, columns, JSON)
+	if err != nil {
+		return nil, err
+	}
+	e.object = keys
+	return e, nil
 }
 
 // Load sets the columns for the following calls of Append.
@@ -160,6 +170,8 @@ func (d *Decoder) DecodeChanges(b *batch.Builder, rec *format.Record) ([]batch.K
 	return gone, nil
 }
 
+const invalidTombstone = "invalid tombstone key: "
+
 // read fills the one row of d.key.
 func (d *Decoder) read(key []byte) error {
 	if key == nil {
@@ -189,7 +201,7 @@ func (d *Decoder) read(key []byte) error {
 		d.record.Value = d.text
 	}
 	if err := d.object.Decode(d.key, &d.record); err != nil {
-		return &format.Error{Reason: "invalid tombstone key: " + err.Error()}
+		return &format.Error{Reason: invalidTombstone + err.Error()}
 	}
 	return nil
 }

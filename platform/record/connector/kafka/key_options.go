@@ -1,0 +1,178 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/formatoptions"
+	"github.com/weirstream/weir/platform/record/connector/registry"
+	"github.com/weirstream/weir/platform/record/format"
+	formats "github.com/weirstream/weir/platform/record/format/all"
+	"github.com/weirstream/weir/platform/record/format/rowkey"
+)
+
+const (
+	exceptKey     = "EXCEPT_KEY"
+	framedAvroKey = "avro-confluent"
+	// keyPrefix distinguishes the schema registry options of keys from those of values.
+	keyPrefix = "key_"
+)
+
+// keyFields are the options that describe record keys, for sources and sinks.
+var keyFields = []connector.Field{
+	{Name: "key_format", Also: formatoptions.KeyFormat.Also, Type: connector.Text, Doc: formatoptions.KeyFormat.Doc, Choices: append(slices.Clone(formatoptions.KeyFormat.Choices),
+		connector.Choice{Name: "csv"}, connector.Choice{Name: "avro"}, connector.Choice{Name: framedAvroKey})},
+	{Name: "value_fields", Also: []string{"value.fields-include"}, Type: connector.Text, Doc: "The columns that the record value contains. The default is ALL.",
+		Choices: []connector.Choice{{Name: "ALL"}, {Name: exceptKey, Doc: "all but the key columns, which are only in the record key"}}},
+	{Name: "key_prefix", Also: []string{"key.fields-prefix"}, Type: connector.Text, Doc: "A prefix that the key columns have in the table, but not in the record key. Requires EXCEPT_KEY."},
+	{Name: "key_schema", Also: []string{"key.avro-confluent.schema"}, Type: connector.Text, Doc: "The Avro schema of the key. By default it is derived from the key columns."},
+	{Name: "key_registry", Also: []string{"key.avro-confluent.url", "key.avro-confluent.schema-registry.url"}, Type: connector.Text, Doc: "The URL of the schema registry for keys. Defaults to registry."},
+	{Name: "key_registry_login", Also: []string{"key.avro-confluent.basic-auth.user-info"}, Type: connector.Secret, Doc: "Like registry_login, for key_registry."},
+	{Name: "key_registry_token", Also: []string{"key.avro-confluent.bearer-auth.token"}, Type: connector.Secret, Doc: "Like registry_token, for key_registry."},
+}
+
+var (
+	keyColumnsField = connector.Field{Name: "key_columns", Type: connector.Text,
+		Doc: "With EXCEPT_KEY, the columns to read from the record key if the topic is not an upsert stream, separated by semicolons. In SQL, use key.fields."}
+	keySubjectField = connector.Field{Name: "key_subject", Also: []string{"key.avro-confluent.subject"}, Type: connector.Text, Public: true,
+		Doc: "The subject of the key's schema in the registry. Defaults to TOPIC-key."}
+)
+
+// recordLayout is the division of rows between the keys and values of records.
+type recordLayout struct {
+	spec    connector.Spec
+	options connector.Values
+	columns []string // of the key
+	// split is nil if the value has all columns and any key is raw or JSON, which the value's format handles itself.
+	split *rowkey.Split
+	// value are the columns of the value, or nil if there are none.
+	value *schema.Schema
+}
+
+func textKey(v connector.Values) bool {
+	form := rowkey.Form(v.Text("key_format"))
+	return form == rowkey.Auto || form == rowkey.Raw || form == rowkey.JSON
+}
+
+// layoutOf validates the key options against the columns, which are nil if they are not declared.
+func layoutOf(spec connector.Spec, v connector.Values, rows *schema.Schema) (l recordLayout, err error) {
+	l = recordLayout{spec: spec, options: v, value: rows, columns: connector.KeyColumns(cmp.Or(v.Text("key"), v.Text("key_columns")), rows)}
+	separate, changelog := v.Text("value_fields") == exceptKey, formats.TellsChanges(v.Text("format"))
+	switch {
+	case !separate && v.Has("key_prefix"):
+		return l, spec.Fault("key_prefix", "this option requires value.fields-include = %s", exceptKey)
+	case !separate && v.Has("key_columns"):
+		return l, spec.Fault("key_columns", "this option requires value_fields = %s", exceptKey)
+	case separate && (len(l.columns) == 0 || rows == nil):
+		return l, spec.Fault("value_fields", "%s requires key columns: set key.fields, or declare a PRIMARY KEY", exceptKey)
+	case separate && changelog:
+		return l, spec.Fault("value_fields", "%s is not supported with format %s, whose events contain whole rows", exceptKey, v.Text("format"))
+	case !separate && (textKey(v) || changelog || len(l.columns) == 0 || rows == nil):
+		return l, nil
+	case v.Text("key_format") == framedAvroKey && !v.Has("key_registry") && !v.Has("registry"):
+		return l, spec.Fault("key_registry", "key format %s requires the URL of a schema registry, such as http://registry:8081", framedAvroKey)
+	}
+	if address := v.Text("key_registry"); address != "" && !strings.Contains(address, connector.SecretPrefix) {
+		if err := registry.Check(address); err != nil {
+			return l, spec.Fault("key_registry", "%v", err)
+		}
+	}
+	if l.split, err = rowkey.NewSplit(rows, l.columns, v.Text("key_prefix"), separate); err == nil {
+		l.value = l.split.Value
+		_, err = l.keyEncoder(rows, l.keyOptions())
+	}
+	if err != nil {
+		return l, spec.Fault("key", "%v", err)
+	}
+	return l, nil
+}
+
+// withTextKey returns the options for code that knows only raw and JSON keys. JSON accepts any key columns.
+func withTextKey(v connector.Values) connector.Values {
+	if textKey(v) {
+		return v
+	}
+	return v.WithText("key_format", string(rowkey.JSON))
+}
+
+func (l *recordLayout) keyOptions() format.Options {
+	return format.Options{Schema: l.options.Text("key_schema")}
+}
+
+// keyRegistry returns the options with the schema registry of keys in place of that of values.
+func (l *recordLayout) keyRegistry() connector.Values {
+	v := l.options
+	if v.Has("key_registry") {
+		for _, option := range []string{"registry", "registry_login", "registry_token"} {
+			v = v.WithText(option, v.Text(keyPrefix+option))
+		}
+	}
+	return v.WithText("subject", cmp.Or(v.Text("key_subject"), v.Text("topic")+"-key"))
+}
+
+func (l *recordLayout) keyEncoder(rows *schema.Schema, o format.Options) (*rowkey.Encoder, error) {
+	name := l.options.Text("key_format")
+	if l.split == nil || rowkey.Form(name) == rowkey.Raw || name == "" && len(l.columns) == 1 {
+		return rowkey.NewEncoder(rows, l.columns, rowkey.Form(name))
+	}
+	keys, err := formats.NewEncoder(cmp.Or(name, string(rowkey.JSON)), l.split.Key, o)
+	if err != nil {
+		return nil, err
+	}
+	return rowkey.NewEncoderWith(rows, l.columns, keys)
+}
+
+// keyEncoders registers the key's schema if necessary, and returns a factory of key encoders.
+func (l *recordLayout) keyEncoders(ctx context.Context, env connector.Env, rows *schema.Schema) (func() *rowkey.Encoder, error) {
+	o := l.keyOptions()
+	if l.options.Text("key_format") == framedAvroKey {
+		if err := register(ctx, l.spec, env, l.keyRegistry(), framedAvroKey, l.split.Key, &o); err != nil {
+			return nil, err
+		}
+	}
+	factory, err := formatoptions.Factory(func() (*rowkey.Encoder, error) { return l.keyEncoder(rows, o) })
+	if err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	return factory, nil
+}
+
+func (l *recordLayout) valueEncoder(name string, o format.Options) (format.Encoder, error) {
+	e, err := formats.NewEncoder(name, l.value, o)
+	if err != nil || l.split == nil {
+		return e, err
+	}
+	return l.split.ValueEncoder(e), nil
+}
+
+// decoders returns a factory of record decoders. o are the options of the value's format.
+func (l *recordLayout) decoders(env connector.Env, name string, o format.Options) (func() format.Decoder, error) {
+	if l.split == nil {
+		return formatoptions.Decoders(name, l.value, o)
+	}
+	keyFormat, keyOptions, upsert := l.options.Text("key_format"), l.keyOptions(), len(o.Key) > 0
+	if keyFormat == framedAvroKey {
+		var err error
+		if keyOptions.Schemas, err = registryOf(l.spec, env, l.keyRegistry()); err != nil {
+			return nil, err
+		}
+	}
+	o.Key = nil
+	return formatoptions.Factory(func() (format.Decoder, error) {
+		var keys, values format.Decoder
+		var err error
+		if textKey(l.options) {
+			keys, err = rowkey.NewTextDecoder(l.split.Key, rowkey.Form(keyFormat))
+		} else {
+			keys, err = formats.NewDecoder(keyFormat, l.split.Key, keyOptions)
+		}
+		if err == nil && l.value != nil {
+			values, err = formats.NewDecoder(name, l.value, o)
+		}
+		return l.split.Decoder(keys, values, upsert), err
+	})
+}
