@@ -13,10 +13,9 @@ import (
 
 	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
-
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"golang.org/x/term"
 )
 
 // maxSQLBytes bounds a text of SQL, as pipeline files are bounded.
@@ -44,6 +43,8 @@ and +U are the old and new versions of an update, and -D is a delete.
 A script that contains only CREATE, ALTER and DROP statements changes the persistent
 tables and views of the namespace, which all queries and pipelines can use. In a
 script that also contains a query, CREATE TABLE applies only to that script.
+
+INSERT INTO … VALUES writes its rows exactly once, through a temporary pipeline.
 
 To run a query continuously and store its results, deploy it as a pipeline with weir
 pipeline apply FILE.sql.`,
@@ -116,6 +117,9 @@ func terminal(r io.Reader) bool {
 
 func (a *app) runSQL(cmd *cobra.Command, c *clients, r *weirv1.RunQueryRequest, o outputFormat) error {
 	text := r.GetSql()
+	if frontend.InsertsValues(text) {
+		return a.insertValues(cmd.Context(), c, text)
+	}
 	var read, left atomic.Uint64
 	r.Progress = a.env.ErrTerminal && !r.GetFollow()
 	working := a.startProgress(func(elapsed time.Duration) string {

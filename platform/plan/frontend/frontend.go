@@ -53,10 +53,23 @@ func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pip
 // ParseOnce parses a pipeline for bounded input. The rows of a SELECT go to standard output as
 // JSON.
 func ParseOnce(text []byte) (*pipelinefile.File, []pipelinefile.Problem) {
+	return parseLocal(text, false)
+}
+
+// ParseLocal is like ParseOnce, but a script that reads an unbounded table runs in streaming mode unless it sets another
+// mode, because batch mode would never emit its results. Rows that can change are written as changelog-json.
+func ParseLocal(text []byte) (*pipelinefile.File, []pipelinefile.Problem) {
+	return parseLocal(text, true)
+}
+
+func parseLocal(text []byte, mayStream bool) (*pipelinefile.File, []pipelinefile.Problem) {
 	if !IsSQL(text) {
 		return pipelinefile.Parse(text)
 	}
 	script, problems := sqlfile.ParseOnce("", plain(text), nil)
+	if mayStream && len(problems) == 0 && len(script.Endless) > 0 {
+		script, problems = sqlfile.Parse("", plain(text), nil)
+	}
 	if len(problems) > 0 {
 		return nil, problems
 	}
@@ -66,7 +79,9 @@ func ParseOnce(text []byte) (*pipelinefile.File, []pipelinefile.Problem) {
 	for i := range script.File.Sinks {
 		if s := &script.File.Sinks[i]; s.Connector.Value == connectors.Result {
 			s.Connector.Value, s.File.Value, s.Format.Value, s.Guarantee.Value = "", "-", "json", string(connector.AtLeastOnce)
-			s.Parallelism = 1
+			if s.Parallelism = 1; script.Changes {
+				s.Format.Value = "changelog-json"
+			}
 		}
 	}
 	return script.File, nil
@@ -94,5 +109,5 @@ func Named(text []byte, name string) []byte {
 	if !IsSQL(text) || bytes.Contains(text, []byte("'pipeline.name'")) {
 		return text
 	}
-	return append(append(bytes.Clone(text), "\n;\nSET 'pipeline.name' = '"...), name+"';\n"...)
+	return Renamed(text, name)
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
@@ -21,10 +22,11 @@ func Completed(text []byte, tables Tables) []byte {
 		return text // which are told by whoever reads it
 	}
 	known := map[string]bool{}
+	var found []string
 	for _, s := range statements {
 		known[made(s)] = true
 	}
-	var found []string
+	hasDatabases := createsDatabase(statements)
 	for len(statements) > 0 {
 		s := statements[0]
 		statements = statements[1:]
@@ -42,11 +44,14 @@ func Completed(text []byte, tables Tables) []byte {
 	if len(found) == 0 {
 		return text
 	}
+	if hasDatabases {
+		found = slices.Insert(found, 0, "USE "+syntax.DefaultDatabase)
+	}
 	return fmt.Appendf(bytes.Clone(text), "\n;\n%s\n%s;\n", copied, strings.Join(found, ";\n"))
 }
 
-// copied begins what a text was completed with.
-const copied = "-- Copies of tables that last:"
+// copied introduces the appended definitions.
+const copied = "-- Definitions of the persistent tables and views that this script uses:"
 
 // made is the name of what a statement makes.
 func made(s syntax.Statement) string {
@@ -57,6 +62,13 @@ func made(s syntax.Statement) string {
 		return s.Name[len(s.Name)-1].Text
 	}
 	return ""
+}
+
+func createsDatabase(statements []syntax.Statement) bool {
+	return slices.ContainsFunc(statements, func(s syntax.Statement) bool {
+		d, ok := s.(*syntax.Database)
+		return ok && d.Action == "CREATE"
+	})
 }
 
 // heading is how a statement begins that makes a table which lasts.
@@ -86,10 +98,13 @@ func Placed(text, completed []byte, problems []pipelinefile.Problem) []pipelinef
 }
 
 // Lasting reports whether a script only creates, alters and drops persistent tables and views.
-// before contains the preceding statements, whose tables are local.
+// before contains the preceding statements, whose tables are local. After CREATE DATABASE, all tables are.
 func Lasting(before, text string) bool {
 	own := map[string]bool{}
 	earlier, _ := syntax.Parse(before)
+	if createsDatabase(earlier) {
+		return false
+	}
 	for _, s := range earlier {
 		own[made(s)] = true
 	}

@@ -20,3 +20,22 @@ func TestEachQuestionIsAskedWithWhatWasSaidBefore(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyInsertsOfLiteralRowsRunAsStatements(t *testing.T) {
+	const table = "CREATE TABLE t (n INT) WITH ('connector' = 'print');"
+	for text, want := range map[string][]bool{
+		table + "INSERT INTO t VALUES (1), (2)":                              {true},
+		table + "INSERT INTO t SELECT 1; SELECT 2; INSERT INTO t VALUES (3)": {true, false, true},
+		table + "INSERT INTO t SELECT n FROM u":                              {false},
+		table + "INSERT INTO t SELECT n FROM u; INSERT INTO t VALUES (1)":    {false},
+		table + "EXPLAIN INSERT INTO t VALUES (1)":                           {false},
+	} {
+		var got []bool
+		for _, step := range frontend.Questions(text) {
+			got = append(got, frontend.InsertsValues(step))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: %v, want %v", text, got, want)
+		}
+	}
+}

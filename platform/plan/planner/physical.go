@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -53,6 +54,10 @@ func Make(f *pipelinefile.File, w World) (*Plan, []pipelinefile.Problem) {
 func MakeScaled(f *pipelinefile.File, w World, scale Scale) (*Plan, []pipelinefile.Problem) {
 	l := resolve(f, w, scale)
 	if len(l.problems) > 0 {
+		for i := 0; i < len(l.problems) && l.isSQL(); i++ {
+			p := &l.problems[i]
+			p.Message, p.Hint = sqltype.InSQLTerms(p.Message), sqltype.InSQLTerms(p.Hint)
+		}
 		return nil, l.problems
 	}
 	plan, problems := l.build()
@@ -66,7 +71,7 @@ func MakeScaled(f *pipelinefile.File, w World, scale Scale) (*Plan, []pipelinefi
 func (l *logical) build() (*Plan, []pipelinefile.Problem) {
 	f := l.file
 	p := &physical{logical: l, places: map[*node]place{}, plan: &Plan{
-		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Clone(l.warnings),
+		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
 		Changes: map[string]bool{}, IDs: map[string]string{}, Reused: map[string]bool{},
 	}}
 	for _, n := range l.nodes {

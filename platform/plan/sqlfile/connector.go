@@ -1,6 +1,7 @@
 package sqlfile
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,28 +12,18 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/datagen"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// renamed are options that Flink's tables have under other names than ours.
-var renamed = map[string]string{
-	"key.fields": "key", "value.format": "format", "csv.field-delimiter": "delimiter", "csv.null-literal": "null",
-	"json.ignore-parse-errors": "ignore_bad_values", "csv.ignore-parse-errors": "ignore_bad_values",
-}
-
-// meant are options of Flink that say what Weir does anyway, with the values for which that is so.
-var meant = map[string][]string{
-	"json.timestamp-format.standard": {"ISO-8601", "SQL"}, "json.fail-on-missing-field": {"false"},
-	"csv.allow-comments": {"false"}, "debezium-json.schema-include": {"true", "false"}, "debezium-json.ignore-parse-errors": {"true", "false"},
-	"value.fields-include": {"ALL"},
-	"avro.encoding":        {"binary"}, "avro.timestamp_mapping.legacy": {"true", "false"}, "avro-confluent.timestamp_mapping.legacy": {"true", "false"},
-	"avro-confluent.basic-auth.credentials-source": {"USER_INFO"}, "avro-confluent.bearer-auth.credentials-source": {"STATIC_TOKEN"},
-}
+// defaultSuccessDelay is how long a directory must be idle before the success-file policy writes its _SUCCESS file.
+const defaultSuccessDelay = "1m"
 
 // starts are where a topic's reading begins, in Flink's words.
 var starts = map[string]string{"earliest-offset": "earliest", "latest-offset": "latest"}
@@ -75,17 +66,27 @@ func (t *table) connect(d *syntax.CreateTable) error {
 	written := map[string]string{} // our name of an option -> as it was written
 	for _, o := range d.Options {
 		name := o.Key
-		says := meant[name]
-		if says == nil {
-			says = meant[strings.TrimPrefix(name, "value.")]
-		}
+		ofFormat := strings.TrimPrefix(name, "value.")
+		fixed := slices.Concat(fixedTableOptions[name], fixedTableOptions[ofFormat], fixedTableOptions[strings.TrimPrefix(name, "key.")])
+		warning := ignoredTableOptions.warning(ofFormat)
 		switch {
 		case name == "connector":
 			continue
-		case says != nil:
-			if !slices.Contains(says, o.Value) {
-				return refuse(o, "remove the option", "%s = %q is not supported", name, o.Value)
+		case slices.ContainsFunc(fixed, func(value string) bool { return strings.EqualFold(value, o.Value) }):
+			continue
+		case t.hasOption(name) && renamed[name] == "" && name != "scan.startup.mode":
+		case name == "lookup.cache" && strings.EqualFold(o.Value, "NONE"):
+			t.with[connector.CacheRows] = "0"
+			continue
+		case name == "sink.partition-commit.policy.kind" && o.Value == "success-file" && t.hasOption("success_after"):
+			if t.options["sink.partition-commit.delay"] == "" && t.options["success_after"] == "" {
+				t.with["success_after"] = defaultSuccessDelay
 			}
+			continue
+		case len(fixed) > 0:
+			return refuse(o, "use '"+fixed[0]+"', or remove the option", "%s = %q is not supported", name, o.Value)
+		case warning != "":
+			t.warn(o, "remove the option", warning)
 			continue
 		case name == "scan.startup.mode" && starts[o.Value] != "":
 			t.with["start"] = starts[o.Value]
@@ -107,12 +108,15 @@ func (t *table) connect(d *syntax.CreateTable) error {
 			}
 			t.with["bounded"] = fmt.Sprint(o.Value == "latest-offset")
 			continue
-		case renamed[name] != "":
-			name = renamed[name]
+		case renamed[name] != "" || renamed[ofFormat] != "":
+			name = cmp.Or(renamed[name], renamed[ofFormat])
 		}
 		t.with[name], written[name] = o.Value, o.Key
 	}
-	if err := t.describe(); err != nil {
+	if c.Name == datagen.Connector.Name && t.version >= planversion.V2 {
+		t.limitGeneratedStrings()
+	}
+	if err := errors.Join(t.describe(), t.describeKey()); err != nil {
 		return refuse(at("format"), "", "table %s: %v", t.Name, err)
 	}
 	if err := t.about(); err != nil {
@@ -143,6 +147,15 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 	} else if with["format"] == "json" {
 		with["any_text"] = "true"
 	}
+	isURI := strings.HasPrefix(with["path"], "file:/")
+	if t.version >= planversion.V2 && with["format"] == "csv" {
+		if _, hasLiteral := with["null"]; !hasLiteral && with["empty_text"] == "" && spec.Has("empty_text") {
+			with["empty_text"] = "true"
+		}
+		if isURI && with["header"] == "" && spec.Has("roll_bytes") { // Flink writes no header
+			with["header"] = "no"
+		}
+	}
 	if f, _ := spec.Field("partition"); f != nil && len(t.folders) > 0 { // a sink's
 		with["partition"] = strings.Join(t.folders, ";")
 		with["path"] = strings.TrimSuffix(with["path"], "/") + "/"
@@ -153,18 +166,23 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 			with["metadata."+f.Name] = of
 		}
 	}
-	// Flink's files, which are named by URI, have no header. Plain paths get no names, so that their job graphs are stable.
-	headerless := with["header"] == "no" || with["header"] == "" && strings.HasPrefix(with["path"], "file:/")
-	if names := t.recorded(); spec.Has("fields") && with["format"] == "csv" && (t.connector.Name != connectors.File || headerless) && len(fields) < len(names)+len(t.metadata) {
+	// A file may lack a header, as Flink's do. In version 1, only URIs get the names, so that released job graphs are stable.
+	headerless := with["header"] == "no" || with["header"] == "" && (isURI || t.version >= planversion.V2)
+	if names := t.recorded(); spec.Has("fields") && with["format"] == "csv" && (t.connector.Name != connectors.File || headerless) && len(fields) < len(names)+len(t.metadata)+len(t.keyOnly()) {
 		with["fields"] = strings.Join(names, ";") // the query reads some of them, and no header says which is which
 	}
 	return spec.Options(with)
 }
 
+// inValue reports whether a physical column is in the value of a record.
+func (t *table) inValue(column string) bool {
+	return t.metadata[column].of == "" && !slices.Contains(t.keyOnly(), column)
+}
+
 // recorded are the names of the columns that records have, in their order.
 func (t *table) recorded() (names []string) {
 	for _, f := range t.read() {
-		if t.metadata[f.Name].of == "" {
+		if t.inValue(f.Name) {
 			names = append(names, f.Name)
 		}
 	}
@@ -175,13 +193,13 @@ func (t *table) recorded() (names []string) {
 // names those that a query reads.
 func (t *table) describe() error {
 	for name := range t.with {
-		if name == "schema" || strings.HasSuffix(name, ".schema") {
+		if name == "schema" || strings.HasSuffix(name, ".schema") && !strings.HasPrefix(name, "key.") {
 			return nil
 		}
 	}
 	var columns []sqltype.Field
 	for _, f := range t.read() {
-		if t.metadata[f.Name].of == "" {
+		if t.inValue(f.Name) {
 			columns = append(columns, sqltype.Field{Name: f.Name, Type: f.Type})
 		}
 	}
@@ -363,10 +381,10 @@ func (t *table) sinkTraits() (connector.SinkTraits, error) {
 	return sink.About(v, columns)
 }
 
-// emptyTexts tells whether a text that is empty in the file is an empty text and no
-// NULL, as Flink reads CSV unless a table names a text for NULL.
+// emptyTexts reports whether the plan replaces NULL strings by empty ones, which is how version 1 reads empty CSV fields
+// unless the table sets a null literal.
 func (t *table) emptyTexts() bool {
-	if t == nil || t.connector == nil {
+	if t == nil || t.connector == nil || t.version >= planversion.V2 {
 		return false
 	}
 	_, hasLiteral := t.with["null"]

@@ -1,6 +1,8 @@
 package sqlfile
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -46,8 +48,8 @@ func TestFlinkSettingsAndOptionsReachThePipeline(t *testing.T) {
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	if f := s.File; f.Checkpoint.Timeout != 10*time.Minute || f.Sinks[0].Parallelism != 2 || len(s.Warnings) != 1 {
-		t.Errorf("checkpoint settings %+v, sink parallelism %d, warnings %v", f.Checkpoint, f.Sinks[0].Parallelism, s.Warnings)
+	if f := s.File; f.Checkpoint.Timeout != 10*time.Minute || f.Sinks[0].Parallelism != 2 || len(s.File.Warnings) != 1 {
+		t.Errorf("checkpoint settings %+v, sink parallelism %d, warnings %v", f.Checkpoint, f.Sinks[0].Parallelism, s.File.Warnings)
 	}
 	if columns := s.File.Sources[0].Columns.Value; columns != "tags:list<utf8?>?,m:int32?" {
 		t.Errorf("the source reads %s, want the selected column and the one that ends it", columns)
@@ -73,6 +75,47 @@ func TestOrderByOnAnUnboundedInput(t *testing.T) {
 	for clause, want := range map[string]string{"ORDER BY id": "time attribute", "ORDER BY ts DESC": "ascending", "OFFSET 1 ROWS": "OFFSET without LIMIT"} {
 		if _, problems := Parse("p", tables+clause, nil); len(problems) != 1 || !strings.Contains(problems[0].Message, want) {
 			t.Errorf("%s: %v, want an error about %s", clause, problems, want)
+		}
+	}
+}
+
+func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
+	const kafka = "'connector' = 'kafka', 'topic' = 't', 'properties.bootstrap.servers' = 'broker:9092', 'value.format' = 'csv', "
+	for _, c := range []struct{ setting, options, want string }{
+		{"SET state.backend = rocksdb", "", "backend disk"},
+		{"SET 'pipeline.name' = 'Daily report'", "", "name Daily-report"},
+		{"SET 'pipeline.auto-watermark-interval' = '200 ms'", "", "warning 'pipeline.auto-watermark-interval' has no effect"},
+		{"SET 'table.exec.sink.type-length-enforcer' = 'IGNORE'", "", "name p"},
+		{"SET 'table.exec.sink.type-length-enforcer' = 'TRIM_PAD'", "", "is not supported"},
+		{"", "'connector' = 'datagen'", `"fields.k.length":5`},
+		{"SET 'pipeline.plan-version' = '1'", "'connector' = 'datagen'", "source  sink"},
+		{"", kafka + "'properties.fetch.min.bytes' = '1'", "warning 'properties.fetch.min.bytes' has no effect"},
+		{"", kafka + "'properties.interceptor.classes' = 'x'", "unknown option"},
+		{"", kafka + "'value.csv.field-delimiter' = ';'", `"delimiter":";"`},
+		{"", kafka + "'value.csv.allow-comments' = 'true'", "is not supported"},
+		{"", kafka + "'key.fields' = 'k', 'key.format' = 'avro', 'value.fields-include' = 'EXCEPT_KEY'", `"fields":"n;m",`},
+		{"", kafka + "'key.fields' = 'k', 'key.format' = 'raw', 'value.fields-include' = 'EXCEPT_KEY'", `"key_columns":"k"`},
+		{"", kafka + "'value.fields-include' = 'EXCEPT_KEY'", "requires key columns"},
+		{"", "'connector' = 'filesystem', 'path' = 'file:///out', 'format' = 'csv', 'sink.rolling-policy.file-size' = '1MB'", `sink {"header":"no","roll_bytes":"1MB"}`},
+	} {
+		options := cmp.Or(c.options, "'connector' = 'topic', 'topic' = 't'")
+		target := "t"
+		if strings.Contains(options, "datagen") {
+			target = "discard"
+		}
+		s, problems := Parse("p", c.setting+`; CREATE TABLE t (k VARCHAR(5), n INT, m INT) WITH (`+options+`);
+			CREATE TABLE discard WITH ('connector' = 'blackhole') LIKE t (EXCLUDING OPTIONS);
+			INSERT INTO `+target+" SELECT k, n, 0 FROM t", nil)
+		got := fmt.Sprint(problems)
+		if len(problems) == 0 {
+			f := s.File
+			got = fmt.Sprintf("name %s backend %s source %s sink %s", f.Name.Value, f.State.Backend.Value, f.Sources[0].Options, f.Sinks[0].Options)
+			for _, w := range s.File.Warnings {
+				got += " warning " + w.Message
+			}
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%s %s: %s, want %s", c.setting, c.options, got, c.want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package sqlfile
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -58,8 +59,7 @@ var settings = map[string]func(o *options, value string) (hint string){
 		return ""
 	},
 	"pipeline.name": func(o *options, v string) string {
-		o.name = v
-		if !pipelinefile.ValidName(v) {
+		if o.name = pipelineName(v); !pipelinefile.ValidName(o.name) {
 			return "use letters, digits, _ and -, starting with a letter"
 		}
 		return ""
@@ -116,7 +116,7 @@ var settings = map[string]func(o *options, value string) (hint string){
 		return ""
 	},
 	"state.backend.type": func(o *options, v string) string {
-		o.backend = map[string]string{"hashmap": pipelinefile.Memory, "memory": pipelinefile.Memory, "rocksdb": pipelinefile.Disk, "disk": pipelinefile.Disk}[strings.ToLower(v)]
+		o.backend = map[string]string{"hashmap": pipelinefile.Memory, "memory": pipelinefile.Memory, "rocksdb": pipelinefile.Disk, "forst": pipelinefile.Disk, "filesystem": pipelinefile.Memory, "disk": pipelinefile.Disk}[strings.ToLower(v)]
 		if o.backend == "" {
 			return "use memory or disk"
 		}
@@ -132,9 +132,16 @@ func wrongSpan(ok bool) string {
 }
 
 func (r *reader) set(s *syntax.Set) *syntax.Error {
-	apply, ok := settings[s.Option.Key]
-	if instead := idles(s.Option.Key); !ok && instead != "" {
-		r.warn(s.Option, "remove the setting", "'"+s.Option.Key+"' has no effect: "+instead)
+	key := cmp.Or(renamedSettings[s.Option.Key], s.Option.Key)
+	if only, ok := fixedSettings[key]; ok {
+		if !strings.EqualFold(only, s.Option.Value) {
+			return refuse(s.Option, "use '"+only+"', or remove the setting", "%s = %q is not supported", key, s.Option.Value)
+		}
+		return nil
+	}
+	apply, ok := settings[key]
+	if warning := ignoredSettings.warning(key); !ok && warning != "" {
+		r.warn(s.Option, "remove the setting", warning)
 		return nil
 	}
 	if !ok {

@@ -56,3 +56,6 @@ func zoneName(v string) string {
 	}
 	return name
 }
+
+// pipelineName returns the name for the value of pipeline.name. Flink's job names often contain spaces.
+func pipelineName(v string) string { return strings.Join(strings.Fields(v), "-") }

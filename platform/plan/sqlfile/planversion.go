@@ -18,7 +18,7 @@ func ParseVersion(name, sql string, topics Topics, version planversion.Version) 
 // PipelineName returns the name that a script sets, without compiling the script.
 func PipelineName(sql string) string {
 	statements, _ := syntax.Parse(sql) // errors are reported when the script is compiled
-	return lastSetting(statements, "pipeline.name")
+	return pipelineName(lastSetting(statements, "pipeline.name"))
 }
 
 // lastSetting returns the value of the last SET statement for an option, or an empty string.

@@ -14,9 +14,7 @@ var elsewhere = []struct{ words, hint string }{
 	{"CREATE CATALOG", "a server has a single catalog; remove the statement"},
 	{"DROP CATALOG", "a server has a single catalog"},
 	{"DESCRIBE CATALOG", "SHOW TABLES lists the contents of the catalog"},
-	{"CREATE DATABASE", "namespaces take the place of databases: weir namespace create NAME, then weir sql --namespace NAME"},
-	{"DROP DATABASE", "namespaces take the place of databases: weir namespace delete NAME"},
-	{"ALTER DATABASE", "namespaces take the place of databases; set their limits with weir namespace limit NAME"},
+	{"ALTER DATABASE", "databases have no options; remove the statement"},
 	{"CREATE MATERIALIZED TABLE", "use CREATE MATERIALIZED VIEW name AS SELECT …"},
 	{"ALTER MATERIALIZED TABLE", "edit the query of the view, and apply its pipeline again"},
 	{"DROP MATERIALIZED", "weir pipeline delete NAME drops the views of a pipeline"},
@@ -45,7 +43,7 @@ var elsewhere = []struct{ words, hint string }{
 	{"CALL", "Weir has no stored procedures; call functions with SELECT"},
 	{"COMPILE", "the plan is stored with the pipeline: weir pipeline apply FILE.sql"},
 	{"EXECUTE PLAN", "the plan is stored with the pipeline: weir pipeline apply FILE.sql"},
-	{"USE", "namespaces take the place of databases: weir sql --namespace NAME"},
+	{"USE CATALOG", "a server has a single catalog; remove the statement"},
 	{"HELP", `run weir sql --help, or enter \? at the prompt`},
 	{"QUIT", `enter \q at the weir sql prompt`},
 	{"EXIT", `enter \q at the weir sql prompt`},
@@ -53,7 +51,7 @@ var elsewhere = []struct{ words, hint string }{
 }
 
 // statements are the words that statements begin with.
-var statements = []string{"SELECT", "INSERT", "CREATE", "SET", "WITH", "VALUES", "EXPLAIN", "DROP", "ALTER", "SHOW", "DESCRIBE"}
+var statements = []string{"SELECT", "INSERT", "CREATE", "SET", "WITH", "VALUES", "EXPLAIN", "DROP", "ALTER", "SHOW", "DESCRIBE", "USE"}
 
 func unknownStatement(s *syntax.Other) *syntax.Error {
 	hint, longest := "", 0
@@ -70,44 +68,4 @@ func unknownStatement(s *syntax.Other) *syntax.Error {
 		return refuse(s, "", "%s is not supported", s.Words)
 	}
 	return refuse(s, nearest.Suggest(word, statements), "unknown statement %s", word)
-}
-
-// idle are options of Flink's, by how they begin, that change how fast it is and no result,
-// and what Weir does instead.
-var idle = []struct{ prefix, instead string }{
-	{"table.exec.mini-batch.", "rows are always processed in batches"},
-	{"table.exec.async-lookup.", "lookups always run concurrently"},
-	{"table.optimizer.", "tables are joined in the order in which they are written"},
-	{"table.exec.resource.", "use parallelism.default instead"},
-	{"sql-client.", "use weir sql -o table, json or csv instead"},
-	{"pipeline.object-reuse", "rows are never copied between operators"},
-	{"pipeline.operator-chaining", "operators are always chained where possible"},
-	{"taskmanager.", "workers are configured with the flags of weir server"},
-	{"jobmanager.", "controllers are configured with the flags of weir server"},
-	{"state.checkpoints.", "the server stores checkpoints in --data-dir or --store"},
-	{"state.savepoints.", "the server stores savepoints; use weir savepoint create NAME"},
-	{"state.backend.incremental", "checkpoints are always incremental"},
-	{"state.backend.rocksdb.", "use weir server --state-memory to tune state on disk"},
-	{"restart-strategy", "pipelines restart automatically"},
-	{"execution.attached", "weir pipeline apply always returns immediately"},
-	{"execution.checkpointing.mode", "checkpoints are always exactly-once"},
-	{"execution.checkpointing.max-concurrent-checkpoints", "one checkpoint runs at a time"},
-	{"execution.checkpointing.tolerable-failed-checkpoints", "a failed checkpoint restarts the job"},
-	{"execution.checkpointing.externalized-checkpoint-retention", "checkpoints are retained until the pipeline is deleted"},
-	{"execution.checkpointing.dir", "the server stores checkpoints in --data-dir or --store"},
-	{"execution.checkpointing.incremental", "checkpoints are always incremental"},
-	{"table.exec.sink.upsert-materialize", "upserts are materialized whenever the sink's key requires it"},
-	{"table.dynamic-table-options.enabled", "OPTIONS hints are always enabled"},
-	{"table.dml-sync", "weir run always waits for the job, and weir pipeline apply never does"},
-	{"execution.checkpointing.unaligned", "checkpoints are always aligned"},
-}
-
-// idles says what is done in place of an option that has no effect; empty: it is no such option.
-func idles(name string) string {
-	for _, o := range idle {
-		if strings.HasPrefix(name, o.prefix) {
-			return o.instead
-		}
-	}
-	return ""
 }

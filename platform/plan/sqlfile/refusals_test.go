@@ -8,8 +8,8 @@ import (
 // What people bring from Flink and what is not there is refused by its name, with a way out.
 func TestStatementsOfFlinkAreRefusedByNameWithAWayOut(t *testing.T) {
 	for sql, want := range map[string]string{
-		"CREATE CATALOG c WITH ('type' = 'x')":                                 "CREATE CATALOG is not supported; a server has a single catalog",
-		"CREATE DATABASE IF NOT EXISTS d":                                      "CREATE DATABASE is not supported; namespaces take the place of databases",
+		"CREATE CATALOG c WITH ('type' = 'x')": "CREATE CATALOG is not supported; a server has a single catalog",
+		"USE shop":                             "database shop not found; add CREATE DATABASE shop",
 		"CREATE TEMPORARY SYSTEM FUNCTION f AS 'com.example.F'":                "CREATE SYSTEM FUNCTION is not supported; use CREATE FUNCTION",
 		"CREATE MATERIALIZED TABLE t FRESHNESS = INTERVAL '1' DAY AS SELECT 1": "CREATE MATERIALIZED TABLE is not supported; use CREATE MATERIALIZED VIEW",
 		"INSERT OVERWRITE t SELECT 1":                                          "INSERT OVERWRITE is not supported; empty the destination",
@@ -39,7 +39,7 @@ func TestStatementsOfFlinkAreRefusedByNameWithAWayOut(t *testing.T) {
 func TestOptionsThatOnlyMakeFlinkFastAreWarnedOf(t *testing.T) {
 	s, problems := Parse("p", `SET 'table.exec.mini-batch.enabled' = 'true';
 		CREATE TABLE a (x INT) WITH ('connector' = 'datagen'); CREATE TABLE b (x INT) WITH ('connector' = 'blackhole'); INSERT INTO b SELECT x FROM a`, nil)
-	if len(problems) > 0 || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0].Message, "has no effect: rows are always processed in batches") {
+	if len(problems) > 0 || len(s.File.Warnings) != 1 || !strings.Contains(s.File.Warnings[0].Message, "has no effect: rows are always processed in batches") {
 		t.Errorf("%v, %+v", problems, s)
 	}
 }

@@ -41,9 +41,11 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 		return refuse(s, "run them separately", "only one statement in a script can return rows")
 	}
 	switch s.What {
-	case "CATALOGS", "CURRENT CATALOG", "DATABASES", "CURRENT DATABASE":
-		only := strings.ToLower(strings.TrimSuffix(strings.TrimPrefix(s.What, "CURRENT "), "S"))
-		r.script.Answer = &Answer{Columns: []string{only}, Rows: [][]string{{"default_" + only}}} // see USE
+	case "CATALOGS", "CURRENT CATALOG":
+		r.script.Answer = &Answer{Columns: []string{"catalog"}, Rows: [][]string{{"default_catalog"}}}
+		return nil
+	case "DATABASES", "CURRENT DATABASE":
+		r.script.Answer = r.showDatabases(s.What != "DATABASES")
 		return nil
 	case "TABLES", "VIEWS":
 		var names []string
@@ -57,7 +59,7 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 		}
 		slices.Sort(names)
 		r.script.Answer = &Answer{Columns: []string{strings.ToLower(strings.TrimSuffix(s.What, "S"))}}
-		for _, name := range slices.Compact(names) {
+		for _, name := range r.inCurrentDatabase(slices.Compact(names)) {
 			r.script.Answer.Rows = append(r.script.Answer.Rows, []string{name})
 		}
 		return nil

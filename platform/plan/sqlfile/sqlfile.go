@@ -64,8 +64,6 @@ type Script struct {
 	Once bool
 	// Views are the materialised views that the text makes.
 	Views []pipelinefile.Text
-	// Warnings are about what has no effect.
-	Warnings []pipelinefile.Problem
 }
 
 // Parse compiles statements. It returns either a script or problems.
@@ -114,6 +112,9 @@ type reader struct {
 	outputs   []output
 	fileRows  map[*table]float64 // estimated sizes
 	problems  []pipelinefile.Problem
+
+	databases       []string // those that the script has created
+	currentDatabase string   // empty before USE
 }
 
 // output is a query and where its rows go.
@@ -125,7 +126,7 @@ type output struct {
 }
 
 func (r *reader) problem(e *syntax.Error) {
-	r.problems = append(r.problems, pipelinefile.Problem{Pos: r.pos(e.Span), Message: e.Message, Hint: e.Hint})
+	r.problems = append(r.problems, pipelinefile.Problem{Pos: r.pos(e.Span), Message: sqltype.InSQLTerms(e.Message), Hint: e.Hint})
 }
 
 // pos is where a piece of the text begins; columns count characters.
@@ -164,6 +165,8 @@ func (r *reader) statement(s syntax.Statement) {
 		}
 		r.views[last(s.Name)] = s
 		_, err = r.ask(s.Query, true) // what is wrong with it is said where it stands
+	case *syntax.Database:
+		err = r.database(s)
 	case *syntax.Alter:
 		err = r.alter(s)
 	case *syntax.CreateFunction:
@@ -181,7 +184,7 @@ func (r *reader) statement(s syntax.Statement) {
 	case *syntax.Other:
 		switch s.Words {
 		case "BEGIN STATEMENT SET", "END": // all statements of a text run as one anyway
-		case "USE CATALOG DEFAULT_CATALOG", "USE DEFAULT_DATABASE", "USE DEFAULT_CATALOG": // there is no other
+		case "USE CATALOG DEFAULT_CATALOG", "USE DEFAULT_CATALOG": // there is no other
 		default:
 			err = unknownStatement(s)
 		}
@@ -381,7 +384,7 @@ func (r *reader) wayOn() string {
 		}
 	}
 	for _, t := range r.tables {
-		if t.definition != nil {
+		if t.definition != nil && len(r.databases) == 0 {
 			return "add INSERT INTO … SELECT …, or create the tables as persistent tables with weir sql -f FILE.sql"
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -40,6 +41,9 @@ type table struct {
 	folders   []string             // columns that stand in the names of folders
 	replaces  []string             // the key by which its rows replace each other; nil: they do not
 	needs     []string             // columns that its connector reads by
+
+	version planversion.Version
+	warn    func(at syntax.Node, hint, message string)
 
 	sinkParallelism int // 0: that of the pipeline
 }
@@ -253,7 +257,7 @@ func (r *reader) bind(t *table) error {
 	for _, o := range d.Options {
 		t.options[o.Key] = o.Value
 	}
-	t.bound = true
+	t.bound, t.version, t.warn = true, r.options.version, r.warn
 	return t.connect(d)
 }
 

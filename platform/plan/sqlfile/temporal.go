@@ -33,7 +33,7 @@ func (r *reader) maintainedQuery(q *syntax.Query) (*query.Relation, *syntax.Erro
 }
 
 func (r *reader) warn(at syntax.Node, hint, message string) {
-	r.script.Warnings = append(r.script.Warnings, pipelinefile.Problem{Pos: r.pos(at.At()), Message: message, Hint: hint})
+	r.script.File.Warnings = append(r.script.File.Warnings, pipelinefile.Problem{Pos: r.pos(at.At()), Message: message, Hint: hint})
 }
 
 // acceptsUpdates reports whether the table is a keyed sink or a changelog sink.

@@ -58,6 +58,8 @@ func TestTemporalFiltersFollowTheClock(t *testing.T) {
 		from + "NOW() < TIMESTAMP '2000-01-01 00:01:10'": func(arrived, now int) []int {
 			return each(func(int, int) bool { return now < 70 })(arrived, now)
 		},
+		"SELECT a.n FROM events AS a JOIN events AS b ON a.n = b.n AND b.ts > NOW() - INTERVAL '10' SECOND":                        recent,
+		"SELECT a.n FROM events AS a LEFT JOIN events AS b ON a.n = b.n AND b.ts > NOW() - INTERVAL '10' SECOND WHERE b.n IS NULL": each(func(_, age int) bool { return age >= 10 }),
 		// The input of the filter is a changelog.
 		"SELECT MAX(n) FROM events GROUP BY MOD(n, 5) HAVING LAST_VALUE(ts) < NOW() AND MAX(n) >= 0": func(arrived, now int) []int {
 			return each(func(n, age int) bool { return n+5 >= arrived && age > 0 })(arrived, now)
@@ -148,7 +150,7 @@ func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
 		for _, o := range script.File.Operators {
 			temporal = temporal || o.Kind.Value == temporalfilter.Kind
 		}
-		if warnings := fmt.Sprint(script.Warnings); temporal != c.temporal || (c.warning == "") != (warnings == "[]") || !strings.Contains(warnings, c.warning) {
+		if warnings := fmt.Sprint(script.File.Warnings); temporal != c.temporal || (c.warning == "") != (warnings == "[]") || !strings.Contains(warnings, c.warning) {
 			t.Errorf("%s: temporal filter %t with warnings %s, want %t and %q", c.statement, temporal, warnings, c.temporal, c.warning)
 		}
 	}

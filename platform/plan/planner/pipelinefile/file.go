@@ -45,6 +45,8 @@ type File struct {
 	Operators   []Operator
 	Sinks       []Sink
 	Functions   *Functions // nil: the pipeline has none
+	// Warnings are those of the SQL script from which the file was compiled.
+	Warnings []Problem `json:"-"`
 	// PlanVersion is the plan version of a SQL script, as the job graph records it.
 	PlanVersion int `json:",omitempty"`
 }

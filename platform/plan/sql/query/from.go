@@ -24,7 +24,7 @@ func (b *Binder) from(t syntax.Table, outer *scope) (*Relation, *scope) {
 			fail(t.AsOf, "use it on the right side of a JOIN", "FOR SYSTEM_TIME AS OF is only supported in a temporal or lookup join")
 		}
 		r := b.named(t)
-		return b.renamed(t, r, t.As, t.Columns, t.Parts[len(t.Parts)-1].Text, outer)
+		return b.renamed(t, r, t.As, t.Columns, t.ShortName(), outer)
 	case *syntax.TableQuery:
 		return b.renamed(t, b.query(t.Query, outer), t.As, t.Columns, "", outer)
 	case *syntax.TableCall:
@@ -96,7 +96,7 @@ func (b *Binder) named(t *syntax.TableName) *Relation {
 	name := t.Parts[len(t.Parts)-1]
 	if len(t.Parts) == 1 {
 		for i := len(b.common) - 1; i >= 0; i-- {
-			if c := b.common[i]; c.name == name.Text {
+			if c := b.common[i]; c.name == t.ShortName() {
 				return b.commonTable(&c)
 			}
 		}

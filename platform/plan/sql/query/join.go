@@ -65,7 +65,7 @@ func (b *Binder) join(t *syntax.Join, outer *scope) (*Relation, *scope) {
 		}
 		parts = append(parts, Conjuncts(must(on.Condition(t.On, "ON")))...)
 	}
-	var after []*expr.Node
+	l, r, parts, after := b.splitTemporalJoin(kind, l, r, parts)
 	if kind == "inner" {
 		parts = slices.DeleteFunc(parts, func(p *expr.Node) bool {
 			foreign := b.foreign(p, l, r)

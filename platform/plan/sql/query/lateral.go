@@ -57,7 +57,11 @@ func (s *scope) follow(r *Relation) {
 
 // versions joins rows with what a table held at their time.
 func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, ls, outer *scope) (*Relation, *scope) {
-	at := must(b.binder(ls).Bind(right.AsOf))
+	at, err := b.binder(ls).Bind(right.AsOf)
+	if err != nil && b.isProcessingTimeOf(right, outer) {
+		at, err = b.call(right.AsOf, "PROCTIME"), nil
+	}
+	at = must(at, err)
 	now := at.Op == expr.OpCall && at.Name == "PROCTIME" || at.Op == expr.OpColumn && l.Find(at.Name).Now
 	if !now && (at.Op != expr.OpColumn || !l.Find(at.Name).Time) || l.Changes || t.Kind != "INNER" && t.Kind != "LEFT" {
 		fail(right.AsOf, "use the column that has the WATERMARK, or a PROCTIME() column", "FOR SYSTEM_TIME AS OF requires a time attribute of an append-only input")
@@ -88,19 +92,6 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 		fail(right, "add PRIMARY KEY (…) NOT ENFORCED and a WATERMARK to the table, or use a view that deduplicates to the latest row per key", "a temporal join requires a versioned table with a primary key and an event-time attribute")
 	}
 	return b.timed(t, op, l, r, ls, rs, outer, key)
-}
-
-// asked joins rows with what a table has for their keys when they come.
-func (b *Binder) asked(t *syntax.Join, right *syntax.TableName, l, r *Relation, ls, rs, outer *scope) (*Relation, *scope) {
-	if _, plain := r.Op.(*Scan); !plain {
-		fail(right, "remove them, and compute them after the join", "the table of a lookup join cannot have computed or renamed columns")
-	}
-	r.Bounded = true // it holds nobody up
-	out, both := b.timed(t, &Versions{Keep: t.Kind == "LEFT", Asks: true}, l, r, ls, rs, outer, nil)
-	if _, plain := out.Op.(*Versions).Right.Op.(*Scan); !plain {
-		fail(t.On, "CAST the other side to the type of the column", "the keys of a lookup join must be unmodified columns of the lookup table")
-	}
-	return out, both
 }
 
 // timed joins rows with what a table holds at a time, by a condition that names its whole key.

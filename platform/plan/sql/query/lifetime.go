@@ -50,7 +50,7 @@ func nameOfTable(t syntax.Table) string {
 	own := ""
 	switch t := t.(type) {
 	case *syntax.TableName:
-		as, own = t.As, t.Parts[len(t.Parts)-1].Text
+		as, own = t.As, t.ShortName()
 	case *syntax.TableQuery:
 		as = t.As
 	case *syntax.TableCall:

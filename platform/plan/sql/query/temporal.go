@@ -61,6 +61,27 @@ func (b *Binder) filterOverTime(in *Relation, temporal, others []*expr.Node) *Re
 	return b.filter(out, And(after...))
 }
 
+// splitTemporalJoin takes the temporal conditions out of an ON clause. It returns them to be applied after an inner join,
+// and applies them to the nullable input of an outer join if they read only that input.
+func (b *Binder) splitTemporalJoin(kind string, l, r *Relation, on []*expr.Node) (left, right *Relation, rest, after []*expr.Node) {
+	temporal, rest := b.splitTemporal(on)
+	for _, c := range temporal {
+		readsLeft, readsRight := reads(c, l)
+		switch {
+		case kind == "inner":
+			after = append(after, c)
+		case kind == "left" && !readsLeft:
+			r = b.filter(r, c)
+		case kind == "right" && !readsRight:
+			l = b.filter(l, c)
+		default:
+			rest = append(rest, c)
+			b.ClockFilters.Unsupported++
+		}
+	}
+	return l, r, rest, after
+}
+
 // temporalKeys collects the operands of a temporal condition that do not depend on the clock. They are computed once per
 // row, and form the key of the filter.
 type temporalKeys struct {

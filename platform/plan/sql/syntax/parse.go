@@ -75,6 +75,7 @@ type parser struct {
 	closes []int // see closing
 	// aggregates are those of modules that the text has named so far, in capitals.
 	aggregates map[string]*CreateFunction
+	databases  databases
 }
 
 // one parses a statement. Productions panic with an *Error, which ends here.

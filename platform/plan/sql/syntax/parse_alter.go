@@ -2,10 +2,10 @@ package syntax
 
 // alter reads what stands behind ALTER TABLE or ALTER VIEW.
 func (p *parser) alter(from Span, view bool) Statement {
-	a := &Alter{View: view, IfPresent: p.eat("IF", "EXISTS"), Name: p.path("a table")}
+	a := &Alter{View: view, IfPresent: p.eat("IF", "EXISTS"), Name: p.tablePath("a table")}
 	switch {
 	case p.eat("RENAME", "TO"):
-		a.Change = &Rename{To: p.name("a table")}
+		a.Change = &Rename{To: p.renameTarget(a.Name)}
 	case view && p.eat("AS"):
 		begin := p.here().From
 		q := p.query()

@@ -13,6 +13,10 @@ func (p *parser) call() Expr {
 	switch t.upper {
 	case "JSON_VALUE", "JSON_QUERY", "JSON_EXISTS", "JSON_OBJECT", "JSON_ARRAY", "JSON_OBJECTAGG", "JSON_ARRAYAGG":
 		return p.json(c)
+	case "CURRENT_DATABASE":
+		if p.eat(")") {
+			return &Literal{expression: expression{t.Span.to(p.last())}, Kind: "TEXT", Text: p.currentDatabase()}
+		}
 	case "TRIM":
 		p.trim(c)
 	case "POSITION":

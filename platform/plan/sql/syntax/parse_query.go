@@ -103,7 +103,7 @@ func (p *parser) simple() Body {
 	case p.eat("SELECT"):
 		return p.selection(from)
 	case p.eat("TABLE"):
-		t := &TableName{Parts: p.path("a table")}
+		t := p.tableReference()
 		t.Span = from.to(p.last())
 		return &Select{queryBody: queryBody{t.Span}, Items: []Item{{Value: &Star{expression: expression{t.Span}}}}, From: t}
 	}
@@ -325,7 +325,7 @@ func (p *parser) table() Table {
 		p.named(&t.relation, from)
 		return t
 	}
-	t := &TableName{Parts: p.path("a table")}
+	t := p.tableReference()
 	t.Options = p.hint()
 	if p.eat("FOR", "SYSTEM_TIME", "AS", "OF") {
 		t.AsOf = p.expr()

@@ -23,8 +23,15 @@ func (p *parser) statement() Statement {
 		p.at++
 		return &Look{sentence: at(), What: "SETTINGS"}
 	case p.eat("SET"):
-		o := p.option()
+		o := p.setting()
 		return &Set{at(), o}
+	case p.eat("CREATE", "DATABASE"):
+		return p.createDatabase(from)
+	case p.eat("DROP", "DATABASE"):
+		return p.dropDatabase(from)
+	case p.is("USE") && !p.ahead(1).is("CATALOG") && !p.ahead(1).is("MODULES") && (!p.ahead(1).is("DEFAULT_CATALOG") || p.ahead(2).is(".")):
+		p.at++
+		return p.useDatabase(from)
 	case p.eat("CREATE"):
 		return p.create(from)
 	case p.is("DROP") && droppable[p.ahead(1).upper] || p.is("DROP") && p.ahead(1).is("TEMPORARY"):
@@ -47,12 +54,12 @@ func (p *parser) statement() Statement {
 	case p.eat("SHOW", "CURRENT", "DATABASE"):
 		return &Look{sentence: at(), What: "CURRENT DATABASE"}
 	case p.eat("SHOW", "CREATE", "TABLE"), p.eat("SHOW", "CREATE", "VIEW"):
-		name := p.path("a table")
+		name := p.tablePath("a table")
 		return &Look{sentence: at(), What: "CREATE", Name: name}
 	case p.is("DESCRIBE") && (p.ahead(1).is("CATALOG") || p.ahead(1).is("JOB")) && p.ahead(2).kind != atEnd:
 		return p.other(from)
 	case p.eat("DESCRIBE"), p.eat("DESC"), p.eat("SHOW", "COLUMNS", "FROM"), p.eat("SHOW", "COLUMNS", "IN"):
-		l := &Look{What: "COLUMNS", Name: p.path("a table")}
+		l := &Look{What: "COLUMNS", Name: p.tablePath("a table")}
 		p.filter(l)
 		l.sentence = at()
 		return l
@@ -95,7 +102,7 @@ func (p *parser) other(from Span) Statement {
 }
 
 func (p *parser) insert(from Span) Statement {
-	s := &Insert{Into: p.path("a table")}
+	s := &Insert{Into: p.tablePath("a table")}
 	s.Options = p.hint()
 	if p.eat("PARTITION") {
 		p.expect("(")
@@ -115,6 +122,22 @@ func (p *parser) insert(from Span) Statement {
 	s.Query = p.query()
 	s.Span = from.to(p.last())
 	return s
+}
+
+// setting reads the operand of SET. Older versions of Flink write it without quotes.
+func (p *parser) setting() Option {
+	if p.here().kind != word {
+		return p.option()
+	}
+	from := p.here().Span
+	for p.here().kind != atEnd && !p.is(";") {
+		p.at++
+	}
+	key, value, ok := strings.Cut(p.since(from.From), "=")
+	if !ok || strings.ContainsAny(value, "\n") {
+		panic(&Error{Span: from, Message: "expected an option as 'name' = 'value'"})
+	}
+	return Option{from.to(p.last()), strings.TrimSpace(key), strings.Trim(value, " \t'")}
 }
 
 func (p *parser) option() Option {
@@ -140,7 +163,7 @@ func (p *parser) create(from Span) Statement {
 	switch {
 	case p.eat("VIEW"):
 		v := &CreateView{Temporary: temporary, Materialized: materialized, Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS")}
-		v.Name = p.path("a view")
+		v.Name = p.tablePath("a view")
 		if p.is("(") {
 			v.Columns = p.names("a column")
 		}
@@ -152,7 +175,7 @@ func (p *parser) create(from Span) Statement {
 		return v
 	case p.eat("TABLE"):
 		t := &CreateTable{Temporary: temporary, Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS")}
-		t.Name = p.path("a table")
+		t.Name = p.tablePath("a table")
 		if !p.is("LIKE") && !p.is("WITH") && !p.is("AS") && !p.is("COMMENT") {
 			p.expect("(")
 			for {
@@ -202,7 +225,7 @@ func (p *parser) create(from Span) Statement {
 
 // like reads the table behind LIKE, and what is left out of it.
 func (p *parser) like(t *CreateTable) {
-	t.Like, t.Without = p.path("a table"), map[string]bool{}
+	t.Like, t.Without = p.tablePath("a table"), map[string]bool{}
 	if !p.eat("(") {
 		return
 	}
@@ -229,7 +252,11 @@ func (p *parser) drop(from Span) Statement {
 		panic(p.unexpected("TABLE, VIEW or FUNCTION"))
 	}
 	d := &Drop{Temporary: temporary, What: p.advance().upper, IfPresent: p.eat("IF", "EXISTS")}
-	d.Name = p.path("a " + strings.ToLower(d.What))
+	if d.What == "FUNCTION" {
+		d.Name = p.path("a function")
+	} else {
+		d.Name = p.tablePath("a " + strings.ToLower(d.What))
+	}
 	d.Span = from.to(p.last())
 	return d
 }

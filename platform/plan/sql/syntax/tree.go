@@ -226,6 +226,7 @@ type (
 	TableName struct {
 		relation
 		Parts   []Name
+		Written string   // the last part as it is written, if it can differ from Parts
 		Options []Option // of a hint, in place of those of CREATE TABLE
 		AsOf    Expr     // FOR SYSTEM_TIME AS OF
 	}

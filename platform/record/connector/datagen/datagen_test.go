@@ -245,7 +245,7 @@ func TestWhatCannotBeIsRefused(t *testing.T) {
 		{"a:int8", `{"fields.a.min":5,"fields.a.max":4}`, "from 5 to 127"},
 		{"a:float64", `{"fields.a.min":"NaN"}`, "invalid number"},
 		{"a:decimal(4,1)", `{"fields.a.max":1.25}`, "expected a decimal(4,1)"},
-		{"a:int64", `{"fields.a.null_rate":0.5}`, "make it nullable"},
+		{"a:int64", `{"fields.a.null_rate":0.5}`, "remove NOT NULL"},
 		{"a:int64?", `{"fields.a.null_rate":1.5}`, "from 0 to 1"},
 		{"a:bool", `{"fields.a.kind":"sequence"}`, "cannot be a sequence"},
 		{"a:utf8", `{"fields.a.length":99999999}`, "exceeds the limit"},

@@ -1,0 +1,77 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"connectrpc.com/connect"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/frontend"
+)
+
+// insertCleanupTimeout limits the deletion of the pipeline of an INSERT, which also happens after Ctrl-C.
+const insertCleanupTimeout = 30 * time.Second
+
+// insertValues runs INSERT INTO … VALUES as a temporary pipeline, so that it works exactly-once with every connector.
+func (a *app) insertValues(ctx context.Context, c *clients, text string) error {
+	name := "insert-" + strings.ToLower(rand.Text()[:10])
+	request := &weirv1.ApplyPipelineRequest{Namespace: a.namespace, File: string(frontend.Renamed([]byte(text), name))}
+	if _, err := c.pipelines.ApplyPipeline(ctx, connect.NewRequest(request)); err != nil {
+		return a.refusedFile("query", []byte(text), fmt.Errorf("insert rows: %w", err))
+	}
+	defer func() {
+		cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), insertCleanupTimeout)
+		defer cancel()
+		if err := a.deleteInsert(cleanup, c, name); err != nil {
+			a.caution(fmt.Sprintf("cannot delete the temporary pipeline %s: %v", name, err), "run weir pipeline delete "+name)
+		}
+	}()
+	progress := a.startProgress(waiting("inserting"))
+	err := a.awaitInsert(ctx, c, name)
+	progress.end()
+	if err != nil {
+		return fmt.Errorf("insert rows: %w", err)
+	}
+	a.confirm("inserted the rows")
+	return nil
+}
+
+// maxInsertRestarts is how often the pipeline of an INSERT can restart, for example because its sink is unavailable.
+const maxInsertRestarts = 2
+
+// awaitInsert waits until a pipeline has finished, and reports its failure or its dead letters.
+func (a *app) awaitInsert(ctx context.Context, c *clients, name string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s, err := c.pipelines.WatchPipeline(ctx, connect.NewRequest(&weirv1.WatchPipelineRequest{Namespace: a.namespace, Name: name}))
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	for s.Receive() {
+		switch p := s.Msg().GetStatus().GetPipeline(); {
+		case p.GetState() == "finished":
+			r, err := c.pipelines.ListDeadLetters(ctx, connect.NewRequest(&weirv1.ListDeadLettersRequest{Namespace: a.namespace, Name: name, Limit: 1}))
+			if err != nil || len(r.Msg.GetLetters()) == 0 {
+				return err
+			}
+			return fmt.Errorf("%d rows were rejected, and any others were inserted; the first error: %s", r.Msg.GetTotal(), r.Msg.GetLetters()[0].GetReason())
+		case p.GetState() == "failed" || p.GetState() == "stopped" || p.GetRestarts() > maxInsertRestarts:
+			return errors.New(cmp.Or(p.GetError(), "the pipeline was stopped"))
+		}
+	}
+	return cmp.Or(s.Err(), errors.New("the server closed the connection before the pipeline finished"))
+}
+
+func (a *app) deleteInsert(ctx context.Context, c *clients, name string) error {
+	if _, err := a.stop(ctx, c, name); err != nil {
+		return err
+	}
+	_, err := c.pipelines.DeletePipeline(ctx, connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: a.namespace, Name: name}))
+	return err
+}

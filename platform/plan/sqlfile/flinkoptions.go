@@ -1,0 +1,241 @@
+package sqlfile
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	formats "github.com/weirstream/weir/platform/record/format/all"
+	"github.com/weirstream/weir/platform/record/sqltype"
+)
+
+// ignoredOptions lists options of Flink that affect only performance or deployment, by prefix, with the reason why they
+// have no effect.
+type ignoredOptions []struct{ prefix, reason string }
+
+// warning returns the warning for an option, or an empty string if the option is not in the list.
+func (list ignoredOptions) warning(key string) string {
+	for _, o := range list {
+		if strings.HasPrefix(key, o.prefix) {
+			return "'" + key + "' has no effect: " + o.reason
+		}
+	}
+	return ""
+}
+
+// ignoredSettings apply to SET.
+var ignoredSettings = ignoredOptions{
+	{"table.exec.mini-batch.", "rows are always processed in batches"},
+	{"table.exec.async-lookup.", "lookups always run concurrently"},
+	{"table.optimizer.", "the optimizer has no options"},
+	{"table.exec.resource.", "use parallelism.default instead"},
+	{"sql-client.", "use weir sql -o table, json or csv instead"},
+	{"pipeline.object-reuse", "rows are never copied between operators"},
+	{"pipeline.operator-chaining", "operators are always chained where possible"},
+	{"taskmanager.", "workers are configured with the flags of weir server"},
+	{"jobmanager.", "controllers are configured with the flags of weir server"},
+	{"state.checkpoints.", "the server stores checkpoints in --data-dir or --store"},
+	{"state.savepoints.", "the server stores savepoints; use weir savepoint create NAME"},
+	{"state.backend.incremental", "checkpoints are always incremental"},
+	{"state.backend.rocksdb.", "use weir server --state-memory to tune state on disk"},
+	{"restart-strategy", "pipelines restart automatically"},
+	{"execution.attached", "weir pipeline apply always returns immediately"},
+	{"execution.checkpointing.mode", "checkpoints are always exactly-once"},
+	{"execution.checkpointing.max-concurrent-checkpoints", "one checkpoint runs at a time"},
+	{"execution.checkpointing.tolerable-failed-checkpoints", "a failed checkpoint restarts the job"},
+	{"execution.checkpointing.externalized-checkpoint-retention", "checkpoints are retained until the pipeline is deleted"},
+	{"execution.checkpointing.dir", "the server stores checkpoints in --data-dir or --store"},
+	{"execution.checkpointing.incremental", "checkpoints are always incremental"},
+	{"table.exec.sink.upsert-materialize", "upserts are materialized whenever the sink's key requires it"},
+	{"table.dynamic-table-options.enabled", "OPTIONS hints are always enabled"},
+	{"table.dml-sync", "weir run always waits for the job, and weir pipeline apply never does"},
+	{"execution.checkpointing.unaligned", "checkpoints are always aligned"},
+	{"table.exec.async-", "asynchronous calls are tuned automatically"},
+	{"table.exec.sort.async-merge", "sorts spill to disk automatically"},
+	{"table.exec.sort.max-num-file-handles", "sorts spill to disk automatically"},
+	{"table.exec.spill-compression.", "sorts spill to disk automatically"},
+	{"table.exec.window-agg.", "window buffers are sized automatically"},
+	{"table.exec.local-hash-agg.", "the optimizer has no options"},
+	{"table.exec.disabled-operators", "the optimizer has no options"},
+	{"table.exec.operator-fusion", "operators are always chained where possible"},
+	{"table.exec.rank.", "top-N queries need no cache"},
+	{"table.exec.deduplicate.", "rows are always processed in batches"},
+	{"table.exec.delta-join.", "the optimizer has no options"},
+	{"table.exec.interval-join.", "interval joins delete rows as the watermark passes them"},
+	{"table.exec.unbounded-over.", "the optimizer has no options"},
+	{"table.exec.sink.keyed-shuffle", "rows are always partitioned by the key of their sink"},
+	{"table.exec.simplify-operator-name", "operators are named automatically"},
+	{"table.exec.uid.", "operators are named automatically"},
+	{"table.generated-code.", "no code is generated"},
+	{"table.display.", "use weir sql -o table, json or csv instead"},
+	{"table.plan.", "the plan is stored with the pipeline"},
+	{"table.rtas-ctas.", "a table is only a definition"},
+	{"table.resources.", "user-defined functions are Wasm modules"},
+	{"pipeline.jars", "connectors are built in"},
+	{"pipeline.classpaths", "connectors are built in"},
+	{"pipeline.auto-watermark-interval", "the watermark follows every batch"},
+	{"pipeline.time-characteristic", "each table declares its own time attribute"},
+	{"pipeline.max-parallelism", "every pipeline can be rescaled"},
+	{"execution.buffer-timeout", "batches are sent as soon as a task is idle"},
+	{"execution.target", "weir pipeline apply deploys to the current server"},
+	{"execution.batch", "batch jobs are scheduled automatically"},
+	{"execution.checkpointing.aligned-checkpoint-timeout", "checkpoints are always aligned"},
+	{"execution.checkpointing.storage", "the server stores checkpoints in --data-dir or --store"},
+	{"execution.checkpointing.savepoint-dir", "the server stores savepoints; use weir savepoint create NAME"},
+	{"state.checkpoint-storage", "the server stores checkpoints in --data-dir or --store"},
+	{"state.backend.forst.", "use weir server --state-memory to tune state on disk"},
+	{"state.backend.local-recovery", "state is restored lazily"},
+	{"state.changelog.", "checkpoints are always incremental"},
+	{"metrics.", "the server exports metrics at /metrics"},
+	{"yarn.", "workers are configured with the flags of weir server"},
+	{"kubernetes.", "workers are configured with the flags of weir server"},
+	{"execution.checkpointing.num-retained", "old checkpoints are deleted automatically"},
+}
+
+// fixedSettings are the settings that change results, with the only value that Weir implements.
+var fixedSettings = map[string]string{
+	"table.sql-dialect": "default", "table.exec.legacy-cast-behaviour": "disabled", //nolint:misspell // Flink's spelling
+	"table.exec.sink.type-length-enforcer": "ignore", "table.exec.sink.nested-constraint-enforcer": "ignore",
+	"table.exec.source.cdc-events-duplicate": "false", "table.exec.sort.default-limit": "-1",
+	"table.builtin-catalog-name": "default_catalog", "table.builtin-database-name": syntax.DefaultDatabase,
+}
+
+// renamedSettings are the names that settings had in earlier versions of Flink.
+var renamedSettings = map[string]string{"state.backend": "state.backend.type", "execution.type": "execution.runtime-mode"}
+
+// ignoredTableOptions apply to tables whose connector does not have an option of that name.
+var ignoredTableOptions = ignoredOptions{
+	{"sink.buffer-flush.", "rows are written in batches at each checkpoint"},
+	{"sink.bulk-flush.", "rows are written in batches at each checkpoint"},
+	{"sink.batch.", "rows are written in batches at each checkpoint"},
+	{"sink.flush-on-checkpoint", "rows are written in batches at each checkpoint"},
+	{"sink.max-retries", "failed requests are retried automatically"},
+	{"lookup.max-retries", "failed requests are retried automatically"},
+	{"connection.max-retry-timeout", "failed requests are retried automatically"},
+	{"lookup.async", "lookups always run concurrently"},
+	{"lookup.partial-cache.cache-missing-key", "lookups without a match are always cached"},
+	{"scan.fetch-size", "rows are fetched in batches"},
+	{"scan.auto-commit", "a scan reads one snapshot"},
+	{"scan.snapshot.fetch.size", "rows are fetched in batches"},
+	{"scan.incremental.snapshot.", "the initial snapshot is configured automatically"},
+	{"scan.parallelism", "a source runs with the parallelism of its pipeline"},
+	{"driver", "the drivers are built in"},
+	{"decoding.plugin.name", "changes are always decoded with pgoutput"},
+	{"source.report-statistics", "no statistics are required"},
+	{"sink.shuffle-by-partition.", "each task writes its own files"},
+	{"sink.rolling-policy.check-interval", "files are rolled at checkpoints"},
+	{"sink.rolling-policy.inactivity-interval", "files are rolled by size and age"},
+	{"auto-compaction", "files are rolled by size and age"},
+	{"compaction.", "files are rolled by size and age"},
+	{"sink.partition-commit.trigger", "a file becomes visible when it is complete"},
+	{"sink.partition-commit.watermark-time-zone", "a file becomes visible when it is complete"},
+	{"partition.time-extractor.", "a file becomes visible when it is complete"},
+	{"json.decode.json-parser.", "there is one JSON parser"},
+	{"key.json.ignore-parse-errors", "a record with an invalid key becomes a dead letter"},
+	{"properties.acks", "the Kafka client is tuned automatically"},
+	{"properties.batch.size", "the Kafka client is tuned automatically"},
+	{"properties.linger.ms", "the Kafka client is tuned automatically"},
+	{"properties.buffer.memory", "the Kafka client is tuned automatically"},
+	{"properties.client.id", "the Kafka client is tuned automatically"},
+	{"properties.enable.auto.commit", "the Kafka client is tuned automatically"},
+	{"properties.auto.commit.interval.ms", "the Kafka client is tuned automatically"},
+	{"properties.enable.idempotence", "the Kafka client is tuned automatically"},
+	{"properties.fetch.", "the Kafka client is tuned automatically"},
+	{"properties.max.poll.", "the Kafka client is tuned automatically"},
+	{"properties.max.partition.fetch.bytes", "the Kafka client is tuned automatically"},
+	{"properties.max.in.flight.", "the Kafka client is tuned automatically"},
+	{"properties.max.block.ms", "the Kafka client is tuned automatically"},
+	{"properties.max.request.size", "the Kafka client is tuned automatically"},
+	{"properties.retries", "the Kafka client is tuned automatically"},
+	{"properties.retry.backoff.", "the Kafka client is tuned automatically"},
+	{"properties.reconnect.backoff.", "the Kafka client is tuned automatically"},
+	{"properties.request.timeout.ms", "the Kafka client is tuned automatically"},
+	{"properties.delivery.timeout.ms", "the Kafka client is tuned automatically"},
+	{"properties.session.timeout.ms", "the Kafka client is tuned automatically"},
+	{"properties.heartbeat.interval.ms", "the Kafka client is tuned automatically"},
+	{"properties.connections.max.idle.ms", "the Kafka client is tuned automatically"},
+	{"properties.metadata.max.age.ms", "the Kafka client is tuned automatically"},
+	{"properties.receive.buffer.bytes", "the Kafka client is tuned automatically"},
+	{"properties.send.buffer.bytes", "the Kafka client is tuned automatically"},
+}
+
+// renamed are the table options that Flink has under other names.
+var renamed = map[string]string{
+	"key.fields": "key", "value.format": "format", "csv.field-delimiter": "delimiter", "csv.null-literal": "null",
+	"json.ignore-parse-errors": "ignore_bad_values", "csv.ignore-parse-errors": "ignore_bad_values",
+	"sink.rolling-policy.file-size": "roll_bytes", "sink.rolling-policy.rollover-interval": "roll_interval",
+}
+
+// fixedTableOptions are Flink's table options with the values that describe what Weir does anyway. An option of a format
+// can also have the prefix key. or value.
+var fixedTableOptions = map[string][]string{
+	"json.timestamp-format.standard": {"ISO-8601", "SQL"}, "json.fail-on-missing-field": {"false"},
+	"json.encode.decimal-as-plain-number": {"true"}, "json.encode.ignore-null-fields": {"false"},
+	"csv.allow-comments": {"false"}, "csv.quote-character": {`"`}, "csv.disable-quote-character": {"false"},
+	"csv.write-bigdecimal-in-scientific-notation": {"false"}, "raw.charset": {"UTF-8"},
+	"debezium-json.schema-include": {"true", "false"}, "debezium-json.ignore-parse-errors": {"true", "false"},
+	"debezium-json.timestamp-format.standard": {"ISO-8601", "SQL"}, "canal-json.timestamp-format.standard": {"ISO-8601", "SQL"},
+	"canal-json.ignore-parse-errors": {"true", "false"}, "maxwell-json.ignore-parse-errors": {"true", "false"},
+	"maxwell-json.timestamp-format.standard": {"ISO-8601", "SQL"},
+	"avro.encoding":                          {"binary"}, "avro.timestamp_mapping.legacy": {"true", "false"}, "avro-confluent.timestamp_mapping.legacy": {"true", "false"},
+	"avro-confluent.basic-auth.credentials-source": {"USER_INFO"}, "avro-confluent.bearer-auth.credentials-source": {"STATIC_TOKEN"},
+	"value.fields-include": {"ALL"}, "sink.partitioner": {"default"}, "lookup.cache": {"PARTIAL"},
+}
+
+// hasOption reports whether the table's connector has an option for reading or for writing.
+func (t *table) hasOption(name string) bool {
+	c := t.connector
+	return c.Source != nil && c.Source.Spec.Has(name) || c.Sink != nil && c.Sink.Spec.Has(name)
+}
+
+// keyOnly returns the columns that are in the key of a Kafka record, but not in its value.
+func (t *table) keyOnly() []string {
+	if t.with[valueFields] != "EXCEPT_KEY" {
+		return nil
+	}
+	return t.recordKey()
+}
+
+const valueFields = "value.fields-include"
+
+func (t *table) recordKey() []string {
+	if len(t.Key) > 0 || t.with["key"] == "" {
+		return t.Key
+	}
+	return strings.Split(t.with["key"], ";")
+}
+
+// describeKey passes the key columns of a Kafka record to the connector, with their Avro schema if they need one.
+func (t *table) describeKey() error {
+	if len(t.keyOnly()) > 0 && len(t.Key) == 0 {
+		t.with["key_columns"] = t.with["key"]
+	}
+	var columns []sqltype.Field
+	for _, name := range t.recordKey() {
+		if f := t.field(name); f != nil {
+			columns = append(columns, sqltype.Field{Name: strings.TrimPrefix(name, t.with["key.fields-prefix"]), Type: f.Type})
+		}
+	}
+	if len(columns) == 0 || t.with["key_schema"] != "" || t.with["key.avro-confluent.schema"] != "" {
+		return nil
+	}
+	text, err := formats.SchemaOf(cmp.Or(t.with["key.format"], t.with["key_format"]), columns)
+	if text != "" && t.hasOption("key_schema") {
+		t.with["key_schema"] = text
+	}
+	return err
+}
+
+// limitGeneratedStrings makes datagen respect the lengths of CHAR and VARCHAR columns, as Flink does.
+func (t *table) limitGeneratedStrings() {
+	for _, f := range t.read() {
+		option, limited := "fields."+f.Name+".", (f.Type.Kind.Text() || f.Type.Kind.Blob()) && f.Type.Precision != sqltype.Unbounded
+		if limited && t.with[option+"length"] == "" && t.with[option+"kind"] != "sequence" && f.Type.Precision <= maxGeneratedLength {
+			t.with[option+"length"] = strconv.Itoa(f.Type.Precision)
+		}
+	}
+}
+
+// maxGeneratedLength is the greatest declared length that datagen fills completely.
+const maxGeneratedLength = 1024

@@ -1,0 +1,66 @@
+package sqltype
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/abi/schema"
+)
+
+// physicalType matches a quoted string, or the start of a type in the notation of pipeline files with the word before it.
+var physicalType = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|(\w+ )?\b(?:(?:list|map|struct)<|decimal\(\d+,\d+\)\??|` +
+	`(?:bool|int8|int16|int32|int64|float32|float64|utf8|binary|date32|datetime|timestamp|time)\b\??)`)
+
+// introducesType lists the words after which a name is a type, and not a column or an ordinary word.
+var introducesType = []string{"type ", "expected ", "want "}
+
+// InSQLTerms rewrites the types in an error message of a connector or an operator, such as int32?, to SQL's names.
+func InSQLTerms(message string) string {
+	var out strings.Builder
+	for {
+		m := physicalType.FindStringSubmatchIndex(message)
+		if m == nil {
+			return out.String() + message
+		}
+		from, to, word := max(m[0], m[3]), m[1], ""
+		if m[2] >= 0 {
+			word = message[m[2]:m[3]]
+		}
+		if message[to-1] == '<' {
+			to = endOfNestedType(message, to)
+		}
+		name := message[from:to]
+		certain := strings.ContainsAny(name, "<(") || strings.HasSuffix(name, "?") && word != "mean " ||
+			slices.Contains(introducesType, word) && (word == "type " || strings.ContainsAny(name, "123468"))
+		if t, ok := parsePhysical(name); ok && certain {
+			name = t.Plain()
+		}
+		out.WriteString(message[:from] + name)
+		message = message[to:]
+	}
+}
+
+// endOfNestedType returns the index after the bracket that closes the one before start, and after any question mark.
+func endOfNestedType(s string, start int) int {
+	for i, depth := start, 1; i < len(s); i++ {
+		switch s[i] {
+		case '<':
+			depth++
+		case '>':
+			if depth--; depth == 0 {
+				return len(s) - len(strings.TrimPrefix(s[i+1:], "?"))
+			}
+		}
+	}
+	return start
+}
+
+func parsePhysical(name string) (Type, bool) {
+	s, err := schema.Parse("x:" + name)
+	if err != nil || s.Len() != 1 {
+		return Type{}, false
+	}
+	t, err := FromColumn(s.Fields[0].Type)
+	return t, err == nil
+}
