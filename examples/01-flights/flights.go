@@ -61,7 +61,7 @@ func onFlight(ctx *weir.Context, f *Flight) error {
 	}
 	e, known := episode.Get(ctx)
 	if known && f.Departure.Sub(e.Newest) >= window {
-		// The hour is over. Whether the timer has already fired depends on batch boundaries.
+		// The hour has passed. Whether the timer has already fired depends on batch boundaries.
 		end(ctx, e)
 		e, known = Episode{}, false
 	}

@@ -32,7 +32,7 @@ func confirm(app *weirtest.App, account string) {
 	weirtest.Deliver(app, of("fraud-count", account), confirmFraudType, struct{}{})
 }
 
-// serve answers what the score service was asked.
+// serve responds to the pending requests to the score service.
 func serve(app *weirtest.App, answer func(merchant string) weir.Answer) {
 	for _, r := range app.Requests() {
 		app.Answer(r, answer(path.Base(r.URL)))
@@ -55,7 +55,7 @@ func raised(t *testing.T, app *weirtest.App) (out []Alert) {
 	return out
 }
 
-// closed fails if a transaction has left something.
+// closed fails the test if a transaction has left state behind.
 func closed(t *testing.T, app *weirtest.App, id string) {
 	t.Helper()
 	h := app.Of("com.example/transaction-manager")
@@ -79,7 +79,7 @@ func TestAllTrafficGivesTheAlertsOfTheModel(t *testing.T) {
 	app.Settle()
 	for i, p := range lines[Transaction](t, dir, "transactions.jsonl") {
 		weirtest.Queue(app, of("transaction-manager", p.ID), transactionType, p)
-		if i%100 == 99 { // so that many wait for the service at the same time
+		if i%100 == 99 { // lets many transactions wait for the service concurrently
 			app.Settle()
 			serve(app, func(merchant string) weir.Answer {
 				return risk(int(crc32.ChecksumIEEE([]byte(merchant)) % 101))(merchant)
@@ -109,16 +109,16 @@ func lines[T any](t *testing.T, dir, name string) (out []T) {
 	return out
 }
 
-// vectors is how many the model was given.
+// vectors counts the feature vectors that the model received.
 func vectors(app *weirtest.App) float64 { return app.Of("com.example/model").Metric("payments_scored") }
 
 func TestEitherOrderOfTheTwoAnswersGivesOneVector(t *testing.T) {
 	app := weirtest.NewApp(t)
-	pay(app, Transaction{"first", "ann", "shop", 1}) // the count is there at once
+	pay(app, Transaction{"first", "ann", "shop", 1}) // the fraud count is available immediately
 	if vectors(app) != 0 {
 		t.Error("a vector without the merchant's score")
 	}
-	serve(app, risk(10)) // from now on the score is, too: either answer may come first, as the seed has it
+	serve(app, risk(10)) // the score is now cached, so the seed determines which reply arrives first
 	const n = 100
 	for i := range n {
 		weirtest.Queue(app, of("transaction-manager", strconv.Itoa(i)), transactionType, Transaction{strconv.Itoa(i), "ann", "shop", 1})
@@ -135,7 +135,7 @@ func TestEitherOrderOfTheTwoAnswersGivesOneVector(t *testing.T) {
 func TestAnAnswerThatComesTwiceCountsOnce(t *testing.T) {
 	app := weirtest.NewApp(t)
 	pay(app, Transaction{"t", "ann", "shop", 2000})
-	for _, frauds := range []int64{7, 8} { // 0 has been answered
+	for _, frauds := range []int64{7, 8} { // request 0 has been answered
 		weirtest.Deliver(app, of("transaction-manager", "t"), fraudCountType, FraudCount{frauds})
 	}
 	serve(app, risk(100))

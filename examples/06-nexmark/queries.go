@@ -3,7 +3,7 @@ package nexmark
 
 import "embed"
 
-// Queries are the files, by their names.
+// Queries contains the query files, by name.
 //
 //go:embed q*.sql
 var Queries embed.FS

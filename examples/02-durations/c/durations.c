@@ -1,4 +1,4 @@
-/* The time between START and END, and a timer that gives up after four hours. The rules, with their numbers, stand in
+/* Pairs START and END events by ID and times out runs that have no END within four hours. The numbered rules are in
  * ../README.md. */
 #define WEIR_IMPLEMENTATION
 #include "weir.h"

@@ -1,6 +1,6 @@
-/* Runs durations natively over the shared input, one event a call, and compares with ../testdata/day/expected.jsonl.
+/* Runs durations natively over the shared input, one event per call, and compares with ../testdata/day/expected.jsonl.
  *     cc -std=gnu11 -I../../../sdk/c -o test test.c && ./test ../testdata/day
- * It keeps state and timers as the host would, and lets event time follow ten minutes behind the newest event. */
+ * It stores state and timers like the host, and keeps the watermark ten minutes behind the newest event. */
 #include "durations.c"
 
 #include <stdio.h>
@@ -46,7 +46,7 @@ static void format_time(int64_t t, char out[32]) {
     strftime(out, 32, "%Y-%m-%dT%H:%M:%SZ", gmtime(&s));
 }
 
-/* ---- frames, through the header's own writer ---- */
+/* ---- frames, built with the SDK's writer ---- */
 
 static void put_column(uint32_t from, uint32_t node, const char *text, const void *value, uint32_t n) {
     if (!text) {
@@ -119,7 +119,7 @@ static void take_effects(key *k, const unsigned char *p, bool *bad) {
     weirp_table_free(&timers);
 }
 
-/* One cause: a row if `kind` is given, else the firing of `timer`. */
+/* Sends one cause: a row if `kind` is set, and otherwise a firing of `timer`. */
 static bool call(key *k, const char *kind, uint32_t timer, int64_t time) {
     unsigned char header[WEIR_CALL_SIZE] = {0}, cause[WEIR_CAUSE_SIZE] = {0};
     uint32_t zero = 0;

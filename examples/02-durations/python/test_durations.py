@@ -1,4 +1,4 @@
-"""What the golden case of ../testdata does not show: each rule alone, in this process."""
+"""Unit tests of each rule. The golden test in ../testdata covers them only in combination."""
 
 from datetime import datetime, timedelta, timezone
 

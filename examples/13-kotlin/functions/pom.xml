@@ -40,7 +40,7 @@
         <artifactId>kotlin-maven-plugin</artifactId>
         <version>${kotlin.version}</version>
         <executions>
-          <execution><!-- has weir write its Java -->
+          <execution><!-- runs Weir's annotation processor, which generates Java code -->
             <id>kapt</id>
             <goals>
               <goal>kapt</goal>
@@ -73,7 +73,7 @@
         <artifactId>maven-resources-plugin</artifactId>
         <version>3.3.1</version>
       </plugin>
-      <plugin><!-- behind Kotlin's -->
+      <plugin><!-- runs after the Kotlin compiler -->
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.13.0</version>
         <configuration>

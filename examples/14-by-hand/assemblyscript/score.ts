@@ -3,7 +3,7 @@ const MANIFEST = String.UTF8.encode(`{"abi":{"major":1,"minor":0},"sdk":"none","
 "inputs":[{"name":"points","columns":"id:int64,a:float64,b:float64"}],
 "outputs":[{"name":"out","columns":"id:int64,score:float64"}]}]}`)
 
-const MOST: u32 = 4096 // the most rows per response; the host calls again for the rest
+const MOST: u32 = 4096 // the maximum number of rows per response; the host calls again for the rest
 
 // The response layout: header, three sections, result, a block with two columns, and the causes of its rows.
 const RESULT: u32 = 64,
