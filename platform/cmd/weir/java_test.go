@@ -136,7 +136,7 @@ sinks:
 		"memory":      {"memory limit exceeded", "the limit is 64 MiB", in("hostile", "seen.rows++")},
 		"loop":        {"time limit exceeded", in("hostile", "seen.rows++")},
 		"large state": {"state note", "the limit is 65536"},
-		"many rows":   {at("out.emit") + "one row has effects of more than 8388608 bytes"},
+		"many rows":   {at("out.emit") + "the effects of one row exceed the limit of 8388608 bytes"},
 	}
 	var input strings.Builder
 	for what := range reasons {

@@ -84,7 +84,7 @@ func TestARowThatDoesHarmInRustCostsItselfAlone(t *testing.T) {
 		"clock":              {"panic: ", "time not implemented"},
 		"thread":             {"panic: library/std", "failed to spawn thread"},
 		"large state":        {"state note", "the limit is 65536"},
-		"many rows":          {"more than 8388608 bytes"},
+		"many rows":          {"exceed the limit of 8388608 bytes"},
 	}
 	var input strings.Builder
 	for what := range reasons {

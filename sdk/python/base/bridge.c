@@ -52,7 +52,7 @@ static uint64_t calls;
 static weir_bytes take_trouble(PyObject *call) {
     PyObject *type, *v, *trace, *text = NULL;
     PyErr_Fetch(&type, &v, &trace);
-    if (!type) return weir_text("something failed without an exception");
+    if (!type) return weir_text("the function failed without raising an exception");
     PyErr_NormalizeException(&type, &v, &trace);
     if (trace) PyException_SetTraceback(v, trace);
     if (reason_of) text = PyObject_CallFunctionObjArgs(reason_of, v, call ? call : Py_None, NULL);
@@ -166,7 +166,7 @@ static void run(weir_ctx *c, handler *h) {
         int pass = PyObject_IsTrue(answer);
         done = pass >= 0 && (!pass || row_put(c, 0, f->outputs, row, NULL, WEIR_ROW_INSERT));
     } else if (answer != Py_None) {
-        PyErr_Format(PyExc_TypeError, "the function returned a %s; write what it returns behind ->", Py_TYPE(answer)->tp_name);
+        PyErr_Format(PyExc_TypeError, "the function returned a %s but has no return type; declare it with ->", Py_TYPE(answer)->tp_name);
         done = false;
     }
     for (uint32_t i = 0; done && i < h->count; i++)
@@ -256,7 +256,7 @@ static void on_columns(weir_ctx *c) {
 /* ---- What a script calls: the module _weir, of which _host.py says the types ---- */
 
 static bool in_call(void) {
-    if (!now) PyErr_SetString(PyExc_RuntimeError, "this works only while a function handles a row or a timer");
+    if (!now) PyErr_SetString(PyExc_RuntimeError, "this is available only in a row or timer handler");
     return now != NULL;
 }
 
@@ -307,7 +307,7 @@ static PyObject *do_fact(PyObject *self, PyObject *what) {
         }
         return key;
     }
-    default: return PyErr_Format(PyExc_ValueError, "no such fact");
+    default: return PyErr_Format(PyExc_ValueError, "unknown context field");
     }
     return time == WEIR_NO_TIME || time == INT64_MAX ? Py_NewRef(Py_None) : time_from(time);
 }
@@ -376,7 +376,7 @@ typedef struct scan {
 static PyObject *scan_next(PyObject *self) {
     scan *s = (scan *)self;
     if (!in_call()) return NULL;
-    if (s->call != calls) return PyErr_Format(PyExc_RuntimeError, "a look through state ends with the row that began it");
+    if (s->call != calls) return PyErr_Format(PyExc_RuntimeError, "a state iterator is valid only while its row is being processed");
     if (!weir_scan_next(&s->pages)) return NULL;
     PyObject *v = hosted_value(&s->of->of, s->pages.value);
     if (!v || !s->of->key.kind) return v;

@@ -113,9 +113,9 @@ static PyObject *time_from(int64_t us) {
 }
 
 static bool time_of(PyObject *v, int64_t *us) {
-    if (!PyDateTime_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where a datetime is declared", Py_TYPE(v)->tp_name), false;
+    if (!PyDateTime_Check(v)) return PyErr_Format(PyExc_TypeError, "expected datetime, got %s", Py_TYPE(v)->tp_name), false;
     PyObject *zone = PyDateTime_DATE_GET_TZINFO(v);
-    if (zone == Py_None) return PyErr_SetString(PyExc_ValueError, "a datetime without a time zone: give it one, such as timezone.utc"), false;
+    if (zone == Py_None) return PyErr_SetString(PyExc_ValueError, "the datetime has no time zone; set one, such as timezone.utc"), false;
     *us = days_of(PyDateTime_GET_YEAR(v), PyDateTime_GET_MONTH(v), PyDateTime_GET_DAY(v)) * DAY_US +
           (PyDateTime_DATE_GET_HOUR(v) * 3600 + PyDateTime_DATE_GET_MINUTE(v) * 60 + PyDateTime_DATE_GET_SECOND(v)) * INT64_C(1000000) +
           PyDateTime_DATE_GET_MICROSECOND(v);
@@ -160,40 +160,40 @@ typedef struct scalar {
 static bool scalar_integer(const shape *s, PyObject *v, int64_t *to) {
     static const struct { int64_t least, most; const char *name; } range[] = {
         [WEIR_INT8] = {INT8_MIN, INT8_MAX, "int8"}, [WEIR_INT16] = {INT16_MIN, INT16_MAX, "int16"}, [WEIR_INT32] = {INT32_MIN, INT32_MAX, "int32"}};
-    if (!PyLong_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where an int is declared", Py_TYPE(v)->tp_name), false;
+    if (!PyLong_Check(v)) return PyErr_Format(PyExc_TypeError, "expected int, got %s", Py_TYPE(v)->tp_name), false;
     *to = PyLong_AsLongLong(v);
     if (*to == -1 && PyErr_Occurred()) {
         PyErr_Clear();
-        return PyErr_SetString(PyExc_OverflowError, "an int of more than 64 bits"), false;
+        return PyErr_SetString(PyExc_OverflowError, "the int does not fit in 64 bits"), false;
     }
     if (s->kind >= WEIR_INT64 || (*to >= range[s->kind].least && *to <= range[s->kind].most)) return true;
-    return PyErr_Format(PyExc_OverflowError, "%lld is no %s", (long long)*to, range[s->kind].name), false;
+    return PyErr_Format(PyExc_OverflowError, "%lld is out of range for %s", (long long)*to, range[s->kind].name), false;
 }
 
 static bool scalar_of(const shape *s, PyObject *v, scalar *to) {
     Py_ssize_t n;
     switch (s->kind) {
     case WEIR_BOOL:
-        if (!PyBool_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where a bool is declared", Py_TYPE(v)->tp_name), false;
+        if (!PyBool_Check(v)) return PyErr_Format(PyExc_TypeError, "expected bool, got %s", Py_TYPE(v)->tp_name), false;
         to->i = v == Py_True;
         return true;
     case WEIR_FLOAT32:
     case WEIR_FLOAT64:
-        if (!PyFloat_Check(v) && !PyLong_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where a float is declared", Py_TYPE(v)->tp_name), false;
+        if (!PyFloat_Check(v) && !PyLong_Check(v)) return PyErr_Format(PyExc_TypeError, "expected float, got %s", Py_TYPE(v)->tp_name), false;
         to->f = PyFloat_AsDouble(v);
         return to->f != -1 || !PyErr_Occurred();
     case WEIR_DECIMAL: return decimal_of(v, s, &to->d);
     case WEIR_UTF8:
-        if (!PyUnicode_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where a str is declared", Py_TYPE(v)->tp_name), false;
+        if (!PyUnicode_Check(v)) return PyErr_Format(PyExc_TypeError, "expected str, got %s", Py_TYPE(v)->tp_name), false;
         to->b.p = PyUnicode_AsUTF8AndSize(v, &n);
         to->b.n = (uint32_t)n;
         return to->b.p != NULL;
     case WEIR_BINARY:
-        if (!PyBytes_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where bytes are declared", Py_TYPE(v)->tp_name), false;
+        if (!PyBytes_Check(v)) return PyErr_Format(PyExc_TypeError, "expected bytes, got %s", Py_TYPE(v)->tp_name), false;
         to->b = weirp_span(PyBytes_AS_STRING(v), (uint32_t)PyBytes_GET_SIZE(v));
         return true;
     case WEIR_DATE32:
-        if (!PyDate_Check(v) || PyDateTime_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where a date is declared", Py_TYPE(v)->tp_name), false;
+        if (!PyDate_Check(v) || PyDateTime_Check(v)) return PyErr_Format(PyExc_TypeError, "expected date, got %s", Py_TYPE(v)->tp_name), false;
         to->i = days_of(PyDateTime_GET_YEAR(v), PyDateTime_GET_MONTH(v), PyDateTime_GET_DAY(v));
         return true;
     case WEIR_TIMESTAMP: return time_of(v, &to->i);
@@ -217,13 +217,13 @@ static void blame(PyObject *name) {
 }
 
 static bool missing(const shape *s) {
-    if (!s->nullable) PyErr_SetString(PyExc_TypeError, "None where a value is declared; write `| None` behind its type");
+    if (!s->nullable) PyErr_SetString(PyExc_TypeError, "got None for a non-nullable value; add `| None` to its type");
     return s->nullable;
 }
 
 static bool is_instance(const shape *s, PyObject *v) {
     if (Py_IS_TYPE(v, s->cls) || PyType_IsSubtype(Py_TYPE(v), s->cls)) return true;
-    PyErr_Format(PyExc_TypeError, "%s where %s is declared", Py_TYPE(v)->tp_name, s->cls->tp_name);
+    PyErr_Format(PyExc_TypeError, "expected %s, got %s", s->cls->tp_name, Py_TYPE(v)->tp_name);
     return false;
 }
 
@@ -280,7 +280,7 @@ static PyObject *column_get(const weir_col *k, uint32_t i, const shape *s) {
         return v;
     default: break;
     }
-    PyErr_SetString(PyExc_SystemError, "cannot read the call: offsets of a column do not ascend");
+    PyErr_SetString(PyExc_SystemError, "cannot read the call: column offsets are not in ascending order");
     return NULL;
 }
 
@@ -297,14 +297,14 @@ static bool place_put(weir_place to, const shape *s, PyObject *v) {
     if (v == Py_None) return missing(s);
     switch (s->kind) {
     case WEIR_LIST: {
-        if (!PyList_Check(v) && !PyTuple_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where a list is declared", Py_TYPE(v)->tp_name), false;
+        if (!PyList_Check(v) && !PyTuple_Check(v)) return PyErr_Format(PyExc_TypeError, "expected list, got %s", Py_TYPE(v)->tp_name), false;
         weir_present(to);
         for (Py_ssize_t i = 0; i < PySequence_Fast_GET_SIZE(v); i++)
             if (!place_put(weir_add(to), s->kids, PySequence_Fast_GET_ITEM(v, i))) return false;
         return true;
     }
     case WEIR_MAP: {
-        if (!PyDict_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where a dict is declared", Py_TYPE(v)->tp_name), false;
+        if (!PyDict_Check(v)) return PyErr_Format(PyExc_TypeError, "expected dict, got %s", Py_TYPE(v)->tp_name), false;
         PyObject *key, *item;
         Py_ssize_t at = 0;
         weir_present(to);
@@ -402,7 +402,7 @@ typedef struct given {
 static bool given_open(given *g, const shape *s, PyObject *v, Py_ssize_t rows) {
     Py_ssize_t n = PySequence_Size(v);
     if (n < 0) return false;
-    if (n != rows) return PyErr_Format(PyExc_ValueError, "%zd values for %zd rows", n, rows), false;
+    if (n != rows) return PyErr_Format(PyExc_ValueError, "got %zd values for %zd rows", n, rows), false;
     if (numbers[s->kind].width && PyObject_CheckBuffer(v)) {
         if (!PyObject_GetBuffer(v, &g->buffer, PyBUF_ND | PyBUF_FORMAT)) {
             const char *format = g->buffer.format ? g->buffer.format : "B";
@@ -413,7 +413,7 @@ static bool given_open(given *g, const shape *s, PyObject *v, Py_ssize_t rows) {
         PyErr_Clear();
     }
     g->buffer.buf = NULL;
-    return (g->items = PySequence_Fast(v, "a column is a sequence")) != NULL;
+    return (g->items = PySequence_Fast(v, "a column must be a sequence")) != NULL;
 }
 
 static void given_close(given *g) {
@@ -465,13 +465,13 @@ static bool nested_put(const shape *s, PyObject *v, weir_buf *to) {
         return true;
     }
     if (s->kind == WEIR_LIST) {
-        if (!PyList_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where a list is declared", Py_TYPE(v)->tp_name), false;
+        if (!PyList_Check(v)) return PyErr_Format(PyExc_TypeError, "expected list, got %s", Py_TYPE(v)->tp_name), false;
         weir_put_uvarint(to, (uint64_t)PyList_GET_SIZE(v));
         for (Py_ssize_t i = 0; i < PyList_GET_SIZE(v); i++)
             if (!element_put(s->kids, PyList_GET_ITEM(v, i), to)) return false;
         return true;
     }
-    if (!PyDict_Check(v)) return PyErr_Format(PyExc_TypeError, "%s where a dict is declared", Py_TYPE(v)->tp_name), false;
+    if (!PyDict_Check(v)) return PyErr_Format(PyExc_TypeError, "expected dict, got %s", Py_TYPE(v)->tp_name), false;
     PyObject *keys = PyDict_Keys(v); /* in the order of their canonical bytes, which is Python's own for all keys there are */
     bool put = keys && !PyList_Sort(keys);
     if (put) weir_put_uvarint(to, (uint64_t)PyList_GET_SIZE(keys));
@@ -513,7 +513,7 @@ static bool state_put(const shape *s, PyObject *v, weir_buf *to) {
 }
 
 static PyObject *unreadable(void) {
-    if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "state was stored with another type; give the member another name");
+    if (!PyErr_Occurred()) PyErr_SetString(PyExc_ValueError, "the stored state has a different type; rename the field whose type changed");
     return NULL;
 }
 
@@ -621,7 +621,7 @@ static bool mapkey_of(const shape *s, PyObject *v, weir_mapkey *k) {
     if (s->kind == WEIR_UTF8 || s->kind == WEIR_BINARY) weir_mapkey_bytes(k, x.b);
     else if (s->kind == WEIR_BOOL) weir_mapkey_bool(k, x.i);
     else weir_mapkey_i64(k, x.i);
-    if (k->bad) PyErr_SetString(PyExc_ValueError, "a key of a map passes 4096 bytes");
+    if (k->bad) PyErr_SetString(PyExc_ValueError, "a map key exceeds 4096 bytes");
     return !k->bad;
 }
 

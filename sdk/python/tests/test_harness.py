@@ -145,7 +145,7 @@ def test_whole_columns() -> None:
     assert h.rows() == [Scores([1, 2], [6, 0])]
     with pytest.raises(ZeroDivisionError):
         h.send(Points([1], [0], ["ann"]))
-    with pytest.raises(ValueError, match="each has one for each row"):
+    with pytest.raises(ValueError, match="each must have one value per row"):
         h.send(Points([1, 2], [0.5], []))
     assert score.inputs[0].row.columns == "id:int64,a:float64,name:utf8?"
 
@@ -206,7 +206,7 @@ def test_decimals_are_exact_or_refused() -> None:
     for value, why in (
         (Decimal("1.234"), "2 decimal places"),
         (Decimal("1E20"), "10 digits"),
-        (Decimal("NaN"), "no number"),
+        (Decimal("NaN"), "not a finite number"),
     ):
         with pytest.raises(ValueError, match=why):
             _schema.decimal_out(value, 10, 2)
@@ -244,7 +244,7 @@ def test_broadcast_rows_write_what_all_others_read() -> None:
     h.send(Order("ann", 5, NINE), Price("ann", 5), Order("ann", 5, NINE), Order("ann", 6, NINE))
     assert h.rows() == [Order("ann", 5, NINE), Order("ann", 6, NINE)]
     assert h.state("prices") == {"ann": 5}
-    with pytest.raises(TypeError, match="prices belongs to no key: only the rows that every task knows write it"):
+    with pytest.raises(TypeError, match="prices is broadcast state, which only a broadcast handler can write"):
         Harness(careless).send(Payment("ann", 1))
     assert [s.name for s in careless.states] == ["seen", "total", "prices"]
 
@@ -315,11 +315,9 @@ def test_functions_with_an_address() -> None:
     app.answer(body=b"7")
     app.advance_clock(timedelta(days=1))
     assert app.state(ann, "bought") == Bought(["nut", "tea at 7"])
-    with pytest.raises(
-        LookupError, match=r"nothing handles messages of type io\.weir/text; there are handlers for io\.weir/json, shop/forget"
-    ):
+    with pytest.raises(LookupError, match=r"no handler for messages of type io\.weir/text; handled types: io\.weir/json, shop/forget"):
         app.send(ann, "hello")
-    with pytest.raises(TypeError, match="item: int where utf8 is declared"):
+    with pytest.raises(TypeError, match="item: expected utf8, got int"):
         app.send(ann, Buy(7))  # type: ignore[arg-type]
 
 

@@ -102,11 +102,11 @@ def test_a_row_that_does_harm_costs_itself_alone(tmp_path: Path) -> None:
         "loop": f"everybody({at('while seen.rows')[:-2]})",
         "file": at("/etc/passwd"),
         "socket": at('socket")') + "ModuleNotFoundError: No module named 'socket'",
-        "type": answer + "TypeError: rows: str where an int is declared",
-        "none": answer + "TypeError: what: None where a value is declared",
-        "row": answer + "TypeError: Ask where Count is declared",
-        "caught": at("notes.emit") + "TypeError: rows: str where an int is declared",
-        "large": answer + "OverflowError: rows: an int of more than 64 bits",
+        "type": answer + "TypeError: rows: expected int, got str",
+        "none": answer + "TypeError: what: got None for a non-nullable value",
+        "row": answer + "TypeError: expected Count, got Ask",
+        "caught": at("notes.emit") + "TypeError: rows: expected int, got str",
+        "large": answer + "OverflowError: rows: the int does not fit in 64 bits",
     }
     rows = []
     for what in [*reasons, "print"]:

@@ -11,9 +11,7 @@ pub fn unpack<S: State>(stored: Option<&[u8]>) -> crate::Result<S> {
     let Some(bytes) = stored else { return Ok(S::default()) };
     match <S as Kept>::take(Reader::new(bytes)) {
         Ok(kept) => Ok(kept),
-        Err(Misfit) => {
-            Err(crate::Error::from("the state of a group was stored with another shape: give the function a new name"))
-        }
+        Err(Misfit) => Err(crate::Error::from("the stored accumulator has a different type: rename the function")),
     }
 }
 

@@ -47,10 +47,10 @@ impl<'a> Nodes<'a> {
         let end = HEAD + NODE * nodes;
         let size = u32_at(block, 8) as usize;
         if block.len() < HEAD || size > block.len() || size < end || size % 8 != 0 {
-            return Err("a block with a wrong size");
+            return Err("invalid column block size");
         }
         if u32_at(block, 4) as usize != nodes {
-            return Err("a block whose columns are not the declared ones");
+            return Err("the column block does not match the declared columns");
         }
         Ok((Self { block: &block[..size], at: HEAD, end }, u32_at(block, 0) as usize))
     }
@@ -64,10 +64,10 @@ impl<'a> Nodes<'a> {
     pub fn take(&mut self, length: usize, nullable: bool) -> Result<Node<'a>, Unread> {
         let node = self.peek();
         if self.at >= self.end || node.field(0) != length {
-            return Err("a column with a wrong length");
+            return Err("invalid column length");
         }
         if !nullable && node.field(1) != 0 {
-            return Err("nulls in a column that has none");
+            return Err("a non-nullable column contains nulls");
         }
         self.at += NODE;
         Ok(node)
@@ -98,8 +98,8 @@ impl<'a> Node<'a> {
         let from = self.field(field);
         let bytes = n.checked_mul(size_of::<T>()).and_then(|size| self.block.get(from..from.checked_add(size)?));
         match bytes {
-            Some(bytes) if from >= self.data && from % 8 == 0 => cast(bytes).ok_or("a block at an odd address"),
-            _ => Err("a buffer outside its block"),
+            Some(bytes) if from >= self.data && from % 8 == 0 => cast(bytes).ok_or("misaligned column block"),
+            _ => Err("a buffer is outside its column block"),
         }
     }
 
@@ -119,7 +119,7 @@ impl<'a> Node<'a> {
         }
         let offsets = self.buffer::<u32>(2, length + 1)?;
         if offsets[0] != 0 {
-            return Err("offsets that do not begin at 0");
+            return Err("column offsets do not start at 0");
         }
         Ok((offsets, offsets[length] as usize))
     }
@@ -127,7 +127,7 @@ impl<'a> Node<'a> {
     pub fn texts(&self, length: usize) -> Result<Texts<'a>, Unread> {
         let (offsets, size) = self.offsets(length)?;
         if size != self.field(4) {
-            return Err("offsets that do not end with the bytes");
+            return Err("the last column offset does not match the data size");
         }
         Ok(Texts { offsets, bytes: self.buffer(3, size)? })
     }

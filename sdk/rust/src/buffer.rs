@@ -74,7 +74,7 @@ impl Buffer {
     #[inline(never)]
     fn grow(&mut self, n: usize) {
         let cap = (self.len + n).max(2 * self.cap).max(64).next_multiple_of(ALIGN);
-        let layout = Layout::from_size_align(cap, ALIGN).expect("a buffer larger than all memory");
+        let layout = Layout::from_size_align(cap, ALIGN).expect("the buffer exceeds the address space");
         // SAFETY: cap is not 0; the old memory was made with its own layout.
         let at = unsafe {
             match self.cap {

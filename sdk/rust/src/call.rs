@@ -62,7 +62,7 @@ pub fn panic_text(info: &PanicHookInfo<'_>) -> String {
     let at = info.location().map(|at| format!("{}: ", Place(at))).unwrap_or_default();
     let text = info.payload().downcast_ref::<&str>().copied();
     let text = text.or_else(|| info.payload().downcast_ref::<String>().map(String::as_str));
-    format!("panic: {at}{}", text.unwrap_or("a panic without a text"))
+    format!("panic: {at}{}", text.unwrap_or("a panic without a message"))
 }
 
 /// A cause as its handler has it.

@@ -32,19 +32,19 @@ impl<'a> Container<'a> {
     pub fn open(bytes: &'a [u8], kind: u32, known: &[u32]) -> Result<Self, Unread> {
         let (size, sections) = (u32_at(bytes, 4) as usize, usize::from(u16_at(bytes, 10)));
         if bytes.len() < HEAD || u32_at(bytes, 0) != abi::CONTAINER_MAGIC {
-            return Err("it is no container");
+            return Err("invalid container header");
         }
         if size > bytes.len() || size < HEAD + ENTRY * sections || sections > abi::MAX_SECTIONS as usize {
-            return Err("a container with a wrong size");
+            return Err("invalid container size");
         }
         if u32::from(u16_at(bytes, 8)) != kind {
-            return Err("a container of a wrong kind");
+            return Err("unexpected container kind");
         }
         let c = Self { bytes: &bytes[..size], sections };
         for i in 0..sections {
-            let s = c.at(i).ok_or("a section outside of its container")?;
+            let s = c.at(i).ok_or("a section is outside its container")?;
             if s.must && !known.contains(&u32::from(s.id)) {
-                return Err("it has a section that this module does not know: build it with a newer SDK");
+                return Err("unknown required section: rebuild the module with a newer SDK");
             }
         }
         Ok(c)

@@ -36,7 +36,7 @@ pub struct Position {
 impl Context {
     fn frame(&self) -> &Frame<'_> {
         // SAFETY: begin sets it and write takes it away, within one call; a context is lent in between only.
-        unsafe { self.frame.expect("a context outside of a call").as_ref() }
+        unsafe { self.frame.expect("the context is valid only during a call").as_ref() }
     }
 
     /// The event time of the row, or the time of the timer.

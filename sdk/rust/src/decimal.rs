@@ -30,14 +30,15 @@ pub struct NoDecimal;
 
 impl fmt::Display for NoDecimal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("it is no number, or has more digits than its column")
+        f.write_str("invalid decimal, or too many digits for its type")
     }
 }
 
 impl std::error::Error for NoDecimal {}
 
 impl<const P: u8, const S: u8> Decimal<P, S> {
-    const FITS: () = assert!(P >= 1 && P <= 38 && S <= P, "a decimal has 1 to 38 digits, and no more behind the point");
+    const FITS: () =
+        assert!(P >= 1 && P <= 38 && S <= P, "the precision must be 1 to 38, and the scale must not exceed it");
 
     /// Creates a decimal from its unscaled value: with a scale of 2, 1250 is 12.50. Returns `None` if it has more
     /// than `P` digits.
@@ -74,7 +75,7 @@ impl<const P: u8, const S: u8> Decimal<P, S> {
     fn fitting(unscaled: Option<i128>) -> Self {
         match unscaled.and_then(Self::new) {
             Some(d) => d,
-            None => panic!("a number has more digits than decimal({P},{S})"),
+            None => panic!("the value is out of range for decimal({P},{S})"),
         }
     }
 }

@@ -58,7 +58,7 @@ impl<'a> Frame<'a> {
         let container = Container::open(bytes, abi::KIND_CALL, KNOWN)?;
         let head = container.find(abi::CALL_CALL, 0).unwrap_or_default();
         if head.len() < abi::CALL_SIZE as usize {
-            return Err("it has no call section");
+            return Err("the call section is missing");
         }
         let mut f = Self {
             container,
@@ -82,21 +82,21 @@ impl<'a> Frame<'a> {
         let mut inputs = container.sections().filter(|s| u32::from(s.id) == abi::CALL_ROWS);
         f.input = inputs.next().map(|s| (s.index, s.body));
         if inputs.next().is_some() {
-            return Err("it has rows of two inputs");
+            return Err("the call has rows from two inputs");
         }
         let rows = f.input.map_or(0, |(_, block)| u32_at(block, 0) as usize);
         let keyed = keyed(f.input.map(|(n, _)| n));
         f.times = values(container, abi::CALL_TIMES, rows, f.input.is_none())?;
         if !f.kinds.is_empty() && f.kinds.len() < rows {
-            return Err("it has fewer row kinds than rows");
+            return Err("the call has fewer row kinds than rows");
         }
         match f.listed {
-            Some(list) if list.len() / CAUSE < f.causes => return Err("its list of causes is too short"),
-            None if rows != f.causes => return Err("it has not as many causes as rows"),
+            Some(list) if list.len() / CAUSE < f.causes => return Err("the list of causes is too short"),
+            None if rows != f.causes => return Err("the numbers of causes and rows differ"),
             _ => {}
         }
         if f.slots > f.causes || (f.slots > 0 && !keyed) {
-            return Err("it has slots that belong to nothing");
+            return Err("invalid number of key slots");
         }
         if keyed {
             f.slot_of = values(container, abi::CALL_SLOTS, rows, rows == 0)?;
@@ -140,7 +140,7 @@ impl<'a> Frame<'a> {
         let block = self.container.find(abi::CALL_STATE, number).ok_or("a state is missing")?;
         let (mut nodes, rows) = Nodes::open(block, 1)?;
         if rows != self.slots {
-            return Err("a state has not as many values as there are keys");
+            return Err("the numbers of state values and keys differ");
         }
         let node = nodes.take(rows, true)?;
         Ok((node.validity(rows)?, node.texts(rows)?))
@@ -150,7 +150,7 @@ impl<'a> Frame<'a> {
     pub fn keys(&self, columns: usize) -> Result<Nodes<'a>, Unread> {
         let block = self.container.find(abi::CALL_KEYS, 0).ok_or("the keys are missing")?;
         let (nodes, rows) = Nodes::open(block, columns)?;
-        if rows == self.slots { Ok(nodes) } else { Err("it has not as many keys as slots") }
+        if rows == self.slots { Ok(nodes) } else { Err("the numbers of keys and slots differ") }
     }
 
     /// Where rows stand in their topic, if the host says it.
@@ -164,7 +164,7 @@ fn values<'a, T: crate::block::Plain>(c: Container<'a>, id: u32, rows: usize, no
     match c.find(id, 0) {
         Some(body) if !none => match cast(body) {
             Some(values) if values.len() >= rows => Ok(values),
-            _ => Err("a section with fewer values than rows"),
+            _ => Err("a section has fewer values than rows"),
         },
         _ => Ok(&[]),
     }

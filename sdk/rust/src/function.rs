@@ -226,7 +226,7 @@ impl Function {
         R::write_columns(&mut columns);
         self.need("nested", R::NESTED);
         if self.inputs.iter().any(|i| i.name == name) {
-            self.wrong.push(format!("two inputs are named {name}, after the first parameter: rename one"));
+            self.wrong.push(format!("two inputs are named {name}: rename the first parameter of one handler"));
         }
         self.inputs.push(Input { name, columns, key: key.to_vec(), broadcast: false });
     }
@@ -319,7 +319,7 @@ impl Function {
         let params = std::mem::take(&mut self.params);
         if (1..params.len()).any(|i| params[..i].contains(&params[i])) {
             self.wrong.push(format!(
-                "a handler of {} has the same thing twice: what it returns goes to the output out",
+                "a handler of {} uses a state, timer or output twice (its return value uses the output out)",
                 self.name
             ));
         }
@@ -347,7 +347,7 @@ impl Function {
                 match self.timers.iter().position(|t| t.name == name) {
                     Some(number) => self.handlers[i].number = number,
                     None => self.wrong.push(format!(
-                        "there is no timer {name}: a parameter `{name}: &mut weir::EventTimer` of a handler makes one"
+                        "unknown timer {name}: declare it with a handler parameter `{name}: &mut weir::EventTimer`"
                     )),
                 }
             }
@@ -355,7 +355,7 @@ impl Function {
         let answered = |name: &'static str| self.handlers.iter().any(|h| h.piece.what == What::Answer(name));
         if let Some(name) = self.requests.iter().find(|name| !answered(name)) {
             let text = format!(
-                "nothing handles answers to {name}: #[weir::answer({})] fn {name}(r: weir::Response)",
+                "{name} has no response handler: add #[weir::answer({})] fn {name}(r: weir::Response)",
                 self.name
             );
             self.wrong.push(text);
@@ -363,17 +363,20 @@ impl Function {
         let handled = |t: &Timer| self.handlers.iter().any(|h| h.piece.what == What::Timer(t.name));
         if let Some(t) = self.timers.iter().find(|t| !handled(t)) {
             self.wrong.push(format!(
-                "nothing handles timer {0}: #[weir::timer({1})] fn {0}(at: weir::Timestamp)",
+                "timer {0} has no handler: add #[weir::timer({1})] fn {0}(at: weir::Timestamp)",
                 t.name, self.name
             ));
         }
         if !self.shared.is_empty() && !self.inputs.iter().any(|i| i.broadcast) {
-            self.wrong.push(format!("nothing writes {}: #[weir::broadcast({})]", self.shared[0].name, self.name));
+            self.wrong.push(format!(
+                "broadcast state {} is never written: add #[weir::broadcast({})]",
+                self.shared[0].name, self.name
+            ));
         }
         let has_any = !self.states.is_empty() || !self.timers.is_empty();
         if has_any && !self.is_keyed() {
             self.wrong.push(format!(
-                "only a function with a key has state and timers: #[weir::function(key = \"...\")] fn {}",
+                "only a keyed function has state and timers: #[weir::function(key = \"...\")] fn {}",
                 self.name
             ));
         }
@@ -421,10 +424,8 @@ pub fn all() -> &'static [Function] {
             functions.push(f);
         }
         let known = |p: &Piece| pieces.iter().any(|m| m.of == p.of && m.what.is_main());
-        let lost = pieces
-            .iter()
-            .filter(|p| !known(p))
-            .map(|p| format!("{}:{}: there is no function {}", p.at.0, p.at.1, p.of));
+        let lost =
+            pieces.iter().filter(|p| !known(p)).map(|p| format!("{}:{}: unknown function {}", p.at.0, p.at.1, p.of));
         if let Some(f) = functions.first_mut() {
             f.wrong.extend(lost);
         }

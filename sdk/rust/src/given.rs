@@ -23,7 +23,8 @@ impl<T: 'static> Live for Config<T> {}
 impl<T: Object + Default + 'static> Config<T> {
     fn make(o: &Opening<'_>, _: usize) -> Result<Box<dyn Live>, String> {
         let mut v = T::default();
-        json::fill(&mut v, o.config, true).map_err(|why| format!("the configuration of {}: {why}", o.function.name))?;
+        json::fill(&mut v, o.config, true)
+            .map_err(|why| format!("invalid configuration for {}: {why}", o.function.name))?;
         Ok(Box::new(Self(v)))
     }
 }
@@ -78,7 +79,7 @@ impl<T: FromAsset> Asset<T> {
         let name = o.function.assets[number];
         let bytes = (o.asset)(name).ok_or_else(|| {
             format!(
-                "function {} needs the asset {name}: put it into the folder assets beside the module",
+                "function {} requires the asset {name}: add it to the assets directory next to the module",
                 o.function.name
             )
         })?;

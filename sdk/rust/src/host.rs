@@ -95,7 +95,9 @@ mod outside {
     /// Asks the host of this thread.
     pub fn ask<T>(what: impl FnOnce(&dyn Host) -> T) -> T {
         let host = HOST.with_borrow(Clone::clone);
-        what(&*host.expect("logs, metrics, maps and lists need a host: call the function by weir::testing::Harness"))
+        what(
+            &*host.expect("logs, metrics, maps and lists require a host: run the function with weir::testing::Harness"),
+        )
     }
 
     /// Makes something the host of this thread while `run` runs.

@@ -162,7 +162,7 @@ impl Remote {
         V::take_row(Reader::new(bytes))
             .inspect_err(|Misfit| {
                 let text = format!(
-                    "state {} was stored with another shape: give a field that changes its type a new name",
+                    "state {} was stored with a different type: rename the field whose type changed",
                     self.name
                 );
                 call::fail(abi::CODE_STATE_DECODE, text);
@@ -403,7 +403,10 @@ impl<K: MapKey + 'static, V: Stored + 'static> Param for Shared<K, V> {
         let mut key = String::new();
         K::write_type(&mut key);
         if options.ttl_ms > 0 {
-            f.wrong.push(format!("{} belongs to no key, and has no ttl: remove what has ended", options.name));
+            f.wrong.push(format!(
+                "{} is broadcast state, which does not support a TTL: remove its entries explicitly",
+                options.name
+            ));
         }
         let number = f.state(Remote::state::<V>("map", key, options), true);
         f.part::<Self>(Role::Other, options.name, number, Self::make)

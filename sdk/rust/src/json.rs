@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 /// A value that stands in JSON: a struct with `#[derive(weir::Json)]`, or what its fields may be.
-#[diagnostic::on_unimplemented(message = "`{Self}` has no form in JSON", note = "derive it: #[derive(weir::Json)]")]
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot be converted to or from JSON",
+    note = "derive it: #[derive(weir::Json)]"
+)]
 pub trait Json: Sized {
     /// The type name of messages with this value.
     const TYPENAME: &'static str = "io.weir/json";
@@ -29,7 +32,7 @@ pub fn fill<T: Object>(into: &mut T, text: &str, strict: bool) -> Result<(), Str
         if into.member(name, from).map_err(|e| format!("{name}: {e}"))? {
             Ok(())
         } else if strict {
-            Err(format!("there is no {name}"))
+            Err(format!("unknown field {name}"))
         } else {
             from.skip()
         }
@@ -92,9 +95,9 @@ impl<'a> Parser<'a> {
         let rest = self.text.get(self.at..).unwrap_or_default();
         let shown: String = rest.chars().take(20).collect();
         Err(if shown.is_empty() {
-            format!("want {want}, and the text ends")
+            format!("expected {want}, got the end of the input")
         } else {
-            format!("want {want}, have {shown}")
+            format!("expected {want}, got {shown}")
         })
     }
 
@@ -121,7 +124,7 @@ impl<'a> Parser<'a> {
     }
 
     fn end(&mut self) -> Result<(), String> {
-        if self.peek() == 0 && self.at == self.text.len() { Ok(()) } else { self.wrong("the end") }
+        if self.peek() == 0 && self.at == self.text.len() { Ok(()) } else { self.wrong("the end of the input") }
     }
 
     /// Reads a text.
@@ -131,7 +134,7 @@ impl<'a> Parser<'a> {
         loop {
             let rest = &self.text[self.at..];
             let Some(n) = rest.find(['"', '\\']) else {
-                return self.wrong("the end of a text");
+                return self.wrong("a closing quote");
             };
             s.push_str(&rest[..n]);
             self.at += n + 1;
@@ -148,7 +151,7 @@ impl<'a> Parser<'a> {
                 b'r' => '\r',
                 b't' => '\t',
                 b'u' => self.escaped()?,
-                _ => return Err("an escape that JSON has not".to_owned()),
+                _ => return Err("invalid escape sequence".to_owned()),
             });
         }
     }
@@ -160,7 +163,7 @@ impl<'a> Parser<'a> {
     }
 
     fn escaped(&mut self) -> Result<char, String> {
-        let wrong = || "an escape \\u without four digits".to_owned();
+        let wrong = || "the escape \\u requires four hexadecimal digits".to_owned();
         let high = self.unit().ok_or_else(wrong)?;
         if !(0xd800..0xdc00).contains(&high) || !self.text[self.at..].starts_with("\\u") {
             return Ok(char::from_u32(high).unwrap_or(char::REPLACEMENT_CHARACTER));
@@ -190,7 +193,7 @@ impl<'a> Parser<'a> {
     fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T, String>) -> Result<T, String> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
-            return Err(format!("it is nested more than {MAX_DEPTH} deep"));
+            return Err(format!("the JSON is nested more than {MAX_DEPTH} levels deep"));
         }
         let v = read(self);
         self.depth -= 1;
@@ -278,7 +281,7 @@ macro_rules! numbers {
 
         fn read(from: &mut Parser<'_>) -> Result<Self, String> {
             let text = from.number()?;
-            text.parse().map_err(|_| format!(concat!("{} is no ", stringify!($t)), text))
+            text.parse().map_err(|_| format!(concat!("{} is not a valid ", stringify!($t)), text))
         }
     })* };
 }
@@ -296,7 +299,7 @@ macro_rules! floats {
 
         fn read(from: &mut Parser<'_>) -> Result<Self, String> {
             let text = from.number()?;
-            text.parse().map_err(|_| format!("{text} is no number"))
+            text.parse().map_err(|_| format!("{text} is not a number"))
         }
     })* };
 }
@@ -423,7 +426,7 @@ pub fn to_base64(bytes: &[u8]) -> String {
 pub fn from_base64(text: &str) -> Result<Vec<u8>, String> {
     let (mut bytes, mut v, mut bits) = (Vec::with_capacity(text.len() / 4 * 3), 0u32, 0);
     for c in text.trim_end_matches('=').bytes() {
-        let digit = DIGITS.iter().position(|&d| d == c).ok_or("bytes that are not in base64")?;
+        let digit = DIGITS.iter().position(|&d| d == c).ok_or("invalid base64")?;
         v = v << 6 | digit as u32;
         bits += 6;
         if bits >= 8 {
@@ -453,10 +456,10 @@ mod tests {
     #[test]
     fn rubbish_is_refused_with_a_reason() {
         for (text, why) in [
-            ("[1,", "want a number, and the text ends"),
-            ("[300]", "300 is no i8"),
-            ("[1] x", "want the end, have x"),
-            ("{}", "want a list, have {}"),
+            ("[1,", "expected a number, got the end of the input"),
+            ("[300]", "300 is not a valid i8"),
+            ("[1] x", "expected the end of the input, got x"),
+            ("{}", "expected a list, got {}"),
         ] {
             assert_eq!(parse::<Vec<i8>>(text), Err(why.to_owned()), "{text}");
         }

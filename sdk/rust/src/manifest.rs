@@ -141,7 +141,7 @@ pub fn describe() -> String {
 fn wrong(functions: &[Function]) -> Vec<String> {
     let mut all = Vec::new();
     if functions.is_empty() {
-        all.push("the module declares no function: write #[weir::function] above one".to_owned());
+        all.push("the module declares no function: annotate one with #[weir::function]".to_owned());
     }
     if functions.len() > abi::MAX_FUNCTIONS as usize {
         all.push(format!("{} functions; the limit is {}: split the module", functions.len(), abi::MAX_FUNCTIONS));

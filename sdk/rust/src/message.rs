@@ -15,7 +15,10 @@ use crate::output::Port;
 use crate::row::Row;
 
 /// A message value. Every [`Json`] type is one. [`Text`] and [`Bytes`] are sent without encoding.
-#[diagnostic::on_unimplemented(message = "`{Self}` is no message", note = "derive it: #[derive(weir::Json)]")]
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a valid message type",
+    note = "derive it: #[derive(weir::Json)]"
+)]
 pub trait Message: Sized {
     /// By which receivers tell messages apart.
     const TYPENAME: &'static str;
@@ -26,7 +29,7 @@ pub trait Message: Sized {
 }
 
 fn text(bytes: &[u8]) -> Result<&str, String> {
-    std::str::from_utf8(bytes).map_err(|_| "it is not UTF-8".to_owned())
+    std::str::from_utf8(bytes).map_err(|_| "the value is not valid UTF-8".to_owned())
 }
 
 impl<T: Json> Message for T {
@@ -457,7 +460,7 @@ pub trait Incoming: Sized {
 
 impl<M: Message> Incoming for M {
     fn receive(value: Option<&[u8]>) -> Result<Self, String> {
-        M::read_message(value.ok_or("it has no value")?)
+        M::read_message(value.ok_or("the message has no value")?)
     }
 }
 

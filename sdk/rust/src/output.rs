@@ -185,7 +185,7 @@ impl<R: Row> Param for Output<R> {
 /// [`crate::Result`] of any of these.
 #[diagnostic::on_unimplemented(
     message = "a handler cannot return `{Self}`",
-    note = "it returns nothing, a row, an Option or a Vec of one, or a weir::Result of any of these"
+    note = "a handler must return nothing, a row, an Option or a Vec of one, or a weir::Result of any of these"
 )]
 pub trait Answer {
     #[doc(hidden)]

@@ -43,7 +43,7 @@ impl<'f> Run<'_, 'f> {
         mut handle: impl FnMut(&mut Sheet<'f>, &mut Sheets, Now) -> call::Result<usize>,
     ) {
         let Some((_, block)) = self.frame.input.filter(|_| !self.frame.is_listed()) else {
-            return call::unreadable("columns are made of rows, and of no list of causes");
+            return call::unreadable("a vectorized function cannot process a list of causes");
         };
         let mut bad = 0; // one of the rows before this one is to blame for a failure
         while self.at < self.end && !call::attention() {
@@ -158,8 +158,8 @@ impl Instance {
     fn try_open(&mut self, bytes: &[u8]) -> Result<u32, String> {
         const KNOWN: &[u32] =
             &[abi::OPEN_FUNCTION, abi::OPEN_CONFIG, abi::OPEN_CAPABILITIES, abi::OPEN_SCHEMAS, abi::OPEN_ASSET];
-        let c =
-            Container::open(bytes, abi::KIND_OPEN, KNOWN).map_err(|why| format!("cannot read what opens it: {why}"))?;
+        let c = Container::open(bytes, abi::KIND_OPEN, KNOWN)
+            .map_err(|why| format!("cannot read the open container: {why}"))?;
         let text = |id| std::str::from_utf8(c.find(id, 0).unwrap_or_default()).unwrap_or_default();
         let name = text(abi::OPEN_FUNCTION);
         let function =
@@ -171,11 +171,11 @@ impl Instance {
             function.requires.iter().find(|r| !text(abi::OPEN_CAPABILITIES).lines().any(|g| g == **r))
         {
             return Err(format!(
-                "the function needs the capability {missing}, which was not granted: upgrade the host"
+                "the function requires the capability {missing}, which was not granted: upgrade the host"
             ));
         }
         if self.opened.len() == MAX_OPEN {
-            return Err(format!("more than {MAX_OPEN} functions are open in this instance: use another"));
+            return Err(format!("more than {MAX_OPEN} functions are open in this instance: start a new instance"));
         }
         let asset = |name: &str| {
             let assets = c.sections().filter(|s| u32::from(s.id) == abi::OPEN_ASSET);
@@ -196,7 +196,7 @@ impl Instance {
         match self.opened.get_mut(handle as usize) {
             Some(o) => o.call(bytes, &mut self.answer),
             None => {
-                call::unreadable("no function is open under this handle");
+                call::unreadable("invalid function handle");
                 refuse(&mut self.answer);
             }
         }
@@ -281,7 +281,7 @@ impl Opened {
                 status = abi::STATUS_FAILED;
                 why = failure.or_else(|| {
                     let text = format!(
-                        "one row has effects of more than {} bytes, the limit of a call: emit less for it",
+                        "the effects of one row exceed the limit of {} bytes per call: emit less per row",
                         frame.max_output
                     );
                     Some(call::Failure { code: abi::CODE_USER, text })
@@ -308,7 +308,7 @@ impl Opened {
                 continue;
             }
             if !is_whole(frame, cause) {
-                call::unreadable("a cause of a row or key that is not there");
+                call::unreadable("a cause refers to an unknown row or key");
                 return at + 1;
             }
             let mut end = frame.causes;
@@ -329,7 +329,7 @@ impl Opened {
                 }
                 let handler = function::handler_of(self.function, cause.kind, cause.number);
                 if handler.is_none() {
-                    call::unreadable("a cause that this module does not know");
+                    call::unreadable("unknown kind of cause");
                 }
                 handler
             };

@@ -18,7 +18,10 @@ use crate::stored::{Fields, Misfit, Reader, Stored};
 ///
 /// Fields are stored by name, so you can add, remove and reorder them. To rename a field, keep its stored name with
 /// `#[weir(name = "...")]`, or give it a permanent ID with `#[weir(id = 3)]`.
-#[diagnostic::on_unimplemented(message = "`{Self}` is no state", note = "derive it: #[derive(Default, weir::State)]")]
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` is not a valid state type",
+    note = "derive it: #[derive(Default, weir::State)]"
+)]
 pub trait State: Fields + Default {}
 
 /// Anything that is kept for a key as one value.
@@ -165,7 +168,7 @@ impl<T: Kept> Held<T> {
 
     #[cold]
     fn damaged(name: &str) {
-        let text = format!("state {name} was stored with another shape: give a field that changes its type a new name");
+        let text = format!("state {name} was stored with a different type: rename the field whose type changed");
         call::fail(abi::CODE_STATE_DECODE, text);
     }
 
@@ -316,7 +319,7 @@ fn declare<T: Kept>(f: &mut Function, name: &'static str, options: &Options) -> 
     T::write_value(&mut value, &mut placed);
     if options.max_bytes > abi::MAX_STATE_BYTES as usize {
         f.wrong.push(format!(
-            "state {}: max_bytes is over {}: keep it in a weir::Map or weir::List",
+            "state {}: max_bytes exceeds {}: use a weir::Map or weir::List",
             options.name,
             abi::MAX_STATE_BYTES
         ));

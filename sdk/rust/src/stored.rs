@@ -140,8 +140,8 @@ impl<'a> Reader<'a> {
 
 /// A value that state may hold. It owns what it has, since it outlives the call.
 #[diagnostic::on_unimplemented(
-    message = "`{Self}` cannot be kept in state",
-    note = "state is made of what columns are made of, but owns its texts: String, not &str"
+    message = "`{Self}` cannot be stored in state",
+    note = "state supports the same types as columns, but must own its strings: use String instead of &str"
 )]
 pub trait Stored: Column + 'static {
     const WIRE: u32;

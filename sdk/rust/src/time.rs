@@ -100,7 +100,7 @@ pub struct NoTime;
 
 impl fmt::Display for NoTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("it is no time such as 2026-01-05T09:00:00Z, or no day such as 2026-01-05")
+        f.write_str("expected a timestamp such as 2026-01-05T09:00:00Z or a date such as 2026-01-05")
     }
 }
 

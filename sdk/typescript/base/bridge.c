@@ -85,7 +85,7 @@ static weir_bytes take_trouble(JSValueConst declared) {
     if (n > sizeof trouble - 1) n = sizeof trouble - 1;
     while (p && n && (p[n] & 0xc0) == 0x80) n--; /* no half characters */
     if (p) memcpy(trouble, p, n);
-    else n = strlen(strcpy(trouble, "out of memory: raise the limit of the guest's memory"));
+    else n = strlen(strcpy(trouble, "out of memory: raise the operator's memory_mib"));
     trouble[n] = 0;
     if (p) JS_FreeCString(js, p);
     else JS_FreeValue(js, JS_GetException(js));
@@ -141,7 +141,7 @@ static JSValue call_handler(JSValueConst handler, int count, JSValueConst *argum
     if (!failed && !promised && !unhandled) return answer;
     JS_FreeValue(js, answer);
     if (failed) return JS_Throw(js, error);
-    if (promised) return JS_ThrowTypeError(js, "the function is async: it has to answer at once");
+    if (promised) return JS_ThrowTypeError(js, "the function is async, but handlers must be synchronous");
     if (JS_IsUndefined(rejected)) return JS_ThrowTypeError(js, "unhandled promise rejection");
     return JS_Throw(js, JS_DupValue(js, rejection));
 }
@@ -151,7 +151,7 @@ static JSValue call_handler(JSValueConst handler, int count, JSValueConst *argum
 /* The object of the key in hand, which belongs to its slot. */
 static JSValue state_of(weir_ctx *c, function *f, uint32_t index) {
     state *s = &f->states[index];
-    if (c->slot >= c->slots) return JS_ThrowTypeError(js, "rows that every task knows have no key, and no state of one");
+    if (c->slot >= c->slots) return JS_ThrowTypeError(js, "broadcast rows have no key and cannot access keyed state");
     if (c->slots > s->cap) {
         JSValue *slots = js_realloc(js, s->slots, c->slots * sizeof *slots);
         if (!slots) return JS_EXCEPTION;
@@ -200,7 +200,7 @@ static bool answer_put(weir_ctx *c, function *f, JSValueConst answer, JSValueCon
         return pass >= 0 && (!pass || row_put(c, 0, out, row, NULL, 0) || (refuse(out, row), false));
     }
     if (missing(answer)) return true;
-    if (!f->emits) return JS_ThrowTypeError(js, "the function returned something, and declares no rows that go out: write out: {...}"), false;
+    if (!f->emits) return JS_ThrowTypeError(js, "the function returned a value but declares no output; add out: {...}"), false;
     return row_put(c, 0, out, answer, NULL, 0) || (refuse(out, answer), false);
 }
 
@@ -377,12 +377,12 @@ static void on_columns(weir_ctx *c) {
 /* ---- What a script calls: Host of host.js, and more for sandbox.js ---- */
 
 static bool in_call(void) {
-    if (!now) JS_ThrowTypeError(js, "this works only while a function handles a row or a timer");
+    if (!now) JS_ThrowTypeError(js, "this is available only in a row or timer handler");
     return now != NULL;
 }
 
 static bool place(int32_t at, uint32_t count) {
-    if (at < 0 || (uint32_t)at >= count) JS_ThrowTypeError(js, "this belongs to another function");
+    if (at < 0 || (uint32_t)at >= count) JS_ThrowTypeError(js, "this state, timer or output belongs to another function");
     return at >= 0 && (uint32_t)at < count;
 }
 
@@ -394,7 +394,7 @@ static const char *const kinds[] = {"insert", "update_before", "update_after", "
 static JSValue emit(JSContext *ctx, JSValueConst self, int argc, JSValueConst *argv, int output) {
     UNUSED;
     if (!in_call()) return JS_EXCEPTION;
-    if (output < 0) return JS_ThrowTypeError(js, "the function declares no rows that go out: write out: {...}");
+    if (output < 0) return JS_ThrowTypeError(js, "the function declares no output; add out: {...}");
     if (!place(output, here->output_count)) return JS_EXCEPTION;
     int64_t time;
     uint32_t kind = 0;
@@ -408,8 +408,8 @@ static JSValue emit(JSContext *ctx, JSValueConst self, int argc, JSValueConst *a
         if (text) JS_FreeCString(js, text);
         JS_FreeValue(js, at);
         JS_FreeValue(js, k);
-        if (!good) return JS_ThrowTypeError(js, "at: it is in milliseconds since 1970, as Date.now() gives it");
-        if (kind == 4) return JS_ThrowTypeError(js, "kind: it is insert, update_before, update_after or delete");
+        if (!good) return JS_ThrowTypeError(js, "at: expected milliseconds since the epoch, as returned by Date.now()");
+        if (kind == 4) return JS_ThrowTypeError(js, "kind: expected insert, update_before, update_after or delete");
     }
     const shape *s = &here->outputs[output];
     JSValueConst row = argc ? argv[0] : JS_UNDEFINED;
@@ -462,7 +462,7 @@ HOST(do_timer) {
     int32_t timer;
     int64_t time;
     if (!in_call() || JS_ToInt32(js, &timer, argv[0]) || !place(timer, here->timer_count)) return JS_EXCEPTION;
-    if (!time_of(argv[1], &time)) return JS_ThrowTypeError(js, "the time of a timer is in milliseconds since 1970, as Date.now() gives it");
+    if (!time_of(argv[1], &time)) return JS_ThrowTypeError(js, "a timer's time must be in milliseconds since the epoch, as returned by Date.now()");
     if (JS_ToBool(js, argv[2])) weir_timer_set(now, (uint32_t)timer, time);
     else weir_timer_delete(now, (uint32_t)timer, time);
     return JS_UNDEFINED;
@@ -569,7 +569,7 @@ HOST(scan_next) {
     UNUSED;
     scan *s = JS_GetOpaque2(js, self, scan_class);
     if (!s || !in_call()) return JS_EXCEPTION;
-    if (s->call != calls) return JS_ThrowTypeError(js, "a look through state ends with the row that began it");
+    if (s->call != calls) return JS_ThrowTypeError(js, "a state iterator is valid only while its row is being processed");
     bool more = weir_scan_next(&s->pages);
     JSValue v = more ? hosted_value(&s->of->of, s->pages.value) : JS_UNDEFINED, step = JS_NewObject(js);
     if (more && s->of->key.kind && !JS_IsException(v)) {
@@ -618,7 +618,7 @@ HOST(do_encode) {
 HOST(do_decode) {
     UNUSED;
     scalar x;
-    return bytes_of(argv[0], &x) ? JS_NewStringLen(js, x.b.p, x.b.n) : JS_ThrowTypeError(js, "bytes are a Uint8Array");
+    return bytes_of(argv[0], &x) ? JS_NewStringLen(js, x.b.p, x.b.n) : JS_ThrowTypeError(js, "expected a Uint8Array");
 }
 
 /* ---- Modules ---- */
@@ -644,7 +644,7 @@ static JSModuleDef *module_load(JSContext *ctx, const char *name, void *opaque) 
         JS_FreeValue(ctx, module); /* the context holds it */
         return JS_VALUE_GET_PTR(module);
     }
-    JS_ThrowReferenceError(ctx, "there is no module \"%s\" in the sandbox", name);
+    JS_ThrowReferenceError(ctx, "module \"%s\" is not available in the sandbox", name);
     return NULL;
 }
 
@@ -659,7 +659,7 @@ static JSValue module_run(const char *name, const char *text, size_t n) {
     if (JS_IsException(promise)) return promise;
     int how = JS_PromiseState(js, promise);
     if (how == JS_PROMISE_REJECTED) JS_Throw(js, JS_PromiseResult(js, promise));
-    else if (how == JS_PROMISE_PENDING) JS_ThrowTypeError(js, "the script waits for something at its top: there is nothing to wait for in the sandbox");
+    else if (how == JS_PROMISE_PENDING) JS_ThrowTypeError(js, "a top-level await never completed: the sandbox has no I/O or timeouts");
     JS_FreeValue(js, promise);
     return how == JS_PROMISE_FULFILLED ? JS_GetModuleNamespace(js, m) : JS_EXCEPTION;
 }
@@ -913,7 +913,7 @@ static const char *describe(const weir_open_info *o) {
 const char *weir_load(const weir_open_info *o) {
     static bool loaded;
     if (loaded) return describe(o); /* an instance has one script */
-    if (!js && !start()) return "QuickJS did not start";
+    if (!js && !start()) return "QuickJS failed to start";
     JSValue sandbox = module_run("weir/sandbox.js", text_sandbox, sizeof text_sandbox - 1);
     if (JS_IsException(sandbox)) return take_trouble(JS_UNDEFINED).p;
     static const struct { const char *name; JSValue *to; } wanted[] = {

@@ -87,7 +87,7 @@ static JSValue blame(JSAtom name) {
 static JSValue integer_from(const shape *s, int64_t v) {
     if (s->exact) return JS_NewBigInt64(js, v);
     if (v <= MOST_EXACT && v >= -MOST_EXACT) return JS_NewInt64(js, v);
-    return JS_ThrowRangeError(js, "%lld passes what a number holds exactly; declare it as bigint", (long long)v);
+    return JS_ThrowRangeError(js, "%lld exceeds the safe integer range; declare it as bigint", (long long)v);
 }
 
 /* Milliseconds, with microseconds behind the point. */
@@ -311,7 +311,7 @@ static JSValue column_get(const weir_col *k, uint32_t i, const shape *s) {
         return whole ? v : (JS_FreeValue(js, v), JS_EXCEPTION);
     default: break;
     }
-    return JS_ThrowInternalError(js, "cannot read the call: offsets of a column do not ascend");
+    return JS_ThrowInternalError(js, "cannot read the call: column offsets are not in ascending order");
 }
 
 static JSValue row_get(const weirp_table *t, uint32_t i, const shape *s) {
@@ -496,7 +496,7 @@ static bool state_put(const shape *s, JSValueConst v, weir_buf *to) {
     return put;
 }
 
-static JSValue unreadable(void) { return JS_ThrowTypeError(js, "state was stored with another type; give the member another name"); }
+static JSValue unreadable(void) { return JS_ThrowTypeError(js, "the stored state has a different type; rename the field whose type changed"); }
 
 /* What a new key begins with, and a member that was not stored: zero() of schema.js. */
 static JSValue zero_of(const shape *s) {
@@ -611,7 +611,7 @@ static bool mapkey_of(const shape *s, JSValueConst v, weir_mapkey *k) {
         weir_mapkey_i64(k, x.i);
     }
     scalar_end(&x);
-    if (k->bad) JS_ThrowRangeError(js, "a key of a map passes 4096 bytes");
+    if (k->bad) JS_ThrowRangeError(js, "a map key exceeds 4096 bytes");
     return put && !k->bad;
 }
 

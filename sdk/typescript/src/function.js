@@ -121,7 +121,7 @@ export class Declared {
   on(name, handle) {
     const port = [...this.inputs.slice(1), ...this.timers].find((p) => p.name === name)
     if (!port) throw new TypeError(`${name} is not an input or a timer of this function`)
-    if (port.handle) throw new TypeError(`${name} is handled twice`)
+    if (port.handle) throw new TypeError(`${name} has two handlers`)
     port.handle = handle
     return this
   }
@@ -258,7 +258,7 @@ class StoredMap {
 
   /** @param {any} key @param {any} value */
   set(key, value) {
-    if (value === undefined) throw new TypeError("undefined is no value of a map; delete(key) removes an entry")
+    if (value === undefined) throw new TypeError("a map value cannot be undefined; use delete(key) to remove an entry")
     this.run.put(this.at, key, value)
     return this
   }

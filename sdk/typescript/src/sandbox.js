@@ -137,7 +137,7 @@ export const configure = (index, text) => declared[index]?.[1].configure(text)
 /** Says what is wrong with a value that the bridge could not write. @param {Type} type @param {any} value */
 export function explain(type, value) {
   check(type, value)
-  throw new TypeError(`a value is not what ${type} can hold`)
+  throw new TypeError(`invalid value for type ${type}`)
 }
 
 // ---- Maps, which have no form in C ----
@@ -176,12 +176,12 @@ const ARRAYS = [Array, Float64Array, Float32Array, Int32Array, Int16Array, Int8A
 
 /** The columns of an output in their order, each behind its form. @param {any} given @param {Type} type @param {number} rows */
 export function columnsOf(given, type, rows) {
-  if (typeof given !== "object" || !given) throw new TypeError(`${given} where an object of columns is declared: ${type.names.join(", ")}`)
+  if (typeof given !== "object" || !given) throw new TypeError(`expected an object with the columns ${type.names.join(", ")}, got ${given}`)
   return type.names.flatMap((name) => {
     const column = given[name],
       form = ARRAYS.findIndex((A) => column instanceof A)
-    if (form < 0) throw new TypeError(`${name}: no column, which is an array, or one such as Float64Array`)
-    if (column.length !== rows) throw new RangeError(`${name}: ${column.length} values for ${rows} rows`)
+    if (form < 0) throw new TypeError(`${name}: expected an array or a typed array such as Float64Array`)
+    if (column.length !== rows) throw new RangeError(`${name}: got ${column.length} values for ${rows} rows`)
     return [form, column]
   })
 }

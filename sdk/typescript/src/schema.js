@@ -94,7 +94,7 @@ export class Type {
  * @returns {Type}
  */
 export function typeOf(of, level = 1) {
-  if (level > MAX_LEVELS) throw new TypeError(`more than ${MAX_LEVELS} levels`)
+  if (level > MAX_LEVELS) throw new TypeError(`the type is nested more than ${MAX_LEVELS} levels deep`)
   if (of instanceof Nullable) return Object.assign(typeOf(of.of, level), { nullable: true })
   if (typeof of === "string") return plain(of)
   if (Array.isArray(of)) {
@@ -195,20 +195,20 @@ export function check(type, value, where = "") {
   /** @param {string} text */
   const wrong = (text, Kind = TypeError) => new Kind(where ? `${where}: ${text}` : text)
   /** @param {string} want */
-  const other = (want) => wrong(`${nameOf(value)} where ${want} is declared`)
+  const other = (want) => wrong(`expected ${want}, got ${nameOf(value)}`)
   if (value === null || value === undefined) {
     if (type.nullable) return
-    throw wrong(`${value} where ${type} is declared; write ${kind < LIST ? `${type}?` : "nullable(…)"} if it may be null`)
+    throw wrong(`expected ${type}, got ${value}; use ${kind < LIST ? `${type}?` : "nullable(…)"} if it may be null`)
   }
   if (type.exact) {
     if (typeof value !== "bigint") throw other("a bigint")
-    if (BigInt.asIntN(64, value) !== value) throw wrong(`${value} has more than 64 bits`, RangeError)
+    if (BigInt.asIntN(64, value) !== value) throw wrong(`${value} does not fit in 64 bits`, RangeError)
   } else if (kind === BOOL) {
     if (typeof value !== "boolean") throw other("a boolean")
   } else if (kind === UTF8) {
     if (typeof value !== "string") throw other("a string")
   } else if (kind === DECIMAL) {
-    if (typeof value !== "string") throw other("a decimal, which is a string,")
+    if (typeof value !== "string") throw other("a decimal string")
     checkDecimal(type, value, wrong)
   } else if (kind === BINARY) {
     if (!(value instanceof Uint8Array)) throw other("a Uint8Array")
@@ -229,26 +229,26 @@ export function check(type, value, where = "") {
     if (kind === FLOAT32 || kind === FLOAT64) return
     if (kind === TIMESTAMP) {
       if (!(Math.abs(value) < 9.2e15))
-        throw wrong(`${value} is no time; it is in milliseconds since 1970, as Date.now() gives it`, RangeError)
+        throw wrong(`${value} is not a valid time; expected milliseconds since the epoch, as returned by Date.now()`, RangeError)
       return
     }
     if (kind === DATE32) {
       if (value % DAY !== 0 || !(Math.abs(value / DAY) < 2 ** 31))
-        throw wrong(`${value} is no date, which is the time of its midnight in UTC`, RangeError)
+        throw wrong(`${value} is not a valid date; expected the time of midnight UTC`, RangeError)
       return
     }
-    if (!Number.isInteger(value)) throw wrong(`${value} is no ${type.text}; round it`, RangeError)
+    if (!Number.isInteger(value)) throw wrong(`${value} is not a valid ${type.text}; round it`, RangeError)
     if (kind === INT64 && !Number.isSafeInteger(value))
-      throw wrong(`${value} passes what a number holds exactly; declare it as bigint`, RangeError)
+      throw wrong(`${value} exceeds the safe integer range; declare it as bigint`, RangeError)
     const half = 2 ** ((BITS[kind] ?? 64) - 1)
-    if (value < -half || value >= half) throw wrong(`${value} is no ${type.text}`, RangeError)
+    if (value < -half || value >= half) throw wrong(`${value} is out of range for ${type.text}`, RangeError)
   }
 }
 
 /** @param {Type} type @param {string} value @param {(text: string, Kind?: any) => Error} wrong */
 function checkDecimal(type, value, wrong) {
   const [whole, , before = "", after = ""] = /^([+-]?)(\d*)(?:\.(\d*))?$/.exec(value) ?? []
-  if (whole === undefined || !(before + after)) throw wrong(`"${value}" is no decimal`)
+  if (whole === undefined || !(before + after)) throw wrong(`"${value}" is not a valid decimal`)
   if (/[1-9]/.test(after.slice(type.scale))) throw wrong(`${value} has more than ${type.scale} decimal places; round it`, RangeError)
   if (before.replace(/^0+/, "").length > type.precision - type.scale)
     throw wrong(`${value} has more than ${type.precision} digits`, RangeError)

@@ -120,18 +120,18 @@ export class Stateful extends Declared {
     this.message = message
     const known = this.handlers.get(message.typename)
     if (known) {
-      if (!message.value) throw new TypeError(`a message of type ${message.typename} without a value`)
+      if (!message.value) throw new TypeError(`a message of type ${message.typename} has no value`)
       return known.handle(known.type.decode(message.value), state, out)
     }
     if (message.typename === ANSWER && this.answers.size) {
       const { handler, payload, body, ...answer } = JSON.parse(decode(message.value))
       const handle = this.answers.get(handler)
-      if (!handle) throw new TypeError(`an answer to requests "${handler}", which this version of the function does not make`)
+      if (!handle) throw new TypeError(`received an HTTP response for "${handler}", but this version of the function has no such handler`)
       return handle({ status: 0, headers: {}, error: "", ...answer, body: fromBase64(body), payload: fromBase64(payload) }, state, out)
     }
     if (this.rest) return this.rest({ typename: message.typename, value: message.value }, state, out)
     throw new TypeError(
-      `no handler for messages of type "${message.typename}", there are some for ${[...this.handlers.keys()].join(", ") || "none"}`,
+      `no handler for messages of type "${message.typename}"; handled types: ${[...this.handlers.keys()].join(", ") || "none"}`,
     )
   }
 

@@ -112,7 +112,7 @@ class Runner {
     const main = f.states.findIndex((s) => s.name === "state")
     const given = f.keyed ? [event, main < 0 || this.broadcast ? undefined : this.value(main), this.out] : [event, this.out]
     let answer = handle(...given)
-    if (answer instanceof Promise) throw new TypeError("the function is async: it has to answer at once")
+    if (answer instanceof Promise) throw new TypeError("the function is async, but handlers must be synchronous")
     if (f.gives === WHETHER) answer = answer ? event : undefined
     if (answer !== undefined && answer !== null) this.out.emit(answer)
     this.values.forEach((value, i) => {
@@ -153,7 +153,7 @@ class Runner {
     return (row, { at = this.at, kind = "insert" } = {}) => {
       if (!this.calling) throw new TypeError("the test harness cannot emit rows from promise callbacks; test this function with weir test")
       const port = this.f?.outputs[output]
-      if (!port) throw new TypeError("the function declares no rows that go out: write out: {…}")
+      if (!port) throw new TypeError("the function declares no output; add out: {…}")
       check(port.type, row)
       this.emitted.push({ output, row: structuredClone(Object.fromEntries(port.type.names.map((n) => [n, row[n] ?? null]))), at, kind })
     }
@@ -166,7 +166,7 @@ class Runner {
 
   /** @param {number} timer @param {number} at @param {boolean} set */
   timer(timer, at, set) {
-    if (!Number.isFinite(at)) throw new RangeError(`${at} is no time`)
+    if (!Number.isFinite(at)) throw new RangeError(`${at} is not a valid time`)
     const key = textOf(this.key)
     this.timers = this.timers.filter((t) => t.key !== key || t.timer !== timer || t.at !== at)
     if (set) this.timers.push({ key, timer, at })
@@ -215,7 +215,7 @@ class Runner {
   /** @param {number} state */
   writes(state) {
     const s = this.f.states[state]
-    if (s?.shared && !this.broadcast) throw new TypeError(`${s.name} belongs to no key: only the rows that every task knows write it`)
+    if (s?.shared && !this.broadcast) throw new TypeError(`${s.name} is broadcast state, which only a broadcast handler can write`)
   }
 
   /** @param {number} state */
@@ -247,7 +247,7 @@ function assetBeside(name) {
   const lines = (new Error().stack ?? "").matchAll(/(?:\(|at |async )((?:file:\/\/|\/|[A-Za-z]:[\\/])[^()\n]*?):\d+:\d+/g)
   const files = [...lines].map(([, file = ""]) => (file.startsWith("file:") ? fileURLToPath(file) : file))
   const script = files.find((file) => dirname(file) !== own)
-  if (!script) throw new Error(`no file assets/${name}`)
+  if (!script) throw new Error(`file assets/${name} not found`)
   return new Uint8Array(readFileSync(join(dirname(script), "assets", name)))
 }
 setHost(/** @type {any} */ ({ asset: assetBeside })) // scripts read them while they are imported
@@ -389,7 +389,7 @@ class Application {
         continue
       }
       const runner = this.runners.get(m.to.type)
-      if (!runner) throw new TypeError(`a message to ${m.to.type}/${m.to.id}, a function that is not part of the test`)
+      if (!runner) throw new TypeError(`cannot deliver a message to ${m.to.type}/${m.to.id}: the function is not part of the test`)
       runner.clock = this.clock
       const row = { id: m.to.id, caller_type: m.from?.type ?? null, caller_id: m.from?.id ?? null, typename: m.typename, value: m.value }
       const handle = /** @type {Handler} */ (runner.f.inputs[0]?.handle)

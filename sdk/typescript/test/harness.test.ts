@@ -95,7 +95,7 @@ test("rows that every task knows write what all others read", () => {
   const careless = map({ in: Visit, rules: broadcast({ n: "int64" }), all: shared("utf8", "int64") }, (_, { all }) => {
     all.clear()
   }).on("rules", () => {})
-  assert.throws(() => harness(careless).send(ann), /all belongs to no key: only the rows that every task knows write it/)
+  assert.throws(() => harness(careless).send(ann), /all is broadcast state, which only a broadcast handler can write/)
 })
 
 test("a row that fails changes nothing", () => {
@@ -173,18 +173,18 @@ test("what does not fit its column says so", () => {
   h.send(good)
   assert.deepEqual(h.rows(), [good])
   for (const [bad, why] of [
-    [{ n: 128 }, "n: 128 is no int8"],
-    [{ n: 1.5 }, "n: 1.5 is no int8; round it"],
-    [{ n: "1" }, "n: a string where a number is declared"],
-    [{ n: null }, "n: null where int8 is declared; write int8? if it may be null"],
-    [{ big: 1 }, "big: a number where a bigint is declared"],
-    [{ big: 1n << 64n }, "big: 18446744073709551616 has more than 64 bits"],
-    [{ in: null }, "in: null where list<struct<tags:map<utf8,bool>>> is declared; write nullable(…) if it may be null"],
+    [{ n: 128 }, "n: 128 is out of range for int8"],
+    [{ n: 1.5 }, "n: 1.5 is not a valid int8; round it"],
+    [{ n: "1" }, "n: expected a number, got a string"],
+    [{ n: null }, "n: expected int8, got null; use int8? if it may be null"],
+    [{ big: 1 }, "big: expected a bigint, got a number"],
+    [{ big: 1n << 64n }, "big: 18446744073709551616 does not fit in 64 bits"],
+    [{ in: null }, "in: expected list<struct<tags:map<utf8,bool>>>, got null; use nullable(…) if it may be null"],
     [{ price: "1.005" }, "price: 1.005 has more than 2 decimal places; round it"],
     [{ price: "12345" }, "price: 12345 has more than 6 digits"],
-    [{ price: "abc" }, 'price: "abc" is no decimal'],
-    [{ day: noon }, `day: ${noon} is no date, which is the time of its midnight in UTC`],
-    [{ in: [{ tags: {} }] }, "in[0].tags: an Object where a Map is declared"],
+    [{ price: "abc" }, 'price: "abc" is not a valid decimal'],
+    [{ day: noon }, `day: ${noon} is not a valid date; expected the time of midnight UTC`],
+    [{ in: [{ tags: {} }] }, "in[0].tags: expected a Map, got an Object"],
   ] as const) {
     assert.throws(() => h.send({ ...good, ...bad } as never), { message: why })
   }

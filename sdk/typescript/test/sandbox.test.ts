@@ -138,12 +138,12 @@ test("a row that does harm costs itself alone", { skip }, () => {
     memory: "memory",
     loop: `(${at("while (ask.what").slice(0, -2)})`,
     promise: `${answer}TypeError: the function is async`,
-    type: `${answer}TypeError: rows: a string where a number is declared`,
-    caught: `${at('"half a row"')}TypeError: rows: a string where a number is declared`,
-    null: `${answer}TypeError: what: null where utf8 is declared`,
-    fraction: `${answer}RangeError: rows: 1.5 is no int64; round it`,
-    large: `${answer}RangeError: rows: 1152921504606847000 passes what a number holds exactly`,
-    state: `${answer}TypeError: rows: a string where a number is declared`,
+    type: `${answer}TypeError: rows: expected a number, got a string`,
+    caught: `${at('"half a row"')}TypeError: rows: expected a number, got a string`,
+    null: `${answer}TypeError: what: expected utf8, got null`,
+    fraction: `${answer}RangeError: rows: 1.5 is not a valid int64; round it`,
+    large: `${answer}RangeError: rows: 1152921504606847000 exceeds the safe integer range`,
+    state: `${answer}TypeError: rows: expected a number, got a string`,
   }
   const rows = [...Object.keys(reasons), "print", "half a character"].flatMap((what) => [{ what: "good" }, { what }])
   const firsts = Array.from({ length: 3 }, () => ({ what: "first" })) // none of them counts, so each is the first

@@ -41,12 +41,12 @@ def gauge(name: str, value: float) -> None:
 
 _NOT_YET = {
     "positions": "topic positions",
-    "reducing": "reducing state: fold into a class with @weir.state",
-    "aggregating": "aggregating state: fold into a class with @weir.state",
+    "reducing": "reducing state (accumulate in a @weir.state class instead)",
+    "aggregating": "aggregating state (accumulate in a @weir.state class instead)",
 }
 
 
 def __getattr__(name: str) -> Any:
     if name.lower() in _NOT_YET:
-        raise AttributeError(f"weir.{name}: the Python SDK does not support {_NOT_YET[name.lower()]}; the Go and C SDKs may")
+        raise AttributeError(f"weir.{name}: the Python SDK does not support {_NOT_YET[name.lower()]}; consider the Go or C SDK")
     raise AttributeError(f"module 'weir' has no attribute {name!r}")

@@ -247,7 +247,7 @@ class Function(Generic[P, R]):
             if column not in row.names:
                 raise TypeError(f"key {column} is not a field of {hint.__name__}, which has {', '.join(row.names)}")
         if any(p.name == name for p in self.inputs):
-            raise TypeError(f"two inputs are named {name}, after the first parameter; rename one")
+            raise TypeError(f"two inputs are named {name}; rename the first parameter of one handler")
         self.inputs.append(Port(name, row, h.key, h.broadcast))
 
     def _argument(self, name: str, hint: Any, fired: bool) -> tuple[int, int, Any]:

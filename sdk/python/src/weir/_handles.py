@@ -125,7 +125,7 @@ class Map(_Numbered, Generic[K, V]):
 
     def __setitem__(self, key: K, value: V) -> None:
         if value is None:
-            raise TypeError("None is no value of a map; del removes an entry")
+            raise TypeError("a map value cannot be None; use del to remove an entry")
         _host.current.map_put(self._at, key, value)
 
     def __delitem__(self, key: K) -> None:

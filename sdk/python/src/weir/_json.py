@@ -36,7 +36,7 @@ def _members(cls: type) -> dict[str, _schema.Type]:
 def read(cls: Any, given: Any) -> Any:
     """Makes an instance of a dataclass. Members that it does not know are left out, missing ones have their defaults."""
     if not isinstance(given, dict):
-        raise TypeError(f"{type(given).__name__} where {cls.__name__} is declared")
+        raise TypeError(f"expected {cls.__name__}, got {type(given).__name__}")
     known = _members(cls)
     return cls(**{name: value(known[name], v, name) for name, v in given.items() if name in known})
 
@@ -76,4 +76,4 @@ def _plain(v: Any) -> Any:
         return b2a_base64(v, newline=False).decode()
     if type(v).__name__ == "Decimal":
         return str(v)
-    raise TypeError(f"{type(v).__name__} has no form in JSON")
+    raise TypeError(f"{type(v).__name__} is not JSON serializable")

@@ -37,7 +37,7 @@ class _Importer:  # as importlib.abc.Loader is, whose import would take time
         if any(file.startswith(base + "/") for file in self.sources):  # a folder without __init__.py
             return ModuleSpec(name, cast("Loader", self), origin=None, is_package=True)
         if name == "weir.testing":
-            raise ModuleNotFoundError(f"{name} runs functions in your own Python: import it in a test, not in the script", name=name)
+            raise ModuleNotFoundError(f"{name} is not available in the sandbox; import it only in tests", name=name)
         return None
 
     def create_module(self, spec: Any) -> None:
@@ -75,7 +75,7 @@ def load(assets: dict[str, bytes]) -> tuple[Any, ...]:
     script = main.decode().strip()
     __import__(script.removesuffix(".py"))
     if not declared:
-        raise LookupError(f"{script} declares no function; write @weir.map or @weir.keyed(key=...) above one")
+        raise LookupError(f"{script} declares no function; decorate one with @weir.map or @weir.keyed(key=...)")
     for f in declared:
         f.resolve()
     return tuple(_function(f) for f in declared)

@@ -147,7 +147,7 @@ def optional(hint: Any) -> tuple[Any, bool]:
 def of(hint: Any, level: int = 1) -> Type:
     """The type that a hint tells."""
     if level > MAX_LEVELS:
-        raise TypeError("more than 16 levels")
+        raise TypeError("the type is nested more than 16 levels deep")
     hint, nullable = optional(hint)
     t = _one(hint, level)
     return dataclasses.replace(t, nullable=True) if nullable else t
@@ -189,10 +189,10 @@ def decimal_out(value: Decimal, precision: int, scale: int) -> int:
     from decimal import Decimal
 
     if not isinstance(value, Decimal):
-        raise TypeError(f"{type(value).__name__} where a Decimal is declared")
+        raise TypeError(f"expected Decimal, got {type(value).__name__}")
     sign, digits, exponent = value.as_tuple()
     if not isinstance(exponent, int):
-        raise ValueError(f"{value} is no number")
+        raise ValueError(f"{value} is not a finite number")
     number, shift = int("".join(map(str, digits)) or "0"), exponent + scale
     if shift < 0:
         number, rest = divmod(number, 10 ** min(-shift, 2 * len(digits) + 40))
@@ -217,26 +217,26 @@ def check(t: Type, value: Any, where: str = "") -> None:
     prefix = where and where + ": "
     if value is None:
         if not t.nullable:
-            raise TypeError(f"{prefix}None where a value is declared; write `| None` behind its type")
+            raise TypeError(f"{prefix}got None for a non-nullable value; add `| None` to its type")
     elif t.kind in _RANGES:
         if not isinstance(value, int):
-            raise TypeError(f"{prefix}{type(value).__name__} where an int is declared")
+            raise TypeError(f"{prefix}expected int, got {type(value).__name__}")
         if not -(1 << _RANGES[t.kind] - 1) <= value < 1 << _RANGES[t.kind] - 1:
-            raise OverflowError(f"{prefix}{value} is no {t.text}")
+            raise OverflowError(f"{prefix}{value} is out of range for {t.text}")
     elif t.kind == DECIMAL:
         decimal_out(value, t.precision, t.scale)
     elif t.kind == STRUCT:
         assert t.cls is not None
         if not isinstance(value, t.cls):
-            raise TypeError(f"{prefix}{type(value).__name__} where {t.cls.__name__} is declared")
+            raise TypeError(f"{prefix}expected {t.cls.__name__}, got {type(value).__name__}")
         for name, kid in zip(t.names, t.kids, strict=True):
             for one in getattr(value, name) if t.whole else (getattr(value, name),):
                 check(kid, one, f"{where}.{name}" if where else name)
     else:
         if not isinstance(value, _CLASSES[t.kind]) or (t.kind == DATE32 and isinstance(value, datetime)):
-            raise TypeError(f"{prefix}{type(value).__name__} where {t.text} is declared")
+            raise TypeError(f"{prefix}expected {t.text}, got {type(value).__name__}")
         if isinstance(value, datetime) and value.tzinfo is None:
-            raise ValueError(f"{prefix}a datetime without a time zone: give it one, such as timezone.utc")
+            raise ValueError(f"{prefix}the datetime has no time zone; set one, such as timezone.utc")
         if isinstance(value, list):
             for item in value:
                 check(t.kids[0], item, where)

@@ -268,7 +268,7 @@ class Stateful(Function[P, R]):
         if typing.get_origin(bare) is Egress:
             to = next((text for text in more if isinstance(text, str)), "")
             if not to:
-                raise TypeError(f'{name}: say which egress it is: Annotated[weir.Egress[...], "namespace/name"]')
+                raise TypeError(f'{name}: specify the egress name: Annotated[weir.Egress[...], "namespace/name"]')
             return GIVEN, 0, Egress(self._output("egress", _schema.row(Given)), to)
         if bare in (EventTimer, ProcessingTimer, Kind) or typing.get_origin(bare) is Output:
             raise TypeError(f"{name}: a stateful function has no timers or outputs; send a delayed message with after=...")
@@ -285,11 +285,13 @@ class Stateful(Function[P, R]):
             answer = json.loads(value)
             h = self.answers.get(answer["handler"])
             if not h:
-                raise LookupError(f"an answer to {answer['handler']}, which this version of the function does not ask for")
+                raise LookupError(
+                    f"received an HTTP response for {answer['handler']}, but this version of the function has no such handler"
+                )
             body, payload = (a2b_base64(answer.get(name) or "") for name in ("body", "payload"))
             given = Response(answer.get("status", 0), answer.get("headers") or {}, body, payload, answer.get("error", ""))
         else:
-            raise LookupError(f"nothing handles messages of type {message.typename}; there are handlers for {', '.join(self.messages)}")
+            raise LookupError(f"no handler for messages of type {message.typename}; handled types: {', '.join(self.messages)}")
         held = dict(zip(self.kept, states, strict=True))
         h.call(*[given if kind == ROW else held[i] if kind == STATE else thing for kind, i, thing in h.arguments])
 

@@ -75,7 +75,7 @@ class Harness:
         for row in rows:
             number = next((i for i, p in enumerate(self.function.inputs) if isinstance(row, p.row.cls or ())), None)
             if number is None:
-                raise TypeError(f"{self.function.name} has no input of {type(row).__name__}")
+                raise TypeError(f"{self.function.name} has no input of type {type(row).__name__}")
             port = self.function.inputs[number]
             _schema.check(port.row, row)
             key = tuple(getattr(row, name) for name in port.key)
@@ -178,7 +178,7 @@ class Harness:
             for item in answer or ():
                 self.emit(0, item, None, Kind.INSERT)
         elif answer is not None and handler.gives not in (ONE, WHETHER):
-            raise TypeError(f"{handler.where} returned a {type(answer).__name__}; write what it returns behind ->")
+            raise TypeError(f"{handler.where} returned a {type(answer).__name__} but has no return type; declare it with ->")
         for number, value in held.items():
             t = self.function.states[number].value
             _schema.check(t, value)
@@ -194,17 +194,17 @@ class Harness:
         columns = {name: list(getattr(given, name)) for name in taken.names}
         rows = {len(values) for values in columns.values()}
         if len(rows) != 1:
-            raise ValueError(f"columns of {sorted(rows)} values: each has one for each row")
+            raise ValueError(f"the columns have different lengths {sorted(rows)}; each must have one value per row")
         for name, kid in zip(taken.names, taken.kids, strict=True):
             if kid.kind in _ARRAYS and not kid.nullable:
                 columns[name] = memoryview(array(_ARRAYS[kid.kind], columns[name])).toreadonly()  # type: ignore[assignment]
         answer: Any = handler.call(dataclasses.replace(given, **columns), *arguments[1:])
         if gives.cls not in type(answer).__mro__:
-            raise TypeError(f"{type(answer).__name__} where {gives.cls and gives.cls.__name__} is declared")
+            raise TypeError(f"expected {gives.cls and gives.cls.__name__}, got {type(answer).__name__}")
         out = {name: list(getattr(answer, name)) for name in gives.names}
         for name, values in out.items():
             if {len(values)} != rows:
-                raise ValueError(f"{name}: {len(values)} values for {rows.pop()} rows")
+                raise ValueError(f"{name}: got {len(values)} values for {rows.pop()} rows")
         self.emit(0, dataclasses.replace(answer, **out), None, Kind.INSERT)
 
     # ---- What a function asks for: _host.Host ----
@@ -215,7 +215,7 @@ class Harness:
 
     def timer(self, timer: int, at: datetime, on: bool, /) -> None:
         if at.tzinfo is None:
-            raise ValueError("a datetime without a time zone: give it one, such as timezone.utc")
+            raise ValueError("the datetime has no time zone; set one, such as timezone.utc")
         if on:
             self._timers[self._key, timer, at] = None
         else:
@@ -252,7 +252,7 @@ class Harness:
     def _place(self, state: int, *, writes: bool = False) -> tuple[int, Any]:
         held = self.function.states[state]
         if held.shared and writes and not self._broadcast:
-            raise TypeError(f"{held.name} belongs to no key: only the rows that every task knows write it")
+            raise TypeError(f"{held.name} is broadcast state, which only a broadcast handler can write")
         return state, None if held.shared else self._key
 
     def log(self, level: int, text: str, /) -> None:

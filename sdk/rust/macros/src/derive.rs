@@ -40,7 +40,7 @@ fn check_options(s: &Struct, known: &[&str], above: &[&str]) -> Result<()> {
             return Err(Wrong::at(o.at, format!("unknown option {}; available: {}", o.name, known.join(", "))));
         }
         if o.value.is_none() {
-            return Err(Wrong::at(o.at, format!("{} wants a value: {0} = ...", o.name)));
+            return Err(Wrong::at(o.at, format!("{} requires a value: {0} = ...", o.name)));
         }
     }
     Ok(())
@@ -170,7 +170,7 @@ fn ids(s: &Struct) -> Result<Vec<u32>> {
     for (f, id) in s.fields.iter().zip(&mut all) {
         if let Some(o) = f.options.iter().find(|o| o.name == "id") {
             let given = o.value.as_ref().and_then(|v| v.parse().ok()).filter(|id| (1..=MOST).contains(id));
-            *id = given.ok_or_else(|| Wrong::at(o.at, format!("an id is a number from 1 to {MOST}")))?;
+            *id = given.ok_or_else(|| Wrong::at(o.at, format!("an id must be a number from 1 to {MOST}")))?;
         }
         if !seen.insert(*id) {
             return Err(Wrong::at(

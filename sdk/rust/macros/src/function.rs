@@ -39,7 +39,10 @@ pub fn broadcast(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
 pub fn pipeline(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
     let h = handler(item)?;
     if !given.is_empty() || h.params.len() != 1 || !h.returns.is_empty() {
-        return Err(Wrong::at(h.name.span(), "a pipeline is declared by fn NAME(p: &mut weir::Pipeline)"));
+        return Err(Wrong::at(
+            h.name.span(),
+            "a pipeline function must have the signature fn NAME(p: &mut weir::Pipeline)",
+        ));
     }
     let with = [("__NAME", text(&plain_name(&h.name))), ("__CALL", TokenTree::Ident(h.name.clone()).into())];
     let mut all = h.item;
@@ -68,7 +71,7 @@ pub fn stateful(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
     if parts.len() != 2 || !parts.iter().all(fits) {
         return Err(Wrong::at(
             h.name.span(),
-            "say its type, a namespace and a name: #[weir::stateful(\"shop/visitor\")]",
+            "specify the function type as namespace/name: #[weir::stateful(\"shop/visitor\")]",
         ));
     }
     piece(&h, &h.name.to_string(), &of_message(&h, &address), First::Message { declares: true }, &[])
@@ -97,7 +100,10 @@ pub fn answer(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
 fn belongs(given: TokenStream, item: TokenStream) -> Result<(String, Vec<Opt>, Handler)> {
     let (mut options, h) = (options(given)?, handler(item)?);
     if options.is_empty() || options[0].value.is_some() {
-        return Err(Wrong::at(h.name.span(), "say which function it belongs to: #[weir::timer(count)]"));
+        return Err(Wrong::at(
+            h.name.span(),
+            "specify the function that this handler belongs to: #[weir::timer(count)]",
+        ));
     }
     let of = options.remove(0).name;
     Ok((of, options, h))
@@ -134,7 +140,7 @@ fn piece(h: &Handler, of: &str, what: &TokenStream, first: First, options: &[Opt
     let Some((lead, others)) = h.params.split_first() else {
         let why = match first {
             First::Row | First::Rule => "the first parameter must be the row: fn count(row: Visit)",
-            First::Time => "the first parameter is the time that the timer was set for: at: weir::Timestamp",
+            First::Time => "the first parameter must be the timer's time: at: weir::Timestamp",
             First::Message { .. } => "the first parameter must be the message",
         };
         return Err(Wrong::at(h.name.span(), why));
@@ -384,7 +390,7 @@ pub fn columns(given: TokenStream, item: TokenStream) -> Result<TokenStream> {
             None => match reference(f.ty.clone()) {
                 Some((_, ty)) => (None, with_lifetime(ty, "_")),
                 None => {
-                    let why = "each parameter is a column: &[f64] comes in, &mut [f64] goes out; or a &weir::Config and the like";
+                    let why = "expected an input column (&[f64]), an output column (&mut [f64]) or a parameter such as &weir::Config";
                     return Err(Wrong::at(f.name.span(), why));
                 }
             },

@@ -93,7 +93,7 @@ impl App {
     /// # Panics
     /// If the crate has no such function.
     pub fn function(&mut self, kind: &str) -> &mut Harness {
-        self.functions.get_mut(kind).unwrap_or_else(|| panic!("there is no function {kind}"))
+        self.functions.get_mut(kind).unwrap_or_else(|| panic!("unknown function type {kind}"))
     }
 
     /// Sends an external message and delivers all messages that result from it.
@@ -188,7 +188,7 @@ impl App {
             }]);
             self.collect(&p.to);
         }
-        panic!("{MOST} deliveries, and still there are messages: a loop of functions never ends");
+        panic!("messages are still pending after {MOST} deliveries: the functions are in an infinite loop");
     }
 
     /// Takes what a function has put out for a message to this address.
@@ -238,7 +238,7 @@ impl App {
 }
 
 fn read<M: Message>(typename: &str, value: Option<&[u8]>) -> M {
-    assert!(typename == M::TYPENAME, "a message of type {typename}, not {}", M::TYPENAME);
+    assert!(typename == M::TYPENAME, "the message has the type {typename}, not {}", M::TYPENAME);
     M::read_message(value.unwrap_or_default()).unwrap_or_else(|why| panic!("a message of type {typename}: {why}"))
 }
 

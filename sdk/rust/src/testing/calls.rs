@@ -94,7 +94,7 @@ impl Harness {
             }
             self.run(Batch::Firings(all));
         }
-        panic!("timers of {} fire without end: a handler sets one that is due at once", self.function.name);
+        panic!("timers of {} fire endlessly: a handler sets a timer that is due immediately", self.function.name);
     }
 
     /// Drops state that has come to its end.
@@ -147,8 +147,8 @@ impl Harness {
                 let again = self.call(&frame, &slots);
                 assert!(
                     again.is_ok_and(|(again, _)| again == answer),
-                    "{} answered the same call otherwise the second time: it keeps something outside of its state, such as in \
-                     a static, or depends on chance other than Context::random, such as the order of a HashMap",
+                    "{} returned a different result when it was called again: it keeps data outside of its state, such \
+                     as in a static, or uses randomness other than Context::random, such as the order of a HashMap",
                     self.function.name
                 );
             }

@@ -159,12 +159,13 @@ impl Harness {
         let all = function::all();
         let names: Vec<_> = all.iter().map(|f| f.name).collect();
         let Some(function) = all.iter().find(|f| f.name == name) else {
-            panic!("there is no function {name}, only {}", names.join(", "));
+            panic!("unknown function {name}; available: {}", names.join(", "));
         };
         assert!(function.wrong.is_empty(), "function {name}: {}", function.wrong.join("; "));
         let inputs: Vec<_> = function.inputs.iter().map(|i| types(&i.columns)).collect();
         let of_key = |k: &&str| inputs[0].iter().find(|t| t.name == **k).cloned();
-        let seed = std::env::var(SEED).ok().map(|s| s.parse().expect("WEIR_SEED is a number")).unwrap_or_else(chance);
+        let seed =
+            std::env::var(SEED).ok().map(|s| s.parse().expect("WEIR_SEED must be a number")).unwrap_or_else(chance);
         Self {
             function,
             outputs: function.outputs.iter().map(|o| types(&o.columns)).collect(),
@@ -245,7 +246,7 @@ impl Harness {
     /// If the function has no such input.
     pub fn send_to<R: Row>(&mut self, input: &str, rows: impl IntoIterator<Item = R>) {
         let at = self.function.inputs.iter().position(|i| i.name == input);
-        self.queue(at.unwrap_or_else(|| panic!("there is no input {input}")), rows, None, Kind::Insert);
+        self.queue(at.unwrap_or_else(|| panic!("unknown input {input}")), rows, None, Kind::Insert);
     }
 
     /// Sends rows with an event time.
@@ -259,7 +260,10 @@ impl Harness {
     /// # Panics
     /// If the function does not accept a changelog.
     pub fn send_kind<R: Row>(&mut self, kind: Kind, rows: impl IntoIterator<Item = R>) {
-        assert!(self.function.requires.contains("changelog"), "it reads plain rows only: #[weir::function(changelog)]");
+        assert!(
+            self.function.requires.contains("changelog"),
+            "the function does not accept a changelog: add #[weir::function(changelog)]"
+        );
         let input = self.input::<R>();
         self.queue(input, rows, None, kind);
     }
@@ -302,7 +306,7 @@ impl Harness {
         self.flush();
         assert!(
             to.micros() >= self.watermark,
-            "event time would go back from {} to {to}",
+            "event time cannot move backward from {} to {to}",
             Timestamp::from_micros(self.watermark)
         );
         self.watermark = to.micros();
@@ -352,7 +356,7 @@ impl Harness {
     pub fn state<T: Kept>(&mut self, name: &str, key: impl Keys) -> Option<T> {
         let number = self.state_number(name);
         let (bytes, _) = self.key(key)?.framed.get(&number)?;
-        Some(T::take(Reader::new(bytes)).unwrap_or_else(|_| panic!("state {name} has another type")))
+        Some(T::take(Reader::new(bytes)).unwrap_or_else(|_| panic!("state {name} has a different type")))
     }
 
     /// The entries of a [`crate::Map`] of a key.
@@ -363,7 +367,7 @@ impl Harness {
         let number = self.state_number(name);
         let Some((all, _)) = self.key(key).and_then(|k| k.hosted.get(&number)) else { return Vec::new() };
         let read = |(k, v): (&Vec<u8>, &Vec<u8>)| Some((K::read_key(k)?, V::take_row(Reader::new(v)).ok()?));
-        all.iter().map(|e| read(e).unwrap_or_else(|| panic!("state {name} has another type"))).collect()
+        all.iter().map(|e| read(e).unwrap_or_else(|| panic!("state {name} has a different type"))).collect()
     }
 
     /// The timers that are set for a key, the earliest first.
@@ -430,13 +434,13 @@ fn chance() -> u64 {
 impl Drop for Harness {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("weir: to run this again: {SEED}={}", self.seed);
+            eprintln!("weir: to reproduce this run, set {SEED}={}", self.seed);
             return;
         }
         self.flush();
         if let Some(first) = self.failures.first().filter(|_| !self.asked.get()) {
             panic!(
-                "{} rows or timers failed; the first: {} (a test that expects it looks at failures)",
+                "{} rows or timers failed; the first: {} (call failures() if the test expects this)",
                 self.failures.len(),
                 first.text
             );

@@ -177,7 +177,10 @@ fn take(t: &Type, nodes: &mut Nodes<'_>, n: usize) -> Result<Vec<Value>, Unread>
             (0..n)
                 .map(|i| {
                     let (from, to) = range(offsets, i);
-                    below.get(from..to).map(|all| Value::Many(all.to_vec())).ok_or("offsets that do not ascend")
+                    below
+                        .get(from..to)
+                        .map(|all| Value::Many(all.to_vec()))
+                        .ok_or("column offsets are not in ascending order")
                 })
                 .collect::<Result<_, _>>()?
         }

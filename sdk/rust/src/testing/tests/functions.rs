@@ -287,7 +287,9 @@ fn a_function_has_its_configuration_files_kinds_and_inputs() {
     h.send([Count { key: String::new(), count: 7 }]);
     let got: Vec<_> = h.emitted::<Number>("out").into_iter().map(|e| (e.row.n, e.kind)).collect();
     assert_eq!(got, [(14, Kind::Insert), (24, Kind::Delete), (7, Kind::Insert)]);
-    for (config, why) in [(r#"{"faktor": 1}"#, "there is no faktor"), (r#"{"factor": "1"}"#, "factor: want a number")] {
+    for (config, why) in
+        [(r#"{"faktor": 1}"#, "unknown field faktor"), (r#"{"factor": "1"}"#, "factor: expected a number")]
+    {
         let refused = super::super::calls::watch(|| open(config).open()).err().unwrap();
         assert!(refused.contains(why), "{refused}");
     }
@@ -321,7 +323,7 @@ fn what_is_kept_outside_of_state_is_told() {
         h.send((0..200).map(|n| Number { n }));
         h.rows::<Number>("out").len()
     });
-    assert!(told.is_err_and(|e| e.contains("keeps something outside of its state")));
+    assert!(told.is_err_and(|e| e.contains("keeps data outside of its state")));
 }
 
 #[crate::columns]

@@ -77,7 +77,7 @@ final class Declared {
             Column is = s.members.stream().filter(c -> c.column().equals(k)).map(Shape.Member::is).findFirst()
                     .orElseThrow(() -> new Wrong(m, "the key " + k + " is not a column of " + s.java() + ": " + s.columns()));
             if (is.nodes() != 1) {
-                throw new Wrong(m, "the column " + k + " cannot be a key: it is of the type " + is.type());
+                throw new Wrong(m, "the column " + k + " cannot be a key because it has the type " + is.type());
             }
             types.add(is);
         }
@@ -236,7 +236,7 @@ final class Declared {
         ExecutableElement add = methods.get("add");
         ExecutableElement result = methods.get("result");
         if (add == null || add.getParameters().isEmpty() || result == null || !result.getParameters().isEmpty()) {
-            throw new Wrong(of, "it requires the methods void add(...), which takes the arguments of a row, and result()");
+            throw new Wrong(of, "an aggregate requires the methods void add(...), which takes the arguments of a row, and result()");
         }
         List<Column> takes = new ArrayList<>();
         List<String> fields = new ArrayList<>();
@@ -321,7 +321,7 @@ final class Declared {
         Shape s = model.shape(row, where);
         Port known = outputs.putIfAbsent(port, Port.of(port, s));
         if (known != null && !known.java().equals(s.java())) {
-            throw new Wrong(where, "the output " + port + " has rows of another class, " + known.java() + ", in another place");
+            throw new Wrong(where, "the output " + port + " has a different row class in another handler: " + known.java());
         }
     }
 
@@ -343,7 +343,7 @@ final class Declared {
         }
         String kind = model.erased(t);
         if (broadcasting && !kind.equals("weir.SharedMap") && !kind.equals("weir.Context")) {
-            throw new Wrong(p, "a broadcast handler has no key, so it cannot take " + n + ", and writes a SharedMap");
+            throw new Wrong(p, "a broadcast handler has no key, so it cannot take " + n + ": use a SharedMap instead");
         }
         if (address.isEmpty() && List.of("weir.Mail", "weir.Egress", "weir.Http").contains(kind)) {
             throw new Wrong(p, "only a stateful function sends messages: @Stateful(\"...\")");
@@ -414,7 +414,7 @@ final class Declared {
         }
         State options = p.getAnnotation(State.class);
         if (options != null && options.maxBytes() > MAX_BYTES) {
-            throw new Wrong(p, "maxBytes is over " + MAX_BYTES + ": keep it in a MapState or ListState");
+            throw new Wrong(p, "maxBytes exceeds " + MAX_BYTES + ": use a MapState or ListState");
         }
         Kept k = new Kept(n, of != null ? "map" : hosted ? "list" : "value", of == null ? "null" : of.of(), of == null ? "" : of.type(), is.of(),
                 s == null ? "1:value:" + is.type() : s.stored(), s == null ? 0 : s.members.size(), options, kind.equals("plain"), all, model.java(type));
@@ -439,12 +439,12 @@ final class Declared {
     void finish() {
         for (String t : timers.keySet()) {
             if (!firings.containsKey(t)) {
-                throw new Wrong(main, "nothing handles timer " + t + ": @OnTimer(\"" + name + "\") static void " + t + "(Instant at)");
+                throw new Wrong(main, "timer " + t + " has no handler: add @OnTimer(\"" + name + "\") static void " + t + "(Instant at)");
             }
         }
         for (String t : firings.keySet()) {
             if (!timers.containsKey(t)) {
-                throw new Wrong(main, "there is no timer " + t + ": a parameter EventTimer " + t + " of a handler makes one");
+                throw new Wrong(main, "unknown timer " + t + ": declare it with a handler parameter EventTimer " + t);
             }
         }
         if (!timers.isEmpty() && !keyed) {
@@ -456,11 +456,11 @@ final class Declared {
         for (String field : others.keySet()) {
             if (field.startsWith("h_") && !messages.containsKey("io.weir/answer " + field.substring(2))) {
                 String asked = field.substring(2);
-                throw new Wrong(main, "nothing handles the answers to " + asked + ": @OnAnswer(\"" + name + "\") static void " + asked + "(Response answer)");
+                throw new Wrong(main, asked + " has no response handler: add @OnAnswer(\"" + name + "\") static void " + asked + "(Response answer)");
             }
         }
         if (!shared.isEmpty() && inputs.stream().noneMatch(Port::broadcast)) {
-            throw new Wrong(main, "nothing writes " + shared.keySet().iterator().next() + ": @Broadcast(\"" + name + "\") above the handler of such rows does");
+            throw new Wrong(main, "broadcast state " + shared.keySet().iterator().next() + " is never written: add a handler with @Broadcast(\"" + name + "\")");
         }
         if (inputs.stream().anyMatch(Port::isNested) || outputs.values().stream().anyMatch(Port::isNested)) {
             requires.add("nested");

@@ -238,7 +238,7 @@ final class Model {
         List<ExecutableElement> constructors = ElementFilter.constructorsIn(of.getEnclosedElements()).stream()
                 .filter(c -> !c.getModifiers().contains(Modifier.PRIVATE)).toList();
         ExecutableElement longest = constructors.stream().max(Comparator.comparingInt(c -> c.getParameters().size()))
-                .orElseThrow(() -> new Wrong(of, "it has no constructor that can be called"));
+                .orElseThrow(() -> new Wrong(of, "it has no accessible constructor"));
         boolean state = of.getAnnotation(State.class) != null || of.getAnnotation(Aggregate.class) != null;
         if (!state && !longest.getParameters().isEmpty()) {
             for (VariableElement p : longest.getParameters()) {
@@ -284,6 +284,6 @@ final class Model {
                 return "v." + name + "()";
             }
         }
-        throw new Wrong(of, "there is no method get" + upper(field) + "() or " + field + "()");
+        throw new Wrong(of, "missing method get" + upper(field) + "() or " + field + "()");
     }
 }

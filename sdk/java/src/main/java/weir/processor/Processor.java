@@ -125,7 +125,7 @@ public final class Processor extends AbstractProcessor {
 
     private void declare(ExecutableElement m) {
         if (pipeline != null) {
-            throw new Wrong(m, "the module has a pipeline already: " + nameOf(pipeline));
+            throw new Wrong(m, "the module already declares a pipeline: " + nameOf(pipeline));
         }
         if (m.getParameters().size() != 1 || !m.getParameters().get(0).asType().toString().equals("weir.Flow")) {
             throw new Wrong(m, "it must take a Flow: " + nameOf(m) + "(Flow flow)");
@@ -137,7 +137,7 @@ public final class Processor extends AbstractProcessor {
     private Declared find(Element at, String name) {
         Declared f = functions.get(name);
         if (f == null) {
-            throw new Wrong(at, "there is no function " + name + ", only " + String.join(", ", functions.keySet()));
+            throw new Wrong(at, "unknown function " + name + "; available: " + String.join(", ", functions.keySet()));
         }
         return f;
     }

@@ -16,10 +16,10 @@ public final class Block {
 
     void open(byte[] bytes, int from, int size, int nodes) {
         if (size < HEAD + NODE * nodes || Memory.get32(bytes, from + 8) > size) {
-            throw new Unread("a block with a wrong size");
+            throw new Unread("invalid column block size");
         }
         if (Memory.get32(bytes, from + 4) != nodes) {
-            throw new Unread("a block whose columns are not the declared ones");
+            throw new Unread("the column block does not match the declared columns");
         }
         this.bytes = bytes;
         rows = Memory.get32(bytes, from);
@@ -39,7 +39,7 @@ public final class Block {
     private int place(int from, int size, int field) {
         int at = Memory.get32(bytes, field);
         if (at < 0 || at > size) {
-            throw new Unread("a buffer outside its block");
+            throw new Unread("a buffer is outside its column block");
         }
         return at == 0 ? 0 : from + at;
     }

@@ -14,28 +14,28 @@ final class Container {
     /** Opens one; sections that must be understood are among the known ones, a bit each. */
     void open(byte[] bytes, int from, int size, int kind, int known) {
         if (size < HEAD || Memory.get32(bytes, from) != Abi.CONTAINER_MAGIC) {
-            throw new Unread("it is no container");
+            throw new Unread("invalid container header");
         }
         this.bytes = bytes;
         this.from = from;
         sections = Memory.get16(bytes, from + 10);
         int all = Memory.get32(bytes, from + 4);
         if (all < 0 || all > size || all < HEAD + ENTRY * sections) {
-            throw new Unread("a container with a wrong size");
+            throw new Unread("invalid container size");
         }
         if (Memory.get16(bytes, from + 8) != kind) {
-            throw new Unread("a container of a wrong kind");
+            throw new Unread("unexpected container kind");
         }
         for (int i = 0; i < sections; i++) {
             int entry = entry(i);
             int at = Memory.get32(bytes, entry + 8);
             int length = Memory.get32(bytes, entry + 12);
             if (at < 0 || length < 0 || at > all - length) {
-                throw new Unread("a section outside of its container");
+                throw new Unread("a section is outside its container");
             }
             int id = Memory.get16(bytes, entry);
             if ((Memory.get16(bytes, entry + 2) & Abi.SECTION_MUST) != 0 && (id > 31 || (known >> id & 1) == 0)) {
-                throw new Unread("it has a section that this module does not know: build it with a newer SDK");
+                throw new Unread("unknown required section: rebuild the module with a newer SDK");
             }
         }
     }

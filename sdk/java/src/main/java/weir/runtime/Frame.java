@@ -28,7 +28,7 @@ final class Frame {
         this.bytes = bytes;
         int head = sections.find(Abi.CALL_CALL, 0);
         if (sections.size < Abi.CALL_SIZE) {
-            throw new Unread("it has no call section");
+            throw new Unread("the call section is missing");
         }
         clock = Memory.get64(bytes, head);
         watermark = Memory.get64(bytes, head + 8);
@@ -46,7 +46,7 @@ final class Frame {
         list = values(Abi.CALL_CAUSES, causes, Abi.CAUSE_SIZE);
         listed = list >= 0;
         if (!listed && rows != causes) {
-            throw new Unread("it has not as many causes as rows");
+            throw new Unread("the numbers of causes and rows differ");
         }
         slotOf = values(Abi.CALL_SLOTS, rows, 4);
         if (of.key.length > 0 && rows > 0 && slotOf < 0 && !of.isBroadcast(input)) {
@@ -59,7 +59,7 @@ final class Frame {
     private int values(int id, int n, int width) {
         int at = sections.find(id, 0);
         if (at >= 0 && (n < 0 || sections.size / width < n)) {
-            throw new Unread("a section with fewer values than rows");
+            throw new Unread("a section has fewer values than rows");
         }
         return at;
     }

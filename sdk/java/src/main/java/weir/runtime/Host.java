@@ -11,7 +11,7 @@ public abstract class Host {
         }
         Host h = OUTSIDE.get();
         if (h == null) {
-            throw new IllegalStateException("logs, metrics, maps and lists need a host: call the function by weir.testing.Harness");
+            throw new IllegalStateException("logs, metrics, maps and lists require a host: run the function with weir.testing.Harness");
         }
         return h;
     }

@@ -75,7 +75,7 @@ public final class Instance {
             question.open(bytes, at, size, Abi.KIND_OPEN, OPEN);
             Operator o = find().open(new Opening(project, find(), host, config(), assets()));
             if (open.length == MAX_OPEN) {
-                throw new IllegalStateException("more than " + MAX_OPEN + " functions are open in this instance: use another");
+                throw new IllegalStateException("more than " + MAX_OPEN + " functions are open in this instance: start a new instance");
             }
             open = Arrays.copyOf(open, open.length + 1);
             open[open.length - 1] = o;
@@ -105,7 +105,7 @@ public final class Instance {
             String granted = "\n" + question.text(Abi.OPEN_CAPABILITIES) + "\n";
             for (String capability : f.requires.split(" ")) {
                 if (!capability.isEmpty() && !granted.contains("\n" + capability + "\n")) {
-                    throw new IllegalStateException("the function needs the capability " + capability + ", which was not granted: upgrade the host");
+                    throw new IllegalStateException("the function requires the capability " + capability + ", which was not granted: upgrade the host");
                 }
             }
             return f;
@@ -135,7 +135,7 @@ public final class Instance {
     Buffer call(int handle, byte[] bytes, int at, int size) {
         begin();
         if (handle < 0 || handle >= open.length) {
-            Operator.refuse(answer, "no function is open under this handle");
+            Operator.refuse(answer, "invalid function handle");
         } else {
             open[handle].call(bytes, at, size, answer);
         }

@@ -43,13 +43,13 @@ public final class Json {
         }
         for (String name : json.keySet()) {
             if (!List.of(names).contains(name)) {
-                throw new IllegalArgumentException(at + ": there is no " + name + ", only " + String.join(", ", names));
+                throw new IllegalArgumentException(at + ": unknown field " + name + "; available: " + String.join(", ", names));
             }
         }
     }
 
     private IllegalArgumentException wrong() {
-        return new IllegalArgumentException("no JSON at character " + at);
+        return new IllegalArgumentException("invalid JSON at character " + at);
     }
 
     private char peek() {

@@ -75,7 +75,7 @@ public final class Kept<T> implements Value<T> {
             }
             stored.open(frame.bytes, at, frame.sections.size, 1);
             if (stored.rows != slots) {
-                throw new Unread("a state has not as many values as there are keys");
+                throw new Unread("the numbers of state values and keys differ");
             }
         }
     }
@@ -132,8 +132,8 @@ public final class Kept<T> implements Value<T> {
         }
         int size = sealed.size - begin;
         if (size > maxBytes) {
-            throw new Refusal(Abi.CODE_STATE_SIZE, "state " + name + ": the value would have " + size + " bytes; the limit is " + maxBytes
-                    + ": raise it by @State(maxBytes = ...), or keep the entries in a MapState or ListState");
+            throw new Refusal(Abi.CODE_STATE_SIZE, "state " + name + ": the value has " + size + " bytes; the limit is " + maxBytes
+                    + ": raise it with @State(maxBytes = ...), or use a MapState or ListState");
         }
         boolean there = v != null && !(plain && same(fresh, 0, fresh.length, begin, size));
         if (unchanged(slot, there, begin, size)) {

@@ -39,12 +39,12 @@ public final class Letter {
 
         @Override
         protected final void putFields(Buffer to, T v) {
-            throw new IllegalStateException(name + " is no state");
+            throw new IllegalStateException(name + " is not a valid state type");
         }
 
         @Override
         protected final T takeFields(Stored from) {
-            throw new IllegalStateException(name + " is no state");
+            throw new IllegalStateException(name + " is not a valid state type");
         }
     }
 

@@ -103,7 +103,7 @@ public abstract class Operator {
     protected final byte[] asset(String name) {
         byte[] file = opening.assets.get(name);
         if (file == null) {
-            throw new IllegalArgumentException("the file " + name + " is missing: name it among the operator's assets");
+            throw new IllegalArgumentException("the asset " + name + " is missing: add it to the module's assets");
         }
         return file;
     }
@@ -129,7 +129,7 @@ public abstract class Operator {
     }
 
     private String tooMuch() {
-        return "one row has effects of more than " + frame.maxOutput + " bytes, the limit of a call: emit less for it";
+        return "the effects of one row exceed the limit of " + frame.maxOutput + " bytes per call: emit less per row";
     }
 
     private long weight() {
@@ -163,7 +163,7 @@ public abstract class Operator {
             frame.open(bytes, at, size, opening.function);
             if (frame.rowsAt >= 0) {
                 if (frame.input >= nodes.length) {
-                    throw new Unread("it has rows of an input that is not there");
+                    throw new Unread("the call has rows of an unknown input");
                 }
                 in.open(bytes, frame.rowsAt, frame.rowsSize, inputNodes(frame.input));
             }

@@ -50,7 +50,7 @@ public final class Port<T> implements Output<T> {
     @Override
     public void emit(T row) {
         if (row == null) {
-            throw new NullPointerException("a row that is emitted is null");
+            throw new NullPointerException("cannot emit a null row");
         }
         shape.writeFields(columns, 0, row);
         added();

@@ -53,7 +53,7 @@ public final class Post implements Mail {
                 return k;
             }
         }
-        throw new Refusal(Abi.CODE_USER, "nothing handles messages of type " + wanted + "; there are handlers for " + String.join(", ", handled));
+        throw new Refusal(Abi.CODE_USER, "no handler for messages of type " + wanted + "; handled types: " + String.join(", ", handled));
     }
 
     private byte[] value() {

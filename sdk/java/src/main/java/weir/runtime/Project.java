@@ -32,7 +32,7 @@ public abstract class Project {
                 return (Shape<T>) s;
             }
         }
-        throw new IllegalArgumentException(of.getName() + " is no class of messages: write @Message above it, or send a String or byte[]");
+        throw new IllegalArgumentException(of.getName() + " is not a message class: annotate it with @Message, or send a String or byte[]");
     }
 
     /** The pipeline in JSON; empty: there is none. */
@@ -56,6 +56,6 @@ public abstract class Project {
                 }
             }
         }
-        throw new IllegalArgumentException("no function takes or gives rows of " + row.getName() + ": tell its columns, as in Source.of(topic, \"id:int64\")");
+        throw new IllegalArgumentException("no function reads or emits rows of " + row.getName() + ": specify its columns, as in Source.of(topic, \"id:int64\")");
     }
 }

@@ -31,12 +31,12 @@ public abstract class Shape<T> extends Type<T> {
 
     /** Takes the members of a configuration or message. */
     protected T ofMembers(Map<String, Object> json, String at) {
-        throw new IllegalStateException(name + " has no form in JSON");
+        throw new IllegalStateException(name + " cannot be converted to or from JSON");
     }
 
     /** What a message has as members. */
     protected Map<String, Object> members(T v) {
-        throw new IllegalStateException(name + " has no form in JSON");
+        throw new IllegalStateException(name + " cannot be converted to or from JSON");
     }
 
     /** By which receivers tell messages of the class from others. */

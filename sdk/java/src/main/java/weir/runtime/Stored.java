@@ -85,7 +85,7 @@ public final class Stored {
     }
 
     static Refusal misfit() {
-        return new Refusal(Abi.CODE_STATE_DECODE, "it was stored with another shape: give a field that changes its type a new name");
+        return new Refusal(Abi.CODE_STATE_DECODE, "the stored state has a different type: rename the field whose type changed");
     }
 
     /** Passes the field over. */

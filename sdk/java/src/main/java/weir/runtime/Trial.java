@@ -62,13 +62,13 @@ public final class Trial {
         Function[] functions = project.functions();
         function = Arrays.stream(functions).filter(f -> f.name.equals(name)).findFirst().orElseThrow(() -> {
             String all = String.join(", ", Arrays.stream(functions).map(f -> f.name).toList());
-            return new IllegalArgumentException("there is no function " + name + ", only " + all);
+            return new IllegalArgumentException("unknown function " + name + "; available: " + all);
         });
         manifest = Json.members(Json.parse(function.manifest));
         inputs = new Columns[function.inputs.length];
         for (int i = 0; i < inputs.length; i++) {
             if (function.inputs[i] == null) {
-                throw new IllegalArgumentException(name + " gives values, or takes whole columns: call its method");
+                throw new IllegalArgumentException(name + " is a SQL or vectorized function: call its method directly");
             }
             inputs[i] = new Columns(function.inputs[i].columns);
         }
@@ -78,7 +78,7 @@ public final class Trial {
         try {
             return (Project) Class.forName(MAIN).getConstructor().newInstance();
         } catch (ClassNotFoundException e) {
-            throw new IllegalStateException("the project has no function that was compiled: is the processor weir.processor.Processor on?", e);
+            throw new IllegalStateException("no compiled functions found: enable the annotation processor weir.processor.Processor", e);
         } catch (NoSuchMethodException | InstantiationException | IllegalAccessException | InvocationTargetException e) {
             throw new IllegalStateException(e);
         }

@@ -29,7 +29,7 @@ public abstract class Type<T> {
 
     void putField(Buffer to, int id, T v) {
         if (v == null) {
-            throw new NullPointerException("field " + id + " of what is stored is null: mark it @Nullable");
+            throw new NullPointerException("field " + id + " of the state is null: mark it @Nullable");
         }
         to.tag(id, wire);
         put(to, v);
@@ -76,7 +76,7 @@ public abstract class Type<T> {
         }
         T v = convert(json, at);
         if (v == null) {
-            throw new IllegalArgumentException(at + ": want " + name);
+            throw new IllegalArgumentException(at + ": expected " + name);
         }
         return v;
     }
@@ -88,15 +88,15 @@ public abstract class Type<T> {
 
     /** The value of JSON, or null if it is none of this type. */
     T convert(Object json, String at) {
-        throw new IllegalArgumentException(at + ": a configuration has no " + name);
+        throw new IllegalArgumentException(at + ": a configuration cannot contain the type " + name);
     }
 
     /** Writes the canonical bytes of a key (abi/README.md, section 3). */
     void putKey(Buffer to, T v) {
-        throw new IllegalStateException(name + " is no type of keys");
+        throw new IllegalStateException(name + " is not a valid key type");
     }
 
     T takeKey(byte[] from, int at, int size) {
-        throw new IllegalStateException(name + " is no type of keys");
+        throw new IllegalStateException(name + " is not a valid key type");
     }
 }

@@ -590,7 +590,7 @@ public final class Types {
                         return e;
                     }
                 }
-                throw new IllegalArgumentException(name + " is none of " + Arrays.toString(all));
+                throw new IllegalArgumentException(name + " is not one of " + Arrays.toString(all));
             }
 
             @Override

@@ -63,7 +63,7 @@ public final class Application {
     public Harness function(String type) {
         Harness h = functions.get(type);
         if (h == null) {
-            throw new IllegalArgumentException("no function has the type " + type + ", only " + String.join(", ", functions.keySet()));
+            throw new IllegalArgumentException("unknown function type " + type + "; available: " + String.join(", ", functions.keySet()));
         }
         return h;
     }
@@ -129,7 +129,7 @@ public final class Application {
         Deque<Parcel> queue = new ArrayDeque<>(List.of(first));
         for (int n = 0; !queue.isEmpty(); n++) {
             if (n == MOST) {
-                throw new AssertionError("messages go round without end, the last one to " + queue.peek().to());
+                throw new AssertionError("the functions are in an infinite message loop; the next message is for " + queue.peek().to());
             }
             Parcel p = queue.remove();
             Harness function = functions.get(p.to().type());

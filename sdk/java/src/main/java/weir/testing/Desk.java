@@ -63,7 +63,7 @@ final class Desk extends Host {
 
     private Entries kept(int state, int slot) {
         if (slot < 0 && !broadcasting) {
-            throw new IllegalStateException("a SharedMap is written by the handler of a @Broadcast input alone");
+            throw new IllegalStateException("only a @Broadcast handler can write a SharedMap");
         }
         return store.of(state, slot);
     }

@@ -187,7 +187,7 @@ public final class Harness {
     public void advance(Instant to) {
         flush();
         if (micros(to) < watermark) {
-            throw new IllegalArgumentException("event time would go back from " + instant(watermark) + " to " + to);
+            throw new IllegalArgumentException("event time cannot move backward from " + instant(watermark) + " to " + to);
         }
         watermark = micros(to);
         fire();
@@ -301,12 +301,12 @@ public final class Harness {
         flush();
         if (!asked && !failures.isEmpty()) {
             throw new AssertionError(failures.size() + " rows or timers failed; the first: " + failures.get(0)
-                    + " (a test that expects it asks failures() first)" + again());
+                    + " (call failures() first if the test expects this)" + again());
         }
     }
 
     private String again() {
-        return "; to run this again: " + SEED + "=" + seed;
+        return "; to reproduce this run, set " + SEED + "=" + seed;
     }
 
     private void flush() {
@@ -341,7 +341,7 @@ public final class Harness {
             batch.forEach(c -> keys.get(c.key()).timers.remove(new Alarm(c.time(), c.number())));
             run(batch);
         }
-        throw new AssertionError("timers of " + name + " fire without end: a handler sets one that is due at once" + again());
+        throw new AssertionError("timers of " + name + " fire endlessly: a handler sets a timer that is due immediately" + again());
     }
 
     private boolean isDue(Alarm a) {
@@ -384,8 +384,8 @@ public final class Harness {
                     left, slots, (state, slot) -> keys.get(slots.get(slot)).framed.get(state), clock, watermark, random.nextInt(), maxOutput);
             Answer answer = call(frame, slots, !settled && random.nextInt(4) == 0);
             if (!settled && random.nextInt(3) == 0 && !Arrays.equals(answer.bytes(), call(frame, slots, true).bytes())) {
-                throw new AssertionError(name + " answered the same call otherwise the second time: it keeps something outside of its state,"
-                        + " such as in a static field, or depends on chance other than Context.random" + again());
+                throw new AssertionError(name + " returned a different result when it was called again: it keeps data outside of its state,"
+                        + " such as in a static field, or uses randomness other than Context.random" + again());
             }
             take(answer, slots);
             int done = answer.consumed();

@@ -133,7 +133,7 @@ class HarnessTest {
         assertEquals(List.of(14L, 24L, 7L), got.stream().map(e -> e.row().n()).toList());
         assertEquals(List.of(Kind.INSERT, Kind.DELETE, Kind.INSERT), got.stream().map(Emitted::kind).toList());
         assertEquals(Instant.ofEpochSecond(7), got.get(2).time());
-        for (Map.Entry<String, String> e : Map.of("{\"faktor\": 1}", "there is no faktor", "{\"factor\": \"1\"}", "config.factor: want int64").entrySet()) {
+        for (Map.Entry<String, String> e : Map.of("{\"faktor\": 1}", "unknown field faktor", "{\"factor\": \"1\"}", "config.factor: expected int64").entrySet()) {
             Harness wrong = new Harness("times").config(e.getKey()).asset("words.txt", new byte[0]);
             wrong.send(new Number(1));
             String why = assertThrows(IllegalArgumentException.class, wrong::failures).getMessage();
@@ -155,7 +155,7 @@ class HarnessTest {
         assertEquals(List.of(new Count("late", 1)), h.rows("out", Count.class));
         assertEquals(Map.of("NO", 500L), h.entries("limits"));
         h.send(new Event("write", "", 1L));
-        assertTrue(h.failures().get(0).contains("by the handler of a @Broadcast input alone"), h.failures().get(0));
+        assertTrue(h.failures().get(0).contains("only a @Broadcast handler can write"), h.failures().get(0));
     }
 
     @Test
@@ -180,7 +180,7 @@ class HarnessTest {
     void whatIsKeptOutsideOfStateIsTold() {
         Harness h = new Harness("forgetful");
         h.send(LongStream.range(0, 1000).mapToObj(Number::new).toArray());
-        assertTrue(assertThrows(AssertionError.class, h::failures).getMessage().contains("keeps something outside of its state"));
+        assertTrue(assertThrows(AssertionError.class, h::failures).getMessage().contains("keeps data outside of its state"));
     }
 
     @Test
