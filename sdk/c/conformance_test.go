@@ -338,7 +338,7 @@ func TestARowThatColumnsCannotHaveIsFoundAmongMany(t *testing.T) {
 		}
 	}
 	want(t, "rows", got, slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == "bad" || s == "type" }))
-	want(t, "reasons", why, []string{"a bad row", "function sheet reads column 4 as a type it does not have", "a bad row"})
+	want(t, "reasons", why, []string{"a bad row", "function sheet reads column 4 with the wrong type", "a bad row"})
 }
 
 func TestBulkRowsAndConfig(t *testing.T) {

@@ -635,7 +635,7 @@ static inline weir_bytes weirp_var(weir_ctx *c, const weirp_table *t, uint32_t c
     const weir_col *k = &t->nodes[t->top[col]];
     uint32_t from = ((const uint32_t *)(const void *)cell)[0], to = ((const uint32_t *)(const void *)cell)[1];
     if (__builtin_expect(from > to || to > k->bytes_size, 0)) {
-        weirp_bad_frame(c, "offsets of a text column do not ascend");
+        weirp_bad_frame(c, "string column offsets are not in ascending order");
         return b;
     }
     b.p = (const char *)k->bytes + from;
@@ -717,7 +717,7 @@ static inline const void *weir_items(weir_ctx *c, uint32_t col, weir_type type, 
     uint32_t from = 0, to = 0;
     *n = 0;
     if (!items || items->type != type || !items->width || !weir_range(list, c->row, &from, &to)) {
-        weir_fail(c, "the column is no such list");
+        weir_fail(c, "the column is not a list of the requested type");
         return NULL;
     }
     *n = to - from;
@@ -1064,7 +1064,7 @@ const unsigned char weirp_zero[16] __attribute__((aligned(16))) = {0};
 
 /* ---- Memory ---- */
 
-static const char weirp_no_memory[] = "out of memory: raise the limit of the guest's memory";
+static const char weirp_no_memory[] = "out of memory: raise the operator's memory_mib";
 
 #ifdef __wasm__
 /* Power-of-two pieces of whole pages from memory.grow, with a free list a size. It never gives pages back, and takes no part
@@ -1590,7 +1590,7 @@ static uint32_t weirp_digits(weirp_parse *s) {
         v = v * 10 + (uint32_t)(*s->at++ - '0');
         n++;
     }
-    if (!n || (n > 1 && *from == '0')) s->error = "a number without leading zeros expected";
+    if (!n || (n > 1 && *from == '0')) s->error = "expected a number without leading zeros";
     return v;
 }
 
@@ -1606,17 +1606,17 @@ static bool weirp_parse_field(weirp_parse *s, uint32_t level) {
         n = (uint32_t)(s->at - name) - 2;
     } else {
         if (!weirp_name_start(*s->at)) {
-            s->error = "a column name expected";
+            s->error = "expected a column name";
             return false;
         }
         while (weirp_name_char(*s->at)) s->at++;
         n = (uint32_t)(s->at - name);
     }
     if (n < 1 || n > WEIR_MAX_FIELD_NAME_BYTES) {
-        s->error = "a column name has 1 to 255 bytes";
+        s->error = "a column name must be 1 to 255 bytes long";
         return false;
     }
-    return weirp_char(s, ':', "\":\" and a type expected after the column name") && weirp_parse_type(s, level, name, (uint32_t)(s->at - 1 - name));
+    return weirp_char(s, ':', "expected \":\" and a type after the column name") && weirp_parse_type(s, level, name, (uint32_t)(s->at - 1 - name));
 }
 
 static bool weirp_parse_fields(weirp_parse *s, uint32_t level) {
@@ -1634,11 +1634,11 @@ static WEIRP_APART bool weirp_parse_type(weirp_parse *s, uint32_t level, const c
         {"list", WEIR_LIST, 4}, {"struct", WEIR_STRUCT, 0}, {"map", WEIR_MAP, 4},
     };
     if (level >= WEIR_MAX_LEVELS) {
-        s->error = "more than 16 levels";
+        s->error = "the type is nested more than 16 levels deep";
         return false;
     }
     if (s->count >= WEIR_MAX_FIELDS) {
-        s->error = "more than 1024 columns, all levels together";
+        s->error = "more than 1024 columns, including nested ones";
         return false;
     }
     uint32_t index = s->count++, k = 0;
@@ -1646,7 +1646,7 @@ static WEIRP_APART bool weirp_parse_type(weirp_parse *s, uint32_t level, const c
     __builtin_memset(&node, 0, sizeof node);
     while (k < sizeof types / sizeof *types && !weirp_word(s, types[k].word)) k++;
     if (k == sizeof types / sizeof *types) {
-        s->error = "a type expected: bool, int8, int16, int32, int64, float32, float64, decimal(p,s), utf8, binary, date32, timestamp, list, struct, map";
+        s->error = "expected a type: bool, int8, int16, int32, int64, float32, float64, decimal(p,s), utf8, binary, date32, timestamp, list, struct, map";
         return false;
     }
     node.type = types[k].type;
@@ -1658,11 +1658,11 @@ static WEIRP_APART bool weirp_parse_type(weirp_parse *s, uint32_t level, const c
     case WEIR_DECIMAL: {
         if (!weirp_char(s, '(', "(precision,scale) expected")) return false;
         uint32_t precision = weirp_digits(s);
-        if (s->error || !weirp_char(s, ',', "a scale expected")) return false;
+        if (s->error || !weirp_char(s, ',', "expected a scale")) return false;
         uint32_t scale = weirp_digits(s);
         if (s->error || !weirp_char(s, ')', "\")\" expected")) return false;
         if (precision < 1 || precision > 38 || scale > precision) {
-            s->error = "precision is 1 to 38, and scale no more";
+            s->error = "the precision must be 1 to 38, and the scale must not exceed it";
             return false;
         }
         node.precision = (uint8_t)precision;
@@ -1670,15 +1670,15 @@ static WEIRP_APART bool weirp_parse_type(weirp_parse *s, uint32_t level, const c
         break;
     }
     case WEIR_LIST:
-        if (!weirp_char(s, '<', "\"<\" expected") || !weirp_parse_type(s, level + 1, "", 0) || !weirp_char(s, '>', "\">\" expected")) return false;
+        if (!weirp_char(s, '<', "\"<\" expected") || !weirp_parse_type(s, level + 1, "", 0) || !weirp_char(s, '>', "expected \">\"")) return false;
         break;
     case WEIR_STRUCT:
-        if (!weirp_char(s, '<', "\"<\" expected") || !weirp_parse_fields(s, level + 1) || !weirp_char(s, '>', "\">\" expected")) return false;
+        if (!weirp_char(s, '<', "\"<\" expected") || !weirp_parse_fields(s, level + 1) || !weirp_char(s, '>', "expected \">\"")) return false;
         break;
     case WEIR_MAP: {
         uint32_t entry = s->count++;
         if (entry >= WEIR_MAX_FIELDS) {
-            s->error = "more than 1024 columns, all levels together";
+            s->error = "more than 1024 columns, including nested ones";
             return false;
         }
         if (s->nodes) {
@@ -1692,10 +1692,10 @@ static WEIRP_APART bool weirp_parse_type(weirp_parse *s, uint32_t level, const c
         key = s->at;
         if (!weirp_parse_type(s, level + 2, "key", 3)) return false;
         if (s->at[-1] == '?' && s->at > key) {
-            s->error = "a map's key is not nullable";
+            s->error = "a map key cannot be nullable";
             return false;
         }
-        if (!weirp_char(s, ',', "a value type expected") || !weirp_parse_type(s, level + 2, "value", 5) || !weirp_char(s, '>', "\">\" expected")) return false;
+        if (!weirp_char(s, ',', "expected a value type") || !weirp_parse_type(s, level + 2, "value", 5) || !weirp_char(s, '>', "expected \">\"")) return false;
         if (s->nodes) s->nodes[entry].span = (uint16_t)(s->count - entry);
         break;
     }
@@ -1714,7 +1714,7 @@ static WEIRP_APART bool weirp_parse_type(weirp_parse *s, uint32_t level, const c
 static WEIRP_APART const char *weirp_schema(weirp_table *t, const char *text) {
     weirp_parse s = {text, NULL, 0, NULL};
     if (!weirp_parse_fields(&s, 0)) return s.error;
-    if (*s.at) return "\",\" or the end expected";
+    if (*s.at) return "expected \",\" or the end of the schema";
     t->count = s.count;
     t->nodes = (weir_col *)weirp_new(s.count * (uint32_t)sizeof(weir_col));
     t->top = (uint16_t *)weirp_new(s.count * 2);
@@ -1749,11 +1749,11 @@ static WEIRP_APART const unsigned char *weirp_buffer(const unsigned char *p, uin
 /* NULL, or what is wrong with the block. `rows` is what the frame says; UINT32_MAX takes any. */
 static WEIRP_APART const char *weirp_block(weirp_table *t, const unsigned char *p, uint32_t n, uint32_t rows) {
     t->rows = 0;
-    if (n < 16) return "a block shorter than its header";
+    if (n < 16) return "the column block is shorter than its header";
     uint32_t size = weirp_u32(p + 8), head = 16 + 24 * t->count;
-    if (weirp_u32(p + 4) != t->count) return "a block whose columns are not the declared ones";
-    if (size & 7 || size > n || size < head) return "a block with a wrong size";
-    if (rows != UINT32_MAX && weirp_u32(p) != rows) return "a block with a wrong number of rows";
+    if (weirp_u32(p + 4) != t->count) return "the column block does not match the declared columns";
+    if (size & 7 || size > n || size < head) return "invalid column block size";
+    if (rows != UINT32_MAX && weirp_u32(p) != rows) return "the column block has the wrong number of rows";
     uint32_t due[WEIR_MAX_LEVELS + 3]; /* length that a child at this level must have */
     rows = weirp_u32(p);
     due[0] = rows;
@@ -1763,12 +1763,12 @@ static WEIRP_APART const char *weirp_block(weirp_table *t, const unsigned char *
         k->length = weirp_u32(d);
         k->bytes_size = 0;
         k->bytes = k->values = weirp_zero;
-        if (k->length != due[k->level]) return "a column with a wrong length";
+        if (k->length != due[k->level]) return "invalid column length";
         k->validity = NULL;
         if (weirp_u32(d + 4)) {
-            if (!k->nullable) return "nulls in a column that has none";
+            if (!k->nullable) return "a non-nullable column contains nulls";
             k->validity = weirp_buffer(p, size, head, weirp_u32(d + 4), ((uint64_t)k->length + 7) / 8);
-            if (!k->validity) return "a validity buffer outside its block";
+            if (!k->validity) return "a validity buffer is outside its column block";
             if (k->validity == weirp_zero) k->validity = NULL;
         }
         uint64_t bytes = (uint64_t)k->length * k->width;
@@ -1776,14 +1776,14 @@ static WEIRP_APART const char *weirp_block(weirp_table *t, const unsigned char *
         if (k->type == WEIR_BOOL) bytes = ((uint64_t)k->length + 7) / 8;
         if (offsets) bytes = k->length ? ((uint64_t)k->length + 1) * 4 : 0;
         k->values = weirp_buffer(p, size, head, weirp_u32(d + 8), bytes);
-        if (!k->values) return "a values buffer outside its block";
+        if (!k->values) return "a values buffer is outside its column block";
         uint32_t last = offsets && k->length ? weirp_u32(k->values + (size_t)k->length * 4) : 0;
-        if (offsets && k->length && weirp_u32(k->values)) return "offsets that do not begin at 0";
+        if (offsets && k->length && weirp_u32(k->values)) return "column offsets do not start at 0";
         if (k->type == WEIR_UTF8 || k->type == WEIR_BINARY) {
             k->bytes_size = weirp_u32(d + 16);
-            if (last != k->bytes_size) return "offsets that do not end with the bytes";
+            if (last != k->bytes_size) return "the last column offset does not match the data size";
             k->bytes = weirp_buffer(p, size, head, weirp_u32(d + 12), k->bytes_size);
-            if (!k->bytes) return "bytes outside their block";
+            if (!k->bytes) return "string data is outside its column block";
         }
         due[k->level + 1] = k->type == WEIR_STRUCT ? k->length : last;
     }
@@ -1884,14 +1884,14 @@ static WEIRP_APART void weirp_misuse(weir_ctx *c, const char *does, uint32_t ind
 
 WEIRP_APART void weirp_misread(weir_ctx *c, const weirp_table *t, uint32_t col, uint32_t mask) {
     (void)mask;
-    if (col < t->columns && t->rows) weirp_misuse(c, "reads column", col, " as a type it does not have");
-    else if (!t->columns) weirp_misuse(c, "reads column", col, ", but there are no columns here: a firing has no row, and only a keyed function has a key");
-    else weirp_misuse(c, "reads column", col, ", which is not there");
+    if (col < t->columns && t->rows) weirp_misuse(c, "reads column", col, " with the wrong type");
+    else if (!t->columns) weirp_misuse(c, "reads column", col, ", but no columns are available: a timer has no row, and only a keyed function has a key");
+    else weirp_misuse(c, "reads column", col, ", which does not exist");
 }
 
 WEIRP_APART void weirp_miswrite(weirp_out *o, uint32_t col, uint32_t mask) {
     (void)mask;
-    weirp_misuse(o->c, "sets column", col, col < o->columns ? " of an output as a type it does not have" : " of an output, which has not so many");
+    weirp_misuse(o->c, "sets column", col, col < o->columns ? " of an output with the wrong type" : " of an output that has fewer columns");
 }
 
 /* ---- Causes ---- */
@@ -1914,7 +1914,7 @@ static WEIRP_APART bool weirp_listed_cause(weir_ctx *c) {
     switch (c->kind) {
     case WEIR_CAUSE_ROW:
         if (c->row >= c->rows || number != c->input) {
-            weirp_bad_frame(c, "a cause names a row that is not there");
+            weirp_bad_frame(c, "a cause refers to an unknown row");
             return false;
         }
         if (c->slot_of) c->slot = c->slot_of[c->row];
@@ -1922,23 +1922,23 @@ static WEIRP_APART bool weirp_listed_cause(weir_ctx *c) {
     case WEIR_CAUSE_EVENT_TIMER:
     case WEIR_CAUSE_PROCESSING_TIMER:
         if (number >= c->timers || (c->fn->timers[number].kind == WEIR_EVENT_TIME) != (c->kind == WEIR_CAUSE_EVENT_TIMER)) {
-            weirp_bad_frame(c, "a firing names a timer that is not there");
+            weirp_bad_frame(c, "a firing refers to an unknown timer");
             return false;
         }
         c->timer = number;
         break;
     case WEIR_CAUSE_END:
         if (number >= c->inputs) {
-            weirp_bad_frame(c, "an end names an input that is not there");
+            weirp_bad_frame(c, "an end of input refers to an unknown input");
             return false;
         }
         c->input = number;
         if (c->slot >= c->slots) c->slot = WEIR_NO_SLOT; /* an end belongs to no key */
         return true;
-    default: weirp_bad_frame(c, "a cause of a kind this guest does not know: upgrade the guest"); return false;
+    default: weirp_bad_frame(c, "unknown kind of cause: upgrade the guest"); return false;
     }
     if (c->keyed && c->slot >= c->slots) {
-        weirp_bad_frame(c, "a cause names a slot that is not there");
+        weirp_bad_frame(c, "a cause refers to an unknown slot");
         return false;
     }
     return true;
@@ -1963,7 +1963,7 @@ bool weirp_advance(weir_ctx *c) {
         if (!c->keyed) return true;
         c->slot = c->slot_of[i];
         if (c->slot < c->slots) return true;
-        weirp_bad_frame(c, "a row names a slot that is not there");
+        weirp_bad_frame(c, "a row refers to an unknown slot");
     } else if (weirp_listed_cause(c)) {
         return true;
     }
@@ -2033,7 +2033,7 @@ WEIRP_APART bool weirp_finish_cause(weir_ctx *c) {
         c->status = WEIR_STATUS_MORE;
         return false;
     }
-    if (!c->failed) weir_fail(c, "the effects of this one cause pass the cap of the call's effects: emit less for one row, or raise the limit");
+    if (!c->failed) weir_fail(c, "the effects of one row exceed the size limit of a call: emit less per row, or raise the limit");
     c->status = WEIR_STATUS_FAILED;
     return false;
 }
@@ -2079,7 +2079,7 @@ static WEIRP_APART bool weirp_out_grow(weirp_out *o, uint64_t rows) {
 /* Makes room for a row; false: there is none, or the cause has failed. */
 bool weirp_emit_slowly(weir_ctx *c, uint32_t output) {
     if (output >= c->outputs) {
-        weirp_misuse(c, "emits to output", output, ", which is not there");
+        weirp_misuse(c, "emits to output", output, ", which does not exist");
         return false;
     }
     weirp_out *o = &c->outs[output];
@@ -2088,7 +2088,7 @@ bool weirp_emit_slowly(weir_ctx *c, uint32_t output) {
         return false;
     }
     if (weirp_out_grow(o, (uint64_t)o->rows + 1)) return true;
-    weir_fail(c, "out of memory: emit less for one row, or raise the limit of the guest's memory");
+    weir_fail(c, "out of memory: emit less per row, or raise the operator's memory_mib");
     return false;
 }
 
@@ -2130,7 +2130,7 @@ void weir_set_bool(weir_row r, uint32_t col, bool v) {
 static WEIRP_APART void weirp_set_text(weir_ctx *c, weirp_ocol *k, uint32_t i, bool last, weir_bytes v) {
     uint32_t *offsets = (uint32_t *)(void *)k->values.p;
     if (!last) {
-        weir_fail(c, "a text is set in a row that is not the output's last one: set texts before the next weir_emit");
+        weir_fail(c, "a string can be set only in the output's last row: set strings before the next weir_emit");
         return;
     }
     c->used -= k->bytes.n - offsets[i];
@@ -2145,7 +2145,7 @@ static WEIRP_APART void weirp_set_text(weir_ctx *c, weirp_ocol *k, uint32_t i, b
     if (k->bytes.failed) {
         k->bytes.failed = false;
         c->used -= v.n;
-        weir_fail(c, "out of memory: emit less for one row, or raise the limit of the guest's memory");
+        weir_fail(c, "out of memory: emit less per row, or raise the operator's memory_mib");
         return;
     }
     offsets[i + 1] = k->bytes.n;
@@ -2159,7 +2159,7 @@ void weir_set_str(weir_row r, uint32_t col, weir_bytes v) {
 void weir_set_null(weir_row r, uint32_t col) {
     if (!r.o) return;
     if (col >= r.o->columns || !r.o->cols[col].nullable) {
-        weirp_misuse(r.o->c, "sets to null column", col, ", which is not nullable: write ? after its type");
+        weirp_misuse(r.o->c, "writes null to column", col, ", which is not nullable: add ? after its type");
         return;
     }
     weirp_ocol *k = &r.o->cols[col];
@@ -2200,11 +2200,11 @@ WEIRP_APART weirp_ocol *weirp_reach(weir_place p, uint32_t mask) {
     if (!p.o) return NULL;
     weirp_ocol *k = &p.o->cols[p.node];
     if (!(WEIRP_IS(k->type) & mask)) {
-        weir_fail(p.o->c, "a value inside of a nested column is used as a type it does not have");
+        weir_fail(p.o->c, "a nested value is accessed with the wrong type");
         return NULL;
     }
     if (p.node >= p.o->columns && !weirp_ocol_fill(k, p.i + 1)) {
-        weir_fail(p.o->c, "out of memory: emit less for one row, or raise the limit of the guest's memory");
+        weir_fail(p.o->c, "out of memory: emit less per row, or raise the operator's memory_mib");
         return NULL;
     }
     if (k->nullable) k->validity.p[p.i >> 3] |= (unsigned char)(1u << (p.i & 7));
@@ -2227,7 +2227,7 @@ weir_place weir_member(weir_place structure, uint32_t n) {
     weir_place p = {structure.o, k->kids, structure.i};
     while (n-- && p.node + 1 < (uint32_t)k->kids + k->span) p.node += p.o->cols[p.node].span;
     if (p.node + 1 < (uint32_t)k->kids + k->span) return p;
-    weir_fail(p.o->c, "a struct has not so many members");
+    weir_fail(p.o->c, "the struct member index is out of range");
     return weirp_nowhere;
 }
 
@@ -2236,7 +2236,7 @@ weir_place weir_add(weir_place list) {
     if (!k) return weirp_nowhere;
     weir_ctx *c = list.o->c;
     if (!weirp_is_last(list)) {
-        weir_fail(c, "something is added to a list or map that is not its column's last one: fill each before the next");
+        weir_fail(c, "elements can be added only to the column's last list or map: fill each one before starting the next");
         return weirp_nowhere;
     }
     uint32_t size = list.o->cols[k->kids].size;
@@ -2287,7 +2287,7 @@ void weir_set_kind(weir_row r, uint32_t kind) {
 
 static uint32_t weirp_take_rows(weir_ctx *c, uint32_t output, uint32_t most) {
     if (output >= c->outputs || c->cause_list) {
-        weirp_misuse(c, "takes rows in bulk for output", output, ": there is no such output, or these are no rows");
+        weirp_misuse(c, "emits rows in bulk to output", output, ": the output does not exist, or the call has no rows");
         return 0;
     }
     if (!weir_next(c)) return 0;
@@ -2327,7 +2327,7 @@ uint32_t weir_bulk(weir_ctx *c, uint32_t output) { return weirp_take_rows(c, out
 /* A column of the rows that were taken last, and the first of them; NULL: there is none of such a type. */
 static weirp_ocol *weirp_taken(weir_ctx *c, uint32_t output, uint32_t col, uint32_t mask, uint32_t *at) {
     if (output >= c->outputs || !c->active || c->outs[output].rows <= c->cause - c->first) {
-        weirp_misuse(c, "fills columns of output", output, ", which has no rows here");
+        weirp_misuse(c, "fills columns of output", output, ", which has no rows in this call");
         return NULL;
     }
     weirp_out *o = &c->outs[output];
@@ -2348,7 +2348,7 @@ void weir_out_null(weir_ctx *c, uint32_t output, uint32_t col, uint32_t i) {
     weirp_ocol *k = weirp_taken(c, output, col, ~0u, &at);
     if (!k || i > c->cause - c->first) return;
     if (k->nullable) k->validity.p[(at + i) >> 3] &= (unsigned char)~(1u << ((at + i) & 7));
-    else weirp_misuse(c, "sets to null column", col, ", which is not nullable: write ? after its type");
+    else weirp_misuse(c, "writes null to column", col, ", which is not nullable: add ? after its type");
 }
 
 void weir_out_bool(weir_ctx *c, uint32_t output, uint32_t col, uint32_t i, bool v) {
@@ -2363,7 +2363,7 @@ void weir_out_str(weir_ctx *c, uint32_t output, uint32_t col, uint32_t i, weir_b
     if (!k || i > c->cause - c->first) return;
     uint32_t *offsets = (uint32_t *)(void *)k->values.p;
     if (at + i < k->length) {
-        weir_fail(c, "texts of a column are set one after the other, in the order of rows");
+        weir_fail(c, "the strings of a column must be set in row order");
         return;
     }
     for (; k->length <= at + i; k->length++) offsets[k->length] = k->bytes.n; /* those that were left out are empty */
@@ -2404,7 +2404,7 @@ static bool weirp_rules(const weir_ctx *c) { return c->rows && c->fn->inputs[c->
 static weirp_held *weirp_state_of(weir_ctx *c, uint32_t state, bool hosted) {
     if (state < c->states && state >= c->own && hosted) return &c->held[state];
     if (state >= c->own || c->held[state].hosted != hosted || c->slot >= c->slots) {
-        weirp_misuse(c, "uses state", state, hosted ? ", which is not a hosted one of a key" : ", which is not a framed one of a key");
+        weirp_misuse(c, "uses state", state, hosted ? ", which is not hosted keyed state" : ", which is not framed keyed state");
         return NULL;
     }
     return &c->held[state];
@@ -2421,7 +2421,7 @@ WEIRP_APART bool weirp_load(weir_ctx *c, weirp_held *h) {
     const uint32_t *at = (const uint32_t *)(const void *)k->values + c->slot;
     uint32_t from = at[0], to = at[1];
     if (__builtin_expect(from > to || to > k->bytes_size, 0)) {
-        weirp_bad_frame(c, "offsets of a state do not ascend");
+        weirp_bad_frame(c, "state offsets are not in ascending order");
         return false;
     }
     weir_bytes stored = weirp_span(k->bytes + from, to - from);
@@ -2433,7 +2433,7 @@ WEIRP_APART bool weirp_load(weir_ctx *c, weirp_held *h) {
     if (weirp_read_row(h->decl->fields, value, stored, k->bytes + k->bytes_size)) return true;
     weirp_clear_words(value, h->stride);
     weirp_fail_code(c, WEIR_CODE_STATE_DECODE, "cannot decode state ", h->decl->name,
-                    ": it was stored with another shape; give changed fields new ids");
+                    ": it was stored with a different type; give changed fields new ids");
     return false;
 }
 
@@ -2448,8 +2448,8 @@ const void *weirp_get(weir_ctx *c, uint32_t state) {
 /* What the short way does not do: growing, refusing. */
 WEIRP_APART void *weirp_edit_slowly(weir_ctx *c, uint32_t state, uint32_t size) {
     weirp_held *h = weirp_state_of(c, state, false);
-    if (h && h->size != size) weirp_misuse(c, "edits as another struct than the declared one state", state, "");
-    else if (h && !c->active) weir_fail(c, "state is written outside a cause");
+    if (h && h->size != size) weirp_misuse(c, "edits state", state, " with a struct other than the declared one");
+    else if (h && !c->active) weir_fail(c, "state can be written only in a row or timer handler");
     else if (h && !c->failed && ((h->slots[c->slot].flags & WEIRP_LOADED) || weirp_load(c, h))) {
         weir_buf b = {(unsigned char *)h->touched, h->touches * 8, h->touched_cap * 8, false};
         if (h->touches < h->touched_cap || weirp_reserve(&b, h->touched_cap ? (uint64_t)h->touched_cap * 16 : 4096)) {
@@ -2516,7 +2516,7 @@ out:
 
 static void weirp_timer(weir_ctx *c, uint32_t timer, int64_t time, int8_t op) {
     if (timer >= c->timers || c->slot >= c->slots || !c->active) {
-        weirp_misuse(c, "sets or deletes timer", timer, ", which is not there or has no key");
+        weirp_misuse(c, "sets or deletes timer", timer, ", which does not exist or has no key");
         return;
     }
     if (c->used + 40 > c->max_output) {
@@ -2680,12 +2680,12 @@ static uint32_t weirp_number(const weir_ctx *c, uint32_t state) { return state <
 static uint32_t weirp_slot_for(const weir_ctx *c, uint32_t state) { return state < c->own ? c->slot : WEIR_NO_SLOT; }
 
 static bool weirp_writes(weir_ctx *c, uint32_t state) {
-    if (state >= c->own && !weirp_rules(c)) weirp_misuse(c, "writes state", state, ", which is broadcast: only rows of inputs that are do that");
+    if (state >= c->own && !weirp_rules(c)) weirp_misuse(c, "writes state", state, ", which is broadcast state: only a broadcast input can write it");
     return weirp_state_of(c, state, true) && c->active && !c->failed;
 }
 
 static bool weirp_map_of(weir_ctx *c, uint32_t state, const weir_mapkey *k) {
-    if (k->bad) weir_fail(c, "a map key passes 4096 bytes: shorten it");
+    if (k->bad) weir_fail(c, "a map key exceeds 4096 bytes: shorten it");
     return weirp_state_of(c, state, true) && !k->bad && c->active && !c->failed;
 }
 
@@ -2714,7 +2714,7 @@ bool weir_map_get(weir_ctx *c, uint32_t state, const weir_mapkey *k, weir_bytes 
 }
 
 void weir_map_put(weir_ctx *c, uint32_t state, const weir_mapkey *k, weir_bytes value) {
-    if (value.n > WEIR_MAX_STATE_BYTES) weir_fail(c, "a value of a map passes 1 MiB: split it");
+    if (value.n > WEIR_MAX_STATE_BYTES) weir_fail(c, "a map value exceeds 1 MiB: split it");
     if (weirp_map_of(c, state, k) && weirp_writes(c, state))
         weirp_import_put(weirp_number(c, state), weirp_slot_for(c, state), k->b, k->n, value.p, value.n);
 }
@@ -2724,7 +2724,7 @@ void weir_map_delete(weir_ctx *c, uint32_t state, const weir_mapkey *k) {
 }
 
 void weir_list_append(weir_ctx *c, uint32_t state, weir_bytes value) {
-    if (value.n > WEIR_MAX_STATE_BYTES) weir_fail(c, "a value of a list passes 1 MiB: split it");
+    if (value.n > WEIR_MAX_STATE_BYTES) weir_fail(c, "a list element exceeds 1 MiB: split it");
     if (weirp_writes(c, state)) weirp_import_append(weirp_number(c, state), weirp_slot_for(c, state), value.p, value.n);
 }
 
@@ -2783,7 +2783,7 @@ bool weir_scan_next(weir_scan *s) {
     uint32_t kn = left >= 8 ? weirp_u32(p) : 0, vn = left >= 8 ? weirp_u32(p + 4) : 0;
     uint64_t size = weirp_align8(8 + (uint64_t)kn + vn);
     if (left < 8 || size > left || kn > WEIR_MAX_KEY_BYTES) {
-        weirp_bad_frame(s->weirp_c, "a page of a scan ends in mid-entry");
+        weirp_bad_frame(s->weirp_c, "a scan page ends in the middle of an entry");
         weir_scan_end(s);
         return false;
     }
@@ -2807,20 +2807,20 @@ typedef struct weirp_section {
 
 /* NULL, or what is wrong with the container's head. */
 static WEIRP_APART const char *weirp_container(const unsigned char *p, uint32_t n, uint32_t kind) {
-    if (n < WEIR_CONTAINER_HEADER_SIZE) return "shorter than its header";
-    if (weirp_u32(p) != WEIR_CONTAINER_MAGIC) return "wrong magic";
+    if (n < WEIR_CONTAINER_HEADER_SIZE) return "the container is shorter than its header";
+    if (weirp_u32(p) != WEIR_CONTAINER_MAGIC) return "invalid container magic";
     uint32_t size = weirp_u32(p + 4), sections = weirp_u16(p + 10);
-    if (size > n || size & 7) return "wrong size";
-    if (weirp_u16(p + 8) != kind) return "wrong kind";
+    if (size > n || size & 7) return "invalid container size";
+    if (weirp_u16(p + 8) != kind) return "unexpected container kind";
     if (sections > WEIR_MAX_SECTIONS) return "more than 256 sections";
-    if (WEIR_CONTAINER_HEADER_SIZE + WEIR_SECTION_SIZE * sections > size) return "a table of sections past the end";
+    if (WEIR_CONTAINER_HEADER_SIZE + WEIR_SECTION_SIZE * sections > size) return "the section table extends past the end";
     for (uint32_t i = 0; i < sections; i++) {
         const unsigned char *d = p + WEIR_CONTAINER_HEADER_SIZE + WEIR_SECTION_SIZE * (size_t)i;
         uint32_t offset = weirp_u32(d + 8), length = weirp_u32(d + 12);
-        if (offset & 7 || offset > size || length > size - offset) return "a section outside the container";
-        if (offset < WEIR_CONTAINER_HEADER_SIZE + WEIR_SECTION_SIZE * sections && length) return "a section inside the table of sections";
+        if (offset & 7 || offset > size || length > size - offset) return "a section is outside the container";
+        if (offset < WEIR_CONTAINER_HEADER_SIZE + WEIR_SECTION_SIZE * sections && length) return "a section overlaps the section table";
         for (const unsigned char *e = p + WEIR_CONTAINER_HEADER_SIZE; e < d; e += WEIR_SECTION_SIZE)
-            if (weirp_u16(e) == weirp_u16(d) && weirp_u32(e + 4) == weirp_u32(d + 4)) return "a section that stands twice";
+            if (weirp_u16(e) == weirp_u16(d) && weirp_u32(e + 4) == weirp_u32(d + 4)) return "duplicate section";
     }
     return NULL;
 }
@@ -3120,7 +3120,7 @@ static const char *weirp_sort(weir_ctx *c, const unsigned char *p, weirp_frame *
         switch (s.id) {
         case WEIR_CALL_CALL: f->call = s; break;
         case WEIR_CALL_ROWS:
-            if (f->rows.p) return "rows of two inputs";
+            if (f->rows.p) return "the call has rows from two inputs";
             f->rows = s;
             break;
         case WEIR_CALL_CAUSES: f->causes = s; break;
@@ -3128,17 +3128,17 @@ static const char *weirp_sort(weir_ctx *c, const unsigned char *p, weirp_frame *
         case WEIR_CALL_TIMES: f->times = s; break;
         case WEIR_CALL_KEYS: f->keys = s; break;
         case WEIR_CALL_STATE:
-            if (s.index >= c->states || c->held[s.index].hosted) return "state that is not declared as framed";
+            if (s.index >= c->states || c->held[s.index].hosted) return "the call has state that is not declared as framed";
             c->held[s.index].section = s.p;
             c->held[s.index].section_n = s.n;
             break;
         case WEIR_CALL_META: f->meta = s; break;
         case WEIR_CALL_KINDS: f->kinds = s; break;
         default:
-            if (s.flags & WEIR_SECTION_MUST) return "it has a section this guest does not know: upgrade the guest";
+            if (s.flags & WEIR_SECTION_MUST) return "unknown required section: upgrade the guest";
         }
     }
-    return f->call.n < WEIR_CALL_SIZE ? "no call section" : NULL;
+    return f->call.n < WEIR_CALL_SIZE ? "the call section is missing" : NULL;
 }
 
 static const char *weirp_bind_state(weir_ctx *c, weirp_held *h) {
@@ -3183,7 +3183,7 @@ static const char *weirp_bind(weir_ctx *c, const unsigned char *p) {
     if (!c->max_output || c->max_output > 0x70000000) c->max_output = WEIRP_DEFAULT_OUTPUT;
     if (c->slots > c->causes) return "more slots than causes";
     if (f.rows.p) {
-        if (f.rows.index >= c->inputs) return "rows of an input that is not there";
+        if (f.rows.index >= c->inputs) return "the call has rows of an unknown input";
         c->input = f.rows.index;
         c->in = &c->ins[c->input];
         if ((wrong = weirp_block(c->in, f.rows.p, f.rows.n, UINT32_MAX))) return wrong;
@@ -3194,27 +3194,27 @@ static const char *weirp_bind(weir_ctx *c, const unsigned char *p) {
         }
     }
     if (f.causes.p) {
-        if (f.causes.n / WEIR_CAUSE_SIZE < c->causes) return "a list of causes that is too short";
+        if (f.causes.n / WEIR_CAUSE_SIZE < c->causes) return "the list of causes is too short";
         c->cause_list = f.causes.p;
     } else if (c->causes != c->rows) {
-        return "not as many causes as rows";
+        return "the numbers of causes and rows differ";
     }
     if (c->keyed) {
-        if (c->rows && (!f.slots.p || f.slots.n / 4 < c->rows)) return "slots of rows are missing";
+        if (c->rows && (!f.slots.p || f.slots.n / 4 < c->rows)) return "row slots are missing";
         c->slot_of = c->rows ? (const uint32_t *)(const void *)f.slots.p : NULL;
         if (!f.keys.p && c->slots) return "keys are missing";
         if (f.keys.p && (wrong = weirp_block(&c->keys, f.keys.p, f.keys.n, c->slots))) return wrong;
         for (uint32_t i = 0; i < c->states; i++)
             if (c->slots && (wrong = weirp_bind_state(c, &c->held[i]))) return wrong;
     } else if (c->slots) {
-        return "slots for a function without keys";
+        return "the call has slots, but the function has no key";
     }
     if (f.times.p) {
-        if (f.times.n / 8 < c->rows) return "event times that are too few";
+        if (f.times.n / 8 < c->rows) return "the call has fewer event times than rows";
         c->times = (const int64_t *)(const void *)f.times.p;
     }
     if (f.kinds.p) {
-        if (f.kinds.n < c->rows) return "row kinds that are too few";
+        if (f.kinds.n < c->rows) return "the call has fewer row kinds than rows";
         c->kinds = f.kinds.p;
     }
     if (f.meta.p) {
@@ -3237,7 +3237,7 @@ static void weirp_run(weir_ctx *c) {
             else if (c->kind != WEIR_CAUSE_ROW) handler = c->fn->timers[c->timer].fire ? c->fn->timers[c->timer].fire : c->fn->fire;
             else handler = c->fn->inputs[c->input].row ? c->fn->inputs[c->input].row : c->fn->row;
             if (!handler && c->kind == WEIR_CAUSE_ROW && c->fn->batch) {
-                weirp_misuse(c, "takes batches, and cannot take listed causes of input", c->input, "");
+                weirp_misuse(c, "has a batch handler, which cannot process a list of causes for input", c->input, "");
             } else if (handler) {
                 handler(c);
             }
@@ -3252,7 +3252,7 @@ static void weirp_run(weir_ctx *c) {
     if (c->consumed == c->causes) return;
     c->status = WEIR_STATUS_MORE;
     if (c->consumed) return;
-    weir_fail(c, "the batch handler took no row: walk them with weir_next");
+    weir_fail(c, "the batch handler consumed no rows: iterate over them with weir_next");
     c->status = WEIR_STATUS_FAILED;
 }
 
@@ -3316,7 +3316,7 @@ static const char *weirp_key_table(weirp_table *keys, const weirp_table *in, con
     const char *at = list;
     uint32_t n = 0;
     while (weirp_item(&at, &name)) n++;
-    if (!n) return "a key without columns: leave it NULL";
+    if (!n) return "the key has no columns: leave it NULL";
     keys->nodes = (weir_col *)weirp_new(n * (uint32_t)sizeof(weir_col));
     keys->top = (uint16_t *)weirp_new(n * 2);
     if (!keys->nodes || !keys->top) return weirp_no_memory;
@@ -3324,9 +3324,9 @@ static const char *weirp_key_table(weirp_table *keys, const weirp_table *in, con
     keys->count = n;
     while (weirp_item(&at, &name)) {
         int32_t i = weirp_find_column(in, name);
-        if (i < 0) return "a key column that is not among the columns";
+        if (i < 0) return "a key column is not one of the input's columns";
         const weir_col *k = &in->nodes[in->top[i]];
-        if (k->type >= WEIR_LIST) return "a key column of type list, struct or map";
+        if (k->type >= WEIR_LIST) return "a key column cannot be a list, struct or map";
         keys->nodes[keys->columns] = *k;
         keys->top[keys->columns] = (uint16_t)keys->columns;
         keys->columns++;
@@ -3474,7 +3474,7 @@ static void weirp_do_open(const unsigned char *p, uint32_t n) {
         case WEIR_OPEN_ASSET: break;
         default:
             if (!(s.flags & WEIR_SECTION_MUST)) break;
-            weirp_open_error("the open container has a section this guest does not know: upgrade the guest", none, "");
+            weirp_open_error("the open container has an unknown required section: upgrade the guest", none, "");
             return;
         }
     }
@@ -3494,11 +3494,11 @@ static void weirp_do_open(const unsigned char *p, uint32_t n) {
     bool lacks = weirp_lacks(info.capabilities, fn->requires_, &missing);
     for (uint32_t i = 0; i < 2 && !lacks; i++) lacks = weirp_implies(fn, i) && weirp_lacks(info.capabilities, weirp_implied[i], &missing);
     if (lacks) {
-        weirp_open_error("the function needs the capability ", missing, ", which was not granted: upgrade the host");
+        weirp_open_error("the function requires the capability ", missing, ", which was not granted: upgrade the host");
         return;
     }
     if (weirp_handle_count == WEIRP_MAX_HANDLES) {
-        weirp_open_error("more than 1024 functions are open in this instance: use another", none, "");
+        weirp_open_error("more than 1024 functions are open in this instance: start a new instance", none, "");
         return;
     }
     weir_ctx *c = (weir_ctx *)weirp_new((uint32_t)sizeof(weir_ctx));
@@ -3521,7 +3521,7 @@ static void weirp_do_open(const unsigned char *p, uint32_t n) {
 static void weirp_do_call(uint32_t handle, const unsigned char *p, uint32_t n) {
     const char *wrong = weirp_container(p, n, WEIR_KIND_CALL);
     if (handle >= weirp_handle_count) {
-        weirp_refuse(NULL, WEIR_CODE_CALL_DECODE, "cannot read the call: ", "no function is open under this handle");
+        weirp_refuse(NULL, WEIR_CODE_CALL_DECODE, "cannot read the call: ", "invalid function handle");
         return;
     }
     weir_ctx *c = weirp_handles[handle];
@@ -3688,8 +3688,8 @@ static WEIRP_APART bool weirp_one_of(const char *s, const char *list) {
 static WEIRP_APART const char *weirp_check_name(const char *name) {
     weir_bytes n = weir_text(name);
     for (uint32_t i = 0; i < n.n; i++)
-        if (!weirp_name_char(n.p[i]) || n.p[i] == '.' || n.p[i] == '$') return "a name is letters, digits, _ and -";
-    return n.n < 1 || n.n > WEIR_MAX_NAME_BYTES ? "a name has 1 to 63 bytes" : NULL;
+        if (!weirp_name_char(n.p[i]) || n.p[i] == '.' || n.p[i] == '$') return "a name can contain only letters, digits, _ and -";
+    return n.n < 1 || n.n > WEIR_MAX_NAME_BYTES ? "a name must be 1 to 63 bytes long" : NULL;
 }
 
 static bool weirp_requires(const weir_function *fn, const char *capability) { return fn->requires_ && weirp_one_of(capability, fn->requires_); }
@@ -3706,13 +3706,13 @@ static const char *weirp_describe_input(weir_buf *b, const weir_function *fn, co
     if (!in->columns) return "no columns";
     const char *wrong = weirp_schema(&t, in->columns);
     if (!wrong && weirp_nested(&t) && !weirp_requires(fn, "nested")) wrong = "a list, struct or map column needs .requires_ = \"nested\"; without it read JSON from a utf8 column";
-    if (!wrong && !in->row && !fn->row && !fn->batch && !fn->columns) wrong = "no handler: give .row, .columns or .batch";
+    if (!wrong && !in->row && !fn->row && !fn->batch && !fn->columns) wrong = "no handler: set .row, .columns or .batch";
     if (!wrong && fn->columns && (in != fn->inputs || in->key || !fn->outputs || !fn->outputs[0].name || fn->outputs[1].name))
-        wrong = "a function that takes columns has one input without a key, and one output";
+        wrong = "a vectorized function must have one unkeyed input and one output";
     weirp_name_member(b, in->name);
     weirp_member(b, "columns", in->columns);
-    if (!wrong && in->broadcast && (in->key || in == fn->inputs)) wrong = "an input that is broadcast has no key, and stands behind others that are not";
-    if (!wrong && !in->broadcast && in != fn->inputs && in[-1].broadcast) wrong = "inputs that are broadcast stand behind it";
+    if (!wrong && in->broadcast && (in->key || in == fn->inputs)) wrong = "a broadcast input cannot have a key and must follow a non-broadcast input";
+    if (!wrong && !in->broadcast && in != fn->inputs && in[-1].broadcast) wrong = "broadcast inputs must be listed last";
     if (in->broadcast) weir_put_text(b, ",\"broadcast\":true");
     if (!wrong && in->key) {
         wrong = weirp_key_table(&k, &t, in->key);
@@ -3722,10 +3722,10 @@ static const char *weirp_describe_input(weir_buf *b, const weir_function *fn, co
     }
     weirp_put_byte(b, '}');
     bool first = in == fn->inputs;
-    if (!wrong && !first && !in->broadcast && k.columns != keys->columns) wrong = "inputs have keys of different types: all have the same, or none has one";
+    if (!wrong && !first && !in->broadcast && k.columns != keys->columns) wrong = "inputs have keys of different types: use the same key types for all inputs, or no keys";
     for (uint32_t i = 0; !wrong && !first && i < k.columns; i++)
         if (k.nodes[i].type != keys->nodes[i].type || k.nodes[i].scale != keys->nodes[i].scale || k.nodes[i].precision != keys->nodes[i].precision)
-            wrong = "inputs have keys of different types: all have the same, or none has one";
+            wrong = "inputs have keys of different types: use the same key types for all inputs, or no keys";
     weirp_table_free(&t);
     if (first) *keys = k;
     else weirp_table_free(&k);
@@ -3748,16 +3748,16 @@ static const char *weirp_describe_output(weir_buf *b, const weir_function *fn, c
 static const char *weirp_describe_state(weir_buf *b, const weir_state *s) {
     const char *kind = s->kind ? s->kind : "value", *codec = s->codec ? s->codec : "row";
     bool hosted = weirp_is_hosted(s), row = weir_eq(weir_text(codec), weir_lit("row"));
-    if (!weirp_one_of(kind, "value,reducing,aggregating,list,map")) return "a kind is value, reducing, aggregating, list or map";
-    if (s->form && !weirp_one_of(s->form, "framed,hosted")) return "a form is framed or hosted";
-    if (hosted && !weirp_one_of(kind, "list,map")) return "only a list or a map is hosted";
-    if (!hosted && weirp_one_of(kind, "map")) return "a map is hosted";
-    if (weirp_one_of(kind, "map") != (s->key != NULL)) return "a map has a key type, and nothing else has";
-    if (s->ttl_on && !weirp_one_of(s->ttl_on, "write,read_write")) return "ttl_on is write or read_write";
-    if (s->ttl_ms < 0) return "a ttl below 0";
-    if (s->broadcast && (!weirp_one_of(kind, "map") || s->ttl_ms)) return "a state that is broadcast is a map without a ttl";
-    if (s->max_bytes > WEIR_MAX_STATE_BYTES) return "max_bytes over 1 MiB: use a hosted map or list";
-    if (row != (s->fields || s->value)) return "codec row needs WEIR_VALUE(struct) or .value; other codecs have neither";
+    if (!weirp_one_of(kind, "value,reducing,aggregating,list,map")) return "the kind must be value, reducing, aggregating, list or map";
+    if (s->form && !weirp_one_of(s->form, "framed,hosted")) return "the form must be framed or hosted";
+    if (hosted && !weirp_one_of(kind, "list,map")) return "only a list or a map can be hosted";
+    if (!hosted && weirp_one_of(kind, "map")) return "a map must be hosted";
+    if (weirp_one_of(kind, "map") != (s->key != NULL)) return "a key type is required for a map and not allowed for other kinds";
+    if (s->ttl_on && !weirp_one_of(s->ttl_on, "write,read_write")) return "ttl_on must be write or read_write";
+    if (s->ttl_ms < 0) return "the ttl cannot be negative";
+    if (s->broadcast && (!weirp_one_of(kind, "map") || s->ttl_ms)) return "broadcast state must be a map without a ttl";
+    if (s->max_bytes > WEIR_MAX_STATE_BYTES) return "max_bytes exceeds 1 MiB: use a hosted map or list";
+    if (row != (s->fields || s->value)) return "codec row needs WEIR_VALUE(struct) or .value; other codecs allow neither";
     weirp_name_member(b, s->name);
     weirp_member(b, "kind", kind);
     weirp_member(b, "form", hosted ? "hosted" : "framed");
@@ -3785,7 +3785,7 @@ static const char *weirp_describe_state(weir_buf *b, const weir_state *s) {
     weirp_member(b, "ttl_on", s->ttl_on ? s->ttl_on : "write");
     if (!hosted) weirp_number_member(b, "max_bytes", s->max_bytes ? s->max_bytes : WEIR_DEFAULT_STATE_BYTES);
     weirp_put_byte(b, '}');
-    return ascending ? NULL : "field ids ascend, from 1 to 65535";
+    return ascending ? NULL : "field ids must be in ascending order, from 1 to 65535";
 }
 
 /* Writes one list of a function: names are checked alike, the rest by the list's own rule. */
@@ -3796,8 +3796,8 @@ static const char *weirp_describe_state(weir_buf *b, const weir_state *s) {
         at->name = e->name; \
         if ((wrong = weirp_check_name(e->name))) return wrong; \
         for (const T *f = (list); f < e; f++) \
-            if (weir_eq(weir_text(f->name), weir_text(e->name))) return "the name stands twice"; \
-        if (e - (list) >= WEIR_MAX_PORTS) return "more than 64"; \
+            if (weir_eq(weir_text(f->name), weir_text(e->name))) return "duplicate name"; \
+        if (e - (list) >= WEIR_MAX_PORTS) return "more than 64 are declared"; \
         if (e != (list)) weirp_put_byte(b, ','); \
         statement \
     } \
@@ -3808,7 +3808,7 @@ static const char *weirp_describe_function(weir_buf *b, weirp_describe *at, weir
     const char *wrong = weirp_check_name(fn->name);
     if (wrong) return wrong;
     for (const weir_function *f = weir_functions; f < fn; f++)
-        if (weir_eq(weir_text(f->name), weir_text(fn->name))) return "the name stands twice";
+        if (weir_eq(weir_text(f->name), weir_text(fn->name))) return "duplicate name";
     weirp_name_member(b, fn->name);
     if (fn->type) weirp_member(b, "type", fn->type);
     if (fn->doc) weirp_member(b, "doc", fn->doc);
@@ -3825,13 +3825,13 @@ static const char *weirp_describe_function(weir_buf *b, weirp_describe *at, weir
     WEIRP_EACH(weir_state, fn->state, "state", "state",
         bool begins = e->broadcast && (e == fn->state || !e[-1].broadcast);
         if (!keyed && !e->broadcast) return "only a keyed function has state: give its inputs a .key";
-        if (!e->broadcast && e != fn->state && e[-1].broadcast) return "states that are broadcast stand behind it";
+        if (!e->broadcast && e != fn->state && e[-1].broadcast) return "broadcast states must be listed last";
         if (begins && e != fn->state) b->n--; /* the comma */
         if (begins) weir_put_text(b, "],\"broadcast_state\":[");
         if ((wrong = weirp_describe_state(b, e))) return wrong;)
     WEIRP_EACH(weir_timer, fn->timers, "timer", "timers",
         if (!keyed) return "only a keyed function has timers: give its inputs a .key";
-        if (!e->fire && !fn->fire) return "no handler: give .fire";
+        if (!e->fire && !fn->fire) return "no handler: set .fire";
         weirp_name_member(b, e->name);
         weirp_member(b, "kind", e->kind == WEIR_EVENT_TIME ? "event" : "processing");
         weirp_put_byte(b, '}');)
@@ -3893,7 +3893,7 @@ static void weirp_do_describe(const unsigned char *p, uint32_t n) {
     const char *wrong = weirp_container(p, n, WEIR_KIND_DESCRIBE);
     for (uint32_t i = 0; !wrong && i < weirp_sections(p); i++)
         if (weirp_section_at(p, i).id != WEIR_DESCRIBE_PARAMS && weirp_section_at(p, i).flags & WEIR_SECTION_MUST)
-            wrong = "the describe container has a section this guest does not know: upgrade the guest";
+            wrong = "the describe container has an unknown required section: upgrade the guest";
     if (wrong) {
         weirp_describe_error(&at, wrong);
         return;
@@ -3937,7 +3937,7 @@ static void weirp_do_describe(const unsigned char *p, uint32_t n) {
     if (!wrong && b->failed) wrong = weirp_no_memory;
     if (!wrong && b->n > WEIR_MAX_MANIFEST_BYTES) {
         at.fn = NULL;
-        wrong = "the manifest passes 1 MiB: split the module";
+        wrong = "the manifest exceeds 1 MiB: split the module";
     }
     b->failed = wrong == weirp_no_memory;
     if (wrong && !b->failed) weirp_describe_error(&at, wrong);

@@ -244,7 +244,7 @@ fn too_much_is_refused_by_its_limit() {
     let reasons: Vec<_> = h.failures().iter().map(|f| f.text.clone()).collect();
     assert_eq!(reasons.len(), 2, "{reasons:?}");
     assert!(reasons[0].contains("1103 bytes; the limit is 1000"), "{}", reasons[0]);
-    assert!(reasons[1].contains("more than 4096 bytes"), "{}", reasons[1]);
+    assert!(reasons[1].contains("exceed the limit of 4096 bytes"), "{}", reasons[1]);
     assert_eq!(h.rows::<Count>("out").len(), 201);
     assert_eq!(h.state::<String>("note", "a").map(|s| s.len()), Some(900));
 }

@@ -100,7 +100,7 @@ class HarnessTest {
         List<String> why = h.failures();
         assertEquals(2, why.size(), why.toString());
         assertTrue(why.get(0).contains("1203 bytes; the limit is 1000"), why.get(0));
-        assertTrue(why.get(1).contains("more than 8192 bytes"), why.get(1));
+        assertTrue(why.get(1).contains("exceed the limit of 8192 bytes"), why.get(1));
         assertEquals(501, h.rows("out", Count.class).size());
         assertEquals(900, h.state("note", String.class, "a").length());
     }
