@@ -167,8 +167,9 @@ var sinkSpec = connector.Spec{
 	Kind: "file sink",
 	Doc:  "Writes files to a directory, where each file appears atomically, or appends to a single file or standard output.",
 	Fields: slices.Concat([]connector.Field{
-		{Name: "path", Type: connector.Text, Public: true, Doc: "A directory: a path that ends with /, a file:// URI, or a bucket prefix (s3://BUCKET/out/). With at_least_once, it can " +
-			"also be a single file, or - for standard output.", Required: true},
+		{Name: "path", Type: connector.Text, Public: true, Doc: "A directory: a path that ends with /, a file:// URI, or a bucket prefix (s3://BUCKET/out/). It can " +
+			"also be a single file, or - for standard output. These support only at-least-once delivery, which SQL selects " +
+			"automatically; in a pipeline file, set guarantee: at_least_once.", Required: true},
 		{Name: "format", Type: connector.Text, Doc: "The file format. By default it is inferred from the file extension, falling back to json.", Choices: slices.Concat(formatoptions.WriteFormats, formatoptions.TableFormats)},
 		formatoptions.SchemaField,
 		{Name: "header", Type: connector.Text, Doc: "Whether CSV files start with a header line.", Default: "yes", Choices: yesNo},

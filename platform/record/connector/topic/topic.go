@@ -96,7 +96,7 @@ var sinkSpec = connector.Spec{
 			"written as upserts, and a delete as a record without a value."},
 		formatoptions.KeyFormat,
 		{Name: "codec", Type: connector.Text, Doc: "The compression codec for frames.", Default: frame.CodecNone.String(),
-			Choices: []connector.Choice{{Name: frame.CodecNone.String(), Doc: "no compression"}, {Name: frame.CodecS2.String(), Doc: "quickly"}, {Name: frame.CodecZstd.String(), Doc: "smaller but slower"}}},
+			Choices: []connector.Choice{{Name: frame.CodecNone.String(), Doc: "no compression"}, {Name: frame.CodecS2.String(), Doc: "fast compression"}, {Name: frame.CodecZstd.String(), Doc: "smaller but slower"}}},
 	}, append(slices.Clone(formatoptions.WriteFields), formatoptions.WriteMetadata)...),
 }
 
