@@ -297,18 +297,6 @@ tasks:
     cmds:
       - go run ./platform/proof/bench -only kafka {{.CLI_ARGS}}
 
-  bench:state:
-    desc: 'Benchmark state far larger than a worker limited to 1 GiB: task bench:state -- -state 30720'
-    deps: [build]
-    cmds:
-      - go run ./platform/proof/memory {{.CLI_ARGS}} state
-
-  test:memory:
-    desc: Run expensive queries and pipelines on a server limited to 1 GiB (about 5 minutes)
-    deps: [build]
-    cmds:
-      - go run ./platform/proof/memory {{.CLI_ARGS}} expensive
-
   bench:remote:
     desc: Build the remote function server that the benchmarks call
     dir: platform/proof/sdktest/go

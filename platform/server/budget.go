@@ -15,6 +15,13 @@ func (s *process) openBudget() error {
 	if err := os.MkdirAll(s.spillDir(), 0o700); err != nil {
 		return fmt.Errorf("create the spill directory: %w", err)
 	}
+	if s.options.OwnsProcess {
+		stop := memory.Watch(s.options.MemoryBytes, s.memory)
+		go func() {
+			<-s.closing
+			stop()
+		}()
+	}
 	return nil
 }
 

@@ -36,6 +36,7 @@ func (s *process) serve() error {
 	if s.hub != nil {
 		mux.HandleFunc("GET "+remote.Path, s.exchange)
 		mux.HandleFunc("POST "+lookPath, s.answerLook)
+		mux.HandleFunc("POST "+queryPath, s.queryHandler())
 		mux.HandleFunc("GET "+logPath, s.answerLog)
 	}
 	switch {

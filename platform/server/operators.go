@@ -43,16 +43,13 @@ func (s *process) openDisk(running context.Context) error {
 		}
 	})
 	var err error
-	s.disk, err = backends.OpenDisk(pebble.StoreOptions{Dir: dir, MemoryBytes: s.options.StateBytes, Log: s.log()})
+	s.disk, err = backends.OpenDisk(pebble.StoreOptions{Dir: dir, MemoryBytes: s.options.StateBytes, Account: s.memory, Log: s.log()})
 	return err
 }
 
 // newState opens a backend where the graph wants the state.
 func (s *process) newState(at jobgraph.Backend, o state.Options) (state.Backend, error) {
-	if at == jobgraph.OnDisk {
-		return s.disk.Open(o)
-	}
-	return backends.Memory(o)
+	return backends.Auto(o, at == jobgraph.OnDisk, func() (backends.Disk, error) { return s.disk, nil })
 }
 
 // resetInstances closes instances at random before calls, for tests of the rule

@@ -58,6 +58,9 @@ const DefaultSlots = 64
 // only spreads and makes dearer.
 const DefaultEagerBytes = 64 << 20
 
+// maxDefaultStateBytes leaves the rest of a large budget to state that is entirely in memory.
+const maxDefaultStateBytes = 4 << 30
+
 // Options are the settings of a server.
 type Options struct {
 	DataDir string
@@ -98,9 +101,14 @@ type Options struct {
 	EagerBytes int64
 	// MemoryBytes is the memory limit of the process. 0: memory.DefaultLimit.
 	MemoryBytes int64
+	// OwnsProcess lets the server adjust the Go runtime to MemoryBytes.
+	OwnsProcess bool
 	// QueryBytes is the memory limit of each ad hoc query. 0: half of the budget.
 	QueryBytes int64
-	// StateBytes is the memory of all keyed state on disk in this process. 0: pebble.DefaultMemoryBytes.
+	// QueryTimeout is the time limit of ad hoc queries over bounded input. 0: none.
+	QueryTimeout time.Duration
+	// StateBytes is the memory of all keyed state on disk in this process. 0: half of the budget, up to
+	// maxDefaultStateBytes.
 	StateBytes int64
 	// CacheBytes is how much of the disk objects of a store that is far away may take.
 	// 0: cacheblob.DefaultMaxBytes, below 0: none are kept.
@@ -210,7 +218,10 @@ func (o Options) normalize() (Options, error) {
 	if o.QueryBytes == 0 {
 		o.QueryBytes = memory.Budget(o.MemoryBytes) / 2
 	}
-	if o.StateBytes != 0 && o.StateBytes < pebble.MinMemoryBytes {
+	if o.StateBytes == 0 {
+		o.StateBytes = min(memory.Budget(o.MemoryBytes)/2, maxDefaultStateBytes)
+	}
+	if o.StateBytes < pebble.MinMemoryBytes {
 		return o, fmt.Errorf("invalid --state-memory %d: the minimum is %d MiB", o.StateBytes>>20, pebble.MinMemoryBytes>>20)
 	}
 	for _, address := range o.MetricsTo {

@@ -94,7 +94,7 @@ type process struct {
 	memory        *memory.Account
 	quotas        quota.Accounts // of a worker
 	usage         *usage.Meter   // of a worker
-	disk          backends.Disk  // of a worker: keyed state that is kept on disk
+	disk          backends.Disk  // keyed state that is kept on disk
 	listener      net.Listener
 	postgres      port             // for its clients; nil: they are not answered
 	tls           *tlsfiles.Keeper // nil without TLS
@@ -174,7 +174,7 @@ func (s *process) start(parent context.Context) error {
 	running, stop := context.WithCancel(context.Background())
 	s.stop = stop
 	s.modules = modules.New(s.wasm, s.blobs)
-	if s.options.has(RoleWorker) {
+	if s.options.has(RoleWorker) || s.options.has(RoleController) { // a controller can run ad hoc queries
 		if err := s.openDisk(running); err != nil {
 			return err
 		}

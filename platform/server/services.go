@@ -58,11 +58,9 @@ func (s *process) services() error {
 
 // answerQueries makes what answers SQL, by whatever way it comes.
 func (s *process) answerQueries() *query.Service {
-	return query.New(query.Options{
-		Topics: s.topics, Views: s.views, Pipelines: s.pipelines.Deploy, Blobs: s.blobs, ManifestName: controller.ManifestName,
-		DumpState: s.state.Dump, OpenSource: s.openSource, NewOperator: s.newOperator, NewState: s.newState, Log: s.log(), Clock: s.options.Clock,
-		Memory: s.memory, MemoryLimit: s.options.QueryBytes, SpillDir: s.spillDir(),
-	})
+	o := s.queryOptions()
+	o.Topics, o.Views, o.Pipelines, o.Blobs, o.ManifestName, o.DumpState = s.topics, s.views, s.pipelines.Deploy, s.blobs, controller.ManifestName, s.state.Dump
+	return query.New(o)
 }
 
 // warnings are what a pipeline should know of this server.

@@ -9,7 +9,8 @@ type Limits struct {
 	Modules     int   `json:"modules,omitempty"`      // names
 	ModuleBytes int64 `json:"module_bytes,omitempty"` // of all versions that are kept
 
-	Guests GuestLimits `json:"guests,omitzero"`
+	Guests GuestLimits  `json:"guests,omitzero"`
+	Memory MemoryLimits `json:"memory,omitzero"`
 
 	// Hosts and Folders are all that connectors may reach, with commas between them.
 	Hosts   string `json:"hosts,omitempty"   level:"18"`
@@ -20,6 +21,13 @@ type Limits struct {
 type GuestLimits struct {
 	Share       int   `json:"share,omitempty"`        // of the time of a CPU, in thousandths
 	MemoryBytes int64 `json:"memory_bytes,omitempty"` // of instances, the most that each may grow to
+}
+
+// MemoryLimits bound the memory that a namespace reserves in each process.
+type MemoryLimits struct {
+	Total    int64 `json:"total,omitempty"`
+	Pipeline int64 `json:"pipeline,omitempty"` // for each pipeline
+	Query    int64 `json:"query,omitempty"`    // for each ad hoc query
 }
 
 // Bounds of a share of a CPU, in thousandths. Below the least a call at its time

@@ -54,9 +54,6 @@ const (
 // DefaultEagerMiB is the default of --eager-restore.
 const DefaultEagerMiB = 64
 
-// DefaultStateMiB is the default of --state-memory.
-const DefaultStateMiB = 256
-
 // DefaultLetterAge and DefaultLetterBytes are the defaults of --dead-letter-age and --dead-letter-bytes.
 const (
 	DefaultLetterAge          = 30 * 24 * time.Hour

@@ -1,11 +1,21 @@
 package cli
 
-import "github.com/spf13/cobra"
+import (
+	"time"
 
-// MemoryLimits are the memory flags of servers and workers. Zero selects the default.
+	"github.com/spf13/cobra"
+)
+
+// MemoryLimits are the limits of a server or worker and of its queries. A size of 0 selects the default.
 type MemoryLimits struct {
 	ProcessBytes, QueryBytes uint64
+	QueryTimeout             time.Duration // servers only; 0 means none
 }
+
+const defaultQueryTimeout = 10 * time.Minute
+
+const stateMemoryUsage = "memory in MiB shared by all state on disk; at least 16, and at least 1 per stateful operator of each task " +
+	"(0: half of the memory budget, up to 4096)"
 
 func memoryFlags(cmd *cobra.Command, l *MemoryLimits) {
 	f := cmd.Flags()

@@ -82,7 +82,7 @@ restart on other workers from their latest checkpoints.`,
 	patienceFlag(cmd, &o.Leaving)
 	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "operator state up to this many MiB is restored before a task starts; larger state is loaded on demand (0: always on demand)")
 	memoryFlags(cmd, &o.Memory)
-	f.IntVar(&o.StateMiB, "state-memory", DefaultStateMiB, "memory in MiB shared by all disk-backed state; at least 16, and at least 1 per stateful operator of each task")
+	f.IntVar(&o.StateMiB, "state-memory", 0, stateMemoryUsage)
 	f.IntVar(&o.CacheMiB, "blob-cache", DefaultCacheMiB, "size in MiB of the local disk cache for a remote object store (0: disabled)")
 	a.pushFlags(cmd, &o.Pushing)
 	f.StringVar(&o.LogLevel, "log-level", "info", "log level: debug, info, warn or error")

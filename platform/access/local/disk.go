@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/backends"
 	"github.com/weirstream/weir/platform/store/state/pebble"
@@ -40,7 +41,8 @@ func clearFormer(temp string) {
 
 // disk holds what a run keeps and memory has no room for: in a folder that goes with it.
 type disk struct {
-	log *slog.Logger
+	log     *slog.Logger
+	account *memory.Account
 
 	mu    sync.Mutex // guards what follows
 	dir   string
@@ -49,9 +51,11 @@ type disk struct {
 
 // open makes a backend where the graph wants the state.
 func (d *disk) open(at jobgraph.Backend, o state.Options) (state.Backend, error) {
-	if at != jobgraph.OnDisk {
-		return backends.Memory(o)
-	}
+	return backends.Auto(o, at == jobgraph.OnDisk, d.openStore)
+}
+
+// openStore creates the directory on first use.
+func (d *disk) openStore() (backends.Disk, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.store == nil {
@@ -60,11 +64,11 @@ func (d *disk) open(at jobgraph.Backend, o state.Options) (state.Backend, error)
 		if d.dir, err = os.MkdirTemp("", fmt.Sprintf("%s%d-", runFolder, os.Getpid())); err != nil {
 			return nil, fmt.Errorf("create the directory for disk state: %w", err)
 		}
-		if d.store, err = backends.OpenDisk(pebble.StoreOptions{Dir: d.dir, MemoryBytes: diskMemory, Log: d.log}); err != nil {
+		if d.store, err = backends.OpenDisk(pebble.StoreOptions{Dir: d.dir, MemoryBytes: min(diskMemory, memory.Budget(memory.DefaultLimit())/2), Account: d.account, Log: d.log}); err != nil {
 			return nil, err
 		}
 	}
-	return d.store.Open(o)
+	return d.store, nil
 }
 
 func (d *disk) close() error {

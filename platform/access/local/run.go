@@ -81,7 +81,8 @@ func Run(ctx context.Context, o Options) (err error) {
 	var left left
 	r := &reporter{ended: make(chan struct{}), failed: make(chan error, 1)}
 	budget := memory.NewRoot(memory.Budget(memory.DefaultLimit()))
-	kept := &disk{log: quiet(o.Log)}
+	defer memory.Watch(memory.DefaultLimit(), budget)()
+	kept := &disk{log: quiet(o.Log), account: budget}
 	w := worker.New(worker.Options{
 		ID: "local", Log: quiet(o.Log), Blobs: memblob.New(memblob.Options{}), Clock: time.Now, Reporter: r,
 		OpenAccount: func(pipeline string) *memory.Account { return budget.Child(memory.Pipeline, pipeline, 0) },

@@ -83,6 +83,9 @@ func Proxy(way *rpcretry.Way) http.Handler {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	}
 	way.Twice = func(r *http.Request) bool {
+		if r.URL.Path == weirv1connect.QueryServiceRunProcedure || r.URL.Path == auth.SQLPath {
+			return false // the query may be the reason why the leader failed
+		}
 		return r.Method == http.MethodGet || auth.TraceOf(r.URL.Path) == auth.TraceNone || settles[r.URL.Path]
 	}
 	proxy := &httputil.ReverseProxy{

@@ -9,9 +9,7 @@
 package memory
 
 import (
-	"cmp"
 	"math"
-	"slices"
 	"sync"
 )
 
@@ -36,6 +34,9 @@ const (
 	Operator  Scope = "operator"
 )
 
+// Limits are the limits of an account, and of each pipeline and query below it. Zero means that only the share applies.
+type Limits struct{ Total, Pipeline, Query int64 }
+
 // Account tracks reserved memory. It is safe for concurrent use, and a nil account grants everything. All accounts of
 // a process share one lock, so reserve per batch or buffer, not per row.
 type Account struct {
@@ -44,17 +45,18 @@ type Account struct {
 	scope  Scope
 	name   string
 
-	limit    int64 // 0: only the share applies
+	limits   Limits
 	used     int64 // including descendants
 	own      int64 // excluding descendants
 	peak     int64
 	children map[*Account]struct{}
 	closed   bool
+	abort    func(error) // see OnAbort
 }
 
 // NewRoot returns the account of a process, from which limit bytes can be reserved. A limit of 0 means unlimited.
 func NewRoot(limit int64) *Account {
-	return &Account{mu: new(sync.Mutex), scope: Process, limit: limit}
+	return &Account{mu: new(sync.Mutex), scope: Process, limits: Limits{Total: limit}}
 }
 
 // Child opens an account below a, which the caller must close. A limit of 0 means that only its share applies.
@@ -68,7 +70,7 @@ func (a *Account) Child(scope Scope, name string, limit int64) *Account {
 }
 
 func (a *Account) child(scope Scope, name string, limit int64) *Account {
-	c := &Account{mu: a.mu, parent: a, scope: scope, name: name, limit: limit, closed: a.closed}
+	c := &Account{mu: a.mu, parent: a, scope: scope, name: name, limits: Limits{Total: limit}, closed: a.closed}
 	if a.children == nil {
 		a.children = map[*Account]struct{}{}
 	}
@@ -91,14 +93,14 @@ func (a *Account) Namespace(name string) *Account {
 	return a.child(Namespace, name, 0)
 }
 
-// SetLimit changes the limit. Existing reservations remain.
-func (a *Account) SetLimit(limit int64) {
+// SetLimits changes the limits. Existing reservations remain.
+func (a *Account) SetLimits(l Limits) {
 	if a == nil {
 		return
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.limit = limit
+	a.limits = l
 }
 
 // Reserve reserves memory that cannot be spilled, or returns a *LimitError.
@@ -133,6 +135,17 @@ func (a *Account) ReserveSpillable(bytes int64) bool {
 // ShouldSpill reports whether the account holds more than its share of spillable memory. That can become true without
 // a reservation of its own, when other accounts grow.
 func (a *Account) ShouldSpill() bool { return !a.ReserveSpillable(0) }
+
+// SpillableLimit returns the most spillable memory that the account could hold now.
+func (a *Account) SpillableLimit() int64 {
+	if a == nil {
+		return unlimited
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	available, _ := a.available(spillableShare)
+	return max(a.used+available, 0)
+}
 
 // Charge records memory that is already allocated, even if that exceeds a limit.
 func (a *Account) Charge(bytes int64) {
@@ -201,42 +214,28 @@ func (a *Account) available(share int64) (bytes int64, binding *Account) {
 			bytes = min(bytes, (share*bytes-a.used)/(share+1))
 		}
 	}
-	if a.limit > 0 && a.limit-a.used <= bytes {
-		return a.limit - a.used, a
+	limit := a.ownLimit()
+	if share == spillableShare && (a.scope == Pipeline || a.scope == Query) {
+		limit -= limit / 4 // its operators together must not fill it with spillable memory
+	}
+	if limit > 0 && limit-a.used <= bytes {
+		return limit - a.used, a
 	}
 	return bytes, binding
 }
 
-// Usage is a snapshot of an account.
-type Usage struct {
-	Scope      Scope
-	Name       string
-	Used, Peak int64
-	// Limit is the most that the account could hold now, given its own limit and its share; 0 means unlimited.
-	Limit    int64
-	Children []Usage // sorted by name, without operators
-}
-
-// Usage returns a snapshot of the account and its descendants.
-func (a *Account) Usage() Usage {
-	if a == nil {
-		return Usage{}
+// ownLimit returns the lower of the account's limit and the limit that its namespace sets for it, or 0.
+func (a *Account) ownLimit() int64 {
+	inherited := int64(0)
+	switch {
+	case a.parent == nil:
+	case a.scope == Pipeline:
+		inherited = a.parent.limits.Pipeline
+	case a.scope == Query:
+		inherited = a.parent.limits.Query
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.usage()
-}
-
-func (a *Account) usage() Usage {
-	u := Usage{Scope: a.scope, Name: a.name, Used: a.used, Peak: a.peak}
-	if available, binding := a.available(requiredShare); binding.limit > 0 {
-		u.Limit = max(a.used+available, 1)
+	if a.limits.Total == 0 || inherited == 0 {
+		return a.limits.Total + inherited
 	}
-	for c := range a.children {
-		if c.scope != Operator {
-			u.Children = append(u.Children, c.usage())
-		}
-	}
-	slices.SortFunc(u.Children, func(x, y Usage) int { return cmp.Compare(x.Name, y.Name) })
-	return u
+	return min(a.limits.Total, inherited)
 }

@@ -61,7 +61,8 @@ func TestSpillableMemoryIsRejectedFirstAndYieldsToNeighbors(t *testing.T) {
 
 func TestTheErrorNamesTheLimit(t *testing.T) {
 	root := NewRoot(900 * mib)
-	root.Namespace("small").SetLimit(90 * mib)
+	root.Namespace("small").SetLimits(Limits{Total: 90 * mib})
+	root.Namespace("each").SetLimits(Limits{Pipeline: 20 * mib, Query: 5 * mib})
 	for _, c := range []struct {
 		account *Account
 		scope   Scope
@@ -69,6 +70,8 @@ func TestTheErrorNamesTheLimit(t *testing.T) {
 	}{
 		{operatorOf(root, "a", "p"), Process, "the pipeline requires 800MiB, but its share of the process's memory budget of 900MiB is 712MiB"},
 		{operatorOf(root, "small", "p"), Namespace, "its share of the limit of 90MiB for namespace small is 80MiB"},
+		{operatorOf(root, "each", "p"), Pipeline, "its limit is 20MiB; raise the limit with: weir namespace limit each --pipeline-memory"},
+		{root.Namespace("each").Child(Query, "q", 10*mib), Query, "the query requires 800MiB, but its limit is 5MiB"},
 		{root.Namespace("a").Child(Query, "q", 10*mib).Child(Operator, "op", 0), Query, "the query requires 800MiB, but its limit is 10MiB"},
 	} {
 		var limit *LimitError

@@ -4,10 +4,10 @@ import "fmt"
 
 // LimitError reports a rejected reservation.
 type LimitError struct {
-	// Scope, Name and Limit describe the account whose limit was reached.
-	Scope Scope
-	Name  string
-	Limit int64
+	// Scope and Limit describe the account whose limit was reached.
+	Scope     Scope
+	Limit     int64
+	Namespace string
 	// Holder is the scope of the pipeline or query that made the request. It held Used bytes, and could hold Allowed.
 	Holder                   Scope
 	Used, Allowed, Requested int64
@@ -18,8 +18,14 @@ func (a *Account) limitError(binding *Account, available, requested int64) *Limi
 	for holder != binding && holder.scope == Operator {
 		holder = holder.parent
 	}
+	namespace := ""
+	for p := a; p != nil; p = p.parent {
+		if p.scope == Namespace {
+			namespace = p.name
+		}
+	}
 	return &LimitError{
-		Scope: binding.scope, Name: binding.name, Limit: binding.limit,
+		Scope: binding.scope, Namespace: namespace, Limit: binding.ownLimit(),
 		Holder: holder.scope, Used: holder.used, Allowed: max(holder.used+available, 0), Requested: requested,
 	}
 }
@@ -32,9 +38,11 @@ func (e *LimitError) Error() string {
 			requires, FormatBytes(e.Limit), FormatBytes(e.Allowed))
 	case Namespace:
 		return fmt.Sprintf("%s, but its share of the limit of %s for namespace %s is %s; raise the limit with: weir namespace limit %[3]s --total-memory SIZE",
-			requires, FormatBytes(e.Limit), e.Name, FormatBytes(e.Allowed))
+			requires, FormatBytes(e.Limit), e.Namespace, FormatBytes(e.Allowed))
 	case Query:
-		return fmt.Sprintf("%s, but its limit is %s; raise --query-memory, or run the query as a pipeline", requires, FormatBytes(e.Limit))
+		return fmt.Sprintf("%s, but its limit is %s; raise --query-memory of the server or the namespace, or run the query as a pipeline", requires, FormatBytes(e.Limit))
+	case Pipeline:
+		return fmt.Sprintf("%s, but its limit is %s; raise the limit with: weir namespace limit %s --pipeline-memory SIZE", requires, FormatBytes(e.Limit), e.Namespace)
 	default:
 		return fmt.Sprintf("%s, but its limit is %s", requires, FormatBytes(e.Limit))
 	}

@@ -2,6 +2,7 @@ package procstats
 
 import (
 	"bytes"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -22,12 +23,23 @@ func processorTime() time.Duration {
 
 // memoryBytes counts the pages that are in memory: state and guests stand outside of Go's heap.
 func memoryBytes() (used, limit int64) {
-	text, err := os.ReadFile("/proc/self/statm")
-	if fields := bytes.Fields(text); err == nil && len(fields) > 1 {
-		pages, _ := strconv.ParseInt(string(fields[1]), 10, 64) // 0 if it is no number
-		used = pages * int64(os.Getpagesize())
-	}
-	return used, limitBytes()
+	resident, _ := residentBytes()
+	return resident, limitBytes()
+}
+
+// AnonymousBytes returns the resident memory that no file backs.
+func AnonymousBytes() int64 {
+	resident, shared := residentBytes()
+	return resident - shared
+}
+
+// residentBytes returns zeros if the sizes are not available.
+func residentBytes() (resident, shared int64) {
+	text, _ := os.ReadFile("/proc/self/statm")
+	var total int64
+	_, _ = fmt.Sscan(string(text), &total, &resident, &shared)
+	page := int64(os.Getpagesize())
+	return resident * page, shared * page
 }
 
 // MemoryLimit returns the memory limit of the container, or else the physical memory; 0 if neither is known.

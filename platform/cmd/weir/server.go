@@ -35,8 +35,9 @@ func runServer(ctx context.Context, o cli.ServerOptions) error {
 	s, err := server.Start(ctx, server.Options{
 		DataDir: o.DataDir, Listen: o.Listen, Postgres: o.Postgres, Auth: o.Auth, PlainHTTP: o.PlainHTTP, TLS: o.TLS, SecretsKeyFile: o.SecretsKey, FirstTokens: o.FirstTokens, Durability: durabilityOf(o.Durability), BlobURL: o.BlobURL, NATSURL: o.NATSURL, NATSLogin: natsLogin(o.NATSLogin), LogBytes: signed(o.LogBytes), NATSListen: o.NATSListen,
 		NodeID: o.NodeID, RaftListen: o.RaftListen, RaftPeers: peers, AwaitJoin: o.AwaitJoin, Slots: o.Slots, Version: build().Version, Revision: build().Revision, Log: log,
-		MemoryBytes: signed(o.Memory.ProcessBytes), QueryBytes: signed(o.Memory.QueryBytes),
-		EagerBytes: orNone(o.EagerMiB), StateBytes: orNone(o.StateMiB), CacheBytes: orNone(o.CacheMiB),
+		OwnsProcess: true, MemoryBytes: signed(o.Memory.ProcessBytes), QueryBytes: signed(o.Memory.QueryBytes),
+		QueryTimeout: o.Memory.QueryTimeout,
+		EagerBytes:   orNone(o.EagerMiB), StateBytes: int64(o.StateMiB) << 20, CacheBytes: orNone(o.CacheMiB),
 		MetricsTo: o.MetricsTo, MetricsEvery: o.MetricsEvery, MetricsHeaders: o.MetricsHeaders, TracesTo: o.TracesTo, TracesShare: o.TracesShare,
 		LetterAge: cmp.Or(o.LetterAge, -1), LetterBytes: cmp.Or(signed(o.LetterBytes), -1),
 		Roles: rolesOf(o.Roles), Join: o.Join, Advertise: o.Advertise, Trust: o.Trust, SignIn: o.SignIn, Token: o.Token,

@@ -62,7 +62,7 @@ func (a *Agent) prepare(ctx context.Context, p scheduler.Prepare, getsOn func())
 	}
 	newest, told := a.newestFrom(p), time.Now()
 	return a.worker.LoadAhead(ctx, worker.Next{
-		UID: p.UID, Revision: p.Revision, Graph: g,
+		Pipeline: a.name(p.UID), UID: p.UID, Revision: p.Revision, Graph: g,
 		Newest: func(ctx context.Context) (*snapshot.Manifest, error) { // is asked for before each piece
 			if time.Since(told) >= getsOnEvery {
 				told = time.Now()

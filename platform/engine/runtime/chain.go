@@ -37,19 +37,20 @@ type route struct {
 
 // node is an operator in its chain. It is its operator's Output.
 type node struct {
-	chain   *chain
-	op      operator.Operator
-	spec    *jobgraph.Operator
-	state   state.Backend
-	meter   *operator.Meter
-	memory  *memory.Account
-	routes  [][]route
-	refused *letters
-	about   *operator.Context   // that op was opened with
-	from    []operator.Operator // by input; nil: an edge
-	inputs  int
-	ended   int // inputs that have ended
-	done    bool
+	chain    *chain
+	op       operator.Operator
+	spec     *jobgraph.Operator
+	state    state.Backend
+	budgeted state.Budgeted // state, if it implements the interface
+	meter    *operator.Meter
+	memory   *memory.Account
+	routes   [][]route
+	refused  *letters
+	about    *operator.Context   // that op was opened with
+	from     []operator.Operator // by input; nil: an edge
+	inputs   int
+	ended    int // inputs that have ended
+	done     bool
 
 	feedback []snapshot.Item // what was on its way to it round a cycle, until it is handed on
 }
@@ -131,6 +132,9 @@ func (r *route) deliver(ctx context.Context, b *batch.Batch) error {
 		return r.round.add(r.node, r.input, b)
 	}
 	r.node.meter.RecordsIn.Add(uint64(b.Len()))
+	if r.node.budgeted != nil { // an operator upstream in the chain can emit any number of batches between two Advances
+		r.node.budgeted.MakeRoom()
+	}
 	if b.Trace.On() {
 		return r.follow(b)
 	}

@@ -148,6 +148,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		if n.state, err = t.services.NewState(n.spec, groups); err != nil {
 			return fmt.Errorf("restore state: %w", err)
 		}
+		n.budgeted, _ = n.state.(state.Budgeted)
 	}
 	items, checkpoint, err := t.services.Items(n.spec, t.id.Index, parallelism)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/runtime/barrier"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -210,6 +211,8 @@ func (t *Task) run(ctx context.Context) (err error) {
 		case nil:
 		case state.Failure:
 			err = r.Err
+		case *expr.SizeError:
+			err = r
 		default:
 			err = fmt.Errorf("task %s: %w", t.id, &PanicError{Value: r, Stack: debug.Stack()})
 		}

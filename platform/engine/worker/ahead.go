@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -30,6 +31,7 @@ const (
 
 // Next describes an upcoming attempt to a worker.
 type Next struct {
+	Pipeline string // name
 	UID      string
 	Revision uint64
 	Graph    *jobgraph.Graph
@@ -42,6 +44,7 @@ type Next struct {
 type ahead struct {
 	revision uint64
 	expiry   *time.Timer
+	memory   *memory.Account
 	over     atomic.Bool // nothing more is to be loaded
 
 	mu    sync.Mutex // guards parts
@@ -110,7 +113,7 @@ func (w *Worker) aheadFor(n Next) *ahead {
 	a := w.ahead[n.UID]
 	old := a
 	if a == nil || a.revision != n.Revision {
-		a = &ahead{revision: n.Revision, parts: map[aheadOf]*aheadPart{}}
+		a = &ahead{revision: n.Revision, parts: map[aheadOf]*aheadPart{}, memory: w.options.openAccount(n.Pipeline)}
 		a.expiry = time.AfterFunc(aheadLimit, func() { w.dropAhead(n.UID, a) })
 		w.ahead[n.UID] = a
 	} else {
@@ -159,6 +162,7 @@ func (a *ahead) close() {
 	}
 	a.over.Store(true)
 	a.expiry.Stop()
+	defer a.memory.Close()
 	a.mu.Lock()
 	parts := a.parts
 	a.parts = nil
@@ -237,7 +241,7 @@ func (w *Worker) loadPiece(ctx context.Context, a *ahead, p *aheadPart, op *jobg
 		if err != nil {
 			return false, err
 		}
-		if p.backend, err = w.options.NewState(op.Backend, state.Options{Descriptors: descriptors}); err != nil {
+		if p.backend, err = w.options.NewState(op.Backend, state.Options{Descriptors: descriptors, Memory: a.memory}); err != nil {
 			return false, err
 		}
 		p.backend.Advance(w.options.Clock().UnixMicro())

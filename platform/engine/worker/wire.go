@@ -254,9 +254,15 @@ func (r *region) newState(op *jobgraph.Operator, groups runtime.Groups) (state.B
 	}
 	g := snapshot.Groups{First: uint16(groups.First), Last: uint16(groups.Last)}
 	if loaded := r.loadedAhead(op, g); loaded != nil {
+		if b, ok := loaded.(state.Reaccounter); ok {
+			b.Reaccount(r.job.memory)
+		}
 		return loaded, nil
 	}
-	options := state.Options{Descriptors: descriptors}
+	options := state.Options{Descriptors: descriptors, Memory: r.job.memory}
+	if m := r.start.Manifest; m != nil {
+		options.RestoredBytes = m.StateBytes(op.ID, g)
+	}
 	if r.start.Foreign {
 		options.Loading = state.LoadChanged
 	}

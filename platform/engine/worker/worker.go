@@ -57,6 +57,13 @@ type Options struct {
 	Spans  map[string]trace.Kind
 }
 
+func (o *Options) openAccount(pipeline string) *memory.Account {
+	if o.OpenAccount == nil {
+		return nil
+	}
+	return o.OpenAccount(pipeline)
+}
+
 // Reporter takes what a worker has to say. Its methods do not block for long
 // and may be called from any goroutine.
 type Reporter interface {

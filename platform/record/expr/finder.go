@@ -101,11 +101,18 @@ func (u *unit) find(s string) []int {
 // findAll is where the pattern that pattern gave last matches.
 func (u *unit) findAll(s string) [][]int {
 	known, _ := u.memory.(*compiled)
+	var all [][]int
 	if known.every != nil {
-		return known.every.all(s)
+		all = known.every.all(s)
+	} else {
+		re, _ := known.re.(*regexp.Regexp)
+		all = re.FindAllStringSubmatchIndex(s, maxMatches+1)
 	}
-	re, _ := known.re.(*regexp.Regexp)
-	return re.FindAllStringSubmatchIndex(s, -1)
+	if len(all) > maxMatches {
+		known.late = errMatches
+		return nil
+	}
+	return all
 }
 
 // byPattern is byRow for kernels with a pattern, which may take too long for a text.
@@ -141,7 +148,7 @@ func (r *retried) from(s string, at int) []int {
 
 func (r *retried) all(s string) [][]int {
 	var out [][]int
-	for at := 0; at <= len(s); {
+	for at := 0; at <= len(s) && len(out) <= maxMatches; {
 		found := r.from(s, at)
 		if found == nil {
 			break

@@ -18,7 +18,7 @@ func Fold(n *Node) (*Node, bool) {
 	if n.Op != OpCall || !n.Pure() || !constantArgs(n) {
 		return n, false
 	}
-	value, err := once(n, 0)
+	value, err := once(n, 0, maxFoldedBytes)
 	if err != nil || !value.finite() {
 		return n, false // it fails when a row comes to it, if one does
 	}
@@ -90,7 +90,7 @@ func ParseInterval(s string, first, last Unit) (inMonths, inMicros int64, ok boo
 
 // Answer evaluates a constant expression and returns its value as a string.
 func Answer(n *Node) (string, error) {
-	value, err := once(n, time.Now().UnixMicro())
+	value, err := once(n, time.Now().UnixMicro(), MaxRowBytes)
 	if err != nil {
 		return "", err
 	}
@@ -101,7 +101,7 @@ func Answer(n *Node) (string, error) {
 }
 
 // once runs an expression for a single row.
-func once(n *Node, now int64) (Constant, error) {
+func once(n *Node, now int64, limit int) (Constant, error) {
 	p := NewProgram(one)
 	i, err := p.Add(n)
 	if err != nil {
@@ -112,8 +112,13 @@ func once(n *Node, now int64) (Constant, error) {
 	b.EndRow(0)
 	row := b.Finish("", 0)
 	defer row.Release()
-	p.Load(row, now)
-	v := p.Value(i)
+	var v *Vector
+	if err := p.Bounded(limit, nil, func() {
+		p.Load(row, now)
+		v = p.Value(i)
+	}); err != nil {
+		return Constant{}, err
+	}
 	if failed := p.Failed(); len(failed) > 0 {
 		return Constant{}, errors.New(failed[0].Text)
 	}

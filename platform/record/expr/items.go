@@ -49,6 +49,7 @@ func (e *Eval) read(c *frame.Column, i int) Constant {
 		return out
 	case schema.List:
 		from, to := c.Span(i)
+		e.spend((to - from) * constantBytes)
 		out := Constant{Parts: e.parts(to - from)}
 		for at := range out.Parts {
 			out.Parts[at] = e.read(&c.Children[0], from+at)
@@ -56,6 +57,7 @@ func (e *Eval) read(c *frame.Column, i int) Constant {
 		return out
 	case schema.Map:
 		from, to := c.Span(i)
+		e.spend(2 * (to - from) * constantBytes)
 		out := Constant{Parts: e.parts(2 * (to - from))}
 		entries := c.Children[0].Children
 		for at := range to - from {

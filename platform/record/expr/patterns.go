@@ -149,6 +149,7 @@ func replacePattern(e *Eval, u *unit, i int32, a []*Vector) {
 	}
 	s, start, done := a[0].Texts[i], len(e.bytes), 0
 	for _, at := range u.findAll(s) {
+		e.spend(len(a[2].Texts[i]))
 		e.bytes = append(append(e.bytes, s[done:at[0]]...), a[2].Texts[i]...)
 		done = at[1]
 	}

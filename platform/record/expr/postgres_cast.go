@@ -89,7 +89,7 @@ func (p *pgBinder) cast(n *Node, to sqltype.Type) *Node {
 	// The name of the type keeps casts of one value to different types apart.
 	out := p.kernel("CAST", to, n, Text(to.Plain()))
 	if untyped(n) && out.Op == OpCall {
-		if _, err := once(out, 0); err != nil {
+		if _, err := once(out, 0, MaxRowBytes); err != nil {
 			return p.fail("%w", err)
 		}
 	}

@@ -121,19 +121,23 @@ func pgRegexpReplace(c *pgCall, a []Constant) (Constant, error) {
 	s, replacement, flags, limit := a[0].Text, a[2].Text, "", 1
 	if len(a) == 4 {
 		if flags = strings.ReplaceAll(a[3].Text, "g", ""); flags != a[3].Text {
-			limit = -1
+			limit = maxMatches + 1
 		}
 	}
 	re, err := c.regexp(a[1].Text, flags)
 	if err != nil {
 		return Constant{}, err
 	}
-	if limit < 0 && re.MatchString("") { // Go skips an empty match that follows a match
+	if limit > 1 && re.MatchString("") { // Go skips an empty match that follows a match
 		return Constant{}, errors.New("the flag g is not supported with a pattern that matches the empty string")
 	}
 	var b strings.Builder
 	done := 0
-	for _, match := range re.FindAllStringSubmatchIndex(s, limit) {
+	matches := re.FindAllStringSubmatchIndex(s, limit)
+	if len(matches) > maxMatches {
+		return Constant{}, errMatches
+	}
+	for _, match := range matches {
 		b.WriteString(s[done:match[0]])
 		expandGroups(&b, replacement, s, match)
 		if done = match[1]; b.Len() > MaxTextBytes {

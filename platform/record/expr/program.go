@@ -43,7 +43,8 @@ type Eval struct {
 	failed []RowError
 	bytes  []byte     // of texts that kernels make
 	items  []Constant // of the parts of nested values
-	broken error      // of a function that is not in the table
+	size   allowance
+	broken error // of a function that is not in the table
 }
 
 // RowError is the first error of a row.
@@ -149,6 +150,7 @@ func (p *Program) call(u *unit, lazy bool) error {
 
 // Load sets the batch for Value and Filter.
 func (p *Program) Load(b *batch.Batch, nowMicros int64) {
+	p.Release()
 	e := &p.eval
 	e.batch, e.rows, e.all, e.Now = b, b.Physical(), b.Sel, nowMicros
 	e.clocks = nil

@@ -25,9 +25,10 @@ func byRow(f rowKernel) kernel {
 			}
 		}
 		// Bits of rows that are not asked for mean nothing, so they are not looked at.
+		size := u.sizing()
 		e.each(sel, func(i int32) {
 			if !u.out.Null(i) {
-				f(e, u, i, args)
+				size.call(f, e, u, i, args)
 			}
 		})
 	}
@@ -65,6 +66,7 @@ func everyRow(f rowKernel) kernel {
 	return func(e *Eval, u *unit, sel []int32) {
 		args := u.values(e, sel)
 		u.out.Valid = nil
-		e.each(sel, func(i int32) { f(e, u, i, args) })
+		size := u.sizing()
+		e.each(sel, func(i int32) { size.call(f, e, u, i, args) })
 	}
 }

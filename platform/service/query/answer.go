@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -12,14 +13,27 @@ import (
 	"github.com/weirstream/weir/platform/record/format/json"
 )
 
-// portionRows is how many rows go in one answer.
-const portionRows = 1000
+// A response is sent when it reaches either limit.
+const (
+	portionRows  = 1000
+	portionBytes = 512 << 10
+)
+
+// copiesPerPortion is how many copies of a response can exist while it is encoded and sent.
+const copiesPerPortion = 4
+
+// portion is a response and the memory that is reserved for it.
+type portion struct {
+	response *weirv1.RunQueryResponse
+	reserved int64
+}
 
 // answers are the rows of a query on their way to whoever asked. A slow reader holds
 // the query up.
 type answers struct {
 	ctx      context.Context
-	portions chan *weirv1.RunQueryResponse
+	account  *memory.Account
+	portions chan portion
 	// fail ends the query when a row cannot be computed. If it is nil, such rows are counted,
 	// as the records that the sources cannot decode always are.
 	fail    context.CancelCauseFunc
@@ -30,25 +44,35 @@ type answers struct {
 	reason  string
 }
 
-func newAnswers(ctx context.Context) *answers {
-	return &answers{ctx: ctx, portions: make(chan *weirv1.RunQueryResponse, 4)}
+func newAnswers(ctx context.Context, account *memory.Account) *answers {
+	return &answers{ctx: ctx, account: account, portions: make(chan portion, 2)}
 }
 
-func (a *answers) put(m *weirv1.RunQueryResponse) error {
+// put queues a response whose rows have the given size.
+func (a *answers) put(m *weirv1.RunQueryResponse, bytes int) error {
+	p := portion{m, copiesPerPortion * int64(bytes)}
+	if err := a.account.Reserve(p.reserved); err != nil {
+		return err
+	}
 	select {
-	case a.portions <- m:
+	case a.portions <- p:
 		return nil
 	case <-a.ctx.Done():
 		return context.Cause(a.ctx)
 	}
 }
 
+func (a *answers) send(p portion, send Send) error {
+	defer a.account.Release(p.reserved)
+	return send(p.response)
+}
+
 // rest sends what is left once the job has ended.
-func (a *answers) rest(send func(*weirv1.RunQueryResponse) error) error {
+func (a *answers) rest(send Send) error {
 	for {
 		select {
-		case m := <-a.portions:
-			if err := send(m); err != nil {
+		case p := <-a.portions:
+			if err := a.send(p, send); err != nil {
 				return err
 			}
 			continue
@@ -97,24 +121,24 @@ func (a *answer) Process(_ int, b *batch.Batch) error {
 		a.refused += uint64(b.Len())
 		return nil
 	}
-	m := &weirv1.RunQueryResponse{}
+	m, bytes := &weirv1.RunQueryResponse{}, 0
 	var row []byte
 	for i := range b.Len() {
 		row = a.encoder.AppendValues(row[:0], b.Columns, b.Row(i))
 		if b.Kinds != nil {
 			m.Kinds = append(m.Kinds, b.Kind(b.Row(i)))
 		}
-		if m.Rows = append(m.Rows, string(row)); len(m.Rows) == portionRows {
-			if err := a.put(m); err != nil {
+		if m.Rows, bytes = append(m.Rows, string(row)), bytes+len(row); len(m.Rows) == portionRows || bytes >= portionBytes {
+			if err := a.put(m, bytes); err != nil {
 				return err
 			}
-			m = &weirv1.RunQueryResponse{}
+			m, bytes = &weirv1.RunQueryResponse{}, 0
 		}
 	}
 	if len(m.Rows) == 0 {
 		return nil
 	}
-	return a.put(m)
+	return a.put(m, bytes)
 }
 
 // Columns of deadletter.Schema.

@@ -1,5 +1,5 @@
 // Package query runs ad hoc SQL queries over topics and materialized views. It plans a query, runs
-// its job in this process and streams the rows, without persisting anything.
+// its job on a worker or in this process, and streams the rows, without persisting anything.
 package query
 
 import (
@@ -16,11 +16,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/memory"
-	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator"
-	"github.com/weirstream/weir/platform/engine/operator/sink"
-	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
@@ -31,22 +27,11 @@ import (
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/platform/store/blob"
-	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
-
-// MaxRunning is the maximum number of concurrent queries per process, because each holds its state
-// in memory.
-const MaxRunning = 16
-
-// busyLimit is how long one more waits for its turn.
-const busyLimit = 5 * time.Second
-
-// ErrBusy is returned if too many queries are running.
-var ErrBusy = fmt.Errorf("%d queries are already running; retry later, or run the query as a pipeline: %w", MaxRunning, catalog.ErrLimit)
 
 // Pipelines provides the UDFs and views that queries can use.
 type Pipelines interface {
@@ -78,12 +63,18 @@ type Options struct {
 	Memory      *memory.Account
 	MemoryLimit int64
 	SpillDir    string
+	// Timeout limits queries over bounded input; 0 means no limit.
+	Timeout time.Duration
+	// Limits returns the memory limits of a namespace.
+	Limits func(namespace string) catalog.MemoryLimits
+	// Dispatch runs a job on a worker, or returns ErrNotStarted.
+	Dispatch func(ctx context.Context, job *Job, send Send) error
 }
 
 // Service runs queries.
 type Service struct {
 	options Options
-	running chan struct{} // has one for each query that runs
+	running *admission
 	number  *atomic.Uint64
 	dialect Dialect // nil: Flink's
 	strict  bool    // see Strict
@@ -91,21 +82,7 @@ type Service struct {
 
 // New returns the service.
 func New(o Options) *Service {
-	return &Service{options: o, running: make(chan struct{}, MaxRunning), number: new(atomic.Uint64)}
-}
-
-// begin waits until a query may run: a dashboard asks many at once, and each is short.
-func (s *Service) begin(ctx context.Context) error {
-	patience := time.NewTimer(busyLimit)
-	defer patience.Stop()
-	select {
-	case s.running <- struct{}{}:
-		return nil
-	case <-patience.C:
-		return ErrBusy
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return &Service{options: o, running: newAdmission(), number: new(atomic.Uint64)}
 }
 
 // Run runs a query over the current contents of its topics.
@@ -115,10 +92,16 @@ func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(
 			return send(rows)
 		}
 	}
-	if err := s.begin(ctx); err != nil {
+	leave, err := s.running.enter(ctx, topics.Namespace(r.GetNamespace()))
+	if err != nil {
 		return err
 	}
-	defer func() { <-s.running }()
+	defer leave()
+	if !r.GetFollow() {
+		var cancel context.CancelFunc
+		ctx, cancel = s.withTimeout(ctx)
+		defer cancel()
+	}
 	for attempt := 1; ; attempt++ {
 		out := &beginning{send: send}
 		err := s.answer(ctx, r, out)
@@ -143,7 +126,9 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 			return err
 		}
 	}
-	if err := s.run(ctx, plan, tables, r.GetProgress() && script.Once && len(tables.views.held) == 0, out.put); err != nil {
+	job := s.newJob(ctx, tables.namespace, plan.Graph)
+	job.Progress = r.GetProgress() && script.Once && len(tables.views.held) == 0
+	if err := s.run(ctx, job, tables, out.put); err != nil {
 		return err
 	}
 	return out.end()
@@ -221,95 +206,6 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	}
 	return plan, script, nil
 }
-
-// progressEvery is how often a query says how much it has read.
-const progressEvery = 500 * time.Millisecond
-
-// run runs the job and sends its rows.
-func (s *Service) run(ctx context.Context, plan *planner.Plan, tables *tables, progress bool, send func(*weirv1.RunQueryResponse) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	out := newAnswers(ctx)
-	if s.strict {
-		out.fail, out.sources = cancel, sourcesOf(plan.Graph)
-	}
-	end := &ending{ended: make(chan struct{}), cancel: cancel}
-	prefix := cluster.QueryUID
-	if auth.From(ctx).Role == catalog.RoleRead {
-		prefix = cluster.ReadTokenQueryUID
-	}
-	uid := fmt.Sprintf("%s%d.%s", prefix, s.number.Add(1), tables.namespace)
-	w := worker.New(worker.Options{
-		ID: uid, Log: s.options.Log, Blobs: memblob.New(memblob.Options{}), Clock: s.options.Clock, Reporter: end, NewState: s.options.NewState,
-		SpillDir: s.options.SpillDir,
-		OpenAccount: func(string) *memory.Account {
-			return s.options.Memory.Namespace(tables.namespace).Child(memory.Query, uid, s.options.MemoryLimit)
-		},
-		NewOperator: func(kind string) (operator.Operator, error) {
-			switch kind {
-			case sink.Kind:
-				return &answer{answers: out}, nil
-			case source.Kind:
-				return source.New(source.Deps{Open: tables.open}), nil
-			}
-			return s.options.NewOperator(kind)
-		},
-	})
-	defer w.Close()
-	if err := w.Start(worker.Start{Pipeline: uid, UID: uid, Attempt: 1, Graph: plan.Graph, Ephemeral: true}); err != nil {
-		return err
-	}
-	var tick <-chan time.Time // never, without progress
-	if progress {
-		ticker := time.NewTicker(progressEvery)
-		defer ticker.Stop()
-		tick = ticker.C
-	}
-	for {
-		select {
-		case <-tick:
-			if err := send(read(w.Job(uid))); err != nil {
-				return err
-			}
-		case m := <-out.portions:
-			if err := send(m); err != nil {
-				return err
-			}
-		case <-end.ended:
-			if err := context.Cause(ctx); err != nil {
-				return err
-			}
-			return out.rest(send)
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-	}
-}
-
-// read says how much the sources of a job have read.
-func read(j *worker.Job) *weirv1.RunQueryResponse {
-	m := &weirv1.RunQueryResponse{}
-	for _, t := range j.Tasks() {
-		if stage, meters := t.Stage(), t.Meters(); stage.Operators[0].Kind == source.Kind && len(meters) > 0 {
-			m.Read += meters[0].RecordsIn.Load()
-			m.Left += meters[0].LagRecords.Load()
-		}
-	}
-	return m
-}
-
-// ending waits for the end of a job.
-type ending struct {
-	ended  chan struct{} // closed when every task has seen the end of its input
-	cancel context.CancelCauseFunc
-}
-
-func (*ending) Running(string, uint64)               {}
-func (*ending) Acknowledged(worker.Ack)              {}
-func (*ending) Stuck(string, uint64, uint64, string) {}
-func (*ending) Published(string, uint64, uint64)     {}
-func (e *ending) Ended(string, uint64)               { close(e.ended) }
-func (e *ending) Failed(f worker.Failure)            { e.cancel(f.Err) }
 
 // tables are the topics and the views of a namespace, for the planner and for SQL.
 type tables struct {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Row identifies a key in a pane. It is valid until the pane is dropped.
+// Row identifies a key in a pane. It is valid until the next call of Rows or Scan, or of the backend's Advance.
 type Row uint32
 
 // Panes is the form of state that windows use. It is indexed by key and by pane, the start of a slice of event time in

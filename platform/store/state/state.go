@@ -12,6 +12,8 @@ import (
 	"fmt"
 	"iter"
 	"time"
+
+	"github.com/weirstream/weir/platform/base/memory"
 )
 
 // Slot names a key within a backend. It is valid until the next Advance or
@@ -55,6 +57,10 @@ type Descriptor struct {
 type Options struct {
 	Descriptors []Descriptor
 	Loading     Loading
+	// Memory is the account of the job. Nil means unlimited.
+	Memory *memory.Account
+	// RestoredBytes is the size of the segments that will be loaded.
+	RestoredBytes int64
 }
 
 // Loading says what Load makes of entries.

@@ -108,6 +108,7 @@ type Set struct {
 	apart    bool // not all functions are additive
 
 	groups, values trimmer
+	results        resultMemory
 }
 
 const rowsBytes = 8
@@ -147,6 +148,9 @@ func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 		f, err := functionOf(&c, byte(i), at, in, changes)
 		if err != nil {
 			return nil, err
+		}
+		if l, ok := f.(*list); ok {
+			l.results = &s.results
 		}
 		switch distinct := c.Distinct && !sameOfDistinct[c.Fn]; {
 		case distinct && c.Outside():
@@ -344,5 +348,8 @@ func (s *Set) Write(acc []byte, shelves Shelves, group uint32, out *batch.Builde
 			return err
 		}
 	}
-	return nil
+	if !s.shelved {
+		return nil
+	}
+	return s.results.reserve(out.Rows.Footprint())
 }

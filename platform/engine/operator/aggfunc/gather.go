@@ -12,11 +12,16 @@ import (
 // gather writes results that are made of all values at once.
 func (l *list) gather(s Shelves, g uint32, out *frame.ColumnBuilder) error {
 	var all []string
+	var err error
+	size := 0
 	s.Each(g, []byte{l.id}, func(_, v []byte) bool {
-		all = append(all, string(v))
-		return true
+		all, size = append(all, string(v)), size+len(v)+valueOverhead
+		err = l.results.reserve(size)
+		return err == nil
 	})
 	switch {
+	case err != nil:
+		return err
 	case l.fn == "COLLECT":
 		return l.collect(all, out)
 	case len(all) == 0:

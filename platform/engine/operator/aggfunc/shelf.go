@@ -158,6 +158,7 @@ type list struct {
 	column    int
 	changes   bool
 	key       []byte
+	results   *resultMemory
 }
 
 func newList(c *Call, id byte, at int, t schema.Type, changes bool) *list {
@@ -251,7 +252,8 @@ func (l *list) write(_ []byte, s Shelves, g uint32, out *frame.ColumnBuilder) er
 			text.WriteString(l.separator)
 		}
 		text.Write(col.BytesAt(0))
-		return true
+		err = l.results.reserve(text.Len())
+		return err == nil
 	})
 	switch {
 	case err != nil:

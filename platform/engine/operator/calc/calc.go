@@ -117,6 +117,8 @@ type Operator struct {
 	ctx     *operator.Context
 	out     *schema.Schema
 	columns []frame.Column
+	// sliceRows is how many rows are evaluated at a time; 0 means whole batches.
+	sliceRows int
 
 	checkpointsWatermark bool
 }
@@ -161,24 +163,29 @@ func (o *Operator) Succeed(before operator.Operator) {
 	}
 }
 
-// Process emits a view of the batch with the computed columns.
-func (o *Operator) Process(_ int, b *batch.Batch) error {
+// process emits a view of the batch with the computed columns, unless their size exceeds limit.
+func (o *Operator) process(b *batch.Batch, limit int) error {
 	v := b.View() // has the reference now
 	p := o.program
-	p.Load(b, o.ctx.Clock())
-	if o.where >= 0 {
-		v.Sel = p.Filter(o.where, v.Select(b.Physical())[:0])
-		p.Narrow(v.Sel)
-	}
 	vectors := make([]*expr.Vector, 0, 32)
-	for _, i := range o.values {
-		var vector *expr.Vector
-		if i >= 0 && v.Len() > 0 {
-			vector = p.Value(i)
+	err := p.Bounded(limit, o.ctx.Memory, func() {
+		p.Load(b, o.ctx.Clock())
+		if o.where >= 0 {
+			v.Sel = p.Filter(o.where, v.Select(b.Physical())[:0])
+			p.Narrow(v.Sel)
 		}
-		vectors = append(vectors, vector)
+		for _, i := range o.values {
+			var vector *expr.Vector
+			if i >= 0 && v.Len() > 0 {
+				vector = p.Value(i)
+				p.Output(vector)
+			}
+			vectors = append(vectors, vector)
+		}
+	})
+	if err == nil {
+		err = p.Broken()
 	}
-	err := p.Broken()
 	if err == nil {
 		err = o.refuse(b, v)
 	}

@@ -145,9 +145,6 @@ func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, err
 }
 
-// maxRows is where output is cut.
-const maxRows = 4096
-
 // EndOfInput emits the sorted rows.
 func (o *Operator) EndOfInput(int) error {
 	last := o.config.Last
@@ -162,7 +159,7 @@ func (o *Operator) EndOfInput(int) error {
 		if o.config.Number != "" {
 			o.out.Column(o.format.Len()).AppendInt64(number)
 		}
-		if o.out.EndRow(batch.NoTime); o.out.Len() >= maxRows {
+		if o.out.EndRow(batch.NoTime); o.out.Full() {
 			err = operator.Flush(o.ctx.Output, o.out)
 		}
 		return number != last, err

@@ -53,7 +53,7 @@ func (o *Operator) closeGroup(slot state.Slot) error {
 		o.kept.Clear(0)
 	}
 	o.ctx.State.Clear(slot, accumulators)
-	if o.out.Len() >= maxRows {
+	if o.out.Full() {
 		return o.emit()
 	}
 	return nil

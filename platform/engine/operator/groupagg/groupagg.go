@@ -180,6 +180,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	for _, name := range ctx.Key[0][o.config.Hidden:] {
 		o.keys = append(o.keys, in.Index(name))
 	}
+	set.SetMemory(ctx.Memory)
 	o.set, o.out = set, batch.NewBuilder(out)
 	if err := set.Bind(ctx, o.folders); err != nil {
 		return err
@@ -400,9 +401,6 @@ func (o *Operator) emit() error {
 	o.had = o.had[:0]
 	return o.ctx.Output.Emit(0, b)
 }
-
-// maxRows is where the results of windows are cut.
-const maxRows = 4096
 
 // Watermark fires the windows that are due and forwards the watermark. It forwards nothing if
 // results are emitted at the end of the input, because they would be late.

@@ -35,6 +35,8 @@ type Spec struct {
 	// Ephemeral and Memory are passed to the operator; see operator.Context.
 	Ephemeral bool
 	Memory    *memory.Account
+	// NewState opens the backend; nil means an arena.
+	NewState func(state.Options) (state.Backend, error)
 }
 
 // MustPlan plans the operator or fails the test.
@@ -83,7 +85,10 @@ func Open(t testing.TB, spec Spec, keep Retention, segments ...[]state.Entry) *R
 	}
 	r := &Run{Operator: spec.New(), Plan: plan, t: t, spec: spec, keep: keep == KeepRows}
 	if len(plan.Key) > 0 {
-		if r.State, err = arena.Open(state.Options{Descriptors: descriptors(plan.State)}); err != nil {
+		if spec.NewState == nil {
+			spec.NewState = func(o state.Options) (state.Backend, error) { return arena.Open(o) }
+		}
+		if r.State, err = spec.NewState(state.Options{Descriptors: descriptors(plan.State)}); err != nil {
 			t.Fatal(err)
 		}
 		for _, segment := range segments {

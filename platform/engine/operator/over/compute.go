@@ -13,9 +13,6 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// maxRows is where output is cut.
-const maxRows = 4096
-
 // place is a function of a row's place, with its columns.
 type place struct {
 	Call
@@ -49,7 +46,7 @@ func (o *Operator) compute(slot state.Slot, old, fresh []eventtimebuffer.Entry) 
 			return 0, err
 		}
 		o.out.EndRow(batch.NoTime)
-		if o.out.Len() >= maxRows {
+		if o.out.Full() {
 			if err := o.flush(); err != nil {
 				return 0, err
 			}

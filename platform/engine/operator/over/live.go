@@ -144,7 +144,7 @@ func (o *Operator) tell(row []byte, kind batch.Kind) error {
 	if err := o.live.result.Read(row, o.out.Rows, 0); err != nil {
 		return fmt.Errorf("read an OVER window result: %w", err)
 	}
-	if o.out.EndChange(batch.NoTime, kind); o.out.Len() >= maxRows {
+	if o.out.EndChange(batch.NoTime, kind); o.out.Full() {
 		return o.flush()
 	}
 	return nil

@@ -69,6 +69,7 @@ func (o *Operator) open() error {
 	if err != nil {
 		return err
 	}
+	set.SetMemory(o.ctx.Memory)
 	o.set, o.rows, o.out = set, batch.NewBuilder(in), batch.NewBuilder(out)
 	for _, p := range o.config.Places {
 		o.places = append(o.places, place{Call: p, column: in.Index(p.Column), otherwise: in.Index(p.Default)})

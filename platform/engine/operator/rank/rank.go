@@ -330,9 +330,6 @@ func (o *Operator) only(entries, others []entry, kind batch.Kind) error {
 	return nil
 }
 
-// maxRows is where output is cut.
-const maxRows = 4096
-
 func (o *Operator) emit(row []byte, number int, kind batch.Kind) error {
 	if err := o.format.Read(row, o.out.Rows, 0); err != nil {
 		return fmt.Errorf("read a top-N row: %w", err)
@@ -345,7 +342,7 @@ func (o *Operator) emit(row []byte, number int, kind batch.Kind) error {
 	} else {
 		o.out.EndChange(batch.NoTime, kind)
 	}
-	if o.out.Len() >= maxRows {
+	if o.out.Full() {
 		return o.flush()
 	}
 	return nil

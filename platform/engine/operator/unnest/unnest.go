@@ -93,6 +93,8 @@ type Operator struct {
 	chosen  *expr.Program // nil: there is no condition
 	fitting *batch.Builder
 	of      []int // by row of out, where there is a condition: the row that it came from
+	settled int   // input rows whose elements have all been tested
+	found   bool  // an element of the next row satisfies the condition
 }
 
 // New returns the operator.
@@ -116,9 +118,6 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	_, err = o.chosen.Add(o.config.Where)
 	return err
 }
-
-// maxRows is where output is cut.
-const maxRows = 4096
 
 // Process emits one row per element.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
@@ -149,61 +148,82 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	return o.flush()
 }
 
-// choose gives the rows for which the condition is true.
+// choose emits the elements for which the condition is true.
 func (o *Operator) choose(b *batch.Batch) error {
 	c := &b.Columns[o.at]
-	for i := 0; i < b.Len(); {
-		from := i // rows are taken together until there are enough elements
-		for o.of = o.of[:0]; i < b.Len() && len(o.of) < maxRows; i++ {
-			row := b.Row(i)
-			if c.Null(row) {
-				continue
-			}
-			first, to := c.Span(row)
-			for at := first; at < to; at++ {
-				for range o.times(c, at) {
-					o.append(b, row, at, at-first+1)
-					o.of = append(o.of, i)
+	o.of, o.settled, o.found = o.of[:0], 0, false
+	for i := range b.Len() {
+		row := b.Row(i)
+		if c.Null(row) {
+			continue
+		}
+		first, to := c.Span(row)
+		for at := first; at < to; at++ {
+			for range o.times(c, at) {
+				o.append(b, row, at, at-first+1)
+				if o.of = append(o.of, i); !o.out.Full() {
+					continue
+				}
+				if err := o.pass(b); err != nil {
+					return err
 				}
 			}
 		}
-		if err := o.pass(b, from, i); err != nil {
-			return err
-		}
+	}
+	if err := o.pass(b); err != nil {
+		return err
+	}
+	if err := o.settle(b, b.Len()); err != nil {
+		return err
 	}
 	return operator.Flush(o.ctx.Output, o.fitting)
 }
 
-// pass hands on those elements of rows from one to another that fulfil the condition.
-func (o *Operator) pass(b *batch.Batch, from, to int) error {
+// pass tests the pending elements, and keeps those that satisfy the condition.
+func (o *Operator) pass(b *batch.Batch) error {
 	all := o.out.Finish("", 0)
 	defer all.Release()
 	o.chosen.Load(all, time.Now().UnixMicro())
 	fits := o.chosen.Value(0)
-	at := 0
-	for i := from; i < to; i++ {
-		found := false
-		for ; at < len(o.of) && o.of[at] == i; at++ {
-			if fits.Null(int32(at)) || !fits.Bools[at] {
-				continue
-			}
-			found = true
-			for n := range all.Columns {
-				o.fitting.Column(n).AppendFrom(&all.Columns[n], at)
-			}
-			o.fitting.EndLike(b, b.Row(i))
+	for at, i := range o.of {
+		if fits.Null(int32(at)) || !fits.Bools[at] {
+			continue
 		}
-		if !found && o.config.Keep {
-			o.append(b, b.Row(i), -1, 0)
-			none := o.out.Finish("", 0)
-			for n := range none.Columns {
-				o.fitting.Column(n).AppendFrom(&none.Columns[n], 0)
-			}
-			none.Release()
-			o.fitting.EndLike(b, b.Row(i))
+		if err := o.settle(b, i); err != nil {
+			return err
+		}
+		o.found = true
+		if err := o.keep(all, at, b, i); err != nil {
+			return err
 		}
 	}
-	if o.fitting.Len() >= maxRows {
+	o.of = o.of[:0]
+	return nil
+}
+
+// settle finishes the rows before the given one. An outer join keeps those without a matching element.
+func (o *Operator) settle(b *batch.Batch, before int) error {
+	for ; o.settled < before; o.settled, o.found = o.settled+1, false {
+		if o.found || !o.config.Keep {
+			continue
+		}
+		o.append(b, b.Row(o.settled), -1, 0)
+		none := o.out.Finish("", 0)
+		err := o.keep(none, 0, b, o.settled)
+		none.Release()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keep adds a row that was made of the ith row of b to the output.
+func (o *Operator) keep(made *batch.Batch, row int, b *batch.Batch, i int) error {
+	for n := range made.Columns {
+		o.fitting.Column(n).AppendFrom(&made.Columns[n], row)
+	}
+	if o.fitting.EndLike(b, b.Row(i)); o.fitting.Full() {
 		return operator.Flush(o.ctx.Output, o.fitting)
 	}
 	return nil
@@ -219,7 +239,7 @@ func (o *Operator) times(c *frame.Column, at int) int64 {
 // add gives a row with element `at`; -1: with none.
 func (o *Operator) add(b *batch.Batch, row, at, number int) error {
 	o.append(b, row, at, number)
-	if o.out.Len() >= maxRows {
+	if o.out.Full() {
 		return o.flush()
 	}
 	return nil

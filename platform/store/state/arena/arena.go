@@ -80,10 +80,18 @@ type stateOf struct {
 func Open(opts state.Options) (*Backend, error) { return open(opts, newSource(true)) }
 
 func open(opts state.Options, from *source) (*Backend, error) {
-	if len(opts.Descriptors) > state.MaxStates {
-		return nil, fmt.Errorf("open state: %d states exceed the limit of %d; combine some of them", len(opts.Descriptors), state.MaxStates)
+	b := new(Backend)
+	if err := b.init(opts, from, 1); err != nil {
+		return nil, err
 	}
-	b := &Backend{
+	return b, nil
+}
+
+func (b *Backend) init(opts state.Options, from *source, generation uint32) error {
+	if len(opts.Descriptors) > state.MaxStates {
+		return fmt.Errorf("open state: %d states exceed the limit of %d; combine some of them", len(opts.Descriptors), state.MaxStates)
+	}
+	*b = Backend{
 		from: from, mem: newMemory(from), index: newIndex(from),
 		slots:   slotTable{from: from, extra: max(0, len(opts.Descriptors)-inlineStates)},
 		named:   make(map[string]state.ID, len(opts.Descriptors)),
@@ -91,12 +99,12 @@ func open(opts state.Options, from *source) (*Backend, error) {
 		loading: opts.Loading, now: newGeneration(len(opts.Descriptors)),
 		lastSlot: noSlot,
 	}
-	b.now.number = 1
+	b.now.number = generation
 	b.scan.each = b.toPage
 	b.timers.init()
 	for i, d := range opts.Descriptors {
 		if _, twice := b.named[d.Name]; twice || d.Name == state.TimerState {
-			return nil, fmt.Errorf("open state: duplicate name %q; give each state a unique name", d.Name)
+			return fmt.Errorf("open state: duplicate name %q; give each state a unique name", d.Name)
 		}
 		b.named[d.Name] = state.ID(i)
 		s := stateOf{Descriptor: d}
@@ -112,10 +120,10 @@ func open(opts state.Options, from *source) (*Backend, error) {
 		case state.InPanes:
 			var err error
 			if s.panes, err = newPanes(b, state.ID(i), d); err != nil {
-				return nil, fmt.Errorf("open state %s: %w", d.Name, err)
+				return fmt.Errorf("open state %s: %w", d.Name, err)
 			}
 		default:
-			return nil, fmt.Errorf("open state %s: unknown form %d", d.Name, d.Form)
+			return fmt.Errorf("open state %s: unknown form %d", d.Name, d.Form)
 		}
 		if s.ttlMicros > 0 {
 			s.headBytes += expiryBytes
@@ -125,7 +133,7 @@ func open(opts state.Options, from *source) (*Backend, error) {
 	if b.loading == state.LoadChanged {
 		b.stamp = b.now.number
 	}
-	return b, nil
+	return nil
 }
 
 // endLoading turns from what stood in files to what changes.

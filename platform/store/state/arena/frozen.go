@@ -47,6 +47,10 @@ func (b *Backend) Freeze() state.Frozen {
 	if len(b.frozen) > 0 && b.tier == nil {
 		panic("arena: Freeze called before the previous generation was released")
 	}
+	return b.freeze()
+}
+
+func (b *Backend) freeze() *frozen {
 	f := &frozen{
 		generation: b.now, mem: b.mem, chunks: b.mem.chunks, slots: b.slots.parts, states: b.states,
 		changes: b.now.changes(), from: b.from,

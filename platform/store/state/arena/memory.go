@@ -55,9 +55,10 @@ type memory struct {
 	left []int // and how many follow it in its chunk
 	free []ref // per class: a list through the first bytes of free cells
 
-	reclaim   []ref // to give back, a few at a time, so that no pause is long
-	heldBytes int64 // of cells that were ever used
-	usedBytes int64 // of cells that are taken
+	reclaim      []ref // to give back, a few at a time, so that no pause is long
+	heldBytes    int64 // of cells that were ever used
+	usedBytes    int64 // of cells that are taken
+	chunkedBytes int64 // of the chunks of all size classes
 }
 
 func newMemory(from *source) *memory {
@@ -102,6 +103,7 @@ func (m *memory) take(size int) ref {
 	}
 	if m.left[class] == 0 {
 		m.next[class] = ref(m.addChunk(m.from.bytes(chunkBytes), class)) << 16
+		m.chunkedBytes += chunkBytes
 		m.left[class] = chunkBytes / classes[class]
 	}
 	r := m.next[class]
@@ -159,6 +161,8 @@ type source struct {
 	regions [][]byte
 	rest    []byte // of the last region
 	users   atomic.Int32
+	taken   int64  // by bytes
+	onGrow  func() // see Backend.OnGrow
 }
 
 // A little state takes small regions, of which only the pages that are used are
@@ -178,6 +182,8 @@ func newSource(mapped bool) *source {
 
 // bytes gives zeroed memory, aligned to 16, that stays until the end.
 func (s *source) bytes(size int) []byte {
+	s.grow()
+	s.taken += int64(size)
 	if !s.mapped {
 		return make([]byte, size)
 	}
@@ -200,10 +206,17 @@ func (s *source) bytes(size int) []byte {
 
 // own gives memory that can be given back.
 func (s *source) own(size int) []byte {
+	s.grow()
 	if !s.mapped {
 		return make([]byte, size)
 	}
 	return mapMemory(size)
+}
+
+func (s *source) grow() {
+	if s.onGrow != nil {
+		s.onGrow()
+	}
 }
 
 func (s *source) giveOwn(b []byte) {

@@ -26,7 +26,7 @@ type tier struct {
 func OpenTier(descriptors []state.Descriptor) (Tier, error) {
 	for _, d := range descriptors {
 		if d.Form == state.InPanes {
-			return Tier{}, fmt.Errorf("open state %s: window state is supported only in memory; use the memory backend for this operator", d.Name)
+			return Tier{}, fmt.Errorf("open state %s: a tier cannot hold panes", d.Name)
 		}
 	}
 	b, err := Open(state.Options{Descriptors: descriptors})

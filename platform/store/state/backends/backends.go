@@ -5,6 +5,7 @@ package backends
 import (
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
+	"github.com/weirstream/weir/platform/store/state/auto"
 	"github.com/weirstream/weir/platform/store/state/pebble"
 )
 
@@ -13,9 +14,21 @@ import (
 //go:noinline
 func Memory(o state.Options) (state.Backend, error) { return arena.Open(o) }
 
-// Disk opens backends that share a directory and a memory budget.
+// Auto opens an empty backend that moves its state to disk when o.Memory requires it, or immediately if onDisk is true.
+//
+//go:noinline
+func Auto(o state.Options, onDisk bool, open func() (Disk, error)) (state.Backend, error) {
+	return auto.Open(o, auto.Options{OnDisk: onDisk, Store: func() (*pebble.Store, error) {
+		d, err := open()
+		if err != nil {
+			return nil, err
+		}
+		return d.(disk).Store, nil
+	}})
+}
+
+// Disk is the directory and the memory that all state on disk shares.
 type Disk interface {
-	Open(o state.Options) (state.Backend, error)
 	Close() error
 }
 
@@ -29,5 +42,3 @@ func OpenDisk(o pebble.StoreOptions) (Disk, error) {
 }
 
 type disk struct{ *pebble.Store }
-
-func (d disk) Open(o state.Options) (state.Backend, error) { return d.Store.Open(o) }

@@ -288,6 +288,9 @@ func (b *Backend) Advance(clockMicros int64) {
 	b.LateLoader.Advance(clockMicros)
 }
 
+// MakeRoom implements state.Budgeted.
+func (b *Backend) MakeRoom() { state.MakeRoom(b.LateLoader) }
+
 // Behind says that there is more to clean.
 func (b *Backend) Behind() bool { return state.Behind(b.LateLoader) }
 

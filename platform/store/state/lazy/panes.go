@@ -36,6 +36,17 @@ func (p *panes) Scan(starts []int64, visit func(int64, []state.Row, []uint32) er
 	return p.Panes.Scan(starts, visit)
 }
 
+// Spilled loads the remaining pieces, which the backend spills as necessary.
+func (p *panes) Spilled(starts []int64) bool {
+	p.of.loadAll()
+	spillable, ok := p.Panes.(state.SpillablePanes)
+	return ok && spillable.Spilled(starts)
+}
+
+func (p *panes) Partitions(starts []int64, visit func(state.Panes) error) error {
+	return p.Panes.(state.SpillablePanes).Partitions(starts, visit)
+}
+
 // Await declares the panes that exist in checkpoint files.
 func (p *panes) Await(starts []int64) {
 	if p.of.awaited == nil {

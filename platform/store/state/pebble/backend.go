@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
@@ -31,13 +32,14 @@ type Backend struct {
 	written *fileSystem
 	holds   atomic.Int32 // of db: the backend, and generations that read it
 
-	clock  int64
-	cold   sizes // of keys that are not in the tier
-	hits   int64
-	misses int64
-	timers coldTimers
-	expiry expiryWalk
-	lapsed []state.Slot // expireCold's
+	maxBytes int64 // see LimitMemory
+	clock    int64
+	cold     sizes // of keys that are not in the tier
+	hits     int64
+	misses   int64
+	timers   coldTimers
+	expiry   expiryWalk
+	lapsed   []state.Slot // expireCold's
 
 	misc    []miss // of the batch, in order of hashes
 	readers []reader
@@ -91,18 +93,24 @@ func (s *Store) Open(o state.Options) (*Backend, error) {
 	changed := make(chan struct{}, 1)
 	dir, db, options, written, err := s.openLSM(changed)
 	if err != nil {
-		s.open.Add(-1)
+		s.leave()
 		return nil, errors.Join(fmt.Errorf("open state on disk: %w", err), tier.Close())
 	}
 	b := &Backend{
 		hot: tier, schema: newSchema(o.Descriptors), store: s, dir: dir, db: db, options: options, written: written, loading: o.Loading,
-		merges: make(chan merge, maxUnmerged), merged: make(chan uint32, maxUnmerged+1), changed: changed,
+		merges: make(chan merge, maxUnmerged), merged: make(chan uint32, maxUnmerged+1), changed: changed, maxBytes: math.MaxInt64,
 	}
 	b.timers.init(b.check)
 	b.holds.Store(1)
 	b.merging.Go(b.mergeAll)
 	return b, nil
 }
+
+// Arena returns the tier, which serves all methods that take a slot.
+func (b *Backend) Arena() *arena.Backend { return b.hot.Backend }
+
+// Dir returns the directory that is deleted when the backend is closed.
+func (b *Backend) Dir() string { return b.dir }
 
 // lsmFolder is where Pebble is, within a backend's folder.
 const lsmFolder = "lsm"
@@ -190,7 +198,7 @@ func (b *Backend) Close() error {
 	if b.whole != nil {
 		errs = append(errs, b.whole.Close())
 	}
-	b.store.open.Add(-1)
+	b.store.leave()
 	errs = append(errs, b.hot.Close(), b.letGo())
 	if b.written.failed() != nil {
 		return nil // the task has ended with that; the rest follows from it

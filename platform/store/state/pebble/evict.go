@@ -2,11 +2,8 @@ package pebble
 
 import (
 	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/platform/store/state/arena"
 )
-
-// What the tier holds beside its cells and slots for a change: its place in the
-// generation's lists, and in the order in which they are written.
-const changeBytes = 72
 
 const (
 	// spillShare is how much of its memory a backend lets a generation have
@@ -19,11 +16,36 @@ const (
 	// was brought to memory since the last.
 	evictSlots     = 256
 	evictPerFilled = 4
+	// slackBytes of free cells are never a reason to empty the tier.
+	slackBytes = 1 << 20
 )
+
+// LimitMemory keeps the tier below its share of the store's memory.
+func (b *Backend) LimitMemory(bytes int64) { b.maxBytes = bytes }
+
+// limit returns how much memory the tier may use.
+func (b *Backend) limit() int64 { return max(b.store.least, min(b.store.Share(), b.maxBytes)) }
+
+// Full reports whether the tier exceeds its limit, so that Advance would evict keys.
+func (b *Backend) Full() bool { return b.usedBytes() > b.limit() }
+
+// shrink empties the tier if much of its memory consists of free cells, which happens when its limit falls or its
+// values change size.
+func (b *Backend) shrink(limit int64) {
+	if b.hot.Footprint() <= max(limit, b.usedBytes())/2*3+slackBytes {
+		return
+	}
+	b.spill()
+	for b.unmerged > 0 {
+		b.settle(wait)
+	}
+	b.toCold(b.hot.EvictAll(b.going))
+}
 
 // makeRoom keeps the tier within its share of memory.
 func (b *Backend) makeRoom() {
-	limit := b.store.share()
+	limit := b.limit()
+	b.shrink(limit)
 	filled := b.filled
 	b.filled = 0
 	if b.usedBytes() <= limit {
@@ -47,13 +69,13 @@ func (b *Backend) makeRoom() {
 }
 
 func (b *Backend) usedBytes() int64 {
-	return b.hot.UsedBytes() + int64(b.hot.Changes())*changeBytes
+	return b.hot.UsedBytes() + int64(b.hot.Changes())*arena.ChangeBytes
 }
 
 // dirtyBytes is about what the present generation holds.
 func (b *Backend) dirtyBytes() int64 {
 	st := b.hot.Stats()
-	return b.hot.UsedBytes()*int64(st.DirtyKeys)/int64(max(1, st.Keys)) + int64(b.hot.Changes())*changeBytes
+	return b.hot.UsedBytes()*int64(st.DirtyKeys)/int64(max(1, st.Keys)) + int64(b.hot.Changes())*arena.ChangeBytes
 }
 
 // spill freezes a generation before its barrier.

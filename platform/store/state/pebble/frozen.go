@@ -91,6 +91,7 @@ type frozen struct {
 	whole    *pebble.Snapshot // of a backend that was loaded as changed: older than all
 	runs     []*run
 	last     *generation
+	obsolete func(state.Entry) bool // can be nil
 	released atomic.Bool
 
 	mu  sync.Mutex
@@ -105,7 +106,7 @@ var _ state.Failing = (*frozen)(nil)
 func (b *Backend) Freeze() state.Frozen {
 	b.checkDisk()
 	b.endLoad()
-	if b.dirtyBytes() > b.store.share()/spillShare {
+	if b.dirtyBytes() > b.limit()/spillShare {
 		b.spill()
 	}
 	f := &frozen{b: b, whole: b.whole, runs: b.runs, last: b.freeze(2, nil)}
@@ -164,7 +165,7 @@ func (f *frozen) Entries() iter.Seq[state.Entry] {
 		}
 		mergeRuns(append(oldestFirst, f.last.Entries()), func(e state.Entry) bool {
 			// A source that fails ends: nothing of what follows may be taken for whole.
-			return errors.Join(fails...) == nil && yield(e)
+			return errors.Join(fails...) == nil && (f.obsolete != nil && f.obsolete(e) || yield(e))
 		})
 		f.mu.Lock()
 		f.err = cmp.Or(f.b.written.failed(), errors.Join(fails...))

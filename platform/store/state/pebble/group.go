@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -9,11 +10,12 @@ import (
 // group is what there is of a hash while it is loaded: usually a few rows of one
 // key. It counts keys, timers and bytes before and after.
 type group struct {
-	hash  uint64
-	rows  []groupRow
-	any   bool
-	bytes []byte // of the rows' keys
-	at    row
+	hash   uint64
+	rows   []groupRow
+	stored int // the first rows, which are in the LSM
+	any    bool
+	bytes  []byte // of the rows' keys
+	at     row
 }
 
 type groupRow struct {
@@ -26,7 +28,7 @@ type groupRow struct {
 func (g *group) empty() bool { return !g.any }
 
 func (g *group) begin(hash uint64) {
-	g.hash, g.any = hash, true
+	g.hash, g.any, g.stored = hash, true, 0
 	g.rows, g.bytes = g.rows[:0], g.bytes[:0]
 }
 
@@ -44,6 +46,7 @@ func (g *group) had(b *Backend, key, value []byte) {
 	g.at.parse(key)
 	data, _ := b.value(g.at.rank, value)
 	g.append(key, groupRow{size: b.sizeOf(g.at.rank, g.at.sub, data), before: true, after: true})
+	g.stored++
 }
 
 // sizeOf is what a row is counted with; timers are counted as such.
@@ -57,16 +60,16 @@ func (sc *schema) sizeOf(rank int, sub, data []byte) int {
 // apply does what an entry does to the rows.
 func (g *group) apply(b *Backend, e *state.Entry, rank int, key []byte) {
 	clear := b.isClear(e, rank)
-	found := -1
-	for i := range g.rows {
-		r := &g.rows[i]
-		switch {
-		case clear && bytes.HasPrefix(g.key(r), key[:len(key)-1]):
-			r.after = false
-		case r.before && bytes.Equal(g.key(r), key):
-			// Only rows of the LSM can be equal: those of a run come in order.
-			found = i
-		}
+	if clear {
+		key = key[:len(key)-1]
+	}
+	// Only rows of the LSM can match, because those of a run come in order.
+	found, exact := slices.BinarySearchFunc(g.rows[:g.stored], key, func(r groupRow, key []byte) int { return bytes.Compare(g.key(&r), key) })
+	for i := found; clear && i < g.stored && bytes.HasPrefix(g.key(&g.rows[i]), key); i++ {
+		g.rows[i].after = false
+	}
+	if !exact {
+		found = -1
 	}
 	switch {
 	case clear:

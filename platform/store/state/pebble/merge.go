@@ -143,14 +143,8 @@ func (b *Backend) mergeOne(m merge) error {
 		return b.mergeByBatch(m.frozen)
 	}
 	w := b.newFiles(m.run)
-	rank := -1
-	for e := range m.frozen.Entries() {
-		if rank = b.rankOf(e.State, rank); rank < 0 {
-			continue
-		}
-		if err := w.add(&e, rank); err != nil {
-			return errors.Join(err, w.abandon())
-		}
+	if err := w.addAll(m.frozen); err != nil {
+		return errors.Join(err, w.abandon())
 	}
 	return w.ingest()
 }
@@ -253,6 +247,19 @@ type files struct {
 
 func (b *Backend) newFiles(r *run) *files {
 	return &files{b: b, run: r, clears: clearing{db: b.db}, dir: filepath.Join(b.dir, fmt.Sprintf("in-%d", b.folders.Add(1)))}
+}
+
+func (f *files) addAll(changes state.Frozen) error {
+	rank := -1
+	for e := range changes.Entries() {
+		if rank = f.b.rankOf(e.State, rank); rank < 0 {
+			continue
+		}
+		if err := f.add(&e, rank); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // add adds an entry behind those before.

@@ -35,6 +35,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/platform/base/memory"
 )
 
 // StoreOptions are the settings of a process.
@@ -44,7 +46,9 @@ type StoreOptions struct {
 	// MemoryBytes is shared by all backends: their tiers, and the blocks of files
 	// that are kept in memory. 0 is DefaultMemoryBytes.
 	MemoryBytes int64
-	Log         *slog.Logger
+	// Account is charged for the caches while any backend is open. It can be nil.
+	Account *memory.Account
+	Log     *slog.Logger
 }
 
 // Memory of a process for state on disk.
@@ -78,6 +82,8 @@ type Store struct {
 	files   *pebble.FileCache
 	on      vfs.FS
 	open    atomic.Int64
+	account *memory.Account
+	caches  int64 // bytes
 
 	removing sync.WaitGroup // folders of closed backends
 
@@ -106,18 +112,32 @@ func OpenStore(o StoreOptions) (*Store, error) {
 	return &Store{
 		dir: o.Dir, log: o.Log, most: o.MemoryBytes / MinBackendBytes, tiers: o.MemoryBytes - heapPerByte*(cacheBytes+tableBytes), filters: tableBytes / 2, least: minTierBytes, ingest: ingestChanges, gather: l0Threshold,
 		cache: pebble.NewCache(cacheBytes), files: pebble.NewFileCache(fileCacheShards, maxOpenFiles), on: vfs.Default,
+		account: o.Account, caches: heapPerByte * (cacheBytes + tableBytes),
 	}, nil
 }
 
 // admit counts a backend in, unless there is no memory for it.
 func (s *Store) admit() error {
-	if n := s.open.Add(1); n > s.most {
-		s.open.Add(-1)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n := s.open.Load() + 1; n > s.most {
 		return fmt.Errorf("open state on disk: the state memory is exhausted by %d operator instances, each of which requires %d MiB: start the "+
 			"worker with --state-memory %d or more, or add workers",
 			s.most, MinBackendBytes>>20, n*MinBackendBytes>>20)
 	}
+	if s.open.Add(1) == 1 {
+		s.account.Charge(s.caches)
+	}
 	return nil
+}
+
+// leave undoes admit.
+func (s *Store) leave() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open.Add(-1) == 0 {
+		s.account.Release(s.caches)
+	}
 }
 
 // folder makes a folder for a backend.
@@ -129,8 +149,8 @@ func (s *Store) folder() (string, error) {
 	return dir, os.Mkdir(dir, 0o755)
 }
 
-// share is the memory of one tier.
-func (s *Store) share() int64 {
+// Share returns the memory of one tier.
+func (s *Store) Share() int64 {
 	return max(s.least, s.tiers/max(1, s.open.Load()))
 }
 

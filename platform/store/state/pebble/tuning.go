@@ -66,7 +66,7 @@ func (s *Store) options() (*pebble.Options, *fileSystem) {
 	o := &pebble.Options{
 		FS: files, Cache: s.cache, FileCache: s.files, Comparer: comparer,
 		DisableWAL: true, NoSyncOnClose: true, BytesPerSync: writtenBytes, FormatMajorVersion: formatOfFolders,
-		MemTableSize: uint64(min(memTableBytes, max(leastMemTableBytes, s.share()/memTableShare))), MemTableStopWritesThreshold: 4,
+		MemTableSize: uint64(min(memTableBytes, max(leastMemTableBytes, s.Share()/memTableShare))), MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold: s.gather, L0StopWritesThreshold: l0Stop, L0CompactionFileThreshold: 1000,
 		LBaseMaxBytes: baseLevelBytes,
 		CompactionConcurrencyRange: func() (int, int) {

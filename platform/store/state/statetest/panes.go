@@ -16,26 +16,22 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// RunPanes tests pane state with random histories against a model of plain maps. Each generation's output is collected
-// while the next generation is written, and is then read back by new backends.
+// RunPanes tests pane state.
 func RunPanes(t *testing.T, open Open) {
-	opening := func(t *testing.T, opts state.Options) state.Backend {
-		b := open(t, opts)
-		t.Cleanup(func() {
-			if err := b.Close(); err != nil {
-				t.Error(err)
-			}
-		})
-		return b
-	}
+	RunPaneHistories(t, open)
+	t.Run("what panes refuse", func(t *testing.T) { paneRefusals(t, closing(open)) })
+	t.Run("dropped panes give their memory back", func(t *testing.T) { paneMemory(t, closing(open)) })
+}
+
+// RunPaneHistories tests pane state with random histories against a model of plain maps. Each generation's output is
+// collected while the next generation is written, and is then read back by new backends.
+func RunPaneHistories(t *testing.T, open Open) {
 	for i := range 4 {
 		seed := rand.Uint64()
 		t.Run(fmt.Sprintf("random history %x", seed), func(t *testing.T) {
-			paneHistory(t, seed, opening, []func(string) uint64{fullHash, fewHashes}[i%2])
+			paneHistory(t, seed, closing(open), []func(string) uint64{fullHash, fewHashes}[i%2])
 		})
 	}
-	t.Run("what panes refuse", func(t *testing.T) { paneRefusals(t, opening) })
-	t.Run("dropped panes give their memory back", func(t *testing.T) { paneMemory(t, opening) })
 }
 
 const paneWidth = 16

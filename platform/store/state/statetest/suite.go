@@ -18,9 +18,9 @@ import (
 // Open opens an empty backend, which the test closes.
 type Open func(t *testing.T, opts state.Options) state.Backend
 
-// Run runs the suite.
-func Run(t *testing.T, open Open) {
-	opening := func(t *testing.T, opts state.Options) state.Backend {
+// closing closes the backends when their tests end.
+func closing(open Open) Open {
+	return func(t *testing.T, opts state.Options) state.Backend {
 		b := open(t, opts)
 		t.Cleanup(func() {
 			if err := b.Close(); err != nil {
@@ -29,6 +29,17 @@ func Run(t *testing.T, open Open) {
 		})
 		return b
 	}
+}
+
+// Run runs the suite.
+func Run(t *testing.T, open Open) {
+	RunCases(t, open)
+	RunHistories(t, open, 4)
+}
+
+// RunCases runs the fixed cases.
+func RunCases(t *testing.T, open Open) {
+	opening := closing(open)
 	for name, test := range map[string]func(*testing.T, Open){
 		"values over the limit are refused with the way out":         tooLarge,
 		"a long state is stepped through page by page":               pages,
@@ -47,9 +58,13 @@ func Run(t *testing.T, open Open) {
 	} {
 		t.Run(name, func(t *testing.T) { test(t, opening) })
 	}
+}
+
+// RunHistories runs n random histories.
+func RunHistories(t *testing.T, open Open, n int) {
 	t.Run("random histories equal the model", func(t *testing.T) {
-		for i := range 4 {
-			history(t, rand.Uint64(), opening, []func(string) uint64{fullHash, fewHashes}[i%2])
+		for i := range n {
+			history(t, rand.Uint64(), closing(open), []func(string) uint64{fullHash, fewHashes}[i%2])
 		}
 	})
 }

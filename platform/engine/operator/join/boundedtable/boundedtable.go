@@ -31,7 +31,6 @@ const (
 )
 
 const (
-	rowsAtOnce = 4096 // in a batch that is given
 	keysAtOnce = 1024 // whose rows stop waiting
 	waits      = 1    // the time of the timer of each key with rows that wait
 
@@ -299,7 +298,7 @@ func (o *Operator) append(to *batch.Builder, row, held []byte) error {
 		return fmt.Errorf("read a row of the lookup table: %w", err)
 	}
 	to.EndRow(batch.NoTime)
-	if to == o.out && to.Len() >= rowsAtOnce {
+	if to == o.out && to.Full() {
 		return operator.Flush(o.ctx.Output, to)
 	}
 	return nil

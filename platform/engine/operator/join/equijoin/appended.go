@@ -142,7 +142,7 @@ func (o *Operator) meet(input int, columns []frame.Column, row int, with []byte)
 }
 
 func (o *Operator) met() error {
-	if o.out.EndRow(batch.NoTime); o.out.Len() >= maxRows {
+	if o.out.EndRow(batch.NoTime); o.out.Full() {
 		return o.flushPairs()
 	}
 	return nil

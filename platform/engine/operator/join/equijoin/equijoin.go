@@ -15,9 +15,6 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// maxRows is where output is cut: one row may match many.
-const maxRows = 4096
-
 // Operator joins two inputs.
 type Operator struct {
 	ctx    *operator.Context
@@ -246,7 +243,7 @@ func (o *Operator) emit(l, r []byte, sign int64) error {
 	default:
 		o.out.EndChange(batch.NoTime, batch.Insert)
 	}
-	if o.out.Len() >= maxRows {
+	if o.out.Full() {
 		return o.flush()
 	}
 	return nil

@@ -276,7 +276,7 @@ func (o *Interval) emit(l, r []byte, times int64) error {
 		if err := o.appendResult(o.out, l, r, o.leftOnly()); err != nil {
 			return err
 		}
-		if o.out.EndRow(batch.NoTime); o.out.Len() >= maxRows {
+		if o.out.EndRow(batch.NoTime); o.out.Full() {
 			if err := o.flush(); err != nil {
 				return err
 			}
@@ -311,6 +311,7 @@ func (o *Interval) Watermark(input int, w element.Watermark) error {
 				}
 			}
 		}
+		state.MakeRoom(o.ctx.State)
 	}
 	if err := o.flush(); err != nil {
 		return err

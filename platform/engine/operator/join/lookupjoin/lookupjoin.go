@@ -20,8 +20,6 @@ import (
 // Kind identifies the operator in job graphs.
 const Kind = "ask"
 
-const rowsAtOnce = 4096 // in a batch that is given
-
 // Config is the operator's configuration in a job graph.
 type Config struct {
 	// Connector and Options are what Deps.Open makes the lookup of.
@@ -257,7 +255,7 @@ func (o *Operator) append(to *batch.Builder, b *batch.Batch, row int, held []byt
 		return fmt.Errorf("read a lookup result: %w", err)
 	}
 	to.EndRow(b.Time(row))
-	if to == o.out && to.Len() >= rowsAtOnce {
+	if to == o.out && to.Full() {
 		return operator.Flush(o.Output, to)
 	}
 	return nil

@@ -124,9 +124,6 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	return err
 }
 
-// maxRows is where output is cut.
-const maxRows = 4096
-
 // Process emits each row once per window.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	defer b.Release()
@@ -148,7 +145,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 				return
 			}
 			o.add(b, row, start, end)
-			if o.out.Len() >= maxRows {
+			if o.out.Full() {
 				err = o.flush()
 			}
 		})

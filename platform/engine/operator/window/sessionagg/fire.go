@@ -58,14 +58,11 @@ func (o *Operator) write(slot state.Slot, s *session) error {
 	o.out.Column(n + 1).AppendInt64(assigner.OnTheWall(s.end, o.zone))
 	o.out.Column(n + 2).AppendInt64(s.end - trigger.Millisecond)
 	o.out.EndRow(batch.NoTime)
-	if o.out.Len() >= maxRows {
+	if o.out.Full() {
 		return o.flush()
 	}
 	return nil
 }
-
-// maxRows is where output is cut.
-const maxRows = 4096
 
 func (o *Operator) flush() error {
 	return operator.Flush(o.ctx.Output, o.out)

@@ -204,6 +204,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if o.zone, err = timezone.Load(o.config.Zone); err != nil {
 		return err
 	}
+	set.SetMemory(ctx.Memory)
 	o.set, o.time, o.keys, o.out = set, in.Index(o.config.Time), frame.NewBuilder(keys), batch.NewBuilder(out)
 	if err := set.Bind(ctx, o.folders); err != nil {
 		return err

@@ -109,6 +109,7 @@ func (c *Clock) Advance(ctx *operator.Context, input int, w element.Watermark, c
 				return err
 			}
 		}
+		state.MakeRoom(ctx.State)
 	}
 	if err := flush(); err != nil {
 		return err

@@ -132,6 +132,7 @@ func (w *perWindow) close(o *Operator, now int64) error {
 				return err
 			}
 		}
+		state.MakeRoom(o.ctx.State)
 	}
 }
 

@@ -68,6 +68,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if err != nil {
 		return err
 	}
+	set.SetMemory(ctx.Memory)
 	o.set, o.time, o.out = set, at, batch.NewBuilder(out)
 	if o.frames, err = newFrames(&o.config, at < 0 || in.Fields[at].Type.Kind == schema.Timestamp); err != nil {
 		return err
@@ -274,105 +275,6 @@ func (o *Operator) close(before, now int64) error {
 	return o.flush()
 }
 
-// fire gives the result of one window.
-func (o *Operator) fire(end int64) error {
-	start := o.frames.start(end)
-	last := len(o.starts)
-	for last > 0 && o.starts[last-1] >= end {
-		last--
-	}
-	first := 0
-	for first < last && o.starts[first] < start {
-		first++
-	}
-	parts := o.starts[first:last]
-	if len(parts) == 1 {
-		return o.panes.Scan(parts, func(_ int64, rows []state.Row, _ []uint32) error {
-			for _, r := range rows {
-				if err := o.write(o.memory.Key(r), o.memory.Value(r), nil, end); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	}
-	if o.set.Additive() {
-		if err := o.running.give(start, end, parts, o.scan); err != nil {
-			return err
-		}
-		for i := range o.running.keys {
-			if acc := o.running.acc(i); aggfunc.Count(acc) > 0 {
-				if err := o.write(o.running.key(i), acc, nil, end); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	}
-	m := &o.merged
-	m.reset(o.set.Width())
-	err := o.panes.Scan(parts, func(_ int64, rows []state.Row, keys []uint32) error {
-		for i, r := range rows {
-			acc, first := m.of(keys[i], r)
-			if first {
-				copy(acc, o.memory.Value(r))
-				continue
-			}
-			if err := o.set.Merge(acc, o.memory.Value(r), nil, 0, nil, 0); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	for i, r := range m.rows {
-		if err := o.write(o.memory.Key(r), m.acc(i), nil, end); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// scan visits the rows of slices, the keys apart.
-func (o *Operator) scan(slices []int64, visit func([]state.Row)) error {
-	if len(slices) == 0 {
-		return nil
-	}
-	return o.panes.Scan(slices, func(_ int64, rows []state.Row, _ []uint32) error {
-		visit(rows)
-		return nil
-	})
-}
-
-// merged is the accumulators of a window of several slices, by the number of the key.
-type merged struct {
-	width int
-	rows  []state.Row // one of each key
-	accs  []byte
-}
-
-func (m *merged) reset(width int) { m.width, m.rows, m.accs = width, m.rows[:0], m.accs[:0] }
-
-func (m *merged) acc(i int) []byte { return m.accs[i*m.width : (i+1)*m.width] }
-
-func (m *merged) of(number uint32, r state.Row) (acc []byte, first bool) {
-	if int(number) == len(m.rows) {
-		m.rows = append(m.rows, r)
-		if need := len(m.rows) * m.width; need <= cap(m.accs) {
-			m.accs = m.accs[:need]
-		} else {
-			m.accs = append(m.accs, make([]byte, m.width)...)
-		}
-		first = true
-	}
-	return m.acc(int(number)), first
-}
-
-// maxRows is where output is cut.
-const maxRows = 4096
-
 func (o *Operator) write(encoded, acc []byte, shelves aggfunc.Shelves, end int64) error {
 	o.keyRows.Reset()
 	if err := key.Decode(encoded, o.keyRows); err != nil {
@@ -399,7 +301,7 @@ func (o *Operator) write(encoded, acc []byte, shelves aggfunc.Shelves, end int64
 		}
 	}
 	o.out.EndRow(o.bounds[2])
-	if o.out.Len() >= maxRows {
+	if o.out.Full() {
 		return o.flush()
 	}
 	return nil

@@ -19,11 +19,14 @@ const Credits = 8
 // elements take long, their channels have fewer credits, but never less than one.
 const Patience = 400 * time.Millisecond
 
+// MaxQueuedBytes is about how much one channel may queue at the receiver. A channel of large batches has fewer credits.
+const MaxQueuedBytes = 16 << 20
+
 // Message is an element and the channel it came by.
 type Message struct {
 	Channel int
 	Element element.Element
-	// Bytes is what the element weighs for whoever sent it from another process.
+	// Bytes is the size of the element.
 	Bytes int
 }
 
@@ -35,6 +38,7 @@ type Inbox struct {
 
 	// Owned by the receiver.
 	cost time.Duration // of an element, about: it rises at once and falls slowly
+	size int           // of an element, likewise
 	keep int           // credits that a channel does not get
 }
 
@@ -75,16 +79,17 @@ func (in *Inbox) Feed(i int, returned func(bytes int)) *Channel {
 func (in *Inbox) Pace(took time.Duration) {
 	in.cost = max(took, in.cost-in.cost/8)
 	all := in.cost * time.Duration(len(in.channels))
-	if all <= Patience/Credits {
-		in.keep = 0
-		return
+	credits := min(Credits, MaxQueuedBytes/max(in.size, 1))
+	if all > Patience/Credits {
+		credits = min(credits, int(Patience/all))
 	}
-	in.keep = Credits - max(int(Patience/all), 1)
+	in.keep = Credits - max(credits, 1)
 }
 
 // Done gives back the credit of a message that has been handled.
 func (in *Inbox) Done(m Message) {
 	c := in.channels[m.Channel]
+	in.size = max(m.Bytes, in.size-in.size/8)
 	if c.returned != nil { // the other process counts credits by itself
 		<-c.credits
 		c.returned(m.Bytes)
@@ -143,7 +148,11 @@ func (c *Channel) Send(ctx context.Context, e element.Element) error {
 			return context.Cause(ctx)
 		}
 	}
-	c.inbox.C <- Message{Channel: c.number, Element: e}
+	m := Message{Channel: c.number, Element: e}
+	if e.Batch != nil {
+		m.Bytes = e.Batch.Size()
+	}
+	c.inbox.C <- m
 	return nil
 }
 
