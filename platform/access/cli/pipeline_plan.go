@@ -22,8 +22,8 @@ func (a *app) pipelinePlan() *cobra.Command {
 		Use: "plan NAME|FILE", Short: "Show the execution plan of a pipeline or file",
 		Long: `Show the execution plan of a pipeline, or of a file that has not been applied. Each
 operator is listed after its inputs, with its partitioning key, parallelism, keyed
-state and output columns. Output that can contain retractions is marked as a
-changelog. Use -o dot to render the plan with Graphviz.`,
+state, what bounds that state, and its output columns. Output that can contain
+retractions is marked as a changelog. Use -o dot to render the plan with Graphviz.`,
 		Example: `  weir pipeline plan revenue
   weir pipeline plan revenue.sql
   weir pipeline plan revenue -o dot | dot -Tsvg > revenue.svg`,
@@ -42,13 +42,13 @@ changelog. Use -o dot to render the plan with Graphviz.`,
 				return err
 			}
 			labels := labelsOf(graph)
-			t := newTable(labels.head("OPERATOR", "KIND", "TASKS", "INPUT", "STATE", "OUTPUT")...)
+			t := newTable(labels.head("OPERATOR", "KIND", "TASKS", "INPUT", "STATE", "BOUNDED BY", "OUTPUT")...)
 			for _, op := range graph {
 				gives := op.GetColumns()
 				if op.GetChanges() {
 					gives = "changelog of " + gives
 				}
-				t.row(labels.row(op, op.GetOperator(), op.GetKind(), fmt.Sprint(op.GetParallelism()), dash(readsOf(op)), dash(strings.Join(op.GetState(), ", ")), dash(gives))...)
+				t.row(labels.row(op, op.GetOperator(), op.GetKind(), fmt.Sprint(op.GetParallelism()), dash(readsOf(op)), dash(strings.Join(op.GetState(), ", ")), dash(op.GetStateBound()), dash(gives))...)
 			}
 			return t.print(a.env.Stdout, a.out())
 		}),
@@ -96,7 +96,17 @@ func (a *app) validated(cmd *cobra.Command, c *clients, name, text string, local
 		a.printProblems(name, []byte(text), r.Msg.GetProblems(), refusal)
 		return nil, said(ExitRefused)
 	}
+	a.printProblems(name, []byte(text), r.Msg.GetWarnings(), warning)
 	return r.Msg.GetGraph(), nil
+}
+
+// confirmStateBounds reports what bounds the state of each operator of a SQL pipeline.
+func (a *app) confirmStateBounds(graph []*weirv1.GraphOperator) {
+	for _, op := range graph {
+		if op.GetLabel() != "" && op.GetStateBound() != "" {
+			a.confirm("%s: state bounded by %s", op.GetLabel(), op.GetStateBound())
+		}
+	}
 }
 
 // labeled is an operator in a plan or a status.

@@ -53,6 +53,9 @@ var pieces = 0
 // wrapLocal is the worker's option of that name; nil leaves channels between tasks as they are.
 var wrapLocal func(runtime.Sender, *schema.Schema) runtime.Sender
 
+// topics is the catalog with which scripts are compiled.
+var topics sqlfile.Topics
+
 // clock is what processing time goes by.
 var clock = time.Now
 
@@ -294,7 +297,7 @@ func run(t testing.TB, sql string) (*result, error) {
 
 func runInto(t testing.TB, sql string, out *result) (*result, error) {
 	t.Helper()
-	script, problems := sqlfile.Parse("test", sql, nil)
+	script, problems := sqlfile.Parse("test", sql, topics)
 	if len(problems) > 0 {
 		return nil, problems[0]
 	}
@@ -478,8 +481,8 @@ func expected(t testing.TB, answer string) (refused string, types string, rows [
 	return "", types, rows
 }
 
-// check gives what is wrong with a case in a mode; empty: nothing.
-func check(t testing.TB, c *aCase, mode string, parallelism int) string {
+// script returns the statements of a case, with its settings and tables.
+func (c *aCase) script(t testing.TB, mode string, parallelism int) string {
 	t.Helper()
 	var sql strings.Builder
 	fmt.Fprintf(&sql, "SET 'execution.runtime-mode' = '%s';\nSET 'parallelism.default' = '%d';\n", mode, parallelism)
@@ -498,8 +501,17 @@ func check(t testing.TB, c *aCase, mode string, parallelism int) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := strings.NewReplacer("${tables}", tables, "${out}", t.TempDir()).Replace(sql.String())
-	got, runErr := run(t, text)
+	text := strings.ReplaceAll(sql.String(), "${tables}", tables)
+	if strings.Contains(text, "${out}") {
+		text = strings.ReplaceAll(text, "${out}", t.TempDir())
+	}
+	return text
+}
+
+// check gives what is wrong with a case in a mode; empty: nothing.
+func check(t testing.TB, c *aCase, mode string, parallelism int) string {
+	t.Helper()
+	got, runErr := run(t, c.script(t, mode, parallelism))
 	refused, types, rows := expected(t, c.answers[mode])
 	if refused == "unsupported" && c.name == "changes/total-of-nothing-left" {
 		return "" // over input that ends there is a total of no rows: 0 and NULL

@@ -10,7 +10,13 @@ import (
 
 // optimizer returns the optimizer for the current settings.
 func (r *reader) optimizer() *rules.Optimizer {
-	return &rules.Optimizer{Version: r.options.version, Batch: r.options.once, Zone: r.zone(), Rows: r.estimatedRows, ByClock: r.ByClock}
+	o := &rules.Optimizer{Version: r.options.version, Batch: r.options.once, Zone: r.zone(), ByClock: r.ByClock}
+	// Only local runs look at files. A server must authorize file access, and the job graph of a pipeline must not
+	// depend on when it was applied.
+	if r.options.asks && r.topics == nil {
+		o.Rows = r.estimatedRows
+	}
+	return o
 }
 
 // Typical sizes, for estimating the rows of a file from its size.
@@ -20,11 +26,10 @@ const (
 	compressionRatio = 3
 )
 
-// estimatedRows estimates the rows of a table, or returns 0. Only local runs look at files: a server must
-// authorize file access, and the job graph of a pipeline must not depend on when it was applied.
+// estimatedRows estimates the rows of a table, or returns 0.
 func (r *reader) estimatedRows(of *query.Table) float64 {
 	t, _ := of.Source.(*table)
-	if t == nil || t.connector == nil || t.connector.Name != connectors.File || !r.options.asks || r.topics != nil {
+	if t == nil || t.connector == nil || t.connector.Name != connectors.File {
 		return 0
 	}
 	if _, known := r.fileRows[t]; !known {

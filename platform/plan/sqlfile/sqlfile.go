@@ -48,6 +48,8 @@ type Rewriter interface {
 // Script is a compiled SQL script.
 type Script struct {
 	File *pipelinefile.File
+	// Plans are the optimized logical plans of the statements that produce rows.
+	Plans []*query.Relation
 	// Result are the columns of the query whose rows are shown; nil: there is none.
 	Result []query.Column
 	// Endless are the tables, topics aside, whose rows have no end.
@@ -409,6 +411,8 @@ func (r *reader) finish() {
 			o.rows = &query.Relation{Columns: o.rows.Columns, Bounded: true, Op: &query.Rank{In: o.rows, First: 1, AtEnd: true}}
 		}
 		o.rows = r.optimizer().Optimize(o.rows)
+		r.script.Plans = append(r.script.Plans, o.rows)
+		r.warnAboutJoins(o.rows, o.at)
 		l.tables(o.rows)
 	}
 	if err := r.sources(l); err != nil {

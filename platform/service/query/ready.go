@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -21,6 +22,9 @@ func ready(script *sqlfile.Script, plan *planner.Plan, notes []string) *weirv1.R
 	out := &weirv1.RunQueryResponse{Notes: notes}
 	if script.Explain {
 		out.Graph = pipelines.Operators(plan.Graph)
+		for _, w := range plan.Warnings {
+			out.Notes = append(out.Notes, strings.TrimSuffix(w.Message+"; "+w.Hint, "; "))
+		}
 	}
 	for _, name := range a.Columns {
 		out.Columns = append(out.Columns, &weirv1.QueryColumn{Name: name, Type: "STRING"})
@@ -37,7 +41,7 @@ func ready(script *sqlfile.Script, plan *planner.Plan, notes []string) *weirv1.R
 
 // explained lists the operators, each behind those that it reads from.
 func explained(plan *planner.Plan) *sqlfile.Answer {
-	a := &sqlfile.Answer{Columns: []string{"operator", "reads", "tasks", "keeps", "gives"}}
+	a := &sqlfile.Answer{Columns: []string{"operator", "reads", "tasks", "keeps", "gives", "state bounded by"}}
 	g := plan.Graph
 	for i := range g.Stages {
 		stage := &g.Stages[i]
@@ -46,7 +50,7 @@ func explained(plan *planner.Plan) *sqlfile.Answer {
 			if planner.IsDeadLetters(op.ID) {
 				continue
 			}
-			row := []string{op.ID, strings.Join(reads(g, stage, op), ", "), fmt.Sprint(stage.Parallelism), "", ""}
+			row := []string{op.ID, strings.Join(reads(g, stage, op), ", "), fmt.Sprint(stage.Parallelism), "", "", string(registry.StateBoundOf(op))}
 			var kept []string
 			for _, s := range op.State {
 				kept = append(kept, s.Name)

@@ -772,6 +772,7 @@ type ApplyPipelineResponse struct {
 	Unchanged     bool                   `protobuf:"varint,2,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
 	Diff          *DiffPipelineResponse  `protobuf:"bytes,3,opt,name=diff,proto3" json:"diff,omitempty"`
 	Warnings      []*Problem             `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Graph         []*GraphOperator       `protobuf:"bytes,5,rep,name=graph,proto3" json:"graph,omitempty"` // The job graph of the applied revision.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -830,6 +831,13 @@ func (x *ApplyPipelineResponse) GetDiff() *DiffPipelineResponse {
 func (x *ApplyPipelineResponse) GetWarnings() []*Problem {
 	if x != nil {
 		return x.Warnings
+	}
+	return nil
+}
+
+func (x *ApplyPipelineResponse) GetGraph() []*GraphOperator {
+	if x != nil {
+		return x.Graph
 	}
 	return nil
 }
@@ -1979,19 +1987,21 @@ func (x *GetPipelineResponse) GetGraph() []*GraphOperator {
 // GraphOperator is a node in a job graph. Operators are listed after their inputs, except where functions send
 // messages to each other in a cycle.
 type GraphOperator struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Operator      string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
-	Stage         uint32                 `protobuf:"varint,3,opt,name=stage,proto3" json:"stage,omitempty"` // Operators in the same stage share their tasks.
-	Parallelism   uint32                 `protobuf:"varint,4,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
-	Inputs        []*GraphInput          `protobuf:"bytes,5,rep,name=inputs,proto3" json:"inputs,omitempty"`
-	Topic         string                 `protobuf:"bytes,6,opt,name=topic,proto3" json:"topic,omitempty"`      // The topic of a source or sink, as namespace/name; empty if there is none.
-	Columns       string                 `protobuf:"bytes,7,opt,name=columns,proto3" json:"columns,omitempty"`  // The columns of the main output.
-	State         []string               `protobuf:"bytes,8,rep,name=state,proto3" json:"state,omitempty"`      // The names of the keyed states.
-	Changes       bool                   `protobuf:"varint,9,opt,name=changes,proto3" json:"changes,omitempty"` // The output may contain retractions. Only ValidatePipeline sets this field.
-	Config        string                 `protobuf:"bytes,10,opt,name=config,proto3" json:"config,omitempty"`   // The operator's configuration as JSON.
-	Label         string                 `protobuf:"bytes,11,opt,name=label,proto3" json:"label,omitempty"`     // Describes an operator of a SQL pipeline, for example "aggregation by city: SUM(amount)".
-	Line          uint32                 `protobuf:"varint,12,opt,name=line,proto3" json:"line,omitempty"`      // The line of its SQL statement; 0 if unknown.
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Operator    string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
+	Kind        string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
+	Stage       uint32                 `protobuf:"varint,3,opt,name=stage,proto3" json:"stage,omitempty"` // Operators in the same stage share their tasks.
+	Parallelism uint32                 `protobuf:"varint,4,opt,name=parallelism,proto3" json:"parallelism,omitempty"`
+	Inputs      []*GraphInput          `protobuf:"bytes,5,rep,name=inputs,proto3" json:"inputs,omitempty"`
+	Topic       string                 `protobuf:"bytes,6,opt,name=topic,proto3" json:"topic,omitempty"`      // The topic of a source or sink, as namespace/name; empty if there is none.
+	Columns     string                 `protobuf:"bytes,7,opt,name=columns,proto3" json:"columns,omitempty"`  // The columns of the main output.
+	State       []string               `protobuf:"bytes,8,rep,name=state,proto3" json:"state,omitempty"`      // The names of the keyed states.
+	Changes     bool                   `protobuf:"varint,9,opt,name=changes,proto3" json:"changes,omitempty"` // The output may contain retractions. Only ValidatePipeline sets this field.
+	Config      string                 `protobuf:"bytes,10,opt,name=config,proto3" json:"config,omitempty"`   // The operator's configuration as JSON.
+	Label       string                 `protobuf:"bytes,11,opt,name=label,proto3" json:"label,omitempty"`     // Describes an operator of a SQL pipeline, for example "aggregation by city: SUM(amount)".
+	Line        uint32                 `protobuf:"varint,12,opt,name=line,proto3" json:"line,omitempty"`      // The line of its SQL statement; 0 if unknown.
+	// What limits the keyed state: "watermark", "TTL", "number of keys", "input size" or "nothing". Empty without state.
+	StateBound    string `protobuf:"bytes,13,opt,name=state_bound,json=stateBound,proto3" json:"state_bound,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2108,6 +2118,13 @@ func (x *GraphOperator) GetLine() uint32 {
 		return x.Line
 	}
 	return 0
+}
+
+func (x *GraphOperator) GetStateBound() string {
+	if x != nil {
+		return x.StateBound
+	}
+	return ""
 }
 
 type GraphInput struct {
@@ -4277,12 +4294,13 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\bbackfill\x18\b \x01(\bR\bbackfill\x12\x16\n" +
 	"\x06canary\x18\t \x01(\rR\x06canary\x12\x16\n" +
 	"\x06replan\x18\n" +
-	" \x01(\bR\x06replan\"\xc5\x01\n" +
+	" \x01(\bR\x06replan\"\xf3\x01\n" +
 	"\x15ApplyPipelineResponse\x12-\n" +
 	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\x12\x1c\n" +
 	"\tunchanged\x18\x02 \x01(\bR\tunchanged\x121\n" +
 	"\x04diff\x18\x03 \x01(\v2\x1d.weir.v1.DiffPipelineResponseR\x04diff\x12,\n" +
-	"\bwarnings\x18\x04 \x03(\v2\x10.weir.v1.ProblemR\bwarnings\"\xbb\x06\n" +
+	"\bwarnings\x18\x04 \x03(\v2\x10.weir.v1.ProblemR\bwarnings\x12,\n" +
+	"\x05graph\x18\x05 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\xbb\x06\n" +
 	"\bPipeline\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -4399,7 +4417,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x13GetPipelineResponse\x12/\n" +
 	"\x06status\x18\x01 \x01(\v2\x17.weir.v1.PipelineStatusR\x06status\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12,\n" +
-	"\x05graph\x18\x03 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\xc6\x02\n" +
+	"\x05graph\x18\x03 \x03(\v2\x16.weir.v1.GraphOperatorR\x05graph\"\xe7\x02\n" +
 	"\rGraphOperator\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
@@ -4413,7 +4431,9 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\x06config\x18\n" +
 	" \x01(\tR\x06config\x12\x14\n" +
 	"\x05label\x18\v \x01(\tR\x05label\x12\x12\n" +
-	"\x04line\x18\f \x01(\rR\x04line\"z\n" +
+	"\x04line\x18\f \x01(\rR\x04line\x12\x1f\n" +
+	"\vstate_bound\x18\r \x01(\tR\n" +
+	"stateBound\"z\n" +
 	"\n" +
 	"GraphInput\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\tR\boperator\x12\"\n" +
@@ -4680,89 +4700,90 @@ var file_weir_v1_pipeline_proto_depIdxs = []int32{
 	11, // 7: weir.v1.ApplyPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
 	8,  // 8: weir.v1.ApplyPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
 	2,  // 9: weir.v1.ApplyPipelineResponse.warnings:type_name -> weir.v1.Problem
-	56, // 10: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
-	56, // 11: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
-	56, // 12: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
-	56, // 13: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
-	14, // 14: weir.v1.Pipeline.follows:type_name -> weir.v1.FollowedLoad
-	12, // 15: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
-	56, // 16: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
-	56, // 17: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
-	56, // 18: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
-	13, // 19: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
-	13, // 20: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
-	56, // 21: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
-	56, // 22: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
-	11, // 23: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
-	15, // 24: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
-	17, // 25: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
-	16, // 26: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
-	11, // 27: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
-	18, // 28: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	23, // 29: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	24, // 30: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
-	27, // 31: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
-	56, // 32: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
-	18, // 33: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	11, // 34: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	1,  // 35: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
-	11, // 36: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	11, // 37: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	2,  // 38: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
-	38, // 39: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
-	56, // 40: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
-	56, // 41: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
-	11, // 42: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	8,  // 43: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
-	2,  // 44: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
-	56, // 45: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
-	44, // 46: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
-	17, // 47: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
-	56, // 48: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
-	48, // 49: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
-	51, // 50: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
-	56, // 51: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
-	4,  // 52: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
-	7,  // 53: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
-	9,  // 54: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
-	19, // 55: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
-	21, // 56: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
-	25, // 57: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
-	28, // 58: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
-	30, // 59: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
-	32, // 60: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
-	34, // 61: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
-	36, // 62: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
-	39, // 63: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
-	41, // 64: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
-	43, // 65: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
-	46, // 66: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
-	49, // 67: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
-	52, // 68: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
-	54, // 69: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
-	5,  // 70: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
-	8,  // 71: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
-	10, // 72: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
-	20, // 73: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
-	22, // 74: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
-	26, // 75: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
-	29, // 76: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
-	31, // 77: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
-	33, // 78: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
-	35, // 79: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
-	37, // 80: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
-	40, // 81: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
-	42, // 82: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
-	45, // 83: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
-	47, // 84: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
-	50, // 85: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
-	53, // 86: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
-	55, // 87: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
-	70, // [70:88] is the sub-list for method output_type
-	52, // [52:70] is the sub-list for method input_type
-	52, // [52:52] is the sub-list for extension type_name
-	52, // [52:52] is the sub-list for extension extendee
-	0,  // [0:52] is the sub-list for field type_name
+	23, // 10: weir.v1.ApplyPipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	56, // 11: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
+	56, // 12: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
+	56, // 13: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
+	56, // 14: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
+	14, // 15: weir.v1.Pipeline.follows:type_name -> weir.v1.FollowedLoad
+	12, // 16: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
+	56, // 17: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
+	56, // 18: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
+	56, // 19: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
+	13, // 20: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
+	13, // 21: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
+	56, // 22: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
+	56, // 23: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
+	11, // 24: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
+	15, // 25: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
+	17, // 26: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
+	16, // 27: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
+	11, // 28: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
+	18, // 29: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	23, // 30: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	24, // 31: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
+	27, // 32: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
+	56, // 33: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
+	18, // 34: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	11, // 35: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	1,  // 36: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
+	11, // 37: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	11, // 38: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	2,  // 39: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
+	38, // 40: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
+	56, // 41: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
+	56, // 42: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
+	11, // 43: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	8,  // 44: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
+	2,  // 45: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
+	56, // 46: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
+	44, // 47: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
+	17, // 48: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
+	56, // 49: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
+	48, // 50: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
+	51, // 51: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
+	56, // 52: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
+	4,  // 53: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
+	7,  // 54: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
+	9,  // 55: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
+	19, // 56: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
+	21, // 57: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
+	25, // 58: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
+	28, // 59: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
+	30, // 60: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
+	32, // 61: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
+	34, // 62: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
+	36, // 63: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
+	39, // 64: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
+	41, // 65: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
+	43, // 66: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
+	46, // 67: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
+	49, // 68: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
+	52, // 69: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
+	54, // 70: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
+	5,  // 71: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
+	8,  // 72: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
+	10, // 73: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
+	20, // 74: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
+	22, // 75: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
+	26, // 76: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
+	29, // 77: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
+	31, // 78: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
+	33, // 79: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
+	35, // 80: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
+	37, // 81: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
+	40, // 82: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
+	42, // 83: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
+	45, // 84: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
+	47, // 85: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
+	50, // 86: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
+	53, // 87: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
+	55, // 88: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
+	71, // [71:89] is the sub-list for method output_type
+	53, // [53:71] is the sub-list for method input_type
+	53, // [53:53] is the sub-list for extension type_name
+	53, // [53:53] is the sub-list for extension extendee
+	0,  // [0:53] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_pipeline_proto_init() }

@@ -35,6 +35,9 @@ type item struct {
 // is not selected.
 func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order) (*Relation, []Sort) {
 	defer func(before *Relation) { b.around = before }(b.around)
+	if b.optimizes() && outer == nil {
+		s = withTemporalKeysInOn(s)
+	}
 	in, names := b.living(s, outer)
 	if s.Where != nil {
 		refuseAggregates(s.Where, "WHERE", "use HAVING, or compute the aggregate in a subquery")

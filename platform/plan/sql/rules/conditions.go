@@ -41,6 +41,14 @@ func disjunction(conditions []*expr.Node) *expr.Node {
 	return predicate("OR", conditions...)
 }
 
+// widens reports whether a cast of an integer or a timestamp keeps its value.
+func widens(from, to sqltype.Type) bool {
+	if from.Kind.Integer() {
+		return to.Kind.Integer() && to.Kind >= from.Kind
+	}
+	return from.Kind.Instant() && to.Kind == from.Kind && to.Precision >= from.Precision
+}
+
 func reference(c *query.Column) *expr.Node { return expr.Column(c.ID, c.Type) }
 
 // readsOnly reports whether every column of an expression satisfies has.

@@ -9,7 +9,7 @@ import (
 // orderJoinsBySize orders the inner joins of a batch query so that intermediate results are small. The
 // smaller input of each join goes on the right, where the hash table is built.
 func orderJoinsBySize(o *Optimizer, root *query.Relation) *query.Relation {
-	if !o.Batch {
+	if !o.Batch || o.Rows == nil {
 		return root
 	}
 	e := newEstimator(o)

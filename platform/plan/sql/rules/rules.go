@@ -47,6 +47,7 @@ var clauseRules = []Rule{
 var version2 = slices.Concat(clauseRules, []Rule{
 	{"split-disjunctions", splitDisjunctions},
 	{"transitive-filters", transitiveFilters},
+	{"push-temporal-filters", pushTemporalFilters},
 	{"remove-empty-inputs", removeEmptyInputs},
 	{"order-joins-by-size", orderJoinsBySize},
 	{"null-aware-anti-joins", nullAwareAntiJoins},
@@ -60,7 +61,8 @@ type Optimizer struct {
 	Version planversion.Version
 	Batch   bool
 	Zone    string // the session time zone
-	// Rows estimates the number of rows of a bounded table. It returns 0 if the size is unknown.
+	// Rows estimates the number of rows of a bounded table. It returns 0 if the size is unknown. If Rows is nil,
+	// joins keep their written order.
 	Rows func(*query.Table) float64
 	// ByClock returns a copy of a table whose watermark follows processing time.
 	ByClock func(*query.Table) *query.Table

@@ -105,7 +105,7 @@ func shiftedTimeOf(n *expr.Node) (shiftedTime, bool) {
 	case !n.Type.Kind.Instant():
 	case n.Op == expr.OpColumn:
 		return shiftedTime{column: n.Name}, true
-	case isCall(n, "CAST") && n.Type.Kind == n.Args[0].Type.Kind && n.Type.Precision >= n.Args[0].Type.Precision:
+	case isCall(n, "CAST") && widens(n.Args[0].Type, n.Type):
 		return shiftedTimeOf(n.Args[0])
 	case isCall(n, "ADD INTERVAL") && n.Args[1].Type.Kind == sqltype.Millis:
 		return shift(n.Args[0], n.Args[1], 1, 1)

@@ -1,0 +1,73 @@
+package sqlfile
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/sqltype"
+)
+
+// warnAboutJoins warns about the joins of a statement that become slower or larger without limit.
+func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
+	if j, ok := plan.Op.(*query.Join); ok {
+		if len(j.Keys[0]) == 0 && j.Regular() && !fewRows(j.Left) && !fewRows(j.Right) {
+			r.warnOnce(at, joinTitle(j)+" has no equality condition, so it runs as a cross join in a single task",
+				"compare a column of each side with =")
+		}
+		if j.Regular() && !r.options.once && r.options.ttl == 0 && isStream(j.Left) && isStream(j.Right) && (j.TTL[0] == 0 || j.TTL[1] == 0) {
+			r.warnOnce(at, joinTitle(j)+" stores every row of its append-only inputs, so its state grows without limit",
+				"bound the difference of two time attributes in both directions, or set 'table.exec.state.ttl'")
+		}
+	}
+	for _, in := range plan.Op.Inputs() {
+		r.warnAboutJoins(in, at)
+	}
+}
+
+func (r *reader) warnOnce(at syntax.Node, message, hint string) {
+	warning := pipelinefile.Problem{Pos: r.pos(at.At()), Message: message, Hint: hint}
+	if !slices.Contains(r.script.File.Warnings, warning) {
+		r.script.File.Warnings = append(r.script.File.Warnings, warning)
+	}
+}
+
+func isStream(r *query.Relation) bool { return !r.Changes && !r.Bounded }
+
+// fewRows reports whether the size of a relation is limited regardless of the data.
+func fewRows(r *query.Relation) bool {
+	switch op := r.Op.(type) {
+	case *query.Calc:
+		return fewRows(op.In)
+	case *query.Values:
+		return true
+	case *query.Group:
+		return !slices.ContainsFunc(op.Keys, func(id string) bool { return r.Find(id).Type.Kind != sqltype.Boolean })
+	}
+	return r.UniqueOn()
+}
+
+func joinTitle(j *query.Join) string {
+	return "the join of " + tableNames(j.Left) + " with " + tableNames(j.Right)
+}
+
+// tableNames lists the tables that a relation reads.
+func tableNames(r *query.Relation) string {
+	var names []string
+	var visit func(r *query.Relation)
+	visit = func(r *query.Relation) {
+		if scan, ok := r.Op.(*query.Scan); ok && !slices.Contains(names, scan.Table.Name) {
+			names = append(names, scan.Table.Name)
+		}
+		for _, in := range r.Op.Inputs() {
+			visit(in)
+		}
+	}
+	if visit(r); len(names) > 1 {
+		return "(" + strings.Join(names, ", ") + ")"
+	}
+	return cmp.Or(strings.Join(names, ""), "VALUES")
+}

@@ -1,0 +1,101 @@
+package sqlfile_test
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+)
+
+var update = flag.Bool("update", false, "rewrite the files in testdata/plans")
+
+func allCases(t *testing.T) []aCase {
+	t.Helper()
+	paths, err := filepath.Glob(filepath.Join(casesDir, "*", "*.case"))
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("found %d cases: %v", len(paths), err)
+	}
+	cases := make([]aCase, len(paths))
+	for i, path := range paths {
+		cases[i] = readCase(t, casesDir, path)
+	}
+	return cases
+}
+
+// plannedModes returns the modes in which a case returns rows. Batch mode is included only if the query can
+// contain a join, or has no streaming plan.
+func (c *aCase) plannedModes(t *testing.T) (modes []string) {
+	t.Helper()
+	for _, mode := range []string{"streaming", "batch"} {
+		if c.answers[mode] == "" || len(modes) > 0 && !strings.Contains(c.sql, "JOIN") {
+			continue
+		}
+		if refused, _, _ := expected(t, c.answers[mode]); refused == "" {
+			modes = append(modes, mode)
+		}
+	}
+	return modes
+}
+
+// The optimized plans of the cases are in testdata/plans, one file per directory. A change to a plan of a released
+// version discards the state of running queries.
+func TestGoldenPlans(t *testing.T) {
+	plans := map[string]string{}
+	for _, c := range allCases(t) {
+		topic, name, _ := strings.Cut(c.name, "/")
+		previous := ""
+		for _, mode := range c.plannedModes(t) {
+			script, problems := sqlfile.Parse("test", c.script(t, mode, 1), nil)
+			if len(problems) > 0 {
+				continue // TestCases reports whether that is an error
+			}
+			tree := ""
+			for _, plan := range script.Plans {
+				tree += plan.Tree()
+			}
+			if shape := strings.ReplaceAll(tree, " *\n", "\n"); shape != previous {
+				plans[topic] += fmt.Sprintf("# %s (%s)\n%s", name, mode, tree)
+				previous = shape
+			}
+		}
+	}
+	for topic, got := range plans {
+		path := filepath.Join("testdata", "plans", topic+".txt")
+		if *update {
+			if err := os.WriteFile(path, []byte(got), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		want, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for plan := range strings.SplitSeq("\n"+got, "\n# ") {
+			if !strings.Contains(string(want)+"# ", "# "+strings.TrimSuffix(plan, "\n")+"\n# ") && plan != "" {
+				t.Errorf("%s does not contain this plan; if it is intended, run the test with -update:\n# %s", path, plan)
+			}
+		}
+	}
+}
+
+// Pipelines of plan version 1 keep their rules. The comparison with the released program checks their job graphs, and
+// this test checks a sample of their results.
+func TestCasesWithPlanVersion1(t *testing.T) {
+	for _, c := range allCases(t) {
+		topic, _, _ := strings.Cut(c.name, "/")
+		if !slices.Contains([]string{"joins", "subqueries", "random"}, topic) || c.keys["slip"] != "" || c.drawn()%3 != 0 {
+			continue
+		}
+		c.sql = "SET 'pipeline.plan-version' = '1';\n" + c.sql
+		for _, mode := range c.plannedModes(t) {
+			if why := check(t, &c, mode, 1); why != "" {
+				t.Errorf("%s, %s: %s", c.name, mode, why)
+			}
+		}
+	}
+}
