@@ -30,7 +30,7 @@ func (s *process) checks() []rpc.Check {
 		s.checkNATSPermissions(),
 		rpc.CheckDurability(func() []string { return s.durability(catalog.ExactlyOnce) }, hint),
 		rpc.CheckTopics(s.node, s.conn, s.nats != nil),
-		rpc.CheckPipelines(s.node, s.pipelines.Status.CheckpointProblem, s.pipelines.Status.WaitsFor),
+		rpc.CheckPipelines(s.node, s.pipelines.Status.CheckpointProblem, s.pipelines.Status.WaitsFor, s.pipelines.Status.Outage),
 		rpc.CheckCheckpoints(s.node, s.store, controller.ManifestName, controller.TotalBytes),
 	}
 }

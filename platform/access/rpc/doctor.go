@@ -179,9 +179,9 @@ func CheckCheckpoints(node *raftmeta.Node, blobs blob.Store, manifestName func(u
 	}}
 }
 
-// CheckPipelines names those that failed, those that are to run and cannot start, and
-// those whose checkpoints do not complete.
-func CheckPipelines(node *raftmeta.Node, problem, waitsFor func(*catalog.Pipeline) string) Check {
+// CheckPipelines reports pipelines that have failed, keep restarting, cannot start, cannot reach an external system or
+// cannot complete checkpoints.
+func CheckPipelines(node *raftmeta.Node, problem, waitsFor, outage func(*catalog.Pipeline) string) Check {
 	return Check{Name: "pipelines", Do: func(context.Context) ([]Finding, error) {
 		var found []Finding
 		count := 0
@@ -197,6 +197,9 @@ func CheckPipelines(node *raftmeta.Node, problem, waitsFor func(*catalog.Pipelin
 					text += ": " + p.Job.Error.Text
 				}
 				found = append(found, Finding{Error, text, "weir pipeline status " + p.Name + " shows how to fix it"})
+			}
+			if why := outage(p); why != "" {
+				found = append(found, Finding{Warning, fmt.Sprintf("pipeline %s: %s", name, why), "the pipeline keeps retrying; weir why " + p.Name + " shows details"})
 			}
 			if why := waitsFor(p); why != "" {
 				found = append(found, Finding{Error, fmt.Sprintf("pipeline %s is waiting to start: %s", name, why), "the pipeline starts automatically when capacity is available"})

@@ -213,9 +213,14 @@ func TestTheDoctorNamesPipelinesThatFindNoSlots(t *testing.T) {
 		"1 pipelines": nothing,
 		"pipeline default/sums is waiting to start: needs 4 slots": func(*catalog.Pipeline) string { return "needs 4 slots" },
 	} {
-		found, err := rpc.CheckPipelines(w.node, nothing, waitsFor).Do(t.Context())
+		found, err := rpc.CheckPipelines(w.node, nothing, waitsFor, nothing).Do(t.Context())
 		if err != nil || len(found) != 1 || found[0].Text != want || (found[0].Severity == rpc.OK) != (want == "1 pipelines") {
 			t.Errorf("%v: %v, want %q", err, found, want)
 		}
+	}
+	outage := func(*catalog.Pipeline) string { return "sink out cannot write" }
+	found, err := rpc.CheckPipelines(w.node, nothing, nothing, outage).Do(t.Context())
+	if err != nil || len(found) != 1 || found[0].Severity != rpc.Warning || found[0].Text != "pipeline default/sums: sink out cannot write" {
+		t.Errorf("got %v, %v; want a warning about the outage", found, err)
 	}
 }

@@ -4,6 +4,7 @@ package frontend
 import (
 	"bytes"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
@@ -103,11 +104,14 @@ func NameOf(path string) string {
 	return strings.TrimSuffix(base, filepath.Ext(base))
 }
 
+// notInName matches the characters of a file name that a pipeline name cannot contain.
+var notInName = regexp.MustCompile(`[^A-Za-z0-9_-]+`)
+
 // Named sets the name of an unnamed SQL script from its file name. It appends the statement, so
 // positions in the script do not change.
 func Named(text []byte, name string) []byte {
 	if !IsSQL(text) || bytes.Contains(text, []byte("'pipeline.name'")) {
 		return text
 	}
-	return Renamed(text, name)
+	return Renamed(text, notInName.ReplaceAllString(name, "-"))
 }

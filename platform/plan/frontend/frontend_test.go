@@ -24,8 +24,8 @@ func TestAFileOfSQLHasItsFilesName(t *testing.T) {
 	if _, problems := Parse([]byte(sql), nil); len(problems) != 1 {
 		t.Errorf("without a name: %v", problems)
 	}
-	f, problems := Parse(Named([]byte(sql), "copy"), nil)
-	if len(problems) > 0 || f.Name.Value != "copy" || len(f.Sources) != 1 || len(f.Sinks) != 1 {
+	f, problems := Parse(Named([]byte(sql), "copy.v2"), nil)
+	if len(problems) > 0 || f.Name.Value != "copy-v2" || len(f.Sources) != 1 || len(f.Sinks) != 1 {
 		t.Errorf("%v %+v", problems, f)
 	}
 }

@@ -308,3 +308,9 @@ func writeOne(ctx context.Context, env Environment, kind string, options json.Ra
 	}
 	return errors.Join(w.Flush(ctx), sink.Publish(ctx, transaction))
 }
+
+func TestStandardStreamsRequireFileAccess(t *testing.T) {
+	for _, role := range []string{"source", "sink"} {
+		requireDenied(t, teamLimits(t, allowlist.None), "file", role, `"path":"-"`)
+	}
+}

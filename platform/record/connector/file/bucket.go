@@ -1,6 +1,7 @@
 package file
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/weirstream/weir/platform/record/connector"
@@ -45,6 +46,11 @@ const maxLanes = 256
 // bucketOf opens the bucket that a path names, and gives the rest of the path; nil: it names none.
 func bucketOf(env connector.Env, v connector.Values) (*bucket.Files, string, error) {
 	name, key, remote := bucketoptions.Split(v.Text("path"))
+	if key == Stdio && !remote { // the server's standard streams are files like any other
+		if _, err := env.Files.Stat("/dev/stdin"); errors.Is(err, connector.ErrPermanent) {
+			return nil, "", err
+		}
+	}
 	if !remote {
 		return nil, key, nil
 	}

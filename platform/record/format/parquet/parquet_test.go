@@ -347,3 +347,8 @@ func BenchmarkEvents(b *testing.B) {
 	b.ReportMetric(float64(file.Len())/float64(rows*batches), "file-B/row")
 	b.ReportMetric(float64(size)/rows, "B/row")
 }
+
+func TestFieldNamesMatchInAnotherCase(t *testing.T) {
+	got := read(t, open(t, "duckdb.parquet"), "CITY:utf8?,s:struct<X:int32?>", true)
+	same(t, "rows", got, []string{`{"CITY":"Bergen","s":{"X":1}}`})
+}

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	pq "github.com/parquet-go/parquet-go"
 	pqformat "github.com/parquet-go/parquet-go/format"
+
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/format"
@@ -70,7 +72,7 @@ func (p *planner) fields(of *pq.Column, columns []schema.Field, prefix string) (
 		c := &columns[i]
 		path := prefix + c.Name
 		var n node
-		if found := of.Column(c.Name); found != nil {
+		if found := fieldNamed(of, c.Name); found != nil {
 			var err error
 			if n, err = p.value(found, found.Name(), &c.Type, path); err != nil {
 				return nil, err
@@ -93,6 +95,23 @@ func (p *planner) fields(of *pq.Column, columns []schema.Field, prefix string) (
 		parts = append(parts, n)
 	}
 	return parts, nil
+}
+
+// fieldNamed returns the field with a name or, failing that, the only field whose name differs from it in case.
+// Warehouses often export names in upper case.
+func fieldNamed(of *pq.Column, name string) (found *pq.Column) {
+	if exact := of.Column(name); exact != nil {
+		return exact
+	}
+	for _, f := range of.Columns() {
+		if strings.EqualFold(f.Name(), name) {
+			if found != nil {
+				return nil
+			}
+			found = f
+		}
+	}
+	return found
 }
 
 // levels reads a column to know how many rows there are, and which are null.

@@ -55,6 +55,19 @@ func (s *Service) standingOf(p *catalog.Pipeline, now time.Time) *weirv1.Standin
 	return out
 }
 
+// Outage describes the error that keeps restarting a pipeline, or the external system that it cannot reach. It returns an
+// empty string if there is neither.
+func (s *Service) Outage(p *catalog.Pipeline) string {
+	if e := pipelines.CurrentError(p); e != nil && p.Job.State != catalog.JobFailed {
+		text, _, _ := strings.Cut(e.Text, "\n")
+		return "restarting after an error: " + text
+	}
+	if p.Job.State != catalog.JobRunning {
+		return ""
+	}
+	return s.live.trouble(p.UID)
+}
+
 // trouble says what outside of a job does not answer; empty if there is nothing.
 func (l *live) trouble(uid string) string {
 	l.mu.Lock()

@@ -253,9 +253,9 @@ func (s *Service) numbers(p *catalog.Pipeline, out *weirv1.PipelineStatus) {
 				}
 			}
 			waits(m, out)
-			if away := outside(m); away != "" {
+			if away := outside(m); away != "" && p.Job.State.HasTasks() {
 				out.Warnings = append(out.Warnings, fmt.Sprintf("%s since %s, and is retrying: %s", away, time.UnixMicro(m.ProblemSince).UTC().Format(time.RFC3339), m.Problem))
-			} else if m.Kind == source.Kind && m.Problem != "" {
+			} else if away == "" && m.Kind == source.Kind && m.Problem != "" {
 				out.Warnings = append(out.Warnings, fmt.Sprintf("source %s, %s: %s", m.ID, time.UnixMicro(m.ProblemMicros).UTC().Format(time.RFC3339), m.Problem))
 			}
 		}
