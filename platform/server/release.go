@@ -123,16 +123,13 @@ func (s *process) releaseSources(ctx context.Context, p *catalog.Pipeline, sourc
 		}
 		if err != nil {
 			all = false
-			s.log().Warn("external resources of a removed source were not released; see the connector's documentation", "pipeline", catalog.Key(p.Namespace, p.Name), "source", id, "connector", c.Connector, "why", err)
+			s.log().Warn("cannot release the external resources of a removed source, such as its replication slot; remove them manually", "pipeline", catalog.Key(p.Namespace, p.Name), "source", id, "connector", c.Connector, "why", err)
 		}
 	}
 	return all
 }
 
 func (s *process) mayRelease(p *catalog.Pipeline) error {
-	if !s.options.has(RoleWorker) {
-		return errors.New("this server has no worker role, so it does not connect to external systems")
-	}
 	for sp := range s.node.View().Savepoints() {
 		if sp.UID == p.UID {
 			return errors.New("a savepoint of the pipeline still requires them")

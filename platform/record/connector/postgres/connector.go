@@ -137,8 +137,8 @@ var captureSpec = connector.Spec{
 		"order. The output is an upsert stream, and Weir keeps the current rows in state. The event time of a change is its " +
 		"transaction's commit time. The server requires wal_level = logical, and the user requires the REPLICATION attribute and " +
 		"SELECT on the table. A replication slot retains the WAL until it has been checkpointed, so the database's disk fills up " +
-		"while the pipeline is stopped. The slot is dropped with its source or pipeline, provided that the Weir server has the " +
-		"worker role and no savepoint requires the slot. Otherwise the server logs a warning. In that case, and after weir dev, " +
+		"while the pipeline is stopped. The slot is dropped with its source or pipeline, provided that the database is " +
+		"reachable and no savepoint requires the slot. Otherwise the server logs a warning. In that case, and after weir dev, " +
 		"find the slot in pg_replication_slots and run SELECT pg_drop_replication_slot('NAME'). Set max_slot_wal_keep_size to " +
 		"limit the WAL that a forgotten slot retains. Unchanged TOAST values are not in the WAL, so their current value is read " +
 		"from the table unless it has REPLICA IDENTITY FULL.",

@@ -107,7 +107,7 @@ func TestRefusalsNameColumnAndWhatWasFound(t *testing.T) {
 		{"an integer time without a unit", "a:timestamp", `{"a":15}`, `column "a": is the number 15, but no time unit is set: set time_unit to s, ms, us or ns (byte 5)`},
 		{"a time without a zone", "a:timestamp", `{"a":"2001-01-01T00:00:00"}`, `column "a": "2001-01-01T00:00:00" has no time zone: add Z or an offset such as +02:00 (byte 5)`},
 		{"text that is not UTF-8", "a:utf8", "{\"a\":\"\xff\"}", `column "a": is not valid UTF-8: save the data as UTF-8, or set encoding to its actual encoding, such as windows-1252 (byte 5)`},
-		{"text that is not valid Base64", "a:binary", `{"a":"!"}`, `column "a": "!" is not base 64 (byte 5)`},
+		{"text that is not Base64", "a:binary", `{"a":"!"}`, `column "a": "!" is not valid Base64 (byte 5)`},
 		{"null where none may be", "a:int32", `{"a":null}`, `column "a": is null, but the column is not nullable (byte 5)`},
 		{"a missing field that may not be", "a:int32,b:int32", `{"a":1}`, `column "b": is missing, but the column is not nullable (byte 7)`},
 		{"a place within a nested column", "o:struct<l:list<struct<n:int32>>>", `{"o":{"l":[{"n":1},{"n":"x"}]}}`, `column "o.l[].n": expected int32, got the string "x" (byte 24)`},
