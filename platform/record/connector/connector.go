@@ -167,6 +167,9 @@ type DataLost struct {
 }
 
 func (e *DataLost) Error() string {
+	if e.To == 0 || e.To < e.From {
+		return fmt.Sprintf("data_lost in split %s: %s", e.Split, e.Reason)
+	}
 	return fmt.Sprintf("data_lost in split %s: sequences %d to %d: %s", e.Split, e.From, e.To, e.Reason)
 }
 

@@ -71,6 +71,9 @@ type position struct {
 	Columns []definition `json:"columns,omitempty"`
 	// Prepared lists the XA transactions whose outcome follows. It is replaced, never modified.
 	Prepared []prepared `json:"prepared,omitempty"`
+	// Table is the quoted name of the table that the position belongs to; empty: unknown.
+	Table string          `json:"table,omitempty"`
+	Last  lastTransaction `json:"last,omitzero"`
 	// Resnapshot schedules a new snapshot for when the source has caught up.
 	Resnapshot bool `json:"resnapshot,omitempty"`
 }
@@ -147,7 +150,10 @@ func (r *captureReader) open(ctx context.Context, after connector.Position) erro
 	if r.at.Server != r.master.id && !r.master.maria && r.at.Made == "" {
 		return r.lose(ctx, &connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog position belongs to a different server: server_uuid is %s, expected %s", r.master.id, r.at.Server)})
 	}
-	r.at.Server = r.master.id
+	if r.at.Table != "" && r.at.Table != r.table.name {
+		return r.lose(ctx, &connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the source now reads table %s, but its position and results belong to table %s", r.table.name, r.at.Table)})
+	}
+	r.at.Server, r.at.Table = r.master.id, r.table.name
 	if r.at.Copying != nil {
 		return r.copy(ctx, nil)
 	}
@@ -167,9 +173,12 @@ func (r *captureReader) describe(ctx context.Context, c *conn) error {
 	if err != nil {
 		return err
 	}
-	for _, c := range columns {
-		if err := c.checkCapturable(); err != nil {
+	for _, column := range columns {
+		if err := column.checkCapturable(); err != nil {
 			return err
+		}
+		if err := r.master.loadRepertoire(ctx, c, column.chars); err != nil {
+			return r.cfg.Server.explain(err)
 		}
 	}
 	if r.rows != nil { // which may have rows already
@@ -191,7 +200,7 @@ func (r *captureReader) begin(ctx context.Context, c *conn) error {
 		}
 		if err == nil { // afterward, so that the binlog has any later DDL
 			err = r.describe(ctx, c)
-			r.at.Columns = r.table.definitions()
+			r.at.Table, r.at.Columns = r.table.name, r.table.definitions()
 		}
 		return err
 	}

@@ -46,7 +46,10 @@ func (r *captureReader) captured(m *replication.TableMapEvent) bool {
 func (r *captureReader) connect(ctx context.Context) (err error) {
 	c := &r.changes
 	c.txn, c.at, c.layout.source, c.xa, c.gtid, r.drained = "", spot{}, nil, nil, nil, false
-	if c.made, err = parseGTIDSet(r.at.Made); err == nil && r.at.Columns == nil {
+	if c.made, err = parseGTIDSet(r.at.Made); err == nil {
+		err = r.checkHistory(ctx)
+	}
+	if err == nil && r.at.Columns == nil {
 		err = r.tryResolve(ctx)
 	}
 	if err == nil {
@@ -128,7 +131,7 @@ func (r *captureReader) take(ctx context.Context, e event, fetch *connector.Fetc
 		const fixedBytes = 26
 		if start := fixedBytes + int(body.StatusVars); start+int(body.SchemaLength) < len(e.body) {
 			rest := e.body[start:]
-			return r.statement(ctx, string(rest[int(body.SchemaLength)+1:]), rest[:body.SchemaLength])
+			return r.statement(ctx, string(rest[int(body.SchemaLength)+1:]), rest[:body.SchemaLength], false)
 		}
 	case *replication.TableMapEvent:
 		if r.captured(body) {
@@ -159,11 +162,7 @@ func (r *captureReader) startGTID(e event, g *replication.GTIDEvent) {
 		r.start(e, r.spotName(), false)
 		return
 	}
-	tag := g.Tag.String()
-	if tag != "" {
-		tag += ":"
-	}
-	r.start(e, fmt.Sprintf("%x-%x-%x-%x-%x:%s%d", g.SID[:4], g.SID[4:6], g.SID[6:8], g.SID[8:10], g.SID[10:], tag, g.GNO), false)
+	r.start(e, formatGTID(g), false)
 	r.changes.gtid = g
 }
 
@@ -189,6 +188,9 @@ func (r *captureReader) end() {
 	}
 	if g := c.gtid; g != nil {
 		c.made.AddGTIDWithTag([replication.SidLength]byte(g.SID), g.Tag, g.GNO)
+	}
+	if r.at.Last = (lastTransaction{}); c.gtid != nil || c.made == nil {
+		r.at.Last = lastTransaction{Name: c.txn, Time: c.time}
 	}
 	r.at.Txn, r.at.Rows, c.txn, c.gtid, c.xa = "", 0, "", nil, nil
 }
@@ -230,7 +232,7 @@ func (r *captureReader) query(ctx context.Context, e event, q *replication.Query
 			return r.unlogged(fmt.Sprintf("the binlog has rows that %q then undid, in a transaction that also changed a nontransactional table", sql))
 		}
 	default:
-		return r.statement(ctx, sql, q.Schema)
+		return r.statement(ctx, sql, q.Schema, isStrict(q.StatusVars))
 	}
 	return nil
 }

@@ -11,9 +11,11 @@ type effect struct {
 	altered  bool // it may change the table's definition
 	// reshaped is set if rows written before the statement cannot be decoded with the definition after it.
 	reshaped bool
-	replaced bool              // another table takes the name
-	filled   []string          // captured columns that get their values from elsewhere
-	retyped  map[string]string // the new types of captured columns
+	replaced bool                  // another table takes the name
+	filled   []string              // captured columns that get their values from elsewhere
+	retyped  map[string]definition // the new types of captured columns
+	// ignoresErrors is set for ALTER IGNORE, which adjusts values that do not fit a new type.
+	ignoresErrors bool
 }
 
 // subject is the captured table as a statement sees it.
@@ -122,6 +124,7 @@ func (s *subject) alter(ts tokens, e *effect) {
 			e.unlogged = true
 		case e.altered:
 			s.clause(clause, e)
+			e.ignoresErrors = ignore
 		case clause.accept("RENAME") && !clause.accept("COLUMN", "INDEX", "KEY"):
 			clause.skip("TO", "AS")
 			e.replaced = s.named(&clause)
@@ -173,33 +176,47 @@ func (s *subject) clause(ts tokens, e *effect) {
 		e.filled = append(e.filled, to)
 	case !verb.is("RENAME"):
 		if e.retyped == nil {
-			e.retyped = map[string]string{}
+			e.retyped = map[string]definition{}
 		}
 		e.retyped[to] = columnType(ts)
 	}
 }
 
-// columnType reads a type such as decimal(10,2).
-func columnType(ts tokens) string {
-	parts := []string{ts.next().text}
-	if len(ts) > 0 && ts[0].is("(") {
-		for len(ts) > 0 && parts[len(parts)-1] != ")" {
-			parts = append(parts, ts.next().text)
+// columnType reads the type at the start of a column definition, such as decimal(10,2), and AUTO_INCREMENT.
+func columnType(ts tokens) definition {
+	d := definition{Kind: strings.ToLower(ts.next().text)}
+	d.Type = d.Kind
+	for inside := len(ts) > 0 && ts[0].is("("); inside && len(ts) > 0; {
+		t := ts.next()
+		if inside = !t.is(")"); t.is("'") {
+			t.text = text(strings.ReplaceAll(t.literal, `\`, `\\`))
 		}
+		d.Type += t.text
 	}
-	return strings.ToLower(strings.Join(parts, ""))
+	_, _, d.AutoIncrement = ts.cut("AUTO_INCREMENT")
+	return d
 }
 
 // losslessFamilies are groups of types between which a strict ALTER TABLE either keeps a value or fails.
 var losslessFamilies = [][]string{
 	{"tinyint", "smallint", "mediumint", "int", "integer", "bigint"},
-	{"char", "varchar", "tinytext", "text", "mediumtext", "longtext", "enum"},
+	{"varchar", "tinytext", "text", "mediumtext", "longtext"},
 	{"varbinary", "tinyblob", "blob", "mediumblob", "longblob"},
 }
 
-// keepsValues reports whether changing a column to a type leaves its values as they are.
-func keepsValues(was *definition, to string) bool {
-	kind, _, _ := strings.Cut(to, "(")
-	old, _, _ := strings.Cut(was.Type, " ")
-	return old == to || slices.ContainsFunc(losslessFamilies, func(f []string) bool { return slices.Contains(f, was.Kind) && slices.Contains(f, kind) })
+// keepsValues reports whether a strict ALTER TABLE that changes a column's definition leaves its values as they are.
+func keepsValues(was *definition, now definition) bool {
+	oldType, _, _ := strings.Cut(was.Type, " ")
+	oldKind := was.Kind
+	switch {
+	case now.AutoIncrement && !was.AutoIncrement: // renumbers zero and NULL
+		return false
+	case now.Kind == "enum" && was.Kind == "enum": // labels are matched without regard to case
+		return !slices.ContainsFunc(labels(was.Type), func(label string) bool { return !slices.Contains(labels(now.Type), label) })
+	case oldType == now.Type, now.Kind == "char" && was.Kind == "char":
+		return true
+	case was.Kind == "char", was.Kind == "enum": // the other direction drops trailing spaces
+		oldKind = "varchar"
+	}
+	return slices.ContainsFunc(losslessFamilies, func(f []string) bool { return slices.Contains(f, oldKind) && slices.Contains(f, now.Kind) })
 }

@@ -36,7 +36,7 @@ func TestEffectsOfStatements(t *testing.T) {
 		{"ALTER TABLE t DROP x", reshaped},
 		{"ALTER TABLE t ADD (x int, s text)", effect{altered: true, filled: []string{"s"}}},
 		{"ALTER TABLE t RENAME COLUMN s TO x, CHANGE y s text", effect{altered: true, reshaped: true, filled: []string{"s"}}},
-		{"ALTER TABLE t MODIFY n DECIMAL(4, 2) NOT NULL", effect{altered: true, reshaped: true, retyped: map[string]string{"n": "decimal(4,2)"}}},
+		{"ALTER TABLE t MODIFY n DECIMAL(4, 2) NOT NULL", effect{altered: true, reshaped: true, retyped: map[string]definition{"n": {Kind: "decimal", Type: "decimal(4,2)"}}}},
 	} {
 		if got := s.analyze(c.sql); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v, want %+v", c.sql, got, c.want)

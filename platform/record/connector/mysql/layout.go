@@ -19,12 +19,14 @@ type definition struct {
 	Kind    string `json:"kind"` // int, enum, ...
 	Type    string `json:"type"` // int unsigned, enum('a','b'), ...
 	Charset string `json:"charset,omitempty"`
+	// AutoIncrement is false in positions of earlier versions.
+	AutoIncrement bool `json:"auto_increment,omitempty"`
 }
 
 func (t *table) definitions() []definition {
 	out := make([]definition, len(t.columns))
 	for i, c := range t.columns {
-		out[i] = definition{Name: c.name, Kind: c.kind, Type: c.full, Charset: c.chars}
+		out[i] = definition{Name: c.name, Kind: c.kind, Type: c.full, Charset: c.chars, AutoIncrement: c.auto}
 	}
 	return out
 }
@@ -123,6 +125,7 @@ func (r *captureReader) place(m *replication.TableMapEvent) (l layout, ok bool, 
 		if err != nil {
 			return l, false, err
 		}
+		values.repertoire = r.master.repertoires[columns[at].Charset]
 		if logged := slices.Concat(enums[at], sets[at]); len(logged) > 0 {
 			for i, label := range logged {
 				converted, err := values.convert([]byte(label), 0)

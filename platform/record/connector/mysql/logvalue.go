@@ -20,6 +20,8 @@ type reader struct {
 	binary   bool
 	labels   []string         // of an ENUM or a SET
 	chars    *charset.Decoder // nil: strings are in UTF-8
+	// repertoire, if set, takes precedence over chars.
+	repertoire repertoire
 }
 
 // characterSets maps MySQL's names to the standard ones. Those that need no conversion map to "".
@@ -159,6 +161,9 @@ func (r *reader) string(dst []byte, s string) ([]byte, error) {
 func (r *reader) convert(dst []byte, from int) ([]byte, error) {
 	if r.chars == nil {
 		return dst, nil
+	}
+	if text, ok := r.repertoire.decode(dst[from:]); ok {
+		return append(dst[:from], text...), nil
 	}
 	text, err := r.chars.UTF8(dst[from:])
 	return append(dst[:from], text...), err

@@ -16,7 +16,8 @@ type master struct {
 	id    string // which no other server has; of MySQL alone
 	gtids bool   // of MySQL: transactions have names
 
-	charsets map[uint64]string // by collation ID
+	charsets    map[uint64]string     // by collation ID
+	repertoires map[string]repertoire // by character set
 }
 
 // gtid names a transaction of MariaDB. Within a domain they stand in one order.
@@ -83,7 +84,7 @@ func (s *Server) master(ctx context.Context, c *conn) (*master, error) {
 	for _, r := range rows {
 		set[strings.ToLower(string(r[0]))] = strings.ToUpper(string(r[1]))
 	}
-	m := &master{maria: strings.Contains(set["version"], "MARIADB"), id: strings.ToLower(set["server_uuid"]), gtids: set["gtid_mode"] == "ON"}
+	m := &master{maria: strings.Contains(set["version"], "MARIADB"), id: strings.ToLower(set["server_uuid"]), gtids: set["gtid_mode"] == "ON", repertoires: map[string]repertoire{}}
 	switch {
 	case set["log_bin"] == "OFF":
 		return nil, database.Lasting(nil, "the binlog is disabled on the server at %s; start it with log_bin = ON, binlog_format = ROW and a server_id", s.Address())

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/replication"
+
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
@@ -21,8 +23,19 @@ func (r *captureReader) subject(current []byte) *subject {
 	return &subject{schema: r.table.schema, table: r.table.bare, columns: r.cfg.Schema.Names(), current: string(current)}
 }
 
+// isStrict reports whether the status variables of a query event have a strict SQL mode. Without one, ALTER TABLE
+// truncates values and replaces NULLs instead of failing.
+func isStrict(vars []byte) bool {
+	const flagsCode, flagsBytes, modeCode, modeBytes = 0, 4, 1, 8
+	const strictTransTables, strictAllTables = 1 << 21, 1 << 22
+	if len(vars) > flagsBytes && vars[0] == flagsCode {
+		vars = vars[1+flagsBytes:]
+	}
+	return len(vars) > modeBytes && vars[0] == modeCode && binary.LittleEndian.Uint64(vars[1:])&(strictTransTables|strictAllTables) != 0
+}
+
 // statement handles a statement that is not transaction control.
-func (r *captureReader) statement(ctx context.Context, sql string, current []byte) error {
+func (r *captureReader) statement(ctx context.Context, sql string, current []byte, strict bool) error {
 	c := &r.changes
 	e := r.subject(current).analyze(sql)
 	if e.unlogged {
@@ -41,7 +54,7 @@ func (r *captureReader) statement(ctx context.Context, sql string, current []byt
 	}
 	rewritten := e.filled
 	for _, name := range slices.Sorted(maps.Keys(e.retyped)) {
-		if at := indexOf(r.at.Columns, name); at < 0 || !keepsValues(&r.at.Columns[at], e.retyped[name]) {
+		if at := indexOf(r.at.Columns, name); at < 0 || !strict || e.ignoresErrors || !keepsValues(&r.at.Columns[at], e.retyped[name]) {
 			rewritten = append(rewritten, name)
 		}
 	}

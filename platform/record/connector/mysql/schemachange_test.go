@@ -177,3 +177,19 @@ func TestPartialJSONAndTaggedGTIDs(t *testing.T) {
 	s.exec("SET binlog_row_value_options = 'PARTIAL_JSON'; UPDATE @@@ SET s = JSON_SET(s, '$[0]', 3, '$[1]', 4); SET binlog_row_value_options = ''")
 	databasetest.Same(t, s.Take(1), []string{`~{"n":1,"s":"[3, 4, \"` + long + `\"]"}`})
 }
+
+func TestDDLThatAdjustsValuesIsCorrectedByASnapshot(t *testing.T) {
+	for _, c := range []struct{ name, columns, prepare, before, alter, after string }{
+		{"enum label case", "s enum('a')", "DO 0", `"a"`, "ALTER TABLE @@@ MODIFY s enum('A')", `"A"`},
+		{"trailing spaces", "s varchar(5)", "UPDATE @@@ SET s = 'b '", `"b "`, "ALTER TABLE @@@ MODIFY s char(5)", `"b"`},
+		{"non-strict NOT NULL", "s varchar(5)", "UPDATE @@@ SET s = NULL", "null", "SET sql_mode = ''; ALTER TABLE @@@ MODIFY s varchar(5) NOT NULL; SET sql_mode = DEFAULT", `""`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			s := newScenario(t, c.columns)
+			s.exec(c.prepare)
+			s.replica.Await(s.Follower, `{"n":1,"s":`+c.before+`}`)
+			s.exec(c.alter)
+			s.replica.Await(s.Follower, `{"n":1,"s":`+c.after+`}`)
+		})
+	}
+}

@@ -285,3 +285,15 @@ func TestRowsAreFoundByTheirKeys(t *testing.T) {
 	got, _ = find("t:utf8", "at", `{"t":"2024-01-02 00:00:00"}`, `{"t":"never"}`)
 	databasetest.Same(t, got, []string{`0{"v":"2001-01-01","b":"x"}`})
 }
+
+// The delete of the old spelling comes from another task, and is committed after the upsert of the new one.
+func TestAKeyThatChangesItsCaseSurvivesALateDelete(t *testing.T) {
+	s := mysqltest.Shared(t)
+	columns := schema.MustParse("a:utf8,b:utf8")
+	name := s.Table(t, "a varchar(9), b char(9), PRIMARY KEY (a, b)")
+	sink := sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, Key: []string{"a", "b"}, Guarantee: connector.ExactlyOnce})
+	databasetest.Put(t, sink, 1, databasetest.Made(t, columns, `{"a":"Ann","b":"x"}`, `{"a":"bob","b":"X"}`, `{"a":"Cy","b":"x"}`))
+	databasetest.Put(t, sink, 2, databasetest.Made(t, columns, `{"a":"ann","b":"x"}`, `{"a":"bob","b":"x"}`))
+	databasetest.Put(t, sink, 3, databasetest.Made(t, columns, `-{"a":"Ann","b":"x"}`, `-{"a":"bob","b":"X"}`, `-{"a":"Cy","b":"x"}`))
+	databasetest.Same(t, s.Rows(t, "SELECT * FROM "+name+" ORDER BY a"), []string{"ann x", "bob x"})
+}

@@ -9,6 +9,8 @@ import (
 type token struct {
 	text   string
 	quoted bool
+	// literal is the value of a string literal, whose text is a single quote.
+	literal string
 }
 
 // tokens is the unread part of a statement.
@@ -30,8 +32,9 @@ func tokenize(sql string) (out tokens) {
 		case c == '#', strings.HasPrefix(sql, "--") && (len(sql) == 2 || sql[2] <= ' '):
 			_, sql, _ = strings.Cut(sql, "\n")
 		case c == '\'':
-			_, sql = cutQuoted(sql)
-			out = append(out, token{text: "'"})
+			var value string
+			value, sql = cutQuoted(sql)
+			out = append(out, token{text: "'", literal: value})
 		case c == '`', c == '"':
 			var name string
 			name, sql = cutQuoted(sql)

@@ -27,6 +27,7 @@ type statements struct {
 	columns []*encoder
 	key     []int    // columns of the schema; nil: rows are only added
 	names   []string // of the key, quoted
+	exact   []string // per key column, a format that makes a value compare byte by byte; empty: not needed
 
 	kept, gone []int32
 	sql        []byte
@@ -41,6 +42,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	t := l.table
 	s := &statements{link: l}
 	var set []string
+	exact := map[string]string{}
 	for i := range rows.Fields {
 		f := &rows.Fields[i]
 		c, err := t.find(f)
@@ -51,7 +53,8 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			return nil, database.Lasting(nil, "column %s of table %s is a generated column; remove it from the sink", f.Name, t.name)
 		}
 		s.columns = append(s.columns, newEncoder(&f.Type, c))
-		if !slices.Contains(key, f.Name) {
+		exact[f.Name] = c.exactFormat()
+		if !slices.Contains(key, f.Name) || exact[f.Name] != "" && f.Name != key[0] {
 			set = append(set, fmt.Sprintf("%s = VALUES(%s)", quote(f.Name), quote(f.Name)))
 		}
 	}
@@ -72,25 +75,41 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		if at < 0 {
 			return nil, database.Lasting(nil, "rows with the columns %s lack the key column %s", rows, name)
 		}
-		s.key, s.names = append(s.key, at), append(s.names, quote(name))
+		s.key, s.names, s.exact = append(s.key, at), append(s.names, quote(name)), append(s.exact, exact[name])
 	}
 	s.replace = " ON DUPLICATE KEY UPDATE " + strings.Join(append([]string{s.same(t)}, set...), ", ")
 	s.remove = "DELETE FROM " + t.name + " WHERE "
 	return s, nil
 }
 
-// same leaves the key as it is. Where other indexes keep rows apart too, the server would replace a
+// exactFormat returns a format that makes values of a string column compare byte by byte, or an empty string for other
+// columns. Most collations ignore case. If a key changes only its case, the delete of the old spelling can arrive from
+// another task after the upsert of the new one. The upsert therefore stores the spelling, and a delete matches it exactly.
+func (c *column) exactFormat() string {
+	switch c.kind {
+	case "char": // does not store trailing spaces
+		return "CAST(RTRIM(CONVERT(%s USING utf8mb4)) AS BINARY)"
+	case "varchar":
+		return "CAST(CONVERT(%s USING utf8mb4) AS BINARY)"
+	}
+	return ""
+}
+
+// same assigns the first key column. Where other indexes keep rows apart too, the server would replace a
 // row with another key that has one of their values: then the statement goes out of range.
 func (s *statements) same(t *table) string {
-	first := s.names[0]
+	first, value := s.names[0], s.names[0]
+	if s.exact[0] != "" {
+		value = "VALUES(" + first + ")"
+	}
 	if !slices.ContainsFunc(t.unique, func(x index) bool { return !x.keeps(s.link.cfg.Key) }) {
-		return first + " = " + first
+		return first + " = " + value
 	}
 	var equal []string
 	for _, name := range s.names {
 		equal = append(equal, fmt.Sprintf("%s <=> VALUES(%s)", name, name))
 	}
-	return fmt.Sprintf("%s = IF(%s, %s, LENGTH(%s) + %s + 1)", first, strings.Join(equal, " AND "), first, first, foreignMark)
+	return fmt.Sprintf("%s = IF(%s, %s, LENGTH(%s) + %s + 1)", first, strings.Join(equal, " AND "), value, first, foreignMark)
 }
 
 // Write writes some rows of a batch, of which no two have one key.
@@ -167,7 +186,11 @@ func (s *statements) removal(b *batch.Batch, rows []int32) (rest []int32) {
 				s.sql = append(s.sql, " AND "...)
 			}
 			s.sql = append(append(s.sql, s.names[j]...), " = "...)
+			start := len(s.sql)
 			s.sql = s.columns[at].key(s.sql, &b.Columns[at], int(row))
+			if exact := s.exact[j]; exact != "" {
+				s.sql = fmt.Appendf(s.sql, " AND "+exact+" = "+exact, s.names[j], string(s.sql[start:]))
+			}
 		}
 		s.sql = append(s.sql, ')')
 	}

@@ -55,6 +55,7 @@ type column struct {
 	made    bool // the database makes its values
 	virtual bool // whenever they are read
 	null    bool // it may be NULL
+	auto    bool // AUTO_INCREMENT
 	chars   string
 }
 
@@ -136,13 +137,13 @@ func (s *Server) describe(ctx context.Context, c *conn, name Name) (*table, erro
 	t.name = quote(t.schema) + "." + quote(t.bare)
 	t.rows, _ = strconv.ParseInt(string(r[4]), 10, 64)
 	of := " WHERE TABLE_SCHEMA = " + text(t.schema) + " AND TABLE_NAME = " + text(t.bare)
-	rows, err = c.all(ctx, "SELECT COLUMN_NAME, LOWER(DATA_TYPE), COLUMN_TYPE, IS_NULLABLE, COLUMN_DEFAULT IS NULL AND EXTRA NOT LIKE '%auto_increment%', COALESCE(GENERATION_EXPRESSION, '') <> '', COALESCE(CHARACTER_SET_NAME, ''), EXTRA LIKE '%VIRTUAL%' "+
+	rows, err = c.all(ctx, "SELECT COLUMN_NAME, LOWER(DATA_TYPE), COLUMN_TYPE, IS_NULLABLE, COLUMN_DEFAULT IS NULL AND EXTRA NOT LIKE '%auto_increment%', COALESCE(GENERATION_EXPRESSION, '') <> '', COALESCE(CHARACTER_SET_NAME, ''), EXTRA LIKE '%VIRTUAL%', EXTRA LIKE '%auto_increment%' "+
 		"FROM information_schema.COLUMNS"+of+" ORDER BY ORDINAL_POSITION")
 	if err != nil {
 		return nil, s.explain(err)
 	}
 	for _, v := range rows {
-		c := column{name: string(v[0]), kind: string(v[1]), full: string(v[2]), null: string(v[3]) == "YES", made: string(v[5]) == "1", chars: string(v[6]), virtual: string(v[7]) == "1"}
+		c := column{name: string(v[0]), kind: string(v[1]), full: string(v[2]), null: string(v[3]) == "YES", made: string(v[5]) == "1", chars: string(v[6]), virtual: string(v[7]) == "1", auto: string(v[8]) == "1"}
 		c.class, c.needed = classes[c.kind], !c.null && !c.made && string(v[4]) == "1"
 		t.columns = append(t.columns, c)
 	}

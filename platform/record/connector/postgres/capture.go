@@ -87,6 +87,9 @@ type place struct {
 	Copied  int64    `json:"copied,omitempty"` // rows so far
 	// Catalog is nil in positions of earlier versions, until the catalog has been read.
 	Catalog *catalogState `json:"catalog,omitempty"`
+	// Started is the server's start time when its WAL was last known to contain LastCommit.
+	Started    string     `json:"started,omitempty"`
+	LastCommit lastCommit `json:"last_commit,omitzero"`
 	// SnapshotAfter schedules a new snapshot for when the WAL has been read up to this LSN.
 	SnapshotAfter uint64 `json:"snapshot_after,omitempty"`
 }
@@ -210,6 +213,7 @@ func (r *captureReader) begin(ctx context.Context) error {
 		return err
 	}
 	r.kept.Store(uint64(r.lsn))
+	r.at.LastCommit = lastCommit{End: uint64(r.lsn)}
 	if r.cfg.Passing {
 		r.keeper, replica = replica, nil
 	}
@@ -294,7 +298,10 @@ func (r *captureReader) Next(ctx context.Context) (connector.Fetch, error) {
 		var fetch connector.Fetch
 		var err error
 		at, from, txn := r.at, r.lsn, r.txn
-		if !r.at.Copying {
+		if !r.at.Copying && r.stream == nil && !r.cfg.Passing {
+			err = r.checkHistory(ctx)
+		}
+		if err == nil && !r.at.Copying {
 			err = r.maintain(ctx)
 		}
 		if err == nil && r.at.Copying {

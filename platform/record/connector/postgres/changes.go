@@ -130,6 +130,7 @@ func (r *captureReader) take(ctx context.Context, message []byte, at lsn, fetch 
 			r.txn, r.at.Rows = 0, 0
 		}
 		c.txn, r.lsn = 0, max(r.lsn, m.lsn)
+		r.at.LastCommit = lastCommit{End: uint64(m.lsn), Time: m.at}
 		return nil
 	case msgRelation:
 		if m.relation != r.table.id {

@@ -113,7 +113,7 @@ func (m *change) decode(message []byte) error {
 		m.lsn, m.at = lsn(c.double()), int64(c.double())+microsTo2000
 	case msgCommit:
 		c.take(1 + 8)
-		m.lsn = lsn(c.double())
+		m.lsn, m.at = lsn(c.double()), int64(c.double())+microsTo2000
 	case msgRelation:
 		m.relation = c.word()
 		m.named = relation{name: c.text() + "." + c.text()}

@@ -94,6 +94,7 @@ func query(ctx context.Context, c *pgconn.PgConn, sql string, parameters ...stri
 const (
 	wrongPassword    = "28P01"
 	notLetIn         = "28000"
+	undefinedObject  = "42704"
 	noDatabase       = "3D000"
 	noRight          = "42501"
 	alreadyThere     = "42P07"

@@ -211,3 +211,16 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// The delete of the old spelling comes from another task, and is committed after the upsert of the new one.
+func TestAKeyThatChangesItsCaseSurvivesALateDelete(t *testing.T) {
+	s := postgrestest.Shared(t)
+	s.Exec(t, "CREATE EXTENSION IF NOT EXISTS citext")
+	columns := schema.MustParse("a:utf8,b:utf8")
+	name := s.Table(t, "a citext, b citext, PRIMARY KEY (a, b)")
+	sink := sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, Key: []string{"a", "b"}, Guarantee: connector.ExactlyOnce})
+	databasetest.Put(t, sink, 1, databasetest.Made(t, columns, `{"a":"Ann","b":"x"}`, `{"a":"bob","b":"X"}`, `{"a":"Cy","b":"x"}`))
+	databasetest.Put(t, sink, 2, databasetest.Made(t, columns, `{"a":"ann","b":"x"}`, `{"a":"bob","b":"x"}`))
+	databasetest.Put(t, sink, 3, databasetest.Made(t, columns, `-{"a":"Ann","b":"x"}`, `-{"a":"bob","b":"X"}`, `-{"a":"Cy","b":"x"}`))
+	databasetest.Same(t, s.Rows(t, "SELECT * FROM "+name+" ORDER BY a"), []string{"ann x", "bob x"})
+}

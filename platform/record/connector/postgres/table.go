@@ -98,6 +98,8 @@ type column struct {
 	ordered bool // by the database, unless somebody insists
 	// anyScale is set for a numeric without a declared scale, whose values may have any number of decimal places.
 	anyScale bool
+	// looseEquality is set if different strings can be equal, as in citext or with a nondeterministic collation.
+	looseEquality bool
 }
 
 // table is one as the catalog has it.
@@ -147,13 +149,14 @@ func (s *Server) describe(ctx context.Context, c *pgconn.PgConn, name Name) (*ta
 	t.pages, _ = strconv.ParseInt(string(rows[0][3]), 10, 64)
 	t.rows, _ = strconv.ParseInt(string(rows[0][5]), 10, 64)
 	rows, err = query(ctx, c, "SELECT a.attname, a.attnum, a.attnotnull AND NOT a.atthasdef AND a.attidentity = '', a.attgenerated <> '', a.attidentity = 'a', "+
-		"'numeric'::regtype IN (b.oid, e.oid) AND a.atttypmod < 0 AND t.typtypmod < 0, "+kindFields+
+		"'numeric'::regtype IN (b.oid, e.oid) AND a.atttypmod < 0 AND t.typtypmod < 0, "+
+		"b.typname = 'citext' OR EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic), "+kindFields+
 		" FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid "+kindJoins+" WHERE a.attrelid = $1::int8::oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum", t.oid)
 	if err != nil {
 		return nil, s.explain(err)
 	}
 	for _, v := range rows {
-		t.columns = append(t.columns, column{name: string(v[0]), number: int(number(v[1])), needed: v[2][0] == 't', made: v[3][0] == 't', ordered: v[4][0] == 't', anyScale: isTrue(v[5]), kind: kindOf(v[6:])})
+		t.columns = append(t.columns, column{name: string(v[0]), number: int(number(v[1])), needed: v[2][0] == 't', made: v[3][0] == 't', ordered: v[4][0] == 't', anyScale: isTrue(v[5]), looseEquality: isTrue(v[6]), kind: kindOf(v[7:])})
 	}
 	rows, err = query(ctx, c, "SELECT indkey::text, indnkeyatts, indisprimary, indisreplident FROM pg_index "+
 		"WHERE indrelid = $1::int8::oid AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL", t.oid)

@@ -1,0 +1,60 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// repertoire maps the byte sequences of a character set to the UTF-8 that the server returns for them. MySQL's tables
+// differ from the standard ones in a few characters, and a binlog value must equal the one in a snapshot.
+type repertoire map[string]string
+
+// maxCharacterBytes is the longest character in any of MySQL's character sets.
+const maxCharacterBytes = 4
+
+// standardCharsets are the character sets that need no repertoire, because the standard decoder agrees with the server.
+var standardCharsets = []string{"", "utf8", "utf8mb3", "utf8mb4", "ascii", "binary", "latin1", "ucs2", "utf16", "utf16le"}
+
+// loadRepertoire asks the server how it encodes the Basic Multilingual Plane in a character set.
+func (m *master) loadRepertoire(ctx context.Context, c *conn, charset string) error {
+	if slices.Contains(standardCharsets, charset) || m.repertoires[charset] != nil {
+		return nil
+	}
+	var all []byte
+	for r := rune(' '); r <= 0xffff; r++ {
+		if utf8.ValidRune(r) {
+			all = append(utf8.AppendRune(all, r), '\n')
+		}
+	}
+	rows, err := c.all(ctx, fmt.Sprintf("SELECT CAST(s AS BINARY), CAST(CONVERT(s USING utf8mb4) AS BINARY) FROM (SELECT CONVERT(_utf8mb4 X'%x' USING %s) AS s) AS t", all, quote(charset)))
+	if err != nil {
+		return err
+	}
+	encoded, decoded := strings.Split(string(rows[0][0]), "\n"), strings.Split(string(rows[0][1]), "\n")
+	known := repertoire{}
+	for i := range min(len(encoded), len(decoded)) {
+		known[encoded[i]] = decoded[i]
+	}
+	for control := range ' ' {
+		known[string(control)] = string(control)
+	}
+	m.repertoires[charset] = known
+	return nil
+}
+
+// decode converts a value to UTF-8. It reports false if the value has a character that the repertoire lacks.
+func (r repertoire) decode(value []byte) (text []byte, ok bool) {
+	for len(value) > 0 {
+		size := 1
+		for ; size <= min(len(value), maxCharacterBytes) && r[string(value[:size])] == ""; size++ {
+		}
+		if size > min(len(value), maxCharacterBytes) {
+			return nil, false
+		}
+		text, value = append(text, r[string(value[:size])]...), value[size:]
+	}
+	return text, true
+}
