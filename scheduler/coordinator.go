@@ -100,19 +100,24 @@ func (c *Core) due(j *job) (CheckpointKind, bool) {
 		return "", false
 	}
 	rested := c.now-j.coordinator.ended >= orDefault(rev.PauseMs*millisecond, DefaultPause) && c.now >= j.notBefore
+	free := rested || c.paced(j) && rev.PauseMs == 0 && c.now >= j.notBefore
 	switch {
 	case job.State == catalog.JobStopping:
-		return FinalStop, j.final == 0 && rested
+		return FinalStop, j.final == 0 && free
 	case job.State == catalog.JobDraining:
-		return FinalDrain, j.final == 0 && rested
-	case job.State != catalog.JobRunning && !j.wakes() || !rested || j.p.Desired != catalog.DesiredRunning:
+		return FinalDrain, j.final == 0 && free
+	case job.State != catalog.JobRunning && !j.wakes() || j.p.Desired != catalog.DesiredRunning:
 		// The final one comes next.
 		return "", false
 	case j.next != nil && j.next.live && j.next.ready && j.next.revision == rev.Number:
-		return ForSwap, true // a savepoint is to be of the new revision
+		return ForSwap, free // a savepoint is to be of the new revision
 	case len(j.savepoints) > 0:
 		// The next checkpoint waits until the savepoint stands: it is made of the last one.
-		return ForSavepoint, !slices.ContainsFunc(j.savepoints, func(s *savepoint) bool { return s.checkpoint != 0 })
+		return ForSavepoint, free && !slices.ContainsFunc(j.savepoints, func(s *savepoint) bool { return s.checkpoint != 0 })
+	case c.demanded(j):
+		return Periodic, true
+	case !rested:
+		return "", false
 	case job.Last == nil:
 		return InitialOfState, true
 	case j.asked:
@@ -162,10 +167,17 @@ func (c *Core) attend(j *job) {
 		c.give(j, fmt.Sprintf("timed out after %d ms: %s", (c.now-cp.began)/millisecond, j.holders()))
 		return
 	}
-	if cp.phase == waiting && !j.p.Job.Unpublished() {
-		cp.phase = committing
-		c.commits = append(c.commits, cp.commit)
+	if cp.phase != waiting {
+		return
 	}
+	if j.p.Job.Unpublished() {
+		if !c.onDemand(j) || !j.visible() {
+			return
+		}
+		cp.commit.Published = j.p.Job.Last.ID
+	}
+	cp.phase = committing
+	c.commits = append(c.commits, cp.commit)
 }
 
 func (c *Core) ack(j *job, e Ack) {
@@ -187,6 +199,7 @@ func (c *Core) ack(j *job, e Ack) {
 		return
 	}
 	cp.phase = writing
+	j.measure(cp)
 	write := WriteManifest{
 		UID: j.uid, Attempt: cp.attempt, ID: cp.id, Kind: cp.kind, Revision: j.p.Job.Revision, Previous: j.p.Job.Restore(),
 	}
@@ -311,7 +324,7 @@ func (c *Core) complete(j *job) {
 		exact += part.Moved
 	}
 	j.base = max(cp.moved, exact)
-	j.failures, j.notBefore = 0, 0
+	j.failures, j.notBefore, j.publishedAt = 0, 0, 0
 	switch cp.kind {
 	case FinalStop, FinalDrain:
 		j.final = cp.id
@@ -329,10 +342,8 @@ func (c *Core) publish(j *job) {
 	if j.publishing || !job.Unpublished() || !job.State.HasTasks() || job.Slots.Len() == 0 {
 		return
 	}
-	for _, epoch := range j.workers {
-		if j.published[epoch] < job.Last.ID {
-			return
-		}
+	if !j.visible() || c.sharesEntry(j) {
+		return
 	}
 	j.publishing = true
 	c.publishes = append(c.publishes, catalog.Publication{UID: j.uid, ID: job.Last.ID})

@@ -42,6 +42,9 @@ const (
 // goroutine steps it. While it does not lead it only follows the catalog.
 type Core struct {
 	interval int64 // of checkpoints, unless a revision has its own
+	cpus     int64 // see OnDemand; 0: there are no on-demand checkpoints
+	busy     int64 // jobs that request them
+	dueAt    int64 // see Due
 	leading  bool
 	seed     uint64
 	now      int64
@@ -146,6 +149,8 @@ func (c *Core) handle(in Event) {
 		c.failed(e)
 	case Ack:
 		c.report(e.UID, e.Attempt, func(j *job) { c.ack(j, e) })
+	case CheckpointNeeded:
+		c.report(e.UID, e.Attempt, func(j *job) { c.need(j, e) })
 	case Decline:
 		c.report(e.UID, e.Attempt, func(j *job) { c.decline(j, e) })
 	case Holding:
@@ -200,7 +205,7 @@ func (c *Core) lead(e BecameLeader) {
 }
 
 func (c *Core) resign() {
-	c.leading = false
+	c.leading, c.busy, c.dueAt = false, 0, 0
 	c.jobs, c.order, c.awake, c.waiting, c.alarms, c.roomAt = make(map[string]*job), nil, nil, nil, nil, 0
 	c.used, c.usedBy = make(map[uint64]int), make(map[string]int)
 	c.workers = make(map[uint64]*worker)
@@ -269,6 +274,7 @@ func (c *Core) refresh(uid string) {
 }
 
 func (c *Core) tick() {
+	c.countBusy()
 	c.expire()
 	c.ring()
 	for _, uid := range slices.Clone(c.awake) {

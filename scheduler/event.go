@@ -95,6 +95,21 @@ type Part struct {
 	Moved uint64
 	// Same is the committed checkpoint of this attempt to which the last one of a stop adds nothing; 0: there is none.
 	Same uint64
+	// LastTransaction is the highest transaction ID that sinks have claimed, if it exceeds the checkpoint's.
+	LastTransaction uint64
+	// Cost is the time that the worker spent on the part, and MinInterval the shortest interval between on-demand
+	// checkpoints that it accepts, both in microseconds.
+	Cost, MinInterval int64
+}
+
+// CheckpointNeeded requests any checkpoint later than After, because output is waiting for it. An urgent request
+// overrides the interval and the pause.
+type CheckpointNeeded struct {
+	Worker  uint64
+	UID     string
+	Attempt uint64
+	After   uint64
+	Urgent  bool
 }
 
 // Decline: a worker cannot take part, and says why: a full disk, a blob store that is away.
@@ -215,6 +230,7 @@ func (TasksReady) event()          {}
 func (SourcesEnded) event()        {}
 func (TaskFailed) event()          {}
 func (Ack) event()                 {}
+func (CheckpointNeeded) event()    {}
 func (Decline) event()             {}
 func (Holding) event()             {}
 func (CheckpointHeld) event()      {}

@@ -40,6 +40,7 @@ type job struct {
 	stops               uint64        // the revision for which its tasks have to stop, though only code differs
 	stays               uint64        // the revision that could not be taken back
 	coordinator
+	demand
 }
 
 func newJob(p *catalog.Pipeline, now int64) *job {
@@ -55,7 +56,7 @@ func (j *job) fresh(now int64) {
 	j.held = CheckpointHeld{}
 	j.since = now
 	j.lost, j.torn, j.broken, j.own, j.canary = make(map[int]bool), false, nil, false, false
-	j.base, j.final = 0, 0
+	j.base, j.final, j.demand = 0, 0, demand{}
 	j.failures, j.notBefore = 0, 0
 	j.next, j.rest = nil, rest{since: now, still: make(map[uint64]bool)}
 }

@@ -147,6 +147,12 @@ func (s *script) command(c catalog.Command) string {
 		text := "commit"
 		for _, i := range c.Items {
 			text += fmt.Sprintf(" %s:%d", i.UID, i.ID)
+			if i.Published != 0 {
+				text += fmt.Sprintf(" with %d published", i.Published)
+			}
+			if i.LastTransaction != 0 {
+				text += fmt.Sprintf(" with transactions up to %d", i.LastTransaction)
+			}
 			if i.Revision != 0 {
 				text += fmt.Sprintf(", behind which it runs revision %d", i.Revision)
 			}
@@ -209,6 +215,10 @@ func (s *script) line(line string) {
 		s.holding, s.held = false, nil
 		s.core = New()
 		s.step(BecameLeader{Seed: 1, State: s.state})
+	case "cpus":
+		s.core.OnDemand(int(s.number(f[1])))
+	case "needs":
+		s.step(CheckpointNeeded{UID: f[1], Attempt: attempt, After: s.number(f[2]), Urgent: arg(3) == "urgent"})
 	case "hold":
 		s.holding = true
 	case "release":
@@ -253,6 +263,15 @@ func (s *script) line(line string) {
 		part := Part{Inline: []byte{1}, Prepared: arg(4) == "prepared"}
 		if same, ok := strings.CutPrefix(arg(4), "same:"); ok {
 			part.Same = s.number(same)
+		}
+		if last, ok := strings.CutPrefix(arg(4), "spilled:"); ok {
+			part.Prepared, part.LastTransaction = true, s.number(last)
+		}
+		if ms, ok := strings.CutPrefix(arg(4), "every:"); ok {
+			part.MinInterval = int64(s.number(ms)) * millisecond
+		}
+		if ms, ok := strings.CutPrefix(arg(4), "cost:"); ok {
+			part.Cost = int64(s.number(ms)) * millisecond
 		}
 		s.step(Ack{Worker: s.number(f[2]), UID: f[1], Attempt: attempt, ID: s.number(f[3]), Part: part})
 	case "held":
@@ -330,6 +349,8 @@ func (s *script) pipeline(f []string) {
 			for _, w := range strings.Split(value, ",") {
 				rev.Widths = append(rev.Widths, int(s.number(w)))
 			}
+		case "interval":
+			rev.IntervalMs = int64(s.number(value))
 		case "timeout":
 			rev.TimeoutMs = int64(s.number(value))
 		case "sleep":

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
@@ -186,6 +187,15 @@ func (s *process) checkpointInterval() time.Duration {
 		return remoteInterval
 	}
 	return 0
+}
+
+// onDemandCPUs returns the CPUs that on-demand checkpoints have a share of. A bucket has none, because each checkpoint
+// costs requests.
+func (s *process) onDemandCPUs() int {
+	if bloburl.Remote(s.blobURL()) {
+		return 0
+	}
+	return runtime.GOMAXPROCS(0)
 }
 
 // shownURL is a URL without its parameters.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -15,6 +16,10 @@ import (
 
 // sweepEvery is how often files that no checkpoint needs any more are deleted.
 const sweepEvery = 10 * time.Second
+
+// sweepGrace is how long a checkpoint remains readable after it is dropped. Queries read views from the last
+// checkpoint, and on-demand checkpoints replace it within milliseconds.
+const sweepGrace = 2 * time.Second
 
 // definitionsEvery is how often graphs and pipeline files are looked through.
 const definitionsEvery = 10 * time.Minute
@@ -61,8 +66,11 @@ func (s *process) keepHouse(ctx context.Context) {
 		if view == clean && !left.due() {
 			continue
 		}
-		done := s.sweepPipelines(ctx, view, swept)
 		err := left.sweep(ctx, view)
+		if !backoff.Sleep(ctx, sweepGrace) {
+			return
+		}
+		done := s.sweepPipelines(ctx, view, swept)
 		if err != nil && !errors.Is(err, context.Canceled) {
 			s.log().Warn("cannot delete unreferenced files; will retry", "error", err)
 		}
@@ -86,7 +94,7 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 		room = make(chan struct{}, sweepers)
 	)
 	for p := range view.Pipelines("") {
-		if p.Job.Last == nil {
+		if _, exists := s.node.View().Pipeline(p.UID); !exists || p.Job.Last == nil {
 			continue
 		}
 		mark := sweepMark{p.Job.Last.ID, savepointsOf(view, p.UID)}

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	tasks "github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/record/element"
@@ -173,6 +174,8 @@ func operatorNumbers(t *tasks.Task, now int64) []metrics.Operator {
 			WatermarkMicros: w, HasWatermark: w != 0 && w != element.MinTime && w != element.MaxTime,
 			StateKeys: m.StateKeys.Load(), StateBytes: m.StateBytes.Load(), Timers: m.Timers.Load(), StateLeft: m.StateLeft.Load(),
 			StateDisk: m.StateDisk.Load(), StateHits: m.StateHits.Load(), StateMisses: m.StateMisses.Load(),
+			LiveSegments: m.LiveSegments.Load(), CompactionDebt: m.CompactionDebt.Load(),
+			PendingBytes: m.PendingTransactionBytes.Load(), SpilledBytes: m.SpilledBytes.Load(), Sink: spec.Kind == sink.Kind,
 			GuestCalls: m.GuestCalls.Load(), GuestSeconds: float64(m.GuestNanos.Load()) / 1e9, GuestMemory: m.GuestBytes.Load(), GuestTraps: m.GuestTraps.Load(),
 			Asks: spec.Kind == remote.Kind || spec.Kind == fetch.Kind, MessagesWaiting: m.MessagesWaiting.Load(), RequestsInFlight: m.RequestsInFlight.Load(), Quarantined: m.Quarantined.Load(),
 			Loops: spec.Kind == dispatch.Kind, LoopBytes: m.LoopBytes.Load(),

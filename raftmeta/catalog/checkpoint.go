@@ -65,7 +65,16 @@ type Commit struct {
 	Prepared bool `json:"prepared,omitempty"`
 	// Revision is what the tasks run behind this checkpoint, where they have gone over at it; zero: the same as before.
 	Revision uint64 `json:"revision,omitempty" level:"16"`
+	// Published is the previous checkpoint, if its publication is recorded by this entry instead of its own.
+	Published uint64 `json:"published,omitempty" level:"23"`
+	// LastTransaction is the highest transaction ID of the checkpoint, if it exceeds ID. A sink that splits its output
+	// numbers the parts with the following IDs, so they are never given to a checkpoint.
+	LastTransaction uint64 `json:"last_transaction,omitempty" level:"23"`
 }
+
+// LastUsedID returns an ID that is at least that of every committed checkpoint and transaction, and below that of every
+// checkpoint that can still be committed.
+func (j *Job) LastUsedID() uint64 { return max(j.Newest, max(j.Reserved.First, 1)-1) }
 
 func (c *CommitCheckpoints) apply(tx *txn) error {
 	for i := range c.Items {
@@ -92,7 +101,7 @@ func (tx *txn) commit(at int64, c *Commit) error {
 		return refuse(ErrStale, "%s: checkpoint %d is not newer than the committed checkpoint %d", what, c.ID, job.Newest)
 	case !job.Reserved.Contains(c.ID):
 		return refuse(ErrStale, "%s: checkpoint %d is outside the reserved range %d to %d, which another leader reserved", what, c.ID, job.Reserved.First, job.Reserved.Last)
-	case job.Unpublished():
+	case job.Unpublished() && c.Published != job.Last.ID:
 		return refuse(ErrUnpublished, "%s: checkpoint %d must wait for checkpoint %d", what, c.ID, job.Last.ID)
 	case c.Manifest.IsZero():
 		return refuse(ErrInvalid, "%s: checkpoint %d has no manifest", what, c.ID)
@@ -101,6 +110,12 @@ func (tx *txn) commit(at int64, c *Commit) error {
 	}
 	next := p.clone()
 	done := &next.Job
+	if job.Unpublished() {
+		done.Publish, done.Doubt = c.Published, ""
+	}
+	if c.LastTransaction > c.ID {
+		done.Reserved = Range{First: c.LastTransaction + 1, Last: max(job.Reserved.Last, c.LastTransaction)}
+	}
 	if old := job.Last; old != nil {
 		done.Retained = slices.Insert(done.Retained, 0, *old)
 	}

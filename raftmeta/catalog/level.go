@@ -57,6 +57,8 @@ const (
 	LevelBehind
 	// LevelPlanVersion2 is for graphs of SQL plan version 2, including the operators and options that only they use.
 	LevelPlanVersion2
+	// LevelWorkerStorage is for workers that spill output, compact state and request checkpoints.
+	LevelWorkerStorage
 
 	afterHighest
 )
@@ -89,7 +91,8 @@ var brings = [afterHighest]string{
 	LevelCanary:     "canary deployments for a share of the keys",
 	LevelBehind:     "savepoints of pipelines that have not run their latest revision",
 
-	LevelPlanVersion2: "SQL pipelines with plan version 2",
+	LevelPlanVersion2:  "SQL pipelines with plan version 2",
+	LevelWorkerStorage: "spilled output, compaction on workers and on-demand checkpoints",
 }
 
 // Brings describes the features that a level enables.

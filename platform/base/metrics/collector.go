@@ -151,6 +151,11 @@ type Operator struct {
 	StateDisk       int64
 	StateHits       int64
 	StateMisses     int64
+	LiveSegments    int64
+	CompactionDebt  int64
+	Sink            bool
+	PendingBytes    int64
+	SpilledBytes    uint64
 	Timers          int64
 	GuestCalls      uint64
 	GuestSeconds    float64
@@ -305,6 +310,14 @@ func (c *collector) pipeline(out chan<- prometheus.Metric, p *Pipeline) {
 			gauge(stateDisk, float64(o.StateDisk), labels...)
 			counter(stateHits, float64(o.StateHits), labels...)
 			counter(stateMisses, float64(o.StateMisses), labels...)
+		}
+		if o.LiveSegments > 0 {
+			gauge(liveSegments, float64(o.LiveSegments), labels...)
+			gauge(compactionDebt, float64(o.CompactionDebt), labels...)
+		}
+		if o.Sink {
+			gauge(pendingBytes, float64(o.PendingBytes), labels...)
+			counter(spilledBytes, float64(o.SpilledBytes), labels...)
 		}
 		gauge(timers, float64(o.Timers), labels...)
 		if o.Asks {

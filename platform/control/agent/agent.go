@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/quota"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/worker"
@@ -154,7 +155,7 @@ func (a *Agent) Progress() []scheduler.Progress {
 
 // progress changes whenever something moved that a checkpoint would keep.
 func progress(j *worker.Job) uint64 {
-	n := uint64(0)
+	n := j.Compactions()
 	for _, t := range j.Tasks() {
 		for _, m := range t.Meters() {
 			n += m.Moved()
@@ -233,6 +234,7 @@ func (a *Agent) drive(uid string, l *lane) {
 			}
 		default:
 			a.committed(w.Pipeline, j)
+			a.compact(w, j.attempt)
 		}
 	}
 }
@@ -321,6 +323,7 @@ func (a *Agent) start(ctx context.Context, w *wish) {
 		// A region that begins has not; one that runs on is not to be blamed.
 		a.Failed(worker.Failure{UID: p.UID, Attempt: p.Job.Attempt, Region: max(slices.Index(p.Job.Regions, p.Job.Attempt), 0), Err: err})
 	}
+	a.compact(w, p.Job.Attempt)
 	a.leader.Wake() // the idle heartbeat would hide its first progress for a second
 	if err == nil && p.Job.Awaited() {
 		a.preparing.Go(func() { a.hurry(p.UID, p.Job.Attempt) })
@@ -331,6 +334,10 @@ func (a *Agent) start(ctx context.Context, w *wish) {
 func (a *Agent) spec(ctx context.Context, w *wish) (worker.Start, error) {
 	p := w.Pipeline
 	s := worker.Start{Pipeline: catalog.Key(p.Namespace, p.Name), UID: p.UID, Born: p.Created, Attempt: p.Job.Attempt, Revision: p.Job.Revision, Regions: p.Job.Regions, Self: w.epoch, Woken: p.Job.Rests, Trial: p.OnTrial()}
+	s.Storage, s.LastUsedID, s.PauseChanged = w.storage(), p.Job.LastUsedID(), a.leader.Wake
+	s.Requested = func(attempt uint64, r operator.CheckpointRequest) {
+		a.leader.Tell(needed(a.leader.Epoch(), p.UID, attempt, r))
+	}
 	for i := range p.Job.Slots.Len() {
 		epoch := p.Job.Slots.Worker(i)
 		s.Slots = append(s.Slots, worker.Peer{Epoch: epoch, Address: w.Workers[epoch]})
@@ -485,6 +492,7 @@ func (a *Agent) Holding(epoch uint64) []scheduler.Event {
 		if told.Running {
 			out = append(out, scheduler.TasksReady{Worker: epoch, UID: uid, Attempt: j.attempt})
 		}
+		out = append(out, requests(epoch, uid, j.attempt, running)...)
 		if told.Ended {
 			out = append(out, scheduler.SourcesEnded{Worker: epoch, UID: uid, Attempt: j.attempt})
 		}

@@ -14,7 +14,7 @@ import (
 const keepAtOnce = 2
 
 // keep begins to fetch what a restart of this process would read of a checkpoint
-// and is not in its cache: what others have written, above all the leader's merges.
+// and is not in its cache: what other processes have written.
 // It is a help for later, and waits for nothing and nobody.
 func (a *Agent) keep(uid string, j *job, last catalog.Checkpoint) {
 	if a.options.Warm == nil {

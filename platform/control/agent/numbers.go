@@ -40,7 +40,7 @@ func (a *Agent) tellOwing(uid string, j *worker.Job) {
 	handled := uint64(0)
 	for _, t := range tasks {
 		for _, m := range t.Meters() {
-			handled += m.RecordsIn.Load() + m.RecordsOut.Load() + m.GuestCalls.Load()
+			handled += m.RecordsIn.Load() + m.RecordsOut.Load() + m.GuestCalls.Load() + m.CommittedTransactions.Load()
 		}
 	}
 	for _, t := range tasks[:min(len(tasks), maxOwing)] {

@@ -40,15 +40,24 @@ func (a *Agent) newestAttempt(uid string, attempt uint64) bool {
 
 // Running reports that every task is open.
 func (a *Agent) Running(uid string, attempt uint64) {
-	if a.newestAttempt(uid, attempt) {
-		a.leader.Tell(scheduler.TasksReady{Worker: a.leader.Epoch(), UID: uid, Attempt: attempt})
+	if !a.newestAttempt(uid, attempt) {
+		return
+	}
+	a.leader.Tell(scheduler.TasksReady{Worker: a.leader.Epoch(), UID: uid, Attempt: attempt})
+	if j := a.worker.Job(uid); j != nil { // regions that kept running made their requests in an earlier attempt
+		for _, e := range requests(a.leader.Epoch(), uid, attempt, j) {
+			a.leader.Tell(e)
+		}
 	}
 }
 
 // Acknowledged reports a part; one that is too large for a message goes by an object.
 func (a *Agent) Acknowledged(ack worker.Ack) {
 	a.leader.Measured(cluster.Measure{UID: ack.UID, Checkpoint: ack.Checkpoint, Align: ack.AlignTook, Freeze: ack.FreezeTook})
-	part := scheduler.Part{Inline: ack.Part.Marshal(), Prepared: ack.Prepared, Moved: ack.Moved, Same: ack.Same}
+	part := scheduler.Part{
+		Inline: ack.Part.Marshal(), Prepared: ack.Prepared, Moved: ack.Moved, Same: ack.Same, LastTransaction: ack.LastTransaction,
+		Cost: (ack.FreezeTook + ack.WriteTook).Microseconds(), MinInterval: ack.MinInterval.Microseconds(),
+	}
 	if len(part.Inline) > scheduler.MaxPartBytes {
 		var random [8]byte
 		_, _ = rand.Read(random[:])

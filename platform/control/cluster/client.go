@@ -231,7 +231,7 @@ func (c *Client) Report(ctx context.Context, r Report) (Reply, error) {
 	if err != nil {
 		return Reply{}, c.understand(url, err)
 	}
-	return Reply{Sources: sourcesOf(response.Msg.GetSources())}, nil
+	return Reply{Sources: sourcesOf(response.Msg.GetSources()), Paused: response.Msg.GetPaused()}, nil
 }
 
 // Drain implements Leader.

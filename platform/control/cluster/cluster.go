@@ -87,6 +87,7 @@ type Assigned struct {
 	Workers  map[uint64]string // address by epoch, of every worker of the job
 	// Guests are the limits of its namespace on guests in this process.
 	Guests catalog.GuestLimits
+	Level  int // of the catalog
 }
 
 // Report is what a worker says; the leader's answer renews the lease from the
@@ -97,6 +98,7 @@ type Report struct {
 	Events   []scheduler.Event
 	Measures []Measure
 	Sources  []SourceProgress
+	Paused   []string // the UIDs of the jobs whose sources must pause on all workers
 	Lines    []Line
 	Jobs     []JobNumbers     // nil: none are due
 	Vitals   procstats.Vitals // with Jobs

@@ -52,6 +52,7 @@ type Desk struct {
 	numbers map[uint64][]JobNumbers                // by epoch, of those that are connected
 	vitals  map[uint64]procstats.Vitals            // as numbers
 	sources map[uint64]map[SourceID]SourceProgress // as numbers
+	paused  map[uint64][]string                    // as numbers
 }
 
 // line is the open connection of a worker.
@@ -69,7 +70,7 @@ func NewDesk(o DeskOptions) *Desk {
 		o.Clock = time.Now
 	}
 	return &Desk{options: o, lines: map[uint64]*line{}, numbers: map[uint64][]JobNumbers{}, vitals: map[uint64]procstats.Vitals{},
-		sources: map[uint64]map[SourceID]SourceProgress{}}
+		sources: map[uint64]map[SourceID]SourceProgress{}, paused: map[uint64][]string{}}
 }
 
 // Join enters a worker into the catalog.
@@ -151,6 +152,7 @@ func (d *Desk) close(epoch uint64, l *line) bool {
 	delete(d.numbers, epoch)
 	delete(d.vitals, epoch)
 	delete(d.sources, epoch)
+	delete(d.paused, epoch)
 	return true
 }
 
@@ -224,8 +226,12 @@ func assignments(u raftmeta.Update, epoch uint64, held map[string]bool) *Update 
 	}
 	seen := map[string]bool{}
 	for _, c := range u.Changes {
-		if c.Kind == catalog.KindNamespace { // its limits may be others: they travel with what is held
-			for p := range u.State.Pipelines(c.Key) {
+		if c.Kind == catalog.KindNamespace || c.Kind == catalog.KindSettings { // limits and the level are part of each assignment
+			namespace := c.Key
+			if c.Kind == catalog.KindSettings {
+				namespace = ""
+			}
+			for p := range u.State.Pipelines(namespace) {
 				if held[p.UID] && !seen[p.UID] {
 					seen[p.UID] = true
 					out.add(u.State, p, epoch, held)
@@ -258,7 +264,7 @@ func (u *Update) add(state *catalog.State, p *catalog.Pipeline, epoch uint64, he
 		}
 		return
 	}
-	a := Assigned{Pipeline: p, Workers: map[uint64]string{}}
+	a := Assigned{Pipeline: p, Workers: map[uint64]string{}, Level: state.Settings.Level}
 	if n, ok := state.Namespace(p.Namespace); ok {
 		a.Guests = n.Limits.Guests
 	}
@@ -279,7 +285,7 @@ func (d *Desk) Report(_ context.Context, r Report) (reply Reply, err error) {
 	d.mu.Lock()
 	connected := d.lines[r.Epoch] != nil
 	if connected {
-		reply.Sources = d.exchange(r.Epoch, r.Sources)
+		reply.Sources, reply.Paused = d.exchange(r.Epoch, r.Sources), d.exchangePaused(r.Epoch, r.Paused)
 	}
 	if connected && r.Jobs != nil {
 		d.numbers[r.Epoch], d.vitals[r.Epoch] = r.Jobs, r.Vitals

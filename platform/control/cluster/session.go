@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
@@ -49,6 +50,9 @@ type Host interface {
 	// Sources returns the progress to share with other workers, and RemoteSources receives theirs.
 	Sources() []SourceProgress
 	RemoteSources(sources []SourceProgress)
+	// Paused returns the jobs whose sources must pause on all workers, and RemotePaused receives those of other workers.
+	Paused() []string
+	RemotePaused(uids []string)
 	// StopAll ends every task and returns when none runs.
 	StopAll(reason string)
 }
@@ -66,6 +70,7 @@ type SessionOptions struct {
 type Session struct {
 	options SessionOptions
 	wake    chan struct{}
+	woken   atomic.Bool // by Wake
 
 	mu       sync.Mutex // guards what follows
 	joined   Joined
@@ -97,7 +102,7 @@ func (s *Session) Tell(e scheduler.Event) {
 		s.renewed = time.Time{} // what is not said would be missed: better to begin anew
 	}
 	s.mu.Unlock()
-	s.Wake()
+	s.signal()
 }
 
 // Measured queues how long tasks took for a checkpoint.
@@ -118,8 +123,13 @@ func (s *Session) Line(l Line) {
 	}
 }
 
-// Wake makes the next report due now.
+// Wake makes the next report due now, with the progress of all jobs.
 func (s *Session) Wake() {
+	s.woken.Store(true)
+	s.signal()
+}
+
+func (s *Session) signal() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -251,11 +261,12 @@ func (s *Session) guard(ctx context.Context, cancel context.CancelCauseFunc) {
 	}
 }
 
-// report sends what is queued, and a sign of life when nothing is.
+// report sends what is queued, and a sign of life when nothing is. Events can come hundreds of times per second, so the
+// progress of all jobs is added only once per heartbeat.
 func (s *Session) report(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	var numbered time.Time
+	var numbered, progressed time.Time
 	for {
 		select {
 		case <-s.wake:
@@ -263,29 +274,33 @@ func (s *Session) report(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		r := s.collect()
-		if now := time.Now(); now.Sub(numbered) >= numbersEvery {
+		now, next := time.Now(), heartbeat
+		var progress []scheduler.Progress
+		if s.woken.Swap(false) || now.Sub(progressed) >= heartbeat {
+			if progress, progressed = s.options.Host.Progress(), now; len(progress) == 0 {
+				next = idleHeartbeat
+			}
+		}
+		r := s.collect(progress)
+		if now.Sub(numbered) >= numbersEvery {
 			r.Jobs, numbered = s.options.Host.Numbers(), now
 			if s.options.Vitals != nil {
 				r.Vitals = s.options.Vitals()
 			}
 		}
-		next := heartbeat
-		if len(r.Progress) == 0 {
-			next = idleHeartbeat
+		if s.send(ctx, r) {
+			timer.Reset(time.Until(progressed.Add(next)))
+		} else {
+			timer.Reset(heartbeat)
 		}
-		if !s.send(ctx, r) {
-			next = heartbeat
-		}
-		timer.Reset(next)
 	}
 }
 
-func (s *Session) collect() Report {
-	progress, sources := s.options.Host.Progress(), s.options.Host.Sources()
+func (s *Session) collect(progress []scheduler.Progress) Report {
+	sources, paused := s.options.Host.Sources(), s.options.Host.Paused()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r := Report{Epoch: s.joined.Epoch, Progress: progress, Sources: sources, Events: s.events, Measures: s.measures, Lines: s.lines}
+	r := Report{Epoch: s.joined.Epoch, Progress: progress, Sources: sources, Paused: paused, Events: s.events, Measures: s.measures, Lines: s.lines}
 	s.events, s.measures, s.lines = nil, nil, nil
 	return r
 }
@@ -296,7 +311,10 @@ func (s *Session) send(ctx context.Context, r Report) bool {
 	limited, cancel := context.WithTimeout(ctx, reportLimit)
 	reply, err := s.options.Leader.Report(limited, r)
 	cancel()
-	s.options.Host.RemoteSources(reply.Sources)
+	if err == nil {
+		s.options.Host.RemoteSources(reply.Sources)
+		s.options.Host.RemotePaused(reply.Paused)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.Epoch != s.joined.Epoch {

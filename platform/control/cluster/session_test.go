@@ -110,6 +110,8 @@ func (h *host) Progress() []scheduler.Progress {
 func (h *host) Sources() []cluster.SourceProgress { return nil }
 
 func (h *host) RemoteSources([]cluster.SourceProgress) {}
+func (h *host) Paused() []string                       { return nil }
+func (h *host) RemotePaused([]string)                  {}
 
 func (h *host) Numbers() []cluster.JobNumbers { return []cluster.JobNumbers{} }
 func (h *host) StopAll(string)                { h.note(func() { h.stopped = append(h.stopped, time.Now()) }) }

@@ -25,6 +25,8 @@ type SourceProgress struct {
 type Reply struct {
 	// Sources is the merged progress of the other workers, for the sources in the report.
 	Sources []SourceProgress
+	// Paused is the union of Report.Paused of the other workers.
+	Paused []string
 }
 
 // exchange stores the source progress of a worker and returns that of the others. The caller holds d.mu.
@@ -57,9 +59,21 @@ func (d *Desk) exchange(epoch uint64, own []SourceProgress) []SourceProgress {
 	return out
 }
 
+// exchangePaused stores the paused jobs of a worker and returns those of the others. The caller holds d.mu.
+func (d *Desk) exchangePaused(epoch uint64, own []string) (others []string) {
+	delete(d.paused, epoch)
+	for _, uids := range d.paused {
+		others = append(others, uids...)
+	}
+	if len(own) > 0 {
+		d.paused[epoch] = own
+	}
+	return others
+}
+
 // ReplyMessage returns the wire form of a reply.
 func ReplyMessage(r Reply) *weirv1.ReportResponse {
-	return &weirv1.ReportResponse{Sources: sourceMessages(r.Sources)}
+	return &weirv1.ReportResponse{Sources: sourceMessages(r.Sources), Paused: r.Paused}
 }
 
 func sourceMessages(sources []SourceProgress) (out []*weirv1.SourceProgress) {

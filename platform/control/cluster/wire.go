@@ -27,7 +27,7 @@ func WordMessage(w Word) (*weirv1.FollowResponse, error) {
 			if err != nil {
 				return nil, fmt.Errorf("encode pipeline %s: %w", a.Pipeline.UID, err)
 			}
-			u.Assigned = append(u.Assigned, &weirv1.Assigned{Pipeline: b, Workers: a.Workers,
+			u.Assigned = append(u.Assigned, &weirv1.Assigned{Pipeline: b, Workers: a.Workers, CatalogLevel: uint32(a.Level),
 				GuestShare: uint32(a.Guests.Share), GuestMemory: uint64(a.Guests.MemoryBytes)})
 		}
 		out.Word = &weirv1.FollowResponse_Assignments{Assignments: u}
@@ -67,7 +67,7 @@ func wordOf(m *weirv1.FollowResponse) (Word, error) {
 			if a.GetGuestShare() > catalog.MaxGuestShare || a.GetGuestMemory() > math.MaxInt64 {
 				return Word{}, fmt.Errorf("read an assigned pipeline: invalid Wasm limits of %d millicores and %d bytes", a.GetGuestShare(), a.GetGuestMemory())
 			}
-			u.Assigned = append(u.Assigned, Assigned{Pipeline: p, Workers: a.GetWorkers(),
+			u.Assigned = append(u.Assigned, Assigned{Pipeline: p, Workers: a.GetWorkers(), Level: int(a.GetCatalogLevel()),
 				Guests: catalog.GuestLimits{Share: int(a.GetGuestShare()), MemoryBytes: int64(a.GetGuestMemory())}})
 		}
 		return Word{Update: u}, nil
@@ -96,7 +96,7 @@ func wordOf(m *weirv1.FollowResponse) (Word, error) {
 
 // reportMessage is a report as it travels.
 func reportMessage(r Report) (*weirv1.ReportRequest, error) {
-	out := &weirv1.ReportRequest{Epoch: r.Epoch, Numbers: r.Jobs != nil, Sources: sourceMessages(r.Sources)}
+	out := &weirv1.ReportRequest{Epoch: r.Epoch, Numbers: r.Jobs != nil, Sources: sourceMessages(r.Sources), Paused: r.Paused}
 	for _, p := range r.Progress {
 		out.Progress = append(out.Progress, &weirv1.JobProgress{Uid: p.UID, Attempt: p.Attempt, Count: p.Count, Still: p.Still})
 	}
@@ -142,10 +142,13 @@ func eventMessage(e scheduler.Event) (*weirv1.WorkerEvent, error) {
 		return &weirv1.WorkerEvent{Uid: e.UID, Attempt: e.Attempt, Event: &weirv1.WorkerEvent_Failed{Failed: f}}, nil
 	case scheduler.Ack:
 		p := &weirv1.CheckpointPart{Id: e.ID, Inline: e.Part.Inline, Object: e.Part.Object, Prepared: e.Part.Prepared, Moved: e.Part.Moved, Same: e.Part.Same}
+		p.LastTransaction, p.CostMicros, p.MinIntervalMicros = e.Part.LastTransaction, e.Part.Cost, e.Part.MinInterval
 		if !e.Part.Digest.IsZero() {
 			p.Digest = e.Part.Digest[:]
 		}
 		return &weirv1.WorkerEvent{Uid: e.UID, Attempt: e.Attempt, Event: &weirv1.WorkerEvent_Part{Part: p}}, nil
+	case scheduler.CheckpointNeeded:
+		return &weirv1.WorkerEvent{Uid: e.UID, Attempt: e.Attempt, Event: &weirv1.WorkerEvent_Needed{Needed: &weirv1.CheckpointNeeded{After: e.After, Urgent: e.Urgent}}}, nil
 	case scheduler.Decline:
 		return &weirv1.WorkerEvent{Uid: e.UID, Attempt: e.Attempt, Event: &weirv1.WorkerEvent_Decline{Decline: &weirv1.CheckpointDecline{Id: e.ID, Reason: e.Reason}}}, nil
 	case scheduler.Holding:
@@ -161,7 +164,7 @@ func eventMessage(e scheduler.Event) (*weirv1.WorkerEvent, error) {
 // ReportOf reads a report. Everything in it is the worker's word: what cannot be
 // is refused whole.
 func ReportOf(m *weirv1.ReportRequest) (Report, error) {
-	r := Report{Epoch: m.GetEpoch(), Sources: sourcesOf(m.GetSources())}
+	r := Report{Epoch: m.GetEpoch(), Sources: sourcesOf(m.GetSources()), Paused: m.GetPaused()}
 	for _, p := range m.GetProgress() {
 		r.Progress = append(r.Progress, scheduler.Progress{UID: p.GetUid(), Attempt: p.GetAttempt(), Count: p.GetCount(), Still: p.GetStill()})
 	}
@@ -216,8 +219,11 @@ func eventOf(epoch uint64, m *weirv1.WorkerEvent) (scheduler.Event, error) {
 	case *weirv1.WorkerEvent_Part:
 		p := e.Part
 		out := scheduler.Ack{Worker: epoch, UID: uid, Attempt: attempt, ID: p.GetId(), Part: scheduler.Part{Inline: p.GetInline(), Object: p.GetObject(), Prepared: p.GetPrepared(), Moved: p.GetMoved(), Same: p.GetSame()}}
+		out.Part.LastTransaction, out.Part.Cost, out.Part.MinInterval = p.GetLastTransaction(), p.GetCostMicros(), p.GetMinIntervalMicros()
 		err := digestInto(&out.Part.Digest, p.GetDigest())
 		return out, err
+	case *weirv1.WorkerEvent_Needed:
+		return scheduler.CheckpointNeeded{Worker: epoch, UID: uid, Attempt: attempt, After: e.Needed.GetAfter(), Urgent: e.Needed.GetUrgent()}, nil
 	case *weirv1.WorkerEvent_Decline:
 		return scheduler.Decline{Worker: epoch, UID: uid, Attempt: attempt, ID: e.Decline.GetId(), Reason: e.Decline.GetReason()}, nil
 	case *weirv1.WorkerEvent_Holding:

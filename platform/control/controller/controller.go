@@ -56,6 +56,8 @@ type Options struct {
 	Workers Workers
 	// Interval is that of checkpoints where a pipeline's file names none; 0: scheduler.DefaultInterval.
 	Interval time.Duration
+	// OnDemandCPUs enables on-demand checkpoints, which use a share of that many CPUs; 0 disables them.
+	OnDemandCPUs int
 	// Clock is what people see, and may jump; nil: time.Now.
 	Clock func() time.Time
 }
@@ -77,7 +79,8 @@ type Controller struct {
 	outbox     *outbox
 	// term counts the changes of leadership that this node has seen. What was
 	// begun under another is not gone on with: who led between may have swept it.
-	term atomic.Uint64
+	term     atomic.Uint64
+	raisedAt atomic.Int64 // see raiseLevel
 }
 
 // New makes a controller; Run starts it.
@@ -121,6 +124,7 @@ func (c *Controller) Run(ctx context.Context) {
 	if c.options.Interval > 0 {
 		core.Every(c.options.Interval.Microseconds())
 	}
+	core.OnDemand(c.options.OnDemandCPUs)
 	ctx, cancel := context.WithCancel(ctx)
 	defer c.jobs.Wait()
 	defer cancel()
@@ -138,6 +142,8 @@ func (c *Controller) Run(ctx context.Context) {
 	tick := time.NewTicker(tickEvery)
 	defer tick.Stop()
 	pace := tickEvery
+	due := time.NewTimer(idleTick)
+	defer due.Stop()
 	for {
 		var event scheduler.Event
 		select {
@@ -160,6 +166,8 @@ func (c *Controller) Run(ctx context.Context) {
 			continue
 		case <-tick.C:
 			event = scheduler.Tick{}
+		case <-due.C:
+			event = scheduler.Tick{}
 		case <-ctx.Done():
 			return
 		}
@@ -173,6 +181,9 @@ func (c *Controller) Run(ctx context.Context) {
 		}
 		if _, leads := event.(scheduler.BecameLeader); leads {
 			c.outbox.put(c.options.Workers.Lead)
+		}
+		if wait, soon := core.Due(); soon {
+			due.Reset(time.Duration(wait) * time.Microsecond)
 		}
 		if next := paceOf(core); next != pace {
 			pace = next
@@ -207,6 +218,10 @@ func (c *Controller) catchUp(ctx context.Context, core *scheduler.Core, event sc
 		uid = e.UID
 	case scheduler.CheckpointHeld:
 		uid = e.UID
+	case scheduler.CheckpointNeeded:
+		if uid = e.UID; e.Urgent {
+			c.raiseLevel(ctx)
+		}
 	default:
 		return // an answer to what the core asked
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// merger keeps the number of live segments small: after a commit it merges
+// merger compacts state below catalog.LevelWorkerStorage; from that level on, workers do. After a commit it merges
 // beside the running job, one merge a pipeline at a time, and the result enters
 // by the next manifest of the same attempt, or is dropped.
 //
@@ -47,6 +47,10 @@ func (c *Controller) mergeAfter(ctx context.Context, uid string, cp catalog.Chec
 			g.named[uid] = append(g.named[uid], m)
 		}
 	}
+	if c.workersOwnStorage() {
+		g.mu.Unlock()
+		return
+	}
 	m := &merging{term: term, attempt: cp.Attempt, id: cp.ID + 1}
 	if g.jobs == nil {
 		g.jobs, g.named = map[string]*merging{}, map[string][]*merging{}
@@ -72,6 +76,9 @@ func (c *Controller) mergeAfter(ctx context.Context, uid string, cp catalog.Chec
 func (c *Controller) merge(ctx context.Context, uid string, cp catalog.Checkpoint, id uint64) *snapshot.Part {
 	manifest, err := snapshot.ReadManifest(ctx, c.options.Blobs, ManifestName(uid, cp), snapshot.Digest(cp.Manifest))
 	if err == nil {
+		if TotalBytes(manifest) > maxControllerStateBytes {
+			c.raiseLevel(ctx)
+		}
 		due := snapshot.PlanMerge(manifest)
 		if p, ok := c.options.Node.View().Pipeline(uid); ok && p.Job.Revision != p.Current.Number {
 			due = snapshot.KeepOldest(due) // workers load ahead what has changed since they began
@@ -80,7 +87,7 @@ func (c *Controller) merge(ctx context.Context, uid string, cp catalog.Checkpoin
 			return nil
 		}
 		var part *snapshot.Part
-		part, err = snapshot.RunMerge(ctx, c.options.Blobs, snapshot.PartID{Pipeline: uid, Checkpoint: id, Attempt: cp.Attempt, Worker: "merge"}, due)
+		part, err = snapshot.RunMerge(ctx, c.options.Blobs, snapshot.PartID{Pipeline: uid, Checkpoint: id, Attempt: cp.Attempt, Worker: snapshot.MergeWorker}, due)
 		if err == nil {
 			err = failpoint.Hit(failpoint.MergeWritten)
 		}

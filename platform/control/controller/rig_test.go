@@ -45,6 +45,7 @@ type house struct {
 	agent   *agent.Agent
 	session *cluster.Session
 	log     *lines
+	through *countingStore // the controller's access to blobs
 
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
@@ -74,7 +75,8 @@ func move(t *testing.T, w *runtimetest.World, blobs blob.Store, node *raftmeta.N
 	t.Helper()
 	h := &house{t: t, world: w, blobs: blobs, node: node, log: &lines{}}
 	log := slog.New(slog.NewTextHandler(h.log, nil))
-	h.control = controller.New(controller.Options{Node: h.node, Blobs: blobs, Log: log})
+	h.through = &countingStore{Store: blobs}
+	h.control = controller.New(controller.Options{Node: h.node, Blobs: h.through, Log: log, OnDemandCPUs: 2})
 	h.desk = cluster.NewDesk(cluster.DeskOptions{Node: h.node, Scheduler: h.control, About: func() cluster.Joined { return cluster.Joined{} }})
 	h.control.SetWorkers(h.desk)
 	h.agent = agent.New(agent.Options{WorkerID: "worker", Blobs: blobs, Log: log})
@@ -82,7 +84,7 @@ func move(t *testing.T, w *runtimetest.World, blobs blob.Store, node *raftmeta.N
 		Leader: h.desk, Host: h.agent, Log: log, Joining: cluster.Joining{ID: "worker", Address: "here:1", Slots: 8},
 	})
 	h.agent.Connect(worker.New(worker.Options{
-		ID: "worker", Log: log, Blobs: blobs, Clock: time.Now, NewOperator: w.NewOperator, Reporter: h.agent,
+		ID: "worker", Log: log, Blobs: blobs, Clock: time.Now, NewOperator: w.NewOperator, Reporter: h.agent, VolumeBits: 12,
 		NewState: func(_ jobgraph.Backend, o state.Options) (state.Backend, error) { return arena.Open(o) },
 	}), h.session)
 	if _, err := h.session.Join(t.Context()); err != nil {

@@ -73,6 +73,9 @@ type Meter struct {
 	Canary                  atomic.Pointer[CanaryMeter] // nil: there is none
 	CommittedTransactions   atomic.Uint64
 	PendingTransactionBytes atomic.Int64
+	SpilledBytes            atomic.Uint64 // of output that a sink wrote to the object store before its barrier
+	LiveSegments            atomic.Int64  // the most in one of the task's key groups
+	CompactionDebt          atomic.Int64  // bytes that due and running compactions read
 }
 
 // expiredStep is how much state has to expire for a checkpoint of its own: only then

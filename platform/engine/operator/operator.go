@@ -194,6 +194,10 @@ type Context struct {
 	Tracer *trace.Tracer
 	// Watermarks shares the progress of sources among tasks. If it is nil, each task is on its own.
 	Watermarks *WatermarkTracker
+	// Checkpoints requests checkpoints and pauses the sources. It can be nil.
+	Checkpoints *CheckpointControl
+	// OutputStore is where exactly-once sinks spill. If it is nil, they cannot.
+	OutputStore OutputStore
 	// Memory is the operator's account, from which it reserves its buffers. The task closes it after the operator.
 	// It can be nil, which grants everything.
 	Memory *memory.Account

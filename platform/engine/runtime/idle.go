@@ -17,7 +17,7 @@ func (t *Task) Still(ahead time.Duration) bool {
 // rested publishes, when the task has nothing to do, until when that is so: at is its next timer.
 func (t *Task) rested(at int64, any bool) {
 	switch {
-	case !t.chain.resting() || t.chain.behind() || t.crowded() || t.braked:
+	case !t.chain.resting() || t.chain.behind() || t.crowded() || t.braked || t.services.Checkpoints.Paused():
 		t.still.Store(0)
 	case any:
 		t.still.Store(at)

@@ -63,7 +63,7 @@ func (t *Task) runSource(ctx context.Context) error {
 			return nil
 		default:
 		}
-		if !t.drained && !t.ended {
+		if !t.drained && !t.ended && !t.services.Checkpoints.Paused() {
 			more, err := t.chain.source.Poll()
 			if err != nil {
 				return t.chain.nodes[0].wrap(err)

@@ -183,10 +183,12 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 		Witness: n.chain.witness,
 		Tracer:  n.chain.tracer,
 
-		Watermarks: t.services.Watermarks,
-		Memory:     n.memory,
-		Ephemeral:  t.spec.Job.Ephemeral,
-		SpillDir:   t.services.SpillDir,
+		Watermarks:  t.services.Watermarks,
+		Checkpoints: t.services.Checkpoints,
+		OutputStore: t.services.OutputStore,
+		Memory:      n.memory,
+		SpillDir:    t.services.SpillDir,
+		Ephemeral:   t.spec.Job.Ephemeral,
 	}
 	n.about = about
 	if _, ok := n.op.(operator.Gatherer); ok {
@@ -244,6 +246,13 @@ func Descriptors(op *jobgraph.Operator) ([]state.Descriptor, error) {
 // Keyed says whether an operator owns keyed state.
 func Keyed(op *jobgraph.Operator) bool {
 	return len(op.Key) > 0 && len(op.Key[0]) > 0 || op.Broadcasts()
+}
+
+// WakeSource makes a source task check again whether it is paused. It can be called from any goroutine.
+func (t *Task) WakeSource() {
+	if len(t.spec.Inputs) == 0 {
+		t.signal()
+	}
 }
 
 func (t *Task) signal() {

@@ -59,10 +59,16 @@ type aheadOf struct {
 // aheadPart is what one task will own of an operator's state.
 type aheadPart struct {
 	aheadOf
-	mu      sync.Mutex // held while a piece is loaded; guards what follows
+	mu      ioLock // held while a piece is loaded; guards what follows
 	backend state.Backend
 	spans   []aheadSpan // in order, without a gap from the first key group
 }
+
+// ioLock is a mutex that can be held during I/O. Unlike with sync.Mutex, virtual time advances while a goroutine waits.
+type ioLock chan struct{}
+
+func (l ioLock) Lock()   { l <- struct{}{} }
+func (l ioLock) Unlock() { <-l }
 
 // aheadSpan is a range of key groups whose state is that of a checkpoint.
 type aheadSpan struct {
@@ -191,7 +197,7 @@ func (a *ahead) part(of aheadOf) *aheadPart {
 	}
 	p := a.parts[of]
 	if p == nil {
-		p = &aheadPart{aheadOf: of}
+		p = &aheadPart{aheadOf: of, mu: make(ioLock, 1)}
 		a.parts[of] = p
 	}
 	return p

@@ -24,7 +24,7 @@ func (h heard) Acknowledged(a Ack) { h.acks <- a }
 func TestASnapshotThatIsTakenBeforeItsTriggerComesIsNotLost(t *testing.T) {
 	stage := &jobgraph.Stage{Name: "s", Parallelism: 2, Operators: []jobgraph.Operator{{ID: "o"}}}
 	h := heard{acks: make(chan Ack, 1)}
-	j := newJob(Options{Reporter: h, Blobs: memblob.New(memblob.Options{})}, Start{UID: "p"})
+	j := newJob(Options{Reporter: h, Clock: time.Now, Blobs: memblob.New(memblob.Options{})}, Start{UID: "p"}, nil)
 	r := &region{job: j}
 	r.ctx, r.cancel = context.WithCancel(j.ctx)
 	for i := range 2 {

@@ -2,37 +2,86 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
-	"time"
+	"sync"
+	"sync/atomic"
 
-	"github.com/weirstream/weir/platform/base/backoff"
-	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/record/element"
-	"github.com/weirstream/weir/platform/store/blob"
-	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
-// Retries of a part that cannot be written.
-const (
-	firstRetry = 200 * time.Millisecond
-	mostRetry  = 5 * time.Second
-)
+// Job is a pipeline's tasks on this worker.
+type Job struct {
+	options  Options
+	pipeline string // name
+	uid      string
+	memory   *memory.Account
+	ctx      context.Context // of parts that are being written
+	cancel   context.CancelFunc
+	writing  sync.WaitGroup
 
-// pending is the checkpoint whose snapshots are being collected.
-type pending struct {
-	barrier element.Barrier
-	got     []runtime.TaskSnapshot
+	control   *operator.CheckpointControl
+	compactor *compactor
+	storage   atomic.Bool // see Start.Storage
+
+	mu         sync.Mutex // guards what follows, and what regions say of it
+	attempt    uint64
+	regions    []*region
+	whole      int             // how many regions the attempt has here; fewer run while others wait to restart
+	tasks      []*runtime.Task // of all regions; never changed in place
+	pending    *pending
+	early      []runtime.TaskSnapshot // of a checkpoint whose trigger has not come yet
+	latest     element.Barrier        // of the last checkpoint that was triggered
+	acked      *Ack                   // of the last one that was acknowledged
+	stands     *standing              // of the last one that is committed; nil: this attempt has none yet
+	lastCommit uint64
+	told       Told
+	ahead      *ahead // of the attempt, until it runs
+
+	lastTransaction uint64 // the highest ID that sinks have claimed
 }
 
-func newJob(o Options, s Start) *Job {
+// Told is what was reported of an attempt: all tasks are open, all have seen the end of
+// their input, and up to which checkpoint output is visible.
+type Told struct {
+	Running, Ended bool
+	Published      uint64
+}
+
+// Told is what was reported of the attempt that runs.
+func (j *Job) Told() Told {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.told
+}
+
+// Tasks are the job's tasks here.
+func (j *Job) Tasks() []*runtime.Task {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.tasks
+}
+
+// Attempt is the attempt that runs.
+func (j *Job) Attempt() uint64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.attempt
+}
+
+// Pipeline is the name of what the job runs.
+func (j *Job) Pipeline() string { return j.pipeline }
+
+func newJob(o Options, s Start, compactions chan struct{}) *Job {
 	j := &Job{options: o, pipeline: s.Pipeline, uid: s.UID}
 	if o.OpenAccount != nil {
 		j.memory = o.OpenAccount(s.Pipeline)
 	}
+	j.control, j.compactor = j.newControl(&s), &compactor{job: j, slots: compactions}
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	return j
 }
@@ -50,6 +99,8 @@ func (j *Job) begin(s Start) ([]*region, error) {
 	if err != nil {
 		return nil, err
 	}
+	j.storage.Store(s.Storage)
+	j.compactor.reset(&s)
 	var begun []*region
 	for _, g := range s.Graph.Regions() {
 		if !s.holds(g) || slices.ContainsFunc(kept, func(r *region) bool { return r.index == g.Index }) {
@@ -150,6 +201,7 @@ func (j *Job) stop() {
 	j.cancel()
 	j.keep(nil)
 	j.writing.Wait()
+	j.compactor.wait()
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.ahead.close()
@@ -257,134 +309,4 @@ func (j *Job) tell() {
 	if now.Ended && !before.Ended {
 		j.options.Reporter.Ended(j.uid, attempt)
 	}
-}
-
-// write puts the part where it lasts, trying again for as long as the attempt lives.
-func (j *Job) write(p *pending, attempt uint64) {
-	defer releaseAll(p.got)
-	ack := Ack{UID: j.uid, Attempt: attempt, Checkpoint: p.barrier.ID}
-	var ops []snapshot.OperatorSnapshot
-	for _, s := range p.got {
-		ops = append(ops, s.Operators...)
-		ack.Prepared = ack.Prepared || prepared(s.Operators)
-		ack.AlignTook = max(ack.AlignTook, s.AlignTook)
-		ack.FreezeTook = max(ack.FreezeTook, s.FreezeTook)
-		ack.Moved += s.Moved
-	}
-	id := snapshot.PartID{Pipeline: j.uid, Checkpoint: p.barrier.ID, Attempt: attempt, Worker: j.options.ID}
-	begin, stuck := time.Now(), false
-	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
-	for {
-		part, err := snapshot.WritePart(j.ctx, j.options.Blobs, id, ops)
-		if err == nil {
-			err = failpoint.Hit(failpoint.PartWritten)
-		}
-		if err == nil {
-			ack.Part, ack.WriteTook = part, time.Since(begin)
-			break
-		}
-		if j.ctx.Err() != nil {
-			return
-		}
-		stuck = true
-		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, stuckText(err))
-		if !retry.Wait(j.ctx) {
-			return
-		}
-	}
-	if stuck {
-		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, "")
-	}
-	ack.left = standingOf(&ack, ops)
-	j.mu.Lock()
-	if p.barrier.Actions&element.Drain != 0 && !ack.Prepared && j.stands != nil && ack.left.same(j.stands) {
-		ack.Same = j.stands.checkpoint
-	}
-	j.acked = &ack
-	j.mu.Unlock()
-	j.options.Reporter.Acknowledged(ack)
-}
-
-// prepared says whether any sink has output that waits for the commit.
-func prepared(ops []snapshot.OperatorSnapshot) bool {
-	for _, op := range ops {
-		for _, it := range op.Items {
-			if it.Kind == snapshot.KindTransaction {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-func stuckText(err error) string {
-	if errors.Is(err, blob.ErrFull) {
-		return fmt.Sprintf("%v; free up space in the data directory, and the checkpoint will continue automatically", err)
-	}
-	return err.Error()
-}
-
-func releaseAll(snaps []runtime.TaskSnapshot) {
-	for _, s := range snaps {
-		for _, op := range s.Operators {
-			if op.Keyed != nil {
-				op.Keyed.Release()
-			}
-		}
-	}
-}
-
-// collect takes a task's snapshot; the lock is held. A barrier may come from a
-// task of another worker before the trigger comes from the leader: its snapshots
-// wait for that.
-func (j *Job) collect(s runtime.TaskSnapshot) {
-	p := j.pending
-	switch {
-	case j.ctx.Err() != nil || s.Barrier.ID < j.latest.ID || s.Barrier.ID == j.latest.ID && p == nil:
-		releaseAll([]runtime.TaskSnapshot{s})
-		return
-	case s.Barrier.ID > j.latest.ID:
-		if len(j.early) > 0 && j.early[0].Barrier.ID != s.Barrier.ID {
-			releaseAll(j.early) // of one that was given up before its trigger came
-			j.early = nil
-		}
-		j.early = append(j.early, s)
-		return
-	}
-	p.got = append(p.got, s)
-	if len(p.got) < len(j.tasks) {
-		return
-	}
-	j.pending = nil
-	attempt := j.attempt
-	j.writing.Go(func() { j.write(p, attempt) })
-}
-
-// Waiting names the tasks that a checkpoint in progress waits for.
-func (j *Job) Waiting() []string {
-	_, tasks := j.Owing()
-	var out []string
-	for _, t := range tasks {
-		out = append(out, fmt.Sprintf("%s/%d", t.Stage().Name, t.ID().Index))
-	}
-	return out
-}
-
-// Owing gives the tasks that a checkpoint in progress waits for, and its id.
-func (j *Job) Owing() (checkpoint uint64, tasks []*runtime.Task) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.pending == nil {
-		return 0, nil
-	}
-	got := map[runtime.TaskID]bool{}
-	for _, s := range j.pending.got {
-		got[s.Task] = true
-	}
-	for _, t := range j.tasks {
-		if !got[t.ID()] {
-			tasks = append(tasks, t)
-		}
-	}
-	return j.pending.barrier.ID, tasks
 }

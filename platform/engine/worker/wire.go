@@ -241,6 +241,8 @@ func (r *region) services() runtime.Services {
 		Tracer:      r.job.options.Tracer,
 		Spans:       r.job.options.Spans,
 		Watermarks:  r.watermarks,
+		Checkpoints: r.job.control,
+		OutputStore: outputStore{r},
 		Memory:      r.job.memory,
 		SpillDir:    r.job.options.SpillDir,
 	}
@@ -283,7 +285,13 @@ func (r *region) items(op *jobgraph.Operator, task, parallelism int) ([]snapshot
 	var out []snapshot.Item
 	dealt := 0
 	for _, ref := range itemsOf(r.start.Manifest, op.ID) {
-		if ref.Kind == snapshot.KindTransaction {
+		switch ref.Kind {
+		case snapshot.KindCompaction:
+			continue
+		case snapshot.KindSpill:
+			out = append(out, snapshot.Item{Kind: ref.Kind, Key: ref.Key, Stored: ref.Chunks})
+			continue
+		case snapshot.KindTransaction:
 			if r.start.Published {
 				continue
 			}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	goruntime "runtime"
 	"sync"
 	"time"
 
@@ -40,6 +41,8 @@ type Options struct {
 	OpenAccount func(pipeline string) *memory.Account
 	// SpillDir is passed to operators; see operator.Context.
 	SpillDir string
+	// VolumeBits overrides snapshot.DefaultVolumeBits.
+	VolumeBits int
 	// EagerBytes is up to which size, in the store, an operator's state is loaded
 	// before its task reads; more of it is loaded while it is used.
 	EagerBytes int64
@@ -91,6 +94,10 @@ type Ack struct {
 	AlignTook  time.Duration // the longest of the tasks
 	FreezeTook time.Duration // the longest of the tasks
 	WriteTook  time.Duration
+	// LastTransaction is the highest transaction ID that sinks have claimed, if it exceeds Checkpoint.
+	LastTransaction uint64
+	// MinInterval is the shortest interval between on-demand checkpoints that the tasks accept.
+	MinInterval time.Duration
 
 	left standing
 }
@@ -140,6 +147,13 @@ type Start struct {
 	// is wide enough. None: all are here.
 	Slots []Peer
 	Self  uint64 // this worker among them
+	// Storage means that the cluster supports spilled output, compaction on workers and objects in volumes.
+	Storage bool
+	// LastUsedID is at least the ID of every committed checkpoint and transaction, and below that of the next checkpoint.
+	LastUsedID uint64
+	// Requested and PauseChanged receive the events of the job's operator.CheckpointControl. They can be nil.
+	Requested    func(attempt uint64, r operator.CheckpointRequest)
+	PauseChanged func()
 
 	ahead *ahead // what was loaded for it
 }
@@ -157,7 +171,8 @@ func (s *Start) here(task int) bool {
 
 // Worker runs jobs.
 type Worker struct {
-	options Options
+	options     Options
+	compactions chan struct{} // slots for large compactions
 
 	mu    sync.Mutex // guards what follows
 	jobs  map[string]*Job
@@ -166,7 +181,8 @@ type Worker struct {
 
 // New makes a worker.
 func New(o Options) *Worker {
-	return &Worker{options: o, jobs: map[string]*Job{}, ahead: map[string]*ahead{}}
+	slots := make(chan struct{}, max(goruntime.GOMAXPROCS(0)/2, 1))
+	return &Worker{options: o, compactions: slots, jobs: map[string]*Job{}, ahead: map[string]*ahead{}}
 }
 
 // Start runs an attempt's tasks. What runs of an older attempt of the same
@@ -182,7 +198,7 @@ func (w *Worker) Start(s Start) error {
 	}
 	begun := j == nil
 	if begun {
-		j = newJob(w.options, s)
+		j = newJob(w.options, s, w.compactions)
 	}
 	s.ahead = w.takeAhead(s.UID, s.Revision)
 	regions, err := j.begin(s)
@@ -287,59 +303,3 @@ func (w *Worker) job(uid string) *Job {
 	defer w.mu.Unlock()
 	return w.jobs[uid]
 }
-
-// Job is a pipeline's tasks on this worker.
-type Job struct {
-	options  Options
-	pipeline string // name
-	uid      string
-	memory   *memory.Account
-	ctx      context.Context // of parts that are being written
-	cancel   context.CancelFunc
-	writing  sync.WaitGroup
-
-	mu         sync.Mutex // guards what follows, and what regions say of it
-	attempt    uint64
-	regions    []*region
-	whole      int             // how many regions the attempt has here; fewer run while others wait to restart
-	tasks      []*runtime.Task // of all regions; never changed in place
-	pending    *pending
-	early      []runtime.TaskSnapshot // of a checkpoint whose trigger has not come yet
-	latest     element.Barrier        // of the last checkpoint that was triggered
-	acked      *Ack                   // of the last one that was acknowledged
-	stands     *standing              // of the last one that is committed; nil: this attempt has none yet
-	lastCommit uint64
-	told       Told
-	ahead      *ahead // of the attempt, until it runs
-}
-
-// Told is what was reported of an attempt: all tasks are open, all have seen the end of
-// their input, and up to which checkpoint output is visible.
-type Told struct {
-	Running, Ended bool
-	Published      uint64
-}
-
-// Told is what was reported of the attempt that runs.
-func (j *Job) Told() Told {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.told
-}
-
-// Tasks are the job's tasks here.
-func (j *Job) Tasks() []*runtime.Task {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.tasks
-}
-
-// Attempt is the attempt that runs.
-func (j *Job) Attempt() uint64 {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.attempt
-}
-
-// Pipeline is the name of what the job runs.
-func (j *Job) Pipeline() string { return j.pipeline }

@@ -46,7 +46,7 @@ func TestStateInABucketLosesAndDoublesNothingAndCostsOneDataObjectACheckpoint(t 
 	checkObjects(t, bucket.Requests(), uid)
 }
 
-// Merges and manifests are the leader's, which is another process with another cache.
+// Manifests are the leader's, which is another process with another cache.
 func TestAWorkerThatStartsAgainReadsNothingFromTheBucket(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
@@ -103,13 +103,13 @@ func TestAWorkerThatStartsAgainReadsNothingFromTheBucket(t *testing.T) {
 }
 
 // checkObjects holds what was written: by checkpoint, at most a manifest and an
-// object of data for each worker. Merges are the leader's, and no checkpoint waits for them.
+// object of data for each worker. No checkpoint waits for merges, so they do not count.
 func checkObjects(t *testing.T, requests []s3test.Request, uid string) {
 	t.Helper()
 	data, manifests := map[string]int{}, map[string]int{}
 	for _, r := range requests {
 		rest, ours := strings.CutPrefix(r.Key, "weir/"+uid+"/")
-		if !r.Data() || !ours {
+		if !r.Data() || !ours || strings.Contains(rest, "/merge/") {
 			continue
 		}
 		checkpoint, name, _ := strings.Cut(rest, "/")

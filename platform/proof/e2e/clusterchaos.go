@@ -273,10 +273,10 @@ func (c *clusterChaos) killLog(ctx context.Context) error {
 var (
 	workerPlaces = []string{
 		failpoint.SinkPrepared, failpoint.SinkBeforePublish, failpoint.SinkChunkPublished, failpoint.SinkAckLost, failpoint.SinkPublished,
-		failpoint.PartWritten, failpoint.CommitNoticed, failpoint.PublishedNoticed, failpoint.AttemptStarting, failpoint.BlobAside,
+		failpoint.PartWritten, failpoint.CommitNoticed, failpoint.PublishedNoticed, failpoint.AttemptStarting, failpoint.BlobAside, failpoint.MergeWritten,
 	}
 	controllerPlaces = []string{
-		failpoint.ManifestBuilt, failpoint.CheckpointWritten, failpoint.CheckpointCommit, failpoint.PublishedCommit, failpoint.MergeWritten, failpoint.SweepDeleted,
+		failpoint.ManifestBuilt, failpoint.CheckpointWritten, failpoint.CheckpointCommit, failpoint.PublishedCommit, failpoint.SweepDeleted,
 	}
 )
 

@@ -36,6 +36,7 @@ var ways = []struct {
 	{2, (*Cluster).tryCode},
 	{5, (*Cluster).disturb},
 	{1, (*Cluster).killEverybody},
+	{4, (*Cluster).killDuringOutput},
 }
 
 // fault lets one thing go wrong. Most of them mend by themselves after a while.

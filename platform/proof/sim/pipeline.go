@@ -30,15 +30,18 @@ func hasAside(i int) bool { return i%2 == 1 }
 // that, and a sink: two edges by key, so that records cross between workers twice. Every
 // other pipeline keeps some rows for seconds, in which there may be nothing else to do.
 // Where there is a second region, it has a source, a counter and a sink of its own.
-func graph(i, parallelism int, code string) *jobgraph.Graph {
+func (c *Cluster) graph(i, parallelism int, code string) *jobgraph.Graph {
 	g := flow(i, parallelism)
 	if hasAside(i) {
 		aside(g, i)
 	}
 	for s := range g.Stages {
 		for o := range g.Stages[s].Operators {
-			if op := &g.Stages[s].Operators[o]; op.Kind == runtimetest.Count {
+			switch op := &g.Stages[s].Operators[o]; {
+			case op.Kind == runtimetest.Count:
 				op.Config = json.RawMessage(strconv.Quote(code))
+			case op.Kind == runtimetest.Sink && c.variant.realSink:
+				op.Kind, op.Config = runtimetest.RealSink, json.RawMessage("{}")
 			}
 		}
 	}
@@ -100,15 +103,15 @@ func (c *Cluster) canary(ctx context.Context, i int, code string, keys int) erro
 }
 
 func (c *Cluster) reviseFor(ctx context.Context, i, parallelism int, code string, alike bool, canary int) error {
-	g := graph(i, parallelism, code)
+	g := c.graph(i, parallelism, code)
 	c.widths[i], c.code[i] = parallelism, code
 	digest, err := c.keep(ctx, g)
 	if err != nil {
 		return err
 	}
-	interval := []int64{20, 100, 500}[c.plan.intn(3)]
-	after := []int64{0, 50, 300}[c.plan.intn(3)] // without anything to do; 0: it never sleeps
-	asleep := c.plan.chance(0.5)                 // from the beginning, if it may
+	interval := []int64{0, 0, 20, 100, 500}[c.plan.intn(5)] // 0: on demand
+	after := []int64{0, 50, 300}[c.plan.intn(3)]            // without anything to do; 0: it never sleeps
+	asleep := c.plan.chance(0.5)                            // from the beginning, if it may
 	r, err := c.propose(ctx, func() catalog.Command {
 		return &catalog.ApplyPipeline{
 			At: time.Now().UnixMicro(), Namespace: catalog.DefaultNamespace, Name: fmt.Sprintf("p%d", i),
@@ -133,7 +136,7 @@ func (c *Cluster) resize(ctx context.Context, i, parallelism int) error {
 	if !ok || old == nil || old.Current.Load.Width == parallelism {
 		return nil
 	}
-	g := graph(i, parallelism, c.code[i])
+	g := c.graph(i, parallelism, c.code[i])
 	digest, err := c.keep(ctx, g)
 	if err != nil {
 		return err

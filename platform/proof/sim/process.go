@@ -72,12 +72,13 @@ func (v *controllerProcess) start(ctx context.Context) error {
 		return err
 	}
 	log := v.c.o.Log.With("process", v.id)
-	control := controller.New(controller.Options{Node: node, Blobs: v.c.view(), Log: log, Bell: &bell{c: v.c, sleepers: map[string]context.CancelFunc{}}})
+	control := controller.New(controller.Options{Node: node, Blobs: v.c.view(), Log: log, OnDemandCPUs: 2, Bell: &bell{c: v.c, sleepers: map[string]context.CancelFunc{}}})
 	desk := cluster.NewDesk(cluster.DeskOptions{Node: node, Scheduler: control, About: func() cluster.Joined { return cluster.Joined{} }})
 	control.SetWorkers(desk)
 	life, cancel := context.WithCancel(context.Background())
 	tasks := &sync.WaitGroup{}
 	tasks.Go(func() { control.Run(life) })
+	tasks.Go(func() { v.c.sweepWhileLeading(life, node, control) })
 	v.mu.Lock()
 	v.node, v.alive, v.desk, v.control, v.ctx, v.cancel, v.tasks = node, true, desk, control, life, cancel, tasks
 	v.mu.Unlock()
@@ -135,7 +136,7 @@ func (w *workerProcess) start(context.Context) {
 		Joining: cluster.Joining{ID: w.id, Address: w.id, Node: w.id, Slots: w.c.o.Slots},
 	})
 	a.Connect(worker.New(worker.Options{
-		ID: w.id, Log: log, Blobs: blobs, Clock: time.Now, NewOperator: w.c.world.NewOperator, Reporter: a,
+		ID: w.id, Log: log, Blobs: blobs, Clock: time.Now, NewOperator: w.c.world.NewOperator, Reporter: a, VolumeBits: w.c.variant.volumeBits,
 		NewState: func(_ jobgraph.Backend, o state.Options) (state.Backend, error) { return arena.Open(o) },
 		Exchange: &exchange{f: w.c.fabric, self: w.id, parts: &w.c.parts},
 	}), s)

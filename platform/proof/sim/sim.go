@@ -53,6 +53,7 @@ const (
 // Cluster is a run under way.
 type Cluster struct {
 	o       Options
+	variant variant
 	rng     *random // what happens by chance, in whatever order goroutines ask
 	plan    *random // what goes wrong, and when: one goroutine asks
 	net     *network
@@ -101,6 +102,8 @@ func (r *random) between(least, most time.Duration) time.Duration {
 // what had gone wrong before.
 func Run(ctx context.Context, o Options) error {
 	c := &Cluster{o: o, widths: map[int]int{}, code: map[int]string{}, rng: &random{rng: rand.New(rand.NewPCG(o.Seed, 7))}, plan: &random{rng: rand.New(rand.NewPCG(o.Seed, 8))}, blobs: memblob.New(memblob.Options{}), world: runtimetest.NewWorld(splits, o.Rows)}
+	c.variant = newVariant(c.plan)
+	c.world.BufferRows = c.variant.bufferRows
 	c.world.SetBefore(c.before)
 	c.net, c.raft = newNetwork(c.rng), memnet.New()
 	c.fabric = newFabric(c.net)
@@ -115,7 +118,7 @@ func Run(ctx context.Context, o Options) error {
 	cancel()
 	c.parts.Wait()
 	if err != nil {
-		return fmt.Errorf("seed %d: %w\nfaults: %v", o.Seed, err, c.faults)
+		return fmt.Errorf("seed %d: %w\nvariant: %+v\nfaults: %v", o.Seed, err, c.variant, c.faults)
 	}
 	return nil
 }
@@ -130,6 +133,11 @@ func (c *Cluster) run(ctx context.Context) error {
 		}
 	}
 	for i := range c.o.Faults {
+		if i == c.variant.raiseBefore {
+			if err := c.raiseLevel(ctx); err != nil {
+				return err
+			}
+		}
 		c.world.Allow(c.o.Rows * int64(i) / int64(c.o.Faults+1))
 		if err := c.fault(ctx); err != nil {
 			return err
@@ -224,6 +232,9 @@ func (c *Cluster) judge(ctx context.Context) error {
 				return err
 			}
 		}
+	}
+	if err := c.verifyCheckpoints(ctx); err != nil {
+		return err
 	}
 	return c.agree(ctx)
 }

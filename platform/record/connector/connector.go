@@ -188,10 +188,14 @@ func (w WriterID) String() string { return fmt.Sprintf("%s.%s.%d", w.Pipeline, w
 // exactly the bytes to publish. After its checkpoint is committed it is only
 // rolled forward.
 type Transaction struct {
-	Writer     WriterID
+	Writer WriterID
+	// Checkpoint identifies the transaction and increases with each one of its writer. It is the ID of its checkpoint,
+	// unless the output of the epoch was split; the parts then have IDs that no other checkpoint has.
 	Checkpoint uint64
 	Meta       []byte   // the connector's own, small
 	Chunks     [][]byte // in order
+	// Spilled replaces Chunks while they are in the object store. Only RecoveryPreparer receives such a transaction.
+	Spilled ChunkLoader
 	// Doubt is the user's decision for this attempt; it is no part of what is stored.
 	Doubt Doubt
 }

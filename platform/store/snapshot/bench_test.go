@@ -25,7 +25,7 @@ func BenchmarkWritePart(b *testing.B) {
 	id := uint64(0)
 	for b.Loop() {
 		id++
-		p, err := WritePart(b.Context(), store, PartID{"p", id, 1, "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f}})
+		p, err := WritePart(b.Context(), store, PartID{Pipeline: "p", Checkpoint: id, Attempt: 1, Worker: "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f}})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -54,7 +54,7 @@ func BenchmarkRestore(b *testing.B) {
 						f = append(f, all[n])
 					}
 				}
-				p, err := WritePart(b.Context(), store, PartID{"p", uint64(i + 1), 1, "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f}})
+				p, err := WritePart(b.Context(), store, PartID{Pipeline: "p", Checkpoint: uint64(i + 1), Attempt: 1, Worker: "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f}})
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -100,14 +100,14 @@ func benchmarkMerge(b *testing.B, all fixed) {
 		for n := i; n < len(all); n += 4 {
 			f = append(f, all[n])
 		}
-		p, err := WritePart(b.Context(), store, PartID{"p", uint64(i + 1), 1, "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f}})
+		p, err := WritePart(b.Context(), store, PartID{Pipeline: "p", Checkpoint: uint64(i + 1), Attempt: 1, Worker: "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f}})
 		if err != nil {
 			b.Fatal(err)
 		}
 		inputs = append(inputs, p.Operators[0].Segments...)
 	}
 	for b.Loop() {
-		p, err := RunMerge(b.Context(), store, PartID{"p", 9, 1, "w"}, []Merge{{Operator: "op", Groups: AllGroups(), Inputs: inputs}})
+		p, err := RunMerge(b.Context(), store, PartID{Pipeline: "p", Checkpoint: 9, Attempt: 1, Worker: "w"}, []Merge{{Operator: "op", Groups: AllGroups(), Inputs: inputs}})
 		if err != nil || p.Merged[0].Output[0].Entries != 400_000 {
 			b.Fatal(err)
 		}

@@ -27,7 +27,8 @@ func readIndex(ctx context.Context, store blob.Store, operator string, s Segment
 	}
 	if err != nil {
 		name, at := s.place()
-		return nil, &DamageError{Object: name, Operator: operator, Block: -1, Offset: at + s.Length - s.TailBytes, Reason: err.Error()}
+		name, at = locate(name, at+s.Length-s.TailBytes)
+		return nil, &DamageError{Object: name, Operator: operator, Block: -1, Offset: at, Reason: err.Error()}
 	}
 	return x, nil
 }
@@ -42,7 +43,13 @@ func readExtent(ctx context.Context, store blob.Store, x Extent, offset, length 
 		return x.Inline[offset : offset+length], nil
 	}
 	name, at := x.place()
-	return blob.ReadRange(ctx, store, name, at+offset, length)
+	r := openVolumes(ctx, store, name, at+offset, length)
+	defer r.Close()
+	b := make([]byte, length)
+	if _, err := io.ReadFull(r, b); err != nil {
+		return nil, fmt.Errorf("read %d bytes at offset %d of %s: %w", length, at+offset, name, err)
+	}
+	return b, nil
 }
 
 // endsBefore says whether the object really ends before a place in the segment. A
@@ -52,8 +59,9 @@ func endsBefore(ctx context.Context, store blob.Store, s SegmentRef, end int64) 
 		return int64(len(s.Inline)) < end
 	}
 	name, at := s.place()
+	name, last := locate(name, at+end-1)
 	info, err := store.Stat(ctx, name)
-	return err == nil && info.SizeBytes < at+end
+	return err == nil && info.SizeBytes <= last
 }
 
 // cursor walks over the entries of one segment within a range of hashes. A
@@ -114,11 +122,7 @@ func (c *cursor) read(ctx context.Context, store blob.Store) {
 		r = bytes.NewReader(c.ref.Inline[begin:end])
 	} else {
 		name, at := c.ref.place()
-		body, err := store.Get(ctx, name, at+begin, end-begin)
-		if err != nil {
-			c.send(ctx, rawBlock{c.from, nil, fmt.Errorf("read segment of operator %s: %w", c.operator, err)})
-			return
-		}
+		body := openVolumes(ctx, store, name, at+begin, end-begin)
 		defer body.Close()
 		r = body
 	}
@@ -174,6 +178,7 @@ func damagedBlock(operator string, s SegmentRef, index *segmentIndex, block int,
 	if block >= 0 && block < len(index.blocks) {
 		offset += index.blocks[block].offset
 	}
+	name, offset = locate(name, offset)
 	return &DamageError{Object: name, Operator: operator, Block: block, Offset: offset, Reason: reason}
 }
 

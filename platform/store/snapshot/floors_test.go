@@ -48,7 +48,7 @@ func TestPanesBelowTheFloorOfTheTaskThatWroteThemAreGone(t *testing.T) {
 				Items: []Item{PaneFloorItem("w", floors[task], []int64{5, 15, 25}), PaneFloorItem("other", 1000, make([]int64, maxListedPanes+1))},
 			})
 		}
-		p, err := WritePart(ctx, store, PartID{"p", checkpoint, 1, "w"}, snaps)
+		p, err := WritePart(ctx, store, PartID{Pipeline: "p", Checkpoint: checkpoint, Attempt: 1, Worker: "w"}, snaps)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,7 +105,7 @@ func TestPanesBelowTheFloorOfTheTaskThatWroteThemAreGone(t *testing.T) {
 	if len(due) == 0 {
 		t.Fatal("no merge is due")
 	}
-	part, err := RunMerge(ctx, store, PartID{"p", mergeAt + 1, 1, "merge"}, due)
+	part, err := RunMerge(ctx, store, PartID{Pipeline: "p", Checkpoint: mergeAt + 1, Attempt: 1, Worker: "merge"}, due)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -71,8 +71,8 @@ func FuzzBlock(f *testing.F) {
 // A message that decodes has one encoding less its table of names, which may
 // hold names that nothing refers to: encoding what was decoded is stable.
 func FuzzPart(f *testing.F) {
-	small, err := WritePart(f.Context(), memblob.New(memblob.Options{}), PartID{"p", 1, 1, "w"}, []OperatorSnapshot{
-		{Operator: "op", Groups: AllGroups(), Keyed: values(2, 1), Items: []Item{{KindSplit, "0", [][]byte{[]byte("x")}}}}})
+	small, err := WritePart(f.Context(), memblob.New(memblob.Options{}), PartID{Pipeline: "p", Checkpoint: 1, Attempt: 1, Worker: "w"}, []OperatorSnapshot{
+		{Operator: "op", Groups: AllGroups(), Keyed: values(2, 1), Items: []Item{{Kind: KindSplit, Key: "0", Data: [][]byte{[]byte("x")}}}}})
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -205,13 +205,13 @@ func makeGolden(t *testing.T, dir string) {
 		for _, l := range lines {
 			f = append(f, l.entry())
 		}
-		snap := OperatorSnapshot{Operator: "count", Groups: AllGroups(), Keyed: f, Timers: &NextTimers{5, NoTimer}, Items: []Item{{KindSplit, "0", [][]byte{files.Split}}}}
+		snap := OperatorSnapshot{Operator: "count", Groups: AllGroups(), Keyed: f, Timers: &NextTimers{5, NoTimer}, Items: []Item{{Kind: KindSplit, Key: "0", Data: [][]byte{files.Split}}}}
 		if i == 0 {
-			snap.Items = append(snap.Items, Item{KindTransaction, "old", [][]byte{make([]byte, 100_000)}})
+			snap.Items = append(snap.Items, Item{Kind: KindTransaction, Key: "old", Data: [][]byte{make([]byte, 100_000)}})
 		} else {
-			snap.Items = append(snap.Items, Item{KindTransaction, "sink/0", files.Chunks})
+			snap.Items = append(snap.Items, Item{Kind: KindTransaction, Key: "sink/0", Data: files.Chunks})
 		}
-		p, err := WritePart(context.Background(), store, PartID{"golden", uint64(i + 1), 1, "worker"}, []OperatorSnapshot{snap})
+		p, err := WritePart(context.Background(), store, PartID{Pipeline: "golden", Checkpoint: uint64(i + 1), Attempt: 1, Worker: "worker"}, []OperatorSnapshot{snap})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -261,12 +261,7 @@ func (m *Manifest) Without(operators ...string) *Manifest {
 // is not among them.
 func (m *Manifest) Objects() []string {
 	var names []string
-	m.extents(func(_ string, x *Extent) {
-		if x.Inline == nil {
-			name, _ := x.place()
-			names = append(names, name)
-		}
-	})
+	m.extents(func(_ string, x *Extent) { names = x.appendObjects(names) })
 	slices.Sort(names)
 	return slices.Compact(names)
 }

@@ -36,17 +36,11 @@ type Merge struct {
 	floors   paneFloors
 }
 
-// PlanMerge says which merges are due. Each range of key groups has at most one;
-// a merge is for a worker that owns its groups, or anyone.
+// PlanMerge returns the merges that are due in all key groups.
 func PlanMerge(m *Manifest) []Merge {
 	var out []Merge
 	for _, o := range m.Operators {
-		floors := o.paneFloors()
-		for _, u := range o.units() {
-			if n := chooseRun(u.live, u.groups); n > 0 {
-				out = append(out, Merge{Operator: o.Operator, Groups: u.groups, Inputs: u.live[len(u.live)-n:], Bottom: n == len(u.live), floors: floors})
-			}
-		}
+		out = append(out, m.PlanMerge(o.Operator, AllGroups(), nil)...)
 	}
 	return out
 }
@@ -103,9 +97,7 @@ func sameSegments(x, y []SegmentRef) bool {
 // LiveSegments is the most segments that are alive in one key group.
 func (m *Manifest) LiveSegments() (n int) {
 	for _, o := range m.Operators {
-		for _, u := range o.units() {
-			n = max(n, len(u.live))
-		}
+		n = max(n, m.LiveSegmentsOf(o.Operator, AllGroups()))
 	}
 	return n
 }

@@ -15,12 +15,18 @@ type PartID struct {
 	Checkpoint uint64
 	Attempt    uint64
 	Worker     string
+	// VolumeBits splits the part's object into volumes of 2^VolumeBits bytes; 0 writes a single object. It is not
+	// encoded with the part, because object names include it.
+	VolumeBits int
 }
+
+// MergeWorker takes the place of the worker in the names of compacted objects.
+const MergeWorker = "merge"
 
 // objectName makes a name that was never used: also a repetition after a
 // time-out gets its own, for the first write may still succeed.
 func (id PartID) objectName() string {
-	return checkpointPrefix(id.Pipeline, id.Checkpoint, id.Attempt) + id.Worker + "/" + randomName()
+	return checkpointPrefix(id.Pipeline, id.Checkpoint, id.Attempt) + id.Worker + "/" + randomName() + volumeSuffix(id.VolumeBits)
 }
 
 func randomName() string {

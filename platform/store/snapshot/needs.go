@@ -37,8 +37,10 @@ func (m *Manifest) Needs(ctx context.Context, store blob.Store, operator string,
 		}
 		name, at := s.place()
 		first, last := index.blocks[begin], index.blocks[end-1]
-		if err := need(name, at+first.offset, last.offset+int64(last.length)-first.offset); err != nil {
-			return err
+		for v := range volumeRanges(name, at+first.offset, last.offset+int64(last.length)-first.offset) {
+			if err := need(v.object, v.offset, v.length); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

@@ -123,11 +123,7 @@ const maxTask = 1 << 20
 // Objects are the names of objects that a part needs.
 func (p *Part) Objects() []string {
 	var names []string
-	add := func(x Extent) {
-		if x.Inline == nil {
-			names = append(names, x.Object)
-		}
-	}
+	add := func(x Extent) { names = x.appendObjects(names) }
 	for _, o := range p.Operators {
 		for _, s := range o.Segments {
 			add(s.Extent)

@@ -191,7 +191,7 @@ func TestTheSweeperDeletesByItsRuleAlone(t *testing.T) {
 
 func TestTasksOfAnEndedAttemptGoAndOperatorsWithoutReportStay(t *testing.T) {
 	part := func(checkpoint, attempt uint64, operator string, tasks ...int) *Part {
-		p := &Part{ID: PartID{"p", checkpoint, attempt, "w"}}
+		p := &Part{ID: PartID{Pipeline: "p", Checkpoint: checkpoint, Attempt: attempt, Worker: "w"}}
 		for _, n := range tasks {
 			p.Operators = append(p.Operators, PartOperator{Operator: operator, Task: n, Groups: Groups{uint16(n), uint16(n)},
 				Items: []ItemRef{{Kind: KindSplit, Key: fmt.Sprint(checkpoint, "/", n)}}})

@@ -237,7 +237,7 @@ func TestWhatHasFiredBeforeACheckpointIsNotDueInItsOldSegments(t *testing.T) {
 	store := memblob.New(memblob.Options{})
 	var m *Manifest
 	for i, f := range []fixed{timers(false, 100, 200, 5000), timers(true, 100, 200, 7000)} {
-		p, err := WritePart(t.Context(), store, PartID{"p", uint64(i + 1), 1, "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f, Timers: &NextTimers{[]int64{100, 5000}[i], NoTimer}}})
+		p, err := WritePart(t.Context(), store, PartID{Pipeline: "p", Checkpoint: uint64(i + 1), Attempt: 1, Worker: "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f, Timers: &NextTimers{[]int64{100, 5000}[i], NoTimer}}})
 		if err != nil {
 			t.Fatal(err)
 		}

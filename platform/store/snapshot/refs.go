@@ -154,7 +154,7 @@ func (d *decoder) extent(objects []string) (x Extent) {
 	default:
 		d.fail(errors.New("unknown extent kind"))
 	}
-	if x.Offset < 0 || x.Length < 0 || x.HeldAt < 0 {
+	if name, _ := x.place(); x.Offset < 0 || x.Length < 0 || x.HeldAt < 0 || x.Length/volumeBytes(name) > maxVolumes {
 		d.fail(fmt.Errorf("invalid extent of %d bytes at offset %d", x.Length, x.Offset))
 	}
 	return x

@@ -188,7 +188,7 @@ func OpenChunk(ctx context.Context, store blob.Store, c Chunk) ([]byte, error) {
 		return nil, fmt.Errorf("read chunk: %w", err)
 	}
 	if checksum(b) != c.CRC {
-		name, at := c.place()
+		name, at := locate(c.place())
 		return nil, &DamageError{Object: name, Block: -1, Offset: at, Reason: "chunk checksum mismatch"}
 	}
 	return b, nil

@@ -21,18 +21,18 @@ func SavepointName(pipeline string, checkpoint uint64, digest Digest) string {
 // ForSavepoint is a published checkpoint's manifest as that of a savepoint: without
 // its transactions, which are visible all, and with the inline bytes in it that it has.
 func (m *Manifest) ForSavepoint() *Manifest {
-	s := m.WithoutItems(KindTransaction)
+	s := m.WithoutItems(KindTransaction, KindSpill, KindCompaction)
 	s.Meta.Kind = Savepoint
 	return s
 }
 
-// WithoutItems is the manifest less all items of a kind.
-func (m *Manifest) WithoutItems(kind string) *Manifest {
+// WithoutItems is the manifest less all items of the given kinds.
+func (m *Manifest) WithoutItems(kinds ...string) *Manifest {
 	s := &Manifest{Meta: m.Meta}
 	for i := range m.Operators {
 		o := m.Operators[i].clone()
 		for j := range o.Tasks {
-			o.Tasks[j].Items = slices.DeleteFunc(o.Tasks[j].Items, func(item ItemRef) bool { return item.Kind == kind })
+			o.Tasks[j].Items = slices.DeleteFunc(o.Tasks[j].Items, func(item ItemRef) bool { return slices.Contains(kinds, item.Kind) })
 		}
 		s.Operators = append(s.Operators, *o)
 	}

@@ -37,8 +37,8 @@ func values(n, valueBytes int) fixed {
 // stored writes one operator and gives its manifest.
 func stored(t testing.TB, f state.Frozen) (*memblob.Store, *Manifest) {
 	store := memblob.New(memblob.Options{})
-	p, err := WritePart(t.Context(), store, PartID{"p", 1, 1, "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f,
-		Items: []Item{{KindTransaction, "t", [][]byte{bytes.Repeat([]byte("x"), 100_000)}}}}})
+	p, err := WritePart(t.Context(), store, PartID{Pipeline: "p", Checkpoint: 1, Attempt: 1, Worker: "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f,
+		Items: []Item{{Kind: KindTransaction, Key: "t", Data: [][]byte{bytes.Repeat([]byte("x"), 100_000)}}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -164,10 +164,10 @@ func TestAFullStoreIsSaidAndTheSamePartIsWrittenLater(t *testing.T) {
 	f := values(5000, 100)
 	store := memblob.New(memblob.Options{MaxBytes: 1000})
 	snaps := []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f}}
-	if _, err := WritePart(t.Context(), store, PartID{"p", 1, 1, "w"}, snaps); !errors.Is(err, blob.ErrFull) {
+	if _, err := WritePart(t.Context(), store, PartID{Pipeline: "p", Checkpoint: 1, Attempt: 1, Worker: "w"}, snaps); !errors.Is(err, blob.ErrFull) {
 		t.Fatalf("%v", err)
 	}
-	p, err := WritePart(t.Context(), memblob.New(memblob.Options{}), PartID{"p", 1, 1, "w"}, snaps)
+	p, err := WritePart(t.Context(), memblob.New(memblob.Options{}), PartID{Pipeline: "p", Checkpoint: 1, Attempt: 1, Worker: "w"}, snaps)
 	if err != nil || p.Operators[0].Segments[0].Entries != 5000 {
 		t.Fatalf("%+v, %v", p, err)
 	}
@@ -176,7 +176,7 @@ func TestAFullStoreIsSaidAndTheSamePartIsWrittenLater(t *testing.T) {
 func TestEntriesOutOfOrderAreRefused(t *testing.T) {
 	f := values(10, 1)
 	f[3], f[4] = f[4], f[3]
-	if _, err := WritePart(t.Context(), memblob.New(memblob.Options{}), PartID{"p", 1, 1, "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f}}); err == nil {
+	if _, err := WritePart(t.Context(), memblob.New(memblob.Options{}), PartID{Pipeline: "p", Checkpoint: 1, Attempt: 1, Worker: "w"}, []OperatorSnapshot{{Operator: "op", Groups: AllGroups(), Keyed: f}}); err == nil {
 		t.Error("accepted")
 	}
 }

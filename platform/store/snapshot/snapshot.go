@@ -78,10 +78,16 @@ type Item struct {
 	Kind string // KindSplit, KindTransaction or an operator's own
 	Key  string // the split, the transaction; unique in (operator, task, kind)
 	Data [][]byte
+	// Stored are further chunks that are already in the store; see WriteChunks.
+	Stored []Chunk
 }
 
 // The kinds of items that more than one package speaks of.
 const (
 	KindSplit       = "split"
 	KindTransaction = "transaction"
+	// KindSpill holds the output of one transaction in Item.Stored. It is read only when it is published.
+	KindSpill = "spill"
+	// KindCompaction protects the objects of an unfinished compaction; see CompactionItem.
+	KindCompaction = "compaction"
 )

@@ -18,7 +18,7 @@ type Roots struct {
 	Kept      []*Manifest // checkpoints and savepoints, also other pipelines' that name this one's objects
 	KeptNames []string    // of the manifests themselves
 	Live      []uint64    // attempts
-	InFlight  []uint64    // checkpoints and merges that live attempts are at
+	InFlight  []uint64    // IDs of the controller's compactions; the newest manifest lists those of workers
 }
 
 // PlanSweep says which of the objects to delete: those of this pipeline whose id
@@ -31,8 +31,11 @@ type Roots struct {
 // checkpoint that failed goes into the next manifest, which commits before the
 // id is at or below Newest.
 func PlanSweep(r Roots, names []string) []string {
-	needed := map[string]bool{}
+	needed, inFlight := map[string]bool{}, slices.Clone(r.InFlight)
 	for _, m := range r.Kept {
+		if m.Meta.Pipeline == r.Pipeline && m.Meta.Checkpoint == r.Newest {
+			inFlight = append(inFlight, m.compactionsInFlight()...)
+		}
 		for _, name := range m.Objects() {
 			needed[name] = true
 		}
@@ -46,7 +49,7 @@ func PlanSweep(r Roots, names []string) []string {
 		if !ours || pipeline != r.Pipeline || checkpoint > r.Newest || needed[name] {
 			continue
 		}
-		if slices.Contains(r.Live, attempt) && slices.Contains(r.InFlight, checkpoint) {
+		if slices.Contains(r.Live, attempt) && slices.Contains(inFlight, checkpoint) {
 			continue
 		}
 		out = append(out, name)

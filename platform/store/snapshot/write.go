@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/state"
@@ -36,6 +37,25 @@ func WritePart(ctx context.Context, store blob.Store, id PartID, snaps []Operato
 		return nil, fmt.Errorf("write part %s: %w", id, err)
 	}
 	return p, nil
+}
+
+// WriteChunks stores the chunks of an item ahead of its checkpoint; see Item.Stored. It does not retain a chunk after
+// the next one is produced. id.Checkpoint must exceed every ID that is committed before a manifest names the chunks.
+func WriteChunks(ctx context.Context, store blob.Store, id PartID, chunks iter.Seq[[]byte]) ([]Chunk, error) {
+	w := newObjectWriter(ctx, store, id.objectName())
+	var item ItemRef
+	for data := range chunks {
+		c, err := w.chunk(data)
+		if err != nil {
+			w.abort(err)
+			return nil, fmt.Errorf("write chunks %s: %w", id, err)
+		}
+		item.Chunks = append(item.Chunks, c)
+	}
+	if err := w.finish(&Part{Operators: []PartOperator{{Items: []ItemRef{item}}}}); err != nil {
+		return nil, fmt.Errorf("write chunks %s: %w", id, err)
+	}
+	return item.Chunks, nil
 }
 
 func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, error) {
@@ -72,6 +92,7 @@ func (w *objectWriter) operator(id PartID, s OperatorSnapshot) (PartOperator, er
 			}
 			ref.Chunks = append(ref.Chunks, c)
 		}
+		ref.Chunks = append(ref.Chunks, item.Stored...)
 		o.Items = append(o.Items, ref)
 	}
 	return o, nil
@@ -86,6 +107,7 @@ type objectWriter struct {
 	name   string
 	buf    []byte
 	length int64
+	inline int // the most bytes that need no object
 
 	out  *bufio.Writer
 	pipe *io.PipeWriter
@@ -93,7 +115,7 @@ type objectWriter struct {
 }
 
 func newObjectWriter(ctx context.Context, store blob.Store, name string) *objectWriter {
-	return &objectWriter{ctx: ctx, store: store, name: name}
+	return &objectWriter{ctx: ctx, store: store, name: name, inline: int(min(InlineBytes, volumeBytes(name)))}
 }
 
 func (w *objectWriter) Write(b []byte) (int, error) {
@@ -102,13 +124,13 @@ func (w *objectWriter) Write(b []byte) (int, error) {
 		return w.out.Write(b)
 	}
 	w.buf = append(w.buf, b...)
-	if len(w.buf) <= InlineBytes {
+	if len(w.buf) <= w.inline {
 		return len(b), nil
 	}
 	r, pipe := io.Pipe()
 	w.pipe, w.out, w.done = pipe, bufio.NewWriterSize(pipe, pipeBytes), make(chan error, 1)
 	go func() {
-		_, err := w.store.Put(w.ctx, w.name, r)
+		err := putVolumes(w.ctx, w.store, w.name, r)
 		r.CloseWithError(err) // an early end of the put ends the writing
 		w.done <- err
 	}()
@@ -143,7 +165,7 @@ func (w *objectWriter) chunk(data []byte) (Chunk, error) {
 		return Chunk{}, fmt.Errorf("a chunk of %d bytes exceeds the limit of %d; split it", len(data), MaxChunkBytes)
 	}
 	c := Chunk{Extent: Extent{Object: w.name, Offset: w.length, Length: int64(len(data))}, CRC: checksum(data)}
-	if len(data) <= smallChunkBytes {
+	if len(data) <= min(smallChunkBytes, w.inline) {
 		c.Inline = append([]byte{}, data...)
 		return c, nil
 	}
@@ -165,7 +187,7 @@ func (w *objectWriter) finish(p *Part) error {
 		return <-w.done
 	}
 	inline := func(x *Extent) {
-		if x.Inline == nil {
+		if x.Inline == nil && x.Object == w.name {
 			x.Inline = w.buf[x.Offset : x.Offset+x.Length : x.Offset+x.Length]
 		}
 	}

@@ -546,6 +546,7 @@ type Assigned struct {
 	// The namespace's limits for Wasm guests in this process; 0 means no limit.
 	GuestShare    uint32 `protobuf:"varint,3,opt,name=guest_share,json=guestShare,proto3" json:"guest_share,omitempty"`    // CPU time in thousandths of a CPU.
 	GuestMemory   uint64 `protobuf:"varint,4,opt,name=guest_memory,json=guestMemory,proto3" json:"guest_memory,omitempty"` // In bytes.
+	CatalogLevel  uint32 `protobuf:"varint,5,opt,name=catalog_level,json=catalogLevel,proto3" json:"catalog_level,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -604,6 +605,13 @@ func (x *Assigned) GetGuestShare() uint32 {
 func (x *Assigned) GetGuestMemory() uint64 {
 	if x != nil {
 		return x.GuestMemory
+	}
+	return 0
+}
+
+func (x *Assigned) GetCatalogLevel() uint32 {
+	if x != nil {
+		return x.CatalogLevel
 	}
 	return 0
 }
@@ -864,6 +872,7 @@ type ReportRequest struct {
 	Jobs          []*JobNumbers          `protobuf:"bytes,7,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	Vitals        *WorkerVitals          `protobuf:"bytes,8,opt,name=vitals,proto3" json:"vitals,omitempty"`   // Set if numbers is true.
 	Sources       []*SourceProgress      `protobuf:"bytes,9,rep,name=sources,proto3" json:"sources,omitempty"` // Sources that also run on other workers.
+	Paused        []string               `protobuf:"bytes,10,rep,name=paused,proto3" json:"paused,omitempty"`  // The UIDs of the jobs whose sources must pause on all workers.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -957,6 +966,13 @@ func (x *ReportRequest) GetVitals() *WorkerVitals {
 func (x *ReportRequest) GetSources() []*SourceProgress {
 	if x != nil {
 		return x.Sources
+	}
+	return nil
+}
+
+func (x *ReportRequest) GetPaused() []string {
+	if x != nil {
+		return x.Paused
 	}
 	return nil
 }
@@ -1126,6 +1142,7 @@ func (x *WorkerVitals) GetLimitBytes() uint64 {
 type ReportResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sources       []*SourceProgress      `protobuf:"bytes,1,rep,name=sources,proto3" json:"sources,omitempty"` // The merged progress of the other workers.
+	Paused        []string               `protobuf:"bytes,2,rep,name=paused,proto3" json:"paused,omitempty"`   // The UIDs of the jobs whose sources another worker wants paused.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1163,6 +1180,13 @@ func (*ReportResponse) Descriptor() ([]byte, []int) {
 func (x *ReportResponse) GetSources() []*SourceProgress {
 	if x != nil {
 		return x.Sources
+	}
+	return nil
+}
+
+func (x *ReportResponse) GetPaused() []string {
+	if x != nil {
+		return x.Paused
 	}
 	return nil
 }
@@ -1250,6 +1274,7 @@ type WorkerEvent struct {
 	//	*WorkerEvent_Holding
 	//	*WorkerEvent_Held
 	//	*WorkerEvent_Prepared
+	//	*WorkerEvent_Needed
 	Event         isWorkerEvent_Event `protobuf_oneof:"event"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1387,6 +1412,15 @@ func (x *WorkerEvent) GetPrepared() *RevisionPrepared {
 	return nil
 }
 
+func (x *WorkerEvent) GetNeeded() *CheckpointNeeded {
+	if x != nil {
+		if x, ok := x.Event.(*WorkerEvent_Needed); ok {
+			return x.Needed
+		}
+	}
+	return nil
+}
+
 type isWorkerEvent_Event interface {
 	isWorkerEvent_Event()
 }
@@ -1427,6 +1461,10 @@ type WorkerEvent_Prepared struct {
 	Prepared *RevisionPrepared `protobuf:"bytes,11,opt,name=prepared,proto3,oneof"`
 }
 
+type WorkerEvent_Needed struct {
+	Needed *CheckpointNeeded `protobuf:"bytes,12,opt,name=needed,proto3,oneof"`
+}
+
 func (*WorkerEvent_Ready) isWorkerEvent_Event() {}
 
 func (*WorkerEvent_Ended) isWorkerEvent_Event() {}
@@ -1445,6 +1483,61 @@ func (*WorkerEvent_Held) isWorkerEvent_Event() {}
 
 func (*WorkerEvent_Prepared) isWorkerEvent_Event() {}
 
+func (*WorkerEvent_Needed) isWorkerEvent_Event() {}
+
+// CheckpointNeeded requests a checkpoint for waiting output.
+type CheckpointNeeded struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         uint64                 `protobuf:"varint,1,opt,name=after,proto3" json:"after,omitempty"`   // Any later checkpoint satisfies the request.
+	Urgent        bool                   `protobuf:"varint,2,opt,name=urgent,proto3" json:"urgent,omitempty"` // The request overrides the checkpoint interval.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckpointNeeded) Reset() {
+	*x = CheckpointNeeded{}
+	mi := &file_weir_v1_cluster_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckpointNeeded) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckpointNeeded) ProtoMessage() {}
+
+func (x *CheckpointNeeded) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_cluster_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckpointNeeded.ProtoReflect.Descriptor instead.
+func (*CheckpointNeeded) Descriptor() ([]byte, []int) {
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *CheckpointNeeded) GetAfter() uint64 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
+func (x *CheckpointNeeded) GetUrgent() bool {
+	if x != nil {
+		return x.Urgent
+	}
+	return false
+}
+
 type TaskFailure struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Region        uint32                 `protobuf:"varint,1,opt,name=region,proto3" json:"region,omitempty"`
@@ -1459,7 +1552,7 @@ type TaskFailure struct {
 
 func (x *TaskFailure) Reset() {
 	*x = TaskFailure{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[17]
+	mi := &file_weir_v1_cluster_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1471,7 +1564,7 @@ func (x *TaskFailure) String() string {
 func (*TaskFailure) ProtoMessage() {}
 
 func (x *TaskFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[17]
+	mi := &file_weir_v1_cluster_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1484,7 +1577,7 @@ func (x *TaskFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskFailure.ProtoReflect.Descriptor instead.
 func (*TaskFailure) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *TaskFailure) GetRegion() uint32 {
@@ -1530,21 +1623,24 @@ func (x *TaskFailure) GetCanary() bool {
 }
 
 type CheckpointPart struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
-	Inline        []byte                 `protobuf:"bytes,2,opt,name=inline,proto3" json:"inline,omitempty"`
-	Object        string                 `protobuf:"bytes,3,opt,name=object,proto3" json:"object,omitempty"`
-	Digest        []byte                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"`
-	Prepared      bool                   `protobuf:"varint,5,opt,name=prepared,proto3" json:"prepared,omitempty"`
-	Moved         uint64                 `protobuf:"varint,6,opt,name=moved,proto3" json:"moved,omitempty"`
-	Same          uint64                 `protobuf:"varint,7,opt,name=same,proto3" json:"same,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Id                uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
+	Inline            []byte                 `protobuf:"bytes,2,opt,name=inline,proto3" json:"inline,omitempty"`
+	Object            string                 `protobuf:"bytes,3,opt,name=object,proto3" json:"object,omitempty"`
+	Digest            []byte                 `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"`
+	Prepared          bool                   `protobuf:"varint,5,opt,name=prepared,proto3" json:"prepared,omitempty"`
+	Moved             uint64                 `protobuf:"varint,6,opt,name=moved,proto3" json:"moved,omitempty"`
+	Same              uint64                 `protobuf:"varint,7,opt,name=same,proto3" json:"same,omitempty"`
+	LastTransaction   uint64                 `protobuf:"varint,8,opt,name=last_transaction,json=lastTransaction,proto3" json:"last_transaction,omitempty"`          // The highest transaction ID of the sinks, if it exceeds the checkpoint ID.
+	CostMicros        int64                  `protobuf:"varint,9,opt,name=cost_micros,json=costMicros,proto3" json:"cost_micros,omitempty"`                         // The time that the worker spent on the checkpoint.
+	MinIntervalMicros int64                  `protobuf:"varint,10,opt,name=min_interval_micros,json=minIntervalMicros,proto3" json:"min_interval_micros,omitempty"` // The shortest interval between on-demand checkpoints that the worker accepts.
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *CheckpointPart) Reset() {
 	*x = CheckpointPart{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[18]
+	mi := &file_weir_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1556,7 +1652,7 @@ func (x *CheckpointPart) String() string {
 func (*CheckpointPart) ProtoMessage() {}
 
 func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[18]
+	mi := &file_weir_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1569,7 +1665,7 @@ func (x *CheckpointPart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointPart.ProtoReflect.Descriptor instead.
 func (*CheckpointPart) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CheckpointPart) GetId() uint64 {
@@ -1621,6 +1717,27 @@ func (x *CheckpointPart) GetSame() uint64 {
 	return 0
 }
 
+func (x *CheckpointPart) GetLastTransaction() uint64 {
+	if x != nil {
+		return x.LastTransaction
+	}
+	return 0
+}
+
+func (x *CheckpointPart) GetCostMicros() int64 {
+	if x != nil {
+		return x.CostMicros
+	}
+	return 0
+}
+
+func (x *CheckpointPart) GetMinIntervalMicros() int64 {
+	if x != nil {
+		return x.MinIntervalMicros
+	}
+	return 0
+}
+
 type CheckpointDecline struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1631,7 +1748,7 @@ type CheckpointDecline struct {
 
 func (x *CheckpointDecline) Reset() {
 	*x = CheckpointDecline{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[19]
+	mi := &file_weir_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1643,7 +1760,7 @@ func (x *CheckpointDecline) String() string {
 func (*CheckpointDecline) ProtoMessage() {}
 
 func (x *CheckpointDecline) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[19]
+	mi := &file_weir_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1656,7 +1773,7 @@ func (x *CheckpointDecline) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointDecline.ProtoReflect.Descriptor instead.
 func (*CheckpointDecline) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *CheckpointDecline) GetId() uint64 {
@@ -1684,7 +1801,7 @@ type CheckpointHolding struct {
 
 func (x *CheckpointHolding) Reset() {
 	*x = CheckpointHolding{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[20]
+	mi := &file_weir_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1696,7 +1813,7 @@ func (x *CheckpointHolding) String() string {
 func (*CheckpointHolding) ProtoMessage() {}
 
 func (x *CheckpointHolding) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[20]
+	mi := &file_weir_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1709,7 +1826,7 @@ func (x *CheckpointHolding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointHolding.ProtoReflect.Descriptor instead.
 func (*CheckpointHolding) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CheckpointHolding) GetId() uint64 {
@@ -1744,7 +1861,7 @@ type CheckpointHeld struct {
 
 func (x *CheckpointHeld) Reset() {
 	*x = CheckpointHeld{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[21]
+	mi := &file_weir_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1756,7 +1873,7 @@ func (x *CheckpointHeld) String() string {
 func (*CheckpointHeld) ProtoMessage() {}
 
 func (x *CheckpointHeld) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[21]
+	mi := &file_weir_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1769,7 +1886,7 @@ func (x *CheckpointHeld) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointHeld.ProtoReflect.Descriptor instead.
 func (*CheckpointHeld) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CheckpointHeld) GetId() uint64 {
@@ -1805,7 +1922,7 @@ type RevisionPrepared struct {
 
 func (x *RevisionPrepared) Reset() {
 	*x = RevisionPrepared{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[22]
+	mi := &file_weir_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1817,7 +1934,7 @@ func (x *RevisionPrepared) String() string {
 func (*RevisionPrepared) ProtoMessage() {}
 
 func (x *RevisionPrepared) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[22]
+	mi := &file_weir_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1830,7 +1947,7 @@ func (x *RevisionPrepared) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevisionPrepared.ProtoReflect.Descriptor instead.
 func (*RevisionPrepared) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RevisionPrepared) GetRevision() uint64 {
@@ -1873,7 +1990,7 @@ type CheckpointMeasure struct {
 
 func (x *CheckpointMeasure) Reset() {
 	*x = CheckpointMeasure{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[23]
+	mi := &file_weir_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1885,7 +2002,7 @@ func (x *CheckpointMeasure) String() string {
 func (*CheckpointMeasure) ProtoMessage() {}
 
 func (x *CheckpointMeasure) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[23]
+	mi := &file_weir_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1898,7 +2015,7 @@ func (x *CheckpointMeasure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointMeasure.ProtoReflect.Descriptor instead.
 func (*CheckpointMeasure) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{23}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CheckpointMeasure) GetUid() string {
@@ -1943,7 +2060,7 @@ type WorkerLogLine struct {
 
 func (x *WorkerLogLine) Reset() {
 	*x = WorkerLogLine{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[24]
+	mi := &file_weir_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1955,7 +2072,7 @@ func (x *WorkerLogLine) String() string {
 func (*WorkerLogLine) ProtoMessage() {}
 
 func (x *WorkerLogLine) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[24]
+	mi := &file_weir_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1968,7 +2085,7 @@ func (x *WorkerLogLine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLogLine.ProtoReflect.Descriptor instead.
 func (*WorkerLogLine) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{24}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *WorkerLogLine) GetPipeline() string {
@@ -2024,7 +2141,7 @@ type JobNumbers struct {
 
 func (x *JobNumbers) Reset() {
 	*x = JobNumbers{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[25]
+	mi := &file_weir_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2036,7 +2153,7 @@ func (x *JobNumbers) String() string {
 func (*JobNumbers) ProtoMessage() {}
 
 func (x *JobNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[25]
+	mi := &file_weir_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2049,7 +2166,7 @@ func (x *JobNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobNumbers.ProtoReflect.Descriptor instead.
 func (*JobNumbers) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{25}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *JobNumbers) GetUid() string {
@@ -2088,7 +2205,7 @@ type TaskNumbers struct {
 
 func (x *TaskNumbers) Reset() {
 	*x = TaskNumbers{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[26]
+	mi := &file_weir_v1_cluster_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2100,7 +2217,7 @@ func (x *TaskNumbers) String() string {
 func (*TaskNumbers) ProtoMessage() {}
 
 func (x *TaskNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[26]
+	mi := &file_weir_v1_cluster_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2113,7 +2230,7 @@ func (x *TaskNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskNumbers.ProtoReflect.Descriptor instead.
 func (*TaskNumbers) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{26}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *TaskNumbers) GetStage() uint32 {
@@ -2177,7 +2294,7 @@ type HeavyKey struct {
 
 func (x *HeavyKey) Reset() {
 	*x = HeavyKey{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[27]
+	mi := &file_weir_v1_cluster_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2189,7 +2306,7 @@ func (x *HeavyKey) String() string {
 func (*HeavyKey) ProtoMessage() {}
 
 func (x *HeavyKey) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[27]
+	mi := &file_weir_v1_cluster_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2202,7 +2319,7 @@ func (x *HeavyKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeavyKey.ProtoReflect.Descriptor instead.
 func (*HeavyKey) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{27}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *HeavyKey) GetStage() uint32 {
@@ -2244,7 +2361,7 @@ type SplitNumbers struct {
 
 func (x *SplitNumbers) Reset() {
 	*x = SplitNumbers{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[28]
+	mi := &file_weir_v1_cluster_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2256,7 +2373,7 @@ func (x *SplitNumbers) String() string {
 func (*SplitNumbers) ProtoMessage() {}
 
 func (x *SplitNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[28]
+	mi := &file_weir_v1_cluster_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2269,7 +2386,7 @@ func (x *SplitNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitNumbers.ProtoReflect.Descriptor instead.
 func (*SplitNumbers) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{28}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *SplitNumbers) GetReads() uint32 {
@@ -2373,7 +2490,7 @@ type OperatorNumbers struct {
 
 func (x *OperatorNumbers) Reset() {
 	*x = OperatorNumbers{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[29]
+	mi := &file_weir_v1_cluster_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2385,7 +2502,7 @@ func (x *OperatorNumbers) String() string {
 func (*OperatorNumbers) ProtoMessage() {}
 
 func (x *OperatorNumbers) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[29]
+	mi := &file_weir_v1_cluster_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2398,7 +2515,7 @@ func (x *OperatorNumbers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorNumbers.ProtoReflect.Descriptor instead.
 func (*OperatorNumbers) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{29}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *OperatorNumbers) GetId() string {
@@ -2620,7 +2737,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[30]
+	mi := &file_weir_v1_cluster_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2632,7 +2749,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[30]
+	mi := &file_weir_v1_cluster_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2645,7 +2762,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{30}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *DrainRequest) GetEpoch() uint64 {
@@ -2665,7 +2782,7 @@ type DrainResponse struct {
 
 func (x *DrainResponse) Reset() {
 	*x = DrainResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[31]
+	mi := &file_weir_v1_cluster_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2677,7 +2794,7 @@ func (x *DrainResponse) String() string {
 func (*DrainResponse) ProtoMessage() {}
 
 func (x *DrainResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[31]
+	mi := &file_weir_v1_cluster_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2690,7 +2807,7 @@ func (x *DrainResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainResponse.ProtoReflect.Descriptor instead.
 func (*DrainResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{31}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *DrainResponse) GetJobs() uint32 {
@@ -2710,7 +2827,7 @@ type LeaveRequest struct {
 
 func (x *LeaveRequest) Reset() {
 	*x = LeaveRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[32]
+	mi := &file_weir_v1_cluster_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2722,7 +2839,7 @@ func (x *LeaveRequest) String() string {
 func (*LeaveRequest) ProtoMessage() {}
 
 func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[32]
+	mi := &file_weir_v1_cluster_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2735,7 +2852,7 @@ func (x *LeaveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveRequest.ProtoReflect.Descriptor instead.
 func (*LeaveRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{32}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *LeaveRequest) GetEpoch() uint64 {
@@ -2760,7 +2877,7 @@ type LeaveResponse struct {
 
 func (x *LeaveResponse) Reset() {
 	*x = LeaveResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[33]
+	mi := &file_weir_v1_cluster_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2772,7 +2889,7 @@ func (x *LeaveResponse) String() string {
 func (*LeaveResponse) ProtoMessage() {}
 
 func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[33]
+	mi := &file_weir_v1_cluster_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2785,7 +2902,7 @@ func (x *LeaveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaveResponse.ProtoReflect.Descriptor instead.
 func (*LeaveResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{33}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{34}
 }
 
 type FindTopicRequest struct {
@@ -2798,7 +2915,7 @@ type FindTopicRequest struct {
 
 func (x *FindTopicRequest) Reset() {
 	*x = FindTopicRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[34]
+	mi := &file_weir_v1_cluster_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2810,7 +2927,7 @@ func (x *FindTopicRequest) String() string {
 func (*FindTopicRequest) ProtoMessage() {}
 
 func (x *FindTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[34]
+	mi := &file_weir_v1_cluster_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2823,7 +2940,7 @@ func (x *FindTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTopicRequest.ProtoReflect.Descriptor instead.
 func (*FindTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{34}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FindTopicRequest) GetNamespace() string {
@@ -2849,7 +2966,7 @@ type FindTopicResponse struct {
 
 func (x *FindTopicResponse) Reset() {
 	*x = FindTopicResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[35]
+	mi := &file_weir_v1_cluster_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2861,7 +2978,7 @@ func (x *FindTopicResponse) String() string {
 func (*FindTopicResponse) ProtoMessage() {}
 
 func (x *FindTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[35]
+	mi := &file_weir_v1_cluster_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2874,7 +2991,7 @@ func (x *FindTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindTopicResponse.ProtoReflect.Descriptor instead.
 func (*FindTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{35}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FindTopicResponse) GetTopic() []byte {
@@ -2894,7 +3011,7 @@ type FindReachRequest struct {
 
 func (x *FindReachRequest) Reset() {
 	*x = FindReachRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[36]
+	mi := &file_weir_v1_cluster_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2906,7 +3023,7 @@ func (x *FindReachRequest) String() string {
 func (*FindReachRequest) ProtoMessage() {}
 
 func (x *FindReachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[36]
+	mi := &file_weir_v1_cluster_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2919,7 +3036,7 @@ func (x *FindReachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindReachRequest.ProtoReflect.Descriptor instead.
 func (*FindReachRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{36}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FindReachRequest) GetNamespace() string {
@@ -2947,7 +3064,7 @@ type FindReachResponse struct {
 
 func (x *FindReachResponse) Reset() {
 	*x = FindReachResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[37]
+	mi := &file_weir_v1_cluster_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2959,7 +3076,7 @@ func (x *FindReachResponse) String() string {
 func (*FindReachResponse) ProtoMessage() {}
 
 func (x *FindReachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[37]
+	mi := &file_weir_v1_cluster_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2972,7 +3089,7 @@ func (x *FindReachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindReachResponse.ProtoReflect.Descriptor instead.
 func (*FindReachResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FindReachResponse) GetNamespace() string {
@@ -3009,7 +3126,7 @@ type AnnounceRequest struct {
 
 func (x *AnnounceRequest) Reset() {
 	*x = AnnounceRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[38]
+	mi := &file_weir_v1_cluster_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3021,7 +3138,7 @@ func (x *AnnounceRequest) String() string {
 func (*AnnounceRequest) ProtoMessage() {}
 
 func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[38]
+	mi := &file_weir_v1_cluster_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3034,7 +3151,7 @@ func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AnnounceRequest) GetId() string {
@@ -3080,7 +3197,7 @@ type AnnounceResponse struct {
 
 func (x *AnnounceResponse) Reset() {
 	*x = AnnounceResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[39]
+	mi := &file_weir_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3092,7 +3209,7 @@ func (x *AnnounceResponse) String() string {
 func (*AnnounceResponse) ProtoMessage() {}
 
 func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[39]
+	mi := &file_weir_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3105,7 +3222,7 @@ func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 var File_weir_v1_cluster_proto protoreflect.FileDescriptor
@@ -3147,13 +3264,14 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\vAssignments\x12\x16\n" +
 	"\x06resync\x18\x01 \x01(\bR\x06resync\x12-\n" +
 	"\bassigned\x18\x02 \x03(\v2\x11.weir.v1.AssignedR\bassigned\x12\x12\n" +
-	"\x04gone\x18\x03 \x03(\tR\x04gone\"\xe0\x01\n" +
+	"\x04gone\x18\x03 \x03(\tR\x04gone\"\x85\x02\n" +
 	"\bAssigned\x12\x1a\n" +
 	"\bpipeline\x18\x01 \x01(\fR\bpipeline\x128\n" +
 	"\aworkers\x18\x02 \x03(\v2\x1e.weir.v1.Assigned.WorkersEntryR\aworkers\x12\x1f\n" +
 	"\vguest_share\x18\x03 \x01(\rR\n" +
 	"guestShare\x12!\n" +
-	"\fguest_memory\x18\x04 \x01(\x04R\vguestMemory\x1a:\n" +
+	"\fguest_memory\x18\x04 \x01(\x04R\vguestMemory\x12#\n" +
+	"\rcatalog_level\x18\x05 \x01(\rR\fcatalogLevel\x1a:\n" +
 	"\fWorkersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"]\n" +
@@ -3178,7 +3296,7 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\x04R\x02id\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x90\x03\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"\xa8\x03\n" +
 	"\rReportRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\x120\n" +
 	"\bprogress\x18\x02 \x03(\v2\x14.weir.v1.JobProgressR\bprogress\x12,\n" +
@@ -3188,7 +3306,9 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\anumbers\x18\x06 \x01(\bR\anumbers\x12'\n" +
 	"\x04jobs\x18\a \x03(\v2\x13.weir.v1.JobNumbersR\x04jobs\x12-\n" +
 	"\x06vitals\x18\b \x01(\v2\x15.weir.v1.WorkerVitalsR\x06vitals\x121\n" +
-	"\asources\x18\t \x03(\v2\x17.weir.v1.SourceProgressR\asources\"\xdc\x01\n" +
+	"\asources\x18\t \x03(\v2\x17.weir.v1.SourceProgressR\asources\x12\x16\n" +
+	"\x06paused\x18\n" +
+	" \x03(\tR\x06paused\"\xdc\x01\n" +
 	"\x0eSourceProgress\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12\x1a\n" +
@@ -3204,14 +3324,15 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"processors\x12!\n" +
 	"\fmemory_bytes\x18\x03 \x01(\x04R\vmemoryBytes\x12\x1f\n" +
 	"\vlimit_bytes\x18\x04 \x01(\x04R\n" +
-	"limitBytes\"C\n" +
+	"limitBytes\"[\n" +
 	"\x0eReportResponse\x121\n" +
-	"\asources\x18\x01 \x03(\v2\x17.weir.v1.SourceProgressR\asources\"e\n" +
+	"\asources\x18\x01 \x03(\v2\x17.weir.v1.SourceProgressR\asources\x12\x16\n" +
+	"\x06paused\x18\x02 \x03(\tR\x06paused\"e\n" +
 	"\vJobProgress\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\x04R\x05count\x12\x14\n" +
-	"\x05still\x18\x04 \x01(\bR\x05still\"\xc9\x03\n" +
+	"\x05still\x18\x04 \x01(\bR\x05still\"\xfe\x03\n" +
 	"\vWorkerEvent\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12\x16\n" +
@@ -3224,15 +3345,19 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\aholding\x18\t \x01(\v2\x1a.weir.v1.CheckpointHoldingH\x00R\aholding\x12-\n" +
 	"\x04held\x18\n" +
 	" \x01(\v2\x17.weir.v1.CheckpointHeldH\x00R\x04held\x127\n" +
-	"\bprepared\x18\v \x01(\v2\x19.weir.v1.RevisionPreparedH\x00R\bpreparedB\a\n" +
-	"\x05event\"\x95\x01\n" +
+	"\bprepared\x18\v \x01(\v2\x19.weir.v1.RevisionPreparedH\x00R\bprepared\x123\n" +
+	"\x06needed\x18\f \x01(\v2\x19.weir.v1.CheckpointNeededH\x00R\x06neededB\a\n" +
+	"\x05event\"@\n" +
+	"\x10CheckpointNeeded\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\x04R\x05after\x12\x16\n" +
+	"\x06urgent\x18\x02 \x01(\bR\x06urgent\"\x95\x01\n" +
 	"\vTaskFailure\x12\x16\n" +
 	"\x06region\x18\x01 \x01(\rR\x06region\x12\x14\n" +
 	"\x05class\x18\x02 \x01(\tR\x05class\x12\x12\n" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x12\x1a\n" +
 	"\bevidence\x18\x04 \x01(\fR\bevidence\x12\x10\n" +
 	"\x03own\x18\x05 \x01(\bR\x03own\x12\x16\n" +
-	"\x06canary\x18\x06 \x01(\bR\x06canary\"\xae\x01\n" +
+	"\x06canary\x18\x06 \x01(\bR\x06canary\"\xaa\x02\n" +
 	"\x0eCheckpointPart\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06inline\x18\x02 \x01(\fR\x06inline\x12\x16\n" +
@@ -3240,7 +3365,12 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\x06digest\x18\x04 \x01(\fR\x06digest\x12\x1a\n" +
 	"\bprepared\x18\x05 \x01(\bR\bprepared\x12\x14\n" +
 	"\x05moved\x18\x06 \x01(\x04R\x05moved\x12\x12\n" +
-	"\x04same\x18\a \x01(\x04R\x04same\";\n" +
+	"\x04same\x18\a \x01(\x04R\x04same\x12)\n" +
+	"\x10last_transaction\x18\b \x01(\x04R\x0flastTransaction\x12\x1f\n" +
+	"\vcost_micros\x18\t \x01(\x03R\n" +
+	"costMicros\x12.\n" +
+	"\x13min_interval_micros\x18\n" +
+	" \x01(\x03R\x11minIntervalMicros\";\n" +
 	"\x11CheckpointDecline\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"S\n" +
@@ -3390,7 +3520,7 @@ func file_weir_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_weir_v1_cluster_proto_rawDescData
 }
 
-var file_weir_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 41)
+var file_weir_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_weir_v1_cluster_proto_goTypes = []any{
 	(*AboutRequest)(nil),          // 0: weir.v1.AboutRequest
 	(*AboutResponse)(nil),         // 1: weir.v1.AboutResponse
@@ -3409,33 +3539,34 @@ var file_weir_v1_cluster_proto_goTypes = []any{
 	(*ReportResponse)(nil),        // 14: weir.v1.ReportResponse
 	(*JobProgress)(nil),           // 15: weir.v1.JobProgress
 	(*WorkerEvent)(nil),           // 16: weir.v1.WorkerEvent
-	(*TaskFailure)(nil),           // 17: weir.v1.TaskFailure
-	(*CheckpointPart)(nil),        // 18: weir.v1.CheckpointPart
-	(*CheckpointDecline)(nil),     // 19: weir.v1.CheckpointDecline
-	(*CheckpointHolding)(nil),     // 20: weir.v1.CheckpointHolding
-	(*CheckpointHeld)(nil),        // 21: weir.v1.CheckpointHeld
-	(*RevisionPrepared)(nil),      // 22: weir.v1.RevisionPrepared
-	(*CheckpointMeasure)(nil),     // 23: weir.v1.CheckpointMeasure
-	(*WorkerLogLine)(nil),         // 24: weir.v1.WorkerLogLine
-	(*JobNumbers)(nil),            // 25: weir.v1.JobNumbers
-	(*TaskNumbers)(nil),           // 26: weir.v1.TaskNumbers
-	(*HeavyKey)(nil),              // 27: weir.v1.HeavyKey
-	(*SplitNumbers)(nil),          // 28: weir.v1.SplitNumbers
-	(*OperatorNumbers)(nil),       // 29: weir.v1.OperatorNumbers
-	(*DrainRequest)(nil),          // 30: weir.v1.DrainRequest
-	(*DrainResponse)(nil),         // 31: weir.v1.DrainResponse
-	(*LeaveRequest)(nil),          // 32: weir.v1.LeaveRequest
-	(*LeaveResponse)(nil),         // 33: weir.v1.LeaveResponse
-	(*FindTopicRequest)(nil),      // 34: weir.v1.FindTopicRequest
-	(*FindTopicResponse)(nil),     // 35: weir.v1.FindTopicResponse
-	(*FindReachRequest)(nil),      // 36: weir.v1.FindReachRequest
-	(*FindReachResponse)(nil),     // 37: weir.v1.FindReachResponse
-	(*AnnounceRequest)(nil),       // 38: weir.v1.AnnounceRequest
-	(*AnnounceResponse)(nil),      // 39: weir.v1.AnnounceResponse
-	nil,                           // 40: weir.v1.Assigned.WorkersEntry
-	(*durationpb.Duration)(nil),   // 41: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 42: google.protobuf.Timestamp
-	(*CodeNumbers)(nil),           // 43: weir.v1.CodeNumbers
+	(*CheckpointNeeded)(nil),      // 17: weir.v1.CheckpointNeeded
+	(*TaskFailure)(nil),           // 18: weir.v1.TaskFailure
+	(*CheckpointPart)(nil),        // 19: weir.v1.CheckpointPart
+	(*CheckpointDecline)(nil),     // 20: weir.v1.CheckpointDecline
+	(*CheckpointHolding)(nil),     // 21: weir.v1.CheckpointHolding
+	(*CheckpointHeld)(nil),        // 22: weir.v1.CheckpointHeld
+	(*RevisionPrepared)(nil),      // 23: weir.v1.RevisionPrepared
+	(*CheckpointMeasure)(nil),     // 24: weir.v1.CheckpointMeasure
+	(*WorkerLogLine)(nil),         // 25: weir.v1.WorkerLogLine
+	(*JobNumbers)(nil),            // 26: weir.v1.JobNumbers
+	(*TaskNumbers)(nil),           // 27: weir.v1.TaskNumbers
+	(*HeavyKey)(nil),              // 28: weir.v1.HeavyKey
+	(*SplitNumbers)(nil),          // 29: weir.v1.SplitNumbers
+	(*OperatorNumbers)(nil),       // 30: weir.v1.OperatorNumbers
+	(*DrainRequest)(nil),          // 31: weir.v1.DrainRequest
+	(*DrainResponse)(nil),         // 32: weir.v1.DrainResponse
+	(*LeaveRequest)(nil),          // 33: weir.v1.LeaveRequest
+	(*LeaveResponse)(nil),         // 34: weir.v1.LeaveResponse
+	(*FindTopicRequest)(nil),      // 35: weir.v1.FindTopicRequest
+	(*FindTopicResponse)(nil),     // 36: weir.v1.FindTopicResponse
+	(*FindReachRequest)(nil),      // 37: weir.v1.FindReachRequest
+	(*FindReachResponse)(nil),     // 38: weir.v1.FindReachResponse
+	(*AnnounceRequest)(nil),       // 39: weir.v1.AnnounceRequest
+	(*AnnounceResponse)(nil),      // 40: weir.v1.AnnounceResponse
+	nil,                           // 41: weir.v1.Assigned.WorkersEntry
+	(*durationpb.Duration)(nil),   // 42: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 43: google.protobuf.Timestamp
+	(*CodeNumbers)(nil),           // 44: weir.v1.CodeNumbers
 }
 var file_weir_v1_cluster_proto_depIdxs = []int32{
 	6,  // 0: weir.v1.FollowResponse.assignments:type_name -> weir.v1.Assignments
@@ -3443,55 +3574,56 @@ var file_weir_v1_cluster_proto_depIdxs = []int32{
 	10, // 2: weir.v1.FollowResponse.abort:type_name -> weir.v1.AbortWord
 	9,  // 3: weir.v1.FollowResponse.prepare:type_name -> weir.v1.PrepareWord
 	7,  // 4: weir.v1.Assignments.assigned:type_name -> weir.v1.Assigned
-	40, // 5: weir.v1.Assigned.workers:type_name -> weir.v1.Assigned.WorkersEntry
+	41, // 5: weir.v1.Assigned.workers:type_name -> weir.v1.Assigned.WorkersEntry
 	15, // 6: weir.v1.ReportRequest.progress:type_name -> weir.v1.JobProgress
 	16, // 7: weir.v1.ReportRequest.events:type_name -> weir.v1.WorkerEvent
-	23, // 8: weir.v1.ReportRequest.measures:type_name -> weir.v1.CheckpointMeasure
-	24, // 9: weir.v1.ReportRequest.lines:type_name -> weir.v1.WorkerLogLine
-	25, // 10: weir.v1.ReportRequest.jobs:type_name -> weir.v1.JobNumbers
+	24, // 8: weir.v1.ReportRequest.measures:type_name -> weir.v1.CheckpointMeasure
+	25, // 9: weir.v1.ReportRequest.lines:type_name -> weir.v1.WorkerLogLine
+	26, // 10: weir.v1.ReportRequest.jobs:type_name -> weir.v1.JobNumbers
 	13, // 11: weir.v1.ReportRequest.vitals:type_name -> weir.v1.WorkerVitals
 	12, // 12: weir.v1.ReportRequest.sources:type_name -> weir.v1.SourceProgress
 	12, // 13: weir.v1.ReportResponse.sources:type_name -> weir.v1.SourceProgress
-	17, // 14: weir.v1.WorkerEvent.failed:type_name -> weir.v1.TaskFailure
-	18, // 15: weir.v1.WorkerEvent.part:type_name -> weir.v1.CheckpointPart
-	19, // 16: weir.v1.WorkerEvent.decline:type_name -> weir.v1.CheckpointDecline
-	20, // 17: weir.v1.WorkerEvent.holding:type_name -> weir.v1.CheckpointHolding
-	21, // 18: weir.v1.WorkerEvent.held:type_name -> weir.v1.CheckpointHeld
-	22, // 19: weir.v1.WorkerEvent.prepared:type_name -> weir.v1.RevisionPrepared
-	41, // 20: weir.v1.CheckpointMeasure.align:type_name -> google.protobuf.Duration
-	41, // 21: weir.v1.CheckpointMeasure.freeze:type_name -> google.protobuf.Duration
-	42, // 22: weir.v1.WorkerLogLine.time:type_name -> google.protobuf.Timestamp
-	26, // 23: weir.v1.JobNumbers.tasks:type_name -> weir.v1.TaskNumbers
-	41, // 24: weir.v1.TaskNumbers.busy:type_name -> google.protobuf.Duration
-	41, // 25: weir.v1.TaskNumbers.waited:type_name -> google.protobuf.Duration
-	29, // 26: weir.v1.TaskNumbers.operators:type_name -> weir.v1.OperatorNumbers
-	27, // 27: weir.v1.TaskNumbers.heavy:type_name -> weir.v1.HeavyKey
-	28, // 28: weir.v1.OperatorNumbers.splits:type_name -> weir.v1.SplitNumbers
-	43, // 29: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
-	43, // 30: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
-	0,  // 31: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
-	2,  // 32: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
-	4,  // 33: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
-	11, // 34: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
-	30, // 35: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
-	32, // 36: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
-	34, // 37: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
-	36, // 38: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
-	38, // 39: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
-	1,  // 40: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
-	3,  // 41: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
-	5,  // 42: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
-	14, // 43: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
-	31, // 44: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
-	33, // 45: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
-	35, // 46: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
-	37, // 47: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
-	39, // 48: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
-	40, // [40:49] is the sub-list for method output_type
-	31, // [31:40] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	18, // 14: weir.v1.WorkerEvent.failed:type_name -> weir.v1.TaskFailure
+	19, // 15: weir.v1.WorkerEvent.part:type_name -> weir.v1.CheckpointPart
+	20, // 16: weir.v1.WorkerEvent.decline:type_name -> weir.v1.CheckpointDecline
+	21, // 17: weir.v1.WorkerEvent.holding:type_name -> weir.v1.CheckpointHolding
+	22, // 18: weir.v1.WorkerEvent.held:type_name -> weir.v1.CheckpointHeld
+	23, // 19: weir.v1.WorkerEvent.prepared:type_name -> weir.v1.RevisionPrepared
+	17, // 20: weir.v1.WorkerEvent.needed:type_name -> weir.v1.CheckpointNeeded
+	42, // 21: weir.v1.CheckpointMeasure.align:type_name -> google.protobuf.Duration
+	42, // 22: weir.v1.CheckpointMeasure.freeze:type_name -> google.protobuf.Duration
+	43, // 23: weir.v1.WorkerLogLine.time:type_name -> google.protobuf.Timestamp
+	27, // 24: weir.v1.JobNumbers.tasks:type_name -> weir.v1.TaskNumbers
+	42, // 25: weir.v1.TaskNumbers.busy:type_name -> google.protobuf.Duration
+	42, // 26: weir.v1.TaskNumbers.waited:type_name -> google.protobuf.Duration
+	30, // 27: weir.v1.TaskNumbers.operators:type_name -> weir.v1.OperatorNumbers
+	28, // 28: weir.v1.TaskNumbers.heavy:type_name -> weir.v1.HeavyKey
+	29, // 29: weir.v1.OperatorNumbers.splits:type_name -> weir.v1.SplitNumbers
+	44, // 30: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
+	44, // 31: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
+	0,  // 32: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
+	2,  // 33: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
+	4,  // 34: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
+	11, // 35: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
+	31, // 36: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
+	33, // 37: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
+	35, // 38: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
+	37, // 39: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
+	39, // 40: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
+	1,  // 41: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
+	3,  // 42: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
+	5,  // 43: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
+	14, // 44: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
+	32, // 45: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
+	34, // 46: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
+	36, // 47: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
+	38, // 48: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
+	40, // 49: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
+	41, // [41:50] is the sub-list for method output_type
+	32, // [32:41] is the sub-list for method input_type
+	32, // [32:32] is the sub-list for extension type_name
+	32, // [32:32] is the sub-list for extension extendee
+	0,  // [0:32] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_cluster_proto_init() }
@@ -3517,6 +3649,7 @@ func file_weir_v1_cluster_proto_init() {
 		(*WorkerEvent_Holding)(nil),
 		(*WorkerEvent_Held)(nil),
 		(*WorkerEvent_Prepared)(nil),
+		(*WorkerEvent_Needed)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -3524,7 +3657,7 @@ func file_weir_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_cluster_proto_rawDesc), len(file_weir_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   41,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
 // Limits of the committer.
@@ -61,6 +62,7 @@ func newCommitter(show func(context.Context, connector.Transaction) error, ctx *
 	c := &committer{show: show, ctx: ctx, onDisk: onDisk, free: free, signal: make(chan struct{}, 1), done: make(chan struct{})}
 	if len(restored) > 0 || ctx.RestoredFrom > 0 {
 		c.epochs = append(c.epochs, &epoch{checkpoint: ctx.RestoredFrom, transactions: restored, published: make(chan struct{})})
+		c.account(c.epochs[0], 1)
 	}
 	return c
 }
@@ -106,11 +108,11 @@ func (c *committer) barrier(checkpoint uint64, ts []connector.Transaction) (carr
 func (c *committer) prepared(checkpoint uint64, ts []connector.Transaction, carried *[]connector.Transaction) {
 	e := &epoch{checkpoint: checkpoint, carriedBy: checkpoint, report: true, published: make(chan struct{})}
 	for _, t := range ts {
-		if len(t.Chunks) > 0 {
+		if len(t.Chunks) > 0 || t.Spilled != nil {
 			e.transactions = append(e.transactions, t)
-			c.ctx.Meter.PendingTransactionBytes.Add(sizeOf(t))
 		}
 	}
+	c.account(e, 1)
 	if carried != nil {
 		*carried = append(*carried, e.transactions...)
 	}
@@ -133,7 +135,21 @@ func (c *committer) late(failing time.Time) bool {
 	return !c.ending.IsZero() && time.Since(c.ending) > lastTries && time.Since(failing) > lastTries
 }
 
+// account adds an epoch's output to the pending bytes and the memory account, or with a sign of -1 removes it.
+func (c *committer) account(e *epoch, sign int64) {
+	for _, t := range e.transactions {
+		size := sign * sizeOf(t)
+		c.ctx.Meter.PendingTransactionBytes.Add(size)
+		if t.Spilled == nil {
+			c.ctx.Memory.Charge(size)
+		}
+	}
+}
+
 func sizeOf(t connector.Transaction) int64 {
+	if s, ok := t.Spilled.(*spilledOutput); ok {
+		return s.size()
+	}
 	n := 0
 	for _, chunk := range t.Chunks {
 		n += len(chunk)
@@ -222,10 +238,9 @@ func (c *committer) forget(e *epoch) {
 	c.published = append(c.published, e)
 	c.mu.Unlock()
 	for _, t := range e.transactions {
-		c.ctx.Meter.CommittedTransactions.Add(1)
 		c.ctx.Meter.BytesOut.Add(uint64(sizeOf(t)))
-		c.ctx.Meter.PendingTransactionBytes.Add(-sizeOf(t))
 	}
+	c.account(e, -1)
 	close(e.published)
 	c.free()
 }
@@ -268,7 +283,8 @@ func (c *committer) showAll(ctx context.Context, e *epoch) error {
 				}
 				break
 			}
-			if errors.Is(err, connector.ErrInDoubt) || errors.Is(err, connector.ErrPermanent) || ctx.Err() != nil {
+			var damage *snapshot.DamageError
+			if errors.As(err, &damage) || errors.Is(err, connector.ErrInDoubt) || errors.Is(err, connector.ErrPermanent) || ctx.Err() != nil {
 				return err
 			}
 			if c.late(failing) {
@@ -281,6 +297,7 @@ func (c *committer) showAll(ctx context.Context, e *epoch) error {
 				return context.Cause(ctx)
 			}
 		}
+		c.ctx.Meter.CommittedTransactions.Add(1)
 		if err := failpoint.Hit(failpoint.SinkPublished); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
@@ -22,6 +23,20 @@ type txnHeader struct {
 	Chunks     int                `json:"chunks"`
 	// Pieces says of how many parts each chunk is made again, if one of them is larger than a part may be.
 	Pieces []int `json:"pieces,omitempty"`
+	// Packed is the number of parts that contain the packed chunks; see pack.
+	Packed int `json:"packed,omitempty"`
+	// Spilled means that the packed chunks are in the item that spillKey names.
+	Spilled bool `json:"spilled,omitempty"`
+}
+
+// A transaction is packed if it has more than maxUnpacked chunks, and they are below smallChunkBytes on average.
+const (
+	maxUnpacked     = 64
+	smallChunkBytes = 4 << 10
+)
+
+func spillKey(w connector.WriterID, transaction uint64) string {
+	return fmt.Sprintf("%s/%d", w, transaction)
 }
 
 // maxPiece is the size of a part that a snapshot takes.
@@ -44,6 +59,13 @@ func cut(chunks [][]byte) (parts [][]byte, pieces []int) {
 
 // joined makes chunks of their parts, and gives what is behind them; false: there are too few.
 func (h *txnHeader) joined(parts [][]byte) (chunks, rest [][]byte, ok bool) {
+	if h.Packed != 0 {
+		if h.Packed < 0 || h.Packed > len(parts) {
+			return nil, nil, false
+		}
+		chunks, err := unpack(bytes.Join(parts[:h.Packed], nil), h.Chunks)
+		return chunks, parts[h.Packed:], err == nil
+	}
 	if h.Pieces == nil {
 		if h.Chunks < 0 || h.Chunks > len(parts) {
 			return nil, nil, false
@@ -73,14 +95,27 @@ type letterHeaders struct {
 
 // makeItems gives a writer's part of a checkpoint: one item with all of its
 // transactions, because whoever is dealt it after a restore must publish them in
-// their order, one with those of its dead letters, and one with its state.
-func makeItems(w connector.WriterID, txns []connector.Transaction, state []byte) ([]snapshot.Item, error) {
+// their order, one with those of its dead letters, and one with its state. Each spilled
+// transaction has another item, which refers to its output.
+func makeItems(w connector.WriterID, txns []connector.Transaction, state []byte, canPack bool) ([]snapshot.Item, error) {
 	var items []snapshot.Item
 	var own, letters []txnHeader
 	ownData, lettersData := [][]byte{nil}, [][]byte{nil}
 	for _, t := range txns {
-		parts, pieces := cut(t.Chunks)
-		h := txnHeader{t.Writer, t.Checkpoint, t.Meta, len(t.Chunks), pieces}
+		var parts [][]byte
+		h := txnHeader{Writer: t.Writer, Checkpoint: t.Checkpoint, Meta: t.Meta, Chunks: len(t.Chunks)}
+		switch s, spilled := t.Spilled.(*spilledOutput); {
+		case spilled:
+			h.Chunks, h.Spilled = s.chunks, true
+			items = append(items, snapshot.Item{Kind: snapshot.KindSpill, Key: spillKey(t.Writer, t.Checkpoint), Stored: s.pieces})
+		case canPack && len(t.Chunks) > maxUnpacked && sizeOf(t)/int64(len(t.Chunks)) < smallChunkBytes:
+			for piece := range pack(t.Chunks) {
+				parts = append(parts, bytes.Clone(piece))
+			}
+			h.Packed = len(parts)
+		default:
+			parts, h.Pieces = cut(t.Chunks)
+		}
 		if holdsLetters(t) {
 			letters, lettersData = append(letters, h), append(lettersData, parts...)
 		} else {
@@ -118,7 +153,13 @@ func makeItems(w connector.WriterID, txns []connector.Transaction, state []byte)
 // readItems gives the transactions, which are dealt to one task each, and the
 // states that fall to this task: every task is given all of them, and that of
 // writer i falls to task i modulo parallelism.
-func readItems(items []snapshot.Item, task, parallelism int) (txns []connector.Transaction, states [][]byte, err error) {
+func readItems(items []snapshot.Item, task, parallelism int, store operator.OutputStore) (txns []connector.Transaction, states [][]byte, err error) {
+	spills := map[string]*spilledOutput{}
+	for _, it := range items {
+		if it.Kind == snapshot.KindSpill {
+			spills[it.Key] = &spilledOutput{store: store, pieces: it.Stored}
+		}
+	}
 	for _, it := range items {
 		switch it.Kind {
 		case KindWriterState:
@@ -140,7 +181,7 @@ func readItems(items []snapshot.Item, task, parallelism int) (txns []connector.T
 				states = append(states, state)
 			}
 		case snapshot.KindTransaction:
-			some, err := readTransactions(it)
+			some, err := readTransactions(it, spills)
 			if err != nil {
 				return nil, nil, fmt.Errorf("restore transaction %s: %w", it.Key, err)
 			}
@@ -150,7 +191,7 @@ func readItems(items []snapshot.Item, task, parallelism int) (txns []connector.T
 	return txns, states, nil
 }
 
-func readTransactions(it snapshot.Item) ([]connector.Transaction, error) {
+func readTransactions(it snapshot.Item, spills map[string]*spilledOutput) ([]connector.Transaction, error) {
 	if len(it.Data) == 0 {
 		return nil, fmt.Errorf("the item is empty")
 	}
@@ -169,12 +210,20 @@ func readTransactions(it snapshot.Item) ([]connector.Transaction, error) {
 	rest := it.Data[1:]
 	txns := make([]connector.Transaction, len(headers))
 	for i, h := range headers {
+		txns[i] = connector.Transaction{Writer: h.Writer, Checkpoint: h.Checkpoint, Meta: h.Meta}
+		if h.Spilled {
+			s := spills[spillKey(h.Writer, h.Checkpoint)]
+			if s == nil {
+				return nil, fmt.Errorf("the spilled output of transaction %d is missing", h.Checkpoint)
+			}
+			s.chunks, txns[i].Spilled = h.Chunks, s
+			continue
+		}
 		chunks, more, ok := h.joined(rest)
 		if !ok {
 			return nil, fmt.Errorf("checkpoint %d has %d chunks, but only %d remain", h.Checkpoint, h.Chunks, len(rest))
 		}
-		txns[i] = connector.Transaction{Writer: h.Writer, Checkpoint: h.Checkpoint, Meta: h.Meta, Chunks: chunks}
-		rest = more
+		txns[i].Chunks, rest = chunks, more
 	}
 	if len(rest) > 0 {
 		return nil, fmt.Errorf("%d chunks do not belong to any transaction", len(rest))

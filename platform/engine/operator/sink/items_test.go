@@ -21,7 +21,7 @@ func TestOutputOfAnySizeComesBackFromACheckpoint(t *testing.T) {
 		{Writer: id, Checkpoint: 3, Chunks: [][]byte{text[:2]}},
 	}
 	for _, state := range [][]byte{nil, text[:4], text} {
-		items, err := makeItems(id, txns, state)
+		items, err := makeItems(id, txns, state, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,7 +32,7 @@ func TestOutputOfAnySizeComesBackFromACheckpoint(t *testing.T) {
 				}
 			}
 		}
-		got, states, err := readItems(items, 1, 2)
+		got, states, err := readItems(items, 1, 2, nil)
 		if err != nil || !reflect.DeepEqual(got, txns) {
 			t.Errorf("%+v, %v", got, err)
 		}
@@ -40,9 +40,9 @@ func TestOutputOfAnySizeComesBackFromACheckpoint(t *testing.T) {
 			t.Errorf("the state %q is %q", state, states)
 		}
 	}
-	if items, err := makeItems(id, txns[1:2], nil); err == nil {
+	if items, err := makeItems(id, txns[1:2], nil, false); err == nil {
 		items[0].Data = items[0].Data[:4]
-		if _, _, err := readItems(items, 1, 2); err == nil {
+		if _, _, err := readItems(items, 1, 2, nil); err == nil {
 			t.Error("a transaction that is cut is taken")
 		}
 	}

@@ -183,7 +183,7 @@ func TestWorkersOfTheReleasedVersionDoNotTakeLettersForOutput(t *testing.T) {
 		return connector.Transaction{Writer: connector.WriterID{Pipeline: "p", Sink: sink, Task: 2}, Checkpoint: 7, Chunks: [][]byte{[]byte(sink)}}
 	}
 	txns := []connector.Transaction{txn("out"), txn("out" + lettersSuffix)}
-	items, err := makeItems(txns[0].Writer, txns, nil)
+	items, err := makeItems(txns[0].Writer, txns, nil, false)
 	if err != nil || len(items) != 2 {
 		t.Fatalf("%d items, %v", len(items), err)
 	}
@@ -194,7 +194,7 @@ func TestWorkersOfTheReleasedVersionDoNotTakeLettersForOutput(t *testing.T) {
 	if err := json.Unmarshal(items[1].Data[0], &released); err == nil {
 		t.Errorf("it reads the letters as %v", released)
 	}
-	got, _, err := readItems(items, 0, 1)
+	got, _, err := readItems(items, 0, 1, nil)
 	if err != nil || len(got) != 2 || got[0].Writer != txns[0].Writer || got[1].Writer != txns[1].Writer || string(got[1].Chunks[0]) != "out"+lettersSuffix {
 		t.Errorf("this version reads %v, %v", got, err)
 	}

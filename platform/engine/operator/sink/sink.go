@@ -46,6 +46,8 @@ type Deps struct {
 	// all that the log has acknowledged since is on its disk, or says that some of it
 	// may be lost. nil: what is acknowledged is there.
 	OnDisk func() func(context.Context) (lost bool, err error)
+	// BufferBytes is the output that a task keeps in memory for one epoch. 0: it depends on the memory budget.
+	BufferBytes int
 }
 
 func onDisk() func(context.Context) (bool, error) {
@@ -78,6 +80,10 @@ type Operator struct {
 	counted uint64 // bytes of the writer that stand in the meter
 	// stored waits until what an at-least-once sink has written since the last barrier is on the disk.
 	stored func(context.Context) (bool, error)
+
+	backpressure
+	spilled []connector.Transaction // of the open epoch
+	lastID  uint64                  // the next transaction has a higher one
 }
 
 // New makes the operator.
@@ -126,7 +132,11 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		o.pusher, _ = o.writer.(connector.Pusher)
 	}
 	o.letters = letters{deps: o.deps, ctx: ctx, guarantee: o.config.Guarantee}
-	restored, states, err := readItems(ctx.Restored, ctx.Task, ctx.Parallelism)
+	o.declareInterval()
+	if o.lastBarrier = ctx.RestoredFrom; ctx.OutputStore != nil {
+		o.lastID = ctx.OutputStore.LastUsedID()
+	}
+	restored, states, err := readItems(ctx.Restored, ctx.Task, ctx.Parallelism, ctx.OutputStore)
 	if err != nil {
 		return err
 	}
@@ -205,7 +215,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 			o.timer.Reset(o.linger)
 		}
 	}
-	return nil
+	return o.regulate()
 }
 
 // write gives rows to the writer, and those that it refuses to the dead letters.
@@ -236,25 +246,6 @@ func (o *Operator) settle(b *batch.Batch, err error) error {
 	return o.letters.take(o.background, b, refused)
 }
 
-func (o *Operator) lingered() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.waiting = false
-	if o.failed != nil || o.background.Err() != nil {
-		return
-	}
-	o.answer.Begin()
-	err := o.pusher.Push(o.background)
-	o.answer.End()
-	if err := o.settle(nil, err); err != nil {
-		o.failed = err
-		if o.background.Err() == nil {
-			o.ctx.Fail(err)
-		}
-	}
-	o.count()
-}
-
 // Barrier ends the epoch. With exactly once its output goes into the snapshot;
 // with at least once it is made sure to be stored.
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
@@ -274,77 +265,20 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 		o.committer.end()
 	}
 	o.recycle(o.committer.takePublished())
-	t, err := o.writer.Prepare(o.background, b.ID)
-	if err := o.settle(nil, err); err != nil {
-		return operator.Snapshot{}, err
-	}
-	more, err := o.letters.prepare(o.background, b.ID)
+	prepared, err := o.prepare(max(b.ID, o.lastID+1))
 	if err != nil {
 		return operator.Snapshot{}, err
 	}
 	if err := failpoint.Hit(failpoint.SinkPrepared); err != nil {
 		return operator.Snapshot{}, err
 	}
-	carried, ready, err := o.committer.barrier(b.ID, append([]connector.Transaction{t}, more...))
+	carried, ready, err := o.committer.barrier(b.ID, append(o.spilled, prepared...))
 	if err != nil {
 		return operator.Snapshot{}, err
 	}
-	items, err := makeItems(t.Writer, carried, o.writer.State())
+	o.beginEpoch(b.ID)
+	items, err := makeItems(prepared[0].Writer, carried, o.writer.State(), o.canSpill())
 	return operator.Snapshot{Items: items, Ready: ready}, err
-}
-
-// mark closes ready when everything written so far is on the disk: behind the commit
-// nobody would write it again. The task goes on meanwhile: the log's answers take
-// longer than all else at a barrier. That rows from behind it may be stored as well is
-// what at-least-once allows.
-func (o *Operator) mark() (ready <-chan struct{}) {
-	done := make(chan struct{})
-	o.marks.Go(func() {
-		if err := o.store(); err == nil {
-			close(done)
-		} else if o.background.Err() == nil {
-			o.ctx.Fail(err)
-		}
-	})
-	return done
-}
-
-func (o *Operator) store() error {
-	wait, onDisk, err := o.sent()
-	if err != nil {
-		return err
-	}
-	if err := wait(o.background); err != nil {
-		return err
-	}
-	lost, err := onDisk(o.background)
-	if lost {
-		return errors.New("the NATS host restarted and may have lost output; rewriting it from the last checkpoint")
-	}
-	return err
-}
-
-// sent sends what is written. The first function waits until the log has acknowledged
-// it, the second until that is on its disk.
-func (o *Operator) sent() (stored func(context.Context) error, onDisk func(context.Context) (bool, error), err error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.failed != nil { // what could not be sent is in no later mark
-		return nil, nil, o.failed
-	}
-	onDisk, o.stored = o.stored, o.deps.OnDisk()
-	if m, ok := o.writer.(connector.Marker); ok {
-		stored, err = m.Mark(o.background)
-		return stored, onDisk, err
-	}
-	return func(context.Context) error { return nil }, onDisk, o.flush()
-}
-
-// flush sends what is written, and waits until it is stored. The lock is held.
-func (o *Operator) flush() error {
-	o.answer.Begin()
-	defer o.answer.End()
-	return o.settle(nil, o.writer.Flush(o.background))
 }
 
 // free gives the writer memory at once, not only at the next barrier: one may
@@ -358,9 +292,11 @@ func (o *Operator) free() {
 // recycle gives the writer the memory of what was published. The lock is held.
 func (o *Operator) recycle(published []connector.Transaction) {
 	for _, t := range published {
-		if holdsLetters(t) {
+		switch {
+		case t.Spilled != nil: // it was recycled when it was spilled
+		case holdsLetters(t):
 			o.letters.recycle(t)
-		} else {
+		default:
 			o.writer.Recycle(t)
 		}
 	}
@@ -368,10 +304,14 @@ func (o *Operator) recycle(published []connector.Transaction) {
 
 // publish shows a transaction where it belongs.
 func (o *Operator) publish(ctx context.Context, t connector.Transaction) error {
+	t, err := t.Loaded(ctx)
+	if err != nil {
+		return err
+	}
 	if holdsLetters(t) {
 		return o.letters.publish(ctx, t)
 	}
-	err := o.sink.Publish(ctx, t)
+	err = o.sink.Publish(ctx, t)
 	var refused *connector.Refused
 	if !errors.As(err, &refused) {
 		return err
@@ -445,6 +385,7 @@ func (o *Operator) Close() error {
 	if o.timer != nil {
 		o.timer.Stop()
 	}
+	o.ctx.Checkpoints.SetPause(&o.paused, false)
 	var errs []error
 	if o.writer != nil {
 		errs = append(errs, o.writer.Close())

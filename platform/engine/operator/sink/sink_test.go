@@ -81,6 +81,9 @@ type rigOptions struct {
 	restoredFrom uint64
 	gate         func(connector.Transaction) error
 	onDisk       func() func(context.Context) (bool, error)
+	bufferBytes  int
+	store        operator.OutputStore
+	control      *operator.CheckpointControl
 }
 
 func openRig(t *testing.T, nc *nats.Conn, o rigOptions) *rig {
@@ -89,7 +92,7 @@ func openRig(t *testing.T, nc *nats.Conn, o rigOptions) *rig {
 		o.config = "{}"
 	}
 	r := &rig{t: t, nc: nc, changed: make(chan struct{}, 100)}
-	r.op = New(Deps{OnDisk: o.onDisk, Open: func(_ context.Context, _ string, _ json.RawMessage, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
+	r.op = New(Deps{OnDisk: o.onDisk, BufferBytes: o.bufferBytes, Open: func(_ context.Context, _ string, _ json.RawMessage, rows *schema.Schema, plan connector.SinkPlan) (connector.Sink, error) {
 		s, err := jetstream.NewSink(nc, jetstream.SinkConfig{Topic: topic, Schema: rows, Key: "key", Guarantee: plan.Guarantee})
 		if err != nil || o.gate == nil {
 			return s, err
@@ -99,7 +102,7 @@ func openRig(t *testing.T, nc *nats.Conn, o rigOptions) *rig {
 	err := r.op.Open(&operator.Context{
 		Identity: operator.Identity{PipelineUID: "p1", Operator: "out", Task: o.task, Parallelism: 2},
 		Config:   json.RawMessage(o.config), Inputs: []*schema.Schema{rowSchema}, Restored: o.restored, RestoredFrom: o.restoredFrom,
-		Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{},
+		Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{}, OutputStore: o.store, Checkpoints: o.control,
 		Published: func(id uint64) {
 			r.mu.Lock()
 			r.published = append(r.published, id)
@@ -248,7 +251,7 @@ func TestOutputIsPublishedWhenItsCheckpointIsCommittedAndTheNextWaitsForThat(t *
 	if second.Ready == nil || closed(second.Ready) {
 		t.Error("the snapshot of epoch 2 may be acknowledged before epoch 1 is published")
 	}
-	if txns, _, err := readItems(second.Items, 0, 1); err != nil || len(txns) != 1 || txns[0].Checkpoint != 2 {
+	if txns, _, err := readItems(second.Items, 0, 1, nil); err != nil || len(txns) != 1 || txns[0].Checkpoint != 2 {
 		t.Errorf("epoch 2 holds %v, %v", txns, err)
 	}
 	close(release)
@@ -281,7 +284,7 @@ func TestACheckpointThatWasGivenUpIsCarriedByTheNext(t *testing.T) {
 	if s.Ready != nil {
 		t.Error("epoch 2 waits for a checkpoint that was given up")
 	}
-	txns, _, err := readItems(s.Items, 0, 1)
+	txns, _, err := readItems(s.Items, 0, 1, nil)
 	if err != nil || len(txns) != 2 || txns[0].Checkpoint != 1 || txns[1].Checkpoint != 2 || len(s.Items) != 1 {
 		t.Fatalf("%v %v", txns, err)
 	}
@@ -596,7 +599,7 @@ func TestAPipelineThatStopsLeavesNoFileOpen(t *testing.T) {
 
 func TestDamagedTransactionItemsAreRefused(t *testing.T) {
 	for _, data := range [][][]byte{nil, {[]byte("{")}, {[]byte(`[{"chunks":2}]`), {1}}, {[]byte(`[]`), {1}}, {[]byte(`[{"chunks":-1}]`)}} {
-		if _, _, err := readItems([]snapshot.Item{{Kind: snapshot.KindTransaction, Key: "k", Data: data}}, 0, 1); err == nil {
+		if _, _, err := readItems([]snapshot.Item{{Kind: snapshot.KindTransaction, Key: "k", Data: data}}, 0, 1, nil); err == nil {
 			t.Errorf("%q is accepted", data)
 		}
 	}
@@ -605,7 +608,7 @@ func TestDamagedTransactionItemsAreRefused(t *testing.T) {
 func TestAWritersStateFallsToOneTaskWhateverTheParallelism(t *testing.T) {
 	var items []snapshot.Item
 	for task := range 3 {
-		some, err := makeItems(connector.WriterID{Pipeline: "p", Sink: "s", Task: task}, nil, []byte{byte(task)})
+		some, err := makeItems(connector.WriterID{Pipeline: "p", Sink: "s", Task: task}, nil, []byte{byte(task)}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -614,7 +617,7 @@ func TestAWritersStateFallsToOneTaskWhateverTheParallelism(t *testing.T) {
 	for parallelism := 1; parallelism <= 5; parallelism++ {
 		count := map[byte]int{}
 		for task := range parallelism {
-			_, states, err := readItems(items, task, parallelism)
+			_, states, err := readItems(items, task, parallelism, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -631,7 +634,7 @@ func TestAWritersStateFallsToOneTaskWhateverTheParallelism(t *testing.T) {
 func FuzzTransactionItems(f *testing.F) {
 	f.Add([]byte(`[{"writer":{"Pipeline":"p","Sink":"s","Task":1},"checkpoint":3,"meta":{},"chunks":1}]`), []byte("chunk"))
 	f.Fuzz(func(t *testing.T, header, chunk []byte) {
-		txns, err := readTransactions(snapshot.Item{Data: [][]byte{header, chunk}})
+		txns, err := readTransactions(snapshot.Item{Data: [][]byte{header, chunk}}, nil)
 		if err != nil {
 			return
 		}

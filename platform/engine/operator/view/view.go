@@ -30,6 +30,8 @@ type Operator struct {
 	last   []int32 // by number of the key: its last row in the batch
 	packed []byte
 	bag    []byte
+
+	lastBarrier uint64 // or the restored checkpoint
 }
 
 // New returns the operator.
@@ -37,7 +39,7 @@ func New() *Operator { return &Operator{} }
 
 // Open binds the operator to its input.
 func (o *Operator) Open(ctx *operator.Context) error {
-	o.ctx = ctx
+	o.ctx, o.lastBarrier = ctx, ctx.RestoredFrom
 	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
 		return fmt.Errorf("read configuration: %w", err)
 	}
@@ -60,6 +62,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		return err
 	}
 	defer b.Release()
+	o.ctx.Checkpoints.Request(operator.CheckpointRequest{After: o.lastBarrier})
 	for i, at := range o.layout.restAt {
 		o.rest[i] = b.Columns[at]
 	}
@@ -139,7 +142,8 @@ func (o *Operator) Watermark(int, element.Watermark) error { return nil }
 func (o *Operator) Timers(int64) error { return nil }
 
 // Barrier snapshots the rows, which become visible when the checkpoint is committed.
-func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
+	o.lastBarrier = b.ID
 	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
 }
 

@@ -21,6 +21,8 @@ const (
 	Hop    = "test.hop"
 	Delay  = "test.delay"
 	Sink   = "test.sink"
+	// RealSink is the real sink operator with a connector that writes to the World.
+	RealSink = "test.real-sink"
 )
 
 // Columns are those of every row: key and seq are the source's, n is the number
@@ -46,6 +48,8 @@ type World struct {
 	Rows   int64
 	// BatchRows is how many rows a source emits at once, at most.
 	BatchRows int
+	// BufferRows is how many rows a RealSink keeps in memory per epoch; 0 means the operator's default.
+	BufferRows int
 	// Before, if set, is called by operators for each batch, with the lock not
 	// held. While tasks run it is changed by SetBefore.
 	Before func(id operator.Identity, rows int) error
@@ -74,6 +78,8 @@ func NewWorld(splits int, rows int64) *World {
 // NewOperator makes an operator of one of the kinds.
 func (w *World) NewOperator(kind string) (operator.Operator, error) {
 	switch kind {
+	case RealSink:
+		return w.newRealSink(), nil
 	case Source:
 		return &source{world: w}, nil
 	case Pass:

@@ -48,11 +48,7 @@ func Sink(t *testing.T, c SinkCase) {
 		if got := len(c.Visible(t)); got != visible {
 			t.Errorf("epoch %d: %d rows are visible before it is published, want %d", epoch, got, visible)
 		}
-		kept := txn
-		kept.Chunks = nil
-		for _, chunk := range txn.Chunks { // as they would come back from a checkpoint
-			kept.Chunks = append(kept.Chunks, slices.Clone(chunk))
-		}
+		kept := copied(txn)
 		sink := c.Open(t)
 		for range 2 {
 			if err := sink.Publish(t.Context(), kept); err != nil {
@@ -66,10 +62,54 @@ func Sink(t *testing.T, c SinkCase) {
 		visible += rows
 		once(t, fmt.Sprintf("epoch %d", epoch), c.Visible(t), visible)
 	}
+	splitEpoch(t, c, w, 100, visible)
 	if err := w.Close(); err != nil {
 		t.Error(err)
 	}
 	if n := batch.Live() - live; n != 0 {
 		t.Errorf("%d live buffers", n)
+	}
+}
+
+// copied returns a transaction as it would come back from a checkpoint.
+func copied(txn connector.Transaction) connector.Transaction {
+	txn.Chunks = slices.Clone(txn.Chunks)
+	for i, chunk := range txn.Chunks {
+		txn.Chunks[i] = slices.Clone(chunk)
+	}
+	return txn
+}
+
+// splitEpoch checks output that is spilled: three transactions are prepared and recycled before any is published. One
+// process publishes two of them, and its successor starts again with the first.
+func splitEpoch(t *testing.T, c SinkCase, w connector.Writer, firstID uint64, visible int) {
+	t.Helper()
+	const rows = 50
+	var txns []connector.Transaction
+	for id := firstID; id < firstID+3; id++ {
+		b := c.Rows(rows)
+		err := w.Write(b)
+		b.Release()
+		if err != nil {
+			t.Fatal(err)
+		}
+		txn, err := w.Prepare(t.Context(), id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if buffer, ok := w.(connector.Buffer); !ok || buffer.Buffered() != 0 {
+			t.Errorf("%T must implement connector.Buffer, and report 0 after Prepare", w)
+		}
+		txns = append(txns, copied(txn))
+		w.Recycle(txn)
+	}
+	for n := 2; n <= 3; n++ {
+		sink := c.Open(t)
+		for _, txn := range txns[:n] {
+			if err := sink.Publish(t.Context(), txn); err != nil {
+				t.Fatal(err)
+			}
+		}
+		once(t, fmt.Sprintf("%d parts of a split epoch", n), c.Visible(t), visible+n*rows)
 	}
 }

@@ -14,8 +14,6 @@ import (
 const (
 	chunkRows  = 8192
 	chunkBytes = 4 << 20
-	// MaxTransactionBytes bounds the data that a writer buffers for one checkpoint.
-	MaxTransactionBytes = 512 << 20
 )
 
 // A chunk is a stored frame (abi/README.md, section 6) of at most chunkRows rows, with what
@@ -29,7 +27,7 @@ type writer struct {
 	newest *batch.Newest // nil: rows have no key
 	frames frame.StoredEncoder
 	chunks [][]byte
-	bytes  int          // of chunks
+	bytes  int          // of chunks, before compression
 	kept   *batch.Batch // of rows that were refused
 	chosen []int32
 }
@@ -102,6 +100,7 @@ func (w *writer) seal() error {
 	if w.rows.Len() == 0 {
 		return nil
 	}
+	size := w.rows.Rows.Size()
 	b, refused := w.take()
 	if b == nil {
 		return refused
@@ -113,15 +112,13 @@ func (w *writer) seal() error {
 		if err != nil {
 			return fmt.Errorf("write to %s: %w: %w", w.sink.cfg.Table, connector.ErrPermanent, err)
 		}
-		w.chunks, w.bytes = append(w.chunks, chunk), w.bytes+len(chunk)
-	}
-	if w.bytes > MaxTransactionBytes {
-		return fmt.Errorf("write to %s: %w: more than %d MiB are buffered for one checkpoint; shorten the checkpoint interval, check why "+
-			"checkpoints do not complete, or use %s",
-			w.sink.cfg.Table, connector.ErrPermanent, MaxTransactionBytes>>20, connector.AtLeastOnce)
+		w.chunks, w.bytes = append(w.chunks, chunk), w.bytes+size
 	}
 	return refused
 }
+
+// Buffered implements connector.Buffer. It counts uncompressed bytes, because Publish decodes all chunks at once.
+func (w *writer) Buffered() int { return w.bytes }
 
 // readChunk gives the rows of a chunk.
 func readChunk(chunk []byte) (*batch.Batch, error) {

@@ -180,8 +180,51 @@ func (p *partitioned) sorted() []string { return slices.Sorted(maps.Keys(p.folde
 // emptyFile stands for the content of a file without any: a transaction has no empty chunks.
 var emptyFile = []byte{'\n'}
 
+// maxPartitionedBytes bounds the open files of all partitions together, unless roll_bytes requires more.
+const maxPartitionedBytes = 64 << 20
+
+// excess returns how many bytes must be rolled because the open files are too large together. It leaves half of the
+// limit free, so that files are not rolled one at a time.
+func (p *partitioned) excess() int {
+	total := 0
+	for _, f := range p.folders {
+		total += len(f.writer.open)
+	}
+	limit := min(max(maxPartitionedBytes, 2*p.sink.cfg.RollBytes), MaxOpenBytes)
+	if total < limit {
+		return 0
+	}
+	return total - limit/2
+}
+
+// Buffered implements connector.Buffer.
+func (p *partitioned) Buffered() int {
+	due := 0
+	for _, f := range p.folders {
+		due += f.Buffered()
+	}
+	return max(due, p.excess())
+}
+
+// evict marks the largest files to be rolled until the excess is covered.
+func (p *partitioned) evict() {
+	excess := p.excess()
+	if excess == 0 {
+		return
+	}
+	largestFirst := func(a, b *folder) int { return len(b.writer.open) - len(a.writer.open) }
+	for _, f := range slices.SortedFunc(maps.Values(p.folders), largestFirst) {
+		if excess <= 0 {
+			return
+		}
+		f.evicted = true
+		excess -= len(f.writer.open)
+	}
+}
+
 // Prepare closes the files that are due, in all folders.
 func (p *partitioned) Prepare(ctx context.Context, checkpoint uint64) (connector.Transaction, error) {
+	p.evict()
 	all := connector.Transaction{Writer: p.id, Checkpoint: checkpoint}
 	var meta txnMeta
 	for _, name := range p.sorted() {

@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
-// MaxOpenBytes bounds what a writer holds of the file that is open.
+// MaxOpenBytes is the size at which a file is rolled, even if roll_bytes is larger.
 const MaxOpenBytes = 512 << 20
 
 // pushBytes is when a writer of one file, or of standard output, writes.
@@ -36,6 +36,7 @@ type writer struct {
 	open     []byte
 	opened   time.Time
 	finished bool
+	evicted  bool // the next Prepare rolls the file, because the files of all partitions are too large together
 
 	out  io.Writer // one file or standard output; nil with a folder
 	file *os.File
@@ -54,10 +55,7 @@ func (w *writer) Write(b *batch.Batch) error {
 		w.header()
 	}
 	if w.sink.cfg.NewTable != nil {
-		if err := w.keep(b); err != nil {
-			return err
-		}
-		return w.bounded()
+		return w.keep(b)
 	}
 	changes, _ := w.encoder.(format.ChangeEncoder)
 	for i := range b.Len() {
@@ -74,14 +72,15 @@ func (w *writer) Write(b *batch.Batch) error {
 	if w.out != nil && len(w.open) >= pushBytes {
 		return w.Push(context.Background())
 	}
-	return w.bounded()
+	return nil
 }
 
-func (w *writer) bounded() error {
-	if len(w.open) > MaxOpenBytes {
-		return fmt.Errorf("write to %s: %w: %d MiB are buffered until the next checkpoint; reduce the checkpoint interval", w.sink.cfg.Path, connector.ErrPermanent, MaxOpenBytes>>20)
+// Buffered implements connector.Buffer.
+func (w *writer) Buffered() int {
+	if len(w.open) < min(w.sink.cfg.RollBytes, MaxOpenBytes) {
+		return 0
 	}
-	return nil
+	return len(w.open)
 }
 
 // Push writes what it holds, where output is written as it comes.
@@ -139,7 +138,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 	if w.sink.cfg.Guarantee == connector.AtLeastOnce {
 		return t, w.Flush(ctx)
 	}
-	due := w.finished || len(w.open) >= w.sink.cfg.RollBytes || time.Since(w.opened) >= w.sink.cfg.RollAfter
+	due := w.finished || w.evicted || w.Buffered() > 0 || time.Since(w.opened) >= w.sink.cfg.RollAfter
 	if len(w.open) == 0 || !due {
 		return t, nil
 	}
@@ -152,7 +151,7 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 		return t, err
 	}
 	t.Meta, t.Chunks = meta, [][]byte{text}
-	w.open = nil
+	w.open, w.evicted = nil, false
 	return t, nil
 }
 
@@ -161,7 +160,7 @@ func (w *writer) Ripe() bool {
 	if w.out != nil || len(w.open) == 0 {
 		return false
 	}
-	return w.sink.cfg.Guarantee == connector.AtLeastOnce || len(w.open) >= w.sink.cfg.RollBytes || time.Since(w.opened) >= w.sink.cfg.RollAfter
+	return w.sink.cfg.Guarantee == connector.AtLeastOnce || w.Buffered() > 0 || time.Since(w.opened) >= w.sink.cfg.RollAfter
 }
 
 // State is what the open file holds.

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 )
 
-// MaxOpenBytes is the maximum size of the rows that a writer buffers.
+// MaxOpenBytes is the size at which buffered rows are committed, even if commit_bytes is larger.
 const MaxOpenBytes = 512 << 20
 
 // writer gathers rows until a commit is worth it. Until then they are in checkpoints.
@@ -43,10 +43,16 @@ func (w *writer) Write(b *batch.Batch) error {
 	if len(w.open) == 0 {
 		w.since = time.Now()
 	}
-	if w.open = rowbuffer.Append(w.open, b); len(w.open) > MaxOpenBytes {
-		return fmt.Errorf("write to %s: %w: more than %d MiB are buffered for one checkpoint: shorten the checkpoint interval", w.sink.name, connector.ErrPermanent, MaxOpenBytes>>20)
-	}
+	w.open = rowbuffer.Append(w.open, b)
 	return nil
+}
+
+// Buffered implements connector.Buffer.
+func (w *writer) Buffered() int {
+	if len(w.open) < min(w.sink.cfg.CommitBytes, MaxOpenBytes) {
+		return 0
+	}
+	return len(w.open)
 }
 
 // Ripe implements connector.CommitRequester.
@@ -54,7 +60,7 @@ func (w *writer) Ripe() bool {
 	if len(w.open) == 0 {
 		return false
 	}
-	return len(w.open) >= w.sink.cfg.CommitBytes || w.sink.cfg.CommitEvery == 0 || !w.turn(time.Now()).Equal(w.turn(w.since))
+	return w.Buffered() > 0 || w.sink.cfg.CommitEvery == 0 || !w.turn(time.Now()).Equal(w.turn(w.since))
 }
 
 // turn is the interval of a time. All tasks of a sink have the same ones, so that they share a snapshot, and other sinks

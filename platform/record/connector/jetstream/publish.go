@@ -39,8 +39,8 @@ func newPublisher(nc *nats.Conn, t Topic) *publisher {
 }
 
 // knownEnd is a subject's last message, as far as this process knows: it saves
-// asking, and a wrong one is refused by the server. It is whole: all chunks of that
-// checkpoint are stored.
+// asking, and a wrong one is refused by the server. It is trusted only for
+// transactions after that checkpoint.
 type knownEnd struct{ sequence, checkpoint uint64 }
 
 func (p *publisher) publish(ctx context.Context, t connector.Transaction) error {
@@ -57,6 +57,24 @@ func (p *publisher) publish(ctx context.Context, t connector.Transaction) error 
 		return fmt.Errorf("publish transaction %d of %s: %w", t.Checkpoint, t.Writer, err)
 	}
 	return nil
+}
+
+// interrupted returns the one of a writer's transactions whose publication may have been interrupted: the last that the
+// ledger reports as started, or else the first.
+func (p *publisher) interrupted(ctx context.Context, ts []connector.Transaction) (connector.Transaction, error) {
+	at := 0
+	if len(ts) > 1 && p.topic.forgets() {
+		l, err := p.ledger(ctx, ts[0].Writer)
+		if err != nil {
+			return ts[0], fmt.Errorf("look for transaction %d of %s: %w", ts[0].Checkpoint, ts[0].Writer, err)
+		}
+		l.mu.Lock()
+		for at+1 < len(ts) && ts[at+1].Checkpoint <= l.entry.Checkpoint {
+			at++
+		}
+		l.mu.Unlock()
+	}
+	return ts[at].Loaded(ctx)
 }
 
 // secure notes how far a transaction has come while its topic still tells. What is in
@@ -192,6 +210,7 @@ type run struct {
 
 	next   int    // chunk to publish, from 0
 	expect uint64 // sequence of the subject's last message
+	later  uint64 // the transaction of that message, if it is a later one
 	found  bool   // that is certain
 	going  bool   // chunks may have been sent from here
 	unsure bool   // chunk next was sent, and there was no answer
@@ -263,7 +282,7 @@ func (r *run) remember() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.known[r.subject].sequence < r.expect {
-		r.known[r.subject] = knownEnd{r.expect, r.txn.Checkpoint}
+		r.known[r.subject] = knownEnd{r.expect, max(r.txn.Checkpoint, r.later)}
 	}
 }
 
@@ -318,7 +337,7 @@ func (r *run) look(ctx context.Context) error {
 	r.expect, r.unsure = m.Sequence, false
 	switch {
 	case mark.checkpoint > r.txn.Checkpoint: // a later one stands there, so this one is whole
-		r.next = len(r.chunks)
+		r.next, r.later = len(r.chunks), mark.checkpoint
 	case mark.checkpoint < r.txn.Checkpoint:
 		r.next = 0
 	case mark.of != len(r.chunks) || mark.digest != chunkDigest(r.chunks[mark.chunk-1]):

@@ -104,16 +104,18 @@ func (s *Sink) Open(ctx context.Context, id connector.WriterID) (connector.Write
 	return w, nil
 }
 
-// Secure implements connector.RecoveryPreparer: the first transaction of each writer may be there
-// in part.
+// Secure implements connector.RecoveryPreparer. One transaction of each writer may be published in part.
 func (s *Sink) Secure(ctx context.Context, ts []connector.Transaction) error {
-	seen := map[connector.WriterID]bool{}
+	byWriter := map[connector.WriterID][]connector.Transaction{}
 	for _, t := range ts {
-		if seen[t.Writer] {
-			continue
+		byWriter[t.Writer] = append(byWriter[t.Writer], t)
+	}
+	for _, own := range byWriter {
+		t, err := s.pub.interrupted(ctx, own)
+		if err == nil {
+			err = s.pub.secure(ctx, t)
 		}
-		seen[t.Writer] = true
-		if err := s.pub.secure(ctx, t); err != nil {
+		if err != nil {
 			return err
 		}
 	}

@@ -138,11 +138,7 @@ func (w *writer) record(partition int, r record) error {
 
 func (w *writer) chunk(partition int, c []byte) error {
 	if w.flight == nil {
-		if w.bytes += len(c); w.bytes > MaxTransactionBytes {
-			return fmt.Errorf("write to topic %s: %w: more than %d MiB are buffered for one checkpoint; shorten the checkpoint interval, check why "+
-				"checkpoints do not complete, or use %s",
-				w.sink.cfg.Topic.Name, connector.ErrPermanent, MaxTransactionBytes>>20, connector.AtLeastOnce)
-		}
+		w.bytes += len(c) + chunkOverhead
 		w.chunks = append(w.chunks, w.arena.keep(c))
 		return nil
 	}
@@ -162,8 +158,14 @@ func (w *writer) chunk(partition int, c []byte) error {
 // Sent counts the bytes that went at once.
 func (w *writer) Sent() uint64 { return w.sent }
 
-// MaxTransactionBytes bounds what a writer keeps until a checkpoint takes it.
-const MaxTransactionBytes = 512 << 20
+// chunkOverhead is the memory that a chunk requires in addition to its bytes.
+const chunkOverhead = 32
+
+// Buffered implements connector.Buffer.
+func (w *writer) Buffered() int { return w.bytes }
+
+// CommitsCheaply implements connector.CheapCommitter.
+func (w *writer) CommitsCheaply() {}
 
 // Prepare closes all frames and notes where the stream ends: nothing of the
 // transaction stands before that.

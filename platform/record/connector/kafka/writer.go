@@ -12,9 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// MaxTransactionBytes is the maximum size of the records that a writer buffers between checkpoints.
-const MaxTransactionBytes = 512 << 20
-
 // writer keeps records, as they will be published, until their checkpoint is committed.
 type writer struct {
 	sink     *Sink
@@ -23,7 +20,7 @@ type writer struct {
 	lane     *lane            // of the last record; nil: there was none
 	lanes    map[string]*lane // by what the records say; empty: the sink's own topic
 	sealed   [][]byte
-	bytes    int // of sealed
+	bytes    int // of all parts, sealed or not
 	since    uint64
 	free     [][]byte // memory of parts that were published
 }
@@ -66,18 +63,17 @@ func (w *writer) add(r *kgo.Record, t *traits) error {
 	if p.bytes == nil {
 		p.reset(l.topic, int32(at), w.room())
 	}
+	w.bytes += sizeOf(r)
 	if p.add(r); len(p.bytes) < partTarget {
 		return nil
 	}
 	w.seal(p)
 	l.any = rand.IntN(len(l.parts))
-	if w.bytes > MaxTransactionBytes {
-		return fmt.Errorf("write to topic %s: %w: more than %d MiB are buffered for one checkpoint: shorten the checkpoint interval, find out why "+
-			"checkpoints do not complete, or use %s",
-			w.sink.cfg.Topic, connector.ErrPermanent, MaxTransactionBytes>>20, connector.AtLeastOnce)
-	}
 	return nil
 }
+
+// Buffered implements connector.Buffer.
+func (w *writer) Buffered() int { return w.bytes }
 
 // turn follows a topic that may have more partitions than before, or be another one of its name.
 func (w *writer) turn(l *lane, t *traits) {
@@ -101,8 +97,7 @@ func (w *writer) room() []byte {
 
 func (w *writer) seal(p *part) {
 	if p.bytes != nil {
-		b := p.seal()
-		w.sealed, w.bytes = append(w.sealed, b), w.bytes+len(b)
+		w.sealed = append(w.sealed, p.seal())
 		p.bytes = nil
 	}
 }

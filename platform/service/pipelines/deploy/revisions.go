@@ -20,10 +20,13 @@ import (
 )
 
 // sign notes in a change who makes it, and whether tasks can go over to it without a stop,
-// if the catalog keeps that.
+// if the catalog keeps that. It also lets workers spill and compact, unless the cluster has older processes.
 func (s *Service) sign(ctx context.Context, p *planned, c *catalog.ApplyPipeline) error {
 	keeps, err := s.keepsRevisions(ctx)
 	if !keeps || err != nil {
+		return err
+	}
+	if err := s.Options.Node.Raise(ctx, catalog.LevelWorkerStorage); err != nil && !errors.Is(err, catalog.ErrOlder) {
 		return err
 	}
 	c.By = auth.From(ctx).ID

@@ -1,0 +1,67 @@
+package agent
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weirstream/weir/platform/control/controller"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/worker"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/scheduler"
+)
+
+// storage reports whether the catalog level lets workers spill output, compact state and split objects.
+func (w *wish) storage() bool { return w.Level >= catalog.LevelWorkerStorage }
+
+func needed(epoch uint64, uid string, attempt uint64, r operator.CheckpointRequest) scheduler.Event {
+	return scheduler.CheckpointNeeded{Worker: epoch, UID: uid, Attempt: attempt, After: r.After, Urgent: r.Urgent}
+}
+
+// requests returns a job's newest checkpoint requests, for a leader or an attempt that has not seen them.
+func requests(epoch uint64, uid string, attempt uint64, j *worker.Job) (out []scheduler.Event) {
+	for _, r := range j.Checkpoints().Requests() {
+		out = append(out, needed(epoch, uid, attempt, r))
+	}
+	return out
+}
+
+// compact lets the worker plan compactions from a pipeline's last checkpoint.
+func (a *Agent) compact(w *wish, attempt uint64) {
+	p := w.Pipeline
+	j := a.worker.Job(p.UID)
+	if j == nil || !w.storage() {
+		return
+	}
+	j.EnableStorage()
+	last := p.Job.Last
+	if last == nil {
+		return
+	}
+	j.Compact(worker.Compaction{
+		Attempt: attempt, KeepOldest: p.Job.Revision != p.Current.Number,
+		ReadManifest: func(ctx context.Context) (*snapshot.Manifest, error) {
+			return snapshot.ReadManifest(ctx, a.options.Blobs, controller.ManifestName(p.UID, *last), snapshot.Digest(last.Manifest))
+		},
+	})
+}
+
+// Paused returns the jobs whose sources this worker wants paused.
+func (a *Agent) Paused() (uids []string) {
+	for _, uid := range a.worker.Jobs() {
+		if j := a.worker.Job(uid); j != nil && j.Checkpoints().Pausing() {
+			uids = append(uids, uid)
+		}
+	}
+	return uids
+}
+
+// RemotePaused pauses the sources of the given jobs on behalf of other workers, and resumes those of all other jobs.
+func (a *Agent) RemotePaused(uids []string) {
+	for _, uid := range a.worker.Jobs() {
+		if j := a.worker.Job(uid); j != nil {
+			j.Checkpoints().SetRemotePause(slices.Contains(uids, uid))
+		}
+	}
+}

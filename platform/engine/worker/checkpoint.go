@@ -1,0 +1,167 @@
+package worker
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/engine/runtime"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/snapshot"
+)
+
+// Retries of a part that cannot be written.
+const (
+	firstRetry = 200 * time.Millisecond
+	mostRetry  = 5 * time.Second
+)
+
+// pending is the checkpoint whose snapshots are being collected.
+type pending struct {
+	barrier element.Barrier
+	got     []runtime.TaskSnapshot
+}
+
+// write puts the part where it lasts, trying again for as long as the attempt lives.
+func (j *Job) write(p *pending, attempt uint64) {
+	defer releaseAll(p.got)
+	ack := Ack{UID: j.uid, Attempt: attempt, Checkpoint: p.barrier.ID}
+	var ops []snapshot.OperatorSnapshot
+	for _, s := range p.got {
+		ops = append(ops, s.Operators...)
+		ack.Prepared = ack.Prepared || prepared(s.Operators)
+		ack.AlignTook = max(ack.AlignTook, s.AlignTook)
+		ack.FreezeTook = max(ack.FreezeTook, s.FreezeTook)
+		ack.Moved += s.Moved
+	}
+	changed := slices.ContainsFunc(ops, func(o snapshot.OperatorSnapshot) bool { return o.Keyed != nil && o.Keyed.Len() > 0 })
+	merged, inFlight, compactions := j.compactor.take(p.barrier.ID, changed)
+	if len(inFlight) > 0 {
+		ops[0].Items = slices.Concat(ops[0].Items, inFlight)
+	}
+	ack.Moved += compactions
+	id := j.partID(p.barrier.ID, attempt)
+	begin, stuck := time.Now(), false
+	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
+	for {
+		part, err := snapshot.WritePart(j.ctx, j.options.Blobs, id, ops)
+		if err == nil {
+			err = failpoint.Hit(failpoint.PartWritten)
+		}
+		if err == nil {
+			part.Merged = merged
+			ack.Part, ack.WriteTook = part, time.Since(begin)
+			break
+		}
+		if j.ctx.Err() != nil {
+			return
+		}
+		stuck = true
+		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, stuckText(err))
+		if !retry.Wait(j.ctx) {
+			return
+		}
+	}
+	if stuck {
+		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, "")
+	}
+	ack.left, ack.MinInterval = standingOf(&ack, ops), j.minInterval()
+	j.mu.Lock()
+	if j.lastTransaction > ack.Checkpoint {
+		ack.LastTransaction = j.lastTransaction
+	}
+	if p.barrier.Actions&element.Drain != 0 && !ack.Prepared && j.stands != nil && ack.left.same(j.stands) {
+		ack.Same = j.stands.checkpoint
+	}
+	j.acked = &ack
+	j.mu.Unlock()
+	j.options.Reporter.Acknowledged(ack)
+}
+
+// prepared says whether any sink has output that waits for the commit.
+func prepared(ops []snapshot.OperatorSnapshot) bool {
+	for _, op := range ops {
+		for _, it := range op.Items {
+			if it.Kind == snapshot.KindTransaction {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func stuckText(err error) string {
+	if errors.Is(err, blob.ErrFull) {
+		return fmt.Sprintf("%v; free up space in the data directory, and the checkpoint will continue automatically", err)
+	}
+	return err.Error()
+}
+
+func releaseAll(snaps []runtime.TaskSnapshot) {
+	for _, s := range snaps {
+		for _, op := range s.Operators {
+			if op.Keyed != nil {
+				op.Keyed.Release()
+			}
+		}
+	}
+}
+
+// collect takes a task's snapshot; the lock is held. A barrier may come from a
+// task of another worker before the trigger comes from the leader: its snapshots
+// wait for that.
+func (j *Job) collect(s runtime.TaskSnapshot) {
+	p := j.pending
+	switch {
+	case j.ctx.Err() != nil || s.Barrier.ID < j.latest.ID || s.Barrier.ID == j.latest.ID && p == nil:
+		releaseAll([]runtime.TaskSnapshot{s})
+		return
+	case s.Barrier.ID > j.latest.ID:
+		if len(j.early) > 0 && j.early[0].Barrier.ID != s.Barrier.ID {
+			releaseAll(j.early) // of one that was given up before its trigger came
+			j.early = nil
+		}
+		j.early = append(j.early, s)
+		return
+	}
+	p.got = append(p.got, s)
+	if len(p.got) < len(j.tasks) {
+		return
+	}
+	j.pending = nil
+	attempt := j.attempt
+	j.writing.Go(func() { j.write(p, attempt) })
+}
+
+// Waiting names the tasks that a checkpoint in progress waits for.
+func (j *Job) Waiting() []string {
+	_, tasks := j.Owing()
+	var out []string
+	for _, t := range tasks {
+		out = append(out, fmt.Sprintf("%s/%d", t.Stage().Name, t.ID().Index))
+	}
+	return out
+}
+
+// Owing gives the tasks that a checkpoint in progress waits for, and its id.
+func (j *Job) Owing() (checkpoint uint64, tasks []*runtime.Task) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.pending == nil {
+		return 0, nil
+	}
+	got := map[runtime.TaskID]bool{}
+	for _, s := range j.pending.got {
+		got[s.Task] = true
+	}
+	for _, t := range j.tasks {
+		if !got[t.ID()] {
+			tasks = append(tasks, t)
+		}
+	}
+	return j.pending.barrier.ID, tasks
+}

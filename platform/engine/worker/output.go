@@ -1,0 +1,90 @@
+package worker
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/store/snapshot"
+)
+
+// A source is catching up if its oldest unread record has waited for catchUpLag. Frequent checkpoints would then reduce
+// throughput without reducing latency, so they are taken at most once per catchUpInterval.
+const (
+	catchUpLag      = time.Second
+	catchUpInterval = time.Second
+)
+
+// newControl returns the checkpoint control of a job, whose events go to the callbacks of its first attempt here.
+func (j *Job) newControl(s *Start) *operator.CheckpointControl {
+	requested, pauseChanged := s.Requested, s.PauseChanged
+	return &operator.CheckpointControl{
+		Requested: func(r operator.CheckpointRequest) {
+			if requested != nil {
+				requested(j.Attempt(), r)
+			}
+		},
+		PauseChanged: func() {
+			for _, t := range j.Tasks() {
+				t.WakeSource()
+			}
+			if pauseChanged != nil {
+				pauseChanged()
+			}
+		},
+	}
+}
+
+// Checkpoints returns the control through which the job's operators request checkpoints and pause its sources.
+func (j *Job) Checkpoints() *operator.CheckpointControl { return j.control }
+
+// EnableStorage is called once Start.Storage becomes true for a running job.
+func (j *Job) EnableStorage() { j.storage.Store(true) }
+
+// minInterval returns the shortest interval between on-demand checkpoints that suits the tasks on this worker.
+func (j *Job) minInterval() time.Duration {
+	interval := max(j.control.MinInterval(), j.compactor.minInterval())
+	behind := j.options.Clock().Add(-catchUpLag).UnixMicro()
+	for _, t := range j.Tasks() {
+		if since := t.Meters()[0].LagSince.Load(); since != 0 && since < behind {
+			return max(interval, catchUpInterval)
+		}
+	}
+	return interval
+}
+
+// partID names objects that this worker writes.
+func (j *Job) partID(id, attempt uint64) snapshot.PartID {
+	p := snapshot.PartID{Pipeline: j.uid, Checkpoint: id, Attempt: attempt, Worker: j.options.ID}
+	if j.storage.Load() {
+		if p.VolumeBits = j.options.VolumeBits; p.VolumeBits == 0 {
+			p.VolumeBits = snapshot.DefaultVolumeBits
+		}
+	}
+	return p
+}
+
+// outputStore implements operator.OutputStore for the sinks of a region.
+type outputStore struct{ region *region }
+
+func (s outputStore) Writable() bool { return s.region.job.storage.Load() }
+
+func (s outputStore) LastUsedID() uint64 { return s.region.start.lastUsedID() }
+
+// Write names the object after the transaction. That ID exceeds every checkpoint before the one that contains the
+// transaction, so the sweeper keeps the object until then.
+func (s outputStore) Write(ctx context.Context, transaction uint64, pieces iter.Seq[[]byte]) ([]snapshot.Chunk, error) {
+	j := s.region.job
+	j.mu.Lock()
+	j.lastTransaction = max(j.lastTransaction, transaction+1)
+	attempt := j.attempt
+	j.mu.Unlock()
+	return snapshot.WriteChunks(ctx, j.options.Blobs, j.partID(transaction, attempt), pieces)
+}
+
+func (s outputStore) Read(ctx context.Context, piece snapshot.Chunk) ([]byte, error) {
+	return snapshot.OpenChunk(ctx, s.region.job.options.Blobs, piece)
+}
+
+func (s *Start) lastUsedID() uint64 { return max(s.LastUsedID, s.RestoredFrom) }

@@ -1,0 +1,85 @@
+package snapshot
+
+import (
+	"slices"
+	"strconv"
+)
+
+// PlanMerge returns the merges that are due in a range of an operator's key groups. Segments up to the newest input of
+// a running merge are left out, so that a long merge does not keep newer segments from being merged.
+func (m *Manifest) PlanMerge(operator string, g Groups, running []Merge) []Merge {
+	o := m.Operator(operator)
+	if o == nil {
+		return nil
+	}
+	var out []Merge
+	for _, u := range o.units() {
+		common, some := u.groups.intersect(g)
+		if !some {
+			continue
+		}
+		free := u.live
+		for i, s := range u.live {
+			if slices.ContainsFunc(running, func(r Merge) bool { return r.reads(operator, common, s) }) {
+				free = u.live[i+1:]
+			}
+		}
+		if n := chooseRun(free, common); n > 0 {
+			out = append(out, Merge{Operator: operator, Groups: common, Inputs: free[len(free)-n:], Bottom: n == len(u.live), floors: o.paneFloors()})
+		}
+	}
+	return out
+}
+
+// reads reports whether the merge reads a segment within the given key groups.
+func (m *Merge) reads(operator string, g Groups, s SegmentRef) bool {
+	_, common := m.Groups.intersect(g)
+	return common && m.Operator == operator && slices.ContainsFunc(m.Inputs, func(in SegmentRef) bool { return in.same(s.Extent) })
+}
+
+// InputBytes estimates how much the merge reads.
+func (m *Merge) InputBytes() (total int64) {
+	for _, s := range m.Inputs {
+		total += s.Length * int64(m.Groups.Last-m.Groups.First+1) / int64(s.Groups.Last-s.Groups.First+1)
+	}
+	return total
+}
+
+// HasInputs reports whether all inputs of a merge are still live. If not, its result would be discarded.
+func (m *Manifest) HasInputs(merge Merge) bool {
+	o := m.Operator(merge.Operator)
+	return o != nil && !slices.ContainsFunc(merge.Inputs, func(in SegmentRef) bool {
+		return !slices.ContainsFunc(o.Segments, func(s SegmentRef) bool { return s.same(in.Extent) && s.Groups.contains(merge.Groups) })
+	})
+}
+
+// LiveSegmentsOf returns the most segments that are live in one key group of a range.
+func (m *Manifest) LiveSegmentsOf(operator string, g Groups) (n int) {
+	o := m.Operator(operator)
+	if o == nil {
+		return 0
+	}
+	for _, u := range o.units() {
+		if _, common := u.groups.intersect(g); common {
+			n = max(n, len(u.live))
+		}
+	}
+	return n
+}
+
+// CompactionItem returns the item by which a worker declares that it is still writing objects under an ID. The sweeper
+// keeps those objects while the newest manifest contains the item and their attempt is running.
+func CompactionItem(id uint64) Item {
+	return Item{Kind: KindCompaction, Key: strconv.FormatUint(id, 10)}
+}
+
+func (m *Manifest) compactionsInFlight() (ids []uint64) {
+	for _, o := range m.Operators {
+		for _, item := range m.Items(o.Operator, KindCompaction) {
+			if id, err := strconv.ParseUint(item.Key, 10, 64); err == nil {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
+}

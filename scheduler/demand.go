@@ -1,0 +1,134 @@
+package scheduler
+
+import "github.com/weirstream/weir/raftmeta/catalog"
+
+// Pacing of on-demand checkpoints, in microseconds.
+const (
+	// MinOnDemandInterval is the shortest interval between the checkpoints of one job.
+	MinOnDemandInterval = 10 * millisecond
+	// fixedCost is the CPU time of a checkpoint without state: barriers, reports, the manifest, Raft and the publication.
+	fixedCost = 2500
+	// costFactor scales the time that workers report, to include the compaction of what they wrote.
+	costFactor = 2
+	// cpuShareDivisor gives the checkpoints of all busy jobs together 20% of the CPUs.
+	cpuShareDivisor = 5
+	// maxPacedCPUs bounds the share, and thereby the rate of commits in the Raft log at 640 per second.
+	maxPacedCPUs = 8
+	// busyFor is how long a job counts as busy after a request.
+	busyFor = 2 * second
+	// publishDelay is how long a publication waits for the next commit, whose Raft entry it can share.
+	publishDelay = 100 * millisecond
+	// preciseBelow is the interval below which waiting for the next tick would be noticeable.
+	preciseBelow = 250 * millisecond
+)
+
+// demand is what the workers of an attempt have requested.
+type demand struct {
+	// requested and urgent are the lowest checkpoint IDs that satisfy the newest requests; 0: there was none.
+	requested, urgent uint64
+	requestedAt       int64
+	// cost and minInterval are the highest that a worker reported for the last checkpoint.
+	cost, minInterval int64
+	publishedAt       int64 // when all workers had published the last checkpoint; 0: they have not
+}
+
+// OnDemand enables on-demand checkpoints for pipelines without an explicit interval, and sets the number of CPUs whose
+// share they may use. It suits object stores where a write is cheap, and is called before the first step.
+func (c *Core) OnDemand(cpus int) { c.cpus = int64(min(cpus, maxPacedCPUs)) }
+
+func (c *Core) need(j *job, e CheckpointNeeded) {
+	if e.Urgent {
+		j.urgent = max(j.urgent, e.After+1)
+		return
+	}
+	if j.requestedAt == 0 || c.now-j.requestedAt >= busyFor {
+		c.busy++ // until the next tick counts again
+	}
+	j.requested, j.requestedAt = max(j.requested, e.After+1), c.now
+}
+
+// open reports whether no committed checkpoint satisfies a request.
+func (j *job) open(request uint64) bool { return j.p.Job.Last != nil && request > j.p.Job.Last.ID }
+
+// paced reports whether pacing replaces the default interval and pause of a job.
+func (c *Core) paced(j *job) bool {
+	return c.cpus > 0 && j.p.Current.IntervalMs == 0 && c.view.Settings.Level >= catalog.LevelWorkerStorage
+}
+
+// onDemand reports whether requests that are not urgent cause checkpoints. A revision on trial keeps the full interval,
+// because it can be rolled back automatically only until its first checkpoint.
+func (c *Core) onDemand(j *job) bool {
+	return c.paced(j) && (j.p.Job.Revision != j.p.Current.Number || !j.p.OnTrial())
+}
+
+// pacedInterval returns the shortest interval between a job's on-demand checkpoints. Each busy job gets an equal part
+// of the CPU share.
+func (c *Core) pacedInterval(j *job) int64 {
+	paced := max(c.busy, 1) * (fixedCost + costFactor*j.cost) * cpuShareDivisor / c.cpus
+	return max(paced, j.minInterval, MinOnDemandInterval)
+}
+
+// demanded reports whether a request makes a checkpoint due now. If one becomes due soon, it sets the time for Due.
+func (c *Core) demanded(j *job) bool {
+	if c.now < j.notBefore {
+		return false
+	}
+	at, interval := j.triggered+MinOnDemandInterval, MinOnDemandInterval
+	switch {
+	case j.open(j.urgent):
+	case j.open(j.requested) && c.onDemand(j):
+		interval = c.pacedInterval(j)
+		at = max(j.triggered+interval, j.coordinator.ended+j.p.Current.PauseMs*millisecond)
+	default:
+		return false
+	}
+	if at > c.now && interval < preciseBelow && (c.dueAt == 0 || at < c.dueAt) {
+		c.dueAt = at
+	}
+	return at <= c.now
+}
+
+// Due returns the microseconds until a Tick would trigger an on-demand checkpoint, or false if the regular ticks suffice.
+func (c *Core) Due() (us int64, soon bool) { return max(c.dueAt-c.now, 0), c.dueAt != 0 }
+
+// countBusy counts the jobs that share the CPU time for checkpoints.
+func (c *Core) countBusy() {
+	c.busy, c.dueAt = 0, 0
+	for _, uid := range c.awake {
+		if j := c.jobs[uid]; j.requestedAt != 0 && c.now-j.requestedAt < busyFor && c.onDemand(j) {
+			c.busy++
+		}
+	}
+}
+
+// measure takes what the workers report with their parts of a checkpoint.
+func (j *job) measure(cp *checkpoint) {
+	j.cost, j.minInterval = 0, 0
+	for _, part := range cp.parts {
+		j.cost, j.minInterval = max(j.cost, part.Cost), max(j.minInterval, part.MinInterval)
+		cp.commit.LastTransaction = max(cp.commit.LastTransaction, part.LastTransaction)
+	}
+	j.ids.First = max(j.ids.First, cp.commit.LastTransaction+1)
+}
+
+// visible reports whether every worker has published the output of the last checkpoint.
+func (j *job) visible() bool {
+	for _, epoch := range j.workers {
+		if j.published[epoch] < j.p.Job.Last.ID {
+			return false
+		}
+	}
+	return true
+}
+
+// sharesEntry reports whether the publication of the last checkpoint waits for the commit of the next one.
+func (c *Core) sharesEntry(j *job) bool {
+	if j.publishedAt == 0 {
+		j.publishedAt = c.now
+	}
+	if cp := j.current; cp != nil && cp.phase == committing {
+		return cp.commit.Published != 0
+	}
+	return c.onDemand(j) && j.p.Job.State == catalog.JobRunning && len(j.savepoints) == 0 && c.healthy(j) &&
+		c.now-j.publishedAt < publishDelay
+}
