@@ -206,9 +206,10 @@ type CheckpointRequested struct{ UID string }
 
 // SavepointRequested asks for a savepoint; SavepointDone answers with the same token.
 type SavepointRequested struct {
-	UID   string
-	Label string
-	Token uint64
+	UID       string
+	Label     string
+	Scheduled bool
+	Token     uint64
 }
 
 // SavepointWritten answers WriteSavepoint. Reason says why it was not; empty: it was.

@@ -19,6 +19,7 @@ var (
 type savepoint struct {
 	token      uint64
 	label      string
+	scheduled  bool
 	checkpoint uint64 // that it is made of, once committed
 	manifest   catalog.Digest
 	writing    bool
@@ -32,7 +33,7 @@ func (c *Core) askSavepoint(e SavepointRequested) {
 		c.act(SavepointDone{UID: e.UID, Token: e.Token, Err: errPipelineGone})
 		return
 	}
-	s := &savepoint{token: e.Token, label: e.Label}
+	s := &savepoint{token: e.Token, label: e.Label, scheduled: e.Scheduled}
 	if j.p.Job.State.Active() && j.final != 0 {
 		s.checkpoint = j.final // it is stopping, and no other will follow
 	}
@@ -70,7 +71,7 @@ func (c *Core) makeSavepoints(j *job) {
 			continue
 		}
 		s.proposal = c.propose(forSavepoint, j.uid, &catalog.CreateSavepoint{
-			At: c.at(), UID: j.uid, Checkpoint: s.checkpoint, Manifest: s.manifest, Label: s.label,
+			At: c.at(), UID: j.uid, Checkpoint: s.checkpoint, Manifest: s.manifest, Label: s.label, Scheduled: s.scheduled,
 		})
 	}
 }
@@ -116,7 +117,7 @@ func (c *Core) endSavepoint(j *job, s *savepoint, id string, err error) {
 	j.savepoints = slices.DeleteFunc(j.savepoints, func(o *savepoint) bool { return o == s })
 	if err != nil {
 		c.act(Notify{UID: j.uid, Level: Problem, Text: err.Error()})
-	} else {
+	} else if !s.scheduled {
 		c.act(Notify{UID: j.uid, Level: Info, Text: fmt.Sprintf("savepoint %s of checkpoint %d", id, s.checkpoint)})
 	}
 	c.act(SavepointDone{UID: j.uid, Token: s.token, ID: id, Err: err})

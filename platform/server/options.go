@@ -85,6 +85,8 @@ type Options struct {
 	NATSURL    string // an existing NATS; empty: the embedded one
 	NATSLogin  embednats.Login
 	LogBytes   int64 // most that topics may take of the embedded one's disk; 0: what is free, but for a reserve
+	// SavepointInterval and SavepointRetention are the defaults of scheduled savepoints; see savepoints.Schedule.
+	SavepointInterval, SavepointRetention time.Duration
 	// LetterAge and LetterBytes are how much a new topic of dead letters keeps.
 	// 0: pipelines.DefaultLetterLimits, below 0: all.
 	LetterAge   time.Duration
@@ -205,6 +207,9 @@ func (o Options) normalize() (Options, error) {
 		return o, errors.New("--join cannot be used with the controller role; controllers find each other with --peers")
 	case !o.has(RoleController) && len(o.Join) == 0:
 		return o, fmt.Errorf("a process with role %v requires a controller: specify --join http://HOST:PORT", o.Roles)
+	}
+	if o.SavepointInterval < 0 || o.SavepointRetention < 0 {
+		return o, fmt.Errorf("invalid --savepoint-interval %s or --savepoint-retention %s: they must not be negative", o.SavepointInterval, o.SavepointRetention)
 	}
 	if o.EagerBytes == 0 {
 		o.EagerBytes = DefaultEagerBytes

@@ -35,8 +35,10 @@ func (s *process) services() error {
 	})
 	s.savepoints = savepoints.New(savepoints.Options{
 		Node: s.node, Blobs: s.blobs, Make: s.makeSavepoint, Deleted: s.releaseSavepoint,
-		Naming:  s.pipelines.Naming(),
-		Version: s.options.Version, Clock: s.options.Clock,
+		MakeScheduled: s.controller.ScheduledSavepoint, OpenSource: s.openSource, Log: s.log(),
+		Schedule: savepoints.Schedule{Interval: s.options.SavepointInterval, Retention: s.options.SavepointRetention},
+		Naming:   s.pipelines.Naming(),
+		Version:  s.options.Version, Clock: s.options.Clock,
 	})
 	s.backup = backup.New(backup.Options{
 		Node: s.node, Topics: s.topics, Modules: s.modules, Pipelines: s.pipelines.Service, Savepoints: s.savepoints, Secrets: s.ring,

@@ -59,6 +59,8 @@ const (
 	LevelPlanVersion2
 	// LevelWorkerStorage is for workers that spill output, compact state and request checkpoints.
 	LevelWorkerStorage
+	// LevelScheduledSavepoints is for savepoints that are created and deleted automatically.
+	LevelScheduledSavepoints
 
 	afterHighest
 )
@@ -93,6 +95,8 @@ var brings = [afterHighest]string{
 
 	LevelPlanVersion2:  "SQL pipelines with plan version 2",
 	LevelWorkerStorage: "spilled output, compaction on workers and on-demand checkpoints",
+
+	LevelScheduledSavepoints: "scheduled savepoints",
 }
 
 // Brings describes the features that a level enables.

@@ -87,6 +87,10 @@ type Revision struct {
 	// Canary is how many keys of 10,000 have the new code. All others have that of Before. Zero:
 	// all keys have the same.
 	Canary int `json:"canary,omitempty" level:"20"`
+	// SavepointIntervalMs and SavepointRetentionMs configure scheduled savepoints. Zero means the server's default, and a
+	// negative interval disables them.
+	SavepointIntervalMs  int64 `json:"sp_ms,omitempty" level:"24"`
+	SavepointRetentionMs int64 `json:"sp_keep_ms,omitempty" level:"24"`
 }
 
 // Slots is the number of slots that the revision needs: its highest parallelism.
@@ -272,7 +276,7 @@ func (c *ApplyPipeline) check(tx *txn, what string) error {
 	if r.FileSlots < 0 || r.FileSlots > jobgraph.MaxParallelism {
 		return refuse(ErrInvalid, "%s: its file requests %d slots: choose 1 to %d", what, r.FileSlots, jobgraph.MaxParallelism)
 	}
-	if r.IntervalMs < 0 || r.PauseMs < 0 || r.TimeoutMs < 0 || r.MaxRestart < 0 || r.SleepMs < 0 {
+	if r.IntervalMs < 0 || r.PauseMs < 0 || r.TimeoutMs < 0 || r.MaxRestart < 0 || r.SleepMs < 0 || r.SavepointRetentionMs < 0 {
 		return refuse(ErrInvalid, "%s: checkpoint, restart and sleep options must not be negative", what)
 	}
 	if r.Canary < 0 || r.Canary >= AllKeys {

@@ -25,6 +25,8 @@ type Savepoint struct {
 	// Cluster is where it was made, if it was imported; its positions are of that cluster's topics.
 	Cluster string `json:"cluster,omitempty"`
 	Changed uint64 `json:"changed"`
+	// Scheduled means that it was created automatically, and is deleted after the retention period.
+	Scheduled bool `json:"scheduled,omitempty" level:"24"`
 }
 
 // CreateSavepoint keeps the last checkpoint of a pipeline, if it is the given one and its output is visible.
@@ -33,8 +35,9 @@ type CreateSavepoint struct {
 	UID        string `json:"uid"`
 	Checkpoint uint64 `json:"checkpoint"`
 	// Manifest, when set, is one made for the savepoint: without any transaction and independent of later sweeps.
-	Manifest Digest `json:"manifest"`
-	Label    string `json:"label,omitempty"`
+	Manifest  Digest `json:"manifest"`
+	Label     string `json:"label,omitempty"`
+	Scheduled bool   `json:"scheduled,omitempty" level:"24"`
 }
 
 func (c *CreateSavepoint) apply(tx *txn) error {
@@ -60,7 +63,7 @@ func (c *CreateSavepoint) apply(tx *txn) error {
 	s := &Savepoint{
 		ID: fmt.Sprintf("s%d", tx.counters.Savepoint), Namespace: p.Namespace, Pipeline: p.Name, UID: p.UID,
 		Checkpoint: last.ID, Manifest: last.Manifest, Revision: of.first(), Graph: of.Graph, Spec: of.Spec,
-		Label: c.Label, Created: c.At, Changed: tx.Revision,
+		Label: c.Label, Created: c.At, Changed: tx.Revision, Scheduled: c.Scheduled,
 	}
 	if !c.Manifest.IsZero() {
 		s.Manifest = c.Manifest

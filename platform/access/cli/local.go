@@ -98,6 +98,8 @@ type ServerOptions struct {
 	Memory      MemoryLimits
 	StateMiB    int // memory of all state on disk
 	CacheMiB    int // disk for objects of a store that is far away
+	// SavepointInterval and SavepointRetention are the defaults of scheduled savepoints.
+	SavepointInterval, SavepointRetention time.Duration
 	// LetterAge and LetterBytes are how much a new topic of dead letters keeps; 0: all.
 	LetterAge   time.Duration
 	LetterBytes uint64

@@ -20,7 +20,7 @@ func (a *app) pipelineCommand() *cobra.Command {
 writes to sinks. It is defined by a YAML file or a SQL script. Applying the file
 creates the pipeline, or updates it while preserving its state.`,
 		a.pipelineValidate(), a.pipelinePlan(), a.pipelineDiff(), a.pipelineApply(), a.pipelineList(), a.pipelineStatus(),
-		a.pipelineStop(), a.pipelineResume(), a.pipelineRescale(), a.pipelineRevisions(), a.pipelineRollback(), a.pipelineDelete(), a.pipelineLogs())
+		a.pipelineStop(), a.pipelineResume(), a.pipelineRescale(), a.pipelineRevisions(), a.pipelineRollback(), a.pipelineRestore(), a.pipelineDelete(), a.pipelineLogs())
 }
 
 func (a *app) pipelineValidate() *cobra.Command {

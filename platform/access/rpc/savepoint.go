@@ -28,6 +28,10 @@ func (h *savepointHandler) DeleteSavepoint(ctx context.Context, r *connect.Reque
 	return unary(ctx, r, h.savepoints.Delete)
 }
 
+func (h *savepointHandler) RestorePipeline(ctx context.Context, r *connect.Request[weirv1.RestorePipelineRequest]) (*connect.Response[weirv1.RestorePipelineResponse], error) {
+	return unary(ctx, r, h.savepoints.Restore)
+}
+
 func (h *savepointHandler) ExportSavepoint(ctx context.Context, r *connect.Request[weirv1.ExportSavepointRequest], s *connect.ServerStream[weirv1.ExportSavepointResponse]) error {
 	return h.savepoints.Export(ctx, r.Msg, s.Send)
 }

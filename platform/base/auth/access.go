@@ -103,6 +103,7 @@ var methods = map[string]map[string]Access{
 		"ExportSavepoint": {deploys, InNamespace},
 		"ImportSavepoint": {deploys, InNamespace},
 		"DeleteSavepoint": {deploys, InNamespace},
+		"RestorePipeline": {deploys, InNamespace},
 	},
 	"weir.v1.BackupService": {
 		"CreateBackup":  {admins, Everywhere},

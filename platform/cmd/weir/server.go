@@ -39,6 +39,7 @@ func runServer(ctx context.Context, o cli.ServerOptions) error {
 		QueryTimeout: o.Memory.QueryTimeout,
 		EagerBytes:   orNone(o.EagerMiB), StateBytes: int64(o.StateMiB) << 20, CacheBytes: orNone(o.CacheMiB),
 		MetricsTo: o.MetricsTo, MetricsEvery: o.MetricsEvery, MetricsHeaders: o.MetricsHeaders, TracesTo: o.TracesTo, TracesShare: o.TracesShare,
+		SavepointInterval: o.SavepointInterval, SavepointRetention: o.SavepointRetention,
 		LetterAge: cmp.Or(o.LetterAge, -1), LetterBytes: cmp.Or(signed(o.LetterBytes), -1),
 		Roles: rolesOf(o.Roles), Join: o.Join, Advertise: o.Advertise, Trust: o.Trust, SignIn: o.SignIn, Token: o.Token,
 	})

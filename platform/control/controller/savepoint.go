@@ -27,9 +27,19 @@ var errResigned = errors.New("create savepoint: the leader changed; check the li
 
 // Savepoint makes a savepoint of a pipeline and waits for it. Only the leader can.
 func (c *Controller) Savepoint(ctx context.Context, uid, label string) (id string, err error) {
+	return c.savepoint(ctx, scheduler.SavepointRequested{UID: uid, Label: label})
+}
+
+// ScheduledSavepoint creates a savepoint that expires, and waits for it.
+func (c *Controller) ScheduledSavepoint(ctx context.Context, uid string) error {
+	_, err := c.savepoint(ctx, scheduler.SavepointRequested{UID: uid, Label: "scheduled", Scheduled: true})
+	return err
+}
+
+func (c *Controller) savepoint(ctx context.Context, request scheduler.SavepointRequested) (id string, err error) {
 	if !c.options.Node.Leads() {
 		_, address := c.options.Node.Leader()
-		return "", fmt.Errorf("create savepoint: %w (it is stored at %s)", raftmeta.ErrNotLeader, address)
+		return "", fmt.Errorf("create savepoint: %w (the leader is %s)", raftmeta.ErrNotLeader, address)
 	}
 	answer := make(chan scheduler.SavepointDone, 1)
 	w := &c.savepoints
@@ -46,7 +56,8 @@ func (c *Controller) Savepoint(ctx context.Context, uid, label string) (id strin
 		defer w.mu.Unlock()
 		delete(w.waiting, token)
 	}()
-	c.Tell(scheduler.SavepointRequested{UID: uid, Label: label, Token: token})
+	request.Token = token
+	c.Tell(request)
 	select {
 	case done := <-answer:
 		return done.ID, done.Err

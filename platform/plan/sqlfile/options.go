@@ -104,6 +104,20 @@ var settings = map[string]func(o *options, value string) (hint string){
 		o.checkpoint.Timeout = d
 		return wrongSpan(ok)
 	},
+	"execution.checkpointing.savepoint-interval": func(o *options, v string) string { // Weir's own
+		if strings.EqualFold(v, "none") {
+			o.checkpoint.SavepointInterval = pipelinefile.NoLimit
+			return ""
+		}
+		d, ok := span(v)
+		o.checkpoint.SavepointInterval = cmp.Or(d, pipelinefile.NoLimit)
+		return wrongSpan(ok)
+	},
+	"execution.checkpointing.savepoint-retention": func(o *options, v string) string { // Weir's own
+		d, ok := span(v)
+		o.checkpoint.SavepointRetention = d
+		return wrongSpan(ok)
+	},
 	"pipeline.sleep": func(o *options, v string) string { // Weir's own
 		if strings.EqualFold(v, "never") {
 			o.sleep = pipelinefile.NoLimit

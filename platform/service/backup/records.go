@@ -84,6 +84,7 @@ func (t *savepointSet) pipeline(p *catalog.Pipeline, numbers *numbered) archive.
 		Revision: archive.Revision{
 			Number: r.Number, Graph: r.Graph, Spec: r.Spec, Modules: r.Modules, FileSlots: r.FileSlots, Delivery: string(r.Delivery),
 			IntervalMs: r.IntervalMs, PauseMs: r.PauseMs, TimeoutMs: r.TimeoutMs, Retain: r.Retain, MaxRestart: r.MaxRestart, SleepMs: r.SleepMs, Load: r.Load,
+			SavepointIntervalMs: r.SavepointIntervalMs, SavepointRetentionMs: r.SavepointRetentionMs,
 		},
 		RanOn: got.ranOn, Positions: string(got.positions), NoState: got.why,
 	}

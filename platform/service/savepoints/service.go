@@ -6,7 +6,9 @@ package savepoints
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,8 +17,10 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -36,6 +40,13 @@ type Options struct {
 	Blobs blob.Store
 	// Make makes a savepoint of a pipeline and waits for it; the leader's part.
 	Make func(ctx context.Context, uid, label string) (id string, err error)
+	// MakeScheduled does the same for a savepoint that expires.
+	MakeScheduled func(ctx context.Context, uid string) error
+	// Schedule contains the defaults of scheduled savepoints.
+	Schedule Schedule
+	// OpenSource opens a source, to check whether it still has the records after a savepoint.
+	OpenSource func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
+	Log        *slog.Logger
 	// Deleted, if set, is called after a savepoint has been deleted.
 	Deleted func(ctx context.Context, sp *catalog.Savepoint)
 	// Naming is held from keeping a graph and a file until the catalog names them,
@@ -77,7 +88,7 @@ func (s *Service) message(view *catalog.State, sp *catalog.Savepoint) *weirv1.Sa
 	_, exists := view.Pipeline(sp.UID)
 	return &weirv1.Savepoint{
 		Id: sp.ID, Namespace: sp.Namespace, Pipeline: sp.Pipeline, Revision: sp.Revision, Checkpoint: sp.Checkpoint,
-		Label: sp.Label, Created: timestamppb.New(time.UnixMicro(sp.Created)), Cluster: sp.Cluster, PipelineExists: exists,
+		Label: sp.Label, Created: timestamppb.New(time.UnixMicro(sp.Created)), Cluster: sp.Cluster, PipelineExists: exists, Scheduled: sp.Scheduled,
 	}
 }
 
@@ -136,13 +147,20 @@ func (s *Service) Delete(ctx context.Context, r *weirv1.DeleteSavepointRequest) 
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.options.Node.Propose(ctx, &catalog.DeleteSavepoint{At: s.options.Clock().UnixMicro(), ID: sp.ID}); err != nil {
+	if err := s.delete(ctx, sp); err != nil {
 		return nil, err
+	}
+	return &weirv1.DeleteSavepointResponse{}, nil
+}
+
+func (s *Service) delete(ctx context.Context, sp *catalog.Savepoint) error {
+	if _, err := s.options.Node.Propose(ctx, &catalog.DeleteSavepoint{At: s.options.Clock().UnixMicro(), ID: sp.ID}); err != nil {
+		return err
 	}
 	if s.options.Deleted != nil {
 		s.options.Deleted(ctx, sp)
 	}
-	return &weirv1.DeleteSavepointResponse{}, nil
+	return nil
 }
 
 // manifest reads a savepoint's manifest.

@@ -22,6 +22,110 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type RestoredSource_Availability int32
+
+const (
+	RestoredSource_AVAILABILITY_UNSPECIFIED RestoredSource_Availability = 0
+	RestoredSource_AVAILABILITY_AVAILABLE   RestoredSource_Availability = 1
+	RestoredSource_AVAILABILITY_LOST        RestoredSource_Availability = 2
+	RestoredSource_AVAILABILITY_UNKNOWN     RestoredSource_Availability = 3
+)
+
+// Enum value maps for RestoredSource_Availability.
+var (
+	RestoredSource_Availability_name = map[int32]string{
+		0: "AVAILABILITY_UNSPECIFIED",
+		1: "AVAILABILITY_AVAILABLE",
+		2: "AVAILABILITY_LOST",
+		3: "AVAILABILITY_UNKNOWN",
+	}
+	RestoredSource_Availability_value = map[string]int32{
+		"AVAILABILITY_UNSPECIFIED": 0,
+		"AVAILABILITY_AVAILABLE":   1,
+		"AVAILABILITY_LOST":        2,
+		"AVAILABILITY_UNKNOWN":     3,
+	}
+)
+
+func (x RestoredSource_Availability) Enum() *RestoredSource_Availability {
+	p := new(RestoredSource_Availability)
+	*p = x
+	return p
+}
+
+func (x RestoredSource_Availability) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RestoredSource_Availability) Descriptor() protoreflect.EnumDescriptor {
+	return file_weir_v1_savepoint_proto_enumTypes[0].Descriptor()
+}
+
+func (RestoredSource_Availability) Type() protoreflect.EnumType {
+	return &file_weir_v1_savepoint_proto_enumTypes[0]
+}
+
+func (x RestoredSource_Availability) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RestoredSource_Availability.Descriptor instead.
+func (RestoredSource_Availability) EnumDescriptor() ([]byte, []int) {
+	return file_weir_v1_savepoint_proto_rawDescGZIP(), []int{18, 0}
+}
+
+type RestoredSink_Effect int32
+
+const (
+	RestoredSink_EFFECT_UNSPECIFIED RestoredSink_Effect = 0
+	RestoredSink_EFFECT_DUPLICATES  RestoredSink_Effect = 1
+	RestoredSink_EFFECT_OVERWRITTEN RestoredSink_Effect = 2
+	RestoredSink_EFFECT_UNAFFECTED  RestoredSink_Effect = 3
+)
+
+// Enum value maps for RestoredSink_Effect.
+var (
+	RestoredSink_Effect_name = map[int32]string{
+		0: "EFFECT_UNSPECIFIED",
+		1: "EFFECT_DUPLICATES",
+		2: "EFFECT_OVERWRITTEN",
+		3: "EFFECT_UNAFFECTED",
+	}
+	RestoredSink_Effect_value = map[string]int32{
+		"EFFECT_UNSPECIFIED": 0,
+		"EFFECT_DUPLICATES":  1,
+		"EFFECT_OVERWRITTEN": 2,
+		"EFFECT_UNAFFECTED":  3,
+	}
+)
+
+func (x RestoredSink_Effect) Enum() *RestoredSink_Effect {
+	p := new(RestoredSink_Effect)
+	*p = x
+	return p
+}
+
+func (x RestoredSink_Effect) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (RestoredSink_Effect) Descriptor() protoreflect.EnumDescriptor {
+	return file_weir_v1_savepoint_proto_enumTypes[1].Descriptor()
+}
+
+func (RestoredSink_Effect) Type() protoreflect.EnumType {
+	return &file_weir_v1_savepoint_proto_enumTypes[1]
+}
+
+func (x RestoredSink_Effect) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use RestoredSink_Effect.Descriptor instead.
+func (RestoredSink_Effect) EnumDescriptor() ([]byte, []int) {
+	return file_weir_v1_savepoint_proto_rawDescGZIP(), []int{19, 0}
+}
+
 type Savepoint struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Id             string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -33,6 +137,7 @@ type Savepoint struct {
 	Created        *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created,proto3" json:"created,omitempty"`
 	Cluster        string                 `protobuf:"bytes,8,opt,name=cluster,proto3" json:"cluster,omitempty"` // The cluster that created the savepoint, if it was imported.
 	PipelineExists bool                   `protobuf:"varint,9,opt,name=pipeline_exists,json=pipelineExists,proto3" json:"pipeline_exists,omitempty"`
+	Scheduled      bool                   `protobuf:"varint,10,opt,name=scheduled,proto3" json:"scheduled,omitempty"` // It was created automatically, and is deleted after the retention period.
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -126,6 +231,13 @@ func (x *Savepoint) GetCluster() string {
 func (x *Savepoint) GetPipelineExists() bool {
 	if x != nil {
 		return x.PipelineExists
+	}
+	return false
+}
+
+func (x *Savepoint) GetScheduled() bool {
+	if x != nil {
+		return x.Scheduled
 	}
 	return false
 }
@@ -966,11 +1078,293 @@ func (*DeleteSavepointResponse) Descriptor() ([]byte, []int) {
 	return file_weir_v1_savepoint_proto_rawDescGZIP(), []int{15}
 }
 
+type RestorePipelineRequest struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Namespace       string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Pipeline        string                 `protobuf:"bytes,2,opt,name=pipeline,proto3" json:"pipeline,omitempty"`
+	At              *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=at,proto3" json:"at,omitempty"`
+	DryRun          bool                   `protobuf:"varint,4,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`                            // Only report the effects. The pipeline can be running.
+	AllowDuplicates bool                   `protobuf:"varint,5,opt,name=allow_duplicates,json=allowDuplicates,proto3" json:"allow_duplicates,omitempty"` // Required if a sink would receive duplicates.
+	AllowDataLoss   bool                   `protobuf:"varint,6,opt,name=allow_data_loss,json=allowDataLoss,proto3" json:"allow_data_loss,omitempty"`     // Required if a source no longer has all records after the savepoint.
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *RestorePipelineRequest) Reset() {
+	*x = RestorePipelineRequest{}
+	mi := &file_weir_v1_savepoint_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestorePipelineRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestorePipelineRequest) ProtoMessage() {}
+
+func (x *RestorePipelineRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_savepoint_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestorePipelineRequest.ProtoReflect.Descriptor instead.
+func (*RestorePipelineRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_savepoint_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *RestorePipelineRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *RestorePipelineRequest) GetPipeline() string {
+	if x != nil {
+		return x.Pipeline
+	}
+	return ""
+}
+
+func (x *RestorePipelineRequest) GetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.At
+	}
+	return nil
+}
+
+func (x *RestorePipelineRequest) GetDryRun() bool {
+	if x != nil {
+		return x.DryRun
+	}
+	return false
+}
+
+func (x *RestorePipelineRequest) GetAllowDuplicates() bool {
+	if x != nil {
+		return x.AllowDuplicates
+	}
+	return false
+}
+
+func (x *RestorePipelineRequest) GetAllowDataLoss() bool {
+	if x != nil {
+		return x.AllowDataLoss
+	}
+	return false
+}
+
+type RestorePipelineResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Savepoint     *Savepoint             `protobuf:"bytes,1,opt,name=savepoint,proto3" json:"savepoint,omitempty"`
+	Sources       []*RestoredSource      `protobuf:"bytes,2,rep,name=sources,proto3" json:"sources,omitempty"`
+	Sinks         []*RestoredSink        `protobuf:"bytes,3,rep,name=sinks,proto3" json:"sinks,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestorePipelineResponse) Reset() {
+	*x = RestorePipelineResponse{}
+	mi := &file_weir_v1_savepoint_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestorePipelineResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestorePipelineResponse) ProtoMessage() {}
+
+func (x *RestorePipelineResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_savepoint_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestorePipelineResponse.ProtoReflect.Descriptor instead.
+func (*RestorePipelineResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_savepoint_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *RestorePipelineResponse) GetSavepoint() *Savepoint {
+	if x != nil {
+		return x.Savepoint
+	}
+	return nil
+}
+
+func (x *RestorePipelineResponse) GetSources() []*RestoredSource {
+	if x != nil {
+		return x.Sources
+	}
+	return nil
+}
+
+func (x *RestorePipelineResponse) GetSinks() []*RestoredSink {
+	if x != nil {
+		return x.Sinks
+	}
+	return nil
+}
+
+// RestoredSource reports whether a source still has the records after a savepoint.
+type RestoredSource struct {
+	state         protoimpl.MessageState      `protogen:"open.v1"`
+	Operator      string                      `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
+	Endpoint      string                      `protobuf:"bytes,2,opt,name=endpoint,proto3" json:"endpoint,omitempty"`
+	Availability  RestoredSource_Availability `protobuf:"varint,3,opt,name=availability,proto3,enum=weir.v1.RestoredSource_Availability" json:"availability,omitempty"`
+	Detail        string                      `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoredSource) Reset() {
+	*x = RestoredSource{}
+	mi := &file_weir_v1_savepoint_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoredSource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoredSource) ProtoMessage() {}
+
+func (x *RestoredSource) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_savepoint_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoredSource.ProtoReflect.Descriptor instead.
+func (*RestoredSource) Descriptor() ([]byte, []int) {
+	return file_weir_v1_savepoint_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *RestoredSource) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *RestoredSource) GetEndpoint() string {
+	if x != nil {
+		return x.Endpoint
+	}
+	return ""
+}
+
+func (x *RestoredSource) GetAvailability() RestoredSource_Availability {
+	if x != nil {
+		return x.Availability
+	}
+	return RestoredSource_AVAILABILITY_UNSPECIFIED
+}
+
+func (x *RestoredSource) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+// RestoredSink reports what a restore means for the output of a sink or view.
+type RestoredSink struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Operator      string                 `protobuf:"bytes,1,opt,name=operator,proto3" json:"operator,omitempty"`
+	Endpoint      string                 `protobuf:"bytes,2,opt,name=endpoint,proto3" json:"endpoint,omitempty"`
+	Effect        RestoredSink_Effect    `protobuf:"varint,3,opt,name=effect,proto3,enum=weir.v1.RestoredSink_Effect" json:"effect,omitempty"`
+	Detail        string                 `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoredSink) Reset() {
+	*x = RestoredSink{}
+	mi := &file_weir_v1_savepoint_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoredSink) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoredSink) ProtoMessage() {}
+
+func (x *RestoredSink) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_savepoint_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoredSink.ProtoReflect.Descriptor instead.
+func (*RestoredSink) Descriptor() ([]byte, []int) {
+	return file_weir_v1_savepoint_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *RestoredSink) GetOperator() string {
+	if x != nil {
+		return x.Operator
+	}
+	return ""
+}
+
+func (x *RestoredSink) GetEndpoint() string {
+	if x != nil {
+		return x.Endpoint
+	}
+	return ""
+}
+
+func (x *RestoredSink) GetEffect() RestoredSink_Effect {
+	if x != nil {
+		return x.Effect
+	}
+	return RestoredSink_EFFECT_UNSPECIFIED
+}
+
+func (x *RestoredSink) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
 var File_weir_v1_savepoint_proto protoreflect.FileDescriptor
 
 const file_weir_v1_savepoint_proto_rawDesc = "" +
 	"\n" +
-	"\x17weir/v1/savepoint.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa0\x02\n" +
+	"\x17weir/v1/savepoint.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbe\x02\n" +
 	"\tSavepoint\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x1a\n" +
@@ -982,7 +1376,9 @@ const file_weir_v1_savepoint_proto_rawDesc = "" +
 	"\x05label\x18\x06 \x01(\tR\x05label\x124\n" +
 	"\acreated\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\acreated\x12\x18\n" +
 	"\acluster\x18\b \x01(\tR\acluster\x12'\n" +
-	"\x0fpipeline_exists\x18\t \x01(\bR\x0epipelineExists\"h\n" +
+	"\x0fpipeline_exists\x18\t \x01(\bR\x0epipelineExists\x12\x1c\n" +
+	"\tscheduled\x18\n" +
+	" \x01(\bR\tscheduled\"h\n" +
 	"\x0eSavepointState\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05shape\x18\x02 \x01(\tR\x05shape\x12\x18\n" +
@@ -1036,14 +1432,46 @@ const file_weir_v1_savepoint_proto_rawDesc = "" +
 	"\x16DeleteSavepointRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\"\x19\n" +
-	"\x17DeleteSavepointResponse2\x98\x04\n" +
+	"\x17DeleteSavepointResponse\"\xea\x01\n" +
+	"\x16RestorePipelineRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1a\n" +
+	"\bpipeline\x18\x02 \x01(\tR\bpipeline\x12*\n" +
+	"\x02at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x02at\x12\x17\n" +
+	"\adry_run\x18\x04 \x01(\bR\x06dryRun\x12)\n" +
+	"\x10allow_duplicates\x18\x05 \x01(\bR\x0fallowDuplicates\x12&\n" +
+	"\x0fallow_data_loss\x18\x06 \x01(\bR\rallowDataLoss\"\xab\x01\n" +
+	"\x17RestorePipelineResponse\x120\n" +
+	"\tsavepoint\x18\x01 \x01(\v2\x12.weir.v1.SavepointR\tsavepoint\x121\n" +
+	"\asources\x18\x02 \x03(\v2\x17.weir.v1.RestoredSourceR\asources\x12+\n" +
+	"\x05sinks\x18\x03 \x03(\v2\x15.weir.v1.RestoredSinkR\x05sinks\"\xa5\x02\n" +
+	"\x0eRestoredSource\x12\x1a\n" +
+	"\boperator\x18\x01 \x01(\tR\boperator\x12\x1a\n" +
+	"\bendpoint\x18\x02 \x01(\tR\bendpoint\x12H\n" +
+	"\favailability\x18\x03 \x01(\x0e2$.weir.v1.RestoredSource.AvailabilityR\favailability\x12\x16\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detail\"y\n" +
+	"\fAvailability\x12\x1c\n" +
+	"\x18AVAILABILITY_UNSPECIFIED\x10\x00\x12\x1a\n" +
+	"\x16AVAILABILITY_AVAILABLE\x10\x01\x12\x15\n" +
+	"\x11AVAILABILITY_LOST\x10\x02\x12\x18\n" +
+	"\x14AVAILABILITY_UNKNOWN\x10\x03\"\xfc\x01\n" +
+	"\fRestoredSink\x12\x1a\n" +
+	"\boperator\x18\x01 \x01(\tR\boperator\x12\x1a\n" +
+	"\bendpoint\x18\x02 \x01(\tR\bendpoint\x124\n" +
+	"\x06effect\x18\x03 \x01(\x0e2\x1c.weir.v1.RestoredSink.EffectR\x06effect\x12\x16\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detail\"f\n" +
+	"\x06Effect\x12\x16\n" +
+	"\x12EFFECT_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11EFFECT_DUPLICATES\x10\x01\x12\x16\n" +
+	"\x12EFFECT_OVERWRITTEN\x10\x02\x12\x15\n" +
+	"\x11EFFECT_UNAFFECTED\x10\x032\xee\x04\n" +
 	"\x10SavepointService\x12T\n" +
 	"\x0fCreateSavepoint\x12\x1f.weir.v1.CreateSavepointRequest\x1a .weir.v1.CreateSavepointResponse\x12V\n" +
 	"\x0eListSavepoints\x12\x1e.weir.v1.ListSavepointsRequest\x1a\x1f.weir.v1.ListSavepointsResponse\"\x03\x90\x02\x01\x12P\n" +
 	"\fGetSavepoint\x12\x1c.weir.v1.GetSavepointRequest\x1a\x1d.weir.v1.GetSavepointResponse\"\x03\x90\x02\x01\x12V\n" +
 	"\x0fExportSavepoint\x12\x1f.weir.v1.ExportSavepointRequest\x1a .weir.v1.ExportSavepointResponse0\x01\x12V\n" +
 	"\x0fImportSavepoint\x12\x1f.weir.v1.ImportSavepointRequest\x1a .weir.v1.ImportSavepointResponse(\x01\x12T\n" +
-	"\x0fDeleteSavepoint\x12\x1f.weir.v1.DeleteSavepointRequest\x1a .weir.v1.DeleteSavepointResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
+	"\x0fDeleteSavepoint\x12\x1f.weir.v1.DeleteSavepointRequest\x1a .weir.v1.DeleteSavepointResponse\x12T\n" +
+	"\x0fRestorePipeline\x12\x1f.weir.v1.RestorePipelineRequest\x1a .weir.v1.RestorePipelineResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 
 var (
 	file_weir_v1_savepoint_proto_rawDescOnce sync.Once
@@ -1057,53 +1485,68 @@ func file_weir_v1_savepoint_proto_rawDescGZIP() []byte {
 	return file_weir_v1_savepoint_proto_rawDescData
 }
 
-var file_weir_v1_savepoint_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_weir_v1_savepoint_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
+var file_weir_v1_savepoint_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_weir_v1_savepoint_proto_goTypes = []any{
-	(*Savepoint)(nil),               // 0: weir.v1.Savepoint
-	(*SavepointState)(nil),          // 1: weir.v1.SavepointState
-	(*SavepointPosition)(nil),       // 2: weir.v1.SavepointPosition
-	(*SavepointOperator)(nil),       // 3: weir.v1.SavepointOperator
-	(*CreateSavepointRequest)(nil),  // 4: weir.v1.CreateSavepointRequest
-	(*CreateSavepointResponse)(nil), // 5: weir.v1.CreateSavepointResponse
-	(*ListSavepointsRequest)(nil),   // 6: weir.v1.ListSavepointsRequest
-	(*ListSavepointsResponse)(nil),  // 7: weir.v1.ListSavepointsResponse
-	(*GetSavepointRequest)(nil),     // 8: weir.v1.GetSavepointRequest
-	(*GetSavepointResponse)(nil),    // 9: weir.v1.GetSavepointResponse
-	(*ExportSavepointRequest)(nil),  // 10: weir.v1.ExportSavepointRequest
-	(*ExportSavepointResponse)(nil), // 11: weir.v1.ExportSavepointResponse
-	(*ImportSavepointRequest)(nil),  // 12: weir.v1.ImportSavepointRequest
-	(*ImportSavepointResponse)(nil), // 13: weir.v1.ImportSavepointResponse
-	(*DeleteSavepointRequest)(nil),  // 14: weir.v1.DeleteSavepointRequest
-	(*DeleteSavepointResponse)(nil), // 15: weir.v1.DeleteSavepointResponse
-	(*timestamppb.Timestamp)(nil),   // 16: google.protobuf.Timestamp
+	(RestoredSource_Availability)(0), // 0: weir.v1.RestoredSource.Availability
+	(RestoredSink_Effect)(0),         // 1: weir.v1.RestoredSink.Effect
+	(*Savepoint)(nil),                // 2: weir.v1.Savepoint
+	(*SavepointState)(nil),           // 3: weir.v1.SavepointState
+	(*SavepointPosition)(nil),        // 4: weir.v1.SavepointPosition
+	(*SavepointOperator)(nil),        // 5: weir.v1.SavepointOperator
+	(*CreateSavepointRequest)(nil),   // 6: weir.v1.CreateSavepointRequest
+	(*CreateSavepointResponse)(nil),  // 7: weir.v1.CreateSavepointResponse
+	(*ListSavepointsRequest)(nil),    // 8: weir.v1.ListSavepointsRequest
+	(*ListSavepointsResponse)(nil),   // 9: weir.v1.ListSavepointsResponse
+	(*GetSavepointRequest)(nil),      // 10: weir.v1.GetSavepointRequest
+	(*GetSavepointResponse)(nil),     // 11: weir.v1.GetSavepointResponse
+	(*ExportSavepointRequest)(nil),   // 12: weir.v1.ExportSavepointRequest
+	(*ExportSavepointResponse)(nil),  // 13: weir.v1.ExportSavepointResponse
+	(*ImportSavepointRequest)(nil),   // 14: weir.v1.ImportSavepointRequest
+	(*ImportSavepointResponse)(nil),  // 15: weir.v1.ImportSavepointResponse
+	(*DeleteSavepointRequest)(nil),   // 16: weir.v1.DeleteSavepointRequest
+	(*DeleteSavepointResponse)(nil),  // 17: weir.v1.DeleteSavepointResponse
+	(*RestorePipelineRequest)(nil),   // 18: weir.v1.RestorePipelineRequest
+	(*RestorePipelineResponse)(nil),  // 19: weir.v1.RestorePipelineResponse
+	(*RestoredSource)(nil),           // 20: weir.v1.RestoredSource
+	(*RestoredSink)(nil),             // 21: weir.v1.RestoredSink
+	(*timestamppb.Timestamp)(nil),    // 22: google.protobuf.Timestamp
 }
 var file_weir_v1_savepoint_proto_depIdxs = []int32{
-	16, // 0: weir.v1.Savepoint.created:type_name -> google.protobuf.Timestamp
-	16, // 1: weir.v1.SavepointPosition.watermark:type_name -> google.protobuf.Timestamp
-	1,  // 2: weir.v1.SavepointOperator.states:type_name -> weir.v1.SavepointState
-	2,  // 3: weir.v1.SavepointOperator.positions:type_name -> weir.v1.SavepointPosition
-	0,  // 4: weir.v1.CreateSavepointResponse.savepoint:type_name -> weir.v1.Savepoint
-	0,  // 5: weir.v1.ListSavepointsResponse.savepoints:type_name -> weir.v1.Savepoint
-	0,  // 6: weir.v1.GetSavepointResponse.savepoint:type_name -> weir.v1.Savepoint
-	3,  // 7: weir.v1.GetSavepointResponse.operators:type_name -> weir.v1.SavepointOperator
-	0,  // 8: weir.v1.ImportSavepointResponse.savepoint:type_name -> weir.v1.Savepoint
-	4,  // 9: weir.v1.SavepointService.CreateSavepoint:input_type -> weir.v1.CreateSavepointRequest
-	6,  // 10: weir.v1.SavepointService.ListSavepoints:input_type -> weir.v1.ListSavepointsRequest
-	8,  // 11: weir.v1.SavepointService.GetSavepoint:input_type -> weir.v1.GetSavepointRequest
-	10, // 12: weir.v1.SavepointService.ExportSavepoint:input_type -> weir.v1.ExportSavepointRequest
-	12, // 13: weir.v1.SavepointService.ImportSavepoint:input_type -> weir.v1.ImportSavepointRequest
-	14, // 14: weir.v1.SavepointService.DeleteSavepoint:input_type -> weir.v1.DeleteSavepointRequest
-	5,  // 15: weir.v1.SavepointService.CreateSavepoint:output_type -> weir.v1.CreateSavepointResponse
-	7,  // 16: weir.v1.SavepointService.ListSavepoints:output_type -> weir.v1.ListSavepointsResponse
-	9,  // 17: weir.v1.SavepointService.GetSavepoint:output_type -> weir.v1.GetSavepointResponse
-	11, // 18: weir.v1.SavepointService.ExportSavepoint:output_type -> weir.v1.ExportSavepointResponse
-	13, // 19: weir.v1.SavepointService.ImportSavepoint:output_type -> weir.v1.ImportSavepointResponse
-	15, // 20: weir.v1.SavepointService.DeleteSavepoint:output_type -> weir.v1.DeleteSavepointResponse
-	15, // [15:21] is the sub-list for method output_type
-	9,  // [9:15] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	22, // 0: weir.v1.Savepoint.created:type_name -> google.protobuf.Timestamp
+	22, // 1: weir.v1.SavepointPosition.watermark:type_name -> google.protobuf.Timestamp
+	3,  // 2: weir.v1.SavepointOperator.states:type_name -> weir.v1.SavepointState
+	4,  // 3: weir.v1.SavepointOperator.positions:type_name -> weir.v1.SavepointPosition
+	2,  // 4: weir.v1.CreateSavepointResponse.savepoint:type_name -> weir.v1.Savepoint
+	2,  // 5: weir.v1.ListSavepointsResponse.savepoints:type_name -> weir.v1.Savepoint
+	2,  // 6: weir.v1.GetSavepointResponse.savepoint:type_name -> weir.v1.Savepoint
+	5,  // 7: weir.v1.GetSavepointResponse.operators:type_name -> weir.v1.SavepointOperator
+	2,  // 8: weir.v1.ImportSavepointResponse.savepoint:type_name -> weir.v1.Savepoint
+	22, // 9: weir.v1.RestorePipelineRequest.at:type_name -> google.protobuf.Timestamp
+	2,  // 10: weir.v1.RestorePipelineResponse.savepoint:type_name -> weir.v1.Savepoint
+	20, // 11: weir.v1.RestorePipelineResponse.sources:type_name -> weir.v1.RestoredSource
+	21, // 12: weir.v1.RestorePipelineResponse.sinks:type_name -> weir.v1.RestoredSink
+	0,  // 13: weir.v1.RestoredSource.availability:type_name -> weir.v1.RestoredSource.Availability
+	1,  // 14: weir.v1.RestoredSink.effect:type_name -> weir.v1.RestoredSink.Effect
+	6,  // 15: weir.v1.SavepointService.CreateSavepoint:input_type -> weir.v1.CreateSavepointRequest
+	8,  // 16: weir.v1.SavepointService.ListSavepoints:input_type -> weir.v1.ListSavepointsRequest
+	10, // 17: weir.v1.SavepointService.GetSavepoint:input_type -> weir.v1.GetSavepointRequest
+	12, // 18: weir.v1.SavepointService.ExportSavepoint:input_type -> weir.v1.ExportSavepointRequest
+	14, // 19: weir.v1.SavepointService.ImportSavepoint:input_type -> weir.v1.ImportSavepointRequest
+	16, // 20: weir.v1.SavepointService.DeleteSavepoint:input_type -> weir.v1.DeleteSavepointRequest
+	18, // 21: weir.v1.SavepointService.RestorePipeline:input_type -> weir.v1.RestorePipelineRequest
+	7,  // 22: weir.v1.SavepointService.CreateSavepoint:output_type -> weir.v1.CreateSavepointResponse
+	9,  // 23: weir.v1.SavepointService.ListSavepoints:output_type -> weir.v1.ListSavepointsResponse
+	11, // 24: weir.v1.SavepointService.GetSavepoint:output_type -> weir.v1.GetSavepointResponse
+	13, // 25: weir.v1.SavepointService.ExportSavepoint:output_type -> weir.v1.ExportSavepointResponse
+	15, // 26: weir.v1.SavepointService.ImportSavepoint:output_type -> weir.v1.ImportSavepointResponse
+	17, // 27: weir.v1.SavepointService.DeleteSavepoint:output_type -> weir.v1.DeleteSavepointResponse
+	19, // 28: weir.v1.SavepointService.RestorePipeline:output_type -> weir.v1.RestorePipelineResponse
+	22, // [22:29] is the sub-list for method output_type
+	15, // [15:22] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_savepoint_proto_init() }
@@ -1116,13 +1559,14 @@ func file_weir_v1_savepoint_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_savepoint_proto_rawDesc), len(file_weir_v1_savepoint_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   16,
+			NumEnums:      2,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_weir_v1_savepoint_proto_goTypes,
 		DependencyIndexes: file_weir_v1_savepoint_proto_depIdxs,
+		EnumInfos:         file_weir_v1_savepoint_proto_enumTypes,
 		MessageInfos:      file_weir_v1_savepoint_proto_msgTypes,
 	}.Build()
 	File_weir_v1_savepoint_proto = out.File

@@ -55,6 +55,8 @@ type File struct {
 type Checkpoint struct {
 	Interval, MinPause, Timeout time.Duration
 	Retain                      int
+	// SavepointInterval is NoLimit if the pipeline has no scheduled savepoints. 0 means the server's default.
+	SavepointInterval, SavepointRetention time.Duration
 }
 
 // State says where keyed state is kept.

@@ -16,6 +16,9 @@ func (r *reader) checkpoint(n *yaml.Node, c *Checkpoint) {
 		"min_pause": func(n *yaml.Node) { c.MinPause = r.duration(n) },
 		"timeout":   func(n *yaml.Node) { c.Timeout = r.duration(n) },
 		"retain":    func(n *yaml.Node) { c.Retain = r.count(n, 0, 3) },
+
+		"savepoint_interval":  func(n *yaml.Node) { c.SavepointInterval = r.limit(n) },
+		"savepoint_retention": func(n *yaml.Node) { c.SavepointRetention = r.duration(n) },
 	})
 }
 

@@ -152,7 +152,11 @@ type Revision struct {
 	Retain     int              `json:"retain,omitempty"`
 	MaxRestart int              `json:"max_restarts,omitempty"`
 	SleepMs    int64            `json:"sleep_ms,omitempty"`
-	Load       *catalog.Load    `json:"load,omitempty"`
+
+	SavepointIntervalMs  int64 `json:"savepoint_interval_ms,omitempty"`
+	SavepointRetentionMs int64 `json:"savepoint_retention_ms,omitempty"`
+
+	Load *catalog.Load `json:"load,omitempty"`
 }
 
 // Summary says what an archive holds.

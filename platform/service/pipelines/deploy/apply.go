@@ -13,6 +13,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -153,6 +154,9 @@ func (s *Service) enter(ctx context.Context, p *planned, c *catalog.ApplyPipelin
 		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
 	}
 	c.At, c.Namespace, c.Nonce, c.Revision, c.Asleep = s.Now(), p.namespace, nonce(), p.revision(), s.beginsAsleep(p, c)
+	if err := s.Options.Node.Raise(ctx, catalog.Needs(c)); err != nil { // for the settings of the revision
+		return catalog.Result{}, fmt.Errorf("apply pipeline %s: %w", c.Name, err)
+	}
 	s.Naming().Lock()
 	defer s.Naming().Unlock()
 	commands := []catalog.Command{c}
@@ -243,7 +247,12 @@ func (p *planned) revision() catalog.Revision {
 	if retain == 0 {
 		retain = DefaultRetain
 	}
+	savepointMs := cp.SavepointInterval.Milliseconds()
+	if cp.SavepointInterval == pipelinefile.NoLimit {
+		savepointMs = -1
+	}
 	return catalog.Revision{
+		SavepointIntervalMs: savepointMs, SavepointRetentionMs: cp.SavepointRetention.Milliseconds(),
 		Graph: graph, Spec: p.spec, Modules: slices.Clone(p.modules), Widths: catalog.Widths(p.Graph), FileSlots: p.fileSlots, Delivery: delivery,
 		IntervalMs: cp.Interval.Milliseconds(), PauseMs: cp.MinPause.Milliseconds(), TimeoutMs: cp.Timeout.Milliseconds(),
 		Retain: retain, MaxRestart: p.File.MaxRestarts, SleepMs: sleep.Milliseconds(), Load: p.load(), Canary: p.canary,

@@ -105,7 +105,8 @@ func (s *Service) underCanary(p *planned, what string) error {
 // otherOptions names what a file says of a job beside its graph, where it is another than before.
 func otherOptions(was *catalog.Revision, is catalog.Revision) string {
 	switch {
-	case was.IntervalMs != is.IntervalMs || was.PauseMs != is.PauseMs || was.TimeoutMs != is.TimeoutMs || was.Retain != is.Retain:
+	case was.IntervalMs != is.IntervalMs || was.PauseMs != is.PauseMs || was.TimeoutMs != is.TimeoutMs || was.Retain != is.Retain,
+		was.SavepointIntervalMs != is.SavepointIntervalMs || was.SavepointRetentionMs != is.SavepointRetentionMs:
 		return "checkpoint:"
 	case was.MaxRestart != is.MaxRestart:
 		return "max_restarts:"

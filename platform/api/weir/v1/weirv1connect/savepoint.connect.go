@@ -51,6 +51,9 @@ const (
 	// SavepointServiceDeleteSavepointProcedure is the fully-qualified name of the SavepointService's
 	// DeleteSavepoint RPC.
 	SavepointServiceDeleteSavepointProcedure = "/weir.v1.SavepointService/DeleteSavepoint"
+	// SavepointServiceRestorePipelineProcedure is the fully-qualified name of the SavepointService's
+	// RestorePipeline RPC.
+	SavepointServiceRestorePipelineProcedure = "/weir.v1.SavepointService/RestorePipeline"
 )
 
 // SavepointServiceClient is a client for the weir.v1.SavepointService service.
@@ -65,6 +68,8 @@ type SavepointServiceClient interface {
 	// ImportSavepoint receives an archive from ExportSavepoint and verifies all of its data.
 	ImportSavepoint(context.Context) *connect.ClientStreamForClient[v1.ImportSavepointRequest, v1.ImportSavepointResponse]
 	DeleteSavepoint(context.Context, *connect.Request[v1.DeleteSavepointRequest]) (*connect.Response[v1.DeleteSavepointResponse], error)
+	// RestorePipeline restarts a stopped pipeline from its newest savepoint at or before a time.
+	RestorePipeline(context.Context, *connect.Request[v1.RestorePipelineRequest]) (*connect.Response[v1.RestorePipelineResponse], error)
 }
 
 // NewSavepointServiceClient constructs a client for the weir.v1.SavepointService service. By
@@ -116,6 +121,12 @@ func NewSavepointServiceClient(httpClient connect.HTTPClient, baseURL string, op
 			connect.WithSchema(savepointServiceMethods.ByName("DeleteSavepoint")),
 			connect.WithClientOptions(opts...),
 		),
+		restorePipeline: connect.NewClient[v1.RestorePipelineRequest, v1.RestorePipelineResponse](
+			httpClient,
+			baseURL+SavepointServiceRestorePipelineProcedure,
+			connect.WithSchema(savepointServiceMethods.ByName("RestorePipeline")),
+			connect.WithClientOptions(opts...),
+		),
 	}
 }
 
@@ -127,6 +138,7 @@ type savepointServiceClient struct {
 	exportSavepoint *connect.Client[v1.ExportSavepointRequest, v1.ExportSavepointResponse]
 	importSavepoint *connect.Client[v1.ImportSavepointRequest, v1.ImportSavepointResponse]
 	deleteSavepoint *connect.Client[v1.DeleteSavepointRequest, v1.DeleteSavepointResponse]
+	restorePipeline *connect.Client[v1.RestorePipelineRequest, v1.RestorePipelineResponse]
 }
 
 // CreateSavepoint calls weir.v1.SavepointService.CreateSavepoint.
@@ -159,6 +171,11 @@ func (c *savepointServiceClient) DeleteSavepoint(ctx context.Context, req *conne
 	return c.deleteSavepoint.CallUnary(ctx, req)
 }
 
+// RestorePipeline calls weir.v1.SavepointService.RestorePipeline.
+func (c *savepointServiceClient) RestorePipeline(ctx context.Context, req *connect.Request[v1.RestorePipelineRequest]) (*connect.Response[v1.RestorePipelineResponse], error) {
+	return c.restorePipeline.CallUnary(ctx, req)
+}
+
 // SavepointServiceHandler is an implementation of the weir.v1.SavepointService service.
 type SavepointServiceHandler interface {
 	// CreateSavepoint takes a checkpoint, waits until its output is published, and retains it as a savepoint.
@@ -171,6 +188,8 @@ type SavepointServiceHandler interface {
 	// ImportSavepoint receives an archive from ExportSavepoint and verifies all of its data.
 	ImportSavepoint(context.Context, *connect.ClientStream[v1.ImportSavepointRequest]) (*connect.Response[v1.ImportSavepointResponse], error)
 	DeleteSavepoint(context.Context, *connect.Request[v1.DeleteSavepointRequest]) (*connect.Response[v1.DeleteSavepointResponse], error)
+	// RestorePipeline restarts a stopped pipeline from its newest savepoint at or before a time.
+	RestorePipeline(context.Context, *connect.Request[v1.RestorePipelineRequest]) (*connect.Response[v1.RestorePipelineResponse], error)
 }
 
 // NewSavepointServiceHandler builds an HTTP handler from the service implementation. It returns the
@@ -218,6 +237,12 @@ func NewSavepointServiceHandler(svc SavepointServiceHandler, opts ...connect.Han
 		connect.WithSchema(savepointServiceMethods.ByName("DeleteSavepoint")),
 		connect.WithHandlerOptions(opts...),
 	)
+	savepointServiceRestorePipelineHandler := connect.NewUnaryHandler(
+		SavepointServiceRestorePipelineProcedure,
+		svc.RestorePipeline,
+		connect.WithSchema(savepointServiceMethods.ByName("RestorePipeline")),
+		connect.WithHandlerOptions(opts...),
+	)
 	return "/weir.v1.SavepointService/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case SavepointServiceCreateSavepointProcedure:
@@ -232,6 +257,8 @@ func NewSavepointServiceHandler(svc SavepointServiceHandler, opts ...connect.Han
 			savepointServiceImportSavepointHandler.ServeHTTP(w, r)
 		case SavepointServiceDeleteSavepointProcedure:
 			savepointServiceDeleteSavepointHandler.ServeHTTP(w, r)
+		case SavepointServiceRestorePipelineProcedure:
+			savepointServiceRestorePipelineHandler.ServeHTTP(w, r)
 		default:
 			http.NotFound(w, r)
 		}
@@ -263,4 +290,8 @@ func (UnimplementedSavepointServiceHandler) ImportSavepoint(context.Context, *co
 
 func (UnimplementedSavepointServiceHandler) DeleteSavepoint(context.Context, *connect.Request[v1.DeleteSavepointRequest]) (*connect.Response[v1.DeleteSavepointResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.SavepointService.DeleteSavepoint is not implemented"))
+}
+
+func (UnimplementedSavepointServiceHandler) RestorePipeline(context.Context, *connect.Request[v1.RestorePipelineRequest]) (*connect.Response[v1.RestorePipelineResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.SavepointService.RestorePipeline is not implemented"))
 }

@@ -1,0 +1,141 @@
+package savepoints
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/abi/schema"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// probeLimit bounds the check of one source.
+const probeLimit = 15 * time.Second
+
+// The source connectors whose history is known. Reading is free of side effects only for those that are probed.
+var (
+	probed      = []string{"topic", "kafka"}
+	generated   = []string{"datagen", "nexmark", "values"}
+	forgetful   = []string{"mqtt", "rabbitmq", "postgres-cdc"}
+	discardsAll = []string{"blackhole", "replies"}
+)
+
+// sinkEffect returns what a restore means for the output of a sink or view, or nil for other operators.
+func sinkEffect(op *jobgraph.Operator, rewinds bool) *weirv1.RestoredSink {
+	var c sink.Config
+	if op.Kind != view.Kind && (op.Kind != sink.Kind || json.Unmarshal(op.Config, &c) != nil) {
+		return nil
+	}
+	out := &weirv1.RestoredSink{Operator: op.ID, Endpoint: pipelines.Endpoint(op)}
+	switch {
+	case !rewinds:
+		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_UNAFFECTED, "nothing was written after the savepoint"
+	case slices.Contains(discardsAll, c.Connector):
+		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_UNAFFECTED, "it does not store its output"
+	case op.Kind == view.Kind:
+		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_OVERWRITTEN, "the view returns to the savepoint and is updated from there"
+	case c.Mode == connector.Upsert || len(c.Key) > 0:
+		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_OVERWRITTEN, "rows are replaced by key; keys that are not written again keep their values"
+	default:
+		out.Effect, out.Detail = weirv1.RestoredSink_EFFECT_DUPLICATES, "output after the savepoint is written again"
+	}
+	return out
+}
+
+// sourceEffect reports whether a source can still be read from the positions of a savepoint.
+func (s *Service) sourceEffect(ctx context.Context, p *catalog.Pipeline, m *snapshot.Manifest, op *jobgraph.Operator, rewinds bool) *weirv1.RestoredSource {
+	out := &weirv1.RestoredSource{Operator: op.ID, Endpoint: pipelines.Endpoint(op), Availability: weirv1.RestoredSource_AVAILABILITY_AVAILABLE}
+	switch kind, _ := pipelines.Connection(op); {
+	case slices.Contains(generated, kind):
+		out.Detail = "records are generated again"
+	case slices.Contains(forgetful, kind) && rewinds:
+		out.Availability, out.Detail = weirv1.RestoredSource_AVAILABILITY_LOST, "it discards records once a checkpoint contains them"
+	case !slices.Contains(probed, kind):
+		out.Availability, out.Detail = weirv1.RestoredSource_AVAILABILITY_UNKNOWN, "this connector cannot be checked in advance"
+	default:
+		var lost *connector.DataLost
+		switch err := s.probe(ctx, p, m, op); {
+		case errors.As(err, &lost):
+			out.Availability, out.Detail = weirv1.RestoredSource_AVAILABILITY_LOST, lost.Error()
+		case err != nil:
+			out.Availability, out.Detail = weirv1.RestoredSource_AVAILABILITY_UNKNOWN, err.Error()
+		default:
+			out.Detail = "all records after the savepoint are retained"
+		}
+	}
+	return out
+}
+
+// probe reads each split from its saved position, so that loss is detected by the same rules as in a job.
+func (s *Service) probe(ctx context.Context, p *catalog.Pipeline, m *snapshot.Manifest, op *jobgraph.Operator) error {
+	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Who{PipelineUID: p.UID, Once: true}), probeLimit)
+	defer cancel()
+	var items []snapshot.Item
+	for _, ref := range m.Items(op.ID, snapshot.KindSplit) {
+		item, err := snapshot.OpenItem(ctx, s.options.Blobs, ref)
+		if err != nil {
+			return err
+		}
+		items = append(items, item)
+	}
+	positions, err := source.Standing(items)
+	if err != nil {
+		return err
+	}
+	var c source.Config
+	if err := json.Unmarshal(op.Config, &c); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	rows, err := schema.Parse(op.Outputs[source.Rows])
+	if err != nil {
+		return err
+	}
+	src, err := s.options.OpenSource(ctx, c.Connector, c.Options, rows)
+	if err != nil {
+		return err
+	}
+	defer src.Close()
+	if _, err := src.Splits(ctx); err != nil {
+		return err
+	}
+	if r, ok := src.(connector.PositionReconciler); ok {
+		maps.Copy(positions, r.Settle(ctx, maps.Clone(positions)))
+	}
+	for _, split := range slices.Sorted(maps.Keys(positions)) {
+		if err := probeSplit(ctx, src, split, positions[split]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func probeSplit(ctx context.Context, src connector.Source, split string, at connector.Position) error {
+	r, err := src.Open(ctx, connector.Split{ID: split}, at)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	f, err := r.Next(ctx)
+	if f.Batch != nil {
+		f.Batch.Release()
+	}
+	switch {
+	case f.Skipped != nil:
+		return f.Skipped
+	case connector.AtEnd(err):
+		return nil
+	}
+	return err
+}
