@@ -17,8 +17,20 @@ func share(began, now time.Time) time.Time {
 	if now.Sub(began) < turn {
 		return began
 	}
-	runtime.Gosched()
+	yield()
 	return time.Now()
+}
+
+// yielding admits tasks to Go's global run queue; the others wait here, in order. A goroutine that the network wakes
+// joins the end of that queue. Behind hundreds of busy tasks it would wait for seconds, and the worker would lose its
+// lease and its connections.
+var yielding = make(chan struct{}, runtime.GOMAXPROCS(0))
+
+// yield lets other goroutines run.
+func yield() {
+	yielding <- struct{}{}
+	runtime.Gosched()
+	<-yielding
 }
 
 // atWork says that the task has something to do from now on.

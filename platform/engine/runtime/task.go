@@ -182,6 +182,7 @@ func (t *Task) Run(ctx context.Context) {
 	defer cancel()
 	now := t.services.Clock()
 	t.began.Store(&now)
+	yield() // all tasks of a job open at the same time
 	err := t.run(ctx)
 	stopped := ctx.Err() != nil // then an error of having been cancelled is no news
 	cancel()                    // snapshots that still wait for their turn give up
