@@ -38,7 +38,7 @@ func runLatency(ctx context.Context, _ *config) error {
 			return err
 		}
 		slices.Sort(times)
-		fmt.Printf("%-14s p50 %7.1f ms  p99 %7.1f ms  max %7.1f ms  of %d records at %d/s, checkpoint every second\n",
+		fmt.Printf("%-14s p50 %7.1f ms  p99 %7.1f ms  max %7.1f ms  of %d records at %d/s, checkpoints on demand\n",
 			guarantee, quantile(times, 0.5), quantile(times, 0.99), times[len(times)-1], len(times), latencyRate)
 	}
 	return nil
@@ -57,7 +57,6 @@ func latency(ctx context.Context, r *rig, guarantee string) ([]float64, error) {
 	err = r.apply(ctx, fmt.Sprintf(`
 pipeline: %[1]s
 parallelism: 2
-checkpoint: {interval: 1s}
 sources:
   in: {topic: %[1]s-in, format: columns, columns: "%[2]s"}
 operators:
