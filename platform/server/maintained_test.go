@@ -63,7 +63,7 @@ func TestApplyStopsBeforeResultsBecomeStale(t *testing.T) {
 	ctx, url, apply := runAccounts(t, accountsScript)
 	narrowed := strings.Replace(accountsScript, "> 10", "> 100", 1)
 	const view = "CREATE MATERIALIZED VIEW total AS SELECT SUM(balance) AS balance FROM accounts;"
-	for script, want := range map[string]string{narrowed: "sink large has a changed query", accountsScript + view: "view total is new"} {
+	for script, want := range map[string]string{narrowed: "sink large has a changed query", narrowed + view: "view total is new"} {
 		if _, err := apply(&weirv1.ApplyPipelineRequest{File: script}); connect.CodeOf(err) != connect.CodeFailedPrecondition || !strings.Contains(err.Error(), want) {
 			t.Errorf("apply returned %v, want a rejection because %s", err, want)
 		}
@@ -83,13 +83,13 @@ CREATE MATERIALIZED VIEW ids AS SELECT id FROM accounts;`
 	if _, err := apply(&weirv1.ApplyPipelineRequest{File: views}); err != nil {
 		t.Fatal(err)
 	}
-	r, err := apply(&weirv1.ApplyPipelineRequest{File: views, Backfill: true})
+	r, err := apply(&weirv1.ApplyPipelineRequest{File: views + "SET 'parallelism.default' = '2';", Backfill: true})
 	if err != nil || len(r.GetWarnings()) != 1 || !strings.Contains(r.GetWarnings()[0].GetMessage(), "--backfill has no effect") {
 		t.Errorf("apply returned the warnings %v and error %v", r.GetWarnings(), err)
 	}
 	const fromEnd = `CREATE TABLE recent (id INT) WITH ('connector' = 'topic', 'topic' = 'accounts', 'start' = 'latest');
 CREATE MATERIALIZED VIEW total AS SELECT COUNT(*) AS n FROM (SELECT id FROM accounts UNION ALL SELECT id FROM recent);`
-	if _, err := apply(&weirv1.ApplyPipelineRequest{File: accountsScript + fromEnd, Backfill: true}); err == nil || !strings.Contains(err.Error(), "starts at the end of its topic") {
+	if _, err := apply(&weirv1.ApplyPipelineRequest{File: accountsScript + fromEnd, Backfill: true}); err == nil || !strings.Contains(err.Error(), "source recent starts at 'latest'") {
 		t.Errorf("a backfill from the end of a topic returned %v", err)
 	}
 }

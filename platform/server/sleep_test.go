@@ -15,11 +15,15 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
 func TestMain(m *testing.M) {
 	code := m.Run()
 	kafkatest.Stop()
+	mysqltest.Stop()
+	postgrestest.Stop()
 	os.Exit(code)
 }
 

@@ -119,6 +119,9 @@ func (c *TakeOver) apply(tx *txn) error {
 	gone.Desired = DesiredStopped
 	if !built.Graph.IsZero() {
 		next.Current.Graph, next.Current.SleepMs, next.Desired = built.Graph, built.SleepMs, DesiredRunning
+		if tx.Settings.Level >= LevelPlanVersion2 {
+			next.Job.again(c.At) // a job with bounded input has yet to write to its sinks
+		}
 	}
 	for _, r := range c.Topics {
 		if err := tx.begin(what, p.Namespace, r); err != nil {

@@ -143,6 +143,10 @@ func (a *app) printDiff(d *weirv1.DiffPipelineResponse) error {
 	if err := t.print(w, p); err != nil {
 		return err
 	}
+	if names := d.GetBackfills(); len(names) > 0 {
+		fmt.Fprintf(w, "%s would be backfilled, and all state would be recomputed from the sources\n", p.bold(strings.Join(names, ", ")))
+		return nil
+	}
 	for _, name := range d.GetBeginsEmpty() {
 		fmt.Fprintf(w, "%s would start empty because its definition has changed\n", p.bold(name))
 	}
@@ -213,13 +217,15 @@ When it updates a running pipeline, the command waits up to 30 seconds for the n
 revision to take over, so that records published afterward are processed by the new
 revision. With --no-wait, it returns as soon as the revision is stored.
 
-An update that would drop state is rejected unless you pass --allow-dropped-state or
-confirm it at the prompt. An update with incompatible state is always rejected. Use
-weir pipeline diff to preview an update.
+An update that would drop state or leave stale results is rejected unless you pass
+--backfill or --allow-dropped-state, or confirm it at the prompt. Use weir pipeline diff
+to preview an update.
 
-With --backfill, materialized views and topics whose query has changed are rebuilt
-from their source topics by a second pipeline, NAME-next. Readers see the old results
-until it has caught up. The pipelines are then swapped atomically.
+With --backfill, a second pipeline, NAME-next, recomputes the results from the sources.
+Readers see the old results until it has caught up. The pipelines are then swapped
+atomically, and keyed and changelog sinks receive the difference. An added view or keyed
+sink is backfilled without the flag if the sources still have all their records; the
+command waits up to 30 seconds for that.
 
 With --replan, a SQL pipeline moves to the latest plan version. State whose meaning
 stays the same is kept; otherwise the rules for a changed query apply.
@@ -278,7 +284,9 @@ prints a warning; --build rebuilds it.`,
 				return err
 			}
 			a.printProblems(args[0], text, r.Msg.GetWarnings(), warning)
-			if !noWait {
+			if !noWait && len(r.Msg.GetDiff().GetBackfills()) > 0 {
+				defer a.awaitBackfill(cmd.Context(), c, r.Msg.GetPipeline())
+			} else if !noWait {
 				defer a.awaitTakeover(cmd.Context(), c, r.Msg.GetPipeline())
 			}
 			if o == formatJSON {
@@ -309,7 +317,7 @@ prints a warning; --build rebuilds it.`,
 	}
 	f := cmd.Flags()
 	f.BoolVar(&allow, "allow-dropped-state", false, "apply the change even if it drops state")
-	f.BoolVar(&backfill, "backfill", false, "rebuild changed views and topics from their sources while the old ones remain readable")
+	f.BoolVar(&backfill, "backfill", false, "rebuild views and sinks from their sources while the old ones remain readable")
 	f.BoolVar(&replan, "replan", false, "move a SQL pipeline to the latest plan version")
 	f.Var(&canary, "canary", "deploy new function code to this percentage of keys, such as 5%")
 	f.BoolVar(&build, "build", false, "build modules that are missing or whose source has changed")

@@ -22,7 +22,7 @@ func (a *app) mayDrop(ctx context.Context, c *clients, text []byte) (bool, error
 		return false, nil //nolint:nilerr // applying the file says what is wrong with it
 	}
 	d := r.Msg
-	if !slices.ContainsFunc(d.GetState(), func(s *weirv1.StateChange) bool { return s.GetKind() == weirv1.StateChange_KIND_DROPPED }) {
+	if len(d.GetBackfills()) > 0 || !slices.ContainsFunc(d.GetState(), func(s *weirv1.StateChange) bool { return s.GetKind() == weirv1.StateChange_KIND_DROPPED }) {
 		return false, nil
 	}
 	if err := a.printDiff(d); err != nil {
@@ -30,7 +30,7 @@ func (a *app) mayDrop(ctx context.Context, c *clients, text []byte) (bool, error
 	}
 	question := "State would be lost."
 	if names := d.GetBeginsEmpty(); len(names) > 0 {
-		question = strings.Join(names, ", ") + " would start empty; use --backfill to rebuild from the source topics first."
+		question = strings.Join(names, ", ") + " would start empty; use --backfill to rebuild from the sources first."
 	}
 	if err := a.sure(ctx, question+" Continue?", false); err != nil {
 		return false, err

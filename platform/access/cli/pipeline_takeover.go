@@ -41,6 +41,21 @@ func (a *app) awaitTakeover(ctx context.Context, c *clients, applied *weirv1.Pip
 	}
 }
 
+// awaitBackfill waits until a backfill has replaced the original pipeline.
+func (a *app) awaitBackfill(ctx context.Context, c *clients, next *weirv1.Pipeline) {
+	p := a.startProgress(waiting("waiting for the backfill"))
+	ctx, cancel := context.WithTimeout(ctx, takeoverTimeout)
+	defer cancel()
+	done := false
+	for retry := takeoverPolling.Start(); !done && retry.Wait(ctx); {
+		r, err := c.pipelines.GetPipeline(ctx, connect.NewRequest(&weirv1.GetPipelineRequest{Namespace: next.GetNamespace(), Name: next.GetSucceeds()}))
+		done = err == nil && r.Msg.GetStatus().GetPipeline().GetUid() == next.GetUid()
+	}
+	if p.end(); !done {
+		a.caution("the backfill is still in progress, and the previous revision is running", "for progress, run: weir pipeline status "+next.GetName())
+	}
+}
+
 // pollTakeover returns the pipeline once the applied revision has taken over or was superseded.
 func (c *clients) pollTakeover(ctx context.Context, applied *weirv1.Pipeline) (*weirv1.Pipeline, error) {
 	ctx, cancel := context.WithTimeout(ctx, takeoverTimeout)

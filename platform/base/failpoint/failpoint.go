@@ -34,6 +34,7 @@ const (
 	AttemptStarting    = "attempt.starting"     // the checkpoint is read, no task is open
 	PieceLoaded        = "piece.loaded"         // a piece of state is restored, others are not
 	NameTaken          = "name.taken"           // a successor has its name, the pipeline that had it is still there
+	DifferenceEmitted  = "difference.emitted"   // a sink has received the difference of a backfill, which is in no checkpoint yet
 	WayMade            = "way.made"             // a pipeline is to stand still for its successor
 	ReplayNoted        = "replay.noted"         // dead letters are noted as replayed, none is visible yet
 	SleepDecided       = "sleep.decided"        // nothing is there behind the last checkpoint, the catalog does not know that the job sleeps

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/difference"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/union"
@@ -125,7 +126,7 @@ func (t *Tracer) stream(p port) *Stream {
 		inputs := t.Inputs(o.ID)
 		switch s = t.projected(o, p.output, inputs); {
 		case s != nil:
-		case o.Kind == view.Kind && len(inputs) == 1:
+		case len(inputs) == 1 && (o.Kind == view.Kind || o.Kind == union.Kind || o.Kind == difference.Kind):
 			s = inputs[0]
 		case o.Kind == union.Kind:
 			s = united(o, inputs)

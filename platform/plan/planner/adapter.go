@@ -132,6 +132,9 @@ func (id *identity) adapt(n *node, now, old *described) *node {
 	if err != nil || encodingOf(p.State) != encodingOf(old.State) || p.Changelog != n.native.Changelog {
 		return nil
 	}
+	if accumulatorWidth(encode(p.Config), inputs[0].Schema.Fields) != accumulatorWidth(old.Config, fieldsOf(old.Inputs[0])) {
+		return nil
+	}
 	holder.native, holder.key, holder.outputs = p, p.Key, []output{{schema: p.Output, changelog: p.Changelog}}
 	after, ok := projection(port{node: &holder}, results)
 	if n.kind == view.Kind {
@@ -152,6 +155,17 @@ func (id *identity) adapt(n *node, now, old *described) *node {
 	}
 	n.name, n.adapts, id.nodes = "output."+old.ID, &holder, append(id.nodes, &holder)
 	return &holder
+}
+
+// accumulatorWidth returns the size of an aggregation's accumulators, which its state descriptions do not contain.
+func accumulatorWidth(config json.RawMessage, input []schema.Field) int {
+	var c groupagg.Config
+	_ = json.Unmarshal(config, &c) // other operators have the same fields, or no calls
+	set, err := aggfunc.New(c.Calls, &schema.Schema{Fields: input}, c.Changes)
+	if err != nil {
+		return 0
+	}
+	return set.Width()
 }
 
 // suppliedColumns computes an input of the old operator from that of the new one.
@@ -230,7 +244,8 @@ func continuedConfig(now, old *described, results []calc.Column) (config json.Ra
 			}
 			call.Module = wanted[same].Module
 		}
-		if !slices.ContainsFunc(results, func(c calc.Column) bool { return c.Value.Name == call.As }) {
+		countsRows := call.Column == "" && call.Filter == "" // it has no accumulator of its own, and a filter would give it one
+		if !countsRows && !slices.ContainsFunc(results, func(c calc.Column) bool { return c.Value.Name == call.As }) {
 			call.Filter, call.Type, filter = unusedColumn, call.Type.Or(true), true
 		}
 	}

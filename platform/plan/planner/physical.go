@@ -106,9 +106,8 @@ func (p *physical) backend() {
 		for j := range p.plan.Graph.Stages[i].Operators {
 			switch op := &p.plan.Graph.Stages[i].Operators[j]; {
 			case len(op.Key) == 0:
-			case isPaned(op):
+			case isPaned(op): // panes spill to disk by themselves
 				keyed = true
-				p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: chosen.Pos, Message: fmt.Sprintf("the window state of %s is always stored in memory", op.ID)})
 			default:
 				op.Backend, keyed = jobgraph.OnDisk, true
 			}

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/logbook"
 	"github.com/weirstream/weir/platform/base/problem"
@@ -89,6 +91,10 @@ type Options struct {
 	LogTrouble func() string
 	// Release gives back what the sources of a pipeline that is gone hold in other systems.
 	Release func(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, past []*jobgraph.Graph)
+	// OpenSource opens a source to check its history. Connects reports whether this process may open those of
+	// external systems.
+	OpenSource func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
+	Connects   bool
 	// Deleted removes the objects of a pipeline that is gone.
 	Deleted func(ctx context.Context, uid string) error
 	// Warnings are what every status of a pipeline with that delivery should say of the server.

@@ -5,6 +5,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggregate"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/changelognormalize"
+	"github.com/weirstream/weir/platform/engine/operator/difference"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/externalsort"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
@@ -63,6 +64,10 @@ var descriptors = []Descriptor{
 		Kind: udf.CalcKind, Description: "Filters rows and computes columns with scalar UDFs",
 		HotSwap: jobgraph.Config | jobgraph.Name,
 		New:     func(d Deps) operator.Operator { return udf.NewCalc(d.Functions) },
+	},
+	{
+		Kind: difference.Kind, Description: "Writes the difference between two results to a sink after a backfill",
+		Level: catalog.LevelPlanVersion2, New: plain(difference.New),
 	},
 
 	{

@@ -26,7 +26,9 @@ func (g *growth) start(ctx context.Context, o *Operator, listed int) {
 	if !ok {
 		return
 	}
-	g.may = true
+	if g.may = true; o.held() {
+		return
+	}
 	g.wait.Go(func() {
 		if err := g.look(ctx, o, source, listed); err != nil && ctx.Err() == nil {
 			o.ctx.Fail(err)

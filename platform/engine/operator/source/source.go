@@ -64,6 +64,8 @@ type Config struct {
 	DeadLetters bool `json:"dead_letters,omitempty"`
 	// Hold is where the source waits while another pipeline stands there; empty: nowhere.
 	Hold string `json:"hold,omitempty"`
+	// Until is set in the staging graph of a backfill.
+	Until *Until `json:"until,omitempty"`
 }
 
 // Deps is what the operator needs from its server.
@@ -145,14 +147,8 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	if s, ok := o.source.(connector.OwnerSetter); ok {
 		s.Own(connector.Owner(ctx.PipelineUID, ctx.Identity.Operator))
 	}
-	if o.config.Hold != "" {
-		s, ok := o.source.(connector.BoundSetter)
-		if !ok {
-			return fmt.Errorf("source connector %s does not support waiting at a position", o.config.Connector)
-		}
-		if err := s.Hold(o.config.Hold); err != nil {
-			return err
-		}
+	if err := o.hold(background); err != nil {
+		return err
 	}
 	if s, ok := o.source.(connector.GroupJoiner); ok && ctx.Parallelism > 1 {
 		if err := s.Join(fmt.Sprintf("%s/%s/%d", ctx.PipelineUID, ctx.Identity.Operator, ctx.Attempt)); err != nil {
@@ -189,6 +185,7 @@ func (o *Operator) openSplits(ctx context.Context) error {
 		if p, ok := restored[s.ID]; ok {
 			own.progress = p
 		}
+		o.resetArrival(own)
 		o.splits = append(o.splits, own)
 	}
 	o.idleness = newIdleness(o, restored)
@@ -227,7 +224,7 @@ func (o *Operator) openReaders(ctx context.Context) error {
 	var opening sync.WaitGroup
 	places := make(chan struct{}, most)
 	for i, s := range o.splits {
-		if s.Ended {
+		if o.skips(s) {
 			continue
 		}
 		places <- struct{}{}
@@ -306,6 +303,8 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 	switch {
 	case f.ended:
 		s.Ended, s.Idle = true, false
+		o.noteArrival(s, &f)
+		o.ctx.Meter.Ripe.Add(1)
 		o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: element.Finished})
 		return nil
 	case f.err != nil:
@@ -351,6 +350,7 @@ func (o *Operator) handle(i int, f fetched, now int64) error {
 			o.tracker.Advance(s.Watermark, f.Stored, now)
 		}
 	}
+	o.noteArrival(s, &f)
 	o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: s.status()})
 	return nil
 }

@@ -26,6 +26,8 @@ type progress struct {
 	Watermark int64              `json:"watermark"`
 	Idle      bool               `json:"idle,omitempty"`
 	Ended     bool               `json:"ended,omitempty"`
+	// Hold tells whether the split has arrived; see Until.
+	Hold connector.HoldState `json:"hold,omitempty"`
 
 	// The remaining fields belong to the default idleness policy.
 	Adopted   *int64 `json:"adopted,omitempty"`    // the watermark taken from other splits since the last record
@@ -163,7 +165,7 @@ func (s *split) read(ctx context.Context, wake func()) {
 			return
 		}
 		wake()
-		if f.ended || f.err != nil {
+		if f.ended || f.err != nil || f.Hold != connector.BeforeHold {
 			return
 		}
 	}
@@ -284,7 +286,7 @@ func (s *split) close() error {
 
 // item is the split's part of a checkpoint; nil as long as nothing is known of it.
 func (s *split) item() (*snapshot.Item, error) {
-	if s.Position == nil && !s.Ended {
+	if s.Position == nil && !s.Ended && s.Hold == connector.BeforeHold {
 		return nil, nil
 	}
 	position := s.Position

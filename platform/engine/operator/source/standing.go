@@ -40,3 +40,9 @@ func OnlyWaits(config json.RawMessage) bool {
 	clock := c.Declared != nil && c.Declared.clocked() // windows end by the clock
 	return !topic.Bounded && !clock && c.Hold == "" && (topic.Start == "" || topic.Start == "earliest" || topic.Start == "start")
 }
+
+// UsesProcessingTime reports whether the rows of a source get the time at which they are read.
+func UsesProcessingTime(config json.RawMessage) bool {
+	var c Config
+	return json.Unmarshal(config, &c) == nil && c.Declared != nil && c.Declared.clocked()
+}

@@ -78,11 +78,13 @@ type lane struct {
 	source     *Source
 	ctx        context.Context //nolint:containedctx // the task's, which files are opened with
 	number, of int
+	bound      *laneBound // nil: it is not held
 
-	found  []string // that are new, and were not begun
-	behind string   // in a bucket: where to look on
-	young  bool     // some are still written
-	rested bool     // it was said that nothing waits
+	found    []string // that are new, and were not begun
+	behind   string   // in a bucket: where to look on
+	young    bool     // some are still written
+	rested   bool     // it was said that nothing waits
+	finished bool     // a file was completed since then
 
 	open  []openFile // that were read in part; the first is at hand
 	inner connector.Reader
@@ -98,7 +100,7 @@ type lane struct {
 }
 
 func (s *Source) openLane(ctx context.Context, id string, after connector.Position) (*lane, error) {
-	l := &lane{source: s, ctx: ctx, names: map[uint64]struct{}{}}
+	l := &lane{source: s, ctx: ctx, bound: s.bounds[id], names: map[uint64]struct{}{}}
 	var ok bool
 	if l.number, l.of, ok = parseLane(id); !ok {
 		return nil, fmt.Errorf("file source %s: invalid split %q for a watched directory", s.cfg.Path, id)
@@ -119,6 +121,9 @@ func (s *Source) openLane(ctx context.Context, id string, after connector.Positi
 
 // isNew tells whether a name is this lane's, and was not read.
 func (l *lane) isNew(name string) bool {
+	if l.bound != nil && !l.bound.contains(name) {
+		return false
+	}
 	if l.source.cfg.InOrder {
 		return name > l.after
 	}
@@ -154,12 +159,16 @@ func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 			l.open, l.found, l.rested = []openFile{{Name: l.found[0]}}, l.found[1:], false
 			continue
 		}
+		if l.bound != nil && !l.young {
+			return l.stop(), nil
+		}
 		if l.source.cfg.Once && !l.young {
 			return connector.Fetch{}, io.EOF
 		}
 		if !l.rested {
-			l.rested = true
-			return connector.Fetch{After: l.Position(), Drained: true}, nil
+			advanced := l.finished // the last rows of a file may have been checkpointed before its end was seen
+			l.rested, l.finished = true, false
+			return connector.Fetch{After: l.Position(), Drained: true, Advanced: advanced}, nil
 		}
 		wait := l.source.cfg.Watch
 		if l.young {
@@ -267,6 +276,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 // done remembers the file at hand, and lets go of it.
 func (l *lane) done() error {
 	name := l.open[0].Name
+	l.finished = true
 	if l.source.cfg.InOrder {
 		l.after = max(l.after, name)
 	} else {

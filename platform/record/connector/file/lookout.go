@@ -22,7 +22,7 @@ type Left struct {
 // select files.
 func NewLeft(ctx context.Context, cfg SourceConfig, at map[string]connector.Position) (*Left, error) {
 	cfg.Lanes = max(cfg.Lanes, 1)
-	out := &Left{source: &Source{cfg, selectionOf(cfg.Path, true)}}
+	out := &Left{source: &Source{cfg: cfg, want: selectionOf(cfg.Path, true)}}
 	at = out.source.Settle(ctx, at)
 	for i := range cfg.Lanes {
 		id := laneID(i, cfg.Lanes)

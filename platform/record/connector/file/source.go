@@ -69,6 +69,8 @@ type SourceConfig struct {
 type Source struct {
 	cfg  SourceConfig
 	want selection
+
+	bounds map[string]*laneBound // of held lanes, by split
 }
 
 // NewSource makes a source.
@@ -89,7 +91,7 @@ func NewSource(cfg SourceConfig) (*Source, error) {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	cfg.Lanes = max(cfg.Lanes, 1)
-	return &Source{cfg, selectionOf(cfg.Path, cfg.Watch > 0)}, nil
+	return &Source{cfg: cfg, want: selectionOf(cfg.Path, cfg.Watch > 0)}, nil
 }
 
 // Splits lists the files by name.

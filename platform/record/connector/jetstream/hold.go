@@ -9,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -110,55 +108,8 @@ func (r *reader) stopsIn() bool {
 func (r *reader) wait(ctx context.Context) (connector.Fetch, error) {
 	if !r.waits {
 		r.waits = true
-		return r.tell(connector.Fetch{After: r.Position()}), nil
+		return r.tell(connector.Fetch{After: r.Position(), Hold: connector.AtHold}), nil
 	}
 	<-ctx.Done()
 	return connector.Fetch{}, context.Cause(ctx)
-}
-
-// Reached reports whether the positions, by split, have reached the bounds of a hold.
-func Reached(ctx context.Context, nc *nats.Conn, t Topic, hold string, at map[string]connector.Position) (bool, error) {
-	t = t.Normalize()
-	places, err := parseHold(hold)
-	if err != nil {
-		return false, err
-	}
-	for partition, h := range places {
-		var p position
-		if here := at[strconv.Itoa(partition)]; here != nil {
-			if p, err = parsePosition(here); err != nil {
-				return false, err
-			}
-		}
-		of := t
-		if begins := t.Begins; begins != nil && h.incarnation == begins.Incarnation {
-			of = t.beginning()
-		}
-		if h.sequence == 0 || h.incarnation != of.Incarnation {
-			continue
-		}
-		if p.Incarnation != 0 && p.Incarnation != of.Incarnation {
-			if t.Begins != nil && p.Incarnation == t.Incarnation && of.Incarnation == t.Begins.Incarnation {
-				continue // behind the beginning
-			}
-			return false, nil
-		}
-		if p.Sequence == h.sequence && p.Row > 0 {
-			if h.row == 0 || p.Row < h.row {
-				return false, nil
-			}
-			continue
-		}
-		if p.Row > 0 {
-			return false, nil
-		}
-		if p.reach() >= h.sequence {
-			continue
-		}
-		m, any, err := of.message(ctx, nc, messageQuery{Sequence: p.next(), Next: of.PartitionFilter(partition)})
-		if err != nil || any && m.Sequence <= h.sequence {
-			return false, err
-		}
-	}
-	return true, nil
 }

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/recordmeta"
@@ -35,6 +37,7 @@ type reader struct {
 	page    page          // at hand
 	end     int64         // of the partition, as far as is known
 	last    int64         // bounded: where it ends; else -1
+	held    bool          // it stops at last, without ending
 	empty   bool          // nothing waited when it was opened
 	drained bool
 	skipped *connector.DataLost // until a fetch tells of it
@@ -67,6 +70,9 @@ func (s *Source) open(ctx context.Context, partition int32, after connector.Posi
 	}
 	if s.cfg.Bounded {
 		r.last = r.end
+	}
+	if hold, ok := s.hold[strconv.Itoa(int(partition))]; ok {
+		r.last, r.held = hold, true
 	}
 	r.empty = r.pos.Offset >= r.end
 	r.decoder, r.builder = s.cfg.NewDecoder(), batch.NewBuilder(s.cfg.Schema)
@@ -120,6 +126,9 @@ func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 			return connector.Fetch{}, r.unready
 		}
 		if r.last >= 0 && r.pos.Offset >= r.last {
+			if r.held {
+				return connector.Fetch{After: r.Position(), Hold: connector.AtHold}, nil
+			}
 			return connector.Fetch{}, io.EOF
 		}
 		if err := ctx.Err(); err != nil {

@@ -73,6 +73,7 @@ type Source struct {
 	cfg     SourceConfig
 	client  *client
 	fetcher *fetcher
+	hold    map[string]int64 // offsets at which readers stop, by split
 
 	mu       sync.Mutex
 	resumed  bool // some partition has a position: those without one are new

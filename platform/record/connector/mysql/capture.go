@@ -39,10 +39,13 @@ type CaptureConfig struct {
 // The binlog is read from the time of the first snapshot. The snapshot is read in key order, and after a restart the
 // remaining rows come from a newer snapshot. Replaying the binlog then briefly reverts those rows, but the upsert
 // stream converges to the table's contents.
-type Capture struct{ cfg CaptureConfig }
+type Capture struct {
+	cfg   CaptureConfig
+	bound *position // nil: readers are not held
+}
 
 // NewCapture returns a source that connects when a split is opened.
-func NewCapture(cfg CaptureConfig) *Capture { return &Capture{cfg} }
+func NewCapture(cfg CaptureConfig) *Capture { return &Capture{cfg: cfg} }
 
 const changesSplit = "changes"
 
@@ -323,6 +326,9 @@ func (r *captureReader) Next(ctx context.Context) (connector.Fetch, error) {
 			if r.copying, r.at.Copying = nil, nil; err != nil {
 				return fetch, err
 			}
+		}
+		if state := r.holdState(); state != connector.BeforeHold {
+			return connector.Fetch{After: r.Position(), Hold: state}, nil
 		}
 		var fetch connector.Fetch
 		before := r.at

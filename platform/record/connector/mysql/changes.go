@@ -79,7 +79,7 @@ func (r *captureReader) follow(ctx context.Context, fetch *connector.Fetch) erro
 		idle := !r.stream.waits()
 		drained := idle && c.txn == "" && !r.stream.behind() && !r.at.Resnapshot
 		switch {
-		case r.rows.Full(fetch), r.snapshotDue():
+		case r.rows.Full(fetch), r.snapshotDue(), r.holdState() != connector.BeforeHold:
 		case idle && (r.rows.Len() > 0 || len(fetch.Rejected) > 0 || r.skipped != nil || r.warning != ""):
 		case drained && !r.drained:
 		case c.txn == "" && r.advanceDue():

@@ -50,6 +50,7 @@ type Capture struct {
 	own    string        // the name of what is made for the source alone
 	kept   atomic.Uint64 // lsn up to which all is in a checkpoint
 	report chan struct{} // kept has moved
+	bound  *bound        // nil: readers are not held
 }
 
 // NewCapture returns a source that connects when a split is opened.
@@ -294,6 +295,9 @@ func (r *captureReader) Next(ctx context.Context) (connector.Fetch, error) {
 	for {
 		if err := ctx.Err(); err != nil {
 			return connector.Fetch{}, err
+		}
+		if state := r.holdState(); state != connector.BeforeHold {
+			return connector.Fetch{After: r.Position(), Hold: state}, nil
 		}
 		var fetch connector.Fetch
 		var err error

@@ -80,7 +80,7 @@ func (r *captureReader) follow(ctx context.Context, fetch *connector.Fetch) erro
 		}
 		if message == nil {
 			if c.txn == 0 {
-				r.lsn = max(r.lsn, at)
+				r.advanceTo(at)
 			}
 		} else if err := r.take(ctx, message, at, fetch); err != nil {
 			return err
@@ -89,6 +89,7 @@ func (r *captureReader) follow(ctx context.Context, fetch *connector.Fetch) erro
 		idle := !r.stream.waits()
 		switch {
 		case rows >= database.MaxBatchRows || fetch.Bytes >= database.MaxBatchBytes || len(fetch.Rejected) >= database.MaxBatchRows:
+		case r.holdState() != connector.BeforeHold:
 		case idle && (rows > 0 || len(fetch.Rejected) > 0 || r.skipped != nil || r.warning != ""):
 		case idle && c.txn == 0 && !r.drained && !r.stream.behind.Load():
 		case c.txn == 0 && r.advanceDue():
@@ -120,6 +121,9 @@ func (r *captureReader) take(ctx context.Context, message []byte, at lsn, fetch 
 	r.notePartition(m)
 	switch m.kind {
 	case msgBegin:
+		if r.bound != nil && r.txn == 0 && m.lsn >= r.bound.lsn { // it commits after the bound
+			r.advanceTo(m.lsn)
+		}
 		c.txn, c.at, c.n, c.given = m.lsn, m.at, 0, 0
 		if r.txn == c.txn {
 			c.given = r.at.Rows

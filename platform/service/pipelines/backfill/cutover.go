@@ -2,15 +2,19 @@ package backfill
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -19,18 +23,17 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// A successor whose records others read comes to the very place at which the other pipeline
-// stands. It runs up to where that one was, and up to where it is by then, until there is
-// little left; then the other one stops, the successor reads the rest and stops too, and the
-// names are exchanged while nothing moves. Each step is an entry of the catalog.
+// A backfill with a staging graph has to reach exactly the positions of the original pipeline. It reads up to where the
+// original was, then up to where that is by then, until little is left. Then the original stops, the backfill reads the
+// rest and stops too, and the names are exchanged while neither runs. Each step is one catalog entry.
 
 const (
-	lastRound = 20 * time.Second // what takes no longer is worth standing still for
-	haltLimit = 2 * time.Minute  // after which the other pipeline goes on
+	lastRound = 20 * time.Second // a round that takes no longer is followed by the pause
+	haltLimit = 2 * time.Minute  // the longest pause of the original
 )
 
-// handOver takes one step; short says what it waits for.
-func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline, ends map[string]uint64) (short string, err error) {
+// handOver takes one step of the cutover, and returns what it waits for.
+func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waitsFor string, err error) {
 	halted := old.Desired == catalog.DesiredStopped
 	switch {
 	case halted && (!pipelines.AtRest(old) || old.Job.Unpublished()):
@@ -38,72 +41,115 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline, ends m
 	case !halted && p.Desired == catalog.DesiredStopped:
 		return "the backfill is stopped", nil
 	}
-	built, err := s.StoredGraph(ctx, p.Current.Graph)
+	staging, err := s.StoredGraph(ctx, p.Current.Graph)
 	if err != nil {
 		return "", err
 	}
-	short, err = s.arrived(ctx, p, built, ends)
+	final, err := s.StoredGraph(ctx, p.Succeeds.Graph)
 	if err != nil {
 		return "", err
 	}
-	if short != "" {
-		if p.Succeeds.Halted != 0 && (pipelines.AtRest(p) || s.since(p.Succeeds.Halted) > haltLimit) {
-			return short, s.halt(ctx, p, true)
+	if slices.ContainsFunc(staging.Stages, func(st jobgraph.Stage) bool { return lacksUntil(&st.Operators[0]) }) {
+		return "", s.upgrade(ctx, p, old, staging)
+	}
+	state, id, err := s.arrival(ctx, p, staging)
+	if err != nil {
+		return "", err
+	}
+	if state == connector.BeforeHold {
+		if p.Succeeds.Halted != 0 && (p.Job.State == catalog.JobFailed || p.Desired == catalog.DesiredStopped || s.since(p.Succeeds.Halted) > haltLimit) {
+			err = s.halt(ctx, p, true)
 		}
-		return short, nil
+		return "source " + id + " has not caught up", err
 	}
-	theirs, err := s.SourcePositions(ctx, old)
+	theirs, err := s.SourceProgress(ctx, old)
 	if err != nil {
 		return "", err
 	}
-	holds, err := HoldsAt(theirs)
+	next, err := holdAt(staging, theirs)
 	if err != nil {
 		return "", err
 	}
-	waitsAt := holdsIn(built)
-	maps.DeleteFunc(holds, func(topic, _ string) bool { return waitsAt[topic] == "" })
-	same := maps.Equal(holds, waitsAt)
+	same := next.Digest == p.Current.Graph
+	overshot := state == connector.PastHold && pipelines.AnyOperator(final, isOutput) // views may get ahead
 	patience := lastRound + 2*time.Duration(p.Current.IntervalMs)*time.Millisecond
 	switch {
-	case !halted && (same || s.since(p.Current.Applied) < patience):
+	case overshot && same:
+		if p.Succeeds.Halted != 0 {
+			err = s.halt(ctx, p, true)
+		}
+		return fmt.Sprintf("waiting until pipeline %s has read as far as source %s; it must be running", old.Name, id), err
+	case !overshot && !halted && (same || s.since(p.Current.Applied) < patience):
 		return "", s.halt(ctx, p, false)
 	case !same:
-		return "", s.further(ctx, p, built, holds)
+		return "", s.further(ctx, p, next)
 	case !pipelines.AtRest(p) || p.Job.Unpublished():
 		if p.Desired == catalog.DesiredRunning {
 			_, err = s.Options.Node.Propose(ctx, &catalog.SetDesired{At: s.Now(), UID: p.UID, Desired: catalog.DesiredStopped})
 		}
 		return "the backfill is pausing for the cutover", err
-	case p.Job.Last == nil:
-		return "the backfill has no checkpoint", nil
 	}
-	return s.exchange(ctx, p, old, built)
+	return s.exchange(ctx, p, old, final, staging)
+}
+
+func isOutput(o *jobgraph.Operator) bool { return o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID) }
+
+func lacksUntil(o *jobgraph.Operator) bool {
+	var c source.Config
+	return o.Kind == source.Kind && json.Unmarshal(o.Config, &c) == nil && c.Until == nil
+}
+
+// upgrade continues a backfill that an earlier release has started. Its sources are topics, and do not report their arrival.
+func (s *Service) upgrade(ctx context.Context, p, old *catalog.Pipeline, staging *jobgraph.Graph) error {
+	if err := s.Options.Node.Raise(ctx, catalog.LevelPlanVersion2); err != nil {
+		return err
+	}
+	original, err := s.Graph(ctx, old)
+	if err != nil {
+		return err
+	}
+	theirs, err := s.SourceProgress(ctx, old)
+	if err != nil {
+		return err
+	}
+	if staging, err = clone(staging); err != nil {
+		return err
+	}
+	for _, o := range staging.Operators() {
+		if o.Kind == source.Kind {
+			if err := stageSource(o, Counterpart(original, o), false); err != nil {
+				return err
+			}
+		}
+	}
+	next, err := holdAt(staging, theirs)
+	if err != nil {
+		return err
+	}
+	return s.further(ctx, p, next)
 }
 
 func (s *Service) since(micros int64) time.Duration {
 	return time.Duration(s.Now()-micros) * time.Microsecond
 }
 
-// arrived tells whether a successor has read all up to where it waits, and of topics that
-// the other pipeline does not read what was there when this began.
-func (s *Service) arrived(ctx context.Context, p *catalog.Pipeline, built *jobgraph.Graph, ends map[string]uint64) (short string, err error) {
-	mine, err := s.SourcePositions(ctx, p)
+// arrival returns the state of the source that is furthest from its bounds in the backfill's last checkpoint, and its ID.
+func (s *Service) arrival(ctx context.Context, p *catalog.Pipeline, staging *jobgraph.Graph) (state connector.HoldState, id string, err error) {
+	progress, err := s.SourceProgress(ctx, p)
 	if err != nil {
-		return "", err
+		return state, "", err
 	}
-	holds := holdsIn(built)
-	for _, here := range mine {
-		there := false
-		if hold := holds[here.Topic]; hold == "" {
-			there, err = s.past(ctx, p, here, ends)
-		} else if t, ok := s.topic(here.Topic); ok {
-			there, err = jetstream.Reached(ctx, s.Options.Topics.Conn(), topics.Convert(t), hold, here.Positions)
-		}
-		if err != nil || !there {
-			return "topic " + here.Topic + " has not caught up", err
+	state = connector.AtHold
+	for _, o := range staging.Operators() {
+		switch hold := progress[o.ID].Hold; {
+		case o.Kind != source.Kind:
+		case hold == connector.BeforeHold || p.Job.Last == nil || p.Job.Last.Revision != p.Current.Number:
+			return connector.BeforeHold, o.ID, nil
+		case hold == connector.PastHold:
+			state, id = hold, o.ID
 		}
 	}
-	return "", nil
+	return state, id, nil
 }
 
 func (s *Service) topic(key string) (*catalog.Topic, bool) {
@@ -121,20 +167,8 @@ func (s *Service) halt(ctx context.Context, p *catalog.Pipeline, goOn bool) erro
 	return failpoint.Hit(failpoint.WayMade)
 }
 
-// further lets a successor read on, up to where the other pipeline stands now.
-func (s *Service) further(ctx context.Context, p *catalog.Pipeline, built *jobgraph.Graph, holds map[string]string) error {
-	encoded, err := s.ReadObject(ctx, objects.Graph(p.Succeeds.Graph), p.Succeeds.Graph)
-	if err != nil {
-		return err
-	}
-	plain, err := jobgraph.Decode(encoded)
-	if err != nil {
-		return err
-	}
-	next, err := Stage(encoded, detours(plain, built), holds)
-	if err != nil {
-		return err
-	}
+// further gives a backfill a staging graph with other bounds.
+func (s *Service) further(ctx context.Context, p *catalog.Pipeline, next *StagingGraph) (err error) {
 	s.Naming().Lock()
 	defer s.Naming().Unlock()
 	if err := s.PutObject(ctx, objects.Graph(next.Digest), next.Encoded); err != nil {
@@ -147,16 +181,12 @@ func (s *Service) further(ctx context.Context, p *catalog.Pipeline, built *jobgr
 }
 
 // exchange gives the successor its name, and the topics what they begin with. Nothing moves.
-func (s *Service) exchange(ctx context.Context, p, old *catalog.Pipeline, built *jobgraph.Graph) (short string, err error) {
-	plain, err := s.StoredGraph(ctx, p.Succeeds.Graph)
-	if err != nil {
-		return "", err
-	}
+func (s *Service) exchange(ctx context.Context, p, old *catalog.Pipeline, final, staging *jobgraph.Graph) (waitsFor string, err error) {
 	c := &catalog.TakeOver{At: s.Now(), UID: p.UID, Checkpoint: p.Job.Last.ID}
 	if old.Job.Last != nil {
 		c.Behind = old.Job.Last.ID
 	}
-	for topic, from := range detours(plain, built) {
+	for topic, from := range detours(final, staging) {
 		t, ok := s.topic(topic)
 		if !ok {
 			return "topic " + topic + " was deleted", nil

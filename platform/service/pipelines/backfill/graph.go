@@ -1,136 +1,101 @@
 package backfill
 
 import (
-	"encoding/json"
-	"fmt"
+	"slices"
+	"strconv"
 
-	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/planner"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
-	"github.com/weirstream/weir/platform/record/connector/jetstream"
-	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// What a pipeline writes into topics can be built anew like its views. Its successor writes
-// to topics beside those, which become their beginnings; and it reads no further than the
-// pipeline that it succeeds, so that whoever stands in the topic misses nothing and gets
-// nothing twice when one writes on for the other.
+func locate(g *jobgraph.Graph, id string) (stage jobgraph.StageID, index int, ok bool) {
+	if stage, _, ok = g.Operator(id); ok {
+		index = slices.IndexFunc(g.Stages[stage].Operators, func(o jobgraph.Operator) bool { return o.ID == id })
+	}
+	return stage, index, ok
+}
 
-// SinksTo lists the sinks of a graph that write to topics, dead letters apart, by topic.
-func SinksTo(g *jobgraph.Graph) map[string][]*jobgraph.Operator {
-	out := map[string][]*jobgraph.Operator{}
-	for i := range g.Stages {
-		for j := range g.Stages[i].Operators {
-			o := &g.Stages[i].Operators[j]
-			if kind, at := pipelines.Connection(o); o.Kind == sink.Kind && kind == connectors.Topic && !planner.IsDeadLetters(o.ID) {
-				out[at.Topic] = append(out[at.Topic], o)
-			}
+func addStage(g *jobgraph.Graph, parallelism int, operators ...jobgraph.Operator) jobgraph.StageID {
+	id := jobgraph.StageID(len(g.Stages))
+	g.Stages = append(g.Stages, jobgraph.Stage{ID: id, Name: operators[0].ID, Parallelism: parallelism, Operators: operators})
+	return id
+}
+
+// inputOf returns the output that a sink reads, as the start of an edge.
+func inputOf(g *jobgraph.Graph, sinkID string) jobgraph.Edge {
+	stage, o, _ := g.Operator(sinkID)
+	up := o.Upstream[0]
+	if up.Operator >= 0 {
+		return jobgraph.Edge{From: stage, Operator: up.Operator, Output: up.Output, Schema: o.Inputs[0]}
+	}
+	return g.Edges[slices.IndexFunc(g.Edges, func(e jobgraph.Edge) bool { return e.To == stage && e.Input == up.Output })]
+}
+
+// copyID is the ID of a copy of an original operator. Each region has its own copies, so that the staging graph has
+// the regions of the final graph.
+func copyID(region int, id string) string { return "previous." + strconv.Itoa(region) + "." + id }
+
+// copyQuery copies the operators that compute an output of the original graph into a region of the staging graph,
+// unless they are there already, and returns the output of the copy. Their dead letters are discarded.
+func copyQuery(staging *jobgraph.Graph, region int, original *jobgraph.Graph, output jobgraph.Edge) (jobgraph.Edge, error) {
+	from := &original.Stages[output.From]
+	o := from.Operators[output.Operator]
+	id := copyID(region, o.ID)
+	var exists bool
+	if output.From, output.Operator, exists = locate(staging, id); exists {
+		return output, nil
+	}
+	if o.Kind == source.Kind {
+		if err := stageSource(&o, o.ID, false); err != nil {
+			return output, err
 		}
 	}
-	return out
-}
-
-// StagingGraph is what a successor runs until it has the name.
-type StagingGraph struct {
-	Digest  catalog.Digest
-	Encoded []byte
-}
-
-// HoldsAt are the places at which readers stand, by topic.
-func HoldsAt(readings []pipelines.Reading) (map[string]string, error) {
-	out := map[string]string{}
-	for _, r := range readings {
-		hold, err := jetstream.Hold(r.Positions)
+	if o.ID = id; o.Label != "" {
+		o.Label = "previous " + o.Label
+	}
+	if len(o.Upstream) == 1 && o.Upstream[0].Operator >= 0 { // chained
+		up, err := copyQuery(staging, region, original, jobgraph.Edge{From: from.ID, Operator: o.Upstream[0].Operator})
 		if err != nil {
-			return nil, fmt.Errorf("topic %s: %w", r.Topic, err)
+			return output, err
 		}
-		out[r.Topic] = hold
+		stage := &staging.Stages[up.From]
+		o.Upstream = []jobgraph.Port{{Operator: up.Operator, Output: o.Upstream[0].Output}}
+		stage.Operators = append(stage.Operators, o)
+		output.From, output.Operator = up.From, len(stage.Operators)-1
+		return output, nil
 	}
-	return out, nil
+	var edges []jobgraph.Edge
+	for _, e := range original.Edges {
+		if e.To != from.ID {
+			continue
+		}
+		copied, err := copyQuery(staging, region, original, e)
+		if err != nil {
+			return output, err
+		}
+		edges = append(edges, copied)
+	}
+	output.From, output.Operator = addStage(staging, min(from.Parallelism, regionWidth(staging, region)), o), 0
+	for _, e := range edges {
+		e.To = output.From
+		staging.Edges = append(staging.Edges, e)
+	}
+	return output, nil
 }
 
-// holdsIn are those at which a graph waits.
-func holdsIn(g *jobgraph.Graph) map[string]string {
-	out := map[string]string{}
-	for i := range g.Stages {
-		o := &g.Stages[i].Operators[0]
-		var c source.Config
-		if _, at := pipelines.Connection(o); o.Kind == source.Kind && json.Unmarshal(o.Config, &c) == nil && c.Hold != "" {
-			out[at.Topic] = c.Hold
-		}
-	}
-	return out
-}
+func regionWidth(g *jobgraph.Graph, region int) int { return catalog.Widths(g)[region] }
 
-// detours are the topics that a graph writes to in place of those that another one does.
-func detours(plain, built *jobgraph.Graph) map[string]string {
-	out := map[string]string{}
-	for topic, sinks := range SinksTo(plain) {
-		for _, o := range sinks {
-			if _, now, ok := built.Operator(o.ID); ok {
-				if _, at := pipelines.Connection(now); at.Topic != topic {
-					out[topic] = at.Topic
-				}
+// copiedSources returns a graph with the copies that a backfill may have made of the original's sources.
+func copiedSources(original *jobgraph.Graph, regions int) *jobgraph.Graph {
+	g := &jobgraph.Graph{}
+	for _, o := range original.Operators() {
+		for region := range regions {
+			if copied := *o; o.Kind == source.Kind && stageSource(&copied, o.ID, false) == nil {
+				copied.ID = copyID(region, o.ID)
+				addStage(g, 1, copied)
 			}
 		}
 	}
-	return out
-}
-
-// Stage makes of a graph the one that runs until the pipeline has its name.
-func Stage(encoded []byte, to, holds map[string]string) (*StagingGraph, error) {
-	g, err := jobgraph.Decode(encoded)
-	if err != nil {
-		return nil, err
-	}
-	for i := range g.Stages {
-		for j := range g.Stages[i].Operators {
-			o := &g.Stages[i].Operators[j]
-			kind, at := pipelines.Connection(o)
-			if kind != connectors.Topic {
-				continue
-			}
-			switch {
-			case o.Kind == source.Kind && holds[at.Topic] != "":
-				err = edit(o, func(c map[string]json.RawMessage) error {
-					c["hold"], err = json.Marshal(holds[at.Topic])
-					return err
-				})
-			case o.Kind == sink.Kind && to[at.Topic] != "" && !planner.IsDeadLetters(o.ID):
-				err = edit(o, func(c map[string]json.RawMessage) error {
-					options := map[string]json.RawMessage{}
-					if err := json.Unmarshal(c["options"], &options); err != nil {
-						return err
-					}
-					options["topic"], _ = json.Marshal(to[at.Topic]) // a text
-					c["options"], err = json.Marshal(options)
-					return err
-				})
-			}
-			if err != nil {
-				return nil, fmt.Errorf("operator %s: %w", o.ID, err)
-			}
-		}
-	}
-	b, err := jobgraph.Encode(g)
-	if err != nil {
-		return nil, err
-	}
-	return &StagingGraph{jobgraph.DigestOf(b), b}, nil
-}
-
-func edit(o *jobgraph.Operator, change func(map[string]json.RawMessage) error) error {
-	config := map[string]json.RawMessage{}
-	if err := json.Unmarshal(o.Config, &config); err != nil {
-		return err
-	}
-	if err := change(config); err != nil {
-		return err
-	}
-	b, err := json.Marshal(config)
-	o.Config = b
-	return err
+	return g
 }

@@ -38,6 +38,9 @@ func (s *Service) Progress(p *catalog.Pipeline) string {
 // succeedEvery is how often successors are looked at.
 const succeedEvery = time.Second
 
+// stepEvery is that interval while there are any.
+const stepEvery = 200 * time.Millisecond
+
 // Run completes backfills that have caught up while this node is the leader, until ctx is
 // canceled.
 func (s *Service) Run(ctx context.Context) {
@@ -65,6 +68,9 @@ func (s *Service) Run(ctx context.Context) {
 		if len(short) == 0 {
 			clear(known.ends)
 			clear(known.made)
+			tick.Reset(succeedEvery)
+		} else {
+			tick.Reset(stepEvery)
 		}
 		s.mu.Lock()
 		s.short = short
@@ -96,14 +102,14 @@ func (s *Service) succeed(ctx context.Context, state *catalog.State, p *catalog.
 		if pipelines.Runs(p) {
 			return "", nil
 		}
-		return "", s.Remove(ctx, p)
+		return "", s.remove(ctx, state, p)
 	}
 	old, ok := state.Pipeline(p.Succeeds.UID)
 	if !ok {
 		return "the original pipeline was deleted", nil
 	}
 	if !p.Succeeds.Graph.IsZero() {
-		return s.handOver(ctx, p, old, known.ends)
+		return s.handOver(ctx, p, old)
 	}
 	if p.Shown() != catalog.JobRunning || p.Job.Last == nil {
 		return "the backfill is not running or has no checkpoint yet", nil

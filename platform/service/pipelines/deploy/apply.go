@@ -75,12 +75,18 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}
 	name := p.File.Name.Value
+	p.accepted = r.GetAllowDroppedState()
+	if p.old != nil && (p.old.Current.Spec != p.spec || r.GetBackfill() || r.GetReplan()) {
+		if err := s.awaitBackfill(ctx, p); err != nil {
+			return nil, fmt.Errorf("apply pipeline %s: %w", name, err)
+		}
+	}
 	if r.GetCanary() != 0 {
 		if err := s.applyCanary(ctx, p, r); err != nil {
 			return nil, err
 		}
 	}
-	if out, err := s.beside(ctx, p, r); out != nil || err != nil {
+	if out, err := s.startBackfill(ctx, p, r); out != nil || err != nil {
 		return out, err
 	}
 	from, err := s.startFrom(ctx, p, r)
@@ -230,7 +236,12 @@ func (s *Service) Diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*wei
 			return nil, err
 		}
 	}
-	return p.diff(), nil
+	diff := p.diff()
+	// The history of the sources is not checked, because a preview must not connect to external systems.
+	if names := p.backfillsAutomatically(diff, p.outcomes()); len(names) > 0 && p.replayable() == nil {
+		diff.Backfills = names
+	}
+	return diff, nil
 }
 
 func (p *planned) revision() catalog.Revision {

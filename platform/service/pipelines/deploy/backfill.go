@@ -2,91 +2,147 @@ package deploy
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
-	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
-	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// besideSuffix ends the name of a pipeline that is built beside another.
-const besideSuffix = "-next"
+// startBackfill creates a second pipeline that rebuilds the results of p.old and then replaces it, if the request asks
+// for that or the change allows it without a flag. It returns nil if the file is to be applied in place.
+func (s *Service) startBackfill(ctx context.Context, p *planned, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
+	if out, err := s.runningBackfill(p, r); out != nil || err != nil || p.old == nil {
+		return out, err
+	}
+	name, diff := p.File.Name.Value, p.diff()
+	b := &rebuild{explicit: r.GetBackfill(), acceptsLoss: r.GetAllowDroppedState(), outcomes: p.outcomes()}
+	switch inPlace := r.GetStopped() || r.GetFromSavepoint() != ""; {
+	case b.explicit:
+		if diff.BeginsEmpty = p.rebuilt(b.outcomes); len(diff.GetBeginsEmpty()) == 0 {
+			p.warn("to recompute all results, apply the unchanged file with --backfill", "--backfill has no effect, because no view or sink has a changed query")
+			return nil, nil //nolint:nilnil // in place
+		}
+		if inPlace {
+			return nil, problem.Refuse(catalog.ErrInvalid, "apply pipeline %s: --backfill cannot be combined with --stopped or --from-savepoint", name)
+		}
+	case inPlace || b.acceptsLoss || r.GetCanary() != 0:
+		return nil, nil //nolint:nilnil // in place
+	default:
+		if diff.Backfills = p.backfillsAutomatically(diff, b.outcomes); len(diff.GetBackfills()) == 0 {
+			return nil, nil //nolint:nilnil // in place
+		}
+		diff.BeginsEmpty = diff.GetBackfills()
+	}
+	switch err := s.prepare(ctx, p, b); {
+	case err == nil:
+	case !errors.As(err, new(*obstacle)):
+		return nil, fmt.Errorf("apply pipeline %s: %w", name, err)
+	case b.acceptsLoss:
+		p.warn("", "the change is applied without a backfill, because %v", err)
+		return nil, nil //nolint:nilnil // in place
+	case b.explicit:
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "apply pipeline %s: cannot backfill, because %v", name, err), "%s", obstacleHint(err))
+	default:
+		p.obstacle = err
+		return nil, nil //nolint:nilnil // applying it in place is rejected
+	}
+	next, err := s.createSuccessor(ctx, p, b)
+	if err != nil {
+		return nil, err
+	}
+	return &weirv1.ApplyPipelineResponse{Pipeline: next, Diff: diff, Warnings: pipelines.Problems(p.Warnings)}, nil
+}
 
-// beside makes the successor of a pipeline, if that was asked for and something would begin
-// empty otherwise. It answers nothing where a file is to be applied as any other.
-func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
+// runningBackfill answers or rejects a request for a pipeline whose backfill is in progress.
+func (s *Service) runningBackfill(p *planned, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
 	if p.old == nil {
-		return nil, nil //nolint:nilnil // there is no answer, and nothing wrong
+		return nil, nil //nolint:nilnil // there is none
 	}
 	name := p.File.Name.Value
 	if p.old.Hidden() {
 		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "apply pipeline %s: the name is in use by the backfill of another pipeline", name), "choose another pipeline name")
 	}
-	if next, ok := s.Catalog().Successor(p.old); ok && p.old.Current.Spec != p.spec {
-		if next.Current.Spec == p.spec {
-			return &weirv1.ApplyPipelineResponse{Pipeline: s.Describe(s.Catalog(), next), Unchanged: true, Diff: p.diff()}, nil
-		}
-		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "apply pipeline %s: a backfill is in progress in pipeline %s", name, next.Name),
-			"weir pipeline status %[1]s shows its progress; to cancel it, run weir pipeline stop %[1]s, then weir pipeline delete %[1]s", next.Name)
-	}
-	if !r.GetBackfill() {
+	next, ok := s.Catalog().Successor(p.old)
+	switch {
+	case !ok, p.old.Current.Spec == p.spec && !r.GetBackfill() && !r.GetReplan():
 		return nil, nil //nolint:nilnil // as above
+	case next.Current.Spec == p.spec:
+		return &weirv1.ApplyPipelineResponse{Pipeline: s.Describe(s.Catalog(), next), Unchanged: true, Diff: p.diff()}, nil
 	}
-	diff := p.diff()
-	diff.BeginsEmpty = append(diff.GetBeginsEmpty(), rewritten(p.oldGraph, p.Graph)...)
-	for _, o := range p.outcomes() {
-		if o.stale {
-			diff.BeginsEmpty = append(diff.BeginsEmpty, o.name)
+	return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "apply pipeline %s: a backfill is in progress in pipeline %s", name, next.Name),
+		"weir pipeline status %[1]s shows its progress; to cancel it, run weir pipeline stop %[1]s, then weir pipeline delete %[1]s", next.Name)
+}
+
+// rebuilt names the results that --backfill would correct.
+func (p *planned) rebuilt(all []outcome) (names []string) {
+	for _, o := range all {
+		affected := o.fate != continued || o.startsEmpty || o.Incomplete || p.sameDefinition()
+		if affected && (o.maintained || o.topic() != "" || o.startsEmpty) {
+			names = append(names, o.name)
 		}
 	}
-	slices.Sort(diff.BeginsEmpty)
-	if diff.BeginsEmpty = slices.Compact(diff.GetBeginsEmpty()); len(diff.GetBeginsEmpty()) == 0 {
-		p.Warnings = append(p.Warnings, pipelinefile.Problem{Message: "--backfill has no effect, because no view or topic has a changed query", Hint: recomputeHint})
-		return nil, nil //nolint:nilnil // as above
+	return names
+}
+
+// backfillsAutomatically names the results that are backfilled without a flag. That is the case if no result gets other
+// rows than before, and no state is lost except what the backfill computes again.
+func (p *planned) backfillsAutomatically(diff *weirv1.DiffPipelineResponse, all []outcome) (names []string) {
+	if p.old == nil || p.savepoint != nil || !holdsState(p.old) || p.old.Desired != catalog.DesiredRunning || p.old.Current.Canary != 0 {
+		return nil
 	}
-	if r.GetStopped() || r.GetFromSavepoint() != "" {
-		return nil, problem.Refuse(catalog.ErrInvalid, "apply pipeline %s: --backfill cannot be combined with --stopped or --from-savepoint", name)
+	recomputed := map[string]bool{}
+	for _, o := range all {
+		if o.fate == changed && (o.maintained || o.startsEmpty) {
+			return nil
+		}
+		if o.stale || o.startsEmpty && (o.fate == restarted || o.fate == narrowed) {
+			names = append(names, o.name)
+		}
+		if o.previous != nil && o.fate != changed {
+			for _, u := range o.previous.upstream {
+				recomputed[u.ID] = u.Kind != source.Kind && (u.Kind != udf.Kind || o.fate == restarted)
+			}
+		}
 	}
-	if err := buildable(p); err != nil {
-		return nil, err
+	for _, c := range diff.GetState() {
+		if k := c.GetKind(); (k == weirv1.StateChange_KIND_DROPPED || k == weirv1.StateChange_KIND_INCOMPATIBLE) && !recomputed[c.GetOperator()] {
+			return nil
+		}
 	}
-	renewed, err := s.renewable(ctx, p)
-	if err != nil {
-		return nil, err
-	}
-	old := p.old
-	if len(renewed) > 0 && old.Job.Last == nil {
-		return nil, nil //nolint:nilnil // nobody has seen anything of it
-	}
-	p.old, p.oldGraph = nil, nil // it begins with nothing, so it need not be as the other is
+	return names
+}
+
+// createSuccessor plans the file without state, and enters it into the catalog as the successor of p.old.
+func (s *Service) createSuccessor(ctx context.Context, p *planned, b *rebuild) (*weirv1.Pipeline, error) {
+	name, old, original, warnings := p.File.Name.Value, p.old, p.oldGraph, p.Warnings
+	p.old, p.oldGraph = nil, nil
 	if err := s.remake(ctx, p); err != nil {
 		return nil, err
 	}
-	if err := s.warnOfReaders(ctx, p, renewed); err != nil {
-		return nil, err
-	}
+	p.Warnings = warnings
 	s.Typing().Lock()
 	defer s.Typing().Unlock()
 	if err := s.namesFree(ctx, s.Catalog(), p); err != nil {
 		return nil, err
 	}
 	succeeds := &catalog.Succession{UID: old.UID, Spec: old.Current.Spec}
-	if len(renewed) > 0 {
+	if b.staged {
+		if err := s.stage(ctx, p, original, b); err != nil {
+			return nil, fmt.Errorf("apply pipeline %s: %w", name, err)
+		}
 		succeeds.Graph, succeeds.SleepMs = p.graph, p.sleep.Milliseconds()
-		if err := s.Options.Node.Raise(ctx, catalog.LevelBeginnings); err != nil {
-			return nil, fmt.Errorf("apply pipeline %s: %w", name, err)
-		}
-		if err := s.build(ctx, p, old, renewed); err != nil {
-			return nil, fmt.Errorf("apply pipeline %s: %w", name, err)
-		}
 	}
-	result, err := s.enter(ctx, p, &catalog.ApplyPipeline{Name: name + besideSuffix, Succeeds: succeeds})
+	result, err := s.enter(ctx, p, &catalog.ApplyPipeline{Name: name + backfill.Suffix, Succeeds: succeeds})
 	if err != nil {
 		return nil, err
 	}
@@ -95,30 +151,74 @@ func (s *Service) beside(ctx context.Context, p *planned, r *weirv1.ApplyPipelin
 	if !ok {
 		return nil, problem.Refuse(catalog.ErrConflict, "apply pipeline %s: the backfill pipeline was deleted concurrently", name)
 	}
-	return &weirv1.ApplyPipelineResponse{Pipeline: s.Describe(state, now), Diff: diff, Warnings: pipelines.Problems(p.Warnings)}, nil
+	return s.Describe(state, now), nil
 }
 
-// buildable refuses to build what others would see twice, or what cannot be compared.
-func buildable(p *planned) error {
-	refuse := func(hint, format string, args ...any) error {
-		return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, hint, "a backfill can only rebuild views and topics from topics, but "+format, args...)
+// stage creates the topics that replace the beginnings of the rebuilt ones, and both job graphs.
+func (s *Service) stage(ctx context.Context, p *planned, original *jobgraph.Graph, b *rebuild) (err error) {
+	if err := s.Options.Node.Raise(ctx, catalog.LevelPlanVersion2); err != nil {
+		return err
 	}
-	if p.Messages != "" || len(pipelines.FunctionTypes(p.oldGraph)) > 0 {
-		return refuse("use --allow-dropped-state to apply the change without the earlier input", "this pipeline has or had stateful functions")
-	}
-	for i := range p.Graph.Stages {
-		for j := range p.Graph.Stages[i].Operators {
-			o := &p.Graph.Stages[i].Operators[j]
-			kind, _ := pipelines.Connection(o)
-			switch {
-			case o.Kind == sink.Kind && kind != connectors.Topic:
-				return refuse("move that sink to a separate pipeline, or use --allow-dropped-state to apply the change without the earlier input", "sink %s would write all results to %s again", o.ID, pipelines.Endpoint(o))
-			case o.Kind == source.Kind && kind != connectors.Topic:
-				return refuse("use --allow-dropped-state to apply the change without the earlier input", "source %s reads %s", o.ID, pipelines.Endpoint(o))
-			case startsAtEnd(o):
-				return refuse("remove the 'start' option", "source %s starts at the end of its topic", o.ID)
+	for _, key := range slices.Sorted(maps.Keys(b.renewed)) {
+		t := b.renewed[key]
+		suffix := fmt.Sprintf("-built-%d", s.Catalog().Incarnations()+1)
+		name := t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix), pipelinefile.MaxNameBytes-len(suffix))] + suffix
+		made, err := s.Options.Topics.CreateBeginning(ctx, t, name)
+		if err != nil {
+			return fmt.Errorf("create backfill topic for %s: %w", t.Name, err)
+		}
+		for id, topic := range b.Topics {
+			if topic == key {
+				b.Topics[id] = catalog.Key(made.Namespace, made.Name)
 			}
 		}
 	}
+	if p.built, err = backfill.Stage(p.Graph, original, &b.Plan, b.progress); err != nil {
+		return err
+	}
+	return p.encode()
+}
+
+// awaitBackfill lets the last backfill complete before the pipeline changes again.
+func (s *Service) awaitBackfill(ctx context.Context, p *planned) (err error) {
+	if p.pending, err = s.backfill.AwaitCompletion(ctx, p.namespace, p.old.Name); err != nil || !p.pending {
+		return err
+	}
+	return s.settle(ctx, p)
+}
+
+// keepDifferences leaves the operators of the last backfill in the graph for as long as the file stays the same, or
+// they have yet to emit their differences.
+func (p *planned) keepDifferences() error {
+	if p.oldGraph == nil || len(backfill.DifferencesOf(p.Graph)) > 0 {
+		return nil
+	}
+	same, pending := p.old != nil && p.old.Current.Spec == p.spec, p.pending
+	if p.savepoint != nil {
+		same, pending = p.savepoint.Spec == p.spec, backfill.Pending(p.saved)
+	}
+	if !pending && (!same || p.oldGraph.PlanVersion != p.Graph.PlanVersion) {
+		return nil
+	}
+	for _, d := range backfill.DifferencesOf(p.oldGraph) {
+		if _, o, ok := p.Graph.Operator(d.Sink); ok && d.Fits(o) {
+			if err := d.Insert(p.Graph); err != nil {
+				return err
+			}
+			continue
+		}
+		if pending && !p.accepted {
+			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s has not yet received the result of the last backfill", d.Sink),
+				"keep its name and columns until the pipeline has completed a checkpoint, or add --allow-dropped-state")
+		}
+	}
 	return nil
+}
+
+// refuseBuilt rejects changes to a backfill that would make it write to its destinations too early.
+func refuseBuilt(what string, p *catalog.Pipeline) error {
+	if p.Succeeds == nil || p.Succeeds.Graph.IsZero() {
+		return nil
+	}
+	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s pipeline %s: it is a backfill in progress", what, p.Name), "wait until the backfill completes: weir pipeline status %s", p.Name)
 }

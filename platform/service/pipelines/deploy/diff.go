@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/abi/row"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/engine/operator/difference"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/outbox"
 	"github.com/weirstream/weir/platform/engine/operator/parked"
@@ -111,6 +112,9 @@ func shapes(g *jobgraph.Graph) []shape {
 			}
 			if o.Kind == source.Kind {
 				out = append(out, shape{operator: o.ID, title: title, name: positions, input: pipelines.Endpoint(o)})
+			}
+			if o.Kind == difference.Kind {
+				continue // it is empty once a backfill is complete
 			}
 			for _, st := range o.State {
 				out = append(out, shape{operator: o.ID, title: title, summary: summary, name: st.Name, state: st, key: o.Key})

@@ -89,6 +89,7 @@ func TestStateIsIdentifiedByItsMeaning(t *testing.T) {
 		{grouped, "SUM(amount) AS total, MAX(tax) AS top", "MAX(tax) AS top, SUM(amount) AS total", ""},
 		{grouped, ", MAX(tax) AS top", "", ""},
 		{grouped, "SUM(amount) AS total, ", "", ""},
+		{window, "CREATE TABLE log", "SET 'state.backend.type' = 'disk'; CREATE TABLE log", "window in version 1"},
 		{window, "COUNT(tax)", "CAST(NULL AS BIGINT)", ""},
 		{ranked, "amount, tax FROM", "amount FROM", ""},
 		{keyed, "id, name FROM", "id FROM", ""},
@@ -113,8 +114,12 @@ func TestStateIsIdentifiedByItsMeaning(t *testing.T) {
 			}
 			was, edited := revise(t, nil, text, version).Graph, strings.Replace(text, c.old, c.now, 1)
 			e := revise(t, was, edited, version)
-			if got := e.lost(was); got != c.lost {
-				t.Errorf("version %d, %q in place of %q in %s\nloses the state of %q, want %q", version, c.now, c.old, c.query, got, c.lost)
+			want, onlyFirst := strings.CutSuffix(c.lost, " in version 1")
+			if onlyFirst && version > planversion.V1 {
+				want = ""
+			}
+			if got := e.lost(was); got != want {
+				t.Errorf("version %d, %q in place of %q in %s\nloses the state of %q, want %q", version, c.now, c.old, c.query, got, want)
 			}
 			first, _ := e.Graph.Digest()
 			if second, _ := revise(t, e.Graph, edited, version).Graph.Digest(); first != second {
@@ -125,9 +130,9 @@ func TestStateIsIdentifiedByItsMeaning(t *testing.T) {
 }
 
 func TestADroppedAggregateCannotComeBack(t *testing.T) {
-	const both = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT city, SUM(amount) AS total, COUNT(*) AS n FROM sales GROUP BY city;"
-	one := revise(t, revise(t, nil, both, planversion.V2).Graph, strings.Replace(both, ", COUNT(*) AS n", "", 1), planversion.V2).Graph
-	for _, text := range []string{both, strings.Replace(both, "COUNT(*)", "CAST(NULL AS BIGINT)", 1)} {
+	const both = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT city, SUM(amount) AS total, COUNT(tax) AS n FROM sales GROUP BY city;"
+	one := revise(t, revise(t, nil, both, planversion.V2).Graph, strings.Replace(both, ", COUNT(tax) AS n", "", 1), planversion.V2).Graph
+	for _, text := range []string{both, strings.Replace(both, "COUNT(tax)", "CAST(NULL AS BIGINT)", 1)} {
 		if lost := revise(t, one, text, planversion.V2).lost(one); !strings.Contains(lost, "view") {
 			t.Errorf("only the state of %q is lost by\n%s", lost, text)
 		}

@@ -89,7 +89,7 @@ func (s *Service) discardState(ctx context.Context, p *planned, plan func() erro
 			}
 		}
 	}
-	if p.accepted = true; len(p.discarded) == 0 {
+	if len(p.discarded) == 0 {
 		return s.settle(ctx, p)
 	}
 	warnings := p.Warnings

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,8 @@ type planned struct {
 	canary     int                    // keys of catalog.AllKeys that get its code; 0: all
 	shared     *jobgraph.Graph        // whose canary it keeps, as only its parallelism changes; nil: it keeps none
 	elsewhere  bool                   // sources begin at their topics' start or end, whatever their positions were
+	obstacle   error                  // why it cannot be backfilled, if that was tried
+	pending    bool                   // the last backfill has not yet updated the sinks
 	replan     bool                   // it moves to the latest plan version
 	accepted   bool                   // the user accepts lost state and stale results
 	discarded  []string               // operators of oldGraph whose state is not to be reused
@@ -183,16 +186,19 @@ func (s *Service) finish(ctx context.Context, p *planned) error {
 }
 
 // settle fits the graph to the state that it goes on from, which oldGraph describes, and encodes it.
-func (s *Service) settle(ctx context.Context, p *planned) (err error) {
-	if err = s.adopt(ctx, p); err == nil {
+func (s *Service) settle(ctx context.Context, p *planned) error {
+	err := s.adopt(ctx, p)
+	if err == nil {
 		p.markIncomplete()
-		p.encoded, err = jobgraph.Encode(p.Graph)
+		err = cmp.Or(p.keepDifferences(), p.encode())
 	}
-	if err != nil {
-		return fmt.Errorf("plan pipeline %s: %w", p.File.Name.Value, err)
-	}
+	return about("plan pipeline "+p.File.Name.Value, err)
+}
+
+func (p *planned) encode() (err error) {
+	p.encoded, err = jobgraph.Encode(p.Graph)
 	p.graph = jobgraph.DigestOf(p.encoded)
-	return nil
+	return err
 }
 
 // deadLetterTopic holds the topic of dead letters, if it is there, against what is written to it.

@@ -155,7 +155,11 @@ func (s *Service) rollback(ctx context.Context, r *weirv1.RollbackPipelineReques
 		return nil, err
 	}
 	p, err := s.planBack(ctx, old, &to.Revision, nil)
-	if err == nil && r.GetAllowDroppedState() {
+	if err == nil {
+		p.accepted = r.GetAllowDroppedState()
+		err = s.awaitBackfill(ctx, p)
+	}
+	if err == nil && p.accepted {
 		first := p
 		err = s.discardState(ctx, first, func() (err error) {
 			p, err = s.planBack(ctx, old, &to.Revision, first.discarded)

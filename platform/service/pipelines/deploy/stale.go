@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -129,11 +130,12 @@ func (p *planned) warn(hint, format string, args ...any) {
 
 // rebuildHint describes how to recompute the results from the whole input.
 func (p *planned) rebuildHint() string {
-	switch {
-	case p.savepoint != nil || buildable(p) != nil:
-		return "run the query as a new pipeline that writes to an empty destination"
-	case p.old.Job.Last == nil:
-		return fmt.Sprintf("apply the file with --backfill once pipeline %s has a checkpoint", p.old.Name)
+	const newPipeline = "run the query as a new pipeline that writes to an empty destination"
+	if p.savepoint != nil {
+		return newPipeline
+	}
+	if err := cmp.Or(p.obstacle, p.replayable()); err != nil {
+		return fmt.Sprintf("%s (a backfill is not possible, because %v)", newPipeline, err)
 	}
 	return "apply the file with --backfill to rebuild the results from the sources"
 }

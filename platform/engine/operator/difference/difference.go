@@ -1,0 +1,247 @@
+// Package difference is the native operator that brings a keyed or changelog sink from the result of one query to that
+// of another.
+//
+// During a backfill it collects: input 0 is the new query and input 1 the previous one, both over the input that the
+// original pipeline has read, and nothing is emitted. After the cutover the same operator precedes the sink. It emits
+// the difference of the two results once, and then forwards its input. Its state is cleared in the checkpoint whose
+// transaction contains the difference, so that is published exactly once.
+package difference
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"strconv"
+
+	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/packed"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Kind identifies the operator in job graphs.
+const Kind = "difference"
+
+// ItemPending is the kind of the item that marks a checkpoint in which the difference has not been emitted yet.
+const ItemPending = "difference-pending"
+
+// Config is the operator's configuration in a job graph.
+type Config struct {
+	// Upsert is set if a row replaces the one with its key. Otherwise the results are multisets.
+	Upsert bool `json:"upsert,omitempty"`
+	// Rewrite emits all rows of an upsert result, including those that the previous query produced too.
+	Rewrite bool `json:"rewrite,omitempty"`
+	Collect bool `json:"collect,omitempty"`
+}
+
+// The states. An upsert result has the row of each key in the state with the number of its input. A multiset has an
+// entry per distinct row:
+//
+//	| SHA-256 of the row | -> | occurrences in the new result minus those in the previous one, a varint | the row |
+const (
+	current  state.ID = 0
+	previous state.ID = 1
+	counts   state.ID = 0
+)
+
+// maxBatchRows is where the emitted batches are cut.
+const maxBatchRows = 4096
+
+// States describes the operator's keyed state.
+func (c Config) States() []jobgraph.State {
+	if c.Upsert {
+		return []jobgraph.State{
+			{Name: "current", Kind: "value", Form: "framed", Codec: "bytes"},
+			{Name: "previous", Kind: "value", Form: "framed", Codec: "bytes"},
+		}
+	}
+	return []jobgraph.State{{Name: "counts", Kind: "map", Form: "hosted", Codec: "bytes"}}
+}
+
+// Operator computes the difference for the keys of one task.
+type Operator struct {
+	ctx     *operator.Context
+	config  Config
+	keyers  []*batch.Keyer
+	format  *packed.Format
+	out     *batch.Builder
+	emitted bool
+
+	slots      []state.Slot
+	row, value []byte
+}
+
+// New returns the operator.
+func New() *Operator { return &Operator{} }
+
+// Open binds the operator to its inputs, which differ at most in whether columns are nullable.
+func (o *Operator) Open(ctx *operator.Context) error {
+	o.ctx = ctx
+	if err := json.Unmarshal(ctx.Config, &o.config); err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
+	if len(ctx.Inputs) == 0 || len(ctx.Key) != len(ctx.Inputs) || ctx.State == nil {
+		return fmt.Errorf("a difference requires keyed inputs, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
+	}
+	for i, in := range ctx.Inputs {
+		keyer, err := batch.NewKeyer(in, ctx.Key[i])
+		if err != nil {
+			return err
+		}
+		o.keyers = append(o.keyers, keyer)
+	}
+	o.format, o.out = packed.New(ctx.Inputs[0]), batch.NewBuilder(ctx.Inputs[0])
+	return nil
+}
+
+// Process collects a batch, or forwards it after the difference.
+func (o *Operator) Process(input int, b *batch.Batch) error {
+	if !o.config.Collect {
+		if err := o.emit(); err != nil {
+			b.Release()
+			return err
+		}
+		return o.ctx.Output.Emit(0, b)
+	}
+	defer b.Release()
+	keyer := o.keyers[input]
+	if err := keyer.Encode(b); err != nil {
+		return err
+	}
+	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: keyer.Keys.Bytes, Offsets: keyer.Keys.Offsets}, keyer.Hashes, o.slots[:0])
+	for i, slot := range o.slots {
+		row := b.Row(i)
+		o.row = o.format.Append(o.row[:0], b.Columns, row)
+		if err := o.collect(slot, state.ID(input), batch.TakesBack(b.Kind(row))); err != nil {
+			return fmt.Errorf("store a row of the result: %w", err)
+		}
+	}
+	return nil
+}
+
+// collect applies the packed row to one of the two results.
+func (o *Operator) collect(slot state.Slot, result state.ID, retraction bool) error {
+	s := o.ctx.State
+	switch {
+	case o.config.Upsert && retraction:
+		s.Clear(slot, result)
+		return nil
+	case o.config.Upsert:
+		return s.Put(slot, result, o.row)
+	}
+	digest := sha256.Sum256(o.row)
+	stored, _ := s.GetEntry(slot, counts, digest[:])
+	count, _ := binary.Varint(stored)
+	if retraction == (result == previous) {
+		count++
+	} else {
+		count--
+	}
+	if count == 0 {
+		s.DeleteEntry(slot, counts, digest[:])
+		return nil
+	}
+	o.value = append(binary.AppendVarint(o.value[:0], count), o.row...)
+	return s.PutEntry(slot, counts, digest[:], o.value)
+}
+
+// emit emits and clears what was collected, the first time that it is called after the cutover.
+func (o *Operator) emit() error {
+	if o.config.Collect || o.emitted {
+		return nil
+	}
+	o.emitted = true
+	visit := o.emitCounts
+	if o.config.Upsert {
+		visit = o.emitUpsert
+	}
+	if err := state.Each(o.ctx.State, o.ctx.Clock, visit); err != nil {
+		return err
+	}
+	o.ctx.Meter.Ripe.Add(1) // even an empty difference has to reach a checkpoint
+	if err := operator.Flush(o.ctx.Output, o.out); err != nil {
+		return err
+	}
+	return failpoint.Hit(failpoint.DifferenceEmitted)
+}
+
+func (o *Operator) emitUpsert(slot state.Slot) (err error) {
+	s := o.ctx.State
+	is, exists := s.Get(slot, current)
+	was, existed := s.Get(slot, previous)
+	switch {
+	case exists && !existed:
+		err = o.append(is, batch.Insert)
+	case exists && (o.config.Rewrite || !bytes.Equal(is, was)):
+		err = o.append(is, batch.UpdateAfter)
+	case !exists && existed:
+		err = o.append(was, batch.Delete)
+	}
+	s.Clear(slot, current)
+	s.Clear(slot, previous)
+	return err
+}
+
+// emitCounts emits the deletes of a key before its inserts.
+func (o *Operator) emitCounts(slot state.Slot) error {
+	for _, pass := range []struct {
+		sign int64
+		kind batch.Kind
+	}{{-1, batch.Delete}, {1, batch.Insert}} {
+		for _, value := range o.ctx.State.Scan(slot, counts, nil) {
+			count, n := binary.Varint(value)
+			if n <= 0 {
+				return fmt.Errorf("read a row of the result: %w", state.ErrDamaged)
+			}
+			for range count * pass.sign {
+				if err := o.append(value[n:], pass.kind); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	o.ctx.State.Clear(slot, counts)
+	return nil
+}
+
+func (o *Operator) append(row []byte, kind batch.Kind) error {
+	if err := o.format.Read(row, o.out.Rows, 0); err != nil {
+		return fmt.Errorf("read a row of the result: %w", err)
+	}
+	if o.out.EndChange(batch.NoTime, kind); o.out.Len() < maxBatchRows {
+		return nil
+	}
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// Watermark forwards the watermark of the new query.
+func (o *Operator) Watermark(input int, w element.Watermark) error {
+	if input > 0 {
+		return nil
+	}
+	return o.ctx.Output.Watermark(w)
+}
+
+// Timers emits the difference if no input has caused that yet.
+func (o *Operator) Timers(int64) error { return o.emit() }
+
+// Barrier snapshots what has been collected.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	out := operator.Snapshot{Keyed: o.ctx.State.Freeze()}
+	if !o.emitted {
+		out.Items = []snapshot.Item{{Kind: ItemPending, Key: strconv.Itoa(o.ctx.Task), Data: [][]byte{{1}}}}
+	}
+	return out, nil
+}
+
+// EndOfInput emits the difference if no input has caused that yet.
+func (o *Operator) EndOfInput(int) error { return o.emit() }
+
+// Close does nothing.
+func (o *Operator) Close() error { return nil }

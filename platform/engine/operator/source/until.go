@@ -1,0 +1,172 @@
+package source
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/snapshot"
+)
+
+// Until limits a source of a backfill to the input that the original pipeline has read. The source reports in each
+// checkpoint whether its splits have arrived.
+//
+// A held split never becomes idle. When it arrives, it takes the original's watermark, so that both pipelines have
+// closed the same windows.
+type Until struct {
+	// Source is the ID of the corresponding source in the original pipeline. If it is empty there is none: the source
+	// is not held, and a split has arrived when it has no backlog for the first time.
+	Source string `json:"source,omitempty"`
+	// Splits are the bounds by split. Other splits are not read.
+	Splits    map[string]Bound `json:"splits,omitempty"`
+	Watermark int64            `json:"watermark,omitempty"`
+	// Complete makes the source fail if it cannot deliver all records up to the bounds.
+	Complete bool `json:"complete,omitempty"`
+}
+
+// Bound is how far a split is read.
+type Bound struct {
+	Position json.RawMessage `json:"position,omitempty"`
+	Ended    bool            `json:"ended,omitempty"`
+}
+
+// Progress is the state of a source in a checkpoint.
+type Progress struct {
+	Splits    map[string]Bound
+	Watermark int64
+	// Hold is the state of the split that is furthest from its bound. It is only meaningful for a source with Until.
+	Hold connector.HoldState
+}
+
+// ProgressOf reads the split items of a source.
+func ProgressOf(items []snapshot.Item) (Progress, error) {
+	out := Progress{Splits: map[string]Bound{}, Watermark: element.MinTime, Hold: connector.AtHold}
+	var active []int64
+	for _, item := range items {
+		p, err := readProgress(item)
+		if err != nil {
+			return out, fmt.Errorf("split %s: %w", item.Key, err)
+		}
+		if p.Position != nil || p.Ended {
+			out.Splits[item.Key] = Bound{json.RawMessage(p.Position), p.Ended}
+		}
+		if out.Hold != connector.BeforeHold && p.Hold != connector.AtHold {
+			out.Hold = p.Hold
+		}
+		if p.Adopted != nil {
+			p.Watermark = max(p.Watermark, *p.Adopted)
+		}
+		if out.Watermark = max(out.Watermark, p.Watermark); !p.Idle && !p.Ended {
+			active = append(active, p.Watermark)
+		}
+	}
+	if len(active) > 0 {
+		out.Watermark = slices.Min(active)
+	}
+	return out, nil
+}
+
+// CheckHistory returns a *connector.HistoryError if a source can no longer deliver all records up to the bounds.
+func CheckHistory(ctx context.Context, s connector.Source, bounds map[string]Bound) error {
+	all, err := s.Splits(ctx)
+	if err != nil {
+		return fmt.Errorf("list splits: %w", err)
+	}
+	present, ended, read := map[string]bool{}, map[string]bool{}, map[string]connector.Position{}
+	for _, split := range all {
+		present[split.ID] = true
+	}
+	for _, id := range slices.Sorted(maps.Keys(bounds)) {
+		if !present[id] {
+			return &connector.HistoryError{Reason: id + " no longer exists"}
+		}
+		read[id], ended[id] = connector.Position(bounds[id].Position), bounds[id].Ended
+	}
+	if checker, ok := s.(connector.HistoryChecker); ok && len(read) > 0 {
+		return checker.CheckHistory(ctx, read, ended)
+	}
+	return nil
+}
+
+// held reports whether the source is limited to the input of another pipeline.
+func (o *Operator) held() bool { return o.config.Until != nil && o.config.Until.Source != "" }
+
+// hold passes the bounds on to the connector, before splits are opened.
+func (o *Operator) hold(ctx context.Context) error {
+	if o.config.Hold != "" {
+		s, ok := o.source.(connector.BoundSetter)
+		if !ok {
+			return fmt.Errorf("source connector %s does not support waiting at a position", o.config.Connector)
+		}
+		if err := s.Hold(o.config.Hold); err != nil {
+			return err
+		}
+	}
+	if !o.held() {
+		return nil
+	}
+	o.config.IdleMs = NeverIdle
+	until := o.config.Until
+	if until.Complete && o.ctx.RestoredFrom == 0 && o.ctx.Task == 0 {
+		if err := CheckHistory(ctx, o.source, until.Splits); err != nil {
+			return fmt.Errorf("backfill: %w", err)
+		}
+	}
+	s, ok := o.source.(connector.Holder)
+	if !ok {
+		return nil
+	}
+	positions := map[string]connector.Position{}
+	for id, b := range until.Splits {
+		if !b.Ended {
+			positions[id] = connector.Position(b.Position)
+		}
+	}
+	return s.HoldAt(positions)
+}
+
+// skips reports whether a split is not read at all.
+func (o *Operator) skips(s *split) bool {
+	if !o.held() {
+		return s.Ended
+	}
+	_, bounded := o.config.Until.Splits[s.id]
+	return s.Ended || !bounded
+}
+
+// resetArrival forgets what a restored split has reported about earlier bounds.
+func (o *Operator) resetArrival(s *split) {
+	if s.Hold = connector.BeforeHold; o.held() {
+		s.Idle = false
+	}
+	if o.config.Until != nil && o.skips(s) {
+		o.noteArrival(s, &fetched{ended: true})
+	}
+}
+
+// noteArrival records whether a fetch was the last one before the split's bound.
+func (o *Operator) noteArrival(s *split, f *fetched) {
+	until := o.config.Until
+	if until == nil || s.Hold != connector.BeforeHold {
+		return
+	}
+	b, bounded := until.Splits[s.id]
+	switch {
+	case f.Hold != connector.BeforeHold:
+		s.Hold = f.Hold
+	case f.ended && bounded && !b.Ended && o.config.Hold == "":
+		s.Hold = connector.PastHold
+	case f.ended, f.Drained && (!o.held() || o.config.Hold != ""): // a topic ends no earlier than its hold
+		s.Hold = connector.AtHold
+	default:
+		return
+	}
+	if o.held() {
+		s.Watermark = max(s.Watermark, until.Watermark)
+	}
+	o.ctx.Meter.Ripe.Add(1)
+}

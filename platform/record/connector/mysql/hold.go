@@ -1,0 +1,68 @@
+package mysql
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	gomysql "github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// HoldAt implements connector.Holder.
+func (s *Capture) HoldAt(positions map[string]connector.Position) error {
+	p, ok := positions[changesSplit]
+	if !ok {
+		return nil
+	}
+	s.bound = new(position)
+	if err := json.Unmarshal(p, s.bound); err != nil {
+		return fmt.Errorf("invalid position %s: %w", p, err)
+	}
+	return nil
+}
+
+// holdState compares the reader's position with its bound. No position within a snapshot can be reached again.
+func (r *captureReader) holdState() connector.HoldState {
+	switch {
+	case r.bound == nil || r.copying != nil:
+		return connector.BeforeHold
+	case r.bound.Copying != nil:
+		return connector.PastHold
+	}
+	r.syncGTIDs()
+	return connector.HoldStateOf(cmp.Or(r.at.compareTransactions(r.bound), cmp.Compare(r.at.Rows, r.bound.Rows)))
+}
+
+// compareTransactions orders two positions by the transactions that precede them.
+func (p *position) compareTransactions(o *position) int {
+	var covers, covered bool
+	switch {
+	case len(p.GTIDs)+len(o.GTIDs) > 0:
+		covers, covered = containsAll(p.GTIDs, o.GTIDs), containsAll(o.GTIDs, p.GTIDs)
+	case p.Made != "" || o.Made != "":
+		mine, err := gomysql.ParseMysqlGTIDSet(p.Made)
+		theirs, otherErr := gomysql.ParseMysqlGTIDSet(o.Made)
+		if err != nil || otherErr != nil {
+			return 1
+		}
+		covers, covered = mine.Contain(theirs), theirs.Contain(mine)
+	default:
+		covers, covered = !p.Spot.before(o.Spot), !o.Spot.before(p.Spot)
+	}
+	switch {
+	case !covered:
+		return 1
+	case !covers:
+		return -1
+	}
+	return 0
+}
+
+func containsAll(set, others gtids) bool {
+	return !slices.ContainsFunc(others, func(o gtid) bool {
+		return !slices.ContainsFunc(set, func(g gtid) bool { return g.domain == o.domain && g.sequence >= o.sequence })
+	})
+}

@@ -1,0 +1,58 @@
+package backfill
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// Suffix ends the name of a pipeline that is built to replace another, and of the replaced one until it is deleted.
+const Suffix = "-next"
+
+// completionWait is how long a change waits for a backfill that has already taken over.
+var completionWait = backoff.Policy{Initial: 20 * time.Millisecond, Max: 250 * time.Millisecond, Timeout: 30 * time.Second}
+
+// remove deletes a pipeline that has been replaced. It first releases what the copies of its sources hold in external
+// systems, since nothing else refers to them.
+func (s *Service) remove(ctx context.Context, state *catalog.State, replaced *catalog.Pipeline) error {
+	if next, ok := state.PipelineNamed(replaced.Namespace, strings.TrimSuffix(replaced.Name, Suffix)); ok && s.Options.Release != nil {
+		original, err := s.Graph(ctx, replaced)
+		final, finalErr := s.Graph(ctx, next)
+		if err == nil && finalErr == nil && len(DifferencesOf(final)) > 0 {
+			s.Options.Release(ctx, next, copiedSources(original, len(next.Current.Widths)), nil)
+		}
+	}
+	return s.Remove(ctx, replaced)
+}
+
+// AwaitCompletion waits until the last backfill of a pipeline has written its differences and the pipeline that it
+// replaced is deleted. It gives up if the pipeline does not run or that takes too long, and then reports whether
+// differences are pending.
+func (s *Service) AwaitCompletion(ctx context.Context, namespace, name string) (pending bool, err error) {
+	for retry := completionWait.Start(); ; {
+		state := s.Catalog()
+		p, ok := state.PipelineNamed(namespace, name)
+		if !ok {
+			return false, nil
+		}
+		pending, err = s.pending(ctx, p)
+		replaced, ok := state.PipelineNamed(namespace, name+Suffix)
+		done := err == nil && !pending && (!ok || !replaced.Succeeded)
+		stuck := (pending || err != nil) && (p.Desired != catalog.DesiredRunning || p.Job.State == catalog.JobFailed)
+		if done || stuck || !retry.Wait(ctx) {
+			return pending, err
+		}
+	}
+}
+
+func (s *Service) pending(ctx context.Context, p *catalog.Pipeline) (bool, error) {
+	g, err := s.Graph(ctx, p)
+	if err != nil || len(DifferencesOf(g)) == 0 {
+		return false, err
+	}
+	m, err := s.lastManifest(ctx, p)
+	return err == nil && Pending(m), err
+}

@@ -1,0 +1,274 @@
+package backfill
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/calc"
+	"github.com/weirstream/weir/platform/engine/operator/difference"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/union"
+	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/sqltype"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// Difference describes how a keyed or changelog sink receives the result of a backfill; see package difference.
+type Difference struct {
+	difference.Config
+	Sink string   // operator ID
+	Key  []string // partitions the rows
+	// Previous is the ID of the original pipeline's sink whose rows are replaced. If it is empty, there are none.
+	Previous string
+	// columns converts the previous rows to the columns of the sink. It is nil if they have the same.
+	columns []calc.Column
+	// schema is that of the sink's input, with the columns nullable in which previous rows may be NULL.
+	schema string
+}
+
+const (
+	differencePrefix = "difference."
+	forwardPrefix    = "forward."
+)
+
+// ErrIncomparable reports that the previous rows of a sink cannot be expressed in its new columns.
+var ErrIncomparable = errors.New("its previous rows cannot be deleted")
+
+// NewDifference plans the difference for a sink. previous is the sink that it replaces, or nil.
+func NewDifference(to, previous *jobgraph.Operator, rewrite bool) (Difference, error) {
+	var c, was sink.Config
+	columns, err := schema.Parse(to.Inputs[0])
+	if err = errors.Join(err, json.Unmarshal(to.Config, &c)); err == nil && previous != nil {
+		err = json.Unmarshal(previous.Config, &was)
+	}
+	if err != nil {
+		return Difference{}, err
+	}
+	key, _ := lineage.ConnectorOf(to).Options["key"].(string)
+	d := Difference{Sink: to.ID, Key: connector.KeyColumns(key, columns), schema: to.Inputs[0]}
+	d.Upsert, d.Rewrite = c.Mode != connector.Retract && was.Mode != connector.Retract && key != "", rewrite
+	if len(d.Key) == 0 {
+		d.Key = c.Key
+	}
+	if len(d.Key) == 0 {
+		if d.Key = partitioningColumns(columns); d.Key == nil {
+			return d, fmt.Errorf("%w, because it has no column that can be used as a key", ErrIncomparable)
+		}
+	}
+	if previous == nil {
+		return d, nil
+	}
+	d.Previous = previous.ID
+	before, err := schema.Parse(previous.Inputs[0])
+	if err != nil {
+		return d, err
+	}
+	return d, d.convert(before, columns)
+}
+
+// partitioningColumns chooses a key for rows that have none. It avoids strings, which can exceed the size of a key.
+func partitioningColumns(columns *schema.Schema) []string {
+	var fixed, variable []string
+	for i := range columns.Fields {
+		switch f := &columns.Fields[i]; {
+		case !f.Type.Kind.Keyable():
+		case f.Type.Kind.VarLen():
+			variable = append(variable, f.Name)
+		default:
+			fixed = append(fixed, f.Name)
+		}
+	}
+	if len(fixed) > 0 {
+		return fixed
+	}
+	return variable
+}
+
+// convert plans the conversion of the previous rows. An upsert is deleted by its key, so any value will do in the
+// other columns. A retraction has to be exact.
+func (d *Difference) convert(from, to *schema.Schema) error {
+	if from.Equal(to) {
+		return nil
+	}
+	fields := slices.Clone(to.Fields)
+	for i := range fields {
+		f := &fields[i]
+		t, err := sqltype.FromColumn(f.Type)
+		if err != nil {
+			return fmt.Errorf("%w: column %s: %w", ErrIncomparable, f.Name, err)
+		}
+		value, exact := previousValue(from, f.Name, t)
+		isKey := slices.Contains(d.Key, f.Name)
+		switch {
+		case d.Upsert && !isKey && (!exact || value.Type.Nullable && !t.Nullable):
+			d.Rewrite, value = true, expr.NullOf(t)
+			if !t.Nullable && !t.Kind.Nested() {
+				value = expr.Literal(t, expr.Constant{})
+			}
+		case value == nil, d.Upsert && from.Index(f.Name) < 0:
+			return fmt.Errorf("%w, because column %s has changed", ErrIncomparable, f.Name)
+		}
+		f.Type.Nullable = f.Type.Nullable || value.Type.Nullable
+		d.columns = append(d.columns, calc.Column{Name: f.Name, Value: value})
+	}
+	widened, err := schema.New(fields...)
+	if err == nil {
+		d.schema = widened.String()
+	}
+	return err
+}
+
+// previousValue returns a column of the previous rows as the given type, or nil. exact reports whether the column
+// exists with that type.
+func previousValue(from *schema.Schema, name string, as sqltype.Type) (value *expr.Node, exact bool) {
+	at := from.Index(name)
+	if at < 0 {
+		return expr.NullOf(as), false
+	}
+	t, err := sqltype.FromColumn(from.Fields[at].Type)
+	if err != nil {
+		return nil, false
+	}
+	if t.Plain() == as.Plain() {
+		return expr.Column(name, t), true
+	}
+	if value, err = expr.Cast(expr.Column(name, t), as.Or(t.Nullable), "UTC"); err != nil {
+		return nil, false
+	}
+	return value, false
+}
+
+// DifferencesOf returns the differences that a final graph emits.
+func DifferencesOf(g *jobgraph.Graph) (out []Difference) {
+	for _, o := range g.Operators() {
+		d := Difference{Sink: strings.TrimPrefix(o.ID, differencePrefix)}
+		if o.Kind == difference.Kind && json.Unmarshal(o.Config, &d.Config) == nil {
+			d.Key, d.schema = o.Key[0], o.Inputs[0]
+			out = append(out, d)
+		}
+	}
+	return out
+}
+
+// Fits reports whether the collected rows have the columns of a sink.
+func (d *Difference) Fits(o *jobgraph.Operator) bool {
+	collected, err := schema.Parse(d.schema)
+	written, otherErr := schema.Parse(o.Inputs[0])
+	return err == nil && otherErr == nil && slices.EqualFunc(collected.Fields, written.Fields, func(a, b schema.Field) bool {
+		b.Type.Nullable = b.Type.Nullable || a.Type.Nullable
+		return a.Name == b.Name && a.Type.Equal(&b.Type)
+	})
+}
+
+// Pending reports whether a checkpoint precedes the emission of a difference.
+func Pending(m *snapshot.Manifest) bool {
+	return slices.ContainsFunc(m.Operators, func(o snapshot.OperatorState) bool { return len(m.Items(o.Operator, difference.ItemPending)) > 0 })
+}
+
+func (d *Difference) operator(collect bool, inputs ...string) jobgraph.Operator {
+	c := d.Config
+	c.Collect = collect
+	o := jobgraph.Operator{ID: differencePrefix + d.Sink, Kind: difference.Kind, Config: encode(c), Inputs: inputs, Outputs: inputs[:1], State: c.States()}
+	for i := range inputs {
+		o.Key, o.Upstream = append(o.Key, d.Key), append(o.Upstream, jobgraph.Port{Operator: -1, Output: i})
+	}
+	return o
+}
+
+func encode(config any) json.RawMessage {
+	b, _ := json.Marshal(config) // plain data
+	return b
+}
+
+// Insert puts the operator that emits the difference before the sink. Both move to a new stage, and a stateless
+// operator takes the sink's place.
+func (d *Difference) Insert(g *jobgraph.Graph) error {
+	from, at, ok := locate(g, d.Sink)
+	if !ok {
+		return errors.New("the sink was not found")
+	}
+	slot := &g.Stages[from].Operators[at]
+	writer := *slot
+	*slot = jobgraph.Operator{ID: forwardPrefix + d.Sink, Kind: union.Kind, Config: encode(struct{}{}), Inputs: writer.Inputs, Outputs: []string{d.schema}, Upstream: writer.Upstream}
+	if d.schema != writer.Inputs[0] {
+		c, err := widening(d.schema)
+		if err != nil {
+			return err
+		}
+		slot.Kind, slot.Config = calc.Kind, encode(c)
+	}
+	writer.Inputs, writer.Upstream = []string{d.schema}, []jobgraph.Port{{Operator: 0}}
+	to := addStage(g, g.Stages[from].Parallelism, d.operator(false, d.schema), writer)
+	g.Edges = append(g.Edges, jobgraph.Edge{From: from, Operator: at, To: to, Partitioning: jobgraph.Hash, Key: d.Key, Schema: d.schema})
+	return editConfig(&g.Stages[to].Operators[1], func(c *sink.Config) error {
+		if c.Mode == connector.Append { // the new query deletes nothing, but the difference does
+			if c.Mode, c.Key = connector.Retract, d.Key; d.Upsert {
+				c.Mode = connector.Upsert
+			}
+		}
+		return nil
+	})
+}
+
+// widening returns a projection that declares its input columns with the given types.
+func widening(columns string) (c calc.Config, err error) {
+	s, err := schema.Parse(columns)
+	if err != nil {
+		return c, err
+	}
+	for i := range s.Fields {
+		t, err := sqltype.FromColumn(s.Fields[i].Type)
+		if err != nil {
+			return c, err
+		}
+		c.Columns = append(c.Columns, calc.Column{Name: s.Fields[i].Name, Value: expr.Column(s.Fields[i].Name, t)})
+	}
+	return c, nil
+}
+
+// collect adds the operator that collects the difference to a staging graph, next to the sink.
+func (d *Difference) collect(staging, original *jobgraph.Graph) error {
+	stage, _, _ := locate(staging, d.Sink)
+	edges := []jobgraph.Edge{inputOf(staging, d.Sink)}
+	if d.Previous != "" {
+		previous, err := copyQuery(staging, staging.RegionOf()[stage], original, inputOf(original, d.Previous))
+		if err != nil {
+			return err
+		}
+		if d.columns != nil {
+			in, err := schema.Parse(previous.Schema)
+			if err != nil {
+				return err
+			}
+			p, err := calc.Plan(encode(calc.Config{Columns: d.columns}), []native.Input{{Schema: in, Changelog: true}}, nil)
+			if err != nil {
+				return fmt.Errorf("%w: %w", ErrIncomparable, err)
+			}
+			from := &staging.Stages[previous.From]
+			from.Operators = append(from.Operators, jobgraph.Operator{
+				ID: forwardPrefix + d.Sink, Kind: calc.Kind, Config: encode(p.Config), Inputs: []string{previous.Schema}, Outputs: []string{p.Output.String()},
+				Upstream: []jobgraph.Port{{Operator: previous.Operator, Output: previous.Output}},
+			})
+			previous.Operator, previous.Output, previous.Schema = len(from.Operators)-1, 0, p.Output.String()
+		}
+		edges = append(edges, previous)
+	}
+	var inputs []string
+	for _, e := range edges {
+		inputs = append(inputs, e.Schema)
+	}
+	to := addStage(staging, staging.Stages[stage].Parallelism, d.operator(true, inputs...))
+	for i, e := range edges {
+		e.To, e.Input, e.Partitioning, e.Key = to, i, jobgraph.Hash, d.Key
+		staging.Edges = append(staging.Edges, e)
+	}
+	return nil
+}

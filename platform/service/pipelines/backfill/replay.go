@@ -1,0 +1,156 @@
+package backfill
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+const kafkaConnector = "kafka"
+
+var (
+	// logConnectors retain their records, and their readers can be held at a position. The values are the starts at
+	// which a second reader would not get the same records.
+	logConnectors = map[string][]any{
+		connectors.Topic: {"latest", "end"},
+		kafkaConnector:   {"latest", "latest-offset", "group", "group-offsets"},
+		connectors.File:  nil,
+		"postgres-cdc":   {"latest", "latest-offset", "slot"},
+		"mysql-cdc":      {"latest", "latest-offset"},
+	}
+	// scanConnectors can be read again if they are bounded, but may then return other rows.
+	scanConnectors = []string{"postgres", "mysql", "sqlite", "elasticsearch", "redis", "iceberg", "datagen", "nexmark", "faker"}
+)
+
+// Replayable returns an error if an operator is a source that cannot be read again from its start.
+func Replayable(o *jobgraph.Operator) error {
+	c := lineage.ConnectorOf(o)
+	starts, isLog := logConnectors[c.Kind]
+	switch {
+	case o.Kind != source.Kind, c.Kind == connectors.Values:
+	case c.Options["path"] == "-":
+		return errors.New("reads standard input")
+	case isLog && slices.Contains(starts, c.Options["start"]):
+		return fmt.Errorf("starts at '%v', which skips the existing records", c.Options["start"])
+	case isLog && c.Options["slot"] != nil:
+		return errors.New("names its replication slot, which the running pipeline uses")
+	case !isLog && (!IsScan(o) || !IsBounded(o)):
+		return fmt.Errorf("uses the connector %s, which cannot read its earlier records again", c.Kind)
+	}
+	return nil
+}
+
+// IsScan reports whether a source reads the current contents of an external table, or generates rows.
+func IsScan(o *jobgraph.Operator) bool {
+	return o.Kind == source.Kind && slices.Contains(scanConnectors, lineage.ConnectorOf(o).Kind)
+}
+
+// IsBounded reports whether a source ends by itself.
+func IsBounded(o *jobgraph.Operator) bool {
+	c := lineage.ConnectorOf(o)
+	kind, err := connectors.Source(c.Kind)
+	if err != nil {
+		return false
+	}
+	values, err := kind.Spec.Read(encode(c.Options))
+	if err != nil {
+		return false
+	}
+	columns, err := schema.Parse(o.Outputs[source.Rows])
+	if err != nil {
+		return false
+	}
+	traits, err := kind.About(values, columns)
+	return err == nil && traits.Bounded
+}
+
+// historyTimeout bounds the check of one source.
+const historyTimeout = 30 * time.Second
+
+// CheckHistory returns a *connector.HistoryError if a source can no longer deliver what another one has read. A process
+// that does not connect to external systems leaves that to the workers.
+func (s *Service) CheckHistory(ctx context.Context, namespace string, o *jobgraph.Operator, read source.Progress) error {
+	var c source.Config
+	columns, err := schema.Parse(o.Outputs[source.Rows])
+	if err = errors.Join(err, json.Unmarshal(o.Config, &c)); err != nil {
+		return err
+	}
+	retains := c.Connector == connectors.Topic || c.Connector == kafkaConnector || c.Connector == connectors.File
+	if !retains || len(read.Splits) == 0 || s.Options.OpenSource == nil || !s.Options.Connects && c.Connector != connectors.Topic {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Who{Namespace: namespace}), historyTimeout)
+	defer cancel()
+	opened, err := s.Options.OpenSource(ctx, c.Connector, c.Options, columns)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = opened.Close() }() // nothing was written
+	return source.CheckHistory(ctx, opened, read.Splits)
+}
+
+// SourceProgress returns the state of each source of a pipeline in its last checkpoint, by operator ID.
+func (s *Service) SourceProgress(ctx context.Context, p *catalog.Pipeline) (map[string]source.Progress, error) {
+	g, err := s.StoredGraph(ctx, p.Current.Graph)
+	if err != nil {
+		return nil, err
+	}
+	m, err := s.lastManifest(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	out := map[string]source.Progress{}
+	for _, o := range g.Operators() {
+		if o.Kind != source.Kind {
+			continue
+		}
+		var items []snapshot.Item
+		for _, ref := range m.Items(o.ID, snapshot.KindSplit) {
+			item, err := snapshot.OpenItem(ctx, s.Options.Blobs, ref)
+			if err != nil {
+				return nil, fmt.Errorf("read a position of source %s: %w", o.ID, err)
+			}
+			items = append(items, item)
+		}
+		if out[o.ID], err = source.ProgressOf(items); err != nil {
+			return nil, fmt.Errorf("source %s: %w", o.ID, err)
+		}
+	}
+	return out, nil
+}
+
+// lastManifest returns the manifest of a pipeline's last checkpoint, or an empty one.
+func (s *Service) lastManifest(ctx context.Context, p *catalog.Pipeline) (*snapshot.Manifest, error) {
+	last := p.Job.Last
+	if last == nil {
+		return &snapshot.Manifest{}, nil
+	}
+	m, err := snapshot.ReadManifest(ctx, s.Options.Blobs, s.Options.ManifestName(p.UID, *last), snapshot.Digest(last.Manifest))
+	if err != nil {
+		return nil, fmt.Errorf("read checkpoint %d of pipeline %s: %w", last.ID, p.Name, err)
+	}
+	return m, nil
+}
+
+// Counterpart returns the ID of the source of the original graph that reads the same data as o, or an empty string.
+func Counterpart(original *jobgraph.Graph, o *jobgraph.Operator) (id string) {
+	location := lineage.ConnectorOf(o).Location()
+	for _, old := range original.Operators() {
+		if old.Kind == source.Kind && lineage.ConnectorOf(old).Location() == location && (id == "" || old.ID == o.ID) {
+			id = old.ID
+		}
+	}
+	return id
+}

@@ -1,0 +1,173 @@
+package backfill
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/blackhole"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// A backfill that writes to sinks, or reads anything but topics, has two job graphs. It runs the staging graph until
+// the cutover: sources read no further than the original pipeline has, and sinks write nothing to their destinations.
+// The final graph then continues from the staging graph's last checkpoint.
+
+// Plan describes how a job graph replaces that of the original pipeline.
+type Plan struct {
+	// Sources maps source IDs to those of the original's sources that read the same data.
+	Sources map[string]string
+	// Topics maps the IDs of topic sinks to the topics that they write until the cutover. Other sinks write nothing.
+	Topics      map[string]string
+	Differences []Difference
+	// Complete is set if the backfill is to fail when a source has lost records.
+	Complete bool
+}
+
+// StagingGraph is the job graph that a backfill runs until the cutover.
+type StagingGraph struct {
+	Digest  catalog.Digest
+	Encoded []byte
+}
+
+// Stage returns the staging graph for a job graph, and adds the operators to g that emit the differences.
+func Stage(g, original *jobgraph.Graph, plan *Plan, progress map[string]source.Progress) (*StagingGraph, error) {
+	staging, err := clone(g)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range staging.Operators() {
+		switch {
+		case o.Kind == source.Kind:
+			err = stageSource(o, plan.Sources[o.ID], plan.Complete)
+		case o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID):
+			err = stageSink(o, plan.Topics[o.ID])
+		}
+		if err != nil {
+			return nil, fmt.Errorf("operator %s: %w", o.ID, err)
+		}
+	}
+	for i := range plan.Differences {
+		d := &plan.Differences[i]
+		if err := errors.Join(d.collect(staging, original), d.Insert(g)); err != nil {
+			return nil, fmt.Errorf("%s: %w", d.Sink, err)
+		}
+	}
+	staging.Version = max(g.Version, original.Version)
+	return holdAt(staging, progress)
+}
+
+func clone(g *jobgraph.Graph) (*jobgraph.Graph, error) {
+	b, err := jobgraph.Encode(g)
+	if err != nil {
+		return nil, err
+	}
+	return jobgraph.Decode(b)
+}
+
+// editConfig changes the configuration of an operator.
+func editConfig[Config any](o *jobgraph.Operator, edit func(*Config) error) (err error) {
+	var c Config
+	if err := json.Unmarshal(o.Config, &c); err != nil {
+		return err
+	}
+	if err := edit(&c); err != nil {
+		return err
+	}
+	o.Config, err = json.Marshal(c)
+	return err
+}
+
+func editOptions(options *json.RawMessage, edit func(map[string]json.RawMessage)) (err error) {
+	fields := map[string]json.RawMessage{}
+	if len(*options) > 0 {
+		if err := json.Unmarshal(*options, &fields); err != nil {
+			return err
+		}
+	}
+	edit(fields)
+	*options, err = json.Marshal(fields)
+	return err
+}
+
+func stageSource(o *jobgraph.Operator, original string, complete bool) error {
+	return editConfig(o, func(c *source.Config) error {
+		c.Until = &source.Until{Source: original, Complete: complete}
+		return editOptions(&c.Options, func(options map[string]json.RawMessage) {
+			if delete(options, "slot"); original != "" && c.Connector == kafkaConnector {
+				delete(options, "group") // the original still uses both
+			}
+		})
+	})
+}
+
+func stageSink(o *jobgraph.Operator, topic string) error {
+	return editConfig(o, func(c *sink.Config) error {
+		if topic == "" {
+			*c = sink.Config{Connector: blackhole.Connector.Name, Guarantee: connector.AtLeastOnce, Mode: connector.Retract}
+			return nil
+		}
+		return editOptions(&c.Options, func(options map[string]json.RawMessage) { options["topic"] = json.RawMessage(strconv.Quote(topic)) })
+	})
+}
+
+// holdAt returns a staging graph whose sources read up to the given progress of the original's sources.
+func holdAt(staging *jobgraph.Graph, progress map[string]source.Progress) (*StagingGraph, error) {
+	g, err := clone(staging)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range g.Operators() {
+		if o.Kind != source.Kind {
+			continue
+		}
+		if err := editConfig(o, func(c *source.Config) error { return holdSource(c, progress) }); err != nil {
+			return nil, fmt.Errorf("source %s: %w", o.ID, err)
+		}
+	}
+	if err := g.Validate(); err != nil {
+		return nil, err
+	}
+	b, err := jobgraph.Encode(g)
+	return &StagingGraph{jobgraph.DigestOf(b), b}, err
+}
+
+func holdSource(c *source.Config, progress map[string]source.Progress) (err error) {
+	if c.Until == nil || c.Until.Source == "" {
+		return nil
+	}
+	p := progress[c.Until.Source]
+	if c.Until.Splits, c.Until.Watermark = p.Splits, p.Watermark; c.Connector != connectors.Topic {
+		return nil
+	}
+	positions := map[string]connector.Position{}
+	c.Until.Splits = map[string]source.Bound{}
+	for id, b := range p.Splits {
+		positions[id], c.Until.Splits[id] = connector.Position(b.Position), source.Bound{Ended: b.Ended}
+	}
+	c.Hold, err = jetstream.Hold(positions)
+	return err
+}
+
+// detours maps the topics of a final graph to those that its staging graph writes in their place.
+func detours(final, staging *jobgraph.Graph) map[string]string {
+	out := map[string]string{}
+	for _, o := range final.Operators() {
+		if _, staged, ok := staging.Operator(o.ID); ok && o.Kind == sink.Kind {
+			_, at := pipelines.Connection(o)
+			if kind, to := pipelines.Connection(staged); kind == connectors.Topic && to.Topic != at.Topic {
+				out[at.Topic] = to.Topic
+			}
+		}
+	}
+	return out
+}
