@@ -4,7 +4,8 @@
 // During a backfill it collects: input 0 is the new query and input 1 the previous one, both over the input that the
 // original pipeline has read, and nothing is emitted. After the cutover the same operator precedes the sink. It emits
 // the difference of the two results once, and then forwards its input. Its state is cleared in the checkpoint whose
-// transaction contains the difference, so that is published exactly once.
+// transaction contains the difference, so that is published exactly once. A difference that is too large for one
+// transaction is spread over several checkpoints, and that of a key always precedes the key's new rows.
 package difference
 
 import (
@@ -12,7 +13,9 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"math"
 	"strconv"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
@@ -53,6 +56,12 @@ const (
 // maxBatchRows is where the emitted batches are cut.
 const maxBatchRows = 4096
 
+// maxEpochBytes is the size of the packed rows after which the rest of the difference waits for the next checkpoint. It
+// is well below the limit of a sink's transaction, because encoded rows are larger.
+var maxEpochBytes = 64 << 20
+
+var errEpochFull = errors.New("the transaction is full")
+
 // States describes the operator's keyed state.
 func (c Config) States() []jobgraph.State {
 	if c.Upsert {
@@ -66,12 +75,13 @@ func (c Config) States() []jobgraph.State {
 
 // Operator computes the difference for the keys of one task.
 type Operator struct {
-	ctx     *operator.Context
-	config  Config
-	keyers  []*batch.Keyer
-	format  *packed.Format
-	out     *batch.Builder
-	emitted bool
+	ctx        *operator.Context
+	config     Config
+	keyers     []*batch.Keyer
+	format     *packed.Format
+	out        *batch.Builder
+	emitted    bool // the whole difference
+	epochBytes int
 
 	slots      []state.Slot
 	row, value []byte
@@ -103,18 +113,16 @@ func (o *Operator) Open(ctx *operator.Context) error {
 // Process collects a batch, or forwards it after the difference.
 func (o *Operator) Process(input int, b *batch.Batch) error {
 	if !o.config.Collect {
-		if err := o.emit(); err != nil {
+		if err := o.emitBefore(b); err != nil {
 			b.Release()
 			return err
 		}
 		return o.ctx.Output.Emit(0, b)
 	}
 	defer b.Release()
-	keyer := o.keyers[input]
-	if err := keyer.Encode(b); err != nil {
+	if err := o.resolve(input, b); err != nil {
 		return err
 	}
-	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: keyer.Keys.Bytes, Offsets: keyer.Keys.Offsets}, keyer.Hashes, o.slots[:0])
 	for i, slot := range o.slots {
 		row := b.Row(i)
 		o.row = o.format.Append(o.row[:0], b.Columns, row)
@@ -151,17 +159,43 @@ func (o *Operator) collect(slot state.Slot, result state.ID, retraction bool) er
 	return s.PutEntry(slot, counts, digest[:], o.value)
 }
 
-// emit emits and clears what was collected, the first time that it is called after the cutover.
+func (o *Operator) resolve(input int, b *batch.Batch) error {
+	keyer := o.keyers[input]
+	if err := keyer.Encode(b); err != nil {
+		return err
+	}
+	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: keyer.Keys.Bytes, Offsets: keyer.Keys.Offsets}, keyer.Hashes, o.slots[:0])
+	return nil
+}
+
+// emitBefore emits at least the difference of the keys in a batch.
+func (o *Operator) emitBefore(b *batch.Batch) error {
+	if err := o.emit(); err != nil || o.emitted {
+		return err
+	}
+	if err := o.resolve(0, b); err != nil {
+		return err
+	}
+	for _, slot := range o.slots {
+		if err := o.emitKey(slot); err != nil {
+			return err
+		}
+	}
+	return operator.Flush(o.ctx.Output, o.out)
+}
+
+// emit emits and clears as much of what was collected as fits into the current transaction.
 func (o *Operator) emit() error {
-	if o.config.Collect || o.emitted {
+	if o.config.Collect || o.emitted || o.epochBytes >= maxEpochBytes {
 		return nil
 	}
-	o.emitted = true
-	visit := o.emitCounts
-	if o.config.Upsert {
-		visit = o.emitUpsert
-	}
-	if err := state.Each(o.ctx.State, o.ctx.Clock, visit); err != nil {
+	err := state.Each(o.ctx.State, o.ctx.Clock, func(slot state.Slot) error {
+		if o.epochBytes >= maxEpochBytes {
+			return errEpochFull
+		}
+		return o.emitKey(slot)
+	})
+	if o.emitted = err == nil; err != nil && !errors.Is(err, errEpochFull) {
 		return err
 	}
 	o.ctx.Meter.Ripe.Add(1) // even an empty difference has to reach a checkpoint
@@ -169,6 +203,13 @@ func (o *Operator) emit() error {
 		return err
 	}
 	return failpoint.Hit(failpoint.DifferenceEmitted)
+}
+
+func (o *Operator) emitKey(slot state.Slot) error {
+	if o.config.Upsert {
+		return o.emitUpsert(slot)
+	}
+	return o.emitCounts(slot)
 }
 
 func (o *Operator) emitUpsert(slot state.Slot) (err error) {
@@ -214,6 +255,7 @@ func (o *Operator) append(row []byte, kind batch.Kind) error {
 	if err := o.format.Read(row, o.out.Rows, 0); err != nil {
 		return fmt.Errorf("read a row of the result: %w", err)
 	}
+	o.epochBytes += len(row)
 	if o.out.EndChange(batch.NoTime, kind); o.out.Len() < maxBatchRows {
 		return nil
 	}
@@ -233,6 +275,7 @@ func (o *Operator) Timers(int64) error { return o.emit() }
 
 // Barrier snapshots what has been collected.
 func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	o.epochBytes = 0
 	out := operator.Snapshot{Keyed: o.ctx.State.Freeze()}
 	if !o.emitted {
 		out.Items = []snapshot.Item{{Kind: ItemPending, Key: strconv.Itoa(o.ctx.Task), Data: [][]byte{{1}}}}
@@ -240,8 +283,11 @@ func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
 	return out, nil
 }
 
-// EndOfInput emits the difference if no input has caused that yet.
-func (o *Operator) EndOfInput(int) error { return o.emit() }
+// EndOfInput emits the rest of the difference, because only one checkpoint follows.
+func (o *Operator) EndOfInput(int) error {
+	o.epochBytes = math.MinInt
+	return o.emit()
+}
 
 // Close does nothing.
 func (o *Operator) Close() error { return nil }

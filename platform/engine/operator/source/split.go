@@ -28,6 +28,8 @@ type progress struct {
 	Ended     bool               `json:"ended,omitempty"`
 	// Hold tells whether the split has arrived; see Until.
 	Hold connector.HoldState `json:"hold,omitempty"`
+	// HoldOf is the checksum of the configuration that Hold refers to.
+	HoldOf uint32 `json:"hold_of,omitempty"`
 
 	// The remaining fields belong to the default idleness policy.
 	Adopted   *int64 `json:"adopted,omitempty"`    // the watermark taken from other splits since the last record

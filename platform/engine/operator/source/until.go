@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"slices"
 
@@ -140,7 +141,10 @@ func (o *Operator) skips(s *split) bool {
 
 // resetArrival forgets what a restored split has reported about earlier bounds.
 func (o *Operator) resetArrival(s *split) {
-	if s.Hold = connector.BeforeHold; o.held() {
+	if s.Hold != connector.BeforeHold && s.HoldOf != crc32.ChecksumIEEE(o.ctx.Config) {
+		s.Hold, s.HoldOf = connector.BeforeHold, 0
+	}
+	if o.held() {
 		s.Idle = false
 	}
 	if o.config.Until != nil && o.skips(s) {
@@ -165,7 +169,7 @@ func (o *Operator) noteArrival(s *split, f *fetched) {
 	default:
 		return
 	}
-	if o.held() {
+	if s.HoldOf = crc32.ChecksumIEEE(o.ctx.Config); o.held() {
 		s.Watermark = max(s.Watermark, until.Watermark)
 	}
 	o.ctx.Meter.Ripe.Add(1)

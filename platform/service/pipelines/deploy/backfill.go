@@ -21,7 +21,7 @@ import (
 // startBackfill creates a second pipeline that rebuilds the results of p.old and then replaces it, if the request asks
 // for that or the change allows it without a flag. It returns nil if the file is to be applied in place.
 func (s *Service) startBackfill(ctx context.Context, p *planned, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
-	if out, err := s.runningBackfill(p, r); out != nil || err != nil || p.old == nil {
+	if out, err := s.runningBackfill(p, r); out != nil || err != nil || p.old == nil || !holdsState(p.old) {
 		return out, err
 	}
 	name, diff := p.File.Name.Value, p.diff()
