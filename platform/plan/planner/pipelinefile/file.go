@@ -23,45 +23,48 @@ type Pos = problem.Pos
 
 // Text is a string and where it stands.
 type Text struct {
-	Value string
-	Pos   Pos
+	Value string `json:"Value"`
+	Pos   Pos    `json:"Pos"`
 }
 
 // File is one pipeline as its author wrote it.
 type File struct {
-	Name        Text // field pipeline
-	Namespace   Text
-	Module      Text // the module of operators that name none
-	Parallelism int  // 0: the default
+	Name        Text `json:"Name"` // field pipeline
+	Namespace   Text `json:"Namespace"`
+	Module      Text `json:"Module"`      // the module of operators that name none
+	Parallelism int  `json:"Parallelism"` // 0: the default
 	// Follows is set where load decides on the parallelism, and Parallelism is the one to plan for.
-	Follows     Range `json:",omitzero"`
-	Errors      Policy
-	DeadLetters Text // topic
-	Checkpoint  Checkpoint
-	State       State
-	SleepAfter  time.Duration // how long nothing has to happen before it sleeps; NoLimit: it never does; 0: the file does not say
-	MaxRestarts int
-	Sources     []Source
-	Operators   []Operator
-	Sinks       []Sink
-	Functions   *Functions // nil: the pipeline has none
+	Follows     Range         `json:"Follows,omitzero"`
+	Errors      Policy        `json:"Errors"`
+	DeadLetters Text          `json:"DeadLetters"` // topic
+	Checkpoint  Checkpoint    `json:"Checkpoint"`
+	State       State         `json:"State"`
+	SleepAfter  time.Duration `json:"SleepAfter"` // how long nothing has to happen before it sleeps; NoLimit: it never does; 0: the file does not say
+	MaxRestarts int           `json:"MaxRestarts"`
+	Sources     []Source      `json:"Sources"`
+	Operators   []Operator    `json:"Operators"`
+	Sinks       []Sink        `json:"Sinks"`
+	Functions   *Functions    `json:"Functions"` // nil: the pipeline has none
 	// Warnings are those of the SQL script from which the file was compiled.
 	Warnings []Problem `json:"-"`
 	// PlanVersion is the plan version of a SQL script, as the job graph records it.
-	PlanVersion int `json:",omitempty"`
+	PlanVersion int `json:"PlanVersion,omitempty"`
 }
 
 // Checkpoint is how often checkpoints are taken; zero fields take the defaults.
 type Checkpoint struct {
-	Interval, MinPause, Timeout time.Duration
-	Retain                      int
+	Interval time.Duration `json:"Interval"`
+	MinPause time.Duration `json:"MinPause"`
+	Timeout  time.Duration `json:"Timeout"`
+	Retain   int           `json:"Retain"`
 	// SavepointInterval is NoLimit if the pipeline has no scheduled savepoints. 0 means the server's default.
-	SavepointInterval, SavepointRetention time.Duration
+	SavepointInterval  time.Duration `json:"SavepointInterval"`
+	SavepointRetention time.Duration `json:"SavepointRetention"`
 }
 
 // State says where keyed state is kept.
 type State struct {
-	Backend Text // "memory" or "disk"; empty: memory
+	Backend Text `json:"Backend"` // "memory" or "disk"; empty: memory
 }
 
 // The backends of keyed state.
@@ -85,24 +88,24 @@ type Places map[string]Pos
 
 // Source is an input of the pipeline.
 type Source struct {
-	Name      Text
-	Topic     Text
-	File      Text // instead of Topic
-	Connector Text // instead of both: Options say all else
-	Format    Text
-	Columns   Text
-	Key       Text // as a sink's: a row replaces the one with its key
-	EventTime EventTime
-	Start     Text
-	Bounded   bool
-	Errors    Policy
-	Options   json.RawMessage `json:",omitempty"` // of the connector and the format; nil: none
-	Places    Places          // of the options
+	Name      Text            `json:"Name"`
+	Topic     Text            `json:"Topic"`
+	File      Text            `json:"File"`      // instead of Topic
+	Connector Text            `json:"Connector"` // instead of both: Options say all else
+	Format    Text            `json:"Format"`
+	Columns   Text            `json:"Columns"`
+	Key       Text            `json:"Key"` // as a sink's: a row replaces the one with its key
+	EventTime EventTime       `json:"EventTime"`
+	Start     Text            `json:"Start"`
+	Bounded   bool            `json:"Bounded"`
+	Errors    Policy          `json:"Errors"`
+	Options   json.RawMessage `json:"Options,omitempty"` // of the connector and the format; nil: none
+	Places    Places          `json:"Places"`            // of the options
 	// Alone: it has one part, such as a single file, so one task reads it. Whoever takes its
 	// rows as they come runs in that task, and watermarks come in step with them.
-	Alone bool
-	Pos   Pos
-	Line  int `json:",omitempty"` // of the CREATE TABLE statement, from plan version 2 on
+	Alone bool `json:"Alone"`
+	Pos   Pos  `json:"Pos"`
+	Line  int  `json:"Line,omitempty"` // of the CREATE TABLE statement, from plan version 2 on
 }
 
 // How long nothing happens before a pipeline sleeps. To fall asleep and to wake costs as
@@ -118,64 +121,66 @@ const NoLimit time.Duration = -1
 // EventTime says where event times come from and how late rows may be.
 type EventTime struct {
 	// Time and Watermark are as SQL declares them, over the columns that are read. Nil: see Column.
-	Time, Watermark *expr.Node
-	Column          Text // empty: the time the record was stored
-	Lateness        time.Duration
-	Idle            time.Duration // a drained split is idle after this; 0: the default
-	MaxDrift        time.Duration // how far a split may run ahead of the slowest; 0: no limit
-	MaxAhead        time.Duration // how far a row may be ahead of the clock; 0: the default, NoLimit: none
+	Time      *expr.Node    `json:"Time"`
+	Watermark *expr.Node    `json:"Watermark"`
+	Column    Text          `json:"Column"` // empty: the time the record was stored
+	Lateness  time.Duration `json:"Lateness"`
+	Idle      time.Duration `json:"Idle"`     // a drained split is idle after this; 0: the default
+	MaxDrift  time.Duration `json:"MaxDrift"` // how far a split may run ahead of the slowest; 0: no limit
+	MaxAhead  time.Duration `json:"MaxAhead"` // how far a row may be ahead of the clock; 0: the default, NoLimit: none
 }
 
 // Operator is a function of a module, or a native operator by its kind.
 type Operator struct {
-	Name        Text
-	Module      Text
-	Function    Text
-	Kind        Text
-	Inputs      []Input
-	Key         []Text // native operators only; a function says its own
-	Parallelism int
-	Relational  bool   // it was planned from SQL: its kind has no other name
-	Gives       Text   // the columns that a query relies on a function to give; empty: none does
-	Calls       []Call `json:",omitempty"` // functions that its expressions call
-	Errors      Policy
-	CallTimeout time.Duration   // of one call of the function; 0: the default
-	MemoryMiB   int             // of an instance; 0: the default
-	Config      json.RawMessage `json:",omitempty"`
-	Pos         Pos
-	Line        int `json:",omitempty"` // of the first SQL statement that uses it, from plan version 2 on
+	Name        Text            `json:"Name"`
+	Module      Text            `json:"Module"`
+	Function    Text            `json:"Function"`
+	Kind        Text            `json:"Kind"`
+	Inputs      []Input         `json:"Inputs"`
+	Key         []Text          `json:"Key"` // native operators only; a function says its own
+	Parallelism int             `json:"Parallelism"`
+	Relational  bool            `json:"Relational"`      // it was planned from SQL: its kind has no other name
+	Gives       Text            `json:"Gives"`           // the columns that a query relies on a function to give; empty: none does
+	Calls       []Call          `json:"Calls,omitempty"` // functions that its expressions call
+	Errors      Policy          `json:"Errors"`
+	CallTimeout time.Duration   `json:"CallTimeout"` // of one call of the function; 0: the default
+	MemoryMiB   int             `json:"MemoryMiB"`   // of an instance; 0: the default
+	Config      json.RawMessage `json:"Config,omitempty"`
+	Pos         Pos             `json:"Pos"`
+	Line        int             `json:"Line,omitempty"` // of the first SQL statement that uses it, from plan version 2 on
 }
 
 // Call is a function of a module that expressions call.
 type Call struct {
-	Name             string // that it has in expressions
-	Module, Function Text
-	Aggregate        bool `json:",omitempty"` // the text has it as one
+	Name      string `json:"Name"` // that it has in expressions
+	Module    Text   `json:"Module"`
+	Function  Text   `json:"Function"`
+	Aggregate bool   `json:"Aggregate,omitempty"` // the text has it as one
 }
 
 // Input wires an input to an output: "name" or "name.output".
 type Input struct {
-	Name Text // of the function's input; empty: its only one
-	From Text
+	Name Text `json:"Name"` // of the function's input; empty: its only one
+	From Text `json:"From"`
 	// Broadcast: the author says that the function declares the input so.
-	Broadcast bool
+	Broadcast bool `json:"Broadcast"`
 }
 
 // Sink is an output of the pipeline.
 type Sink struct {
-	Name        Text
-	Topic       Text
-	File        Text
-	Connector   Text
-	Input       Text
-	Format      Text
-	Key         Text // the records' key: a column, or several with a semicolon between them
-	Guarantee   Text
-	Parallelism int
-	Replaces    bool            // a row replaces the one with its key, also where none is ever taken back
-	Options     json.RawMessage `json:",omitempty"`
-	Places      Places
-	Pos         Pos
+	Name        Text            `json:"Name"`
+	Topic       Text            `json:"Topic"`
+	File        Text            `json:"File"`
+	Connector   Text            `json:"Connector"`
+	Input       Text            `json:"Input"`
+	Format      Text            `json:"Format"`
+	Key         Text            `json:"Key"` // the records' key: a column, or several with a semicolon between them
+	Guarantee   Text            `json:"Guarantee"`
+	Parallelism int             `json:"Parallelism"`
+	Replaces    bool            `json:"Replaces"` // a row replaces the one with its key, also where none is ever taken back
+	Options     json.RawMessage `json:"Options,omitempty"`
+	Places      Places          `json:"Places"`
+	Pos         Pos             `json:"Pos"`
 }
 
 // Problem is something wrong with a file, for its author.

@@ -12,7 +12,10 @@ import (
 const MaxParallelism = 256
 
 // Range holds the bounds for autoscaling. The zero value disables autoscaling.
-type Range struct{ Least, Most int }
+type Range struct {
+	Least int `json:"Least"`
+	Most  int `json:"Most"`
+}
 
 // Follow sets the file's parallelism to a fixed number or to an autoscaling range.
 func (f *File) Follow(r Range) {

@@ -16,8 +16,8 @@ const storedFormat = 1
 var ErrStored = errors.New("the stored plan is corrupt or was written by another version")
 
 type stored struct {
-	Format int
-	File   *File
+	Format int   `json:"Format"`
+	File   *File `json:"File"`
 }
 
 // Store encodes a file, including everything derived from its text, preceded by a digest.
