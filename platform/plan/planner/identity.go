@@ -211,7 +211,7 @@ func (id *identity) matchOperators(g *jobgraph.Graph) {
 			}
 		}
 	}
-	continued := map[*node]bool{}
+	continued, wasNeeded := map[*node]bool{}, id.needed()
 	for waiting := stateful; len(waiting) > 0; {
 		var ready, later []*node
 		for _, n := range waiting {
@@ -230,7 +230,9 @@ func (id *identity) matchOperators(g *jobgraph.Graph) {
 			n.name = id.unused(id.freshName(n, operators[n]))
 		}
 	}
-	id.dropUnread()
+	// Remove the operators whose only readers now share another operator. Version 1 graphs can have other unread ones.
+	needed := id.needed()
+	id.nodes = slices.DeleteFunc(id.nodes, func(n *node) bool { return wasNeeded[n] && !needed[n] })
 }
 
 // matchAll continues as many of the nodes as possible. Closer matches are made first, so that an operator that has
@@ -298,8 +300,8 @@ func (id *identity) freshName(n *node, d *described) string {
 	return n.name[:cut+1] + d.layout()[:idHashLength]
 }
 
-// dropUnread removes the operators whose only readers now share another operator.
-func (id *identity) dropUnread() {
+// needed returns the nodes from which rows reach a view or a sink.
+func (id *identity) needed() map[*node]bool {
 	needed := map[*node]bool{}
 	var visit func(n *node)
 	visit = func(n *node) {
@@ -315,5 +317,5 @@ func (id *identity) dropUnread() {
 			visit(n)
 		}
 	}
-	id.nodes = slices.DeleteFunc(id.nodes, func(n *node) bool { return !needed[n] })
+	return needed
 }

@@ -117,7 +117,7 @@ func (s *Service) upgrade(ctx context.Context, p, old *catalog.Pipeline, staging
 	}
 	for _, o := range staging.Operators() {
 		if o.Kind == source.Kind {
-			if err := stageSource(o, Counterpart(original, o), false); err != nil {
+			if err := stageSource(o, Counterpart(original, o)); err != nil {
 				return err
 			}
 		}

@@ -47,7 +47,7 @@ func copyQuery(staging *jobgraph.Graph, region int, original *jobgraph.Graph, ou
 		return output, nil
 	}
 	if o.Kind == source.Kind {
-		if err := stageSource(&o, o.ID, false); err != nil {
+		if err := stageSource(&o, o.ID); err != nil {
 			return output, err
 		}
 	}
@@ -91,7 +91,7 @@ func copiedSources(original *jobgraph.Graph, regions int) *jobgraph.Graph {
 	g := &jobgraph.Graph{}
 	for _, o := range original.Operators() {
 		for region := range regions {
-			if copied := *o; o.Kind == source.Kind && stageSource(&copied, o.ID, false) == nil {
+			if copied := *o; o.Kind == source.Kind && stageSource(&copied, o.ID) == nil {
 				copied.ID = copyID(region, o.ID)
 				addStage(g, 1, copied)
 			}

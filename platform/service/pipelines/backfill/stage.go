@@ -48,7 +48,7 @@ func Stage(g, original *jobgraph.Graph, plan *Plan, progress map[string]source.P
 	for _, o := range staging.Operators() {
 		switch {
 		case o.Kind == source.Kind:
-			err = stageSource(o, plan.Sources[o.ID], plan.Complete)
+			err = stageSource(o, plan.Sources[o.ID])
 		case o.Kind == sink.Kind && !planner.IsDeadLetters(o.ID):
 			err = stageSink(o, plan.Topics[o.ID])
 		}
@@ -60,6 +60,17 @@ func Stage(g, original *jobgraph.Graph, plan *Plan, progress map[string]source.P
 		d := &plan.Differences[i]
 		if err := errors.Join(d.collect(staging, original), d.Insert(g)); err != nil {
 			return nil, fmt.Errorf("%s: %w", d.Sink, err)
+		}
+	}
+	for _, o := range staging.Operators() {
+		if o.Kind != source.Kind {
+			continue
+		}
+		if err := editConfig(o, func(c *source.Config) error {
+			c.Until.Complete = plan.Complete
+			return nil
+		}); err != nil {
+			return nil, fmt.Errorf("source %s: %w", o.ID, err)
 		}
 	}
 	staging.Version = max(g.Version, original.Version)
@@ -99,9 +110,9 @@ func editOptions(options *json.RawMessage, edit func(map[string]json.RawMessage)
 	return err
 }
 
-func stageSource(o *jobgraph.Operator, original string, complete bool) error {
+func stageSource(o *jobgraph.Operator, original string) error {
 	return editConfig(o, func(c *source.Config) error {
-		c.Until = &source.Until{Source: original, Complete: complete}
+		c.Until = &source.Until{Source: original}
 		return editOptions(&c.Options, func(options map[string]json.RawMessage) {
 			if delete(options, "slot"); original != "" && c.Connector == kafkaConnector {
 				delete(options, "group") // the original still uses both

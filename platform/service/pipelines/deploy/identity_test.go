@@ -169,6 +169,30 @@ func TestReplanningKeepsStateWithTheSameMeaning(t *testing.T) {
 	}
 }
 
+// A server plans with the previous revision, and other programs without. For version 1 both must give the released graph.
+func TestVersion1GraphsDoNotDependOnThePreviousRevision(t *testing.T) {
+	for _, query := range []string{
+		"INSERT INTO log SELECT city, 1, COUNT(DISTINCT tax + 1) FROM TABLE(TUMBLE(TABLE sales, DESCRIPTOR(ts), INTERVAL '1' HOUR)) GROUP BY city, window_start, window_end;",
+		"INSERT INTO log SELECT LISTAGG(city), 1, 1 FROM TABLE(TUMBLE(TABLE sales, DESCRIPTOR(ts), INTERVAL '1' HOUR)) GROUP BY window_start, window_end;",
+		"CREATE MATERIALIZED VIEW v AS SELECT name, COUNT(*) AS n, RAND() AS r FROM shops h JOIN (VALUES (1), (2)) AS c (id) ON h.id = c.id GROUP BY name;",
+	} {
+		f, problems := frontend.ParseVersion([]byte(identityTables+query), nil, planversion.V1)
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		plain, problems := planner.Make(f, types{})
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		want, _ := plain.Graph.Digest()
+		for _, before := range []*jobgraph.Graph{nil, plain.Graph} {
+			if got, _ := revise(t, before, identityTables+query, planversion.V1).Graph.Digest(); got != want {
+				t.Errorf("the job graph of %s differs", query)
+			}
+		}
+	}
+}
+
 func TestLostStateIsNamedByItsLabelAndLine(t *testing.T) {
 	const text = identityTables + "CREATE MATERIALIZED VIEW v AS SELECT city, MAX(amount) AS most FROM sales GROUP BY city;"
 	for version, want := range map[planversion.Version]string{

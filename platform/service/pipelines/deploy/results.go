@@ -132,7 +132,7 @@ func readsDifferently(from, to *jobgraph.Graph, source string) bool {
 		if slices.Contains(defaultStarts, start) {
 			start = nil
 		}
-		return lineage.Fingerprint(start, strings.EqualFold(fmt.Sprint(options["ignore_bad_values"]), "true"))
+		return lineage.Fingerprint(start, options["start_offsets"], options["start_millis"], strings.EqualFold(fmt.Sprint(options["ignore_bad_values"]), "true"))
 	}
 	return selection(was) != selection(is) || slices.ContainsFunc(decodingOptions, func(name string) bool {
 		return was[name] != nil && is[name] != nil && lineage.Fingerprint(was[name]) != lineage.Fingerprint(is[name])
