@@ -12,6 +12,7 @@ import (
 	"connectrpc.com/connect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/planner"
 )
 
 // insertCleanupTimeout limits the deletion of the pipeline of an INSERT, which also happens after Ctrl-C.
@@ -60,7 +61,7 @@ func (a *app) awaitInsert(ctx context.Context, c *clients, name string) error {
 			if err != nil || len(r.Msg.GetLetters()) == 0 {
 				return err
 			}
-			return fmt.Errorf("%d rows were rejected, and any others were inserted; the first error: %s", r.Msg.GetTotal(), r.Msg.GetLetters()[0].GetReason())
+			return fmt.Errorf("%s (rejected rows: %d; any other rows were inserted)", r.Msg.GetLetters()[0].GetReason(), r.Msg.GetTotal())
 		case p.GetState() == "failed" || p.GetState() == "stopped" || p.GetRestarts() > maxInsertRestarts:
 			return errors.New(cmp.Or(p.GetError(), "the pipeline was stopped"))
 		}
@@ -72,6 +73,12 @@ func (a *app) deleteInsert(ctx context.Context, c *clients, name string) error {
 	if _, err := a.stop(ctx, c, name); err != nil {
 		return err
 	}
-	_, err := c.pipelines.DeletePipeline(ctx, connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: a.namespace, Name: name}))
+	if _, err := c.pipelines.DeletePipeline(ctx, connect.NewRequest(&weirv1.DeletePipelineRequest{Namespace: a.namespace, Name: name})); err != nil {
+		return err
+	}
+	_, err := c.topics.DeleteTopic(ctx, connect.NewRequest(&weirv1.DeleteTopicRequest{Namespace: a.namespace, Name: planner.DeadLetterTopic(name)}))
+	if connect.CodeOf(err) == connect.CodeNotFound {
+		return nil
+	}
 	return err
 }

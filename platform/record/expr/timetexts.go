@@ -44,7 +44,7 @@ func timeTexts() []Function {
 			})},
 		{Name: "CONVERT_TZ", Args: "text, from_zone, to_zone", Doc: "Converts a date-time string from one time zone to another. An unknown time zone is treated as UTC.", Example: "CONVERT_TZ('2024-01-01 12:00:00', 'UTC', 'Asia/Tokyo')", Answer: "2024-01-01 21:00:00",
 			least: 3, most: 3, bind: gives(text.Null(), text), run: byRow(func(e *Eval, u *unit, i int32, a []*Vector) {
-				v, ok := parsePattern(a[0].Texts[i], usual)
+				v, _, _, ok := parseBeginning(a[0].Texts[i], usual) // as in Flink, a fraction is ignored
 				if !ok {
 					u.null(e, i)
 					return

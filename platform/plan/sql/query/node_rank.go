@@ -16,6 +16,8 @@ type Rank struct {
 	LastWins    bool   // of rows that sort equally, the latest comes first
 	Close       string // the window time, if rows are emitted when their window ends
 	AtEnd       bool   // rows are emitted at the end of the input
+	// Final numbers all rows as the watermark passes them, so that none is ever retracted. It has no bounds.
+	Final bool
 }
 
 // Sort is a sort column.
@@ -37,7 +39,7 @@ func (o *Rank) withInputs(in []*Relation) Op {
 // Restrict narrows First and Last by a comparison of the row number with a constant. It reports whether that
 // replaces the condition.
 func (o *Rank) Restrict(c *expr.Node) bool {
-	if c.Op != expr.OpCall || len(c.Args) != 2 || c.Args[0].Op != expr.OpColumn || c.Args[0].Name != o.Number {
+	if o.Final || c.Op != expr.OpCall || len(c.Args) != 2 || c.Args[0].Op != expr.OpColumn || c.Args[0].Name != o.Number {
 		return false
 	}
 	n, ok := integer(c.Args[1])

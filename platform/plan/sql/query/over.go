@@ -275,6 +275,7 @@ func (x *selection) ranked(in *Relation, o *over) *Relation {
 	}
 	// The last row of a key by time: one that comes later with the same time takes its place.
 	op.LastWins = len(op.Order) == 1 && op.Order[0].Descending && in.Find(op.Order[0].Column).Time
+	x.rankByTime(out, op)
 	return out
 }
 
@@ -300,6 +301,9 @@ func (x *selection) windowed(in *Relation, window string) *Relation {
 	if !x.Options.Once {
 		// In the order of their time rows have final results. All others are corrected.
 		ahead := slices.ContainsFunc(all, func(o *over) bool { return placeFunctions[o.fn].ahead })
+		if !ahead {
+			in = x.inProcessingTime(in, op.Order)
+		}
 		if op.Live = in.Changes || ahead || len(op.Order) != 1 || op.Order[0].Descending || !in.Find(op.Order[0].Column).Time; !op.Live {
 			op.Time = op.Order[0].Column
 		}

@@ -17,6 +17,7 @@ func (p *parser) statement() Statement {
 		if p.is("ESTIMATED_COST") || p.is("JSON_EXECUTION_PLAN") || p.is("PLAN_ADVICE") || p.is(",") {
 			panic(&Error{Span: p.here().Span, Message: "EXPLAIN options are not supported", Hint: "use plain EXPLAIN, which also shows the changelog mode"})
 		}
+		p.eat("STATEMENT", "SET", "BEGIN")
 		s := p.statement()
 		return &Explain{at(), s}
 	case p.is("SET") && (p.ahead(1).kind == atEnd || p.ahead(1).is(";")):

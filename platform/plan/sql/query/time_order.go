@@ -1,0 +1,58 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+)
+
+// arrivalOrder reports whether a sort order is the processing time at which the rows of a table are read.
+func arrivalOrder(r *Relation, order []Sort) bool {
+	if len(order) != 1 || r.Changes || !r.Find(order[0].Column).Now {
+		return false
+	}
+	for {
+		switch op := r.Op.(type) {
+		case *Calc:
+			r = op.In
+		case *Scan:
+			return true
+		default:
+			return false
+		}
+	}
+}
+
+// rankByTime makes a streaming ROW_NUMBER over a time attribute append-only where Flink's is.
+func (b *Binder) rankByTime(r *Relation, op *Rank) {
+	if !b.optimizes() || !r.Changes || op.In.Changes || len(op.Order) != 1 {
+		return
+	}
+	switch by := op.Order[0]; {
+	case arrivalOrder(op.In, op.Order): // without a sort order, rows of the same millisecond also keep their order
+		op.Order, op.LastWins, r.Changes = nil, by.Descending, by.Descending
+	case !by.Descending && op.In.Find(by.Column).Time && !b.Options.Maintained:
+		op.Final, r.Changes = true, false
+	}
+}
+
+// inProcessingTime makes the processing time that orders an OVER window the time attribute of its input. The window then
+// emits final rows and stores only its frame. The input loses any event-time attribute, so a result that can be updated
+// keeps that attribute instead.
+func (b *Binder) inProcessingTime(in *Relation, order []Sort) *Relation {
+	if !b.optimizes() || !arrivalOrder(in, order) || order[0].Descending || in.Find(order[0].Column).Time {
+		return in
+	}
+	if b.Options.Maintained && slices.ContainsFunc(in.Columns, func(c Column) bool { return c.Time }) {
+		return in
+	}
+	b.byClock(syntax.Span{}, in)
+	for r := in; ; r = r.Op.Inputs()[0] {
+		for i := range r.Columns {
+			r.Columns[i].Time = r.Columns[i].Now
+		}
+		if len(r.Op.Inputs()) == 0 {
+			return in
+		}
+	}
+}
