@@ -48,9 +48,12 @@ type project struct {
 	known   map[string]planner.Module
 }
 
+// parser is frontend.ParseOnce or frontend.ParseLocal.
+type parser func(text []byte) (*pipelinefile.File, []pipelinefile.Problem)
+
 // open reads a pipeline file and the modules that it names by path. Modules
 // says where others are, by name.
-func open(ctx context.Context, path string, paths map[string]string) (*project, error) {
+func open(ctx context.Context, path string, paths map[string]string, parse parser) (*project, error) {
 	var text []byte
 	var err error
 	if modulefile.Is(path) {
@@ -62,7 +65,7 @@ func open(ctx context.Context, path string, paths map[string]string) (*project, 
 		return nil, fmt.Errorf("read pipeline: %w", err)
 	}
 	text = frontend.OfFile(text, path)
-	f, problems := frontend.ParseOnce(text)
+	f, problems := parse(text)
 	if len(problems) > 0 && !frontend.LeavesOut(text) {
 		return nil, &ProblemsError{path, problems}
 	}
@@ -79,7 +82,7 @@ func open(ctx context.Context, path string, paths map[string]string) (*project, 
 		return nil, errors.Join(err, p.close())
 	}
 	if frontend.LeavesOut(text) { // the modules know it
-		if p.file, problems = frontend.ParseOnce(frontend.Typed(text, p.Module)); len(problems) > 0 {
+		if p.file, problems = parse(frontend.Typed(text, p.Module)); len(problems) > 0 {
 			return nil, errors.Join(&ProblemsError{path, problems}, p.close())
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/worker"
+	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/state"
@@ -47,7 +48,11 @@ const (
 
 // Run runs a pipeline until its input is through.
 func Run(ctx context.Context, o Options) (err error) {
-	p, err := open(ctx, o.Pipeline, o.Modules)
+	parse := frontend.ParseLocal
+	if len(o.Inputs) > 0 { // they can replace the unbounded tables
+		parse = frontend.ParseOnce
+	}
+	p, err := open(ctx, o.Pipeline, o.Modules, parse)
 	if err != nil {
 		return err
 	}
@@ -74,6 +79,9 @@ func Run(ctx context.Context, o Options) (err error) {
 	plan, err := p.plan(o.Pipeline)
 	if err != nil {
 		return err
+	}
+	for _, w := range p.file.Warnings {
+		quiet(o.Log).Warn(w.Message, "line", w.Pos.Line, "hint", w.Hint)
 	}
 	var in, out atomic.Uint64
 	var writing sync.Mutex
