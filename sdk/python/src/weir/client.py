@@ -1,0 +1,303 @@
+"""A client for applications: publish and read records, run SQL, and look up or follow materialized views.
+
+It uses Weir's plain HTTP API and only the standard library. Numbers keep all their digits: those with a fraction are
+returned as Decimal.
+"""
+
+from __future__ import annotations
+
+import base64
+import http.client
+import json
+import os
+import random
+import selectors
+import ssl
+import threading
+import time
+from collections.abc import Generator, Iterable, Mapping, Sequence
+from contextlib import closing
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime
+from decimal import Decimal
+from typing import Any, Literal
+from urllib.parse import quote, urlencode, urlsplit
+
+Row = dict[str, Any]
+Op = Literal["insert", "update_before", "update_after", "delete"]
+
+# The server writes to a stream at least every 15 seconds.
+_STREAM_TIMEOUT = 45.0
+_FIRST_BACKOFF, _MAX_BACKOFF = 0.1, 5.0
+_RETRIED_CODES = ("unavailable", "internal", "unknown")
+
+
+class WeirError(Exception):
+    """An error response. code is a Connect error code, such as "not_found"."""
+
+    def __init__(self, code: str, message: str, hint: str = "") -> None:
+        super().__init__(f"{message}; {hint}" if hint else message)
+        self.code, self.message, self.hint = code, message, hint
+
+
+@dataclass(frozen=True)
+class Record:
+    """A record. Its value is stored as JSON, except that bytes are stored unchanged and None is a tombstone."""
+
+    value: Any
+    key: str | bytes | None = None
+    headers: Mapping[str, str] = field(default_factory=dict)
+    time: datetime | None = None
+
+
+@dataclass(frozen=True)
+class StoredRecord(Record):
+    """A record that was read. cursor resumes the read after it. damage says why its message cannot be decoded."""
+
+    partition: int = 0
+    sequence: int = 0
+    cursor: str = ""
+    damage: str = ""
+
+
+@dataclass(frozen=True)
+class Column:
+    name: str
+    type: str
+
+
+@dataclass(frozen=True)
+class Result:
+    """The result of a query. skipped counts the input records that could not be decoded, and reason is the first error."""
+
+    columns: list[Column]
+    rows: list[Row]
+    notes: list[str]
+    skipped: int
+    reason: str
+
+
+@dataclass(frozen=True)
+class View:
+    name: str
+    pipeline: str
+    columns: list[Column]
+    key: list[str]
+
+
+@dataclass(frozen=True)
+class Change:
+    op: Op
+    row: Row
+
+
+@dataclass(frozen=True)
+class Event:
+    """A step of a subscription.
+
+    If snapshot is set, discard all rows before you apply the changes. If consistent is true, your rows then equal the view
+    at a committed checkpoint. cursor resumes the subscription after this event.
+    """
+
+    snapshot: View | None
+    changes: list[Change]
+    cursor: str
+    consistent: bool
+
+
+class Client:
+    """A client of one namespace. It is thread-safe, and keeps one connection per thread.
+
+    The defaults come from WEIR_SERVER, WEIR_TOKEN and WEIR_NAMESPACE. timeout limits each wait for the server, and
+    reconnect_for how long an interrupted stream is retried, both in seconds.
+    """
+
+    def __init__(
+        self,
+        url: str | None = None,
+        *,
+        token: str | None = None,
+        namespace: str | None = None,
+        timeout: float = 60,
+        reconnect_for: float = 300,
+        tls: ssl.SSLContext | None = None,
+    ) -> None:
+        url = url or os.environ.get("WEIR_SERVER") or "http://127.0.0.1:7070"
+        self._url = urlsplit(url if "://" in url else f"http://{url}")
+        if self._url.scheme not in ("http", "https"):
+            raise ValueError(f"invalid server URL {url!r}: expected http or https")
+        token = token or os.environ.get("WEIR_TOKEN")
+        self._headers = {"Content-Type": "application/json"} | ({"Authorization": f"Bearer {token}"} if token else {})
+        self._namespace = namespace or os.environ.get("WEIR_NAMESPACE")
+        self._timeout, self._reconnect_for, self._tls = timeout, reconnect_for, tls
+        self._local = threading.local()
+
+    def publish(self, topic: str, value: Any, *, key: str | bytes | None = None, idempotency_key: str | None = None) -> None:
+        """Stores one record. Records with the same key stay in order."""
+        self.publish_batch(topic, [Record(value, key)], idempotency_key=idempotency_key)
+
+    def publish_batch(self, topic: str, records: Iterable[Record], *, idempotency_key: str | None = None) -> None:
+        """Stores up to 10,000 records. Repeating a call with the same idempotency key stores no record twice."""
+        headers = {"Idempotency-Key": idempotency_key} if idempotency_key else {}
+        self._call(f"topics/{_segment(topic)}/batch", body=[_encode_record(r) for r in records], headers=headers)
+
+    def read(self, topic: str, *, start: str | int = "start", follow: bool = False) -> Generator[StoredRecord, None, None]:
+        """Reads a topic from "start", "end", a sequence number or a cursor. With follow, it waits for new records."""
+        for r in self._stream(f"topics/{_segment(topic)}/records", {"follow": str(follow).lower()}, "from", str(start), follow):
+            yield _decode_record(r)
+
+    def sql(self, query: str, *parameters: Any) -> Result:
+        """Runs a query. The parameters are the values of $1, $2, ..."""
+        r = self._call("sql", body={"sql": query, "parameters": parameters})
+        columns = [Column(c["name"], c["type"]) for c in r["columns"]]
+        rows = [{c.name: value for c, value in zip(columns, row, strict=True)} for row in r["rows"]]
+        return Result(columns, rows, r.get("notes", []), r.get("skipped", 0), r.get("reason", ""))
+
+    def views(self) -> list[View]:
+        """Lists the materialized views."""
+        return [_decode_view(v) for v in self._call("views")["views"]]
+
+    def lookup(self, view: str, *key: Any) -> Row | None:
+        """Returns the row of a view that has the given key columns."""
+        return next(iter(self.lookup_many(view, [key])), None)
+
+    def lookup_many(self, view: str, keys: Iterable[Any]) -> list[Row]:
+        """Returns the rows of up to 1,000 keys, from one checkpoint. A key of several columns is a tuple."""
+        texts = [_encode_key(k) for k in keys]
+        return self._call(f"views/{_segment(view)}/rows", {"key": texts})["rows"] if texts else []
+
+    def subscribe(self, view: str, *, keys: Sequence[Any] | None = None, cursor: str = "") -> Generator[Event, None, None]:
+        """Yields a snapshot of a view, or of some of its keys, and then the committed changes. It reconnects by itself."""
+        if keys is not None and (isinstance(keys, str | bytes) or not keys):
+            raise ValueError("keys must be a list of at least one key, or None for all rows")
+        for e in self._stream(f"views/{_segment(view)}/changes", {"key": [_encode_key(k) for k in keys or ()]}, "cursor", cursor, True):
+            snapshot = _decode_view(e["snapshot"]) if "snapshot" in e else None
+            yield Event(snapshot, [Change(c["op"], c["row"]) for c in e["changes"]], e["cursor"], e["consistent"])
+
+    def close(self) -> None:
+        """Closes the calling thread's connection."""
+        if connection := self._local.__dict__.pop("connection", None):
+            connection.close()
+
+    def _connect(self, timeout: float) -> http.client.HTTPConnection:
+        if self._url.scheme == "https":
+            return http.client.HTTPSConnection(self._url.netloc, timeout=timeout, context=self._tls)
+        return http.client.HTTPConnection(self._url.netloc, timeout=timeout)
+
+    def _send(
+        self, connection: http.client.HTTPConnection, path: str, query: dict[str, Any], body: Any, headers: dict[str, str]
+    ) -> http.client.HTTPResponse:
+        query = query | ({"namespace": self._namespace} if self._namespace else {})
+        target = f"{self._url.path.rstrip('/')}/v1/{path}?{urlencode(query, doseq=True)}"
+        connection.request("GET" if body is None else "POST", target, None if body is None else _dumps(body), self._headers | headers)
+        response = connection.getresponse()
+        if response.status == 200:
+            return response
+        text = response.read().decode(errors="replace")
+        try:
+            error = _decode_error(json.loads(text))
+        except (ValueError, KeyError, TypeError):  # not from Weir, for example from a proxy
+            error = WeirError("unavailable" if response.status >= 500 else "invalid_argument", f"HTTP {response.status}: {text[:200]}")
+        raise error
+
+    def _call(self, path: str, query: dict[str, Any] | None = None, body: Any = None, headers: dict[str, str] | None = None) -> Any:
+        connection = getattr(self._local, "connection", None)
+        if connection is None or _dropped(connection):
+            self.close()
+            connection = self._local.connection = self._connect(self._timeout)
+        try:
+            return json.loads(self._send(connection, path, query or {}, body, headers or {}).read(), parse_float=Decimal)
+        except BaseException:
+            self.close()
+            raise
+
+    def _stream(self, path: str, query: dict[str, Any], parameter: str, cursor: str, endless: bool) -> Generator[Any, None, None]:
+        """Yields the events of a stream, and resumes after the last one if the connection fails."""
+        deadline, backoff = 0.0, _FIRST_BACKOFF  # a stream that never opened is not retried
+        while True:
+            opened = False
+            try:
+                with closing(self._connect(_STREAM_TIMEOUT)) as connection:
+                    response = self._send(connection, path, query | {parameter: cursor}, None, {})
+                    opened, cursor = True, response.getheader("Weir-Cursor", cursor)
+                    for line in _lines(response):
+                        event = json.loads(line, parse_float=Decimal)
+                        if "error" in event:
+                            raise _decode_error(event["error"])
+                        cursor, backoff = event["cursor"], _FIRST_BACKOFF
+                        yield event
+                if not endless:
+                    return
+            except (OSError, http.client.HTTPException, WeirError) as e:
+                if (isinstance(e, WeirError) and e.code not in _RETRIED_CODES) or (not opened and time.monotonic() >= deadline):
+                    raise
+            if opened:
+                deadline = time.monotonic() + self._reconnect_for
+            time.sleep(backoff * random.uniform(0.5, 1))
+            backoff = min(2 * backoff, _MAX_BACKOFF)
+
+
+def _dropped(connection: http.client.HTTPConnection) -> bool:
+    """Reports whether the server has closed an idle connection, which makes it readable."""
+    if connection.sock is None:
+        return True
+    with selectors.DefaultSelector() as selector:
+        selector.register(connection.sock, selectors.EVENT_READ)
+        return bool(selector.select(0))
+
+
+def _lines(response: http.client.HTTPResponse) -> Generator[bytes, None, None]:
+    # Unlike readline, read1 fails if the response is truncated.
+    pending: list[bytes] = []
+    while chunk := response.read1(1 << 16):
+        *ends, rest = chunk.split(b"\n")
+        for end in ends:
+            if line := b"".join([*pending, end]):
+                yield line
+            pending.clear()
+        pending.append(rest)
+
+
+def _segment(name: str) -> str:
+    return quote(name, safe="")
+
+
+def _dumps(value: Any) -> str:
+    """Like json.dumps, but writes a Decimal as a number with all its digits."""
+    if isinstance(value, Decimal) and value.is_finite():
+        return f"{value:f}"
+    if isinstance(value, Mapping):
+        return "{" + ",".join(f"{json.dumps(str(k))}:{_dumps(v)}" for k, v in value.items()) + "}"
+    if isinstance(value, list | tuple):
+        return "[" + ",".join(map(_dumps, value)) + "]"
+    return json.dumps(value.isoformat() if isinstance(value, date) else value, allow_nan=False)
+
+
+def _encode_key(key: Any) -> str:
+    return _dumps(key if isinstance(key, list | tuple) else [key])
+
+
+def _encode_record(r: Record) -> dict[str, Any]:
+    out: dict[str, Any] = {"headers": r.headers, "tombstone": r.value is None}
+    for name, value in (("key", r.key), ("value", r.value)):
+        if isinstance(value, bytes):
+            out[f"{name}_base64"] = base64.b64encode(value).decode()
+        elif value is not None:
+            out[name] = value
+    return out | ({"time": r.time.astimezone(UTC)} if r.time else {})
+
+
+def _decode_record(r: dict[str, Any]) -> StoredRecord:
+    key, value = (base64.b64decode(r[f"{name}_base64"]) if f"{name}_base64" in r else r.get(name) for name in ("key", "value"))
+    if "value_text" in r:
+        value = r["value_text"].encode()
+    at = datetime.fromisoformat(r["time"]) if "time" in r else None
+    return StoredRecord(value, key, r.get("headers", {}), at, r["partition"], r["sequence"], r["cursor"], r.get("damage", ""))
+
+
+def _decode_view(v: dict[str, Any]) -> View:
+    return View(v["name"], v["pipeline"], [Column(c["name"], c["type"]) for c in v["columns"]], v["key"])
+
+
+def _decode_error(e: dict[str, str]) -> WeirError:
+    return WeirError(e["code"], e["message"], e.get("hint", ""))

@@ -1,0 +1,114 @@
+"""The client against a real server."""
+
+from __future__ import annotations
+
+import os
+import socket
+import subprocess
+import time
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from decimal import Decimal
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from weir.client import Client, Event, Record, WeirError
+
+WEIR = Path(__file__).parents[3] / "bin" / "weir"
+PIPELINE = """SET 'pipeline.name' = 'sales'; SET 'execution.checkpointing.interval' = '50 ms';
+CREATE TABLE sales (city STRING, amount DECIMAL(30, 2)) WITH ('connector' = 'topic', 'topic' = 'sales', 'format' = 'json');
+CREATE MATERIALIZED VIEW revenue AS SELECT city, SUM(amount) AS total FROM sales GROUP BY city;"""
+
+pytestmark = pytest.mark.skipif(not WEIR.exists() and not os.environ.get("CI"), reason="bin/weir is missing: go tool task build")
+
+
+class Server:
+    def __init__(self, directory: Path) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            self.address = f"127.0.0.1:{free.getsockname()[1]}"
+        self.directory, self.client = directory, Client(self.address)
+        self.start()
+
+    def start(self) -> None:
+        command: list[str | Path] = [WEIR, "server", "--data-dir", self.directory / "data", "--listen", self.address]
+        self.process = subprocess.Popen([*command, "--log-max-bytes", "1GiB"], stdout=subprocess.DEVNULL)
+        while True:
+            assert self.process.poll() is None
+            try:
+                self.client.views()
+                return
+            except (OSError, WeirError):
+                time.sleep(0.05)
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def run(self, *args: str | Path) -> None:
+        subprocess.run([WEIR, *args, "-q"], check=True, env={**os.environ, "WEIR_SERVER": f"http://{self.address}"})
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
+    s = Server(tmp_path_factory.mktemp("weir"))
+    yield s
+    s.client.close()
+    s.kill()
+
+
+def test_records_are_read_as_they_were_published(server: Server) -> None:
+    server.run("topic", "create", "raw", "--partitions", "1")
+    at = datetime(2026, 1, 2, 3, 4, 5, 6, UTC)
+    records = [
+        Record({"n": 2**70, "d": Decimal("0.10000000000000000001"), "s": "é\n"}, "ann", {"h": "v"}, at),
+        Record(b"\xff\x00", b"\xfe", {}, at),
+        Record(b"plain text", None, {}, at),
+        Record(None, "ann", {}, at),
+    ]
+    for _ in range(2):
+        server.client.publish_batch("raw", records, idempotency_key="once")
+    stored = list(server.client.read("raw"))
+    assert [Record(r.value, r.key, r.headers, r.time) for r in stored] == records
+    assert list(server.client.read("raw", start=stored[1].cursor)) == stored[2:]
+    with pytest.raises(WeirError, match="weir topic create") as error:
+        server.client.publish("missing", 1)
+    assert error.value.code == "not_found"
+
+
+def test_a_subscription_survives_a_crash(server: Server) -> None:
+    client, large = server.client, Decimal("12345678901234567890.12")
+    (server.directory / "sales.sql").write_text(PIPELINE)
+    server.run("topic", "create", "sales")
+    server.run("pipeline", "apply", server.directory / "sales.sql")
+    rows: dict[str, Any] = {}
+
+    def fold(events: Iterator[Event], want: dict[str, Any]) -> None:
+        deadline = time.monotonic() + 300
+        for event in events:
+            if event.snapshot:
+                rows.clear()
+            for change in event.changes:
+                if change.op in ("insert", "update_after"):
+                    rows[change.row["city"]] = change.row["total"]
+                else:
+                    assert rows.pop(change.row["city"]) == change.row["total"]
+            if event.consistent and rows == want:
+                return
+            assert time.monotonic() < deadline, rows
+
+    events = client.subscribe("revenue")
+    client.publish("sales", {"city": "[it's]", "amount": large}, key="a")
+    fold(events, {"[it's]": large})
+    server.kill()
+    server.start()
+    client.publish_batch("sales", [Record({"city": "Oslo", "amount": n}) for n in (1, 2)])
+    fold(events, {"[it's]": large, "Oslo": 3})
+    events.close()
+
+    assert client.lookup("revenue", "[it's]") == {"city": "[it's]", "total": large}
+    assert client.lookup("revenue", "Rome") is None
+    assert [c.row["city"] for c in next(client.subscribe("revenue", keys=["Oslo"])).changes] == ["Oslo"]
+    assert client.sql("SELECT city FROM revenue WHERE total = $1 AND city <> $2", large, "'").rows == [{"city": "[it's]"}]
+    assert [(v.name, v.key) for v in client.views()] == [("revenue", ["city"])]

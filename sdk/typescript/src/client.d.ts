@@ -1,0 +1,99 @@
+// A client for applications: publish and read records, run SQL, and look up or follow materialized views.
+
+/** A JSON value. A number that a `number` cannot hold exactly is a `bigint` if it is an integer, and otherwise a string. */
+export type Value = null | boolean | number | bigint | string | Value[] | { [name: string]: Value }
+export type Row = { [column: string]: Value }
+export type Scalar = null | boolean | number | bigint | string | Date
+/** The value of a key column, or one value per column. */
+export type Key = Scalar | readonly Scalar[]
+
+/** The value is stored as JSON, except that a `Uint8Array` is stored unchanged and `null` is a tombstone. */
+export interface NewRecord<T = unknown> {
+  value: T | Uint8Array | null
+  key?: string | Uint8Array
+  headers?: { [name: string]: string }
+  time?: Date
+}
+
+export interface StoredRecord<T = Value> extends NewRecord<T> {
+  partition: number
+  sequence: number
+  /** Resumes the read after this record. */
+  cursor: string
+  /** Why the stored message cannot be decoded. */
+  damage?: string
+}
+
+export interface Column {
+  name: string
+  type: string
+}
+
+export interface Result<R = Row> {
+  columns: Column[]
+  rows: R[]
+  notes?: string[]
+  /** The number of input records that could not be decoded, and the first error. */
+  skipped?: number
+  reason?: string
+}
+
+export interface View {
+  name: string
+  pipeline: string
+  columns: Column[]
+  key: string[]
+}
+
+export interface ViewEvent<R = Row> {
+  /** A snapshot begins: discard all rows before you apply the changes. */
+  snapshot?: View
+  changes: { op: "insert" | "update_before" | "update_after" | "delete"; row: R }[]
+  /** Resumes the subscription after this event. */
+  cursor: string
+  /** After this event, your rows equal the view at a committed checkpoint. */
+  consistent: boolean
+}
+
+export interface ClientOptions {
+  /** The default is `http://127.0.0.1:7070`. */
+  url?: string
+  token?: string
+  namespace?: string
+  /** How long an interrupted stream is retried, in milliseconds. The default is five minutes. */
+  reconnectFor?: number
+}
+
+export interface CallOptions {
+  signal?: AbortSignal
+}
+
+export interface PublishOptions extends CallOptions {
+  /** Repeating a call with the same idempotency key stores no record twice. */
+  idempotencyKey?: string
+}
+
+/** An error response. */
+export class WeirError extends Error {
+  /** A Connect error code, such as `not_found`. */
+  readonly code: string
+  readonly hint: string
+}
+
+export class Client {
+  constructor(options?: ClientOptions)
+  /** Stores one record, or up to 10,000. Records with the same key stay in order. */
+  publish(topic: string, records: NewRecord | readonly NewRecord[], options?: PublishOptions): Promise<void>
+  /** Reads a topic from `"start"`, `"end"`, a sequence number or a cursor. With `follow`, it waits for new records. */
+  read<T = Value>(topic: string, options?: CallOptions & { from?: string | number; follow?: boolean }): AsyncGenerator<StoredRecord<T>>
+  /** Runs a query. The parameters are the values of `$1`, `$2`, ... */
+  sql<R = Row>(query: string, parameters?: readonly Key[], options?: CallOptions): Promise<Result<R>>
+  /** Lists the materialized views. */
+  views(options?: CallOptions): Promise<View[]>
+  /** Returns the row of a view that has a key. */
+  lookup<R = Row>(view: string, key: Key, options?: CallOptions): Promise<R | undefined>
+  /** Returns the rows of up to 1,000 keys, from one checkpoint. */
+  lookupMany<R = Row>(view: string, keys: readonly Key[], options?: CallOptions): Promise<R[]>
+  /** Yields a snapshot of a view, or of some of its keys, and then the committed changes. It reconnects by itself. */
+  subscribe<R = Row>(view: string, options?: CallOptions & { keys?: readonly Key[]; cursor?: string }): AsyncGenerator<ViewEvent<R>>
+}

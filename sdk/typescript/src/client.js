@@ -1,0 +1,176 @@
+// The client of Weir's plain HTTP API. It needs only fetch. client.d.ts documents it.
+import { parse, stringify } from "./exactjson.js"
+
+/** @import { CallOptions, ClientOptions, Key, NewRecord, PublishOptions } from "./client.d.ts" */
+/** @typedef {[string, string][]} Query */
+
+// The server writes to a stream at least every 15 seconds.
+const STREAM_TIMEOUT = 45_000
+const FIRST_BACKOFF = 100
+const MAX_BACKOFF = 5000
+const RETRIED_CODES = ["unavailable", "internal", "unknown"]
+
+export class WeirError extends Error {
+  /** @param {{ code: string, message: string, hint?: string }} error */
+  constructor({ code, message, hint = "" }) {
+    super(hint ? `${message}; ${hint}` : message)
+    this.name = "WeirError"
+    this.code = code
+    this.hint = hint
+  }
+}
+
+export class Client {
+  #options
+
+  /** @param {ClientOptions} [options] */
+  constructor(options = {}) {
+    this.#options = options
+  }
+
+  /** @param {string} topic @param {NewRecord | readonly NewRecord[]} records @param {PublishOptions} [options] */
+  async publish(topic, records, { idempotencyKey, signal } = {}) {
+    const body = [records].flat().map(encodeRecord)
+    await this.#call(`topics/${encodeURIComponent(topic)}/batch`, [], { body, idempotencyKey, signal })
+  }
+
+  /** @param {string} topic @param {CallOptions & { from?: string | number, follow?: boolean }} [options] */
+  async *read(topic, { from = "start", follow = false, signal } = {}) {
+    const path = `topics/${encodeURIComponent(topic)}/records`
+    for await (const record of this.#stream(path, [["follow", String(follow)]], ["from", String(from)], follow, signal)) {
+      yield decodeRecord(record)
+    }
+  }
+
+  /** @param {string} sql @param {readonly Key[]} [parameters] @param {CallOptions} [options] */
+  async sql(sql, parameters = [], options = {}) {
+    /** @type {{ columns: { name: string }[], rows: unknown[][] }} */
+    const result = await this.#call("sql", [], { body: { sql, parameters }, signal: options.signal })
+    return { ...result, rows: result.rows.map((row) => Object.fromEntries(result.columns.map((c, i) => [c.name, row[i]]))) }
+  }
+
+  /** @param {CallOptions} [options] */
+  async views(options = {}) {
+    return (await this.#call("views", [], options)).views
+  }
+
+  /** @param {string} view @param {Key} key @param {CallOptions} [options] */
+  async lookup(view, key, options) {
+    return (await this.lookupMany(view, [key], options))[0]
+  }
+
+  /** @param {string} view @param {readonly Key[]} keys @param {CallOptions} [options] */
+  async lookupMany(view, keys, options = {}) {
+    return keys.length ? (await this.#call(`views/${encodeURIComponent(view)}/rows`, encodeKeys(keys), options)).rows : []
+  }
+
+  /** @param {string} view @param {CallOptions & { keys?: readonly Key[], cursor?: string }} [options] */
+  subscribe(view, { keys, cursor = "", signal } = {}) {
+    if (keys?.length === 0) throw new RangeError("keys must contain at least one key; omit it for all rows")
+    return this.#stream(`views/${encodeURIComponent(view)}/changes`, encodeKeys(keys ?? []), ["cursor", cursor], true, signal)
+  }
+
+  /** @param {string} path @param {Query} query @param {PublishOptions & { body?: unknown }} options */
+  async #send(path, query, { body, idempotencyKey, signal }) {
+    const { url = "http://127.0.0.1:7070", token, namespace } = this.#options
+    const parameters = new URLSearchParams(query)
+    const headers = new Headers({ "Content-Type": "application/json" })
+    if (namespace) parameters.set("namespace", namespace)
+    if (token) headers.set("Authorization", `Bearer ${token}`)
+    if (idempotencyKey) headers.set("Idempotency-Key", idempotencyKey)
+    const request = body === undefined ? { headers, signal } : { headers, signal, method: "POST", body: stringify(body) }
+    const response = await fetch(`${url.replace(/\/+$/, "")}/v1/${path}?${parameters}`, request)
+    if (response.ok) return response
+    const text = await response.text()
+    if (text.startsWith('{"code"')) throw new WeirError(JSON.parse(text))
+    // The response is not from Weir, but for example from a proxy.
+    const code = response.status >= 500 ? "unavailable" : "invalid_argument"
+    throw new WeirError({ code, message: `HTTP ${response.status}: ${text.slice(0, 200)}` })
+  }
+
+  /** @param {string} path @param {Query} query @param {PublishOptions & { body?: unknown }} options */
+  async #call(path, query, options) {
+    return parse(await (await this.#send(path, query, options)).text())
+  }
+
+  /**
+   * Yields the events of a stream, and resumes after the last one if the connection fails.
+   * @param {string} path @param {Query} query @param {[string, string]} position @param {boolean} endless @param {AbortSignal} [signal]
+   */
+  async *#stream(path, query, position, endless, signal) {
+    let deadline = 0 // a stream that never opened is not retried
+    for (let backoff = FIRST_BACKOFF; ; backoff = Math.min(2 * backoff, MAX_BACKOFF)) {
+      const attempt = new AbortController()
+      let opened = false
+      try {
+        const either = signal ? AbortSignal.any([signal, attempt.signal]) : attempt.signal
+        const response = await watched(this.#send(path, [...query, position], { signal: either }), attempt)
+        opened = true
+        position[1] = response.headers.get("Weir-Cursor") ?? position[1]
+        for await (const line of lines(response, attempt)) {
+          const event = parse(line)
+          if (event.error) throw new WeirError(event.error)
+          position[1] = event.cursor
+          backoff = FIRST_BACKOFF
+          yield event
+        }
+        if (!endless) return
+      } catch (e) {
+        const permanent = e instanceof SyntaxError || (e instanceof WeirError && !RETRIED_CODES.includes(e.code))
+        if (permanent || signal?.aborted || (!opened && Date.now() >= deadline)) throw e
+      } finally {
+        attempt.abort()
+      }
+      if (opened) deadline = Date.now() + (this.#options.reconnectFor ?? 300_000)
+      await new Promise((resolve) => setTimeout(resolve, (backoff * (1 + Math.random())) / 2))
+    }
+  }
+}
+
+/** Aborts an attempt if the server stays silent. @template T @param {Promise<T>} promise @param {AbortController} attempt */
+function watched(promise, attempt) {
+  const timer = setTimeout(() => attempt.abort(new Error("the server does not respond")), STREAM_TIMEOUT)
+  return promise.finally(() => clearTimeout(timer))
+}
+
+/** @param {Response} response @param {AbortController} attempt */
+async function* lines(response, attempt) {
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader()
+  for (let pending = ""; reader; ) {
+    const { done, value } = await watched(reader.read(), attempt)
+    if (done) return
+    const parts = value.split("\n")
+    parts[0] = pending + parts[0]
+    pending = parts.pop() ?? ""
+    yield* parts.filter(Boolean)
+  }
+}
+
+/** @param {readonly Key[]} keys @returns {Query} */
+const encodeKeys = (keys) => keys.map((key) => ["key", stringify([key].flat())])
+
+/** @param {Uint8Array} bytes */
+const toBase64 = (bytes) => btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))
+
+/** @param {string} text */
+const fromBase64 = (text) => Uint8Array.from(atob(text), (c) => c.charCodeAt(0))
+
+/** @param {NewRecord} record */
+function encodeRecord({ key, value, headers, time }) {
+  return {
+    ...(key instanceof Uint8Array ? { key_base64: toBase64(key) } : { key }),
+    ...(value instanceof Uint8Array ? { value_base64: toBase64(value) } : value === null ? { tombstone: true } : { value }),
+    headers,
+    time,
+  }
+}
+
+/** @param {any} record */
+function decodeRecord({ key_base64, value_base64, value_text, tombstone, time, ...record }) {
+  if (key_base64 !== undefined) record.key = fromBase64(key_base64)
+  if (value_base64 !== undefined) record.value = fromBase64(value_base64)
+  if (value_text !== undefined) record.value = new TextEncoder().encode(value_text)
+  if (tombstone) record.value = null
+  if (time) record.time = new Date(time)
+  return record
+}

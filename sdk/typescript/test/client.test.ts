@@ -1,0 +1,110 @@
+// The client against a real server.
+import assert from "node:assert/strict"
+import { type ChildProcess, execFileSync, spawn } from "node:child_process"
+import { once } from "node:events"
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { type AddressInfo, createServer } from "node:net"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { after, before, suite, test } from "node:test"
+import { setTimeout } from "node:timers/promises"
+import { Client, type NewRecord, type ViewEvent } from "weir/client"
+
+const weir = join(import.meta.dirname, "../../../bin/weir")
+const skip = !existsSync(weir) && !process.env.CI && "bin/weir is missing: go tool task build"
+const PIPELINE = `SET 'pipeline.name' = 'sales'; SET 'execution.checkpointing.interval' = '50 ms';
+CREATE TABLE sales (id BIGINT, amount DECIMAL(30, 2)) WITH ('connector' = 'topic', 'topic' = 'sales', 'format' = 'json');
+CREATE MATERIALIZED VIEW revenue AS SELECT id, SUM(amount) AS total FROM sales GROUP BY id;`
+
+suite("client", { skip, timeout: 600_000 }, () => {
+  let directory: string, address: string, server: ChildProcess, client: Client
+  const run = (...args: string[]) => execFileSync(weir, [...args, "-q"], { env: { ...process.env, WEIR_SERVER: `http://${address}` } })
+
+  async function start() {
+    const flags = ["--data-dir", join(directory, "data"), "--listen", address, "--log-max-bytes", "1GiB"]
+    server = spawn(weir, ["server", ...flags], { stdio: "ignore" })
+    while (!(await client.views().catch(() => false))) {
+      assert.equal(server.exitCode, null)
+      await setTimeout(50)
+    }
+  }
+
+  async function kill() {
+    server.kill("SIGKILL")
+    await once(server, "exit")
+  }
+
+  before(async () => {
+    const free = createServer().listen(0, "127.0.0.1")
+    await once(free, "listening")
+    address = `127.0.0.1:${(free.address() as AddressInfo).port}`
+    await once(free.close(), "close")
+    directory = mkdtempSync(join(tmpdir(), "weir-"))
+    client = new Client({ url: `http://${address}` })
+    await start()
+  })
+
+  after(async () => {
+    await kill()
+    rmSync(directory, { recursive: true })
+  })
+
+  test("records are read as they were published", async () => {
+    run("topic", "create", "raw", "--partitions", "1")
+    const time = new Date("2026-01-02T03:04:05.006Z")
+    const records: NewRecord[] = [
+      { key: "ann", value: { n: 2n ** 70n, f: 0.1 + 0.2, s: '"12345678901234567890 é\n' }, headers: { h: "v" }, time },
+      { key: new Uint8Array([254]), value: new Uint8Array([255, 0]), time },
+      { value: new TextEncoder().encode("plain text"), time },
+      { key: "ann", value: null, time },
+    ]
+    for (let i = 0; i < 2; i++) await client.publish("raw", records, { idempotencyKey: "once" })
+    const stored = await Array.fromAsync(client.read("raw"))
+    assert.deepEqual(
+      stored.map(({ partition, sequence, cursor, ...record }) => record),
+      records,
+    )
+    assert.deepEqual(await Array.fromAsync(client.read("raw", { from: stored[1]?.cursor })), stored.slice(2))
+    await assert.rejects(client.publish("missing", { value: 1 }), { name: "WeirError", code: "not_found" })
+    await assert.rejects(client.publish("raw", { value: Number.NaN }), RangeError)
+  })
+
+  test("a subscription survives a crash", async () => {
+    type Revenue = { id: number | bigint; total: number | string }
+    writeFileSync(join(directory, "sales.sql"), PIPELINE)
+    run("topic", "create", "sales")
+    run("pipeline", "apply", join(directory, "sales.sql"))
+    const rows = new Map<Revenue["id"], Revenue["total"]>()
+    const events = client.subscribe<Revenue>("revenue")
+    async function foldUntil(done: () => boolean) {
+      for (let consistent = false; !consistent || !done(); ) {
+        const event: ViewEvent<Revenue> = (await events.next()).value
+        if (event.snapshot) rows.clear()
+        for (const { op, row } of event.changes) {
+          if (op === "insert" || op === "update_after") rows.set(row.id, row.total)
+          else assert.ok(rows.get(row.id) === row.total && rows.delete(row.id))
+        }
+        consistent = event.consistent
+      }
+    }
+    const id = 9007199254740993n
+    const total = "12345678901234567890.12"
+    await client.publish("sales", { value: new TextEncoder().encode(`{"id":${id},"amount":${total}}`) })
+    await foldUntil(() => rows.size === 1)
+    await kill()
+    await start()
+    await client.publish("sales", [{ value: { id: 7, amount: 1 } }, { value: { id: 7, amount: 1.5 } }])
+    await foldUntil(() => rows.get(7) === 2.5)
+    await events.return(undefined)
+    assert.deepEqual([rows.size, rows.get(id)], [2, total])
+
+    assert.deepEqual(await client.lookup("revenue", id), { id, total })
+    assert.equal(await client.lookup("revenue", id - 1n), undefined)
+    assert.deepEqual((await client.sql("SELECT total FROM revenue WHERE id = $1 OR id = $2", [7, id - 1n])).rows, [{ total: 2.5 }])
+    const stop = new AbortController()
+    const one = client.subscribe("revenue", { keys: [7], signal: stop.signal })
+    assert.deepEqual((await one.next()).value.changes, [{ op: "insert", row: { id: 7, total: 2.5 } }])
+    stop.abort()
+    await assert.rejects(one.next(), { name: "AbortError" })
+  })
+})
