@@ -17,7 +17,7 @@ build)
     "$python/bin/python" sdk/python/base/build.py --work bin/python-base bin/python.wasm
     go run ./wasmhost/warm bin/python.wasm weir_warm # with the interpreter started
     cp bin/python.wasm sdk/python/src/weir/python.wasm # for the package
-    cp bin/python-base/source/LICENSE bin/LICENSE.python # for releases
+    cat bin/python-base/source/LICENSE bin/python-base/source/Modules/expat/COPYING bin/python-base/zlib/LICENSE >bin/LICENSE.python # for releases
     ;;
 test)
     cd sdk/python

@@ -8,3 +8,8 @@ import "embed"
 //go:embed c/weir.h python/base/*.py python/base/*.c python/base/*.h python/src/weir/*.py
 //go:embed typescript/base/*.sh typescript/base/*.c typescript/base/*.h typescript/src/*.js
 var RuntimeSources embed.FS
+
+// WebAPIs contains the implementations of web APIs that are bundled with the scripts that use them.
+//
+//go:embed typescript/web/*.ts
+var WebAPIs embed.FS

@@ -18,12 +18,19 @@ import (
 // bundled makes one file of the script and all that it imports, packages of npm too.
 // Types are taken off, not checked: that is an editor's work, and tsc's.
 func bundled(script string) ([]frame.Asset, error) {
-	files, err := build(script, api.BuildOptions{
+	options := api.BuildOptions{
 		Sourcemap: api.SourceMapExternal, SourcesContent: api.SourcesContentExclude,
 		Define: map[string]string{"process.env.NODE_ENV": `"production"`},
-	})
+	}
+	files, err := build(script, options)
 	if err != nil {
 		return nil, err
+	}
+	code := slices.IndexFunc(files, func(f api.OutputFile) bool { return filepath.Ext(f.Path) != ".map" })
+	if options.Inject = webAPIsOf(files[code].Contents); options.Inject != nil {
+		if files, err = build(script, options); err != nil {
+			return nil, err
+		}
 	}
 	name := filepath.Base(script)
 	assets := []frame.Asset{{Name: javaScriptMain, Data: []byte(name)}}
@@ -62,7 +69,7 @@ func build(script string, o api.BuildOptions) ([]api.OutputFile, error) {
 	}
 	o.AbsWorkingDir, o.EntryPoints, o.Outfile = dir, []string{"./" + filepath.Base(script)}, "code.js" // so that sources are named from dir
 	o.Bundle, o.Format, o.Target, o.Charset, o.External = true, api.FormatESModule, api.ES2022, api.CharsetUTF8, []string{"weir"}
-	o.Plugins = []api.Plugin{{Name: "types", Setup: func(b api.PluginBuild) { b.OnLoad(api.OnLoadOptions{Filter: `\.ts$`}, withColumns) }}}
+	o.Plugins = []api.Plugin{webPlugin, {Name: "types", Setup: func(b api.PluginBuild) { b.OnLoad(api.OnLoadOptions{Filter: `\.ts$`}, withColumns) }}}
 	r := api.Build(o)
 	var problems []error
 	for _, m := range r.Errors {

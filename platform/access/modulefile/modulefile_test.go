@@ -30,7 +30,11 @@ func TestAScriptGoesUpWithItsModulesAndItsInterpreter(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, "python.wasm", "p/clicks.py", "p/rules.py", "p/lib/deep/x.py", "p/assets/model.bin", "p/pipeline.yaml",
 		"p/test_clicks.py", "p/clicks_test.py", "p/conftest.py", "p/tests/y.py", "p/weir-sdk/weir/z.py", "p/__pycache__/clicks.py",
-		"p/.git/hook.py", "p/env/pyvenv.cfg", "p/env/lib/site.py")
+		"p/.git/hook.py", "p/env/pyvenv.cfg", "p/env/lib/site.py", "p/report.py", "p/lib/unused.py")
+	const script = "import rules, conftest\nfrom lib.deep import x"
+	if err := os.WriteFile(filepath.Join(dir, "p", "clicks.py"), []byte(script), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	t.Setenv(InterpreterVariable, filepath.Join(dir, "python.wasm"))
 	wasm, assets, err := Read(filepath.Join(dir, "p", "clicks.py"))
 	if err != nil || string(wasm) != "text of python.wasm" {
@@ -41,7 +45,7 @@ func TestAScriptGoesUpWithItsModulesAndItsInterpreter(t *testing.T) {
 		got = append(got, a.Name+": "+string(a.Data))
 	}
 	slices.Sort(got)
-	want := []string{"model.bin: text of p/assets/model.bin", "python/clicks.py: text of p/clicks.py", "python/lib/deep/x.py: text of p/lib/deep/x.py",
+	want := []string{"model.bin: text of p/assets/model.bin", "python/clicks.py: " + script, "python/lib/deep/x.py: text of p/lib/deep/x.py",
 		"python/main: clicks.py", "python/rules.py: text of p/rules.py"}
 	if !slices.Equal(got, want) {
 		t.Errorf("%q", got)
@@ -54,12 +58,15 @@ func TestAScriptGoesUpWithItsModulesAndItsInterpreter(t *testing.T) {
 	}
 }
 
-func TestAScriptAmongHundredsOfOthersIsRefused(t *testing.T) {
+func TestAScriptThatCanImportTooManyFilesIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	for i := range bundle.MaxAssets {
 		write(t, dir, fmt.Sprintf("m%d.py", i))
 	}
-	if _, _, err := Read(filepath.Join(dir, "m1.py")); err == nil || !strings.Contains(err.Error(), "64 Python files") || !strings.Contains(err.Error(), "its own directory") {
+	if err := os.WriteFile(filepath.Join(dir, "m1.py"), []byte("importlib.import_module(name)"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := Read(filepath.Join(dir, "m1.py")); err == nil || !strings.Contains(err.Error(), "64 Python files") || !strings.Contains(err.Error(), "as a package") {
 		t.Error(err)
 	}
 	if _, _, err := Read(filepath.Join(dir, "none.py")); !errors.Is(err, os.ErrNotExist) {

@@ -2,25 +2,39 @@ package modulefile
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/weirstream/weir/abi/frame"
 )
 
-// packagesAsset has all modules of installed packages: a line "PATH SIZE" for each, an
-// empty line, and their texts one after the other. There are more of them than a module
-// can have assets.
-const packagesAsset = sourcesFolder + "packages"
+// Assets with the files of installed packages, of which there are more than a module can have assets. Each has a line
+// "PATH SIZE" per file, an empty line, and the contents. The size of a file that is left out is "-".
+const (
+	packagesAsset = sourcesFolder + "packages" // the modules
+	dataAsset     = sourcesFolder + "data"     // the other files
+)
+
+// maxPackageDataBytes bounds the data files of all packages, which occupy the memory of every instance. The data of a
+// package that does not fit is left out, and reading it fails.
+const maxPackageDataBytes = 4 << 20
+
+var (
+	// nativeExtensions are left out, but listed so that the sandbox can name them.
+	nativeExtensions = []string{".so", ".pyd"}
+	// buildExtensions are not needed at run time.
+	buildExtensions = []string{".pyc", ".pyi", ".pyx", ".pxd", ".c", ".cpp", ".h", ".a", ".typed"}
+)
 
 // library are the modules that Python has itself; those that a sandbox has not are told
 // there.
@@ -39,70 +53,66 @@ termios textwrap this threading time timeit tkinter token tokenize tomllib trace
 typing unicodedata unittest urllib uu uuid venv warnings wave weakref webbrowser winreg winsound wsgiref xdrlib xml xmlrpc zipapp
 zipfile zipimport zlib zoneinfo weir`)
 
-// collector takes what a script imports out of the folders where its Python has packages.
+// collector reads the packages that a script imports from the directories of its Python.
 type collector struct {
-	folders func() []string // asked for once something is imported that is nowhere else
-	seen    map[string]bool // names of modules and packages without their parts
-	texts   map[string][]byte
+	folders   func() []string
+	seen      map[string]bool // top-level names
+	texts     map[string][]byte
+	data      map[string][]byte // nil for a file that is left out
+	dataBytes int64
 }
 
-// installedPackages are the packages that sources import, with all that these import.
-func installedPackages(script string, sources []frame.Asset) ([]frame.Asset, error) {
-	c := collector{seen: map[string]bool{}, texts: map[string][]byte{}}
-	var folders []string
-	c.folders = func() []string {
-		if folders == nil {
-			folders = append(packageFolders(script), "")
-		}
-		return folders[:len(folders)-1]
-	}
+// installedPackages returns the packages with the given top-level names, and all that they import.
+func installedPackages(script string, names []string) (assets []frame.Asset, err error) {
+	c := collector{folders: sync.OnceValue(func() []string { return packageFolders(script) }), seen: map[string]bool{}, texts: map[string][]byte{}, data: map[string][]byte{}}
 	for _, name := range library {
 		c.seen[name] = true
 	}
-	for _, s := range sources { // the project's own
-		name, _, _ := strings.Cut(strings.TrimPrefix(s.Name, sourcesFolder), "/")
-		c.seen[strings.TrimSuffix(name, ".py")] = true
+	if err := c.take(names); err != nil {
+		return nil, err
 	}
-	for _, s := range sources {
-		if err := c.take(imported(s.Data, true)); err != nil {
-			return nil, err
-		}
+	if len(c.texts) > 0 {
+		assets = append(assets, frame.Asset{Name: packagesAsset, Data: packed(c.texts)})
 	}
-	if len(c.texts) == 0 {
-		return nil, nil
+	if len(c.data) > 0 {
+		assets = append(assets, frame.Asset{Name: dataAsset, Data: packed(c.data)})
 	}
-	return []frame.Asset{{Name: packagesAsset, Data: packed(c.texts)}}, nil
+	return assets, nil
 }
 
-func packed(texts map[string][]byte) []byte {
+func packed(files map[string][]byte) []byte {
 	var index, all bytes.Buffer
-	paths := make([]string, 0, len(texts))
-	for path := range texts {
-		paths = append(paths, path)
-	}
-	slices.Sort(paths) // the same packages are the same version of a module
-	for _, path := range paths {
-		fmt.Fprintf(&index, "%s %d\n", path, len(texts[path]))
-		all.Write(texts[path])
+	for _, path := range slices.Sorted(maps.Keys(files)) { // the same packages are the same version of a module
+		if files[path] == nil {
+			fmt.Fprintf(&index, "%s -\n", path)
+			continue
+		}
+		fmt.Fprintf(&index, "%s %d\n", path, len(files[path]))
+		all.Write(files[path])
 	}
 	index.WriteByte('\n')
 	return append(index.Bytes(), all.Bytes()...)
 }
 
-// take adds packages by their names. What is not installed is left to the sandbox, which
-// says so with the line that wanted it.
-func (c *collector) take(names []string) error {
-	for _, name := range names {
-		if c.seen[name] {
+var identifier = regexp.MustCompile(`^[\pL_][\pL\pN_]*$`)
+
+// take adds the packages of some modules. One that is not installed is left to the sandbox, which reports the importing line.
+func (c *collector) take(modules []string) error {
+	for _, module := range modules {
+		name, _, _ := strings.Cut(module, ".")
+		if c.seen[name] || !identifier.MatchString(name) {
 			continue
 		}
 		c.seen[name] = true
 		for _, folder := range c.folders() {
-			found, err := c.module(folder, name)
-			if err != nil {
-				return err
+			files, err := filesOf(os.DirFS(folder), name)
+			if err == nil {
+				err = c.add(os.DirFS(folder), files)
 			}
-			if found {
+			if err != nil {
+				return fmt.Errorf("read package %s in %s: %w", name, folder, err)
+			}
+			if len(files) > 0 {
 				break
 			}
 		}
@@ -110,65 +120,100 @@ func (c *collector) take(names []string) error {
 	return nil
 }
 
-func (c *collector) module(folder, name string) (found bool, err error) {
-	if err := c.file(folder, name+".py"); !errors.Is(err, fs.ErrNotExist) {
-		return true, err
+// filesOf lists the files of a top-level module or package with its metadata. It returns none unless some are code.
+func filesOf(site fs.FS, name string) (files []string, err error) {
+	entries, err := fs.ReadDir(site, ".")
+	if err != nil {
+		return nil, err
 	}
-	err = filepath.WalkDir(filepath.Join(folder, name), func(path string, d fs.DirEntry, err error) error {
+	for _, e := range entries {
+		switch file := e.Name(); {
+		case file == name:
+			err = fs.WalkDir(site, name, func(file string, d fs.DirEntry, err error) error {
+				if err == nil && d.IsDir() && (d.Name() == "tests" || d.Name() == "__pycache__") {
+					return fs.SkipDir
+				}
+				if err == nil && !d.IsDir() && !slices.Contains(buildExtensions, path.Ext(file)) {
+					files = append(files, file)
+				}
+				return err
+			})
+		case strings.HasPrefix(file, name+".") && isCode(file):
+			files = append(files, file)
+		case strings.HasSuffix(file, ".dist-info"):
+			// importlib.metadata.version reads it. RECORD lists the files of the distribution.
+			if record, _ := fs.ReadFile(site, file+"/RECORD"); bytes.Contains(append([]byte("\n"), record...), []byte("\n"+name+"/")) || bytes.Contains(record, []byte("\n"+name+".py,")) {
+				files = append(files, file+"/METADATA")
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if !slices.ContainsFunc(files, isCode) {
+		return nil, nil
+	}
+	return files, nil
+}
+
+func isNative(file string) bool { return slices.Contains(nativeExtensions, path.Ext(file)) }
+func isCode(file string) bool   { return path.Ext(file) == ".py" || isNative(file) }
+
+// requirement matches a dependency in a distribution's METADATA, and the rest of its line.
+var requirement = regexp.MustCompile(`(?m)^Requires-Dist: *([\w-]+)(.*)`)
+
+// requiredBy returns the probable top-level names of the dependencies that a package always has.
+func requiredBy(site fs.FS, files []string) (names []string) {
+	for _, file := range files {
+		if !strings.HasSuffix(file, ".dist-info/METADATA") {
+			continue
+		}
+		metadata, _ := fs.ReadFile(site, file) // add reports the error
+		for _, m := range requirement.FindAllStringSubmatch(string(metadata), -1) {
+			if !strings.Contains(m[2], "extra") {
+				names = append(names, strings.ReplaceAll(strings.TrimPrefix(strings.ToLower(m[1]), "python-"), "-", "_"))
+			}
+		}
+	}
+	return names
+}
+
+// add reads the files of one package, and then the packages that it imports. A conditional import counts only if it names a
+// declared dependency, because the others are for optional features.
+func (c *collector) add(site fs.FS, files []string) error {
+	var dataBytes int64
+	for _, file := range files {
+		if info, err := fs.Stat(site, file); err == nil && !isCode(file) {
+			dataBytes += info.Size()
+		}
+	}
+	fits := c.dataBytes+dataBytes <= maxPackageDataBytes
+	if fits {
+		c.dataBytes += dataBytes
+	}
+	var imports []string
+	required := requiredBy(site, files)
+	for _, file := range files {
+		if isNative(file) || !isCode(file) && !fits {
+			c.data[file] = nil
+			continue
+		}
+		content, err := fs.ReadFile(site, file)
 		if err != nil {
 			return err
 		}
-		if d.IsDir() && (d.Name() == "tests" || d.Name() == "__pycache__") {
-			return fs.SkipDir
-		}
-		if d.IsDir() || filepath.Ext(path) != ".py" {
-			return nil
-		}
-		found = true
-		relative, err := filepath.Rel(folder, path)
-		return cmp.Or(err, c.file(folder, relative))
-	})
-	if errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
-	return found, err
-}
-
-func (c *collector) file(folder, path string) error {
-	text, err := os.ReadFile(filepath.Join(folder, path))
-	if err != nil {
-		return err
-	}
-	c.texts[filepath.ToSlash(path)] = text
-	return c.take(imported(text, false))
-}
-
-var imports = regexp.MustCompile(`(?m)^([ \t]*)(?:from[ \t]+([A-Za-z_]\w*)[\w.]*[ \t]+import\b|import[ \t]+([^#;\r\n]+))`)
-
-// named are imports of which a function is told: packages choose among others that do the same.
-var named = regexp.MustCompile(`\b(?:import_module|__import__)\(\s*["']([A-Za-z_]\w*)`)
-
-// imported are the names that a text imports, without those of its own package. What
-// packages import in functions and conditions only is mostly for what a sandbox has not.
-func imported(text []byte, indented bool) (names []string) {
-	for _, m := range imports.FindAllSubmatch(text, -1) {
-		if len(m[1]) > 0 && !indented {
+		if !isCode(file) {
+			c.data[file] = content
 			continue
 		}
-		if len(m[2]) > 0 {
-			names = append(names, string(m[2]))
-			continue
-		}
-		for one := range strings.SplitSeq(string(m[3]), ",") {
-			name, _, _ := strings.Cut(strings.TrimSpace(one), " ")
-			name, _, _ = strings.Cut(name, ".")
-			names = append(names, name)
+		c.texts[file], imports = content, append(imports, importsOf(file, content, false)...)
+		for _, name := range importsOf(file, content, true) {
+			if top, _, _ := strings.Cut(name, "."); slices.Contains(required, top) {
+				imports = append(imports, top)
+			}
 		}
 	}
-	for _, m := range named.FindAllSubmatch(text, -1) {
-		names = append(names, string(m[1]))
-	}
-	return names
+	return c.take(imports)
 }
 
 // packageFolders are those in which the project's Python finds what was installed.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,7 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/store/modules/bundle"
 )
 
-// Assets of the interpreter, as sdk/python/src/weir/_sandbox.py reads them: the
+// Assets of the interpreter, as sdk/python/src/weir/_importer.py reads them: the
 // script with the modules below its folder, and which of them is the script.
 const (
 	sourcesFolder = "python/"
@@ -39,15 +41,87 @@ var python = language{
 // notSources are folders in which no module of a project lies.
 var notSources = []string{"__pycache__", "node_modules", "testdata", "tests", "weir-sdk", bundle.FolderName}
 
-// pythonSources are the script and all modules below its folder, without tests and
-// virtual environments.
+// pythonSources returns the script, the modules below its directory that it imports, and the packages that these import.
 func pythonSources(script string) ([]frame.Asset, error) {
 	if _, err := os.Stat(script); err != nil {
 		return nil, err
 	}
-	dir := filepath.Dir(script)
-	assets := []frame.Asset{{Name: mainAsset, Data: []byte(filepath.Base(script))}}
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+	dir, main := filepath.Dir(script), filepath.Base(script)
+	available, err := projectFiles(dir)
+	if err != nil {
+		return nil, err
+	}
+	p := project{dir: dir, available: available, texts: map[string][]byte{}}
+	if err := p.add(main); err != nil {
+		return nil, err
+	}
+	if len(p.texts) >= bundle.MaxAssets {
+		return nil, fmt.Errorf("%s imports %d Python files, but a module can include at most %d; install some of them as a package", script, len(p.texts), bundle.MaxAssets-1)
+	}
+	assets := []frame.Asset{{Name: mainAsset, Data: []byte(main)}}
+	for _, file := range slices.Sorted(maps.Keys(p.texts)) {
+		assets = append(assets, frame.Asset{Name: sourcesFolder + file, Data: p.texts[file]})
+	}
+	packages, err := installedPackages(script, p.external)
+	return append(assets, packages...), err
+}
+
+// project collects the files that a script imports from its directory.
+type project struct {
+	dir       string
+	available []string          // sorted, relative to dir and with slashes
+	texts     map[string][]byte // of the imported files
+	external  []string          // the top-level names that are imported from elsewhere
+}
+
+func (p *project) has(file string) bool {
+	_, found := slices.BinarySearch(p.available, file)
+	return found
+}
+
+func (p *project) add(file string) error {
+	if _, done := p.texts[file]; done {
+		return nil
+	}
+	text, err := os.ReadFile(filepath.Join(p.dir, file))
+	if err != nil {
+		return err
+	}
+	p.texts[file] = text
+	var files []string
+	for _, name := range importsOf(file, text, true) {
+		files = append(files, p.resolve(name)...)
+	}
+	if importsUnknownModules(text) && !includeComment.Match(text) {
+		files = p.available
+	}
+	for _, imported := range files {
+		if err := p.add(imported); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// resolve returns the files that importing a name runs, and notes a name that is not the project's.
+func (p *project) resolve(name string) (files []string) {
+	parts := strings.Split(name, ".")
+	for i := range parts {
+		base := path.Join(parts[:i+1]...)
+		if parent, all := strings.CutSuffix(base, "*"); all { // __all__ can name submodules
+			files = append(files, slices.DeleteFunc(slices.Clone(p.available), func(f string) bool { return path.Dir(f)+"/" != parent })...)
+		}
+		files = append(files, slices.DeleteFunc([]string{base + ".py", base + "/__init__.py"}, func(f string) bool { return !p.has(f) })...)
+	}
+	if len(files) == 0 {
+		p.external = append(p.external, parts[0])
+	}
+	return files
+}
+
+// projectFiles lists the Python files below a directory, without tests and virtual environments.
+func projectFiles(dir string) (files []string, err error) {
+	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -63,21 +137,11 @@ func pythonSources(script string) ([]frame.Asset, error) {
 			return nil
 		}
 		relative, err := filepath.Rel(dir, path)
-		if err != nil {
-			return err
-		}
-		data, err := os.ReadFile(path)
-		assets = append(assets, frame.Asset{Name: sourcesFolder + filepath.ToSlash(relative), Data: data})
+		files = append(files, filepath.ToSlash(relative))
 		return err
 	})
-	if err == nil && len(assets) > bundle.MaxAssets {
-		err = fmt.Errorf("found %d Python files under %s, but a module can include at most %d; move the script to its own directory", len(assets)-1, dir, bundle.MaxAssets-1)
-	}
-	if err != nil {
-		return nil, err
-	}
-	packages, err := installedPackages(script, assets)
-	return append(assets, packages...), err
+	slices.Sort(files)
+	return files, err
 }
 
 // sitePackages looks into the package of the Python that the project uses.

@@ -50,9 +50,13 @@ func buildPython(ctx context.Context, b *builder, source, out string) error {
 	if err != nil {
 		return err
 	}
+	zlibSource, err := b.unpack(ctx, zlib)
+	if err != nil {
+		return err
+	}
 	b.progress("compiling CPython, which takes about three minutes on two CPUs")
 	env := []string{"PYTHONPATH=" + compiler + string(filepath.ListSeparator) + zones}
-	if err := b.run(ctx, env, python, "-S", "sdk/python/base/build.py", "--source", source, "--work", "objects", out); err != nil {
+	if err := b.run(ctx, env, python, "-S", "sdk/python/base/build.py", "--source", source, "--zlib", zlibSource, "--work", "objects", out); err != nil {
 		return err
 	}
 	b.progress("initializing the interpreter")

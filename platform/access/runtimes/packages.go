@@ -16,6 +16,12 @@ var cpython = download{
 	root:   "Python-3.11.2",
 }
 
+var zlib = download{
+	url:    debian + "z/zlib/zlib_1.2.13.dfsg.orig.tar.bz2",
+	sha256: "71feb7947e3c00ef125f83b79a4e529bde31171e5babe48b391f06758d1ab0a1",
+	root:   "zlib-1.2.13.dfsg",
+}
+
 var quickJS = download{
 	url:    debian + "q/quickjs/quickjs_2025.04.26.orig.tar.xz",
 	sha256: "ec81da5b3249ed648dbc7df4a1654988910e66a118d9b71cb63534216efcfbbe",

@@ -52,7 +52,7 @@ func (r Runtime) Path() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	version := sha256.Sum256([]byte(digest + r.source.sha256 + zigVersion + tzdata.sha256))
+	version := sha256.Sum256([]byte(digest + r.source.sha256 + zigVersion + tzdata.sha256 + zlib.sha256))
 	return filepath.Join(cache, fmt.Sprintf("%s-%x.wasm", r.Name, version[:8])), nil
 }
 

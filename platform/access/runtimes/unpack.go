@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"archive/zip"
 	"bufio"
+	"compress/bzip2"
 	"context"
 	"errors"
 	"fmt"
@@ -79,6 +80,8 @@ func extractTar(root *os.Root, compression string, r io.Reader) (err error) {
 	switch compression {
 	case ".gz":
 		r, err = gzip.NewReader(r)
+	case ".bz2":
+		r = bzip2.NewReader(r)
 	case ".xz":
 		r, err = xz.NewReader(r)
 	default:

@@ -38,8 +38,12 @@ MODULES = {
     "_statistics": "_statisticsmodule", "_datetime": "_datetimemodule", "binascii": "binascii", "unicodedata": "unicodedata",
     "_md5": "md5module", "_sha1": "sha1module", "_sha256": "sha256module", "_sha512": "sha512module", "_sha3": "_sha3/sha3module",
     "_blake2": "_blake2/blake2module _blake2/blake2b_impl _blake2/blake2s_impl", "_decimal": "_decimal/_decimal",
+    "zlib": "zlibmodule", "pyexpat": "pyexpat expat/xmlparse expat/xmlrole expat/xmltok", "_elementtree": "_elementtree",
+    "_multibytecodec": "cjkcodecs/multibytecodec",
+    **{f"_codecs_{name}": f"cjkcodecs/_codecs_{name}" for name in ("cn", "hk", "iso2022", "jp", "kr", "tw")},
 }  # fmt: skip
 MPDEC = "basearith constants context convolute crt difradix2 fnt fourstep io mpalloc mpdecimal numbertheory sixstep transpose"
+ZLIB = "adler32 compress crc32 deflate inffast inflate inftrees trees uncompr zutil"
 CORE = "main gcmodule getbuildinfo getpath"
 # Of Python/ all but what belongs to other systems, and frozen.c, which is written here.
 NOT_IN_PYTHON = "dup2 strdup sigcheck frozen frozenmain emscripten_signal emscripten_syscalls"
@@ -73,18 +77,21 @@ PER_FILE = {
 }
 
 # Modules in Python.
-PACKAGES = "encodings json re collections importlib importlib/resources logging zoneinfo"
+PACKAGES = """encodings json re collections importlib importlib/resources importlib/metadata logging zoneinfo email email/mime html
+xml xml/dom xml/etree xml/parsers xml/sax tomllib unittest"""
 PLAIN = """abc codecs io _collections_abc _sitebuiltins genericpath posixpath os stat enum functools keyword operator reprlib types
 copyreg _weakrefset weakref datetime decimal _pydecimal numbers fractions math statistics random bisect heapq string struct base64
 binascii hashlib hmac dataclasses inspect typing contextlib contextvars copy ast dis opcode token tokenize linecache traceback
-textwrap warnings calendar locale _strptime _compat_pickle pickle csv uuid itertools time secrets html html.entities urllib
+textwrap warnings calendar locale _strptime _compat_pickle pickle csv uuid itertools time secrets urllib
 urllib.parse ipaddress difflib pprint graphlib _py_abc array queue threading _threading_local sched colorsys unicodedata shlex fnmatch
-glob tempfile pathlib ntpath platform __future__ cmath quopri stringprep gettext optparse signal concurrent concurrent.futures"""
-ENCODINGS = """__init__ aliases utf_8 latin_1 ascii utf_16 utf_16_le utf_16_be utf_32 utf_8_sig idna punycode cp1252 hex_codec
-base64_codec raw_unicode_escape unicode_escape"""
+glob tempfile pathlib ntpath platform __future__ cmath quopri stringprep gettext optparse signal concurrent concurrent.futures
+gzip _compression zipfile tarfile shutil pkgutil configparser argparse getopt plistlib mimetypes _markupbase http http.cookies
+urllib.error urllib.response sre_compile sre_constants sre_parse uu"""
 # What would need files or large modules is written anew.
 CHANGES = {
     "dataclasses": [("import inspect\n", ""), ("str(inspect.signature(cls)).replace(' -> None', '')", "'(...)'")],  # a text of help
+    "email.utils": [("import socket\n", ""), ("socket.getfqdn()", '__import__("socket").getfqdn()')],
+    "xml.sax.saxutils": [(", urllib.request\n", "\n"), ("urllib.request.urlopen", '__import__("urllib.request").request.urlopen')],
     "zoneinfo._tzpath": [("import sysconfig\n", ""), ('sysconfig.get_config_var("TZPATH")', '""')],
     "zoneinfo._common": [
         ("    from importlib import resources\n", "    from io import BytesIO\n    from _weir_zones import ZONES\n"),
@@ -99,11 +106,9 @@ BOOTSTRAP = {
 }
 
 
-def debian_source(work: Path) -> Path:
+def debian_source(work: Path, package: str, at: Path) -> Path:
     """Unpacks Debian's source with its patches. The list of sources is this program's own, so the system stays as it is."""
-    at = work / "source"
-    done = at / "Include" / "patchlevel.h"
-    if done.exists():
+    if at.exists():
         return at
     for name in ("lists/partial", "download"):
         (work / name).mkdir(parents=True, exist_ok=True)
@@ -116,11 +121,12 @@ def debian_source(work: Path) -> Path:
     }
     apt = ["apt-get", "-q", *(f"-o{k}={v}" for k, v in options.items())]
     subprocess.run([*apt, "update"], check=True, stdout=subprocess.DEVNULL)
-    subprocess.run([*apt, "source", "--download-only", "python3.11"], check=True, cwd=work / "download", stdout=subprocess.DEVNULL)
-    shutil.rmtree(at, ignore_errors=True)
-    newest = max((work / "download").glob("*.dsc"), key=lambda p: p.stat().st_mtime)
-    subprocess.run(["dpkg-source", "--no-check", "-x", newest, at], check=True, stdout=subprocess.DEVNULL)
-    return at
+    subprocess.run([*apt, "source", "--download-only", package], check=True, cwd=work / "download", stdout=subprocess.DEVNULL)
+    draft = at.with_suffix(".draft")
+    shutil.rmtree(draft, ignore_errors=True)
+    newest = max((work / "download").glob(f"{package}_*.dsc"), key=lambda p: p.stat().st_mtime)
+    subprocess.run(["dpkg-source", "--no-check", "-x", newest, draft], check=True, stdout=subprocess.DEVNULL)
+    return draft.rename(at)
 
 
 def zones() -> dict[str, bytes]:
@@ -150,16 +156,15 @@ def freeze(source: Path, made: Path) -> None:
         add(name, lib / f"{file}.py", "frozen " + file.replace("/", "."))
     for package in PACKAGES.split():
         for path in sorted((lib / package).glob("*.py")):
-            if package != "encodings" or path.stem in ENCODINGS.split():
-                name = package.replace("/", ".")
-                add(name if path.stem == "__init__" else f"{name}.{path.stem}", path)
+            name = package.replace("/", ".")
+            add(name if path.stem == "__init__" else f"{name}.{path.stem}", path)
     for name in PLAIN.split():
         path = lib / (name.replace(".", "/") + ".py")
         package_path = lib / name.replace(".", "/") / "__init__.py"
         if path.exists() or package_path.exists():
             add(name, path if path.exists() else package_path)
     for path in sorted((HERE.parent / "src" / "weir").glob("*.py")):
-        if path.stem not in ("testing",):
+        if path.stem not in ("client", "testing"):
             add("weir" if path.stem == "__init__" else f"weir.{path.stem}", path)
     found.append(("_weir_zones", marshal.dumps(compile(f"ZONES = {zones()!r}", "<zones>", "exec")), False))
     (made / "frozen.bin").write_bytes(b"".join(code for _, code, _ in found))
@@ -221,6 +226,7 @@ def main() -> None:
     options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     options.add_argument("out", type=Path, help="the module to write")
     options.add_argument("--source", type=Path, help="CPython 3.11's source; default: Debian's")
+    options.add_argument("--zlib", type=Path, help="zlib's source; default: Debian's")
     options.add_argument("--work", type=Path, help="keeps what is made on the way, for the next time")
     o = options.parse_args()
     if sys.version_info[:2] != (3, 11):
@@ -228,7 +234,8 @@ def main() -> None:
     work = (o.work or Path(tempfile.mkdtemp())).absolute()
     made = work / "made"
     made.mkdir(parents=True, exist_ok=True)
-    source = o.source.absolute() if o.source else debian_source(work)
+    source = o.source.absolute() if o.source else debian_source(work, "python3.11", work / "source")
+    zlib = o.zlib.absolute() if o.zlib else debian_source(work, "zlib", work / "zlib")
     freeze(source, made)
     config(made)
 
@@ -243,6 +250,7 @@ def main() -> None:
     ]
     files += [Path(f"Modules/{f}.c") for all in [CORE, *MODULES.values()] for f in all.split()]
     files += [Path(f"Modules/_decimal/libmpdec/{f}.c") for f in MPDEC.split()]
+    files += [zlib / f"{f}.c" for f in ZLIB.split()]
 
     # What was compiled with other flags, by another compiler or of another source is compiled anew.
     same = repr((FLAGS, PER_FILE, cc, (HERE / "pyconfig.h").read_bytes(), str(source), version("ziglang")))
@@ -250,7 +258,7 @@ def main() -> None:
     objects_of_these.mkdir(exist_ok=True)
 
     def build(file: Path) -> Path:
-        out = objects_of_these / str(file).replace("/", "_").replace(".c", ".o")
+        out = objects_of_these / f"{file.parent.name}_{file.stem}.o"
         if out.exists() and o.work:
             return out
         flags = [*FLAGS, *PER_FILE.get(str(file), [])]
@@ -258,6 +266,10 @@ def main() -> None:
             flags += [f"-I{source}/Modules/_decimal/libmpdec", "-DCONFIG_32=1", "-DANSI=1"]
         if "_io" in str(file):
             flags += [f"-I{source}/Modules/_io"]
+        if "expat" in str(file) or "_elementtree" in str(file):
+            flags += [f"-I{source}/Modules/expat", "-DXML_POOR_ENTROPY"]  # the sandbox is deterministic
+        if file.stem == "zlibmodule":
+            flags += [f"-I{zlib}"]
         draft = out.with_suffix(".draft")
         subprocess.run([*cc, *flags, *include, "-c", source / file, "-o", draft], check=True)
         draft.rename(out)

@@ -8,6 +8,7 @@ import { test } from "node:test"
 import type { Of } from "weir"
 import { harness } from "weir/testing"
 import { again, type Trip } from "./projects/types/types_of_all.ts"
+import * as web from "./projects/web/web.ts"
 
 const here = import.meta.dirname,
   bin = join(here, "../../../bin")
@@ -197,4 +198,18 @@ test("files, configuration, several inputs, kinds of rows and facts are there", 
   assert.deepEqual(of("b"), ["little", "much"])
   const kinds = (out.kinds ?? []).map((line) => (JSON.parse(line) as { what: string }).what).sort()
   assert.deepEqual(kinds, [...Array(5).fill("delete"), ...Array(5).fill("insert")])
+})
+
+test("web APIs return what they return in Node.js, or fail the row", { skip }, async () => {
+  const want = { ...Object.fromEntries(Object.entries(web.groups).map(([name, f]) => [name, f()])), digests: await web.digests() }
+  const rows = [...Object.keys(want), ...Object.keys(web.unsupported)].map((name) => ({ name }))
+  const { out } = run("web", rows, "results")
+  assert.deepEqual(
+    out.results?.map((line) => JSON.parse(JSON.parse(line).json)),
+    JSON.parse(JSON.stringify(Object.values(want))),
+  )
+  assert.deepEqual(
+    out.dead_letters?.map((line) => /web\.ts:\d+: Error: (.*) is not supported in the sandbox/.exec(JSON.parse(line).reason)?.[1]),
+    Object.keys(web.unsupported),
+  )
 })

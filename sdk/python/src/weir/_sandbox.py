@@ -2,61 +2,13 @@
 
 from __future__ import annotations
 
-import sys
-from _frozen_importlib import ModuleSpec
-from types import ModuleType
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any
 
 import _weir  # type: ignore[import-not-found]
 
-from . import _host, _schema
+from . import _host, _importer, _schema
 from ._function import Function, Handler, Held, declared, graphs
-
-if TYPE_CHECKING:
-    from importlib.abc import Loader
-
-# The script and the modules beside it are assets below this; MAIN names the script, and PACKAGES has what was installed:
-# a line "PATH SIZE" for each module, an empty one, and their texts.
-SOURCES = "python/"
-MAIN = SOURCES + "main"
-PACKAGES = SOURCES + "packages"
-
-
-class _Importer:  # as importlib.abc.Loader is, whose import would take time
-    """Imports what came with the script. Files that are shown in angle brackets are none of the user's: see reason."""
-
-    def __init__(self, sources: dict[str, bytes], shown: str = "{}") -> None:
-        self.sources = sources
-        self.shown = shown
-
-    def find_spec(self, name: str, path: Any = None, target: Any = None) -> Any:
-        base = name.replace(".", "/")
-        for file, package in ((base + ".py", False), (base + "/__init__.py", True)):
-            if file in self.sources:
-                return ModuleSpec(name, cast("Loader", self), origin=file, is_package=package)
-        if any(file.startswith(base + "/") for file in self.sources):  # a folder without __init__.py
-            return ModuleSpec(name, cast("Loader", self), origin=None, is_package=True)
-        if name == "weir.testing":
-            raise ModuleNotFoundError(f"{name} is not available in the sandbox; import it only in tests", name=name)
-        return None
-
-    def create_module(self, spec: Any) -> None:
-        return None
-
-    def exec_module(self, module: ModuleType) -> None:
-        file = module.__spec__ and module.__spec__.origin
-        if file:
-            exec(compile(self.sources[file], self.shown.format(file), "exec", dont_inherit=True), module.__dict__)
-
-
-def _unpack(packed: bytes) -> dict[str, bytes]:
-    index, _, _ = packed.partition(b"\n\n")
-    at, texts = len(index) + 2, {}
-    for line in index.decode().split("\n"):
-        path, _, size = line.rpartition(" ")
-        texts[path] = packed[at : at + int(size)]
-        at += int(size)
-    return texts
+from ._importer import MAIN, SOURCES
 
 
 def load(assets: dict[str, bytes]) -> tuple[Any, ...]:
@@ -66,12 +18,7 @@ def load(assets: dict[str, bytes]) -> tuple[Any, ...]:
         raise LookupError("this module is the Python runtime and requires a script; use the script as the module, such as clicks.py")
     _host.current = _weir
     _host.assets = {name: data for name, data in assets.items() if not name.startswith(SOURCES)}
-    sys.meta_path.insert(
-        0,
-        _Importer({name[len(SOURCES) :]: data for name, data in assets.items() if name.startswith(SOURCES) and name.endswith(".py")}),
-    )
-    if PACKAGES in assets:
-        sys.meta_path.append(_Importer(_unpack(assets[PACKAGES]), "<{}>"))
+    _importer.install(assets)
     script = main.decode().strip()
     __import__(script.removesuffix(".py"))
     if not declared:
@@ -129,6 +76,9 @@ def manifest() -> str:
 
     from . import __version__
 
+    for f in declared:
+        for h in f.handlers:
+            _importer.check_imports(h.call)
     functions = [
         {
             "name": f.name,
@@ -189,6 +139,8 @@ def reason(e: BaseException, handler: Any = None) -> str:
         if not file.startswith("<"):
             where = f"{file}:{trace.tb_lineno}: "
         trace = trace.tb_next
+    if name := _importer.missing_native(e):
+        return f"{where}{name} is a native extension, which cannot run in the sandbox; use a pure Python package, or a remote function"
     if isinstance(e, SyntaxError) and e.filename:
         return f"{e.filename}:{e.lineno}: {type(e).__name__}: {e.msg}"
     if not where and handler is not None and not handler.__code__.co_filename.startswith("<"):

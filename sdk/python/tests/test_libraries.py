@@ -1,0 +1,78 @@
+"""Libraries give the same results in the sandbox as outside of it, or fail with the name of what is missing."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from test_host import PROJECTS, pytestmark, run
+
+__all__ = ["pytestmark"]
+
+SCRIPT = """from dataclasses import dataclass
+import weir
+{top}
+
+@dataclass
+class Text:
+    text: str
+
+@weir.map
+def evaluate(use: Text) -> Text:
+    {body}
+"""
+SITE = {
+    "words/__init__.py": "try:\n    from ._fast import SPEED\nexcept ImportError:\n    SPEED = 'slow'\n",
+    "words/_fast.cpython-311-x86_64-linux-gnu.so": "",
+    "words/plugin.py": "",
+    "words/data/list.txt": "één",
+    "words-1.2.dist-info/RECORD": "words/__init__.py,,\n",
+    "words-1.2.dist-info/METADATA": "Name: words\nVersion: 1.2\n",
+    "arrays/__init__.py": "try:\n    from . import _core\nexcept ImportError:\n    raise ImportError('reinstall me')\n",
+    "arrays/_core.abi3.so": "",
+}
+
+
+@pytest.fixture
+def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    for name, text in SITE.items():
+        (tmp_path / "site" / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / "site" / name).write_text(text, encoding="utf-8")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site"))
+    (tmp_path / "project" / ".venv" / "bin").mkdir(parents=True)
+    (tmp_path / "project" / ".venv" / "bin" / "python").symlink_to(sys.executable)
+    (tmp_path / "project" / "pipeline.yaml").write_text((PROJECTS / "libraries" / "pipeline.yaml").read_text())
+    return tmp_path / "project"
+
+
+def test_the_standard_library_gives_the_same_results(tmp_path: Path) -> None:
+    code = "import libraries\nfor name, use in libraries.USES.items(): print(name, repr(use()))"
+    environment = {"PYTHONPATH": f"{PROJECTS / 'libraries'}:{PROJECTS.parents[1] / 'src'}", "PYTHONUTF8": "1"}
+    lines = subprocess.check_output([sys.executable, "-B", "-c", code], env=environment, encoding="utf-8").splitlines()
+    want = dict(line.split(" ", 1) for line in lines)
+    got, _ = run("libraries", [{"text": name} for name in want], "out", work=tmp_path)
+    assert got == {"out": [{"text": text} for text in want.values()], "dead_letters": []}
+
+
+def test_packages_read_their_data_and_fall_back_to_python(project: Path, tmp_path: Path) -> None:
+    uses = """(
+        words.SPEED,
+        (importlib.resources.files(words) / "data" / "list.txt").read_text(),
+        pkgutil.get_data("words", "data/list.txt").decode(),
+        open(words.__path__[0] + "/data/list.txt").read(),
+        importlib.metadata.version("words"),
+        *(m.name for m in pkgutil.iter_modules(words.__path__)),
+    )"""
+    top = f"import importlib.metadata, importlib.resources, pkgutil, words\nUSES = {uses}"
+    (project / "libraries.py").write_text(SCRIPT.format(top=top, body="return Text(' '.join(USES))"))
+    got, _ = run(str(project), [{"text": ""}], "out", work=tmp_path)
+    assert got["out"] == [{"text": "slow één één één 1.2 plugin"}]
+
+
+@pytest.mark.parametrize(("top", "body"), [("import arrays", "return use"), ("", "import arrays\n    return use")])
+def test_a_native_module_is_rejected_by_name(project: Path, tmp_path: Path, top: str, body: str) -> None:
+    (project / "libraries.py").write_text(SCRIPT.format(top=top, body=body))
+    with pytest.raises(AssertionError, match=r"arrays\._core is a native extension.*remote function"):
+        run(str(project), [], "out", work=tmp_path)
