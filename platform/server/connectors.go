@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/control/wakeup"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -19,7 +20,7 @@ import (
 
 // environment is what connectors may use of this server.
 func (s *process) environment() connectors.Environment {
-	return connectors.Environment{NATS: s.conn, Namespace: jetstream.DefaultNamespace, Topic: s.findTopic, Secret: s.findSecret, Reach: s.findReach, Alone: s.client == nil, Log: s.log()}
+	return connectors.Environment{NATS: s.conn, Namespace: jetstream.DefaultNamespace, Topic: s.findTopic, FollowView: s.followView, Secret: s.findSecret, Reach: s.findReach, Alone: s.client == nil, Log: s.log()}
 }
 
 // outside finds who can be asked whether something has come to a source of a pipeline that sleeps.
@@ -65,6 +66,14 @@ func (s *process) askTopic(ctx context.Context, namespace, name string) (jetstre
 		return jetstream.Topic{}, fmt.Errorf("look up topic %s: %w", name, err)
 	}
 	return topics.Convert(t), nil
+}
+
+// followView streams a materialized view from the leading controller.
+func (s *process) followView(ctx context.Context, r *weirv1.FollowViewRequest, receive func(*weirv1.FollowViewResponse) error) error {
+	if s.client == nil || s.node != nil && s.node.Leads() {
+		return s.views.FollowEntries(ctx, r, receive)
+	}
+	return s.client.FollowView(ctx, r, receive)
 }
 
 // topicLimit bounds the search for a topic at the controllers.

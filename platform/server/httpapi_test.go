@@ -148,3 +148,19 @@ func TestViewsAndSQLOverPlainHTTP(t *testing.T) {
 		}
 	}
 }
+
+// An edited view keeps its state, whose columns then differ from the view's.
+func TestAnEditedViewServesItsCurrentColumns(t *testing.T) {
+	a := startApplication(t)
+	a.apply("p", "CREATE MATERIALIZED VIEW totals AS SELECT k, SUM(id) AS total, COUNT(*) AS n, MAX(id) AS most FROM events GROUP BY k;", false)
+	a.publish(`{"k":"a","id":2}`, `{"k":"a","id":3}`)
+	s := a.subscribe("totals/changes")
+	s.await(1, `{"k":"a","total":5,"n":2,"most":3}`)
+	a.apply("p", "CREATE MATERIALIZED VIEW totals AS SELECT MAX(id) AS most, k, SUM(id) AS total FROM events GROUP BY k;", false)
+	const want = `{"most":3,"k":"a","total":5}`
+	s.await(2, want)
+	a.await("SELECT * FROM totals WHERE k = 'a'", `[[3,"a",5]]`)
+	if got := a.exchange("GET /v1/views/totals/rows?key=a", ""); got != `200 {"rows":[`+want+`]}` {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

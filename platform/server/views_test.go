@@ -159,14 +159,6 @@ func TestAViewIsReadFromItsCheckpoints(t *testing.T) {
 			check()
 			publish(500)
 			check()
-			followed, err := weirv1connect.NewQueryServiceClient(http.DefaultClient, url).Run(ctx, connect.NewRequest(&weirv1.RunQueryRequest{Sql: "SELECT * FROM revenue", Follow: true}))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if followed.Receive() || !strings.Contains(fmt.Sprint(followed.Err()), "cannot follow materialized view revenue") {
-				t.Errorf("following a view: %v", followed.Err())
-			}
-			_ = followed.Close() // its error was checked above
 			rows, notes := asked(ctx, t, url, "SELECT n FROM revenue WHERE city = 'Oslo'")
 			if len(rows) != 1 || rows[0] != "[375]" || !strings.Contains(notes, "of pipeline sales, ") {
 				t.Errorf("Oslo has %v, with the note %q", rows, notes)

@@ -61,6 +61,8 @@ const (
 	LevelWorkerStorage
 	// LevelScheduledSavepoints is for savepoints that are created and deleted automatically.
 	LevelScheduledSavepoints
+	// LevelViewSources is for graphs that read the materialized views of other pipelines.
+	LevelViewSources
 
 	afterHighest
 )
@@ -97,6 +99,7 @@ var brings = [afterHighest]string{
 	LevelWorkerStorage: "spilled output, compaction on workers and on-demand checkpoints",
 
 	LevelScheduledSavepoints: "scheduled savepoints",
+	LevelViewSources:         "pipelines that read materialized views",
 }
 
 // Brings describes the features that a level enables.

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/service/views"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -31,6 +32,8 @@ type Cluster struct {
 	Node    *raftmeta.Node
 	Version string
 	Now     func() int64 // microseconds
+	// Views serves the sources that read materialized views.
+	Views *views.Service
 	// Lost lists workers that were lost and have not come back.
 	Lost func() []controller.Lost
 	// Log gives the last lines that a worker's process logged; 0: all that it keeps.
@@ -155,6 +158,13 @@ func (h *clusterHandler) FindReach(ctx context.Context, r *connect.Request[weirv
 		}
 		return &weirv1.FindReachResponse{Namespace: namespace, Hosts: limits.Hosts, Folders: limits.Folders}, nil
 	})
+}
+
+func (h *clusterHandler) FollowView(ctx context.Context, r *connect.Request[weirv1.FollowViewRequest], s *connect.ServerStream[weirv1.FollowViewResponse]) error {
+	if err := h.lead(); err != nil {
+		return err
+	}
+	return h.Views.FollowEntries(ctx, r.Msg, s.Send)
 }
 
 func (h *clusterHandler) Announce(ctx context.Context, r *connect.Request[weirv1.AnnounceRequest]) (*connect.Response[weirv1.AnnounceResponse], error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
 // node is a source, an operator or a sink of the logical plan.
@@ -230,6 +231,9 @@ func (l *logical) source(n *node) {
 	l.mistakes(optionsAt{n.pos, s.Places, spec}, why)
 	if traits.Mode == connector.Upsert && why == nil {
 		l.table(n, traits.Key)
+	}
+	if kind == viewsource.Name && why == nil {
+		l.mirror(n, columns)
 	}
 }
 

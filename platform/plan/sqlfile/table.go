@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -48,6 +49,9 @@ type table struct {
 	sinkParallelism int // 0: that of the pipeline
 }
 
+// Follower is a Kept whose views can be read as changelogs instead of snapshots.
+type Follower interface{ FollowsViews() bool }
+
 // Table implements query.Catalog.
 func (r *reader) Table(name string) (*query.Table, error) {
 	t, ok := r.tables[name]
@@ -61,6 +65,9 @@ func (r *reader) Table(name string) (*query.Table, error) {
 		if kept, ok := r.topics.(Kept); ok {
 			if t.Columns, t.Key, found, err = kept.View(name); found {
 				t.kept, t.where, t.Bounded = connectors.View, map[string]any{"view": name}, true
+				if f, ok := r.topics.(Follower); ok && f.FollowsViews() {
+					t.kept, t.Bounded, t.Changes, t.Key = viewsource.Name, false, true, nil
+				}
 			}
 		}
 		if err == nil && !found {

@@ -30,6 +30,7 @@ type Client struct {
 	System    weirv1connect.SystemServiceClient
 	Workers   weirv1connect.WorkerServiceClient
 	Functions weirv1connect.FunctionServiceClient
+	Queries   weirv1connect.QueryServiceClient
 }
 
 // NewClient makes a client; nothing is dialled yet.
@@ -61,6 +62,7 @@ func NewClientWith(url, token string) *Client {
 		System:    weirv1connect.NewSystemServiceClient(h, url),
 		Workers:   weirv1connect.NewWorkerServiceClient(h, url),
 		Functions: weirv1connect.NewFunctionServiceClient(h, url),
+		Queries:   weirv1connect.NewQueryServiceClient(h, url),
 	}
 }
 

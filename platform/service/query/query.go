@@ -181,10 +181,8 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	if len(script.Views) > 0 {
 		return nil, nil, refused([]pipelinefile.Problem{{Pos: script.Views[0].Pos, Message: "an ad hoc query cannot create a materialized view", Hint: "create the view in a pipeline: weir pipeline apply FILE.sql"}})
 	}
-	if !script.Once && !script.Explain {
-		if problems := tables.checkStreamingViews(script.File); len(problems) > 0 {
-			return nil, nil, refused(problems)
-		}
+	if !script.Once && !script.Explain && tables.followViews(script.File) {
+		return s.plan(r, tables)
 	}
 	tables.narrow(script.File)
 	script.File.Namespace.Value = tables.namespace

@@ -6,23 +6,26 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 )
 
-// checkStreamingViews handles the materialized views of a streaming query, which are read once,
-// from a checkpoint. A query of nothing but views would end right after that, so it is rejected.
-// Any other query gets a note for each view.
-func (t *tables) checkStreamingViews(file *pipelinefile.File) []pipelinefile.Problem {
+// followViews decides how a streaming query reads the views that it names. A query of nothing but views follows their
+// changes, and has to be planned again. Any other query reads them once, as lookup tables, and gets a note for each.
+func (t *tables) followViews(file *pipelinefile.File) (replan bool) {
 	names := slices.Sorted(maps.Keys(t.views.held))
-	others := slices.ContainsFunc(file.Sources, func(s pipelinefile.Source) bool { return t.views.held[s.Name.Value] == nil })
+	others := slices.ContainsFunc(file.Sources, func(s pipelinefile.Source) bool {
+		return t.views.held[s.Name.Value] == nil && s.Connector.Value != connectors.Values
+	})
 	if len(names) > 0 && !others {
-		return []pipelinefile.Problem{{
-			Pos:     pipelinefile.Pos{Line: 1, Column: 1},
-			Message: fmt.Sprintf("cannot follow materialized view %s: a view can only be read as a snapshot", names[0]),
-			Hint:    "run the query without --follow or streaming mode, or follow the query that defines the view",
-		}}
+		t.views.followed, t.notes = true, nil
+		clear(t.views.held)
+		return true
 	}
 	for _, name := range names {
-		t.notes = append(t.notes, fmt.Sprintf("view %s is read once; its later changes are not followed", name))
+		t.notes = append(t.notes, fmt.Sprintf("view %s is read once; to follow its changes, declare a table with 'connector' = 'view'", name))
 	}
-	return nil
+	return false
 }
+
+// FollowsViews implements sqlfile.Follower.
+func (t *tables) FollowsViews() bool { return t.views.followed }

@@ -26,6 +26,7 @@ type queryViews struct {
 	manifests map[string]*snapshot.Manifest
 	// columnsOnly: the query is not run, so no checkpoint is looked for.
 	columnsOnly bool
+	followed    bool  // the query reads their changes rather than a checkpoint
 	failure     error // of reading a checkpoint: it is none of the query's text
 }
 
@@ -63,13 +64,15 @@ func (t *tables) View(name string) ([]query.Field, []string, bool, error) {
 		return nil, nil, false, nil
 	}
 	h := &held{View: t.views.known[at]}
-	if !t.views.columnsOnly {
+	if !t.views.columnsOnly && !t.views.followed {
 		if err := t.hold(h); err != nil {
 			t.views.failure = fmt.Errorf("read view %s: %w", name, err)
 			return nil, nil, true, t.views.failure
 		}
 	}
-	t.views.held[name] = h
+	if !t.views.followed {
+		t.views.held[name] = h
+	}
 	var fields []query.Field
 	for _, c := range h.Columns {
 		fields = append(fields, query.Field{Name: c.Name, Type: c.Type})

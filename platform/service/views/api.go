@@ -74,13 +74,13 @@ func (s *Service) Lookup(ctx context.Context, r *weirv1.LookupViewRequest) (out 
 
 // Subscribe streams a snapshot of a view and then its committed changes.
 func (s *Service) Subscribe(ctx context.Context, r *weirv1.SubscribeViewRequest, send func(*weirv1.SubscribeViewResponse) error) error {
-	return s.Follow(ctx, Request{r.GetNamespace(), r.GetView(), r.GetKeys(), r.GetCursor()}, func(e *Event) error {
+	return s.follow(ctx, request{r.GetNamespace(), r.GetView(), r.GetKeys(), r.GetCursor()}, func(e *event) error {
 		m, size := &weirv1.SubscribeViewResponse{Cursor: SnapshotCursor}, 0
-		if e.Reset {
-			m.Snapshot = describe(&e.View.View)
+		if e.reset {
+			m.Snapshot = describe(&e.view.View)
 		}
-		for i := range e.Changes {
-			for _, row := range e.Changes[i].rows {
+		for i := range e.changes {
+			for _, row := range e.changes[i].rows {
 				for range row.count {
 					if size >= responseBytes && row.kind != batch.UpdateAfter {
 						if err := send(m); err != nil {
@@ -92,7 +92,7 @@ func (s *Service) Subscribe(ctx context.Context, r *weirv1.SubscribeViewRequest,
 				}
 			}
 		}
-		m.Cursor, m.Consistent = e.Cursor, e.Cursor != SnapshotCursor
+		m.Cursor, m.Consistent = e.cursor, e.cursor != SnapshotCursor
 		return send(m)
 	})
 }

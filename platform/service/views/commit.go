@@ -59,11 +59,11 @@ func (m moment) position() position {
 	return p
 }
 
-// Change is the change of the rows of one key. Subscribers share it and must not modify it.
-type Change struct {
-	Key []byte
-	// Value is the stored value after the change, or nil if the key has no rows.
-	Value []byte
+// change is the change of the rows of one key. Subscribers share it and must not modify it.
+type change struct {
+	key []byte
+	// value is the stored value after the change, or nil if the key has no rows.
+	value []byte
 	hash  uint64
 	rows  []row
 }
@@ -75,19 +75,19 @@ type row struct {
 	count  int64
 }
 
-func compareChanges(a, b Change) int {
-	return cmp.Or(cmp.Compare(a.hash, b.hash), bytes.Compare(a.Key, b.Key))
+func compareChanges(a, b change) int {
+	return cmp.Or(cmp.Compare(a.hash, b.hash), bytes.Compare(a.key, b.key))
 }
 
-// change encodes the difference between two stored values of a key. The result has no rows if there is none.
-func (d *definition) change(hash uint64, by, before, after []byte) (c Change, err error) {
+// encode encodes the difference between two stored values of a key. The result has no rows if there is none.
+func (d *definition) encode(hash uint64, by, before, after []byte) (c change, err error) {
 	err = d.Diff(before, after, func(kind batch.Kind, rest []byte, count int64) error {
 		object, err := d.object(by, rest)
 		c.rows = append(c.rows, row{kind, object, count})
 		return err
 	})
 	if len(c.rows) > 0 {
-		c.hash, c.Key, c.Value = hash, bytes.Clone(by), bytes.Clone(after)
+		c.hash, c.key, c.value = hash, bytes.Clone(by), bytes.Clone(after)
 	}
 	return c, err
 }
@@ -95,8 +95,8 @@ func (d *definition) change(hash uint64, by, before, after []byte) (c Change, er
 // overheadBytes approximates the memory of a commit, a change or a row, without its contents.
 const overheadBytes = 96
 
-func (c *Change) size() int {
-	n := overheadBytes + len(c.Key) + len(c.Value)
+func (c *change) size() int {
+	n := overheadBytes + len(c.key) + len(c.value)
 	for _, r := range c.rows {
 		n += overheadBytes + len(r.object)
 	}
@@ -106,7 +106,7 @@ func (c *Change) size() int {
 // commit contains the changes between two positions, sorted by compareChanges. It is immutable.
 type commit struct {
 	from, to position
-	changes  []Change
+	changes  []change
 	bytes    int
 }
 
@@ -123,14 +123,14 @@ func diff(ctx context.Context, from, to moment) (*commit, error) {
 		if err != nil {
 			return err
 		}
-		change, err := to.change(hash, by, before, after)
-		if err != nil || len(change.rows) == 0 {
+		next, err := to.encode(hash, by, before, after)
+		if err != nil || len(next.rows) == 0 {
 			return err
 		}
-		if c.bytes += change.size(); c.bytes > maxCommitBytes {
+		if c.bytes += next.size(); c.bytes > maxCommitBytes {
 			return errCommitTooLarge
 		}
-		c.changes = append(c.changes, change)
+		c.changes = append(c.changes, next)
 		return nil
 	}
 	if err := to.table.ChangedKeys(ctx, from.table, compare); err != nil || c.from.clock == c.to.clock {
@@ -143,14 +143,14 @@ func diff(ctx context.Context, from, to moment) (*commit, error) {
 		return compare(e.Hash, e.Key)
 	})
 	slices.SortFunc(c.changes, compareChanges)
-	c.changes = slices.CompactFunc(c.changes, func(a, b Change) bool { return compareChanges(a, b) == 0 })
+	c.changes = slices.CompactFunc(c.changes, func(a, b change) bool { return compareChanges(a, b) == 0 })
 	return c, err
 }
 
 // appendKeys appends the changes of some keys.
-func (c *commit) appendKeys(dst []Change, keys [][]byte) []Change {
+func (c *commit) appendKeys(dst []change, keys [][]byte) []change {
 	for _, by := range keys {
-		if i, found := slices.BinarySearchFunc(c.changes, Change{hash: key.Hash(by), Key: by}, compareChanges); found {
+		if i, found := slices.BinarySearchFunc(c.changes, change{hash: key.Hash(by), key: by}, compareChanges); found {
 			dst = append(dst, c.changes[i])
 		}
 	}
@@ -158,7 +158,7 @@ func (c *commit) appendKeys(dst []Change, keys [][]byte) []Change {
 }
 
 // below returns the changes of the keys whose hashes are less than end.
-func (c *commit) below(end uint64) []Change {
-	n, _ := slices.BinarySearchFunc(c.changes, end, func(c Change, end uint64) int { return cmp.Compare(c.hash, end) })
+func (c *commit) below(end uint64) []change {
+	n, _ := slices.BinarySearchFunc(c.changes, end, func(c change, end uint64) int { return cmp.Compare(c.hash, end) })
 	return c.changes[:n:n]
 }

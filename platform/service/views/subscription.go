@@ -19,28 +19,28 @@ import (
 const (
 	// SnapshotCursor is the cursor of a subscriber whose rows equal no committed state. Resuming from it starts a snapshot.
 	SnapshotCursor = "snapshot"
-	// Heartbeat is the longest time between two events.
-	Heartbeat = 15 * time.Second
+	// heartbeatInterval is the longest time between two events.
+	heartbeatInterval = 15 * time.Second
 	// chunkBlocks is the number of segment blocks per event of a snapshot.
 	chunkBlocks = 8
 )
 
-// Request describes a subscription.
-type Request struct {
-	Namespace, View string
-	Keys            []string // empty for all rows
-	Cursor          string   // empty to start with a snapshot
+// request describes a subscription.
+type request struct {
+	namespace, view string
+	keys            []string // empty for all rows
+	cursor          string   // empty to start with a snapshot
 }
 
-// Event is one step of a subscription.
-type Event struct {
-	// View describes the view.
-	View *Version
-	// Reset tells the subscriber to discard its rows before it applies Changes.
-	Reset   bool
-	Changes []Change
-	// Cursor resumes the subscription after this event. It is SnapshotCursor until a snapshot is complete.
-	Cursor string
+// event is one step of a subscription.
+type event struct {
+	// view describes the view.
+	view *Version
+	// reset tells the subscriber to discard its rows before it applies changes.
+	reset   bool
+	changes []change
+	// cursor resumes the subscription after this event. It is SnapshotCursor until a snapshot is complete.
+	cursor string
 }
 
 // subscription tracks which rows one subscriber has.
@@ -49,7 +49,7 @@ type Event struct {
 // receives the commits for the hashes that it already has. A slow subscriber therefore depends on no old checkpoint.
 type subscription struct {
 	feed     *feed
-	request  Request
+	request  request
 	filter   string   // the fingerprint of the request's keys
 	keys     [][]byte // nil for all
 	at       position
@@ -57,12 +57,12 @@ type subscription struct {
 	nextHash uint64 // of the snapshot's next chunk
 }
 
-// Follow passes a snapshot of a view to emit, and then its committed changes, until ctx ends or emit fails. If the cursor's
-// position is still available, it omits the snapshot. It calls emit at least once per Heartbeat.
-func (s *Service) Follow(ctx context.Context, r Request, emit func(*Event) error) error {
-	sub := &subscription{request: r, filter: fingerprint(fmt.Sprintf("%q", slices.Sorted(slices.Values(r.Keys))))}
-	if r.Cursor != "" && r.Cursor != SnapshotCursor {
-		at, filter, err := parseCursor(r.Cursor)
+// follow passes a snapshot of a view to emit, and then its committed changes, until ctx ends or emit fails. If the cursor's
+// position is still available, it omits the snapshot. It calls emit at least once per heartbeatInterval.
+func (s *Service) follow(ctx context.Context, r request, emit func(*event) error) error {
+	sub := &subscription{request: r, filter: fingerprint(fmt.Sprintf("%q", slices.Sorted(slices.Values(r.keys))))}
+	if r.cursor != "" && r.cursor != SnapshotCursor {
+		at, filter, err := parseCursor(r.cursor)
 		if err != nil {
 			return problem.Hint(problem.Refuse(catalog.ErrInvalid, "%w", err), "pass the cursor of a received event, or omit it to start with a snapshot")
 		}
@@ -71,11 +71,11 @@ func (s *Service) Follow(ctx context.Context, r Request, emit func(*Event) error
 		}
 	}
 	var err error
-	if sub.feed, err = s.join(ctx, name{topics.Namespace(r.Namespace), r.View}); err != nil {
+	if sub.feed, err = s.join(ctx, name{topics.Namespace(r.namespace), r.view}); err != nil {
 		return err
 	}
 	defer sub.feed.leave()
-	if sub.keys, err = sub.feed.latest().parseKeys(r.Keys); err != nil {
+	if sub.keys, err = sub.feed.latest().parseKeys(r.keys); err != nil {
 		return err
 	}
 	if sub.complete {
@@ -84,8 +84,8 @@ func (s *Service) Follow(ctx context.Context, r Request, emit func(*Event) error
 	return sub.run(ctx, emit)
 }
 
-func (s *subscription) run(ctx context.Context, emit func(*Event) error) error {
-	heartbeat := time.NewTicker(Heartbeat)
+func (s *subscription) run(ctx context.Context, emit func(*event) error) error {
+	heartbeat := time.NewTicker(heartbeatInterval)
 	defer heartbeat.Stop()
 	for due := true; ctx.Err() == nil; {
 		p, err := s.feed.since(s.at)
@@ -97,9 +97,9 @@ func (s *subscription) run(ctx context.Context, emit func(*Event) error) error {
 		if err != nil {
 			return err
 		}
-		if due || e.Reset || len(e.Changes) > 0 || s.complete != wasComplete {
-			if e.Cursor = SnapshotCursor; s.complete {
-				e.Cursor = s.at.String() + "." + s.filter
+		if due || e.reset || len(e.changes) > 0 || s.complete != wasComplete {
+			if e.cursor = SnapshotCursor; s.complete {
+				e.cursor = s.at.String() + "." + s.filter
 			}
 			if err := emit(&e); err != nil {
 				return err
@@ -118,23 +118,23 @@ func (s *subscription) run(ctx context.Context, emit func(*Event) error) error {
 }
 
 // step returns the next event, and whether nothing follows it until the feed advances.
-func (s *subscription) step(ctx context.Context, p *progress) (e Event, wait bool, err error) {
-	if e.View, e.Reset = p.head.Version, p.lost; p.lost {
+func (s *subscription) step(ctx context.Context, p *progress) (e event, wait bool, err error) {
+	if e.view, e.reset = p.head.Version, p.lost; p.lost {
 		s.at, s.complete, s.nextHash = p.head.position(), false, 0
-		if s.keys, err = p.head.parseKeys(s.request.Keys); err != nil {
+		if s.keys, err = p.head.parseKeys(s.request.keys); err != nil {
 			return e, false, err
 		}
 	}
 	for _, c := range p.commits {
 		switch s.at = c.to; {
 		case !s.complete:
-			e.Changes = append(e.Changes, c.below(s.nextHash)...)
+			e.changes = append(e.changes, c.below(s.nextHash)...)
 		case s.keys != nil:
-			e.Changes = c.appendKeys(e.Changes, s.keys)
+			e.changes = c.appendKeys(e.changes, s.keys)
 		case len(p.commits) == 1:
-			e.Changes = c.changes
+			e.changes = c.changes
 		default:
-			e.Changes = append(e.Changes, c.changes...)
+			e.changes = append(e.changes, c.changes...)
 		}
 	}
 	if atHead := s.at == p.head.position(); s.complete || !atHead {
@@ -144,14 +144,14 @@ func (s *subscription) step(ctx context.Context, p *progress) (e Event, wait boo
 	if errors.Is(err, blob.ErrNotFound) && !p.head.isLatest(s.feed.service.options.Node.View()) {
 		return e, true, nil // the checkpoint was garbage-collected, and the feed is about to advance
 	}
-	e.Changes = append(e.Changes, chunk...)
+	e.changes = append(e.changes, chunk...)
 	return e, s.complete, err
 }
 
 // readChunk reads the next part of the snapshot.
-func (s *subscription) readChunk(ctx context.Context, head moment) (chunk []Change, err error) {
+func (s *subscription) readChunk(ctx context.Context, head moment) (chunk []change, err error) {
 	add := func(hash uint64, by, value []byte) error {
-		c, err := head.change(hash, by, nil, value)
+		c, err := head.encode(hash, by, nil, value)
 		if len(c.rows) > 0 {
 			chunk = append(chunk, c)
 		}

@@ -27,8 +27,10 @@ type definition struct {
 	id string
 	// KeySchema describes the key columns.
 	KeySchema *schema.Schema
-	encoder   *json.Encoder
-	decoders  sync.Pool // of *view.Decoder
+	// Input can have more columns than the view, and another order. positions are those of the view's columns in it.
+	positions        []int
+	encoder, objects *json.Encoder // of Input, and of the view's columns
+	decoders         sync.Pool     // of *view.Decoder
 }
 
 func newDefinition(v pipelines.View) (*definition, error) {
@@ -36,8 +38,18 @@ func newDefinition(v pipelines.View) (*definition, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := fingerprint(fmt.Sprintf("%s %q %s %q %t %v", v.Pipeline.UID, v.Operator, v.Input, v.Key, v.Counted, v.TTLMs > 0))
-	return &definition{View: v, id: id, KeySchema: by, encoder: json.NewEncoder(v.Input).KeepNonFinite()}, nil
+	d := &definition{View: v, KeySchema: by, encoder: json.NewEncoder(v.Input).KeepNonFinite()}
+	var names []string
+	for _, c := range v.Columns {
+		names, d.positions = append(names, c.Name), append(d.positions, v.Input.Index(c.Name))
+	}
+	visible, err := v.Input.Project(names...)
+	if err != nil {
+		return nil, err
+	}
+	d.objects = json.NewEncoder(visible).KeepNonFinite()
+	d.id = fingerprint(fmt.Sprintf("%s %q %s %q %q %t %t", v.Pipeline.UID, v.Operator, v.Input, names, v.Key, v.Counted, v.TTLMs > 0))
+	return d, nil
 }
 
 func fingerprint(s string) string {
@@ -78,8 +90,11 @@ func (d *definition) Encoder() *json.Encoder { return d.encoder }
 // object returns a stored row as a JSON object.
 func (d *definition) object(by, rest []byte) (out string, err error) {
 	err = d.Decode(by, rest, func(columns []frame.Column) {
-		var buffer [256]byte
-		out = string(d.encoder.Append(buffer[:0], columns, 0))
+		visible := make([]frame.Column, len(d.positions))
+		for i, position := range d.positions {
+			visible[i] = columns[position]
+		}
+		out = string(d.objects.Append(make([]byte, 0, 128), visible, 0))
 	})
 	return out, err
 }

@@ -298,8 +298,8 @@ type RestoreBackupRequest struct {
 	OnlyNamespace  string `protobuf:"bytes,2,opt,name=only_namespace,json=onlyNamespace,proto3" json:"only_namespace,omitempty"` // Empty: all namespaces in the archive.
 	DryRun         bool   `protobuf:"varint,3,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	WithoutSecrets bool   `protobuf:"varint,4,opt,name=without_secrets,json=withoutSecrets,proto3" json:"without_secrets,omitempty"`
-	// Where a pipeline starts if one of its source topics is not the topic that was backed up: "keep", which fails with
-	// data_lost unless the source skips lost data, or "start".
+	// Where a pipeline starts if one of its source topics was recreated after the backup. "keep" fails with data_lost
+	// unless the source skips lost data. "start" reads from the first record.
 	Positions     string `protobuf:"bytes,5,opt,name=positions,proto3" json:"positions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

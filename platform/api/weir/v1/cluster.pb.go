@@ -3001,6 +3001,203 @@ func (x *FindTopicResponse) GetTopic() []byte {
 	return nil
 }
 
+type FollowViewRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	View          string                 `protobuf:"bytes,2,opt,name=view,proto3" json:"view,omitempty"`
+	Columns       string                 `protobuf:"bytes,3,opt,name=columns,proto3" json:"columns,omitempty"` // The schema of the rows to return.
+	Key           []string               `protobuf:"bytes,4,rep,name=key,proto3" json:"key,omitempty"`         // The key that the view must have; empty for any.
+	Cursor        string                 `protobuf:"bytes,5,opt,name=cursor,proto3" json:"cursor,omitempty"`   // See SubscribeViewRequest.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FollowViewRequest) Reset() {
+	*x = FollowViewRequest{}
+	mi := &file_weir_v1_cluster_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FollowViewRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FollowViewRequest) ProtoMessage() {}
+
+func (x *FollowViewRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_cluster_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FollowViewRequest.ProtoReflect.Descriptor instead.
+func (*FollowViewRequest) Descriptor() ([]byte, []int) {
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *FollowViewRequest) GetNamespace() string {
+	if x != nil {
+		return x.Namespace
+	}
+	return ""
+}
+
+func (x *FollowViewRequest) GetView() string {
+	if x != nil {
+		return x.View
+	}
+	return ""
+}
+
+func (x *FollowViewRequest) GetColumns() string {
+	if x != nil {
+		return x.Columns
+	}
+	return ""
+}
+
+func (x *FollowViewRequest) GetKey() []string {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *FollowViewRequest) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+// ViewEntry contains the current rows of one key of a view.
+type ViewEntry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	Rows          []byte                 `protobuf:"bytes,2,opt,name=rows,proto3" json:"rows,omitempty"` // Each row is its count as a varint, its length as a uvarint, and its packed columns.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ViewEntry) Reset() {
+	*x = ViewEntry{}
+	mi := &file_weir_v1_cluster_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ViewEntry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ViewEntry) ProtoMessage() {}
+
+func (x *ViewEntry) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_cluster_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ViewEntry.ProtoReflect.Descriptor instead.
+func (*ViewEntry) Descriptor() ([]byte, []int) {
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *ViewEntry) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ViewEntry) GetRows() []byte {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+type FollowViewResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Snapshot      bool                   `protobuf:"varint,1,opt,name=snapshot,proto3" json:"snapshot,omitempty"` // A snapshot begins. Keys that do not occur until the next consistent response no longer exist.
+	Entries       []*ViewEntry           `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
+	Cursor        string                 `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	Consistent    bool                   `protobuf:"varint,4,opt,name=consistent,proto3" json:"consistent,omitempty"` // See SubscribeViewResponse.
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FollowViewResponse) Reset() {
+	*x = FollowViewResponse{}
+	mi := &file_weir_v1_cluster_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FollowViewResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FollowViewResponse) ProtoMessage() {}
+
+func (x *FollowViewResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_cluster_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FollowViewResponse.ProtoReflect.Descriptor instead.
+func (*FollowViewResponse) Descriptor() ([]byte, []int) {
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *FollowViewResponse) GetSnapshot() bool {
+	if x != nil {
+		return x.Snapshot
+	}
+	return false
+}
+
+func (x *FollowViewResponse) GetEntries() []*ViewEntry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *FollowViewResponse) GetCursor() string {
+	if x != nil {
+		return x.Cursor
+	}
+	return ""
+}
+
+func (x *FollowViewResponse) GetConsistent() bool {
+	if x != nil {
+		return x.Consistent
+	}
+	return false
+}
+
 type FindReachRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -3011,7 +3208,7 @@ type FindReachRequest struct {
 
 func (x *FindReachRequest) Reset() {
 	*x = FindReachRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[37]
+	mi := &file_weir_v1_cluster_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3023,7 +3220,7 @@ func (x *FindReachRequest) String() string {
 func (*FindReachRequest) ProtoMessage() {}
 
 func (x *FindReachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[37]
+	mi := &file_weir_v1_cluster_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3036,7 +3233,7 @@ func (x *FindReachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindReachRequest.ProtoReflect.Descriptor instead.
 func (*FindReachRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{37}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *FindReachRequest) GetNamespace() string {
@@ -3064,7 +3261,7 @@ type FindReachResponse struct {
 
 func (x *FindReachResponse) Reset() {
 	*x = FindReachResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[38]
+	mi := &file_weir_v1_cluster_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3076,7 +3273,7 @@ func (x *FindReachResponse) String() string {
 func (*FindReachResponse) ProtoMessage() {}
 
 func (x *FindReachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[38]
+	mi := &file_weir_v1_cluster_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3089,7 +3286,7 @@ func (x *FindReachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindReachResponse.ProtoReflect.Descriptor instead.
 func (*FindReachResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{38}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FindReachResponse) GetNamespace() string {
@@ -3126,7 +3323,7 @@ type AnnounceRequest struct {
 
 func (x *AnnounceRequest) Reset() {
 	*x = AnnounceRequest{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[39]
+	mi := &file_weir_v1_cluster_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3138,7 +3335,7 @@ func (x *AnnounceRequest) String() string {
 func (*AnnounceRequest) ProtoMessage() {}
 
 func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[39]
+	mi := &file_weir_v1_cluster_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3151,7 +3348,7 @@ func (x *AnnounceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceRequest.ProtoReflect.Descriptor instead.
 func (*AnnounceRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{39}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AnnounceRequest) GetId() string {
@@ -3197,7 +3394,7 @@ type AnnounceResponse struct {
 
 func (x *AnnounceResponse) Reset() {
 	*x = AnnounceResponse{}
-	mi := &file_weir_v1_cluster_proto_msgTypes[40]
+	mi := &file_weir_v1_cluster_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3209,7 +3406,7 @@ func (x *AnnounceResponse) String() string {
 func (*AnnounceResponse) ProtoMessage() {}
 
 func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_cluster_proto_msgTypes[40]
+	mi := &file_weir_v1_cluster_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3222,7 +3419,7 @@ func (x *AnnounceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnnounceResponse.ProtoReflect.Descriptor instead.
 func (*AnnounceResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{40}
+	return file_weir_v1_cluster_proto_rawDescGZIP(), []int{43}
 }
 
 var File_weir_v1_cluster_proto protoreflect.FileDescriptor
@@ -3482,7 +3679,23 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\")\n" +
 	"\x11FindTopicResponse\x12\x14\n" +
-	"\x05topic\x18\x01 \x01(\fR\x05topic\"L\n" +
+	"\x05topic\x18\x01 \x01(\fR\x05topic\"\x89\x01\n" +
+	"\x11FollowViewRequest\x12\x1c\n" +
+	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
+	"\x04view\x18\x02 \x01(\tR\x04view\x12\x18\n" +
+	"\acolumns\x18\x03 \x01(\tR\acolumns\x12\x10\n" +
+	"\x03key\x18\x04 \x03(\tR\x03key\x12\x16\n" +
+	"\x06cursor\x18\x05 \x01(\tR\x06cursor\"1\n" +
+	"\tViewEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\fR\x03key\x12\x12\n" +
+	"\x04rows\x18\x02 \x01(\fR\x04rows\"\x96\x01\n" +
+	"\x12FollowViewResponse\x12\x1a\n" +
+	"\bsnapshot\x18\x01 \x01(\bR\bsnapshot\x12,\n" +
+	"\aentries\x18\x02 \x03(\v2\x12.weir.v1.ViewEntryR\aentries\x12\x16\n" +
+	"\x06cursor\x18\x03 \x01(\tR\x06cursor\x12\x1e\n" +
+	"\n" +
+	"consistent\x18\x04 \x01(\bR\n" +
+	"consistent\"L\n" +
 	"\x10FindReachRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x1a\n" +
 	"\bpipeline\x18\x02 \x01(\tR\bpipeline\"a\n" +
@@ -3496,7 +3709,7 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\fhttp_address\x18\x03 \x01(\tR\vhttpAddress\x12\x18\n" +
 	"\aversion\x18\x04 \x01(\tR\aversion\x12\x14\n" +
 	"\x05level\x18\x05 \x01(\rR\x05level\"\x12\n" +
-	"\x10AnnounceResponse2\xae\x04\n" +
+	"\x10AnnounceResponse2\xf7\x04\n" +
 	"\x0eClusterService\x126\n" +
 	"\x05About\x12\x15.weir.v1.AboutRequest\x1a\x16.weir.v1.AboutResponse\x123\n" +
 	"\x04Join\x12\x14.weir.v1.JoinRequest\x1a\x15.weir.v1.JoinResponse\x12;\n" +
@@ -3505,7 +3718,9 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\x05Drain\x12\x15.weir.v1.DrainRequest\x1a\x16.weir.v1.DrainResponse\x126\n" +
 	"\x05Leave\x12\x15.weir.v1.LeaveRequest\x1a\x16.weir.v1.LeaveResponse\x12B\n" +
 	"\tFindTopic\x12\x19.weir.v1.FindTopicRequest\x1a\x1a.weir.v1.FindTopicResponse\x12B\n" +
-	"\tFindReach\x12\x19.weir.v1.FindReachRequest\x1a\x1a.weir.v1.FindReachResponse\x12?\n" +
+	"\tFindReach\x12\x19.weir.v1.FindReachRequest\x1a\x1a.weir.v1.FindReachResponse\x12G\n" +
+	"\n" +
+	"FollowView\x12\x1a.weir.v1.FollowViewRequest\x1a\x1b.weir.v1.FollowViewResponse0\x01\x12?\n" +
 	"\bAnnounce\x12\x18.weir.v1.AnnounceRequest\x1a\x19.weir.v1.AnnounceResponseB8Z6github.com/weirstream/weir/platform/api/weir/v1;weirv1b\x06proto3"
 
 var (
@@ -3520,7 +3735,7 @@ func file_weir_v1_cluster_proto_rawDescGZIP() []byte {
 	return file_weir_v1_cluster_proto_rawDescData
 }
 
-var file_weir_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_weir_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_weir_v1_cluster_proto_goTypes = []any{
 	(*AboutRequest)(nil),          // 0: weir.v1.AboutRequest
 	(*AboutResponse)(nil),         // 1: weir.v1.AboutResponse
@@ -3559,14 +3774,17 @@ var file_weir_v1_cluster_proto_goTypes = []any{
 	(*LeaveResponse)(nil),         // 34: weir.v1.LeaveResponse
 	(*FindTopicRequest)(nil),      // 35: weir.v1.FindTopicRequest
 	(*FindTopicResponse)(nil),     // 36: weir.v1.FindTopicResponse
-	(*FindReachRequest)(nil),      // 37: weir.v1.FindReachRequest
-	(*FindReachResponse)(nil),     // 38: weir.v1.FindReachResponse
-	(*AnnounceRequest)(nil),       // 39: weir.v1.AnnounceRequest
-	(*AnnounceResponse)(nil),      // 40: weir.v1.AnnounceResponse
-	nil,                           // 41: weir.v1.Assigned.WorkersEntry
-	(*durationpb.Duration)(nil),   // 42: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 43: google.protobuf.Timestamp
-	(*CodeNumbers)(nil),           // 44: weir.v1.CodeNumbers
+	(*FollowViewRequest)(nil),     // 37: weir.v1.FollowViewRequest
+	(*ViewEntry)(nil),             // 38: weir.v1.ViewEntry
+	(*FollowViewResponse)(nil),    // 39: weir.v1.FollowViewResponse
+	(*FindReachRequest)(nil),      // 40: weir.v1.FindReachRequest
+	(*FindReachResponse)(nil),     // 41: weir.v1.FindReachResponse
+	(*AnnounceRequest)(nil),       // 42: weir.v1.AnnounceRequest
+	(*AnnounceResponse)(nil),      // 43: weir.v1.AnnounceResponse
+	nil,                           // 44: weir.v1.Assigned.WorkersEntry
+	(*durationpb.Duration)(nil),   // 45: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 46: google.protobuf.Timestamp
+	(*CodeNumbers)(nil),           // 47: weir.v1.CodeNumbers
 }
 var file_weir_v1_cluster_proto_depIdxs = []int32{
 	6,  // 0: weir.v1.FollowResponse.assignments:type_name -> weir.v1.Assignments
@@ -3574,7 +3792,7 @@ var file_weir_v1_cluster_proto_depIdxs = []int32{
 	10, // 2: weir.v1.FollowResponse.abort:type_name -> weir.v1.AbortWord
 	9,  // 3: weir.v1.FollowResponse.prepare:type_name -> weir.v1.PrepareWord
 	7,  // 4: weir.v1.Assignments.assigned:type_name -> weir.v1.Assigned
-	41, // 5: weir.v1.Assigned.workers:type_name -> weir.v1.Assigned.WorkersEntry
+	44, // 5: weir.v1.Assigned.workers:type_name -> weir.v1.Assigned.WorkersEntry
 	15, // 6: weir.v1.ReportRequest.progress:type_name -> weir.v1.JobProgress
 	16, // 7: weir.v1.ReportRequest.events:type_name -> weir.v1.WorkerEvent
 	24, // 8: weir.v1.ReportRequest.measures:type_name -> weir.v1.CheckpointMeasure
@@ -3590,40 +3808,43 @@ var file_weir_v1_cluster_proto_depIdxs = []int32{
 	22, // 18: weir.v1.WorkerEvent.held:type_name -> weir.v1.CheckpointHeld
 	23, // 19: weir.v1.WorkerEvent.prepared:type_name -> weir.v1.RevisionPrepared
 	17, // 20: weir.v1.WorkerEvent.needed:type_name -> weir.v1.CheckpointNeeded
-	42, // 21: weir.v1.CheckpointMeasure.align:type_name -> google.protobuf.Duration
-	42, // 22: weir.v1.CheckpointMeasure.freeze:type_name -> google.protobuf.Duration
-	43, // 23: weir.v1.WorkerLogLine.time:type_name -> google.protobuf.Timestamp
+	45, // 21: weir.v1.CheckpointMeasure.align:type_name -> google.protobuf.Duration
+	45, // 22: weir.v1.CheckpointMeasure.freeze:type_name -> google.protobuf.Duration
+	46, // 23: weir.v1.WorkerLogLine.time:type_name -> google.protobuf.Timestamp
 	27, // 24: weir.v1.JobNumbers.tasks:type_name -> weir.v1.TaskNumbers
-	42, // 25: weir.v1.TaskNumbers.busy:type_name -> google.protobuf.Duration
-	42, // 26: weir.v1.TaskNumbers.waited:type_name -> google.protobuf.Duration
+	45, // 25: weir.v1.TaskNumbers.busy:type_name -> google.protobuf.Duration
+	45, // 26: weir.v1.TaskNumbers.waited:type_name -> google.protobuf.Duration
 	30, // 27: weir.v1.TaskNumbers.operators:type_name -> weir.v1.OperatorNumbers
 	28, // 28: weir.v1.TaskNumbers.heavy:type_name -> weir.v1.HeavyKey
 	29, // 29: weir.v1.OperatorNumbers.splits:type_name -> weir.v1.SplitNumbers
-	44, // 30: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
-	44, // 31: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
-	0,  // 32: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
-	2,  // 33: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
-	4,  // 34: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
-	11, // 35: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
-	31, // 36: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
-	33, // 37: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
-	35, // 38: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
-	37, // 39: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
-	39, // 40: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
-	1,  // 41: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
-	3,  // 42: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
-	5,  // 43: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
-	14, // 44: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
-	32, // 45: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
-	34, // 46: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
-	36, // 47: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
-	38, // 48: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
-	40, // 49: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
-	41, // [41:50] is the sub-list for method output_type
-	32, // [32:41] is the sub-list for method input_type
-	32, // [32:32] is the sub-list for extension type_name
-	32, // [32:32] is the sub-list for extension extendee
-	0,  // [0:32] is the sub-list for field type_name
+	47, // 30: weir.v1.OperatorNumbers.canary:type_name -> weir.v1.CodeNumbers
+	47, // 31: weir.v1.OperatorNumbers.others:type_name -> weir.v1.CodeNumbers
+	38, // 32: weir.v1.FollowViewResponse.entries:type_name -> weir.v1.ViewEntry
+	0,  // 33: weir.v1.ClusterService.About:input_type -> weir.v1.AboutRequest
+	2,  // 34: weir.v1.ClusterService.Join:input_type -> weir.v1.JoinRequest
+	4,  // 35: weir.v1.ClusterService.Follow:input_type -> weir.v1.FollowRequest
+	11, // 36: weir.v1.ClusterService.Report:input_type -> weir.v1.ReportRequest
+	31, // 37: weir.v1.ClusterService.Drain:input_type -> weir.v1.DrainRequest
+	33, // 38: weir.v1.ClusterService.Leave:input_type -> weir.v1.LeaveRequest
+	35, // 39: weir.v1.ClusterService.FindTopic:input_type -> weir.v1.FindTopicRequest
+	40, // 40: weir.v1.ClusterService.FindReach:input_type -> weir.v1.FindReachRequest
+	37, // 41: weir.v1.ClusterService.FollowView:input_type -> weir.v1.FollowViewRequest
+	42, // 42: weir.v1.ClusterService.Announce:input_type -> weir.v1.AnnounceRequest
+	1,  // 43: weir.v1.ClusterService.About:output_type -> weir.v1.AboutResponse
+	3,  // 44: weir.v1.ClusterService.Join:output_type -> weir.v1.JoinResponse
+	5,  // 45: weir.v1.ClusterService.Follow:output_type -> weir.v1.FollowResponse
+	14, // 46: weir.v1.ClusterService.Report:output_type -> weir.v1.ReportResponse
+	32, // 47: weir.v1.ClusterService.Drain:output_type -> weir.v1.DrainResponse
+	34, // 48: weir.v1.ClusterService.Leave:output_type -> weir.v1.LeaveResponse
+	36, // 49: weir.v1.ClusterService.FindTopic:output_type -> weir.v1.FindTopicResponse
+	41, // 50: weir.v1.ClusterService.FindReach:output_type -> weir.v1.FindReachResponse
+	39, // 51: weir.v1.ClusterService.FollowView:output_type -> weir.v1.FollowViewResponse
+	43, // 52: weir.v1.ClusterService.Announce:output_type -> weir.v1.AnnounceResponse
+	43, // [43:53] is the sub-list for method output_type
+	33, // [33:43] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_cluster_proto_init() }
@@ -3657,7 +3878,7 @@ func file_weir_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_cluster_proto_rawDesc), len(file_weir_v1_cluster_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   42,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -76,7 +76,7 @@ type FunctionEvent_Kind int32
 const (
 	FunctionEvent_KIND_UNSPECIFIED FunctionEvent_Kind = 0
 	FunctionEvent_KIND_RECEIVED    FunctionEvent_Kind = 1 // Received from the other address or from an external sender.
-	FunctionEvent_KIND_SENT        FunctionEvent_Kind = 2 // Sent to the other address; io.weir/call stands for an API caller.
+	FunctionEvent_KIND_SENT        FunctionEvent_Kind = 2 // Sent to the other address. The type io.weir/call indicates an API caller.
 	FunctionEvent_KIND_DELAYED     FunctionEvent_Kind = 3 // Scheduled for delayed delivery to the other address.
 	FunctionEvent_KIND_CANCELED    FunctionEvent_Kind = 4 // A delayed message was canceled.
 	FunctionEvent_KIND_EGRESS      FunctionEvent_Kind = 5 // Sent to the egress in the type field.

@@ -190,7 +190,7 @@ type Standing struct {
 	LastCheckpoint *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=last_checkpoint,json=lastCheckpoint,proto3" json:"last_checkpoint,omitempty"` // Unset if there is no checkpoint.
 	// Records read per second during the last hour, in steps of 2 minutes; empty if none were read.
 	Recent        []float32 `protobuf:"fixed32,12,rep,packed,name=recent,proto3" json:"recent,omitempty"`
-	Waiting       string    `protobuf:"bytes,13,opt,name=waiting,proto3" json:"waiting,omitempty"` // What the pipeline is waiting for, if it cannot start or cannot write.
+	Waiting       string    `protobuf:"bytes,13,opt,name=waiting,proto3" json:"waiting,omitempty"` // The reason why the pipeline cannot start or cannot write its output.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -392,7 +392,7 @@ type GetHistoryResponse struct {
 	Tasks          []float32       `protobuf:"fixed32,11,rep,packed,name=tasks,proto3" json:"tasks,omitempty"`                                   // The parallelism.
 	CheckpointMs   []float32       `protobuf:"fixed32,12,rep,packed,name=checkpoint_ms,json=checkpointMs,proto3" json:"checkpoint_ms,omitempty"` // The duration of the slowest checkpoint committed during the step.
 	Events         []*HistoryEvent `protobuf:"bytes,13,rep,name=events,proto3" json:"events,omitempty"`                                          // Newest first, including events before the period.
-	Checkpoints    []*Checkpoint   `protobuf:"bytes,14,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`                                // Newest first. The files of most of them have been deleted.
+	Checkpoints    []*Checkpoint   `protobuf:"bytes,14,rep,name=checkpoints,proto3" json:"checkpoints,omitempty"`                                // Newest first. Most of these checkpoints can no longer be restored.
 	DayRead        uint64          `protobuf:"varint,15,opt,name=day_read,json=dayRead,proto3" json:"day_read,omitempty"`                        // The number of records read in the last 24 hours, across restarts.
 	DayWritten     uint64          `protobuf:"varint,16,opt,name=day_written,json=dayWritten,proto3" json:"day_written,omitempty"`
 	DayDeadLetters uint64          `protobuf:"varint,17,opt,name=day_dead_letters,json=dayDeadLetters,proto3" json:"day_dead_letters,omitempty"`

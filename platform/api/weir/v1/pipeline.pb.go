@@ -563,7 +563,7 @@ type DiffPipelineResponse struct {
 	// Existing views and sinks whose results would start empty, because the computation that feeds them has changed.
 	BeginsEmpty   []string `protobuf:"bytes,5,rep,name=begins_empty,json=beginsEmpty,proto3" json:"begins_empty,omitempty"`
 	Takeover      string   `protobuf:"bytes,6,opt,name=takeover,proto3" json:"takeover,omitempty"`   // How the revision replaces the running tasks and, if they must stop, why.
-	Backfills     []string `protobuf:"bytes,7,rep,name=backfills,proto3" json:"backfills,omitempty"` // The views and sinks that applying the file would backfill without being asked to.
+	Backfills     []string `protobuf:"bytes,7,rep,name=backfills,proto3" json:"backfills,omitempty"` // The views and sinks that applying the file would backfill automatically.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -659,7 +659,7 @@ type ApplyPipelineRequest struct {
 	// Rebuild the results from the sources. A second pipeline computes them and takes over the names of the pipeline and
 	// its views once it has caught up.
 	Backfill bool `protobuf:"varint,8,opt,name=backfill,proto3" json:"backfill,omitempty"`
-	// The number of keys per 10,000 that get the new code while the others keep the current code; 0 means all keys.
+	// The share of keys that run the new code, in units of 0.01%. Other keys keep the current code. 0 means all keys.
 	Canary        uint32 `protobuf:"varint,9,opt,name=canary,proto3" json:"canary,omitempty"`
 	Replan        bool   `protobuf:"varint,10,opt,name=replan,proto3" json:"replan,omitempty"` // Move a SQL pipeline to the latest plan version.
 	unknownFields protoimpl.UnknownFields
@@ -864,7 +864,7 @@ type Pipeline struct {
 	// When the idle pipeline went to sleep (scaled to zero) and released its slots.
 	AsleepSince   *timestamppb.Timestamp `protobuf:"bytes,18,opt,name=asleep_since,json=asleepSince,proto3" json:"asleep_since,omitempty"`
 	WakesAt       *timestamppb.Timestamp `protobuf:"bytes,19,opt,name=wakes_at,json=wakesAt,proto3" json:"wakes_at,omitempty"` // When a timer will wake the pipeline, if one is set.
-	WakesOn       []string               `protobuf:"bytes,20,rep,name=wakes_on,json=wakesOn,proto3" json:"wakes_on,omitempty"` // The topics in which a new record wakes the pipeline.
+	WakesOn       []string               `protobuf:"bytes,20,rep,name=wakes_on,json=wakesOn,proto3" json:"wakes_on,omitempty"` // The pipeline wakes when a record arrives in one of these topics.
 	Succeeds      string                 `protobuf:"bytes,21,opt,name=succeeds,proto3" json:"succeeds,omitempty"`              // The pipeline that this one replaces once it has caught up; empty if there is none.
 	Follows       *FollowedLoad          `protobuf:"bytes,22,opt,name=follows,proto3" json:"follows,omitempty"`                // The autoscaling settings; unset if the file fixes the parallelism.
 	Canary        *Canary                `protobuf:"bytes,23,opt,name=canary,proto3" json:"canary,omitempty"`                  // Set if some keys run different code than the others.
@@ -1066,7 +1066,7 @@ func (x *Pipeline) GetCanary() *Canary {
 // Canary describes which keys run the code of the current revision.
 type Canary struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Share         uint32                 `protobuf:"varint,1,opt,name=share,proto3" json:"share,omitempty"` // The number of keys per 10,000.
+	Share         uint32                 `protobuf:"varint,1,opt,name=share,proto3" json:"share,omitempty"` // The share of keys, in units of 0.01%.
 	Since         *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=since,proto3" json:"since,omitempty"`
 	Others        uint64                 `protobuf:"varint,3,opt,name=others,proto3" json:"others,omitempty"` // The revision whose code all other keys run.
 	unknownFields protoimpl.UnknownFields
@@ -1471,8 +1471,8 @@ type FunctionsStatus struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	LoopBytes        uint64                 `protobuf:"varint,1,opt,name=loop_bytes,json=loopBytes,proto3" json:"loop_bytes,omitempty"`                        // The size of the messages in transit between functions.
 	MessagesWaiting  uint64                 `protobuf:"varint,2,opt,name=messages_waiting,json=messagesWaiting,proto3" json:"messages_waiting,omitempty"`      // Messages in the mailboxes of remote functions, and requests made by functions.
-	RequestsInFlight uint64                 `protobuf:"varint,3,opt,name=requests_in_flight,json=requestsInFlight,proto3" json:"requests_in_flight,omitempty"` // Outstanding requests to servers.
-	Delayed          uint64                 `protobuf:"varint,4,opt,name=delayed,proto3" json:"delayed,omitempty"`                                             // The number of due times with delayed messages, counted per sender, as of the last checkpoint.
+	RequestsInFlight uint64                 `protobuf:"varint,3,opt,name=requests_in_flight,json=requestsInFlight,proto3" json:"requests_in_flight,omitempty"` // Outstanding HTTP requests.
+	Delayed          uint64                 `protobuf:"varint,4,opt,name=delayed,proto3" json:"delayed,omitempty"`                                             // Pending delayed messages at the last checkpoint, counted once per sender and due time.
 	// Addresses with messages for a type that the pipeline does not define, as of the last checkpoint.
 	Parked        uint64                 `protobuf:"varint,5,opt,name=parked,proto3" json:"parked,omitempty"`
 	Quarantined   uint64                 `protobuf:"varint,6,opt,name=quarantined,proto3" json:"quarantined,omitempty"` // Addresses whose calls fail.
@@ -2291,7 +2291,7 @@ func (x *ExplainPipelineResponse) GetCauses() []*Cause {
 	return nil
 }
 
-// Cause is one reason why a pipeline is slow or blocked, or the finding that there is none.
+// Cause is one reason why a pipeline is slow or blocked, or a report that nothing is wrong.
 type Cause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reason        string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`     // A machine-readable code: slots, failed, key, sink, idle, and so on.
@@ -2969,7 +2969,7 @@ type PipelineRevision struct {
 	Failed        string                 `protobuf:"bytes,9,opt,name=failed,proto3" json:"failed,omitempty"` // The reason why the revision was rolled back; empty if it was not.
 	FailedAt      *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=failed_at,json=failedAt,proto3" json:"failed_at,omitempty"`
 	File          string                 `protobuf:"bytes,11,opt,name=file,proto3" json:"file,omitempty"`      // The file as it was applied. Set only if a single revision was requested.
-	Canary        uint32                 `protobuf:"varint,12,opt,name=canary,proto3" json:"canary,omitempty"` // The number of keys per 10,000 that ran its code; 0 means all keys.
+	Canary        uint32                 `protobuf:"varint,12,opt,name=canary,proto3" json:"canary,omitempty"` // The share of keys that ran its code, in units of 0.01%; 0 means all keys.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3606,7 +3606,7 @@ func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
 
 type DeadLetter struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // Derived from its sequence number in the dead-letter topic and its row.
+	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // Derived from the sequence number and row index in the dead-letter topic.
 	Row           uint32                 `protobuf:"varint,2,opt,name=row,proto3" json:"row,omitempty"`
 	Time          *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
 	Operator      string                 `protobuf:"bytes,4,opt,name=operator,proto3" json:"operator,omitempty"`

@@ -253,7 +253,7 @@ type RunQueryResponse struct {
 	Rows    []string               `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`        // Each row is a JSON array with one value per column.
 	Notes   []string               `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`      // Notes, such as the format that was inferred for a topic.
 	Refused uint64                 `protobuf:"varint,4,opt,name=refused,proto3" json:"refused,omitempty"` // The number of rows so far that could not be decoded or computed.
-	Reason  string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`    // The reason for the first of these rows.
+	Reason  string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`    // The error for the first of these rows.
 	// The change kind of each row: 0 insert, 1 update before, 2 update after, 3 delete. Empty if all rows are inserts.
 	Kinds []byte `protobuf:"bytes,6,opt,name=kinds,proto3" json:"kinds,omitempty"`
 	// Sent with the columns: the result is unbounded and may contain retractions.
@@ -712,8 +712,8 @@ func (x *SubscribeViewRequest) GetCursor() string {
 
 type SubscribeViewResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Set when a snapshot begins: discard all rows before you apply this response. It happens at the start, and whenever the
-	// changes since the cursor are not available.
+	// Set when a snapshot begins: discard all rows before you apply this response. A snapshot is sent at the start, and
+	// whenever the changes since the cursor are not available.
 	Snapshot      *MaterializedView `protobuf:"bytes,1,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	Rows          []string          `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`              // JSON objects.
 	Kinds         []byte            `protobuf:"bytes,3,opt,name=kinds,proto3" json:"kinds,omitempty"`            // The change kind of each row: 0 insert, 1 update before, 2 update after, 3 delete.

@@ -186,7 +186,7 @@ func (x *CreateTokenRequest) GetLabel() string {
 type CreateTokenResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Token         *Token                 `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
-	Bearer        string                 `protobuf:"bytes,2,opt,name=bearer,proto3" json:"bearer,omitempty"` // The complete token. It is returned only this once.
+	Bearer        string                 `protobuf:"bytes,2,opt,name=bearer,proto3" json:"bearer,omitempty"` // The complete token. It cannot be retrieved again.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -29,6 +29,7 @@ func TestRequiredLevel(t *testing.T) {
 		{"sink", `{"connector":"file","options":{"path":"x/","partition":"k"}}`, catalog.LevelFormats},
 		{"newest", `{}`, catalog.LevelChanges},
 		{"view", `{}`, catalog.LevelViews},
+		{"view_mirror", `{}`, catalog.LevelViewSources},
 		{"group", `{"calls":null}`, catalog.LevelRelations},
 		{"group", `{"calls":null,"at_end":true}`, catalog.LevelOnce},
 		{"sort", `{}`, catalog.LevelOnce},

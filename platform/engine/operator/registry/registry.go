@@ -178,6 +178,10 @@ var descriptors = []Descriptor{
 		Kind: view.Kind, Description: "Stores the rows of a materialized view",
 		Origin: SQL, Plan: view.Plan, New: plain(view.New), Level: catalog.LevelViews,
 	},
+	{
+		Kind: view.MirrorKind, Description: "Stores a copy of another pipeline's view, and emits its changes",
+		Origin: SQL, Plan: view.PlanMirror, New: plain(view.NewMirror), Level: catalog.LevelViewSources,
+	},
 
 	{
 		Kind: ingress.Kind, Description: "Turns records into messages for stateful functions",

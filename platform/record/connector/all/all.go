@@ -32,6 +32,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/rabbitmq"
 	"github.com/weirstream/weir/platform/record/connector/sqlite"
 	"github.com/weirstream/weir/platform/record/connector/topic"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 
@@ -50,6 +51,7 @@ var connectors = slices.Concat([]connector.Connector{
 	rabbitmq.Kind.Connector(),
 	mqtt.Kind.Connector(),
 	httpConnector,
+	viewsource.Connector,
 	printer.Connector,
 	blackhole.Connector,
 })
@@ -76,8 +78,8 @@ const (
 	Replies = "replies"
 	// Values has the rows of a query's VALUES; only SQL places it.
 	Values = "values"
-	// View has the rows of a materialised view; only queries read it.
-	View = "view"
+	// View has the rows of a materialized view at one checkpoint; only queries read it.
+	View = "view_snapshot"
 	// State has what an operator of a pipeline keeps; only queries read it.
 	State = "state"
 	// Result is where the rows of a query go: to whoever runs it.
@@ -91,6 +93,8 @@ type Environment struct {
 	Namespace string
 	// Topic finds a topic in the catalog.
 	Topic func(ctx context.Context, namespace, name string) (jetstream.Topic, error)
+	// FollowView streams a materialized view. It is nil without a server.
+	FollowView viewsource.Server
 	// Secret gives the value of a secret that options refer to; nil: there are none.
 	Secret func(ctx context.Context, namespace, name string) (string, error)
 	// Reach says what may be reached by what is opened with a context; nil: everything.
@@ -231,7 +235,11 @@ func OpenSource(ctx context.Context, env Environment, kind string, options json.
 	if err != nil {
 		return nil, connector.InvalidConfig(err)
 	}
-	return s.Open(ctx, env.env(ctx), v, rows)
+	e := env.env(ctx)
+	if kind == viewsource.Name && env.FollowView != nil {
+		e.Ours = env.views(ctx)
+	}
+	return s.Open(ctx, e, v, rows)
 }
 
 // OpenSink makes a sink that takes rows of that schema. What only another

@@ -1,6 +1,7 @@
 package all
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -9,10 +10,12 @@ import (
 	"net/url"
 	"strings"
 
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/record/connector/topic"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
 // This file resolves and authorizes every name that a connector uses: hosts, files, topics and secrets. It does so
@@ -96,4 +99,16 @@ func (env Environment) secret(ctx context.Context, namespace, name string) (stri
 		return "", err
 	}
 	return env.Secret(ctx, namespace, name)
+}
+
+// views returns access to the materialized views of the namespace on whose behalf owner opens a connector.
+func (env Environment) views(owner context.Context) viewsource.Server {
+	return func(ctx context.Context, r *weirv1.FollowViewRequest, receive func(*weirv1.FollowViewResponse) error) error {
+		l, err := env.limits(context.WithoutCancel(owner))
+		if err != nil {
+			return err
+		}
+		r.Namespace = cmp.Or(l.Namespace(), env.Namespace)
+		return env.FollowView(ctx, r, receive)
+	}
 }

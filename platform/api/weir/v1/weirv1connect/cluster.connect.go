@@ -51,6 +51,9 @@ const (
 	// ClusterServiceFindReachProcedure is the fully-qualified name of the ClusterService's FindReach
 	// RPC.
 	ClusterServiceFindReachProcedure = "/weir.v1.ClusterService/FindReach"
+	// ClusterServiceFollowViewProcedure is the fully-qualified name of the ClusterService's FollowView
+	// RPC.
+	ClusterServiceFollowViewProcedure = "/weir.v1.ClusterService/FollowView"
 	// ClusterServiceAnnounceProcedure is the fully-qualified name of the ClusterService's Announce RPC.
 	ClusterServiceAnnounceProcedure = "/weir.v1.ClusterService/Announce"
 )
@@ -71,6 +74,8 @@ type ClusterServiceClient interface {
 	FindTopic(context.Context, *connect.Request[v1.FindTopicRequest]) (*connect.Response[v1.FindTopicResponse], error)
 	// FindReach returns the hosts and directories that the connectors of a pipeline or namespace may access.
 	FindReach(context.Context, *connect.Request[v1.FindReachRequest]) (*connect.Response[v1.FindReachResponse], error)
+	// FollowView streams the entries of a materialized view to a source that reads it.
+	FollowView(context.Context, *connect.Request[v1.FollowViewRequest]) (*connect.ServerStreamForClient[v1.FollowViewResponse], error)
 	// Announce records a controller's addresses in the catalog.
 	Announce(context.Context, *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error)
 }
@@ -134,6 +139,12 @@ func NewClusterServiceClient(httpClient connect.HTTPClient, baseURL string, opts
 			connect.WithSchema(clusterServiceMethods.ByName("FindReach")),
 			connect.WithClientOptions(opts...),
 		),
+		followView: connect.NewClient[v1.FollowViewRequest, v1.FollowViewResponse](
+			httpClient,
+			baseURL+ClusterServiceFollowViewProcedure,
+			connect.WithSchema(clusterServiceMethods.ByName("FollowView")),
+			connect.WithClientOptions(opts...),
+		),
 		announce: connect.NewClient[v1.AnnounceRequest, v1.AnnounceResponse](
 			httpClient,
 			baseURL+ClusterServiceAnnounceProcedure,
@@ -145,15 +156,16 @@ func NewClusterServiceClient(httpClient connect.HTTPClient, baseURL string, opts
 
 // clusterServiceClient implements ClusterServiceClient.
 type clusterServiceClient struct {
-	about     *connect.Client[v1.AboutRequest, v1.AboutResponse]
-	join      *connect.Client[v1.JoinRequest, v1.JoinResponse]
-	follow    *connect.Client[v1.FollowRequest, v1.FollowResponse]
-	report    *connect.Client[v1.ReportRequest, v1.ReportResponse]
-	drain     *connect.Client[v1.DrainRequest, v1.DrainResponse]
-	leave     *connect.Client[v1.LeaveRequest, v1.LeaveResponse]
-	findTopic *connect.Client[v1.FindTopicRequest, v1.FindTopicResponse]
-	findReach *connect.Client[v1.FindReachRequest, v1.FindReachResponse]
-	announce  *connect.Client[v1.AnnounceRequest, v1.AnnounceResponse]
+	about      *connect.Client[v1.AboutRequest, v1.AboutResponse]
+	join       *connect.Client[v1.JoinRequest, v1.JoinResponse]
+	follow     *connect.Client[v1.FollowRequest, v1.FollowResponse]
+	report     *connect.Client[v1.ReportRequest, v1.ReportResponse]
+	drain      *connect.Client[v1.DrainRequest, v1.DrainResponse]
+	leave      *connect.Client[v1.LeaveRequest, v1.LeaveResponse]
+	findTopic  *connect.Client[v1.FindTopicRequest, v1.FindTopicResponse]
+	findReach  *connect.Client[v1.FindReachRequest, v1.FindReachResponse]
+	followView *connect.Client[v1.FollowViewRequest, v1.FollowViewResponse]
+	announce   *connect.Client[v1.AnnounceRequest, v1.AnnounceResponse]
 }
 
 // About calls weir.v1.ClusterService.About.
@@ -196,6 +208,11 @@ func (c *clusterServiceClient) FindReach(ctx context.Context, req *connect.Reque
 	return c.findReach.CallUnary(ctx, req)
 }
 
+// FollowView calls weir.v1.ClusterService.FollowView.
+func (c *clusterServiceClient) FollowView(ctx context.Context, req *connect.Request[v1.FollowViewRequest]) (*connect.ServerStreamForClient[v1.FollowViewResponse], error) {
+	return c.followView.CallServerStream(ctx, req)
+}
+
 // Announce calls weir.v1.ClusterService.Announce.
 func (c *clusterServiceClient) Announce(ctx context.Context, req *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error) {
 	return c.announce.CallUnary(ctx, req)
@@ -217,6 +234,8 @@ type ClusterServiceHandler interface {
 	FindTopic(context.Context, *connect.Request[v1.FindTopicRequest]) (*connect.Response[v1.FindTopicResponse], error)
 	// FindReach returns the hosts and directories that the connectors of a pipeline or namespace may access.
 	FindReach(context.Context, *connect.Request[v1.FindReachRequest]) (*connect.Response[v1.FindReachResponse], error)
+	// FollowView streams the entries of a materialized view to a source that reads it.
+	FollowView(context.Context, *connect.Request[v1.FollowViewRequest], *connect.ServerStream[v1.FollowViewResponse]) error
 	// Announce records a controller's addresses in the catalog.
 	Announce(context.Context, *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error)
 }
@@ -276,6 +295,12 @@ func NewClusterServiceHandler(svc ClusterServiceHandler, opts ...connect.Handler
 		connect.WithSchema(clusterServiceMethods.ByName("FindReach")),
 		connect.WithHandlerOptions(opts...),
 	)
+	clusterServiceFollowViewHandler := connect.NewServerStreamHandler(
+		ClusterServiceFollowViewProcedure,
+		svc.FollowView,
+		connect.WithSchema(clusterServiceMethods.ByName("FollowView")),
+		connect.WithHandlerOptions(opts...),
+	)
 	clusterServiceAnnounceHandler := connect.NewUnaryHandler(
 		ClusterServiceAnnounceProcedure,
 		svc.Announce,
@@ -300,6 +325,8 @@ func NewClusterServiceHandler(svc ClusterServiceHandler, opts ...connect.Handler
 			clusterServiceFindTopicHandler.ServeHTTP(w, r)
 		case ClusterServiceFindReachProcedure:
 			clusterServiceFindReachHandler.ServeHTTP(w, r)
+		case ClusterServiceFollowViewProcedure:
+			clusterServiceFollowViewHandler.ServeHTTP(w, r)
 		case ClusterServiceAnnounceProcedure:
 			clusterServiceAnnounceHandler.ServeHTTP(w, r)
 		default:
@@ -341,6 +368,10 @@ func (UnimplementedClusterServiceHandler) FindTopic(context.Context, *connect.Re
 
 func (UnimplementedClusterServiceHandler) FindReach(context.Context, *connect.Request[v1.FindReachRequest]) (*connect.Response[v1.FindReachResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ClusterService.FindReach is not implemented"))
+}
+
+func (UnimplementedClusterServiceHandler) FollowView(context.Context, *connect.Request[v1.FollowViewRequest], *connect.ServerStream[v1.FollowViewResponse]) error {
+	return connect.NewError(connect.CodeUnimplemented, errors.New("weir.v1.ClusterService.FollowView is not implemented"))
 }
 
 func (UnimplementedClusterServiceHandler) Announce(context.Context, *connect.Request[v1.AnnounceRequest]) (*connect.Response[v1.AnnounceResponse], error) {

@@ -67,8 +67,8 @@ type FunctionServiceClient interface {
 	// GetFunctionState returns the state of an address in the latest checkpoint, or not_found if it has none.
 	GetFunctionState(context.Context, *connect.Request[v1.GetFunctionStateRequest]) (*connect.Response[v1.GetFunctionStateResponse], error)
 	// WatchFunction returns the most recent messages that an address received and sent, and records further ones for a
-	// few seconds. For an address that was not being watched, only the messages from just after a recent task start are
-	// available.
+	// few seconds. If the address was not already being watched, only the messages that it handled shortly after a
+	// recent task start are available.
 	WatchFunction(context.Context, *connect.Request[v1.WatchFunctionRequest]) (*connect.Response[v1.WatchFunctionResponse], error)
 	// ListFunctions lists the function types of a namespace.
 	ListFunctions(context.Context, *connect.Request[v1.ListFunctionsRequest]) (*connect.Response[v1.ListFunctionsResponse], error)
@@ -205,8 +205,8 @@ type FunctionServiceHandler interface {
 	// GetFunctionState returns the state of an address in the latest checkpoint, or not_found if it has none.
 	GetFunctionState(context.Context, *connect.Request[v1.GetFunctionStateRequest]) (*connect.Response[v1.GetFunctionStateResponse], error)
 	// WatchFunction returns the most recent messages that an address received and sent, and records further ones for a
-	// few seconds. For an address that was not being watched, only the messages from just after a recent task start are
-	// available.
+	// few seconds. If the address was not already being watched, only the messages that it handled shortly after a
+	// recent task start are available.
 	WatchFunction(context.Context, *connect.Request[v1.WatchFunctionRequest]) (*connect.Response[v1.WatchFunctionResponse], error)
 	// ListFunctions lists the function types of a namespace.
 	ListFunctions(context.Context, *connect.Request[v1.ListFunctionsRequest]) (*connect.Response[v1.ListFunctionsResponse], error)

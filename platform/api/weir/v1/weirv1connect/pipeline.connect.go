@@ -92,7 +92,7 @@ const (
 type PipelineServiceClient interface {
 	// ValidatePipeline checks a file against the existing modules and topics.
 	ValidatePipeline(context.Context, *connect.Request[v1.ValidatePipelineRequest]) (*connect.Response[v1.ValidatePipelineResponse], error)
-	// DiffPipeline reports what applying a file would change, starting with state.
+	// DiffPipeline reports how applying a file would change the pipeline's state and job graph.
 	DiffPipeline(context.Context, *connect.Request[v1.DiffPipelineRequest]) (*connect.Response[v1.DiffPipelineResponse], error)
 	ApplyPipeline(context.Context, *connect.Request[v1.ApplyPipelineRequest]) (*connect.Response[v1.ApplyPipelineResponse], error)
 	ListPipelines(context.Context, *connect.Request[v1.ListPipelinesRequest]) (*connect.Response[v1.ListPipelinesResponse], error)
@@ -365,7 +365,7 @@ func (c *pipelineServiceClient) DeleteDeadLetters(ctx context.Context, req *conn
 type PipelineServiceHandler interface {
 	// ValidatePipeline checks a file against the existing modules and topics.
 	ValidatePipeline(context.Context, *connect.Request[v1.ValidatePipelineRequest]) (*connect.Response[v1.ValidatePipelineResponse], error)
-	// DiffPipeline reports what applying a file would change, starting with state.
+	// DiffPipeline reports how applying a file would change the pipeline's state and job graph.
 	DiffPipeline(context.Context, *connect.Request[v1.DiffPipelineRequest]) (*connect.Response[v1.DiffPipelineResponse], error)
 	ApplyPipeline(context.Context, *connect.Request[v1.ApplyPipelineRequest]) (*connect.Response[v1.ApplyPipelineResponse], error)
 	ListPipelines(context.Context, *connect.Request[v1.ListPipelinesRequest]) (*connect.Response[v1.ListPipelinesResponse], error)

@@ -1,0 +1,131 @@
+// Package viewsource is the connector that reads a materialized view as a changelog.
+//
+// It subscribes to the view at the leading controller. A subscription can restart with a snapshot at any time, so the source
+// does not emit the table's rows, but Updates that state the current rows of each key. The planner places a mirror operator
+// after it, which stores them and emits what has actually changed.
+package viewsource
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/abi/schema"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// Name identifies the connector in job graphs.
+const Name = "view"
+
+// Server is the value of connector.Env.Ours. It sets the request's namespace and streams a view until ctx ends or it fails.
+type Server func(ctx context.Context, r *weirv1.FollowViewRequest, receive func(*weirv1.FollowViewResponse) error) error
+
+const doc = "Reads a materialized view of another pipeline as a changelog: its rows, and then their committed changes."
+
+// Connector describes the connector.
+var Connector = connector.Connector{
+	Name: Name,
+	Doc:  doc,
+	Example: `CREATE TABLE revenue (city STRING, total DECIMAL(38, 2), PRIMARY KEY (city) NOT ENFORCED)
+WITH ('connector' = 'view', 'view' = 'revenue');`,
+	Source: &connector.SourceKind{
+		Spec: connector.Spec{Kind: "view source", Doc: "The columns must be columns of the view, with the same types.", Fields: []connector.Field{
+			{Name: "view", Type: connector.Text, Public: true, Required: true, Doc: "The name of a materialized view in the same namespace."},
+			{Name: "key", Type: connector.Text, Public: true, Doc: "The view's key columns, in order. SQL sets it from the primary key."},
+		}},
+		About: func(v connector.Values, columns *schema.Schema) (connector.SourceTraits, error) {
+			if columns == nil {
+				return connector.SourceTraits{}, errors.New("the view connector requires columns")
+			}
+			return connector.SourceTraits{Mode: connector.Retract, Needs: connector.KeyColumns(v.Text("key"), columns)}, nil
+		},
+		Open: open,
+	},
+}
+
+// The columns of Updates.
+const (
+	// BucketColumn is the bucket of the key.
+	BucketColumn = iota
+	// KeyColumn is the key of a view's row. NULL marks the end of a snapshot: the bucket's keys from other snapshots are gone.
+	KeyColumn
+	// RowsColumn contains the key's current rows in the format of weirv1.ViewEntry.
+	RowsColumn
+	// SnapshotColumn is a random number that identifies the snapshot, and 0 outside of one.
+	SnapshotColumn
+	// TableColumn is always NULL. Its type is a struct of the table's columns.
+	TableColumn
+)
+
+// buckets is the number of state keys over which a mirror spreads the rows. It is part of the stored state.
+const buckets = 4096
+
+// Updates returns the schema of the source's batches for a table.
+func Updates(table *schema.Schema) (*schema.Schema, error) {
+	return schema.New(
+		schema.Field{Name: "bucket", Type: schema.Of(schema.Int32)},
+		schema.Field{Name: "key", Type: schema.Of(schema.Binary).Null()},
+		schema.Field{Name: "rows", Type: schema.Of(schema.Binary)},
+		schema.Field{Name: "snapshot", Type: schema.Of(schema.Int64)},
+		schema.Field{Name: "table", Type: schema.StructOf(table.Fields...).Null()},
+	)
+}
+
+// Table is the inverse of Updates.
+func Table(updates *schema.Schema) (*schema.Schema, error) {
+	if updates.Len() != TableColumn+1 || updates.Fields[TableColumn].Type.Kind != schema.Struct {
+		return nil, fmt.Errorf("%s are not the columns of a view source", updates)
+	}
+	return schema.New(updates.Fields[TableColumn].Type.Fields...)
+}
+
+type source struct {
+	server  Server
+	view    string
+	key     []string
+	updates *schema.Schema
+	table   *schema.Schema
+}
+
+func open(_ context.Context, env connector.Env, v connector.Values, updates *schema.Schema) (connector.Source, error) {
+	server, _ := env.Ours.(Server)
+	if server == nil {
+		return nil, connector.InvalidConfig(errors.New("the view connector requires a server; run the pipeline with weir pipeline apply"))
+	}
+	table, err := Table(updates)
+	if err != nil {
+		return nil, connector.InvalidConfig(err)
+	}
+	return &source{server: server, view: v.Text("view"), key: connector.KeyColumns(v.Text("key"), table), updates: updates, table: table}, nil
+}
+
+// position is the stored position of the only split.
+type position struct {
+	Cursor string `json:"cursor"`
+	// Columns are those that were read. With others, the mirror's rows must be read again.
+	Columns string `json:"columns"`
+}
+
+// Splits implements connector.Source.
+func (*source) Splits(context.Context) ([]connector.Split, error) {
+	return []connector.Split{{ID: "changes"}}, nil
+}
+
+// Open implements connector.Source.
+func (s *source) Open(ctx context.Context, _ connector.Split, after connector.Position) (connector.Reader, error) {
+	var at position
+	if after != nil {
+		if err := json.Unmarshal(after, &at); err != nil {
+			return nil, fmt.Errorf("read the position in view %s: %w", s.view, err)
+		}
+	}
+	if at.Columns != s.table.String() {
+		at = position{Columns: s.table.String()}
+	}
+	return newReader(ctx, s, at), nil
+}
+
+// Close implements connector.Source.
+func (*source) Close() error { return nil }
