@@ -200,6 +200,14 @@ tasks:
     cmds:
       - sh .ci/typescript.sh test
 
+  test:libraries:
+    desc: Compare 25 popular packages per language inside and outside the sandbox (downloads them from PyPI and npm)
+    cmds:
+      - task: test:python
+      - task: test:typescript
+      - cd sdk/python && ../../bin/python-sdk/bin/pytest -q -p no:cacheprovider tests/compare_packages.py
+      - bin/typescript/node_modules/.bin/node --test sdk/typescript/test/compare-packages.ts
+
   rust:
     desc: Build the Rust benchmark module (requires the target wasm32-unknown-unknown)
     sources: ['sdk/rust/**/*.rs', 'sdk/rust/**/*.toml', '.ci/rust.sh']
@@ -280,6 +288,11 @@ tasks:
     cmds:
       - go test ./platform/proof/e2e -count 1 -timeout 0 -v -run FraudAlerts -args -payments {{.PAYMENTS | default 100000}}
 
+  test:subscribers:
+    desc: 'Check the subscribers of a view through kills, a rescale and a backfill: task test:subscribers SUBSCRIBERS=2000'
+    cmds:
+      - go test ./platform/proof/e2e -count 1 -v -run SubscribersAndReaders -args -subscribers {{.SUBSCRIBERS | default 2000}}
+
   bench:
     desc: Run the benchmarks of docs/internals/benchmarks.md (about 12 minutes on an idle machine)
     deps: [build, python, rust, typescript, 'guests:bench', 'bench:remote']
@@ -296,6 +309,11 @@ tasks:
     desc: Benchmark a Kafka-to-Kafka pipeline on Weir and Flink alternately (requires Java 17 and Maven)
     cmds:
       - go run ./platform/proof/bench -only kafka {{.CLI_ARGS}}
+
+  bench:lookups:
+    desc: Measure the server's CPU time per view lookup, and PostgreSQL's per prepared lookup (requires Linux and PostgreSQL)
+    cmds:
+      - go test ./platform/proof/e2e -run '^$' -bench Lookups -benchtime 50000x
 
   bench:remote:
     desc: Build the remote function server that the benchmarks call

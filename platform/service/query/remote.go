@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -91,7 +92,7 @@ func readsLocalTables(g *jobgraph.Graph) bool {
 	return slices.ContainsFunc(g.Stages, func(s jobgraph.Stage) bool {
 		var c source.Config
 		first := &s.Operators[0]
-		return first.Kind == source.Kind && (json.Unmarshal(first.Config, &c) != nil || c.Connector == connectors.View || c.Connector == connectors.State)
+		return first.Kind == source.Kind && (json.Unmarshal(first.Config, &c) != nil || slices.Contains([]string{connectors.View, viewsource.Name, connectors.State}, c.Connector))
 	})
 }
 
