@@ -27,7 +27,7 @@ func (r *reader) maintainedQuery(q *syntax.Query) (*query.Relation, *syntax.Erro
 			r.warn(q, "move the condition to an outer query", evaluatedOnce+"with retractions, "+reason)
 		}
 	} else if err == nil && b.ClockFilters.Unsupported > 0 {
-		r.warn(q, "use a comparison in WHERE, such as ts > NOW() - INTERVAL '1' HOUR", evaluatedOnce+"its form is not supported as a temporal filter")
+		r.warn(q, "compare a column directly with the current time in WHERE, as in ts > NOW() - INTERVAL '1' HOUR", evaluatedOnce+"its form is not supported as a temporal filter")
 	}
 	return rows, err
 }

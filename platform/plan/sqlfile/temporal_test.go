@@ -60,6 +60,14 @@ func TestTemporalFiltersFollowTheClock(t *testing.T) {
 		},
 		"SELECT a.n FROM events AS a JOIN events AS b ON a.n = b.n AND b.ts > NOW() - INTERVAL '10' SECOND":                        recent,
 		"SELECT a.n FROM events AS a LEFT JOIN events AS b ON a.n = b.n AND b.ts > NOW() - INTERVAL '10' SECOND WHERE b.n IS NULL": each(func(_, age int) bool { return age >= 10 }),
+		// A global aggregate keeps its row when all rows have expired. Row 0 makes sure that it has one from the start.
+		"SELECT COUNT(*) + COALESCE(MAX(n), 100) FROM events WHERE ts > NOW() - INTERVAL '10' SECOND OR n = 0 AND NOW() < TIMESTAMP '2000-01-01 00:00:08'": func(arrived, now int) []int {
+			rows := each(func(n, age int) bool { return age < 10 || n == 0 && now < 8 })(arrived, now)
+			if len(rows) == 0 {
+				return []int{100}
+			}
+			return []int{len(rows) + rows[len(rows)-1]}
+		},
 		// The input of the filter is a changelog.
 		"SELECT MAX(n) FROM events GROUP BY MOD(n, 5) HAVING LAST_VALUE(ts) < NOW() AND MAX(n) >= 0": func(arrived, now int) []int {
 			return each(func(n, age int) bool { return n+5 >= arrived && age > 0 })(arrived, now)
@@ -139,6 +147,12 @@ func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
 		{"SET 'pipeline.plan-version' = '1';" + view + "SELECT city" + recent, false, ""},
 		{"SET 'execution.runtime-mode' = 'batch'; SELECT city" + recent, false, ""},
 		{view + "SELECT city FROM sales WHERE HOUR(sold_at) = HOUR(NOW())", false, "its form is not supported"},
+		{view + "SELECT city FROM (SELECT city, sold_at, NOW() AS n FROM sales) AS x WHERE sold_at > n", false, "its form is not supported"},
+		{view + "SELECT city FROM (SELECT city, sold_at > NOW() AS f FROM sales) AS x WHERE f", false, "its form is not supported"},
+		{view + "SELECT city FROM sales WHERE sold_at > (SELECT NOW())", false, "its form is not supported"},
+		{view + "SELECT city, COUNT(*) FILTER (WHERE sold_at > NOW()) AS n FROM sales GROUP BY city", false, "its form is not supported"},
+		{view + "SELECT SUM(CASE WHEN sold_at > NOW() THEN 1 ELSE 0 END) AS n FROM sales", false, "its form is not supported"},
+		{view + "SELECT city, MAX(NOW()) AS updated FROM sales GROUP BY city", false, ""},
 		{view + "SELECT COUNT(*) AS n" + recent + " GROUP BY TUMBLE(sold_at, INTERVAL '1' MINUTE)", false, "not a time attribute"},
 	} {
 		script, problems := sqlfile.Parse("test", sales+sinks+c.statement, nil)

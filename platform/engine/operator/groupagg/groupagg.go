@@ -31,6 +31,8 @@ type Config struct {
 	Hidden int `json:"hidden,omitempty"`
 	// Always: there is a result even if no row ever came, of one group for all rows.
 	Always bool `json:"always,omitempty"`
+	// KeepEmpty is set if a group keeps a result after all its rows have been retracted.
+	KeepEmpty bool `json:"keep_empty,omitempty"`
 	// Closes is the key column with the time of the window: then there is one result, when it ends.
 	Closes string `json:"closes,omitempty"`
 	// AtEnd: there is one result, when the input has ended.
@@ -136,7 +138,7 @@ type Operator struct {
 	rows  aggfunc.Rows
 	kept  *aggfunc.Kept
 	signs []int8
-	had   []int64 // by group: its rows before the batch
+	had   []bool // by group: it had a result before the batch
 
 	renewing *aggfunc.Renewing // nil: there are no shelves with a TTL
 
@@ -315,8 +317,13 @@ func (o *Operator) begin(b *batch.Batch) {
 	r.Columns, r.Groups, r.Rows, r.Accs, r.Signs = b.Columns, o.table.Numbers, r.Rows[:0], r.Accs[:0], nil
 	o.had = o.had[:0]
 	for _, slot := range o.table.Slots {
+		isNew := false
+		if o.config.KeepEmpty {
+			_, stored := s.Get(slot, accumulators)
+			isNew = !stored
+		}
 		acc := s.Mutable(slot, accumulators, o.set.Width())
-		r.Accs, o.had = append(r.Accs, acc), append(o.had, aggfunc.Count(acc))
+		r.Accs, o.had = append(r.Accs, acc), append(o.had, !isNew && o.hasResult(acc))
 	}
 	for i := range b.Len() {
 		r.Rows = append(r.Rows, int32(b.Row(i)))
@@ -340,16 +347,21 @@ func (o *Operator) begin(b *batch.Batch) {
 	}
 }
 
+// hasResult reports whether a group with these accumulators is part of the output.
+func (o *Operator) hasResult(acc []byte) bool {
+	n := aggfunc.Count(acc)
+	return n > 0 || n == 0 && o.config.KeepEmpty
+}
+
 // write gives the result of every group that has rows: what ceases to hold before
 // the batch is taken in, and what holds after it.
 func (o *Operator) write(b *batch.Batch, kind batch.Kind, shelves aggfunc.Shelves) error {
 	for g, acc := range o.rows.Accs {
-		now := aggfunc.Count(acc)
-		if now <= 0 {
+		if !o.hasResult(acc) || kind == batch.UpdateBefore && !o.had[g] {
 			continue
 		}
 		as := kind
-		if kind == batch.UpdateAfter && o.had[g] <= 0 {
+		if kind == batch.UpdateAfter && !o.had[g] {
 			as = batch.Insert
 		}
 		row := b.Row(int(o.table.First[g]))
@@ -367,7 +379,7 @@ func (o *Operator) write(b *batch.Batch, kind batch.Kind, shelves aggfunc.Shelve
 // forget drops groups without rows. One that had more taken out than in stays: what
 // is missing may still come.
 func (o *Operator) forget() {
-	if !o.config.Changes && !o.refused {
+	if o.config.KeepEmpty || !o.config.Changes && !o.refused {
 		return
 	}
 	for g, acc := range o.rows.Accs {
@@ -390,10 +402,10 @@ func (o *Operator) emit() error {
 	b := o.out.Finish("", 0)
 	at := 0
 	for g, had := range o.had {
-		if had <= 0 || b.Kinds == nil {
+		if !had || b.Kinds == nil {
 			continue
 		}
-		if aggfunc.Count(o.rows.Accs[g]) <= 0 {
+		if !o.hasResult(o.rows.Accs[g]) {
 			b.Kinds[at] = batch.Delete
 		}
 		at++

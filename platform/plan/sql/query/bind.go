@@ -42,6 +42,8 @@ type Binder struct {
 	// ClockFilters is a result of Query.
 	ClockFilters ClockFilters
 
+	clockColumns map[string]clockUse // by column ID
+
 	used     map[string]bool
 	numbered map[string]int // the highest number that a name was given
 	common   []commonTable  // of WITH, the innermost last
@@ -272,6 +274,7 @@ func (b *Binder) calc(in *Relation, where *expr.Node, columns []Column, values [
 			columns[i].Time, columns[i].Now = from.Time, from.Now
 		}
 	}
+	b.trackClock(columns, values)
 	if w := in.Window; w != nil && passed[w.Start] != "" && passed[w.End] != "" && passed[w.Time] != "" {
 		out.Window = &Window{Start: passed[w.Start], End: passed[w.End], Time: passed[w.Time]}
 	}

@@ -189,7 +189,11 @@ func (b *Binder) scan(t *Table) *Relation {
 		columns = append(columns, Column{ID: b.id(f.Name), Name: f.Name, Type: f.Type, Time: f.Name == t.Time})
 		values = append(values, Rename(f.Value, ids))
 	}
-	return b.calc(r, nil, columns, values)
+	out := b.calc(r, nil, columns, values)
+	for _, c := range columns {
+		delete(b.clockColumns, c.ID) // a column of a table is meant to keep the time at which its row arrived
+	}
+	return out
 }
 
 // Rename returns an expression with its columns renamed.

@@ -326,7 +326,11 @@ func (g *groups) build(*Relation) *Relation {
 	if g.sets != nil {
 		return g.unionOfSets(rows, ids)
 	}
-	return g.b.grouped(rows, ids, g)
+	out := g.b.grouped(rows, ids, g)
+	if len(ids) == 0 && g.b.ClockFilters.Maintained > 0 && hasTemporalFilter(rows) {
+		out.Op.(*Group).KeepEmpty = true
+	}
+	return out
 }
 
 // grouped groups a relation by some of its columns; g has the aggregates, if there are any.
@@ -346,6 +350,7 @@ func (b *Binder) grouped(in *Relation, keys []string, g *groups) *Relation {
 	}
 	if g != nil {
 		op.Calls = g.calls
+		b.trackClockInCalls(g.calls)
 		out.Columns = append(out.Columns, g.results...)
 	}
 	return out

@@ -8,6 +8,8 @@ type Group struct {
 	// Close is the key column with the window time. If it is set, a group is emitted when its window ends.
 	Close string
 	TTL   int64 // milliseconds; 0 selects the TTL of the script
+	// KeepEmpty is set if a global aggregate keeps its row after all its input has been retracted.
+	KeepEmpty bool
 }
 
 // Call is an aggregate of a column, or of rows if the column is empty.

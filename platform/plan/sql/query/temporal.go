@@ -23,7 +23,7 @@ func (b *Binder) splitTemporal(conditions []*expr.Node) (temporal, others []*exp
 			temporal = append(temporal, c)
 			continue
 		}
-		if others = append(others, c); c.ReadsClock() {
+		if others = append(others, c); b.clockUseOf(c) != clockUnused {
 			b.ClockFilters.Unsupported++
 		}
 	}
@@ -129,4 +129,10 @@ func (k *temporalKeys) extract(n *expr.Node, guards []*expr.Node) *expr.Node {
 		}
 	}
 	return &out
+}
+
+// hasTemporalFilter reports whether a temporal filter contributes to a relation.
+func hasTemporalFilter(r *Relation) bool {
+	_, ok := r.Op.(*TemporalFilter)
+	return ok || slices.ContainsFunc(r.Op.Inputs(), hasTemporalFilter)
 }
