@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/hashkey"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -25,6 +26,7 @@ type outEdge struct {
 
 	// For Hash edges.
 	keyer  *batch.Keyer
+	single *hashkey.Key                                       // set if there is one target, so that rows are not routed by their hashes
 	refuse func(reason string, b *batch.Batch, row int) error // of a key over the limit
 	owners []uint16                                           // task of each row
 	counts []int32                                            // rows by task
@@ -45,6 +47,9 @@ func newOutEdge(spec jobgraph.Edge, targets []Sender) (*outEdge, error) {
 		}
 		if e.keyer, err = batch.NewKeyer(s, spec.Key); err != nil {
 			return nil, fmt.Errorf("edge from stage %d to %d: %w", spec.From, spec.To, err)
+		}
+		if len(targets) == 1 && !spec.Feedback {
+			e.single = hashkey.New(s, spec.Key)
 		}
 	}
 	return e, nil
@@ -79,6 +84,9 @@ func (e *outEdge) send(ctx context.Context, b *batch.Batch) error {
 func (e *outEdge) scatter(ctx context.Context, b *batch.Batch) error {
 	v := b.View()
 	v.Hashes = nil // those of another key, if any
+	if e.single != nil && !e.single.MayBeTooLong(v.Columns) {
+		return e.targets[0].Send(ctx, element.Element{Kind: element.KindBatch, Batch: v})
+	}
 	v, err := e.keyer.EncodeFitting(v, e.refuse)
 	if err != nil {
 		return err

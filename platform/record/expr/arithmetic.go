@@ -130,7 +130,7 @@ func integers(e *Eval, op byte, u *unit, a, b *Vector, sel []int32) {
 func wides(e *Eval, op byte, u *unit, a, b *Vector, sel []int32) {
 	scale := u.node.Type.Scale
 	s1, s2 := u.args[0].node.Type.Scale, u.args[1].node.Type.Scale
-	if op == '*' && s1+s2 == scale && products(u, a, b, sel) {
+	if op == '*' && s1+s2 == scale && smallProducts(u, a, b, e.listed(sel)) || (op == '+' || op == '-') && smallSums(op, u, a, b, e.listed(sel)) {
 		return
 	}
 	own := false
@@ -154,30 +154,6 @@ func wides(e *Eval, op byte, u *unit, a, b *Vector, sel []int32) {
 		}
 		u.out.setNull(i)
 	})
-}
-
-// products multiplies decimals whose products fit, as nearly all do; false: one does not.
-func products(u *unit, a, b *Vector, sel []int32) bool {
-	digits := u.node.Type.Precision
-	if sel == nil {
-		x, y := a.Wides[:len(u.out.Wides)], b.Wides[:len(u.out.Wides)]
-		for i := range u.out.Wides {
-			v, ok := x[i].Mul(y[i])
-			if !ok || !v.Fits(digits) {
-				return false
-			}
-			u.out.Wides[i] = v
-		}
-		return true
-	}
-	for _, i := range sel {
-		v, ok := a.Wides[i].Mul(b.Wides[i])
-		if !ok || !v.Fits(digits) {
-			return false
-		}
-		u.out.Wides[i] = v
-	}
-	return true
 }
 
 func wide(op byte, a, b int128.Int, s1, s2, scale int) (v int128.Int, ok, zero bool) {

@@ -34,20 +34,9 @@ func (e *Eval) filter(u *unit, sel, out []int32) []int32 {
 	v := e.value(u, sel)
 	n := 0
 	out = out[:cap(out)]
-	if sel == nil {
-		for row := range int32(e.rows) {
-			if v.Bools[row] && !v.Null(row) {
-				out[n] = row
-				n++
-			}
-		}
-		return out[:n]
-	}
-	for _, row := range sel {
-		if v.Bools[row] && !v.Null(row) {
-			out[n] = row
-			n++
-		}
+	for _, row := range e.listed(sel) {
+		out[n] = row
+		n += truth(v.Bools[row]) & truth(!v.Null(row))
 	}
 	return out[:n]
 }
@@ -75,7 +64,7 @@ func (e *Eval) compareInto(c comparison, u *unit, sel, out []int32) ([]int32, bo
 	case inReals:
 		kept = keep(c, a.Reals, b.Reals, sel, out, e.rows)
 	case inWides:
-		kept = keepWides(c, a.Wides, b.Wides, sel, out, e.rows)
+		kept = keepWides(c, a.Wides, b.Wides, e.listed(sel), out)
 	default:
 		kept = keep(c, a.Texts, b.Texts, sel, out, e.rows)
 	}
@@ -92,19 +81,15 @@ func (e *Eval) compareInto(c comparison, u *unit, sel, out []int32) ([]int32, bo
 	return kept[:n], true
 }
 
-func keepWides(c comparison, a, b []int128.Int, sel, out []int32, rows int) []int32 {
-	n := 0
-	if sel == nil {
-		for i := range rows {
-			out[n] = int32(i)
-			n += truth(c.holds(a[i].Cmp(b[i])))
+func keepWides(c comparison, a, b []int128.Int, rows, out []int32) []int32 {
+	n, negate := 0, truth(c.negate)
+	for _, row := range rows {
+		holds := less(a[row], b[row])
+		if c.equal {
+			holds = truth(a[row] == b[row])
 		}
-		return out[:n]
-	}
-	for _, row := range sel {
-		holds := truth(c.holds(a[row].Cmp(b[row])))
 		out[n] = row
-		n += holds
+		n += holds ^ negate
 	}
 	return out[:n]
 }

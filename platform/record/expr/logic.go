@@ -15,25 +15,27 @@ func disjunction(e *Eval, u *unit, sel []int32) { decide(e, u, sel, true) }
 
 func decide(e *Eval, u *unit, sel []int32, deciding bool) {
 	valid := u.out.allValid(e.rows)
-	e.each(sel, func(i int32) { u.out.Bools[i] = !deciding })
+	nulls := false
 	rest := sel
 	open, _ := u.memory.([]int32)
 	for _, arg := range u.args {
 		v := e.value(arg, rest)
 		open = room(open, max(e.rows, len(rest))) // a row may be selected more than once
 		n := 0
-		e.each(rest, func(i int32) {
+		nulls = nulls || v.Valid != nil
+		for _, i := range e.listed(rest) {
+			value := v.Bools[i]
 			switch {
+			case !nulls:
 			case v.Null(i):
+				value = !deciding
 				valid[i>>3] &^= 1 << (i & 7)
-			case v.Bools[i] == deciding:
-				u.out.Bools[i] = deciding
+			case value == deciding:
 				valid[i>>3] |= 1 << (i & 7)
-				return
 			}
-			open[n] = i
-			n++
-		})
+			u.out.Bools[i], open[n] = value, i
+			n += truth(value != deciding)
+		}
 		if rest = open[:n]; n == 0 {
 			break
 		}

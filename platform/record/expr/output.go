@@ -51,8 +51,9 @@ func (v *Vector) Column(t *schema.Type, rows int, sel []int32, keep *batch.Batch
 		copy(out.Float64s(), v.Reals)
 	case schema.Decimal:
 		for i, w := range v.Wides[:rows] {
-			binary.LittleEndian.PutUint64(out.Values[i*16:], w.Lo)
-			binary.LittleEndian.PutUint64(out.Values[i*16+8:], uint64(w.Hi))
+			value := (*[16]byte)(out.Values[i*16:])
+			binary.LittleEndian.PutUint64(value[:], w.Lo)
+			binary.LittleEndian.PutUint64(value[8:], uint64(w.Hi))
 		}
 	default:
 		copy(out.Int64s(), v.Ints)

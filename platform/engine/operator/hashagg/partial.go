@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
@@ -106,9 +105,8 @@ func (o *Partial) Open(ctx *operator.Context) (err error) {
 
 // Process adds a batch to its groups.
 func (o *Partial) Process(_ int, b *batch.Batch) (err error) {
-	// The shuffle would reject an oversized key too, but only here is the original row available as a dead letter. An
-	// encoded key is less than three times as large as its values.
-	if o.key.Load(b.Columns); 3*hashkey.WidestRow(o.key.Columns)+16*len(o.key.Columns) > key.MaxBytes {
+	// The shuffle would reject an oversized key too, but only here is the original row available as a dead letter.
+	if o.key.MayBeTooLong(b.Columns) {
 		if b, err = o.keyer.EncodeFitting(b, o.ctx.Refuse); err != nil {
 			return err
 		}

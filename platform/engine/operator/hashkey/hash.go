@@ -9,6 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/int128"
@@ -83,6 +84,14 @@ func (k *Key) Exact() bool {
 	}
 	c := &k.Columns[0]
 	return c.Validity == nil && !c.Type.Kind.VarLen() && c.Type.Kind != schema.Decimal
+}
+
+// MayBeTooLong reports whether the encoded key of some row of a batch could exceed key.MaxBytes. An encoded column has
+// at most two bytes per byte of its value, and a constant overhead.
+func (k *Key) MayBeTooLong(columns []frame.Column) bool {
+	const overhead = 16
+	k.Load(columns)
+	return 2*WidestRow(k.Columns)+overhead*len(k.Columns) > key.MaxBytes
 }
 
 // toWords reduces each listed value to 64 bits. Only strings and decimals lose information.
