@@ -1,0 +1,149 @@
+"""Compares the results and the CPU time of `weir run` and single-threaded DuckDB on TPC-H or TPC-DS.
+
+DuckDB's extensions generate the data and provide the queries. Both engines read the same Parquet files. The exit status
+is 1 if any result differs. docs/internals/benchmarks.md describes the method.
+"""
+
+import argparse
+import decimal
+import importlib
+import json
+import math
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import time
+
+import duckdb
+
+
+def connect(suite):
+    db = duckdb.connect()
+    package = importlib.import_module(f"duckdb_extension_{suite}")
+    extension = next(pathlib.Path(package.__path__[0]).glob("extensions/*/*.duckdb_extension"))
+    db.execute(f"LOAD '{extension}'; SET threads = 1; SET enable_progress_bar = false")
+    return db
+
+
+def generate(suite, scale, directory):
+    """Writes one Parquet file per table, unless an earlier run has."""
+    complete = directory / "complete"
+    if complete.exists():
+        return
+    directory.mkdir(parents=True, exist_ok=True)
+    with connect(suite) as db:
+        db.execute(f"CALL {'dbgen' if suite == 'tpch' else 'dsdgen'}(sf = {scale})")
+        for (table,) in db.execute("SHOW TABLES").fetchall():
+            db.execute(f"COPY {table} TO '{directory / table}.parquet'")
+    complete.touch()
+
+
+def portable(query):
+    """Returns a query that means the same in Flink's dialect and in DuckDB's."""
+    tokens = re.findall(r"""'[^']*'|"[^"]*"|--.*|\w+|\s+|.""", query)
+    query = "".join(t if t[0] in "'\"" else t.lower() for t in tokens).strip().rstrip(";")  # names are case-sensitive
+    # Flink's AVG and STDDEV of integers are integers. These are the integer columns that the queries average.
+    integers = r"\w*(?:s_quantity|r_return_quantity|_on_hand|_dep_\w*count|_birth_year|agg[167])"
+    query = re.sub(rf"\b(avg|stddev_samp)\(((?:\w+\.)?{integers})\)", r"\1(cast(\2 as double))", query)
+    query = re.sub(r"(_date) \+ (\d+)\b", r"\1 + interval '\2' day", query)
+    query = query.replace("null as ", "cast(null as varchar) as ")
+    for column, alias in re.findall(r"(\w+) as (\w+),", query):  # GROUP BY does not see aliases
+        query = re.sub(rf"(group by\s+){alias}(?=\s*\))", rf"\g<1>{column}", query)
+    return query
+
+
+def script(query, tables):
+    """Returns the input of weir run."""
+    query = re.sub(r'"([^"]*)"', r"`\1`", query)
+    query = re.sub(r"(?<![\w'`])(at|returns|value)(?![\w'`])", r"`\1`", query)  # reserved words
+    used = [ddl for name, ddl in tables.items() if re.search(rf"\b{name}\b", query)]
+    return "\n".join([*used, query + ";\n"])
+
+
+def run_weir(weir, text):
+    """Returns the rows or an error message, and the CPU seconds."""
+    with tempfile.NamedTemporaryFile("w", suffix=".sql") as file, tempfile.TemporaryFile("w+") as output:
+        file.write(text)
+        file.flush()
+        process = subprocess.Popen([weir, "run", "-q", file.name], stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        _, process.returncode, usage = os.wait4(process.pid, 0)
+        output.seek(0)
+        lines = output.read().splitlines()
+    seconds = usage.ru_utime + usage.ru_stime
+    if process.returncode:
+        return " ".join(lines[:1]) or "killed", seconds
+    return [json.loads(line, object_pairs_hook=lambda row: [value for _, value in row]) for line in lines], seconds
+
+
+def equal_rows(got, want):
+    def equal(a, b):
+        if isinstance(b, float) and not math.isfinite(b):
+            b = None  # a division by zero
+        if a is not None and isinstance(b, (int, float, decimal.Decimal)):
+            return math.isclose(float(a), b, rel_tol=1e-9, abs_tol=1.1e-6)  # quotients have at least 6 decimals
+        return str(a) == str(b)
+
+    return len(got) == len(want) and all(map(equal, got, want))
+
+
+def difference(db, query, got, want):
+    """Describes how two results differ. Ties can change the order of rows and the rows at a LIMIT."""
+    if isinstance(got, str):
+        return got
+    if len(got) != len(want):
+        return f"{len(got)} rows, expected {len(want)}"
+    if all(map(equal_rows, got, want)):
+        return ""
+    candidates = db.execute(re.sub(r"\blimit\s+\d+$", "", query)).fetchall()
+    for row in got:
+        match = next((c for c in candidates if equal_rows(row, c)), None)
+        if match is None:
+            return f"unexpected row {row}"
+        candidates.remove(match)
+    return ""
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("suite", choices=["tpch", "tpcds"])
+    parser.add_argument("--scale", default="0.1")
+    parser.add_argument("--only", type=int, nargs="+", help="query numbers")
+    parser.add_argument("--weir", default="bin/weir")
+    parser.add_argument("--data", default="bin/tpc", help="directory for the generated files")
+    args = parser.parse_args()
+
+    directory = pathlib.Path(args.data, f"{args.suite}-{args.scale}").resolve()
+    generate(args.suite, args.scale, directory)
+    db = connect(args.suite)
+    tables: dict[str, str] = {}
+    queries = db.execute(f"FROM {args.suite}_queries()").fetchall()
+    db.execute("SET default_null_order = 'nulls_first_on_asc_last_on_desc'; SET integer_division = true")
+    for path in directory.glob("*.parquet"):
+        db.execute(f"CREATE VIEW {path.stem} AS FROM '{path}'")
+        columns = ", ".join(f"{c[0]} {c[1]}" for c in db.execute(f"DESCRIBE {path.stem}").fetchall())
+        options = f"'connector' = 'filesystem', 'path' = '{path}', 'format' = 'parquet'"
+        tables[path.stem] = f"CREATE TABLE {path.stem} ({columns.replace('VARCHAR', 'STRING')}) WITH ({options});"
+
+    print("query  weir s  duckdb s")
+    weir_total, duckdb_total, failures = 0.0, 0.0, 0
+    for number, query in queries:
+        if args.only and number not in args.only:
+            continue
+        query = portable(query)
+        got, weir_seconds = run_weir(args.weir, script(query, tables))
+        start = time.process_time()
+        want = db.execute(query).fetchall()
+        duckdb_seconds = time.process_time() - start
+        problem = difference(db, query, got, want)
+        print(f"{number:5} {weir_seconds:7.2f} {duckdb_seconds:9.2f}  {problem}".rstrip(), flush=True)
+        weir_total, duckdb_total = weir_total + weir_seconds, duckdb_total + duckdb_seconds
+        failures += bool(problem)
+    print(f"total {weir_total:7.2f} {duckdb_total:9.2f}  ratio {weir_total / duckdb_total:.1f}, {failures} wrong")
+    sys.exit(failures > 0)
+
+
+if __name__ == "__main__":
+    main()
