@@ -169,7 +169,12 @@ func prepareLike(u *unit) error {
 	}
 	s := p.Value.Text
 	inner := strings.Trim(s, "%")
-	if strings.ContainsAny(inner, `%_\`) || strings.HasSuffix(s, `\%`) {
+	if strings.ContainsAny(inner, `_\`) {
+		return nil
+	}
+	if strings.Contains(inner, "%") {
+		parts := strings.Split(s, "%")
+		u.run = byRow(func(_ *Eval, u *unit, i int32, a []*Vector) { u.out.Bools[i] = containsInOrder(a[0].Texts[i], parts) })
 		return nil
 	}
 	front, back := strings.HasPrefix(s, "%"), strings.HasSuffix(s, "%")
@@ -184,6 +189,17 @@ func prepareLike(u *unit) error {
 	}
 	u.run = byRow(func(_ *Eval, u *unit, i int32, a []*Vector) { u.out.Bools[i] = test(a[0].Texts[i], inner) })
 	return nil
+}
+
+// containsInOrder reports whether s starts with the first part, ends with the last, and has the others in between.
+func containsInOrder(s string, parts []string) bool {
+	s, ok := strings.CutPrefix(s, parts[0])
+	for _, part := range parts[1 : len(parts)-1] {
+		if ok {
+			_, s, ok = strings.Cut(s, part)
+		}
+	}
+	return ok && strings.HasSuffix(s, parts[len(parts)-1])
 }
 
 func like(e *Eval, u *unit, i int32, a []*Vector) {
