@@ -50,6 +50,7 @@ func (o *inMemory) newGroups(depth int) (*groups, error) {
 		if err != nil {
 			return nil, err
 		}
+		p.set.SetMemory(o.ctx.Memory)
 		g.parts, calls = append(g.parts, p), calls[n:]
 	}
 	return g, nil
