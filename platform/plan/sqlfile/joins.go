@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
+	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -50,6 +51,7 @@ func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 	if op.Close[0] != "" {
 		c.Closes = [2]string{left.names[op.Close[0]], right.names[op.Close[1]]}
 	} else {
+		c.DistinctPartners = l.version >= planversion.V2 && (op.Kind == equijoin.Semi || op.Kind == equijoin.Anti)
 		c.TTLMs = [2]int64{cmp.Or(op.TTL[0], l.ttl), cmp.Or(op.TTL[1], l.ttl)}
 	}
 	out.from = l.add(equijoin.Kind, c, []string{left.from, right.from}, left.all(keys[0]), width)

@@ -178,7 +178,7 @@ func (l *list) add(r *Rows) error {
 		}
 		l.bytes = l.pack(l.bytes[:0], col, row)
 		if r.sign(i) < 0 {
-			l.takeBack(r.Shelves, g)
+			l.retract(r.Accs[g], r.Shelves, g)
 			continue
 		}
 		if err := l.take(r.Accs[g], r.Shelves, g); err != nil {
@@ -200,23 +200,12 @@ func (l *list) take(acc []byte, s Shelves, g uint32) error {
 		}
 	}
 	store(acc, int64(at)+1)
-	l.key = binary.BigEndian.AppendUint64(append(l.key[:0], l.id), at)
-	return s.Put(g, l.key, l.bytes)
-}
-
-// takeBack forgets the first value that equals l.bytes.
-func (l *list) takeBack(s Shelves, g uint32) {
-	l.key = l.key[:0]
-	s.Each(g, []byte{l.id}, func(k, v []byte) bool {
-		if string(v) != string(l.bytes) {
-			return true
+	if l.changes && at >= firstIndexed {
+		if err := s.Put(g, l.indexKey(l.bytes, at), zero); err != nil {
+			return err
 		}
-		l.key = append(l.key, k...)
-		return false
-	})
-	if len(l.key) > 0 {
-		s.Delete(g, l.key)
 	}
+	return s.Put(g, l.valueKey(at), l.bytes)
 }
 
 func (l *list) merge(m *merging) error {
@@ -229,10 +218,14 @@ func (l *list) merge(m *merging) error {
 	return err
 }
 
-func (l *list) write(_ []byte, s Shelves, g uint32, out *frame.ColumnBuilder) error {
+func (l *list) write(acc []byte, s Shelves, g uint32, out *frame.ColumnBuilder) error {
 	switch l.fn {
 	case "ARRAY_AGG", "COLLECT", "PERCENTILE":
 		return l.gather(s, g, out)
+	case "LAST_VALUE":
+		if value, ok := l.last(acc, s, g); ok {
+			return l.value.write(value, out)
+		}
 	}
 	var err error
 	n := 0

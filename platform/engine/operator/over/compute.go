@@ -21,7 +21,7 @@ type place struct {
 
 // compute gives the results of fresh rows, which follow those that are in the frame
 // already. It returns how many rows have left the frame.
-func (o *Operator) compute(slot state.Slot, old, fresh []eventtimebuffer.Entry) (left int, err error) {
+func (o *Operator) compute(slot state.Slot, old, fresh []eventtimebuffer.Entry, unread int) (left int, err error) {
 	for _, list := range [][]eventtimebuffer.Entry{old, fresh} {
 		for i := range list {
 			if err := o.queue.Format.Read(list[i].Row, o.rows.Rows, 0); err != nil {
@@ -34,7 +34,7 @@ func (o *Operator) compute(slot state.Slot, old, fresh []eventtimebuffer.Entry) 
 	defer b.Release()
 	all := append(append([]eventtimebuffer.Entry(nil), old...), fresh...)
 	f := &window{
-		Operator: o, all: all, columns: b.Columns, entered: len(old),
+		Operator: o, all: all, columns: b.Columns, entered: len(old), unread: unread,
 		rows: aggfunc.Rows{Columns: b.Columns, Accs: [][]byte{o.ctx.State.Mutable(slot, accumulators, o.set.Width())}},
 	}
 	if o.set.Shelved() {
@@ -63,6 +63,7 @@ type window struct {
 	rows    aggfunc.Rows
 	entered int // rows that are in the accumulator, or were
 	left    int // rows that are in it no more
+	unread  int // rows of the frame that are missing from all, between the stored and the fresh ones
 
 	rank, dense []int64 // by row, for the functions that want them
 	peers       []int   // by row: how many rows stand before the next place
@@ -126,7 +127,8 @@ func (w *window) first(i int) int {
 	case w.config.Preceding < 0:
 		return 0
 	case w.config.Rows:
-		return int(max(0, int64(i)+max(begin, -int64(i))))
+		at := int64(i + w.unread)
+		return int(max(0, at+max(begin, -at)))
 	}
 	at := w.left
 	for at < len(w.all) && w.apart(at, i, begin, -1) {
@@ -196,9 +198,9 @@ func (w *window) ranks() {
 	if !wanted {
 		return
 	}
-	n := len(w.all)
-	w.rank, w.dense, w.peers = make([]int64, n), make([]int64, n), make([]int, n)
-	for i := range n {
+	from, n := len(w.rank), len(w.all)
+	w.rank, w.dense, w.peers = append(w.rank, make([]int64, n-from)...), append(w.dense, make([]int64, n-from)...), append(w.peers, make([]int, n-from)...)
+	for i := from; i < n; i++ {
 		switch {
 		case i == 0:
 			w.rank[i], w.dense[i] = 1, 1
@@ -208,7 +210,7 @@ func (w *window) ranks() {
 			w.rank[i], w.dense[i] = int64(i+1), w.dense[i-1]+1
 		}
 	}
-	for i := n - 1; i >= 0; i-- {
+	for i := n - 1; i >= from; i-- {
 		if w.peers[i] = i + 1; i+1 < n && w.rank[i+1] == w.rank[i] {
 			w.peers[i] = w.peers[i+1]
 		}

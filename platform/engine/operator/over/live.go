@@ -16,7 +16,7 @@ import (
 
 // live gives results at once, over all rows that are there, and corrects them as rows come
 // and go: a row can change those of all behind it. So all rows of a key are kept, and
-// computed anew with every batch that has one of theirs.
+// computed anew with every batch that has one of theirs, unless the key has a tail.
 type live struct {
 	order  *ordering.Order
 	keyer  *batch.Keyer
@@ -26,11 +26,12 @@ type live struct {
 	table  keytable.Table
 	key    []byte
 	row    []byte
+	tails  map[string]*tail // by key
 }
 
 func (o *Operator) openLive() error {
 	in := o.ctx.Inputs[0]
-	l := &live{rows: packed.New(in), result: packed.New(o.out.Schema())}
+	l := &live{rows: packed.New(in), result: packed.New(o.out.Schema()), tails: map[string]*tail{}}
 	var err error
 	if l.order, err = ordering.New(o.config.Order, in); err != nil {
 		return err
@@ -52,18 +53,42 @@ func (o *Operator) change(b *batch.Batch) error {
 	l.slots = s.Resolve(state.Keys{Bytes: l.keyer.Keys.Bytes, Offsets: l.keyer.Keys.Offsets}, l.keyer.Hashes, l.slots[:0])
 	l.table.Fill(l.slots)
 	for g, rows := range l.table.Rows(b) {
-		slot := l.table.Slots[g]
-		before := eventtimebuffer.Read(s, &o.cursor, slot, rowsWaiting, nil)
-		for _, row := range rows {
-			if err := o.keepRow(slot, b, int(row)); err != nil {
-				return err
-			}
-		}
-		if err := o.difference(before, eventtimebuffer.Read(s, &o.cursor, slot, rowsWaiting, nil)); err != nil {
+		if err := o.changeKey(l.table.Slots[g], b, rows); err != nil {
 			return err
 		}
 	}
 	return o.flush()
+}
+
+// changeKey applies the listed rows of one key and emits the changes of its results.
+func (o *Operator) changeKey(slot state.Slot, b *batch.Batch, rows []int32) error {
+	s := o.ctx.State
+	key, _ := s.Key(slot)
+	t := o.live.tails[string(key)]
+	if t != nil && (!o.follows(t.all, b, rows) || o.ctx.Memory.ShouldSpill()) {
+		o.dropTail(key)
+		t = nil
+	}
+	var before []eventtimebuffer.Entry
+	if t == nil {
+		before = eventtimebuffer.Read(s, &o.cursor, slot, rowsWaiting, nil)
+	}
+	for _, row := range rows {
+		if err := o.keepRow(slot, b, int(row)); err != nil {
+			return err
+		}
+	}
+	if t != nil {
+		return o.emitTail(slot, t)
+	}
+	after := eventtimebuffer.Read(s, &o.cursor, slot, rowsWaiting, nil)
+	if len(after) >= minTailRows && o.config.extensible() && o.follows(before, b, rows) && !o.ctx.Memory.ShouldSpill() {
+		key, _ = s.Key(slot)
+		if err := o.startTail(key, after); err != nil {
+			return err
+		}
+	}
+	return o.difference(before, after)
 }
 
 func (o *Operator) keepRow(slot state.Slot, b *batch.Batch, row int) error {
@@ -72,9 +97,10 @@ func (o *Operator) keepRow(slot state.Slot, b *batch.Batch, row int) error {
 	l.row = l.rows.Append(l.row[:0], b.Columns, row)
 	if k := b.Kind(row); k == batch.UpdateBefore || k == batch.Delete {
 		var found []byte
-		for _, e := range eventtimebuffer.Read(s, &o.cursor, slot, rowsWaiting, place) {
-			if found == nil && bytes.Equal(e.Place(), place) && bytes.Equal(e.Row, l.row) {
-				found = e.Key
+		o.cursor.Begin(s, slot, rowsWaiting, place)
+		for key, stored, ok := o.cursor.Next(); ok && found == nil && bytes.HasPrefix(key, place); key, stored, ok = o.cursor.Next() {
+			if bytes.Equal(stored, l.row) {
+				found = bytes.Clone(key)
 			}
 		}
 		if found != nil {

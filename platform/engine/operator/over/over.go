@@ -3,6 +3,7 @@
 package over
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 
@@ -95,12 +96,27 @@ func (o *Operator) release(slot state.Slot) error {
 	if len(fresh) == 0 {
 		return nil
 	}
-	old := eventtimebuffer.Read(o.ctx.State, &o.cursor, slot, inFrame, o.leaving(fresh))
-	left, err := o.compute(slot, old, fresh)
+	old, unread := o.readFrame(slot, fresh)
+	left, err := o.compute(slot, old, fresh, unread)
 	if err != nil {
 		return err
 	}
 	return o.keepFrame(slot, old, fresh, left)
+}
+
+// readFrame returns the stored rows that the fresh rows require. For a ROWS frame, those are the rows that leave it,
+// and unread is the number of the others.
+func (o *Operator) readFrame(slot state.Slot, fresh []eventtimebuffer.Entry) (old []eventtimebuffer.Entry, unread int) {
+	c := &o.config
+	if c.Time == "" || !c.Rows || c.Preceding < 0 || len(c.Places) > 0 {
+		return eventtimebuffer.Read(o.ctx.State, &o.cursor, slot, inFrame, o.leaving(fresh)), 0
+	}
+	stored := aggfunc.Count(o.ctx.State.Mutable(slot, accumulators, o.set.Width()))
+	leaving := min(stored+int64(len(fresh))-1-c.Preceding, stored)
+	for _, e := range state.ScanPage(o.ctx.State, slot, inFrame, nil, int(max(leaving, 1)), nil) {
+		old = append(old, eventtimebuffer.Entry{Key: bytes.Clone(e.Key), Row: bytes.Clone(e.Value)})
+	}
+	return old, int(stored) - len(old)
 }
 
 // leaving returns the highest sort key of a stored row that can leave the frame of the fresh rows, or nil if all

@@ -71,3 +71,27 @@ func TestWindowWithoutFunctionsSortsByTime(t *testing.T) {
 	r.Watermark(0, element.Watermark{Time: 5*millisecond - 1})
 	operatortest.Equal(t, "rows", r.Rows, []operatortest.Row{row(millisecond, 3), row(2*millisecond, 4), row(2*millisecond, 2)})
 }
+
+func TestRowsFrameMatchesAModel(t *testing.T) {
+	for _, preceding := range []int{0, 1, 7, 40} {
+		r := open(t, Config{Time: "at", Rows: true, Preceding: int64(preceding), Calls: []aggfunc.Call{
+			{Fn: "SUM", Column: "v", Type: sqltype.Of(sqltype.BigInt).Null(), As: "sum"},
+		}})
+		rng := rand.New(rand.NewPCG(1, 2))
+		var values []int64
+		var want []operatortest.Row
+		for i := range 600 {
+			at, sum := int64(i+1)*millisecond, int64(0)
+			values = append(values, rng.Int64N(100))
+			for _, v := range values[max(i-preceding, 0):] {
+				sum += v
+			}
+			r.Process(0, row(at, values[i]))
+			want = append(want, operatortest.Of(batch.NoTime, int64(1), at, values[i], sum))
+			if rng.IntN(5) == 0 || i == 599 {
+				r.Watermark(0, element.Watermark{Time: at + millisecond - 1})
+			}
+		}
+		operatortest.Equal(t, "results", r.Rows, want)
+	}
+}

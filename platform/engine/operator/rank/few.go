@@ -127,5 +127,5 @@ func (o *Operator) takeFew(b *batch.Batch, slot state.Slot, wanted []int32) erro
 	f.after = f.views(f.after[:0])
 	f.rows, f.was = f.was, f.rows
 	f.before = f.views(f.before[:0])
-	return o.difference(f.before, f.after)
+	return o.difference(f.before, f.after, 0)
 }

@@ -118,13 +118,15 @@ type Operator struct {
 	row    []byte
 	key    []byte
 	cursor state.Cursor
+	ties   ties
+	sizes  map[string]int // of large groups, by key; see changeable
 
 	together bool // see few
 	few      few
 }
 
 // New returns the operator.
-func New() *Operator { return &Operator{} }
+func New() *Operator { return &Operator{sizes: map[string]int{}} }
 
 // Open binds the configuration to the input.
 func (o *Operator) Open(ctx *operator.Context) error {
@@ -186,9 +188,9 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 	if o.clock != nil {
 		o.clock.Arm(o.ctx.State, slot, 0, b, int(wanted[0]))
 	}
-	var before []entry
+	var before changeable
 	if !o.config.once() {
-		before = o.top(slot, o.last)
+		before = o.changeable(slot, b, wanted)
 	}
 	number := int64(0)
 	if v, ok := o.ctx.State.Get(slot, next); ok {
@@ -197,35 +199,40 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 	cut := !o.config.Changes && o.last < math.MaxInt64
 	kept, worst := int64(0), []byte(nil) // how many rows are kept, and the key of the last of them
 	if cut {
-		kept, worst = o.count(slot)
+		kept, worst = o.trim(slot)
 	}
 	for _, row := range wanted {
 		number++
-		if !o.place(b, int(row), number) {
+		o.key = ordering.Numbered(o.order.Append(o.key[:0], b.Columns, int(row)), number, o.config.LastWins)
+		if len(o.key) > state.MaxEntryKeyBytes {
 			if err := o.ctx.Refuse(fmt.Sprintf("the sort key exceeds %d bytes: order by fewer or shorter columns", state.MaxEntryKeyBytes), b, int(row)); err != nil {
 				return err
 			}
 			continue
 		}
-		if k := b.Kind(int(row)); k == batch.UpdateBefore || k == batch.Delete {
-			o.takeBack(slot)
-			continue
-		}
 		if cut && kept >= o.last && bytes.Compare(o.key, worst) > 0 {
 			continue // it can never be wanted
+		}
+		o.row = o.format.Append(o.row[:0], b.Columns, int(row))
+		if batch.TakesBack(b.Kind(int(row))) {
+			o.retract(slot)
+			continue
 		}
 		if err := o.ctx.State.PutEntry(slot, rows, o.key, o.row); err != nil {
 			return fmt.Errorf("store a top-N row: %w", err)
 		}
 		if !cut {
+			o.indexStored(slot)
 			continue
 		}
-		if kept++; kept > o.last {
-			o.ctx.State.DeleteEntry(slot, rows, worst)
-			kept, worst = o.count(slot)
+		if kept++; kept-o.last >= o.last { // trimming reads all rows, so it waits until half of them can be deleted
+			kept, worst = o.trim(slot)
 		} else if bytes.Compare(o.key, worst) > 0 {
 			worst = bytes.Clone(o.key)
 		}
+	}
+	if kept > o.last {
+		o.trim(slot)
 	}
 	var v [8]byte
 	binary.LittleEndian.PutUint64(v[:], uint64(number))
@@ -235,60 +242,41 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 	if o.config.once() {
 		return nil
 	}
-	return o.difference(before, o.top(slot, o.last))
+	return o.emitChanges(slot, before)
 }
 
-// place makes o.row and o.key of a row; false if the key is too long.
-func (o *Operator) place(b *batch.Batch, row int, number int64) bool {
-	o.row = o.format.Append(o.row[:0], b.Columns, row)
-	o.key = ordering.Numbered(o.order.Append(o.key[:0], b.Columns, row), number, o.config.LastWins)
-	return len(o.key) <= state.MaxEntryKeyBytes
-}
-
-// takeBack forgets the first row that equals o.row.
-func (o *Operator) takeBack(slot state.Slot) {
-	order := o.key[:len(o.key)-ordering.NumberBytes]
-	var found []byte
-	after := order
-	if len(after) == 0 {
-		after = nil
-	}
-	o.cursor.Begin(o.ctx.State, slot, rows, after)
-	for k, row, ok := o.cursor.Next(); ok && bytes.HasPrefix(k, order); k, row, ok = o.cursor.Next() {
-		if bytes.Equal(row, o.row) {
-			found = bytes.Clone(k)
-			break
-		}
-	}
-	if found != nil {
-		o.ctx.State.DeleteEntry(slot, rows, found)
-	}
-}
-
-// count gives how many rows a group keeps, and the key of the last.
-func (o *Operator) count(slot state.Slot) (n int64, last []byte) {
+// trim deletes the rows after the last selected rank. It returns the number of remaining rows and the key of the last.
+func (o *Operator) trim(slot state.Slot) (n int64, last []byte) {
+	var excess [][]byte
 	o.cursor.Begin(o.ctx.State, slot, rows, nil)
 	for k, _, ok := o.cursor.Next(); ok; k, _, ok = o.cursor.Next() {
+		if n == o.last {
+			excess = append(excess, bytes.Clone(k))
+			continue
+		}
 		n++
 		last = append(last[:0], k...)
+	}
+	for _, k := range excess {
+		o.ctx.State.DeleteEntry(slot, rows, k)
 	}
 	return n, last
 }
 
-// top gives the rows up to a number.
-func (o *Operator) top(slot state.Slot, last int64) []entry {
+// top returns the rows after a key, or from the first for nil, up to the last selected rank.
+func (o *Operator) top(slot state.Slot, after []byte) []entry {
 	var out []entry
-	o.cursor.Begin(o.ctx.State, slot, rows, nil)
-	for k, row, ok := o.cursor.Next(); ok && int64(len(out)) < last; k, row, ok = o.cursor.Next() {
+	o.cursor.Begin(o.ctx.State, slot, rows, after)
+	for k, row, ok := o.cursor.Next(); ok && int64(len(out)) < o.last; k, row, ok = o.cursor.Next() {
 		out = append(out, entry{bytes.Clone(k), bytes.Clone(row)})
 	}
 	return out
 }
 
-// difference tells what leaves the numbers wanted and what enters them.
-func (o *Operator) difference(before, after []entry) error {
-	from := int(o.config.First - 1)
-	before, after = before[min(from, len(before)):], after[min(from, len(after)):]
+// difference tells what leaves the numbers wanted and what enters them. Both lists omit the first skipped rows.
+func (o *Operator) difference(before, after []entry, skipped int) error {
+	from := max(int(o.config.First-1), skipped)
+	before, after = before[min(from-skipped, len(before)):], after[min(from-skipped, len(after)):]
 	if o.config.Number != "" {
 		for i := range max(len(before), len(after)) {
 			if i < len(before) && i < len(after) && bytes.Equal(before[i].row, after[i].row) {
@@ -359,7 +347,7 @@ func (o *Operator) finish(slot state.Slot) error {
 		o.load(slot)
 		all = o.few.views(nil)
 	} else {
-		all = o.top(slot, o.last)
+		all = o.top(slot, nil)
 	}
 	for i, e := range all {
 		if int64(i) < o.config.First-1 {

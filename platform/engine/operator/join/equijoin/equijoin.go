@@ -104,6 +104,9 @@ func (o *Operator) row(input int, b *batch.Batch, row int, slot state.Slot) erro
 		}
 		return nil
 	}
+	if input == 1 && o.config.DistinctPartners && o.remainsPresent(own, slot, sign) {
+		return o.keepDuplicate(own, slot, sign)
+	}
 	var was stored
 	expired := false
 	if sign < 0 && o.config.TTLMs != [sides]int64{} {
@@ -155,7 +158,11 @@ func (o *Operator) match(input int, slot state.Slot, sign int64, expired bool) (
 		if expired && o.config.neverPaired(input, e) {
 			continue
 		}
-		matches += e.count
+		if o.config.DistinctPartners {
+			matches += min(e.count, 1)
+		} else {
+			matches += e.count
+		}
 		if turns {
 			if err := o.turn(other, slot, e, sign); err != nil {
 				return 0, err

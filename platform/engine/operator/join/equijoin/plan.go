@@ -39,6 +39,9 @@ type Config struct {
 	Changes   [sides]bool   `json:"changes"`
 	TTLMs     [sides]int64  `json:"ttl_ms,omitzero"`
 	Closes    [sides]string `json:"closes,omitzero"` // columns with the time of the window, if it is a join of windows
+	// DistinctPartners makes a semi or anti join count equal right rows as one partner. A duplicate then does not
+	// visit all left rows of its key.
+	DistinctPartners bool `json:"distinct_partners,omitempty"`
 }
 
 // Plan validates a configuration against the inputs and infers the output: the left columns, then

@@ -3,6 +3,7 @@ package sessionagg
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -16,12 +17,12 @@ import (
 
 // ended gives the sessions of a key that have ended.
 func (o *Operator) ended(slot state.Slot) error {
-	o.load(slot)
+	o.all = o.all[:0]
+	var due int64
+	if o.loadWhile(slot, math.MinInt64, func(_, end int64) bool { due = end - 1; return due <= o.clock.Passed() }) != noSession {
+		o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: due}) // later sessions end after this one
+	}
 	for _, s := range o.all {
-		if s.end-1 > o.clock.Passed() {
-			o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: s.end - 1})
-			continue
-		}
 		if err := o.write(slot, s); err != nil {
 			return err
 		}

@@ -152,6 +152,7 @@ type Operator struct {
 	all   []*session
 	spare []*session // all that were ever used
 	taken []int32
+	times []int64
 	of    []*session
 	rows  aggfunc.Rows
 
@@ -233,7 +234,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 // group takes in the rows of one key: first it is found which sessions they make,
 // then what is in them is merged and added.
 func (o *Operator) group(b *batch.Batch, slot state.Slot, rows []int32) error {
-	o.load(slot)
+	o.loadNear(slot, b, rows)
 	before := uint64(0)
 	if v, ok := o.ctx.State.Get(slot, next); ok {
 		before = binary.LittleEndian.Uint64(v)
@@ -357,20 +358,6 @@ func (o *Operator) add(b *batch.Batch, slot state.Slot) error {
 	}
 	return o.store(slot)
 }
-
-// load finds the sessions of a key.
-func (o *Operator) load(slot state.Slot) {
-	o.all = o.all[:0]
-	o.cursor.Begin(o.ctx.State, slot, open, nil)
-	for k, v, ok := o.cursor.Next(); ok; k, v, ok = o.cursor.Next() {
-		s := o.another()
-		s.start = int64(binary.BigEndian.Uint64(k) ^ 1<<63)
-		s.stored, s.kept, s.end, s.number = s.start, true, int64(binary.LittleEndian.Uint64(v)), binary.LittleEndian.Uint64(v[8:])
-		s.acc = append(s.acc, v[headBytes:]...)
-	}
-}
-
-func startKey(start int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(start)^1<<63) }
 
 // store keeps the sessions that a row came into. One that goes on keeps the timer that it
 // has, and gets the next one when that fires: so a key has one, however many rows come.

@@ -1,0 +1,21 @@
+package equijoin
+
+import "github.com/weirstream/weir/platform/store/state"
+
+// remainsPresent reports whether the current row is stored both before and after its count changes by sign.
+func (o *Operator) remainsPresent(own *side, slot state.Slot, sign int64) bool {
+	value, ok := o.ctx.State.GetEntry(slot, own.id, own.key)
+	return ok && read(own.key, value).count+min(sign, 0) > 0
+}
+
+// keepDuplicate changes the count of a right row without affecting any result; see Config.DistinctPartners. The row's
+// own number of matches is required only with a TTL; see neverPaired.
+func (o *Operator) keepDuplicate(own *side, slot state.Slot, sign int64) error {
+	o.found = o.found[:0]
+	if o.config.TTLMs != [sides]int64{} {
+		if err := o.partners(1, slot, own.row); err != nil {
+			return err
+		}
+	}
+	return o.keep(own, slot, sign, int64(len(o.found)))
+}
