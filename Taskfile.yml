@@ -305,6 +305,14 @@ tasks:
     cmds:
       - sh examples/06-nexmark/flink/compare.sh
 
+  bench:tpc:
+    desc: 'Compare results and CPU time with DuckDB on TPC-H or TPC-DS: task bench:tpc -- tpch --scale 1'
+    deps: [build]
+    cmds:
+      - python3 -m venv bin/tpc/venv
+      - bin/tpc/venv/bin/pip install --quiet --disable-pip-version-check duckdb==1.5.5 duckdb-extension-tpch==1.5.5 duckdb-extension-tpcds==1.5.5
+      - bin/tpc/venv/bin/python platform/proof/bench/tpc/compare.py {{.CLI_ARGS | default "tpch"}}
+
   bench:kafka:
     desc: Benchmark a Kafka-to-Kafka pipeline on Weir and Flink alternately (requires Java 17 and Maven)
     cmds:

@@ -10,7 +10,9 @@ import (
 )
 
 // batchOperators reports whether the plan can use the operators for bounded input.
-func (l *lowering) batchOperators() bool { return l.once && l.version >= planversion.V2 }
+func (l *lowering) batchOperators() bool {
+	return l.once && !l.unbounded && l.version >= planversion.V2
+}
 
 // usesHashJoin reports whether a join is lowered to a hash join.
 func (l *lowering) usesHashJoin(op *query.Join) bool {

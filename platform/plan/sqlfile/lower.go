@@ -40,6 +40,7 @@ type lowering struct {
 	pos     func(syntax.Span) pipelinefile.Pos
 
 	functions map[string]*query.Function
+	unbounded bool // some source never ends
 }
 
 // source is a table that is read, with the columns that any query wants of it.

@@ -445,6 +445,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		}
 		t.watermarks.apply(&made.EventTime, r.options.idle)
 		r.script.File.Sources = append(r.script.File.Sources, made)
+		l.unbounded = l.unbounded || !t.Bounded && !r.options.asks // an ad hoc query reads a topic to its current end
 		if !t.Bounded && made.Topic.Value == "" {
 			r.script.Endless = append(r.script.Endless, pipelinefile.Text{Value: t.Name, Pos: r.pos(t.at().At())})
 		}
