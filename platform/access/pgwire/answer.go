@@ -21,6 +21,7 @@ type answer struct {
 	stop     context.CancelCauseFunc
 	rows     []string // of the portion at hand
 	sent     int
+	ready    bool     // all rows are known, and no query runs
 	copy     *copying // nil: rows are sent as such
 }
 
@@ -29,11 +30,12 @@ var errSlow = errors.New("timed out waiting for the client to read rows")
 // ask runs a query; formats are those of its columns.
 func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
 	ctx, stop := c.running()
-	a := &answer{portions: make(chan *weirv1.RunQueryResponse, 1), stop: stop}
+	a := &answer{portions: make(chan *weirv1.RunQueryResponse, 1), stop: stop, ready: m.ready != nil}
 	if m.ready != nil {
 		a.portions <- m.ready
 		close(a.portions)
 	} else {
+		c.reader.watch()
 		go func() { // ends with ctx, which stop ends
 			defer close(a.portions)
 			a.failure = c.server.options.Queries.Run(query.WithTables(ctx, m.catalog), &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}, func(r *weirv1.RunQueryResponse) error {
@@ -122,9 +124,12 @@ func rowDescription(columns []column) *pgproto3.RowDescription {
 
 // send gives the client rows, at most so many; 0: all. It tells whether these were the last.
 func (c *session) send(a *answer, most int) (done bool, err error) {
-	rows := &rowWriter{columns: a.columns, zone: c.settings.zone(), types: c.types}
+	rows := &rowWriter{columns: a.columns, zone: c.zone(), types: c.types}
 	for n := 0; ; n++ {
 		for len(a.rows) == 0 {
+			if !a.ready {
+				c.reader.watch() // a cursor waits again after other messages
+			}
 			portion, more := <-a.portions
 			if !more {
 				return true, a.failure

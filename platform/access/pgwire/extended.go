@@ -19,6 +19,7 @@ type prepared struct {
 	statement *dialect.Statement // nil: the text was empty
 	oids      []uint32           // types of the parameters, as the client has them
 	kinds     []string           // the types that the client declared, in Weir's SQL; empty: taken from the context
+	lookup    query.Lookup       // nil unless the statement can be a lookup by key
 }
 
 // portal is a statement with its parameters.
@@ -105,6 +106,7 @@ func (c *session) parse(m *pgproto3.Parse) error {
 			}
 			p.oids = append(p.oids, oid)
 		}
+		p.lookup = c.prepareLookup(p)
 	}
 	c.prepared[m.Name] = p
 	c.backend.Send(&pgproto3.ParseComplete{})
@@ -133,15 +135,8 @@ func (c *session) bind(m *pgproto3.Bind) error {
 	}
 	out := &portal{prepared: p, formats: append([]int16{}, m.ResultFormatCodes...)}
 	if p.statement != nil {
-		values := make([]string, len(m.Parameters))
-		for i, b := range m.Parameters {
-			var err error
-			if values[i], err = c.bound(p, i, b, m.ParameterFormatCodes); err != nil {
-				return fmt.Errorf("parameter $%d: %w", i+1, err)
-			}
-		}
 		var err error
-		if out.meaning, err = c.admitted(p.statement, values); err != nil {
+		if out.meaning, err = c.withParameters(p, m); err != nil {
 			return err
 		}
 	}
@@ -153,19 +148,31 @@ func (c *session) bind(m *pgproto3.Bind) error {
 	return nil
 }
 
-// bound is a parameter as a literal of Weir's SQL.
-func (c *session) bound(p *prepared, i int, b []byte, formats []int16) (string, error) {
-	if b == nil {
-		return typed("NULL", p.kinds[i]), nil
-	}
-	if len(formats) > 0 && formats[min(i, len(formats)-1)] == pgtype.BinaryFormatCode {
-		text, err := recode(c.types, p.oids[i], pgtype.BinaryFormatCode, pgtype.TextFormatCode, b)
-		if err != nil {
-			return "", err
+// withParameters returns the meaning of a prepared statement with the parameters of a Bind message.
+func (c *session) withParameters(p *prepared, m *pgproto3.Bind) (*meaning, error) {
+	values, lookup := make([]string, len(m.Parameters)), p.lookup
+	for i, b := range m.Parameters {
+		if formats := m.ParameterFormatCodes; b == nil {
+			lookup = nil
+		} else if len(formats) > 0 && formats[min(i, len(formats)-1)] == pgtype.BinaryFormatCode {
+			var err error
+			if b, err = recode(c.types, p.oids[i], pgtype.BinaryFormatCode, pgtype.TextFormatCode, b); err != nil {
+				return nil, fmt.Errorf("parameter $%d: %w", i+1, err)
+			}
 		}
-		b = text
+		values[i] = string(b)
 	}
-	return typed(dialect.Quote(string(b)), p.kinds[i]), nil
+	if rows := c.lookUp(lookup, values); rows != nil {
+		return &meaning{ready: rows, labels: p.statement.Labels}, nil
+	}
+	for i, b := range m.Parameters {
+		literal := "NULL"
+		if b != nil {
+			literal = dialect.Quote(values[i])
+		}
+		values[i] = typed(literal, p.kinds[i])
+	}
+	return c.admitted(p.statement, values)
 }
 
 // typed casts a literal to a type. Without one, the literal takes its type from the context.

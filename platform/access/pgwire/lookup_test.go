@@ -52,6 +52,7 @@ func TestLookupsEqualScans(t *testing.T) {
 		{"SELECT * FROM by_k WHERE %s k = $1", "a'", pgtype.TextOID, 0},
 		{"SELECT * FROM by_k WHERE %s k IN ('b', 'c', 'e', 'c', 'z')", "", 0, 3},
 		{`SELECT "x"."ts" AS "When", x.d AS Amount FROM public.by_k x WHERE %s $1::text = x.k LIMIT 1`, "d", 0, 1},
+		{"SELECT k FROM by_k WHERE %s k = 'a' LIMIT $1", "1", 0, 1},
 		{"SELECT k, k FROM by_k WHERE %s k = 'a'", "", 0, 1},
 		{"SELECT k AS d, d AS k FROM by_k WHERE %s k = 'a'", "", 0, 1},
 		{"SELECT k FROM by_k WHERE %s k = 'a' LIMIT 0", "", 0, 0},

@@ -135,9 +135,7 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 	m.before = len(m.sql)
 	m.sql += m.text.SQL
 	if len(tables) == 0 {
-		ctx, done := c.running()
-		defer done(nil)
-		m.ready = c.server.options.Queries.Lookup(ctx, c.namespace, m.text.SQL)
+		m.ready = c.lookUp(c.server.options.Queries.PrepareLookup(m.text.SQL), nil)
 	}
 	return m, nil
 }

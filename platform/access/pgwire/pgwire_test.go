@@ -16,6 +16,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/service/query"
 )
 
 // numbers answers each query by the numbers 1 to 5, but one for endless ones by them again and again.
@@ -39,7 +40,7 @@ func (numbers) Run(_ context.Context, r *weirv1.RunQueryRequest, send func(*weir
 	return nil
 }
 
-func (numbers) Lookup(context.Context, string, string) *weirv1.RunQueryResponse { return nil }
+func (numbers) PrepareLookup(string) query.Lookup { return nil }
 
 func (numbers) Describe(context.Context, *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error) {
 	return numberColumn, nil

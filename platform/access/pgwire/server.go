@@ -17,6 +17,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/service/query"
 )
 
 // Limits.
@@ -36,8 +37,8 @@ const (
 // Queries executes SQL queries.
 type Queries interface {
 	Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error
-	// Lookup returns the result of a lookup by key, or nil if the query needs Run.
-	Lookup(ctx context.Context, namespace, sql string) *weirv1.RunQueryResponse
+	// PrepareLookup returns nil unless the query can be a lookup by key.
+	PrepareLookup(sql string) query.Lookup
 	Describe(ctx context.Context, r *weirv1.RunQueryRequest) ([]*weirv1.QueryColumn, error)
 	Tables(ctx context.Context, namespace string) []string
 	Columns(ctx context.Context, namespace, table string) ([]*weirv1.QueryColumn, error)

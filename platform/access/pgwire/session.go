@@ -1,7 +1,6 @@
 package pgwire
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -28,7 +27,7 @@ type session struct {
 	backend *pgproto3.Backend
 	ctx     context.Context //nolint:containedctx // ends with the connection
 	leave   context.CancelFunc
-	reading sync.WaitGroup
+	reader  *readAhead
 
 	id              uint32
 	secret          []byte
@@ -42,7 +41,8 @@ type session struct {
 	types                *pgtype.Map
 	prepared             map[string]*prepared
 	portals              map[string]*portal
-	unsent               int // bytes that wait for a flush
+	location             *time.Location // see zone
+	unsent               int            // bytes that wait for a flush
 
 	mu      sync.Mutex // guards current
 	current context.CancelCauseFunc
@@ -76,9 +76,8 @@ func (s *Server) negotiate(conn net.Conn) (*session, error) {
 			continue
 		}
 		c.ctx, c.leave = context.WithCancel(s.ctx)
-		ahead := &ahead{chunks: make(chan []byte)}
-		c.reading.Go(func() { ahead.run(c.ctx, c.conn, c.leave) })
-		c.backend = pgproto3.NewBackend(io.MultiReader(bytes.NewReader(head), ahead), patient{c.conn})
+		c.reader = &readAhead{conn: c.conn, left: c.leave, rest: head}
+		c.backend = pgproto3.NewBackend(c.reader, patient{c.conn})
 		c.backend.SetMaxBodyLen(MaxMessageBytes)
 		return c.begin()
 	}
@@ -116,53 +115,11 @@ func (c *session) begin() (*session, error) {
 func (c *session) close() {
 	c.leave()
 	_ = c.conn.Close() // so that nobody waits for it any more
-	c.reading.Wait()
+	c.reader.wait()
 	for _, p := range c.portals {
 		p.close()
 	}
 	c.server.forget(c)
-}
-
-// ahead reads what the client sends before it is asked for, so that one who leaves is
-// noticed while a query runs.
-type ahead struct {
-	chunks chan []byte // closed at the end
-	rest   []byte
-	err    error // read after chunks
-}
-
-func (a *ahead) run(ctx context.Context, from io.Reader, left func()) {
-	defer close(a.chunks)
-	for {
-		b := make([]byte, 4096)
-		n, err := from.Read(b)
-		if n > 0 {
-			select {
-			case a.chunks <- b[:n]:
-			case <-ctx.Done():
-				a.err = ctx.Err()
-				return
-			}
-		}
-		if err != nil {
-			a.err = err
-			left()
-			return
-		}
-	}
-}
-
-func (a *ahead) Read(p []byte) (int, error) {
-	if len(a.rest) == 0 {
-		chunk, more := <-a.chunks
-		if !more {
-			return 0, a.err
-		}
-		a.rest = chunk
-	}
-	n := copy(p, a.rest)
-	a.rest = a.rest[n:]
-	return n, nil
 }
 
 // patient writes to a client, who has some time to take it.
@@ -310,4 +267,12 @@ func (c *session) serve() error {
 			return err
 		}
 	}
+}
+
+// zone returns the session's time zone. Loading one reads a file, so it is cached.
+func (c *session) zone() *time.Location {
+	if c.location == nil || c.location.String() != c.settings["timezone"] {
+		c.location = c.settings.zone()
+	}
+	return c.location
 }

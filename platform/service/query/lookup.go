@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/weirstream/weir/abi/frame"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -20,28 +21,38 @@ import (
 const maxLookupSQLBytes = 16 << 10
 
 // Lookup answers a query that only selects columns of a materialized view by key, without planning it or starting a job.
-// It returns nil for any other query and after any error: the planner then produces the result or the message. It therefore
-// accepts only forms whose meaning is the same in every dialect.
-func (s *Service) Lookup(ctx context.Context, namespace, sql string) (out *weirv1.RunQueryResponse) {
+// It returns nil if the query turns out to need more, and after any error: the planner then produces the result or the
+// message. It therefore accepts only forms whose meaning is the same in every dialect.
+type Lookup func(ctx context.Context, namespace string, parameters []string) *weirv1.RunQueryResponse
+
+const placeholderPrefix = "\x00"
+
+// Placeholder returns the string literal that stands for a parameter of a Lookup, counted from 0.
+func Placeholder(i int) string { return "'" + placeholderPrefix + strconv.Itoa(i) + "'" }
+
+// PrepareLookup parses a query. It returns nil if the query does not have the form of a lookup.
+func (s *Service) PrepareLookup(sql string) Lookup {
 	q := parseLookup(sql)
 	if q == nil {
 		return nil
 	}
-	err := s.options.Views.Read(ctx, namespace, q.name, func(v *views.Version) (err error) {
-		out, err = s.lookup(ctx, lookup{q, v, s.dialect != nil})
-		return err
-	})
-	if err != nil {
-		return nil
+	return func(ctx context.Context, namespace string, parameters []string) (out *weirv1.RunQueryResponse) {
+		err := s.options.Views.Read(ctx, namespace, q.name, func(v *views.Version) (err error) {
+			out, err = s.lookup(ctx, lookup{q, v, parameters, s.dialect != nil})
+			return err
+		})
+		if err != nil {
+			return nil
+		}
+		return out
 	}
-	return out
 }
 
 // lookupQuery is SELECT items FROM name [AS alias] WHERE condition [LIMIT limit].
 type lookupQuery struct {
 	*syntax.Select
 	name, alias string
-	limit       int
+	limit       syntax.Expr // nil if there is none
 }
 
 func parseLookup(sql string) *lookupQuery {
@@ -64,18 +75,9 @@ func parseLookup(sql string) *lookupQuery {
 	if !ok || len(from.Options)+len(from.Columns) > 0 || from.AsOf != nil || len(from.Parts) > 2 || len(from.Parts) == 2 && from.Parts[0].Text != "public" {
 		return nil
 	}
-	q := &lookupQuery{Select: s, name: from.Parts[len(from.Parts)-1].Text, limit: views.MaxKeys}
+	q := &lookupQuery{Select: s, name: from.Parts[len(from.Parts)-1].Text, limit: show.Query.Limit}
 	if q.alias = q.name; from.As != nil {
 		q.alias = from.As.Text
-	}
-	if show.Query.Limit != nil {
-		l, ok := show.Query.Limit.(*syntax.Literal)
-		if !ok || l.Kind != "NUMBER" {
-			return nil
-		}
-		if q.limit, _ = strconv.Atoi(l.Text); q.limit < 1 {
-			return nil
-		}
 	}
 	return q
 }
@@ -83,7 +85,8 @@ func parseLookup(sql string) *lookupQuery {
 // lookup binds a lookupQuery to a version of its view.
 type lookup struct {
 	*lookupQuery
-	view *views.Version
+	view       *views.Version
+	parameters []string
 	// untyped means that a string literal takes the type of the column that it is compared with, as in PostgreSQL.
 	untyped bool
 }
@@ -96,7 +99,14 @@ func (s *Service) lookup(ctx context.Context, l lookup) (*weirv1.RunQueryRespons
 		return nil, nil
 	}
 	keys, exact := keysOf(&v.View, l.condition(l.Where))
-	if !exact || len(keys) > views.MaxKeys {
+	limit := int64(len(keys)) + 1
+	if l.limit != nil {
+		limit = 0
+		if value := l.constant(l.limit, sqltype.BigInt); value != nil {
+			limit = value.Int
+		}
+	}
+	if !exact || len(keys) > views.MaxKeys || limit < 1 {
 		return nil, nil
 	}
 	encoder := v.Encoder()
@@ -124,7 +134,7 @@ func (s *Service) lookup(ctx context.Context, l lookup) (*weirv1.RunQueryRespons
 		if size += len(row); err != nil || size > views.MaxLookupBytes {
 			return nil, err
 		}
-		if out.Rows = append(out.Rows, string(row)); len(out.Rows) == l.limit {
+		if out.Rows = append(out.Rows, string(row)); int64(len(out.Rows)) == limit {
 			break
 		}
 	}
@@ -205,32 +215,49 @@ func (l *lookup) condition(e syntax.Expr) *expr.Node {
 // castBits are the types to which drivers cast parameters, with the widths of the integers.
 var castBits = map[string]int{"SMALLINT": 16, "INT": 32, "INTEGER": 32, "BIGINT": 64, "STRING": 0}
 
-// equality converts the comparison of an integer or string column with a literal, which can have a cast.
+// equality converts the comparison of a column with a literal.
 func (l *lookup) equality(left, right syntax.Expr) *expr.Node {
+	c := l.column(left)
+	if c == nil {
+		return nil
+	}
+	value := l.constant(right, c.Type.Kind)
+	if value == nil {
+		return nil
+	}
+	return &expr.Node{Op: expr.OpCall, Name: "=", Args: []*expr.Node{expr.Column(c.Name, c.Type), expr.Literal(c.Type, *value)}}
+}
+
+// constant returns the value of a literal or placeholder, which can have a cast, as an integer or a string. It returns nil
+// for anything else.
+func (l *lookup) constant(e syntax.Expr, kind sqltype.Kind) *expr.Constant {
 	bits, cast := 0, false
-	for c, ok := right.(*syntax.Cast); ok; c, ok = right.(*syntax.Cast) {
+	for c, ok := e.(*syntax.Cast); ok; c, ok = e.(*syntax.Cast) {
 		inner, known := castBits[c.Type.Name]
 		if !known || len(c.Type.Precision) > 0 || cast && inner != bits {
 			return nil
 		}
-		right, bits, cast = c.Value, inner, true
+		e, bits, cast = c.Value, inner, true
 	}
-	c := l.column(left)
-	literal, ok := right.(*syntax.Literal)
-	if c == nil || !ok {
+	literal, ok := e.(*syntax.Literal)
+	if !ok {
 		return nil
 	}
-	var value expr.Constant
-	switch text := literal.Kind == "TEXT"; {
-	case c.Type.Kind == sqltype.Varchar && text && bits == 0:
-		value.Text = literal.Text
-	case c.Type.Kind.Integer() && (cast && bits > 0 && (text || literal.Kind == "NUMBER") || !cast && (text && l.untyped || literal.Kind == "NUMBER")):
-		var err error
-		if value.Int, err = strconv.ParseInt(literal.Text, 10, cmp.Or(bits, 64)); err != nil || strconv.FormatInt(value.Int, 10) != literal.Text {
+	text, isString := literal.Text, literal.Kind == "TEXT"
+	if number, ok := strings.CutPrefix(text, placeholderPrefix); ok && isString {
+		i, err := strconv.Atoi(number)
+		if err != nil || i < 0 || i >= len(l.parameters) {
 			return nil
 		}
-	default:
+		text = l.parameters[i]
+	}
+	if kind == sqltype.Varchar && isString && bits == 0 {
+		return &expr.Constant{Text: text}
+	}
+	numeric := literal.Kind == "NUMBER" || isString && (cast || l.untyped)
+	n, err := strconv.ParseInt(text, 10, cmp.Or(bits, 64))
+	if !kind.Integer() || !numeric || cast && bits == 0 || err != nil || strconv.FormatInt(n, 10) != text {
 		return nil
 	}
-	return &expr.Node{Op: expr.OpCall, Name: "=", Args: []*expr.Node{expr.Column(c.Name, c.Type), expr.Literal(c.Type, value)}}
+	return &expr.Constant{Int: n}
 }

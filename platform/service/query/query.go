@@ -87,8 +87,8 @@ func New(o Options) *Service {
 
 // Run runs a query over the current contents of its topics.
 func (s *Service) Run(ctx context.Context, r *weirv1.RunQueryRequest, send func(*weirv1.RunQueryResponse) error) error {
-	if !r.GetFollow() {
-		if rows := s.Lookup(ctx, r.GetNamespace(), r.GetSql()); rows != nil {
+	if lookup := s.PrepareLookup(r.GetSql()); lookup != nil && !r.GetFollow() {
+		if rows := lookup(ctx, r.GetNamespace(), nil); rows != nil {
 			return send(rows)
 		}
 	}
