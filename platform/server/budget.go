@@ -9,6 +9,9 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 )
 
+// natsCacheTenths is the share of the memory limit that published output can occupy in the embedded NATS's cache.
+const natsCacheTenths = 3
+
 // openBudget creates the memory budget of the process and the directory for spill files.
 func (s *process) openBudget() error {
 	s.memory = memory.NewRoot(memory.Budget(s.options.MemoryBytes))

@@ -22,7 +22,7 @@ import (
 func (s *process) newOperator(kind string) (operator.Operator, error) {
 	return registry.New(kind, registry.Deps{
 		Source:        source.Deps{Open: s.openSource},
-		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.logDisk.Begin},
+		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.logDisk.Begin, TopicThrottle: s.topicThrottle},
 		Lookup:        lookupjoin.Deps{Open: s.openLookup},
 		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, BeforeCall: s.resetInstances()},
 		AuthorizeFile: s.authorizeFile,

@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/engine/operator/quota"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/remote"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/service/backup"
@@ -62,6 +63,7 @@ type process struct {
 	gated         bool              // whether the API asks for tokens
 	nats          *embednats.Server // nil with an existing NATS
 	conn          *nats.Conn
+	topicThrottle *sink.Throttle // nil without an embedded NATS
 	logDisk       *embednats.Disk
 	served        *meterblob.Store // of a controller: the store as others use it through its port; nil: they need not
 	store         *meterblob.Store // where objects are
@@ -230,6 +232,9 @@ func (s *process) engines(ctx context.Context) error {
 	wait.Wait()
 	if s.conn != nil {
 		s.logDisk = embednats.NewDisk(s.conn)
+	}
+	if s.nats != nil {
+		s.topicThrottle = sink.NewThrottle(s.options.MemoryBytes / 10 * natsCacheTenths)
 	}
 	return errors.Join(errs...)
 }

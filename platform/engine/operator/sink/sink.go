@@ -48,6 +48,8 @@ type Deps struct {
 	OnDisk func() func(context.Context) (lost bool, err error)
 	// BufferBytes is the output that a task keeps in memory for one epoch. 0: it depends on the memory budget.
 	BufferBytes int
+	// TopicThrottle paces transactions to topics. It is nil unless NATS runs in this process.
+	TopicThrottle *Throttle
 }
 
 func onDisk() func(context.Context) (bool, error) {
@@ -304,6 +306,11 @@ func (o *Operator) recycle(published []connector.Transaction) {
 
 // publish shows a transaction where it belongs.
 func (o *Operator) publish(ctx context.Context, t connector.Transaction) error {
+	if o.config.Connector == topicConnector || holdsLetters(t) {
+		if err := o.deps.TopicThrottle.Wait(ctx, sizeOf(t)); err != nil {
+			return err
+		}
+	}
 	t, err := t.Loaded(ctx)
 	if err != nil {
 		return err
