@@ -34,7 +34,8 @@ each sink:
   unaffected    nothing changes
 
 It then stops the pipeline and restarts it. To have savepoints to restore, set
-checkpoint.savepoint_interval in the pipeline file, or --savepoint-interval on the server.`,
+checkpoint.savepoint_interval in the pipeline file, or start the server with
+--savepoint-interval.`,
 		Example: `  weir pipeline restore flights --at '1h ago' --dry-run
   weir pipeline restore flights --at 2026-03-01T09:00:00Z --allow-duplicates`,
 		Args:              names("NAME"),

@@ -43,7 +43,7 @@ func (s *Service) Restore(ctx context.Context, r *weirv1.RestorePipelineRequest)
 		return nil, err
 	}
 	out := &weirv1.RestorePipelineResponse{Savepoint: s.message(view, sp)}
-	rewinds := p.Job.Last == nil || p.Job.Last.ID != sp.Checkpoint
+	rewinds := p.Job.State.Active() || p.Job.Last == nil || p.Job.Last.ID != sp.Checkpoint // stopping takes a checkpoint
 	for i := range graph.Stages {
 		for k := range graph.Stages[i].Operators {
 			op := &graph.Stages[i].Operators[k]

@@ -1,0 +1,84 @@
+package sink
+
+import (
+	"context"
+	"errors"
+
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// secure notes how far restored transactions have come. What other tasks publish then may
+// push out what tells it.
+func (o *Operator) secure(restored []connector.Transaction) error {
+	var own, letters []connector.Transaction
+	for _, t := range restored {
+		if holdsLetters(t) {
+			letters = append(letters, t)
+		} else {
+			own = append(own, t)
+		}
+	}
+	if s, ok := o.sink.(connector.RecoveryPreparer); ok && len(own) > 0 {
+		if err := s.Secure(o.background, own); err != nil {
+			return err
+		}
+	}
+	if len(letters) == 0 {
+		return nil
+	}
+	s, err := o.letters.open(o.background)
+	if errors.Is(err, errNoLetters) {
+		return nil // publishing says so
+	}
+	if s, ok := s.(connector.RecoveryPreparer); ok && err == nil {
+		err = s.Secure(o.background, letters)
+	}
+	return err
+}
+
+// free gives the writer memory at once, not only at the next barrier: one may
+// not come for long, and until then an epoch's output would stay in memory.
+func (o *Operator) free() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.recycle(o.committer.takeWritten())
+}
+
+// recycle gives the writer the memory of what was published. The lock is held.
+func (o *Operator) recycle(published []connector.Transaction) {
+	for _, t := range published {
+		switch {
+		case t.Spilled != nil: // it was recycled when it was spilled
+		case holdsLetters(t):
+			o.letters.recycle(t)
+		default:
+			o.writer.Recycle(t)
+		}
+	}
+}
+
+// publish shows a transaction where it belongs.
+func (o *Operator) publish(ctx context.Context, t connector.Transaction) error {
+	if o.config.Connector == topicConnector || holdsLetters(t) {
+		if err := o.deps.TopicThrottle.Wait(ctx, sizeOf(t)); err != nil {
+			return err
+		}
+	}
+	t, err := t.Loaded(ctx)
+	if err != nil {
+		return err
+	}
+	if holdsLetters(t) {
+		return o.letters.publish(ctx, t)
+	}
+	err = o.sink.Publish(ctx, t)
+	var refused *connector.Refused
+	if !errors.As(err, &refused) {
+		return err
+	}
+	if err := o.letters.takeLate(ctx, refused); err != nil {
+		return err
+	}
+	t.Doubt = connector.AssumePublished
+	return o.sink.Publish(ctx, t)
+}
