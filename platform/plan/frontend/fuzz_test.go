@@ -35,7 +35,7 @@ func FuzzParse(f *testing.F) {
 }
 
 // scriptOf is the query of a case of sqlfile's, behind the tables that it reads.
-func scriptOf(f *testing.F, name string) (script []byte) {
+func scriptOf(f testing.TB, name string) (script []byte) {
 	f.Helper()
 	text, err := os.ReadFile(name)
 	if err != nil {
