@@ -359,6 +359,11 @@ tasks:
     cmds:
       - go run ./platform/proof/chaos -functions 300000 {{if .SEED}}-seed {{.SEED}}{{end}} {{.CLI_ARGS}}
 
+  test:edits:
+    desc: 'Edit running queries at random and compare their results with fresh runs: task test:edits SEEDS=100'
+    cmds:
+      - go test ./platform/server -count 1 -timeout 0 -run RandomEdits -args -edit-seeds {{.SEEDS | default 30}}
+
   sim:
     desc: 'Simulate a cluster in virtual time: task sim SEED=7, or task sim SEED=1 SEEDS=1000'
     cmds:

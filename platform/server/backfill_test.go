@@ -275,3 +275,21 @@ func TestEditsThatKeepStateNeedNoBackfill(t *testing.T) {
 		e.until("SELECT * FROM v", []string{edit.want})
 	}
 }
+
+// COUNT(*) is also the row count of a group, which decides when a retraction deletes it.
+func TestDroppingTheRowCountOverAnUpdatingInput(t *testing.T) {
+	e := startEditing(t, "accounts")
+	write := func(id, owner, balance int) {
+		e.publish("accounts", id, `{"id":%d,"holder":%d,"balance":%d}`, id, owner, balance)
+	}
+	write(1, 1, 10)
+	write(2, 2, 20)
+	script := editingSettings + "CREATE TABLE accounts (id INT, holder INT, balance INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'accounts');" +
+		"CREATE MATERIALIZED VIEW v AS SELECT holder, SUM(balance) AS total, COUNT(*) AS n FROM accounts GROUP BY holder;"
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil)
+	e.until("SELECT * FROM v", []string{"[1,10,1]", "[2,20,1]"})
+	e.mustApply(&weirv1.ApplyPipelineRequest{File: strings.Replace(script, ", COUNT(*) AS n", "", 1)}, nil)
+	write(3, 1, 1)
+	write(2, 4, 20)
+	e.until("SELECT * FROM v", []string{"[1,11]", "[4,20]"})
+}

@@ -37,7 +37,7 @@ func TestRevisionsAreKeptWithWhatTheyChangedAndComeBackWithTheirModules(t *testi
 	if !slices.Equal(numbers, []uint64{2, 1}) || !list[0].GetCurrent() || list[1].GetCurrent() || list[0].GetApplied() == nil || len(list[1].GetChanges()) != 0 {
 		t.Fatalf("revisions %v", list)
 	}
-	if text := strings.Join(list[0].GetChanges(), "\n"); !strings.Contains(text, "+ checkpoint: {interval: 5s}\n~ module count_sum: was ") {
+	if text := strings.Join(list[0].GetChanges(), "\n"); !strings.Contains(text, "+ checkpoint: {interval: 5s}\n~ module count_sum: changed from ") {
 		t.Errorf("the second one changed %s", text)
 	}
 	if one := call(t, w.pipeline.ListRevisions, &weirv1.ListRevisionsRequest{Name: "sums", Revision: 1}).GetRevisions(); len(one) != 1 || one[0].GetFile() != sums {
@@ -66,10 +66,10 @@ func TestRevisionsAreKeptWithWhatTheyChangedAndComeBackWithTheirModules(t *testi
 	for i := range catalog.MaxRevisions {
 		call(t, w.pipeline.ApplyPipeline, &weirv1.ApplyPipelineRequest{File: sums + fmt.Sprintf("checkpoint: {interval: %ds}\n", i+7)})
 	}
-	if numbers, _ := w.revisions(t); !slices.Equal(numbers, []uint64{9, 8, 7, 6, 5}) {
+	if numbers, _ := w.revisions(t); !slices.Equal(numbers, []uint64{9, 8, 7, 6, 1}) { // the last checkpoint belongs to revision 1
 		t.Errorf("kept are %v", numbers)
 	}
-	refused(t, connect.CodeNotFound, w.pipeline.RollbackPipeline, &weirv1.RollbackPipelineRequest{Name: "sums", Revision: 1})
+	refused(t, connect.CodeNotFound, w.pipeline.RollbackPipeline, &weirv1.RollbackPipelineRequest{Name: "sums", Revision: 2})
 }
 
 func TestGoingBackDoesNotLoseStateWithoutAWord(t *testing.T) {

@@ -11,6 +11,9 @@ import (
 // its query must not cost its state.
 func (l *logical) viewKey(n *node) []string {
 	own, known := wayOf(n.inputs[0])
+	if !known {
+		own = nil
+	}
 	w, ok := l.world.(Revised)
 	if !ok || w.Before() == nil {
 		return own

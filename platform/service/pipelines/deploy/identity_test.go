@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -203,6 +204,17 @@ func TestLostStateIsNamedByItsLabelAndLine(t *testing.T) {
 		p := &planned{Plan: revise(t, was, strings.Replace(text, "MAX", "MIN", 1), version).Plan, oldGraph: was, savepoint: &catalog.Savepoint{}, saved: &snapshot.Manifest{}}
 		if err := p.allowed(p.diff(), false); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("got  %v\nwant %s", err, want)
+		}
+	}
+}
+
+// Without the rank, no columns tell the rows of a top-N apart, so the view counts equal rows.
+func TestATopNViewWithoutItsRankHasNoKey(t *testing.T) {
+	const query = "CREATE MATERIALIZED VIEW v AS SELECT id, name FROM (SELECT *, ROW_NUMBER() OVER (PARTITION BY name ORDER BY id) AS n FROM shops) WHERE n <= 2;"
+	for version := planversion.V1; version <= planversion.Latest; version++ {
+		g := revise(t, nil, identityTables+query, version).Graph
+		if !pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool { return strings.Contains(string(o.Config), `"counted":true`) }) {
+			t.Errorf("version %d: the view does not count its rows", version)
 		}
 	}
 }
