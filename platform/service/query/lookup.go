@@ -124,7 +124,7 @@ func (s *Service) lookup(ctx context.Context, l lookup) (*weirv1.RunQueryRespons
 		if value == nil {
 			continue
 		}
-		err = v.Decode(by, value, func(decoded []frame.Column) {
+		err = v.WithColumns(by, value, func(decoded []frame.Column) {
 			row = append(row[:0], '[')
 			for _, position := range positions {
 				row = append(encoder.AppendValue(row, decoded, position, 0), ',')

@@ -103,7 +103,7 @@ func sameValues(stored, declared *schema.Type) bool {
 func (p *projection) bag(c *change) (bag []byte, err error) {
 	err = p.Diff(nil, c.value, func(_ batch.Kind, rest []byte, count int64) error {
 		null := ""
-		err := p.Decode(c.key, rest, func(decoded []frame.Column) {
+		err := p.WithColumns(c.key, rest, func(decoded []frame.Column) {
 			for i, position := range p.positions {
 				if p.columns[i] = decoded[position]; p.columns[i].Null(0) && !p.table.Fields[i].Type.Nullable {
 					null = p.table.Fields[i].Name

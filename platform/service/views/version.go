@@ -66,8 +66,8 @@ func (d *definition) pipelineIn(state *catalog.State) *catalog.Pipeline {
 	return p
 }
 
-// Decode calls use with the columns of a stored row, which are those of Input.
-func (d *definition) Decode(by, rest []byte, use func([]frame.Column)) error {
+// WithColumns calls use with the columns of a stored row, which are those of Input.
+func (d *definition) WithColumns(by, rest []byte, use func([]frame.Column)) error {
 	decoder, _ := d.decoders.Get().(*view.Decoder)
 	if decoder == nil {
 		var err error
@@ -89,7 +89,7 @@ func (d *definition) Encoder() *json.Encoder { return d.encoder }
 
 // object returns a stored row as a JSON object.
 func (d *definition) object(by, rest []byte) (out string, err error) {
-	err = d.Decode(by, rest, func(columns []frame.Column) {
+	err = d.WithColumns(by, rest, func(columns []frame.Column) {
 		visible := make([]frame.Column, len(d.positions))
 		for i, position := range d.positions {
 			visible[i] = columns[position]

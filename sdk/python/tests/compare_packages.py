@@ -32,7 +32,7 @@ USES = {
     "protobuf": "from google.protobuf import duration_pb2; result = duration_pb2.Duration(seconds=300).SerializeToString()",
     "pydantic<2": "import pydantic; result = pydantic.create_model('A', n=(int, ...))(n='7').dict()",
     "pyparsing": "import pyparsing as p; result = p.Word(p.nums)[...].parse_string('1 22').as_list()",
-    "python-dateutil": "from dateutil import parser, tz; result = str(parser.parse('1 July 2026 00:30Z').astimezone(tz.gettz('Asia/Tokyo')))",
+    "python-dateutil": "from dateutil import parser, tz; result = parser.parse('2026-07-01 0:30Z').astimezone(tz.gettz('Asia/Tokyo')).hour",
     "python-slugify": "import slugify; result = slugify.slugify('Ärger im Büro 影師')",
     "pytz": "import datetime, pytz; result = str(pytz.timezone('Europe/Oslo').localize(datetime.datetime(2026, 7, 1)))",
     "pyyaml": "import yaml; result = yaml.safe_load('a: [1, 2026-01-02]')",

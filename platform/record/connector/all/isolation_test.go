@@ -18,10 +18,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
 // access is one way in which a connector names a resource. Its options contain {dir}, {host}, {topic} or nothing.
@@ -61,6 +63,7 @@ var accesses = map[string][]access{
 	"kinesis":       {{"source sink", `"stream":"s",` + bucketOptions}},
 	"http":          {{"source sink", `"url":"http://{host}/"`}},
 	"faker":         {{"source lookup", `"fields.key.expression":"k","fields.at.expression":"2026-01-01"`}},
+	"view":          {{"source", `"view":"v"`}}, // see TestViewSourcesReadTheirOwnNamespace
 	"datagen":       {{"source", ""}},
 	"nexmark":       {{"source", ""}},
 	"print":         {{"sink", ""}},
@@ -76,6 +79,32 @@ func TestEveryConnectorHasIsolationCases(t *testing.T) {
 				t.Errorf("connector %s: add the files, hosts and topics that its %s uses to accesses", c.Name, role)
 			}
 		}
+	}
+}
+
+func TestViewSourcesReadTheirOwnNamespace(t *testing.T) {
+	limits, requested := teamLimits(t, ""), make(chan string, 1)
+	env := Environment{
+		Namespace: "default", Reach: func(context.Context) (*allowlist.Limits, error) { return limits, nil },
+		FollowView: func(ctx context.Context, r *weirv1.FollowViewRequest, _ func(*weirv1.FollowViewResponse) error) error {
+			requested <- r.GetNamespace()
+			<-ctx.Done()
+			return ctx.Err()
+		},
+	}
+	source, err := OpenSource(t.Context(), env, viewsource.Name, []byte(`{"view":"default/v"}`), schema.Must(viewsource.Updates(isolationRows)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	reader, err := source.Open(t.Context(), connector.Split{}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := <-requested; got != "team" {
+		t.Errorf("the source reads a view of namespace %q, want team", got)
+	}
+	if err := errors.Join(reader.Close(), source.Close()); err != nil {
+		t.Error(err)
 	}
 }
 
