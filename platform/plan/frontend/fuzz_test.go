@@ -21,6 +21,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("pipeline: clicks\nsources:\n  clicks: {topic: clicks}"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		_, _ = ParseVersion(text, nil, planversion.V1) // must not panic
+		_, _ = ParseLocal(text)
 		file, problems := Parse(text, nil)
 		once, problemsOnce := ParseOnce(text)
 		if file == nil && len(problems) == 0 || once == nil && len(problemsOnce) == 0 {
