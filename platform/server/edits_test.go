@@ -132,7 +132,8 @@ func (e *editing) untilCreated(table string) {
 		if err != nil {
 			continue
 		}
-		for answer.Receive() {
+		for more := true; more; {
+			more = answer.Receive()
 		}
 		if err = answer.Err(); answer.Close() == nil && err == nil {
 			return

@@ -225,7 +225,8 @@ func continuedConfig(now, old *described, results []calc.Column) (config json.Ra
 	if json.Unmarshal(old.Config, &was) != nil || json.Unmarshal(now.Config, &is) != nil {
 		return nil, false, false
 	}
-	if delete(was, "ttl_ms"); is["ttl_ms"] != nil {
+	delete(was, "ttl_ms")
+	if is["ttl_ms"] != nil {
 		was["ttl_ms"] = is["ttl_ms"]
 	}
 	if !slices.Contains(aggregating, old.Kind) {

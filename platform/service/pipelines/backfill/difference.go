@@ -210,7 +210,8 @@ func (d *Difference) Insert(g *jobgraph.Graph) error {
 	g.Edges = append(g.Edges, jobgraph.Edge{From: from, Operator: at, To: to, Partitioning: jobgraph.Hash, Key: d.Key, Schema: d.schema})
 	return editConfig(&g.Stages[to].Operators[1], func(c *sink.Config) error {
 		if c.Mode == connector.Append { // the new query deletes nothing, but the difference does
-			if c.Mode, c.Key = connector.Retract, d.Key; d.Upsert {
+			c.Mode, c.Key = connector.Retract, d.Key
+			if d.Upsert {
 				c.Mode = connector.Upsert
 			}
 		}

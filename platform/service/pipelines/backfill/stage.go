@@ -114,8 +114,9 @@ func stageSource(o *jobgraph.Operator, original string) error {
 	return editConfig(o, func(c *source.Config) error {
 		c.Until = &source.Until{Source: original}
 		return editOptions(&c.Options, func(options map[string]json.RawMessage) {
-			if delete(options, "slot"); original != "" && c.Connector == kafkaConnector {
-				delete(options, "group") // the original still uses both
+			delete(options, "slot") // the original still uses its replication slot and its consumer group
+			if original != "" && c.Connector == kafkaConnector {
+				delete(options, "group")
 			}
 		})
 	})
@@ -157,7 +158,8 @@ func holdSource(c *source.Config, progress map[string]source.Progress) (err erro
 		return nil
 	}
 	p := progress[c.Until.Source]
-	if c.Until.Splits, c.Until.Watermark = p.Splits, p.Watermark; c.Connector != connectors.Topic {
+	c.Until.Splits, c.Until.Watermark = p.Splits, p.Watermark
+	if c.Connector != connectors.Topic {
 		return nil
 	}
 	positions := map[string]connector.Position{}

@@ -21,7 +21,7 @@ import (
 // startBackfill creates a second pipeline that rebuilds the results of p.old and then replaces it, if the request asks
 // for that or the change allows it without a flag. It returns nil if the file is to be applied in place.
 func (s *Service) startBackfill(ctx context.Context, p *planned, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
-	if out, err := s.runningBackfill(p, r); out != nil || err != nil || p.old == nil || !holdsState(p.old) {
+	if out, err := s.runningBackfill(p, r); out != nil || err != nil || p.old == nil {
 		return out, err
 	}
 	name, diff := p.File.Name.Value, p.diff()
@@ -31,6 +31,9 @@ func (s *Service) startBackfill(ctx context.Context, p *planned, r *weirv1.Apply
 		if diff.BeginsEmpty = p.rebuilt(b.outcomes); len(diff.GetBeginsEmpty()) == 0 {
 			p.warn("to recompute all results, apply the unchanged file with --backfill", "--backfill has no effect, because no view or sink has a changed query")
 			return nil, nil //nolint:nilnil // in place
+		}
+		if !holdsState(p.old) {
+			return nil, nil //nolint:nilnil // it has read nothing yet
 		}
 		if inPlace {
 			return nil, problem.Refuse(catalog.ErrInvalid, "apply pipeline %s: --backfill cannot be combined with --stopped or --from-savepoint", name)
