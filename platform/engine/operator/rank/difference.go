@@ -1,0 +1,52 @@
+package rank
+
+import (
+	"bytes"
+
+	"github.com/weirstream/weir/platform/record/batch"
+)
+
+// difference emits the rows that leave and enter the selected ranks. Both lists omit the first skipped rows.
+func (o *Operator) difference(before, after []entry, skipped int) error {
+	from := max(int(o.config.First-1), skipped)
+	before, after = before[min(from-skipped, len(before)):], after[min(from-skipped, len(after)):]
+	if o.config.Number != "" {
+		for i := range max(len(before), len(after)) {
+			if i < len(before) && i < len(after) && bytes.Equal(before[i].row, after[i].row) {
+				continue
+			}
+			if i < len(before) {
+				if err := o.emit(before[i].row, from+i+1, batch.Delete); err != nil {
+					return err
+				}
+			}
+			if i < len(after) {
+				if err := o.emit(after[i].row, from+i+1, batch.Insert); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	}
+	// What leaves is told first: with one row wanted, the other one takes its place.
+	if err := o.only(before, after, batch.Delete); err != nil {
+		return err
+	}
+	return o.only(after, before, batch.Insert)
+}
+
+// only emits the entries that others do not have; both are in the order of their keys.
+func (o *Operator) only(entries, others []entry, kind batch.Kind) error {
+	for _, e := range entries {
+		for len(others) > 0 && bytes.Compare(others[0].key, e.key) < 0 {
+			others = others[1:]
+		}
+		if len(others) > 0 && bytes.Equal(others[0].key, e.key) {
+			continue
+		}
+		if err := o.emit(e.row, 0, kind); err != nil {
+			return err
+		}
+	}
+	return nil
+}
