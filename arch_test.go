@@ -38,13 +38,13 @@ var layers = []string{
 
 	"platform/store/blob", "platform/store/objects", "platform/store/state", "platform/store/snapshot", "platform/store/state/lazy", "platform/store/modules", "platform/store/embednats",
 
-	"platform/record/int128", "platform/record/exactsum", "platform/record/packed", "platform/record/sqltype", "platform/record/batch", "platform/record/javaregexp", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/statefun", "platform/record/format", "platform/record/connector",
+	"platform/record/int128", "platform/record/exactsum", "platform/record/packed", "platform/record/sqltype", "platform/record/valuerange", "platform/record/batch", "platform/record/javaregexp", "platform/record/expr", "platform/record/element", "platform/record/functions", "platform/record/statefun", "platform/record/format", "platform/record/connector",
 
 	"platform/engine/operator", "platform/engine/runtime", "platform/engine/worker",
 
 	"platform/control/cluster", "platform/control/controller", "platform/control/wakeup", "platform/control/agent",
 
-	"platform/plan/planversion", "platform/plan/lineage", "platform/plan/sql", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/frontend",
+	"platform/plan/planversion", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/frontend",
 
 	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/tables", "platform/service/savepoints", "platform/service/backup", "platform/service/statereader", "platform/service/gateway",
 

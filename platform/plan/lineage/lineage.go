@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/union"
 	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -71,6 +72,7 @@ type port struct {
 
 // New returns a tracer for a graph.
 func New(g *jobgraph.Graph, purpose Purpose) *Tracer {
+	g = twophase.Merge(g)
 	t := &Tracer{purpose: purpose, operators: map[string]*jobgraph.Operator{}, inputs: map[string][]port{}, known: map[port]*Stream{}}
 	for stage, o := range g.Operators() {
 		t.operators[o.ID] = o

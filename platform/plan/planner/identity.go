@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/twophase"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -102,7 +103,7 @@ func (l *logical) isSQL() bool {
 
 // identify gives the sources and the stateful operators of a plan their final IDs, and returns the resulting plan.
 func (l *logical) identify(first *Plan, before *jobgraph.Graph) (*Plan, []pipelinefile.Problem) {
-	id := &identity{logical: l, before: cmp.Or(before, &jobgraph.Graph{}), claimed: map[string]bool{}, taken: map[string]bool{}, reused: map[*node]bool{}}
+	id := &identity{logical: l, before: twophase.Merge(cmp.Or(before, &jobgraph.Graph{})), claimed: map[string]bool{}, taken: map[string]bool{}, reused: map[*node]bool{}}
 	if w, ok := l.world.(Continuation); ok {
 		id.resetsOffsets = w.ResetsOffsets()
 		for _, o := range id.before.Operators() {

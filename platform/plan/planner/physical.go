@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/sqltype"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -62,7 +63,10 @@ func MakeScaled(f *pipelinefile.File, w World, scale Scale) (*Plan, []pipelinefi
 	}
 	plan, problems := l.build()
 	if r, ok := w.(Revised); ok && len(problems) == 0 && l.isSQL() {
-		return l.identify(plan, r.Before())
+		plan, problems = l.identify(plan, r.Before())
+	}
+	if len(problems) == 0 {
+		plan.Graph = twophase.Split(plan.Graph)
 	}
 	return plan, problems
 }

@@ -30,15 +30,26 @@ func (c *Config) Arguments(in *schema.Schema) (*schema.Schema, error) {
 	return schema.Parse(c.Partial)
 }
 
-// mergePartial merges partial accumulators into their groups.
+// mergePartial merges partial accumulators into their groups. A row with empty accumulators stands for itself.
 func (o *Operator) mergePartial(rows *aggfunc.Rows) error {
 	partial := &rows.Columns[len(rows.Columns)-1]
+	if len(partial.Bytes) == 0 {
+		return o.set.Add(rows)
+	}
+	plain := *rows
+	plain.Rows, plain.Groups = nil, nil
 	for i, row := range rows.Rows {
-		if err := o.set.Merge(rows.Accs[rows.Groups[i]], partial.BytesAt(int(row)), nil, 0, nil, 0); err != nil {
+		accumulators := partial.BytesAt(int(row))
+		if len(accumulators) == 0 {
+			plain.Rows, plain.Groups = append(plain.Rows, row), append(plain.Groups, rows.Groups[i])
+		} else if err := o.set.Merge(rows.Accs[rows.Groups[i]], accumulators, nil, 0, nil, 0); err != nil {
 			return err
 		}
 	}
-	return nil
+	if len(plain.Rows) == 0 {
+		return nil
+	}
+	return o.set.Add(&plain)
 }
 
 // EndOfInput emits the final results, including the result of a global aggregate over no rows.

@@ -48,19 +48,24 @@ func PlanPartial(raw json.RawMessage, inputs []native.Input, key []string) (nati
 	if _, err := batch.NewKeyer(in, c.Keys); err != nil {
 		return native.Plan{}, native.Refuse("", "%v", err)
 	}
-	name := "accumulators"
-	for in.Index(name) >= 0 {
-		name += "_"
-	}
 	var fields []schema.Field
 	for _, k := range c.Keys {
 		fields = append(fields, in.Fields[in.Index(k)])
 	}
-	out, err := schema.New(append(fields, schema.Field{Name: name, Type: schema.Of(schema.Binary)})...)
+	out, err := schema.New(append(fields, accumulatorsField(in))...)
 	if err != nil {
 		return native.Plan{}, native.Refuse("", "invalid output columns: %v", err)
 	}
 	return native.Plan{Config: c, Output: out}, nil
+}
+
+// accumulatorsField returns a column for accumulators whose name the input does not use.
+func accumulatorsField(in *schema.Schema) schema.Field {
+	name := "accumulators"
+	for in.Index(name) >= 0 {
+		name += "_"
+	}
+	return schema.Field{Name: name, Type: schema.Of(schema.Binary)}
 }
 
 // Partial combines the rows of each group before the shuffle. It emits its groups before every barrier, so it has no

@@ -109,6 +109,10 @@ var descriptors = []Descriptor{
 		New: func(d Deps) operator.Operator { return groupagg.With(udf.NewFolders(d.Functions)) },
 	},
 	{
+		Kind: hashagg.LocalKind, Description: "Local phase of a streaming aggregation, before the shuffle",
+		New: plain(hashagg.NewLocal), Level: catalog.LevelPlanVersion2,
+	},
+	{
 		Kind: hashagg.PartialKind, Description: "Partial aggregation of bounded input before the shuffle",
 		Origin: SQL, Plan: hashagg.PlanPartial, New: plain(hashagg.NewPartial), Level: catalog.LevelPlanVersion2,
 	},

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -191,7 +192,7 @@ func incompatible(old, now *shape) string {
 // graphLines tells the difference of two graphs in lines: + added, - removed, ~ changed.
 func graphLines(from, to *jobgraph.Graph) []string {
 	var lines []string
-	for _, c := range jobgraph.Diff(from, to) {
+	for _, c := range jobgraph.Diff(twophase.Merge(from), twophase.Merge(to)) {
 		if c.State != "" || follows(to, c.Operator) || follows(from, c.Operator) {
 			continue
 		}
