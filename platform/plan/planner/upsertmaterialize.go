@@ -57,6 +57,9 @@ const keyPrefix = "key."
 func (l *logical) gather(n *node, from port) port {
 	key := n.chosen.Key
 	own, known := wayOf(from)
+	if !known && l.file.PlanVersion != 0 { // version 1 keeps the key that it has always recorded
+		own = nil
+	}
 	if len(key) == 0 { // rows are taken back in full, and have no key but their own
 		n.chosen.Key = own
 		return from

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -130,6 +131,7 @@ func TestIntervalJoinSpellings(t *testing.T) {
 		{"inner", -2, 5, pairs + "a, b WHERE (a.k = b.k AND " + within + " AND a.id < 30) OR (b.k = a.k AND a.id >= 30 AND " + within + ")"},
 		{"left", -9, -4, pairs + "a LEFT JOIN b ON a.k = b.k AND b.ts BETWEEN a.ts - INTERVAL '9' SECOND AND a.ts - INTERVAL '4' SECOND"},
 		{"full", 5, 2, pairs + "a FULL JOIN b ON a.k = b.k AND b.ts BETWEEN a.ts + INTERVAL '5' SECOND AND a.ts + INTERVAL '2' SECOND"},
+		{"inner", -2, 5, pairs + "a JOIN b ON NULLIF(a.k, 0) IS NOT DISTINCT FROM NULLIF(b.k, 0) AND " + within},
 		{"inner", 0, 0, comma + "a.ts = b.ts"},
 		{"left", 3, 3, pairs + "a LEFT JOIN b ON a.k = b.k AND a.ts = b.ts - INTERVAL '3' SECOND"},
 	} {
@@ -139,6 +141,29 @@ func TestIntervalJoinSpellings(t *testing.T) {
 			requireRows(t, ddl+c.sql, want)
 			requireRows(t, "SET 'parallelism.default' = '3';\n"+ddl+c.sql, want)
 		})
+	}
+}
+
+func TestSemiAndAntiIntervalJoinsAreExactThroughKills(t *testing.T) {
+	const bids = `CREATE TABLE bid (auction BIGINT, bidder BIGINT, dateTime TIMESTAMP(3), WATERMARK FOR dateTime AS dateTime - INTERVAL '1' HOUR)
+		WITH ('connector' = 'file', 'path' = '%s/', 'format' = 'json');
+		SELECT bidder FROM bid AS a WHERE %s (SELECT * FROM bid AS b
+			WHERE b.auction = a.auction AND b.dateTime BETWEEN a.dateTime + INTERVAL '1' SECOND AND a.dateTime + INTERVAL '4' SECOND)`
+	folder, random := t.TempDir(), rand.New(rand.NewPCG(3, 4))
+	for i := range 40 { // the source reads one file between kills
+		row := fmt.Sprintf(`{"auction":%d,"bidder":%d,"dateTime":"2026-03-01 10:00:%02d"}`, random.IntN(4), i, i)
+		if err := os.WriteFile(filepath.Join(folder, fmt.Sprintf("%02d.jsonl", i)), []byte(row+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, test := range []string{"EXISTS", "NOT EXISTS"} {
+		sql := fmt.Sprintf(bids, folder, test)
+		requireWatermarkBounds(t, sql)
+		regular, err := runInto(t, "SET 'pipeline.plan-version' = '1';\n"+sql, &result{counts: map[string]int{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		synctest.Test(t, func(t *testing.T) { through(t, sql, regular.counts, random) })
 	}
 }
 

@@ -21,6 +21,7 @@ func TestAViewIsKeptByItsKey(t *testing.T) {
 		{"SELECT city, SUM(amount) AS total FROM sales GROUP BY city", "city"},
 		{"SELECT SUM(amount) AS total, UPPER(city) AS c, city AS town FROM sales GROUP BY city HAVING COUNT(*) > 1", "town"},
 		{"SELECT COUNT(*) AS n FROM sales", "n counted"},
+		{"SELECT city, amount FROM (SELECT city, amount, ROW_NUMBER() OVER (PARTITION BY city ORDER BY amount) AS r FROM sales) WHERE r <= 2", "city,amount counted"},
 		{"SELECT city, amount FROM sales WHERE amount > 5", "city,amount counted"},
 		{"SELECT SUM(amount) AS total FROM sales GROUP BY city", "total counted"},
 		{"SELECT city, window_end, COUNT(*) AS n FROM TABLE(TUMBLE(TABLE sales, DESCRIPTOR(sold_at), INTERVAL '1' MINUTE)) GROUP BY city, window_start, window_end", "city,window_end,n counted"},

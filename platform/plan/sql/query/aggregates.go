@@ -2,6 +2,7 @@ package query
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
@@ -103,7 +104,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		if times != nil {
 			n = g.b.call(c, "ROW", n, times)
 		}
-		call.Column = g.apart(n)
+		call.Column = g.apart(g.guardedByFilter(c, fn, n))
 	}
 	if c.Filter != nil {
 		call.Filter = g.apart(must(inner.Condition(c.Filter, "FILTER")))
@@ -133,6 +134,20 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		double.Nullable = true
 	}
 	return g.result(text, call, strings.ToLower(fn), t)
+}
+
+// guardedByFilter makes the argument of an aggregate NULL for the rows that its FILTER excludes, if the argument can
+// fail for them. It applies to the functions that ignore NULL.
+func (g *groups) guardedByFilter(c *syntax.Call, fn string, argument *expr.Node) *expr.Node {
+	ignoresNull := slices.Contains([]string{"COUNT", "SUM", "AVG", "MIN", "MAX", "VAR_POP", "VAR_SAMP", "STDDEV_POP", "STDDEV_SAMP"}, fn)
+	if !g.b.optimizes() || c.Filter == nil || c.Fold != nil || !ignoresNull || !CanFail(argument) {
+		return argument
+	}
+	filter := must(g.binder().Condition(c.Filter, "FILTER"))
+	if !filter.Pure() {
+		return argument
+	}
+	return g.b.call(c, "CASE", filter, argument, expr.NullOf(argument.Type))
 }
 
 // result enters a call, which the text stands for from now on.

@@ -64,9 +64,13 @@ func (b *Binder) pull(at syntax.Node, r *Relation) (*Relation, []*expr.Node) {
 		}
 		g := *op
 		g.Keys = slices.Clone(op.Keys)
-		if len(op.Keys) > 0 || op == b.sparse || len(op.Calls) == 1 && op.Calls[0].Fn == "SINGLE_VALUE" {
+		switch single := len(op.Calls) == 1 && op.Calls[0].Fn == "SINGLE_VALUE"; {
+		case single && b.optimizes() && !uniquePerOuterRow(in, conditions) && b.canEnumerate(conditions):
+			// Several rows are an error only for the values that the enclosing query has.
+			in, conditions = b.joinEach(at, in, conditions)
+		case single || len(op.Keys) > 0 || op == b.sparse:
 			in, conditions = b.ofEach(at, in, conditions)
-		} else {
+		default:
 			in, conditions = b.evenOfNone(at, in, conditions, &g)
 		}
 		g.In = in
@@ -117,10 +121,12 @@ func (b *Binder) pullRank(at syntax.Node, r *Relation, op *Rank) (*Relation, []*
 	in, conditions = b.ofEach(at, in, conditions)
 	own := *op
 	own.In = in
-	for i, c := range conditions {
-		same := *c
-		same.Name = "IS NOT DISTINCT FROM" // Flink has NULL meet NULL here
-		conditions[i] = &same
+	if _, lateral := at.(*syntax.TableQuery); lateral || !b.optimizes() {
+		for i, c := range conditions {
+			same := *c
+			same.Name = "IS NOT DISTINCT FROM" // in Flink, NULL matches NULL here
+			conditions[i] = &same
+		}
 	}
 	need(conditions, func(id string) { own.Keys = append(own.Keys, id) })
 	out := *r
@@ -262,8 +268,50 @@ func (b *Binder) ofEach(at syntax.Node, in *Relation, conditions []*expr.Node) (
 	if !slices.ContainsFunc(conditions, func(c *expr.Node) bool { return !comparesColumn(c) }) {
 		return in, conditions
 	}
+	return b.joinEach(at, in, conditions)
+}
+
+// joinEach joins the rows of a subquery with the distinct outer values that its conditions reference.
+func (b *Binder) joinEach(at syntax.Node, in *Relation, conditions []*expr.Node) (*Relation, []*expr.Node) {
 	each := b.each(at, conditions)
 	return b.joined(at, "inner", each.rows, in, each.of(conditions)), each.same
+}
+
+// uniquePerOuterRow reports whether correlation conditions select at most one row.
+func uniquePerOuterRow(in *Relation, conditions []*expr.Node) bool {
+	var columns []string
+	need(slices.DeleteFunc(slices.Clone(conditions), func(c *expr.Node) bool { return !comparesColumn(c) }), func(id string) {
+		columns = append(columns, id)
+	})
+	return in.UniqueOn(columns...)
+}
+
+// canEnumerate reports whether a second evaluation of the enclosing query yields all values that the conditions
+// reference.
+func (b *Binder) canEnumerate(conditions []*expr.Node) bool {
+	found := b.around != nil && deterministic(b.around)
+	for _, c := range conditions {
+		c.Columns(func(name string) {
+			found = found && (!isOuter(name) || b.around.Find(strings.TrimPrefix(name, outerPrefix)) != nil)
+		})
+	}
+	return found
+}
+
+// deterministic reports whether the rows of a relation depend only on its tables. It recognizes the common operations.
+func deterministic(r *Relation) bool {
+	var expressions []*expr.Node
+	switch op := r.Op.(type) {
+	case *Calc:
+		expressions = append(Conjuncts(op.Where), op.Values...)
+	case *Join:
+		expressions = Conjuncts(op.Condition)
+	case *Scan, *Values, *Group, *Union, *Windows, *Unnest:
+	default:
+		return false
+	}
+	return !slices.ContainsFunc(expressions, func(n *expr.Node) bool { return !n.Pure() || Correlated(n) }) &&
+		!slices.ContainsFunc(r.Op.Inputs(), func(in *Relation) bool { return !deterministic(in) })
 }
 
 // evenOfNone is ofEach for aggregates without GROUP BY, which have a result also where no row is

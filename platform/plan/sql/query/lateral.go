@@ -14,7 +14,9 @@ func (b *Binder) lateral(t *syntax.Join, right *syntax.TableQuery, l *Relation, 
 	r := b.query(right.Query, around)
 	b.around = l
 	defer func(before *Group) { b.sparse = before }(b.sparse)
-	b.sparse = topGroup(r) // which has no row of no rows here, as in Flink
+	if !b.optimizes() {
+		b.sparse = topGroup(r) // as in Flink, a global aggregate of no rows has no result
+	}
 	r, conditions := b.correlated(right, r)
 	r, rs := b.renamed(right, r, right.As, right.Columns, "", outer)
 	both := &scope{tables: append(slices.Clone(ls.tables), rs.tables...), outer: outer}
