@@ -120,7 +120,7 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 	if !ok {
 		return nil, problem.Refuse(catalog.ErrConflict, "apply pipeline %s: the pipeline was deleted concurrently", name)
 	}
-	return &weirv1.ApplyPipelineResponse{Pipeline: s.Describe(state, now), Unchanged: result.Unchanged, Diff: diff, Warnings: pipelines.Problems(p.Warnings)}, nil
+	return &weirv1.ApplyPipelineResponse{Pipeline: s.Describe(state, now), Unchanged: result.Unchanged, Diff: diff, Warnings: pipelines.Problems(p.Warnings), Graph: pipelines.Operators(p.Graph)}, nil
 }
 
 // change gives the pipeline that is there, if there is one, what was planned for it.
