@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/valuerange"
 	"github.com/weirstream/weir/platform/store/snapshot"
 )
 
@@ -64,6 +65,8 @@ type Config struct {
 	DeadLetters bool `json:"dead_letters,omitempty"`
 	// Hold is where the source waits while another pipeline stands there; empty: nowhere.
 	Hold string `json:"hold,omitempty"`
+	// Ranges are the values that the query accepts. The connector can skip other rows.
+	Ranges []valuerange.Range `json:"ranges,omitempty"`
 	// Until is set in the staging graph of a backfill.
 	Until *Until `json:"until,omitempty"`
 }
@@ -143,6 +146,9 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	defer answer.End()
 	if o.source, err = o.deps.Open(background, o.config.Connector, o.config.Options, rows); err != nil {
 		return fmt.Errorf("open source: %w", err)
+	}
+	if s, ok := o.source.(valuerange.Restricter); ok && len(o.config.Ranges) > 0 {
+		s.Restrict(o.config.Ranges)
 	}
 	if s, ok := o.source.(connector.OwnerSetter); ok {
 		s.Own(connector.Owner(ctx.PipelineUID, ctx.Identity.Operator))

@@ -1,7 +1,12 @@
 package query
 
+import "github.com/weirstream/weir/platform/record/valuerange"
+
 // Scan reads a table.
-type Scan struct{ Table *Table }
+type Scan struct {
+	Table  *Table
+	Ranges []valuerange.Range // the values that the consumer accepts, by column name
+}
 
 // Inputs implements Op.
 func (*Scan) Inputs() []*Relation { return nil }

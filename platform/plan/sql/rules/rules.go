@@ -54,6 +54,7 @@ var version2 = slices.Concat(clauseRules, []Rule{
 	{"extract-join-keys", extractJoinKeys},
 	{"prune-columns", pruneColumns},
 	{"delay-watermarks", delayWatermarks},
+	{"scan-ranges", scanRanges},
 })
 
 // Optimizer applies the rules of a plan version to one statement.

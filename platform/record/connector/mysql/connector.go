@@ -38,7 +38,7 @@ var tables = database.Tables[ScanConfig, SinkConfig]{
 	Source: scanSpec, Sink: sinkSpec, Read: scanConfig, Write: sinkConfig,
 	Scan: func(cfg ScanConfig, env connector.Env) connector.Source {
 		cfg.Server.Use(env)
-		return NewScan(cfg)
+		return &restrictedScan{NewScan(cfg), cfg}
 	},
 	Ask: func(cfg ScanConfig, env connector.Env, key []string) connector.Lookup {
 		cfg.Server.Use(env)

@@ -5,20 +5,23 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/valuerange"
 )
 
 // ScanConfig configures a bounded read of a table.
 type ScanConfig struct {
 	Server Server
 	Table  Name
-	Schema *schema.Schema // of the rows to give
-	Key    []string       // in whose order it is read; nil: that of its primary key
-	Splits int            // how many tasks can share the work
+	Schema *schema.Schema     // of the rows to give
+	Key    []string           // in whose order it is read; nil: that of its primary key
+	Splits int                // how many tasks can share the work
+	Ranges []valuerange.Range // the values that the query accepts
 }
 
 // NewScan returns a source that connects when a split is opened.
@@ -35,6 +38,7 @@ type ordered struct {
 	sql    string // all rows, in no order
 	width  int    // columns before those of the key
 	answer *answer
+	ranges []string // conditions that the query applies anyway
 }
 
 // Open connects, and takes the table as it is then.
@@ -60,6 +64,7 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 	for i, k := range o.key {
 		keys[i] = k.read()
 	}
+	o.ranges = t.rangeConditions(o.cfg)
 	o.sql, o.width = "SELECT "+reading(columns)+", "+strings.Join(keys, ", ")+" FROM "+t.name, len(columns)
 	_, err = c.run(ctx, "START TRANSACTION WITH CONSISTENT SNAPSHOT")
 	return rows, t.rows, server.explain(err)
@@ -67,7 +72,7 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 
 // Ask asks for the rows of a split behind a key.
 func (o *ordered) Ask(ctx context.Context, after []string, split, splits int) (err error) {
-	var where []string
+	where := slices.Clone(o.ranges)
 	if splits > 1 {
 		where = append(where, o.share(split, splits))
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -14,15 +15,17 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
+	"github.com/weirstream/weir/platform/record/valuerange"
 )
 
 // ScanConfig configures a Scan.
 type ScanConfig struct {
 	Server Server
 	Table  Name
-	Schema *schema.Schema // of the rows to give
-	Key    []string       // in whose order a view is read
-	Splits int            // how many tasks can share the work
+	Schema *schema.Schema     // of the rows to give
+	Key    []string           // in whose order a view is read
+	Splits int                // how many tasks can share the work
+	Ranges []valuerange.Range // the values that the query accepts
 }
 
 // stripePages is how many pages of a table a split takes in turn. Where a split's stripes lie
@@ -191,28 +194,36 @@ func (r *scanReader) next(ctx context.Context, fetch *connector.Fetch) error {
 // ask asks for the rest of a stripe; false: there are no more.
 func (r *scanReader) ask() bool {
 	columns := quoteAll(r.cfg.Schema.Names())
-	var sql string
+	var sql, order string
 	var values [][]byte
+	where := r.rangeConditions()
 	switch {
 	case r.paged():
 		if r.at.Page >= r.table.pages {
 			return false
 		}
-		sql = fmt.Sprintf("SELECT %s, ctid FROM %s WHERE ctid > '(%d,%d)' AND ctid < '(%d,0)'", columns, r.table.name, r.at.Page, r.at.Row, (r.at.Page/stripePages+1)*stripePages)
+		sql = "SELECT " + columns + ", ctid FROM " + r.table.name
+		if len(where) > 0 {
+			order = " ORDER BY ctid" // the server may use an index, but the position requires this order
+		}
+		where = append(where, fmt.Sprintf("ctid > '(%d,%d)' AND ctid < '(%d,0)'", r.at.Page, r.at.Row, (r.at.Page/stripePages+1)*stripePages))
 	case r.split > 0:
 		return false
 	default:
 		key, parameters := r.rows.tuple(1)
 		sql = "SELECT " + columns + ", NULL FROM " + r.table.name
 		if r.at.Key != nil {
-			sql += " WHERE (" + key + ") > (" + parameters + ")"
+			where = append(where, "("+key+") > ("+parameters+")")
 			for _, k := range r.at.Key {
 				values = append(values, []byte(k))
 			}
 		}
-		sql += " ORDER BY " + key
+		order = " ORDER BY " + key
 	}
-	r.page = r.conn.ExecParams(context.Background(), sql, values, nil, nil, nil) // its context is that of each call which reads it
+	if len(where) > 0 {
+		sql += " WHERE " + strings.Join(where, " AND ")
+	}
+	r.page = r.conn.ExecParams(context.Background(), sql+order, values, nil, nil, nil) // its context is that of each call which reads it
 	return true
 }
 

@@ -86,7 +86,8 @@ type rows struct {
 	builder  *batch.Builder
 	open     bool
 	failed   *format.Error
-	rowBytes int // size of the strings in the current row
+	skipped  map[int64]bool // row groups; see Restrict
+	rowBytes int            // size of the strings in the current row
 
 	flat          bool  // see readColumns
 	columnarBlock int64 // the first row group that can be read as columns; earlier ones have failed to
@@ -170,6 +171,10 @@ func (r *rows) group() error {
 	groups := r.file.RowGroups()
 	for ; r.place.Block < int64(len(groups)); r.place.Block, r.place.Row = r.place.Block+1, 0 {
 		g := groups[r.place.Block]
+		if r.skipped[r.place.Block] && r.place.Row == 0 {
+			r.place.Rows += g.NumRows()
+			continue
+		}
 		if r.place.Row >= g.NumRows() {
 			if err := r.close(); err != nil {
 				return err
