@@ -79,7 +79,7 @@ func (l *lowering) sessions(r *query.Relation, op *query.Sessions) *place {
 		out.names[rest[i].ID] = name
 	}
 	c.Calls = calls(op.Calls, r, in, out)
-	copy(c.As[:], out.all(ids(rest[len(rest)-3:])))
+	copy(c.As[:], out.all(query.IDs(rest[len(rest)-3:])))
 	out.from = l.add(sessionagg.Kind, c, []string{in.from}, in.all(keys), width)
 	return out
 }

@@ -151,7 +151,7 @@ func (l *lowering) relation(r *query.Relation) *place {
 			c.Zone = l.zone
 		}
 		out := in.with(r.Columns[len(r.Columns)-3:])
-		copy(c.As[:], out.all(ids(r.Columns[len(r.Columns)-3:])))
+		copy(c.As[:], out.all(query.IDs(r.Columns[len(r.Columns)-3:])))
 		out.from = l.add(assigner.Kind, c, []string{in.from}, nil, 0)
 		return out
 	case *query.Group:
@@ -183,14 +183,6 @@ func (l *lowering) relation(r *query.Relation) *place {
 		return l.unnest(r, op)
 	}
 	panic(fmt.Sprintf("sqlfile: no operator for %T", r.Op))
-}
-
-func ids(columns []query.Column) []string {
-	var out []string
-	for _, c := range columns {
-		out = append(out, c.ID)
-	}
-	return out
 }
 
 // with is the place with more columns behind its own.

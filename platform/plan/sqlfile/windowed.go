@@ -80,7 +80,7 @@ func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
 // them; parts are its columns that tell the start, the end or the time of a window.
 // Nil: it computes something of these.
 func beforeWindows(r *query.Relation, c *query.Calc, w *query.Windows) (rows *query.Relation, parts map[string]int) {
-	ofWindow := ids(c.In.Columns[len(c.In.Columns)-3:])
+	ofWindow := query.IDs(c.In.Columns[len(c.In.Columns)-3:])
 	reads := func(n *expr.Node) (found bool) {
 		n.Columns(func(name string) { found = found || slices.Contains(ofWindow, name) })
 		return found

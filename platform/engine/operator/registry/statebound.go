@@ -7,8 +7,10 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/externalsort"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
+	"github.com/weirstream/weir/platform/engine/operator/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/join/boundedtable"
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
+	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/over"
@@ -39,6 +41,8 @@ var stateBounds = map[string]func(*jobgraph.Operator) StateBound{
 	equijoin.IntervalKind: always(ByWatermark),
 	temporal.Kind:         always(ByKeys),
 	externalsort.Kind:     always(ByInput),
+	hashjoin.Kind:         always(ByInput),
+	hashagg.Kind:          configured(groupBound),
 	boundedtable.Kind:     always(ByInput),
 	temporalfilter.Kind:   always(ByInput),
 	equijoin.Kind:         configured(joinBound),
