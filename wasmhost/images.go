@@ -165,6 +165,14 @@ func (o *Opening) MemoryBytes() uint64 { return uint64(o.module.pages(o.options)
 // Instance gives a new instance with the function open, and its handle. Where no
 // image can be had it is instantiated and opened, and the caller sees no difference.
 func (o *Opening) Instance(ctx context.Context) (*Instance, uint32, error) {
+	in, handle, err := o.open(ctx)
+	if err == nil {
+		in.memory.unreserved = min(in.memory.size, sharedBytes)
+	}
+	return in, handle, err
+}
+
+func (o *Opening) open(ctx context.Context) (*Instance, uint32, error) {
 	if !o.module.warms() {
 		return o.instantiate(ctx)
 	}
@@ -214,7 +222,7 @@ func (o *Opening) instantiate(ctx context.Context) (*Instance, uint32, error) {
 		return nil, 0, err
 	}
 	handle, err := in.Open(ctx, o.request, CallOptions{})
-	if err != nil {
+	if err = in.orBudgetError(err); err != nil {
 		return nil, 0, errors.Join(err, in.Close(ctx))
 	}
 	return in, handle, nil

@@ -94,7 +94,7 @@ func (m *Module) Instantiate(ctx context.Context, options InstanceOptions) (*Ins
 		err = in.initialize(ctx, options.Deadline)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("instantiate %s: %w", m.digest, err), in.Close(ctx))
+		return nil, errors.Join(fmt.Errorf("instantiate %s: %w", m.digest, in.orBudgetError(err)), in.Close(ctx))
 	}
 	return in, nil
 }
@@ -120,6 +120,11 @@ func (m *Module) instance(options InstanceOptions) (*Instance, error) {
 		in.memory.wanted = uint64(need) * pageBytes
 		return nil, fmt.Errorf("instantiate %s: %w", m.digest,
 			&Trap{Kind: ErrMemory, Export: exportMemory, Detail: in.memory.detail(), Progress: abi.NoCause})
+	}
+	in.memory.budget, _ = options.Imports.(MemoryBudget)
+	in.memory.unreserved = sharedBytes
+	if err := in.memory.reserve(uint64(m.report.MemoryMin) * pageBytes); err != nil { // the engine cannot be denied this part
+		return nil, fmt.Errorf("instantiate %s: %w", m.digest, err)
 	}
 	return in, nil
 }

@@ -15,6 +15,10 @@ type memory struct {
 	size     uint64
 	denied   bool   // the guest asked for more than the cap
 	wanted   uint64 // how much
+
+	budget               MemoryBudget // can be nil
+	unreserved, reserved uint64       // of size
+	rejected             error        // by the budget
 }
 
 // Allocate implements experimental.MemoryAllocator.
@@ -22,7 +26,7 @@ func (m *memory) Allocate(_, _ uint64) experimental.LinearMemory { return m }
 
 // Reallocate implements experimental.LinearMemory.
 func (m *memory) Reallocate(size uint64) []byte {
-	if size > m.capBytes {
+	if size > m.capBytes || m.reserve(size) != nil {
 		m.denied, m.wanted = true, size
 		return nil
 	}
@@ -40,6 +44,10 @@ func (m *memory) Reallocate(size uint64) []byte {
 
 // Free implements experimental.LinearMemory.
 func (m *memory) Free() {
+	if m.reserved > 0 {
+		m.budget.ReleaseMemory(int64(m.reserved))
+		m.reserved = 0
+	}
 	if m.buf != nil {
 		release(m.buf)
 		m.buf = nil

@@ -79,12 +79,14 @@ func takeSample() sample {
 	return sample{runtime: held, live: int64(s[2].Value.Uint64()), outside: max(procstats.AnonymousBytes()-held, 0)}
 }
 
-// goLimit returns the memory limit for the Go runtime. An eighth of the process's limit is left for the program's code
-// and for growth between samples.
-func (s sample) goLimit(limit int64) int64 { return max(limit-limit/8-s.outside, limit/4) }
+// anonymousLimit returns the part of a process's limit that remains after the program's code and growth between samples.
+func anonymousLimit(limit int64) int64 { return limit - max(limit/8, min(limit/4, 256<<20)) }
+
+// goLimit returns the memory limit for the Go runtime.
+func (s sample) goLimit(limit int64) int64 { return max(anonymousLimit(limit)-s.outside, limit/4) }
 
 // critical reports whether collecting garbage may no longer keep the process within its limit.
-func (s sample) critical(limit int64) bool { return s.live+s.outside > limit-limit/5 }
+func (s sample) critical(limit int64) bool { return s.live+s.outside > anonymousLimit(limit)-limit/16 }
 
 // Watch keeps the process within its limit until stop is called. It makes the garbage collector allow for memory outside
 // the heap. If memory that no account covers still brings the process near the limit, it aborts queries, the largest

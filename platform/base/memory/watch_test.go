@@ -8,7 +8,7 @@ import (
 )
 
 func TestTheCollectorAllowsForMemoryOutsideTheHeap(t *testing.T) {
-	for outside, want := range map[int64]int64{0: 896, 400: 496, 900: 256} {
+	for outside, want := range map[int64]int64{0: 768, 400: 368, 900: 256} {
 		if got := (sample{outside: outside * mib}).goLimit(1024*mib) / mib; got != want {
 			t.Errorf("with %d MiB outside the heap, the limit is %d MiB, want %d", outside, got, want)
 		}

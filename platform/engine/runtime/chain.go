@@ -83,9 +83,10 @@ type listener struct {
 
 // Emit passes a batch to everything that reads the output.
 func (n *node) Emit(output int, b *batch.Batch) error {
-	if b.Len() == 0 {
+	// One input batch can produce any number of output batches, so a task that is stopped must not finish it.
+	if err := n.chain.ctx.Err(); err != nil || b.Len() == 0 {
 		b.Release()
-		return nil
+		return err
 	}
 	if t := n.chain.trace; t.On() {
 		b = b.View() // others may read what it is made of

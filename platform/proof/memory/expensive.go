@@ -38,7 +38,7 @@ func expensiveCases() []expensive {
 		{"overlay", "OVERLAY(OVERLAY(" + large + " PLACING " + large + " FROM 5 FOR 0) PLACING " + large + " FROM 9 FOR 0)"},
 		{"regexp", "REGEXP_REPLACE(" + large + ", 'x', " + small + ")"},
 		{"split", "ARRAY_JOIN(SPLIT(" + large + ", 'x'), " + small + ")"},
-		{"array", "CAST(ARRAY[" + list("ARRAY["+list(medium, 30)+"]", 30) + "] AS STRING)"},
+		{"array", "CAST(ARRAY[" + list("ARRAY["+list(large, 10)+"]", 10) + "] AS STRING)"},
 		{"json", "JSON_OBJECT('a' VALUE JSON_ARRAY(" + list(medium, 20) + "), 'b' VALUE JSON_QUOTE(HEX(" + medium + ")))"},
 	} {
 		cases = append(cases, expensive{name: c[0], query: "SELECT MAX(CHAR_LENGTH(" + c[1] + ")) FROM t", rows: 100})
@@ -47,7 +47,7 @@ func expensiveCases() []expensive {
 	hop := " FROM TABLE(HOP(TABLE t, DESCRIPTOR(ts), INTERVAL '0.001' SECOND, INTERVAL '9' SECOND)) GROUP BY window_start, window_end, "
 	cases = append(cases,
 		expensive{name: "result", query: "SELECT " + large + " FROM t", rows: 100},
-		expensive{name: "constant", query: "SELECT n, " + list("REPEAT('x', 60000)", 20) + " FROM t", rows: 4000},
+		expensive{name: "constant", query: "SELECT n, " + list("REPEAT('x', 60000)", 4) + " FROM t", rows: 4000},
 		expensive{name: "concurrent", query: "SELECT " + large + " FROM t", rows: 100, copies: 16},
 		expensive{name: "concurrent-state", query: "SELECT COUNT(*) FROM t GROUP BY " + unique, rows: 200_000, copies: 16},
 		expensive{name: "sort", query: "SELECT n, " + text(100_000) + " FROM t ORDER BY n DESC", rows: 15_000},

@@ -45,10 +45,10 @@ type answers struct {
 }
 
 func newAnswers(ctx context.Context, account *memory.Account) *answers {
-	return &answers{ctx: ctx, account: account, portions: make(chan portion, 2)}
+	return &answers{ctx: ctx, account: account, portions: make(chan portion)}
 }
 
-// put queues a response whose rows have the given size.
+// put hands over a response whose rows have the given size.
 func (a *answers) put(m *weirv1.RunQueryResponse, bytes int) error {
 	p := portion{m, copiesPerPortion * int64(bytes)}
 	if err := a.account.Reserve(p.reserved); err != nil {
@@ -67,24 +67,14 @@ func (a *answers) send(p portion, send Send) error {
 	return send(p.response)
 }
 
-// rest sends what is left once the job has ended.
-func (a *answers) rest(send Send) error {
-	for {
-		select {
-		case p := <-a.portions:
-			if err := a.send(p, send); err != nil {
-				return err
-			}
-			continue
-		default:
-		}
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		if a.refused == 0 {
-			return nil
-		}
-		return send(&weirv1.RunQueryResponse{Refused: a.refused, Reason: a.reason})
+// finish reports the rejected rows once the job has ended.
+func (a *answers) finish(send Send) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.refused == 0 {
+		return nil
 	}
+	return send(&weirv1.RunQueryResponse{Refused: a.refused, Reason: a.reason})
 }
 
 // answer is the sink of a query, or that of its dead letters, which are counted.

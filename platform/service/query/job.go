@@ -129,7 +129,7 @@ func relay(ctx context.Context, job *Job, running *worker.Job, out *answers, end
 			if err := context.Cause(ctx); err != nil {
 				return err
 			}
-			return out.rest(send)
+			return out.finish(send)
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

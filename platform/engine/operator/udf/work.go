@@ -185,6 +185,9 @@ func (o *Operator) invoke(c causes) (result, error) {
 	}
 	ended = true
 	turn.End(r.took)
+	if err := o.guest.instance.BudgetError(); err != nil {
+		return result{}, err
+	}
 	o.recorded(out, err)
 	if err == nil {
 		err = o.effects.Decode(o.sig, &o.call, out)

@@ -26,9 +26,11 @@ const Magic = "Obj\x01"
 const (
 	maxHeadBytes = 16 << 20
 	// MaxBlockBytes bounds a block, before and after compression.
-	MaxBlockBytes = 256 << 20
-	syncBytes     = 16
-	leastBlock    = 2 + syncBytes
+	MaxBlockBytes = 64 << 20
+	// maxRecordBytes is the maximum encoded size of a record, which can be many times larger as columns.
+	maxRecordBytes = 16 << 20
+	syncBytes      = 16
+	leastBlock     = 2 + syncBytes
 )
 
 // Container is an Avro container file.
@@ -167,7 +169,7 @@ func (r *rows) Place() format.Place { return r.place }
 // Read implements format.Rows.
 func (r *rows) Read(b *batch.Builder, most int, bad func(format.BadRow)) error {
 	r.plan.bind(b)
-	for most > 0 {
+	for start := b.Rows.Footprint(); most > 0 && b.Rows.Footprint()-start < batch.MaxBytes; {
 		for r.left == 0 {
 			if err := r.open(); err != nil {
 				return err
@@ -178,7 +180,9 @@ func (r *rows) Read(b *batch.Builder, most int, bad func(format.BadRow)) error {
 		r.place.Rows++
 		r.left--
 		most--
-		r.fields(&r.plan.root)
+		if r.checkSize(); r.failed == nil {
+			r.fields(&r.plan.root)
+		}
 		if r.failed == nil {
 			b.EndRead(batch.NoTime, uint64(r.place.Rows), 0)
 			continue
@@ -194,6 +198,19 @@ func (r *rows) Read(b *batch.Builder, most int, bad func(format.BadRow)) error {
 		bad(format.BadRow{Number: r.place.Rows, Value: r.src[begin:r.pos], Why: why})
 	}
 	return nil
+}
+
+// checkSize fails the next record if it exceeds maxRecordBytes.
+func (r *rows) checkSize() {
+	begin := r.pos
+	if len(r.src)-begin <= maxRecordBytes {
+		return
+	}
+	r.over(r.typ, 0)
+	size := r.pos - begin
+	if r.begin(r.src, begin); size > maxRecordBytes {
+		r.fail(nil, fmt.Sprintf("the record exceeds the limit of %d MiB", maxRecordBytes>>20))
+	}
 }
 
 // open goes to the next block, or to the one where the place stands.

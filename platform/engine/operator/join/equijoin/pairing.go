@@ -1,6 +1,7 @@
 package equijoin
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -16,13 +17,14 @@ type pairing struct {
 	condition *expr.Program // nil: there is none
 	holds     int
 	clock     func() int64
+	ending    <-chan struct{}
 	refuse    func(reason string, b *batch.Batch, row int) error
 	tried     *batch.Builder
 	sel       []int32
 }
 
 func newPairing(ctx *operator.Context, pair *schema.Schema, condition *expr.Node, nullsMatch []int) (pairing, error) {
-	p := pairing{clock: ctx.Clock, refuse: ctx.Refuse, tried: batch.NewBuilder(pair)}
+	p := pairing{clock: ctx.Clock, ending: ctx.Ending, refuse: ctx.Refuse, tried: batch.NewBuilder(pair)}
 	var err error
 	for i := range sides {
 		if p.sides[i], err = newSide(i, ctx.Inputs[i], ctx.Key[i], nullsMatch); err != nil {
@@ -41,25 +43,31 @@ func (p *pairing) holding(input int, row []byte, found []stored) ([]stored, erro
 	if p.condition == nil || len(found) == 0 {
 		return found, nil
 	}
-	for _, e := range found {
-		l, r := row, e.row
-		if input == 1 {
-			l, r = r, l
+	kept := make([]stored, 0, len(found))
+	for rest := found; len(rest) > 0; {
+		for _, e := range rest {
+			l, r := row, e.row
+			if input == 1 {
+				l, r = r, l
+			}
+			if err := p.pair(p.tried, l, r); err != nil {
+				return nil, err
+			}
+			if p.tried.EndRow(batch.NoTime); p.tried.Full() {
+				break
+			}
 		}
-		if err := p.pair(p.tried, l, r); err != nil {
+		b := p.tried.Finish("", 0)
+		var err error
+		p.sel, err = p.chosen(b, p.sel[:0])
+		tried := b.Len()
+		if b.Release(); err != nil {
 			return nil, err
 		}
-		p.tried.EndRow(batch.NoTime)
-	}
-	b := p.tried.Finish("", 0)
-	defer b.Release()
-	var err error
-	if p.sel, err = p.chosen(b, p.sel[:0]); err != nil {
-		return nil, err
-	}
-	kept := make([]stored, 0, len(p.sel))
-	for _, i := range p.sel {
-		kept = append(kept, found[i])
+		for _, i := range p.sel {
+			kept = append(kept, rest[i])
+		}
+		rest = rest[tried:]
 	}
 	return kept, nil
 }
@@ -67,6 +75,11 @@ func (p *pairing) holding(input int, row []byte, found []stored) ([]stored, erro
 // chosen selects the pairs of a batch for which the condition is true. One for which it has
 // no value is a dead letter, and no pair.
 func (p *pairing) chosen(b *batch.Batch, sel []int32) ([]int32, error) {
+	select {
+	case <-p.ending: // a join that matches nothing does not emit, so it would not notice otherwise
+		return nil, context.Canceled
+	default:
+	}
 	p.condition.Load(b, p.clock())
 	if cap(sel) < b.Len() {
 		sel = make([]int32, 0, 2*b.Len())
