@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -101,24 +102,13 @@ func (s stateCase) run(ctx context.Context, c config, w workload) error {
 	if err := server.apply(ctx, "state", w.table()+"CREATE MATERIALIZED VIEW totals AS "+s.query+";"); err != nil {
 		return err
 	}
-	// reach waits until the pipeline has read a number of records, or has finished.
-	reach := func(records int64) (status, error) {
-		now, err := server.await(ctx, "state", func(now status) bool { return now.RecordsIn >= records || now.ended() || !worker.alive() })
-		switch {
-		case !worker.alive():
-			err = errKilled
-		case now.Pipeline.State == "failed":
-			err = errors.New(now.Pipeline.Error)
-		}
-		return now, err
-	}
-	var last status
+	var read int64
 	for i, phase := range []string{"load", "90% on 1% of the keys", "uniform"} {
-		started, from, cpu := time.Now(), last.RecordsIn, worker.cpuSeconds()
-		if last, err = reach(w.keys + int64(i)*w.updates); err != nil {
+		started, from, cpu := time.Now(), read, worker.cpuSeconds()
+		if read, err = awaitRecords(ctx, server, worker, "source", w.keys+int64(i)*w.updates); err != nil {
 			return err
 		}
-		records := float64(last.RecordsIn - from)
+		records := float64(read - from)
 		fmt.Printf("%-9s %-22s %8.0f records/s, %8.0f per CPU second of the worker\n", s.name, phase,
 			records/time.Since(started).Seconds(), records/(worker.cpuSeconds()-cpu))
 	}
@@ -128,12 +118,18 @@ func (s stateCase) run(ctx context.Context, c config, w workload) error {
 		return err
 	}
 	defer worker.kill()
-	if err := s.awaitInput(ctx, worker, last); err != nil {
+	if _, err := awaitRecords(ctx, server, worker, s.probe, 1); err != nil {
 		return err
 	}
 	fmt.Printf("%-9s first records at the %s %.1f s after kill -9\n", s.name, s.probe, time.Since(killed).Seconds())
-	if _, err := reach(1 << 62); err != nil {
+	last, err := server.await(ctx, "state", func(now status) bool { return now.ended() || !worker.alive() })
+	switch {
+	case err != nil:
 		return err
+	case !worker.alive():
+		return errKilled
+	case last.Pipeline.State == "failed":
+		return errors.New(last.Pipeline.Error)
 	}
 	var result bytes.Buffer
 	if err := server.cli(ctx, &result, "sql", "-o", "json", "-e", "SELECT CAST(a AS STRING) || '/' || CAST(b AS STRING) FROM totals"); err != nil {
@@ -146,18 +142,29 @@ func (s stateCase) run(ctx context.Context, c config, w workload) error {
 	return nil
 }
 
-// awaitInput waits until the metrics of a new worker show that the probed operator has received a record.
-func (s stateCase) awaitInput(ctx context.Context, worker *process, before status) error {
-	i := slices.IndexFunc(before.Operators, func(o operatorStatus) bool { return o.Kind == s.probe })
-	if i < 0 {
-		return fmt.Errorf("the pipeline has no operator of kind %s", s.probe)
-	}
-	received := regexp.MustCompile(`(?m)^weir_operator_records_in_total\{.*operator="` + regexp.QuoteMeta(before.Operators[i].Operator) + `".*\} [1-9]`)
-	for {
-		metrics, err := worker.request(ctx, http.MethodGet, "/metrics", "")
-		if err != nil || received.Match(metrics) {
-			return err
+// awaitRecords waits until an operator of a kind has received a number of records on the worker, and returns its count.
+// It reads the worker's metrics, which are more recent than the status and start at 0 in a new process.
+func awaitRecords(ctx context.Context, server, worker *process, kind string, records int64) (int64, error) {
+	id := ""
+	for ; worker.alive(); time.Sleep(pollInterval) {
+		now, err := server.status(ctx, "state")
+		if err != nil {
+			return 0, err
 		}
-		time.Sleep(pollInterval)
+		if now.ended() {
+			return 0, fmt.Errorf("the pipeline has %s too early: %s", now.Pipeline.State, now.Pipeline.Error)
+		}
+		i := slices.IndexFunc(now.Operators, func(o operatorStatus) bool { return o.Kind == kind })
+		if i >= 0 {
+			id = now.Operators[i].Operator
+		} // the status has no operators while the job restarts
+		metrics, _ := worker.request(ctx, http.MethodGet, "/metrics", "") // a failure is retried
+		counter := regexp.MustCompile(`(?m)^weir_operator_records_in_total\{.*operator="` + regexp.QuoteMeta(id) + `".*\} (.*)$`)
+		if m := counter.FindSubmatch(metrics); m != nil {
+			if count, _ := strconv.ParseFloat(string(m[1]), 64); int64(count) >= records {
+				return int64(count), nil
+			}
+		}
 	}
+	return 0, errKilled
 }
