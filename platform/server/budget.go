@@ -1,12 +1,17 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/memory"
+	"github.com/weirstream/weir/platform/base/metrics"
+	"github.com/weirstream/weir/platform/service/diagnose"
+	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
 // natsCacheTenths is the share of the memory limit that published output can occupy in the embedded NATS's cache.
@@ -32,6 +37,48 @@ func (s *process) spillDir() string { return filepath.Join(s.options.DataDir, "c
 
 // pipelineAccount opens the memory account of a pipeline, whose name is qualified by its namespace.
 func (s *process) pipelineAccount(pipeline string) *memory.Account {
-	namespace, name, _ := strings.Cut(pipeline, "/")
+	namespace, name, qualified := strings.Cut(pipeline, "/")
+	if !qualified { // state is preloaded on a worker that does not know the pipeline yet
+		return s.memory.Child(memory.Pipeline, pipeline, 0)
+	}
 	return s.memory.Namespace(namespace).Child(memory.Pipeline, name, 0)
+}
+
+func (s *process) memoryNumbers() *metrics.Memory {
+	root := s.memory.Usage()
+	out := &metrics.Memory{
+		ProcessLimit: s.options.MemoryBytes, Budget: metrics.Reservation{Used: root.Used, Limit: root.Limit}, Namespaces: map[string]metrics.NamespaceMemory{},
+	}
+	for _, namespace := range root.Children {
+		if len(namespace.Children) == 0 {
+			continue
+		}
+		n := metrics.NamespaceMemory{Reservation: metrics.Reservation{Used: namespace.Used, Limit: namespace.Limit}, Pipelines: map[string]metrics.Reservation{}}
+		for _, job := range namespace.Children {
+			if job.Scope == memory.Query {
+				n.Queries += job.Used
+				continue
+			}
+			other := n.Pipelines[job.Name] // state that is preloaded for its next attempt has an account of its own
+			n.Pipelines[job.Name] = metrics.Reservation{Used: other.Used + job.Used, Limit: max(other.Limit, job.Limit)}
+		}
+		out.Namespaces[namespace.Name] = n
+	}
+	return out
+}
+
+// checkMemory reports the pipelines that are near their memory limits, or else the budget of this process.
+func (s *process) checkMemory() rpc.Check {
+	return rpc.Check{Name: "memory", Do: func(context.Context) (found []rpc.Finding, _ error) {
+		for p := range s.node.View().Pipelines("") {
+			if text := s.pipelines.Status.MemoryWarning(p); text != "" {
+				found = append(found, rpc.Finding{Severity: rpc.Warning, Text: catalog.Key(p.Namespace, p.Name) + ": " + text, Hint: diagnose.MemoryHint})
+			}
+		}
+		if len(found) > 0 {
+			return found, nil
+		}
+		return []rpc.Finding{{Severity: rpc.OK, Text: fmt.Sprintf("this process has a limit of %s, and %s of its budget of %s is reserved",
+			memory.FormatBytes(s.options.MemoryBytes), memory.FormatBytes(s.memory.Used()), memory.FormatBytes(memory.Budget(s.options.MemoryBytes)))}}, nil
+	}}
 }

@@ -24,6 +24,7 @@ func (s *process) checks() []rpc.Check {
 		rpc.CheckClock(s.node, s.options.Clock),
 		rpc.CheckRaft(s.node),
 		rpc.CheckWorkers(s.node, s.controller.Lost),
+		s.checkMemory(),
 		s.checkApart(),
 		rpc.CheckSecrets(s.node, s.ring),
 		rpc.CheckNATS(s.conn, s.natsTrouble, s.natsSpace),

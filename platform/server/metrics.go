@@ -68,7 +68,7 @@ func (s *process) snapshot() metrics.Snapshot {
 
 // processNumbers are those that every process has.
 func (s *process) processNumbers() metrics.Snapshot {
-	out := metrics.Snapshot{Images: s.imageNumbers(), Blobs: s.blobNumbers(), Build: metrics.Build{Version: s.options.Version, Revision: s.options.Revision, Go: runtime.Version()}}
+	out := metrics.Snapshot{Memory: s.memoryNumbers(), Images: s.imageNumbers(), Blobs: s.blobNumbers(), Build: metrics.Build{Version: s.options.Version, Revision: s.options.Revision, Go: runtime.Version()}}
 	if s.tls != nil {
 		out.CertificateEnds = s.tls.State().Expires.Unix()
 	}

@@ -63,6 +63,8 @@ const (
 	LevelScheduledSavepoints
 	// LevelViewSources is for graphs that read the materialized views of other pipelines.
 	LevelViewSources
+	// LevelMemoryLimits is for the memory limits of namespaces, pipelines and queries.
+	LevelMemoryLimits
 
 	afterHighest
 )
@@ -100,6 +102,8 @@ var brings = [afterHighest]string{
 
 	LevelScheduledSavepoints: "scheduled savepoints",
 	LevelViewSources:         "pipelines that read materialized views",
+
+	LevelMemoryLimits: "memory limits of namespaces, pipelines and queries",
 }
 
 // Brings describes the features that a level enables.

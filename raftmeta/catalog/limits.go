@@ -10,7 +10,7 @@ type Limits struct {
 	ModuleBytes int64 `json:"module_bytes,omitempty"` // of all versions that are kept
 
 	Guests GuestLimits  `json:"guests,omitzero"`
-	Memory MemoryLimits `json:"memory,omitzero"`
+	Memory MemoryLimits `json:"memory,omitzero" level:"26"`
 
 	// Hosts and Folders are all that connectors may reach, with commas between them.
 	Hosts   string `json:"hosts,omitempty"   level:"18"`
@@ -46,8 +46,24 @@ type LimitChange struct {
 	GuestShare  *int   `json:"guest_share,omitempty"`
 	GuestMemory *int64 `json:"guest_memory,omitempty"`
 
+	TotalMemory    *int64 `json:"total_memory,omitempty"    level:"26"`
+	PipelineMemory *int64 `json:"pipeline_memory,omitempty" level:"26"`
+	QueryMemory    *int64 `json:"query_memory,omitempty"    level:"26"`
+
 	Hosts   *string `json:"hosts,omitempty"   level:"18"`
 	Folders *string `json:"folders,omitempty" level:"18"`
+}
+
+// SetMemory names the memory limits that differ between now and to. Older processes do not know these limits, so
+// unchanged ones are left out.
+func (c *LimitChange) SetMemory(now, to MemoryLimits) {
+	differing := func(now, to int64) *int64 {
+		if now == to {
+			return nil
+		}
+		return &to
+	}
+	c.TotalMemory, c.PipelineMemory, c.QueryMemory = differing(now.Total, to.Total), differing(now.Pipeline, to.Pipeline), differing(now.Query, to.Query)
 }
 
 // SetLimits changes limits of a namespace. What is above them already stays; only
@@ -71,10 +87,13 @@ func (c *SetLimits) apply(tx *txn) error {
 	change(&next.Limits.ModuleBytes, c.Limits.ModuleBytes)
 	change(&next.Limits.Guests.Share, c.Limits.GuestShare)
 	change(&next.Limits.Guests.MemoryBytes, c.Limits.GuestMemory)
+	change(&next.Limits.Memory.Total, c.Limits.TotalMemory)
+	change(&next.Limits.Memory.Pipeline, c.Limits.PipelineMemory)
+	change(&next.Limits.Memory.Query, c.Limits.QueryMemory)
 	change(&next.Limits.Hosts, c.Limits.Hosts)
 	change(&next.Limits.Folders, c.Limits.Folders)
 	l := next.Limits
-	if l.Slots < 0 || l.Pipelines < 0 || l.Modules < 0 || l.ModuleBytes < 0 || l.Guests.MemoryBytes < 0 {
+	if l.Slots < 0 || l.Pipelines < 0 || l.Modules < 0 || l.ModuleBytes < 0 || l.Guests.MemoryBytes < 0 || min(l.Memory.Total, l.Memory.Pipeline, l.Memory.Query) < 0 {
 		return refuse(ErrInvalid, "%s: a limit must not be negative; 0 means no limit", what)
 	}
 	if s := l.Guests.Share; s != 0 && (s < MinGuestShare || s > MaxGuestShare) {

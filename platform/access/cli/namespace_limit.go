@@ -15,7 +15,7 @@ import (
 
 func (a *app) namespaceLimit() *cobra.Command {
 	var slots, pipelines, modules uint32
-	var bytes, memory uint64
+	var bytes, memory, totalMemory, pipelineMemory, queryMemory uint64
 	var share uint32
 	var hosts, folders string
 	var unlimited bool
@@ -27,7 +27,8 @@ the current usage, run weir namespace list.
 
 Existing resources are not affected; only requests that would exceed a limit are
 rejected. Functions that exceed --cpu are throttled. A function that exceeds --memory
-fails its pipeline.
+fails its pipeline. At --total-memory, --pipeline-memory or --query-memory, state moves
+to disk, and a pipeline or query that cannot spill fails.
 
 --hosts and --directories are allowlists for connectors. The value "any" removes the
 restriction, and "none" denies all access.`,
@@ -52,6 +53,10 @@ restriction, and "none" denies all access.`,
 				GuestMemory: given(cmd, "memory", &memory),
 				Hosts:       given(cmd, "hosts", &hosts),
 				Folders:     given(cmd, "directories", &folders),
+
+				TotalMemory:    given(cmd, "total-memory", &totalMemory),
+				PipelineMemory: given(cmd, "pipeline-memory", &pipelineMemory),
+				QueryMemory:    given(cmd, "query-memory", &queryMemory),
 			}
 			named := !proto.Equal(limits, &weirv1.NamespaceLimits{})
 			switch {
@@ -59,7 +64,8 @@ restriction, and "none" denies all access.`,
 				return usageError(fmt.Errorf("--unlimited cannot be combined with other limits"), "to remove a single limit, set it to 0, such as --slots 0")
 			case unlimited:
 				limits = &weirv1.NamespaceLimits{Slots: new(uint32), Pipelines: new(uint32), Modules: new(uint32), ModuleBytes: new(uint64),
-					GuestShare: new(uint32), GuestMemory: new(uint64), Hosts: new(string), Folders: new(string)}
+					GuestShare: new(uint32), GuestMemory: new(uint64), Hosts: new(string), Folders: new(string),
+					TotalMemory: new(uint64), PipelineMemory: new(uint64), QueryMemory: new(uint64)}
 			case !named:
 				return usageError(fmt.Errorf("no limit specified"), "usage: %s; see %s --help", cmd.UseLine(), cmd.CommandPath())
 			}
@@ -76,6 +82,9 @@ restriction, and "none" denies all access.`,
 	cmd.Flags().Uint32Var(&modules, "modules", 0, "maximum number of modules")
 	cmd.Flags().Var((*sizeFlag)(&bytes), "bytes", "maximum total size of all stored module versions, such as 200MiB")
 	cmd.Flags().Var((*sizeFlag)(&memory), "memory", "maximum memory of functions per worker, such as 512MiB")
+	cmd.Flags().Var((*sizeFlag)(&totalMemory), "total-memory", "maximum memory of all pipelines and queries per worker, such as 2GiB")
+	cmd.Flags().Var((*sizeFlag)(&pipelineMemory), "pipeline-memory", "maximum memory of each pipeline per worker")
+	cmd.Flags().Var((*sizeFlag)(&queryMemory), "query-memory", "maximum memory of each ad hoc query")
 	cmd.Flags().Var((*shareFlag)(&share), "cpu", "maximum CPUs used by functions per worker, such as 0.5; at least 0.05")
 	cmd.Flags().StringVar(&hosts, "hosts", "", "hosts that connectors can reach: comma-separated names, *.DOMAIN patterns, addresses or networks, each with an optional "+
 		":PORT; or any, or none")
@@ -102,11 +111,16 @@ func limitsText(l *weirv1.NamespaceLimits) string {
 			list = append(list, fmt.Sprintf("%s %d", e.text, e.limit))
 		}
 	}
-	if n := l.GetModuleBytes(); n > 0 {
-		list = append(list, "module size "+size(n))
-	}
-	if n := l.GetGuestMemory(); n > 0 {
-		list = append(list, "function memory "+size(n))
+	for _, e := range []struct {
+		text  string
+		limit uint64
+	}{
+		{"module size", l.GetModuleBytes()}, {"total memory", l.GetTotalMemory()}, {"memory per pipeline", l.GetPipelineMemory()},
+		{"memory per query", l.GetQueryMemory()}, {"function memory", l.GetGuestMemory()},
+	} {
+		if e.limit > 0 {
+			list = append(list, e.text+" "+size(e.limit))
+		}
 	}
 	if n := l.GetGuestShare(); n > 0 {
 		list = append(list, "function CPU "+cpus(n))

@@ -105,6 +105,7 @@ func (a *app) statusText(s *weirv1.PipelineStatus) string {
 		"modules", modulesLine(pl.GetModules()),
 		"records", fmt.Sprintf("%s in, %s out, lag %s", count(s.GetRecordsIn()), count(s.GetRecordsOut()), count(s.GetLagRecords())),
 		"checkpoint", checkpointLine(s.GetLastCheckpoint()),
+		"memory", memoryLine(s),
 		"functions", functionsLine(s.GetFunctions()),
 		"last error", functionsProblem(s.GetFunctions()),
 	)

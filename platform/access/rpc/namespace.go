@@ -111,11 +111,12 @@ func (h *systemHandler) deleteNamespace(ctx context.Context, r *weirv1.DeleteNam
 func (h *systemHandler) setNamespaceLimits(ctx context.Context, r *weirv1.SetNamespaceLimitsRequest) (*weirv1.SetNamespaceLimitsResponse, error) {
 	c := &catalog.SetLimits{At: time.Now().UnixMicro(), Namespace: r.GetName()}
 	if l := r.GetLimits(); l != nil {
-		if n := max(l.GetModuleBytes(), l.GetGuestMemory()); n > math.MaxInt64 {
+		if n := max(l.GetModuleBytes(), l.GetGuestMemory(), l.GetTotalMemory(), l.GetPipelineMemory(), l.GetQueryMemory()); n > math.MaxInt64 {
 			return nil, fmt.Errorf("limit namespace %s: %d bytes is out of range: %w", r.GetName(), n, catalog.ErrInvalid)
 		}
 		c.Limits = catalog.LimitChange{Slots: as[int](l.Slots), Pipelines: as[int](l.Pipelines), Modules: as[int](l.Modules), ModuleBytes: as[int64](l.ModuleBytes),
 			GuestShare: as[int](l.GuestShare), GuestMemory: as[int64](l.GuestMemory)}
+		h.limitMemory(c, l)
 		if err := h.limitReach(c, l); err != nil {
 			return nil, err
 		}
@@ -132,6 +133,15 @@ func (h *systemHandler) setNamespaceLimits(ctx context.Context, r *weirv1.SetNam
 		return nil, fmt.Errorf("limit namespace %s: the namespace was deleted concurrently: %w", r.GetName(), catalog.ErrConflict)
 	}
 	return &weirv1.SetNamespaceLimitsResponse{Namespace: namespaceMessage(state, n)}, nil
+}
+
+func (h *systemHandler) limitMemory(c *catalog.SetLimits, l *weirv1.NamespaceLimits) {
+	var now catalog.MemoryLimits
+	if n, ok := h.deps.Node.View().Namespace(c.Namespace); ok {
+		now = n.Limits.Memory
+	}
+	or := func(given *uint64, current int64) int64 { return *cmp.Or(as[int64](given), &current) }
+	c.Limits.SetMemory(now, catalog.MemoryLimits{Total: or(l.TotalMemory, now.Total), Pipeline: or(l.PipelineMemory, now.Pipeline), Query: or(l.QueryMemory, now.Query)})
 }
 
 // limitReach adds what connectors may reach, if that changes: older processes do not know of it.
@@ -162,13 +172,15 @@ func as[To, From int | int64 | uint32 | uint64](n *From) *To {
 
 func limitsMessage(l catalog.Limits) *weirv1.NamespaceLimits {
 	return &weirv1.NamespaceLimits{Slots: as[uint32](&l.Slots), Pipelines: as[uint32](&l.Pipelines), Modules: as[uint32](&l.Modules), ModuleBytes: as[uint64](&l.ModuleBytes),
-		GuestShare: as[uint32](&l.Guests.Share), GuestMemory: as[uint64](&l.Guests.MemoryBytes), Hosts: &l.Hosts, Folders: &l.Folders}
+		GuestShare: as[uint32](&l.Guests.Share), GuestMemory: as[uint64](&l.Guests.MemoryBytes), Hosts: &l.Hosts, Folders: &l.Folders,
+		TotalMemory: as[uint64](&l.Memory.Total), PipelineMemory: as[uint64](&l.Memory.Pipeline), QueryMemory: as[uint64](&l.Memory.Query)}
 }
 
 func namespaceMessage(state *catalog.State, n *catalog.Namespace) *weirv1.Namespace {
 	out := &weirv1.Namespace{Name: n.Name, Topics: length(state.Topics(n.Name)), Modules: length(state.Modules(n.Name)), Pipelines: length(state.Pipelines(n.Name)),
 		Limits: limitsMessage(n.Limits), Used: limitsMessage(state.Used(n.Name))}
 	out.Used.GuestShare, out.Used.GuestMemory = nil, nil // only workers know
+	out.Used.TotalMemory, out.Used.PipelineMemory, out.Used.QueryMemory = nil, nil, nil
 	out.Used.Hosts, out.Used.Folders = nil, nil
 	if n.Created > 0 {
 		out.Created = timestamppb.New(time.UnixMicro(n.Created))

@@ -23,6 +23,7 @@ type Snapshot struct {
 	// CertificateEnds is since the epoch, in seconds; 0: there is no certificate.
 	CertificateEnds int64
 	Cluster         *Cluster // nil: this process does not lead
+	Memory          *Memory
 }
 
 // Build is what a process was built from.
@@ -219,6 +220,9 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 	out <- prometheus.MustNewConstMetric(buildInfo, prometheus.GaugeValue, 1, s.Build.Version, s.Build.Revision, s.Build.Go)
 	if s.CertificateEnds != 0 {
 		out <- prometheus.MustNewConstMetric(certificateEnds, prometheus.GaugeValue, float64(s.CertificateEnds))
+	}
+	if s.Memory != nil {
+		s.Memory.collect(out)
 	}
 	if s.Cluster != nil {
 		s.Cluster.collect(out)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -41,6 +42,8 @@ type Options struct {
 	Log      *slog.Logger
 	// Quotas hold the guests of namespaces to their limits; nil: nothing does.
 	Quotas *quota.Accounts
+	// Memory is the account of the process, in which the limits of namespaces are set. It can be nil.
+	Memory *memory.Account
 	// Damaged hears of objects that were not what they should be; nil: nobody does.
 	Damaged func(object string)
 	// Warm brings a piece of an object to the cache; nil: there is none.
@@ -166,8 +169,9 @@ func progress(j *worker.Job) uint64 {
 
 // Assign takes what the leader says that this worker holds.
 func (a *Agent) Assign(epoch uint64, u cluster.Update) {
-	if a.options.Quotas != nil {
-		for _, p := range u.Assigned {
+	for _, p := range u.Assigned {
+		a.options.Memory.Namespace(p.Pipeline.Namespace).SetLimits(memory.Limits(p.Memory))
+		if a.options.Quotas != nil {
 			a.options.Quotas.Of(p.Pipeline.Namespace).Limit(quota.Limits{Share: p.Guests.Share, MemoryBytes: p.Guests.MemoryBytes})
 		}
 	}

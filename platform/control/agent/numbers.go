@@ -65,6 +65,10 @@ func (a *Agent) Tasks(uid string, attempt uint64) []cluster.TaskNumbers {
 		if slices.Contains(owing, t) {
 			n.Owes = checkpoint
 		}
+		if len(out) == 0 {
+			usage := j.Memory()
+			n.JobMemory, n.JobMemoryLimit = usage.Used, usage.Limit
+		}
 		out = append(out, n)
 	}
 	return out
@@ -82,7 +86,7 @@ func numbersOf(t *runtime.Task) cluster.TaskNumbers {
 			ID: spec.ID, Kind: spec.Kind,
 			RecordsIn: m.RecordsIn.Load(), RecordsOut: m.RecordsOut.Load(), BytesIn: m.BytesIn.Load(), BytesOut: m.BytesOut.Load(),
 			Late: m.LateRecords.Load(), DeadLetters: m.DeadLetters.Load(), Lag: m.LagRecords.Load(), WatermarkMicros: m.WatermarkMicros.Load(),
-			StateKeys: m.StateKeys.Load(), StateBytes: m.StateBytes.Load(), Timers: m.Timers.Load(), StateLeft: m.StateLeft.Load(),
+			StateKeys: m.StateKeys.Load(), StateBytes: m.StateBytes.Load(), Timers: m.Timers.Load(), StateLeft: m.StateLeft.Load(), StateDisk: m.StateDisk.Load(),
 			GuestCalls: m.GuestCalls.Load(), GuestTraps: m.GuestTraps.Load(), GuestNanos: m.GuestNanos.Load(), GuestMemory: m.GuestBytes.Load(),
 			MessagesWaiting: m.MessagesWaiting.Load(), RequestsInFlight: m.RequestsInFlight.Load(), Quarantined: m.Quarantined.Load(),
 			LoopBytes: m.LoopBytes.Load(), Problem: problem.Text, ProblemMicros: problem.Micros, ProblemSince: problem.Since,

@@ -87,6 +87,8 @@ type Assigned struct {
 	Workers  map[uint64]string // address by epoch, of every worker of the job
 	// Guests are the limits of its namespace on guests in this process.
 	Guests catalog.GuestLimits
+	// Memory holds the memory limits of its namespace.
+	Memory catalog.MemoryLimits
 	Level  int // of the catalog
 }
 

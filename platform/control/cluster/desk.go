@@ -266,7 +266,7 @@ func (u *Update) add(state *catalog.State, p *catalog.Pipeline, epoch uint64, he
 	}
 	a := Assigned{Pipeline: p, Workers: map[uint64]string{}, Level: state.Settings.Level}
 	if n, ok := state.Namespace(p.Namespace); ok {
-		a.Guests = n.Limits.Guests
+		a.Guests, a.Memory = n.Limits.Guests, n.Limits.Memory
 	}
 	for _, e := range p.Job.Slots.Workers() {
 		if w, ok := state.Worker(e); ok {

@@ -19,6 +19,8 @@ type TaskNumbers struct {
 	Operators    []OperatorNumbers
 	Owes         uint64     // the checkpoint that waits for it; 0: none does
 	Heavy        []HeavyKey // of the rows that it sends
+	// JobMemory and JobMemoryLimit describe the job's memory account on the worker. They are set for its first task there.
+	JobMemory, JobMemoryLimit int64
 }
 
 // HeavyKey is a key that a large share of the rows has which a task sends to a stage.
@@ -39,6 +41,7 @@ type OperatorNumbers struct {
 	StateKeys, StateBytes  int64
 	Timers                 int64
 	StateLeft              int64 // bytes of files that are still to be loaded
+	StateDisk              int64
 	GuestCalls, GuestTraps uint64
 	GuestNanos             uint64
 	GuestMemory            int64

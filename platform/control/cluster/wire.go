@@ -28,6 +28,7 @@ func WordMessage(w Word) (*weirv1.FollowResponse, error) {
 				return nil, fmt.Errorf("encode pipeline %s: %w", a.Pipeline.UID, err)
 			}
 			u.Assigned = append(u.Assigned, &weirv1.Assigned{Pipeline: b, Workers: a.Workers, CatalogLevel: uint32(a.Level),
+				TotalMemory: a.Memory.Total, PipelineMemory: a.Memory.Pipeline, QueryMemory: a.Memory.Query,
 				GuestShare: uint32(a.Guests.Share), GuestMemory: uint64(a.Guests.MemoryBytes)})
 		}
 		out.Word = &weirv1.FollowResponse_Assignments{Assignments: u}
@@ -68,6 +69,7 @@ func wordOf(m *weirv1.FollowResponse) (Word, error) {
 				return Word{}, fmt.Errorf("read an assigned pipeline: invalid Wasm limits of %d millicores and %d bytes", a.GetGuestShare(), a.GetGuestMemory())
 			}
 			u.Assigned = append(u.Assigned, Assigned{Pipeline: p, Workers: a.GetWorkers(), Level: int(a.GetCatalogLevel()),
+				Memory: catalog.MemoryLimits{Total: a.GetTotalMemory(), Pipeline: a.GetPipelineMemory(), Query: a.GetQueryMemory()},
 				Guests: catalog.GuestLimits{Share: int(a.GetGuestShare()), MemoryBytes: int64(a.GetGuestMemory())}})
 		}
 		return Word{Update: u}, nil
@@ -248,7 +250,7 @@ func jobMessage(j JobNumbers) *weirv1.JobNumbers {
 	out := &weirv1.JobNumbers{Uid: j.UID, Attempt: j.Attempt}
 	for _, t := range j.Tasks {
 		m := &weirv1.TaskNumbers{Stage: uint32(t.Stage), Index: uint32(t.Index), Busy: durationpb.New(t.Busy), Waited: durationpb.New(t.Waited)}
-		m.Owes = t.Owes
+		m.Owes, m.JobMemory, m.JobMemoryLimit = t.Owes, t.JobMemory, t.JobMemoryLimit
 		for _, k := range t.Heavy {
 			m.Heavy = append(m.Heavy, &weirv1.HeavyKey{Stage: uint32(k.Stage), Key: k.Key, Share: k.Share})
 		}
@@ -256,7 +258,7 @@ func jobMessage(j JobNumbers) *weirv1.JobNumbers {
 			m.Operators = append(m.Operators, &weirv1.OperatorNumbers{
 				Id: o.ID, Kind: o.Kind, RecordsIn: o.RecordsIn, RecordsOut: o.RecordsOut, BytesIn: o.BytesIn, BytesOut: o.BytesOut,
 				Late: o.Late, DeadLetters: o.DeadLetters, Lag: o.Lag, WatermarkMicros: o.WatermarkMicros,
-				StateKeys: o.StateKeys, StateBytes: o.StateBytes, Timers: o.Timers, StateLeft: o.StateLeft,
+				StateKeys: o.StateKeys, StateBytes: o.StateBytes, Timers: o.Timers, StateLeft: o.StateLeft, StateDisk: o.StateDisk,
 				GuestCalls: o.GuestCalls, GuestTraps: o.GuestTraps, GuestNanos: o.GuestNanos, GuestMemory: o.GuestMemory,
 				MessagesWaiting: o.MessagesWaiting, RequestsInFlight: o.RequestsInFlight, Quarantined: o.Quarantined,
 				LoopBytes: o.LoopBytes, Problem: o.Problem, ProblemMicros: o.ProblemMicros, ProblemSince: o.ProblemSince,
@@ -277,7 +279,7 @@ func jobOf(m *weirv1.JobNumbers) JobNumbers {
 	out := JobNumbers{UID: m.GetUid(), Attempt: m.GetAttempt()}
 	for _, t := range m.GetTasks() {
 		n := TaskNumbers{Stage: int(t.GetStage()), Index: int(t.GetIndex()), Busy: t.GetBusy().AsDuration(), Waited: t.GetWaited().AsDuration()}
-		n.Owes = t.GetOwes()
+		n.Owes, n.JobMemory, n.JobMemoryLimit = t.GetOwes(), t.GetJobMemory(), t.GetJobMemoryLimit()
 		for _, k := range t.GetHeavy() {
 			n.Heavy = append(n.Heavy, HeavyKey{Stage: int(k.GetStage()), Key: k.GetKey(), Share: k.GetShare()})
 		}
@@ -285,7 +287,7 @@ func jobOf(m *weirv1.JobNumbers) JobNumbers {
 			n.Operators = append(n.Operators, OperatorNumbers{
 				ID: o.GetId(), Kind: o.GetKind(), RecordsIn: o.GetRecordsIn(), RecordsOut: o.GetRecordsOut(), BytesIn: o.GetBytesIn(), BytesOut: o.GetBytesOut(),
 				Late: o.GetLate(), DeadLetters: o.GetDeadLetters(), Lag: o.GetLag(), WatermarkMicros: o.GetWatermarkMicros(),
-				StateKeys: o.GetStateKeys(), StateBytes: o.GetStateBytes(), Timers: o.GetTimers(), StateLeft: o.GetStateLeft(),
+				StateKeys: o.GetStateKeys(), StateBytes: o.GetStateBytes(), Timers: o.GetTimers(), StateLeft: o.GetStateLeft(), StateDisk: o.GetStateDisk(),
 				GuestCalls: o.GetGuestCalls(), GuestTraps: o.GetGuestTraps(), GuestNanos: o.GetGuestNanos(), GuestMemory: o.GetGuestMemory(),
 				MessagesWaiting: o.GetMessagesWaiting(), RequestsInFlight: o.GetRequestsInFlight(), Quarantined: o.GetQuarantined(),
 				LoopBytes: o.GetLoopBytes(), Problem: o.GetProblem(), ProblemMicros: o.GetProblemMicros(), ProblemSince: o.GetProblemSince(),

@@ -310,3 +310,6 @@ func (j *Job) tell() {
 		j.options.Reporter.Ended(j.uid, attempt)
 	}
 }
+
+// Memory returns the usage of the job's memory account.
+func (j *Job) Memory() memory.Usage { return j.memory.Usage() }

@@ -130,9 +130,9 @@ var settings = map[string]func(o *options, value string) (hint string){
 		return ""
 	},
 	"state.backend.type": func(o *options, v string) string {
-		o.backend = map[string]string{"hashmap": pipelinefile.Memory, "memory": pipelinefile.Memory, "rocksdb": pipelinefile.Disk, "forst": pipelinefile.Disk, "filesystem": pipelinefile.Memory, "disk": pipelinefile.Disk}[strings.ToLower(v)]
+		o.backend = map[string]string{"auto": pipelinefile.Auto, "hashmap": pipelinefile.Memory, "memory": pipelinefile.Memory, "rocksdb": pipelinefile.Disk, "forst": pipelinefile.Disk, "filesystem": pipelinefile.Memory, "disk": pipelinefile.Disk}[strings.ToLower(v)]
 		if o.backend == "" {
-			return "use memory or disk"
+			return "use auto or disk"
 		}
 		return ""
 	},

@@ -18,7 +18,7 @@ func (p *plan) now() int64 { return p.r.service.now() }
 func limitsOf(n *archive.Namespace) catalog.Limits {
 	return catalog.Limits{
 		Slots: n.Slots, Pipelines: n.Pipelines, Modules: n.Modules, ModuleBytes: n.ModuleBytes,
-		Guests: catalog.GuestLimits{Share: n.GuestShare, MemoryBytes: n.GuestMemory}, Hosts: n.Hosts, Folders: n.Folders,
+		Guests: catalog.GuestLimits{Share: n.GuestShare, MemoryBytes: n.GuestMemory}, Hosts: n.Hosts, Folders: n.Folders, Memory: n.Memory,
 	}
 }
 
@@ -44,6 +44,7 @@ func (p *plan) limits(n *archive.Namespace) {
 		c := &catalog.SetLimits{At: p.now(), Namespace: n.Name, Limits: catalog.LimitChange{
 			Slots: &l.Slots, Pipelines: &l.Pipelines, Modules: &l.Modules, ModuleBytes: &l.ModuleBytes, GuestShare: &l.Guests.Share, GuestMemory: &l.Guests.MemoryBytes,
 		}}
+		c.Limits.SetMemory(catalog.MemoryLimits{}, l.Memory)
 		if l.Hosts+l.Folders != "" { // which older processes do not know
 			c.Limits.Hosts, c.Limits.Folders = &l.Hosts, &l.Folders
 		}

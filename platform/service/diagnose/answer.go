@@ -49,4 +49,7 @@ const (
 	Reads        Reason = "reading"    // what is read comes no faster
 	Idle         Reason = "idle"       // nothing is there to be done
 	Well         Reason = "well"       // it keeps up
+
+	NearMemoryLimit Reason = "memory"
+	StateOnDisk     Reason = "state_on_disk"
 )

@@ -22,7 +22,7 @@ func Explain(f *Facts) []Cause {
 	if len(holds) == 0 {
 		holds = []Cause{f.calm()}
 	}
-	return append(holds, f.notes()...)
+	return append(append(holds, f.memory()...), f.notes()...)
 }
 
 // standing is for a job that has no tasks, or not all of them yet.

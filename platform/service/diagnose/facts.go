@@ -39,6 +39,7 @@ type Facts struct {
 	Behind      time.Time // since when something waits to be read without a break
 	ByEventTime bool      // something waits for event time: windows, joins, timers
 	LateRows    []LateRows
+	Memory      Memory
 }
 
 // State is the job's state in the catalog.

@@ -1,7 +1,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf'
 import type { NamespaceLimits, NamespaceLimitsSchema } from '../api/gen/weir/v1/system_pb'
 
-type Name = 'slots' | 'pipelines' | 'modules' | 'moduleBytes' | 'guestShare' | 'guestMemory' | 'hosts' | 'folders'
+type Name = 'slots' | 'pipelines' | 'modules' | 'moduleBytes' | 'guestShare' | 'guestMemory' | 'totalMemory' | 'pipelineMemory' | 'queryMemory' | 'hosts' | 'folders'
 
 interface Field {
   name: Name
@@ -21,6 +21,9 @@ export const limitFields: readonly Field[] = [
   { name: 'moduleBytes', shown: 'Module storage (MiB)', unit: mib },
   { name: 'guestShare', shown: 'Function CPU (cores per worker)', unit: 1000 },
   { name: 'guestMemory', shown: 'Function memory (MiB per worker)', unit: mib },
+  { name: 'totalMemory', shown: 'Total memory (MiB per worker)', unit: mib },
+  { name: 'pipelineMemory', shown: 'Memory per pipeline (MiB per worker)', unit: mib },
+  { name: 'queryMemory', shown: 'Memory per query (MiB)', unit: mib },
   { name: 'hosts', shown: 'Allowed hosts', text: '*.example.com, 10.0.0.0/8' },
   { name: 'folders', shown: 'Allowed directories', text: '/data/team-a' },
 ]
@@ -41,6 +44,9 @@ export function limitsOf(typed: Partial<Record<Name, string>>): MessageInitShape
     moduleBytes: BigInt(number('moduleBytes')),
     guestShare: number('guestShare'),
     guestMemory: BigInt(number('guestMemory')),
+    totalMemory: BigInt(number('totalMemory')),
+    pipelineMemory: BigInt(number('pipelineMemory')),
+    queryMemory: BigInt(number('queryMemory')),
     hosts: typed.hosts?.trim() ?? '',
     folders: typed.folders?.trim() ?? '',
   }

@@ -26,6 +26,8 @@ export function Overview({ namespace, name, live, graph }: { namespace: string; 
         facts={[
           ['Parallelism', p && <Width pipeline={p} />],
           ['Last checkpoint', last ? `${ago(last.committed)}, ${last.durationMs ? `took ${duration(last.durationMs)}, ` : ''}${bytes(last.totalBytes)}` : 'none yet'],
+          ['Memory', status.memoryLimitBytes > 0n && `${bytes(status.memoryBytes)} of ${bytes(status.memoryLimitBytes)}`],
+          ['State on disk', status.stateDiskBytes > 0n && bytes(status.stateDiskBytes)],
           ['Revision', p && `${p.revision}, applied ${ago(p.updated)}`],
           ['Canary', p?.canary && `${shareOf(p.canary.share)}; the other keys use revision ${p.canary.others}`],
           ['Restarts', p && p.restarts > 0n && String(p.restarts)],

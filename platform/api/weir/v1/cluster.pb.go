@@ -544,11 +544,14 @@ type Assigned struct {
 	Pipeline []byte                 `protobuf:"bytes,1,opt,name=pipeline,proto3" json:"pipeline,omitempty"`                                                                          // The catalog entry as JSON.
 	Workers  map[uint64]string      `protobuf:"bytes,2,rep,name=workers,proto3" json:"workers,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // Worker addresses by epoch.
 	// The namespace's limits for Wasm guests in this process; 0 means no limit.
-	GuestShare    uint32 `protobuf:"varint,3,opt,name=guest_share,json=guestShare,proto3" json:"guest_share,omitempty"`    // CPU time in thousandths of a CPU.
-	GuestMemory   uint64 `protobuf:"varint,4,opt,name=guest_memory,json=guestMemory,proto3" json:"guest_memory,omitempty"` // In bytes.
-	CatalogLevel  uint32 `protobuf:"varint,5,opt,name=catalog_level,json=catalogLevel,proto3" json:"catalog_level,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	GuestShare     uint32 `protobuf:"varint,3,opt,name=guest_share,json=guestShare,proto3" json:"guest_share,omitempty"`    // CPU time in thousandths of a CPU.
+	GuestMemory    uint64 `protobuf:"varint,4,opt,name=guest_memory,json=guestMemory,proto3" json:"guest_memory,omitempty"` // In bytes.
+	CatalogLevel   uint32 `protobuf:"varint,5,opt,name=catalog_level,json=catalogLevel,proto3" json:"catalog_level,omitempty"`
+	TotalMemory    int64  `protobuf:"zigzag64,6,opt,name=total_memory,json=totalMemory,proto3" json:"total_memory,omitempty"` // The memory limits of the namespace in bytes; 0 means no limit.
+	PipelineMemory int64  `protobuf:"zigzag64,7,opt,name=pipeline_memory,json=pipelineMemory,proto3" json:"pipeline_memory,omitempty"`
+	QueryMemory    int64  `protobuf:"zigzag64,8,opt,name=query_memory,json=queryMemory,proto3" json:"query_memory,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Assigned) Reset() {
@@ -612,6 +615,27 @@ func (x *Assigned) GetGuestMemory() uint64 {
 func (x *Assigned) GetCatalogLevel() uint32 {
 	if x != nil {
 		return x.CatalogLevel
+	}
+	return 0
+}
+
+func (x *Assigned) GetTotalMemory() int64 {
+	if x != nil {
+		return x.TotalMemory
+	}
+	return 0
+}
+
+func (x *Assigned) GetPipelineMemory() int64 {
+	if x != nil {
+		return x.PipelineMemory
+	}
+	return 0
+}
+
+func (x *Assigned) GetQueryMemory() int64 {
+	if x != nil {
+		return x.QueryMemory
 	}
 	return 0
 }
@@ -2191,16 +2215,18 @@ func (x *JobNumbers) GetTasks() []*TaskNumbers {
 }
 
 type TaskNumbers struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Stage         uint32                 `protobuf:"varint,1,opt,name=stage,proto3" json:"stage,omitempty"`
-	Index         uint32                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
-	Busy          *durationpb.Duration   `protobuf:"bytes,3,opt,name=busy,proto3" json:"busy,omitempty"`
-	Waited        *durationpb.Duration   `protobuf:"bytes,4,opt,name=waited,proto3" json:"waited,omitempty"`
-	Operators     []*OperatorNumbers     `protobuf:"bytes,5,rep,name=operators,proto3" json:"operators,omitempty"`
-	Owes          uint64                 `protobuf:"varint,6,opt,name=owes,proto3" json:"owes,omitempty"` // The checkpoint that is waiting for this task.
-	Heavy         []*HeavyKey            `protobuf:"bytes,7,rep,name=heavy,proto3" json:"heavy,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Stage          uint32                 `protobuf:"varint,1,opt,name=stage,proto3" json:"stage,omitempty"`
+	Index          uint32                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
+	Busy           *durationpb.Duration   `protobuf:"bytes,3,opt,name=busy,proto3" json:"busy,omitempty"`
+	Waited         *durationpb.Duration   `protobuf:"bytes,4,opt,name=waited,proto3" json:"waited,omitempty"`
+	Operators      []*OperatorNumbers     `protobuf:"bytes,5,rep,name=operators,proto3" json:"operators,omitempty"`
+	Owes           uint64                 `protobuf:"varint,6,opt,name=owes,proto3" json:"owes,omitempty"` // The checkpoint that is waiting for this task.
+	Heavy          []*HeavyKey            `protobuf:"bytes,7,rep,name=heavy,proto3" json:"heavy,omitempty"`
+	JobMemory      int64                  `protobuf:"zigzag64,8,opt,name=job_memory,json=jobMemory,proto3" json:"job_memory,omitempty"` // The memory that the job has reserved on the worker; set for the worker's first task.
+	JobMemoryLimit int64                  `protobuf:"zigzag64,9,opt,name=job_memory_limit,json=jobMemoryLimit,proto3" json:"job_memory_limit,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *TaskNumbers) Reset() {
@@ -2280,6 +2306,20 @@ func (x *TaskNumbers) GetHeavy() []*HeavyKey {
 		return x.Heavy
 	}
 	return nil
+}
+
+func (x *TaskNumbers) GetJobMemory() int64 {
+	if x != nil {
+		return x.JobMemory
+	}
+	return 0
+}
+
+func (x *TaskNumbers) GetJobMemoryLimit() int64 {
+	if x != nil {
+		return x.JobMemoryLimit
+	}
+	return 0
 }
 
 // HeavyKey is a hot key: it accounts for a large share of the rows that a task sends to a stage.
@@ -2484,6 +2524,7 @@ type OperatorNumbers struct {
 	GuestProcessorNanos uint64                 `protobuf:"varint,28,opt,name=guest_processor_nanos,json=guestProcessorNanos,proto3" json:"guest_processor_nanos,omitempty"`
 	Canary              *CodeNumbers           `protobuf:"bytes,29,opt,name=canary,proto3" json:"canary,omitempty"`
 	Others              *CodeNumbers           `protobuf:"bytes,30,opt,name=others,proto3" json:"others,omitempty"`
+	StateDisk           int64                  `protobuf:"zigzag64,31,opt,name=state_disk,json=stateDisk,proto3" json:"state_disk,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -2726,6 +2767,13 @@ func (x *OperatorNumbers) GetOthers() *CodeNumbers {
 		return x.Others
 	}
 	return nil
+}
+
+func (x *OperatorNumbers) GetStateDisk() int64 {
+	if x != nil {
+		return x.StateDisk
+	}
+	return 0
 }
 
 type DrainRequest struct {
@@ -3461,14 +3509,17 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\vAssignments\x12\x16\n" +
 	"\x06resync\x18\x01 \x01(\bR\x06resync\x12-\n" +
 	"\bassigned\x18\x02 \x03(\v2\x11.weir.v1.AssignedR\bassigned\x12\x12\n" +
-	"\x04gone\x18\x03 \x03(\tR\x04gone\"\x85\x02\n" +
+	"\x04gone\x18\x03 \x03(\tR\x04gone\"\xf4\x02\n" +
 	"\bAssigned\x12\x1a\n" +
 	"\bpipeline\x18\x01 \x01(\fR\bpipeline\x128\n" +
 	"\aworkers\x18\x02 \x03(\v2\x1e.weir.v1.Assigned.WorkersEntryR\aworkers\x12\x1f\n" +
 	"\vguest_share\x18\x03 \x01(\rR\n" +
 	"guestShare\x12!\n" +
 	"\fguest_memory\x18\x04 \x01(\x04R\vguestMemory\x12#\n" +
-	"\rcatalog_level\x18\x05 \x01(\rR\fcatalogLevel\x1a:\n" +
+	"\rcatalog_level\x18\x05 \x01(\rR\fcatalogLevel\x12!\n" +
+	"\ftotal_memory\x18\x06 \x01(\x12R\vtotalMemory\x12'\n" +
+	"\x0fpipeline_memory\x18\a \x01(\x12R\x0epipelineMemory\x12!\n" +
+	"\fquery_memory\x18\b \x01(\x12R\vqueryMemory\x1a:\n" +
 	"\fWorkersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"]\n" +
@@ -3602,7 +3653,7 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"JobNumbers\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12*\n" +
-	"\x05tasks\x18\x03 \x03(\v2\x14.weir.v1.TaskNumbersR\x05tasks\"\x90\x02\n" +
+	"\x05tasks\x18\x03 \x03(\v2\x14.weir.v1.TaskNumbersR\x05tasks\"\xd9\x02\n" +
 	"\vTaskNumbers\x12\x14\n" +
 	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12-\n" +
@@ -3610,7 +3661,10 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\x06waited\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x06waited\x126\n" +
 	"\toperators\x18\x05 \x03(\v2\x18.weir.v1.OperatorNumbersR\toperators\x12\x12\n" +
 	"\x04owes\x18\x06 \x01(\x04R\x04owes\x12'\n" +
-	"\x05heavy\x18\a \x03(\v2\x11.weir.v1.HeavyKeyR\x05heavy\"H\n" +
+	"\x05heavy\x18\a \x03(\v2\x11.weir.v1.HeavyKeyR\x05heavy\x12\x1d\n" +
+	"\n" +
+	"job_memory\x18\b \x01(\x12R\tjobMemory\x12(\n" +
+	"\x10job_memory_limit\x18\t \x01(\x12R\x0ejobMemoryLimit\"H\n" +
 	"\bHeavyKey\x12\x14\n" +
 	"\x05stage\x18\x01 \x01(\rR\x05stage\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x12\x14\n" +
@@ -3625,7 +3679,7 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"behind_lag\x18\a \x01(\x04R\tbehindLag\x12\x12\n" +
 	"\x04idle\x18\b \x01(\bR\x04idle\x12\x1a\n" +
-	"\bblocking\x18\t \x01(\bR\bblocking\"\x87\b\n" +
+	"\bblocking\x18\t \x01(\bR\bblocking\"\xa6\b\n" +
 	"\x0fOperatorNumbers\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1d\n" +
@@ -3666,7 +3720,9 @@ const file_weir_v1_cluster_proto_rawDesc = "" +
 	"\x06splits\x18\x1b \x01(\v2\x15.weir.v1.SplitNumbersR\x06splits\x122\n" +
 	"\x15guest_processor_nanos\x18\x1c \x01(\x04R\x13guestProcessorNanos\x12,\n" +
 	"\x06canary\x18\x1d \x01(\v2\x14.weir.v1.CodeNumbersR\x06canary\x12,\n" +
-	"\x06others\x18\x1e \x01(\v2\x14.weir.v1.CodeNumbersR\x06others\"$\n" +
+	"\x06others\x18\x1e \x01(\v2\x14.weir.v1.CodeNumbersR\x06others\x12\x1d\n" +
+	"\n" +
+	"state_disk\x18\x1f \x01(\x12R\tstateDisk\"$\n" +
 	"\fDrainRequest\x12\x14\n" +
 	"\x05epoch\x18\x01 \x01(\x04R\x05epoch\"#\n" +
 	"\rDrainResponse\x12\x12\n" +

@@ -1686,7 +1686,10 @@ type PipelineStatus struct {
 	RecordsIn         uint64                 `protobuf:"varint,6,opt,name=records_in,json=recordsIn,proto3" json:"records_in,omitempty"`
 	RecordsOut        uint64                 `protobuf:"varint,7,opt,name=records_out,json=recordsOut,proto3" json:"records_out,omitempty"`
 	LagRecords        uint64                 `protobuf:"varint,8,opt,name=lag_records,json=lagRecords,proto3" json:"lag_records,omitempty"`
-	Functions         *FunctionsStatus       `protobuf:"bytes,9,opt,name=functions,proto3" json:"functions,omitempty"` // Absent if the pipeline has no stateful functions.
+	Functions         *FunctionsStatus       `protobuf:"bytes,9,opt,name=functions,proto3" json:"functions,omitempty"`                                           // Absent if the pipeline has no stateful functions.
+	MemoryBytes       uint64                 `protobuf:"varint,10,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`                  // The reserved memory, on all workers together.
+	MemoryLimitBytes  uint64                 `protobuf:"varint,11,opt,name=memory_limit_bytes,json=memoryLimitBytes,proto3" json:"memory_limit_bytes,omitempty"` // The most that the pipeline could reserve now.
+	StateDiskBytes    uint64                 `protobuf:"varint,12,opt,name=state_disk_bytes,json=stateDiskBytes,proto3" json:"state_disk_bytes,omitempty"`       // The size of the state on the workers' disks.
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1782,6 +1785,27 @@ func (x *PipelineStatus) GetFunctions() *FunctionsStatus {
 		return x.Functions
 	}
 	return nil
+}
+
+func (x *PipelineStatus) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
+func (x *PipelineStatus) GetMemoryLimitBytes() uint64 {
+	if x != nil {
+		return x.MemoryLimitBytes
+	}
+	return 0
+}
+
+func (x *PipelineStatus) GetStateDiskBytes() uint64 {
+	if x != nil {
+		return x.StateDiskBytes
+	}
+	return 0
 }
 
 type ListPipelinesRequest struct {
@@ -4393,7 +4417,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"totalBytes\x12\x1f\n" +
 	"\vduration_ms\x18\b \x01(\rR\n" +
 	"durationMs\x12\x1a\n" +
-	"\bmanifest\x18\t \x01(\tR\bmanifest\"\x98\x03\n" +
+	"\bmanifest\x18\t \x01(\tR\bmanifest\"\x93\x04\n" +
 	"\x0ePipelineStatus\x12-\n" +
 	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\x125\n" +
 	"\toperators\x18\x02 \x03(\v2\x17.weir.v1.OperatorStatusR\toperators\x12<\n" +
@@ -4406,7 +4430,11 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"recordsOut\x12\x1f\n" +
 	"\vlag_records\x18\b \x01(\x04R\n" +
 	"lagRecords\x126\n" +
-	"\tfunctions\x18\t \x01(\v2\x18.weir.v1.FunctionsStatusR\tfunctions\"4\n" +
+	"\tfunctions\x18\t \x01(\v2\x18.weir.v1.FunctionsStatusR\tfunctions\x12!\n" +
+	"\fmemory_bytes\x18\n" +
+	" \x01(\x04R\vmemoryBytes\x12,\n" +
+	"\x12memory_limit_bytes\x18\v \x01(\x04R\x10memoryLimitBytes\x12(\n" +
+	"\x10state_disk_bytes\x18\f \x01(\x04R\x0estateDiskBytes\"4\n" +
 	"\x14ListPipelinesRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"H\n" +
 	"\x15ListPipelinesResponse\x12/\n" +

@@ -177,10 +177,14 @@ type NamespaceLimits struct {
 	GuestShare  *uint32 `protobuf:"varint,5,opt,name=guest_share,json=guestShare,proto3,oneof" json:"guest_share,omitempty"`    // CPU time in thousandths of a CPU, from 50 to 1,000,000.
 	GuestMemory *uint64 `protobuf:"varint,6,opt,name=guest_memory,json=guestMemory,proto3,oneof" json:"guest_memory,omitempty"` // The total of the instances' maximum memory sizes, in bytes.
 	// Comma-separated lists of what connectors may access. Empty allows everything, and "none" allows nothing.
-	Hosts         *string `protobuf:"bytes,7,opt,name=hosts,proto3,oneof" json:"hosts,omitempty"` // For example db.example.com, *.example.com or 10.0.0.0/8, each with an optional :PORT.
-	Folders       *string `protobuf:"bytes,8,opt,name=folders,proto3,oneof" json:"folders,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Hosts   *string `protobuf:"bytes,7,opt,name=hosts,proto3,oneof" json:"hosts,omitempty"` // For example db.example.com, *.example.com or 10.0.0.0/8, each with an optional :PORT.
+	Folders *string `protobuf:"bytes,8,opt,name=folders,proto3,oneof" json:"folders,omitempty"`
+	// Limits for reserved memory in bytes, per process.
+	TotalMemory    *uint64 `protobuf:"varint,9,opt,name=total_memory,json=totalMemory,proto3,oneof" json:"total_memory,omitempty"`           // For all pipelines and queries together.
+	PipelineMemory *uint64 `protobuf:"varint,10,opt,name=pipeline_memory,json=pipelineMemory,proto3,oneof" json:"pipeline_memory,omitempty"` // For each pipeline.
+	QueryMemory    *uint64 `protobuf:"varint,11,opt,name=query_memory,json=queryMemory,proto3,oneof" json:"query_memory,omitempty"`          // For each ad hoc query.
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *NamespaceLimits) Reset() {
@@ -267,6 +271,27 @@ func (x *NamespaceLimits) GetFolders() string {
 		return *x.Folders
 	}
 	return ""
+}
+
+func (x *NamespaceLimits) GetTotalMemory() uint64 {
+	if x != nil && x.TotalMemory != nil {
+		return *x.TotalMemory
+	}
+	return 0
+}
+
+func (x *NamespaceLimits) GetPipelineMemory() uint64 {
+	if x != nil && x.PipelineMemory != nil {
+		return *x.PipelineMemory
+	}
+	return 0
+}
+
+func (x *NamespaceLimits) GetQueryMemory() uint64 {
+	if x != nil && x.QueryMemory != nil {
+		return *x.QueryMemory
+	}
+	return 0
 }
 
 type SetNamespaceLimitsRequest struct {
@@ -885,7 +910,7 @@ const file_weir_v1_system_proto_rawDesc = "" +
 	"\amodules\x18\x04 \x01(\rR\amodules\x12\x1c\n" +
 	"\tpipelines\x18\x05 \x01(\rR\tpipelines\x120\n" +
 	"\x06limits\x18\x06 \x01(\v2\x18.weir.v1.NamespaceLimitsR\x06limits\x12,\n" +
-	"\x04used\x18\a \x01(\v2\x18.weir.v1.NamespaceLimitsR\x04used\"\x8a\x03\n" +
+	"\x04used\x18\a \x01(\v2\x18.weir.v1.NamespaceLimitsR\x04used\"\xbe\x04\n" +
 	"\x0fNamespaceLimits\x12\x19\n" +
 	"\x05slots\x18\x01 \x01(\rH\x00R\x05slots\x88\x01\x01\x12!\n" +
 	"\tpipelines\x18\x02 \x01(\rH\x01R\tpipelines\x88\x01\x01\x12\x1d\n" +
@@ -895,7 +920,12 @@ const file_weir_v1_system_proto_rawDesc = "" +
 	"guestShare\x88\x01\x01\x12&\n" +
 	"\fguest_memory\x18\x06 \x01(\x04H\x05R\vguestMemory\x88\x01\x01\x12\x19\n" +
 	"\x05hosts\x18\a \x01(\tH\x06R\x05hosts\x88\x01\x01\x12\x1d\n" +
-	"\afolders\x18\b \x01(\tH\aR\afolders\x88\x01\x01B\b\n" +
+	"\afolders\x18\b \x01(\tH\aR\afolders\x88\x01\x01\x12&\n" +
+	"\ftotal_memory\x18\t \x01(\x04H\bR\vtotalMemory\x88\x01\x01\x12,\n" +
+	"\x0fpipeline_memory\x18\n" +
+	" \x01(\x04H\tR\x0epipelineMemory\x88\x01\x01\x12&\n" +
+	"\fquery_memory\x18\v \x01(\x04H\n" +
+	"R\vqueryMemory\x88\x01\x01B\b\n" +
 	"\x06_slotsB\f\n" +
 	"\n" +
 	"_pipelinesB\n" +
@@ -906,7 +936,10 @@ const file_weir_v1_system_proto_rawDesc = "" +
 	"\r_guest_memoryB\b\n" +
 	"\x06_hostsB\n" +
 	"\n" +
-	"\b_folders\"a\n" +
+	"\b_foldersB\x0f\n" +
+	"\r_total_memoryB\x12\n" +
+	"\x10_pipeline_memoryB\x0f\n" +
+	"\r_query_memory\"a\n" +
 	"\x19SetNamespaceLimitsRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x120\n" +
 	"\x06limits\x18\x02 \x01(\v2\x18.weir.v1.NamespaceLimitsR\x06limits\"N\n" +

@@ -64,12 +64,13 @@ type Checkpoint struct {
 
 // State says where keyed state is kept.
 type State struct {
-	Backend Text `json:"Backend"` // "memory" or "disk"; empty: memory
+	Backend Text `json:"Backend"` // Auto, Memory or Disk; empty means Auto
 }
 
 // The backends of keyed state.
 const (
-	Memory = "memory"
+	Auto   = "auto"
+	Memory = "memory" // an alias of Auto
 	Disk   = "disk"
 )
 

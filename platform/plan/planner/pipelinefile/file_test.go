@@ -63,7 +63,7 @@ func TestEveryProblemHasItsPlaceAndAHint(t *testing.T) {
 		{"an unknown field names the nearest", "    format: json\n    columns", "    fromat: json\n    columns", `line 9, column 5: unknown field "fromat" in source flights; did you mean "format"?`},
 		{"a wrong choice names the nearest", "exactly_once", "exactly_one", `line 23, column 16: "exactly_one" is not one of exactly_once, at_least_once; did you mean "exactly_once"?`},
 		{"a number out of range", "parallelism: 2", "parallelism: 0", `line 4, column 14: invalid value "0": expected an integer from 1 to 256`},
-		{"a backend that there is not", "parallelism: 2", "state: {backend: disc}", `line 4, column 18: "disc" is not one of memory, disk; did you mean "disk"?`},
+		{"a backend that there is not", "parallelism: 2", "state: {backend: disc}", `line 4, column 18: "disc" is not one of auto, memory, disk; did you mean "disk"?`},
 		{"a field of state that there is not", "parallelism: 2", "state: {backends: disk}", `line 4, column 9: unknown field "backends" in state; did you mean "backend"?`},
 		{"a word instead of the fields of state", "parallelism: 2", "state: disk", `line 4, column 8: state must be a mapping, found "disk"`},
 		{"a duration without a unit", "interval: 1s", "interval: 1", `line 5, column 24: invalid duration "1"; use a value such as 500ms, 10s or 5m`},

@@ -24,7 +24,7 @@ func (r *reader) checkpoint(n *yaml.Node, c *Checkpoint) {
 
 func (r *reader) state(n *yaml.Node, s *State) {
 	r.fields(n, "state", table{
-		"backend": func(n *yaml.Node) { s.Backend = r.choice(n, Memory, Disk) },
+		"backend": func(n *yaml.Node) { s.Backend = r.choice(n, Auto, Memory, Disk) },
 	})
 }
 

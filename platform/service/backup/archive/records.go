@@ -55,6 +55,8 @@ type Namespace struct {
 	GuestMemory int64  `json:"guest_memory,omitempty"`
 	Hosts       string `json:"hosts,omitempty"` // that connectors may reach
 	Folders     string `json:"folders,omitempty"`
+
+	Memory catalog.MemoryLimits `json:"memory,omitzero"`
 }
 
 // Token is a right to call, by the hash of its secret.

@@ -138,7 +138,7 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Fa
 	now := take(tasks, f.Now)
 	busy, waited := s.live.rates(p.UID, p.Job.Attempt, now)
 	before, behind := s.live.past(p.UID, p.Job.Attempt)
-	f.Behind = behind
+	f.Behind, f.Memory = behind, memoryFacts(tasks)
 	if p.Current.SleepMs > 0 {
 		f.Awake = pipelines.SourceWithoutWakeup(g)
 	}

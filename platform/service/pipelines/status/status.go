@@ -283,6 +283,9 @@ func (s *Service) numbers(p *catalog.Pipeline, out *weirv1.PipelineStatus) {
 			out.RecordsOut += o.RecordsIn
 		}
 	}
+	if p.Job.State.HasTasks() {
+		addMemory(out, tasks)
+	}
 	out.Warnings = append(out.Warnings, eventTimeWarnings(out.Operators, tasks)...)
 	if refused > 0 && refused >= out.RecordsIn/manyRefused {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("%d of %d records were rejected as dead letters; weir deadletter list %s shows the reasons", refused, max(out.RecordsIn, refused), p.Name))
