@@ -78,9 +78,7 @@ func (j *Job) Pipeline() string { return j.pipeline }
 
 func newJob(o Options, s Start, compactions chan struct{}) *Job {
 	j := &Job{options: o, pipeline: s.Pipeline, uid: s.UID}
-	if o.OpenAccount != nil {
-		j.memory = o.OpenAccount(s.Pipeline)
-	}
+	j.memory = o.openAccount(s.Pipeline)
 	j.control, j.compactor = j.newControl(&s), &compactor{job: j, slots: compactions}
 	j.ctx, j.cancel = context.WithCancel(context.Background())
 	return j

@@ -28,7 +28,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 			limit = expr.MaxRowBytes
 		}
 		err := o.process(part, limit)
-		var size *expr.SizeError
+		size, tooLarge := errors.AsType[*expr.SizeError](err)
 		switch {
 		case err == nil:
 			if rows == o.sliceRows && o.program.Spent() < expr.MaxBatchBytes/4 {
@@ -36,7 +36,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 					o.sliceRows = 0
 				}
 			}
-		case !errors.As(err, &size):
+		case !tooLarge:
 			return err
 		case limit == expr.MaxBatchBytes:
 			o.sliceRows = max(1, rows/4)

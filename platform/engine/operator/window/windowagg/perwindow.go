@@ -25,6 +25,9 @@ const (
 // maxFirings is the number of timers that are taken from the backend at a time.
 const maxFirings = 1024
 
+// maxAssignments is about how many pairs of a row and a window are collected at a time.
+const maxAssignments = 1 << 16
+
 // perWindow stores one accumulator per key and window, with a timer at the window's end. It is
 // used for aggregates that do not fit into panes, such as FIRST_VALUE, LISTAGG and MIN of strings.
 // A row is added to each of its windows, in arrival order.
@@ -63,9 +66,12 @@ func endKey(end int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64
 func (w *perWindow) add(o *Operator, b *batch.Batch) error {
 	w.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, w.slots[:0])
 	w.table.Fill(w.slots)
+	rowsAtOnce := int(max(1, maxAssignments/(o.frames.size/o.frames.slide+1)))
 	for g, rows := range w.table.Rows(b) {
-		if err := w.addKey(o, b, w.table.Slots[g], rows); err != nil {
-			return err
+		for part := range slices.Chunk(rows, rowsAtOnce) {
+			if err := w.addKey(o, b, w.table.Slots[g], part); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
