@@ -323,6 +323,18 @@ tasks:
     cmds:
       - go test ./platform/proof/e2e -run '^$' -bench Lookups -benchtime 50000x
 
+  bench:state:
+    desc: 'Benchmark state far larger than a worker limited to 1 GiB: task bench:state -- -state 30720'
+    deps: [build]
+    cmds:
+      - go run ./platform/proof/memory {{.CLI_ARGS}} state
+
+  test:memory:
+    desc: Run expensive queries and pipelines on a server limited to 1 GiB (about 5 minutes)
+    deps: [build]
+    cmds:
+      - go run ./platform/proof/memory {{.CLI_ARGS}} expensive
+
   bench:remote:
     desc: Build the remote function server that the benchmarks call
     dir: platform/proof/sdktest/go

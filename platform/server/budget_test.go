@@ -27,7 +27,8 @@ func TestStateAboveAPipelinesMemoryLimitMovesToDiskAndSurvivesARestart(t *testin
 	run("topic", "create", "ranges")
 	// Each record counts 10 keys of 2,000 bytes, so 1,500 records make 30 MB of state.
 	file, records := filepath.Join(t.TempDir(), "counts.sql"), filepath.Join(t.TempDir(), "records.jsonl")
-	script := `CREATE TABLE ranges (n BIGINT) WITH ('connector' = 'topic', 'topic' = 'ranges', 'format' = 'json');
+	script := `SET 'pipeline.sleep' = 'never';
+		CREATE TABLE ranges (n BIGINT) WITH ('connector' = 'topic', 'topic' = 'ranges', 'format' = 'json');
 		CREATE MATERIALIZED VIEW totals AS SELECT COUNT(*) AS distinct_keys, SUM(c * c) AS squares FROM (SELECT COUNT(*) AS c
 		FROM ranges, UNNEST(ARRAY[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]) AS u(i) GROUP BY RPAD(CAST(n * 10 + i AS STRING), 2000, '-'));`
 	if err := errors.Join(os.WriteFile(file, []byte(script), 0o600), os.WriteFile(records, []byte(numberedRecords(1500)), 0o600)); err != nil {

@@ -70,12 +70,18 @@ func (a *allowance) check() {
 	if a.spent > limit {
 		panic(&SizeError{Limit: limit})
 	}
-	if a.spent > a.reserved+unreservedBytes {
-		if err := a.account.Reserve(int64(reservedPerByte * (a.spent - a.reserved))); err != nil {
-			panic(&SizeError{Limit: limit, Memory: err})
-		}
-		a.reserved = a.spent
+	if a.spent <= a.reserved+unreservedBytes {
+		return
 	}
+	more := int64(reservedPerByte * (a.spent - a.reserved))
+	if limit == MaxBatchBytes { // a smaller batch will do, so this must not take memory that others require
+		if !a.account.ReserveSpillable(more) {
+			panic(&SizeError{Limit: limit})
+		}
+	} else if err := a.account.Reserve(more); err != nil {
+		panic(&SizeError{Limit: limit, Memory: err})
+	}
+	a.reserved = a.spent
 }
 
 // Bounded calls evaluate, which loads a batch and computes values. If they exceed limit or the account, it abandons

@@ -141,6 +141,11 @@ type limitError struct{ error }
 
 func (e limitError) Unwrap() []error { return []error{e.error, catalog.ErrLimit} }
 
+// Hint suggests a fix.
+func (limitError) Hint() string {
+	return "select fewer or smaller values, or raise the limit that the error names"
+}
+
 func classify(err error) error {
 	var limit *memory.LimitError
 	var pressure *memory.PressureError

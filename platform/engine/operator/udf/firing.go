@@ -44,6 +44,7 @@ func (o *Operator) fire(kind state.TimerKind, upTo int64) error {
 			return err
 		}
 		o.meter()
+		state.MakeRoom(o.ctx.State)
 	}
 }
 
