@@ -31,6 +31,7 @@ func (p *physical) sourceConfig(n *node) source.Config {
 		MaxDriftMs:  s.EventTime.MaxDrift.Milliseconds(),
 		MaxAheadMs:  p.maxAhead(s).Milliseconds(),
 		DeadLetters: n.letters,
+		Ranges:      s.Ranges,
 	}
 	if t := s.EventTime; t.Time != nil {
 		c.Declared = &source.Declared{Time: t.Time, Watermark: t.Watermark}

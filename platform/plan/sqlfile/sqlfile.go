@@ -419,6 +419,7 @@ func (r *reader) finish() {
 		r.problem(err)
 		return
 	}
+	r.restrictSources()
 	for i := range r.outputs {
 		if err := r.sink(l, &r.outputs[i]); err != nil {
 			r.problem(err)

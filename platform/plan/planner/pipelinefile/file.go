@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/valuerange"
 )
 
 // Limits of a pipeline file.
@@ -105,8 +106,10 @@ type Source struct {
 	// Alone: it has one part, such as a single file, so one task reads it. Whoever takes its
 	// rows as they come runs in that task, and watermarks come in step with them.
 	Alone bool `json:"Alone"`
-	Pos   Pos  `json:"Pos"`
-	Line  int  `json:"Line,omitempty"` // of the CREATE TABLE statement, from plan version 2 on
+	// Ranges are the values that the filters of an ad hoc query or a local run accept.
+	Ranges []valuerange.Range `json:"Ranges,omitempty"`
+	Pos    Pos                `json:"Pos"`
+	Line   int                `json:"Line,omitempty"` // of the CREATE TABLE statement, from plan version 2 on
 }
 
 // How long nothing happens before a pipeline sleeps. To fall asleep and to wake costs as

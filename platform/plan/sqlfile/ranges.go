@@ -1,0 +1,47 @@
+package sqlfile
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/record/valuerange"
+)
+
+// restrictSources gives each source the ranges that cover all scans of its table. It applies only to queries that are
+// not stored, because a pipeline's offsets must remain valid when its filters change.
+func (r *reader) restrictSources() {
+	if !r.options.asks {
+		return
+	}
+	ranges := map[string][]valuerange.Range{}
+	var visit func(plan *query.Relation)
+	visit = func(plan *query.Relation) {
+		if scan, ok := plan.Op.(*query.Scan); ok {
+			t, _ := scan.Table.Source.(*table)
+			own := slices.DeleteFunc(slices.Clone(scan.Ranges), func(v valuerange.Range) bool { return t == nil || t.metadata[v.Column].of != "" })
+			if others, shared := ranges[scan.Table.Name]; shared {
+				own = coveringRanges(own, others)
+			}
+			ranges[scan.Table.Name] = own
+		}
+		for _, in := range plan.Op.Inputs() {
+			visit(in)
+		}
+	}
+	for _, plan := range r.script.Plans {
+		visit(plan)
+	}
+	for i := range r.script.File.Sources {
+		source := &r.script.File.Sources[i]
+		source.Ranges = ranges[source.Name.Value]
+	}
+}
+
+func coveringRanges(a, b []valuerange.Range) (out []valuerange.Range) {
+	for _, x := range a {
+		if at := slices.IndexFunc(b, func(y valuerange.Range) bool { return y.Column == x.Column }); at >= 0 {
+			out = append(out, valuerange.Range{Column: x.Column, Min: min(x.Min, b[at].Min), Max: max(x.Max, b[at].Max)})
+		}
+	}
+	return out
+}
