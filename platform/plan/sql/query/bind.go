@@ -24,6 +24,8 @@ type Options struct {
 	Inner bool
 	// Optimize applies the rules that determine the properties of a FROM and a WHERE clause.
 	Optimize func(*Relation) *Relation
+	// Warn reports a query that is accepted but can give an unexpected result.
+	Warn func(at syntax.Node, message, hint string)
 	// Span reads a length of time as options have it.
 	Span func(string) (time.Duration, bool)
 	// Maintained is set if the result can be updated, so that conditions on the current time become temporal filters.
@@ -119,6 +121,11 @@ func (b *Binder) id(name string) string {
 
 // optimizes reports whether rules choose the keys and the kinds of joins. In plan version 1 the binder does.
 func (b *Binder) optimizes() bool { return b.Options.PlanVersion >= planversion.V2 }
+
+// warnOfVersion1 reports an incorrect result that plan version 1 keeps, because a correction would discard state.
+func (b *Binder) warnOfVersion1(at syntax.Node, what string) {
+	b.Options.Warn(at, "in plan version 1, "+what, "move the pipeline to plan version 2 with weir pipeline apply --replan")
+}
 
 func (b *Binder) zone() string {
 	if b.Options.Zone == "" {

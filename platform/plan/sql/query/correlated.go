@@ -122,6 +122,9 @@ func (b *Binder) pullRank(at syntax.Node, r *Relation, op *Rank) (*Relation, []*
 	own := *op
 	own.In = in
 	if _, lateral := at.(*syntax.TableQuery); lateral || !b.optimizes() {
+		if !lateral && And(conditions...).Type.Nullable {
+			b.warnOfVersion1(at, "a correlated subquery with LIMIT matches NULL with NULL")
+		}
 		for i, c := range conditions {
 			same := *c
 			same.Name = "IS NOT DISTINCT FROM" // in Flink, NULL matches NULL here

@@ -156,7 +156,9 @@ func (b *Binder) joined(at syntax.Node, kind string, l, r *Relation, parts []*ex
 		keys[0], keys[1] = append(keys[0], a), append(keys[1], c)
 	}
 	if !l.Changes && !r.Changes && kind != "semi" && kind != "anti" && !windowsOf(l, r, keys) {
-		j.Within, rest = within(rest, l, r)
+		if j.Within, rest = within(rest, l, r); j.Within != nil && len(j.NullsMatch) > 0 {
+			b.warnOfVersion1(at, "an interval join treats IS NOT DISTINCT FROM as =")
+		}
 	}
 	j.Left, j.Keys[0] = b.keyed(l, keys[0])
 	j.Right, j.Keys[1] = b.keyed(r, keys[1])

@@ -18,6 +18,9 @@ func (b *Binder) lateral(t *syntax.Join, right *syntax.TableQuery, l *Relation, 
 		b.sparse = topGroup(r) // as in Flink, a global aggregate of no rows has no result
 	}
 	r, conditions := b.correlated(right, r)
+	if !b.optimizes() && b.sparse != nil && len(b.sparse.Keys) == 0 && len(conditions) > 0 {
+		b.warnOfVersion1(right, "an aggregate in LATERAL has no result for a row that matches nothing")
+	}
 	r, rs := b.renamed(right, r, right.As, right.Columns, "", outer)
 	both := &scope{tables: append(slices.Clone(ls.tables), rs.tables...), outer: outer}
 	if t.On != nil {

@@ -153,7 +153,12 @@ func (b *Binder) mark(names *scope, e syntax.Expr, bind func(syntax.Expr) *expr.
 		if !e.Exists {
 			return nil
 		}
-		m.rows, m.conditions = b.correlated(e, b.query(e.Query, names))
+		rows := b.query(e.Query, names)
+		if b.optimizes() && alwaysOne(rows) {
+			m.node = expr.Literal(boolean, expr.Constant{Int: 1})
+			return m
+		}
+		m.rows, m.conditions = b.correlated(e, rows)
 	case *syntax.In:
 		if e.Query == nil {
 			return nil
@@ -176,6 +181,9 @@ func (b *Binder) mark(names *scope, e syntax.Expr, bind func(syntax.Expr) *expr.
 // marked adds the column of a mark: rows that have a partner have TRUE, others FALSE, or
 // NULL where one may be equal and nobody knows.
 func (b *Binder) marked(in *Relation, m *mark) *Relation {
+	if m.rows == nil { // the result is a constant
+		return in
+	}
 	column := m.node
 	if column.Op == expr.OpCall {
 		column = column.Args[0]
