@@ -15,7 +15,7 @@ func TestAStoreThatDoesNotWorkIsSaidAtTheStart(t *testing.T) {
 	for address, want := range map[string]string{
 		bucket.URL("absent", "x"): "the blob store s3://absent/x is not usable: test write: put object weir-probe/",
 		"ftp://host/x":            `unknown scheme "ftp"`,
-		"file://x":                "file:///FOLDER",
+		"file://x":                "file:///DIRECTORY",
 	} {
 		_, err := launch(t.Context(), Options{DataDir: t.TempDir(), Listen: "127.0.0.1:0", BlobURL: address})
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -31,7 +31,7 @@ func TestAnAddressThatNamesNoStoreIsRefusedWithThoseThatDo(t *testing.T) {
 		"ftp://host/x":   `unknown scheme "ftp"; the supported forms are s3://`,
 		"/just/a/folder": `unknown scheme ""`,
 		"s3:///prefix":   "has no bucket name",
-		"file://host/x":  "file:///FOLDER",
+		"file://host/x":  "file:///DIRECTORY",
 		"s3://%zz":       "supported forms are s3://",
 	} {
 		if _, err := Open(t.Context(), address, Options{}); !errors.Is(err, ErrURL) || !strings.Contains(err.Error(), want) {
