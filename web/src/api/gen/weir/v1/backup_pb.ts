@@ -203,8 +203,8 @@ export type RestoreBackupRequest = Message<"weir.v1.RestoreBackupRequest"> & {
   withoutSecrets: boolean;
 
   /**
-   * Where a pipeline starts if one of its source topics is not the topic that was backed up: "keep", which fails with
-   * data_lost unless the source skips lost data, or "start".
+   * Where a pipeline starts if one of its source topics was recreated after the backup. "keep" fails with data_lost
+   * unless the source skips lost data. "start" reads from the first record.
    *
    * @generated from field: string positions = 5;
    */

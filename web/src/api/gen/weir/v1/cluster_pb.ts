@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/cluster.proto.
  */
 export const file_weir_v1_cluster: GenFile = /*@__PURE__*/
-  fileDesc("ChV3ZWlyL3YxL2NsdXN0ZXIucHJvdG8SB3dlaXIudjEiDgoMQWJvdXRSZXF1ZXN0IsUBCg1BYm91dFJlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLY29udHJvbGxlcnMYAiADKAkSEAoIbmF0c191cmwYAyABKAkSEAoIYmxvYl91cmwYBCABKAkSDgoGc3RyaWN0GAUgASgIEhcKD29sZGVzdF9wcm90b2NvbBgGIAEoDRIXCg9uZXdlc3RfcHJvdG9jb2wYByABKA0SDwoHdmVyc2lvbhgIIAEoCRIUCgxleGNoYW5nZV9rZXkYCSABKAkieQoLSm9pblJlcXVlc3QSCgoCaWQYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgRub2RlGAMgASgJEg0KBXNsb3RzGAQgASgNEg8KB3ZlcnNpb24YBSABKAkSEAoIcHJvdG9jb2wYBiABKA0SDQoFbGV2ZWwYByABKA0iHQoMSm9pblJlc3BvbnNlEg0KBWVwb2NoGAEgASgEIh4KDUZvbGxvd1JlcXVlc3QSDQoFZXBvY2gYASABKAQizQEKDkZvbGxvd1Jlc3BvbnNlEisKC2Fzc2lnbm1lbnRzGAEgASgLMhQud2Vpci52MS5Bc3NpZ25tZW50c0gAEicKB3RyaWdnZXIYAiABKAsyFC53ZWlyLnYxLlRyaWdnZXJXb3JkSAASIwoFYWJvcnQYAyABKAsyEi53ZWlyLnYxLkFib3J0V29yZEgAEg8KBWFnYWluGAQgASgISAASJwoHcHJlcGFyZRgFIAEoCzIULndlaXIudjEuUHJlcGFyZVdvcmRIAEIGCgR3b3JkIlAKC0Fzc2lnbm1lbnRzEg4KBnJlc3luYxgBIAEoCBIjCghhc3NpZ25lZBgCIAMoCzIRLndlaXIudjEuQXNzaWduZWQSDAoEZ29uZRgDIAMoCSKoAQoIQXNzaWduZWQSEAoIcGlwZWxpbmUYASABKAwSLwoHd29ya2VycxgCIAMoCzIeLndlaXIudjEuQXNzaWduZWQuV29ya2Vyc0VudHJ5EhMKC2d1ZXN0X3NoYXJlGAMgASgNEhQKDGd1ZXN0X21lbW9yeRgEIAEoBBouCgxXb3JrZXJzRW50cnkSCwoDa2V5GAEgASgEEg0KBXZhbHVlGAIgASgJOgI4ASJFCgtUcmlnZ2VyV29yZBILCgN1aWQYASABKAkSDwoHYXR0ZW1wdBgCIAEoBBIKCgJpZBgDIAEoBBIMCgRraW5kGAQgASgJIrcBCgtQcmVwYXJlV29yZBILCgN1aWQYASABKAkSEAoIcmV2aXNpb24YAiABKAQSDQoFZ3JhcGgYAyABKAwSDwoHYXR0ZW1wdBgEIAEoBBINCgV0cmlhbBgFIAEoCBINCgVzbG90cxgGIAMoBBISCgpjaGVja3BvaW50GAcgASgEEhoKEmNoZWNrcG9pbnRfYXR0ZW1wdBgIIAEoBBIbChNjaGVja3BvaW50X21hbmlmZXN0GAkgASgMIkUKCUFib3J0V29yZBILCgN1aWQYASABKAkSDwoHYXR0ZW1wdBgCIAEoBBIKCgJpZBgDIAEoBBIOCgZyZWFzb24YBCABKAkixgIKDVJlcG9ydFJlcXVlc3QSDQoFZXBvY2gYASABKAQSJgoIcHJvZ3Jlc3MYAiADKAsyFC53ZWlyLnYxLkpvYlByb2dyZXNzEiQKBmV2ZW50cxgDIAMoCzIULndlaXIudjEuV29ya2VyRXZlbnQSLAoIbWVhc3VyZXMYBCADKAsyGi53ZWlyLnYxLkNoZWNrcG9pbnRNZWFzdXJlEiUKBWxpbmVzGAUgAygLMhYud2Vpci52MS5Xb3JrZXJMb2dMaW5lEg8KB251bWJlcnMYBiABKAgSIQoEam9icxgHIAMoCzITLndlaXIudjEuSm9iTnVtYmVycxIlCgZ2aXRhbHMYCCABKAsyFS53ZWlyLnYxLldvcmtlclZpdGFscxIoCgdzb3VyY2VzGAkgAygLMhcud2Vpci52MS5Tb3VyY2VQcm9ncmVzcyKTAQoOU291cmNlUHJvZ3Jlc3MSCwoDdWlkGAEgASgJEg8KB2F0dGVtcHQYAiABKAQSEAoIb3BlcmF0b3IYAyABKAkSGAoQd2F0ZXJtYXJrX21pY3JvcxgEIAEoEhIVCg1zdG9yZWRfbWljcm9zGAUgASgSEg8KB3JlY29yZHMYBiABKAQSDwoHd29ya2VycxgHIAEoDSJbCgxXb3JrZXJWaXRhbHMSDAoEdXNlZBgBIAEoARISCgpwcm9jZXNzb3JzGAIgASgNEhQKDG1lbW9yeV9ieXRlcxgDIAEoBBITCgtsaW1pdF9ieXRlcxgEIAEoBCI6Cg5SZXBvcnRSZXNwb25zZRIoCgdzb3VyY2VzGAEgAygLMhcud2Vpci52MS5Tb3VyY2VQcm9ncmVzcyJJCgtKb2JQcm9ncmVzcxILCgN1aWQYASABKAkSDwoHYXR0ZW1wdBgCIAEoBBINCgVjb3VudBgDIAEoBBINCgVzdGlsbBgEIAEoCCLyAgoLV29ya2VyRXZlbnQSCwoDdWlkGAEgASgJEg8KB2F0dGVtcHQYAiABKAQSDwoFcmVhZHkYAyABKAhIABIPCgVlbmRlZBgEIAEoCEgAEhMKCXB1Ymxpc2hlZBgFIAEoBEgAEiYKBmZhaWxlZBgGIAEoCzIULndlaXIudjEuVGFza0ZhaWx1cmVIABInCgRwYXJ0GAcgASgLMhcud2Vpci52MS5DaGVja3BvaW50UGFydEgAEi0KB2RlY2xpbmUYCCABKAsyGi53ZWlyLnYxLkNoZWNrcG9pbnREZWNsaW5lSAASLQoHaG9sZGluZxgJIAEoCzIaLndlaXIudjEuQ2hlY2twb2ludEhvbGRpbmdIABInCgRoZWxkGAogASgLMhcud2Vpci52MS5DaGVja3BvaW50SGVsZEgAEi0KCHByZXBhcmVkGAsgASgLMhkud2Vpci52MS5SZXZpc2lvblByZXBhcmVkSABCBwoFZXZlbnQiaQoLVGFza0ZhaWx1cmUSDgoGcmVnaW9uGAEgASgNEg0KBWNsYXNzGAIgASgJEgwKBHRleHQYAyABKAkSEAoIZXZpZGVuY2UYBCABKAwSCwoDb3duGAUgASgIEg4KBmNhbmFyeRgGIAEoCCJ7Cg5DaGVja3BvaW50UGFydBIKCgJpZBgBIAEoBBIOCgZpbmxpbmUYAiABKAwSDgoGb2JqZWN0GAMgASgJEg4KBmRpZ2VzdBgEIAEoDBIQCghwcmVwYXJlZBgFIAEoCBINCgVtb3ZlZBgGIAEoBBIMCgRzYW1lGAcgASgEIi8KEUNoZWNrcG9pbnREZWNsaW5lEgoKAmlkGAEgASgEEg4KBnJlYXNvbhgCIAEoCSI/ChFDaGVja3BvaW50SG9sZGluZxIKCgJpZBgBIAEoBBINCgV0YXNrcxgCIAMoCRIPCgdoYW5kbGVkGAMgASgEIjwKDkNoZWNrcG9pbnRIZWxkEgoKAmlkGAEgASgEEgwKBGtpbmQYAiABKAkSEAoIcmV2aXNpb24YAyABKAQiUQoQUmV2aXNpb25QcmVwYXJlZBIQCghyZXZpc2lvbhgBIAEoBBIMCgRkb25lGAIgASgIEg0KBXJlYWR5GAMgASgIEg4KBnJlYXNvbhgEIAEoCSKJAQoRQ2hlY2twb2ludE1lYXN1cmUSCwoDdWlkGAEgASgJEhIKCmNoZWNrcG9pbnQYAiABKAQSKAoFYWxpZ24YAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKQoGZnJlZXplGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIogBCg1Xb3JrZXJMb2dMaW5lEhAKCHBpcGVsaW5lGAEgASgJEigKBHRpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWxldmVsGAMgASgFEhAKCG9wZXJhdG9yGAQgASgJEgwKBHRhc2sYBSABKA0SDAoEdGV4dBgGIAEoCSJPCgpKb2JOdW1iZXJzEgsKA3VpZBgBIAEoCRIPCgdhdHRlbXB0GAIgASgEEiMKBXRhc2tzGAMgAygLMhQud2Vpci52MS5UYXNrTnVtYmVycyLcAQoLVGFza051bWJlcnMSDQoFc3RhZ2UYASABKA0SDQoFaW5kZXgYAiABKA0SJwoEYnVzeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIpCgZ3YWl0ZWQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKwoJb3BlcmF0b3JzGAUgAygLMhgud2Vpci52MS5PcGVyYXRvck51bWJlcnMSDAoEb3dlcxgGIAEoBBIgCgVoZWF2eRgHIAMoCzIRLndlaXIudjEuSGVhdnlLZXkiNQoISGVhdnlLZXkSDQoFc3RhZ2UYASABKA0SCwoDa2V5GAIgASgMEg0KBXNoYXJlGAMgASgBIqABCgxTcGxpdE51bWJlcnMSDQoFcmVhZHMYASABKA0SDAoEc2xvdxgCIAEoCRIPCgdzbG93X2F0GAMgASgSEg0KBWFoZWFkGAQgASgSEg8KB2RyYWluZWQYBSABKBISDgoGYmVoaW5kGAYgASgJEhIKCmJlaGluZF9sYWcYByABKAQSDAoEaWRsZRgIIAEoCBIQCghibG9ja2luZxgJIAEoCCKxBQoPT3BlcmF0b3JOdW1iZXJzEgoKAmlkGAEgASgJEgwKBGtpbmQYAiABKAkSEgoKcmVjb3Jkc19pbhgDIAEoBBITCgtyZWNvcmRzX291dBgEIAEoBBIQCghieXRlc19pbhgFIAEoBBIRCglieXRlc19vdXQYBiABKAQSDAoEbGF0ZRgHIAEoBBIUCgxkZWFkX2xldHRlcnMYCCABKAQSCwoDbGFnGAkgASgEEhgKEHdhdGVybWFya19taWNyb3MYCiABKBISEgoKc3RhdGVfa2V5cxgLIAEoEhITCgtzdGF0ZV9ieXRlcxgMIAEoEhIOCgZ0aW1lcnMYDSABKBISEwoLZ3Vlc3RfY2FsbHMYDiABKAQSEwoLZ3Vlc3RfdHJhcHMYDyABKAQSEwoLZ3Vlc3RfbmFub3MYECABKAQSFAoMZ3Vlc3RfbWVtb3J5GBEgASgSEhIKCnN0YXRlX2xlZnQYEiABKBISGAoQbWVzc2FnZXNfd2FpdGluZxgTIAEoEhIaChJyZXF1ZXN0c19pbl9mbGlnaHQYFCABKBISEwoLcXVhcmFudGluZWQYFSABKBISEgoKbG9vcF9ieXRlcxgWIAEoEhIPCgdwcm9ibGVtGBcgASgJEhYKDnByb2JsZW1fbWljcm9zGBggASgSEhUKDXByb2JsZW1fc2luY2UYGSABKBISGAoQZ3Vlc3RfaGVsZF9uYW5vcxgaIAEoBBIlCgZzcGxpdHMYGyABKAsyFS53ZWlyLnYxLlNwbGl0TnVtYmVycxIdChVndWVzdF9wcm9jZXNzb3JfbmFub3MYHCABKAQSJAoGY2FuYXJ5GB0gASgLMhQud2Vpci52MS5Db2RlTnVtYmVycxIkCgZvdGhlcnMYHiABKAsyFC53ZWlyLnYxLkNvZGVOdW1iZXJzIh0KDERyYWluUmVxdWVzdBINCgVlcG9jaBgBIAEoBCIdCg1EcmFpblJlc3BvbnNlEgwKBGpvYnMYASABKA0iLQoMTGVhdmVSZXF1ZXN0Eg0KBWVwb2NoGAEgASgEEg4KBnJlYXNvbhgCIAEoCSIPCg1MZWF2ZVJlc3BvbnNlIjMKEEZpbmRUb3BpY1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkiIgoRRmluZFRvcGljUmVzcG9uc2USDQoFdG9waWMYASABKAwiNwoQRmluZFJlYWNoUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSEAoIcGlwZWxpbmUYAiABKAkiRgoRRmluZFJlYWNoUmVzcG9uc2USEQoJbmFtZXNwYWNlGAEgASgJEg0KBWhvc3RzGAIgASgJEg8KB2ZvbGRlcnMYAyABKAkiaQoPQW5ub3VuY2VSZXF1ZXN0EgoKAmlkGAEgASgJEhQKDHJhZnRfYWRkcmVzcxgCIAEoCRIUCgxodHRwX2FkZHJlc3MYAyABKAkSDwoHdmVyc2lvbhgEIAEoCRINCgVsZXZlbBgFIAEoDSISChBBbm5vdW5jZVJlc3BvbnNlMq4ECg5DbHVzdGVyU2VydmljZRI2CgVBYm91dBIVLndlaXIudjEuQWJvdXRSZXF1ZXN0GhYud2Vpci52MS5BYm91dFJlc3BvbnNlEjMKBEpvaW4SFC53ZWlyLnYxLkpvaW5SZXF1ZXN0GhUud2Vpci52MS5Kb2luUmVzcG9uc2USOwoGRm9sbG93EhYud2Vpci52MS5Gb2xsb3dSZXF1ZXN0Ghcud2Vpci52MS5Gb2xsb3dSZXNwb25zZTABEjkKBlJlcG9ydBIWLndlaXIudjEuUmVwb3J0UmVxdWVzdBoXLndlaXIudjEuUmVwb3J0UmVzcG9uc2USNgoFRHJhaW4SFS53ZWlyLnYxLkRyYWluUmVxdWVzdBoWLndlaXIudjEuRHJhaW5SZXNwb25zZRI2CgVMZWF2ZRIVLndlaXIudjEuTGVhdmVSZXF1ZXN0GhYud2Vpci52MS5MZWF2ZVJlc3BvbnNlEkIKCUZpbmRUb3BpYxIZLndlaXIudjEuRmluZFRvcGljUmVxdWVzdBoaLndlaXIudjEuRmluZFRvcGljUmVzcG9uc2USQgoJRmluZFJlYWNoEhkud2Vpci52MS5GaW5kUmVhY2hSZXF1ZXN0Ghoud2Vpci52MS5GaW5kUmVhY2hSZXNwb25zZRI/CghBbm5vdW5jZRIYLndlaXIudjEuQW5ub3VuY2VSZXF1ZXN0Ghkud2Vpci52MS5Bbm5vdW5jZVJlc3BvbnNlQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_weir_v1_pipeline]);
+  fileDesc("ChV3ZWlyL3YxL2NsdXN0ZXIucHJvdG8SB3dlaXIudjEiDgoMQWJvdXRSZXF1ZXN0IsUBCg1BYm91dFJlc3BvbnNlEhIKCmNsdXN0ZXJfaWQYASABKAkSEwoLY29udHJvbGxlcnMYAiADKAkSEAoIbmF0c191cmwYAyABKAkSEAoIYmxvYl91cmwYBCABKAkSDgoGc3RyaWN0GAUgASgIEhcKD29sZGVzdF9wcm90b2NvbBgGIAEoDRIXCg9uZXdlc3RfcHJvdG9jb2wYByABKA0SDwoHdmVyc2lvbhgIIAEoCRIUCgxleGNoYW5nZV9rZXkYCSABKAkieQoLSm9pblJlcXVlc3QSCgoCaWQYASABKAkSDwoHYWRkcmVzcxgCIAEoCRIMCgRub2RlGAMgASgJEg0KBXNsb3RzGAQgASgNEg8KB3ZlcnNpb24YBSABKAkSEAoIcHJvdG9jb2wYBiABKA0SDQoFbGV2ZWwYByABKA0iHQoMSm9pblJlc3BvbnNlEg0KBWVwb2NoGAEgASgEIh4KDUZvbGxvd1JlcXVlc3QSDQoFZXBvY2gYASABKAQizQEKDkZvbGxvd1Jlc3BvbnNlEisKC2Fzc2lnbm1lbnRzGAEgASgLMhQud2Vpci52MS5Bc3NpZ25tZW50c0gAEicKB3RyaWdnZXIYAiABKAsyFC53ZWlyLnYxLlRyaWdnZXJXb3JkSAASIwoFYWJvcnQYAyABKAsyEi53ZWlyLnYxLkFib3J0V29yZEgAEg8KBWFnYWluGAQgASgISAASJwoHcHJlcGFyZRgFIAEoCzIULndlaXIudjEuUHJlcGFyZVdvcmRIAEIGCgR3b3JkIlAKC0Fzc2lnbm1lbnRzEg4KBnJlc3luYxgBIAEoCBIjCghhc3NpZ25lZBgCIAMoCzIRLndlaXIudjEuQXNzaWduZWQSDAoEZ29uZRgDIAMoCSKEAgoIQXNzaWduZWQSEAoIcGlwZWxpbmUYASABKAwSLwoHd29ya2VycxgCIAMoCzIeLndlaXIudjEuQXNzaWduZWQuV29ya2Vyc0VudHJ5EhMKC2d1ZXN0X3NoYXJlGAMgASgNEhQKDGd1ZXN0X21lbW9yeRgEIAEoBBIVCg1jYXRhbG9nX2xldmVsGAUgASgNEhQKDHRvdGFsX21lbW9yeRgGIAEoEhIXCg9waXBlbGluZV9tZW1vcnkYByABKBISFAoMcXVlcnlfbWVtb3J5GAggASgSGi4KDFdvcmtlcnNFbnRyeRILCgNrZXkYASABKAQSDQoFdmFsdWUYAiABKAk6AjgBIkUKC1RyaWdnZXJXb3JkEgsKA3VpZBgBIAEoCRIPCgdhdHRlbXB0GAIgASgEEgoKAmlkGAMgASgEEgwKBGtpbmQYBCABKAkitwEKC1ByZXBhcmVXb3JkEgsKA3VpZBgBIAEoCRIQCghyZXZpc2lvbhgCIAEoBBINCgVncmFwaBgDIAEoDBIPCgdhdHRlbXB0GAQgASgEEg0KBXRyaWFsGAUgASgIEg0KBXNsb3RzGAYgAygEEhIKCmNoZWNrcG9pbnQYByABKAQSGgoSY2hlY2twb2ludF9hdHRlbXB0GAggASgEEhsKE2NoZWNrcG9pbnRfbWFuaWZlc3QYCSABKAwiRQoJQWJvcnRXb3JkEgsKA3VpZBgBIAEoCRIPCgdhdHRlbXB0GAIgASgEEgoKAmlkGAMgASgEEg4KBnJlYXNvbhgEIAEoCSLWAgoNUmVwb3J0UmVxdWVzdBINCgVlcG9jaBgBIAEoBBImCghwcm9ncmVzcxgCIAMoCzIULndlaXIudjEuSm9iUHJvZ3Jlc3MSJAoGZXZlbnRzGAMgAygLMhQud2Vpci52MS5Xb3JrZXJFdmVudBIsCghtZWFzdXJlcxgEIAMoCzIaLndlaXIudjEuQ2hlY2twb2ludE1lYXN1cmUSJQoFbGluZXMYBSADKAsyFi53ZWlyLnYxLldvcmtlckxvZ0xpbmUSDwoHbnVtYmVycxgGIAEoCBIhCgRqb2JzGAcgAygLMhMud2Vpci52MS5Kb2JOdW1iZXJzEiUKBnZpdGFscxgIIAEoCzIVLndlaXIudjEuV29ya2VyVml0YWxzEigKB3NvdXJjZXMYCSADKAsyFy53ZWlyLnYxLlNvdXJjZVByb2dyZXNzEg4KBnBhdXNlZBgKIAMoCSKTAQoOU291cmNlUHJvZ3Jlc3MSCwoDdWlkGAEgASgJEg8KB2F0dGVtcHQYAiABKAQSEAoIb3BlcmF0b3IYAyABKAkSGAoQd2F0ZXJtYXJrX21pY3JvcxgEIAEoEhIVCg1zdG9yZWRfbWljcm9zGAUgASgSEg8KB3JlY29yZHMYBiABKAQSDwoHd29ya2VycxgHIAEoDSJbCgxXb3JrZXJWaXRhbHMSDAoEdXNlZBgBIAEoARISCgpwcm9jZXNzb3JzGAIgASgNEhQKDG1lbW9yeV9ieXRlcxgDIAEoBBITCgtsaW1pdF9ieXRlcxgEIAEoBCJKCg5SZXBvcnRSZXNwb25zZRIoCgdzb3VyY2VzGAEgAygLMhcud2Vpci52MS5Tb3VyY2VQcm9ncmVzcxIOCgZwYXVzZWQYAiADKAkiSQoLSm9iUHJvZ3Jlc3MSCwoDdWlkGAEgASgJEg8KB2F0dGVtcHQYAiABKAQSDQoFY291bnQYAyABKAQSDQoFc3RpbGwYBCABKAginwMKC1dvcmtlckV2ZW50EgsKA3VpZBgBIAEoCRIPCgdhdHRlbXB0GAIgASgEEg8KBXJlYWR5GAMgASgISAASDwoFZW5kZWQYBCABKAhIABITCglwdWJsaXNoZWQYBSABKARIABImCgZmYWlsZWQYBiABKAsyFC53ZWlyLnYxLlRhc2tGYWlsdXJlSAASJwoEcGFydBgHIAEoCzIXLndlaXIudjEuQ2hlY2twb2ludFBhcnRIABItCgdkZWNsaW5lGAggASgLMhoud2Vpci52MS5DaGVja3BvaW50RGVjbGluZUgAEi0KB2hvbGRpbmcYCSABKAsyGi53ZWlyLnYxLkNoZWNrcG9pbnRIb2xkaW5nSAASJwoEaGVsZBgKIAEoCzIXLndlaXIudjEuQ2hlY2twb2ludEhlbGRIABItCghwcmVwYXJlZBgLIAEoCzIZLndlaXIudjEuUmV2aXNpb25QcmVwYXJlZEgAEisKBm5lZWRlZBgMIAEoCzIZLndlaXIudjEuQ2hlY2twb2ludE5lZWRlZEgAQgcKBWV2ZW50IjEKEENoZWNrcG9pbnROZWVkZWQSDQoFYWZ0ZXIYASABKAQSDgoGdXJnZW50GAIgASgIImkKC1Rhc2tGYWlsdXJlEg4KBnJlZ2lvbhgBIAEoDRINCgVjbGFzcxgCIAEoCRIMCgR0ZXh0GAMgASgJEhAKCGV2aWRlbmNlGAQgASgMEgsKA293bhgFIAEoCBIOCgZjYW5hcnkYBiABKAgixwEKDkNoZWNrcG9pbnRQYXJ0EgoKAmlkGAEgASgEEg4KBmlubGluZRgCIAEoDBIOCgZvYmplY3QYAyABKAkSDgoGZGlnZXN0GAQgASgMEhAKCHByZXBhcmVkGAUgASgIEg0KBW1vdmVkGAYgASgEEgwKBHNhbWUYByABKAQSGAoQbGFzdF90cmFuc2FjdGlvbhgIIAEoBBITCgtjb3N0X21pY3JvcxgJIAEoAxIbChNtaW5faW50ZXJ2YWxfbWljcm9zGAogASgDIi8KEUNoZWNrcG9pbnREZWNsaW5lEgoKAmlkGAEgASgEEg4KBnJlYXNvbhgCIAEoCSI/ChFDaGVja3BvaW50SG9sZGluZxIKCgJpZBgBIAEoBBINCgV0YXNrcxgCIAMoCRIPCgdoYW5kbGVkGAMgASgEIjwKDkNoZWNrcG9pbnRIZWxkEgoKAmlkGAEgASgEEgwKBGtpbmQYAiABKAkSEAoIcmV2aXNpb24YAyABKAQiUQoQUmV2aXNpb25QcmVwYXJlZBIQCghyZXZpc2lvbhgBIAEoBBIMCgRkb25lGAIgASgIEg0KBXJlYWR5GAMgASgIEg4KBnJlYXNvbhgEIAEoCSKJAQoRQ2hlY2twb2ludE1lYXN1cmUSCwoDdWlkGAEgASgJEhIKCmNoZWNrcG9pbnQYAiABKAQSKAoFYWxpZ24YAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKQoGZnJlZXplGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIogBCg1Xb3JrZXJMb2dMaW5lEhAKCHBpcGVsaW5lGAEgASgJEigKBHRpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBWxldmVsGAMgASgFEhAKCG9wZXJhdG9yGAQgASgJEgwKBHRhc2sYBSABKA0SDAoEdGV4dBgGIAEoCSJPCgpKb2JOdW1iZXJzEgsKA3VpZBgBIAEoCRIPCgdhdHRlbXB0GAIgASgEEiMKBXRhc2tzGAMgAygLMhQud2Vpci52MS5UYXNrTnVtYmVycyKKAgoLVGFza051bWJlcnMSDQoFc3RhZ2UYASABKA0SDQoFaW5kZXgYAiABKA0SJwoEYnVzeRgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIpCgZ3YWl0ZWQYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SKwoJb3BlcmF0b3JzGAUgAygLMhgud2Vpci52MS5PcGVyYXRvck51bWJlcnMSDAoEb3dlcxgGIAEoBBIgCgVoZWF2eRgHIAMoCzIRLndlaXIudjEuSGVhdnlLZXkSEgoKam9iX21lbW9yeRgIIAEoEhIYChBqb2JfbWVtb3J5X2xpbWl0GAkgASgSIjUKCEhlYXZ5S2V5Eg0KBXN0YWdlGAEgASgNEgsKA2tleRgCIAEoDBINCgVzaGFyZRgDIAEoASKgAQoMU3BsaXROdW1iZXJzEg0KBXJlYWRzGAEgASgNEgwKBHNsb3cYAiABKAkSDwoHc2xvd19hdBgDIAEoEhINCgVhaGVhZBgEIAEoEhIPCgdkcmFpbmVkGAUgASgSEg4KBmJlaGluZBgGIAEoCRISCgpiZWhpbmRfbGFnGAcgASgEEgwKBGlkbGUYCCABKAgSEAoIYmxvY2tpbmcYCSABKAgixQUKD09wZXJhdG9yTnVtYmVycxIKCgJpZBgBIAEoCRIMCgRraW5kGAIgASgJEhIKCnJlY29yZHNfaW4YAyABKAQSEwoLcmVjb3Jkc19vdXQYBCABKAQSEAoIYnl0ZXNfaW4YBSABKAQSEQoJYnl0ZXNfb3V0GAYgASgEEgwKBGxhdGUYByABKAQSFAoMZGVhZF9sZXR0ZXJzGAggASgEEgsKA2xhZxgJIAEoBBIYChB3YXRlcm1hcmtfbWljcm9zGAogASgSEhIKCnN0YXRlX2tleXMYCyABKBISEwoLc3RhdGVfYnl0ZXMYDCABKBISDgoGdGltZXJzGA0gASgSEhMKC2d1ZXN0X2NhbGxzGA4gASgEEhMKC2d1ZXN0X3RyYXBzGA8gASgEEhMKC2d1ZXN0X25hbm9zGBAgASgEEhQKDGd1ZXN0X21lbW9yeRgRIAEoEhISCgpzdGF0ZV9sZWZ0GBIgASgSEhgKEG1lc3NhZ2VzX3dhaXRpbmcYEyABKBISGgoScmVxdWVzdHNfaW5fZmxpZ2h0GBQgASgSEhMKC3F1YXJhbnRpbmVkGBUgASgSEhIKCmxvb3BfYnl0ZXMYFiABKBISDwoHcHJvYmxlbRgXIAEoCRIWCg5wcm9ibGVtX21pY3JvcxgYIAEoEhIVCg1wcm9ibGVtX3NpbmNlGBkgASgSEhgKEGd1ZXN0X2hlbGRfbmFub3MYGiABKAQSJQoGc3BsaXRzGBsgASgLMhUud2Vpci52MS5TcGxpdE51bWJlcnMSHQoVZ3Vlc3RfcHJvY2Vzc29yX25hbm9zGBwgASgEEiQKBmNhbmFyeRgdIAEoCzIULndlaXIudjEuQ29kZU51bWJlcnMSJAoGb3RoZXJzGB4gASgLMhQud2Vpci52MS5Db2RlTnVtYmVycxISCgpzdGF0ZV9kaXNrGB8gASgSIh0KDERyYWluUmVxdWVzdBINCgVlcG9jaBgBIAEoBCIdCg1EcmFpblJlc3BvbnNlEgwKBGpvYnMYASABKA0iLQoMTGVhdmVSZXF1ZXN0Eg0KBWVwb2NoGAEgASgEEg4KBnJlYXNvbhgCIAEoCSIPCg1MZWF2ZVJlc3BvbnNlIjMKEEZpbmRUb3BpY1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkiIgoRRmluZFRvcGljUmVzcG9uc2USDQoFdG9waWMYASABKAwiYgoRRm9sbG93Vmlld1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHZpZXcYAiABKAkSDwoHY29sdW1ucxgDIAEoCRILCgNrZXkYBCADKAkSDgoGY3Vyc29yGAUgASgJIiYKCVZpZXdFbnRyeRILCgNrZXkYASABKAwSDAoEcm93cxgCIAEoDCJvChJGb2xsb3dWaWV3UmVzcG9uc2USEAoIc25hcHNob3QYASABKAgSIwoHZW50cmllcxgCIAMoCzISLndlaXIudjEuVmlld0VudHJ5Eg4KBmN1cnNvchgDIAEoCRISCgpjb25zaXN0ZW50GAQgASgIIjcKEEZpbmRSZWFjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEhAKCHBpcGVsaW5lGAIgASgJIkYKEUZpbmRSZWFjaFJlc3BvbnNlEhEKCW5hbWVzcGFjZRgBIAEoCRINCgVob3N0cxgCIAEoCRIPCgdmb2xkZXJzGAMgASgJImkKD0Fubm91bmNlUmVxdWVzdBIKCgJpZBgBIAEoCRIUCgxyYWZ0X2FkZHJlc3MYAiABKAkSFAoMaHR0cF9hZGRyZXNzGAMgASgJEg8KB3ZlcnNpb24YBCABKAkSDQoFbGV2ZWwYBSABKA0iEgoQQW5ub3VuY2VSZXNwb25zZTL3BAoOQ2x1c3RlclNlcnZpY2USNgoFQWJvdXQSFS53ZWlyLnYxLkFib3V0UmVxdWVzdBoWLndlaXIudjEuQWJvdXRSZXNwb25zZRIzCgRKb2luEhQud2Vpci52MS5Kb2luUmVxdWVzdBoVLndlaXIudjEuSm9pblJlc3BvbnNlEjsKBkZvbGxvdxIWLndlaXIudjEuRm9sbG93UmVxdWVzdBoXLndlaXIudjEuRm9sbG93UmVzcG9uc2UwARI5CgZSZXBvcnQSFi53ZWlyLnYxLlJlcG9ydFJlcXVlc3QaFy53ZWlyLnYxLlJlcG9ydFJlc3BvbnNlEjYKBURyYWluEhUud2Vpci52MS5EcmFpblJlcXVlc3QaFi53ZWlyLnYxLkRyYWluUmVzcG9uc2USNgoFTGVhdmUSFS53ZWlyLnYxLkxlYXZlUmVxdWVzdBoWLndlaXIudjEuTGVhdmVSZXNwb25zZRJCCglGaW5kVG9waWMSGS53ZWlyLnYxLkZpbmRUb3BpY1JlcXVlc3QaGi53ZWlyLnYxLkZpbmRUb3BpY1Jlc3BvbnNlEkIKCUZpbmRSZWFjaBIZLndlaXIudjEuRmluZFJlYWNoUmVxdWVzdBoaLndlaXIudjEuRmluZFJlYWNoUmVzcG9uc2USRwoKRm9sbG93VmlldxIaLndlaXIudjEuRm9sbG93Vmlld1JlcXVlc3QaGy53ZWlyLnYxLkZvbGxvd1ZpZXdSZXNwb25zZTABEj8KCEFubm91bmNlEhgud2Vpci52MS5Bbm5vdW5jZVJlcXVlc3QaGS53ZWlyLnYxLkFubm91bmNlUmVzcG9uc2VCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp, file_weir_v1_pipeline]);
 
 /**
  * @generated from message weir.v1.AboutRequest
@@ -296,6 +296,28 @@ export type Assigned = Message<"weir.v1.Assigned"> & {
    * @generated from field: uint64 guest_memory = 4;
    */
   guestMemory: bigint;
+
+  /**
+   * @generated from field: uint32 catalog_level = 5;
+   */
+  catalogLevel: number;
+
+  /**
+   * The memory limits of the namespace in bytes; 0 means no limit.
+   *
+   * @generated from field: sint64 total_memory = 6;
+   */
+  totalMemory: bigint;
+
+  /**
+   * @generated from field: sint64 pipeline_memory = 7;
+   */
+  pipelineMemory: bigint;
+
+  /**
+   * @generated from field: sint64 query_memory = 8;
+   */
+  queryMemory: bigint;
 };
 
 /**
@@ -492,6 +514,13 @@ export type ReportRequest = Message<"weir.v1.ReportRequest"> & {
    * @generated from field: repeated weir.v1.SourceProgress sources = 9;
    */
   sources: SourceProgress[];
+
+  /**
+   * The UIDs of the jobs whose sources must pause on all workers.
+   *
+   * @generated from field: repeated string paused = 10;
+   */
+  paused: string[];
 };
 
 /**
@@ -606,6 +635,13 @@ export type ReportResponse = Message<"weir.v1.ReportResponse"> & {
    * @generated from field: repeated weir.v1.SourceProgress sources = 1;
    */
   sources: SourceProgress[];
+
+  /**
+   * The UIDs of the jobs whose sources another worker wants paused.
+   *
+   * @generated from field: repeated string paused = 2;
+   */
+  paused: string[];
 };
 
 /**
@@ -722,6 +758,12 @@ export type WorkerEvent = Message<"weir.v1.WorkerEvent"> & {
      */
     value: RevisionPrepared;
     case: "prepared";
+  } | {
+    /**
+     * @generated from field: weir.v1.CheckpointNeeded needed = 12;
+     */
+    value: CheckpointNeeded;
+    case: "needed";
   } | { case: undefined; value?: undefined };
 };
 
@@ -731,6 +773,34 @@ export type WorkerEvent = Message<"weir.v1.WorkerEvent"> & {
  */
 export const WorkerEventSchema: GenMessage<WorkerEvent> = /*@__PURE__*/
   messageDesc(file_weir_v1_cluster, 16);
+
+/**
+ * CheckpointNeeded requests a checkpoint for waiting output.
+ *
+ * @generated from message weir.v1.CheckpointNeeded
+ */
+export type CheckpointNeeded = Message<"weir.v1.CheckpointNeeded"> & {
+  /**
+   * Any later checkpoint satisfies the request.
+   *
+   * @generated from field: uint64 after = 1;
+   */
+  after: bigint;
+
+  /**
+   * The request overrides the checkpoint interval.
+   *
+   * @generated from field: bool urgent = 2;
+   */
+  urgent: boolean;
+};
+
+/**
+ * Describes the message weir.v1.CheckpointNeeded.
+ * Use `create(CheckpointNeededSchema)` to create a new message.
+ */
+export const CheckpointNeededSchema: GenMessage<CheckpointNeeded> = /*@__PURE__*/
+  messageDesc(file_weir_v1_cluster, 17);
 
 /**
  * @generated from message weir.v1.TaskFailure
@@ -778,7 +848,7 @@ export type TaskFailure = Message<"weir.v1.TaskFailure"> & {
  * Use `create(TaskFailureSchema)` to create a new message.
  */
 export const TaskFailureSchema: GenMessage<TaskFailure> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 17);
+  messageDesc(file_weir_v1_cluster, 18);
 
 /**
  * @generated from message weir.v1.CheckpointPart
@@ -818,6 +888,27 @@ export type CheckpointPart = Message<"weir.v1.CheckpointPart"> & {
    * @generated from field: uint64 same = 7;
    */
   same: bigint;
+
+  /**
+   * The highest transaction ID of the sinks, if it exceeds the checkpoint ID.
+   *
+   * @generated from field: uint64 last_transaction = 8;
+   */
+  lastTransaction: bigint;
+
+  /**
+   * The time that the worker spent on the checkpoint.
+   *
+   * @generated from field: int64 cost_micros = 9;
+   */
+  costMicros: bigint;
+
+  /**
+   * The shortest interval between on-demand checkpoints that the worker accepts.
+   *
+   * @generated from field: int64 min_interval_micros = 10;
+   */
+  minIntervalMicros: bigint;
 };
 
 /**
@@ -825,7 +916,7 @@ export type CheckpointPart = Message<"weir.v1.CheckpointPart"> & {
  * Use `create(CheckpointPartSchema)` to create a new message.
  */
 export const CheckpointPartSchema: GenMessage<CheckpointPart> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 18);
+  messageDesc(file_weir_v1_cluster, 19);
 
 /**
  * @generated from message weir.v1.CheckpointDecline
@@ -847,7 +938,7 @@ export type CheckpointDecline = Message<"weir.v1.CheckpointDecline"> & {
  * Use `create(CheckpointDeclineSchema)` to create a new message.
  */
 export const CheckpointDeclineSchema: GenMessage<CheckpointDecline> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 19);
+  messageDesc(file_weir_v1_cluster, 20);
 
 /**
  * @generated from message weir.v1.CheckpointHolding
@@ -876,7 +967,7 @@ export type CheckpointHolding = Message<"weir.v1.CheckpointHolding"> & {
  * Use `create(CheckpointHoldingSchema)` to create a new message.
  */
 export const CheckpointHoldingSchema: GenMessage<CheckpointHolding> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 20);
+  messageDesc(file_weir_v1_cluster, 21);
 
 /**
  * @generated from message weir.v1.CheckpointHeld
@@ -905,7 +996,7 @@ export type CheckpointHeld = Message<"weir.v1.CheckpointHeld"> & {
  * Use `create(CheckpointHeldSchema)` to create a new message.
  */
 export const CheckpointHeldSchema: GenMessage<CheckpointHeld> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 21);
+  messageDesc(file_weir_v1_cluster, 22);
 
 /**
  * @generated from message weir.v1.RevisionPrepared
@@ -943,7 +1034,7 @@ export type RevisionPrepared = Message<"weir.v1.RevisionPrepared"> & {
  * Use `create(RevisionPreparedSchema)` to create a new message.
  */
 export const RevisionPreparedSchema: GenMessage<RevisionPrepared> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 22);
+  messageDesc(file_weir_v1_cluster, 23);
 
 /**
  * @generated from message weir.v1.CheckpointMeasure
@@ -975,7 +1066,7 @@ export type CheckpointMeasure = Message<"weir.v1.CheckpointMeasure"> & {
  * Use `create(CheckpointMeasureSchema)` to create a new message.
  */
 export const CheckpointMeasureSchema: GenMessage<CheckpointMeasure> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 23);
+  messageDesc(file_weir_v1_cluster, 24);
 
 /**
  * @generated from message weir.v1.WorkerLogLine
@@ -1017,7 +1108,7 @@ export type WorkerLogLine = Message<"weir.v1.WorkerLogLine"> & {
  * Use `create(WorkerLogLineSchema)` to create a new message.
  */
 export const WorkerLogLineSchema: GenMessage<WorkerLogLine> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 24);
+  messageDesc(file_weir_v1_cluster, 25);
 
 /**
  * @generated from message weir.v1.JobNumbers
@@ -1044,7 +1135,7 @@ export type JobNumbers = Message<"weir.v1.JobNumbers"> & {
  * Use `create(JobNumbersSchema)` to create a new message.
  */
 export const JobNumbersSchema: GenMessage<JobNumbers> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 25);
+  messageDesc(file_weir_v1_cluster, 26);
 
 /**
  * @generated from message weir.v1.TaskNumbers
@@ -1086,6 +1177,18 @@ export type TaskNumbers = Message<"weir.v1.TaskNumbers"> & {
    * @generated from field: repeated weir.v1.HeavyKey heavy = 7;
    */
   heavy: HeavyKey[];
+
+  /**
+   * The memory that the job has reserved on the worker; set for the worker's first task.
+   *
+   * @generated from field: sint64 job_memory = 8;
+   */
+  jobMemory: bigint;
+
+  /**
+   * @generated from field: sint64 job_memory_limit = 9;
+   */
+  jobMemoryLimit: bigint;
 };
 
 /**
@@ -1093,7 +1196,7 @@ export type TaskNumbers = Message<"weir.v1.TaskNumbers"> & {
  * Use `create(TaskNumbersSchema)` to create a new message.
  */
 export const TaskNumbersSchema: GenMessage<TaskNumbers> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 26);
+  messageDesc(file_weir_v1_cluster, 27);
 
 /**
  * HeavyKey is a hot key: it accounts for a large share of the rows that a task sends to a stage.
@@ -1122,7 +1225,7 @@ export type HeavyKey = Message<"weir.v1.HeavyKey"> & {
  * Use `create(HeavyKeySchema)` to create a new message.
  */
 export const HeavyKeySchema: GenMessage<HeavyKey> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 27);
+  messageDesc(file_weir_v1_cluster, 28);
 
 /**
  * SplitNumbers compares the splits of a source task.
@@ -1189,7 +1292,7 @@ export type SplitNumbers = Message<"weir.v1.SplitNumbers"> & {
  * Use `create(SplitNumbersSchema)` to create a new message.
  */
 export const SplitNumbersSchema: GenMessage<SplitNumbers> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 28);
+  messageDesc(file_weir_v1_cluster, 29);
 
 /**
  * @generated from message weir.v1.OperatorNumbers
@@ -1344,6 +1447,11 @@ export type OperatorNumbers = Message<"weir.v1.OperatorNumbers"> & {
    * @generated from field: weir.v1.CodeNumbers others = 30;
    */
   others?: CodeNumbers | undefined;
+
+  /**
+   * @generated from field: sint64 state_disk = 31;
+   */
+  stateDisk: bigint;
 };
 
 /**
@@ -1351,7 +1459,7 @@ export type OperatorNumbers = Message<"weir.v1.OperatorNumbers"> & {
  * Use `create(OperatorNumbersSchema)` to create a new message.
  */
 export const OperatorNumbersSchema: GenMessage<OperatorNumbers> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 29);
+  messageDesc(file_weir_v1_cluster, 30);
 
 /**
  * @generated from message weir.v1.DrainRequest
@@ -1368,7 +1476,7 @@ export type DrainRequest = Message<"weir.v1.DrainRequest"> & {
  * Use `create(DrainRequestSchema)` to create a new message.
  */
 export const DrainRequestSchema: GenMessage<DrainRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 30);
+  messageDesc(file_weir_v1_cluster, 31);
 
 /**
  * @generated from message weir.v1.DrainResponse
@@ -1387,7 +1495,7 @@ export type DrainResponse = Message<"weir.v1.DrainResponse"> & {
  * Use `create(DrainResponseSchema)` to create a new message.
  */
 export const DrainResponseSchema: GenMessage<DrainResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 31);
+  messageDesc(file_weir_v1_cluster, 32);
 
 /**
  * @generated from message weir.v1.LeaveRequest
@@ -1409,7 +1517,7 @@ export type LeaveRequest = Message<"weir.v1.LeaveRequest"> & {
  * Use `create(LeaveRequestSchema)` to create a new message.
  */
 export const LeaveRequestSchema: GenMessage<LeaveRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 32);
+  messageDesc(file_weir_v1_cluster, 33);
 
 /**
  * @generated from message weir.v1.LeaveResponse
@@ -1422,7 +1530,7 @@ export type LeaveResponse = Message<"weir.v1.LeaveResponse"> & {
  * Use `create(LeaveResponseSchema)` to create a new message.
  */
 export const LeaveResponseSchema: GenMessage<LeaveResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 33);
+  messageDesc(file_weir_v1_cluster, 34);
 
 /**
  * @generated from message weir.v1.FindTopicRequest
@@ -1444,7 +1552,7 @@ export type FindTopicRequest = Message<"weir.v1.FindTopicRequest"> & {
  * Use `create(FindTopicRequestSchema)` to create a new message.
  */
 export const FindTopicRequestSchema: GenMessage<FindTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 34);
+  messageDesc(file_weir_v1_cluster, 35);
 
 /**
  * @generated from message weir.v1.FindTopicResponse
@@ -1463,7 +1571,112 @@ export type FindTopicResponse = Message<"weir.v1.FindTopicResponse"> & {
  * Use `create(FindTopicResponseSchema)` to create a new message.
  */
 export const FindTopicResponseSchema: GenMessage<FindTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 35);
+  messageDesc(file_weir_v1_cluster, 36);
+
+/**
+ * @generated from message weir.v1.FollowViewRequest
+ */
+export type FollowViewRequest = Message<"weir.v1.FollowViewRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: string view = 2;
+   */
+  view: string;
+
+  /**
+   * The schema of the rows to return.
+   *
+   * @generated from field: string columns = 3;
+   */
+  columns: string;
+
+  /**
+   * The key that the view must have; empty for any.
+   *
+   * @generated from field: repeated string key = 4;
+   */
+  key: string[];
+
+  /**
+   * See SubscribeViewRequest.
+   *
+   * @generated from field: string cursor = 5;
+   */
+  cursor: string;
+};
+
+/**
+ * Describes the message weir.v1.FollowViewRequest.
+ * Use `create(FollowViewRequestSchema)` to create a new message.
+ */
+export const FollowViewRequestSchema: GenMessage<FollowViewRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_cluster, 37);
+
+/**
+ * ViewEntry contains the current rows of one key of a view.
+ *
+ * @generated from message weir.v1.ViewEntry
+ */
+export type ViewEntry = Message<"weir.v1.ViewEntry"> & {
+  /**
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * Each row is its count as a varint, its length as a uvarint, and its packed columns.
+   *
+   * @generated from field: bytes rows = 2;
+   */
+  rows: Uint8Array;
+};
+
+/**
+ * Describes the message weir.v1.ViewEntry.
+ * Use `create(ViewEntrySchema)` to create a new message.
+ */
+export const ViewEntrySchema: GenMessage<ViewEntry> = /*@__PURE__*/
+  messageDesc(file_weir_v1_cluster, 38);
+
+/**
+ * @generated from message weir.v1.FollowViewResponse
+ */
+export type FollowViewResponse = Message<"weir.v1.FollowViewResponse"> & {
+  /**
+   * A snapshot begins. Keys that do not occur until the next consistent response no longer exist.
+   *
+   * @generated from field: bool snapshot = 1;
+   */
+  snapshot: boolean;
+
+  /**
+   * @generated from field: repeated weir.v1.ViewEntry entries = 2;
+   */
+  entries: ViewEntry[];
+
+  /**
+   * @generated from field: string cursor = 3;
+   */
+  cursor: string;
+
+  /**
+   * See SubscribeViewResponse.
+   *
+   * @generated from field: bool consistent = 4;
+   */
+  consistent: boolean;
+};
+
+/**
+ * Describes the message weir.v1.FollowViewResponse.
+ * Use `create(FollowViewResponseSchema)` to create a new message.
+ */
+export const FollowViewResponseSchema: GenMessage<FollowViewResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_cluster, 39);
 
 /**
  * @generated from message weir.v1.FindReachRequest
@@ -1487,7 +1700,7 @@ export type FindReachRequest = Message<"weir.v1.FindReachRequest"> & {
  * Use `create(FindReachRequestSchema)` to create a new message.
  */
 export const FindReachRequestSchema: GenMessage<FindReachRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 36);
+  messageDesc(file_weir_v1_cluster, 40);
 
 /**
  * @generated from message weir.v1.FindReachResponse
@@ -1516,7 +1729,7 @@ export type FindReachResponse = Message<"weir.v1.FindReachResponse"> & {
  * Use `create(FindReachResponseSchema)` to create a new message.
  */
 export const FindReachResponseSchema: GenMessage<FindReachResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 37);
+  messageDesc(file_weir_v1_cluster, 41);
 
 /**
  * @generated from message weir.v1.AnnounceRequest
@@ -1557,7 +1770,7 @@ export type AnnounceRequest = Message<"weir.v1.AnnounceRequest"> & {
  * Use `create(AnnounceRequestSchema)` to create a new message.
  */
 export const AnnounceRequestSchema: GenMessage<AnnounceRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 38);
+  messageDesc(file_weir_v1_cluster, 42);
 
 /**
  * @generated from message weir.v1.AnnounceResponse
@@ -1570,7 +1783,7 @@ export type AnnounceResponse = Message<"weir.v1.AnnounceResponse"> & {
  * Use `create(AnnounceResponseSchema)` to create a new message.
  */
 export const AnnounceResponseSchema: GenMessage<AnnounceResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_cluster, 39);
+  messageDesc(file_weir_v1_cluster, 43);
 
 /**
  * ClusterService is the internal API between the processes of a cluster. Only the leading controller serves it; other
@@ -1654,6 +1867,16 @@ export const ClusterService: GenService<{
     methodKind: "unary";
     input: typeof FindReachRequestSchema;
     output: typeof FindReachResponseSchema;
+  },
+  /**
+   * FollowView streams the entries of a materialized view to a source that reads it.
+   *
+   * @generated from rpc weir.v1.ClusterService.FollowView
+   */
+  followView: {
+    methodKind: "server_streaming";
+    input: typeof FollowViewRequestSchema;
+    output: typeof FollowViewResponseSchema;
   },
   /**
    * Announce records a controller's addresses in the catalog.

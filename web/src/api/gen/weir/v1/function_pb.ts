@@ -435,7 +435,7 @@ export enum FunctionEvent_Kind {
   RECEIVED = 1,
 
   /**
-   * Sent to the other address; io.weir/call stands for an API caller.
+   * Sent to the other address. The type io.weir/call indicates an API caller.
    *
    * @generated from enum value: KIND_SENT = 2;
    */
@@ -967,8 +967,8 @@ export const FunctionService: GenService<{
   },
   /**
    * WatchFunction returns the most recent messages that an address received and sent, and records further ones for a
-   * few seconds. For an address that was not being watched, only the messages from just after a recent task start are
-   * available.
+   * few seconds. If the address was not already being watched, only the messages that it handled shortly after a
+   * recent task start are available.
    *
    * @generated from rpc weir.v1.FunctionService.WatchFunction
    */

@@ -133,7 +133,7 @@ export type Standing = Message<"weir.v1.Standing"> & {
   recent: number[];
 
   /**
-   * What the pipeline is waiting for, if it cannot start or cannot write.
+   * The reason why the pipeline cannot start or cannot write its output.
    *
    * @generated from field: string waiting = 13;
    */
@@ -268,7 +268,7 @@ export type GetHistoryResponse = Message<"weir.v1.GetHistoryResponse"> & {
   events: HistoryEvent[];
 
   /**
-   * Newest first. The files of most of them have been deleted.
+   * Newest first. Most of these checkpoints can no longer be restored.
    *
    * @generated from field: repeated weir.v1.Checkpoint checkpoints = 14;
    */

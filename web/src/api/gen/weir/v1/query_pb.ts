@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/query.proto.
  */
 export const file_weir_v1_query: GenFile = /*@__PURE__*/
-  fileDesc("ChN3ZWlyL3YxL3F1ZXJ5LnByb3RvEgd3ZWlyLnYxIjUKE0RlZmluZVRhYmxlc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgsKA3NxbBgCIAEoCSIzChREZWZpbmVUYWJsZXNSZXNwb25zZRIMCgRkb25lGAEgAygJEg0KBW5vdGVzGAIgAygJIlMKD1J1blF1ZXJ5UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSCwoDc3FsGAIgASgJEg4KBmZvbGxvdxgDIAEoCBIQCghwcm9ncmVzcxgEIAEoCCIpCgtRdWVyeUNvbHVtbhIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAki6wEKEFJ1blF1ZXJ5UmVzcG9uc2USJQoHY29sdW1ucxgBIAMoCzIULndlaXIudjEuUXVlcnlDb2x1bW4SDAoEcm93cxgCIAMoCRINCgVub3RlcxgDIAMoCRIPCgdyZWZ1c2VkGAQgASgEEg4KBnJlYXNvbhgFIAEoCRINCgVraW5kcxgGIAEoDBIPCgdmb2xsb3dzGAcgASgIEg8KB2NoYW5nZXMYCCABKAgSJQoFZ3JhcGgYCSADKAsyFi53ZWlyLnYxLkdyYXBoT3BlcmF0b3ISDAoEcmVhZBgKIAEoBBIMCgRsZWZ0GAsgASgEMpkBCgxRdWVyeVNlcnZpY2USPAoDUnVuEhgud2Vpci52MS5SdW5RdWVyeVJlcXVlc3QaGS53ZWlyLnYxLlJ1blF1ZXJ5UmVzcG9uc2UwARJLCgxEZWZpbmVUYWJsZXMSHC53ZWlyLnYxLkRlZmluZVRhYmxlc1JlcXVlc3QaHS53ZWlyLnYxLkRlZmluZVRhYmxlc1Jlc3BvbnNlQjhaNmdpdGh1Yi5jb20vd2VpcnN0cmVhbS93ZWlyL3BsYXRmb3JtL2FwaS93ZWlyL3YxO3dlaXJ2MWIGcHJvdG8z", [file_weir_v1_pipeline]);
+  fileDesc("ChN3ZWlyL3YxL3F1ZXJ5LnByb3RvEgd3ZWlyLnYxIjUKE0RlZmluZVRhYmxlc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgsKA3NxbBgCIAEoCSIzChREZWZpbmVUYWJsZXNSZXNwb25zZRIMCgRkb25lGAEgAygJEg0KBW5vdGVzGAIgAygJIlMKD1J1blF1ZXJ5UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSCwoDc3FsGAIgASgJEg4KBmZvbGxvdxgDIAEoCBIQCghwcm9ncmVzcxgEIAEoCCIpCgtRdWVyeUNvbHVtbhIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAki6wEKEFJ1blF1ZXJ5UmVzcG9uc2USJQoHY29sdW1ucxgBIAMoCzIULndlaXIudjEuUXVlcnlDb2x1bW4SDAoEcm93cxgCIAMoCRINCgVub3RlcxgDIAMoCRIPCgdyZWZ1c2VkGAQgASgEEg4KBnJlYXNvbhgFIAEoCRINCgVraW5kcxgGIAEoDBIPCgdmb2xsb3dzGAcgASgIEg8KB2NoYW5nZXMYCCABKAgSJQoFZ3JhcGgYCSADKAsyFi53ZWlyLnYxLkdyYXBoT3BlcmF0b3ISDAoEcmVhZBgKIAEoBBIMCgRsZWZ0GAsgASgEImYKEE1hdGVyaWFsaXplZFZpZXcSDAoEbmFtZRgBIAEoCRIQCghwaXBlbGluZRgCIAEoCRIlCgdjb2x1bW5zGAMgAygLMhQud2Vpci52MS5RdWVyeUNvbHVtbhILCgNrZXkYBCADKAkiJQoQTGlzdFZpZXdzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiPQoRTGlzdFZpZXdzUmVzcG9uc2USKAoFdmlld3MYASADKAsyGS53ZWlyLnYxLk1hdGVyaWFsaXplZFZpZXciQgoRTG9va3VwVmlld1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBHZpZXcYAiABKAkSDAoEa2V5cxgDIAMoCSI2ChJMb29rdXBWaWV3UmVzcG9uc2USDAoEcm93cxgBIAMoCRISCgpjaGVja3BvaW50GAIgASgEIlUKFFN1YnNjcmliZVZpZXdSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgR2aWV3GAIgASgJEgwKBGtleXMYAyADKAkSDgoGY3Vyc29yGAQgASgJIoUBChVTdWJzY3JpYmVWaWV3UmVzcG9uc2USKwoIc25hcHNob3QYASABKAsyGS53ZWlyLnYxLk1hdGVyaWFsaXplZFZpZXcSDAoEcm93cxgCIAMoCRINCgVraW5kcxgDIAEoDBIOCgZjdXJzb3IYBCABKAkSEgoKY29uc2lzdGVudBgFIAEoCDKAAwoMUXVlcnlTZXJ2aWNlEjwKA1J1bhIYLndlaXIudjEuUnVuUXVlcnlSZXF1ZXN0Ghkud2Vpci52MS5SdW5RdWVyeVJlc3BvbnNlMAESSwoMRGVmaW5lVGFibGVzEhwud2Vpci52MS5EZWZpbmVUYWJsZXNSZXF1ZXN0Gh0ud2Vpci52MS5EZWZpbmVUYWJsZXNSZXNwb25zZRJHCglMaXN0Vmlld3MSGS53ZWlyLnYxLkxpc3RWaWV3c1JlcXVlc3QaGi53ZWlyLnYxLkxpc3RWaWV3c1Jlc3BvbnNlIgOQAgESSgoKTG9va3VwVmlldxIaLndlaXIudjEuTG9va3VwVmlld1JlcXVlc3QaGy53ZWlyLnYxLkxvb2t1cFZpZXdSZXNwb25zZSIDkAIBElAKDVN1YnNjcmliZVZpZXcSHS53ZWlyLnYxLlN1YnNjcmliZVZpZXdSZXF1ZXN0Gh4ud2Vpci52MS5TdWJzY3JpYmVWaWV3UmVzcG9uc2UwAUI4WjZnaXRodWIuY29tL3dlaXJzdHJlYW0vd2Vpci9wbGF0Zm9ybS9hcGkvd2Vpci92MTt3ZWlydjFiBnByb3RvMw", [file_weir_v1_pipeline]);
 
 /**
  * @generated from message weir.v1.DefineTablesRequest
@@ -153,7 +153,7 @@ export type RunQueryResponse = Message<"weir.v1.RunQueryResponse"> & {
   refused: bigint;
 
   /**
-   * The reason for the first of these rows.
+   * The error for the first of these rows.
    *
    * @generated from field: string reason = 5;
    */
@@ -208,6 +208,213 @@ export const RunQueryResponseSchema: GenMessage<RunQueryResponse> = /*@__PURE__*
   messageDesc(file_weir_v1_query, 4);
 
 /**
+ * @generated from message weir.v1.MaterializedView
+ */
+export type MaterializedView = Message<"weir.v1.MaterializedView"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * @generated from field: string pipeline = 2;
+   */
+  pipeline: string;
+
+  /**
+   * @generated from field: repeated weir.v1.QueryColumn columns = 3;
+   */
+  columns: QueryColumn[];
+
+  /**
+   * The columns of the unique key; empty if the view has none.
+   *
+   * @generated from field: repeated string key = 4;
+   */
+  key: string[];
+};
+
+/**
+ * Describes the message weir.v1.MaterializedView.
+ * Use `create(MaterializedViewSchema)` to create a new message.
+ */
+export const MaterializedViewSchema: GenMessage<MaterializedView> = /*@__PURE__*/
+  messageDesc(file_weir_v1_query, 5);
+
+/**
+ * @generated from message weir.v1.ListViewsRequest
+ */
+export type ListViewsRequest = Message<"weir.v1.ListViewsRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+};
+
+/**
+ * Describes the message weir.v1.ListViewsRequest.
+ * Use `create(ListViewsRequestSchema)` to create a new message.
+ */
+export const ListViewsRequestSchema: GenMessage<ListViewsRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_query, 6);
+
+/**
+ * @generated from message weir.v1.ListViewsResponse
+ */
+export type ListViewsResponse = Message<"weir.v1.ListViewsResponse"> & {
+  /**
+   * @generated from field: repeated weir.v1.MaterializedView views = 1;
+   */
+  views: MaterializedView[];
+};
+
+/**
+ * Describes the message weir.v1.ListViewsResponse.
+ * Use `create(ListViewsResponseSchema)` to create a new message.
+ */
+export const ListViewsResponseSchema: GenMessage<ListViewsResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_query, 7);
+
+/**
+ * @generated from message weir.v1.LookupViewRequest
+ */
+export type LookupViewRequest = Message<"weir.v1.LookupViewRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: string view = 2;
+   */
+  view: string;
+
+  /**
+   * Each key is a JSON array with one value per key column, or the plain value of a single column.
+   *
+   * @generated from field: repeated string keys = 3;
+   */
+  keys: string[];
+};
+
+/**
+ * Describes the message weir.v1.LookupViewRequest.
+ * Use `create(LookupViewRequestSchema)` to create a new message.
+ */
+export const LookupViewRequestSchema: GenMessage<LookupViewRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_query, 8);
+
+/**
+ * @generated from message weir.v1.LookupViewResponse
+ */
+export type LookupViewResponse = Message<"weir.v1.LookupViewResponse"> & {
+  /**
+   * JSON objects, in the order of the keys. A key without a row is skipped.
+   *
+   * @generated from field: repeated string rows = 1;
+   */
+  rows: string[];
+
+  /**
+   * 0 if the pipeline has no checkpoint yet.
+   *
+   * @generated from field: uint64 checkpoint = 2;
+   */
+  checkpoint: bigint;
+};
+
+/**
+ * Describes the message weir.v1.LookupViewResponse.
+ * Use `create(LookupViewResponseSchema)` to create a new message.
+ */
+export const LookupViewResponseSchema: GenMessage<LookupViewResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_query, 9);
+
+/**
+ * @generated from message weir.v1.SubscribeViewRequest
+ */
+export type SubscribeViewRequest = Message<"weir.v1.SubscribeViewRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: string view = 2;
+   */
+  view: string;
+
+  /**
+   * As in LookupViewRequest; empty for all rows.
+   *
+   * @generated from field: repeated string keys = 3;
+   */
+  keys: string[];
+
+  /**
+   * The cursor of the last response that was applied; empty to start with a snapshot.
+   *
+   * @generated from field: string cursor = 4;
+   */
+  cursor: string;
+};
+
+/**
+ * Describes the message weir.v1.SubscribeViewRequest.
+ * Use `create(SubscribeViewRequestSchema)` to create a new message.
+ */
+export const SubscribeViewRequestSchema: GenMessage<SubscribeViewRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_query, 10);
+
+/**
+ * @generated from message weir.v1.SubscribeViewResponse
+ */
+export type SubscribeViewResponse = Message<"weir.v1.SubscribeViewResponse"> & {
+  /**
+   * Set when a snapshot begins: discard all rows before you apply this response. A snapshot is sent at the start, and
+   * whenever the changes since the cursor are not available.
+   *
+   * @generated from field: weir.v1.MaterializedView snapshot = 1;
+   */
+  snapshot?: MaterializedView | undefined;
+
+  /**
+   * JSON objects.
+   *
+   * @generated from field: repeated string rows = 2;
+   */
+  rows: string[];
+
+  /**
+   * The change kind of each row: 0 insert, 1 update before, 2 update after, 3 delete.
+   *
+   * @generated from field: bytes kinds = 3;
+   */
+  kinds: Uint8Array;
+
+  /**
+   * Resumes the subscription after this response.
+   *
+   * @generated from field: string cursor = 4;
+   */
+  cursor: string;
+
+  /**
+   * After this response, the rows equal the view at a committed checkpoint.
+   *
+   * @generated from field: bool consistent = 5;
+   */
+  consistent: boolean;
+};
+
+/**
+ * Describes the message weir.v1.SubscribeViewResponse.
+ * Use `create(SubscribeViewResponseSchema)` to create a new message.
+ */
+export const SubscribeViewResponseSchema: GenMessage<SubscribeViewResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_query, 11);
+
+/**
  * QueryService runs ad hoc SQL queries against topics and manages persistent tables and views.
  *
  * @generated from service weir.v1.QueryService
@@ -233,6 +440,36 @@ export const QueryService: GenService<{
     methodKind: "unary";
     input: typeof DefineTablesRequestSchema;
     output: typeof DefineTablesResponseSchema;
+  },
+  /**
+   * ListViews lists the materialized views of a namespace.
+   *
+   * @generated from rpc weir.v1.QueryService.ListViews
+   */
+  listViews: {
+    methodKind: "unary";
+    input: typeof ListViewsRequestSchema;
+    output: typeof ListViewsResponseSchema;
+  },
+  /**
+   * LookupView returns the rows of a materialized view that have the given keys, from its latest committed checkpoint.
+   *
+   * @generated from rpc weir.v1.QueryService.LookupView
+   */
+  lookupView: {
+    methodKind: "unary";
+    input: typeof LookupViewRequestSchema;
+    output: typeof LookupViewResponseSchema;
+  },
+  /**
+   * SubscribeView streams a snapshot of a materialized view and then its committed changes.
+   *
+   * @generated from rpc weir.v1.QueryService.SubscribeView
+   */
+  subscribeView: {
+    methodKind: "server_streaming";
+    input: typeof SubscribeViewRequestSchema;
+    output: typeof SubscribeViewResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_weir_v1_query, 0);

@@ -2,8 +2,8 @@
 // @generated from file weir/v1/savepoint.proto (package weir.v1, syntax proto3)
 /* eslint-disable */
 
-import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
-import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
 import { file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
 import type { Message } from "@bufbuild/protobuf";
@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/savepoint.proto.
  */
 export const file_weir_v1_savepoint: GenFile = /*@__PURE__*/
-  fileDesc("Chd3ZWlyL3YxL3NhdmVwb2ludC5wcm90bxIHd2Vpci52MSLIAQoJU2F2ZXBvaW50EgoKAmlkGAEgASgJEhEKCW5hbWVzcGFjZRgCIAEoCRIQCghwaXBlbGluZRgDIAEoCRIQCghyZXZpc2lvbhgEIAEoBBISCgpjaGVja3BvaW50GAUgASgEEg0KBWxhYmVsGAYgASgJEisKB2NyZWF0ZWQYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB2NsdXN0ZXIYCCABKAkSFwoPcGlwZWxpbmVfZXhpc3RzGAkgASgIIkwKDlNhdmVwb2ludFN0YXRlEgwKBG5hbWUYASABKAkSDQoFc2hhcGUYAiABKAkSDwoHZW50cmllcxgDIAEoBBIMCgRrZXlzGAQgASgEImMKEVNhdmVwb2ludFBvc2l0aW9uEg0KBXNwbGl0GAEgASgJEhAKCHBvc2l0aW9uGAIgASgJEi0KCXdhdGVybWFyaxgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiuAEKEVNhdmVwb2ludE9wZXJhdG9yEhAKCG9wZXJhdG9yGAEgASgJEgwKBGtpbmQYAiABKAkSDQoFdGFza3MYAyABKA0SDQoFYnl0ZXMYBCABKAQSJwoGc3RhdGVzGAUgAygLMhcud2Vpci52MS5TYXZlcG9pbnRTdGF0ZRItCglwb3NpdGlvbnMYBiADKAsyGi53ZWlyLnYxLlNhdmVwb2ludFBvc2l0aW9uEg0KBWl0ZW1zGAcgASgNIkwKFkNyZWF0ZVNhdmVwb2ludFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEhAKCHBpcGVsaW5lGAIgASgJEg0KBWxhYmVsGAMgASgJIkAKF0NyZWF0ZVNhdmVwb2ludFJlc3BvbnNlEiUKCXNhdmVwb2ludBgBIAEoCzISLndlaXIudjEuU2F2ZXBvaW50IjwKFUxpc3RTYXZlcG9pbnRzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSEAoIcGlwZWxpbmUYAiABKAkiQAoWTGlzdFNhdmVwb2ludHNSZXNwb25zZRImCgpzYXZlcG9pbnRzGAEgAygLMhIud2Vpci52MS5TYXZlcG9pbnQiNAoTR2V0U2F2ZXBvaW50UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSCgoCaWQYAiABKAkiiQEKFEdldFNhdmVwb2ludFJlc3BvbnNlEiUKCXNhdmVwb2ludBgBIAEoCzISLndlaXIudjEuU2F2ZXBvaW50Ei0KCW9wZXJhdG9ycxgCIAMoCzIaLndlaXIudjEuU2F2ZXBvaW50T3BlcmF0b3ISDQoFYnl0ZXMYAyABKAQSDAoEZmlsZRgEIAEoCSI3ChZFeHBvcnRTYXZlcG9pbnRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIKCgJpZBgCIAEoCSInChdFeHBvcnRTYXZlcG9pbnRSZXNwb25zZRIMCgRkYXRhGAEgASgMIkgKFkltcG9ydFNhdmVwb2ludFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBGRhdGEYAiABKAwSDQoFbGFiZWwYAyABKAkiTwoXSW1wb3J0U2F2ZXBvaW50UmVzcG9uc2USJQoJc2F2ZXBvaW50GAEgASgLMhIud2Vpci52MS5TYXZlcG9pbnQSDQoFYnl0ZXMYAiABKAQiNwoWRGVsZXRlU2F2ZXBvaW50UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSCgoCaWQYAiABKAkiGQoXRGVsZXRlU2F2ZXBvaW50UmVzcG9uc2UymAQKEFNhdmVwb2ludFNlcnZpY2USVAoPQ3JlYXRlU2F2ZXBvaW50Eh8ud2Vpci52MS5DcmVhdGVTYXZlcG9pbnRSZXF1ZXN0GiAud2Vpci52MS5DcmVhdGVTYXZlcG9pbnRSZXNwb25zZRJWCg5MaXN0U2F2ZXBvaW50cxIeLndlaXIudjEuTGlzdFNhdmVwb2ludHNSZXF1ZXN0Gh8ud2Vpci52MS5MaXN0U2F2ZXBvaW50c1Jlc3BvbnNlIgOQAgESUAoMR2V0U2F2ZXBvaW50Ehwud2Vpci52MS5HZXRTYXZlcG9pbnRSZXF1ZXN0Gh0ud2Vpci52MS5HZXRTYXZlcG9pbnRSZXNwb25zZSIDkAIBElYKD0V4cG9ydFNhdmVwb2ludBIfLndlaXIudjEuRXhwb3J0U2F2ZXBvaW50UmVxdWVzdBogLndlaXIudjEuRXhwb3J0U2F2ZXBvaW50UmVzcG9uc2UwARJWCg9JbXBvcnRTYXZlcG9pbnQSHy53ZWlyLnYxLkltcG9ydFNhdmVwb2ludFJlcXVlc3QaIC53ZWlyLnYxLkltcG9ydFNhdmVwb2ludFJlc3BvbnNlKAESVAoPRGVsZXRlU2F2ZXBvaW50Eh8ud2Vpci52MS5EZWxldGVTYXZlcG9pbnRSZXF1ZXN0GiAud2Vpci52MS5EZWxldGVTYXZlcG9pbnRSZXNwb25zZUI4WjZnaXRodWIuY29tL3dlaXJzdHJlYW0vd2Vpci9wbGF0Zm9ybS9hcGkvd2Vpci92MTt3ZWlydjFiBnByb3RvMw", [file_google_protobuf_timestamp]);
+  fileDesc("Chd3ZWlyL3YxL3NhdmVwb2ludC5wcm90bxIHd2Vpci52MSLbAQoJU2F2ZXBvaW50EgoKAmlkGAEgASgJEhEKCW5hbWVzcGFjZRgCIAEoCRIQCghwaXBlbGluZRgDIAEoCRIQCghyZXZpc2lvbhgEIAEoBBISCgpjaGVja3BvaW50GAUgASgEEg0KBWxhYmVsGAYgASgJEisKB2NyZWF0ZWQYByABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg8KB2NsdXN0ZXIYCCABKAkSFwoPcGlwZWxpbmVfZXhpc3RzGAkgASgIEhEKCXNjaGVkdWxlZBgKIAEoCCJMCg5TYXZlcG9pbnRTdGF0ZRIMCgRuYW1lGAEgASgJEg0KBXNoYXBlGAIgASgJEg8KB2VudHJpZXMYAyABKAQSDAoEa2V5cxgEIAEoBCJjChFTYXZlcG9pbnRQb3NpdGlvbhINCgVzcGxpdBgBIAEoCRIQCghwb3NpdGlvbhgCIAEoCRItCgl3YXRlcm1hcmsYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wIrgBChFTYXZlcG9pbnRPcGVyYXRvchIQCghvcGVyYXRvchgBIAEoCRIMCgRraW5kGAIgASgJEg0KBXRhc2tzGAMgASgNEg0KBWJ5dGVzGAQgASgEEicKBnN0YXRlcxgFIAMoCzIXLndlaXIudjEuU2F2ZXBvaW50U3RhdGUSLQoJcG9zaXRpb25zGAYgAygLMhoud2Vpci52MS5TYXZlcG9pbnRQb3NpdGlvbhINCgVpdGVtcxgHIAEoDSJMChZDcmVhdGVTYXZlcG9pbnRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIQCghwaXBlbGluZRgCIAEoCRINCgVsYWJlbBgDIAEoCSJAChdDcmVhdGVTYXZlcG9pbnRSZXNwb25zZRIlCglzYXZlcG9pbnQYASABKAsyEi53ZWlyLnYxLlNhdmVwb2ludCI8ChVMaXN0U2F2ZXBvaW50c1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEhAKCHBpcGVsaW5lGAIgASgJIkAKFkxpc3RTYXZlcG9pbnRzUmVzcG9uc2USJgoKc2F2ZXBvaW50cxgBIAMoCzISLndlaXIudjEuU2F2ZXBvaW50IjQKE0dldFNhdmVwb2ludFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgoKAmlkGAIgASgJIokBChRHZXRTYXZlcG9pbnRSZXNwb25zZRIlCglzYXZlcG9pbnQYASABKAsyEi53ZWlyLnYxLlNhdmVwb2ludBItCglvcGVyYXRvcnMYAiADKAsyGi53ZWlyLnYxLlNhdmVwb2ludE9wZXJhdG9yEg0KBWJ5dGVzGAMgASgEEgwKBGZpbGUYBCABKAkiNwoWRXhwb3J0U2F2ZXBvaW50UmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSCgoCaWQYAiABKAkiJwoXRXhwb3J0U2F2ZXBvaW50UmVzcG9uc2USDAoEZGF0YRgBIAEoDCJIChZJbXBvcnRTYXZlcG9pbnRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRkYXRhGAIgASgMEg0KBWxhYmVsGAMgASgJIk8KF0ltcG9ydFNhdmVwb2ludFJlc3BvbnNlEiUKCXNhdmVwb2ludBgBIAEoCzISLndlaXIudjEuU2F2ZXBvaW50Eg0KBWJ5dGVzGAIgASgEIjcKFkRlbGV0ZVNhdmVwb2ludFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgoKAmlkGAIgASgJIhkKF0RlbGV0ZVNhdmVwb2ludFJlc3BvbnNlIqkBChZSZXN0b3JlUGlwZWxpbmVSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIQCghwaXBlbGluZRgCIAEoCRImCgJhdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHZHJ5X3J1bhgEIAEoCBIYChBhbGxvd19kdXBsaWNhdGVzGAUgASgIEhcKD2FsbG93X2RhdGFfbG9zcxgGIAEoCCKQAQoXUmVzdG9yZVBpcGVsaW5lUmVzcG9uc2USJQoJc2F2ZXBvaW50GAEgASgLMhIud2Vpci52MS5TYXZlcG9pbnQSKAoHc291cmNlcxgCIAMoCzIXLndlaXIudjEuUmVzdG9yZWRTb3VyY2USJAoFc2lua3MYAyADKAsyFS53ZWlyLnYxLlJlc3RvcmVkU2luayL7AQoOUmVzdG9yZWRTb3VyY2USEAoIb3BlcmF0b3IYASABKAkSEAoIZW5kcG9pbnQYAiABKAkSOgoMYXZhaWxhYmlsaXR5GAMgASgOMiQud2Vpci52MS5SZXN0b3JlZFNvdXJjZS5BdmFpbGFiaWxpdHkSDgoGZGV0YWlsGAQgASgJInkKDEF2YWlsYWJpbGl0eRIcChhBVkFJTEFCSUxJVFlfVU5TUEVDSUZJRUQQABIaChZBVkFJTEFCSUxJVFlfQVZBSUxBQkxFEAESFQoRQVZBSUxBQklMSVRZX0xPU1QQAhIYChRBVkFJTEFCSUxJVFlfVU5LTk9XThADItgBCgxSZXN0b3JlZFNpbmsSEAoIb3BlcmF0b3IYASABKAkSEAoIZW5kcG9pbnQYAiABKAkSLAoGZWZmZWN0GAMgASgOMhwud2Vpci52MS5SZXN0b3JlZFNpbmsuRWZmZWN0Eg4KBmRldGFpbBgEIAEoCSJmCgZFZmZlY3QSFgoSRUZGRUNUX1VOU1BFQ0lGSUVEEAASFQoRRUZGRUNUX0RVUExJQ0FURVMQARIWChJFRkZFQ1RfT1ZFUldSSVRURU4QAhIVChFFRkZFQ1RfVU5BRkZFQ1RFRBADMu4EChBTYXZlcG9pbnRTZXJ2aWNlElQKD0NyZWF0ZVNhdmVwb2ludBIfLndlaXIudjEuQ3JlYXRlU2F2ZXBvaW50UmVxdWVzdBogLndlaXIudjEuQ3JlYXRlU2F2ZXBvaW50UmVzcG9uc2USVgoOTGlzdFNhdmVwb2ludHMSHi53ZWlyLnYxLkxpc3RTYXZlcG9pbnRzUmVxdWVzdBofLndlaXIudjEuTGlzdFNhdmVwb2ludHNSZXNwb25zZSIDkAIBElAKDEdldFNhdmVwb2ludBIcLndlaXIudjEuR2V0U2F2ZXBvaW50UmVxdWVzdBodLndlaXIudjEuR2V0U2F2ZXBvaW50UmVzcG9uc2UiA5ACARJWCg9FeHBvcnRTYXZlcG9pbnQSHy53ZWlyLnYxLkV4cG9ydFNhdmVwb2ludFJlcXVlc3QaIC53ZWlyLnYxLkV4cG9ydFNhdmVwb2ludFJlc3BvbnNlMAESVgoPSW1wb3J0U2F2ZXBvaW50Eh8ud2Vpci52MS5JbXBvcnRTYXZlcG9pbnRSZXF1ZXN0GiAud2Vpci52MS5JbXBvcnRTYXZlcG9pbnRSZXNwb25zZSgBElQKD0RlbGV0ZVNhdmVwb2ludBIfLndlaXIudjEuRGVsZXRlU2F2ZXBvaW50UmVxdWVzdBogLndlaXIudjEuRGVsZXRlU2F2ZXBvaW50UmVzcG9uc2USVAoPUmVzdG9yZVBpcGVsaW5lEh8ud2Vpci52MS5SZXN0b3JlUGlwZWxpbmVSZXF1ZXN0GiAud2Vpci52MS5SZXN0b3JlUGlwZWxpbmVSZXNwb25zZUI4WjZnaXRodWIuY29tL3dlaXJzdHJlYW0vd2Vpci9wbGF0Zm9ybS9hcGkvd2Vpci92MTt3ZWlydjFiBnByb3RvMw", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message weir.v1.Savepoint
@@ -64,6 +64,13 @@ export type Savepoint = Message<"weir.v1.Savepoint"> & {
    * @generated from field: bool pipeline_exists = 9;
    */
   pipelineExists: boolean;
+
+  /**
+   * It was created automatically, and is deleted after the retention period.
+   *
+   * @generated from field: bool scheduled = 10;
+   */
+  scheduled: boolean;
 };
 
 /**
@@ -460,6 +467,211 @@ export const DeleteSavepointResponseSchema: GenMessage<DeleteSavepointResponse> 
   messageDesc(file_weir_v1_savepoint, 15);
 
 /**
+ * @generated from message weir.v1.RestorePipelineRequest
+ */
+export type RestorePipelineRequest = Message<"weir.v1.RestorePipelineRequest"> & {
+  /**
+   * @generated from field: string namespace = 1;
+   */
+  namespace: string;
+
+  /**
+   * @generated from field: string pipeline = 2;
+   */
+  pipeline: string;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp at = 3;
+   */
+  at?: Timestamp | undefined;
+
+  /**
+   * Only report the effects. The pipeline can be running.
+   *
+   * @generated from field: bool dry_run = 4;
+   */
+  dryRun: boolean;
+
+  /**
+   * Required if a sink would receive duplicates.
+   *
+   * @generated from field: bool allow_duplicates = 5;
+   */
+  allowDuplicates: boolean;
+
+  /**
+   * Required if a source no longer has all records after the savepoint.
+   *
+   * @generated from field: bool allow_data_loss = 6;
+   */
+  allowDataLoss: boolean;
+};
+
+/**
+ * Describes the message weir.v1.RestorePipelineRequest.
+ * Use `create(RestorePipelineRequestSchema)` to create a new message.
+ */
+export const RestorePipelineRequestSchema: GenMessage<RestorePipelineRequest> = /*@__PURE__*/
+  messageDesc(file_weir_v1_savepoint, 16);
+
+/**
+ * @generated from message weir.v1.RestorePipelineResponse
+ */
+export type RestorePipelineResponse = Message<"weir.v1.RestorePipelineResponse"> & {
+  /**
+   * @generated from field: weir.v1.Savepoint savepoint = 1;
+   */
+  savepoint?: Savepoint | undefined;
+
+  /**
+   * @generated from field: repeated weir.v1.RestoredSource sources = 2;
+   */
+  sources: RestoredSource[];
+
+  /**
+   * @generated from field: repeated weir.v1.RestoredSink sinks = 3;
+   */
+  sinks: RestoredSink[];
+};
+
+/**
+ * Describes the message weir.v1.RestorePipelineResponse.
+ * Use `create(RestorePipelineResponseSchema)` to create a new message.
+ */
+export const RestorePipelineResponseSchema: GenMessage<RestorePipelineResponse> = /*@__PURE__*/
+  messageDesc(file_weir_v1_savepoint, 17);
+
+/**
+ * RestoredSource reports whether a source still has the records after a savepoint.
+ *
+ * @generated from message weir.v1.RestoredSource
+ */
+export type RestoredSource = Message<"weir.v1.RestoredSource"> & {
+  /**
+   * @generated from field: string operator = 1;
+   */
+  operator: string;
+
+  /**
+   * @generated from field: string endpoint = 2;
+   */
+  endpoint: string;
+
+  /**
+   * @generated from field: weir.v1.RestoredSource.Availability availability = 3;
+   */
+  availability: RestoredSource_Availability;
+
+  /**
+   * @generated from field: string detail = 4;
+   */
+  detail: string;
+};
+
+/**
+ * Describes the message weir.v1.RestoredSource.
+ * Use `create(RestoredSourceSchema)` to create a new message.
+ */
+export const RestoredSourceSchema: GenMessage<RestoredSource> = /*@__PURE__*/
+  messageDesc(file_weir_v1_savepoint, 18);
+
+/**
+ * @generated from enum weir.v1.RestoredSource.Availability
+ */
+export enum RestoredSource_Availability {
+  /**
+   * @generated from enum value: AVAILABILITY_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * @generated from enum value: AVAILABILITY_AVAILABLE = 1;
+   */
+  AVAILABLE = 1,
+
+  /**
+   * @generated from enum value: AVAILABILITY_LOST = 2;
+   */
+  LOST = 2,
+
+  /**
+   * @generated from enum value: AVAILABILITY_UNKNOWN = 3;
+   */
+  UNKNOWN = 3,
+}
+
+/**
+ * Describes the enum weir.v1.RestoredSource.Availability.
+ */
+export const RestoredSource_AvailabilitySchema: GenEnum<RestoredSource_Availability> = /*@__PURE__*/
+  enumDesc(file_weir_v1_savepoint, 18, 0);
+
+/**
+ * RestoredSink reports what a restore means for the output of a sink or view.
+ *
+ * @generated from message weir.v1.RestoredSink
+ */
+export type RestoredSink = Message<"weir.v1.RestoredSink"> & {
+  /**
+   * @generated from field: string operator = 1;
+   */
+  operator: string;
+
+  /**
+   * @generated from field: string endpoint = 2;
+   */
+  endpoint: string;
+
+  /**
+   * @generated from field: weir.v1.RestoredSink.Effect effect = 3;
+   */
+  effect: RestoredSink_Effect;
+
+  /**
+   * @generated from field: string detail = 4;
+   */
+  detail: string;
+};
+
+/**
+ * Describes the message weir.v1.RestoredSink.
+ * Use `create(RestoredSinkSchema)` to create a new message.
+ */
+export const RestoredSinkSchema: GenMessage<RestoredSink> = /*@__PURE__*/
+  messageDesc(file_weir_v1_savepoint, 19);
+
+/**
+ * @generated from enum weir.v1.RestoredSink.Effect
+ */
+export enum RestoredSink_Effect {
+  /**
+   * @generated from enum value: EFFECT_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED = 0,
+
+  /**
+   * @generated from enum value: EFFECT_DUPLICATES = 1;
+   */
+  DUPLICATES = 1,
+
+  /**
+   * @generated from enum value: EFFECT_OVERWRITTEN = 2;
+   */
+  OVERWRITTEN = 2,
+
+  /**
+   * @generated from enum value: EFFECT_UNAFFECTED = 3;
+   */
+  UNAFFECTED = 3,
+}
+
+/**
+ * Describes the enum weir.v1.RestoredSink.Effect.
+ */
+export const RestoredSink_EffectSchema: GenEnum<RestoredSink_Effect> = /*@__PURE__*/
+  enumDesc(file_weir_v1_savepoint, 19, 0);
+
+/**
  * SavepointService manages savepoints: complete, portable snapshots of state that users create and that are
  * independent of their pipeline.
  *
@@ -521,6 +733,16 @@ export const SavepointService: GenService<{
     methodKind: "unary";
     input: typeof DeleteSavepointRequestSchema;
     output: typeof DeleteSavepointResponseSchema;
+  },
+  /**
+   * RestorePipeline restarts a stopped pipeline from its newest savepoint at or before a time.
+   *
+   * @generated from rpc weir.v1.SavepointService.RestorePipeline
+   */
+  restorePipeline: {
+    methodKind: "unary";
+    input: typeof RestorePipelineRequestSchema;
+    output: typeof RestorePipelineResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_weir_v1_savepoint, 0);

@@ -119,7 +119,7 @@ export type CreateTokenResponse = Message<"weir.v1.CreateTokenResponse"> & {
   token?: Token | undefined;
 
   /**
-   * The complete token. It is returned only this once.
+   * The complete token. It cannot be retrieved again.
    *
    * @generated from field: string bearer = 2;
    */
