@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// warnAboutJoins warns about the joins of a statement that become slower or larger without limit.
+// warnAboutJoins warns about the joins of a statement that become slower or larger without limit, or can be wrong.
 func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 	if j, ok := plan.Op.(*query.Join); ok {
 		if len(j.Keys[0]) == 0 && j.Regular() && !fewRows(j.Left) && !fewRows(j.Right) {
@@ -22,6 +22,10 @@ func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 			r.warnOnce(at, joinTitle(j)+" stores every row of its append-only inputs, so its state grows without limit",
 				"bound the difference of two time attributes in both directions, or set 'table.exec.state.ttl'")
 		}
+	}
+	if v, ok := plan.Op.(*query.Versions); ok && v.ExtraKeys {
+		r.warnOnce(at, "in plan version 1, the temporal join with "+tableNames(v.Right)+" can match outdated versions, because ON has an equality on a column outside the primary key",
+			"move the pipeline to plan version 2 with weir pipeline apply --replan")
 	}
 	for _, in := range plan.Op.Inputs() {
 		r.warnAboutJoins(in, at)

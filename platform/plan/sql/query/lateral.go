@@ -105,11 +105,14 @@ func (b *Binder) timed(t *syntax.Join, op *Versions, l, r *Relation, ls, rs, out
 	var keys [2][]*expr.Node
 	var rest []*expr.Node
 	for _, c := range Conjuncts(must(b.binder(both).Condition(t.On, "ON"))) {
-		if a, v, null := Equality(c, l, r, b.zone()); a != nil && !null {
-			keys[0], keys[1] = append(keys[0], a), append(keys[1], v)
-		} else {
+		a, v, null := Equality(c, l, r, b.zone())
+		// A new version replaces the previous one with the same primary key, whatever its other columns are.
+		extra := a != nil && key != nil && (v.Op != expr.OpColumn || !slices.Contains(key, v.Name))
+		if a == nil || null || extra && b.optimizes() {
 			rest = append(rest, c)
+			continue
 		}
+		keys[0], keys[1], op.ExtraKeys = append(keys[0], a), append(keys[1], v), op.ExtraKeys || extra
 	}
 	for _, k := range key {
 		if !slices.ContainsFunc(keys[1], func(n *expr.Node) bool { return n.Op == expr.OpColumn && n.Name == k }) {

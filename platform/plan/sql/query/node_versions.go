@@ -12,6 +12,8 @@ type Versions struct {
 	Times       [2]string
 	Keep        bool // a left join
 	Condition   *expr.Node
+	// ExtraKeys is set if Keys contains more than the primary key, which only plan version 1 allows.
+	ExtraKeys bool
 }
 
 // Inputs implements Op.
