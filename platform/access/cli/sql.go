@@ -180,7 +180,7 @@ func (p *sqlPrinter) portion(m *weirv1.RunQueryResponse) error {
 		p.app.confirm("%s", note)
 	}
 	if m.GetRefused() > 0 {
-		fmt.Fprintf(p.app.env.Stderr, "skipped %d rows; first error: %s\n", m.GetRefused(), m.GetReason())
+		fmt.Fprintf(p.app.env.Stderr, "skipped %s; first error: %s\n", many(m.GetRefused(), "row"), m.GetReason())
 	}
 	if len(m.GetColumns()) > 0 {
 		var heads []string

@@ -2,6 +2,7 @@ package planner
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -90,6 +91,9 @@ func (l *logical) build() (*Plan, []pipelinefile.Problem) {
 	p.backend()
 	p.plan.Graph.Version = p.plan.Graph.Lowest()
 	if err := p.plan.Graph.Validate(); err != nil {
+		if limit := (*jobgraph.Problem)(nil); errors.As(err, &limit) && limit.Where == "graph" {
+			return nil, []pipelinefile.Problem{{Message: "the pipeline's job graph " + limit.Text, Hint: limit.Hint}}
+		}
 		return nil, []pipelinefile.Problem{{Message: err.Error()}}
 	}
 	return p.plan, nil
@@ -204,6 +208,9 @@ func (p *physical) edge(n *node, input int, from port, to place) {
 		e.Partitioning = jobgraph.Rebalance
 		if n.parallelism == 1 {
 			break // every task's rows keep their order into the only one there is
+		}
+		if n.operator != nil && n.operator.Relational {
+			break // the parallelism of a single SQL operator cannot be set
 		}
 		p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: n.pos, Message: fmt.Sprintf("%s has a different parallelism than %s, so rows are rebalanced and lose their order", n.name, portName(from)), Hint: "use the same parallelism for both to preserve the order"})
 	}
