@@ -86,7 +86,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 		case len(fixed) > 0:
 			return refuse(o, "use '"+fixed[0]+"', or remove the option", "%s = %q is not supported", name, o.Value)
 		case warning != "":
-			t.warn(o, "remove the option", warning)
+			t.warn(o, warning, "remove the option")
 			continue
 		case name == "scan.startup.mode" && starts[o.Value] != "":
 			t.with["start"] = starts[o.Value]

@@ -155,7 +155,7 @@ func (r *reader) set(s *syntax.Set) *syntax.Error {
 	}
 	apply, ok := settings[key]
 	if warning := ignoredSettings.warning(key); !ok && warning != "" {
-		r.warn(s.Option, "remove the setting", warning)
+		r.warnOnce(s.Option, warning, "remove the setting")
 		return nil
 	}
 	if !ok {

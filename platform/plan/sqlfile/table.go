@@ -44,7 +44,7 @@ type table struct {
 	needs     []string             // columns that its connector reads by
 
 	version planversion.Version
-	warn    func(at syntax.Node, hint, message string)
+	warn    func(at syntax.Node, message, hint string)
 
 	sinkParallelism int // 0: that of the pipeline
 }
@@ -264,7 +264,7 @@ func (r *reader) bind(t *table) error {
 	for _, o := range d.Options {
 		t.options[o.Key] = o.Value
 	}
-	t.bound, t.version, t.warn = true, r.options.version, r.warn
+	t.bound, t.version, t.warn = true, r.options.version, r.warnOnce
 	return t.connect(d)
 }
 

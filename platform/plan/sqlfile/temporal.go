@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -24,16 +23,13 @@ func (r *reader) maintainedQuery(q *syntax.Query) (*query.Relation, *syntax.Erro
 	if err != nil && b.ClockFilters.Maintained > 0 {
 		reason := err.Message
 		if rows, err = r.query(q); err == nil {
-			r.warn(q, "move the condition to an outer query", evaluatedOnce+"with retractions, "+reason)
+			r.warnOnce(q, evaluatedOnce+"with retractions, "+reason, "move the condition to an outer query")
 		}
 	} else if err == nil && b.ClockFilters.Unsupported > 0 {
-		r.warn(q, "compare a column directly with the current time in WHERE, as in ts > NOW() - INTERVAL '1' HOUR", evaluatedOnce+"its form is not supported as a temporal filter")
+		r.warnOnce(q, evaluatedOnce+"its form is not supported as a temporal filter",
+			"compare the column directly with the current time, as in ts > NOW() - INTERVAL '1' HOUR, in the WHERE clause of the query whose FROM provides the column")
 	}
 	return rows, err
-}
-
-func (r *reader) warn(at syntax.Node, hint, message string) {
-	r.script.File.Warnings = append(r.script.File.Warnings, pipelinefile.Problem{Pos: r.pos(at.At()), Message: message, Hint: hint})
 }
 
 // acceptsUpdates reports whether the table is a keyed sink or a changelog sink.
