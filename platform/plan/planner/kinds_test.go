@@ -40,7 +40,7 @@ func TestKindsOfPipelineFilesComeToOperators(t *testing.T) {
 	}
 }
 
-func TestWindowsStayInMemoryWhereOtherStateIsOnDisk(t *testing.T) {
+func TestWindowsKeepTheDefaultBackendWhereOtherStateIsOnDisk(t *testing.T) {
 	p, problems := plan(t, world(t, ""), visits, `  made: {kind: window, input: visits, key: [user], config: {window: tumbling, size: 1m, aggregates: [{fn: count, as: n}]}}
   best: {kind: aggregate, input: made, key: [user], config: {aggregates: [{fn: max, column: n, as: most}]}}`, "best}\nstate: {backend: disk")
 	if len(problems) > 0 {
@@ -51,7 +51,7 @@ func TestWindowsStayInMemoryWhereOtherStateIsOnDisk(t *testing.T) {
 			t.Errorf("%s keeps its state in %q, want %q", id, op.Backend, want)
 		}
 	}
-	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0].Message, "window state of made") {
+	if len(p.Warnings) > 0 {
 		t.Errorf("warnings: %v", p.Warnings)
 	}
 }
