@@ -29,7 +29,9 @@ var Connector = connector.Connector{
 	Name: Name,
 	Doc:  doc,
 	Example: `CREATE TABLE revenue (city STRING, total DECIMAL(38, 2), PRIMARY KEY (city) NOT ENFORCED)
-WITH ('connector' = 'view', 'view' = 'revenue');`,
+WITH ('connector' = 'view', 'view' = 'revenue');
+
+SELECT COUNT(*) FROM revenue WHERE total > 1000;`,
 	Source: &connector.SourceKind{
 		Spec: connector.Spec{Kind: "view source", Doc: "The columns must be columns of the view, with the same types.", Fields: []connector.Field{
 			{Name: "view", Type: connector.Text, Public: true, Required: true, Doc: "The name of a materialized view in the same namespace."},
