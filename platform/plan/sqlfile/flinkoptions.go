@@ -59,6 +59,8 @@ var ignoredSettings = ignoredOptions{
 	{"table.exec.local-hash-agg.", "the optimizer has no options"},
 	{"table.exec.disabled-operators", "the optimizer has no options"},
 	{"table.exec.operator-fusion", "operators are always chained where possible"},
+	{"table.exec.emit.early-fire.delay", "early results are emitted for every batch of rows"},
+	{"table.exec.emit.late-fire.delay", "late results are emitted for every batch of rows"},
 	{"table.exec.rank.", "top-N queries need no cache"},
 	{"table.exec.deduplicate.", "rows are always processed in batches"},
 	{"table.exec.delta-join.", "the optimizer has no options"},

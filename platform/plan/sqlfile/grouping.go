@@ -52,7 +52,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	if op.Close == "" {
 		c.Closes, c.AtEnd = "", l.once
 	} else {
-		c.TTLMs = 0
+		c.TTLMs, c.Emit = 0, op.Emit
 	}
 	out.from = l.aggregation(c, op.In, in, in.all(keys), width)
 	return out
@@ -60,7 +60,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 
 func (l *lowering) sessions(r *query.Relation, op *query.Sessions) *place {
 	in := l.relation(op.In)
-	c := sessionagg.Config{Time: in.names[op.Time], Gap: op.Gap}
+	c := sessionagg.Config{Time: in.names[op.Time], Gap: op.Gap, Emit: op.Emit}
 	keys, width := op.Keys, 0
 	if len(keys) == 0 {
 		in = l.one(op.In, in, "all")

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -25,6 +26,9 @@ type options struct {
 	checkpoint  pipelinefile.Checkpoint
 	backend     string
 	sleep       time.Duration // as in pipelinefile.File
+	lateness    time.Duration // the allowed lateness of windows
+	lateFire    *bool         // nil: late results are enabled by setting lateness
+	earlyFire   bool
 	idle        time.Duration // the idle timeout of tables that do not set their own
 }
 
@@ -77,6 +81,16 @@ var settings = map[string]func(o *options, value string) (hint string){
 		o.ttl = d.Milliseconds()
 		return wrongSpan(ok)
 	},
+	"table.exec.emit.allow-lateness": func(o *options, v string) string {
+		d, ok := span(v)
+		o.lateness = d
+		return wrongSpan(ok)
+	},
+	"table.exec.emit.late-fire.enabled": func(o *options, v string) string {
+		o.lateFire = new(bool)
+		return setFlag(o.lateFire, v)
+	},
+	"table.exec.emit.early-fire.enabled": func(o *options, v string) string { return setFlag(&o.earlyFire, v) },
 	"table.exec.source.idle-timeout": func(o *options, v string) string {
 		d, ok := idleTimeout(v)
 		o.idle = d
@@ -136,6 +150,25 @@ var settings = map[string]func(o *options, value string) (hint string){
 		}
 		return ""
 	},
+}
+
+// windowEmit returns the early and late results of windows. As in Flink, enabling late results without an allowed lateness
+// uses the state TTL.
+func (o *options) windowEmit() trigger.Emit {
+	lateness := o.lateness
+	if o.lateFire != nil {
+		if lateness = cmp.Or(lateness, time.Duration(o.ttl)*time.Millisecond); !*o.lateFire {
+			lateness = 0
+		}
+	}
+	return trigger.Emit{Lateness: lateness.Microseconds(), Early: o.earlyFire}
+}
+
+func setFlag(flag *bool, v string) (hint string) {
+	if *flag = strings.EqualFold(v, "true"); !*flag && !strings.EqualFold(v, "false") {
+		return "use true or false"
+	}
+	return ""
 }
 
 func wrongSpan(ok bool) string {

@@ -210,7 +210,7 @@ func (r *reader) ask(q *syntax.Query, inner bool) (*query.Relation, *syntax.Erro
 func (r *reader) binder() *query.Binder {
 	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Options: query.Options{
 		Zone: r.options.zone, Once: r.options.once, Span: span, PlanVersion: r.options.version,
-		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce,
+		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, Emit: r.options.windowEmit(),
 	}}
 }
 

@@ -24,14 +24,22 @@ func (o *Operator) closeGroup(slot state.Slot) error {
 			o.ctx.State.Clear(slot, o.rows.Values.ID)
 		}
 		if !any || aggfunc.Count(acc) <= 0 {
-			if any && o.kept != nil {
-				o.kept.Slots = []state.Slot{slot}
-				o.kept.Clear(0)
-			}
-			o.ctx.State.Clear(slot, accumulators)
+			o.clearGroup(slot)
 			return nil // what it had was taken back
 		}
 	}
+	if err := o.writeGroup(slot); err != nil {
+		return err
+	}
+	o.clearGroup(slot)
+	if o.out.Full() {
+		return o.emit()
+	}
+	return nil
+}
+
+// writeGroup appends the result of a stored group.
+func (o *Operator) writeGroup(slot state.Slot) error {
 	encoded, _ := o.ctx.State.Key(slot)
 	o.keyRows.Reset()
 	if err := key.Decode(encoded, o.keyRows); err != nil {
@@ -49,12 +57,13 @@ func (o *Operator) closeGroup(slot state.Slot) error {
 		return err
 	}
 	o.out.EndRow(batch.NoTime)
+	return nil
+}
+
+func (o *Operator) clearGroup(slot state.Slot) {
 	if o.kept != nil {
+		o.kept.Slots = []state.Slot{slot}
 		o.kept.Clear(0)
 	}
 	o.ctx.State.Clear(slot, accumulators)
-	if o.out.Full() {
-		return o.emit()
-	}
-	return nil
 }

@@ -35,6 +35,8 @@ type Config struct {
 	KeepEmpty bool `json:"keep_empty,omitempty"`
 	// Closes is the key column with the time of the window: then there is one result, when it ends.
 	Closes string `json:"closes,omitempty"`
+	// Emit adds early and late results to a window.
+	Emit trigger.Emit `json:"emit,omitzero"`
 	// AtEnd: there is one result, when the input has ended.
 	AtEnd bool `json:"at_end,omitempty"`
 	// TTLMs is how long a group is kept after its last change; 0: for ever.
@@ -81,7 +83,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 			shape += "quick;"
 		}
 	}
-	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: c.Closes == "" && !c.AtEnd}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{key}, Changelog: !c.final()}
 	p.State = []jobgraph.State{{Name: "accumulators", Kind: "aggregating", Form: "framed", Codec: "sql accumulators", Value: shape}}
 	if set.Valued() {
 		p.State = append(p.State, jobgraph.State{Name: "values", Kind: "value", Form: "framed", Codec: "sql distinct values", Value: shape})
@@ -98,7 +100,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 }
 
 // final tells whether a group has one result, and no changes.
-func (c *Config) final() bool { return c.Closes != "" || c.AtEnd }
+func (c *Config) final() bool { return c.Closes != "" && !c.Emit.Updates() || c.AtEnd }
 
 func (c *Config) build(in *schema.Schema, key []string) (*schema.Schema, *aggfunc.Set, error) {
 	arguments, err := c.Arguments(in)
@@ -144,6 +146,7 @@ type Operator struct {
 
 	clock   *trigger.Clock // nil: there is no window
 	keyRows *frame.Builder
+	hidden  []bool // by group: its window has no result yet; nil unless windows have several results
 
 	answered bool // a global aggregate has emitted its final result
 
@@ -196,7 +199,7 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		o.kept = &aggfunc.Kept{Backend: ctx.State, ID: next}
 		o.rows.Shelves = o.kept
 	}
-	if !o.config.final() {
+	if o.config.Closes == "" && !o.config.AtEnd {
 		o.openExpiry()
 		return nil
 	}
@@ -207,7 +210,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if o.keyRows = frame.NewBuilder(keys); o.config.AtEnd {
 		return nil
 	}
-	o.clock, err = trigger.New(ctx.Inputs, []string{o.config.Closes}, ctx.Restored)
+	if o.clock, err = trigger.New(ctx.Inputs, []string{o.config.Closes}, ctx.Restored); err == nil {
+		o.clock.Emit = o.config.Emit
+	}
 	return err
 }
 
@@ -230,6 +235,9 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		return nil
 	}
 	o.begin(b)
+	if o.config.Emit.Updates() {
+		o.armUpdating(b)
+	}
 	if !o.config.final() {
 		return o.update(b)
 	}
@@ -357,7 +365,7 @@ func (o *Operator) hasResult(acc []byte) bool {
 // the batch is taken in, and what holds after it.
 func (o *Operator) write(b *batch.Batch, kind batch.Kind, shelves aggfunc.Shelves) error {
 	for g, acc := range o.rows.Accs {
-		if !o.hasResult(acc) || kind == batch.UpdateBefore && !o.had[g] {
+		if !o.hasResult(acc) || kind == batch.UpdateBefore && !o.had[g] || o.hidden != nil && o.hidden[g] {
 			continue
 		}
 		as := kind
@@ -419,6 +427,10 @@ func (o *Operator) emit() error {
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	if o.config.AtEnd {
 		return nil
+	}
+	if o.config.Emit.Updates() {
+		o.had = o.had[:0]
+		return o.clock.AdvanceTimers(o.ctx, input, w, o.fireUpdating, o.emit)
 	}
 	return o.clock.Advance(o.ctx, input, w, o.closeGroup, o.emit)
 }

@@ -81,11 +81,11 @@ func aggregateCallsLevel(calls []aggfunc.Call) int {
 }
 
 func groupLevel(c *groupagg.Config) int {
-	return max(aggregateCallsLevel(c.Calls), levelIf(c.AtEnd, catalog.LevelOnce))
+	return max(aggregateCallsLevel(c.Calls), levelIf(c.AtEnd, catalog.LevelOnce), levelIf(c.Emit.Updates(), catalog.LevelPlanVersion2))
 }
 
 func sessionLevel(c *sessionagg.Config) int {
-	return max(aggregateCallsLevel(c.Calls), levelIf(c.Changes, catalog.LevelPlanVersion2))
+	return max(aggregateCallsLevel(c.Calls), levelIf(c.Changes || c.Emit.Updates(), catalog.LevelPlanVersion2))
 }
 
 func matchLevel(c *match.Config) int { return levelIf(c.Extended(), catalog.LevelPlanVersion2) }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -28,6 +29,8 @@ type Options struct {
 	Warn func(at syntax.Node, message, hint string)
 	// Span reads a length of time as options have it.
 	Span func(string) (time.Duration, bool)
+	// Emit configures early and late results of window aggregations.
+	Emit trigger.Emit
 	// Maintained is set if the result can be updated, so that conditions on the current time become temporal filters.
 	Maintained bool
 	// PlanVersion is the plan version of the script. Version 1 must keep producing the released plans.

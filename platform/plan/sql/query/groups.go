@@ -353,6 +353,9 @@ func (b *Binder) grouped(in *Relation, keys []string, g *groups) *Relation {
 		b.trackClockInCalls(g.calls)
 		out.Columns = append(out.Columns, g.results...)
 	}
+	if op.Close != "" {
+		op.Emit = b.emitUpdates(out)
+	}
 	return out
 }
 
@@ -449,5 +452,6 @@ func (g *groups) ofSessions(s *Sessions) *Relation {
 		c.Name = ""
 		out.Columns = append(out.Columns, c)
 	}
+	op.Emit = g.b.emitUpdates(out)
 	return out
 }

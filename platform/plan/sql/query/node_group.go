@@ -1,5 +1,7 @@
 package query
 
+import "github.com/weirstream/weir/platform/engine/operator/window/trigger"
+
 // Group aggregates rows by key. Without keys, all rows are one group.
 type Group struct {
 	In    *Relation
@@ -7,6 +9,7 @@ type Group struct {
 	Calls []Call
 	// Close is the key column with the window time. If it is set, a group is emitted when its window ends.
 	Close string
+	Emit  trigger.Emit
 	TTL   int64 // milliseconds; 0 selects the TTL of the script
 	// KeepEmpty is set if a global aggregate keeps its row after all its input has been retracted.
 	KeepEmpty bool

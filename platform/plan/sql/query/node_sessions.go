@@ -1,5 +1,7 @@
 package query
 
+import "github.com/weirstream/weir/platform/engine/operator/window/trigger"
+
 // Sessions aggregates the rows of a key that are less than a gap apart.
 type Sessions struct {
 	In    *Relation
@@ -7,6 +9,7 @@ type Sessions struct {
 	Gap   int64 // microseconds
 	Keys  []string
 	Calls []Call
+	Emit  trigger.Emit
 }
 
 // Inputs implements Op.

@@ -3,6 +3,7 @@ package query
 import (
 	"slices"
 
+	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
@@ -30,4 +31,16 @@ func (g *groups) processingTimeOf(c *syntax.Call) *expr.Node {
 	time := g.in.Find(g.window.Time)
 	time.Now = true
 	return time.node()
+}
+
+// emitUpdates returns the early and late results of a window aggregation. If it has any, its relation becomes a changelog.
+func (b *Binder) emitUpdates(r *Relation) trigger.Emit {
+	if b.Options.Once || !b.Options.Emit.Updates() {
+		return trigger.Emit{}
+	}
+	r.Changes, r.Window = true, nil
+	for i := range r.Columns {
+		r.Columns[i].Time = false
+	}
+	return b.Options.Emit
 }

@@ -1,7 +1,6 @@
 package sessionagg
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 
@@ -23,21 +22,35 @@ func (o *Operator) ended(slot state.Slot) error {
 		o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: due}) // later sessions end after this one
 	}
 	for _, s := range o.all {
-		if err := o.write(slot, s); err != nil {
-			return err
+		first := !s.emitted
+		if first {
+			if err := o.write(slot, s, batch.Insert); err != nil {
+				return err
+			}
 		}
-		o.ctx.State.DeleteEntry(slot, open, startKey(s.start))
+		if o.clock.Expired(s.end - 1) {
+			o.ctx.State.DeleteEntry(slot, open, startKey(s.start))
+			if kept := o.shelvesOf(slot, s); kept != nil {
+				kept.Clear(0)
+			}
+			continue
+		}
+		o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: s.end - 1 + o.config.Emit.Lateness})
+		if first {
+			if err := o.put(slot, s); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }
 
-func (o *Operator) write(slot state.Slot, s *session) error {
-	var kept *aggfunc.Kept
+// write emits or retracts the result of a session.
+func (o *Operator) write(slot state.Slot, s *session, kind batch.Kind) error {
+	s.emitted = kind == batch.Insert
 	var from aggfunc.Shelves
-	if o.set.Shelved() {
-		kept = &aggfunc.Kept{Backend: o.ctx.State, ID: shelves, Slots: []state.Slot{slot}, Prefix: [][]byte{binary.BigEndian.AppendUint64(nil, s.number)}}
+	if kept := o.shelvesOf(slot, s); kept != nil {
 		from = kept
-		defer kept.Clear(0)
 	}
 	if o.config.Changes && aggfunc.Count(s.acc) <= 0 {
 		return nil
@@ -58,7 +71,11 @@ func (o *Operator) write(slot state.Slot, s *session) error {
 	o.out.Column(n).AppendInt64(assigner.OnTheWall(s.start, o.zone))
 	o.out.Column(n + 1).AppendInt64(assigner.OnTheWall(s.end, o.zone))
 	o.out.Column(n + 2).AppendInt64(s.end - trigger.Millisecond)
-	o.out.EndRow(batch.NoTime)
+	if o.config.Emit.Updates() {
+		o.out.EndChange(batch.NoTime, kind)
+	} else {
+		o.out.EndRow(batch.NoTime)
+	}
 	if o.out.Full() {
 		return o.flush()
 	}

@@ -34,6 +34,8 @@ type Config struct {
 	Calls []aggfunc.Call `json:"calls"`
 	// Changes is set if the input contains retractions. As in Flink, a retraction does not shrink or split its session.
 	Changes bool `json:"changes,omitempty"`
+	// Emit adds early and late results.
+	Emit trigger.Emit `json:"emit,omitzero"`
 	// Hidden are key columns, the first ones, that are no part of the output.
 	Hidden int    `json:"hidden,omitempty"`
 	Zone   string `json:"zone,omitempty"` // in which start and end are given, for a time that is an instant
@@ -53,7 +55,11 @@ const (
 	shelves
 )
 
-const headBytes = 16
+const (
+	headBytes = 16
+	// emittedBit is set in the stored number of a session that has a result downstream.
+	emittedBit = 1 << 63
+)
 
 // Plan validates a configuration against the input and infers the output.
 func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native.Plan, error) {
@@ -73,7 +79,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, groupKey []string) (native
 	if c.Changes {                    // the accumulators have another layout
 		calls = append(calls, " with retractions"...)
 	}
-	p := native.Plan{Config: c, Output: out, Key: [][]string{groupKey}}
+	p := native.Plan{Config: c, Output: out, Key: [][]string{groupKey}, Changelog: c.Emit.Updates()}
 	p.State = []jobgraph.State{
 		{Name: "sessions", Kind: "map", Form: "hosted", Codec: "sql sessions", Value: string(calls)},
 		{Name: "next", Kind: "value", Form: "framed", Codec: "number"},
@@ -120,6 +126,8 @@ type session struct {
 	stored     int64 // the start under which it stands
 	kept       bool  // it stands somewhere
 	touched    bool  // a row came into it
+	emitted    bool  // its result is downstream, with the start stored and the end storedEnd
+	storedEnd  int64
 	group      uint32
 	into       *session
 }
@@ -210,7 +218,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if err := set.Bind(ctx, o.folders); err != nil {
 		return err
 	}
-	o.clock, err = trigger.New(ctx.Inputs, []string{o.config.Time}, ctx.Restored)
+	if o.clock, err = trigger.New(ctx.Inputs, []string{o.config.Time}, ctx.Restored); err == nil {
+		o.clock.Emit = o.config.Emit
+	}
 	return err
 }
 
@@ -228,7 +238,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 			return err
 		}
 	}
-	return nil
+	return o.flush()
 }
 
 // group takes in the rows of one key: first it is found which sessions they make,
@@ -269,6 +279,9 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, rows []int32) error {
 	if len(o.taken) == 0 {
 		return nil
 	}
+	if err := o.retractChanged(slot); err != nil {
+		return err
+	}
 	if err := o.add(b, slot); err != nil {
 		return err
 	}
@@ -294,7 +307,7 @@ func (o *Operator) place(start, end int64) *session {
 		s.into = found
 	}
 	if found == nil {
-		if end-1 <= o.clock.Passed() {
+		if o.clock.Expired(end - 1) {
 			return nil
 		}
 		found = o.another()
@@ -372,13 +385,15 @@ func (o *Operator) store(slot state.Slot) error {
 		if one.into != nil || !one.touched {
 			continue
 		}
-		o.entry = binary.LittleEndian.AppendUint64(o.entry[:0], uint64(one.end))
-		o.entry = binary.LittleEndian.AppendUint64(o.entry, one.number)
-		o.entry = append(o.entry, one.acc...)
-		if err := s.PutEntry(slot, open, startKey(one.start), o.entry); err != nil {
-			return fmt.Errorf("store session: %w", err)
+		if o.config.Emit.Updates() && o.clock.Visible(one.end-1) {
+			if err := o.write(slot, one, batch.Insert); err != nil {
+				return err
+			}
 		}
-		if !one.kept {
+		if err := o.put(slot, one); err != nil {
+			return err
+		}
+		if !one.kept || o.config.Emit.Lateness > 0 { // the timer of a session that has fired is at its expiry
 			s.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: one.end - 1})
 		}
 	}

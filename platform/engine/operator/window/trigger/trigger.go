@@ -23,6 +23,7 @@ const firingsAtOnce = 1024
 // Clock fires the windows of an operator.
 type Clock struct {
 	*Watermark
+	Emit    Emit
 	columns []int // the time of the window, by input
 	firings []state.Firing
 }
@@ -54,7 +55,7 @@ func (c *Clock) due(input int, b *batch.Batch, row int) int64 {
 // ownership of b.
 func (c *Clock) Open(input int, b *batch.Batch) (open *batch.Batch, late int) {
 	for i := range b.Len() {
-		if c.due(input, b, b.Row(i)) <= c.passed {
+		if c.Expired(c.due(input, b, b.Row(i))) {
 			late++
 		}
 	}
@@ -64,7 +65,7 @@ func (c *Clock) Open(input int, b *batch.Batch) (open *batch.Batch, late int) {
 	v := b.View()
 	kept := make([]int32, 0, b.Len()-late)
 	for i := range b.Len() {
-		if row := b.Row(i); c.due(input, b, row) > c.passed {
+		if row := b.Row(i); !c.Expired(c.due(input, b, row)) {
 			kept = append(kept, int32(row))
 		}
 	}
@@ -92,6 +93,11 @@ func (c *Clock) ArmAll(s state.Backend, slot state.Slot, input int, b *batch.Bat
 // order, then calls flush, and forwards the watermark if it advanced. Without a clock, it only
 // forwards the watermark.
 func (c *Clock) Advance(ctx *operator.Context, input int, w element.Watermark, close func(state.Slot) error, flush func() error) error {
+	return c.AdvanceTimers(ctx, input, w, func(f state.Firing) error { return close(f.Slot) }, flush)
+}
+
+// AdvanceTimers is like Advance, but passes each timer.
+func (c *Clock) AdvanceTimers(ctx *operator.Context, input int, w element.Watermark, fire func(state.Firing) error, flush func() error) error {
 	if c == nil {
 		return ctx.Output.Watermark(w)
 	}
@@ -105,7 +111,7 @@ func (c *Clock) Advance(ctx *operator.Context, input int, w element.Watermark, c
 			break
 		}
 		for _, f := range c.firings {
-			if err := close(f.Slot); err != nil {
+			if err := fire(f); err != nil {
 				return err
 			}
 		}
