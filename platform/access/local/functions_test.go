@@ -132,7 +132,7 @@ func TestFunctionsRunInATest(t *testing.T) {
 	})
 	t.Run("a line that is no message is refused with its place", func(t *testing.T) {
 		for line, want := range map[string]string{
-			`{"@call":"left/a"}`:                                          `case: line 1 of source functions.messages: bad line: @call: invalid function address: "left/a"`,
+			`{"@call":"left/a"}`:                                          `case: line 1 of source functions.messages: invalid line: @call: invalid function address: "left/a"`,
 			`{"@send":"test/left/a","n":1,"@text":"x"}`:                   "the line has more than one value",
 			`{"@key":"a","@value":{"get":true},"@send":"io.weir/call/1"}`: "is reserved",
 		} {

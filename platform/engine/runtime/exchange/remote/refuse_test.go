@@ -284,7 +284,7 @@ func TestAWorkerWithoutAVersionInCommonIsRefusedAtOnceAndSaysWhoIsToBeUpgraded(t
 	go func() { _ = other.Serve(l) }()
 	defer other.Close()
 	_, err = NewDialer(options(sender, nil)).Dial(t.Context(), l.Addr().String(), receiver, job)
-	if !errors.Is(err, ErrOtherVersion) || !strings.Contains(err.Error(), "speaks weir-exchange-9 only") || !strings.Contains(err.Error(), "this worker supports "+Protocol) {
+	if !errors.Is(err, ErrOtherVersion) || !strings.Contains(err.Error(), "only the protocol weir-exchange-9") || !strings.Contains(err.Error(), "this worker supports "+Protocol) {
 		t.Errorf("%v", err)
 	}
 }
