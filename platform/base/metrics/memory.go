@@ -2,19 +2,6 @@ package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-var (
-	namespaceLabels = []string{"namespace"}
-
-	memoryLimit     = desc("weir_memory_limit_bytes", "Memory limit of the process.", nil)
-	memoryBudget    = desc("weir_memory_budget_bytes", "Part of the memory limit that pipelines and queries can reserve.", nil)
-	memoryReserved  = desc("weir_memory_reserved_bytes", "Memory that is reserved from the budget.", nil)
-	namespaceMemory = desc("weir_namespace_memory_reserved_bytes", "Memory that a namespace has reserved in this process.", namespaceLabels)
-	namespaceShare  = desc("weir_namespace_memory_limit_bytes", "Most memory that a namespace could reserve now in this process.", namespaceLabels)
-	queryMemory     = desc("weir_query_memory_reserved_bytes", "Memory that the ad hoc queries of a namespace have reserved in this process.", namespaceLabels)
-	pipelineMemory  = desc("weir_pipeline_memory_reserved_bytes", "Memory that a pipeline has reserved in this process.", pipelineLabels)
-	pipelineShare   = desc("weir_pipeline_memory_limit_bytes", "Most memory that a pipeline could reserve now in this process.", pipelineLabels)
-)
-
 // Memory describes the memory budget of a process, in bytes.
 type Memory struct {
 	ProcessLimit int64

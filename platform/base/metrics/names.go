@@ -6,15 +6,16 @@ package metrics
 import "github.com/prometheus/client_golang/prometheus"
 
 var (
-	pipelineLabels = []string{"namespace", "pipeline"}
-	operatorLabels = []string{"namespace", "pipeline", "operator", "task"}
-	codeLabels     = []string{"namespace", "pipeline", "operator", "task", "code"} // canary, others
-	stateLabels    = []string{"namespace", "pipeline", "state"}
-	memberLabels   = []string{"controller"}
-	blobLabels     = []string{"operation"}
-	buildLabels    = []string{"version", "revision", "go"}
-	quotaLabels    = []string{"namespace", "limit"}
-	userLabels     = []string{"namespace", "pipeline", "operator", "name"}
+	pipelineLabels  = []string{"namespace", "pipeline"}
+	operatorLabels  = []string{"namespace", "pipeline", "operator", "task"}
+	codeLabels      = []string{"namespace", "pipeline", "operator", "task", "code"} // canary, others
+	stateLabels     = []string{"namespace", "pipeline", "state"}
+	memberLabels    = []string{"controller"}
+	blobLabels      = []string{"operation"}
+	buildLabels     = []string{"version", "revision", "go"}
+	namespaceLabels = []string{"namespace"}
+	quotaLabels     = []string{"namespace", "limit"}
+	userLabels      = []string{"namespace", "pipeline", "operator", "name"}
 )
 
 func desc(name, help string, labels []string) *prometheus.Desc {
@@ -104,4 +105,16 @@ var (
 	checkpointStuck = desc("weir_checkpoint_stuck", "1 while a checkpoint cannot be written.", pipelineLabels)
 	userCounter     = desc("weir_user_counter_total", "Counters reported by Wasm functions.", userLabels)
 	userGauge       = desc("weir_user_gauge", "Gauges reported by Wasm functions.", userLabels)
+)
+
+// The memory budget.
+var (
+	memoryLimit     = desc("weir_memory_limit_bytes", "Memory limit of the process.", nil)
+	memoryBudget    = desc("weir_memory_budget_bytes", "Part of the memory limit that pipelines and queries can reserve.", nil)
+	memoryReserved  = desc("weir_memory_reserved_bytes", "Memory that is reserved from the budget.", nil)
+	namespaceMemory = desc("weir_namespace_memory_reserved_bytes", "Memory that a namespace has reserved in this process.", namespaceLabels)
+	namespaceShare  = desc("weir_namespace_memory_limit_bytes", "Most memory that a namespace could reserve now in this process.", namespaceLabels)
+	queryMemory     = desc("weir_query_memory_reserved_bytes", "Memory that the ad hoc queries of a namespace have reserved in this process.", namespaceLabels)
+	pipelineMemory  = desc("weir_pipeline_memory_reserved_bytes", "Memory that a pipeline has reserved in this process.", pipelineLabels)
+	pipelineShare   = desc("weir_pipeline_memory_limit_bytes", "Most memory that a pipeline could reserve now in this process.", pipelineLabels)
 )
