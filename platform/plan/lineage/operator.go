@@ -40,8 +40,16 @@ func (t *Tracer) derived(o *jobgraph.Operator, output int, inputs []*Stream) *St
 			keys = append(keys, in.Values(o.Key[i]))
 		}
 	}
-	if len(keys) == 1 {
+	switch {
+	case len(keys) == 1:
 		slices.Sort(keys[0])
+	case len(keys) == 2 && len(keys[0]) == len(keys[1]) && config["nulls_match"] == nil: // which refers to positions
+		for i := range keys[0] {
+			keys[0][i] += "=" + keys[1][i]
+		}
+		slices.Sort(keys[0])
+		keys = keys[:1]
+		delete(config, "right_key")
 	}
 	s := &Stream{origin: Fingerprint(o.Kind, output, scope.canonical("", config), keys, rows), Columns: map[string]string{}, Sources: sourcesOf(inputs)}
 	for _, name := range outputColumns(o, output) {

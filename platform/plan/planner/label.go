@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
@@ -19,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/over"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
@@ -69,7 +71,7 @@ func label(o *jobgraph.Operator) string {
 	var c labelConfig
 	_ = json.Unmarshal(o.Config, &c) // the fields that fit are enough
 	by := ""
-	if len(o.Key) > 0 && len(o.Key[0]) > c.Hidden {
+	if len(o.Key) > 0 && len(o.Key[0]) > c.Hidden && !slices.Equal(o.Key[0], []string{constantKey}) {
 		by = " by " + strings.Join(o.Key[0][c.Hidden:], ", ")
 	}
 	var text string
@@ -98,6 +100,8 @@ func label(o *jobgraph.Operator) string {
 		text = c.Join + " interval join" + joinLabel(o.Key)
 	case temporal.Kind:
 		text = "temporal join" + joinLabel(o.Key)
+	case temporalfilter.Kind:
+		text = "temporal filter"
 	case changelognormalize.Kind:
 		text = "latest row" + by
 	case rank.Kind:
@@ -139,13 +143,22 @@ func callsLabel(calls []aggfunc.Call) string {
 	return ": " + strings.Join(parts, ", ")
 }
 
+// The SQL compiler adds constant columns with these names to inputs without a key.
+const constantKey, constantRightKey = "all", "every"
+
+// renamedSuffix is what the compiler appends to a column of a join's right input if the left input has the same name.
+var renamedSuffix = regexp.MustCompile(`_2$`)
+
 func joinLabel(keys [][]string) string {
 	if len(keys) != 2 || len(keys[0]) != len(keys[1]) {
 		return ""
 	}
+	if slices.Equal(keys[0], []string{constantKey}) && strings.HasPrefix(keys[1][0], constantRightKey) {
+		return " without an equality condition"
+	}
 	var pairs []string
 	for i := range keys[0] {
-		pairs = append(pairs, keys[0][i]+" = "+keys[1][i])
+		pairs = append(pairs, keys[0][i]+" = "+renamedSuffix.ReplaceAllString(keys[1][i], ""))
 	}
 	return " on " + strings.Join(pairs, " AND ")
 }

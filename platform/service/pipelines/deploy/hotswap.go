@@ -12,6 +12,9 @@ func (p *planned) takeover() string {
 		return ""
 	}
 	if why := jobgraph.Unlike(p.oldGraph, p.Graph, registry.HotSwap()); why != "" {
+		if isGenerated(p.Graph) { // the reason would name operators that the user has not written
+			why = "the change affects more than filters, expressions and function code"
+		}
 		return "tasks restart briefly: " + why
 	}
 	return "hot swap: tasks keep running and switch at a barrier"

@@ -95,6 +95,7 @@ func TestStateIsIdentifiedByItsMeaning(t *testing.T) {
 		{ranked, "amount, tax FROM", "amount FROM", ""},
 		{keyed, "id, name FROM", "id FROM", ""},
 		{joined, "h.name", "h.name AS shop", ""},
+		{strings.Replace(joined, "= h.id", "= h.id AND s.tax = h.size", 1), "s.id = h.id AND s.tax = h.size", "s.tax = h.size AND s.id = h.id", ""},
 
 		{grouped, "MAX(tax)", "MIN(tax)", "group view"},
 		{grouped, "MAX(tax)", "MAX(tax + 1)", "group view"},

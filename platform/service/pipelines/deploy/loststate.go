@@ -41,15 +41,23 @@ func (p *planned) allowed(diff *weirv1.DiffPipelineResponse, drop bool) error {
 	if len(lost) == 0 {
 		return p.checkResults(drop)
 	}
-	if more := len(lost) - maxNamedStates; more > 0 {
-		lost = append(lost[:maxNamedStates], fmt.Sprintf("%d more", more))
+	if len(lost) > maxNamedStates {
+		lost = append(lost[:maxNamedStates], "other state")
 	}
 	empty, way := "", ""
 	if len(diff.GetBeginsEmpty()) > 0 {
 		empty, way = ", and "+strings.Join(diff.GetBeginsEmpty(), ", ")+" would start empty", ", or "+p.rebuildHint()
 	}
-	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "apply pipeline %s: %s would be lost%s", name, strings.Join(lost, " and "), empty),
+	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "apply pipeline %s: %s would be lost%s", name, enumerate(lost), empty),
 		"add --allow-dropped-state to discard the state%s; weir pipeline diff FILE shows all changes", way)
+}
+
+func enumerate(items []string) string {
+	last := len(items) - 1
+	if last == 0 {
+		return items[0]
+	}
+	return strings.Join(items[:last], ", ") + " and " + items[last]
 }
 
 // maxNamedStates is the number of lost states that an error message names.

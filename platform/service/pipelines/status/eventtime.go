@@ -1,14 +1,16 @@
 package status
 
 import (
+	"maps"
+	"slices"
+	"strings"
+
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/control/cluster"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/service/diagnose"
 	"github.com/weirstream/weir/raftmeta/catalog"
-	"maps"
-	"slices"
-	"strings"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // dropsLate reports whether an operator leaves late rows out of its results. A function only counts them.
@@ -21,7 +23,8 @@ func eventTimeWarnings(operators []*weirv1.OperatorStatus, tasks []cluster.TaskN
 	}
 	for _, o := range operators {
 		if o.GetLateRecords() > 0 && dropsLate(o.GetKind()) {
-			warn(diagnose.LateRows{Operator: o.GetOperator(), Rows: o.GetLateRecords()}.Cause())
+			named := jobgraph.Operator{ID: o.GetOperator(), Label: o.GetLabel(), Line: int(o.GetLine())}
+			warn(diagnose.LateRows{Operator: named.Title(), Rows: o.GetLateRecords()}.Cause())
 		}
 	}
 	idle := map[string]bool{}

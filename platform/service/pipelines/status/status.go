@@ -169,8 +169,7 @@ func (s *Service) status(ctx context.Context, p *catalog.Pipeline) *weirv1.Pipel
 		out.Warnings = append(out.Warnings, fmt.Sprintf("%d dead-letter messages were dropped by the retention limits of their topic before they were viewed: weir deadletter "+
 			"list %s shows the remaining ones and clears this warning; weir topic set raises the limits", n, p.Name))
 	}
-	s.numbers(p, out)
-	s.addLabels(ctx, p, out)
+	s.numbers(ctx, p, out)
 	s.addStalledLag(ctx, p, out)
 	return out
 }
@@ -217,7 +216,7 @@ func (s *Service) CheckpointProblem(p *catalog.Pipeline) string {
 const slowCheckpoint = 5 * time.Second
 
 // numbers adds up the meters of the job's tasks.
-func (s *Service) numbers(p *catalog.Pipeline, out *weirv1.PipelineStatus) {
+func (s *Service) numbers(ctx context.Context, p *catalog.Pipeline, out *weirv1.PipelineStatus) {
 	s.sampleFinal(p)
 	counted, tasks := s.live.before(p)
 	if p.Job.State.HasTasks() {
@@ -286,6 +285,7 @@ func (s *Service) numbers(p *catalog.Pipeline, out *weirv1.PipelineStatus) {
 	if p.Job.State.HasTasks() {
 		addMemory(out, tasks)
 	}
+	s.addLabels(ctx, p, out)
 	out.Warnings = append(out.Warnings, eventTimeWarnings(out.Operators, tasks)...)
 	if refused > 0 && refused >= out.RecordsIn/manyRefused {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("%d of %d records were rejected as dead letters; weir deadletter list %s shows the reasons", refused, max(out.RecordsIn, refused), p.Name))
