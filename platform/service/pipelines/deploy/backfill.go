@@ -72,9 +72,6 @@ func (s *Service) runningBackfill(p *planned, r *weirv1.ApplyPipelineRequest) (*
 		return nil, nil //nolint:nilnil // there is none
 	}
 	name := p.File.Name.Value
-	if p.old.Hidden() {
-		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "apply pipeline %s: the name is in use by the backfill of another pipeline", name), "choose another pipeline name")
-	}
 	next, ok := s.Catalog().Successor(p.old)
 	switch {
 	case !ok, p.old.Current.Spec == p.spec && !r.GetBackfill() && !r.GetReplan():

@@ -9,6 +9,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
@@ -127,6 +128,9 @@ func (s *Service) recall(ctx context.Context, state *catalog.State, p *planned, 
 	old, ok := state.PipelineNamed(p.namespace, name)
 	if !ok {
 		return nil
+	}
+	if old.Hidden() {
+		return problem.Hint(problem.Refuse(pipelines.ErrRefused, "the name %s is in use by the backfill of another pipeline", name), "choose another pipeline name")
 	}
 	p.old = old
 	p.oldGraph, err = s.StoredGraph(ctx, old.Current.Graph)
