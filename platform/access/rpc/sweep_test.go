@@ -46,7 +46,8 @@ func TestGraphsAndFilesThatNothingNamesAreSweptWithAge(t *testing.T) {
 		}
 	}
 	// Revisions are kept until there are newer ones. What is applied again in time is named again.
-	for i := range catalog.MaxRevisions - 1 {
+	// One of the retained revisions is the first, which wrote the last checkpoint.
+	for i := range catalog.MaxRevisions - 2 {
 		apply(strings.ReplaceAll(strings.ReplaceAll(sums, "  total:", "  add:"), "input: total", "input: add") + fmt.Sprintf("checkpoint: {interval: %ds}\n", i+2))
 	}
 	if again := apply(strings.ReplaceAll(strings.ReplaceAll(sums, "  total:", "  add:"), "input: total", "input: add")); again.Graph != old.Graph {
