@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,9 @@ import (
 )
 
 var update = flag.Bool("update", false, "rewrite the files in testdata/plans")
+
+// optionsDigest matches the name of a table with an OPTIONS hint. Its suffix can depend on the path of the tables.
+var optionsDigest = regexp.MustCompile(`(Scan \w+)_[0-9a-f]{8}\b`)
 
 func allCases(t *testing.T) []aCase {
 	t.Helper()
@@ -56,7 +60,7 @@ func TestGoldenPlans(t *testing.T) {
 			}
 			tree := ""
 			for _, plan := range script.Plans {
-				tree += plan.Tree()
+				tree += optionsDigest.ReplaceAllString(plan.Tree(), "$1")
 			}
 			if shape := strings.ReplaceAll(tree, " *\n", "\n"); shape != previous {
 				plans[topic] += fmt.Sprintf("# %s (%s)\n%s", name, mode, tree)
