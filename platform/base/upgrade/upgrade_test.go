@@ -69,7 +69,7 @@ func TestAnotherProtocolIsRefused(t *testing.T) {
 	defer front.Close()
 	_, err := upgrade.Dial(t.Context(), upgrade.Target{URL: front.URL, Protocol: "whisper"})
 	var refused *upgrade.RefusedError
-	if !errors.As(err, &refused) || refused.Status != http.StatusUpgradeRequired || !strings.Contains(refused.Text, "speaks shout-2, shout only") {
+	if !errors.As(err, &refused) || refused.Status != http.StatusUpgradeRequired || !strings.Contains(refused.Text, "only the protocol shout-2, shout") {
 		t.Errorf("%v", err)
 	}
 }
