@@ -29,13 +29,13 @@ func TestSectionIdsAreThoseOfTheText(t *testing.T) {
 		abi.CallSectionCall: "call", abi.CallSectionRows: "rows", abi.CallSectionCauses: "causes", abi.CallSectionSlots: "slots",
 		abi.CallSectionTimes: "times", abi.CallSectionKeys: "keys", abi.CallSectionState: "state", abi.CallSectionMeta: "meta", abi.CallSectionKinds: "kinds",
 	} {
-		requireRow(t, section(text, "## 10. A call", "Sections of an effects"), id, name)
+		requireRow(t, section(text, "## 10. A call", "An effects container has"), id, name)
 	}
 	for id, name := range map[int]string{
 		abi.EffectsSectionResult: "result", abi.EffectsSectionText: "text", abi.EffectsSectionOutput: "output", abi.EffectsSectionCauses: "output causes",
 		abi.EffectsSectionTimes: "output times", abi.EffectsSectionKinds: "output kinds", abi.EffectsSectionWrites: "state writes", abi.EffectsSectionChanges: "timers",
 	} {
-		requireRow(t, section(text, "Sections of an effects", "## 11."), id, name)
+		requireRow(t, section(text, "An effects container has", "## 11."), id, name)
 	}
 	for id, name := range map[int]string{
 		abi.StoredSectionSchema: "schema", abi.StoredSectionRows: "rows", abi.StoredSectionTimes: "times", abi.StoredSectionKinds: "kinds",
