@@ -56,16 +56,11 @@ func TestReadingOnWaitsUntilTheCallerHasEnough(t *testing.T) {
 	nc := serve(t)
 	topic := create(t, nc, Topic{Name: "t", Partitions: 2})
 	enough := errors.New("enough")
-	began := make(chan struct{})
-	go func() {
-		<-began
-		publishAll(t, publisherOf(t, nc, topic), Record{Value: []byte("late")})
-	}()
 	publishAll(t, publisherOf(t, nc, topic), Record{Value: []byte("early")})
 	seen := 0
 	err := Read(within(t), nc, topic, ReadOptions{}, func(f Found) error {
 		if seen++; seen == 1 {
-			close(began)
+			publishAll(t, publisherOf(t, nc, topic), Record{Value: []byte("late")})
 			return nil
 		}
 		if string(f.Value) != "late" {
