@@ -311,7 +311,7 @@ func (p *typeReader) named(name string) (column any, why string) {
 	at, found := p.declared[name]
 	switch {
 	case name == "Date":
-		return nil, "Date is not a column type: use timestamp from weir, which is a number like Date.now()"
+		return nil, "Date is not a column type: use the timestamp type exported by weir, which holds milliseconds like Date.now()"
 	case !found:
 		return nil, name + " is not a column type: use string, number, boolean, bigint, Uint8Array, int64 or timestamp from weir, an array, a Map, " +
 			"or an object type from this file"

@@ -92,7 +92,7 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, []int, error) {
 		if col.Cast != "" {
 			to, err := schema.ParseType(col.Cast)
 			if err != nil {
-				return nil, nil, native.Refuse("use a type such as int64 or utf8?", "cast of column %s: %v", col.Column, err)
+				return nil, nil, native.Refuse("use a type such as int64 or utf8, followed by ? if it is nullable", "cast of column %s: %v", col.Column, err)
 			}
 			if !Widens(f.Type, to) {
 				return nil, nil, native.Refuse("a project operator supports only widening casts: int8 to int16 to int32 to int64, float32 to float64, to a larger "+

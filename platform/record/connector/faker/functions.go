@@ -86,7 +86,7 @@ func randomNumber(args []string) (producer, error) {
 	if len(args) > 0 {
 		n, err := integers(args[:1], "'digits'", 1)
 		if err != nil || n[0] < 1 || n[0] > maxDigits {
-			return nil, fmt.Errorf("expected a number of digits from 1 to %d", maxDigits)
+			return nil, fmt.Errorf("the number of digits must be between 1 and %d", maxDigits)
 		}
 		length = n[0]
 	}
