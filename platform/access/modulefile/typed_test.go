@@ -23,7 +23,7 @@ func TestTypesBecomeColumns(t *testing.T) {
 		}
 	}
 	for call, want := range map[string]string{
-		"map<Loop, Loop>(f)": "Loop is recursive", "map<Day, Day>(f)": "on: Date is not a column type: use timestamp",
+		"map<Loop, Loop>(f)": "Loop is recursive", "map<Day, Day>(f)": "on: Date is not a column type: use the timestamp",
 		"map<Other, Day>(f)": "Other is not a column type", "map<string, Day>(f)": "string is not a row type", "map<{ a: 1 | string }, Day>(f)": "a: 1 is not a column type",
 	} {
 		if _, wrong := typed(head + call); wrong == nil || !strings.Contains(wrong.text, want) || wrong.line != strings.Count(head, "\n")+1 {
