@@ -14,7 +14,6 @@ func TestAScanReadsOnlyTheWantedRange(t *testing.T) {
 	name := s.Table(t, "n bigint, s text")
 	s.Exec(t, "INSERT INTO "+name+" SELECT n, 'x' FROM generate_series(1, 100) AS n")
 	s.Exec(t, "CREATE VIEW v_"+name+" AS SELECT * FROM "+name)
-	defer s.Exec(t, "DROP VIEW v_"+name)
 	for _, table := range []string{name, "v_" + name} {
 		scan := NewScan(ScanConfig{Server: server(t), Table: Name(table), Schema: databasetest.Schema, Key: []string{"n"}, Splits: 1})
 		scan.Restrict([]valuerange.Range{{Column: "n", Min: 99, Max: math.MaxInt64}, {Column: "s", Min: 1, Max: 2}})
