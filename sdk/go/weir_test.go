@@ -340,7 +340,7 @@ func TestAFunctionThatCountsInAGlobalIsFound(t *testing.T) {
 		}
 		h.Output("out")
 	})
-	if !strings.Contains(text, "keeps something outside of its state") {
+	if !strings.Contains(text, "is non-deterministic") {
 		t.Errorf("the harness said %q", text)
 	}
 }
