@@ -77,7 +77,7 @@ func TestThePolicyNamesWhatIsWrongAndTheWayOut(t *testing.T) {
 	}{
 		{"an unknown module", imported("env", "abort", 0, 0).bytes(), rewrite.UnknownImport, "import env.abort is not granted"},
 		{"an unknown function", imported("weir", "fly", 0, 0).bytes(), rewrite.UnknownImport, `module "weir" provides log`},
-		{"a function of another type", imported("weir", "log", 0, 0).bytes(), rewrite.UnknownImport, "want (i32 i32 i32) -> ()"},
+		{"a function of another type", imported("weir", "log", 0, 0).bytes(), rewrite.UnknownImport, "expected (i32 i32 i32) -> ()"},
 		{"the meter's own import", imported("weir", "yield", 0, 0).bytes(), rewrite.UnknownImport, "reserved for the host"},
 		{"an imported memory", imported("env", "memory", 2, 0, 1).bytes(), rewrite.UnknownImport, "is a memory"},
 		{"no exports", mod{}.bytes(), rewrite.MissingExport, "function run is not exported"},
