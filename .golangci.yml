@@ -90,7 +90,7 @@ linters:
     - godox # tested by grep in CI
   settings:
     misspell:
-      ignore-rules: [mosquitto] # a broker
+      ignore-rules: [mosquitto, ect] # a broker and a time zone
     errcheck:
       exclude-functions:
         - (io.Closer).Close # what was read is known; writers check Close

@@ -89,7 +89,7 @@ type Revision struct {
 	Canary int `json:"canary,omitempty" level:"20"`
 	// SavepointIntervalMs and SavepointRetentionMs configure scheduled savepoints. Zero means the server's default, and a
 	// negative interval disables them.
-	SavepointIntervalMs  int64 `json:"sp_ms,omitempty" level:"24"`
+	SavepointIntervalMs  int64 `json:"sp_ms,omitempty"      level:"24"`
 	SavepointRetentionMs int64 `json:"sp_keep_ms,omitempty" level:"24"`
 }
 

@@ -71,9 +71,10 @@ func acceptedRanges(n *expr.Node) map[string][2]int64 {
 		return nil
 	}
 	bounds := [2]int64{n.Args[1].Value.Int, n.Args[1].Value.Int}
-	if n.Name[0] == '<' {
+	switch n.Name[0] {
+	case '<':
 		bounds[0] = math.MinInt64
-	} else if n.Name[0] == '>' {
+	case '>':
 		bounds[1] = math.MaxInt64
 	}
 	return map[string][2]int64{column.Name: bounds}
