@@ -376,7 +376,7 @@ func TestARestoreGoesOnAtTheBarrierWithWatermarkAndIdleness(t *testing.T) {
 	r := openRig(t, s, eventTime, nil)
 	first := r.barrier(0)
 	if len(first) != 2 || first[0].Kind != snapshot.KindSplit || !strings.Contains(string(first[0].Data[0]), `"position":0`) {
-		t.Fatalf("before anything was read a checkpoint holds %s", first)
+		t.Fatalf("before anything was read a checkpoint holds %v", first)
 	}
 	s.put(0, rows(10_000, 1))
 	s.put(0, rows(11_000, 2))
