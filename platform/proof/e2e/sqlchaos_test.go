@@ -85,7 +85,9 @@ func startSQLChaos(t *testing.T, seed uint64) *sqlChaos {
 	dir := t.TempDir()
 	cluster, err := NewCluster(ClusterSetup{
 		Binary: built.binary, Dir: dir, Controllers: 1, Workers: len(shopPipelines) * sqlChaosParallelism / sqlChaosSlots, Slots: sqlChaosSlots,
-		BlobURL: "file://" + filepath.Join(dir, "blobs"), WorkerArgs: stateArgs(pipelinefile.Disk),
+		BlobURL: "file://" + filepath.Join(dir, "blobs"),
+		// After kills, one worker can run a whole pipeline, and each stateful operator of each task requires 1 MiB.
+		WorkerArgs: append(stateArgs(pipelinefile.Disk), "--state-memory", "128"),
 	})
 	if err != nil {
 		t.Fatal(err)
