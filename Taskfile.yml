@@ -6,6 +6,7 @@ vars:
   VERSION:
     sh: git describe --tags --always --dirty 2>/dev/null || echo dev
   GO_PACKAGES: ./...
+  POISONED_PACKAGES: ./platform/record/batch/... ./platform/engine/operator/... ./platform/engine/runtime/... ./platform/access/local/...
 
 env:
   CGO_ENABLED: '0'
@@ -45,15 +46,8 @@ tasks:
 
   test:
     desc: Install the test dependencies and run all tests
+    deps: ['test:servers', 'test:static']
     cmds:
-      - task: tools
-      - task: check
-      - task: guests
-      - task: python
-      - task: typescript
-      - task: released:sdks
-      - task: test:go
-      - task: lint
       - task: types
       - task: test:fuzz
       - task: test:poison
@@ -66,6 +60,23 @@ tasks:
       - task: test:console
       - task: test:release
       - task: test:packaging
+
+  test:servers:
+    internal: true
+    cmds:
+      - task: tools
+      - task: guests
+      - task: python
+      - task: typescript
+      - task: released:sdks
+      - task: test:go
+
+  # test:servers often waits for downloads and timeouts. These steps use the CPU time that it leaves idle.
+  test:static:
+    internal: true
+    cmds:
+      - nice -n 19 go tool task check lint
+      - nice -n 19 go build -tags weirpoison {{.POISONED_PACKAGES}}
 
   tools:
     desc: Install the servers, toolchains and browser that the tests use (Debian only)
@@ -157,7 +168,8 @@ tasks:
     desc: Run the Go tests of the platform
     cmds:
       # The tests mostly wait, so run one more package than there are CPUs, and start the slowest first.
-      - go test -p {{add numCPU 1}} -timeout 40m {{.CLI_ARGS}} ./platform/proof/... ./...
+      # The check task runs go vet.
+      - go test -vet=off -p {{add numCPU 1}} -timeout 40m {{.CLI_ARGS}} ./platform/proof/... ./...
 
   test:sql:
     desc: 'Run the SQL test cases, or those in other directories: task test:sql CASES="DIR…"'
@@ -172,7 +184,7 @@ tasks:
   test:poison:
     desc: Test batches and operators with released memory poisoned
     cmds:
-      - go test -tags weirpoison ./platform/record/batch/... ./platform/engine/operator/... ./platform/engine/runtime/... ./platform/access/local/...
+      - go test -vet=off -tags weirpoison {{.POISONED_PACKAGES}}
 
   test:race:
     desc: Run tests with the race detector (requires cgo and a C compiler)

@@ -2,6 +2,12 @@ module github.com/weirstream/weir
 
 go 1.26.0
 
+// Tasks install tools into these directories while other tasks list packages.
+ignore (
+	./bin
+	node_modules
+)
+
 tool (
 	connectrpc.com/connect/cmd/protoc-gen-connect-go
 	github.com/go-task/task/v3/cmd/task

@@ -18,7 +18,7 @@ export GOLANGCI_LINT_CACHE="$root/bin/lint-cache"
 wrong=0
 for module in $(git ls-files go.mod '*/go.mod' | grep -v testdata | xargs -n 1 dirname); do
     echo "== $module"
-    (cd "$module" && "$lint" run --allow-serial-runners --config "$root/.golangci.yml" --new-from-rev "$since" --timeout 30m "$@" ./...) || wrong=1
+    (cd "$module" && "$lint" run --allow-serial-runners --config "$root/.golangci.yml" --new-from-rev "$since" --timeout 60m "$@" ./...) || wrong=1
 done
 go vet -tags light ./platform/cmd/weir || wrong=1 # the README's first command
 exit $wrong

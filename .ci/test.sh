@@ -12,11 +12,11 @@ packages=$(go list ./...)
 
 status=0
 # shellcheck disable=SC2046 # one word per package
-go test -p "$(($(getconf _NPROCESSORS_ONLN) + 1))" -timeout 40m $(echo "$packages" | grep -vE "$slow") || status=1
+go test -vet=off -p "$(($(getconf _NPROCESSORS_ONLN) + 1))" -timeout 40m $(echo "$packages" | grep -vE "$slow") || status=1
 go -C sdk/go test ./... || status=1
 
 echo
-echo 'Not run here: the linter, type checkers, fuzzing, the console, the SDKs other than Go, and these packages:'
+echo 'Not run here: go vet, the linter, type checkers, fuzzing, the console, the SDKs other than Go, and these packages:'
 echo "$packages" | grep -E "$slow" | sed 's|^github.com/weirstream/weir/|  |'
 echo 'To install what they need and run everything: go tool task test'
 exit $status
