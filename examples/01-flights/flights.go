@@ -42,7 +42,7 @@ type Episode struct {
 }
 
 var (
-	alert   = weir.Keyed("alert", "origin").With(weir.Doc("Three departures within an hour more than 30 minutes late."))
+	alert   = weir.Keyed("alert", "origin").With(weir.Doc("Alerts when three departures within an hour are more than 30 minutes late."))
 	flights = weir.In[Flight](alert, "flights")
 	alerts  = weir.Out[Alert](alert)
 	late    = weir.ListOf[Late](alert, "late")

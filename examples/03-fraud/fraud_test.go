@@ -230,7 +230,7 @@ func TestATransactionIsJudgedWithoutAScoreThatNobodyCanTell(t *testing.T) {
 		closed(t, app, "t")
 	}
 	got := raised(t, app)
-	if len(got) != 2 || got[0].MerchantError != "status 503" || got[1].MerchantError != `the score service said "<html>"` {
+	if len(got) != 2 || got[0].MerchantError != "status 503" || got[1].MerchantError != `unexpected response from the score service: "<html>"` {
 		t.Fatalf("alerts %+v", got)
 	}
 	// An unknown merchant has the risk 50: 12 + 2 - 6 points.

@@ -48,7 +48,7 @@ func onLookup(ctx *weir.Context, a *weir.Answer) error {
 	answer := MerchantScore{Error: a.Error}
 	if a.Error == "" {
 		if err := json.Unmarshal(a.Body, &answer); err != nil {
-			answer.Error = fmt.Sprintf("the score service said %q", a.Body)
+			answer.Error = fmt.Sprintf("unexpected response from the score service: %q", a.Body)
 		}
 	}
 	if answer.Error == "" {

@@ -16,11 +16,11 @@ var rates = map[string]int64{"NO": 14, "DE": 12, "FR": 12, "GB": 19, "US": 29}
 func fee(amount weir.Decimal, country string) (weir.Decimal, error) {
 	rate, ok := rates[country]
 	if !ok {
-		return weir.Decimal{}, fmt.Errorf("there is no rate for %s", country)
+		return weir.Decimal{}, fmt.Errorf("no fee rate for %s", country)
 	}
 	cents, fits := amount.Unscaled()
 	if !fits {
-		return weir.Decimal{}, fmt.Errorf("%s is more than anybody pays", amount)
+		return weir.Decimal{}, fmt.Errorf("amount %s is too large", amount)
 	}
 	share, fixed := weir.NewDecimal(cents*rate, amount.Scale()+3), weir.NewDecimal(25, 2)
 	sum, _ := share.Add(fixed)
@@ -52,7 +52,7 @@ var usual = weir.Accumulator[float64, logs, float64]{
 	Add: func(l *logs, amounts []float64) error {
 		for _, amount := range amounts {
 			if amount <= 0 {
-				return fmt.Errorf("an amount of %v is none", amount)
+				return fmt.Errorf("invalid amount %v", amount)
 			}
 			l.Sum += math.Log(amount)
 		}

@@ -104,7 +104,7 @@ func (s *process) openThroughControllers(ctx context.Context, address string) (b
 		return nil, false, fmt.Errorf("the controllers store objects at %s, which is not on this machine, and do not serve them: %w; check that they run this "+
 			"version, or use a shared object store with --blob", shownURL(address), err)
 	}
-	s.log().Info("accessing objects through the controllers, because their directory is not on this machine", "store", shownURL(address))
+	s.log().Info("accessing objects through the controllers, because their object directory is not on this machine", "store", shownURL(address))
 	return far, true, nil
 }
 

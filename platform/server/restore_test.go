@@ -85,7 +85,7 @@ func TestAPipelineIsRestoredToAScheduledSavepoint(t *testing.T) {
 		plan.GetSources()[0].GetAvailability() != weirv1.RestoredSource_AVAILABILITY_AVAILABLE {
 		t.Fatalf("effects: %v", plan)
 	}
-	if _, err := restore(&weirv1.RestorePipelineRequest{}); err == nil || !strings.Contains(err.Error(), "would receive duplicates") {
+	if _, err := restore(&weirv1.RestorePipelineRequest{}); err == nil || !strings.Contains(err.Error(), "would receive duplicate output") {
 		t.Fatalf("without accepting duplicates: %v", err)
 	}
 	check(pipelines.StopPipeline(ctx, connect.NewRequest(&weirv1.StopPipelineRequest{Name: "sums"})))

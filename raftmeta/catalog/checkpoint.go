@@ -236,11 +236,11 @@ func (p *Pipeline) decide(what string, d Doubt, from StartFrom) error {
 	case d != AssumePublished && d != PublishAgain:
 		return refuse(ErrInvalid, "%s: %q is neither %s nor %s", what, d, AssumePublished, PublishAgain)
 	case from != (StartFrom{}):
-		return refuse(ErrInvalid, "%s: a decision about the last checkpoint's output requires starting from that checkpoint", what)
+		return refuse(ErrInvalid, "%s: in-doubt output can be resolved only when resuming from the last checkpoint", what)
 	case job.State.Active():
 		return refuse(ErrConflict, "%s: its job is %s and still publishes its output; in-doubt output can be resolved only while the job is not running", what, job.State)
 	case !job.Unpublished():
-		return refuse(ErrConflict, "%s: no output is in doubt; omit the decision", what)
+		return refuse(ErrConflict, "%s: there is no in-doubt output to resolve", what)
 	}
 	job.Doubt = d
 	return nil

@@ -354,7 +354,7 @@ func (c *DeletePipeline) apply(tx *txn) error {
 		return refuse(ErrInUse, "%s: its job is %s; stop it first", what, p.Job.State)
 	}
 	if next, ok := tx.Successor(p); ok {
-		return refuse(ErrInUse, "%s: pipeline %s is being built to replace it; delete that pipeline first", what, next.Name)
+		return refuse(ErrInUse, "%s: pipeline %s is backfilling to replace it; delete that pipeline first", what, next.Name)
 	}
 	if err := tx.goOn(what, p); err != nil {
 		return err
@@ -389,8 +389,8 @@ func (tx *txn) putWithin(what string, p *Pipeline) error {
 func (tx *txn) putPipeline(what string, p *Pipeline) error {
 	p.Changed = tx.Revision
 	if n := p.worstBytes(); n > MaxPipelineBytes {
-		return refuse(ErrTooLarge, "%s: its catalog entry may grow to %d bytes, but the limit is %d; use fewer modules or regions, a shorter name, or fewer "+
-			"and larger workers", what, n, MaxPipelineBytes)
+		return refuse(ErrTooLarge, "%s: its catalog entry could grow to %d bytes, but the limit is %d; use fewer modules or regions, a shorter name, or "+
+			"fewer and larger workers", what, n, MaxPipelineBytes)
 	}
 	tx.keep(p)
 	tx.changed(KindPipeline, p.UID)

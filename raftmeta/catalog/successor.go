@@ -62,7 +62,7 @@ func (tx *txn) succeeds(what, namespace string, s *Succession) error {
 		return refuse(ErrConflict, "%s: pipeline %s was changed concurrently; review the diff again", what, old.Name)
 	}
 	if other, ok := tx.Successor(old); ok {
-		return refuse(ErrExists, "%s: pipeline %s is already being built to replace %s", what, other.Name, old.Name)
+		return refuse(ErrExists, "%s: pipeline %s is already backfilling to replace %s", what, other.Name, old.Name)
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ type Run struct {
 }
 
 var (
-	durations = weir.Keyed("durations", "id").With(weir.Doc("The time between START and END of each run; gives up after four hours."))
+	durations = weir.Keyed("durations", "id").With(weir.Doc("Measures the time between the START and END of each run, with a timeout of four hours."))
 	events    = weir.In[Event](durations, "events")
 	out       = weir.Out[Duration](durations)
 	gaveUp    = weir.Side[GaveUp](durations, "gave_up")

@@ -88,8 +88,8 @@ func (s *scorer) ask(r *http.Request) (answer Merchant, err error) {
 }
 
 func main() {
-	listen := flag.String("listen", "127.0.0.1:8000", "where to listen; port 0 takes any that is free")
-	service := flag.String("service", "http://127.0.0.1:7171", "the score service")
+	listen := flag.String("listen", "127.0.0.1:8000", "listen address; port 0 selects a free port")
+	service := flag.String("service", "http://127.0.0.1:7171", "URL of the score service")
 	flag.Parse()
 	functions := statefun.StatefulFunctionsBuilder()
 	err := functions.WithSpec(statefun.StatefulFunctionSpec{

@@ -17,7 +17,7 @@ import (
 )
 
 func main() {
-	listen := flag.String("listen", "127.0.0.1:7171", "where to listen; port 0 takes any that is free")
+	listen := flag.String("listen", "127.0.0.1:7171", "listen address; port 0 selects a free port")
 	flag.Parse()
 	l, err := net.Listen("tcp", *listen)
 	if err != nil {
@@ -47,7 +47,7 @@ func newService() http.Handler {
 func (s *service) score(w http.ResponseWriter, r *http.Request) {
 	merchant := r.PathValue("merchant")
 	if s.mustFail(merchant) || s.mustFail("") {
-		http.Error(w, "told to fail", http.StatusServiceUnavailable)
+		http.Error(w, "simulated failure", http.StatusServiceUnavailable)
 		return
 	}
 	fmt.Fprintf(w, `{"score":%d}`, crc32.ChecksumIEEE([]byte(merchant))%101)
@@ -66,7 +66,7 @@ func (s *service) mustFail(merchant string) bool {
 func (s *service) setFail(w http.ResponseWriter, r *http.Request) {
 	times, err := strconv.Atoi(r.FormValue("times"))
 	if err != nil || times < 0 {
-		http.Error(w, "want ?times=N", http.StatusBadRequest)
+		http.Error(w, "expected ?times=N", http.StatusBadRequest)
 		return
 	}
 	s.mu.Lock()

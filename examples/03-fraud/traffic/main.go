@@ -33,11 +33,11 @@ const (
 )
 
 func main() {
-	n := flag.Int("transactions", 2000, "how many")
-	seed := flag.Uint64("seed", 1, "the same seed gives the same traffic")
+	n := flag.Int("transactions", 2000, "number of transactions")
+	seed := flag.Uint64("seed", 1, "random seed")
 	flag.Parse()
 	if flag.NArg() != 1 || *n < 1 {
-		log.Fatal("want: traffic [-transactions N] [-seed N] DIR")
+		log.Fatal("usage: traffic [-transactions N] [-seed N] DIR")
 	}
 	if err := write(flag.Arg(0), rand.New(rand.NewPCG(*seed, 0)), *n); err != nil {
 		log.Fatal(err)

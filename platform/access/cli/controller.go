@@ -50,7 +50,7 @@ addresses and whether the leader can reach them.`,
 				case !led:
 					answers = "no leader"
 				case m.GetSilentSince() != nil:
-					answers = fmt.Sprintf("no, for %s", time.Since(m.GetSilentSince().AsTime()).Round(time.Second))
+					answers = fmt.Sprintf("no (unreachable for %s)", time.Since(m.GetSilentSince().AsTime()).Round(time.Second))
 				}
 				t.row(m.GetId(), role, m.GetRaftAddress(), m.GetUrl(), m.GetVersion(), answers)
 			}

@@ -350,7 +350,7 @@ func (f *fake) RescalePipeline(_ context.Context, r *connect.Request[weirv1.Resc
 	}
 	now := proto.CloneOf(somePipeline)
 	now.Parallelism, now.RunningRevision = r.Msg.GetParallelism(), 1
-	return connect.NewResponse(&weirv1.RescalePipelineResponse{Pipeline: now, Kept: []string{"sink.log stays at 1: it writes one file, which one task writes"}}), nil
+	return connect.NewResponse(&weirv1.RescalePipelineResponse{Pipeline: now, Kept: []string{"sink.log stays at parallelism 1 because it writes a single file"}}), nil
 }
 
 func (f *fake) ListRevisions(_ context.Context, r *connect.Request[weirv1.ListRevisionsRequest]) (*connect.Response[weirv1.ListRevisionsResponse], error) {

@@ -57,7 +57,7 @@ checkpoint.savepoint_interval in the pipeline file, or start the server with
 				return err
 			}
 			saved := r.Msg.GetSavepoint()
-			if err := a.sure(cmd.Context(), fmt.Sprintf("Discard the state of pipeline %s after savepoint %s?", args[0], saved.GetId()), yes); err != nil {
+			if err := a.sure(cmd.Context(), fmt.Sprintf("Discard all state changes of pipeline %s since savepoint %s?", args[0], saved.GetId()), yes); err != nil {
 				return err
 			}
 			p := a.startProgress(waiting("restoring " + args[0]))
@@ -74,7 +74,7 @@ checkpoint.savepoint_interval in the pipeline file, or start the server with
 		}),
 	}
 	f := cmd.Flags()
-	f.StringVar(&at, "at", "", "`time` to restore: RFC 3339, 'YYYY-MM-DD HH:MM[:SS]' in the local time zone, or an age such as '1h ago'")
+	f.StringVar(&at, "at", "", "`time` to restore to: RFC 3339, 'YYYY-MM-DD HH:MM[:SS]' in the local time zone, or an age such as '1h ago'")
 	f.BoolVar(&dryRun, "dry-run", false, "show the effects without changing anything")
 	f.BoolVar(&request.AllowDuplicates, "allow-duplicates", false, "allow sinks to receive output a second time")
 	f.BoolVar(&request.AllowDataLoss, "allow-data-loss", false, "restore even if a source no longer has all records")
@@ -92,7 +92,7 @@ func checkRestore(r *weirv1.RestorePipelineRequest, effects *weirv1.RestorePipel
 	}
 	for _, s := range effects.GetSinks() {
 		if s.GetEffect() == weirv1.RestoredSink_EFFECT_DUPLICATES && !r.GetAllowDuplicates() {
-			return usageError(fmt.Errorf("sink %s would receive duplicates", s.GetOperator()), "add --allow-duplicates if its consumers tolerate them")
+			return usageError(fmt.Errorf("sink %s would receive duplicate output", s.GetOperator()), "add --allow-duplicates if its consumers tolerate them")
 		}
 	}
 	return nil

@@ -130,7 +130,7 @@ port has no authentication. The Raft port requires a client certificate if
 		"the same list on each")
 	f.IntVar(&o.Slots, "slots", 0, "number of task slots on this server (0: 64)")
 	f.IntVar(&o.EagerMiB, "eager-restore", DefaultEagerMiB, "operator state up to this many MiB is restored before a task starts; larger state is loaded on demand (0: always on demand)")
-	f.DurationVar(&o.Memory.QueryTimeout, "query-timeout", defaultQueryTimeout, "time limit of each ad hoc query, unless it follows its input (0: none)")
+	f.DurationVar(&o.Memory.QueryTimeout, "query-timeout", defaultQueryTimeout, "time limit of each ad hoc query, except streaming queries (0: none)")
 	memoryFlags(cmd, &o.Memory)
 	f.IntVar(&o.StateMiB, "state-memory", 0, stateMemoryUsage)
 	f.IntVar(&o.CacheMiB, "blob-cache", DefaultCacheMiB, "size in MiB of the local disk cache for a remote object store (0: disabled)")

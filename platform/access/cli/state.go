@@ -223,7 +223,7 @@ func (r *stateRead) add(origin *weirv1.StateOrigin, entries []*weirv1.StateEntry
 
 func originText(o *weirv1.StateOrigin) string {
 	if o.GetLive() {
-		return fmt.Sprintf("running tasks of revision %d at %s; uncommitted: a restart resumes from checkpoint %d", o.GetRevision(), moment(o.GetTaken()), o.GetCheckpoint())
+		return fmt.Sprintf("running tasks of revision %d at %s (uncommitted; a restart resumes from checkpoint %d)", o.GetRevision(), moment(o.GetTaken()), o.GetCheckpoint())
 	}
 	text := fmt.Sprintf("checkpoint %d", o.GetCheckpoint())
 	if o.GetSavepoint() != "" {

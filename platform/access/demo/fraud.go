@@ -57,7 +57,7 @@ func fraud(ctx context.Context, s *stage) error {
 	if err := s.counted(ctx, frauds); err != nil {
 		return err
 	}
-	fmt.Fprintf(s.out, "loaded the confirmed frauds of %d accounts; publishing the payments\n\n", len(frauds))
+	fmt.Fprintf(s.out, "loaded the confirmed fraud reports of %d accounts; publishing the payments\n\n", len(frauds))
 	expected, err := s.expected()
 	if err != nil {
 		return err

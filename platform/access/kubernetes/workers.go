@@ -67,6 +67,6 @@ func (w *Workers) fit(ctx context.Context, api *API, pipelines []*weirv1.Pipelin
 	if err := api.do(ctx, http.MethodPatch, path, mergePatch, map[string]any{"spec": map[string]any{"replicas": to}}, nil); err != nil {
 		return fmt.Errorf("scale workers: %w", err)
 	}
-	w.Log.Info("scaled the workers to match the pipelines", "from", have, "to", to, "slots_wanted", slots)
+	w.Log.Info("scaled the workers to the slots that the pipelines require", "from", have, "to", to, "slots_wanted", slots)
 	return nil
 }

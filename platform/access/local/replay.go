@@ -131,17 +131,17 @@ func (r *replay) call(ctx context.Context, m *weirv1.RecordCallsResponse, c *wei
 	case errors.As(err, &trap):
 		out.Died = trap.Report()
 		if c.GetDied() == "" {
-			out.Differs = "it crashed, but succeeded in the recording"
+			out.Differs = "the call crashed, but it succeeded in the recording"
 		}
 	case err != nil:
 		return out, err
 	case c.GetDied() != "":
-		out.Differs = "it succeeded, but crashed in the recording"
+		out.Differs = "the call succeeded, but it crashed in the recording"
 	default:
 		out.Differs = difference(c.GetAnswer(), answer)
 	}
 	if out.Differs == "" && r.strayed {
-		out.Differs = "it reads different state than in the recording"
+		out.Differs = "the call reads different state than in the recording"
 	}
 	return out, nil
 }

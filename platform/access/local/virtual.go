@@ -57,8 +57,8 @@ func (t *test) finish() error {
 			return err
 		}
 	}
-	return fmt.Errorf("delayed messages never end: more are pending after %d clock advances past the last line, at %s, mostly from %s; if a "+
-		"function always schedules another, end the case with a line {\"@end\":\"TIME\"}",
+	return fmt.Errorf("delayed messages are still pending after %d clock advances past the last line, at %s, mostly from %s; if a function "+
+		"always schedules another message, end the case with a line {\"@end\":\"TIME\"}",
 		MaxMoments, t.clock.Format(time.RFC3339), t.direct.Busiest())
 }
 

@@ -107,6 +107,6 @@ func wayOut(m api.Message) string {
 	case inNode:
 		return ": Node.js built-in modules are not available to functions"
 	default:
-		return ": npm install " + name + " installs it"
+		return ": run npm install " + name + " to install it"
 	}
 }

@@ -32,7 +32,7 @@ func TestAQueryTakesValuesFromFunctionsOfAModule(t *testing.T) {
 		return out, errs
 	}
 	out, errs := run("fees.sql")
-	if strings.Count(errs, "fee: there is no rate for XX") != 3 {
+	if strings.Count(errs, "fee: no fee rate for XX") != 3 {
 		t.Error(errs)
 	}
 	var got strings.Builder

@@ -174,7 +174,7 @@ func (b *Bell) askFor(ctx context.Context, p *place) {
 	}
 	b.mu.Unlock()
 	if err != nil {
-		b.options.Log.Warn("failed to poll an external source of sleeping pipelines; retrying", "in", pause, "error", err)
+		b.options.Log.Warn("failed to poll the external source of a sleeping pipeline; retrying", "in", pause, "error", err)
 	}
 	for _, s := range woken {
 		s.called(true, false)

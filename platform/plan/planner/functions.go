@@ -158,7 +158,7 @@ func (l *logical) typesOf(a *application, name pipelinefile.Text) bool {
 		a.types = append(a.types, statefulType{name: f.Type, module: m, function: f})
 	}
 	if !found {
-		l.problem(name.Pos, "its functions can be used as operators:", "module %s has no stateful function", m.Name)
+		l.problem(name.Pos, "its functions can be used as operators:", "module %s has no stateful functions", m.Name)
 	}
 	return found
 }

@@ -26,7 +26,7 @@ func (r *reader) maintainedQuery(q *syntax.Query) (*query.Relation, *syntax.Erro
 			r.warnOnce(q, evaluatedOnce+"with retractions, "+reason, "move the condition to an outer query")
 		}
 	} else if err == nil && b.ClockFilters.Unsupported > 0 {
-		r.warnOnce(q, evaluatedOnce+"its form is not supported as a temporal filter",
+		r.warnOnce(q, evaluatedOnce+"this form of condition is not supported as a temporal filter",
 			"compare the column directly with the current time, as in ts > NOW() - INTERVAL '1' HOUR, in the WHERE clause of the query whose FROM provides the column")
 	}
 	return rows, err

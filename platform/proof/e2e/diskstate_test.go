@@ -167,7 +167,7 @@ func TestStateOnDiskSurvivesDeathsAndGoesOnInMemoryAndBack(t *testing.T) {
 
 	// A pipeline that is there moves by its next revision.
 	moved := fmt.Sprintf(diskPipeline, "again", 2, "memory")
-	if diff := w.mustWeir(t, moved, "pipeline", "diff", "-"); !strings.Contains(diff, "state was on disk, is in memory") {
+	if diff := w.mustWeir(t, moved, "pipeline", "diff", "-"); !strings.Contains(diff, "state was on disk and is now in memory") {
 		t.Errorf("the difference does not say that the state moves:\n%s", diff)
 	}
 	w.mustWeir(t, moved, "pipeline", "apply", "-")

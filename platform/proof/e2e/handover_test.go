@@ -227,7 +227,7 @@ sinks:
 		t.Errorf("a change of leader is no failure of a job:\n%s", status)
 	}
 	// The one that is gone shows.
-	if list := r.weir(other, "controller", "list"); strings.Count(list, "no, for") != 1 || strings.Count(list, "yes") != 2 {
+	if list := r.weir(other, "controller", "list"); strings.Count(list, "no (unreachable for") != 1 || strings.Count(list, "yes") != 2 {
 		t.Errorf("controllers:\n%s", list)
 	}
 	out, err := r.setup.Weir(within(t, patience), nil, "--server", r.URLs[other], "doctor")

@@ -40,7 +40,7 @@ func (e *SizeError) Error() string {
 	if e.Memory != nil {
 		return e.Memory.Error()
 	}
-	return fmt.Sprintf("the strings and collections that the expressions compute exceed the limit of %s", memory.FormatBytes(int64(e.Limit)))
+	return fmt.Sprintf("the strings and collections computed by the expressions exceed the limit of %s", memory.FormatBytes(int64(e.Limit)))
 }
 
 // UserFault marks the error as caused by the user, so that the job is not restarted.

@@ -91,7 +91,7 @@ func (p *plan) secrets(list []archive.Secret) {
 				return &catalog.SetSecret{At: p.now(), Namespace: v.Namespace, Name: v.Name, Key: v.Key, Sealed: v.Sealed}
 			}})
 		case !slices.Equal(old.Sealed, v.Sealed):
-			p.clash("secret", catalog.Key(v.Namespace, v.Name), "its value has been set again")
+			p.clash("secret", catalog.Key(v.Namespace, v.Name), "its value has changed")
 		default:
 			p.add("secret", v.Namespace, v.Name, doneThere, step{})
 		}

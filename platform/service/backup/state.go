@@ -107,7 +107,7 @@ func (p *plan) differs(old *catalog.Pipeline, r *catalog.Revision, d *archive.Pi
 	case old.Current.Graph != r.Graph || old.Current.Spec != r.Spec || !slices.Equal(old.Current.Modules, r.Modules):
 		return "its definition differs"
 	case old.Job.Attempt != 0 || old.Desired != catalog.DesiredStopped:
-		return "it has been started since"
+		return "it has been started since the restore"
 	case (d.Savepoint != 0) != (old.Job.Base != nil):
 		return "it starts from different state"
 	case d.Savepoint != 0 && old.Job.Base.Savepoint != p.ids[d.Savepoint]:

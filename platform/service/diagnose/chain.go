@@ -116,7 +116,7 @@ func (f *Facts) end(p place, otherwise Reason) Cause {
 	c.Kind = Busy
 	c.Text = sentence("%s is the bottleneck: it is busy %s of the time", upper(f.where(p)), percent(task.Busy)) + f.function(task)
 	if len(stage.Tasks) > 1 {
-		c.Text = sentence("Stage %[2]s is the bottleneck: all %[1]d tasks are busy, this one %[3]s of the time", len(stage.Tasks), stage.Name, percent(task.Busy)) + f.function(task)
+		c.Text = sentence("Stage %[2]s is the bottleneck: all %[1]d tasks are busy, and this task is busy %[3]s of the time", len(stage.Tasks), stage.Name, percent(task.Busy)) + f.function(task)
 	}
 	c.Do = f.widen(p)
 	return c
@@ -192,7 +192,7 @@ func (f *Facts) heavy(stage int) (place, bool) {
 func (f *Facts) uneven(p place) Cause {
 	stage, task, others := &f.Stages[p.stage], f.task(p), f.others(p)
 	c := Cause{Kind: OneTask, Operator: stage.Name, Task: p.task}
-	c.Text = sentence("%s is the bottleneck because of data skew: it is busy %s of the time, and the other tasks %s", upper(f.where(p)), percent(task.Busy), percent(others)) + f.function(task)
+	c.Text = sentence("%s is the bottleneck because of data skew: it is busy %s of the time, compared with %s for the other tasks", upper(f.where(p)), percent(task.Busy), percent(others)) + f.function(task)
 	if others > task.Busy/2 {
 		c.Text = sentence("%s is the bottleneck because of data skew: it has more load than the other tasks", upper(f.where(p))) + f.function(task)
 	}
@@ -217,12 +217,12 @@ func (f *Facts) uneven(p place) Cause {
 func (f *Facts) neither(p place, otherwise Reason) Cause {
 	c := Cause{Kind: otherwise, Operator: f.Stages[p.stage].Name, Task: p.task}
 	if otherwise == Reads && f.source(p).Kind != Source {
-		c.Text = sentence("%s is limited by the throughput of the system it writes to", upper(f.where(p)))
+		c.Text = sentence("%s is limited by the write throughput of the external system", upper(f.where(p)))
 		c.Do = "run weir doctor to check NATS and the machine"
 		return c
 	}
 	if otherwise == Reads {
-		c.Text = sentence("No task is busy: %s is limited by the throughput of the system it reads from", f.where(p))
+		c.Text = sentence("No task is busy: %s is limited by the read throughput of the external system", f.where(p))
 		c.Do = "run weir doctor to check NATS and the machine"
 		return c
 	}

@@ -84,7 +84,7 @@ func TestEachCauseIsFoundAtTheEndOfItsChain(t *testing.T) {
 			behind(f)
 			f.Stages[1].Tasks[2].Busy = 1
 			f.Stages[1].Heavy = []Key{{Text: `"ann"`, Share: 0.62, Task: 2}}
-		}), OneKey, []string{"is backpressured by task 2 of count", "Task 2 of count is the bottleneck because of data skew: it is busy 100% of the time, and the other tasks 0%.", `At least 62% of all rows have the hot key "ann"`}, `a higher parallelism will not help; split "ann" into several keys`,
+		}), OneKey, []string{"is backpressured by task 2 of count", "Task 2 of count is the bottleneck because of data skew: it is busy 100% of the time, compared with 0% for the other tasks.", `At least 62% of all rows have the hot key "ann"`}, `a higher parallelism will not help; split "ann" into several keys`,
 			func(c Cause) bool { return c.Key == `"ann"` && c.Task == 2 }},
 		{"one key, while the others are still at what came before", running(func(f *Facts) {
 			behind(f)

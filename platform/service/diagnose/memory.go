@@ -27,7 +27,7 @@ func (m Memory) Warning() string {
 	if m.Share() < warningShare {
 		return ""
 	}
-	return fmt.Sprintf("the pipeline has reserved %s of its memory limit of %s on a worker, and fails if it requires more", size(m.Used), size(m.Limit))
+	return fmt.Sprintf("the pipeline has reserved %s of its %s memory limit on a worker, and will fail if it exceeds the limit", size(m.Used), size(m.Limit))
 }
 
 func (f *Facts) memory() (out []Cause) {
@@ -35,7 +35,7 @@ func (f *Facts) memory() (out []Cause) {
 		out = append(out, Cause{Kind: NearMemoryLimit, Text: sentence("%s", upper(text)), Do: MemoryHint})
 	}
 	if f.Memory.OnDisk > 0 {
-		out = append(out, Cause{Kind: StateOnDisk, Text: sentence("%s of state is on disk, where access to a key that is not cached is slower", size(f.Memory.OnDisk))})
+		out = append(out, Cause{Kind: StateOnDisk, Text: sentence("%s of state is on disk, where reading an uncached key is slower", size(f.Memory.OnDisk))})
 	}
 	return out
 }

@@ -26,7 +26,7 @@ func (g *Gateway) Call(ctx context.Context, r *weirv1.CallRequest) (out *weirv1.
 		timeout = time.Duration(ms) * time.Millisecond
 	}
 	if timeout > MaxTimeout {
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: the timeout is %s, the limit is %s", what, timeout, MaxTimeout), "for longer work, send a message and have the function write its result to an egress")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: the timeout is %s, but the limit is %s", what, timeout, MaxTimeout), "for longer work, send a message and have the function write its result to an egress")
 	}
 	if err := checkKey(what, r.GetIdempotencyKey()); err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (g *Gateway) Call(ctx context.Context, r *weirv1.CallRequest) (out *weirv1.
 	}
 	g.answers.Add(1)
 	if reply.Typename == functions.RefusalTypename {
-		return nil, problem.Hint(fmt.Errorf("%s: %w: %s", what, ErrRefused, reply.Value), "the message is a dead letter; see: weir deadletter list %s", p.Name)
+		return nil, problem.Hint(fmt.Errorf("%s: %w: %s", what, ErrRefused, reply.Value), "the message was stored as a dead letter; see: weir deadletter list %s", p.Name)
 	}
 	if reply.TooLarge > 0 {
 		return nil, problem.Refuse(catalog.ErrTooLarge, "%s: the reply has %d bytes, which exceeds the NATS message size limit", what, reply.TooLarge)

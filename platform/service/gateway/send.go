@@ -44,7 +44,7 @@ func (g *Gateway) Send(ctx context.Context, r *weirv1.SendRequest) (*weirv1.Send
 			return nil, err
 		}
 		if size += sizeOf(m); size > MaxBytes {
-			return nil, problem.Refuse(catalog.ErrTooLarge, "%s: the messages up to this one have %d bytes, the limit per request is %d; split the request", what, size, MaxBytes)
+			return nil, problem.Refuse(catalog.ErrTooLarge, "%s: including this message, the request has %d bytes, but the limit is %d; split the request", what, size, MaxBytes)
 		}
 		p := types[m.GetType()]
 		if p == nil {

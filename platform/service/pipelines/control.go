@@ -130,7 +130,7 @@ func (s *Service) Remove(ctx context.Context, p *catalog.Pipeline) error {
 	}
 	if s.Options.Deleted != nil {
 		if err := s.Options.Deleted(ctx, p.UID); err != nil {
-			return problem.Hint(fmt.Errorf("pipeline %s was deleted, but some of its files were not: %w", p.Name, err), "the files only use disk space; weir doctor checks the storage")
+			return problem.Hint(fmt.Errorf("pipeline %s was deleted, but some of its files were not: %w", p.Name, err), "the remaining files only take up disk space; run weir doctor to check the storage")
 		}
 	}
 	return nil

@@ -299,7 +299,7 @@ func (s *Service) List(ctx context.Context, r *weirv1.ListPipelinesRequest) (*we
 	out, state := &weirv1.ListPipelinesResponse{}, s.Catalog()
 	for p := range state.Pipelines(topics.Namespace(r.GetNamespace())) {
 		if len(out.Pipelines) == MaxListed {
-			return nil, problem.Refuse(catalog.ErrTooLarge, "list pipelines: namespace %s has more than %d pipelines, the limit for one list; use several namespaces", topics.Namespace(r.GetNamespace()), MaxListed)
+			return nil, problem.Refuse(catalog.ErrTooLarge, "list pipelines: namespace %s has more than %d pipelines, which is the listing limit; use several namespaces", topics.Namespace(r.GetNamespace()), MaxListed)
 		}
 		m := s.Describe(state, p)
 		s.DescribeSleep(ctx, p, m)

@@ -143,7 +143,7 @@ func (e limitError) Unwrap() []error { return []error{e.error, catalog.ErrLimit}
 
 // Hint suggests a fix.
 func (limitError) Hint() string {
-	return "select fewer or smaller values, or raise the limit that the error names"
+	return "select fewer or smaller values, or raise the limit named in the error"
 }
 
 func classify(err error) error {

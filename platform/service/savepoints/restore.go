@@ -90,7 +90,7 @@ func savepointAt(view *catalog.State, p *catalog.Pipeline, at time.Time) (*catal
 	}
 	oldest := time.UnixMicro(own[0].Created).UTC().Format(time.RFC3339)
 	return nil, problem.Hint(problem.Refuse(catalog.ErrNotFound, "pipeline %s has no savepoint at or before %s", p.Name, at.UTC().Format(time.RFC3339)),
-		"the earliest time that can be restored is %s", oldest)
+		"the earliest available restore time is %s", oldest)
 }
 
 // compatibleGraph returns the pipeline's current graph, if it has the same state and sources as the savepoint.
@@ -104,7 +104,7 @@ func (s *Service) compatibleGraph(ctx context.Context, p *catalog.Pipeline, sp *
 		return nil, err
 	}
 	if !slices.Equal(stateOf(saved), stateOf(current)) {
-		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "savepoint %s is of revision %d, whose state or sources differ from those of revision %d", sp.ID, sp.Revision, p.Current.Number),
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "savepoint %s belongs to revision %d, whose state or sources differ from those of revision %d", sp.ID, sp.Revision, p.Current.Number),
 			"stop the pipeline and run weir pipeline apply FILE --from-savepoint %s, which shows the state that is kept", sp.ID)
 	}
 	return current, nil
@@ -142,7 +142,7 @@ func accepted(r *weirv1.RestorePipelineRequest, p *catalog.Pipeline, effects *we
 	}
 	for _, e := range effects.GetSinks() {
 		if e.GetEffect() == weirv1.RestoredSink_EFFECT_DUPLICATES && !r.GetAllowDuplicates() {
-			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "sink %s would receive duplicates", e.GetOperator()),
+			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "sink %s would receive duplicate output", e.GetOperator()),
 				"add --allow-duplicates if its consumers tolerate them")
 		}
 	}

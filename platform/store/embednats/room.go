@@ -57,7 +57,7 @@ func (r *recovery) full() string {
 	if limit == 0 || used < limit {
 		return ""
 	}
-	return fmt.Sprintf("topics have reached their storage limit of %d MiB on this disk and reject messages", used>>20)
+	return fmt.Sprintf("topics have reached their storage limit of %d MiB on this disk and are rejecting messages", used>>20)
 }
 
 // roomier tells whether streams that are full may take more by now.

@@ -102,7 +102,7 @@ type recording struct {
 
 func (r *recording) next(buf []byte) int64 {
 	if len(r.reads) == 0 || len(r.reads[0].bytes) > len(buf) {
-		r.t.Error("it reads different state than in the recording")
+		r.t.Error("the call reads different state than in the recording")
 		return -1
 	}
 	read := r.reads[0]

@@ -158,7 +158,7 @@ func (s *sender) send(families []*dto.MetricFamily, now time.Time) {
 	case err != nil && !s.down:
 		s.o.Log.Warn("failed to push metrics; retrying at every interval", "target", s.name, "error", otlp.WithoutAddress(err))
 	case err == nil && s.down:
-		s.o.Log.Info("pushing metrics succeeded again", "target", s.name)
+		s.o.Log.Info("metrics push recovered", "target", s.name)
 	}
 	s.down = err != nil
 }

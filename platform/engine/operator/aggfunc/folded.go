@@ -217,7 +217,7 @@ func (f *folded) try(r *Rows) (refused []Refused, err error) {
 		refused = append(refused, h.refused...)
 	}
 	if len(failed) > 0 && len(refused) == 0 {
-		return nil, fault{fmt.Sprintf("%s fails on a batch of rows that it accepts individually", f.call.Fn)}
+		return nil, fault{fmt.Sprintf("%s failed on a batch of rows, but succeeded on each row individually", f.call.Fn)}
 	}
 	f.tried = len(refused) == 0
 	return refused, nil

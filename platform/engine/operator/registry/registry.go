@@ -66,7 +66,7 @@ var descriptors = []Descriptor{
 		New:     func(d Deps) operator.Operator { return udf.NewCalc(d.Functions) },
 	},
 	{
-		Kind: difference.Kind, Description: "Writes the difference between two results to a sink after a backfill",
+		Kind: difference.Kind, Description: "Writes the difference between the old and new results to a sink after a backfill",
 		Level: catalog.LevelPlanVersion2, New: plain(difference.New),
 	},
 
@@ -204,7 +204,7 @@ var descriptors = []Descriptor{
 		New: plain(fetch.New), StatefulFunctions: true,
 	},
 	{
-		Kind: parked.Kind, Description: "Holds messages for function types that the pipeline does not have",
+		Kind: parked.Kind, Description: "Buffers messages for function types that the pipeline does not define",
 		New: plain(parked.New), StatefulFunctions: true,
 	},
 	{

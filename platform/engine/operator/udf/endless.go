@@ -52,7 +52,7 @@ func (o *Operator) neverEnds(kind state.TimerKind, f state.Firing, fired int, up
 	case upTo == element.MaxTime:
 		what, hint = "the input has ended", "do not set it again once the watermark has reached the new time"
 	}
-	return o.blame("timer %s of function %s never ends: %s, and it is still firing after %d firings (the limit for chained timers is %d, "+
-		"plus %d per key): %s",
+	return o.blame("timer %s of function %s is in an infinite loop: %s, and it is still firing after %d firings (the limit for chained "+
+		"timers is %d, plus %d per key): %s",
 		o.sig.Timers[f.Timer.Name].Name, o.config.Function, what, fired, MaxChainedFirings, MaxChainedFiringsPerKey, hint)
 }

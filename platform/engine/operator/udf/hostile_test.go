@@ -306,7 +306,7 @@ func TestATimerThatSetsItselfForEverIsTheUsersError(t *testing.T) {
 	if !errors.As(err, &fault) {
 		t.Fatalf("got %v, want the user's error", err)
 	}
-	for _, part := range []string{"timer tick of function puppet never ends", "the input has ended", "do not set it again once the watermark has reached the new time"} {
+	for _, part := range []string{"timer tick of function puppet is in an infinite loop", "the input has ended", "do not set it again once the watermark has reached the new time"} {
 		if !strings.Contains(err.Error(), part) {
 			t.Errorf("%v does not say %q", err, part)
 		}

@@ -146,7 +146,7 @@ func TestWhatHasNoCounterpartIsRefusedByName(t *testing.T) {
 		"kind: io.statefun.kafka.v1/egress\nspec: {id: a/out}\n":                                 `option "brokers": this option is required`,
 		"kind: io.statefun.kafka.v1/egress\nspec: {id: a/out, deliverySemantic: {type: once}}\n": `invalid deliverySemantic type "once"`,
 		"kind: io.statefun.kinesis.v1/egress\nspec: {id: a/out}\n":                               "spec: {id: a/out, topics: [STREAM, …]}",
-		stream("awsCredentials: {type: profile, profileName: x}"):                                "an AWS profile in the file cannot be converted",
+		stream("awsCredentials: {type: profile, profileName: x}"):                                "an AWS profile in module.yaml cannot be converted",
 		stream("startupPosition: {type: group-offsets}"):                                         "Kinesis streams do not support group-offsets",
 		stream("awsRegion: {type: spezific}"):                                                    `did you mean "specific"?`,
 		"kind: io.statefun.endpoint.v2/http\nspec: {}\n":                                         `did you mean "io.statefun.endpoints.v2/http"?`,

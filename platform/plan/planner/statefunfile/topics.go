@@ -12,7 +12,7 @@ import (
 // playIn is StateFun's server for messages over HTTP, which Weir has at its own port.
 func (c *converter) playIn(n *yaml.Node) {
 	c.fields(n, "a playground ingress", lenient, table{"port": func(*yaml.Node) {}})
-	c.warn(n, "send messages with: curl -X PUT SERVER/v1/functions/NAMESPACE/NAME/ID, using the same content type and body", "playground ingresses get no separate server: send messages to Weir's port")
+	c.warn(n, "send messages with: curl -X PUT SERVER/v1/functions/NAMESPACE/NAME/ID, using the same content type and body", "playground ingresses do not run their own HTTP server: send messages to Weir's port")
 }
 
 func (c *converter) playOut(n *yaml.Node) {
@@ -27,7 +27,7 @@ func (c *converter) playOut(n *yaml.Node) {
 			}
 		},
 	})
-	c.warn(n, "read them with: weir topic read NAME", "playground egresses get no separate server: function output is written to topics with the same names")
+	c.warn(n, "read them with: weir topic read NAME", "playground egresses do not run their own HTTP server: function output is written to topics with the same names")
 }
 
 func (c *converter) topicIn(n *yaml.Node) {

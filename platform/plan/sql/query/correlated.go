@@ -123,7 +123,7 @@ func (b *Binder) pullRank(at syntax.Node, r *Relation, op *Rank) (*Relation, []*
 	own.In = in
 	if _, lateral := at.(*syntax.TableQuery); lateral || !b.optimizes() {
 		if !lateral && And(conditions...).Type.Nullable {
-			b.warnOfVersion1(at, "a correlated subquery with LIMIT matches NULL with NULL")
+			b.warnOfVersion1(at, "a correlated subquery with LIMIT treats two NULL keys as equal")
 		}
 		for i, c := range conditions {
 			same := *c

@@ -19,7 +19,7 @@ func (b *Binder) lateral(t *syntax.Join, right *syntax.TableQuery, l *Relation, 
 	}
 	r, conditions := b.correlated(right, r)
 	if !b.optimizes() && b.sparse != nil && len(b.sparse.Keys) == 0 && len(conditions) > 0 {
-		b.warnOfVersion1(right, "an aggregate in LATERAL has no result for a row that matches nothing")
+		b.warnOfVersion1(right, "an aggregate in a LATERAL subquery returns no row if no input rows match")
 	}
 	r, rs := b.renamed(right, r, right.As, right.Columns, "", outer)
 	both := &scope{tables: append(slices.Clone(ls.tables), rs.tables...), outer: outer}

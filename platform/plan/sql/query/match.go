@@ -219,7 +219,7 @@ type operandScope struct {
 func (s *operandScope) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	variable, rest := s.splitVariable(parts)
 	if s.resolved && variable != s.variable {
-		return nil, &syntax.Error{Span: parts[0].Span, Message: "the argument of a function over rows must reference a single pattern variable", Hint: "qualify all its columns with the same variable"}
+		return nil, &syntax.Error{Span: parts[0].Span, Message: "the argument of an aggregate or navigation function must reference a single pattern variable", Hint: "qualify all its columns with the same variable"}
 	}
 	s.variable, s.resolved = variable, true
 	return s.rows.Column(rest)

@@ -50,7 +50,7 @@ func greeter(ctx statefun.Context, m statefun.Message) error {
 	case "nothing":
 		return nil
 	case "fail":
-		return errors.New("told to fail")
+		return errors.New("simulated failure")
 	case "die": // of a server nothing would be left
 		log.Fatal("told to die")
 	}

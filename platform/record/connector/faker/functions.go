@@ -156,7 +156,7 @@ func timeBetween(from, to int64) producer {
 }
 
 func relativeTime(direction int64) func(args []string) (producer, error) {
-	const usage = "'most','unit' or 'most','least','unit', with the unit MILLISECONDS, SECONDS, MINUTES, HOURS or DAYS"
+	const usage = "'atMost','unit' or 'atMost','minimum','unit', with the unit MILLISECONDS, SECONDS, MINUTES, HOURS or DAYS"
 	return func(args []string) (producer, error) {
 		if len(args) == 0 || millisPerUnit[strings.ToUpper(args[len(args)-1])] == 0 {
 			return nil, fmt.Errorf("expected the arguments %s", usage)
@@ -167,14 +167,14 @@ func relativeTime(direction int64) func(args []string) (producer, error) {
 			return nil, err
 		}
 		if n = append(n, 0); slices.Min(n) < 0 || slices.Max(n) > maxYears*millisPerYear/unit {
-			return nil, fmt.Errorf("the distance must be between 0 and %d years", maxYears)
+			return nil, fmt.Errorf("the time range must be between 0 and %d years", maxYears)
 		}
 		return timeBetween(direction*n[0]*unit, direction*n[1]*unit), nil
 	}
 }
 
 func birthday(args []string) (producer, error) {
-	ages, err := integers(args, "'least age','greatest age'", 0, 2)
+	ages, err := integers(args, "'minAge','maxAge'", 0, 2)
 	if err != nil {
 		return nil, err
 	}

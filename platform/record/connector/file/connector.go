@@ -157,8 +157,8 @@ var sourceSpec = connector.Spec{
 			"valid row is read as data.", Default: "yes", Choices: yesNo},
 		{Name: "watch", Also: []string{"source.monitor-interval"}, Type: connector.Duration, Doc: "How often to check a directory for new files, such as 10s. If omitted, the source reads the existing files and finishes."},
 		{Name: "settle", Type: connector.Duration, Default: "2s", Doc: "With watch, a local file is read only after it has been unmodified for this long."},
-		{Name: "in_order", Type: connector.Flag, Doc: "With watch, declares that new file names sort after all earlier ones, as names that start with a timestamp do. Weir " +
-			"then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
+		{Name: "in_order", Type: connector.Flag, Doc: "With watch, declares that new file names sort after all earlier ones, for example because they start with a timestamp. " +
+			"Weir then stores only the last name instead of 8 bytes per file, and lists a bucket starting from that name."},
 		{Name: "splits", Type: connector.Number, Default: "1", Doc: "With watch, the number of tasks that can read the directory in parallel. With 1, files are read in name order."},
 	}, bucketoptions.Fields, formatoptions.ReadFields, []connector.Field{metadataField}),
 }

@@ -52,13 +52,14 @@ var sinkSpec = connector.Spec{
 		{Name: "signing", Also: []string{"rest.signing-name"}, Type: connector.Text, Doc: "The AWS service for which catalog requests are signed (SigV4), using access_key or the server's own credentials.", Choices: []connector.Choice{
 			{Name: "glue", Doc: "https://glue.REGION.amazonaws.com/iceberg; the warehouse is the account ID"}, {Name: "s3tables", Doc: "https://s3tables.REGION.amazonaws.com/iceberg; the warehouse is the ARN of the table bucket"}}},
 		{Name: "access_delegation", Also: []string{"header.X-Iceberg-Access-Delegation"}, Type: connector.Text, Default: VendedCredentials,
-			Doc: "How the catalog is asked to grant access to the table's storage, unless access_key or anonymous is set.", Choices: []connector.Choice{
+			Doc: "The method that the catalog uses to grant access to the table's storage. Ignored if access_key or anonymous is set.", Choices: []connector.Choice{
 				{Name: VendedCredentials, Doc: "temporary credentials for S3, Google Cloud Storage (gs://) or Azure Data Lake Storage (abfss://)"}, {Name: RemoteSigning, Doc: "the catalog signs each S3 request"}}},
 		{Name: "path", Also: []string{"location"}, Type: connector.Text, Public: true, Doc: "Without a catalog, the table's directory: s3://BUCKET/clicks/ or a directory on the server. With a catalog, the " +
 			"location of a new table; by default the catalog chooses it."},
 		{Name: "partition", Type: connector.Text, Doc: "The partitioning of a new table, separated by semicolons: column names, year(at), month(at), day(at), hour(at), " +
 			"bucket(16, id) or truncate(4, name)."},
-		{Name: "commit_interval", Type: connector.Duration, Default: "1m", Doc: "The longest time that rows are buffered. Each commit creates a snapshot and one file per partition. 0s commits at every checkpoint."},
+		{Name: "commit_interval", Type: connector.Duration, Default: "1m", Doc: "The maximum time that rows are buffered before a commit. Each commit creates a snapshot and one file per partition. Set " +
+			"it to 0s to commit at every checkpoint."},
 		{Name: "commit_bytes", Type: connector.Size, Default: "64MiB", Doc: "Commit early once the buffered rows take up this much memory."},
 	}, tlsoptions.PrefixedFields(catalogPrefix, "For the catalog."), bucketoptions.Fields),
 }

@@ -52,7 +52,7 @@ type GapReporter interface {
 
 // ErrAdvanced is returned by the Receive method of a Placed inbox whose position has changed without a message.
 // The new position is checkpointed, and reading continues.
-var ErrAdvanced = errors.New("the position advanced without a message")
+var ErrAdvanced = errors.New("the source position advanced, but no message was received")
 
 // From specifies where an inbox starts.
 type From struct {

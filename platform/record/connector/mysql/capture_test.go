@@ -179,7 +179,7 @@ func TestChangesThatAreGoneAreDataLost(t *testing.T) {
 	}
 	s.Exec(t, "SET SESSION binlog_format = 'STATEMENT'; UPDATE "+name+" SET s = 'c'; SET SESSION binlog_format = 'ROW'")
 	at = f.Position()
-	refuses("has the statement \"UPDATE " + name)
+	refuses("contains the statement \"UPDATE " + name)
 	s.Exec(t, "FLUSH BINARY LOGS; INSERT INTO "+name+" VALUES (3, 'd'); FLUSH BINARY LOGS")
 	for begun := time.Now(); len(s.Rows(t, "SHOW BINARY LOGS")) > 1; {
 		s.Exec(t, "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY")

@@ -229,7 +229,7 @@ func (r *captureReader) query(ctx context.Context, e event, q *replication.Query
 			r.end()
 		}
 		if undone {
-			return r.unlogged(fmt.Sprintf("the binlog has rows that %q then undid, in a transaction that also changed a nontransactional table", sql))
+			return r.unlogged(fmt.Sprintf("the binlog contains rows that were later undone by %q, in a transaction that also changed a nontransactional table", sql))
 		}
 	default:
 		return r.statement(ctx, sql, q.Schema, isStrict(q.StatusVars))

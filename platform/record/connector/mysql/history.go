@@ -55,7 +55,8 @@ func (r *captureReader) checkHistory(ctx context.Context) error {
 		if gtid := gtidOf(e); gtid == last.Name || gtid != "" && before.Spot.File != "" {
 			if ran := time.Unix(int64(e.Header.Timestamp), 0); ran.After(time.UnixMicro(last.Time)) {
 				return database.Unrecoverable(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
-					"the database was restored to an earlier state: transaction %s ran at %s when it was read, but now ran at %s; set on_data_lost = skip to take a new snapshot",
+					"the database was restored to an earlier state: transaction %s had the timestamp %s when it was read, but now has %s; "+
+						"set on_data_lost = skip to take a new snapshot",
 					last.Name, time.UnixMicro(last.Time).UTC().Format(time.RFC3339), ran.UTC().Format(time.RFC3339))})
 			}
 			return nil

@@ -82,7 +82,8 @@ func (r *captureReader) learn(ctx context.Context, m *replication.TableMapEvent,
 			cause = fmt.Sprintf("the table was altered again by %.200q before they were read", later)
 		}
 		return r.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
-			"the binlog has rows of table %s whose columns cannot be identified, because %s; SET GLOBAL binlog_row_metadata = 'FULL' prevents this in the future", r.table.name, cause)})
+			"the binlog contains rows of table %s whose columns cannot be identified, because %s; to prevent this, run SET GLOBAL "+
+				"binlog_row_metadata = 'FULL'", r.table.name, cause)})
 	}
 	if slices.Contains(l.columns, -1) { // it is NULL if it was added later, and an error if it was dropped
 		if err := r.withConnection(ctx, func(c *conn) error { return r.describe(ctx, c) }); err != nil {

@@ -40,7 +40,7 @@ func (r *captureReader) statement(ctx context.Context, sql string, current []byt
 	e := r.subject(current).analyze(sql)
 	if e.unlogged {
 		if c.n++; c.n > c.given {
-			if err := r.unlogged(fmt.Sprintf("the binlog has the statement %.200q, which does not identify the rows that it changes", sql)); err != nil {
+			if err := r.unlogged(fmt.Sprintf("the binlog contains the statement %.200q, which does not identify the rows that it changes", sql)); err != nil {
 				return err
 			}
 			r.at.Txn, r.at.Rows = c.txn, c.n

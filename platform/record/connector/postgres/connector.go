@@ -216,7 +216,7 @@ func forgetCapture(ctx context.Context, env connector.Env, v connector.Values, o
 	case Start(v.Text("start")) == AtSlot:
 		return nil
 	case connector.WhoOf(ctx).Former && v.Text("slot") != "":
-		server.Log.Warn("a replication slot with an explicit name is kept after its source was removed; drop it if no other source uses it", "slot", v.Text("slot"))
+		server.Log.Warn("the source was removed, but its explicitly named replication slot was not dropped; drop the slot if no other source uses it", "slot", v.Text("slot"))
 		return nil
 	}
 	slot := cmp.Or(v.Text("slot"), slotOf(owner))

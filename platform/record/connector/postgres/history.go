@@ -39,7 +39,7 @@ func (r *captureReader) checkHistory(ctx context.Context) error {
 		}
 	}
 	if diverged {
-		return r.restart(ctx, &connector.DataLost{Reason: fmt.Sprintf("the database was restored to an earlier state: its WAL up to %s is not the WAL that the source has read", r.lsn)})
+		return r.restart(ctx, &connector.DataLost{Reason: fmt.Sprintf("the database was restored to an earlier state: its WAL up to %s differs from the WAL that the source has read", r.lsn)})
 	}
 	r.at.Started = started
 	return nil

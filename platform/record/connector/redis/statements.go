@@ -38,7 +38,7 @@ func (g guardedRow) appendIfRefused(refused []connector.RefusedRow, result any) 
 	if result != int64(0) {
 		return refused
 	}
-	why := fmt.Errorf("hash %.200q already belongs to a different key whose values give the same name when they are joined by colons", g.name)
+	why := fmt.Errorf("hash %.200q already belongs to a different key; the two keys produce the same name when their values are joined with colons", g.name)
 	return append(refused, connector.RefusedRow{Of: g.of, Row: g.row, Why: why})
 }
 

@@ -78,7 +78,7 @@ func Updates(table *schema.Schema) (*schema.Schema, error) {
 // Table is the inverse of Updates.
 func Table(updates *schema.Schema) (*schema.Schema, error) {
 	if updates.Len() != TableColumn+1 || updates.Fields[TableColumn].Type.Kind != schema.Struct {
-		return nil, fmt.Errorf("%s are not the columns of a view source", updates)
+		return nil, fmt.Errorf("invalid columns for a view source: %s", updates)
 	}
 	return schema.New(updates.Fields[TableColumn].Type.Fields...)
 }

@@ -78,7 +78,7 @@ func (s *Service) handOver(ctx context.Context, p, old *catalog.Pipeline) (waits
 		if p.Succeeds.Halted != 0 {
 			err = s.halt(ctx, p, true)
 		}
-		return fmt.Sprintf("waiting until pipeline %s has read as far as source %s; it must be running", old.Name, id), err
+		return fmt.Sprintf("waiting for pipeline %s to catch up with source %s; the pipeline must be running", old.Name, id), err
 	case !overshot && !halted && (same || s.since(p.Current.Applied) < patience):
 		return "", s.halt(ctx, p, false)
 	case !same:

@@ -30,7 +30,7 @@ func (s *Service) DeleteLetters(ctx context.Context, r *weirv1.DeleteDeadLetters
 	case len(ids) > MaxReplayIDs:
 		return nil, problem.Refuse(catalog.ErrInvalid, "%s: %d IDs exceed the limit of %d; select by reason or by highest ID instead", what, len(ids), MaxReplayIDs)
 	case len(ids) == 0 && r.GetUpTo() == 0:
-		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: specify IDs, or the highest ID to delete", what), "specify the newest ID that you have reviewed")
+		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "%s: specify IDs, or the highest ID to delete", what), "specify the highest ID that you have reviewed")
 	case len(ids) > 0:
 		if err := s.missing(ctx, p, ids, what); err != nil {
 			return nil, err

@@ -220,5 +220,5 @@ func refuseBuilt(what string, p *catalog.Pipeline) error {
 	if p.Succeeds == nil || p.Succeeds.Graph.IsZero() {
 		return nil
 	}
-	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s pipeline %s: it is a backfill in progress", what, p.Name), "wait until the backfill completes: weir pipeline status %s", p.Name)
+	return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s pipeline %s: it is a temporary pipeline for a backfill in progress", what, p.Name), "wait until the backfill completes: weir pipeline status %s", p.Name)
 }

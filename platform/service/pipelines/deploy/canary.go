@@ -96,7 +96,7 @@ func (s *Service) underCanary(p *planned, what string) error {
 		return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s: the pipeline is %s, but a canary requires a running pipeline", what, p.old.Shown()), "run weir pipeline resume %s first, or %s", p.old.Name, wayOut)
 	}
 	if p.old.OnTrial() && p.old.Current.Canary == 0 {
-		return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s: revision %d has not completed a checkpoint yet, so it is not known to work", what, p.old.Current.Shown(p.old.Current.Number)),
+		return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s: revision %d has not completed a checkpoint yet, so it cannot serve as the stable version", what, p.old.Current.Shown(p.old.Current.Number)),
 			"retry shortly; weir pipeline status %s shows the latest checkpoint", p.old.Name)
 	}
 	return nil

@@ -156,7 +156,7 @@ func incompatible(old, now *shape) string {
 	a, b := &old.state, &now.state
 	switch {
 	case old.input != now.input:
-		return "positions in one input are not valid in the other"
+		return "the stored positions are not valid for the new input"
 	case a.Kind != b.Kind:
 		return "the state kind differs"
 	case a.Codec != b.Codec:

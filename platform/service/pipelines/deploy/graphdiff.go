@@ -104,7 +104,7 @@ func moved(from, to *jobgraph.Graph) (lines []string) {
 		for j := range to.Stages[i].Operators {
 			o := &to.Stages[i].Operators[j]
 			if _, was, ok := from.Operator(o.ID); ok && was.Backend != o.Backend {
-				lines = append(lines, fmt.Sprintf("~ operator %s: state was %s, is %s", planner.Title(o), where[was.Backend], where[o.Backend]))
+				lines = append(lines, fmt.Sprintf("~ operator %s: state was %s and is now %s", planner.Title(o), where[was.Backend], where[o.Backend]))
 			}
 		}
 	}

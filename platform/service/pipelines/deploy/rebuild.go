@@ -77,7 +77,7 @@ func (s *Service) prepare(ctx context.Context, p *planned, b *rebuild) (err erro
 		return err
 	}
 	if p.old.Job.Last == nil && p.old.Job.Base != nil {
-		return &obstacle{"the pipeline has no checkpoint since it was started from a savepoint", "let it run until it has one"}
+		return &obstacle{"the pipeline has no checkpoint since it was started from a savepoint", "wait until it has completed a checkpoint"}
 	}
 	if b.progress, err = s.backfill.SourceProgress(ctx, p.old); err != nil {
 		return err
@@ -158,7 +158,7 @@ func (s *Service) prepareSink(ctx context.Context, p *planned, b *rebuild, o out
 	if b.explicit && o.topic() != "" && !exact {
 		switch err := s.renewTopic(ctx, p, b, o); {
 		case err == nil && (incomparable != nil || d != nil && !d.Upsert):
-			b.warn("", "existing consumers of %s receive no difference, and keep the rows of the previous query", o.name)
+			b.warn("", "existing consumers of %s receive no corrections and keep the rows of the previous query", o.name)
 			return nil
 		case err != nil && (!maintained || !errors.As(err, new(*obstacle))):
 			return err
@@ -171,7 +171,7 @@ func (s *Service) prepareSink(ctx context.Context, p *planned, b *rebuild, o out
 		b.Differences = append(b.Differences, *d)
 	}
 	if maintained && previous != nil && (inexact || o.Incomplete) && b.Topics[o.ID] == "" {
-		b.warn("", "%s may keep rows that the previous query wrote but does not produce from the current input", o.name)
+		b.warn("", "%s may keep stale rows: rows that the previous query wrote but would not produce from the current input", o.name)
 	}
 	return nil
 }
@@ -235,7 +235,7 @@ func (s *Service) renewTopic(ctx context.Context, p *planned, b *rebuild, o outc
 	}
 	for _, reader := range users.Readers {
 		if b.renewed[key] == nil && !o.maintained {
-			b.warn("to recompute it, apply its file with --backfill", "pipeline %s reads topic %s and keeps what it computed from the old records", reader, name)
+			b.warn("to recompute it, apply its file with --backfill", "pipeline %s reads topic %s and keeps the results that it computed from the old records", reader, name)
 		}
 	}
 	b.renewed[key], b.Topics[o.ID] = t, key

@@ -35,8 +35,8 @@ func (s *Service) Rescale(ctx context.Context, r *weirv1.RescalePipelineRequest)
 		return nil, problem.Hint(problem.Refuse(catalog.ErrInvalid, "rescale pipeline %s to %d", old.Name, n), "choose a parallelism of 1 to %d", jobgraph.MaxParallelism)
 	}
 	if l := old.Current.Load; l != nil {
-		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "rescale pipeline %s: it is autoscaled from %d to %d", old.Name, l.Least, l.Most),
-			"set a fixed parallelism, or another min and max, in its file, then run weir pipeline apply FILE")
+		return nil, problem.Hint(problem.Refuse(pipelines.ErrRefused, "rescale pipeline %s: autoscaling is enabled with a range of %d to %d", old.Name, l.Least, l.Most),
+			"set a fixed parallelism or a different range in the pipeline file, then run weir pipeline apply FILE")
 	}
 	p, own, kept, err := s.planRescale(ctx, old, n, r.GetOperator())
 	if err != nil {
@@ -158,9 +158,9 @@ func scaleTo(file *pipelinefile.File, graphIDs map[string]string, now *jobgraph.
 		case operator == id, operator == "" && own == 0 && !(single && width == 1):
 			scale[name] = n
 		case operator == "" && own != 0 && width != n:
-			kept = append(kept, fmt.Sprintf("%s stays at %d because the file sets its parallelism; use --operator %s to change it", id, width, id))
+			kept = append(kept, fmt.Sprintf("%s stays at parallelism %d, which the file sets explicitly; use --operator %s to change it", id, width, id))
 		case operator == "" && single && n > 1:
-			kept = append(kept, id+" stays at 1 because it writes a single file")
+			kept = append(kept, id+" stays at parallelism 1 because it writes a single file")
 		}
 	}
 	for i := range file.Sources {

@@ -49,7 +49,7 @@ func (s *Service) startFrom(ctx context.Context, p *planned, r *weirv1.ApplyPipe
 		}
 		if p.old.Job.Last != nil && !from.AllowDuplicates {
 			return from, problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s: its current state, up to checkpoint %d, would be discarded, and output published after the savepoint would be duplicated", what, p.old.Job.Last.ID),
-				"add --allow-duplicates to accept both, or use another pipeline name")
+				"add --allow-duplicates to accept this, or use another pipeline name")
 		}
 	}
 	return from, s.checkPositions(ctx, p, what, from.Positions)

@@ -111,7 +111,7 @@ func (p *planned) checkResults(accepted bool) error {
 		case o.stale:
 			reasons = append(reasons, o.String())
 		case accepted && o.startsEmpty && o.fate != added:
-			reasons = append(reasons, o.name+" is computed from state that starts empty, and lacks any input that its sources do not deliver again")
+			reasons = append(reasons, o.name+" is computed from state that starts empty, so it omits any input that its sources cannot replay")
 		}
 	}
 	if len(reasons) > 0 && !accepted {

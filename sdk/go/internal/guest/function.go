@@ -127,7 +127,7 @@ func (f *Function) AddInput(in *Input) {
 	if at == 0 {
 		f.KeyKinds, f.KeyTexts = kinds, texts
 	} else if strings.Join(texts, ",") != strings.Join(f.KeyTexts, ",") {
-		f.Fail(errors.New("input " + quote(in.Name) + " has a key of " + strings.Join(texts, ",") + ", the first input one of " + strings.Join(f.KeyTexts, ",") +
+		f.Fail(errors.New("input " + quote(in.Name) + " has key type " + strings.Join(texts, ",") + ", but the first input has " + strings.Join(f.KeyTexts, ",") +
 			": all inputs must have the same key types"))
 	}
 }

@@ -123,7 +123,7 @@ func assetNamed(frame *wire.Container, want string) (content []byte, err error) 
 	case !found && len(names) == 0:
 		return nil, errors.New("the module has no assets, but requires " + want + ": weir module push FILE.wasm --asset " + want + "=FILE")
 	case !found:
-		return nil, errors.New("the module is missing the asset " + want + ", only with " + strings.Join(names, ", "))
+		return nil, errors.New("the module is missing the asset " + want + "; it has only " + strings.Join(names, ", "))
 	}
 	return content, nil
 }

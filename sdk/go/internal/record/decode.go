@@ -125,7 +125,7 @@ func (s *Shape) decodeValue(p unsafe.Pointer, b []byte, w uint64) ([]byte, error
 }
 
 func (s *Shape) mismatch(stored string) error {
-	return errors.New("it holds " + stored + ", the function reads " + s.TypeText())
+	return errors.New("the stored type is " + stored + ", but the function expects " + s.TypeText())
 }
 
 func (s *Shape) setInteger(p unsafe.Pointer, v int64) error {

@@ -75,7 +75,7 @@ func main() {
 	fmt.Fprintln(os.Stdout, l.Addr()) // whoever starts it reads where it listens
 	http.Handle("/statefun", builder.AsHandler())
 	http.HandleFunc("/failing", func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, "told to fail", http.StatusInternalServerError)
+		http.Error(w, "simulated failure", http.StatusInternalServerError)
 	})
 	http.HandleFunc("/slow", func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body) // so that it is seen when the caller goes
