@@ -16,7 +16,7 @@ trap 'rm -f "$times"' EXIT
 trap 'exit 130' INT TERM
 
 made=$(flink generator)
-echo "$made" | awk '{printf "Making an event takes Flink %.0f ns.\n\n", $4 * 1e9 / ($2 - $1)}'
+echo "$made" | awk '{printf "Flink takes %.0f ns to generate an event.\n\n", $4 * 1e9 / ($2 - $1)}'
 echo '| query | events | Flink: events per CPU second | Weir | times |'
 echo '|---|---|---|---|---|'
 for query in ${QUERIES:-q0 q1 q2 q3 q4 q5 q7 q8 q9 q11 q12 q13 q14 q15 q16 q17 q18 q19 q20 q21 q22 q23}; do

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Shows systemd the units, and after an upgrade restarts what runs. Debian calls this with "configure" and the version
-# before, if there was one; RPM with the number of versions that are installed at the moment.
+# Reloads the systemd units, and restarts running services after an upgrade. Debian passes "configure" and the previous
+# version, if any. RPM passes the number of installed versions.
 set -e
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload

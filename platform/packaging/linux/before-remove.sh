@@ -1,5 +1,5 @@
 #!/bin/sh
-# Stops the services, unless another version takes over: Debian says "remove" then, RPM that 0 versions are left.
+# Stops the services on removal, but not on upgrade. On removal, Debian passes "remove" and RPM passes 0.
 set -e
 case "$1" in remove | 0) ;; *) exit 0 ;; esac
 [ -d /run/systemd/system ] || exit 0

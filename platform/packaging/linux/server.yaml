@@ -1,14 +1,14 @@
-# What weir-server.service starts with: flags of `weir server`, which --help explains, without their dashes.
-# After a change: systemctl restart weir-server
+# Configuration of weir-server.service. Each key is a flag of `weir server` without the leading dashes; see --help.
+# After you change this file, run: systemctl restart weir-server
 
 data-dir: /var/lib/weir
 
-# 0.0.0.0:7070 lets other machines in. Tokens and TLS are needed then.
+# To accept remote clients, use 0.0.0.0:7070 and enable authentication and TLS below.
 listen: 127.0.0.1:7070
 
-# Whoever calls needs a token; the first one is in /var/lib/weir/admin.token.
+# Require a token for every request. The initial admin token is written to /var/lib/weir/admin.token.
 # auth: on
 
-# The user weir has to be able to read them.
+# The TLS files must be readable by the user weir.
 # tls-cert: /etc/weir/cert.pem
 # tls-key: /etc/weir/key.pem

@@ -1,13 +1,14 @@
-# What weir-worker.service starts with: flags of `weir worker`, which --help explains, without their dashes.
-# After a change: systemctl restart weir-worker
+# Configuration of weir-worker.service. Each key is a flag of `weir worker` without the leading dashes; see --help.
+# After you change this file, run: systemctl restart weir-worker
 
 data-dir: /var/cache/weir-worker
 
-# Where the server is, and a token of role worker if it wants one.
+# The controller URL and, if the controller requires authentication, a token with the worker role.
 join: http://127.0.0.1:7070
 # token: TOKEN
 
-# Workers on several machines reach each other here, with tokens and TLS. The user weir has to be able to read the files.
+# Workers on different machines connect to each other at this address, which requires authentication and TLS.
+# The TLS files must be readable by the user weir.
 # listen: 0.0.0.0:7071
 # auth: on
 # tls-cert: /etc/weir/cert.pem

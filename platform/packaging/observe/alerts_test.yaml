@@ -1,4 +1,4 @@
-# promtool test rules: each rule fires for what it is about, and stays silent for what is near.
+# promtool test rules: each rule must fire for its condition, and not for similar ones.
 rule_files: [alerts.yaml]
 evaluation_interval: 1m
 tests:
@@ -18,7 +18,7 @@ tests:
       - {series: 'weir_namespace_used{namespace="team", limit="slots"}', values: '19x60'}
       - {series: 'weir_namespace_limit{namespace="team", limit="slots"}', values: '20x60'}
       - {series: 'weir_namespace_used{namespace="default", limit="slots"}', values: '500x60'}
-      # It takes records and its last checkpoint is of the first minute; the other one has nothing to do.
+      # This pipeline processes records, but its last checkpoint is from the first minute. The other one is idle.
       - {series: 'weir_checkpoint_last_committed_seconds{namespace="default", pipeline="held"}', values: '60x60'}
       - {series: 'weir_operator_records_in_total{namespace="default", pipeline="held", operator="a", task="0"}', values: '0+100x60'}
       - {series: 'weir_checkpoint_last_committed_seconds{namespace="default", pipeline="idle"}', values: '60x60'}
@@ -33,53 +33,53 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket}
             exp_annotations:
-              summary: 1 workers are lost and have not come back
-              do: weir worker list says which, since when, and what ran there; start them again
+              summary: 1 workers have failed and have not rejoined
+              do: weir worker list shows the lost workers and their pipelines; restart the workers
       - eval_time: 45m
         alertname: WeirLogRefuses
         exp_alerts:
           - exp_labels: {severity: page, instance: a}
             exp_annotations:
-              summary: 'topics at a take no records: the disk is full'
-              do: 'free space, or let topics keep less: weir doctor'
+              summary: 'topics at a are rejecting records because the disk is full'
+              do: 'free up disk space or reduce topic retention; see weir doctor'
       - eval_time: 45m
         alertname: WeirPipelineFailed
         exp_alerts:
           - exp_labels: {severity: page, namespace: default, pipeline: bad, state: failed}
             exp_annotations:
-              summary: default/bad has failed and processes nothing
-              do: weir why bad --namespace default; mend the cause, then weir pipeline resume
+              summary: default/bad has failed and is not processing records
+              do: weir why bad --namespace default shows the cause; fix it, then run weir pipeline resume
       - eval_time: 45m
         alertname: WeirPipelineRestarts
         exp_alerts:
           - exp_labels: {severity: page, namespace: default, pipeline: bad}
             exp_annotations:
-              summary: default/bad restarts again and again
-              do: weir pipeline status bad shows the reason of the last restart
+              summary: default/bad is restarting repeatedly
+              do: weir pipeline status bad shows the reason for the last restart
       - eval_time: 45m
         alertname: WeirCheckpointsOld
         exp_alerts:
           - exp_labels: {severity: page, namespace: default, pipeline: held}
             exp_annotations:
-              summary: default/held takes records, but has had no checkpoint for more than five minutes
-              do: weir why held names the task and input that hold it
+              summary: default/held is processing records, but has not completed a checkpoint for more than five minutes
+              do: weir why held shows which task and input are delaying the checkpoint
       - eval_time: 45m
         alertname: WeirLagGrows
         exp_alerts:
           - exp_labels: {severity: ticket, namespace: default, pipeline: slow}
             exp_annotations:
-              summary: 'default/slow falls behind: 225000 messages wait'
-              do: weir why slow says which operator is busy; more parallelism, or a cheaper function
+              summary: 'default/slow is falling behind: its lag is 225000 records'
+              do: weir why slow shows the bottleneck; increase the parallelism or optimize the function
       - eval_time: 45m
         alertname: WeirQuotaNearlyUsed
         exp_alerts:
           - exp_labels: {severity: ticket, namespace: team, limit: slots}
             exp_annotations:
-              summary: namespace team has used 95% of its slots
-              do: weir namespace limit team
+              summary: namespace team has used 95% of its quota for slots
+              do: delete unused resources, or raise the quota with weir namespace limit team
       - {eval_time: 45m, alertname: WeirNoLeader}
       - {eval_time: 45m, alertname: WeirNoFreeSlots}
-  # Controllers answer, and none of them says that it leads.
+  # The controllers respond, but none of them is the leader.
   - interval: 1m
     input_series:
       - {series: 'weir_catalog_entries_total{instance="a"}', values: '9x10'}
@@ -91,8 +91,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations:
-              summary: 'no controller leads: no checkpoint is committed, and nothing can be changed'
-              do: weir doctor, weir controller list
+              summary: 'the cluster has no leader, so checkpoints and catalog changes cannot be committed'
+              do: run weir doctor and weir controller list
       - {eval_time: 4m, alertname: WeirCertificateExpires}
       - eval_time: 6m
         alertname: WeirCertificateExpires
@@ -100,4 +100,4 @@ tests:
           - exp_labels: {severity: ticket, instance: a}
             exp_annotations:
               summary: the certificate of a expires in 13d 23h 59m 0s
-              do: put the new files in its place; no restart is needed
+              do: replace the certificate files; no restart is required

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: weir
-description: A serverless platform for stateful streams
+description: A serverless platform for stateful stream processing
 type: application
 version: 0.1.0
 appVersion: main

@@ -4,8 +4,8 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Processes that keep the catalog and answer the API. One keeps log and state too, on its volume. Three go on when one
-# is lost; they need a NATS and a store of objects that all reach.
+# Controllers store the catalog and serve the API. A single controller also stores topics and checkpoints on its volume.
+# Three controllers tolerate the loss of one, and require a shared NATS cluster and object store.
 controllers:
   replicas: 1
   storage: 50Gi
@@ -13,19 +13,19 @@ controllers:
   resources:
     requests: {cpu: 500m, memory: 512Mi}
     limits: {memory: 2Gi}
-  extraArgs: []  # more flags of weir server, such as --log-format=json
-  env: []        # such as credentials of the store of objects
+  extraArgs: []  # additional flags for weir server, such as --log-format=json
+  env: []        # environment variables, such as object store credentials
   nodeSelector: {}
   tolerations: []
   affinity: {}
 
-# Processes that run the tasks of pipelines.
+# Workers run the tasks of pipelines.
 workers:
   replicas: 2
-  most: 0        # above replicas: as many as running pipelines need slots, between the two
+  maxReplicas: 0  # if greater than replicas, workers are autoscaled to the slots that running pipelines require
   slots: 8
-  cache: 20Gi    # of the node's disk, for copies of objects and state on disk
-  drainSeconds: 45  # how long one that ends waits for others to take its tasks over
+  cache: 20Gi  # local disk space for cached objects and state on disk
+  drainSeconds: 45  # how long a terminating worker waits for other workers to take over its tasks
   resources:
     requests: {cpu: '1', memory: 1Gi}
     limits: {memory: 4Gi}
@@ -35,11 +35,11 @@ workers:
   tolerations: []
   affinity: {}
 
-# The log of records, if it is not the controller's own.
+# An external NATS cluster for topics. By default, the controller uses its embedded NATS server.
 nats:
-  url: ''          # of one that is there: nats://HOST:4222,…
-  loginSecret: ''  # a Secret with the key login: USER:PASSWORD or a token
-  install: false   # or let this chart run one
+  url: ''          # the URLs of an existing cluster: nats://HOST:4222,…
+  loginSecret: ''  # the name of a Secret whose key login contains USER:PASSWORD or a token
+  install: false   # deploy a NATS cluster with this chart instead
   replicas: 3
   image: nats:2.15-alpine
   storage: 50Gi
@@ -47,22 +47,23 @@ nats:
   resources:
     requests: {cpu: 500m, memory: 512Mi}
 
-# Where state is kept, if not on the controller's volume: s3://BUCKET/PREFIX?region=NAME, gs://…, azblob://…
+# The object store for checkpoints: s3://BUCKET/PREFIX?region=NAME, gs://… or azblob://…
+# By default, checkpoints are stored on the controller's volume.
 blob: ''
 
 serviceAccount:
-  annotations: {}  # such as the role of a cloud that may use the bucket
+  annotations: {}  # for example, the cloud IAM role that grants access to the bucket
 
-# With a Secret of type kubernetes.io/tls the processes speak TLS. Its certificate has to name the services and pods:
-# *.RELEASE-controllers.NAMESPACE.svc.cluster.local, RELEASE.NAMESPACE.svc, and the workers' by --tls-ca.
+# To enable TLS, name a Secret of type kubernetes.io/tls that includes ca.crt. Its certificate must be valid for
+# *.RELEASE-controllers.NAMESPACE.svc.cluster.local and RELEASE.NAMESPACE.svc. Workers are verified with ca.crt.
 tls:
   secret: ''
 
-# A Secret with the keys admin, worker and read, a token each, and tokens, which has all of them in lines ROLE TOKEN.
-# Empty: one is made.
+# The name of an existing Secret with API tokens. Its keys admin, worker and read each contain one token, and its key
+# tokens lists all of them, one "ROLE TOKEN" per line. If this value is empty, the chart generates the Secret.
 tokensSecret: ''
 
-# Resources of the kind Pipeline, in any namespace, are pipelines of Weir.
+# Manage Weir pipelines as Pipeline resources, in any Kubernetes namespace.
 pipelines:
   enabled: true
 
@@ -73,7 +74,7 @@ service:
 
 clusterDomain: cluster.local
 
-# For the operator of Prometheus.
+# A PodMonitor for the Prometheus Operator.
 podMonitor:
   enabled: false
   labels: {}

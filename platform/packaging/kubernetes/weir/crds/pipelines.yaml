@@ -18,7 +18,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A pipeline of Weir, of the resource's name.
+          description: A Weir pipeline with the same name as this resource.
           required: [spec]
           properties:
             spec:
@@ -28,16 +28,16 @@ spec:
                 file:
                   type: string
                   minLength: 1
-                  description: What weir pipeline apply takes, a pipeline file or SQL.
+                  description: A pipeline file or SQL script, as accepted by weir pipeline apply.
                 namespace:
                   type: string
                   default: default
-                  description: Weir's namespace, not that of Kubernetes.
+                  description: The Weir namespace, which is independent of the Kubernetes namespace.
                   x-kubernetes-validations:
                     - {rule: self == oldSelf, message: delete the resource and make another}
                 suspend:
                   type: boolean
-                  description: Stop the pipeline, and keep its state.
+                  description: Stops the pipeline and keeps its state.
             status:
               type: object
               properties:

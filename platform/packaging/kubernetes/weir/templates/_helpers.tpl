@@ -98,3 +98,8 @@ tolerations: {{ toYaml . | nindent 2 }}
 affinity: {{ toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
+
+{{/* workers.most is an alias of workers.maxReplicas. */}}
+{{- define "weir.maxWorkers" -}}
+{{ .Values.workers.maxReplicas | default .Values.workers.most | default 0 }}
+{{- end }}

@@ -1,10 +1,10 @@
 {{- $c := int .Values.controllers.replicas }}
 {{- if not (has $c (list 1 3 5)) }}
-{{- fail "controllers.replicas: there are one, three or five controllers; an even number stands no loss more" }}
+{{- fail "controllers.replicas must be 1, 3 or 5; an even number of controllers does not tolerate any additional failure" }}
 {{- end }}
 {{- if and (gt $c 1) (not (and .Values.blob (or .Values.nats.url .Values.nats.install))) }}
-{{- fail "controllers.replicas: several controllers need a log and a store that all reach: set nats.install or nats.url, and blob" }}
+{{- fail "controllers.replicas: multiple controllers require a shared NATS cluster and object store; set blob and either nats.install or nats.url" }}
 {{- end }}
 {{- if and .Values.nats.url .Values.nats.install }}
-{{- fail "nats: set url for one that is there, or install for one of this chart's, not both" }}
+{{- fail "nats.url and nats.install are mutually exclusive; set url to use an existing NATS cluster, or install to deploy one" }}
 {{- end }}

@@ -13,7 +13,7 @@ metadata:
 spec:
   replicas: {{ $n }}
   serviceName: {{ $name }}-controllers
-  # A controller is ready when one leads, and for that a majority has to run.
+  # Controllers become ready only after a leader is elected, which requires a majority of them to be running.
   podManagementPolicy: Parallel
   selector:
     matchLabels:

@@ -1,5 +1,5 @@
-{{- /* Keeps Weir as the cluster has it: pipelines that are resources, and as many workers as they need. */}}
-{{- if or .Values.pipelines.enabled (gt (int .Values.workers.most) 0) }}
+{{- /* The Kubernetes operator, which reconciles Pipeline resources and autoscales the workers. */}}
+{{- if or .Values.pipelines.enabled (gt (int (include "weir.maxWorkers" .)) 0) }}
 {{- $name := include "weir.name" . }}
 apiVersion: v1
 kind: ServiceAccount
@@ -70,10 +70,10 @@ spec:
             {{- if .Values.tls.secret }}
             - --tls-ca=/etc/weir/tls/ca.crt
             {{- end }}
-            {{- if gt (int .Values.workers.most) 0 }}
+            {{- if gt (int (include "weir.maxWorkers" .)) 0 }}
             - --workers={{ .Release.Namespace }}/{{ $name }}-workers
             - --least={{ .Values.workers.replicas }}
-            - --most={{ .Values.workers.most }}
+            - --most={{ include "weir.maxWorkers" . }}
             - --slots={{ .Values.workers.slots }}
             {{- end }}
           env:

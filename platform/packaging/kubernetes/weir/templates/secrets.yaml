@@ -1,4 +1,4 @@
-{{- /* What was drawn at the first installation stays: upgrades look it up. */}}
+{{- /* Random values are generated at the first installation. Upgrades reuse the existing secrets. */}}
 {{- $name := include "weir.name" . }}
 {{- if not .Values.tokensSecret }}
 {{- $old := (lookup "v1" "Secret" .Release.Namespace (include "weir.tokens" .)).data | default dict }}

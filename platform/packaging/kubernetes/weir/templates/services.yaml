@@ -8,7 +8,7 @@ metadata:
   annotations: {{ toYaml . | nindent 4 }}
   {{- end }}
 ---
-# Where people and programs ask: any controller passes a call on to the one that leads.
+# The API endpoint for clients. Any controller forwards requests to the leader.
 apiVersion: v1
 kind: Service
 metadata:
@@ -25,7 +25,7 @@ spec:
   ports:
     - {name: http, port: {{ .Values.service.port }}, targetPort: http}
 ---
-# Names of the controllers, by which they find each other before any of them is ready.
+# Stable DNS names, which let the controllers find each other before any of them is ready.
 apiVersion: v1
 kind: Service
 metadata:

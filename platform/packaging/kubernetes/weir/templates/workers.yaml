@@ -5,10 +5,10 @@ metadata:
   name: {{ $name }}-workers
   labels: {{ include "weir.labels" . | nindent 4 }}
 spec:
-  {{- if le (int .Values.workers.most) 0 }}
+  {{- if le (int (include "weir.maxWorkers" .)) 0 }}
   replicas: {{ .Values.workers.replicas }}
   {{- end }}
-  # A new one is there before an old one goes: tasks have somewhere to move.
+  # Start a new worker before stopping an old one, so that its tasks can move.
   strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}
   selector:
     matchLabels:
