@@ -24,7 +24,7 @@ type eitherSource struct {
 	forget func() error // nil: it holds nothing outside
 }
 
-// Open chooses by the name.
+// Open opens the source that the operator's name selects.
 func (e *eitherSource) Open(ctx *operator.Context) error {
 	if e.Source = e.lines; e.given[ctx.Operator] == nil {
 		e.Source = source.New(source.Deps{Open: func(c context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error) {
@@ -44,7 +44,7 @@ func (e *eitherSource) Open(ctx *operator.Context) error {
 // forgetFor bounds the end of a run.
 const forgetFor = 10 * time.Second
 
-// Close leaves nothing in other systems: nobody goes on from here.
+// Close closes the source and releases its external resources, because a local run never resumes.
 func (e *eitherSource) Close() error {
 	err := e.Source.Close()
 	if e.forget != nil {

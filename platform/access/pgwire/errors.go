@@ -56,7 +56,7 @@ type refusal struct {
 
 func (r *refusal) Error() string { return r.text }
 
-// Hint is what to do next.
+// Hint returns the suggested fix.
 func (r *refusal) Hint() string { return r.hint }
 
 // codes are those of errors by what they wrap.

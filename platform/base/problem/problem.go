@@ -43,7 +43,7 @@ type hinted struct {
 
 func (h *hinted) Unwrap() error { return h.error }
 
-// Hint is what to do next.
+// Hint returns the suggested fix.
 func (h *hinted) Hint() string { return h.hint }
 
 // Hint attaches a suggested fix to an error. The hint is not part of the error's text.

@@ -1,4 +1,4 @@
-// Package procstats tells what this process takes of its machine. It must not know what the process does.
+// Package procstats reports the CPU and memory usage of the current process. It does not depend on other Weir packages.
 package procstats
 
 import (

@@ -80,7 +80,7 @@ func (c *CheckpointControl) RequireInterval(d time.Duration) {
 // MinInterval returns the longest interval that was passed to RequireInterval.
 func (c *CheckpointControl) MinInterval() time.Duration { return time.Duration(c.minInterval.Load()) }
 
-// SetPause pauses the sources on all workers, or withdraws that. held records the caller's current choice.
+// SetPause pauses or resumes the sources on all workers. held records the caller's current choice.
 func (c *CheckpointControl) SetPause(held *bool, pause bool) {
 	if c == nil || *held == pause {
 		return

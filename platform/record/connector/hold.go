@@ -10,7 +10,7 @@ type Holder interface {
 	HoldAt(positions map[string]Position) error
 }
 
-// HoldState tells where a reader is in relation to the position at which it is held.
+// HoldState describes a reader's position relative to the position at which it is held.
 type HoldState string
 
 // The states of a held reader. They are stored in checkpoints.

@@ -27,7 +27,7 @@ import (
 // patience bounds a trial: who has not answered by then is away.
 const patience = 12 * time.Second
 
-// Options are what trials need.
+// Options holds the dependencies of connection tests.
 type Options struct {
 	// Plan gives the graph that a file comes to, and its namespace.
 	Plan func(ctx context.Context, namespace, text string) (of string, g *jobgraph.Graph, err error)
@@ -37,13 +37,13 @@ type Options struct {
 	Hide func(string) string
 }
 
-// Service tries connectors.
+// Service tests connectors.
 type Service struct{ options Options }
 
-// New makes a service.
+// New returns the service.
 func New(o Options) *Service { return &Service{o} }
 
-// Run tries everything that a file connects to, one beside the other.
+// Run tests all connections of a file concurrently.
 func (s *Service) Run(ctx context.Context, r *weirv1.TryConnectorsRequest) (*weirv1.TryConnectorsResponse, error) {
 	namespace, g, err := s.options.Plan(ctx, r.GetNamespace(), r.GetFile())
 	var bad *pipelines.ProblemsError

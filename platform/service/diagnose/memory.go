@@ -5,7 +5,7 @@ import "fmt"
 // warningShare is the part of its memory limit from which a pipeline gets a warning. Memory that can spill stays below it.
 const warningShare = 0.85
 
-// MemoryHint says what to do about a pipeline that is near its memory limit.
+// MemoryHint is the suggested fix for a pipeline that is near its memory limit.
 const MemoryHint = "give the workers more memory, raise the namespace's limits, or raise the parallelism and add workers"
 
 // Memory describes a pipeline's memory on the worker where it is closest to its limit, in bytes.

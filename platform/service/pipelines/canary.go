@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// ShareText is a share of keys as people write it.
+// ShareText formats a share of keys as a percentage.
 func ShareText(share int) string {
 	return strings.TrimSuffix(strings.TrimRight(strconv.FormatFloat(float64(share)/100, 'f', 2, 64), "0"), ".") + "%"
 }

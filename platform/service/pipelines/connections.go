@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// Endpoint is what a source or a sink is connected to, as a person would say it.
+// Endpoint describes the system that a source or sink is connected to, for display.
 func Endpoint(o *jobgraph.Operator) string {
 	kind, options := Connection(o)
 	switch kind {
@@ -27,7 +27,7 @@ type Location struct {
 	Path  string `json:"path"`
 }
 
-// Connection reads what a source or sink of a graph is connected to; empty for others.
+// Connection returns the endpoint of a source or sink. It is empty for other operators.
 func Connection(o *jobgraph.Operator) (kind string, at Location) {
 	var c struct {
 		Connector string          `json:"connector"`

@@ -15,7 +15,7 @@ var DefaultLetterLimits = catalog.Retention{MaxAgeMs: (30 * 24 * time.Hour).Mill
 // restartSpare is about what a restart takes, the lease of a lost worker included.
 const restartSpare = 5 * time.Second
 
-// RetentionWarnings warns of topics that keep records for less time than a restart goes back.
+// RetentionWarnings returns a warning for each topic whose retention is shorter than the period that a restart rereads.
 func (s *Service) RetentionWarnings(state *catalog.State, reads []string, interval time.Duration) (warnings []pipelinefile.Problem) {
 	if interval == 0 {
 		interval = s.Options.Interval

@@ -11,12 +11,12 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// AtRest tells whether a job can be started from elsewhere: one that sleeps runs, to people.
+// AtRest reports whether a job can be started from another checkpoint or savepoint. A sleeping job counts as running.
 func AtRest(p *catalog.Pipeline) bool {
 	return !p.Job.State.Active() && p.Job.State != catalog.JobDormant
 }
 
-// DescribeSleep adds since when a pipeline sleeps, and what would wake it.
+// DescribeSleep adds the time at which a pipeline went to sleep, and the events that would wake it.
 func (s *Service) DescribeSleep(ctx context.Context, p *catalog.Pipeline, out *weirv1.Pipeline) {
 	if p.Job.State != catalog.JobDormant || p.Desired != catalog.DesiredRunning {
 		return
@@ -41,7 +41,8 @@ func (s *Service) DescribeSleep(ctx context.Context, p *catalog.Pipeline, out *w
 	out.WakesOn = append(out.WakesOn, u.outside...)
 }
 
-// SourceWithoutWakeup names a source by which a pipeline stays awake: nobody but a reader learns what comes to it.
+// SourceWithoutWakeup returns a source that keeps a pipeline awake, because its new input can be detected only by
+// reading it.
 func SourceWithoutWakeup(g *jobgraph.Graph) (name string) {
 	AnyOperator(g, func(o *jobgraph.Operator) bool {
 		if kind, _ := Connection(o); o.Kind == source.Kind && !connectors.Noticed(kind) {

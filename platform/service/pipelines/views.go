@@ -32,7 +32,7 @@ type View struct {
 	Key      []string // by which the operator keeps the rows
 }
 
-// ViewsOf lists the views of a graph, each without its pipeline.
+// ViewsOf lists the views of a job graph, without setting their pipeline.
 func ViewsOf(g *jobgraph.Graph) ([]View, error) {
 	var out []View
 	for i := range g.Stages {
@@ -78,7 +78,8 @@ func (s *Service) Views(ctx context.Context, namespace string) ([]View, error) {
 	return out, errors.Join(errs...)
 }
 
-// ViewTaken finds another pipeline of the namespace that has a view of a graph's; empty if none has.
+// ViewTaken finds another pipeline in the namespace that has a view with the same name as one in the job graph. The
+// result is empty if there is none.
 func (s *Service) ViewTaken(ctx context.Context, state *catalog.State, namespace, pipeline string, g *jobgraph.Graph) (other, taken string, err error) {
 	mine, err := ViewsOf(g)
 	if err != nil || len(mine) == 0 {

@@ -29,17 +29,17 @@ type heldSource struct {
 	nowMicros int64
 }
 
-// Splits gives the only one.
+// Splits returns the only split.
 func (s *heldSource) Splits(context.Context) ([]connector.Split, error) {
 	return []connector.Split{{ID: s.Name}}, nil
 }
 
-// Open begins to read. A query is never restored, so there is no position.
+// Open starts reading. A query is never restored, so there is no position.
 func (s *heldSource) Open(ctx context.Context, _ connector.Split, _ connector.Position) (connector.Reader, error) {
 	return pushed(ctx, s.read), nil
 }
 
-// Close ends the source.
+// Close closes the source.
 func (s *heldSource) Close() error { return nil }
 
 // pushedReader reads what somebody gives of his own accord.
@@ -137,7 +137,7 @@ func swept(err error) error {
 	return problem.Hint(fmt.Errorf("the checkpoint being read was replaced by newer checkpoints: %w", catalog.ErrStale), "run the query again; for long-running queries, increase checkpoint.retain in the pipeline")
 }
 
-// Next gives what was read.
+// Next returns the next rows.
 func (r *pushedReader) Next(ctx context.Context) (connector.Fetch, error) {
 	select {
 	case f, more := <-r.fetches:
@@ -153,10 +153,10 @@ func (r *pushedReader) Next(ctx context.Context) (connector.Fetch, error) {
 	}
 }
 
-// Position is JSON, as any is, and says nothing.
+// Position returns a placeholder that is valid JSON.
 func (r *pushedReader) Position() connector.Position { return connector.Position("0") }
 
-// Close stops reading and waits for it.
+// Close stops the reader and waits for it to exit.
 func (r *pushedReader) Close() error {
 	r.stop()
 	for f := range r.fetches {

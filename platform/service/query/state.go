@@ -64,17 +64,17 @@ func (t *tables) stateSource(options json.RawMessage, rows *schema.Schema) (conn
 	return s, nil
 }
 
-// Splits gives the only one.
+// Splits returns the only split.
 func (s *stateSource) Splits(context.Context) ([]connector.Split, error) {
 	return []connector.Split{{ID: "state"}}, nil
 }
 
-// Open begins to read.
+// Open starts reading.
 func (s *stateSource) Open(ctx context.Context, _ connector.Split, _ connector.Position) (connector.Reader, error) {
 	return pushed(ctx, s.read), nil
 }
 
-// Close ends the source.
+// Close closes the source.
 func (s *stateSource) Close() error { return nil }
 
 func (s *stateSource) read(ctx context.Context, give func(connector.Fetch) error) error {

@@ -26,7 +26,7 @@ const (
 	retryAfter = time.Minute
 )
 
-// Schedule says how often savepoints are created and how long they are kept.
+// Schedule specifies how often savepoints are created and how long they are retained.
 type Schedule struct {
 	Interval  time.Duration // not above 0: none are created
 	Retention time.Duration

@@ -62,11 +62,11 @@ func Replay(t testing.TB, file string, opts ...Option) {
 			answer, died := h.again(seen, c.Call)
 			switch {
 			case died != nil && c.Died == "":
-				t.Errorf("%s:%d: it panics, and did not when it was recorded: %v", file, n, died)
+				t.Errorf("%s:%d: the call panicked, but it succeeded in the recording: %v", file, n, died)
 			case died == nil && c.Died != "":
-				t.Errorf("%s:%d: it died when it was recorded, and does not now: %s", file, n, c.Died)
+				t.Errorf("%s:%d: the call succeeded, but it crashed in the recording: %s", file, n, c.Died)
 			case died == nil && !bytes.Equal(answer, c.Answer):
-				t.Errorf("%s:%d: it comes to something else than when it was recorded", file, n)
+				t.Errorf("%s:%d: the result of the call differs from the recording", file, n)
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-//! Functions that give queries the value of a group of rows, and keep a state for it. A row of their calls is a group.
+//! Aggregate functions for SQL, which keep an accumulator per group. Each input row represents one group.
 
 use crate::buffer::Buffer;
 use crate::function::Function;

@@ -1,4 +1,4 @@
-//! Bytes that grow. They begin at an address divisible by 8, as whatever crosses the border to the host must.
+//! A growable byte buffer, aligned to 8 bytes as the ABI requires.
 
 use std::alloc::{Layout, alloc, dealloc, handle_alloc_error, realloc};
 use std::ptr::{self, NonNull};

@@ -1,4 +1,4 @@
-//! What the parts of a running call share: the cause at hand, the room that is left, and why a cause failed.
+//! The shared state of a running call: the current cause, the remaining output capacity and any failure.
 
 use std::cell::{Cell, RefCell};
 use std::fmt::{self, Debug, Display};

@@ -1,4 +1,4 @@
-//! What a column may hold: how its values are read from a frame and gathered for one.
+//! Column types, and how their values are read from and written to frames.
 
 use std::any::TypeId;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Functions that take whole columns.
+//! Vectorized functions, which process whole columns.
 
 use std::any::Any;
 use std::ops::{Deref, Range};

@@ -1,4 +1,4 @@
-//! What a handler knows of the cause at hand, besides its row: `&weir::Context`.
+//! The context of the current row or timer: `&weir::Context`.
 
 use std::any::type_name;
 use std::cell::Cell;
@@ -89,10 +89,10 @@ impl Context {
         z ^ z >> 31
     }
 
-    /// The key of the row or timer: of one column its value, such as `ctx.key::<&str>()`, of several a tuple.
+    /// The current key: the value of a single key column, as in `ctx.key::<&str>()`, or a tuple of several.
     ///
     /// # Panics
-    /// If the function has no key, or one of another type.
+    /// If the function has no key, or if the key has a different type.
     #[track_caller]
     pub fn key<K: Key>(&self) -> K::Of<'_> {
         if self.checked.replace(K::COLUMNS as usize) != K::COLUMNS as usize {

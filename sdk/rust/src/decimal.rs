@@ -1,4 +1,4 @@
-//! Decimals: whole numbers with a point at a fixed place.
+//! Fixed-point decimal numbers.
 
 use std::fmt;
 use std::iter::Sum;
@@ -20,7 +20,7 @@ use crate::stored::{self, Misfit, Reader, Stored};
 /// assert_eq!(total.to_string(), "50.0000");
 /// ```
 ///
-/// What has more than `P` digits panics, which fails its row; `checked_add` and `checked_sub` give `None`.
+/// A result with more than `P` digits panics, which fails the row. `checked_add` and `checked_sub` return `None`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Decimal<const P: u8, const S: u8>(i128);
 
@@ -52,12 +52,12 @@ impl<const P: u8, const S: u8> Decimal<P, S> {
         self.0
     }
 
-    /// The sum, unless it has more than `P` digits.
+    /// Returns the sum, or `None` if it has more than `P` digits.
     pub fn checked_add(self, other: Self) -> Option<Self> {
         Self::new(self.0 + other.0)
     }
 
-    /// The difference, unless it has more than `P` digits.
+    /// Returns the difference, or `None` if it has more than `P` digits.
     pub fn checked_sub(self, other: Self) -> Option<Self> {
         Self::new(self.0 - other.0)
     }
@@ -98,7 +98,7 @@ impl<const P: u8, const S: u8> Sub for Decimal<P, S> {
     }
 }
 
-/// So many times as much.
+/// Multiplies by an integer.
 impl<const P: u8, const S: u8, N: Into<i64>> Mul<N> for Decimal<P, S> {
     type Output = Self;
 

@@ -1,4 +1,4 @@
-//! What the host calls (abi/README.md, section 8).
+//! The functions that the module exports to the host (abi/README.md, section 8).
 
 use std::cell::RefCell;
 use std::panic;

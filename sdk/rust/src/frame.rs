@@ -1,4 +1,4 @@
-//! A call as the host wrote it (abi/README.md, section 10).
+//! Decoding of call containers (abi/README.md, section 10).
 
 use crate::abi;
 use crate::block::{Nodes, Texts, Unread, cast, u32_at};

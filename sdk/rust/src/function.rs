@@ -1,5 +1,5 @@
-//! Functions as a module declares them. Each attribute of `weir` makes a piece; what belongs to one function is put
-//! together here, when the module is asked what it has.
+//! Function declarations. Each `weir` attribute registers a piece, and the pieces of each function are assembled
+//! when the host requests the manifest.
 
 use std::any::{Any, TypeId, type_name};
 use std::collections::BTreeSet;
@@ -95,7 +95,7 @@ pub trait Live: Any {
     fn write(&mut self, _: &Frame<'_>, _to: &mut Buffer) {}
 }
 
-/// What a handler may ask for by a parameter: the parameter's name is the name of the state, timer or output.
+/// A type that a handler can take as a parameter. The parameter name identifies the state, timer or output.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` is not a valid handler parameter",
     note = "behind the row a handler takes state (a struct with #[derive(weir::State)], a number, a text, a Vec, or an \

@@ -1,4 +1,4 @@
-//! What a function is opened with: its configuration, and files that come with the module.
+//! The configuration and the assets with which a function is opened.
 
 use std::ops::Deref;
 
@@ -48,7 +48,7 @@ pub struct Asset<T>(T);
 
 /// A type that can be decoded from an asset.
 pub trait FromAsset: Sized + 'static {
-    /// Reads the file. An error refuses to open the function.
+    /// Decodes the file. If it returns an error, the function fails to open.
     fn from_asset(bytes: &[u8]) -> crate::Result<Self>;
 }
 

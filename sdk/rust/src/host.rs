@@ -1,4 +1,4 @@
-//! What the module asks of its host (abi/README.md, section 11). In tests a harness stands there.
+//! The module's imports from the host (abi/README.md, section 11). In tests, the harness provides them.
 
 /// What a host does for a module. Texts are lines; a map's keys are canonical bytes.
 pub trait Host {

@@ -1,4 +1,4 @@
-//! State that stays with the host and may grow: maps and lists, each access a call.
+//! Hosted state: maps and lists of any size. Each access is a host call.
 
 use std::cell::RefCell;
 use std::marker::PhantomData;
@@ -13,7 +13,7 @@ use crate::{Date, Timestamp};
 
 /// The key types of a [`Map`]: integers, floats, bool, String, [`Timestamp`] and [`Date`].
 pub trait MapKey: Stored {
-    /// What stands for it in a question: `&str` for a `String`.
+    /// The borrowed form that lookups use: `&str` for a `String`.
     type Ask: ?Sized;
     #[doc(hidden)]
     fn ask(&self) -> &Self::Ask;

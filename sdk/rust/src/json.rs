@@ -1,8 +1,8 @@
-//! JSON, for messages, configurations and answers: written and read straight from and to values.
+//! JSON encoding and decoding of messages, configurations and HTTP responses.
 
 use std::collections::BTreeMap;
 
-/// A value that stands in JSON: a struct with `#[derive(weir::Json)]`, or what its fields may be.
+/// A type that can be converted to and from JSON: a struct with `#[derive(weir::Json)]`, or one of its field types.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot be converted to or from JSON",
     note = "derive it: #[derive(weir::Json)]"
@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub trait Json: Sized {
     /// The type name of messages with this value.
     const TYPENAME: &'static str = "io.weir/json";
-    /// What a member is that stands nowhere.
+    /// The value of a missing member.
     fn nothing() -> Self;
     /// Appends its text.
     fn write(&self, to: &mut String);

@@ -37,7 +37,7 @@
 
 extern crate self as weir;
 
-// What is public in a module without texts is for the macros.
+// Public items without documentation are used only by the macros.
 mod abi;
 mod aggregate;
 #[allow(missing_docs)]
@@ -103,7 +103,7 @@ pub use weir_macros::{
 #[doc(hidden)]
 pub use log::{Level as __Level, log as __log};
 
-/// What the macros write is made of this. It may change at any time.
+/// Internal items for the code that the macros generate. They can change at any time.
 #[doc(hidden)]
 pub mod __private {
     pub use crate::aggregate::{pack, unpack};

@@ -8,7 +8,7 @@ pub fn log(level: Level, text: &str) {
     host::ask(|h| h.log(level as u32, text));
 }
 
-/// How much a line matters.
+/// The severity of a log line.
 #[doc(hidden)]
 #[derive(Clone, Copy)]
 pub enum Level {

@@ -1,4 +1,4 @@
-//! What the module says of itself (abi/README.md, section 9).
+//! The module's manifest (abi/README.md, section 9).
 
 use crate::abi;
 use crate::function::{self, Function, State};

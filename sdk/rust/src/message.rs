@@ -1,4 +1,4 @@
-//! Stateful functions: functions with an address, which get messages and send them.
+//! Stateful functions, which have an address and exchange messages.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ use crate::row::Row;
     note = "derive it: #[derive(weir::Json)]"
 )]
 pub trait Message: Sized {
-    /// By which receivers tell messages apart.
+    /// The type name, which receivers use to distinguish messages.
     const TYPENAME: &'static str;
     #[doc(hidden)]
     fn write_message(&self, to: &mut Vec<u8>);

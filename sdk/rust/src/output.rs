@@ -1,4 +1,4 @@
-//! Outputs, and what handlers return.
+//! Outputs and handler return values.
 
 use std::marker::PhantomData;
 
@@ -15,7 +15,7 @@ use crate::time::Timestamp;
 /// The kind of a changelog row.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Kind {
-    /// A row that is new: +I.
+    /// An inserted row: +I.
     #[default]
     Insert,
     /// The old value of an updated row: -U.

@@ -1,4 +1,4 @@
-//! A dataflow that the module declares for itself: what a pipeline file says, written in Rust.
+//! A pipeline that the module declares in Rust instead of in a pipeline file.
 
 use std::sync::Mutex;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Open functions, and how a call goes through them.
+//! Open functions and the dispatch of calls to their handlers.
 
 use std::any::Any;
 

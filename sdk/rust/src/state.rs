@@ -1,4 +1,4 @@
-//! State of a key that travels with each call: a value that handlers change in place.
+//! Framed state: a value per key that is passed into each call and that handlers modify in place.
 
 use std::mem::{ManuallyDrop, needs_drop, size_of};
 

@@ -1,4 +1,4 @@
-//! State as it is stored (abi/README.md, section 4): rows of fields with ids, which outlive versions of the function.
+//! The stored format of state (abi/README.md, section 4): rows of fields with IDs that are stable across versions.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Times and days, as columns have them.
+//! The timestamp and date column types.
 
 use std::fmt;
 use std::ops::{Add, AddAssign, Sub, SubAssign};

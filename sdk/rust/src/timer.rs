@@ -1,4 +1,4 @@
-//! Timers of the key at hand.
+//! Timers of the current key.
 
 use std::cell::RefCell;
 
@@ -86,8 +86,8 @@ macro_rules! timers {
     ($($(#[$doc:meta])* $name:ident, $kind:expr, $cause:expr;)*) => { $(
         $(#[$doc])*
         ///
-        /// A key may have it set for any number of times; setting it twice for one time is setting it once. What it
-        /// calls is a function of its name below `#[weir::timer(...)]`.
+        /// A key can set the timer for any number of times. Setting it twice for the same time fires it once.
+        /// Its handler is the function with the same name and the attribute `#[weir::timer(...)]`.
         #[repr(transparent)]
         pub struct $name(Clock);
 

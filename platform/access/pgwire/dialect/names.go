@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Role says what a name in a statement refers to.
+// Role is the kind of object that a name in a statement refers to.
 type Role int
 
 // The roles of names.

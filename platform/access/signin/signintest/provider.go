@@ -1,4 +1,4 @@
-// Package signintest has an identity provider for tests.
+// Package signintest provides an OpenID Connect identity provider for tests.
 package signintest
 
 import (
@@ -15,7 +15,7 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// Provider is a small identity provider: whoever comes is the person of its claims.
+// Provider is a minimal identity provider that authenticates every request as the user in its claims.
 type Provider struct {
 	*httptest.Server
 	t      *testing.T
@@ -28,7 +28,7 @@ type Provider struct {
 	UserInfo map[string]any
 }
 
-// New starts a provider that ends with the test.
+// New starts a provider that is stopped when the test ends.
 func New(t *testing.T, claims map[string]any) *Provider {
 	t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)

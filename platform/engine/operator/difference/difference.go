@@ -270,7 +270,7 @@ func (o *Operator) Watermark(input int, w element.Watermark) error {
 	return o.ctx.Output.Watermark(w)
 }
 
-// Timers emits the difference if no input has caused that yet.
+// Timers emits the difference if no input has triggered that yet.
 func (o *Operator) Timers(int64) error { return o.emit() }
 
 // Barrier snapshots what has been collected.

@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 )
 
-// JoinSchema returns the columns of two inputs. With optional, those of the second are nullable.
+// JoinSchema returns the columns of two inputs. If optional is set, the columns of the second input are nullable.
 func JoinSchema(first, second *schema.Schema, optional bool) (*schema.Schema, error) {
 	fields := slices.Clone(first.Fields)
 	for _, f := range second.Fields {

@@ -40,7 +40,7 @@ func (h *hop) Open(ctx *operator.Context) (err error) {
 	return err
 }
 
-// Process adds rows to their panes: the key itself, and how many there are.
+// Process adds rows to their panes, which store the key and the row count.
 func (h *hop) Process(input int, b *batch.Batch) error {
 	defer b.Release()
 	if err := h.arrived(h.world, input, b); err != nil {

@@ -197,7 +197,7 @@ func checkTable(spec connector.Spec, v connector.Values) error {
 	return nil
 }
 
-// FormatOf gives the format that was asked for, or that the name's ending says.
+// FormatOf returns the requested format, or else the format that the file extension implies.
 func FormatOf(v connector.Values) string {
 	if name := v.Text("format"); name != "" {
 		return name

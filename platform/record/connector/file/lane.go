@@ -135,7 +135,7 @@ func (l *lane) isNew(name string) bool {
 	return !known && (len(l.open) == 0 || l.open[0].Name != name)
 }
 
-// Next gives the next rows of the files, or waits for new ones.
+// Next returns the next rows of the files, or waits for new files.
 func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 	for {
 		if err := ctx.Err(); err != nil {
@@ -327,7 +327,7 @@ func (l *lane) Keep(short connector.Position) (connector.Position, error) {
 	return l.kept[1], nil
 }
 
-// Close closes the file at hand.
+// Close closes the current file.
 func (l *lane) Close() error {
 	if l.inner == nil {
 		return nil

@@ -60,7 +60,7 @@ func (p *partitioned) open(ctx context.Context, name string) (*folder, error) {
 	return f, nil
 }
 
-// Write deals the rows out to their folders.
+// Write distributes the rows to their partition directories.
 func (p *partitioned) Write(b *batch.Batch) error {
 	p.columns = p.columns[:0]
 	for i := range b.Columns {
@@ -222,7 +222,7 @@ func (p *partitioned) evict() {
 	}
 }
 
-// Prepare closes the files that are due, in all folders.
+// Prepare closes the files that are due to roll, in all directories.
 func (p *partitioned) Prepare(ctx context.Context, checkpoint uint64) (connector.Transaction, error) {
 	p.evict()
 	all := connector.Transaction{Writer: p.id, Checkpoint: checkpoint}
@@ -267,7 +267,7 @@ func (p *partitioned) Ripe() bool {
 	return false
 }
 
-// Flush makes sure that everything written is in files.
+// Flush ensures that all written rows are stored in files.
 func (p *partitioned) Flush(ctx context.Context) error {
 	for _, name := range p.sorted() {
 		if err := p.folders[name].Flush(ctx); err != nil {
@@ -277,7 +277,7 @@ func (p *partitioned) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Finish says that nothing more will be written.
+// Finish marks the end of the input.
 func (p *partitioned) Finish() {
 	for _, f := range p.folders {
 		f.Finish()
@@ -287,8 +287,7 @@ func (p *partitioned) Finish() {
 // End implements connector.EndOfInputListener: every folder is whole.
 func (p *partitioned) End() { p.ended = true }
 
-// State is what the open files hold: the length of a folder's name, the name, the length of
-// its file, the file.
+// State returns the open files, each as a length-prefixed directory name and length-prefixed contents.
 func (p *partitioned) State() []byte {
 	var state []byte
 	for _, name := range p.sorted() {
@@ -301,7 +300,7 @@ func (p *partitioned) State() []byte {
 
 var errState = errors.New("the state of in-progress files is corrupt")
 
-// Restore takes open files back.
+// Restore restores the open files.
 func (p *partitioned) Restore(state []byte) error {
 	next := func() ([]byte, error) {
 		n, size := binary.Uvarint(state)
@@ -332,10 +331,10 @@ func (p *partitioned) Restore(state []byte) error {
 	return nil
 }
 
-// Recycle has nothing to take back.
+// Recycle does nothing.
 func (p *partitioned) Recycle(connector.Transaction) {}
 
-// Close has nothing to close: files are made whole.
+// Close does nothing, because files are written atomically.
 func (p *partitioned) Close() error { return nil }
 
 // publishAll creates the files of a transaction in their folders, in their order.

@@ -66,7 +66,7 @@ func lastingTable(err error) error {
 // stepRows is how many rows are read before their size is looked at.
 const stepRows = 512
 
-// Next gives the next rows as one batch.
+// Next returns the next rows as one batch.
 func (r *tableReader) Next(ctx context.Context) (connector.Fetch, error) {
 	if err := ctx.Err(); err != nil {
 		return connector.Fetch{}, err
@@ -101,7 +101,7 @@ func (r *tableReader) reject(bad format.BadRow) connector.Rejected {
 	}
 }
 
-// Position is where the reader stands.
+// Position returns the reader's position.
 func (r *tableReader) Position() connector.Position {
 	p, err := json.Marshal(r.rows.Place())
 	if err != nil {

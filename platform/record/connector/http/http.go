@@ -132,7 +132,7 @@ type sink struct {
 	retryFor  time.Duration
 }
 
-// Close ends idle connections.
+// Close closes idle connections.
 func (s *sink) Close() error {
 	s.client.CloseIdleConnections()
 	return nil

@@ -159,7 +159,7 @@ func (a *asker) events(ctx context.Context, place string) (messaging.Inbox, erro
 	return &events{asker: a, end: end, body: answer.Body, lines: bufio.NewReaderSize(answer.Body, 64<<10), place: place}, nil
 }
 
-// Receive gives the next event.
+// Receive returns the next event.
 func (e *events) Receive(ctx context.Context) (messaging.Message, error) {
 	defer context.AfterFunc(ctx, e.end)()
 	e.data = e.data[:0]
@@ -215,16 +215,16 @@ func (e *events) line() ([]byte, error) {
 	return bytes.TrimRight(line, "\r\n"), err
 }
 
-// Waits tells whether a whole event was received.
+// Waits reports whether a complete event has been received.
 func (e *events) Waits() bool {
 	there, err := e.lines.Peek(e.lines.Buffered())
 	return err == nil && (bytes.Contains(there, []byte("\n\n")) || bytes.Contains(there, []byte("\n\r\n")))
 }
 
-// Ack has nobody to tell.
+// Ack does nothing, because HTTP has no acknowledgments.
 func (e *events) Ack(uint64) error { return nil }
 
-// Close ends the request.
+// Close cancels the request.
 func (e *events) Close() {
 	e.end()
 	_ = e.body.Close()
@@ -242,7 +242,7 @@ type poller struct {
 	lacking string
 }
 
-// Receive gives the next row of the last answer, or asks for another one.
+// Receive returns the next row of the last response, or sends a new request.
 func (p *poller) Receive(ctx context.Context) (messaging.Message, error) {
 	for p.next == len(p.answer) {
 		select {
@@ -342,11 +342,11 @@ func member(item []byte, name string) (string, bool) {
 	return text, true
 }
 
-// Waits tells whether the last answer has more.
+// Waits reports whether the last response has more rows.
 func (p *poller) Waits() bool { return p.next < len(p.answer) }
 
-// Ack has nobody to tell.
+// Ack does nothing, because HTTP has no acknowledgments.
 func (p *poller) Ack(uint64) error { return nil }
 
-// Close ends idle connections.
+// Close closes idle connections.
 func (p *poller) Close() { p.client.CloseIdleConnections() }

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Try asks the server for a head, which changes nothing there. Most that take rows have
-// none to give, and say so; who is not let in hears it.
+// Try sends a HEAD request, which has no side effects. Most endpoints that accept rows reject that method, but the
+// response still reveals whether the credentials are valid.
 func (s *sink) Try(ctx context.Context) (saw string, err error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodHead, s.url, nil)
 	if err != nil {

@@ -38,7 +38,7 @@ func (s *sink) Open(ctx context.Context, _ connector.WriterID) (connector.Writer
 	return &writer{sink: s, ctx: ctx, encoder: jsonformat.NewEncoder(s.rows), run: rand.Text()}, nil
 }
 
-// Write keeps rows, and sends them when a request is full.
+// Write buffers rows and sends them when a request is full.
 func (w *writer) Write(b *batch.Batch) error {
 	w.forget()
 	if b.Len() == 0 {
@@ -57,19 +57,19 @@ func (w *writer) Write(b *batch.Batch) error {
 	return nil
 }
 
-// Push sends what was written.
+// Push sends the buffered rows.
 func (w *writer) Push(ctx context.Context) error {
 	w.forget()
 	return w.send(ctx)
 }
 
-// Flush does too: what was answered is the server's.
+// Flush sends the buffered rows and waits until the server has accepted them.
 func (w *writer) Flush(ctx context.Context) error { return w.Push(ctx) }
 
-// Sent counts the bytes of all requests.
+// Sent returns the total size of all requests.
 func (w *writer) Sent() uint64 { return w.bytes }
 
-// Close drops what was not sent. It comes again.
+// Close discards the unsent rows. They are written again after recovery.
 func (w *writer) Close() error {
 	w.forget()
 	w.sent, w.batches = w.batches, nil

@@ -19,7 +19,8 @@ type reader struct {
 	told   bool               // that nothing comes yet
 }
 
-// Next gives the next rows. What comes waits until the past is through, and holds no watermark back.
+// Next returns the next rows. A live split waits until the historical source has ended, without holding back the
+// watermark.
 func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if !r.past {
 		if !r.told && !r.source.gate.isOpen() {

@@ -31,7 +31,7 @@ type writer struct {
 	contents [][]byte
 }
 
-// Write keeps rows.
+// Write buffers rows.
 func (w *writer) Write(b *batch.Batch) error {
 	if b.Kinds != nil {
 		for i := range b.Len() {
@@ -73,7 +73,7 @@ func (w *writer) turn(at time.Time) time.Time {
 // Finish implements connector.Finisher.
 func (w *writer) Finish() { w.finished = true }
 
-// Prepare makes files of the rows, if that is worth a commit. The last chunk tells of the others.
+// Prepare encodes the buffered rows as files if a commit is due. The last chunk contains the metadata of the others.
 func (w *writer) Prepare(_ context.Context, checkpoint uint64) (connector.Transaction, error) {
 	t := connector.Transaction{Writer: w.id, Checkpoint: checkpoint}
 	all := w.older
@@ -98,10 +98,10 @@ func (w *writer) Prepare(_ context.Context, checkpoint uint64) (connector.Transa
 	return t, err
 }
 
-// Flush has nothing to do: rows show with their checkpoint alone.
+// Flush does nothing, because rows become visible only after their checkpoint.
 func (w *writer) Flush(context.Context) error { return nil }
 
-// State is the columns as text, with its length, and the rows.
+// State returns the length-prefixed schema text, followed by the buffered rows.
 func (w *writer) State() []byte {
 	if len(w.open) == 0 {
 		return nil
@@ -111,7 +111,7 @@ func (w *writer) State() []byte {
 	return append(state, w.open...)
 }
 
-// Restore takes rows back, of this writer or of one that is no more.
+// Restore restores the buffered rows of this writer, or of a writer that a rescale has removed.
 func (w *writer) Restore(state []byte) error {
 	n, size := binary.Uvarint(state)
 	if size <= 0 || n > uint64(len(state)-size) {
@@ -142,8 +142,8 @@ func (w *writer) Restore(state []byte) error {
 	return nil
 }
 
-// Recycle has nothing to take back.
+// Recycle does nothing.
 func (w *writer) Recycle(connector.Transaction) {}
 
-// Close has nothing to close.
+// Close does nothing.
 func (w *writer) Close() error { return nil }

@@ -121,12 +121,12 @@ func (c *client) dial(ctx context.Context, network, address string) (net.Conn, e
 	return secure, nil
 }
 
-// OnBrokerConnect notes why there is no connection.
+// OnBrokerConnect records the reason for a failed connection.
 func (c *client) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	c.heard(err)
 }
 
-// OnBrokerRead notes that a broker has answered.
+// OnBrokerRead records that a broker has responded.
 func (c *client) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, _ int, _, _ time.Duration, err error) {
 	if err == nil {
 		c.heard(nil)
@@ -178,7 +178,7 @@ func (c *client) unreached() error {
 	return fmt.Errorf("no broker is reachable at %s: %w", strings.Join(c.cluster.Brokers, ", "), c.failure)
 }
 
-// Close ends all connections.
+// Close closes all connections.
 func (c *client) Close() {
 	c.Client.Close()
 	c.heard(nil)
@@ -261,8 +261,8 @@ func prefixed(before, text string) string {
 // logger passes on what the client has to complain of.
 type logger struct{ log *slog.Logger }
 
-// Level is the least that is said.
+// Level returns the minimum log level.
 func (logger) Level() kgo.LogLevel { return kgo.LogLevelWarn }
 
-// Log says it.
+// Log writes a log message.
 func (l logger) Log(_ kgo.LogLevel, text string, pairs ...any) { l.log.Warn("kafka: "+text, pairs...) }

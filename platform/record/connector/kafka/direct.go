@@ -84,7 +84,7 @@ func (f *flight) land(ctx context.Context, c *client) error {
 	return f.err()
 }
 
-// Write sends the rows of b. It waits while too much is without an answer.
+// Write sends the rows of b. It blocks while too much data is unacknowledged.
 func (w *directWriter) Write(b *batch.Batch) error {
 	if err := w.flight.err(); err != nil {
 		return w.client.explain(err)
@@ -107,12 +107,12 @@ func (w *directWriter) Write(b *batch.Batch) error {
 	return refused
 }
 
-// Prepare gives a transaction of nothing.
+// Prepare returns an empty transaction.
 func (w *directWriter) Prepare(ctx context.Context, checkpoint uint64) (connector.Transaction, error) {
 	return connector.Transaction{Writer: w.id, Checkpoint: checkpoint}, w.Flush(ctx)
 }
 
-// Mark lets the task go on while what was written is on its way.
+// Mark lets the task continue while the written rows are in flight.
 func (w *directWriter) Mark(context.Context) (func(context.Context) error, error) {
 	f := w.flight
 	w.flight = newFlight()
@@ -125,7 +125,7 @@ func (w *directWriter) Mark(context.Context) (func(context.Context) error, error
 	}, nil
 }
 
-// Flush waits until what was written is stored.
+// Flush waits until the brokers have stored all written rows.
 func (w *directWriter) Flush(ctx context.Context) error {
 	stored, err := w.Mark(ctx)
 	if err != nil {
@@ -134,7 +134,7 @@ func (w *directWriter) Flush(ctx context.Context) error {
 	return stored(ctx)
 }
 
-// Close drops what has no answer yet. It comes again.
+// Close discards the unacknowledged rows. They are written again after recovery.
 func (w *directWriter) Close() error {
 	w.client.Close()
 	return nil

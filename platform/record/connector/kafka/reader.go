@@ -115,7 +115,7 @@ func (r *reader) lose(lost connector.DataLost, next int64) error {
 	return nil
 }
 
-// Next gives the records that have come.
+// Next returns the records that have arrived.
 func (r *reader) Next(ctx context.Context) (connector.Fetch, error) {
 	if r.empty {
 		r.empty, r.drained = false, true
@@ -277,10 +277,10 @@ func (r *reader) recover(ctx context.Context, why error) error {
 	return err
 }
 
-// Position is where the reader stands.
+// Position returns the reader's position.
 func (r *reader) Position() connector.Position { return r.pos.encode() }
 
-// Waiting counts the records behind what was given.
+// Waiting returns the number of records after the reader's position.
 func (r *reader) Waiting(ctx context.Context) (uint64, error) {
 	now, err := r.look(ctx)
 	if err != nil {
@@ -290,7 +290,7 @@ func (r *reader) Waiting(ctx context.Context) (uint64, error) {
 	return uint64(max(end-r.pos.Offset, 0)), err
 }
 
-// Close ends the reader.
+// Close closes the reader.
 func (r *reader) Close() error {
 	r.feed.close()
 	return nil

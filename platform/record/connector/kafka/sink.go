@@ -123,7 +123,7 @@ func (s *Sink) open(ctx context.Context, id connector.WriterID) (connector.Write
 	return &directWriter{id: id, encoding: e, client: cl, flight: newFlight()}, nil
 }
 
-// Publish returns a committed transaction visible; see publisher.
+// Publish makes a committed transaction visible; see publisher.
 func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
 	if len(t.Chunks) == 0 {
 		return nil

@@ -102,7 +102,7 @@ func (w *writer) seal(p *part) {
 	}
 }
 
-// Prepare notes how the transaction's mark stands: see publisher.
+// Prepare returns the transaction, with the current state of its commit marker; see publisher.
 func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Transaction, error) {
 	t := connector.Transaction{Writer: w.id, Checkpoint: checkpoint}
 	for _, l := range w.lanes {
@@ -128,19 +128,19 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 	return t, nil
 }
 
-// Flush has nothing to do: nothing shows before its checkpoint.
+// Flush does nothing, because rows become visible only after their checkpoint.
 func (w *writer) Flush(context.Context) error { return nil }
 
-// State is nil: everything written is in the transaction.
+// State returns nil, because all written rows are in the transaction.
 func (w *writer) State() []byte { return nil }
 
-// Restore has nothing to take back.
+// Restore does nothing.
 func (w *writer) Restore([]byte) error { return nil }
 
 // maxFree bounds the memory that a writer keeps for later parts.
 const maxFree = 16 << 20
 
-// Recycle takes back the memory of full parts. That of a restored transaction is not the writer's.
+// Recycle reuses the memory of full parts. The memory of a restored transaction does not belong to the writer.
 func (w *writer) Recycle(t connector.Transaction) {
 	if w.since == 0 || t.Checkpoint < w.since {
 		return
@@ -152,5 +152,5 @@ func (w *writer) Recycle(t connector.Transaction) {
 	}
 }
 
-// Close drops what was not prepared.
+// Close discards the rows that were not prepared.
 func (w *writer) Close() error { return nil }

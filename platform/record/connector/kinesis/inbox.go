@@ -386,7 +386,7 @@ func (b *inbox) choose() *shard {
 	return first
 }
 
-// Waits tells whether a record is there already.
+// Waits reports whether a record is available.
 func (b *inbox) Waits() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -447,7 +447,7 @@ func (b *inbox) give(s *shard) messaging.Message {
 	return m
 }
 
-// Place is where the next inbox goes on.
+// Place returns the position from which the next inbox resumes.
 func (b *inbox) Place() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -463,10 +463,10 @@ func (b *inbox) Place() string {
 	return string(text)
 }
 
-// Ack has nothing to do: checkpoints have the places.
+// Ack does nothing, because checkpoints store the positions.
 func (b *inbox) Ack(uint64) error { return nil }
 
-// Close ends the reading.
+// Close stops reading.
 func (b *inbox) Close() {
 	b.stop()
 	b.wait.Wait()

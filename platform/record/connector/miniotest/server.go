@@ -1,5 +1,5 @@
-// Package miniotest runs a real server of S3 for tests: MinIO as .ci/tools.sh installs it, on a port and in a folder of
-// its own. It must not know who tests what with it.
+// Package miniotest runs the MinIO server that .ci/tools.sh installs, with its own port and directory, for tests. It
+// does not depend on the code under test.
 package miniotest
 
 import (
@@ -25,18 +25,18 @@ const (
 	Region = "us-east-1"
 )
 
-// Server is one.
+// Server is a running server.
 type Server struct{ *connectortest.Process }
 
 var shared = connectortest.Real[*Server]{Create: create, End: func(s *Server) { s.End() }}
 
-// Shared gives the server of the test process, which Stop ends. Without MinIO the test is skipped, but under CI it fails.
+// Shared returns the server of the test process. Without MinIO, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *Server {
 	t.Helper()
 	return shared.Shared(t)
 }
 
-// Stop ends the shared server, if there is one, and deletes what it holds: TestMain does it.
+// Stop stops the shared server, if it was started, and deletes its data. Call it from TestMain.
 func Stop() { shared.Stop() }
 
 // program is where .ci/tools.sh puts it: in the folder bin of the module that is tested.
@@ -78,12 +78,12 @@ func create() (*Server, string) {
 	return &Server{p}, why
 }
 
-// Endpoint is where it listens.
+// Endpoint returns the server's address.
 func (s *Server) Endpoint() string { return "http://" + s.Address() }
 
 var buckets atomic.Int64
 
-// Bucket makes a new one, which is a folder of the server's, and gives its name.
+// Bucket creates a bucket and returns its name.
 func (s *Server) Bucket(t testing.TB) string {
 	t.Helper()
 	name := fmt.Sprint("bucket-", buckets.Add(1))
@@ -93,7 +93,7 @@ func (s *Server) Bucket(t testing.TB) string {
 	return name
 }
 
-// URL names a bucket as --blob takes it.
+// URL returns the URL of a bucket in the form that --blob accepts.
 func (s *Server) URL(bucket, prefix string) string {
 	return "s3://" + bucket + "/" + prefix + "?region=" + Region + "&s3ForcePathStyle=true&endpoint=" + url.QueryEscape(s.Endpoint())
 }

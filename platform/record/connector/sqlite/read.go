@@ -118,7 +118,7 @@ func (o *ordered) Open(ctx context.Context) (*database.RowReader, int64, error) 
 	return newRowReader(t, o.cfg.Schema), rows, nil
 }
 
-// Ask begins behind a key.
+// Ask positions the scan after a key.
 func (o *ordered) Ask(_ context.Context, after []string, split, splits int) error {
 	if after != nil && len(after) != len(o.key) {
 		return database.Lasting(nil, "position %q does not match the key of table %s", after, o.cfg.Table)
@@ -127,7 +127,7 @@ func (o *ordered) Ask(_ context.Context, after []string, split, splits int) erro
 	return nil
 }
 
-// Next gives the next row.
+// Next returns the next row.
 func (o *ordered) Next() (values, key [][]byte, err error) {
 	for {
 		if o.busy == nil {
@@ -269,7 +269,7 @@ func (o *ordered) rest() error {
 	return s.Reset()
 }
 
-// Interrupt has Next end with a context. Afterwards others may write.
+// Interrupt makes Next return when a context is done, after which other programs can write to the file.
 func (o *ordered) Interrupt(ctx context.Context) (stop func() bool) {
 	end := o.conn.interrupt(ctx)
 	return func() bool {
@@ -304,7 +304,7 @@ type asked struct {
 	texts *texts
 }
 
-// Open opens the file, unless that is done.
+// Open opens the file unless it is already open.
 func (l *asked) Open(ctx context.Context, keys *schema.Schema) (*database.RowReader, error) {
 	if l.conn != nil {
 		return l.rows, nil
@@ -330,7 +330,7 @@ func (l *asked) Open(ctx context.Context, keys *schema.Schema) (*database.RowRea
 	return l.rows, nil
 }
 
-// Find asks for some keys.
+// Find returns the rows of some keys.
 func (l *asked) Find(ctx context.Context, keys *batch.Batch, some []int32, give func(key int32, values [][]byte)) error {
 	defer l.conn.interrupt(ctx)()
 	for _, key := range some {
@@ -348,7 +348,7 @@ func (l *asked) Find(ctx context.Context, keys *batch.Batch, some []int32, give 
 	return nil
 }
 
-// Refusal is nil: any value can be compared.
+// Refusal returns nil, because SQLite can compare any value.
 func (l *asked) Refusal(error) error { return nil }
 
 // Close closes the file.

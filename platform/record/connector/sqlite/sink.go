@@ -75,7 +75,7 @@ type link struct {
 	table *table
 }
 
-// Open connects, and looks the table up, unless that is done. What is missing is made.
+// Open opens the file and looks up the table, unless that was already done. It creates both if they do not exist.
 func (l *link) Open(ctx context.Context) error {
 	if l.conn != nil {
 		return nil
@@ -98,7 +98,7 @@ func (l *link) Open(ctx context.Context) error {
 	return nil
 }
 
-// Close hangs up. What was planned stays.
+// Close closes the file and keeps the planned statements.
 func (l *link) Close() {
 	l.conn.hangUp()
 	l.conn = nil
@@ -121,7 +121,7 @@ func (l *link) fits(rows *schema.Schema) error {
 	return nil
 }
 
-// Plan makes the statements for rows of a schema.
+// Plan prepares the statements for rows of a schema.
 func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements, error) {
 	if err := l.fits(rows); err != nil {
 		return nil, err
@@ -158,12 +158,12 @@ func (l *link) Plan(_ context.Context, rows *schema.Schema) (database.Statements
 	return s, nil
 }
 
-// MakeMarks makes the table of marks if there is none.
+// MakeMarks creates the checkpoint table if it does not exist.
 func (l *link) MakeMarks(ctx context.Context) error {
 	return l.Run(ctx, "CREATE TABLE IF NOT EXISTS "+quote(l.cfg.Marks)+" (writer TEXT PRIMARY KEY, checkpoint INTEGER NOT NULL, changed TEXT NOT NULL DEFAULT CURRENT_TIMESTAMP)")
 }
 
-// Mark gives a writer the number of a checkpoint, unless it has that or a later one.
+// Mark records a writer's checkpoint, unless that or a later checkpoint is already recorded.
 func (l *link) Mark(ctx context.Context, writer string, checkpoint uint64) (newer bool, err error) {
 	defer l.conn.interrupt(ctx)()
 	name := quote(l.cfg.Marks)
@@ -172,10 +172,10 @@ func (l *link) Mark(ctx context.Context, writer string, checkpoint uint64) (newe
 	return len(rows) > 0, l.cfg.File.explain(err)
 }
 
-// Begin opens a transaction, and has the file locked for it.
+// Begin starts a transaction and locks the file for it.
 func (l *link) Begin(ctx context.Context) error { return l.Run(ctx, "BEGIN IMMEDIATE") }
 
-// Run runs a command that gives no rows. It waits for programs that have locked the file.
+// Run executes a statement that returns no rows. It waits for other programs that have locked the file.
 func (l *link) Run(ctx context.Context, sql string) error {
 	defer l.conn.interrupt(ctx)()
 	return database.Persist(ctx, l.cfg.File.Log, "write to "+l.cfg.File.Path, func() error {
@@ -183,7 +183,7 @@ func (l *link) Run(ctx context.Context, sql string) error {
 	})
 }
 
-// Refusal says why SQLite refuses a row; nil: an error is of something else.
+// Refusal returns the reason why SQLite rejected a row, or nil if the error has another cause.
 func (l *link) Refusal(err error) error {
 	var code sqlite3.ErrorCode
 	if !errors.As(err, &code) || code != sqlite3.CONSTRAINT && code != sqlite3.MISMATCH && code != sqlite3.TOOBIG {
@@ -224,7 +224,7 @@ func (s *statements) prepare() (err error) {
 	return err
 }
 
-// Write writes some rows of a batch, of which no two have one key.
+// Write writes rows with distinct keys.
 func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) error {
 	if err := s.prepare(); err != nil {
 		return s.link.cfg.File.explain(err)

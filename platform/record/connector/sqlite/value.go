@@ -98,7 +98,7 @@ type decoder struct {
 
 var errBytes = errors.New("is not valid UTF-8; declare the column as BYTES")
 
-// Append reads a value; nil is NULL. After an error the caller takes the row back.
+// Append decodes a value, which is nil for NULL. After an error, the caller cancels the row.
 func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 	switch kind := d.typ.Kind; {
 	case text == nil && !d.typ.Nullable:

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Suffix ends the name of a pipeline that is built to replace another, and of the replaced one until it is deleted.
+// Suffix is appended to the name of a backfill pipeline, and to that of the replaced pipeline until it is deleted.
 const Suffix = "-next"
 
 // completionWait is how long a change waits for a backfill that has already taken over.

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
-// Progress says what a successor waits for.
+// Progress describes what a backfill is waiting for.
 func (s *Service) Progress(p *catalog.Pipeline) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -206,8 +206,8 @@ func (s *Service) past(ctx context.Context, p *catalog.Pipeline, here pipelines.
 	return jetstream.Past(ctx, conn, topic, here.Positions, ends[key])
 }
 
-// SourcePositions gives where all sources of a pipeline that read topics are at its last checkpoint;
-// one that has read nothing yet is at no position.
+// SourcePositions returns the positions of a pipeline's topic sources at its last checkpoint. A source that has not
+// read anything has no position.
 func (s *Service) SourcePositions(ctx context.Context, p *catalog.Pipeline) ([]pipelines.Reading, error) {
 	g, err := s.StoredGraph(ctx, p.Current.Graph)
 	if err != nil {

@@ -21,10 +21,10 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// DefaultRetain is how many checkpoints besides the last are kept of a pipeline whose file says nothing.
+// DefaultRetain is the default number of checkpoints that are retained in addition to the last one.
 const DefaultRetain = 2
 
-// Validate checks a file and changes nothing.
+// Validate checks a pipeline file without changing anything.
 func (s *Service) Validate(ctx context.Context, r *weirv1.ValidatePipelineRequest) (*weirv1.ValidatePipelineResponse, error) {
 	ctx, err := pipelines.WithLocalModules(ctx, r.GetLocalModules())
 	if err != nil {
@@ -45,8 +45,8 @@ func (s *Service) Validate(ctx context.Context, r *weirv1.ValidatePipelineReques
 	return out, nil
 }
 
-// PlanFile gives the graph that a file comes to, and the namespace that it is for. What is wrong with the
-// file is a *ProblemsError.
+// PlanFile returns the job graph and the namespace of a pipeline file. It reports errors in the file as a
+// *ProblemsError.
 func (s *Service) PlanFile(ctx context.Context, namespace, text string) (of string, g *jobgraph.Graph, err error) {
 	p, err := s.plan(ctx, namespace, text, false)
 	if err != nil {
@@ -55,8 +55,8 @@ func (s *Service) PlanFile(ctx context.Context, namespace, text string) (of stri
 	return p.namespace, p.Graph, nil
 }
 
-// Apply makes a pipeline or gives it a new revision. If load changes its parallelism meanwhile,
-// it is planned again for that one.
+// Apply creates a pipeline or a new revision of it. If the autoscaler changes the parallelism concurrently, the file is
+// planned again for the new parallelism.
 func (s *Service) Apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*weirv1.ApplyPipelineResponse, error) {
 	for {
 		out, err := s.apply(ctx, r)
@@ -216,7 +216,7 @@ func (s *Service) startAgain(ctx context.Context, uid string) error {
 	return err
 }
 
-// Diff says what applying a file would change.
+// Diff returns the changes that applying a file would make.
 func (s *Service) Diff(ctx context.Context, r *weirv1.DiffPipelineRequest) (*weirv1.DiffPipelineResponse, error) {
 	ctx, err := pipelines.WithLocalModules(ctx, r.GetLocalModules())
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/scheduler"
 )
 
-// Resize gives a pipeline another parallelism, and nothing else.
+// Resize changes only the parallelism of a pipeline.
 func (s *Service) Resize(ctx context.Context, old *catalog.Pipeline, to scheduler.Resize) error {
 	p, file, w, err := s.again(ctx, old, &old.Current)
 	if err != nil {

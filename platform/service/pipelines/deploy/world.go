@@ -57,7 +57,7 @@ func (w *world) Discards(operatorID string) bool { return slices.Contains(w.disc
 // ResetsOffsets implements planner.Continuation.
 func (w *world) ResetsOffsets() bool { return w.elsewhere }
 
-// Module finds the latest version of a module, or the one that name@sha256:<hex> names.
+// Module returns the latest version of a module, or the version that name@sha256:<hex> identifies.
 func (w *world) Module(name string) (planner.Module, bool) {
 	if m, ok := pipelines.LocalModule(w.ctx(), func(m planner.Module) bool { return m.Name == name }); ok {
 		return m, true
@@ -114,7 +114,7 @@ func (w *world) TopicNames() []string {
 	return names
 }
 
-// Module gives the latest version of a module, as a pipeline would have it.
+// Module returns the latest version of a module, as the planner sees it.
 func (s *Service) Module(ctx context.Context, namespace, name string) (planner.Module, bool) {
 	return s.worldOf(ctx, namespace).Module(name)
 }
@@ -124,12 +124,12 @@ func (s *Service) ModuleNames(namespace string) []string {
 	return s.worldOf(context.Background(), namespace).ModuleNames()
 }
 
-// Table gives the statement that makes a table or a view which lasts; empty: there is none.
+// Table returns the statement that defines a persistent table or view, or an empty string if there is none.
 func (s *Service) Table(namespace, name string) string {
 	return tablesOf(s.Catalog(), namespace)(name)
 }
 
-// Tables lists the tables and views of a namespace that last.
+// Tables lists the persistent tables and views of a namespace.
 func (s *Service) Tables(namespace string) (out []*catalog.Table) {
 	for t := range s.Catalog().Tables(namespace) {
 		out = append(out, t)

@@ -220,7 +220,7 @@ func kindOf(kind string) diagnose.Kind {
 // maxStageNames is how many operators of a stage its name lists.
 const maxStageNames = 3
 
-// StageName lists the operators of a stage as the status does: they share their tasks.
+// StageName lists the operators that share the tasks of a stage, as the status shows them.
 func StageName(stage *jobgraph.Stage) string {
 	var names []string
 	for i := range stage.Operators {
@@ -249,7 +249,7 @@ func connected(p *catalog.Pipeline, o *jobgraph.Operator) string {
 	return kind
 }
 
-// HotKeys puts together what the tasks say that send to a stage.
+// HotKeys merges the hot keys that the tasks upstream of a stage report.
 func HotKeys(g *jobgraph.Graph, stage int, said []cluster.HeavyKey) (out []diagnose.Key) {
 	senders, shares := 0, map[string]float64{}
 	var columns *schema.Schema

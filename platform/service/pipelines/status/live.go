@@ -66,7 +66,7 @@ func take(tasks []cluster.TaskNumbers, at time.Time) sample {
 	return s
 }
 
-// Run takes samples until ctx ends.
+// Run samples metrics until ctx is canceled.
 func (s *Service) Run(ctx context.Context) {
 	tick := time.NewTicker(SampleInterval)
 	defer tick.Stop()

@@ -1,4 +1,4 @@
-//! Functions that keep a state for groups: what is written around the methods of a struct.
+//! Generates aggregate functions from the methods of a struct.
 
 use proc_macro::{Ident, TokenStream, TokenTree};
 

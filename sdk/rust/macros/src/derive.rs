@@ -1,4 +1,4 @@
-//! Rows, state and JSON: what is written for a struct.
+//! Derives rows, state and JSON encodings for structs.
 
 use std::collections::HashSet;
 

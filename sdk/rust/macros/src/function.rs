@@ -1,4 +1,4 @@
-//! Functions, their inputs and timers: what is written around a handler.
+//! Generates the code around the handlers of functions, inputs and timers.
 
 use proc_macro::{Ident, Literal, TokenStream, TokenTree};
 

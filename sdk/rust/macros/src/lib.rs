@@ -1,5 +1,5 @@
-//! The macros of the crate `weir`, which documents them. They read Rust by hand: a compiler for macros would be the
-//! only thing that a project has to download.
+//! The macros of the crate `weir`, which documents them. They use a hand-written parser, so that projects have no
+//! dependencies to download.
 
 mod aggregate;
 mod derive;

@@ -1,4 +1,4 @@
-//! As much of Rust's grammar as rows and handlers have.
+//! Parses the subset of Rust that rows and handlers use.
 
 use std::iter::Peekable;
 

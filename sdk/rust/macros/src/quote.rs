@@ -1,4 +1,4 @@
-//! Rust out of templates: a text whose marked words stand for tokens, which keep their places in the source.
+//! Builds Rust code from templates. Substituted tokens keep their source positions.
 
 use proc_macro::{Group, TokenStream, TokenTree};
 

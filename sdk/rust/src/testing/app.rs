@@ -1,4 +1,4 @@
-//! All stateful functions of a crate together.
+//! A test harness that runs all stateful functions of a crate together.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! How a harness calls a function: rows and firings are cut into calls, encoded, and what comes back is kept.
+//! Splits rows and timer firings into calls, encodes the calls and applies their effects.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

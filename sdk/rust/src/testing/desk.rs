@@ -1,4 +1,4 @@
-//! The host that a harness is for its function: hosted state, logs and metrics, each booked on a cause.
+//! The harness's implementation of the host: hosted state, logs and metrics, each attributed to a cause.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -1,8 +1,8 @@
-//! Tests of functions, in their own process and in virtual time.
+//! Unit tests of functions, which run natively in virtual time.
 //!
-//! A [`Harness`] is the host of one function: it cuts rows into calls, keeps state, moves time and fires timers. Calls
-//! are cut by chance, made on fresh instances and made twice, from a seed that a failed test prints: a function that
-//! keeps something outside of its state answers the second time otherwise, and is told.
+//! A [`Harness`] is the host of one function: it batches rows, stores state, advances time and fires timers.
+//! It randomly splits batches, replaces instances and repeats calls, using a seed that a failed test prints. The test
+//! fails if a repeated call returns a different result because the function keeps data outside of its state.
 
 mod app;
 mod calls;
@@ -153,7 +153,7 @@ impl Harness {
     /// Opens the function of that name.
     ///
     /// # Panics
-    /// If the crate has no such function, or something is wrong with its declaration.
+    /// If the crate has no such function, or if its declaration is invalid.
     #[must_use]
     pub fn new(name: &str) -> Self {
         let all = function::all();
@@ -396,7 +396,7 @@ impl Harness {
         &self.failures
     }
 
-    /// What was logged, each line with its level: `info: three visits`.
+    /// The log lines, each prefixed with its level: `info: three visits`.
     pub fn logs(&mut self) -> &[String] {
         self.flush();
         &self.logs
@@ -416,7 +416,7 @@ impl Harness {
     }
 }
 
-/// What the crate says of its functions, as a host asks it: the manifest, in JSON.
+/// Returns the crate's manifest as JSON.
 #[must_use]
 pub fn manifest() -> String {
     let mut question = Buffer::default();

@@ -1,4 +1,4 @@
-//! Values of any column, for a harness that knows types only by their texts.
+//! Dynamically typed column values for the harness.
 
 use crate::block::{Bits, BlockWriter, Nodes, Unread, is_there, range};
 use crate::buffer::Buffer;

@@ -1,5 +1,5 @@
-// Package kafkatest runs a real broker for tests: Apache Kafka from Maven Central, in one
-// process. It must not know who tests what with it.
+// Package kafkatest runs a single-process Apache Kafka broker from Maven Central for tests. It does not depend on the
+// code under test.
 package kafkatest
 
 import (
@@ -20,7 +20,7 @@ import (
 //go:embed pom.xml
 var pom []byte
 
-// Patience bounds the start of a broker, also on a slow machine.
+// Patience is the timeout for starting a broker, generous enough for a slow machine.
 const Patience = 5 * time.Minute
 
 // The one who may do everything, and one who may do what there are rights for, by
@@ -32,7 +32,7 @@ const (
 	UserPassword  = "reader-5ecret"
 )
 
-// Broker is one.
+// Broker is a running broker.
 type Broker struct {
 	Address string // without TLS or a password
 	Secure  string // with TLS, and a password
@@ -45,7 +45,7 @@ type Broker struct {
 
 var shared = connectortest.Real[*Broker]{Create: create, End: (*Broker).End}
 
-// Run starts a broker for a program that is no test. End ends it.
+// Run starts a broker outside of a test. The caller stops it with End.
 func Run() (*Broker, error) {
 	b, why := create()
 	if why != "" {
@@ -54,20 +54,19 @@ func Run() (*Broker, error) {
 	return b, nil
 }
 
-// End ends the broker and deletes what it holds.
+// End stops the broker and deletes its data.
 func (b *Broker) End() {
 	b.Kill()
 	_ = os.RemoveAll(b.dir)
 }
 
-// Shared gives the broker of the test process, which Stop ends. Without Java or Maven
-// the test is skipped, but under CI it fails.
+// Shared returns the broker of the test process. Without Java or Maven, the test is skipped, or fails if CI is set.
 func Shared(t testing.TB) *Broker {
 	t.Helper()
 	return shared.Shared(t)
 }
 
-// Stop ends the shared broker, if there is one, and deletes what it holds: TestMain does it.
+// Stop stops the shared broker, if it was started, and deletes its data. Call it from TestMain.
 func Stop() { shared.Stop() }
 
 func create() (b *Broker, why string) {
@@ -155,7 +154,7 @@ func (b *Broker) configure() error {
 	return os.WriteFile(b.config(), []byte(strings.Join(properties, "\n")+"\n"), 0o600)
 }
 
-// Start starts the broker, anew if it was killed, where it was and with what it held.
+// Start starts the broker. After Kill, it restarts the broker with the same address and data.
 func (b *Broker) Start() error {
 	b.process = b.java("kafka.Kafka", b.config())
 	log, err := os.Create(filepath.Join(b.dir, "server.log"))
@@ -202,7 +201,7 @@ func listens(addresses ...string) error {
 	return nil
 }
 
-// Kill ends the broker as a failure does, and waits for it.
+// Kill stops the broker abruptly, like a crash, and waits for it to exit.
 func (b *Broker) Kill() {
 	_ = b.process.Process.Kill()
 	<-b.ended

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Client is a plain client of the broker. Records go to the partitions that they name.
+// Client is a plain Kafka client. Records are written to the partitions that they specify.
 func (b *Broker) Client(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.Address), kgo.RecordPartitioner(kgo.ManualPartitioner())}, opts...)...)
@@ -22,7 +22,7 @@ func (b *Broker) Client(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-// Topic makes a topic of the test's own.
+// Topic creates a topic for one test.
 func (b *Broker) Topic(t testing.TB, partitions int) string {
 	t.Helper()
 	name := strings.NewReplacer("/", "-", "#", "-").Replace(t.Name())
@@ -51,7 +51,7 @@ func createTopic(ctx context.Context, c *kgo.Client, topic string, partitions in
 	}
 }
 
-// Make makes a topic for a program that is no test.
+// Make creates a topic outside of a test.
 func (b *Broker) Make(ctx context.Context, topic string, partitions int) error {
 	c, err := kgo.NewClient(kgo.SeedBrokers(b.Address))
 	if err != nil {
@@ -61,7 +61,7 @@ func (b *Broker) Make(ctx context.Context, topic string, partitions int) error {
 	return createTopic(ctx, c, topic, partitions)
 }
 
-// Fill makes a topic with so many records, whose keys choose their partitions.
+// Fill creates a topic with the given number of records, partitioned by key.
 func (b *Broker) Fill(ctx context.Context, topic string, partitions, records int, next func() (key, value []byte)) error {
 	if err := b.Make(ctx, topic, partitions); err != nil {
 		return err

@@ -1,5 +1,5 @@
-// Package kinesistest runs a server for tests that speaks Kinesis's protocol: kinesalite, from npm.
-// It must not know who tests what with it.
+// Package kinesistest runs kinesalite, a Kinesis-compatible server from npm, for tests. It does not depend on the code
+// under test.
 package kinesistest
 
 import (
@@ -15,10 +15,10 @@ import (
 
 const version = "3.3.3"
 
-// Server is one.
+// Server is a running server.
 type Server = connectortest.Process
 
-// Shared is that of the test process: TestMain stops it.
+// Shared is the server of the test process. Stop it in TestMain.
 var Shared = connectortest.Real[*Server]{Create: create, End: (*Server).End}
 
 // install gives the program, which outlives the tests.

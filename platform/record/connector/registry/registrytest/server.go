@@ -1,5 +1,5 @@
-// Package registrytest is a schema registry for tests: it answers as the documentation of
-// Confluent's says, as far as our client asks.
+// Package registrytest is a schema registry for tests. It implements the part of the Confluent REST API that Weir's
+// client uses.
 package registrytest
 
 import (
@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// Schema is one that was registered.
+// Schema is a registered schema.
 type Schema struct {
 	ID      int         `json:"id,omitempty"`
 	Subject string      `json:"subject,omitempty"`
@@ -23,7 +23,7 @@ type Schema struct {
 	Needed  []Reference `json:"references,omitempty"`
 }
 
-// Reference names a schema that another one needs.
+// Reference identifies a schema that another schema depends on.
 type Reference struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject"`
@@ -45,7 +45,7 @@ type Server struct {
 	frozen bool
 }
 
-// Start starts a registry that ends with the test.
+// Start starts a registry that is stopped when the test ends.
 func Start(t testing.TB) *Server {
 	s := &Server{}
 	web := httptest.NewServer(s)
@@ -54,7 +54,7 @@ func Start(t testing.TB) *Server {
 	return s
 }
 
-// Add registers a schema and gives its number.
+// Add registers a schema and returns its ID.
 func (s *Server) Add(subject string, of Schema) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,28 +78,28 @@ func (s *Server) add(subject string, of Schema) int {
 	return of.ID
 }
 
-// Asked gives what was asked so far.
+// Asked returns the requests received so far.
 func (s *Server) Asked() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return append([]string(nil), s.asked...)
 }
 
-// GoAway answers the next questions by 503.
+// GoAway makes the next requests fail with status 503.
 func (s *Server) GoAway(questions int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.away = questions
 }
 
-// Freeze refuses schemas that are new to their subjects as incompatible.
+// Freeze makes the registry reject new schemas as incompatible with their subjects.
 func (s *Server) Freeze() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.frozen = true
 }
 
-// ServeHTTP answers.
+// ServeHTTP handles a request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -11,7 +11,7 @@ import weir.runtime.Buffer;
 import weir.runtime.Host;
 import weir.runtime.Types;
 
-/** What a function asks of its host during a call. It sees what it did, and only what is consumed stays. */
+/** The host imports during a call. A function sees its own writes, and only those of consumed causes are kept. */
 final class Desk extends Host {
     /** Something that was asked for, and the cause that did. */
     record Done(int cause, Runnable change) {}
