@@ -67,7 +67,7 @@ functions:
 		return err
 	}
 	m := before.to(readOdometer(), uint64(alarmsAll-soon))
-	fmt.Printf("set            %.0f a second, %.0f ns of CPU each\n", m.rate, m.cpuNs)
+	fmt.Printf("scheduled      %.0f per second, %.0f ns of CPU each\n", m.rate, m.cpuNs)
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	l := &lateness{}
@@ -103,9 +103,9 @@ functions:
 	l.wait.Wait()
 	slices.Sort(l.times)
 	if len(l.times) < soon {
-		return fmt.Errorf("%d of %d messages came", len(l.times), soon)
+		return fmt.Errorf("received only %d of %d messages", len(l.times), soon)
 	}
-	fmt.Printf("late           p50 %.1f ms  p99 %.1f ms  max %.1f ms  of %d at %d/s, %.0f ns of CPU each\n",
+	fmt.Printf("delay          p50 %.1f ms  p99 %.1f ms  max %.1f ms  (%d messages at %d/s), %.0f ns of CPU each\n",
 		quantile(l.times, 0.5), quantile(l.times, 0.99), l.times[len(l.times)-1], len(l.times), alarmsRate, m.cpuNs)
 	return nil
 }

@@ -40,7 +40,7 @@ func runAllocs(ctx context.Context, c *config) error {
 		if err != nil {
 			return err
 		}
-		fmt.Printf("%-7s %.4f objects, %.0f B a record in the middle of the flow; of the whole, with its start and end, a record:\n", op.name, m.objects, m.bytes)
+		fmt.Printf("%-7s %.4f objects and %.0f B per record in steady state; per record over the whole run, including startup and shutdown:\n", op.name, m.objects, m.bytes)
 		after := allocated()
 		var owners []owner
 		for name, o := range after {

@@ -38,7 +38,7 @@ func runCheckpoint(ctx context.Context, c *config) error {
 		what string
 		key  func(*rand.Rand, int) int64
 	}{
-		{"a tenth dirty a second", func(rng *rand.Rand, i int) int64 {
+		{"10% changed per second", func(rng *rand.Rand, i int) int64 {
 			return (int64(i)*checkpointWindow/checkpointRate + rng.Int64N(checkpointWindow)) % checkpointKeys
 		}},
 		{"uniform", func(rng *rand.Rand, _ int) int64 { return rng.Int64N(checkpointKeys) }},
@@ -98,9 +98,10 @@ func checkpointFlows(ctx context.Context, c *config, what string, key func(*rand
 	slices.Sort(freezes)
 	slow, fast := median(rates["1s"]), median(rates["60s"])
 	more := median(cpus["1s"]) - median(cpus["60s"])
-	fmt.Printf("%-24s CPU: %.0f ns a record every second, %.0f once a minute: %.1f %% for checkpoints, %.0f ms for each\n",
+	fmt.Printf("%-24s CPU per record: %.0f ns with a checkpoint every second, %.0f ns with one every minute; checkpoints take %.1f%%, %.0f ms each\n",
 		what, median(cpus["1s"]), median(cpus["60s"]), 100*more/median(cpus["1s"]), more*slow/1e6)
-	fmt.Printf("%-24s %8.0f records/s every second, %8.0f once a minute: %.1f %% lost; the longest freeze of a task in a checkpoint: median %.2f ms, worst %.2f ms of %d\n", what, slow, fast, 100*(1-slow/fast), quantile(freezes, 0.5)*1000, freezes[len(freezes)-1]*1000, len(freezes))
+	fmt.Printf("%-24s %8.0f records/s with a checkpoint every second, %8.0f with one every minute (%.1f%% lower); longest synchronous "+
+		"snapshot: median %.2f ms, max %.2f ms (%d samples)\n", what, slow, fast, 100*(1-slow/fast), quantile(freezes, 0.5)*1000, freezes[len(freezes)-1]*1000, len(freezes))
 	return nil
 }
 

@@ -59,7 +59,7 @@ func runWorkers(ctx context.Context, c *config) error {
 		}
 	}
 	one, two := median(rates[1]), median(rates[2])
-	fmt.Printf("the same 4 tasks a stage, C guest: in one worker %.0f records/s, in two %.0f: %.0f %% lost (medians of %d)\n", one, two, 100*(1-two/one), c.rounds)
+	fmt.Printf("4 tasks per stage, C guest: %.0f records/s on one worker, %.0f on two (%.0f%% lower; medians of %d)\n", one, two, 100*(1-two/one), c.rounds)
 	return nil
 }
 
@@ -147,7 +147,7 @@ func runFailover(ctx context.Context, _ *config) error {
 		if err != nil {
 			return err
 		}
-		fmt.Printf("  worker killed: the next attempt runs after %.2f s, its first output comes after %.2f s\n", back.running.Seconds(), back.output.Seconds())
+		fmt.Printf("  worker killed: the next attempt starts after %.2f s, and its first output arrives after %.2f s\n", back.running.Seconds(), back.output.Seconds())
 		running, worker = append(running, back.running.Seconds()), append(worker, back.output.Seconds())
 		if err := m.Start(ctx); err != nil {
 			return err
@@ -165,7 +165,7 @@ func runFailover(ctx context.Context, _ *config) error {
 		}
 		elected := time.Since(begin)
 		gap := seen.longest(ctx, begin, 4*time.Second)
-		fmt.Printf("  leader killed: another answers after %.2f s, longest silence of the output %.2f s\n", elected.Seconds(), gap.Seconds())
+		fmt.Printf("  leader killed: a new leader responds after %.2f s; longest output gap %.2f s\n", elected.Seconds(), gap.Seconds())
 		leader = append(leader, elected.Seconds())
 		if err := m.Start(ctx); err != nil {
 			return err
@@ -174,8 +174,9 @@ func runFailover(ctx context.Context, _ *config) error {
 	}
 	slices.Sort(worker)
 	slices.Sort(leader)
-	fmt.Printf("worker killed to first output of the next attempt, checkpoint every second: median %.2f s, worst %.2f s of %d; that attempt runs after %.2f s (median)\n", median(worker), worker[len(worker)-1], len(worker), median(running))
-	fmt.Printf("leader killed to another that answers: median %.2f s, worst %.2f s of %d\n", median(leader), leader[len(leader)-1], len(leader))
+	fmt.Printf("time from killing a worker to the first new output, with a checkpoint every second: median %.2f s, max %.2f s (%d "+
+		"samples); the new attempt starts after %.2f s (median)\n", median(worker), worker[len(worker)-1], len(worker), median(running))
+	fmt.Printf("time from killing the leader until a new leader responds: median %.2f s, max %.2f s (%d samples)\n", median(leader), leader[len(leader)-1], len(leader))
 	return nil
 }
 

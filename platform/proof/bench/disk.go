@@ -167,10 +167,11 @@ func (r *diskRig) phase(ctx context.Context, backend, what string, records int, 
 	}
 	slices.Sort(took)
 	if last == first {
-		return fmt.Errorf("%s: %d records were gone between two looks; take more by -records", what, records)
+		return fmt.Errorf("%s: all %d records were processed between two samples; increase -records", what, records)
 	}
 	n := float64(last - first)
-	fmt.Printf("%-7s %-14s %8.0f updates/s, %5.2f us of CPU each; %.0f %% of keys looked for on disk; at most %d MiB resident, %.0f MiB on disk; %d checkpoints, the longest %.1f s\n", backend, what,
+	fmt.Printf("%-7s %-14s %8.0f updates/s, %5.2f us of CPU each; %.0f%% of keys read from disk; peak %d MiB resident, %.0f MiB on "+
+		"disk; %d checkpoints, the longest took %.1f s\n", backend, what,
 		n/to.Sub(from).Seconds(), (toCPU-fromCPU).Seconds()*1e6/n, 100*misses/max(1, misses+hits), r.most>>20, r.metric("weir_operator_state_disk_bytes")/(1<<20), len(took), quantile(took, 1))
 	return nil
 }
@@ -224,7 +225,7 @@ func (r *diskRig) restarts(ctx context.Context, c *config, backend string) error
 		}); err != nil {
 			return err
 		}
-		fmt.Printf("  %.2f s to the first output, %d MiB resident then; all state was there after %.0f s, at most %d MiB resident\n", took[len(took)-1], memory[len(memory)-1], time.Since(begin).Seconds(), r.most>>20)
+		fmt.Printf("  first output after %.2f s with %d MiB resident; state fully loaded after %.0f s, peak %d MiB resident\n", took[len(took)-1], memory[len(memory)-1], time.Since(begin).Seconds(), r.most>>20)
 	}
 	fmt.Printf("%-7s restart with %d keys, %d MiB of files: %.2f s from the start of the worker to the first new output after SIGKILL (median of %d)\n", backend, r.keys, total>>20, median(took), len(took))
 	return nil

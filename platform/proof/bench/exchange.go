@@ -78,7 +78,7 @@ func runExchange(ctx context.Context, c *config) error {
 		}
 	}
 	for i, w := range ways {
-		fmt.Printf("%-25s %7.1f M records/s   CPU a record: %5.1f ns here, %5.1f ns there\n",
+		fmt.Printf("%-25s %7.1f M records/s   CPU per record: %5.1f ns to send, %5.1f ns to receive\n",
 			w.name, median(figures[i][0])/1e6, median(figures[i][1]), median(figures[i][2]))
 	}
 	return p.stop()
@@ -152,7 +152,7 @@ func throughLocal(ctx context.Context, _ *peer, batches [exchangeChannels]*batch
 	go func() { got <- drain(in) }()
 	err := sendAll(ctx, to, batches, n)
 	if rows := <-got; rows != n*exchangeChannels*batches[0].Len() {
-		return 0, fmt.Errorf("%d rows came", rows)
+		return 0, fmt.Errorf("received %d rows", rows)
 	}
 	return 0, err
 }

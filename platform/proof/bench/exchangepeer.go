@@ -106,7 +106,7 @@ func (p *peer) answer() (string, error) {
 			return rest, nil
 		}
 	}
-	return "", errors.Join(errors.New("the receiving process has ended"), p.out.Err())
+	return "", errors.Join(errors.New("the receiving process has exited"), p.out.Err())
 }
 
 // result waits until everything has arrived, and gives the receiver's processor time.
@@ -117,7 +117,7 @@ func (p *peer) result(want int) (took time.Duration, err error) {
 	}
 	got := 0
 	if _, err := fmt.Sscan(line, &got, (*int64)(&took)); err != nil {
-		return 0, fmt.Errorf("the receiving process says %q: %w", line, err)
+		return 0, fmt.Errorf("unexpected response %q from the receiving process: %w", line, err)
 	}
 	if got != want {
 		return 0, fmt.Errorf("the receiving process got %d of %d", got, want)

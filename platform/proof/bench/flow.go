@@ -52,7 +52,7 @@ func runFlow(ctx context.Context, c *config) error {
 			if err != nil {
 				return err
 			}
-			fmt.Printf("  round %d  %-7s %8.0f records/s  %6.0f ns of CPU, %.4f objects of %.1f B allocated a record\n", round+1, op.name, m.rate, m.cpuNs, m.objects, m.bytes/m.objects)
+			fmt.Printf("  round %d  %-7s %8.0f records/s  %6.0f ns of CPU, %.4f objects and %.1f B allocated per record\n", round+1, op.name, m.rate, m.cpuNs, m.objects, m.bytes/m.objects)
 			rates[op.name] = append(rates[op.name], m.rate)
 			cpus[op.name] = append(cpus[op.name], m.cpuNs)
 			objects[op.name] = append(objects[op.name], m.objects)
@@ -66,7 +66,7 @@ func runFlow(ctx context.Context, c *config) error {
 		if native := median(rates["native"]); native > 0 {
 			base = fmt.Sprintf(", %.2f of native", median(rates[op.name])/native)
 		}
-		fmt.Printf("%-7s %8.0f records/s%s, %.0f ns of CPU a record, %.4f allocations (medians of %d)\n",
+		fmt.Printf("%-7s %8.0f records/s%s, %.0f ns of CPU and %.4f allocations per record (medians of %d)\n",
 			op.name, median(rates[op.name]), base, median(cpus[op.name]), median(objects[op.name]), c.rounds)
 	}
 	return nil

@@ -84,7 +84,7 @@ func runFrame(ctx context.Context, c *config) error {
 			return err
 		}
 		if want := checksum(answers); sum != want {
-			return fmt.Errorf("the native function answers otherwise than the guest: checksum %x, want %x", sum, want)
+			return fmt.Errorf("the native function and the guest return different results: checksum %x, expected %x", sum, want)
 		}
 		native := float64(a+ns) / perTurn
 		x, err := cGuest.time(ctx, calls)
@@ -110,12 +110,12 @@ func runFrame(ctx context.Context, c *config) error {
 		natively, inC, inGo = append(natively, native), append(inC, float64(x)/perTurn), append(inGo, float64(y)/perTurn)
 		ratioC, ratioGo = append(ratioC, native*perTurn/float64(x)), append(ratioGo, native*perTurn/float64(y))
 	}
-	fmt.Printf("native Go %4.0f ns of CPU a record, with writing the call and reading the effects\n", median(natively))
-	fmt.Printf("c         %4.0f ns: %.2f of native's rate (aim 0.7)\n", median(inC), median(ratioC))
-	fmt.Printf("go        %4.0f ns: %.2f of native's rate (aim 0.25)\n", median(inGo), median(ratioGo))
-	fmt.Printf("rust      %4.0f ns: %.2f of C's time (aim 1.1)\n", median(inRust), median(ratioRust))
+	fmt.Printf("native Go %4.0f ns of CPU per record, including encoding the call and decoding the effects\n", median(natively))
+	fmt.Printf("c         %4.0f ns: %.2f of native throughput\n", median(inC), median(ratioC))
+	fmt.Printf("go        %4.0f ns: %.2f of native throughput\n", median(inGo), median(ratioGo))
+	fmt.Printf("rust      %4.0f ns: %.2f of the time that C takes\n", median(inRust), median(ratioRust))
 	for _, s := range scripts {
-		fmt.Printf("%-10s %4.0f ns: %.0f rows a second of a core by %s (aim %s)\n", s.name, median(s.times), 1e9/median(s.times), s.function, s.aim)
+		fmt.Printf("%-10s %4.0f ns: %.0f rows per CPU second with %s (target %s)\n", s.name, median(s.times), 1e9/median(s.times), s.function, s.aim)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func (s *script) open(ctx context.Context, host *wasmhost.Host) error {
 	}
 	_, assets, err := modulefile.Read(s.file)
 	if err != nil {
-		return fmt.Errorf("%w; build it by: go tool task %s", err, s.name)
+		return fmt.Errorf("%w; build it with: go tool task %s", err, s.name)
 	}
 	var sections []section
 	for i, a := range assets {
@@ -169,7 +169,7 @@ func openFramed(ctx context.Context, host *wasmhost.Host, file string) (*framed,
 func openFunction(ctx context.Context, host *wasmhost.Host, file, function string, assets ...section) (*framed, error) {
 	wasm, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("%w; build it by: go tool task guests:bench", err)
+		return nil, fmt.Errorf("%w; build it with: go tool task guests:bench", err)
 	}
 	module, err := host.Compile(ctx, wasm)
 	if err != nil {
@@ -290,7 +290,7 @@ func (f *framed) run(ctx context.Context, c *frame.Call) ([]byte, error) {
 		return nil, err
 	}
 	if f.effects.Consumed != framedRows {
-		return nil, errors.New("a call was not consumed whole")
+		return nil, errors.New("a call was only partially consumed")
 	}
 	return out, nil
 }
@@ -365,10 +365,10 @@ func replay(ctx context.Context, file string) (took time.Duration, sum uint32, e
 	}
 	out, err := exec.CommandContext(ctx, program, file, strconv.Itoa(framedTurns)).Output()
 	if err != nil {
-		return 0, 0, fmt.Errorf("%w; build it by: go tool task guests:bench", err)
+		return 0, 0, fmt.Errorf("%w; build it with: go tool task guests:bench", err)
 	}
 	if _, err := fmt.Sscan(string(out), (*int64)(&took), &sum); err != nil {
-		return 0, 0, fmt.Errorf("read what %s says: %w", nativeBinary, err)
+		return 0, 0, fmt.Errorf("read the output of %s: %w", nativeBinary, err)
 	}
 	return took, sum, nil
 }

@@ -40,7 +40,7 @@ func runFunctions(ctx context.Context, c *config) error {
 				}
 				rates, costs = append(rates, rate), append(costs, cost)
 			}
-			fmt.Printf("%-3s %7d addresses  %8.0f messages/s, %.0f ns of CPU a message (medians of %d)\n", guest.name, addresses, median(rates), median(costs), c.rounds)
+			fmt.Printf("%-3s %7d addresses  %8.0f messages/s, %.0f ns of CPU per message (medians of %d)\n", guest.name, addresses, median(rates), median(costs), c.rounds)
 		}
 	}
 	return nil
@@ -91,7 +91,7 @@ func bounceRound(ctx context.Context, c *config, name, file string, addresses in
 	if err != nil {
 		return 0, 0, err
 	}
-	fmt.Printf("  %-3s %7d addresses  %8.0f messages/s  %5.0f ns of CPU, %.4f objects allocated a message\n", name, addresses, m.rate, m.cpuNs, m.objects)
+	fmt.Printf("  %-3s %7d addresses  %8.0f messages/s  %5.0f ns of CPU and %.4f allocations per message\n", name, addresses, m.rate, m.cpuNs, m.objects)
 	return m.rate, m.cpuNs, nil
 }
 

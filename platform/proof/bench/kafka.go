@@ -76,12 +76,12 @@ func runKafka(ctx context.Context, c *config) (err error) {
 		}
 		rate := 1e9 / m.cpuNs
 		ours = append(ours, rate)
-		fmt.Printf("  round %d  Weir %8.0f records for a CPU second, %.0f a second, %.3f objects a record; Flink %8.0f\n", round+1, rate, m.rate, m.objects, flink)
+		fmt.Printf("  round %d  Weir %8.0f records per CPU second, %.0f per second, %.3f allocations per record; Flink %8.0f\n", round+1, rate, m.rate, m.objects, flink)
 		if flink > 0 {
 			times = append(times, rate/flink)
 		}
 	}
-	fmt.Printf("Weir %.0f, Flink %.0f records for a CPU second, %.2f times (medians of %d; aim 4)\n", median(ours), median(theirs), median(times), c.rounds)
+	fmt.Printf("records per CPU second: Weir %.0f, Flink %.0f, ratio %.2f (medians of %d)\n", median(ours), median(theirs), median(times), c.rounds)
 	return nil
 }
 
@@ -109,7 +109,7 @@ func onFlink(ctx context.Context, broker *kafkatest.Broker, name string, records
 	if _, err := os.Stat(filepath.Join(flinkFolder, "lib")); err != nil {
 		build := exec.CommandContext(ctx, "mvn", "-B", "-q", "-f", filepath.Join(flinkFolder, "pom.xml"), "package")
 		if out, err := build.CombinedOutput(); err != nil {
-			return 0, fmt.Errorf("build the job for Flink, which needs Java 17 and Maven: %w\n%s", err, out)
+			return 0, fmt.Errorf("build the Flink job, which requires Java 17 and Maven: %w\n%s", err, out)
 		}
 	}
 	if err := broker.Make(ctx, name, kafkaPartitions); err != nil {
@@ -133,7 +133,7 @@ func onFlink(ctx context.Context, broker *kafkatest.Broker, name string, records
 	}
 	var n, seconds float64
 	if _, err := fmt.Sscan(string(out), &n, &seconds); err != nil || seconds == 0 {
-		return 0, fmt.Errorf("the job on Flink said %q", out)
+		return 0, fmt.Errorf("unexpected output from the Flink job: %q", out)
 	}
 	return n / seconds, nil
 }

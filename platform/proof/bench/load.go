@@ -79,7 +79,7 @@ func runLoad(ctx context.Context, c *config) (err error) {
 		if err != nil {
 			return err
 		}
-		fmt.Printf("one task of the costly function does %.0f records/s\n", one)
+		fmt.Printf("one task of the expensive function processes %.0f records/s\n", one)
 		high := int(loadOver * one)
 		return follow(ctx, r, c, "costly", costly, high, []loadPhase{{loadLow, 10 * time.Second}, {high, 60 * time.Second}, {loadLow, 10 * time.Second}, {0, 70 * time.Second}})
 	}
@@ -153,14 +153,15 @@ func follow(ctx context.Context, r *rig, c *config, name, operator string, high 
 	limited, cancel := context.WithTimeout(ctx, loadLimit)
 	defer cancel()
 	if err := r.until(limited, name, func(s *weirv1.PipelineStatus) bool { return s.LagRecords == 0 && s.Pipeline.AsleepSince != nil }); err != nil {
-		return fmt.Errorf("it does not sleep at the end: %w", err)
+		return fmt.Errorf("the pipeline did not go to sleep at the end: %w", err)
 	}
 	stop()
 	watch.Wait()
 	if err := countedOnce(ctx, r, out, f.given); err != nil {
 		return err
 	}
-	fmt.Printf("%s: %d records, each counted once and in order; %d changes of width: %v; more than a second's load waited for %.1f s at most, %d records at most\n",
+	fmt.Printf("%s: %d records, each counted once and in order; %d parallelism changes: %v; the backlog exceeded one second of input "+
+		"for at most %.1f s and peaked at %d records\n",
 		name, f.given, len(seen.widths)-1, seen.widths, seen.longest.Seconds(), seen.most)
 	return r.remove(ctx, name)
 }
@@ -196,7 +197,7 @@ func (l *loaded) watch(ctx context.Context, r *rig, name string, high uint64) {
 func (l *loaded) tell(rate int, m measured) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fmt.Printf("%7d/s  %8.0f/s came, %6.0f ns of CPU a record; then %d wait, widths so far %v, asleep %t\n", rate, m.rate, m.cpuNs, l.lag, l.widths, l.asleep)
+	fmt.Printf("%7d/s  %8.0f/s processed, %6.0f ns of CPU per record; backlog %d, parallelism so far %v, asleep %t\n", rate, m.rate, m.cpuNs, l.lag, l.widths, l.asleep)
 }
 
 // countedOnce reads all counts and sums: those of a key are the ones that its records give when
@@ -232,7 +233,7 @@ func countedOnce(ctx context.Context, r *rig, out jetstream.Topic, want int) err
 				row := f.Batch.Row(i)
 				counts[keys[row]]++
 				if n := counts[keys[row]]; counted[row] != n || sums[row] != n*(n-1)/2 {
-					return fmt.Errorf("key %d: count %d and sum %d, where %d and %d were due", keys[row], counted[row], sums[row], n, n*(n-1)/2)
+					return fmt.Errorf("key %d: got count %d and sum %d, expected %d and %d", keys[row], counted[row], sums[row], n, n*(n-1)/2)
 				}
 			}
 			rows += f.Batch.Len()
@@ -243,7 +244,7 @@ func countedOnce(ctx context.Context, r *rig, out jetstream.Topic, want int) err
 		}
 	}
 	if rows != want {
-		return fmt.Errorf("%d records went in, %d were counted", want, rows)
+		return fmt.Errorf("published %d records, but counted %d", want, rows)
 	}
 	return nil
 }

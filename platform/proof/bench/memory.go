@@ -32,7 +32,7 @@ func runMemory(ctx context.Context, c *config) error {
 				return err
 			}
 		}
-		fmt.Printf("%-9s a key: %.0f MiB resident at most, %.0f after %s, %.0f after %s, %.0f after a restart; %.1f s of CPU (medians of %d)\n",
+		fmt.Printf("%-9s per key: %.0f MiB resident at the peak, %.0f after %s, %.0f after %s, %.0f after a restart; %.1f s of CPU (medians of %d)\n",
 			s.name, median(m.most), median(m.soon), soonAfter, median(m.rest), restAfter, median(m.restarted), median(m.seconds), c.rounds)
 	}
 	return nil

@@ -50,7 +50,7 @@ func runMeter(ctx context.Context, c *config) (err error) {
 			ratios = append(ratios, with.cpuNs/without.cpuNs)
 			rates = append(rates, without.rate/with.rate)
 		}
-		fmt.Printf("%-7s the meter takes %.1f %% of CPU a record, %.1f %% of the rate (medians of %d pairs; aim 5 %%)\n",
+		fmt.Printf("%-7s metering costs %.1f%% of CPU time per record and %.1f%% of throughput (medians of %d pairs)\n",
 			op.name, 100*(median(ratios)-1), 100*(median(rates)-1), len(ratios))
 	}
 	return nil

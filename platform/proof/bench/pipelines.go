@@ -66,7 +66,7 @@ func runPipelines(ctx context.Context, c *config) error {
 			return err
 		}
 	}
-	fmt.Printf("  %d pipelines are applied in %.1f s and run after %.1f s\n", c.pipelines, applied.Seconds(), time.Since(begin).Seconds())
+	fmt.Printf("  applied %d pipelines in %.1f s; all running after %.1f s\n", c.pipelines, applied.Seconds(), time.Since(begin).Seconds())
 	feeding, stop := context.WithCancel(ctx)
 	defer stop()
 	go drip(feeding, r.conn)
@@ -86,7 +86,7 @@ func runPipelines(ctx context.Context, c *config) error {
 		return err
 	}
 	seconds := to.at.Sub(from.at).Seconds()
-	fmt.Printf("controller     %.0f MiB of heap more than without, %.2f CPUs, %.0f entries and %.0f changes of the catalog a second\n",
+	fmt.Printf("controller     %.0f MiB of additional heap, %.2f CPUs, %.0f Raft entries and %.0f catalog changes per second\n",
 		(to.heap-before.heap)/(1<<20), (to.cpu-from.cpu)/seconds, (to.entries-from.entries)/seconds, (to.changes-from.changes)/seconds)
 	seen.report(c.interval)
 	return nil
@@ -131,7 +131,7 @@ func (e *epochs) report(interval time.Duration) {
 	defer e.mu.Unlock()
 	slices.Sort(e.gaps)
 	slices.Sort(e.delays)
-	fmt.Printf("checkpoints    %d pipelines published; from one to the next, interval %s: p50 %.2f s, p99 %.2f s, worst %.2f s\n",
+	fmt.Printf("checkpoints    %d pipelines published; time between checkpoints with an interval of %s: p50 %.2f s, p99 %.2f s, max %.2f s\n",
 		len(e.last), interval, quantile(e.gaps, 0.5), quantile(e.gaps, 0.99), quantile(e.gaps, 1))
 	fmt.Printf("latency        the last record of an epoch is visible after p50 %.0f ms, p99 %.0f ms, worst %.0f ms\n",
 		1000*quantile(e.delays, 0.5), 1000*quantile(e.delays, 0.99), 1000*quantile(e.delays, 1))

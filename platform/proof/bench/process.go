@@ -36,7 +36,7 @@ const (
 func runProcess(ctx context.Context, _ *config) error {
 	info, err := os.Stat(weirBinary)
 	if err != nil {
-		return fmt.Errorf("%w; build it by: go tool task build", err)
+		return fmt.Errorf("%w; build it with: go tool task build", err)
 	}
 	fmt.Printf("binary         %d MB\n", info.Size()>>20)
 	var ready []float64
@@ -81,7 +81,7 @@ func startProcess(ctx context.Context, dir string, more ...string) (*exec.Cmd, t
 		}
 		time.Sleep(2 * time.Millisecond)
 	}
-	return nil, 0, errors.Join(errors.New("the server did not get ready"), p.Process.Kill(), p.Wait()) // its folder is about to be deleted
+	return nil, 0, errors.Join(errors.New("the server did not become ready"), p.Process.Kill(), p.Wait()) // its folder is about to be deleted
 }
 
 // resident is a process's memory in bytes.

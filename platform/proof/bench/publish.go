@@ -29,9 +29,9 @@ func runPublish(ctx context.Context, c *config) error {
 		value   func(*rand.Rand, int) []byte
 		records int
 	}{
-		{"as records, in frames, JSON", weirv1.Layout_LAYOUT_FRAMES, jsonValue, c.records},
-		{"as records, in frames, noise", weirv1.Layout_LAYOUT_FRAMES, noise, c.records},
-		{"as records, one a message", weirv1.Layout_LAYOUT_RECORDS, jsonValue, c.records / 16},
+		{"records in frames, JSON", weirv1.Layout_LAYOUT_FRAMES, jsonValue, c.records},
+		{"records in frames, random", weirv1.Layout_LAYOUT_FRAMES, noise, c.records},
+		{"one record per message", weirv1.Layout_LAYOUT_RECORDS, jsonValue, c.records / 16},
 	} {
 		rng := rand.New(rand.NewPCG(5, 6))
 		records := make([]jetstream.Record, distinctRecords)
@@ -46,7 +46,7 @@ func runPublish(ctx context.Context, c *config) error {
 			}
 			rates, cpus = append(rates, m.rate), append(cpus, m.cpuNs)
 		}
-		fmt.Printf("%-30s %9.0f records/s of 100 B, %6.0f ns of CPU a record (medians of %d)\n", l.what, median(rates), median(cpus), c.rounds)
+		fmt.Printf("%-30s %9.0f records/s of 100 B, %6.0f ns of CPU per record (medians of %d)\n", l.what, median(rates), median(cpus), c.rounds)
 	}
 	return nil
 }
@@ -140,6 +140,6 @@ func publishFrames(ctx context.Context, r *rig, c *config) error {
 			return err
 		}
 	}
-	fmt.Printf("%-30s %9.0f records/s of 100 B (median of %d)\n", "ready-made frames", median(rates), c.rounds)
+	fmt.Printf("%-30s %9.0f records/s of 100 B (median of %d)\n", "pre-encoded frames", median(rates), c.rounds)
 	return nil
 }

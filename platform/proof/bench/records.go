@@ -39,7 +39,7 @@ func runRecords(ctx context.Context, c *config) error {
 		}
 		rates, cpus = append(rates, m.rate), append(cpus, m.cpuNs)
 	}
-	fmt.Printf("exactly once, one a message  %8.0f records/s that can be read, %.0f ns of CPU a record (medians of %d)\n", median(rates), median(cpus), c.rounds)
+	fmt.Printf("exactly-once, one record per message  %8.0f records/s, %.0f ns of CPU per record (medians of %d)\n", median(rates), median(cpus), c.rounds)
 	return nil
 }
 

@@ -40,7 +40,7 @@ func remoteServer(ctx context.Context) (address string, stop func(), err error) 
 		return "", nil, err
 	}
 	if err := p.Start(); err != nil {
-		return "", nil, fmt.Errorf("%w; build it by: go tool task bench:remote", err)
+		return "", nil, fmt.Errorf("%w; build it with: go tool task bench:remote", err)
 	}
 	stop = func() { _, _ = p.Process.Kill(), p.Wait() }
 	line, err := bufio.NewReader(out).ReadString('\n')
@@ -62,7 +62,7 @@ func runRemote(ctx context.Context, c *config) error {
 	for _, kind := range []struct {
 		name             string
 		addresses, batch int
-	}{{"1000 addresses", remoteAddresses, 1000}, {"1000 addresses, one a request", remoteAddresses, 1}, {"one address", 1, 1000}} {
+	}{{"1000 addresses", remoteAddresses, 1000}, {"1000 addresses, unbatched", remoteAddresses, 1}, {"one address", 1, 1000}} {
 		if err := remoteRound(ctx, c, address, kind.name, kind.addresses, kind.batch); err != nil {
 			return err
 		}
@@ -106,7 +106,7 @@ func remoteRound(ctx context.Context, c *config, address, name string, addresses
 	if err != nil {
 		return err
 	}
-	fmt.Printf("%-30s  %8.0f messages/s  %6.0f ns of CPU here, %.2f objects allocated a message\n", name, m.rate, m.cpuNs, m.objects)
+	fmt.Printf("%-30s  %8.0f messages/s  %6.0f ns of CPU in Weir and %.2f allocations per message\n", name, m.rate, m.cpuNs, m.objects)
 	return nil
 }
 
@@ -132,13 +132,13 @@ func runNeighbours(ctx context.Context, c *config) error {
 			if err != nil {
 				return err
 			}
-			fmt.Printf("  beside /%-9s p50 %6.1f ms  p99 %6.1f ms of %d calls\n", path, quantile(times, 0.5), quantile(times, 0.99), len(times))
+			fmt.Printf("  next to /%-9s p50 %6.1f ms  p99 %6.1f ms (%d calls)\n", path, quantile(times, 0.5), quantile(times, 0.99), len(times))
 			p99[path] = append(p99[path], quantile(times, 0.99))
 		}
 	}
 	healthy := median(p99[paths[0]])
 	for _, path := range paths[1:] {
-		fmt.Printf("p99 beside one that is %s: %+.0f %% of that beside a healthy one\n", path, 100*(median(p99[path])/healthy-1))
+		fmt.Printf("p99 next to an endpoint that is %s: %+.0f%% compared with a healthy one\n", path, 100*(median(p99[path])/healthy-1))
 	}
 	return nil
 }

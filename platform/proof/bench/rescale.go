@@ -140,7 +140,7 @@ func rescales(ctx context.Context, r *rig, c *config, silences chan time.Duratio
 	})
 	slices.Sort(pauses)
 	slices.Sort(usual)
-	fmt.Printf("%d keys, %d MB of state, %d records/s: from the last output to the next p50 %.2f s, worst %.2f s of %d rescales; without one the longest silence is p50 %.2f s\n",
+	fmt.Printf("%d keys, %d MB of state, %d records/s: output gap p50 %.2f s, max %.2f s (%d rescales); longest gap without a rescale p50 %.2f s\n",
 		state, bytes>>20, rescaleRate, quantile(pauses, 0.5), pauses[len(pauses)-1], len(pauses), quantile(usual, 0.5))
 	return err
 }

@@ -87,7 +87,7 @@ func (r *rig) topicOf(ctx context.Context, c *weirv1.CreateTopicRequest) (jetstr
 func (r *rig) push(ctx context.Context, name, file string) error {
 	wasm, err := os.ReadFile(file)
 	if err != nil {
-		return fmt.Errorf("%w; build it by: go tool task guests:bench", err)
+		return fmt.Errorf("%w; build it with: go tool task guests:bench", err)
 	}
 	_, err = r.modules.PushModule(ctx, connect.NewRequest(&weirv1.PushModuleRequest{Name: name, Wasm: wasm}))
 	return err

@@ -89,7 +89,7 @@ func runSleepers(ctx context.Context, c *config) (err error) {
 		if end, err = s.open(ctx, c, dir); err != nil {
 			return err
 		}
-		fmt.Printf("started anew   ready %.1f s after SIGKILL%s\n", time.Since(begin).Seconds(), s.used(0))
+		fmt.Printf("restarted      ready %.1f s after SIGKILL%s\n", time.Since(begin).Seconds(), s.used(0))
 		s.watch(ctx, "asleep again")
 	}
 	if stop, err = c.profiled("wake"); err != nil {
@@ -143,7 +143,7 @@ func (s *sleepers) used(before time.Duration) string {
 	if s.pid == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", with %.1f s of processor time", (processorTime(s.pid) - before).Seconds())
+	return fmt.Sprintf(", using %.1f s of CPU time", (processorTime(s.pid) - before).Seconds())
 }
 
 // processorTime is what a process has used.
@@ -191,7 +191,7 @@ func (s *sleepers) create(ctx context.Context) error {
 		}
 		rest(ctx, time.Second)
 	}
-	fmt.Printf("created        %d topics in %.1f s, %d pipelines in %.1f s%s; all sleep after %.1f s, on %d slots\n",
+	fmt.Printf("created        %d topics in %.1f s, %d pipelines in %.1f s%s; all asleep after %.1f s, on %d slots\n",
 		s.topics+sleepersTopic, topics.Seconds(), s.topics*sleepersTopic, applied.Seconds(), used, time.Since(begin).Seconds(), sleepersSlots)
 	return nil
 }
@@ -257,7 +257,7 @@ func (s *sleepers) wake(ctx context.Context) error {
 		select {
 		case <-more:
 		case <-limit:
-			return fmt.Errorf("only %d of %d results have come", came, cap(more))
+			return fmt.Errorf("received only %d of %d results", came, cap(more))
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -266,10 +266,10 @@ func (s *sleepers) wake(ctx context.Context) error {
 	mu.Lock()
 	defer mu.Unlock()
 	if len(took) != cap(more) || len(times) != cap(more) {
-		return fmt.Errorf("%d results of %d pipelines have come, want %d", len(took), len(times), cap(more))
+		return fmt.Errorf("received %d results from %d pipelines, expected %d", len(took), len(times), cap(more))
 	}
 	slices.Sort(took)
-	fmt.Printf("woken          %d records within %s: each comes once out of %d pipelines, after p50 %.2f s, p99 %.2f s, worst %.2f s%s\n",
+	fmt.Printf("woken          %d records within %s, each emitted once by %d pipelines; latency p50 %.2f s, p99 %.2f s, max %.2f s%s\n",
 		s.topics, sleepersWake, sleepersTopic, quantile(took, 0.5), quantile(took, 0.99), quantile(took, 1), s.used(before))
 	return nil
 }

@@ -99,7 +99,8 @@ func swaps(ctx context.Context, r *rig, name, guarantee string) error {
 	slices.Sort(pauses)
 	slices.Sort(usual)
 	slices.Sort(took)
-	fmt.Printf("%-14s %d records/s: from the last output to the next p50 %.0f ms, worst %.0f ms of %d changes; without one the longest silence is p50 %.0f ms; the new code runs after p50 %.2f s\n",
+	fmt.Printf("%-14s %d records/s: output gap p50 %.0f ms, max %.0f ms (%d swaps); longest gap without a swap p50 %.0f ms; the new "+
+		"code runs after p50 %.2f s\n",
 		guarantee, swapRate, quantile(pauses, 0.5), pauses[len(pauses)-1], len(pauses), quantile(usual, 0.5), quantile(took, 0.5))
 	return r.remove(ctx, name)
 }

@@ -20,11 +20,11 @@ type clusterOptions struct {
 
 func clusterFlags() *clusterOptions {
 	c := &clusterOptions{}
-	flag.IntVar(&c.workers, "workers", 3, "workers of a cluster")
-	flag.IntVar(&c.faults, "faults", 0, "faults of a cluster (0: each kind as often as it is weighted, 43 in all)")
-	flag.StringVar(&c.plan, "plan", "", "comma-separated faults of a cluster, one after the other, instead of those of the seed")
-	flag.StringVar(&c.other, "other", "", "a weir of another version, which every second worker runs")
-	flag.BoolVar(&c.network, "network", true, "give each process of a cluster a host of its own, and cut connections (Linux, root, iproute2, nftables)")
+	flag.IntVar(&c.workers, "workers", 3, "number of workers in the cluster")
+	flag.IntVar(&c.faults, "faults", 0, "number of faults in a cluster run (0: each kind according to its weight, 43 in total)")
+	flag.StringVar(&c.plan, "plan", "", "comma-separated cluster faults to inject in order, instead of those that the seed selects")
+	flag.StringVar(&c.other, "other", "", "weir binary of another version for every second worker to run")
+	flag.BoolVar(&c.network, "network", true, "run each process in its own network namespace and inject network partitions (requires Linux, root, iproute2 and nftables)")
 	return c
 }
 
@@ -39,7 +39,7 @@ func runCluster(ctx context.Context, o e2e.ChaosOptions, c *clusterOptions) (r e
 	}
 	if c.network && o.Functions == nil { // the server of functions is on loopback
 		if all.Network, err = e2e.NewNetwork(); err != nil {
-			return r, fmt.Errorf("%w; or leave cuts out by -network=false", err)
+			return r, fmt.Errorf("%w; to run without network partitions, pass -network=false", err)
 		}
 		defer func() { err = errors.Join(err, all.Network.Close()) }()
 	}

@@ -30,23 +30,23 @@ func main() {
 
 func run(ctx context.Context) error {
 	o := e2e.ChaosOptions{Partitions: 8, Out: os.Stdout}
-	flag.Uint64Var(&o.Seed, "seed", 0, "what input and deaths follow from (0: a random one, which is printed)")
-	flag.IntVar(&o.Records, "records", 1_000_000, "records to feed")
-	flag.IntVar(&o.Keys, "keys", 0, "keys among which they are dealt out (0: 10,000, or 80,000 with state on disk, which is more than its memory holds)")
-	flag.IntVar(&o.Kills, "kills", 20, "deaths of the server, every second one inside checkpoint, commit or publish")
-	flag.IntVar(&o.Parallelism, "parallelism", 2, "tasks of each stage")
+	flag.Uint64Var(&o.Seed, "seed", 0, "seed for the input and the kills (0: a random seed, which is printed)")
+	flag.IntVar(&o.Records, "records", 1_000_000, "number of records to publish")
+	flag.IntVar(&o.Keys, "keys", 0, "number of distinct keys (0: 10,000, or 80,000 with state on disk, which exceeds its cache)")
+	flag.IntVar(&o.Kills, "kills", 20, "number of times to kill the server; every second kill occurs during a checkpoint, commit or publish")
+	flag.IntVar(&o.Parallelism, "parallelism", 2, "number of tasks per stage")
 	flag.DurationVar(&o.Interval, "interval", 250*time.Millisecond, "checkpoint interval")
-	flag.StringVar(&o.Dir, "dir", "", "folder for data and logs (default: a temporary one, kept if something fails)")
-	flag.StringVar(&o.Binary, "weir", "", "the program to test (default: built from this repository)")
-	rescale := flag.Bool("rescale", true, "rescale 2 to 5 to 3 in turn, while records flow and processes die")
-	cluster := flag.Bool("cluster", false, "several processes: three controllers and workers that are killed and suspended, instead of one server")
+	flag.StringVar(&o.Dir, "dir", "", "directory for data and logs (default: a temporary directory, which is kept after a failure)")
+	flag.StringVar(&o.Binary, "weir", "", "weir binary to test (default: built from this repository)")
+	rescale := flag.Bool("rescale", true, "rescale from 2 to 5 to 3 tasks while records flow and processes are killed")
+	cluster := flag.Bool("cluster", false, "run a cluster of three controllers and several workers, which are killed and suspended, instead of one server")
 	c := clusterFlags()
-	commands := flag.Int("functions", 0, "instead of records, give stateful functions about so many commands, in a module and at a server")
-	types := flag.Int("types", 100, "types of functions")
-	ids := flag.Int("ids", 10_000, "ids of each type")
-	flag.BoolVar(&o.Sleeps, "sleeps", false, "let records come in bursts, between which the pipeline sleeps")
-	strict := flag.Bool("strict", false, "sync everything before it is acknowledged")
-	flag.StringVar(&o.State, "state", pipelinefile.Memory, "backend of keyed state: memory, or disk with little memory")
+	commands := flag.Int("functions", 0, "send about this many commands to embedded and remote stateful functions, instead of publishing records")
+	types := flag.Int("types", 100, "number of function types")
+	ids := flag.Int("ids", 10_000, "number of IDs per function type")
+	flag.BoolVar(&o.Sleeps, "sleeps", false, "publish records in bursts, so that the pipeline sleeps in between")
+	strict := flag.Bool("strict", false, "sync all writes to disk before they are acknowledged")
+	flag.StringVar(&o.State, "state", pipelinefile.Memory, "state backend: memory, or disk with a small cache")
 	flag.Parse()
 	if o.Keys == 0 {
 		o.Keys = map[string]int{pipelinefile.Memory: 10_000, pipelinefile.Disk: 80_000}[o.State]
@@ -71,7 +71,7 @@ func run(ctx context.Context) error {
 	if *commands > 0 {
 		what = fmt.Sprintf("%d commands, %d types, %d ids", *commands, *types, *ids)
 	}
-	fmt.Printf("seed %d: %s, %d kills; %d CPUs; folder %s\n", o.Seed, what, o.Kills, runtime.NumCPU(), o.Dir)
+	fmt.Printf("seed %d: %s, %d kills; %d CPUs; directory %s\n", o.Seed, what, o.Kills, runtime.NumCPU(), o.Dir)
 	root, err := e2e.Root()
 	if err != nil {
 		return err
@@ -96,12 +96,12 @@ func run(ctx context.Context) error {
 	} else {
 		r, err = e2e.RunChaos(ctx, o)
 	}
-	fmt.Printf("seed %d: %d deaths at random, %d aimed of which %d came where aimed, %d records beside by a plain client, checkpoint %d, %d files, %s\n",
+	fmt.Printf("seed %d: %d random kills, %d targeted kills (%d hit their target), %d records from a plain client, checkpoint %d, %d files, %s\n",
 		o.Seed, r.Random, r.Aimed, r.Reached, r.Plain, r.Checkpoint, r.Files, r.Took.Round(time.Second))
 	if err != nil {
 		return fmt.Errorf("seed %d: %w; logs and data are in %s", o.Seed, err, o.Dir)
 	}
-	fmt.Println("everything held")
+	fmt.Println("all checks passed")
 	if temporary {
 		return os.RemoveAll(o.Dir)
 	}

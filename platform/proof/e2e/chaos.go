@@ -199,7 +199,7 @@ func (c *chaos) finish(ctx context.Context) error {
 	if err := c.feed.Wait(); err != nil {
 		return fmt.Errorf("feed: %w", err)
 	}
-	c.say("all %d are fed; waiting for their output", c.feed.Count())
+	c.say("published all %d records; waiting for their output", c.feed.Count())
 	return c.load.judge(ctx)
 }
 
@@ -275,7 +275,7 @@ func (c *chaos) round(ctx context.Context, p *Process, i int, d Death) (*Process
 			continue
 		case <-p.Ended():
 			if d.Place == "" || !p.Killed() {
-				return p, fmt.Errorf("the server ended by itself: %w; see %s", orNil(p.err), c.setup.LogPath())
+				return p, fmt.Errorf("the server exited unexpectedly: %w; see %s", orNil(p.err), c.setup.LogPath())
 			}
 			reached = true
 		case <-end.C:
@@ -331,7 +331,7 @@ func (c *chaos) count(i int, d Death, reached bool) {
 		c.report.Aimed++
 		note = " (not reached: killed at random)"
 	}
-	c.say("kill %d/%d: %s%s; %d fed", i+1, c.o.Kills, d, note, c.feed.Count())
+	c.say("kill %d/%d: %s%s; %d published", i+1, c.o.Kills, d, note, c.feed.Count())
 }
 
 // next starts the process that is to live on after the last death.
@@ -368,7 +368,7 @@ func (c *records) judge(ctx context.Context) error {
 	}
 	var wrong Mismatch
 	if _, err := ReadStream(ctx, c.nc, c.streams["violations"], 1, func(m Message) error {
-		wrong.add("the guest saw %d violations of its sequences", m.Rows())
+		wrong.add("the guest detected %d sequence violations", m.Rows())
 		return nil
 	}); err != nil {
 		return err
@@ -376,7 +376,7 @@ func (c *records) judge(ctx context.Context) error {
 	if err := errors.Join(first.Verdict(sent), second.Verdict(), wrong.orNil()); err != nil {
 		return err
 	}
-	c.say("output: nothing lost, doubled or reordered in %d and %d rows", first.Rows, second.Rows)
+	c.say("output: no lost, duplicated or reordered rows among %d and %d", first.Rows, second.Rows)
 	return c.files(ctx)
 }
 
@@ -426,7 +426,7 @@ func (c *records) files(ctx context.Context) error {
 	if err := c.w.CheckState(ctx, f, c.report.Checkpoint); err != nil {
 		return err
 	}
-	c.say("state: as the model says, in checkpoint %d", c.report.Checkpoint)
+	c.say("state: checkpoint %d matches the model", c.report.Checkpoint)
 	return nil
 }
 
@@ -445,10 +445,10 @@ func (c *chaos) awaitSweep(ctx context.Context, retained []uint64) error {
 		case len(missing) > 0:
 			return fmt.Errorf("files of retained checkpoints are missing: %v", missing)
 		case err == nil && len(orphans) == 0:
-			c.say("files: %d, all of them needed by checkpoints %v", c.report.Files, retained)
+			c.say("files: all %d are referenced by checkpoints %v", c.report.Files, retained)
 			return nil
 		case time.Now().After(deadline) && err == nil:
-			return fmt.Errorf("%d files that nothing needs are left after sweeping, such as %s; retained: %v", len(orphans), orphans[0], retained)
+			return fmt.Errorf("%d unreferenced files remain after garbage collection, such as %s; retained checkpoints: %v", len(orphans), orphans[0], retained)
 		case time.Now().After(deadline) && !errors.Is(err, blob.ErrNotFound) && !errors.Is(err, os.ErrNotExist):
 			return err
 		}

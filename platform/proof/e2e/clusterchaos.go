@@ -90,7 +90,7 @@ func RunClusterChaos(ctx context.Context, o ClusterChaosOptions) (ChaosReport, e
 	if o.Network != nil {
 		bucket, err := s3test.Start(o.Network.Address(objectHost) + ":0")
 		if err != nil {
-			return c.report, fmt.Errorf("start a store of objects: %w", err)
+			return c.report, fmt.Errorf("start an object store: %w", err)
 		}
 		defer bucket.Close()
 		c.blobs = bucket.URL(s3test.Bucket, "weir") + "&anonymous=true"
@@ -125,7 +125,7 @@ func (o ClusterChaosOptions) plan(rng *rand.Rand) ([]fault, error) {
 	for _, name := range o.Plan {
 		i := slices.IndexFunc(known, func(f fault) bool { return f.name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("there is no fault %q here; there are %v", name, known)
+			return nil, fmt.Errorf("unknown fault %q; available faults: %v", name, known)
 		}
 		out = append(out, known[i])
 	}
@@ -174,7 +174,7 @@ func (c *clusterChaos) to(controller int) *Client {
 
 // next lets one thing fail while its share of the records is fed.
 func (c *clusterChaos) next(ctx context.Context, i int, f fault) error {
-	c.say("fault %d/%d: %s; %d fed", i+1, len(c.faults), f.name, c.feed.Count())
+	c.say("fault %d/%d: %s; %d published", i+1, len(c.faults), f.name, c.feed.Count())
 	c.now = i
 	feeding, stop := context.WithCancel(ctx)
 	fed := make(chan struct{})
@@ -301,7 +301,7 @@ func (c *clusterChaos) aim(ctx context.Context, m *Member, place string) error {
 	case <-m.process.Ended():
 		c.report.Reached++
 		if !m.process.Killed() {
-			return fmt.Errorf("%s ended by itself: %w; see %s", m.Name, orNil(m.process.err), m.Log)
+			return fmt.Errorf("%s exited unexpectedly: %w; see %s", m.Name, orNil(m.process.err), m.Log)
 		}
 	case <-time.After(faultTime):
 		m.Kill()

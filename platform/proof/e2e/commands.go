@@ -213,9 +213,9 @@ func (l *commandLoad) judge(ctx context.Context) error {
 	stream := l.streams["told"]
 	at, err := Follow(ctx, l.nc, stream, 0, patience, l.heard.visit, func() bool { return len(l.heard.nodes) == len(l.model.Egress) })
 	if err != nil {
-		return errors.Join(fmt.Errorf("%d of %d commands were told: %w", len(l.heard.nodes), len(l.model.Egress), err), l.status(ctx))
+		return errors.Join(fmt.Errorf("%d of %d commands produced their output: %w", len(l.heard.nodes), len(l.model.Egress), err), l.status(ctx))
 	}
-	l.say("all %d commands with something to tell did so", len(l.heard.nodes))
+	l.say("all %d commands with output have produced it", len(l.heard.nodes))
 	if at, err = l.verify(ctx, stream, at); err != nil {
 		return errors.Join(err, l.status(ctx))
 	}
@@ -225,7 +225,7 @@ func (l *commandLoad) judge(ctx context.Context) error {
 	if _, err := ReadStream(ctx, l.nc, stream, at+1, l.heard.visit); err != nil { // what came now would be too much
 		return err
 	}
-	l.say("%d commands to %d addresses: nothing lost, doubled or out of order; the server failed %d of %d calls", l.nodes, len(l.model.Counts), l.server.Failures, l.server.Calls)
+	l.say("%d commands to %d addresses: none lost, duplicated or reordered; the server failed %d of %d calls", l.nodes, len(l.model.Counts), l.server.Failures, l.server.Calls)
 	return nil
 }
 
@@ -258,10 +258,10 @@ func (l *commandLoad) verify(ctx context.Context, stream string, at uint64) (uin
 		l.heard.verified = 0
 		var err error
 		if at, err = Follow(ctx, l.nc, stream, at, patience, l.heard.visit, func() bool { return l.heard.verified == n }); err != nil {
-			return at, fmt.Errorf("%d of %d addresses said what they keep: %w", l.heard.verified, n, err)
+			return at, fmt.Errorf("%d of %d addresses reported their state: %w", l.heard.verified, n, err)
 		}
 		if round == verifyRounds && len(l.heard.short) > 0 {
-			return at, fmt.Errorf("%d addresses have not carried out all of their commands, such as %s", len(l.heard.short), l.heard.short[0])
+			return at, fmt.Errorf("%d addresses have not executed all of their commands, such as %s", len(l.heard.short), l.heard.short[0])
 		}
 		ask = ask[:0]
 		for _, s := range l.heard.short {
@@ -313,18 +313,18 @@ func (h *heard) told(t *functiontest.Told) error {
 	case t.Wrong != "":
 		return errors.New(t.Wrong)
 	case t.Seq != h.places[t.From]:
-		return fmt.Errorf("%s told its %d. thing where the %d. was to come", t.From, t.Seq, h.places[t.From])
+		return fmt.Errorf("%s emitted output number %d, expected %d", t.From, t.Seq, h.places[t.From])
 	case t.Node == 0:
 		h.verified++
 		count, sum := h.model.Counts[t.From], h.model.Sums[t.From]
 		if t.Count > count || t.Count == count && t.Sum != sum {
-			return fmt.Errorf("%s has carried out %d commands that come to %d, want %d and %d", t.From, t.Count, t.Sum, count, sum)
+			return fmt.Errorf("%s has executed %d commands with the sum %d, expected %d and %d", t.From, t.Count, t.Sum, count, sum)
 		}
 		if t.Count < count {
 			h.short = append(h.short, short{t.From, t.Count, count})
 		}
 	case !known || t.Add != want || h.nodes[t.Node]:
-		return fmt.Errorf("%s told %d of command %d, want %d; known %t, told before %t", t.From, t.Add, t.Node, want, known, h.nodes[t.Node])
+		return fmt.Errorf("%s emitted %d for command %d, expected %d; known: %t, emitted before: %t", t.From, t.Add, t.Node, want, known, h.nodes[t.Node])
 	default:
 		h.nodes[t.Node] = true
 	}

@@ -50,7 +50,7 @@ func (c *clusterChaos) cut(ctx context.Context, these, those []string, how time.
 	if err != nil {
 		return err
 	}
-	c.say("  cut for %s; a new checkpoint %s after that", how.Round(time.Millisecond), time.Since(begin).Round(time.Millisecond))
+	c.say("  partitioned for %s; the next checkpoint followed after %s", how.Round(time.Millisecond), time.Since(begin).Round(time.Millisecond))
 	return nil
 }
 
@@ -74,7 +74,7 @@ func (c *clusterChaos) cutFromLeader(ctx context.Context) error {
 
 func (c *clusterChaos) cutWorkers(ctx context.Context) error {
 	if len(c.cluster.Workers) < 2 {
-		return fmt.Errorf("a cut between workers needs two")
+		return fmt.Errorf("a network partition between workers requires two workers")
 	}
 	i := c.rng.Perm(len(c.cluster.Workers))
 	return c.cut(ctx, addresses(c.cluster.Workers[i[0]]), addresses(c.cluster.Workers[i[1]]), c.while())

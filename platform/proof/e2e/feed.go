@@ -107,7 +107,7 @@ func store(ctx context.Context, js jetstream.JetStream, stream string, m *nats.M
 		case sequence > last:
 			return sequence, nil // it was stored and the answer was lost
 		case sequence < last:
-			return 0, fmt.Errorf("subject %s ends at %d, %d was acknowledged: the log lost it", m.Subject, sequence, last)
+			return 0, fmt.Errorf("subject %s ends at %d, but %d was acknowledged: NATS lost a record", m.Subject, sequence, last)
 		}
 	}
 }

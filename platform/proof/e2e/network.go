@@ -88,7 +88,7 @@ func freePrefix(seed int) (string, error) {
 			return prefix, nil
 		}
 	}
-	return "", fmt.Errorf("all %d networks for tests are in use: ip link shows them, named weir and a process", networks)
+	return "", fmt.Errorf("all %d test networks are in use; ip link lists them as weir followed by a process ID", networks)
 }
 
 // Address is that of a host by its number.

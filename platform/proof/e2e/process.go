@@ -26,7 +26,7 @@ const (
 )
 
 // ErrDied says that the process ended before it was ready, as a failpoint asks.
-var ErrDied = errors.New("the server ended before it was ready")
+var ErrDied = errors.New("the server exited before it was ready")
 
 // Setup says how servers of one test are started. All runs share the ports, so
 // that clients find the next process by reconnecting.
@@ -176,7 +176,7 @@ func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 func (p *Process) Stop() error {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		<-p.ended
-		return fmt.Errorf("stop the server: it had ended by itself: %w", orNil(p.err))
+		return fmt.Errorf("stop the server: it had already exited: %w", orNil(p.err))
 	}
 	select {
 	case <-p.ended:

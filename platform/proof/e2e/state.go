@@ -96,7 +96,7 @@ func entryName(state string, key, sub []byte) string {
 func (e entries) Load(s state.Entry) error {
 	name := entryName(s.State, s.Key, s.Sub)
 	if _, twice := e[name]; twice {
-		return fmt.Errorf("state %s is there twice", name)
+		return fmt.Errorf("state %s appears twice", name)
 	}
 	e[name] = bytes.Clone(s.Value)
 	return nil
@@ -155,16 +155,16 @@ func (m *Mismatch) compare(operator string, got, want map[string][]byte) {
 	for name, value := range want {
 		have, ok := got[name]
 		if !ok {
-			m.add("state of %s: %s is not there", operator, name)
+			m.add("state of %s: %s is missing", operator, name)
 			continue
 		}
 		if !sameRow(have, value) {
-			m.add("state of %s: %s is %x, the model %x", operator, name, have, value)
+			m.add("state of %s: %s is %x, but the model has %x", operator, name, have, value)
 		}
 	}
 	for name := range got {
 		if _, ok := want[name]; !ok {
-			m.add("state of %s: %s is there and should not", operator, name)
+			m.add("state of %s: unexpected entry %s", operator, name)
 		}
 	}
 }

@@ -82,7 +82,7 @@ func parseMessage(msg jetstream.Msg, sequence uint64) (Message, error) {
 	tokens := strings.Split(msg.Subject(), ".")
 	m := Message{Sequence: sequence}
 	if len(tokens) < 6 {
-		return m, fmt.Errorf("subject %s is none of a topic", msg.Subject())
+		return m, fmt.Errorf("subject %s does not belong to a topic", msg.Subject())
 	}
 	var err error
 	if m.Partition, err = strconv.Atoi(tokens[4]); err != nil {
@@ -120,7 +120,7 @@ func Follow(ctx context.Context, nc *nats.Conn, stream string, after uint64, pat
 		if last > before {
 			quiet = time.Now()
 		} else if time.Since(quiet) > patience {
-			return last, fmt.Errorf("stream %s: nothing came for %s and more was expected", stream, patience)
+			return last, fmt.Errorf("stream %s: no message for %s, but more were expected", stream, patience)
 		}
 		if err := pause(ctx, pollEvery); err != nil {
 			return last, err

@@ -13,7 +13,7 @@ import (
 func Maven(name string, pom, program []byte) (dir, why string) {
 	for _, program := range []string{"java", "mvn"} {
 		if _, err := exec.LookPath(program); err != nil {
-			return "", program + " is missing: " + name + " needs it (task tools installs it where it can)"
+			return "", program + " is missing: " + name + " requires it (go tool task tools installs it)"
 		}
 	}
 	base, err := os.UserCacheDir()
@@ -38,7 +38,7 @@ func Maven(name string, pom, program []byte) (dir, why string) {
 	c := exec.Command("mvn", "-B", "-q", "dependency:copy-dependencies", "-DincludeScope=runtime", "-DoutputDirectory=lib")
 	c.Dir = work
 	if out, err := c.CombinedOutput(); err != nil {
-		return "", fmt.Sprintf("what %s needs cannot be fetched: %v\n%s", name, err, out)
+		return "", fmt.Sprintf("cannot download the dependencies of %s: %v\n%s", name, err, out)
 	}
 	if program != nil {
 		source := filepath.Join(work, "Main.java")
@@ -46,7 +46,7 @@ func Maven(name string, pom, program []byte) (dir, why string) {
 			return "", err.Error()
 		}
 		if out, err := exec.Command("javac", "-cp", filepath.Join(work, "lib", "*"), "-d", filepath.Join(work, "classes"), source).CombinedOutput(); err != nil {
-			return "", fmt.Sprintf("what starts %s cannot be compiled: %v\n%s", name, err, out)
+			return "", fmt.Sprintf("cannot compile the launcher of %s: %v\n%s", name, err, out)
 		}
 	}
 	if err := os.Rename(work, dir); err != nil {

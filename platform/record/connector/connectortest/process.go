@@ -30,7 +30,7 @@ type Process struct {
 func Begin(find []string, prepare func(*Process) error, start func(*Process) *exec.Cmd, ready func(*Process) error) (p *Process, why string) {
 	for _, program := range find {
 		if _, err := exec.LookPath(program); err != nil {
-			return nil, program + " is missing (task tools installs it where it can)"
+			return nil, program + " is missing (go tool task tools installs it)"
 		}
 	}
 	dir, err := os.MkdirTemp("", "weir-"+filepath.Base(find[0])+"-")
@@ -94,7 +94,7 @@ func (p *Process) Start() error {
 			p.Kill()
 		}
 		text, _ := os.ReadFile(log.Name())
-		return errors.Join(fmt.Errorf("%s does not start: %w", filepath.Base(p.cmd.Path), err), errors.New(string(text)))
+		return errors.Join(fmt.Errorf("%s failed to start: %w", filepath.Base(p.cmd.Path), err), errors.New(string(text)))
 	}
 }
 

@@ -50,7 +50,7 @@ func program() string {
 
 func create() (*Server, string) {
 	if _, err := os.Stat(program()); err != nil {
-		return nil, "MinIO is missing (task tools installs it where it can)"
+		return nil, "MinIO is missing (go tool task tools installs it)"
 	}
 	p, why := connectortest.Begin([]string{program()}, func(p *connectortest.Process) error {
 		return os.Mkdir(filepath.Join(p.Dir, "data"), 0o755)

@@ -20,7 +20,7 @@ func init() {
 	weir.On(alarm, weir.AsBytes, func(ctx *weir.Context, m *[]byte) error {
 		v := *m
 		if len(v) != 9 {
-			return errors.New("a message of other than 9 bytes")
+			return errors.New("expected a message of 9 bytes")
 		}
 		if v[8] == 1 {
 			rung.Send(ctx, ctx.Self().ID, v)

@@ -21,7 +21,7 @@ func init() {
 		*bounced.Edit(ctx)++
 		v := *m
 		if len(v) < 16 {
-			return errors.New("a message of fewer than 16 bytes")
+			return errors.New("expected a message of at least 16 bytes")
 		}
 		x, n := binary.LittleEndian.Uint64(v), binary.LittleEndian.Uint64(v[8:])
 		x ^= x << 13

@@ -27,7 +27,7 @@ func init() {
 			x ^= x << 17
 		}
 		if x == 0 {
-			return errors.New("a generator of random numbers came to zero")
+			return errors.New("the random number generator reached zero")
 		}
 		t := costlyRunning.Edit(ctx)
 		t.Count++

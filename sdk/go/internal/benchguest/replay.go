@@ -47,7 +47,7 @@ func run(args []string) error {
 	for len(data) >= 4 {
 		n := int(binary.LittleEndian.Uint32(data))
 		if n > len(data)-4 {
-			return errors.New("the file ends within a container")
+			return errors.New("the file ends in the middle of a container")
 		}
 		containers = append(containers, aligned(data[4:4+n]))
 		data = data[4+n:]

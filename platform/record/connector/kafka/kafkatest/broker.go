@@ -88,7 +88,7 @@ func create() (b *Broker, why string) {
 	format := b.java("kafka.tools.StorageTool", "format", "--standalone", "-t", "d2VpcndlaXJ3ZWlyd2VpcA", "-c", b.config(),
 		"-S", scram("SCRAM-SHA-256", User, UserPassword), "-S", scram("SCRAM-SHA-512", User, UserPassword), "-S", scram("SCRAM-SHA-512", Admin, AdminPassword))
 	if out, err := format.CombinedOutput(); err != nil {
-		return nil, fmt.Sprintf("format the broker's folder: %v\n%s", err, out)
+		return nil, fmt.Sprintf("format the broker's directory: %v\n%s", err, out)
 	}
 	if err := b.Start(); err != nil {
 		return nil, err.Error()
@@ -186,7 +186,7 @@ func (b *Broker) Start() error {
 			b.Kill()
 		}
 		text, _ := os.ReadFile(log.Name())
-		return fmt.Errorf("the broker does not start: %w\n%s", err, text)
+		return fmt.Errorf("the broker failed to start: %w\n%s", err, text)
 	}
 }
 

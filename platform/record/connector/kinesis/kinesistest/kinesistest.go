@@ -25,7 +25,7 @@ var Shared = connectortest.Real[*Server]{Create: create, End: (*Server).End}
 func install() (path, why string) {
 	for _, program := range []string{"node", "npm"} {
 		if _, err := exec.LookPath(program); err != nil {
-			return "", program + " is missing, on which the server for tests runs (task tools installs it where it can)"
+			return "", program + " is missing, but the test server requires it (go tool task tools installs it)"
 		}
 	}
 	base, err := os.UserCacheDir()
@@ -47,7 +47,7 @@ func install() (path, why string) {
 	defer func() { _ = os.RemoveAll(work) }()
 	npm := exec.Command("npm", "install", "--prefix", work, "--omit=optional", "--no-audit", "--no-fund", "--silent", "kinesalite@"+version)
 	if out, err := npm.CombinedOutput(); err != nil {
-		return "", fmt.Sprintf("the server for tests cannot be fetched: %v\n%s", err, out)
+		return "", fmt.Sprintf("cannot download the test server: %v\n%s", err, out)
 	}
 	if err := os.Rename(work, dir); err != nil {
 		if _, err := os.Stat(path); err != nil {
