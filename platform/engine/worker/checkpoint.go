@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/backoff"
@@ -28,7 +29,8 @@ type pending struct {
 
 // write puts the part where it lasts, trying again for as long as the attempt lives.
 func (j *Job) write(p *pending, attempt uint64) {
-	defer releaseAll(p.got)
+	release := sync.OnceFunc(func() { releaseAll(p.got) })
+	defer release()
 	ack := Ack{UID: j.uid, Attempt: attempt, Checkpoint: p.barrier.ID}
 	var ops []snapshot.OperatorSnapshot
 	for _, s := range p.got {
@@ -70,6 +72,7 @@ func (j *Job) write(p *pending, attempt uint64) {
 		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, "")
 	}
 	ack.left, ack.MinInterval = standingOf(&ack, ops), j.minInterval()
+	release() // before the acknowledgement, after which the next barrier can freeze the state again
 	j.mu.Lock()
 	if j.lastTransaction > ack.Checkpoint {
 		ack.LastTransaction = j.lastTransaction
