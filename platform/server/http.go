@@ -52,7 +52,7 @@ func (s *process) serve() error {
 		})
 		mux.Handle("/", s.toLeader(api))
 	case s.options.has(RoleGateway):
-		mux.Handle("/", rpc.Proxy(&rpcretry.Way{Next: s.passing(), Target: func() (string, error) { return s.client.URL(), nil }, Failed: s.client.Failed, Silent: s.pulse().silent}))
+		mux.Handle("/", rpc.Proxy(&rpcretry.Transport{Next: s.passing(), Target: func() (string, error) { return s.client.URL(), nil }, Failed: s.client.Failed, Silent: s.pulse().silent}))
 		pages := console.Handler(web.Files())
 		mux.Handle("GET /{$}", pages)
 		mux.Handle("GET "+auth.ConsolePath, pages)
@@ -117,7 +117,7 @@ func (s *process) toLeader(here http.Handler) http.Handler {
 	if s.client == nil {
 		return here
 	}
-	proxy := rpc.Proxy(&rpcretry.Way{Next: s.passing(), Target: s.whoLeads, Silent: s.pulse().silentFormer(s.leaderURL)})
+	proxy := rpc.Proxy(&rpcretry.Transport{Next: s.passing(), Target: s.whoLeads, Silent: s.pulse().silentFormer(s.leaderURL)})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.node.Leads() || rpc.Local(r.URL.Path) || rpc.Tells(r.URL.Path) && s.diagnosesLocally(r.Context()) {
 			here.ServeHTTP(w, r)

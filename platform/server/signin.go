@@ -29,7 +29,7 @@ func (s *process) signIn() (http.Handler, error) {
 }
 
 // issue makes a token for somebody who has signed in.
-func (s *process) issue(ctx context.Context, p signin.Person, lasts time.Duration) (string, time.Time, error) {
+func (s *process) issue(ctx context.Context, p signin.User, lasts time.Duration) (string, time.Time, error) {
 	label := "signed in: " + strings.ToValidUTF8(p.Name, "")
 	label = strings.ToValidUTF8(label[:min(len(label), catalog.MaxLabelBytes)], "")
 	t, known, err := rpc.CreateToken(ctx, s.node, catalog.CreateToken{Role: catalog.Role(p.Role), Namespace: p.Namespace, Label: label}, lasts)

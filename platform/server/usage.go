@@ -14,7 +14,7 @@ import (
 // meterUsage makes what sums up the tasks of this process.
 func (s *process) meterUsage() *usage.Meter {
 	return usage.NewMeter(usage.MeterOptions{
-		Worker: s.options.WorkerID, Store: usage.OpenBook(s.conn), Log: s.log(), Clock: s.options.Clock,
+		Worker: s.options.WorkerID, Store: usage.OpenLog(s.conn), Log: s.log(), Clock: s.options.Clock,
 		Read: func() (out []usage.Reading) {
 			for _, uid := range s.agent.Worker().Jobs() {
 				if j := s.agent.Worker().Job(uid); j != nil {

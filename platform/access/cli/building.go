@@ -43,7 +43,7 @@ func (a *app) buildChanged(ctx context.Context, file string) error {
 			continue
 		}
 		err := a.build(ctx, m)
-		if errors.Is(err, building.ErrNoTools) && state == building.Changed {
+		if errors.Is(err, building.ErrToolNotInstalled) && state == building.Changed {
 			a.caution(fmt.Sprintf("%s is older than its source, but its build tool is not installed; using the existing module", path), "")
 			continue
 		}
@@ -65,7 +65,7 @@ func (a *app) build(ctx context.Context, m building.Module) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case errors.Is(err, building.ErrNoTools):
+	case errors.Is(err, building.ErrToolNotInstalled):
 		return fail(ExitFailure, err, "install the build tool, or build the module elsewhere and copy it here")
 	case err != nil:
 		return fail(ExitRefused, err, "fix the source, or build the module manually")

@@ -73,7 +73,7 @@ func (a *app) connect() (*clients, error) {
 	}
 	servers := &failover{servers: urls, next: transport}
 	httpc := &http.Client{Transport: &bearer{token: token, next: servers}}
-	opts := []connect.ClientOption{connect.WithHTTPGet(), connect.WithInterceptors(rpcretry.Calls())}
+	opts := []connect.ClientOption{connect.WithHTTPGet(), connect.WithInterceptors(rpcretry.Interceptor())}
 	return &clients{
 		url:        base,
 		servers:    servers,

@@ -26,7 +26,7 @@ of kubectl proxy, or to the API server with --api-token-file and --api-ca.`,
 		Example: "  weir kubernetes --api http://127.0.0.1:8001\n  weir kubernetes --workers weir/weir-workers --min-workers 1 --max-workers 20 --slots 8",
 		Args:    names(),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
-			reach, err := kubernetes.InPod()
+			reach, err := kubernetes.InCluster()
 			if api != "" {
 				var pem []byte
 				if authority != "" {
@@ -34,7 +34,7 @@ of kubectl proxy, or to the API server with --api-token-file and --api-ca.`,
 						return usageError(fmt.Errorf("--api-ca: %w", err), "specify a PEM file")
 					}
 				}
-				reach, err = kubernetes.At(api, tokenFile, pem)
+				reach, err = kubernetes.NewAPI(api, tokenFile, pem)
 			}
 			if err != nil {
 				return usageError(err, "specify the API server with --api; kubectl proxy serves it at http://127.0.0.1:8001")

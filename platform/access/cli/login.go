@@ -67,7 +67,7 @@ The session token is stored in a file that only you can read.`,
 		RunE: a.call(func(cmd *cobra.Command, c *clients, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), signInLimit)
 			defer cancel()
-			var how signin.How
+			var how signin.ProviderInfo
 			if err := c.getJSON(ctx, "/how", &how); err != nil {
 				return err
 			}
@@ -184,7 +184,7 @@ func (c *clients) redeem(ctx context.Context, code, verifier string) (*signin.Is
 }
 
 // signInCode has somebody sign in, and gives the code with which that ends.
-func (a *app) signInCode(ctx context.Context, how signin.How, challenge string, byHand bool) (string, error) {
+func (a *app) signInCode(ctx context.Context, how signin.ProviderInfo, challenge string, byHand bool) (string, error) {
 	ask := url.Values{"challenge": {challenge}, "port": {"0"}}
 	if byHand {
 		fmt.Fprintf(a.env.Stderr, "Open this URL in a browser and sign in to %s:\n\n  %s?%s\n\nCode: ", how.Provider, how.URL, ask.Encode())

@@ -65,7 +65,7 @@ pipeline apply FILE.sql.`,
 			if !follow && frontend.Lasting("", text) {
 				return a.defineTables(cmd.Context(), c, text)
 			}
-			for i, question := range frontend.Questions(text) {
+			for i, question := range frontend.SplitQueries(text) {
 				if i > 0 && o == formatTable {
 					fmt.Fprintln(a.env.Stdout)
 				}

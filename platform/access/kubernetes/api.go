@@ -39,19 +39,19 @@ type API struct {
 	token func() string // read anew: it changes within the hour
 }
 
-// InPod returns the API server of the cluster in which this process runs.
-func InPod() (*API, error) {
+// InCluster returns the API server of the cluster in which this process runs.
+func InCluster() (*API, error) {
 	host, port := os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")
 	authority, err := os.ReadFile(filepath.Join(account, "ca.crt"))
 	if host == "" || err != nil {
 		return nil, errors.Join(errors.New("not running in a Kubernetes pod, or the pod has no service account"), err)
 	}
-	return At("https://"+net.JoinHostPort(host, port), filepath.Join(account, "token"), authority)
+	return NewAPI("https://"+net.JoinHostPort(host, port), filepath.Join(account, "token"), authority)
 }
 
-// At returns a client for the API server at an address. Without a token file it sends no
+// NewAPI returns a client for the API server at an address. Without a token file it sends no
 // credentials, as for kubectl proxy. Without CA certificates it uses the system's trust store.
-func At(url, tokenFile string, authorities []byte) (*API, error) {
+func NewAPI(url, tokenFile string, authorities []byte) (*API, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if len(authorities) > 0 {
 		pool := x509.NewCertPool()

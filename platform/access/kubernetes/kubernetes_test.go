@@ -73,7 +73,7 @@ func newCluster() (*cluster, string) {
 	}, func(p *connectortest.Process) error {
 		authority, err := os.ReadFile(filepath.Join(p.Dir, "apiserver.crt"))
 		if err == nil {
-			c.api, err = At("https://"+p.Address(), filepath.Join(p.Dir, "token"), authority)
+			c.api, err = NewAPI("https://"+p.Address(), filepath.Join(p.Dir, "token"), authority)
 		}
 		if err == nil {
 			err = c.api.do(context.Background(), http.MethodGet, "/readyz", "", nil, nil)

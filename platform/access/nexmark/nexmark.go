@@ -115,14 +115,14 @@ func one(ctx context.Context, name string, o *Options) (r Result, err error) {
 	}
 	defer stop()
 	client := weirv1connect.NewPipelineServiceClient(http.DefaultClient, s.URL())
-	began, cpu, making := time.Now(), processTime(), nexmark.Spent()
+	began, cpu, making := time.Now(), processTime(), nexmark.GeneratorCPU()
 	if _, err := client.ApplyPipeline(ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: file})); err != nil {
 		return r, err
 	}
 	if err := finished(ctx, client, name); err != nil {
 		return r, err
 	}
-	return Result{name, o.Events, time.Since(began), processTime() - cpu, nexmark.Spent() - making}, nil
+	return Result{name, o.Events, time.Since(began), processTime() - cpu, nexmark.GeneratorCPU() - making}, nil
 }
 
 // lookEvery is often enough for people; each look costs the server a millisecond.

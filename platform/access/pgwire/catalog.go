@@ -26,8 +26,8 @@ type about struct {
 	listed    bool
 }
 
-func (a *about) world() *dialect.World {
-	return &dialect.World{User: a.user, Database: a.namespace, Process: a.id, Setting: a.settings.get, Type: a.typeOf, Table: func(name string) uint32 {
+func (a *about) world() *dialect.SessionValues {
+	return &dialect.SessionValues{User: a.user, Database: a.namespace, Process: a.id, Setting: a.settings.get, Type: a.typeOf, Table: func(name string) uint32 {
 		for _, known := range a.tables() {
 			if known == name {
 				return numberOf(name)

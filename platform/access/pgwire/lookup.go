@@ -19,7 +19,7 @@ func (c *session) prepareLookup(p *prepared) query.Lookup {
 		placeholders[i] = typed(query.Placeholder(i), kind)
 	}
 	stable := true // the translation uses nothing that can change during the session
-	sql := s.In(&dialect.World{
+	sql := s.In(&dialect.SessionValues{
 		User: c.user, Database: c.namespace, Process: c.id,
 		Setting: func(string) string { stable = false; return "" },
 		Type:    func(string) string { stable = false; return "" },

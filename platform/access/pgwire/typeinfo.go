@@ -75,7 +75,7 @@ func typeInformation(parameters []string) *meaning {
 	}
 	wanted := digitRuns.FindAllString(strings.Join(parameters, " "), -1)
 	for _, t := range dialect.Types {
-		if element, ok := dialect.TypeNumbered(elementOID(t.OID)); ok && slices.Contains(wanted, strconv.FormatUint(uint64(t.OID), 10)) {
+		if element, ok := dialect.TypeByOID(elementOID(t.OID)); ok && slices.Contains(wanted, strconv.FormatUint(uint64(t.OID), 10)) {
 			// The kind b and the delimiter "," are bytes, and so in Base64.
 			m.ready.Rows = append(m.ready.Rows, fmt.Sprintf(`[%d,"pg_catalog",%q,"Yg==",null,%d,"LA==",null,null,null,0,null,%q,null]`, t.OID, t.Internal, element.OID, element.Name))
 		}

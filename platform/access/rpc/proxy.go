@@ -57,7 +57,7 @@ var settles = map[string]bool{
 
 // Proxy passes calls of any of the API's protocols on, by a way whose transport speaks
 // HTTP/2. A call that a change of leader cuts off is repeated where that does nothing twice.
-func Proxy(way *rpcretry.Way) http.Handler {
+func Proxy(way *rpcretry.Transport) http.Handler {
 	writer := connect.NewErrorWriter()
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) {
 		if errors.Is(err, rpcretry.ErrNowhere) || rpcretry.NotSent(err) {

@@ -28,7 +28,7 @@ func TestOnlyCallsThatMayBeDoneTwiceAreRepeatedWhenALeaderDiesOverThem(t *testin
 			panic(http.ErrAbortHandler)
 		}))
 		leads.Store(&dies.URL)
-		proxy := Proxy(&rpcretry.Way{Next: http.DefaultTransport, Target: func() (string, error) { return *leads.Load(), nil }})
+		proxy := Proxy(&rpcretry.Transport{Next: http.DefaultTransport, Target: func() (string, error) { return *leads.Load(), nil }})
 		answer := httptest.NewRecorder()
 		call := httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, strings.NewReader("{}"))
 		call.Header.Set("Content-Type", "application/json")
@@ -44,7 +44,7 @@ func TestOnlyCallsThatMayBeDoneTwiceAreRepeatedWhenALeaderDiesOverThem(t *testin
 func TestProxyExplainsAnUntrustedLeaderCertificate(t *testing.T) {
 	leader := httptest.NewTLSServer(http.NotFoundHandler())
 	defer leader.Close()
-	proxy := Proxy(&rpcretry.Way{Next: &http.Transport{}, Target: func() (string, error) { return leader.URL, nil }})
+	proxy := Proxy(&rpcretry.Transport{Next: &http.Transport{}, Target: func() (string, error) { return leader.URL, nil }})
 	response := httptest.NewRecorder()
 	request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, weirv1connect.TopicServiceCreateTopicProcedure, strings.NewReader("{}"))
 	request.Header.Set("Content-Type", "application/json")

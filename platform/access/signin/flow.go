@@ -42,20 +42,20 @@ type flow struct {
 
 // grant is a code for the command line: who can show what its challenge was made of gets the token.
 type grant struct {
-	Person    Person
+	Person    User
 	Challenge string
 	Until     int64
 }
 
-// How describes the identity provider and the sign-in URL.
-type How struct {
+// ProviderInfo describes the identity provider and the sign-in URL.
+type ProviderInfo struct {
 	Provider string `json:"provider"`
 	URL      string `json:"url"`
 }
 
 // Issued is the token that the CLI receives.
 type Issued struct {
-	Person
+	User
 	Token   string    `json:"token"`
 	Expires time.Time `json:"expires"`
 }
@@ -71,7 +71,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.comeBack(w, r)
 	case "GET " + howPath:
 		issuer, _ := url.Parse(h.o.Issuer) // New has read it
-		writeJSON(w, How{Provider: issuer.Host, URL: h.base(r) + Path})
+		writeJSON(w, ProviderInfo{Provider: issuer.Host, URL: h.base(r) + Path})
 	case "POST " + tokenPath:
 		h.redeem(w, r)
 	case "POST " + endPath:
@@ -162,30 +162,30 @@ func (h *Handler) comeBack(w http.ResponseWriter, r *http.Request) {
 }
 
 // ask exchanges the provider's code for its token about a person, and checks that.
-func (h *Handler) ask(r *http.Request, f flow, code string) (Person, error) {
+func (h *Handler) ask(r *http.Request, f flow, code string) (User, error) {
 	p, err := h.known()
 	if err != nil {
-		return Person{}, err
+		return User{}, err
 	}
 	ctx := h.context(r.Context())
 	answer, err := h.client(r, p).Exchange(ctx, code, oauth2.VerifierOption(f.Verifier))
 	if err != nil {
-		return Person{}, fmt.Errorf("exchange the authorization code with the identity provider: %w", err)
+		return User{}, fmt.Errorf("exchange the authorization code with the identity provider: %w", err)
 	}
 	raw, ok := answer.Extra("id_token").(string)
 	if !ok {
-		return Person{}, fmt.Errorf("the identity provider returned no id_token; it must support OpenID Connect, not only OAuth")
+		return User{}, fmt.Errorf("the identity provider returned no id_token; it must support OpenID Connect, not only OAuth")
 	}
 	t, err := p.Verifier(&oidc.Config{ClientID: h.o.ClientID, Now: h.d.Clock}).Verify(ctx, raw)
 	if err != nil {
-		return Person{}, fmt.Errorf("invalid ID token: %w", err)
+		return User{}, fmt.Errorf("invalid ID token: %w", err)
 	}
 	if !same(t.Nonce, f.Nonce) {
-		return Person{}, fmt.Errorf("the ID token belongs to a different sign-in attempt")
+		return User{}, fmt.Errorf("the ID token belongs to a different sign-in attempt")
 	}
 	claims := map[string]any{}
 	if err := t.Claims(&claims); err != nil {
-		return Person{}, fmt.Errorf("read the ID token: %w", err)
+		return User{}, fmt.Errorf("read the ID token: %w", err)
 	}
 	if len(groupsOf(claims, h.o.Claim)) == 0 && p.UserInfoEndpoint() != "" {
 		if err := addUserInfo(ctx, p, answer, t.Subject, claims); err != nil { // the user can still match the role of *

@@ -58,8 +58,8 @@ type Options struct {
 	PublicURL string
 }
 
-// Person is a signed-in user and the user's role.
-type Person struct {
+// User is a signed-in user and the user's role.
+type User struct {
 	Name      string `json:"name"`
 	Role      string `json:"role"`
 	Namespace string `json:"namespace,omitempty"`
@@ -68,7 +68,7 @@ type Person struct {
 // Deps holds the handler's dependencies.
 type Deps struct {
 	// Issue makes a token that is good until then.
-	Issue func(context.Context, Person, time.Duration) (token string, expires time.Time, err error)
+	Issue func(context.Context, User, time.Duration) (token string, expires time.Time, err error)
 	// End takes back the token of a header "Bearer TOKEN".
 	End   func(ctx context.Context, header string) error
 	Key   func() string // the same on all controllers
@@ -172,8 +172,8 @@ func (h *Handler) base(r *http.Request) string {
 }
 
 // person reads who a provider's token speaks of.
-func (h *Handler) person(subject string, claims map[string]any) (Person, error) {
-	p := Person{Name: subject}
+func (h *Handler) person(subject string, claims map[string]any) (User, error) {
+	p := User{Name: subject}
 	for _, claim := range []string{"name", "preferred_username", "email"} { // the last one is the clearest
 		if s, ok := claims[claim].(string); ok && s != "" {
 			p.Name = s

@@ -19,7 +19,7 @@ import (
 // weir is a server that people sign in at, and those whom it gave a token.
 type weir struct {
 	*httptest.Server
-	given []Person
+	given []User
 	now   time.Time
 }
 
@@ -27,7 +27,7 @@ func newWeir(t *testing.T, p *signintest.Provider, roles ...string) *weir {
 	t.Helper()
 	w := &weir{now: time.Now()}
 	h, err := New(Options{Issuer: p.URL, ClientID: "weir", Roles: roles}, Deps{
-		Issue: func(_ context.Context, who Person, lasts time.Duration) (string, time.Time, error) {
+		Issue: func(_ context.Context, who User, lasts time.Duration) (string, time.Time, error) {
 			w.given = append(w.given, who)
 			return "weir_token", w.now.Add(lasts), nil
 		},
@@ -79,11 +79,11 @@ func open(t *testing.T, b *http.Client, address string) (*http.Response, string)
 func TestTheConsoleGetsATokenOfTheFirstRoleThatFits(t *testing.T) {
 	for _, c := range []struct {
 		claims map[string]any
-		want   Person
+		want   User
 	}{
-		{map[string]any{"email": "a@example.com", "name": "A", "groups": []string{"x", "payments", "platform"}}, Person{"a@example.com", "deploy", "payments"}},
-		{map[string]any{"preferred_username": "b", "groups": "platform"}, Person{"b", "admin", ""}},
-		{map[string]any{"groups": []any{1, nil}}, Person{"1", "read", ""}},
+		{map[string]any{"email": "a@example.com", "name": "A", "groups": []string{"x", "payments", "platform"}}, User{"a@example.com", "deploy", "payments"}},
+		{map[string]any{"preferred_username": "b", "groups": "platform"}, User{"b", "admin", ""}},
+		{map[string]any{"groups": []any{1, nil}}, User{"1", "read", ""}},
 	} {
 		p := signintest.New(t, c.claims)
 		w := newWeir(t, p, "payments=deploy@payments", "platform=admin", "*=read")

@@ -8,8 +8,8 @@ import (
 	"connectrpc.com/connect"
 )
 
-// Calls returns an interceptor that retries calls that were rejected with Header.
-func Calls() connect.Interceptor { return connect.UnaryInterceptorFunc(repeated) }
+// Interceptor returns an interceptor that retries calls that were rejected with Header.
+func Interceptor() connect.Interceptor { return connect.UnaryInterceptorFunc(repeated) }
 
 func repeated(next connect.UnaryFunc) connect.UnaryFunc {
 	return func(ctx context.Context, r connect.AnyRequest) (connect.AnyResponse, error) {

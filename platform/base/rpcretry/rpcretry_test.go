@@ -44,14 +44,14 @@ func newLeaders(t *testing.T) *leaders {
 	return l
 }
 
-func (l *leaders) way() *Way {
-	return &Way{
+func (l *leaders) way() *Transport {
+	return &Transport{
 		Next: http.DefaultTransport, Target: func() (string, error) { return *l.leads.Load(), nil },
 		Twice: func(r *http.Request) bool { return r.Method == http.MethodGet },
 	}
 }
 
-func call(t *testing.T, w *Way, method, body string, long bool) (string, error) {
+func call(t *testing.T, w *Transport, method, body string, long bool) (string, error) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, "http://somewhere/path", strings.NewReader(body))
 	if err != nil {
@@ -98,7 +98,7 @@ func TestACallThatNobodyHasTakenGoesToTheNextLeader(t *testing.T) {
 
 func TestNobodyIsWaitedForWhoWillNotCome(t *testing.T) {
 	over := errors.New("this process was removed")
-	way := &Way{Next: http.DefaultTransport, Target: func() (string, error) { return "", over }}
+	way := &Transport{Next: http.DefaultTransport, Target: func() (string, error) { return "", over }}
 	if _, err := call(t, way, http.MethodGet, "", false); !errors.Is(err, over) || errors.Is(err, ErrCut) {
 		t.Error(err)
 	}

@@ -21,9 +21,9 @@ var (
 	ErrCut = errors.New("the leader became unavailable before responding: the call may have taken effect, so check before you retry it")
 )
 
-// Way is an http.RoundTripper that sends calls to the current leader. If the leader fails or steps
+// Transport is an http.RoundTripper that sends calls to the current leader. If the leader fails or steps
 // down, it retries with the next leader for up to Limit.
-type Way struct {
+type Transport struct {
 	Next http.RoundTripper
 	// Target gives the leader's URL; empty: none is known at the moment. With an error there
 	// will be none, and calls are refused at once.
@@ -39,7 +39,7 @@ type Way struct {
 }
 
 // RoundTrip implements http.RoundTripper. An error wraps ErrCut unless nothing was sent.
-func (w *Way) RoundTrip(r *http.Request) (*http.Response, error) {
+func (w *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	body, whole, err := keep(r)
 	if err != nil {
 		return nil, err
@@ -70,7 +70,7 @@ func (w *Way) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-func (w *Way) try(r *http.Request, target string, body io.ReadCloser) (*http.Response, error) {
+func (w *Transport) try(r *http.Request, target string, body io.ReadCloser) (*http.Response, error) {
 	if target == "" {
 		return nil, ErrNowhere
 	}

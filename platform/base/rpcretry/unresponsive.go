@@ -17,7 +17,7 @@ var errSilent = errors.New("the server stopped responding")
 
 // ask sends a call, and gives up on it when the process that it went to has fallen silent.
 // What many calls wait for may take long: only the process's silence ends one, not time.
-func (w *Way) ask(out *http.Request, target string) (*http.Response, error) {
+func (w *Transport) ask(out *http.Request, target string) (*http.Response, error) {
 	if w.Silent == nil {
 		return w.Next.RoundTrip(out)
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // suspended are two processes of which the first takes calls and answers none, until it is released.
-func suspended(t *testing.T) (way *Way, release chan struct{}) {
+func suspended(t *testing.T) (way *Transport, release chan struct{}) {
 	t.Helper()
 	release = make(chan struct{})
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -27,7 +27,7 @@ func suspended(t *testing.T) (way *Way, release chan struct{}) {
 	t.Cleanup(old.Close)
 	t.Cleanup(next.Close)
 	leads := &old.URL
-	return &Way{
+	return &Transport{
 		Next: http.DefaultTransport, Target: func() (string, error) { return *leads, nil }, Failed: func(string) { leads = &next.URL },
 		Silent: func(_ context.Context, url string) bool { return url == old.URL },
 		Twice:  func(r *http.Request) bool { return r.Method == http.MethodGet },

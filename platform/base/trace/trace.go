@@ -22,8 +22,8 @@ const (
 	sendLimit = 5 * time.Second
 )
 
-// DefaultShare is the default sample rate.
-const DefaultShare = 0.001
+// DefaultSampleRate is the default sample rate.
+const DefaultSampleRate = 0.001
 
 // Options configures the collectors and the sample rate.
 type Options struct {

@@ -22,8 +22,8 @@ const (
 	HeavyShare = 0.2
 )
 
-// HeavyKey is a hot key: one that accounts for a large share of the rows sent to a stage.
-type HeavyKey struct {
+// HotKey is a hot key: one that accounts for a large share of the rows sent to a stage.
+type HotKey struct {
 	Stage jobgraph.StageID // that the rows go to
 	Key   []byte           // its canonical bytes
 	Share float64          // at least, 0..1
@@ -97,7 +97,7 @@ func (h *heavy) count(key []byte, hash uint64) {
 }
 
 // list gives what has a large share, the heaviest first.
-func (h *heavy) list() (out []HeavyKey) {
+func (h *heavy) list() (out []HotKey) {
 	if h == nil {
 		return nil
 	}
@@ -106,17 +106,17 @@ func (h *heavy) list() (out []HeavyKey) {
 	for i := range h.counts {
 		c := &h.counts[i]
 		if share := float64(c.rows) / float64(max(h.rows, heavyLeast)); share >= HeavyShare && len(c.key) <= heavyBytes {
-			out = append(out, HeavyKey{Stage: h.stage, Key: bytes.Clone(c.key), Share: share})
+			out = append(out, HotKey{Stage: h.stage, Key: bytes.Clone(c.key), Share: share})
 		}
 	}
-	slices.SortFunc(out, func(a, b HeavyKey) int { return cmp.Compare(b.Share, a.Share) })
+	slices.SortFunc(out, func(a, b HotKey) int { return cmp.Compare(b.Share, a.Share) })
 	return out
 }
 
 // HeavyKeys returns the hot keys among the rows that the task sent recently. It is safe for
 // concurrent use.
-func (t *Task) HeavyKeys() []HeavyKey {
-	var out []HeavyKey
+func (t *Task) HeavyKeys() []HotKey {
+	var out []HotKey
 	for _, h := range t.heavy {
 		out = append(out, h.list()...)
 	}

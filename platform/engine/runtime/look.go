@@ -36,7 +36,7 @@ type Question struct {
 	// Record asks for the calls that the operator makes, in place of what it holds.
 	Record *operator.Recording
 	// Watch asks for the messages of an address, in place of what it holds.
-	Watch *messagetap.Question
+	Watch *messagetap.Request
 }
 
 // Look is what an operator holds at one moment.
@@ -50,7 +50,7 @@ type Look struct {
 	// Recorded are calls.
 	Recorded *operator.Recorded
 	// Seen are messages.
-	Seen *messagetap.Seen
+	Seen *messagetap.Response
 }
 
 // Unseen is what an answer did not show of a key.

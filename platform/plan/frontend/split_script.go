@@ -8,10 +8,10 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-// Questions splits a script into one script per statement that returns rows or inserts values, each with the
+// SplitQueries splits a script into one script per statement that returns rows or inserts values, each with the
 // preceding definitions and with unchanged positions. A script with at most one such statement is
 // returned unchanged.
-func Questions(text string) []string {
+func SplitQueries(text string) []string {
 	statements, errs := syntax.Parse(text)
 	var asked []syntax.Span
 	for _, s := range statements {

@@ -15,7 +15,7 @@ func TestEachQuestionIsAskedWithWhatWasSaidBefore(t *testing.T) {
 			"CREATE VIEW v AS SELECT 1; DESCRIBE v", "CREATE VIEW v AS SELECT 1;           ; SET 'a' = 'b'; SELECT * FROM v"},
 		"SELECT 1; SELECT FROM": {"SELECT 1; SELECT FROM"},
 	} {
-		if got := frontend.Questions(text); !slices.Equal(got, want) {
+		if got := frontend.SplitQueries(text); !slices.Equal(got, want) {
 			t.Errorf("%q\ngives %q\nwant  %q", text, got, want)
 		}
 	}
@@ -31,7 +31,7 @@ func TestOnlyInsertsOfLiteralRowsRunAsStatements(t *testing.T) {
 		table + "EXPLAIN INSERT INTO t VALUES (1)":                           {false},
 	} {
 		var got []bool
-		for _, step := range frontend.Questions(text) {
+		for _, step := range frontend.SplitQueries(text) {
 			got = append(got, frontend.InsertsValues(step))
 		}
 		if !slices.Equal(got, want) {

@@ -120,30 +120,30 @@ func TestEachCauseIsFoundAtTheEndOfItsChain(t *testing.T) {
 			for i := range f.Stages[1].Tasks {
 				f.Stages[1].Tasks[i].Waited = 0.95
 			}
-			f.Stages[2].Tasks[0].Operators[0].Trouble = Trouble{"https://example.com: connection refused", ago(time.Second), ago(40 * time.Second)}
+			f.Stages[2].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{"https://example.com: connection refused", ago(time.Second), ago(40 * time.Second)}
 		}), SinkAway, []string{"Task 1 of flights is backpressured by task 0 of count, which is backpressured by out.", "out cannot write to results: https://example.com: connection refused."}, "is reachable and accepts",
 			func(c Cause) bool { return c.Since.Equal(ago(40 * time.Second)) }},
 		{"the same sink, while nothing waits to be read", running(func(f *Facts) {
-			f.Stages[2].Tasks[0].Operators[0].Trouble = Trouble{"503", ago(time.Second), ago(time.Minute)}
+			f.Stages[2].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{"503", ago(time.Second), ago(time.Minute)}
 		}), SinkAway, []string{"out cannot write to results: 503."}, "", nil},
 		{"a source whose server is away", running(func(f *Facts) {
-			f.Stages[0].Tasks[0].Operators[0].Trouble = Trouble{"no broker is reached at b:9092", ago(time.Second), ago(time.Minute)}
+			f.Stages[0].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{"no broker is reached at b:9092", ago(time.Second), ago(time.Minute)}
 		}), SourceAway, []string{"flights cannot read from flights: no broker is reached at b:9092.", "resumes from its last position"}, "is reachable and accepts",
 			func(c Cause) bool { return c.Since.Equal(ago(time.Minute)) }},
 		{"the same before its tasks run", running(func(f *Facts) {
 			f.State = Starting
-			f.Stages[0].Tasks[0].Operators[0].Trouble = Trouble{"no broker is reached at b:9092", ago(time.Second), ago(time.Minute)}
+			f.Stages[0].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{"no broker is reached at b:9092", ago(time.Second), ago(time.Minute)}
 		}), SourceAway, []string{"p is starting. flights cannot read from flights: no broker"}, "is reachable and accepts", nil},
 		{"a source that has skipped something holds nothing", running(func(f *Facts) {
-			f.Stages[0].Tasks[0].Operators[0].Trouble = Trouble{Problem: "records were lost and skipped", At: ago(time.Second)}
+			f.Stages[0].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{Problem: "records were lost and skipped", At: ago(time.Second)}
 		}), Well, nil, "", nil},
 		{"a table that answers no lookups", running(func(f *Facts) {
 			o := &f.Stages[1].Tasks[1].Operators[0]
-			o.Kind, o.Topic, o.Trouble = Lookup, "users", Trouble{"no answer yet", ago(time.Second), ago(time.Minute)}
+			o.Kind, o.Topic, o.ExternalProblem = Lookup, "users", ExternalProblem{"no answer yet", ago(time.Second), ago(time.Minute)}
 		}), ServerAway, []string{"count cannot look up rows in users: no answer yet."}, "is reachable and accepts", nil},
 		{"a server of functions that refuses", running(func(f *Facts) {
 			o := &f.Stages[1].Tasks[1].Operators[0]
-			o.Kind, o.Messages, o.Trouble = Server, 12, Trouble{"com.example/greeter: POST http://greeter: 500", ago(time.Second), ago(time.Minute)}
+			o.Kind, o.Messages, o.ExternalProblem = Server, 12, ExternalProblem{"com.example/greeter: POST http://greeter: 500", ago(time.Second), ago(time.Minute)}
 		}), ServerAway, []string{"Remote function count has 12 messages pending", "POST http://greeter: 500."}, "check that the server is running", nil},
 		{"addresses in quarantine", running(func(f *Facts) {
 			o := &f.Stages[1].Tasks[1].Operators[0]
@@ -240,7 +240,7 @@ func TestACauseStandsOnce(t *testing.T) {
 		behind(f)
 		f.Checkpoint = Checkpoint{ID: 2, Began: ago(time.Minute)}
 		f.Stages[2].Tasks[0].Owes = true
-		f.Stages[2].Tasks[0].Operators[0].Trouble = Trouble{"refused", now, ago(time.Minute)}
+		f.Stages[2].Tasks[0].Operators[0].ExternalProblem = ExternalProblem{"refused", now, ago(time.Minute)}
 		f.Stages[1].Tasks[0].Waited, f.Stages[1].Tasks[0].Letters, f.Failures, f.Error = 1, 5, 2, "it broke"
 	}))
 	var kinds []Reason
@@ -283,7 +283,7 @@ func TestACanaryIsTheLastOfAllToldWithWhatSpeaksAgainstIt(t *testing.T) {
 			}
 		}
 	}
-	if all := Explain(running(func(f *Facts) { f.TakenBack = TakenBack{Revision: 4, Reason: "trap", Canary: true} })); !strings.Contains(all[len(all)-1].Text, "failed as a canary") {
+	if all := Explain(running(func(f *Facts) { f.TakenBack = Rollback{Revision: 4, Reason: "trap", Canary: true} })); !strings.Contains(all[len(all)-1].Text, "failed as a canary") {
 		t.Errorf("%+v", all)
 	}
 }

@@ -13,7 +13,7 @@ type Facts struct {
 	State           State
 	Since           time.Time // when it came to that state
 
-	TakenBack TakenBack
+	TakenBack Rollback
 	Canary    Canary
 
 	Error    string // why it failed, or restarts
@@ -103,7 +103,7 @@ type Operator struct {
 	Calls  float64 // share of the time that its function takes
 	Worked float64 // share of the time that a processor works on them
 	Held   float64 // share of the time that calls wait for their namespace's part of the processors
-	Trouble
+	ExternalProblem
 	Messages, Requests, Quarantined int64 // that wait for servers, are under way there, fail for good
 
 	Lag    uint64 // sources: what waits to be read
@@ -122,8 +122,8 @@ const (
 	Lookup // in tables elsewhere
 )
 
-// Trouble describes a problem with an external system.
-type Trouble struct {
+// ExternalProblem describes a problem with an external system.
+type ExternalProblem struct {
 	Problem string
 	At      time.Time // the last time
 	From    time.Time // since when, if it has lasted since
@@ -153,8 +153,8 @@ type Canary struct {
 // Code holds the statistics of one of a canary's two versions.
 type Code struct{ Records, Letters uint64 }
 
-// TakenBack is a revision that was rolled back automatically. It is zero if there is none.
-type TakenBack struct {
+// Rollback is a revision that was rolled back automatically. It is zero if there is none.
+type Rollback struct {
 	Revision uint64
 	At       time.Time
 	Reason   string

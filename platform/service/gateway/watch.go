@@ -44,7 +44,7 @@ func (g *Gateway) Watch(ctx context.Context, r *weirv1.WatchFunctionRequest) (*w
 	if p.Job.State == catalog.JobDormant {
 		out.State = "asleep"
 	}
-	seen, err := g.options.State.Watch(ctx, p, graph, operator, messagetap.Question{Address: address, After: r.GetAfter()})
+	seen, err := g.options.State.Watch(ctx, p, graph, operator, messagetap.Request{Address: address, After: r.GetAfter()})
 	if err != nil || seen == nil {
 		return out, err
 	}

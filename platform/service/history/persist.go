@@ -33,7 +33,7 @@ type row struct {
 
 // Keep persists the history while leads returns true, and loads the stored history when leadership
 // starts.
-func (b *Book) Keep(ctx context.Context, log Log, leads func() bool, known func(uid string) bool, clock func() time.Time, say *slog.Logger) {
+func (b *Store) Keep(ctx context.Context, log Log, leads func() bool, known func(uid string) bool, clock func() time.Time, say *slog.Logger) {
 	tick := time.NewTicker(keepEvery)
 	defer tick.Stop()
 	led := false
@@ -66,7 +66,7 @@ func (b *Book) Keep(ctx context.Context, log Log, leads func() bool, known func(
 
 // keeper stores a book.
 type keeper struct {
-	book *Book
+	book *Store
 	log  Log
 	open []uint64 // pages with a step that was open: the next ones have all that is in them
 }
@@ -194,7 +194,7 @@ func (k *keeper) write(ctx context.Context, rows []row) (pages []uint64, err err
 }
 
 // due gives what is not stored for good, if there is any news or a step has ended.
-func (b *Book) due(to int64) (rows []row, told map[string]int, ended bool) {
+func (b *Store) due(to int64) (rows []row, told map[string]int, ended bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	ended = to > b.stored

@@ -14,7 +14,7 @@ import (
 
 // Watch requests an address's messages from the task that owns it. The operator must belong to that
 // task. It returns nil if no task is running.
-func (s *Service) Watch(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, operator string, q messagetap.Question) (*messagetap.Seen, error) {
+func (s *Service) Watch(ctx context.Context, p *catalog.Pipeline, g *jobgraph.Graph, operator string, q messagetap.Request) (*messagetap.Response, error) {
 	j := &p.Job
 	if !j.State.HasTasks() {
 		return nil, nil //nolint:nilnil // there is nobody to be asked, and nothing is wrong

@@ -32,7 +32,7 @@ type Reading struct {
 	Namespace, Pipeline string
 	Task                any // which one, comparable
 	Began               time.Time
-	Sums                // Memory and State are left out
+	Totals              // Memory and State are left out
 	MemoryBytes         int64
 	StateBytes          int64
 }
@@ -65,7 +65,7 @@ type Meter struct {
 
 // known is what was counted of a task.
 type known struct {
-	Sums
+	Totals
 	at time.Time // of its last reading
 }
 
@@ -146,15 +146,15 @@ func (m *Meter) take(r *Reading, now time.Time) {
 		before = &known{at: r.Began}
 		m.tasks[r.Task] = before
 	}
-	more := r.since(&before.Sums)
+	more := r.since(&before.Totals)
 	before.Add(&more)
 	step := min(now.Sub(before.at), maxStep)
 	before.at = now
-	spent := more != (Sums{Tasks: more.Tasks}) // a task that rests looks at its timers now and then
+	spent := more != (Totals{Tasks: more.Tasks}) // a task that rests looks at its timers now and then
 	if step > 0 {
 		more.Memory, more.State = float64(r.MemoryBytes)*step.Seconds(), float64(r.StateBytes)*step.Seconds()
 	}
-	if more == (Sums{}) {
+	if more == (Totals{}) {
 		return
 	}
 	h := m.hours[Hour(now)]

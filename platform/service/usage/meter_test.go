@@ -56,7 +56,7 @@ type model struct {
 func (m *model) reading(now time.Time) Reading {
 	lived := now.Sub(m.began)
 	return Reading{Namespace: "team", Pipeline: m.name, Task: m, Began: m.began, MemoryBytes: m.bytes, StateBytes: 2 * m.bytes,
-		Sums: Sums{Functions: time.Duration(lived.Seconds() * float64(m.rate)), Tasks: lived / 2, Calls: uint64(lived / time.Millisecond), RecordsIn: uint64(lived / time.Microsecond)}}
+		Totals: Totals{Functions: time.Duration(lived.Seconds() * float64(m.rate)), Tasks: lived / 2, Calls: uint64(lived / time.Millisecond), RecordsIn: uint64(lived / time.Microsecond)}}
 }
 
 // A worker of many pipelines lives for four hours. Its tasks begin and end, it is killed each
@@ -67,7 +67,7 @@ func TestSumsAreWhatWasUsedThroughKillsAndRefusals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		all := &shelf{pages: map[string][]byte{}, r: r}
-		used := map[string]*Sums{}
+		used := map[string]*Totals{}
 		begin := time.Now()
 		for process := range 12 {
 			var tasks []*model
@@ -84,10 +84,10 @@ func TestSumsAreWhatWasUsedThroughKillsAndRefusals(t *testing.T) {
 				tasks = append(tasks[:i:i], tasks[i+1:]...)
 				last := m.reading(time.Now())
 				if used[m.name] == nil {
-					used[m.name] = &Sums{}
+					used[m.name] = &Totals{}
 				}
 				last.Memory, last.State = float64(m.bytes)*time.Since(m.began).Seconds(), 2*float64(m.bytes)*time.Since(m.began).Seconds()
-				used[m.name].Add(&last.Sums)
+				used[m.name].Add(&last.Totals)
 				meter.Ended([]Reading{last})
 			}
 			time.Sleep(time.Millisecond) // so that nothing here is at the same moment as a reading
@@ -119,16 +119,16 @@ func TestSumsAreWhatWasUsedThroughKillsAndRefusals(t *testing.T) {
 		if lived := time.Since(begin); lived < 4*time.Hour {
 			t.Fatalf("the test took %s", lived)
 		}
-		sums := map[string]*Sums{}
+		sums := map[string]*Totals{}
 		for name := range all.pages {
 			for _, row := range all.rows(t, name) {
 				if sums[row.Pipeline] == nil {
-					sums[row.Pipeline] = &Sums{}
+					sums[row.Pipeline] = &Totals{}
 				}
-				sums[row.Pipeline].Add(&row.Sums)
+				sums[row.Pipeline].Add(&row.Totals)
 			}
 		}
-		var got, want Sums
+		var got, want Totals
 		for name, u := range used {
 			want.Add(u)
 			if s := sums[name]; s != nil {

@@ -52,7 +52,7 @@ func (s *Service) List(ctx context.Context, r *weirv1.ListUsageRequest, send fun
 	if since.Before(oldest) {
 		since = oldest
 	}
-	if err := send(&weirv1.ListUsageResponse{From: timestamppb.New(Begin(Hour(since)))}); err != nil {
+	if err := send(&weirv1.ListUsageResponse{From: timestamppb.New(HourStart(Hour(since)))}); err != nil {
 		return err
 	}
 	caller := auth.From(ctx)
@@ -64,7 +64,7 @@ func (s *Service) List(ctx context.Context, r *weirv1.ListUsageRequest, send fun
 			}
 			key := [2]string{row.Namespace, row.Pipeline}
 			if sum := sums[key]; sum != nil {
-				sum.Add(&row.Sums)
+				sum.Add(&row.Totals)
 			} else {
 				sums[key] = row
 			}
@@ -97,7 +97,7 @@ func answer(hour int64, sums map[[2]string]*Row, send func(*weirv1.ListUsageResp
 
 func message(hour int64, r *Row) *weirv1.Usage {
 	return &weirv1.Usage{
-		Namespace: r.Namespace, Pipeline: r.Pipeline, Hour: timestamppb.New(Begin(hour)),
+		Namespace: r.Namespace, Pipeline: r.Pipeline, Hour: timestamppb.New(HourStart(hour)),
 		FunctionSeconds: r.Functions.Seconds(), TaskSeconds: r.Tasks.Seconds(), Calls: r.Calls, Requests: r.Requests,
 		RecordsIn: r.RecordsIn, RecordsOut: r.RecordsOut, BytesIn: r.BytesIn, BytesOut: r.BytesOut,
 		MemoryByteSeconds: r.Memory, StateByteSeconds: r.State,

@@ -4,8 +4,8 @@ package usage
 
 import "time"
 
-// Sums is a pipeline's cumulative usage over a period.
-type Sums struct {
+// Totals is a pipeline's cumulative usage over a period.
+type Totals struct {
 	Functions  time.Duration `json:"fn,omitempty"`   // that functions in modules have computed
 	Tasks      time.Duration `json:"task,omitempty"` // that tasks were at work, functions included
 	Calls      uint64        `json:"calls,omitempty"`
@@ -19,7 +19,7 @@ type Sums struct {
 }
 
 // Add adds other totals.
-func (s *Sums) Add(o *Sums) {
+func (s *Totals) Add(o *Totals) {
 	s.Functions += o.Functions
 	s.Tasks += o.Tasks
 	s.Calls += o.Calls
@@ -34,8 +34,8 @@ func (s *Sums) Add(o *Sums) {
 
 // since is what has come since an earlier reading. A counter that is read while it moves
 // may seem to run back for a moment: that is nothing, and is counted once it is passed.
-func (s *Sums) since(before *Sums) (more Sums) {
-	return Sums{
+func (s *Totals) since(before *Totals) (more Totals) {
+	return Totals{
 		Functions: grown(s.Functions, before.Functions), Tasks: grown(s.Tasks, before.Tasks),
 		Calls: grown(s.Calls, before.Calls), Requests: grown(s.Requests, before.Requests),
 		RecordsIn: grown(s.RecordsIn, before.RecordsIn), RecordsOut: grown(s.RecordsOut, before.RecordsOut),
@@ -54,11 +54,11 @@ func grown[T ~int64 | ~uint64](now, before T) T {
 type Row struct {
 	Namespace string `json:"ns"`
 	Pipeline  string `json:"name"`
-	Sums
+	Totals
 }
 
 // Hour returns the number of hours since the Unix epoch.
 func Hour(t time.Time) int64 { return t.Unix() / 3600 }
 
-// Begin returns the start of an hour.
-func Begin(hour int64) time.Time { return time.Unix(hour*3600, 0).UTC() }
+// HourStart returns the start of an hour.
+func HourStart(hour int64) time.Time { return time.Unix(hour*3600, 0).UTC() }

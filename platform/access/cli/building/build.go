@@ -22,8 +22,8 @@ const killed = time.Second
 // noSuchCommand is the exit code of a shell that does not find a program.
 const noSuchCommand = 127
 
-// ErrNoTools is returned if the build tool is not installed.
-var ErrNoTools = errors.New("the build tool is not installed")
+// ErrToolNotInstalled is returned if the build tool is not installed.
+var ErrToolNotInstalled = errors.New("the build tool is not installed")
 
 // Module is the file that a build writes.
 type Module struct {
@@ -71,7 +71,7 @@ func (m Module) Build(ctx context.Context) error {
 	if err != nil {
 		var exit *exec.ExitError
 		if errors.Is(err, exec.ErrNotFound) || errors.As(err, &exit) && exit.ExitCode() == noSuchCommand {
-			err = fmt.Errorf("%w: %w", ErrNoTools, err)
+			err = fmt.Errorf("%w: %w", ErrToolNotInstalled, err)
 		}
 		return fmt.Errorf("build %s: %w\n%s", m.Path, err, told(out))
 	}
@@ -82,10 +82,10 @@ func (m Module) Build(ctx context.Context) error {
 	return nil
 }
 
-// Hidden reports whether a path is irrelevant to a build: hidden files, editor backups, npm
+// Ignored reports whether a path is irrelevant to a build: hidden files, editor backups, npm
 // packages, the output of Python, Cargo and Maven, and the data directory of a server that runs in
 // the project.
-func Hidden(path string) bool {
+func Ignored(path string) bool {
 	name := filepath.Base(path)
 	if strings.HasPrefix(name, ".") || strings.HasSuffix(name, "~") || name == "node_modules" || name == "__pycache__" {
 		return true

@@ -142,7 +142,7 @@ func TestABuildThatFailsSaysWhatItSaidAndWhetherToolsAreMissing(t *testing.T) {
 	for script, tools := range map[string]bool{"echo no such type >&2; exit 1": true, "no-such-compiler main.c": false} {
 		write(t, dir, map[string]string{"build.sh": script})
 		err := m.Build(t.Context())
-		if err == nil || errors.Is(err, ErrNoTools) == tools || !strings.Contains(err.Error(), "no") {
+		if err == nil || errors.Is(err, ErrToolNotInstalled) == tools || !strings.Contains(err.Error(), "no") {
 			t.Errorf("%s: %v", script, err)
 		}
 	}

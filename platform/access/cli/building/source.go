@@ -162,12 +162,12 @@ func (m Module) files() (code, beside []file, err error) {
 				return nil
 			case err != nil:
 				return err
-			case d.IsDir() && path != root && (Hidden(path) || slices.Contains(roots, path)): // another root has its own turn
+			case d.IsDir() && path != root && (Ignored(path) || slices.Contains(roots, path)): // another root has its own turn
 				return fs.SkipDir
-			case d.IsDir() || Hidden(path) || filepath.Ext(path) == ".wasm":
+			case d.IsDir() || Ignored(path) || filepath.Ext(path) == ".wasm":
 				return nil
 			}
-			if info, err := d.Info(); err == nil && Ours(info) {
+			if info, err := d.Info(); err == nil && IsOwnOutput(info) {
 				return nil
 			}
 			name, err := filepath.Rel(root, path)
@@ -189,9 +189,9 @@ func (m Module) files() (code, beside []file, err error) {
 	return code, beside, nil
 }
 
-// Ours reports whether this process's output is redirected to the file, which then changes
+// IsOwnOutput reports whether this process's output is redirected to the file, which then changes
 // constantly.
-func Ours(file fs.FileInfo) bool {
+func IsOwnOutput(file fs.FileInfo) bool {
 	for _, stream := range []*os.File{os.Stdout, os.Stderr} {
 		if info, err := stream.Stat(); err == nil && os.SameFile(info, file) {
 			return true

@@ -26,10 +26,10 @@ func (l *loop) snapshot() uint64 {
 			}
 			return nil
 		}
-		if building.Hidden(path) || (strings.HasSuffix(name, ".wasm") && building.Module{Path: path, Command: l.options.Build}.Buildable()) {
+		if building.Ignored(path) || (strings.HasSuffix(name, ".wasm") && building.Module{Path: path, Command: l.options.Build}.Buildable()) {
 			return nil
 		}
-		if info, err := d.Info(); err == nil && !building.Ours(info) {
+		if info, err := d.Info(); err == nil && !building.IsOwnOutput(info) {
 			fmt.Fprintln(h, path, info.Size(), info.ModTime().UnixNano())
 		}
 		return nil
@@ -42,5 +42,5 @@ func (l *loop) snapshot() uint64 {
 
 // passedOver tells whether a folder holds nothing that a build reads.
 func passedOver(path string) bool {
-	return building.Hidden(path) || filepath.Base(path) == "testdata"
+	return building.Ignored(path) || filepath.Base(path) == "testdata"
 }

@@ -55,14 +55,14 @@ func TypeOf(t string) Type {
 	if element, ok := ElementOf(t); ok {
 		oid = ArrayOIDs[TypeOf(element).OID]
 	}
-	if known, ok := TypeNumbered(oid); ok {
+	if known, ok := TypeByOID(oid); ok {
 		return known
 	}
 	return Types[5] // text, as which anything can be shown
 }
 
-// TypeNumbered returns the type with an OID, or false if Weir does not support it.
-func TypeNumbered(oid uint32) (Type, bool) {
+// TypeByOID returns the type with an OID, or false if Weir does not support it.
+func TypeByOID(oid uint32) (Type, bool) {
 	for _, known := range Types {
 		if known.OID == oid {
 			return known, true

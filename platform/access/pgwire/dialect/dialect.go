@@ -37,8 +37,8 @@ const ends = 4
 // end is the number of tokens.
 func (s *Statement) end() int { return len(s.tokens) - ends }
 
-// World provides the session values that a statement depends on.
-type World struct {
+// SessionValues provides the session values that a statement depends on.
+type SessionValues struct {
 	User, Database string
 	Process        uint32 // the backend process ID of the session
 	// Setting gives what SHOW would.
@@ -197,7 +197,7 @@ func (t *Text) Place(at int) int {
 }
 
 // In translates the statement to Weir's dialect, with the parameters as literals.
-func (s *Statement) In(w *World, parameters []string) *Text {
+func (s *Statement) In(w *SessionValues, parameters []string) *Text {
 	o := &writer{Statement: s, world: w, parameters: parameters}
 	o.tokensTo(0, s.end())
 	return &Text{SQL: o.out.String(), places: o.places}

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
-var world = &World{
+var world = &SessionValues{
 	User: "ann", Database: "default",
 	Setting: func(name string) string { return name + " of 15" },
 	Type: func(column string) string {

@@ -137,7 +137,7 @@ const Array = "[]"
 
 // ParameterTypes infers the SQL type of each parameter from its context. A type is empty if it
 // cannot be inferred.
-func (s *Statement) ParameterTypes(w *World) []string {
+func (s *Statement) ParameterTypes(w *SessionValues) []string {
 	out := make([]string, s.Parameters)
 	o := &writer{Statement: s, world: w}
 	for i := range s.end() {

@@ -8,7 +8,7 @@ import (
 // writer writes a statement in Weir's dialect.
 type writer struct {
 	*Statement
-	world      *World
+	world      *SessionValues
 	parameters []string
 	out        strings.Builder
 	places     []place

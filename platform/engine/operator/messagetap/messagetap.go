@@ -51,14 +51,14 @@ type Event struct {
 	Reason   string // of a refusal
 }
 
-// Question requests the events of an address.
-type Question struct {
+// Request requests the events of an address.
+type Request struct {
 	functions.Address
 	After uint64 // only events behind this number
 }
 
-// Seen is the response to a Question.
-type Seen struct {
+// Response is the response to a Request.
+type Response struct {
 	Since  int64 // microseconds: from when on the address is watched
 	Events []Event
 	Full   bool // as many addresses are watched as may: this one is not
@@ -94,13 +94,13 @@ func New(clock func() time.Time) *Witness {
 }
 
 // Look returns the recorded events of an address, and keeps watching it for a while.
-func (w *Witness) Look(q Question) Seen {
+func (w *Witness) Look(q Request) Response {
 	now := w.clock()
 	w.forget(now)
 	a := w.find([]byte(q.Type), []byte(q.ID))
 	if a == nil {
 		if len(w.watched) == MaxWatched {
-			return Seen{Full: true}
+			return Response{Full: true}
 		}
 		a = &watched{Address: q.Address, since: now.UnixMicro()}
 		w.watched = append(w.watched, a)
@@ -111,7 +111,7 @@ func (w *Witness) Look(q Question) Seen {
 		}
 	}
 	a.until = now.Add(Lasts)
-	out := Seen{Since: a.since}
+	out := Response{Since: a.since}
 	for i := range a.events {
 		if e := &a.events[(a.next+i)%len(a.events)]; e.Number > q.After {
 			out.Events = append(out.Events, *e)

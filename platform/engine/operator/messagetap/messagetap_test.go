@@ -37,23 +37,23 @@ func TestOnlyWhoIsLookedAtIsRemembered(t *testing.T) {
 	}
 	now = now.Add(Lasts) // the task has begun long ago
 	see(1, "ann")        // before anybody looks
-	if got := w.Look(Question{Address: ann}); len(got.Events) != 0 || got.Since != now.UnixMicro() || got.Full {
+	if got := w.Look(Request{Address: ann}); len(got.Events) != 0 || got.Since != now.UnixMicro() || got.Full {
 		t.Fatalf("%+v", got)
 	}
 	see(3, "bob", "ann", "ann")
-	got := w.Look(Question{Address: ann}).Events
+	got := w.Look(Request{Address: ann}).Events
 	if len(got) != 2 || got[0].Other.String() != "shop/till/7" || got[0].Size != 3 || got[0].Typename != "x/y" || got[1].Number <= got[0].Number {
 		t.Fatalf("%+v", got)
 	}
 	see(MaxValueBytes+5, "ann")
-	if got = w.Look(Question{Address: ann, After: got[1].Number}).Events; len(got) != 1 || got[0].Size != MaxValueBytes+5 || len(got[0].Value) != MaxValueBytes {
+	if got = w.Look(Request{Address: ann, After: got[1].Number}).Events; len(got) != 1 || got[0].Size != MaxValueBytes+5 || len(got[0].Value) != MaxValueBytes {
 		t.Fatalf("%d events behind the two", len(got))
 	}
 	now = now.Add(Lasts)
 	if w.Watches() {
 		t.Error("it is watched although nobody has asked for long")
 	}
-	if got := w.Look(Question{Address: ann}); len(got.Events) != 0 || got.Since != now.UnixMicro() {
+	if got := w.Look(Request{Address: ann}); len(got.Events) != 0 || got.Since != now.UnixMicro() {
 		t.Errorf("what was seen then is remembered: %+v", got)
 	}
 }
@@ -69,24 +69,24 @@ func TestTheFirstMessagesOfATaskAreRemembered(t *testing.T) {
 	if w.Watches() {
 		t.Error("it is watched although nobody has asked")
 	}
-	if got := w.Look(Question{Address: ann}).Events; len(got) != MaxFirst/2 || got[0].Size != 1 {
+	if got := w.Look(Request{Address: ann}).Events; len(got) != MaxFirst/2 || got[0].Size != 1 {
 		t.Errorf("%d events of the first %d", len(got), MaxFirst)
 	}
 	now = now.Add(Lasts)
-	if got := w.Look(Question{Address: functions.Address{Type: ann.Type, ID: "bob"}}).Events; len(got) != 0 {
+	if got := w.Look(Request{Address: functions.Address{Type: ann.Type, ID: "bob"}}).Events; len(got) != 0 {
 		t.Errorf("%d events are remembered for long", len(got))
 	}
 }
 
 func TestTheNewestEventsAreKept(t *testing.T) {
 	w := New(time.Now)
-	w.Look(Question{Address: ann})
+	w.Look(Request{Address: ann})
 	for i := range MaxEvents + 3 {
 		b := messages(i, "ann")
 		w.Received(b)
 		b.Release()
 	}
-	got := w.Look(Question{Address: ann}).Events
+	got := w.Look(Request{Address: ann}).Events
 	if len(got) != MaxEvents {
 		t.Fatalf("%d events", len(got))
 	}
@@ -99,7 +99,7 @@ func TestTheNewestEventsAreKept(t *testing.T) {
 
 func TestWhatAFunctionDoesIsToldInItsOrder(t *testing.T) {
 	w := New(time.Now)
-	w.Look(Question{Address: ann})
+	w.Look(Request{Address: ann})
 	in := messages(1, "ann", "bob")
 	defer in.Release()
 	w.Received(in)
@@ -136,7 +136,7 @@ func TestWhatAFunctionDoesIsToldInItsOrder(t *testing.T) {
 	w.Refused(in, 0, "no")
 	w.Refused(in, 1, "not ann's")
 	var got []string
-	for _, e := range w.Look(Question{Address: ann}).Events {
+	for _, e := range w.Look(Request{Address: ann}).Events {
 		got = append(got, fmt.Sprint(e.Kind, e.Other.Type, e.Size, e.DelayMs, e.Reason))
 	}
 	want := []string{
@@ -151,11 +151,11 @@ func TestWhatAFunctionDoesIsToldInItsOrder(t *testing.T) {
 func TestNoMoreThanSomeAddressesAreWatched(t *testing.T) {
 	w := New(time.Now)
 	for i := range MaxWatched {
-		if w.Look(Question{Address: functions.Address{Type: "a/b", ID: fmt.Sprint(i)}}).Full {
+		if w.Look(Request{Address: functions.Address{Type: "a/b", ID: fmt.Sprint(i)}}).Full {
 			t.Fatal(i)
 		}
 	}
-	if !w.Look(Question{Address: ann}).Full || w.Look(Question{Address: functions.Address{Type: "a/b", ID: "1"}}).Full {
+	if !w.Look(Request{Address: ann}).Full || w.Look(Request{Address: functions.Address{Type: "a/b", ID: "1"}}).Full {
 		t.Error("the limit does not hold")
 	}
 	(*Witness)(nil).Received(nil) // where there are no functions

@@ -59,7 +59,7 @@ var connectors = slices.Concat([]connector.Connector{
 // httpConnector combines the HTTP sink with a message source.
 var httpConnector = func() connector.Connector {
 	c := http.Connector
-	c.Source = messaging.Kind{Name: c.Name, Source: &http.Reading}.Connector().Source
+	c.Source = messaging.Kind{Name: c.Name, Source: &http.SourceSpec}.Connector().Source
 	return c
 }()
 

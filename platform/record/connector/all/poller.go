@@ -7,22 +7,22 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// Outside describes how to poll a source that does not read a topic.
-type Outside struct {
+// PolledSource describes how to poll a source that does not read a topic.
+type PolledSource struct {
 	Place   string // sources of one place are asked for by one lookout; empty: nobody can be asked
 	Options connector.Values
 	Open    func() (connector.Lookout, error)
 }
 
-// Noticed reports whether new input for a connector's sources can be detected while they are not
+// CanPoll reports whether new input for a connector's sources can be detected while they are not
 // being read.
-func Noticed(kind string) bool {
+func CanPoll(kind string) bool {
 	c, err := find(kind)
 	return err == nil && c.Source != nil && (kind == Topic || c.Source.Lookout != nil)
 }
 
 // Lookout returns the poller for a source.
-func Lookout(ctx context.Context, env Environment, kind string, options json.RawMessage) (out Outside, err error) {
+func Lookout(ctx context.Context, env Environment, kind string, options json.RawMessage) (out PolledSource, err error) {
 	s, err := Source(kind)
 	if err != nil || s.Lookout == nil {
 		return out, err

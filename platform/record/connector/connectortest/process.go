@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// Patience is the timeout for starting a server, generous enough for a slow machine.
-const Patience = 5 * time.Minute
+// StartTimeout is the timeout for starting a server, generous enough for a slow machine.
+const StartTimeout = 5 * time.Minute
 
 // Process is a locally installed server with its own port and directory.
 type Process struct {
@@ -81,7 +81,7 @@ func (p *Process) Start() error {
 		defer close(ended)
 		_ = c.Wait()
 	}(p.cmd, p.ended)
-	for deadline := time.Now().Add(Patience); ; {
+	for deadline := time.Now().Add(StartTimeout); ; {
 		if err = p.ready(); err == nil {
 			return nil
 		}

@@ -40,9 +40,9 @@ func Certificate() (key, chain string, err error) {
 	return key, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed})), nil
 }
 
-// Secure starts a TLS proxy that requires a client certificate in front of a plaintext server. It returns the connector
+// TLSProxy starts a TLS proxy that requires a client certificate in front of a plaintext server. It returns the connector
 // options for connecting to it, as JSON without the braces.
-func Secure(t testing.TB, server string) (address, options string) {
+func TLSProxy(t testing.TB, server string) (address, options string) {
 	t.Helper()
 	key, chain, err := Certificate()
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-// Reading is the source's spec without the format options.
-var Reading = messaging.Reading{
+// SourceSpec is the source's spec without the format options.
+var SourceSpec = messaging.SourceSpec{
 	Doc: "Reads server-sent events, or polls a URL. Each event is read once if the server supports Last-Event-ID. When polling, a " +
 		"JSON array produces one row per element and any other response produces one row; an unchanged response produces none. " +
 		"To fetch only new rows, put {after} in the URL: it is replaced by the value of a field in the last row.",
@@ -58,7 +58,7 @@ type asker struct {
 	items   []string
 }
 
-func openReading(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
+func openReading(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
 	a := &asker{url: v.Text("url"), timeout: v.Duration("timeout"), every: v.Duration("every"), after: v.Text("after")}
 	u, err := url.Parse(strings.ReplaceAll(a.url, placeholder, "0"))
 	switch {
@@ -87,7 +87,7 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // another place would get the token
 		Transport:     &http.Transport{Proxy: env.Proxy, DialContext: env.Dial, ForceAttemptHTTP2: true, IdleConnTimeout: time.Minute, TLSHandshakeTimeout: a.timeout, ResponseHeaderTimeout: a.timeout},
 	}
-	return a.host, func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
+	return a.host, func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
 		if a.every > 0 {
 			p := &poller{asker: a, place: from.Place, asked: time.Now()}
 			if err := p.poll(ctx); err != nil { // only an answer says that there is a connection

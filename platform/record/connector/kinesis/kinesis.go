@@ -27,7 +27,7 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
   'connector' = 'kinesis', 'stream' = 'large', 'region' = 'eu-west-1', 'route_by' = 'country', 'format' = 'json'
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
-	Source: &messaging.Reading{
+	Source: &messaging.SourceSpec{
 		Doc: "Reads all shards of a stream in one task. After a split or merge, a child shard is read only after its parents, so the " +
 			"records of a key stay in order. Checkpoints store sequence numbers, so each record is processed exactly once. A row's " +
 			"timestamp is the record's arrival time. Records aggregated by the Kinesis Producer Library are de-aggregated. The raw " +
@@ -41,7 +41,7 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 		}, access...),
 		Open: openSource,
 	},
-	Sink: &messaging.Writing{
+	Sink: &messaging.SinkSpec{
 		Doc: "Writes one record per row, in batches, and retries throttled records. Records can be as large as the stream's maximum record size (1 MiB without the kinesis:DescribeStreamSummary permission).",
 		Fields: append([]connector.Field{
 			{Name: "route_by", Also: []string{"partition_key"}, Type: connector.Text, Public: true, Doc: "The column that provides the partition key, which determines the shard. By default, records are distributed randomly."},
@@ -118,7 +118,7 @@ func connect(ctx context.Context, env connector.Env, v connector.Values, t targe
 	return &client{api: api, target: t}, nil
 }
 
-func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
+func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
 	t, err := targetOf(spec, v)
 	if err != nil {
 		return "", nil, err
@@ -137,7 +137,7 @@ func openSource(spec connector.Spec, env connector.Env, v connector.Values) (str
 	if cfg.poll < leastPoll {
 		return "", nil, spec.Fault("poll", "a shard allows five reads per second: use %s or more", leastPoll)
 	}
-	return "stream " + t.String(), func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
+	return "stream " + t.String(), func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
 		c, err := connect(ctx, env, v, t)
 		if err != nil {
 			return nil, err

@@ -231,7 +231,7 @@ func TestTheSuiteOfSourcesHolds(t *testing.T) {
 				}
 				return d
 			},
-			Connect: func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
+			Connect: func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
 				return openInbox(ctx, c, reading{start: startEarliest, bounded: true, poll: leastPoll, log: slog.New(slog.DiscardHandler)}, from.Place)
 			},
 		})

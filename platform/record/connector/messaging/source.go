@@ -38,8 +38,8 @@ type Inbox interface {
 	Close()
 }
 
-// Placed is an Inbox that reports its position on request instead of with each message.
-type Placed interface {
+// PositionReporter is an Inbox that reports its position on request instead of with each message.
+type PositionReporter interface {
 	// Place is where the next inbox goes on behind what was received.
 	Place() string
 }
@@ -50,12 +50,12 @@ type GapReporter interface {
 	TakeGap() *connector.DataLost
 }
 
-// ErrAdvanced is returned by the Receive method of a Placed inbox whose position has changed without a message.
+// ErrAdvanced is returned by the Receive method of a PositionReporter inbox whose position has changed without a message.
 // The new position is checkpointed, and reading continues.
 var ErrAdvanced = errors.New("the source position advanced, but no message was received")
 
-// From specifies where an inbox starts.
-type From struct {
+// StartPosition specifies where an inbox starts.
+type StartPosition struct {
 	Place string // of the last message that was taken; empty: where the configuration says
 	// Owner names the source, as no other one is ever called; empty: nobody has said.
 	Owner string
@@ -68,7 +68,7 @@ type SourceConfig struct {
 	NewDecoder func() format.Decoder
 	Log        *slog.Logger
 	// Connect opens an inbox. Its errors are explained.
-	Connect func(ctx context.Context, from From) (Inbox, error)
+	Connect func(ctx context.Context, from StartPosition) (Inbox, error)
 }
 
 // Source reads messages as a single split.
@@ -152,7 +152,7 @@ type reader struct {
 }
 
 func (r *reader) connect(ctx context.Context) error {
-	inbox, err := r.cfg.Connect(ctx, From{r.at.Place, r.owner})
+	inbox, err := r.cfg.Connect(ctx, StartPosition{r.at.Place, r.owner})
 	if err != nil {
 		return err
 	}
@@ -245,7 +245,7 @@ func (r *reader) next(ctx context.Context, fetch *connector.Fetch) error {
 
 // place notes where an inbox stands that says it only when it is asked.
 func (r *reader) place() {
-	if p, ok := r.inbox.(Placed); ok {
+	if p, ok := r.inbox.(PositionReporter); ok {
 		r.at.Place = p.Place()
 	}
 }

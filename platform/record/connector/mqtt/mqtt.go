@@ -22,7 +22,7 @@ CREATE TABLE alarms (device STRING, celsius DOUBLE) WITH (
   'connector' = 'mqtt', 'url' = 'mqtt://localhost:1883', 'topic' = 'alarms', 'route_by' = 'device'
 );
 INSERT INTO alarms SELECT device, celsius FROM readings WHERE celsius > 60;`,
-	Source: &messaging.Reading{
+	Source: &messaging.SourceSpec{
 		Doc: "Subscribes to a topic filter. Messages published with QoS 1 or 2 are delivered at least once: they are acknowledged after the checkpoint that contains them is committed. " +
 			"While the pipeline is stopped, the broker queues messages for the time set by keep_for, up to its own queue limit. With the raw format, the key is the topic name.",
 		Fields: slices.Concat(brokerFields, []connector.Field{
@@ -34,7 +34,7 @@ INSERT INTO alarms SELECT device, celsius FROM readings WHERE celsius > 60;`,
 		}),
 		Open: openSource,
 	},
-	Sink: &messaging.Writing{
+	Sink: &messaging.SinkSpec{
 		Doc: "Publishes rows with QoS 1 and resends them until the broker acknowledges them (at least once). A row with an invalid topic name, or one that exceeds the broker's size limit, becomes a dead letter.",
 		Fields: slices.Concat(brokerFields, []connector.Field{
 			{Name: "topic", Type: connector.Text, Public: true, Required: true, Doc: "The topic to publish to."},

@@ -123,7 +123,7 @@ func TestWhatIsWrongIsSaid(t *testing.T) {
 }
 
 func TestABrokerWithTLSWantsACertificate(t *testing.T) {
-	address, options := connectortest.Secure(t, mqtttest.Shared(t).Address())
+	address, options := connectortest.TLSProxy(t, mqtttest.Shared(t).Address())
 	url := `"topic":"secure","url":"mqtts://` + address + `"`
 	source, err := sourceOf(t, url+`,`+options)
 	if err != nil {

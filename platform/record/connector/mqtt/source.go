@@ -34,7 +34,7 @@ type subscription struct {
 	gap      *connector.DataLost // a lost session that has not been reported yet
 }
 
-func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
+func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
 	b, err := brokerOf(spec, env, v)
 	s := &subscription{broker: b, filter: v.Text("topic"), clientID: v.Text("client_id"), expiry: v.Duration("keep_for"), onLoss: connector.LostPolicy(v.Text("on_data_lost"))}
 	if invalid := validateFilter(s.filter); err == nil && invalid != nil {
@@ -59,7 +59,7 @@ func (s *subscription) session(ctx context.Context, owner string) (id string, ex
 func randomClientID() string { return "weir" + rand.Text()[:16] }
 
 // open connects and subscribes. from.Place is the filter of the previous connection, if there was one.
-func (s *subscription) open(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
+func (s *subscription) open(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
 	id, expiry := s.session(ctx, from.Owner)
 	in := newInbox(s)
 	c, err := s.connect(ctx, clientOptions{id: id, expiry: expiry, config: in.config(), beforeRead: in.throttle})

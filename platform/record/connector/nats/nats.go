@@ -33,7 +33,7 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
   'connector' = 'nats', 'url' = 'nats://localhost:4222', 'subject' = 'orders.large', 'route_by' = 'country'
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
-	Source: &messaging.Reading{
+	Source: &messaging.SourceSpec{
 		Doc: "Reads a JetStream stream exactly once, or subscribes to a subject. Without a stream, messages published while the pipeline is stopped or restarting are lost.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "stream", Type: connector.Text, Public: true, Doc: "The stream to read."},
@@ -44,7 +44,7 @@ INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 		}),
 		Open: openSource,
 	},
-	Sink: &messaging.Writing{
+	Sink: &messaging.SinkSpec{
 		Doc: "Publishes rows to a subject. With stored, each row is resent until a JetStream stream acknowledges it (at least once). Otherwise, only the current subscribers receive it. A row with an invalid subject, or one that exceeds the size limit, becomes a dead letter.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "subject", Type: connector.Text, Public: true, Required: true, Doc: "The subject to publish to."},
@@ -144,16 +144,16 @@ func (s *server) explain(err error) error {
 	})
 }
 
-func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
+func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
 	s, err := serverOf(spec, env, v)
 	stream, subject := v.Text("stream"), v.Text("subject")
 	if err == nil && stream == "" && subject == "" {
 		err = spec.Fault("stream", "either stream or subject is required")
 	}
 	if stream == "" {
-		return "nats:" + subject, func(context.Context, messaging.From) (messaging.Inbox, error) { return s.listen(subject) }, err
+		return "nats:" + subject, func(context.Context, messaging.StartPosition) (messaging.Inbox, error) { return s.listen(subject) }, err
 	}
-	return "nats:" + stream, func(ctx context.Context, from messaging.From) (messaging.Inbox, error) {
+	return "nats:" + stream, func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
 		return s.follow(ctx, stream, subject, v.Text("start"), from.Place, connector.LostPolicy(v.Text("on_data_lost")))
 	}, err
 }

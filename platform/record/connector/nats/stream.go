@@ -133,7 +133,7 @@ func (f *follower) Receive(ctx context.Context) (messaging.Message, error) {
 	return messaging.Message{Record: record(m.Data(), m.Headers(), about.Timestamp), Sequence: f.last}, nil
 }
 
-// Place implements messaging.Placed. With start set to latest, it is known before the first message arrives.
+// Place implements messaging.PositionReporter. With start set to latest, it is known before the first message arrives.
 func (f *follower) Place() string {
 	if !f.started {
 		return ""

@@ -36,14 +36,14 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
   'exchange' = 'large', 'route_by' = 'country'
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
-	Source: &messaging.Reading{
+	Source: &messaging.SourceSpec{
 		Doc: "Consumes a queue at least once: messages are acknowledged after the checkpoint that contains them is committed, and are redelivered if the pipeline fails before that. Pipelines that consume the same queue share its messages.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "queue", Type: connector.Text, Public: true, Required: true, Doc: "The queue to consume. It must already exist."},
 			{Name: "unacknowledged", Type: connector.Number, Default: "20000", Doc: "The prefetch count: the maximum number of messages that wait for a checkpoint, up to 65535. At this limit, the source pauses until the next checkpoint."}}),
 		Open: openSource,
 	},
-	Sink: &messaging.Writing{
+	Sink: &messaging.SinkSpec{
 		Doc: "Publishes rows as persistent messages to an exchange or directly to a queue, and resends them until the broker confirms them (at least once). An exchange discards messages that match no binding unless mandatory is set. A row with an invalid routing key, or one that exceeds the broker's size limit, becomes a dead letter.",
 		Fields: slices.Concat(serverFields, []connector.Field{
 			{Name: "exchange", Type: connector.Text, Public: true, Doc: "The exchange to publish to. It must already exist."},

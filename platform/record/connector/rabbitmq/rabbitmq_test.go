@@ -137,7 +137,7 @@ func TestAServerWithTLSWantsACertificate(t *testing.T) {
 		_, err := c.QueueDeclare("secure", true, false, false, false, nil)
 		return err
 	})
-	address, options := connectortest.Secure(t, s.Address())
+	address, options := connectortest.TLSProxy(t, s.Address())
 	w, err := writerOf(t, `"queue":"secure","url":"amqps://`+address+`",`+options, -1)
 	if err != nil {
 		t.Fatal(err)

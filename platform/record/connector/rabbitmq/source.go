@@ -13,13 +13,13 @@ import (
 	"github.com/weirstream/weir/platform/record/format"
 )
 
-func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.From) (messaging.Inbox, error), error) {
+func openSource(spec connector.Spec, env connector.Env, v connector.Values) (string, func(context.Context, messaging.StartPosition) (messaging.Inbox, error), error) {
 	s, err := serverOf(spec, env, v)
 	queue, most := v.Text("queue"), v.Number("unacknowledged")
 	if err == nil && (most < 1 || most > 1<<16-1) {
 		err = spec.Fault("unacknowledged", "must be between 1 and %d", 1<<16-1)
 	}
-	return "rabbitmq:" + queue, func(ctx context.Context, _ messaging.From) (messaging.Inbox, error) {
+	return "rabbitmq:" + queue, func(ctx context.Context, _ messaging.StartPosition) (messaging.Inbox, error) {
 		return s.consume(ctx, queue, int(most))
 	}, err
 }

@@ -228,7 +228,7 @@ func TestWhatIsWrongIsSaidBeforeThereAreRows(t *testing.T) {
 }
 
 func TestAServerWithTLSWantsACertificate(t *testing.T) {
-	address, options := connectortest.Secure(t, redistest.Shared(t).Address())
+	address, options := connectortest.TLSProxy(t, redistest.Shared(t).Address())
 	v, err := sinkSpec.Read(json.RawMessage(`{"stream":"secure","password":"` + redistest.Password + `","url":"rediss://` + address + `",` + options + `}`))
 	if err != nil {
 		t.Fatal(err)

@@ -90,7 +90,7 @@ func writeFields(t *Type, columns []schema.Field, prefix string) (writing, error
 }
 
 // microseconds are in what a time counts. Nanoseconds would not hold all times.
-var microseconds = map[typed.Meaning]int64{typed.ClockMillis: 1000, typed.ClockMicros: 1, typed.Millis: 1000, typed.Micros: 1}
+var microseconds = map[typed.LogicalType]int64{typed.ClockMillis: 1000, typed.ClockMicros: 1, typed.Millis: 1000, typed.Micros: 1}
 
 // writeValue finds how to write all values of a column.
 func writeValue(t *Type, c *schema.Type, path string) (w writing, err error) {

@@ -160,7 +160,7 @@ func (c *planner) missing(writer *Type, wanted *Field, column *schema.Type, path
 	for _, f := range writer.Fields {
 		names = append(names, f.Name)
 	}
-	return node{}, typed.NoField(path, names)
+	return node{}, typed.MissingField(path, names)
 }
 
 func (c *planner) value(w, r *Type, column *schema.Type, path string) (node, error) {
@@ -250,7 +250,7 @@ func items(r *Type, kind Kind) *Type {
 	return r.Items
 }
 
-var meanings = map[string]typed.Meaning{
+var meanings = map[string]typed.LogicalType{
 	"date": typed.Days, "time-millis": typed.ClockMillis, "time-micros": typed.ClockMicros,
 	"timestamp-millis": typed.Millis, "timestamp-micros": typed.Micros, "timestamp-nanos": typed.Nanos,
 	"local-timestamp-millis": typed.Millis, "local-timestamp-micros": typed.Micros, "local-timestamp-nanos": typed.Nanos,

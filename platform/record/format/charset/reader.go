@@ -10,8 +10,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// ErrNoText is returned for a file that is not text in any supported encoding.
-var ErrNoText = errors.New("not a supported text file")
+// ErrNotText is returned for a file that is not text in any supported encoding.
+var ErrNotText = errors.New("not a supported text file")
 
 // headBytes is as much of a file as says what it is.
 const headBytes = 4
@@ -86,11 +86,11 @@ func (r *Reader) look() error {
 	case bytes.HasPrefix(h, []byte{0xEF, 0xBB, 0xBF}):
 		r.mark, r.head, form = 3, h[3:], nil
 	case bytes.HasPrefix(h, []byte{0xFF, 0xFE, 0, 0}), bytes.HasPrefix(h, []byte{0, 0, 0xFE, 0xFF}):
-		return fmt.Errorf("%w: the encoding is UTF-32; save the file as UTF-8", ErrNoText)
+		return fmt.Errorf("%w: the encoding is UTF-32; save the file as UTF-8", ErrNotText)
 	case bytes.HasPrefix(h, []byte{0xFF, 0xFE}), bytes.HasPrefix(h, []byte{0xFE, 0xFF}):
 		form = encodings[1].form // it goes by the mark
 	case bytes.HasPrefix(h, []byte("PK\x03\x04")):
-		return fmt.Errorf("%w: this is an Excel workbook or a ZIP archive; save the sheet as CSV UTF-8, or extract the archive", ErrNoText)
+		return fmt.Errorf("%w: this is an Excel workbook or a ZIP archive; save the sheet as CSV UTF-8, or extract the archive", ErrNotText)
 	case r.given.name != UTF8 || len(h) < headBytes:
 	case h[0] != 0 && h[1] == 0 && h[2] != 0 && h[3] == 0: // "{" or a letter, as every second byte says
 		form = encodings[1].form

@@ -82,7 +82,7 @@ func (p *planner) fields(of *pq.Column, columns []schema.Field, prefix string) (
 			for _, f := range of.Columns() {
 				names = append(names, f.Name())
 			}
-			return nil, typed.NoField(path, names)
+			return nil, typed.MissingField(path, names)
 		}
 		n.child = i
 		parts = append(parts, n)
@@ -223,11 +223,11 @@ func (p *planner) value(of *pq.Column, name string, c *schema.Type, path string)
 	return n, err
 }
 
-var timeUnits = map[bool][3]typed.Meaning{
+var timeUnits = map[bool][3]typed.LogicalType{
 	true: {typed.ClockMillis, typed.ClockMicros, typed.ClockNanos}, false: {typed.Millis, typed.Micros, typed.Nanos},
 }
 
-func meaningOf(u pqformat.TimeUnit, clock bool) typed.Meaning {
+func meaningOf(u pqformat.TimeUnit, clock bool) typed.LogicalType {
 	switch u.Value.(type) {
 	case *pqformat.MilliSeconds:
 		return timeUnits[clock][0]

@@ -117,7 +117,7 @@ func (p planner) message(d protoreflect.MessageDescriptor, columns []schema.Fiel
 			for i := range d.Fields().Len() {
 				names = append(names, string(d.Fields().Get(i).Name()))
 			}
-			return nil, typed.NoField(path, names)
+			return nil, typed.MissingField(path, names)
 		}
 		n, err := p.field(f, &c.Type, path)
 		if err != nil {

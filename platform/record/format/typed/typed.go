@@ -16,14 +16,14 @@ import (
 	"github.com/weirstream/weir/platform/record/int128"
 )
 
-// Meaning is the logical type of an integer.
-type Meaning uint8
+// LogicalType is the logical type of an integer.
+type LogicalType uint8
 
 // The meanings.
 const (
-	Number      Meaning = iota
-	Days                // since 1970
-	ClockMillis         // since midnight
+	Number      LogicalType = iota
+	Days                    // since 1970
+	ClockMillis             // since midnight
 	ClockMicros
 	ClockNanos
 	Millis // since 1970
@@ -32,13 +32,13 @@ const (
 )
 
 // Clock reports whether the logical type is a time of day.
-func (m Meaning) Clock() bool { return m >= ClockMillis && m <= ClockNanos }
+func (m LogicalType) Clock() bool { return m >= ClockMillis && m <= ClockNanos }
 
 // Instant reports whether the logical type is a time since the Unix epoch.
-func (m Meaning) Instant() bool { return m >= Millis }
+func (m LogicalType) Instant() bool { return m >= Millis }
 
 // units are what the option time_unit makes of plain numbers.
-var units = map[format.Unit]Meaning{format.Millis: Millis, format.Micros: Micros, format.Nanos: Nanos}
+var units = map[format.Unit]LogicalType{format.Millis: Millis, format.Micros: Micros, format.Nanos: Nanos}
 
 // The reasons why a value does not fit.
 const (
@@ -66,7 +66,7 @@ type Ints struct {
 }
 
 // IntsFor returns the conversion from a logical type to a column, or false if there is none.
-func IntsFor(m Meaning, t *schema.Type, unit format.Unit) (Ints, bool) {
+func IntsFor(m LogicalType, t *schema.Type, unit format.Unit) (Ints, bool) {
 	switch k := t.Kind; {
 	case k == schema.Int64:
 		return Ints{to: long}, true
@@ -100,7 +100,7 @@ func Scaled(scale int, t *schema.Type) Ints {
 }
 
 // scaled makes microseconds of milli-, micro- and nanoseconds.
-func scaled(unit Meaning) Ints {
+func scaled(unit LogicalType) Ints {
 	return [...]Ints{{to: times, by: 1000}, {to: long}, {to: divided, by: 1000}}[min(unit, 2)]
 }
 
@@ -237,8 +237,8 @@ func AppendUUID(c *frame.ColumnBuilder, id []byte) {
 	c.AppendBytes(text[:])
 }
 
-// NoField returns the error for a missing field, with a suggestion.
-func NoField(column string, names []string) error {
+// MissingField returns the error for a missing field, with a suggestion.
+func MissingField(column string, names []string) error {
 	near := ""
 	if hint := nearest.Suggest(column, names); hint != "" {
 		near = ": " + hint

@@ -66,7 +66,7 @@ func (s *Service) facts(ctx context.Context, p *catalog.Pipeline) *diagnose.Fact
 		f.Widens = l.Most
 	}
 	if failed, ok := s.Catalog().TakenBack(p); ok {
-		f.TakenBack = diagnose.TakenBack{Revision: failed.Number(), At: moment(failed.Failed.At), Reason: s.FailureText(ctx, failed.Failed), Canary: failed.Revision.Canary != 0}
+		f.TakenBack = diagnose.Rollback{Revision: failed.Number(), At: moment(failed.Failed.At), Reason: s.FailureText(ctx, failed.Failed), Canary: failed.Revision.Canary != 0}
 	}
 	if r := &p.Current; r.Canary != 0 {
 		f.Canary = diagnose.Canary{Share: pipelines.ShareText(r.Canary), Since: moment(r.Applied), Others: r.Before}
@@ -168,7 +168,7 @@ func (s *Service) running(p *catalog.Pipeline, g *jobgraph.Graph, f *diagnose.Fa
 		for k := range t.Operators {
 			m := &t.Operators[k]
 			o := diagnose.Operator{ID: m.ID, Messages: m.MessagesWaiting, Requests: m.RequestsInFlight, Quarantined: m.Quarantined, Lag: m.Lag,
-				Trouble: diagnose.Trouble{Problem: m.Problem, At: moment(m.ProblemMicros), From: moment(m.ProblemSince)}}
+				ExternalProblem: diagnose.ExternalProblem{Problem: m.Problem, At: moment(m.ProblemMicros), From: moment(m.ProblemSince)}}
 			if k < len(old.calls) {
 				o.Calls, o.Held = perSecond(m.GuestNanos, old.calls[k], span)/1e9, perSecond(m.GuestHeldNanos, old.held[k], span)/1e9
 				o.Worked = perSecond(m.GuestProcessorNanos, old.worked[k], span) / 1e9

@@ -15,7 +15,7 @@ type Service struct {
 	deadletters *deadletters.Service
 
 	live    live
-	history *history.Book
+	history *history.Store
 	meters  meters // owned by Run
 }
 

@@ -20,8 +20,8 @@ import (
 //go:embed pom.xml
 var pom []byte
 
-// Patience is the timeout for starting a broker, generous enough for a slow machine.
-const Patience = 5 * time.Minute
+// StartTimeout is the timeout for starting a broker, generous enough for a slow machine.
+const StartTimeout = 5 * time.Minute
 
 // The one who may do everything, and one who may do what there are rights for, by
 // whatever mechanism.
@@ -172,7 +172,7 @@ func (b *Broker) Start() error {
 		defer close(ended)
 		_ = p.Wait()
 	}(b.process, b.ended)
-	for deadline := time.Now().Add(Patience); ; {
+	for deadline := time.Now().Add(StartTimeout); ; {
 		err := listens(b.Secure, b.Address) // which it opens one after the other
 		if err == nil {
 			return nil

@@ -36,7 +36,7 @@ func read(t testing.TB, fields []connector.Field, options string) (connector.Spe
 }
 
 // Source returns a source of JSON rows with databasetest.Schema. It connects through dial, or normally if dial is nil.
-func Source(t testing.TB, r *messaging.Reading, dial connectortest.Dial, options string) (*messaging.Source, error) {
+func Source(t testing.TB, r *messaging.SourceSpec, dial connectortest.Dial, options string) (*messaging.Source, error) {
 	t.Helper()
 	env := envOf(dial)
 	spec, v := read(t, r.Fields, options)
@@ -51,7 +51,7 @@ func Source(t testing.TB, r *messaging.Reading, dial connectortest.Dial, options
 }
 
 // Sink returns a sink for such rows. Key is the index of the routing column, or -1.
-func Sink(t testing.TB, w *messaging.Writing, dial connectortest.Dial, options string, key int) (*messaging.Sink, error) {
+func Sink(t testing.TB, w *messaging.SinkSpec, dial connectortest.Dial, options string, key int) (*messaging.Sink, error) {
 	t.Helper()
 	env := envOf(dial)
 	spec, v := read(t, w.Fields, options)
@@ -115,7 +115,7 @@ func Way(t *testing.T, k *messaging.Kind, from, to, put string, visible func(t *
 
 // ErrorCase returns a case for connectortest.ErrorClasses whose sink routes rows by the column s. The valid rows have
 // the key "good", and each bad row is given as a JSON object. The caller sets Visible.
-func ErrorCase(t *testing.T, w *messaging.Writing, options string, badRows ...string) connectortest.ErrorCase {
+func ErrorCase(t *testing.T, w *messaging.SinkSpec, options string, badRows ...string) connectortest.ErrorCase {
 	t.Helper()
 	next := 0
 	return connectortest.ErrorCase{

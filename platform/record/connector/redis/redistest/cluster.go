@@ -34,7 +34,7 @@ func Cluster(t *testing.T) [2]*Server {
 		nodes[i] = node
 	}
 	nodes[0].Ask(t, "CLUSTER", "MEET", "127.0.0.1", strconv.Itoa(int(nodes[1].Port)), bus)
-	ctx, cancel := context.WithTimeout(t.Context(), connectortest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), connectortest.StartTimeout)
 	defer cancel()
 	retry := backoff.Policy{Initial: 50 * time.Millisecond, Max: 500 * time.Millisecond}.Start()
 	for _, node := range nodes {

@@ -175,7 +175,7 @@ func TestWhoLeadsAgainKnowsWhatTheOtherCounted(t *testing.T) {
 		log, sum := &shelf{}, 0.0
 		known := func(string) bool { return true }
 		var leader atomic.Int32
-		books := []*Book{New(), New()}
+		books := []*Store{New(), New()}
 		ctx, stop := context.WithCancel(t.Context())
 		for i, b := range books {
 			go b.Keep(ctx, log, func() bool { return int(leader.Load()) == i }, known, time.Now, slog.New(slog.DiscardHandler))

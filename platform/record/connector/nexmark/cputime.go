@@ -9,8 +9,8 @@ import (
 // spent is the processor time, in nanoseconds, that making events has taken.
 var spent atomic.Int64
 
-// Spent returns the CPU time that this process has used to generate events, which benchmarks subtract.
-func Spent() time.Duration { return time.Duration(spent.Load()) }
+// GeneratorCPU returns the CPU time that this process has used to generate events, which benchmarks subtract.
+func GeneratorCPU() time.Duration { return time.Duration(spent.Load()) }
 
 // metered counts what a call takes. It costs a microsecond, once a batch.
 func metered(call func()) {

@@ -55,8 +55,8 @@ type line struct {
 	checkpoints  []Checkpoint
 }
 
-// Book stores the history of pipelines, by UID.
-type Book struct {
+// Store stores the history of pipelines, by UID.
+type Store struct {
 	mu        sync.Mutex // guards what follows
 	pipelines map[string]*line
 	stored    int64 // begin of the coarse step up to which points are stored for good
@@ -64,10 +64,10 @@ type Book struct {
 }
 
 // New returns an empty book.
-func New() *Book { return &Book{pipelines: map[string]*line{}} }
+func New() *Store { return &Store{pipelines: map[string]*line{}} }
 
 // line finds or begins what is kept of a pipeline; nil: there are too many. The lock is held.
-func (b *Book) line(uid string) *line {
+func (b *Store) line(uid string) *line {
 	l := b.pipelines[uid]
 	if l == nil && len(b.pipelines) < MaxPipelines {
 		l = &line{fine: series{step: fineStep, kept: fineKept}, coarse: series{step: coarseStep, kept: coarseKept}}
@@ -77,7 +77,7 @@ func (b *Book) line(uid string) *line {
 }
 
 // Add records the activity since the previous sample, at the point's time.
-func (b *Book) Add(uid string, p Point) {
+func (b *Store) Add(uid string, p Point) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	l := b.line(uid)
@@ -95,7 +95,7 @@ func (b *Book) Add(uid string, p Point) {
 }
 
 // Note records an event.
-func (b *Book) Note(uid string, e Event) {
+func (b *Store) Note(uid string, e Event) {
 	if len(e.Text) > maxTextBytes {
 		e.Text = e.Text[:maxTextBytes] + "…"
 	}
@@ -116,7 +116,7 @@ func (l *line) note(e Event) {
 }
 
 // Committed records a checkpoint, ignoring duplicates.
-func (b *Book) Committed(uid string, c Checkpoint) {
+func (b *Store) Committed(uid string, c Checkpoint) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	l := b.line(uid)
@@ -139,7 +139,7 @@ func (b *Book) Committed(uid string, c Checkpoint) {
 }
 
 // resign drops the points: while another server leads, it counts. Whoever leads again begins with what is stored.
-func (b *Book) resign() {
+func (b *Store) resign() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, l := range b.pipelines {
@@ -148,14 +148,14 @@ func (b *Book) resign() {
 }
 
 // Forget deletes the history of a pipeline.
-func (b *Book) Forget(uid string) {
+func (b *Store) Forget(uid string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.pipelines, uid)
 }
 
 // Over returns one point per complete step of the given period, and the length of a step.
-func (b *Book) Over(uid string, past time.Duration, now time.Time) ([]Point, time.Duration) {
+func (b *Store) Over(uid string, past time.Duration, now time.Time) ([]Point, time.Duration) {
 	end := now.Unix()
 	begin := end - int64(past/time.Second)
 	b.mu.Lock()
@@ -194,8 +194,8 @@ func (l *line) both(begin, end int64) []Point {
 	return out
 }
 
-// Glance is a summary of a pipeline's recent activity.
-type Glance struct {
+// Summary is a summary of a pipeline's recent activity.
+type Summary struct {
 	Read, Written    float64 // a second, lately
 	Lag              float64
 	Recent           []float32 // read a second, by steps of the last hour; nil: nothing was
@@ -204,7 +204,7 @@ type Glance struct {
 }
 
 // Glance returns a pipeline's summary.
-func (b *Book) Glance(uid string, now time.Time) (g Glance) {
+func (b *Store) Glance(uid string, now time.Time) (g Summary) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	l := b.pipelines[uid]
@@ -248,7 +248,7 @@ func (l *line) recent(now int64) []float32 {
 }
 
 // Events returns a pipeline's events, newest first.
-func (b *Book) Events(uid string) []Event {
+func (b *Store) Events(uid string) []Event {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if l := b.pipelines[uid]; l != nil {
@@ -258,7 +258,7 @@ func (b *Book) Events(uid string) []Event {
 }
 
 // Checkpoints returns a pipeline's recent checkpoints, newest first.
-func (b *Book) Checkpoints(uid string) []Checkpoint {
+func (b *Store) Checkpoints(uid string) []Checkpoint {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if l := b.pipelines[uid]; l != nil {

@@ -28,7 +28,7 @@ func log(t *testing.T) *nats.Conn {
 
 func pageOf(t *testing.T, calls uint64) []byte {
 	t.Helper()
-	text, err := json.Marshal(stored{Worker: "w", Rows: []Row{{"default", "p", Sums{Calls: calls}}}})
+	text, err := json.Marshal(stored{Worker: "w", Rows: []Row{{"default", "p", Totals{Calls: calls}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestAPageReplacesTheOneBeforeItAndNoNewerOne(t *testing.T) {
 		}
 		return sum
 	}
-	put := func(b *Book, hour int64, calls uint64) {
+	put := func(b *Log, hour int64, calls uint64) {
 		t.Helper()
 		if err := b.Put(ctx, hour, 0, pageOf(t, calls)); err != nil {
 			t.Fatal(err)
@@ -55,7 +55,7 @@ func TestAPageReplacesTheOneBeforeItAndNoNewerOne(t *testing.T) {
 	if n := calls(7); n != 0 {
 		t.Errorf("%d calls before there is a stream", n)
 	}
-	one, other := OpenBook(nc), OpenBook(nc)
+	one, other := OpenLog(nc), OpenLog(nc)
 	put(one, 7, 5)
 	put(one, 7, 8)
 	put(other, 7, 100)
@@ -64,7 +64,7 @@ func TestAPageReplacesTheOneBeforeItAndNoNewerOne(t *testing.T) {
 		t.Errorf("%d calls in the hour, want the last word of each process: 108", n)
 	}
 	// A message of the page before that was on its way for long expects to follow nothing.
-	late := &Book{nc: nc, name: one.name, last: map[string]uint64{}}
+	late := &Log{nc: nc, name: one.name, last: map[string]uint64{}}
 	m := nats.NewMsg(late.subject(7, 0))
 	m.Data = pageOf(t, 5)
 	m.Header.Set("Nats-Expected-Last-Subject-Sequence", "0")

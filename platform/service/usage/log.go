@@ -28,28 +28,28 @@ const (
 	tries     = 3
 )
 
-// Book reads and writes the usage stream.
+// Log reads and writes the usage stream.
 //
 // Each page of a worker has its own subject, for which the stream keeps the last message. Writes
 // are conditional on the previous message, so a delayed write cannot replace a newer one.
-type Book struct {
+type Log struct {
 	nc   *nats.Conn
 	name string // of the process, for ever its own
 
 	last map[string]uint64 // by subject: the sequence of the last page
 }
 
-// OpenBook returns a book. It sends no request.
-func OpenBook(nc *nats.Conn) *Book {
-	return &Book{nc: nc, name: nats.NewInbox()[len(nats.InboxPrefix):], last: map[string]uint64{}}
+// OpenLog returns a Log. It sends no request.
+func OpenLog(nc *nats.Conn) *Log {
+	return &Log{nc: nc, name: nats.NewInbox()[len(nats.InboxPrefix):], last: map[string]uint64{}}
 }
 
-func (b *Book) subject(hour int64, page int) string {
+func (b *Log) subject(hour int64, page int) string {
 	return root + strconv.FormatInt(hour, 10) + "." + b.name + "." + strconv.Itoa(page)
 }
 
 // Put implements Store. One goroutine calls it.
-func (b *Book) Put(ctx context.Context, hour int64, page int, text []byte) error {
+func (b *Log) Put(ctx context.Context, hour int64, page int, text []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
 	js, err := jetstream.New(b.nc)
@@ -79,7 +79,7 @@ func (b *Book) Put(ctx context.Context, hour int64, page int, text []byte) error
 }
 
 // note keeps where pages stand of this hour and the last ones.
-func (b *Book) note(hour int64, subject string, sequence uint64) {
+func (b *Log) note(hour int64, subject string, sequence uint64) {
 	if _, known := b.last[subject]; !known && len(b.last) > 1<<12 {
 		now := root + strconv.FormatInt(hour, 10) + "."
 		for old := range b.last {
@@ -143,7 +143,7 @@ func Oldest(ctx context.Context, nc *nats.Conn, now time.Time) (time.Time, error
 	if state.Msgs == 0 {
 		return time.Time{}, nil
 	}
-	oldest := Begin(Hour(state.FirstTime))
+	oldest := HourStart(Hour(state.FirstTime))
 	if state.Msgs >= MaxPages || now.Sub(oldest) > Kept-time.Hour {
 		return oldest.Add(time.Hour), nil // some of that hour are gone already
 	}
