@@ -8,23 +8,24 @@ import (
 // Server is a running server. It is an interface to keep builds fast: with a struct, every
 // importing package would recompile the types of all its fields.
 type Server interface {
-	// URL is where the server answers.
+	// URL is the server's API address.
 	URL() string
-	// NATSURL is where plain NATS clients connect; empty if nowhere. It may hold a login.
+	// NATSURL is the address for NATS clients, or empty. It may contain credentials.
 	NATSURL() string
-	// PostgresAddress is where Postgres's clients connect; empty if nowhere.
+	// PostgresAddress is the address for PostgreSQL clients, or empty.
 	PostgresAddress() string
-	// WorkerID names the worker to the controllers.
+	// WorkerID identifies the worker to the controllers.
 	WorkerID() string
-	// Leaves says whether the process is a worker alone, which can be drained.
+	// Leaves reports whether the process is only a worker, and so can be drained.
 	Leaves() bool
-	// Drain gives its jobs to other workers; it ends when none is left, when patience has run out or with abandon.
+	// Drain moves the worker's jobs to other workers. It returns when no job is left, after the timeout, or on abandon.
 	Drain(patience time.Duration, abandon <-chan struct{}, say func(jobs int)) error
-	// Failed is closed when the process cannot go on: its catalog stopped, or the controllers refuse the worker for good.
+	// Failed is closed when the process cannot continue, because its catalog has stopped or the controllers have
+	// permanently rejected the worker.
 	Failed() <-chan struct{}
-	// Err says why the process cannot go on.
+	// Err returns the reason why the process cannot continue.
 	Err() error
-	// Close stops tasks, then what they stand on.
+	// Close stops the tasks, and then the services that they depend on.
 	Close() error
 }
 

@@ -21,7 +21,7 @@ import (
 type Replayed struct {
 	Time    time.Time
 	Causes  int
-	Differs string // what is not as it was; empty: nothing
+	Differs string // how the result differs from the recording, or empty
 	Died    string
 	Logs    []string
 }

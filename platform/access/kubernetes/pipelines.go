@@ -79,7 +79,7 @@ type Reconciler struct {
 	API       *API
 	Pipelines weirv1connect.PipelineServiceClient
 	Log       *slog.Logger
-	Workers   *Workers // nil: nobody decides how many there are
+	Workers   *Workers // nil disables worker autoscaling
 
 	moving bool // some pipeline is on its way from one state to another
 }

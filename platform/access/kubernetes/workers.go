@@ -18,7 +18,7 @@ const fewerAfter = 5 * time.Minute
 type Workers struct {
 	Namespace, Deployment string
 	Least, Most           int
-	Slots                 int // of each
+	Slots                 int // per worker
 	Log                   *slog.Logger
 
 	fewer time.Time // since when fewer are enough; zero: they are not

@@ -31,9 +31,9 @@ const replayTimeout = time.Minute
 type Replayed struct {
 	Time    time.Time
 	Causes  int
-	Differs string   // what is not as it was; empty: nothing
-	Died    string   // why it died, now
-	Logs    []string // what the function wrote
+	Differs string   // how the result differs from the recording, or empty
+	Died    string   // why the replayed call trapped
+	Logs    []string // the function's log output
 }
 
 // Replay repeats recorded calls with a module, which may differ from the recorded one.

@@ -31,22 +31,22 @@ import (
 
 // Options configures the benchmark.
 type Options struct {
-	Queries     []string // of Names; none: all
+	Queries     []string // a subset of Names; empty selects all
 	Events      uint64   // of all kinds
 	State       string   // memory or disk
 	Parallelism int
-	// Profile is where a CPU profile of each query goes: the file PROFILE.QUERY; empty: nowhere.
+	// Profile is the path prefix of the CPU profiles, which are written to PROFILE.QUERY. Empty disables profiling.
 	Profile string
-	Tell    func(Result) // after each query
+	Tell    func(Result) // called after each query
 }
 
 // Result is the measurement of one query.
 type Result struct {
 	Query   string
 	Events  uint64
-	Elapsed time.Duration // to the last checkpoint
+	Elapsed time.Duration // until the last checkpoint
 	CPU     time.Duration // of the whole process
-	Making  time.Duration // what of it went into making the events
+	Making  time.Duration // the part of CPU that was used to generate events
 }
 
 // Rate returns events per CPU second, excluding the cost of generating the events.

@@ -46,15 +46,15 @@ const (
 
 // Options configures the identity provider and the mapping of groups to roles.
 type Options struct {
-	Issuer     string // empty: nobody signs in
+	Issuer     string // empty disables sign-in
 	ClientID   string
-	Secret     string        // empty: a public client
+	Secret     string        // empty for a public client
 	SecretFile string        // the file that Secret was read from, if any
-	Scopes     []string      // beside openid, email and profile
-	Claim      string        // with the groups, dots lead into objects; empty: groups
-	Roles      []string      // GROUP=ROLE or GROUP=ROLE@NAMESPACE; the first that fits counts, and * is everybody
-	Lasts      time.Duration // of a token; 0: DefaultLasts
-	// PublicURL is where people's browsers reach this server; empty: as the request says.
+	Scopes     []string      // in addition to openid, email and profile
+	Claim      string        // the claim that lists the groups, as a dotted path; the default is groups
+	Roles      []string      // GROUP=ROLE or GROUP=ROLE@NAMESPACE; the first match applies, and * matches all users
+	Lasts      time.Duration // the token lifetime; 0 means DefaultLasts
+	// PublicURL is the URL at which browsers reach this server. If it is empty, it is derived from the request.
 	PublicURL string
 }
 
@@ -67,9 +67,9 @@ type User struct {
 
 // Deps holds the handler's dependencies.
 type Deps struct {
-	// Issue makes a token that is good until then.
+	// Issue creates a token that is valid until the given time.
 	Issue func(context.Context, User, time.Duration) (token string, expires time.Time, err error)
-	// End takes back the token of a header "Bearer TOKEN".
+	// End revokes the token in a "Bearer TOKEN" header.
 	End   func(ctx context.Context, header string) error
 	Key   func() string // the same on all controllers
 	Clock func() time.Time

@@ -23,15 +23,15 @@ const Port = "4318"
 
 // Options holds the resource attributes of the data.
 type Options struct {
-	Instance string // names this process among others
+	Instance string // identifies this process
 	Version  string
-	// Headers go with each request, as OTEL_EXPORTER_OTLP_HEADERS has them: name=value,name=value.
+	// Headers are added to each request. The format is that of OTEL_EXPORTER_OTLP_HEADERS: name=value,name=value.
 	Headers string
 }
 
 // Client sends to one collector.
 type Client struct {
-	Name     string // the collector's address, without what may be secret in it
+	Name     string // the collector's address, without credentials
 	Resource Resource
 	url      string
 	headers  http.Header

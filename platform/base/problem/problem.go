@@ -16,7 +16,7 @@ func (p Pos) String() string { return fmt.Sprintf("line %d, column %d", p.Line, 
 type Problem struct {
 	Pos     Pos
 	Message string
-	Hint    string // empty: the message says it all
+	Hint    string // may be empty
 }
 
 func (p Problem) Error() string {

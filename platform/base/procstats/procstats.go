@@ -9,10 +9,10 @@ import (
 
 // Vitals is a snapshot of a process's resource usage.
 type Vitals struct {
-	Used        float64 // processors that it kept busy, over the last seconds
-	Processors  int     // that it may keep busy
-	MemoryBytes int64   // that it takes now
-	LimitBytes  int64   // of memory that there is for it: the machine's, or its container's; 0: not known
+	Used        float64 // CPUs in use, averaged over the last few seconds
+	Processors  int     // CPUs available
+	MemoryBytes int64   // current memory usage
+	LimitBytes  int64   // the memory of the machine or container; 0 if unknown
 }
 
 // span is over how long processors are counted at least: less jumps, more is late.

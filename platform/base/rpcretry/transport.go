@@ -15,9 +15,9 @@ import (
 const maxKept = 1 << 20
 
 var (
-	// ErrNowhere says that nobody is known who could take calls.
+	// ErrNowhere is returned if no leader is known.
 	ErrNowhere = errors.New("the cluster currently has no leader")
-	// ErrCut says that a call was sent and never answered.
+	// ErrCut is returned if a call was sent but no response arrived.
 	ErrCut = errors.New("the leader became unavailable before responding: the call may have taken effect, so check before you retry it")
 )
 
@@ -25,16 +25,15 @@ var (
 // down, it retries with the next leader for up to Limit.
 type Transport struct {
 	Next http.RoundTripper
-	// Target gives the leader's URL; empty: none is known at the moment. With an error there
-	// will be none, and calls are refused at once.
+	// Target returns the leader's URL, or an empty string if it is currently unknown. An error is permanent, and calls
+	// are rejected immediately.
 	Target func() (string, error)
-	// Failed hears that nobody answers at a URL; nil: nobody has to know.
+	// Failed, if set, is called when a URL is unreachable.
 	Failed func(url string)
-	// Silent tells whether the process at a URL answers nobody any more; nil: a call waits for
-	// its answer for as long as the connection is there.
+	// Silent reports whether the process at a URL has stopped responding. If it is nil, a call waits for as long as the
+	// connection is open.
 	Silent func(ctx context.Context, url string) bool
-	// Twice tells whether a call may be done twice: it changes nothing, or finds the second time
-	// what the first has left.
+	// Twice reports whether a call is idempotent.
 	Twice func(r *http.Request) bool
 }
 

@@ -13,7 +13,7 @@ const Header = "traceparent"
 
 // Context identifies a span of a trace. The zero value means that nothing is traced.
 type Context struct {
-	High, Low uint64 // the trace
+	High, Low uint64 // the trace ID
 	Span      uint64 // 0: none
 }
 

@@ -12,10 +12,10 @@ import (
 
 // Limits of what is sent.
 const (
-	// MaxWaiting spans wait to be sent; more are dropped, and counted.
+	// MaxWaiting is the maximum number of queued spans. Further spans are dropped and counted.
 	MaxWaiting = 8192
-	// MaxPerSecond is how many records a task begins to follow in a second. Each one is handled by itself, so that all
-	// others go on in their batches.
+	// MaxPerSecond is the maximum number of traces that a task starts per second. Each traced record is processed
+	// individually, and all other records stay in batches.
 	MaxPerSecond = 100
 
 	sendEvery = time.Second
@@ -27,13 +27,13 @@ const DefaultSampleRate = 0.001
 
 // Options configures the collectors and the sample rate.
 type Options struct {
-	To      []string // addresses as otlp.Open takes them
-	Share   float64  // of the records that come without a trace; 0: none
+	To      []string // collector addresses in the format of otlp.Open
+	Share   float64  // the sample rate for records that arrive without a trace
 	Headers string   // see otlp.Options
-	// Instance and Version are those of this process.
+	// Instance and Version identify this process.
 	Instance, Version string
 	Log               *slog.Logger
-	Clock             func() time.Time // nil: time.Now
+	Clock             func() time.Time // nil means time.Now
 }
 
 // Check validates the options.
@@ -104,10 +104,10 @@ type Kind int
 // The kinds.
 const (
 	Internal Kind = 1 + iota
-	Server        // it answers a call
-	Client        // it waits for somebody else
-	Producer      // it gives a record away
-	Consumer      // it takes one
+	Server        // handles a call
+	Client        // waits for another service
+	Producer      // sends a record
+	Consumer      // receives a record
 )
 
 // Span is one step in the processing of a record. All methods of a nil Span do nothing.

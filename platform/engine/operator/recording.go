@@ -2,18 +2,18 @@ package operator
 
 // Recording selects the function calls to record.
 type Recording struct {
-	ID    string // of who asks: another one begins anew
-	Key   []byte // only calls with this key; empty: all
-	Bytes int    // most that is kept until the next question
+	ID    string // identifies the requester; a different ID starts a new recording
+	Key   []byte // if set, only calls with this key are recorded
+	Bytes int    // the maximum size that is buffered until the next request
 }
 
 // Recorded contains the calls since the previous request.
 type Recorded struct {
 	Module   string // digest
 	Function string
-	Config   []byte // the function's own
+	Config   []byte // the function's configuration
 	Calls    []RecordedCall
-	Dropped  int // that found no room
+	Dropped  int // calls that did not fit in the buffer
 }
 
 // RecordedCall is a call with all of its inputs, so that replaying it gives the same result.
@@ -22,21 +22,21 @@ type RecordedCall struct {
 	Seed   uint64
 	Rows   int
 	Call   []byte
-	Reads  []RecordedRead // of state that does not travel with calls, in order
-	Answer []byte         // nil: it died
-	Died   string         // why
+	Reads  []RecordedRead // reads of state that is not passed with calls, in order
+	Answer []byte         // nil if the call trapped
+	Died   string         // the reason for the trap
 }
 
 // RecordedRead is the result of a state read.
 type RecordedRead struct {
-	Result int64  // length, or -1; of a page of entries how many there are, above 32 bits of their size
-	Bytes  []byte // as the function got them
+	Result int64  // the length, or -1; for a page of entries, their count above 32 bits that hold their size
+	Bytes  []byte // as returned to the function
 }
 
 // Recorder is an operator whose calls can be recorded. Its task collects them.
 type Recorder interface {
-	// Record gives what was recorded since the last question, and goes on for some seconds.
+	// Record returns the calls recorded since the last request, and continues recording for a few seconds.
 	Record(Recording) Recorded
-	// Recording tells whether somebody still asks.
+	// Recording reports whether a recording is active.
 	Recording() bool
 }

@@ -18,15 +18,15 @@ const (
 	heavyLeast  = 64   // rows of which a share can be told
 	// heavyBytes is the longest key that is shown.
 	heavyBytes = 256
-	// HeavyShare is from which share of the rows on a key is told of.
+	// HeavyShare is the share of rows at which a key is reported as hot.
 	HeavyShare = 0.2
 )
 
 // HotKey is a hot key: one that accounts for a large share of the rows sent to a stage.
 type HotKey struct {
-	Stage jobgraph.StageID // that the rows go to
+	Stage jobgraph.StageID // the stage that receives the rows
 	Key   []byte           // its canonical bytes
-	Share float64          // at least, 0..1
+	Share float64          // a lower bound, from 0 to 1
 }
 
 // heavy finds the keys that have a large share of an edge's rows, of a few rows of each

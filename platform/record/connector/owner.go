@@ -5,8 +5,8 @@ import "context"
 // Who identifies the owner of a source or sink: a pipeline by its UID, or else a namespace.
 type Who struct {
 	PipelineUID, Namespace string
-	Follows                bool // somebody wants to know with which traces records come
-	Once                   bool // somebody waits to hear what is wrong: nothing that fails is tried again
+	Follows                bool // the caller needs the trace context of records
+	Once                   bool // failures are reported immediately instead of being retried
 	// Former is set when a source of an earlier revision or of a savepoint is released. Resources that its
 	// options name explicitly may belong to another source by now.
 	Former bool

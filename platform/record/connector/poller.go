@@ -8,17 +8,17 @@ import (
 
 // LookoutKind describes how to detect new input for the sources of sleeping pipelines.
 type LookoutKind struct {
-	// Place names what is asked for a source with these options: those of one place share a
-	// lookout. Empty: nobody can be asked for this one.
+	// Place identifies the system to poll for a source with these options. Sources with the same value share a Lookout.
+	// It returns an empty string if the source cannot be polled.
 	Place func(Env, Values) string
-	// Open makes the lookout of the place that these options name. It asks nothing yet.
+	// Open creates the Lookout for these options. It sends no request.
 	Open func(context.Context, Env, Values) (Lookout, error)
 }
 
 // Lookout polls one system for many sources together. It is safe for concurrent use.
 type Lookout interface {
-	// News tells for each source whether a reader would have something to do: to read, or to
-	// find out that something is lost. An error says that nothing is known of any.
+	// News reports for each source whether a reader would find new records or lost data. After an error, the state of
+	// all sources is unknown.
 	News(ctx context.Context, of []*Left) ([]bool, error)
 	Close() error
 }
@@ -26,8 +26,8 @@ type Lookout interface {
 // Left is a source that is not currently being read.
 type Left struct {
 	Options Values
-	At      map[string]Position // where its splits were left
-	Known   any                 // what the lookout has made of them, for itself
+	At      map[string]Position // the last positions of its splits
+	Known   any                 // private state of the Lookout
 }
 
 // PlaceOf returns a digest of the values of fields, for LookoutKind.Place. Secrets cannot be read from it.

@@ -12,10 +12,9 @@ type Refused struct{ Rows []RefusedRow }
 
 // RefusedRow is one rejected row.
 type RefusedRow struct {
-	// Of is the row's batch, where that is another than the one being written: the
-	// writer keeps it until its next call.
+	// Of is the row's batch if it differs from the one being written. The writer keeps it until its next call.
 	Of  *batch.Batch
-	Row int // physical
+	Row int // physical row index
 	Why error
 }
 

@@ -12,9 +12,10 @@ import (
 // Callee is a function that is not built in, such as a UDF. It receives whole columns, with all
 // rows that require its value.
 type Callee interface {
-	// Takes are the columns of its arguments. Where an argument is NULL that may not be, so is the result.
+	// Takes lists the argument columns. If a non-nullable argument is NULL, the result is NULL.
 	Takes() *schema.Schema
-	// Call computes rows of the columns, by their numbers; nil: the first n. An error ends the whole program.
+	// Call computes the given rows of the columns, or the first n rows if the list is nil. An error stops the whole
+	// program.
 	Call(columns []frame.Column, n int, rows []int32, answers *Answers) error
 }
 

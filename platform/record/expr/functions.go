@@ -14,11 +14,11 @@ import (
 // plans contain its name, so the name must never change.
 type Function struct {
 	Name    string
-	Args    string // for people, as in "text, start[, length]"; operators have none
+	Args    string // for documentation, as in "text, start[, length]"; empty for operators
 	Doc     string
 	Example string // an expression without columns
-	Answer  string // the example's value as text; NULL
-	Impure  bool   // equal arguments may give other results
+	Answer  string // the example's value as a string, or NULL
+	Impure  bool   // the function is non-deterministic
 
 	least, most int // arguments; most -1: any number
 	bind        func(b *binding) (sqltype.Type, error)

@@ -33,7 +33,7 @@ type Node struct {
 	Args  []*Node      `json:"args,omitempty"`
 	Value *Constant    `json:"value,omitempty"`
 	Zone  string       `json:"zone,omitempty"` // of the session, where the result depends on it
-	// Varies: it is a function that is not in the table, and equal arguments may give other results.
+	// Varies is set for a non-deterministic function that is not built in.
 	Varies bool `json:"varies,omitempty"`
 }
 
@@ -43,8 +43,8 @@ type Constant struct {
 	Int  int64      `json:"int,omitempty"` // integers, booleans, dates, times and intervals
 	Real float64    `json:"real,omitempty"`
 	Text string     `json:"text,omitempty"`
-	Wide int128.Int `json:"wide,omitzero"` // decimals, without their point
-	// Parts are the elements of an array, the fields of a row, and of a map its keys, each before its value.
+	Wide int128.Int `json:"wide,omitzero"` // decimals, unscaled
+	// Parts are the elements of an array, the fields of a row, or the alternating keys and values of a map.
 	Parts []Constant `json:"parts,omitempty"`
 }
 

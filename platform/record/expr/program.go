@@ -14,7 +14,7 @@ const MaxNodes = 10_000
 // Program evaluates expressions over batches of one schema. It reuses its memory and is not safe
 // for concurrent use.
 type Program struct {
-	// Callees finds functions that are not in the table; nil: there are none. One that is only to be planned is nil.
+	// Callees, if set, resolves functions that are not built in. A function that is only planned resolves to nil.
 	Callees func(*Node) (Callee, error)
 
 	// Watermark returns the current watermark for CURRENT_WATERMARK. If it is nil, that function is rejected.
@@ -49,7 +49,7 @@ type Eval struct {
 
 // RowError is the first error of a row.
 type RowError struct {
-	Row  int32 // physical
+	Row  int32 // physical row index
 	Text string
 }
 

@@ -44,7 +44,7 @@ type Vector struct {
 	Wides []int128.Int
 	Texts []string
 	Items []Constant // arrays, maps and rows
-	// Valid has a bit for each row, lowest first; nil: no value is NULL.
+	// Valid has one bit per row, least significant first. It is nil if no value is NULL.
 	Valid []byte
 
 	valid []byte // memory behind Valid, kept for reuse

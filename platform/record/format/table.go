@@ -11,40 +11,40 @@ import (
 // Table is a file that contains its own schema, such as a Parquet file. Its rows are stored in
 // blocks.
 type Table interface {
-	// Columns gives those that hold all of its values.
+	// Columns returns columns that can hold all of the table's values.
 	Columns() (*schema.Schema, error)
-	// Rows reads some columns of the rows behind a place, by their names.
+	// Rows reads the named columns of the rows after a position.
 	Rows(columns *schema.Schema, o Options, after Place) (Rows, error)
 }
 
 // Rows are the rows of a Table. They are not safe for concurrent use.
 type Rows interface {
-	// Read appends at most so many rows to a builder of their columns, each ended with its
-	// number, from 1 on, as the sequence. Those that do not fit go to bad. io.EOF: there are
-	// no more. Any other error is of the file.
+	// Read appends up to the given number of rows to a builder. The sequence of each row is its row number, counted
+	// from 1. Rows that do not match the columns are passed to bad. It returns io.EOF after the last row. Any other
+	// error applies to the whole file.
 	Read(b *batch.Builder, most int, bad func(BadRow)) error
-	// Place is where the next row stands.
+	// Place returns the position of the next row.
 	Place() Place
 }
 
 // BadRow is a row that does not fit the columns.
 type BadRow struct {
 	Number int64
-	Value  []byte // the record, where the format has some; valid during the call
+	Value  []byte // the raw record, if the format has records; valid during the call
 	Why    error
 }
 
 // Place is the position of a row in a table.
 type Place struct {
-	Block int64 `json:"block"` // its number, or the byte where it begins
+	Block int64 `json:"block"` // the block's number or byte offset
 	Row   int64 `json:"row"`   // in the block
-	Rows  int64 `json:"rows"`  // before it in the file
+	Rows  int64 `json:"rows"`  // the number of preceding rows in the file
 }
 
 // TableWriter writes a Table. It is not safe for concurrent use.
 type TableWriter interface {
 	Write(cols []frame.Column, rows int) error
-	// Close writes the end. It does not close what is written to.
+	// Close writes the end of the file. It does not close the underlying writer.
 	Close() error
 }
 

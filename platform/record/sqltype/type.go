@@ -13,7 +13,7 @@ type Kind uint8
 
 // The kinds. Their names stand in stored plans.
 const (
-	Null Kind = iota // of the bare literal NULL, which fits everywhere
+	Null Kind = iota // the type of the NULL literal, which converts to any type
 	Boolean
 	TinyInt
 	SmallInt
@@ -28,7 +28,7 @@ const (
 	Varbinary
 	Date
 	Time
-	Timestamp    // a wall clock's, without a zone
+	Timestamp    // a local date and time, without a time zone
 	TimestampLTZ // an instant, shown in the session's zone
 	Months       // INTERVAL of years and months
 	Millis       // INTERVAL of days to milliseconds

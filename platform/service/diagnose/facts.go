@@ -8,36 +8,36 @@ import "time"
 type Facts struct {
 	Name, Namespace string
 	Now             time.Time
-	Wanted          bool // it is to run
-	Widens          int  // up to this parallelism by itself; 0: it does not
+	Wanted          bool // the desired state is running
+	Widens          int  // the maximum parallelism of autoscaling, or 0 if it is disabled
 	State           State
-	Since           time.Time // when it came to that state
+	Since           time.Time // when the pipeline entered this state
 
 	TakenBack Rollback
 	Canary    Canary
 
-	Error    string // why it failed, or restarts
-	Hint     string // what that wants of whoever reads it
-	Failures int    // in a row
+	Error    string // why the pipeline failed or is restarting
+	Hint     string // how to fix Error
+	Failures int    // consecutive failures
 	Again    time.Time
 
-	Lacks      string // what it does not find to start: the lack, then what to do, behind a semicolon
+	Lacks      string // the resource that is missing for a start, a semicolon, and the suggested action
 	LacksSince time.Time
-	Holders    []Holder // who has slots meanwhile
+	Holders    []Holder // the pipelines that occupy the slots
 	Late       []string // workers whose tasks are not open yet
 	Left       uint64   // bytes of state that are still to be loaded
 
 	Asleep  bool
-	Awake   string // a source that keeps it from sleeping, and what that is; empty: none does
+	Awake   string // a source that prevents sleep, and its kind; empty if there is none
 	WakesOn []string
 	WakesAt time.Time
 
-	Log         string // why the log refuses messages
-	Store       string // why nothing can be read from the store of objects
+	Log         string // why JetStream rejects messages
+	Store       string // why the object store cannot be read
 	Checkpoint  Checkpoint
 	Stages      []Stage
-	Behind      time.Time // since when something waits to be read without a break
-	ByEventTime bool      // something waits for event time: windows, joins, timers
+	Behind      time.Time // since when there has been a continuous backlog
+	ByEventTime bool      // the pipeline has event-time windows, joins or timers
 	LateRows    []LateRows
 	Memory      Memory
 }
@@ -65,26 +65,26 @@ type Holder struct {
 
 // Checkpoint is the checkpoint in progress.
 type Checkpoint struct {
-	ID    uint64 // 0: there is none
+	ID    uint64 // 0 if there is none
 	Began time.Time
-	Waits string // for what, as far as its leader knows
-	Stuck string // why it cannot be written; empty: it can
+	Waits string // what the checkpoint is waiting for, according to the leader
+	Stuck string // why it cannot be written, or empty
 }
 
 // Stage is a chain of operators that share their tasks.
 type Stage struct {
 	Name  string
-	To    []int // stages that take its rows, but for those round a cycle
+	To    []int // the downstream stages, excluding cycles
 	Tasks []Task
-	Heavy []Key // that a large share of the rows has which come to it
+	Heavy []Key // hot keys in the stage's input
 }
 
 // Task is one parallel instance of a stage. Shares are fractions of the last few seconds.
 type Task struct {
-	Busy, Waited float64 // at work; waiting for those it sends to
-	Records      float64 // that it takes a second
-	Owes         bool    // the checkpoint under way waits for it
-	Letters      uint64  // records that it has refused since it started
+	Busy, Waited float64 // the share of time that the task is busy, and backpressured
+	Records      float64 // input records per second
+	Owes         bool    // the current checkpoint is waiting for this task
+	Letters      uint64  // dead letters since the task started
 	Operators    []Operator
 }
 
@@ -92,21 +92,21 @@ type Task struct {
 type Key struct {
 	Text  string
 	Share float64
-	Task  int // that has it
+	Task  int // the task that owns the key
 }
 
 // Operator is one part of a task.
 type Operator struct {
 	ID     string
 	Kind   Kind
-	Topic  string  // or what else a source or sink is connected to
-	Calls  float64 // share of the time that its function takes
-	Worked float64 // share of the time that a processor works on them
-	Held   float64 // share of the time that calls wait for their namespace's part of the processors
+	Topic  string  // the topic or other system that a source or sink is connected to
+	Calls  float64 // the share of time spent in function calls
+	Worked float64 // the share of time that those calls use a CPU
+	Held   float64 // the share of time that calls wait for the namespace's CPU quota
 	ExternalProblem
-	Messages, Requests, Quarantined int64 // that wait for servers, are under way there, fail for good
+	Messages, Requests, Quarantined int64 // messages that are queued for servers, in flight, or failing permanently
 
-	Lag    uint64 // sources: what waits to be read
+	Lag    uint64 // the backlog of a source
 	Splits Splits
 }
 
@@ -118,24 +118,24 @@ const (
 	Other Kind = iota
 	Source
 	Sink
-	Server // functions elsewhere, and requests of functions
-	Lookup // in tables elsewhere
+	Server // remote functions and function requests
+	Lookup // lookups in external tables
 )
 
 // ExternalProblem describes a problem with an external system.
 type ExternalProblem struct {
 	Problem string
-	At      time.Time // the last time
-	From    time.Time // since when, if it has lasted since
+	At      time.Time // the latest occurrence
+	From    time.Time // when the problem started, if it is continuous
 }
 
 // Splits compares the partitions that a task reads.
 type Splits struct {
 	Reads         int
-	Slow          string // that holds event time back; empty: none does
+	Slow          string // the split that holds back the watermark, or empty
 	SlowAt, Ahead time.Time
-	Drained       time.Time // since when nothing waits in it
-	Behind        string    // in which most waits
+	Drained       time.Time // since when that split has had no backlog
+	Behind        string    // the split with the largest backlog
 	BehindLag     uint64
 	Idle          bool // the source is idle, and the watermark advances without it
 	Blocking      bool // the source has no records and holds back the watermark of other sources
@@ -145,7 +145,7 @@ type Splits struct {
 type Canary struct {
 	Share  string // of the keys
 	Since  time.Time
-	Others uint64 // the revision whose code all other keys have
+	Others uint64 // the revision that processes all other keys
 	New    Code
 	Old    Code
 }
@@ -158,5 +158,5 @@ type Rollback struct {
 	Revision uint64
 	At       time.Time
 	Reason   string
-	Canary   bool // it was new code for some of the keys
+	Canary   bool // the revision was a canary
 }

@@ -18,7 +18,7 @@ const (
 
 // Log stores pages for a day.
 type Log interface {
-	// Append gives a number by which the page can be dropped.
+	// Append returns a number with which the page can be deleted.
 	Append(ctx context.Context, page []byte) (uint64, error)
 	Drop(ctx context.Context, page uint64) error
 	Read(ctx context.Context, take func(page []byte) error) error

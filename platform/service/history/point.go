@@ -12,19 +12,19 @@ const (
 
 // Point holds a pipeline's metrics for one step, or since the previous sample.
 type Point struct {
-	At int64 `json:"t"` // when the step began, in Unix seconds
-	// Sums of the step: records, and seconds of work and of waiting for others.
+	At int64 `json:"t"` // the start of the interval, in Unix seconds
+	// Totals for the interval: records, busy seconds and backpressured seconds.
 	Read    float32 `json:"r,omitempty"`
 	Written float32 `json:"w,omitempty"`
 	Dead    float32 `json:"d,omitempty"`
 	Busy    float32 `json:"b,omitempty"`
 	Held    float32 `json:"h,omitempty"`
-	// As it stood last: records that wait, seconds that event time is behind, bytes, tasks.
+	// The latest values: backlog in records, event-time lag in seconds, bytes and tasks.
 	Lag   float32 `json:"l,omitempty"`
 	Delay float32 `json:"e,omitempty"`
 	State float32 `json:"s,omitempty"`
 	Tasks float32 `json:"p,omitempty"`
-	// Took is how long the slowest checkpoint of the step took, in milliseconds.
+	// Took is the duration of the slowest checkpoint in the interval, in milliseconds.
 	Took float32 `json:"c,omitempty"`
 }
 

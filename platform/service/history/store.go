@@ -8,7 +8,7 @@ import (
 
 // Limits of a book.
 const (
-	MaxPipelines   = 4096 // of further ones nothing is kept
+	MaxPipelines   = 4096 // no history is kept for further pipelines
 	maxEvents      = 50   // of a pipeline, the newest
 	maxCheckpoints = 50
 	maxTextBytes   = 2 << 10
@@ -196,9 +196,9 @@ func (l *line) both(begin, end int64) []Point {
 
 // Summary is a summary of a pipeline's recent activity.
 type Summary struct {
-	Read, Written    float64 // a second, lately
+	Read, Written    float64 // recent records per second
 	Lag              float64
-	Recent           []float32 // read a second, by steps of the last hour; nil: nothing was
+	Recent           []float32 // records per second for each interval of the last hour; nil if none were read
 	DayRead, DayDead float64
 	DayWritten       float64
 }

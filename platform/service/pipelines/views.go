@@ -29,7 +29,7 @@ type View struct {
 	Pipeline *catalog.Pipeline
 	Operator string
 	Input    *schema.Schema
-	Key      []string // by which the operator keeps the rows
+	Key      []string // the key under which the operator stores rows
 }
 
 // ViewsOf lists the views of a job graph, without setting their pipeline.

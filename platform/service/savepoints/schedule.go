@@ -16,7 +16,7 @@ import (
 const (
 	// DefaultRetention applies if neither the pipeline nor the server sets one.
 	DefaultRetention = 24 * time.Hour
-	// MaxScheduled is how many are kept per pipeline, regardless of the retention.
+	// MaxScheduled is the maximum number of scheduled savepoints per pipeline, regardless of the retention.
 	MaxScheduled = 200
 	// scheduleEvery is how often the leader looks for savepoints to create or delete.
 	scheduleEvery = time.Second
@@ -28,7 +28,7 @@ const (
 
 // Schedule specifies how often savepoints are created and how long they are retained.
 type Schedule struct {
-	Interval  time.Duration // not above 0: none are created
+	Interval  time.Duration // zero or less disables scheduled savepoints
 	Retention time.Duration
 }
 

@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	// DefaultRecordBytes ends a recording for which nobody has named a size.
+	// DefaultRecordBytes is the default size limit of a recording.
 	DefaultRecordBytes = 64 << 20
 	// recordRoom is what a task keeps until it is asked again: it goes to the leader in one answer.
 	recordRoom  = 4 << 20

@@ -25,10 +25,10 @@ const mostTries = 5
 // Options configures the service.
 type Options struct {
 	Node *raftmeta.Node
-	// Check refuses a text that means nothing, with drafts in place of the tables that there are.
+	// Check validates a definition, with drafts replacing the existing tables.
 	Check func(ctx context.Context, namespace, sql string, drafts func(name string) (statement string, found bool)) error
-	// Views lists the materialised views of a namespace. Typing is held from looking for a
-	// name among them until the catalog has it.
+	// Views lists the materialized views of a namespace. Typing is held from the check for a name conflict until the
+	// name is in the catalog.
 	Views  func(ctx context.Context, namespace string) ([]pipelines.View, error)
 	Typing sync.Locker
 	Clock  func() time.Time

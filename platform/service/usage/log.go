@@ -16,8 +16,8 @@ import (
 const (
 	Stream = "WEIR+usage"
 	root   = "weir.usage."
-	// Kept is for how long sums are there, and MaxPages how many messages of up to 64
-	// pipelines each: the oldest go first. A limit in bytes would be set aside from the start.
+	// Kept is the retention of usage totals, and MaxPages the maximum number of messages, each with up to 64 pipelines.
+	// The oldest are deleted first. A limit in bytes would reserve that storage up front.
 	Kept     = 35 * 24 * time.Hour
 	MaxPages = 1 << 17
 

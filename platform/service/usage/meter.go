@@ -30,9 +30,9 @@ const (
 // Reading is a task's cumulative usage and its current resources.
 type Reading struct {
 	Namespace, Pipeline string
-	Task                any // which one, comparable
+	Task                any // a comparable value that identifies the task
 	Began               time.Time
-	Totals              // Memory and State are left out
+	Totals              // without Memory and State
 	MemoryBytes         int64
 	StateBytes          int64
 }
@@ -45,7 +45,7 @@ type Store interface {
 // MeterOptions configures a meter.
 type MeterOptions struct {
 	Worker string
-	Read   func() []Reading // all tasks that run here
+	Read   func() []Reading // returns all local tasks
 	Store  Store
 	Log    *slog.Logger
 	Clock  func() time.Time

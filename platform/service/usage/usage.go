@@ -6,16 +6,16 @@ import "time"
 
 // Totals is a pipeline's cumulative usage over a period.
 type Totals struct {
-	Functions  time.Duration `json:"fn,omitempty"`   // that functions in modules have computed
-	Tasks      time.Duration `json:"task,omitempty"` // that tasks were at work, functions included
+	Functions  time.Duration `json:"fn,omitempty"`   // compute time of Wasm functions
+	Tasks      time.Duration `json:"task,omitempty"` // busy time of tasks, including functions
 	Calls      uint64        `json:"calls,omitempty"`
-	Requests   uint64        `json:"req,omitempty"` // to functions at servers, and of functions
+	Requests   uint64        `json:"req,omitempty"` // calls to remote functions, and requests made by functions
 	RecordsIn  uint64        `json:"in,omitempty"`  // read by sources
-	RecordsOut uint64        `json:"out,omitempty"` // given to sinks
+	RecordsOut uint64        `json:"out,omitempty"` // written to sinks
 	BytesIn    uint64        `json:"bin,omitempty"`
 	BytesOut   uint64        `json:"bout,omitempty"`
 	Memory     float64       `json:"mem,omitempty"`   // of functions, in byte-seconds
-	State      float64       `json:"state,omitempty"` // that tasks held, in byte-seconds
+	State      float64       `json:"state,omitempty"` // held by tasks, in byte-seconds
 }
 
 // Add adds other totals.

@@ -28,7 +28,7 @@ var ErrToolNotInstalled = errors.New("the build tool is not installed")
 // Module is the file that a build writes.
 type Module struct {
 	Path    string
-	Command string // that builds it; empty: found out from what stands beside it
+	Command string // the build command; if empty, it is detected from the project's files
 }
 
 // Buildable reports whether the module has a build command.

@@ -24,9 +24,9 @@ type State int
 
 // The states.
 const (
-	Missing State = iota // there is no module
+	Missing State = iota // the module has not been built
 	Current
-	Changed // the source is another than the one that it was built from
+	Changed // the source has changed since the module was built
 )
 
 // Find returns a project's module with the command that last built it.

@@ -5,9 +5,9 @@ import "strings"
 // Type is a PostgreSQL type that Weir's values can have.
 type Type struct {
 	OID      uint32
-	Name     string // as format_type gives it
+	Name     string // as returned by format_type
 	Internal string // typname
-	Size     int16  // in bytes; -1: it varies
+	Size     int16  // in bytes, or -1 if variable
 	Category string
 }
 

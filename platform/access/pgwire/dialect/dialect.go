@@ -23,9 +23,9 @@ func (e *Error) Error() string { return e.Message }
 
 // Statement is one statement of a client's query string.
 type Statement struct {
-	// Words are those in capitals that it begins with, three at most.
+	// Words are the first words of the statement, at most three, in uppercase.
 	Words []string
-	// Parameters is the highest number of one.
+	// Parameters is the highest parameter number.
 	Parameters int
 
 	tokens []token // behind the last one stand some that are the end
@@ -41,12 +41,11 @@ func (s *Statement) end() int { return len(s.tokens) - ends }
 type SessionValues struct {
 	User, Database string
 	Process        uint32 // the backend process ID of the session
-	// Setting gives what SHOW would.
+	// Setting returns the value that SHOW would return.
 	Setting func(name string) string
-	// Type gives the type, in Weir's SQL, of a column of the tables that the statement
-	// reads; empty: it is not known.
+	// Type returns the Weir SQL type of a column that the statement reads, or an empty string if it is unknown.
 	Type func(column string) string
-	// Table gives the number that a table has in pg_class; 0: there is none.
+	// Table returns a table's OID in pg_class, or 0 if the table is not found.
 	Table func(name string) uint32
 }
 
@@ -116,7 +115,7 @@ func (s *Statement) Values() []string {
 
 // Table is a table that a statement reads.
 type Table struct {
-	Schema string // empty: it names none
+	Schema string // empty if the name is unqualified
 	Name   string
 }
 

@@ -23,7 +23,7 @@ type Provider struct {
 	claims map[string]any
 	nonce  string // of the last who came
 	shown  string // the challenge that they brought
-	Refuse string // why nobody is let in; empty: everybody is
+	Refuse string // if set, all users are rejected with this reason
 	// UserInfo is the response of the UserInfo endpoint, which fails if it is nil.
 	UserInfo map[string]any
 }

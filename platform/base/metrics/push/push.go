@@ -22,9 +22,9 @@ import (
 
 // Limits of one sending.
 const (
-	// DefaultEvery is how often metrics are sent if nobody says.
+	// DefaultEvery is the default push interval.
 	DefaultEvery = 15 * time.Second
-	// MinEvery keeps somebody's typing error from costing a processor.
+	// MinEvery is the shortest push interval. It prevents a typo from saturating a CPU.
 	MinEvery  = time.Second
 	sendLimit = 5 * time.Second
 )
@@ -32,10 +32,10 @@ const (
 // Options configures the metrics and their resource attributes.
 type Options struct {
 	Gatherer prometheus.Gatherer
-	Every    time.Duration // 0: DefaultEvery
-	Instance string        // names this process among others
+	Every    time.Duration // 0 means DefaultEvery
+	Instance string        // identifies this process
 	Version  string
-	// Headers go with what is sent by HTTP, as OTEL_EXPORTER_OTLP_HEADERS has them: name=value,name=value.
+	// Headers are added to HTTP requests. The format is that of OTEL_EXPORTER_OTLP_HEADERS: name=value,name=value.
 	Headers string
 	Log     *slog.Logger
 	Clock   func() time.Time

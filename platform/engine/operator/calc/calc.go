@@ -27,7 +27,7 @@ type Column struct {
 // Config is the operator's configuration in a job graph.
 type Config struct {
 	Columns []Column   `json:"columns"`
-	Where   *expr.Node `json:"where,omitempty"` // nil: all rows stay
+	Where   *expr.Node `json:"where,omitempty"` // nil keeps all rows
 }
 
 // Plan validates a configuration against the input and infers the output.

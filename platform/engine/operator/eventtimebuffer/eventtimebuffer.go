@@ -19,15 +19,15 @@ import (
 
 // Options configures the order and the release of rows.
 type Options struct {
-	// Time is the column by which rows come in order, as the watermark passes them.
-	// Empty: all wait for the end of the input, and are ordered by Order.
+	// Time is the event time column. Rows are released in its order as the watermark passes them. If it is empty, all
+	// rows are buffered until the end of the input and sorted by Order.
 	Time  string
 	Order []ordering.By
-	// Then orders rows of one time; others stand as they came.
+	// Then orders rows with equal times. Remaining ties keep their arrival order.
 	Then []ordering.By
 	// Rows and Next are the operator's states: see States.
 	Rows, Next state.ID
-	// Refuses says why a row cannot be taken; nil: every one can.
+	// Refuses, if set, returns the reason why a row is rejected.
 	Refuses func(b *batch.Batch, row int) string
 }
 

@@ -24,14 +24,14 @@ const Kind = "sort"
 // Config is the operator's configuration in a job graph.
 type Config struct {
 	Order []ordering.By `json:"order,omitempty"`
-	// First and Last are the numbers wanted, from 1; Last 0: to the end.
+	// First and Last are the range of row numbers to emit, counted from 1. A Last of 0 means no upper bound.
 	First int64 `json:"first,omitempty"`
 	Last  int64 `json:"last,omitempty"`
-	// Number is the name of the column with the number; empty: there is none.
+	// Number is the name of the row number column, or empty for none.
 	Number string `json:"number,omitempty"`
-	// LastWins: of rows that are equal in the order, the one that came last is the first.
+	// LastWins sorts the most recent row first among ties.
 	LastWins bool `json:"last_wins,omitempty"`
-	Changes  bool `json:"changes,omitempty"` // the input takes rows back
+	Changes  bool `json:"changes,omitempty"` // the input contains retractions
 }
 
 // blocks is the state: rows in order. Its keys are not those of rows, which all share one,

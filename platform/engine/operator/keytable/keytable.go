@@ -10,9 +10,9 @@ import (
 // Table numbers the distinct keys of a batch in order of appearance. It is an open-addressing hash
 // table that is cleared by incrementing its generation.
 type Table struct {
-	Slots   []state.Slot // by number
-	First   []int32      // by number: the place in the batch of its first row
-	Numbers []uint32     // of each row
+	Slots   []state.Slot // indexed by key number
+	First   []int32      // indexed by key number: the batch index of the key's first row
+	Numbers []uint32     // the key number of each row
 
 	rows       [][]int32
 	entries    []keyEntry

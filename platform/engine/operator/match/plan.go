@@ -32,8 +32,8 @@ const Branch = -1
 type Element struct {
 	Variable int `json:"variable"`
 	Least    int `json:"least"`
-	Most     int `json:"most"` // 0: any number
-	// Greedy: a row that can belong to it does.
+	Most     int `json:"most"` // 0 means unbounded
+	// Greedy makes the element consume every row that matches it.
 	Greedy bool `json:"greedy,omitempty"`
 	// Next are the successors of a branch, in order of preference. The successor of a variable is the next element. The
 	// index after the last element is the end of the pattern.
@@ -53,9 +53,9 @@ const (
 type Reference struct {
 	Name     string `json:"name"`
 	Kind     string `json:"kind"`
-	Variable int    `json:"variable"` // -1: of any
+	Variable int    `json:"variable"` // -1 means any variable
 	Column   string `json:"column,omitempty"`
-	Offset   int    `json:"offset,omitempty"` // from the first on, or from the last back
+	Offset   int    `json:"offset,omitempty"` // counted forward from the first row or backward from the last
 	// Call is the aggregate, over the columns of the input.
 	Call *aggfunc.Call `json:"call,omitempty"`
 }
@@ -77,17 +77,17 @@ type Measure struct {
 // Config is the operator's configuration in a job graph.
 type Config struct {
 	Time string `json:"time"`
-	// Order is that of rows of one time; empty: as they came.
+	// Order sorts rows with equal times. If it is empty, they keep their arrival order.
 	Order      []ordering.By `json:"order,omitempty"`
 	Pattern    []Element     `json:"pattern"`
 	References []Reference   `json:"references"`
-	// Defines are the conditions of the variables, over the references; nil: every row fits.
+	// Defines are the conditions of the variables, over the references. A nil condition matches every row.
 	Defines  []*expr.Node `json:"defines"`
 	Measures []Measure    `json:"measures"`
 	Skip     string       `json:"skip"`
 	SkipTo   int          `json:"skip_to,omitempty"` // a variable
-	Within   int64        `json:"within,omitempty"`  // microseconds; 0: for ever
-	Hidden   int          `json:"hidden,omitempty"`  // key columns that are no part of the output
+	Within   int64        `json:"within,omitempty"`  // in microseconds; 0 means no limit
+	Hidden   int          `json:"hidden,omitempty"`  // key columns that are not part of the output
 	// Absent is a variable that no row may match between the end of the pattern and the end of Within.
 	Absent *int `json:"absent,omitempty"`
 	// Timeouts also emits partial matches for which Within has elapsed.

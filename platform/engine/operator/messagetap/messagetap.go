@@ -12,16 +12,16 @@ import (
 
 // Limits of what is remembered.
 const (
-	// Lasts is how long an address is watched after a question: who wants more asks again.
+	// Lasts is how long an address is watched after a request. Another request extends the period.
 	Lasts = 15 * time.Second
-	// MaxEvents are kept of an address, the newest ones.
+	// MaxEvents is the number of recent events that are kept per address.
 	MaxEvents = 200
-	// MaxWatched is how many addresses of a task may be watched at a time.
+	// MaxWatched is the maximum number of watched addresses per task.
 	MaxWatched = 64
-	// MaxFirst events are kept of all addresses when a task begins: one that wakes handles the message that woke it
-	// before anybody can ask.
+	// MaxFirst is the number of events that are kept for all addresses after a task starts. A task that wakes processes
+	// its first message before any request can arrive.
 	MaxFirst = 64
-	// MaxValueBytes are shown of a value.
+	// MaxValueBytes is the length at which values are truncated.
 	MaxValueBytes = 1 << 10
 )
 
@@ -30,38 +30,38 @@ type Kind uint8
 
 // The kinds.
 const (
-	Received Kind = 1 + iota // the address got it
-	Sent                     // to another address, or as the answer to a call
-	Delayed                  // it is sent later
-	Canceled                 // a delayed one is not sent
+	Received Kind = 1 + iota // received by the address
+	Sent                     // to another address, or as the reply to a call
+	Delayed                  // scheduled to be sent later
+	Canceled                 // a delayed message was canceled
 	Given                    // to an egress
-	Refused                  // the function did not take it
+	Refused                  // rejected by the function
 )
 
 // Event is a message that the address received or sent.
 type Event struct {
-	Number   uint64 // rises; also from one attempt of the task to the next
+	Number   uint64 // increases, even across task attempts
 	Micros   int64
 	Kind     Kind
-	Other    functions.Address // who sent it, or to whom; of an egress its name, as type. Empty: the outside
+	Other    functions.Address // the sender or the recipient; for an egress, the type is its name; empty if external
 	Typename string
-	Value    []byte // its beginning
-	Size     int    // of the whole value; -1: it has none
+	Value    []byte // possibly truncated
+	Size     int    // the size of the whole value, or -1 without a value
 	DelayMs  int64
-	Reason   string // of a refusal
+	Reason   string // why the message was rejected
 }
 
 // Request requests the events of an address.
 type Request struct {
 	functions.Address
-	After uint64 // only events behind this number
+	After uint64 // only events after this number are returned
 }
 
 // Response is the response to a Request.
 type Response struct {
-	Since  int64 // microseconds: from when on the address is watched
+	Since  int64 // when watching started, in microseconds
 	Events []Event
-	Full   bool // as many addresses are watched as may: this one is not
+	Full   bool // the address is not watched because MaxWatched was reached
 }
 
 // Witness records the messages of one task. Only the task's goroutine uses it. A nil Witness

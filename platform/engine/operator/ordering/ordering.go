@@ -15,7 +15,7 @@ import (
 type By struct {
 	Column     string `json:"column"`
 	Descending bool   `json:"descending,omitempty"`
-	// NullsApart: NULL does not stand where it does as the least value, but at the other end.
+	// NullsApart sorts NULL as the greatest value instead of the least.
 	NullsApart bool `json:"nulls_apart,omitempty"`
 }
 

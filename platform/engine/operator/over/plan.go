@@ -31,36 +31,35 @@ const (
 // Call is a window function that depends on a row's position.
 type Call struct {
 	Fn      string       `json:"fn"`
-	Column  string       `json:"column,omitempty"`  // of LAG and LEAD
-	Offset  int64        `json:"offset,omitempty"`  // of LAG and LEAD; of NTILE the number of parts
-	Default string       `json:"default,omitempty"` // a column: what there is instead of a row
+	Column  string       `json:"column,omitempty"`  // for LAG and LEAD
+	Offset  int64        `json:"offset,omitempty"`  // for LAG and LEAD; for NTILE, the number of buckets
+	Default string       `json:"default,omitempty"` // the column whose value is used if there is no such row
 	Type    sqltype.Type `json:"type"`
 	As      string       `json:"as"`
 }
 
 // Config is the operator's configuration in a job graph.
 type Config struct {
-	// Time is the column by which rows come in order, as the watermark passes them.
-	// Empty: all rows wait for the end of the input, and are ordered by Order.
+	// Time is the event time column. Rows are processed in its order as the watermark passes them. If it is empty, all
+	// rows are buffered until the end of the input and sorted by Order.
 	Time  string        `json:"time,omitempty"`
 	Order []ordering.By `json:"order,omitempty"`
 	// Then orders rows that have the same Time.
 	Then []ordering.By `json:"then,omitempty"`
-	// Rows: the frame counts rows; else it reaches back in time, and rows of one place
-	// count for each other.
+	// Rows selects a ROWS frame. Otherwise it is a RANGE frame, which includes the peers of a row.
 	Rows bool `json:"rows,omitempty"`
-	// Preceding is how far the frame reaches back: rows, or microseconds; -1: to the first row.
+	// Preceding is the start of the frame, in rows or microseconds before the current row. -1 means unbounded.
 	Preceding int64 `json:"preceding"`
-	// Where all rows wait for the end, a frame may reach beyond the row (Following, or to
-	// the last), end before it (a negative Following), or begin behind it.
+	// With bounded input, a frame may extend past the current row (by Following, or to the last row), end before it (a
+	// negative Following), or start after it.
 	Following int64          `json:"following,omitempty"`
 	ToLast    bool           `json:"to_last,omitempty"`
 	Skips     int64          `json:"skips,omitempty"`
 	Calls     []aggfunc.Call `json:"calls,omitempty"`
 	Places    []Call         `json:"places,omitempty"`
-	// Live: results come at once, by Order, and are corrected as rows come and go.
+	// Live emits results immediately, sorted by Order, and updates them as rows are inserted and retracted.
 	Live  bool  `json:"live,omitempty"`
-	TTLMs int64 `json:"ttl_ms,omitempty"` // of live results
+	TTLMs int64 `json:"ttl_ms,omitempty"` // for live results
 }
 
 // Plan validates a configuration against the input and infers the output: its columns, then the

@@ -17,7 +17,7 @@ const Kind = "repeat"
 
 // Config is the operator's configuration in a job graph.
 type Config struct {
-	Times string `json:"times"` // the column; less than one: not at all
+	Times string `json:"times"` // the column with the repeat count; a count below 1 drops the row
 }
 
 // Plan validates a configuration against the input.

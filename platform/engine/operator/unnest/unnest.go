@@ -20,15 +20,16 @@ const Kind = "unnest"
 // Config is the operator's configuration in a job graph.
 type Config struct {
 	Column string `json:"column"`
-	// As are the names of the new columns: the element, or its members; of a map key and value.
+	// As lists the names of the new columns: the element or its fields, or the key and value of a map.
 	As []string `json:"as"`
-	// Number is the name of a column with the place of the element, from 1; empty: none.
+	// Number is the name of the ordinality column, which counts from 1, or empty for none.
 	Number string `json:"number,omitempty"`
-	// Keep gives a row without elements once, with NULL for them.
+	// Keep emits a row that has no elements once, with NULL in the new columns.
 	Keep bool `json:"keep,omitempty"`
-	// Counted: the column is a multiset, which is a map to how often each element is there.
+	// Counted is set if the column is a multiset, which maps each element to its count.
 	Counted bool `json:"counted,omitempty"`
-	// Where is a condition on the rows that elements make. With Keep a row of which no element fulfils it is like one without any.
+	// Where filters the unnested rows. With Keep, a row with no matching element is treated like a row without
+	// elements.
 	Where *expr.Node `json:"where,omitempty"`
 }
 

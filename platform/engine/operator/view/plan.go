@@ -24,10 +24,10 @@ type Column struct {
 type Config struct {
 	Name    string   `json:"name"`
 	Columns []Column `json:"columns"`
-	// Counted: no columns are known to tell the rows apart, so equal ones are counted. Else
-	// a row takes the place of the one with its key.
+	// Counted is set if the view has no known key, so equal rows are counted. Otherwise a row replaces the one with the
+	// same key.
 	Counted bool `json:"counted,omitempty"`
-	// TTLMs is how long a row is kept after it came; 0: for ever.
+	// TTLMs is how long a row is retained after it arrives. 0 means indefinitely.
 	TTLMs int64 `json:"ttl_ms,omitempty"`
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/topic"
 )
 
-// Options of the two sources of a history stand formatoptions.SplitMetadata these.
+// The option prefixes of the two underlying sources.
 const (
 	filesPrefix = "files."
 	livePrefix  = "live."

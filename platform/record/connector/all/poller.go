@@ -9,7 +9,7 @@ import (
 
 // PolledSource describes how to poll a source that does not read a topic.
 type PolledSource struct {
-	Place   string // sources of one place are asked for by one lookout; empty: nobody can be asked
+	Place   string // sources with the same value share a poller; empty if polling is not possible
 	Options connector.Values
 	Open    func() (connector.Lookout, error)
 }

@@ -13,8 +13,8 @@ import (
 
 // Text describes a connector's record format, so that a file can replace the connector.
 type Text struct {
-	Format  string          // json where they are typed columns
-	Header  textfile.Header // whether CSV has a row of names
+	Format  string          // json if the columns are typed
+	Header  textfile.Header // whether CSV has a header row
 	Options format.Options
 }
 

@@ -8,7 +8,7 @@ import (
 
 // Real is a server that all tests in a process share. It is started on first use.
 type Real[T any] struct {
-	Create func() (server T, why string) // why: there is none
+	Create func() (server T, why string) // the string explains why the server is unavailable
 	End    func(T)
 
 	once   sync.Once

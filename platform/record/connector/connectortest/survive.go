@@ -18,16 +18,16 @@ import (
 
 // Way describes a pipeline from a source to a sink on one server.
 type Way struct {
-	// Source and Sink make its ends anew, as another process would, with connections by dial.
+	// Source and Sink create new instances, as another process would, that connect through dial.
 	Source func(t *testing.T, dial Dial) connector.Source
 	Sink   func(t *testing.T, dial Dial) connector.Sink
-	// Put gives the source n rows that differ from those of other calls.
+	// Put sends n rows to the source that differ from those of other calls.
 	Put func(t *testing.T, n int)
-	// Visible lists what the sink has written, one text a row, in any order.
+	// Visible lists the rows that the sink has written, one string per row, in any order.
 	Visible func(t *testing.T) []string
-	// Once says that no row may be visible twice.
+	// Once requires that no row is visible twice.
 	Once bool
-	// Requests are how many a process sends at most before it is killed; 0: 60.
+	// Requests is the maximum number of requests that a process sends before it is killed. 0 means 60.
 	Requests int
 }
 

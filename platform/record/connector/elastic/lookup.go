@@ -21,10 +21,10 @@ const questionKeys = 1000
 type LookupConfig struct {
 	Server  *Server
 	Index   string
-	Schema  *schema.Schema // of the rows to give: a column for each field
-	Key     []string       // in the order in which ids have it
-	Between string         // its columns
-	Asked   []string       // in the order in which keys come
+	Schema  *schema.Schema // of the result, with one column per field
+	Key     []string       // the key columns in the order of document IDs
+	Between string         // the key delimiter
+	Asked   []string       // the key columns in the order of the probe batch
 }
 
 // NewLookup returns a lookup that connects when it is first used. It derives document IDs from keys in the same way as

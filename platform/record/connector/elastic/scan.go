@@ -24,8 +24,8 @@ const pageRows = 2000
 type ScanConfig struct {
 	Server *Server
 	Index  string
-	Schema *schema.Schema // of the rows to give
-	Key    []string       // fields that keep documents apart, in whose order they are read
+	Schema *schema.Schema // of the result
+	Key    []string       // fields that identify a document and determine the scan order
 }
 
 // NewScan returns a source that connects when its split is opened.

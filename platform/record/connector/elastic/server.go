@@ -35,9 +35,9 @@ const (
 
 // Server holds the addresses of some nodes of a cluster and the credentials for it.
 type Server struct {
-	Addresses []string // without a slash at the end
-	User      string   // for people; empty: nobody logs in
-	Login     string   // the header Authorization
+	Addresses []string // without a trailing slash
+	User      string   // for messages; empty without authentication
+	Login     string   // the Authorization header
 	Gzip      bool     // requests are compressed
 	Log       *slog.Logger
 

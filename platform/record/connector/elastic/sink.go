@@ -21,9 +21,9 @@ type SinkConfig struct {
 	Server    *Server
 	Index     string // a pattern
 	Schema    *schema.Schema
-	Key       []string // that documents have their ids of; nil: each row is a document
-	Between   string   // the columns of a key
-	BatchSize int      // of a request, in bytes
+	Key       []string // the columns that form document IDs; if nil, each row is a new document
+	Between   string   // the key delimiter
+	BatchSize int      // the request size in bytes
 	Guarantee connector.Guarantee
 }
 

@@ -24,7 +24,7 @@ const (
 	MetaName Metadata = "file.name"
 	MetaSize Metadata = "file.size"
 	MetaTime Metadata = "file.modification-time"
-	// MetaFolder is what a folder's name says of the column: city=Oslo/part-0.parquet.
+	// MetaFolder is the column's value from a directory name, as in city=Oslo/part-0.parquet.
 	MetaFolder Metadata = "folder"
 )
 

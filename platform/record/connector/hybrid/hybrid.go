@@ -18,13 +18,14 @@ import (
 
 // Config configures both sources and the switch between them.
 type Config struct {
-	// Past ends. Its splits stay the same.
+	// Past is the bounded source. Its splits do not change.
 	Past, Live connector.Source
-	// Column of both holds the time by which rows are parted: those of before Until, in microseconds,
-	// are taken from Past, the others from Live. One without a time is taken wherever it is.
+	// Column is the time column of both sources. Rows before Until, in microseconds, are taken from Past, and all
+	// others from Live. Rows with a NULL time are taken from both.
 	Column int
 	Until  int64
-	// NATS lets tasks in several processes tell each other that they are through; nil: there is one.
+	// NATS lets tasks in different processes notify each other that they have finished Past. It is nil if there is only
+	// one process.
 	NATS *nats.Conn
 	Log  *slog.Logger
 }

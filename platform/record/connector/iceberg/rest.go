@@ -20,13 +20,14 @@ import (
 // Catalog configures the connection to an Iceberg REST catalog.
 type Catalog struct {
 	Address   string // of the catalog, without /v1
-	Warehouse string // which one, if it has several
+	Warehouse string // selects a warehouse if the catalog has several
 	Table     string // with its namespace: shop.sales
-	// Credential is an id and a secret with a colon between them, for which the server of tokens gives one. Token is one.
+	// Credential is a client ID and a secret, separated by a colon, that the token server exchanges for a token. Token
+	// is a fixed token.
 	Credential, Token string
-	TokenServer       string // empty: the catalog gives tokens itself
+	TokenServer       string // if empty, the catalog issues tokens
 	Scope             string
-	// Sign signs requests, for catalogs that want that in place of a token; nil: they do not.
+	// Sign, if set, signs requests for catalogs that require signatures instead of a token.
 	Sign func(ctx context.Context, r *http.Request, body []byte) error
 	// Delegation is VendedCredentials or RemoteSigning, or empty if the sink has its own storage credentials.
 	Delegation string

@@ -25,15 +25,15 @@ import (
 
 // Config configures a sink.
 type Config struct {
-	Schema *schema.Schema // of the rows
-	// Catalog has the table; nil: Location has its metadata too.
+	Schema *schema.Schema // of the input
+	// Catalog is the table's catalog. If it is nil, the metadata is stored at Location.
 	Catalog  *Catalog
-	Location string // of the table; with a catalog that of a new one, or empty
-	Parts    []Part // by which a new table is partitioned
+	Location string // of the table; with a catalog, it is optional and applies only to a new table
+	Parts    []Part // the partitioning of a new table
 	Bucket   OpenBucket
 	Limits   bucket.Limits   // for Google and Azure storage
 	Files    connector.Files // the local file system
-	// Rows wait until there are so many bytes of them, or so much time is over: each commit makes a file and a snapshot.
+	// Rows are buffered until they reach this size or age, because each commit creates a file and a snapshot.
 	CommitEvery time.Duration
 	CommitBytes int
 }

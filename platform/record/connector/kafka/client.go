@@ -31,8 +31,8 @@ const (
 	answerFor  = 20 * time.Second // to a question, with all repetitions
 	retryEvery = 50 * time.Millisecond
 	tellAfter  = time.Second // that no broker is reached: one of several may be, at the next try
-	// Patience is how long all brokers may be away before the job hears of it. It restarts
-	// then, which tries on, and its status says why.
+	// Patience is how long all brokers may be unreachable before the job fails. The job then restarts and keeps
+	// retrying, and its status reports the cause.
 	Patience = time.Minute
 )
 
@@ -40,15 +40,15 @@ const (
 type Cluster struct {
 	Brokers   []string
 	Dial      func(ctx context.Context, network, address string) (net.Conn, error)
-	TLS       *tls.Config // nil: connections are plain
-	Mechanism string      // empty: nobody logs in
+	TLS       *tls.Config // nil means plaintext
+	Mechanism string      // empty disables authentication
 	Username  string
 	Password  string
 	OAuth     OAuth
 	AWS       AWSKeys
 	Proxy     func(*http.Request) (*url.URL, error) // for requests to identity services; may be nil
 	Log       *slog.Logger
-	Hear      func(reason string) // why no broker is reached, and an empty text once one is again; nil: nobody wants to know
+	Hear      func(reason string) // if set, receives the reason for an outage, and an empty string when it ends
 }
 
 // client is a connection to a cluster that can say why it has none.

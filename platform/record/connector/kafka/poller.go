@@ -19,7 +19,7 @@ type Lookout struct{ client *client }
 type Left struct {
 	Topic       string
 	Uncommitted bool // see SourceConfig
-	Grows       bool // partitions that are added are read, too
+	Grows       bool // new partitions are also read
 	At          map[string]connector.Position
 }
 

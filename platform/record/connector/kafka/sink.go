@@ -15,23 +15,23 @@ import (
 // SinkConfig configures a sink.
 type SinkConfig struct {
 	Cluster
-	Topic string // empty: each record names one
-	// TopicHeader is the header by which a record names its topic; it is not written. Empty: none does.
+	Topic string // if empty, each record names its topic
+	// TopicHeader, if set, is the header that names a record's topic. It is not written.
 	TopicHeader string
-	Schema      *schema.Schema // of the rows that come
+	Schema      *schema.Schema // of the input
 	Guarantee   connector.Guarantee
-	// Mode is Append, or Upsert: then a record replaces the one with its key, and one
-	// without a value says that there is none any more.
+	// Mode is Append or Upsert. With Upsert, a record replaces the one with the same key, and a record without a value
+	// is a tombstone.
 	Mode connector.Mode
-	// NewKey makes the encoder of keys, which choose partitions as Kafka's own clients do;
-	// nil: records have none, or their column key.
+	// NewKey creates the key encoder. Keys select partitions as in Kafka's own clients. If it is nil, the key comes
+	// from the key column, if any.
 	NewKey func() *rowkey.Encoder
-	// NewEncoder makes the encoder of values; nil: the columns are parts of records, by name.
+	// NewEncoder creates the value encoder. If it is nil, columns map to the parts of a record by name.
 	NewEncoder  func() format.Encoder
 	Compression string // none, gzip, snappy, lz4 or zstd
-	// Prefix begins the names of transactions, and of the groups where they leave their mark.
+	// Prefix is the prefix of transactional IDs, and of the consumer groups that store commit markers.
 	Prefix string
-	// TransactionTimeout is when brokers give a transaction up that nobody ends.
+	// TransactionTimeout is the time after which brokers abort an open transaction.
 	TransactionTimeout time.Duration
 }
 

@@ -24,8 +24,8 @@ type StartKind string
 const (
 	Earliest  StartKind = "earliest"
 	Latest    StartKind = "latest"
-	AtGroup   StartKind = "group"   // behind what the group has committed
-	AtOffsets StartKind = "offsets" // of each partition; of those without one as with AtGroup
+	AtGroup   StartKind = "group"   // at the group's committed offsets
+	AtOffsets StartKind = "offsets" // at an offset per partition; other partitions start as with AtGroup
 	AtTime    StartKind = "time"
 )
 
@@ -33,10 +33,10 @@ const (
 // always starts at its first record.
 type Start struct {
 	Kind    StartKind
-	Time    time.Time       // with AtTime: of the earliest record
+	Time    time.Time       // with AtTime, the time of the earliest record
 	Offsets map[int32]int64 // with AtOffsets
-	// Latest: where there is nothing at the place that the group or the offsets name, or they name
-	// none, at the next record; else at the earliest.
+	// Latest starts at the end of a partition whose offset is missing or out of range. Otherwise it starts at the
+	// earliest record.
 	Latest bool
 }
 
@@ -44,19 +44,19 @@ type Start struct {
 type SourceConfig struct {
 	Cluster
 	Topic  string
-	Schema *schema.Schema // of the rows to give
-	// Metadata is what the last columns of the schema have; the others are the records' own.
+	Schema *schema.Schema // of the result
+	// Metadata describes the last columns of the schema. The other columns are decoded from the records.
 	Metadata   []recordmeta.Column
 	NewDecoder func() format.Decoder
-	// Tombstones: the decoder takes records without a value. Otherwise they are passed over.
+	// Tombstones is set if the decoder accepts records without a value. Otherwise they are skipped.
 	Tombstones bool
 	Start      Start
-	// Group is where offsets are committed at checkpoints, for tools to see; empty: nowhere.
+	// Group, if set, is the consumer group to which offsets are committed at checkpoints, for monitoring tools.
 	Group       string
-	Bounded     bool // ends behind what was there when it was opened
-	Uncommitted bool // gives records of transactions that are open or were aborted, too
+	Bounded     bool // stops at the end offsets that were current when the source was opened
+	Uncommitted bool // also returns records of open and aborted transactions
 	OnDataLost  connector.LostPolicy
-	// DiscoverEvery is how often to look for new partitions.
+	// DiscoverEvery is the partition discovery interval.
 	DiscoverEvery time.Duration
 }
 

@@ -10,16 +10,16 @@ import (
 type Kind struct {
 	Name, Doc, Example string
 	Also               []string
-	Source             *SourceSpec // nil: it cannot be read
-	Sink               *SinkSpec   // nil: it cannot be written
+	Source             *SourceSpec // nil if reading is not supported
+	Sink               *SinkSpec   // nil if writing is not supported
 }
 
 // SourceSpec describes the source of a Kind.
 type SourceSpec struct {
 	Doc    string
 	Fields []connector.Field
-	// Open checks the options and gives what the source is called and how an inbox is opened. The
-	// planner calls it too, with an Env that is empty, and opens none.
+	// Open validates the options, and returns the source's name and a function that opens an inbox. The planner also
+	// calls it, with an empty Env, and opens no inbox.
 	Open func(connector.Spec, connector.Env, connector.Values) (name string, connect func(ctx context.Context, from StartPosition) (Inbox, error), err error)
 }
 

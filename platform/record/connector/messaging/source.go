@@ -21,26 +21,27 @@ import (
 // Message is a received message.
 type Message struct {
 	format.Record
-	// Place is where the next inbox goes on behind it; empty: the other side knows.
+	// Place is the position after this message, or empty if the server tracks the position.
 	Place string
-	// Sequence is its number there, if it has one.
+	// Sequence is the message's sequence number on the server, if any.
 	Sequence uint64
 }
 
 // Inbox is a connection that receives messages. Except for Ack, it is used by one goroutine.
 type Inbox interface {
-	// Receive waits for the next message, which is valid until the next call. io.EOF: there are no more.
+	// Receive waits for the next message, which is valid until the next call. It returns io.EOF at the end of the
+	// input.
 	Receive(ctx context.Context) (Message, error)
-	// Waits tells whether another one is there already.
+	// Waits reports whether another message is already available.
 	Waits() bool
-	// Ack says that the first n messages of this inbox are in a checkpoint.
+	// Ack acknowledges the first n messages of this inbox, which a checkpoint contains.
 	Ack(n uint64) error
 	Close()
 }
 
 // PositionReporter is an Inbox that reports its position on request instead of with each message.
 type PositionReporter interface {
-	// Place is where the next inbox goes on behind what was received.
+	// Place returns the position after the last received message.
 	Place() string
 }
 
@@ -56,18 +57,18 @@ var ErrAdvanced = errors.New("the source position advanced, but no message was r
 
 // StartPosition specifies where an inbox starts.
 type StartPosition struct {
-	Place string // of the last message that was taken; empty: where the configuration says
-	// Owner names the source, as no other one is ever called; empty: nobody has said.
+	Place string // of the last consumed message; empty means the configured start
+	// Owner uniquely identifies the source. It is empty if no owner was set.
 	Owner string
 }
 
 // SourceConfig configures a Source.
 type SourceConfig struct {
-	Name       string // as people know it
+	Name       string // shown to users
 	Schema     *schema.Schema
 	NewDecoder func() format.Decoder
 	Log        *slog.Logger
-	// Connect opens an inbox. Its errors are explained.
+	// Connect opens an inbox. Its errors are ready to be shown.
 	Connect func(ctx context.Context, from StartPosition) (Inbox, error)
 }
 

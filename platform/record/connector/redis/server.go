@@ -22,10 +22,10 @@ import (
 // Server holds the address of a server, or of any node of a cluster, and the credentials for it.
 type Server struct {
 	Address  string
-	Database string // a number; empty: 0
+	Database string // a number; empty means 0
 	User     string
 	Password string
-	TLS      *tls.Config // nil: connections are plain
+	TLS      *tls.Config // nil means plaintext
 	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
 	Log      *slog.Logger
 }

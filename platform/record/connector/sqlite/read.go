@@ -21,8 +21,8 @@ import (
 type ScanConfig struct {
 	File   File
 	Table  string
-	Schema *schema.Schema // of the rows to give
-	Key    []string       // in whose order a view is read, or what is found by it
+	Schema *schema.Schema // of the result
+	Key    []string       // the scan order of a view, or the lookup key
 	Splits int            // how many tasks can share the work
 }
 

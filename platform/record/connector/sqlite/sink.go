@@ -20,11 +20,11 @@ import (
 type SinkConfig struct {
 	File      File
 	Table     string
-	Schema    *schema.Schema // of the rows that come
-	Key       []string       // columns by which rows replace each other; nil: rows are only added
+	Schema    *schema.Schema // of the input
+	Key       []string       // the upsert key; nil means append-only
 	Guarantee connector.Guarantee
-	// Marks is the table in which each writer leaves the number of the last checkpoint that it has published, in the
-	// transaction of its rows.
+	// Marks is the table in which each writer records its last published checkpoint, in the same transaction as its
+	// rows.
 	Marks string
 }
 

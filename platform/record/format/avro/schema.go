@@ -39,13 +39,13 @@ func (k Kind) String() string { return kinds[k] }
 // Type is a type of a schema. Types can be recursive.
 type Type struct {
 	Kind    Kind
-	Logical string // date, decimal and others; empty: none that holds for the kind
+	Logical string // the logical type, such as date or decimal; empty if none applies to the kind
 	Name    string // of a record, enum or fixed, with its namespace
 	Fields  []Field
 	Symbols []string
-	Default string // of an enum: what stands for symbols that it lacks
+	Default string // of an enum: the replacement for unknown symbols
 	Size    int
-	// Precision and Scale are a decimal's.
+	// Precision and Scale apply to decimals.
 	Precision, Scale int
 	Items            *Type   // of an array; the values of a map
 	Branches         []*Type // of a union
@@ -58,7 +58,7 @@ type Field struct {
 	Name    string
 	Aliases []string
 	Type    *Type
-	Default any // as JSON has it
+	Default any // in JSON
 	Has     bool
 }
 

@@ -10,9 +10,9 @@ import (
 //
 // Each byte is scanned once, even if a row arrives in several parts.
 type Cutter struct {
-	Delimiter byte // 0: not known yet, any that files use
-	Blanks    bool // blanks may stand between a delimiter and the quote
-	End       byte // of lines: '\n', or '\r' in files of old Macs
+	Delimiter byte // 0 if not yet known, which accepts any common delimiter
+	Blanks    bool // spaces are allowed between a delimiter and a quote
+	End       byte // the line ending: '\n', or '\r' in classic Mac OS files
 
 	at     int // what is before needs no second look
 	open   int // where the quote stands that is not closed yet, from 1; 0: none

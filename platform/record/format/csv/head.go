@@ -20,9 +20,9 @@ const Delimiters = ",;\t|"
 type Head struct {
 	Names     []string
 	Delimiter byte
-	// Blanks: one stands behind each delimiter and belongs to no field.
+	// Blanks is set if each delimiter is followed by a space that is not part of a field.
 	Blanks bool
-	// Found: it was the names that told the delimiter, nobody said it.
+	// Found is set if the delimiter was detected from the header instead of configured.
 	Found bool
 }
 

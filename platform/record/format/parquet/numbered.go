@@ -33,7 +33,7 @@ type leafID struct {
 type Statistics struct {
 	Number               int
 	Bytes, Values, Nulls int64
-	Least, Most          []byte // as files have them; nil: not known
+	Least, Most          []byte // as encoded in files; nil if unknown
 }
 
 // Statistics returns the statistics of a closed file's columns with field IDs, and the offsets of

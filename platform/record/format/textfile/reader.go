@@ -25,7 +25,7 @@ type Header string
 const (
 	WithHeader Header = "yes"
 	NoHeader   Header = "no"
-	// HeaderIfNamed: the first row is one if it has the names of the columns.
+	// HeaderIfNamed treats the first row as a header if it contains the column names.
 	HeaderIfNamed Header = "if_named"
 	// HeaderUnlessData expects a header, unless the first row names no column and is a valid row with one field per column.
 	HeaderUnlessData Header = "unless_data"
@@ -34,23 +34,23 @@ const (
 // Options describes what is known about a file.
 type Options struct {
 	Format   string         // json, csv or raw
-	Encoding string         // as charset names it; empty: UTF-8, or what a byte-order mark says
-	Schema   *schema.Schema // the columns to fill; nil: they are not known
+	Encoding string         // a name known to charset; if empty, UTF-8 or the encoding of a byte-order mark
+	Schema   *schema.Schema // the columns to fill; nil if unknown
 	Header   Header
 	Said     format.Options
 	// Empty lines are records of format raw.
 	Empty bool
-	// Grows: more will be written to the file. If it begins with a list of JSON, that
-	// is taken for the only one, without waiting for what follows.
+	// Grows is set if the file is still being written. A leading JSON array is then assumed to be the only one, without
+	// waiting for further input.
 	Grows bool
 }
 
 // Record is a record's text.
 type Record struct {
 	Value []byte // valid until the next call
-	// Number is the record's first line, from 1; in a list which item it is.
+	// Number is the record's first line, counted from 1, or its position in an array.
 	Number int64
-	// Err says why it is none: then Value is its beginning.
+	// Err is set if the record is invalid. Value then contains its first bytes.
 	Err error
 }
 

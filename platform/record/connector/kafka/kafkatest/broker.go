@@ -35,8 +35,8 @@ const (
 // Broker is a running broker.
 type Broker struct {
 	Address string // without TLS or a password
-	Secure  string // with TLS, and a password
-	CA      string // PEM: who has signed its certificate
+	Secure  string // with TLS and a password
+	CA      string // the CA certificate in PEM format
 
 	dir, classes string
 	process      *exec.Cmd

@@ -33,7 +33,7 @@ type Reference struct {
 // Server is a registry.
 type Server struct {
 	URL string
-	// Password of the user "weir"; empty: anybody may ask.
+	// Password is the password of the user "weir". Empty disables authentication.
 	Password string
 	// ReadOnly rejects registrations with status 403.
 	ReadOnly bool
