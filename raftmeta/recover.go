@@ -20,10 +20,10 @@ var ErrNotLost = errors.New("there is nothing to recover")
 type Remains struct {
 	Members []Member
 	Cluster string
-	// Term, Entry and Written are of the newest entry of its log: of several nodes the one with
-	// the highest term, then the highest entry, has lost the least.
+	// Term, Entry and Written describe the newest Raft log entry. Among several nodes, the one with the highest term,
+	// and then the highest entry, has lost the least.
 	Term, Entry uint64
-	Written     time.Time // zero if an image is all there is
+	Written     time.Time // zero if there is only a snapshot
 }
 
 // Inspect reads the directory of a stopped node.

@@ -14,10 +14,10 @@ const MaxCauseBytes = 120
 type Load struct {
 	Least int `json:"least"`
 	Most  int `json:"most"`
-	Width int `json:"width"` // of whatever has no parallelism of its own
-	// First is the number that the revision had when it was applied; 0: the one that it has.
+	Width int `json:"width"` // for operators without their own parallelism
+	// First is the revision's number when it was applied, or 0 if that is its current number.
 	First uint64 `json:"first,omitempty"`
-	Since int64  `json:"since,omitempty"` // when load chose this width, and why; 0: it has not
+	Since int64  `json:"since,omitempty"` // when and why autoscaling chose this parallelism; 0 if it has not
 	Cause string `json:"cause,omitempty"`
 }
 

@@ -8,17 +8,17 @@ import (
 
 // Limits of what is kept of revisions.
 const (
-	MaxRevisions = 5  // of a pipeline, the current one among them
-	MaxByBytes   = 64 // of who has applied one
+	MaxRevisions = 5  // per pipeline, including the current revision
+	MaxByBytes   = 64 // the maximum length of the author
 )
 
 // PastRevision is an applied revision that is retained for rollback. Autoscaling decisions do not create one.
 type PastRevision struct {
 	UID      string    `json:"uid"`
 	Revision Revision  `json:"rev"`
-	By       string    `json:"by,omitempty"`     // the id of a token; empty: it was not noted, or Weir itself
-	Again    uint64    `json:"again,omitempty"`  // the earlier revision that it is once more
-	Failed   *JobError `json:"failed,omitempty"` // why it was taken back
+	By       string    `json:"by,omitempty"`     // a token ID; empty if it was not recorded, or for Weir itself
+	Again    uint64    `json:"again,omitempty"`  // the earlier revision that this one restores
+	Failed   *JobError `json:"failed,omitempty"` // why it was rolled back
 }
 
 // Number returns the user-visible revision number.
@@ -224,7 +224,7 @@ type TakeBack struct {
 	At       int64     `json:"at"`
 	UID      string    `json:"uid"`
 	Attempt  uint64    `json:"attempt"`
-	Revision uint64    `json:"revision"` // that has failed
+	Revision uint64    `json:"revision"` // the failed revision
 	Error    *JobError `json:"error"`
 }
 

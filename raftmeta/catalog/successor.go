@@ -5,14 +5,14 @@ import "iter"
 // Succession identifies the pipeline that a successor is being built to replace.
 type Succession struct {
 	UID string `json:"uid"`
-	// Spec is the file of that one when this began. If somebody gives it another, the name stays.
+	// Spec is the original pipeline's file when the backfill started. If that file changes, the original keeps its
+	// name.
 	Spec Digest `json:"spec"`
-	// Graph and SleepMs are the pipeline's own, where others read what it writes: it gets them
-	// with the name. Until then it runs another graph, which writes to topics of its own and
-	// reads no further than the pipeline that it succeeds.
+	// Graph and SleepMs take effect with the name, if other pipelines read the output. Until then, the successor runs a
+	// staging graph, which writes to its own topics and reads no further than the original.
 	Graph   Digest `json:"graph,omitzero"     level:"14"`
 	SleepMs int64  `json:"sleep_ms,omitempty" level:"14"`
-	// Halted is since when the other one stands still for this; 0: it need not.
+	// Halted is when the original was paused for the cutover, or 0 if it need not pause.
 	Halted int64 `json:"halted,omitempty" level:"14"`
 }
 
@@ -71,19 +71,19 @@ func (tx *txn) succeeds(what, namespace string, s *Succession) error {
 type TakeOver struct {
 	At  int64  `json:"at"`
 	UID string `json:"uid"` // of the successor
-	// Checkpoint is the successor's, and Behind that of the other, 0 if it has none. They were
-	// held against each other: the other has not gone on since.
+	// Checkpoint is the successor's checkpoint, and Behind is the original's, or 0 if it has none. The two were
+	// compared, and the original has not advanced since.
 	Checkpoint uint64 `json:"checkpoint"`
 	Behind     uint64 `json:"behind,omitempty"`
-	// Topics begin with what the successor has written, from then on. Both stand still.
+	// Topics start with the successor's output after the cutover. Both pipelines are paused.
 	Topics []Renewal `json:"topics,omitempty" level:"14"`
 }
 
 // Renewal replaces a topic's contents with those of a rebuilt topic.
 type Renewal struct {
-	Topic string `json:"topic"` // of the successor's namespace
-	From  string `json:"from"`  // the topic that holds the beginning
-	After uint64 `json:"after"` // the topic's own records go on behind this sequence
+	Topic string `json:"topic"` // in the successor's namespace
+	From  string `json:"from"`  // the topic that holds the first records
+	After uint64 `json:"after"` // the topic's own records continue after this sequence
 }
 
 func (c *TakeOver) apply(tx *txn) error {

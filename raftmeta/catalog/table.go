@@ -4,8 +4,8 @@ import "iter"
 
 // Limits of tables and views that last.
 const (
-	MaxTables     = 1000     // of a namespace, views among them
-	MaxTableBytes = 16 << 10 // of the statement that makes one
+	MaxTables     = 1000     // per namespace, including views
+	MaxTableBytes = 16 << 10 // the maximum size of a definition
 )
 
 // Table is a persistent SQL table or view. Only its defining statement is stored, and readers interpret it. Running
@@ -30,9 +30,9 @@ type DefineTables struct {
 type TableChange struct {
 	Name string `json:"name"`
 	View bool   `json:"view,omitempty"`
-	// Statement makes it from now on; empty: it goes.
+	// Statement is the new definition. An empty statement drops the table.
 	Statement string `json:"statement,omitempty"`
-	// Was is Changed of the table that this takes the place of; 0: there is none.
+	// Was is the Changed value of the table that is replaced, or 0 if there is none.
 	Was uint64 `json:"was,omitempty"`
 }
 

@@ -15,8 +15,8 @@ type Free uint8
 
 // What may differ.
 const (
-	Config Free = 1 << iota // another configuration can take over
-	Name                    // nothing is kept under its name
+	Config Free = 1 << iota // the configuration may change
+	Name                    // no state is stored under the operator's name
 )
 
 // Alike reports whether two graphs differ only as the leeway allows.

@@ -32,7 +32,7 @@ const maxTypes = 100_000
 // FunctionTopic is a topic that a pipeline has for itself.
 type FunctionTopic struct {
 	Name, System string
-	Retention    time.Duration // 0: for ever
+	Retention    time.Duration // 0 means indefinitely
 }
 
 // FunctionTopics lists the topics that applying makes, but that of dead letters, which others may share.

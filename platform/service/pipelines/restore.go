@@ -28,7 +28,7 @@ func (s *Service) Taken(ctx context.Context, state *catalog.State, namespace, pi
 	return other, "the view " + taken, err
 }
 
-// Definition gives the graph and the file of a revision, as they are kept.
+// Definition returns the stored graph and file of a revision.
 func (s *Service) Definition(ctx context.Context, r *catalog.Revision) (graph, file []byte, err error) {
 	if graph, err = s.ReadObject(ctx, objects.Graph(r.Graph), r.Graph); err != nil {
 		return nil, nil, err

@@ -52,7 +52,7 @@ func (s *Service) Users(ctx context.Context, namespace, topic string) (topics.Us
 	return out, nil
 }
 
-// Runs tells whether a pipeline has tasks, or will have without anybody's doing.
+// Runs reports whether a pipeline has tasks, or will get them without user action.
 func Runs(p *catalog.Pipeline) bool {
 	return p.Job.State.Active() || p.Desired == catalog.DesiredRunning && p.Job.State != catalog.JobFailed && p.Job.State != catalog.JobFinished
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// succeeds tells whether a pipeline is built to take the name of another.
+// succeeds reports whether a pipeline is a backfill that will take over the name of another.
 func succeeds(state *catalog.State, p *catalog.Pipeline, name string) bool {
 	if p.Succeeds == nil {
 		return false

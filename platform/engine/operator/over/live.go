@@ -14,9 +14,9 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// live gives results at once, over all rows that are there, and corrects them as rows come
-// and go: a row can change those of all behind it. So all rows of a key are kept, and
-// computed anew with every batch that has one of theirs, unless the key has a tail.
+// live emits results immediately and corrects them as rows are inserted and retracted. Because a row can change the
+// results of all later rows, all rows of a key are stored, and they are recomputed for every batch that contains the
+// key, unless the key has a tail.
 type live struct {
 	order  *ordering.Order
 	keyer  *batch.Keyer

@@ -193,7 +193,7 @@ func loadOf(g *jobgraph.Graph, tasks []cluster.TaskNumbers, width int) (l schedu
 		if stage >= len(l.Stages) {
 			continue
 		}
-		for _, k := range status.HotKeys(g, stage, said) { // the task that has it takes no less with others beside it
+		for _, k := range status.HotKeys(g, stage, said) { // more tasks do not reduce the load of a hot key
 			if n := int(math.Ceil(1 / k.Share)); l.Stages[stage].Useful == 0 || n < l.Stages[stage].Useful {
 				l.Stages[stage].Useful = n
 			}

@@ -49,7 +49,7 @@ func (s *Service) LettersDropped(ctx context.Context, p *catalog.Pipeline) uint6
 	return known.messages
 }
 
-// limitedLetters is the topic of a pipeline's dead letters, if it does not keep them for ever.
+// limitedLetters returns a pipeline's dead-letter topic if its retention is limited.
 func (s *Service) limitedLetters(ctx context.Context, p *catalog.Pipeline) *catalog.Topic {
 	u, err := s.UsesOf(ctx, p)
 	if err != nil || u.DeadLetters == "" {
@@ -62,7 +62,7 @@ func (s *Service) limitedLetters(ctx context.Context, p *catalog.Pipeline) *cata
 	return nil
 }
 
-// sawLetters notes up to where somebody has seen a pipeline's dead letters.
+// sawLetters records up to which ID a pipeline's dead letters have been viewed.
 func (s *Service) sawLetters(ctx context.Context, p *catalog.Pipeline, upTo uint64) error {
 	t := s.limitedLetters(ctx, p)
 	if t == nil || upTo == 0 {

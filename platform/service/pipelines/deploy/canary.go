@@ -102,7 +102,7 @@ func (s *Service) underCanary(p *planned, what string) error {
 	return nil
 }
 
-// otherOptions names what a file says of a job beside its graph, where it is another than before.
+// otherOptions names the job options outside the graph that differ between two revisions.
 func otherOptions(was *catalog.Revision, is catalog.Revision) string {
 	switch {
 	case was.IntervalMs != is.IntervalMs || was.PauseMs != is.PauseMs || was.TimeoutMs != is.TimeoutMs || was.Retain != is.Retain,
@@ -211,7 +211,7 @@ func (p *planned) keepCanary() error {
 	return nil
 }
 
-// usesModule tells whether the other keys of a canary have code of a module.
+// usesModule reports whether the keys outside a canary run code from a module.
 func usesModule(g *jobgraph.Graph, d catalog.Digest) bool {
 	return pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool {
 		c := canaryOf(o)
@@ -219,7 +219,7 @@ func usesModule(g *jobgraph.Graph, d catalog.Digest) bool {
 	})
 }
 
-// onlyOthers tells whether nothing of a graph but the other keys of its canary has code of a module.
+// onlyOthers reports whether a graph uses a module only for the keys outside its canary.
 func onlyOthers(g *jobgraph.Graph, d catalog.Digest) bool {
 	return usesModule(g, d) && !pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool {
 		var c udf.Config

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
-// positions is the state of a source: where it stands in what it reads.
+// positions is the name of the state that stores a source's positions.
 const positions = "positions"
 
 // diff compares the revision that is there with the planned one.

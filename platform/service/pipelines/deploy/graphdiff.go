@@ -90,8 +90,8 @@ func isGenerated(g *jobgraph.Graph) bool {
 	return pipelines.AnyOperator(g, func(o *jobgraph.Operator) bool { return planner.Label(o) != "" })
 }
 
-// follows tells whether an operator is what it is because of the types that it
-// stands beside: it changes with each of them, and says nothing more.
+// follows reports whether an operator is derived from the function types next to it, so that its changes add no
+// information.
 func follows(g *jobgraph.Graph, id string) bool {
 	_, o, ok := g.Operator(id)
 	return ok && (o.Kind == dispatch.Kind || o.Kind == parked.Kind || o.Kind == outbox.Kind)

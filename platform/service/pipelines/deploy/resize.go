@@ -100,7 +100,7 @@ func (p *planned) widest(file *pipelinefile.File, w *world) error {
 // errMoved says that load has changed a parallelism while a file was planned for the one before.
 var errMoved = errors.New("was rescaled concurrently")
 
-// moved tells that from a revision of somebody else's.
+// moved distinguishes a concurrent rescale from a conflict with another user's revision.
 func (s *Service) moved(old *catalog.Pipeline, err error) error {
 	if old == nil || !errors.Is(err, catalog.ErrConflict) {
 		return err

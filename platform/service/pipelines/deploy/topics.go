@@ -17,7 +17,7 @@ func (s *Service) letterEntry(p *planned) catalog.Command {
 	return s.Options.Topics.SystemEntry(p.namespace, p.DeadLetters, topics.SystemDeadLetters, *s.Options.Letters)
 }
 
-// makeTopics makes the topics that a plan needs and nobody else makes.
+// makeTopics creates the topics that a plan requires and that are not created elsewhere.
 func (s *Service) makeTopics(ctx context.Context, p *planned, letters bool) error {
 	if p.DeadLetters != "" && letters {
 		if _, err := s.Options.Topics.CreateSystem(ctx, p.namespace, p.DeadLetters, topics.SystemDeadLetters, *s.Options.Letters); err != nil {
@@ -47,7 +47,7 @@ func (p *planned) functionsReturn() bool {
 	return last != nil && p.old.Current.Covers(last.Revision)
 }
 
-// functionTopics refuses a pipeline whose own topics are somebody else's.
+// functionTopics rejects a pipeline whose internal topics belong to another owner.
 func functionTopics(state *catalog.State, p *planned) error {
 	if p.Messages == "" {
 		return nil

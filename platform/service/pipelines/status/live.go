@@ -242,7 +242,6 @@ func hasWatermark(micros int64) bool {
 	return micros != 0 && micros != element.MinTime && micros != element.MaxTime
 }
 
-// crowd is how many pipelines may have tasks before a new one, which has nothing to do, does not
-// start. A start shows at once what is wrong with it. But of ten thousand that are made each
-// would cost 10 ms of a processor, and most would wait for slots.
+// crowd is the number of running pipelines from which a new, idle pipeline is not started. A start reveals errors
+// immediately, but each costs 10 ms of CPU time, and of 10,000 new pipelines most would wait for slots.
 const crowd = 16
