@@ -9,7 +9,7 @@ import "math"
 // sections, capabilities and constants.
 const (
 	Major = 1
-	Minor = 3
+	Minor = 4
 	// AssetsMinor is the first one whose guests are given their assets when they describe themselves, too.
 	AssetsMinor = 2
 	// PlainMinor is what a module declares that uses nothing of a later minor.
@@ -18,6 +18,8 @@ const (
 	BroadcastMinor = 2
 	// AggregateMinor is what a module declares that has aggregates.
 	AggregateMinor = 3
+	// AwaitMinor is the version that a module declares if one of its functions has endpoints.
+	AwaitMinor = 4
 )
 
 // Magics, read as little-endian u32.
@@ -43,6 +45,9 @@ const NoCause = 0xffffffff
 
 // BroadcastSlot is the slot by which imports reach broadcast states, which belong to no key.
 const BroadcastSlot = 0xffffffff
+
+// JournalState is the state index through which a handler issues requests and reads their responses.
+const JournalState = 0xffffffff
 
 // Kinds of container.
 const (
@@ -247,6 +252,8 @@ const (
 	MaxOutputs             = 64
 	MaxStates              = 64
 	MaxTimers              = 64
+	MaxEndpoints           = 64
+	MaxAwaitingStates      = MaxStates - 2 // the host adds two states to a function with endpoints
 	MaxIdentifierBytes     = 63
 	DefaultStateValueBytes = 64 << 10
 	MaxStateValueBytes     = 1 << 20

@@ -42,6 +42,8 @@ type Function struct {
 	Aggregate *Aggregate `json:"aggregate,omitempty"`
 	// BroadcastState are maps that belong to no key: written by rows of broadcast inputs, read by all.
 	BroadcastState []State `json:"broadcast_state,omitempty"`
+	// Endpoints names the HTTP endpoints whose responses the handlers can await.
+	Endpoints []string `json:"endpoints,omitempty"`
 
 	signature, broadcast *frame.Signature
 }

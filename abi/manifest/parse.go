@@ -125,6 +125,9 @@ func (m *Manifest) check() error {
 		if err := f.checkAggregate(); err != nil {
 			return fmt.Errorf("function %s: %w", f.Name, err)
 		}
+		if err := m.checkEndpoints(f); err != nil {
+			return fmt.Errorf("function %s: %w", f.Name, err)
+		}
 		if f.Type != "" && types[f.Type] {
 			return fmt.Errorf("function %s: another function already has the type %s", f.Name, f.Type)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/backends"
 	"github.com/weirstream/weir/platform/store/state/pebble"
@@ -24,10 +25,12 @@ func (s *process) newOperator(kind string) (operator.Operator, error) {
 		Source:        source.Deps{Open: s.openSource},
 		Sink:          sink.Deps{Open: s.openSink, OnDisk: s.logDisk.Begin, TopicThrottle: s.topicThrottle},
 		Lookup:        lookupjoin.Deps{Open: s.openLookup},
-		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, BeforeCall: s.resetInstances()},
+		Functions:     udf.Deps{Modules: s.modules, Metrics: s.users, Quotas: &s.quotas, BeforeCall: s.resetInstances(), Endpoints: s.endpoints},
 		AuthorizeFile: s.authorizeFile,
 	})
 }
+
+func (s *process) endpoints(ctx context.Context) endpoint.Env { return s.environment().Endpoints(ctx) }
 
 // openDisk makes an empty place for state on disk. What a former process left there
 // belonged to attempts that have ended; it is deleted beside the work.

@@ -65,6 +65,8 @@ const (
 	LevelViewSources
 	// LevelMemoryLimits is for the memory limits of namespaces, pipelines and queries.
 	LevelMemoryLimits
+	// LevelEndpoints is for graphs with functions that await endpoints.
+	LevelEndpoints
 
 	afterHighest
 )
@@ -104,6 +106,8 @@ var brings = [afterHighest]string{
 	LevelViewSources:         "pipelines that read materialized views",
 
 	LevelMemoryLimits: "memory limits of namespaces, pipelines and queries",
+
+	LevelEndpoints: "functions that await endpoints",
 }
 
 // Brings describes the features that a level enables.

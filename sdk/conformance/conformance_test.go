@@ -37,6 +37,7 @@ var behaviours = []struct{ folder, title string }{
 	{"broadcast", "Broadcast inputs"},
 	{"changelog", "Changelogs"},
 	{"messages", "Stateful functions"},
+	{"endpoints", "Awaiting endpoints"},
 	{"settings", "Configuration"},
 	{"files", "Assets"},
 	{"logs", "Logging"},
@@ -202,14 +203,15 @@ func steps(t *testing.T, file string) []local.Step {
 	var steps []local.Step
 	for i, line := range lines(t, file) {
 		var fields struct {
-			Input string    `json:"@input"`
-			Clock time.Time `json:"@clock"`
+			Input    string          `json:"@input"`
+			Clock    time.Time       `json:"@clock"`
+			Response json.RawMessage `json:"@response"`
 		}
 		if err := json.Unmarshal(line, &fields); err != nil {
 			t.Fatal(err)
 		}
-		step := local.Step{Source: fields.Input, Clock: fields.Clock, Place: fmt.Sprintf("%s:%d", file, i+1)}
-		if fields.Clock.IsZero() {
+		step := local.Step{Source: fields.Input, Clock: fields.Clock, Response: fields.Response, Place: fmt.Sprintf("%s:%d", file, i+1)}
+		if fields.Clock.IsZero() && fields.Response == nil {
 			step.Record = line
 		}
 		steps = append(steps, step)

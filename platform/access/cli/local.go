@@ -285,6 +285,8 @@ type TestStep struct {
 	// End, on the last step, is the time after which functions' delayed messages
 	// are not delivered; without one all are.
 	End time.Time
+	// Response, in JSON, describes how an endpoint answers from this step on.
+	Response []byte
 	// File and LineNumber say where the step stands, for errors.
 	File       string
 	LineNumber int

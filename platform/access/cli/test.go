@@ -46,6 +46,9 @@ An input line such as {"@watermark":"2026-01-05T10:00:00Z"} advances event time,
 message to a stateful function. Delayed messages are delivered in virtual time until
 none remain.
 
+A line such as {"@response":{"endpoint":"risk","path":"/score","json":{"risk":3}}}
+answers the requests of the lines after it. An endpoint without such lines is called.
+
 In expected.jsonl, the "@output" field names the output or sink of a line; the default
 is the first output. Dead letters use the output "dead_letters". Lines are compared as
 JSON in any order, because order is guaranteed only within a key.

@@ -17,6 +17,7 @@ const (
 	watermarkField = "@watermark"
 	clockField     = "@clock"
 	endField       = "@end"
+	responseField  = "@response"
 )
 
 // testSteps reads a case's input, file by file in the order of their names.
@@ -63,7 +64,7 @@ func readSteps(in io.Reader, source, file string) ([]TestStep, error) {
 				return nil, fail(ExitRefused, fmt.Errorf("%s:%d: %w", file, rec.Number, err), "see: weir test --help")
 			}
 		}
-		if step.Watermark.IsZero() && step.Clock.IsZero() && step.End.IsZero() {
+		if step.Watermark.IsZero() && step.Clock.IsZero() && step.End.IsZero() && step.Response == nil {
 			step.Record = bytes.Clone(record)
 		}
 		steps = append(steps, step)
@@ -80,6 +81,9 @@ func (s *TestStep) directive(line []byte) error {
 		if err := json.Unmarshal(raw, &s.Source); err != nil {
 			return fmt.Errorf("%s must be a string", inputField)
 		}
+	}
+	if s.Response = fields[responseField]; s.Response != nil && len(fields) > 1 {
+		return fmt.Errorf("expected an object with the single field %q", responseField)
 	}
 	for name, to := range map[string]*time.Time{watermarkField: &s.Watermark, clockField: &s.Clock, endField: &s.End} {
 		raw, ok := fields[name]

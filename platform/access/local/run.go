@@ -107,7 +107,7 @@ func Run(ctx context.Context, o Options) (err error) {
 			case remote.Kind:
 				return remote.New(udf.Deps{Modules: p.modules}), nil
 			}
-			return p.newOperator(kind, quiet(o.Log))
+			return p.newOperator(kind, quiet(o.Log), nil)
 		},
 	})
 	defer func() {

@@ -35,6 +35,7 @@ type Step struct {
 	Header           string // the names of the fields, where the record is a row of a file of CSV
 	Watermark, Clock time.Time
 	End              time.Time // the last step: the clock goes no further
+	Response         []byte    // in JSON: how an endpoint answers from this step on
 	Place            string    // file and line, for errors
 }
 
@@ -105,6 +106,7 @@ type test struct {
 	manual   bool      // steps move event time, rows do not
 	end      time.Time // the clock goes no further; zero: until nothing is left
 	left     left
+	stubs    responseStubs
 }
 
 func (t *test) services() runtime.Services {
@@ -129,7 +131,7 @@ func (t *test) services() runtime.Services {
 			case fetch.Kind:
 				return &outside{}, nil
 			}
-			return t.newOperator(kind, quiet(t.options.Log))
+			return t.newOperator(kind, quiet(t.options.Log), &t.stubs)
 		},
 	}
 }
@@ -190,6 +192,9 @@ func (t *test) step(s Step) error {
 		return errors.New("no lines are allowed after the end of the case")
 	}
 	t.end = s.End
+	if s.Response != nil {
+		return t.stubs.add(s.Response, t.endpointNames())
+	}
 	if !s.Clock.IsZero() {
 		if err := t.advance(s.Clock); err != nil {
 			return err

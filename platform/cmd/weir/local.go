@@ -113,7 +113,7 @@ func runNexmark(ctx context.Context, o cli.NexmarkOptions) error {
 func runTest(ctx context.Context, o cli.TestOptions) error {
 	steps := make([]local.Step, len(o.Steps))
 	for i, s := range o.Steps {
-		steps[i] = local.Step{Source: s.Source, Record: s.Record, Header: s.Header, Watermark: s.Watermark, Clock: s.Clock, End: s.End, Place: fmt.Sprintf("%s:%d", s.File, s.LineNumber)}
+		steps[i] = local.Step{Source: s.Source, Record: s.Record, Header: s.Header, Watermark: s.Watermark, Clock: s.Clock, End: s.End, Response: s.Response, Place: fmt.Sprintf("%s:%d", s.File, s.LineNumber)}
 	}
 	return local.Test(ctx, local.TestOptions{
 		Pipeline: o.Pipeline, Steps: steps, Log: logger(o.Log),

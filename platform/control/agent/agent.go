@@ -445,7 +445,9 @@ func (a *Agent) Trigger(_ uint64, t scheduler.Trigger) {
 	b := element.Barrier{ID: t.ID, Attempt: t.Attempt, Actions: element.Checkpoint}
 	switch t.Kind {
 	case scheduler.FinalStop:
-		b.Actions |= element.Drain
+		b.Actions |= element.Drain | element.Final
+	case scheduler.FinalDrain:
+		b.Actions |= element.Final
 	case scheduler.ForSavepoint:
 		b.Actions |= element.Savepoint
 	case scheduler.ForSwap:

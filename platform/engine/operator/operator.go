@@ -72,6 +72,10 @@ type Waker interface {
 // way whose results it has not taken; each ends with a call of Context.Wake.
 type Caller interface{ Calling() int }
 
+// Finisher is a Waker that can still produce output after its inputs have ended. Its task passes the end of the input on
+// once Unfinished returns false, and takes checkpoints in the meantime.
+type Finisher interface{ Unfinished() bool }
+
 // Alarmed is an operator that acts by the clock without a timer in its state. Alarm is
 // when it does so next, in microseconds; false: not unless something comes.
 type Alarmed interface {

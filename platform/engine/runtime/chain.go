@@ -52,6 +52,8 @@ type node struct {
 	ended    int // inputs that have ended
 	done     bool
 
+	finishing bool // its inputs have ended, but it has not finished
+
 	feedback []snapshot.Item // what was on its way to it round a cycle, until it is handed on
 }
 
@@ -262,6 +264,9 @@ func (c *chain) endInput(n *node, input int) error {
 	}
 	n.ended++
 	if n.ended < n.inputs {
+		return nil
+	}
+	if n.finishing = n.unfinished(); n.finishing {
 		return nil
 	}
 	return c.endNode(n)

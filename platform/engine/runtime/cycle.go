@@ -11,7 +11,6 @@ import (
 
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/key"
-	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime/barrier"
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -311,13 +310,10 @@ func (t *Task) relieve() error {
 
 // onWake lets operators handle what has come from elsewhere.
 func (t *Task) onWake() error {
-	for _, n := range t.chain.nodes {
-		if w, ok := n.op.(operator.Waker); ok {
-			if err := w.Woken(); err != nil {
-				return n.wrap(err)
-			}
-		}
+	if err := t.chain.wake(); err != nil {
+		return err
 	}
+	t.reportEnd()
 	if err := t.relieve(); err != nil {
 		return err
 	}

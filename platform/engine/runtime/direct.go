@@ -56,7 +56,10 @@ func (d *Direct) settle(err error) error {
 			return fmt.Errorf("messages are still looping after %d batches, mostly through %s: %w", MaxRounds, d.task.busiest(), ErrRunaway)
 		}
 		if len(q.queue) == 0 {
-			if err = d.task.chain.flush(); err != nil || len(q.queue) == 0 {
+			if err = d.task.chain.flush(); err == nil {
+				err = d.finish()
+			}
+			if err != nil || len(q.queue) == 0 {
 				break
 			}
 		}

@@ -146,7 +146,7 @@ func (t *Task) endSource() error {
 // for and not seen is due now.
 func (t *Task) onAllEnded() error {
 	t.ended = true
-	t.events.Ended(t.id)
+	t.reportEnd()
 	if t.trigger.ID > t.done {
 		return t.complete(t.trigger)
 	}

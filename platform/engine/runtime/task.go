@@ -66,6 +66,8 @@ type Task struct {
 	drained   bool
 	ended     bool
 
+	endReported bool // follows ended once the operators have finished
+
 	motion    motion // of a cycle
 	busy      stopwatch.Watch
 	began     atomic.Pointer[time.Time]

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/connector/viewsource"
 )
 
@@ -36,6 +37,7 @@ type node struct {
 	letters     bool  // it may have dead letters, which are its last output
 	module      Module
 	function    *manifest.Function
+	endpoints   map[string]endpoint.Config
 	kind        string   // of a native operator
 	modules     []string // digests of those whose functions its expressions call
 	native      native.Plan
@@ -121,6 +123,7 @@ func resolve(f *pipelinefile.File, w World, scale Scale) *logical {
 		l.node(n)
 	}
 	l.prune()
+	l.resolveEndpoints()
 	if f.Functions != nil {
 		l.application()
 		if len(f.Sources)+len(f.Operators)+len(f.Sinks) == 0 {

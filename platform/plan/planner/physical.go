@@ -237,12 +237,12 @@ func (p *physical) operator(n *node) (jobgraph.Operator, error) {
 	case n.sink != nil:
 		op.Kind, config = kindSink, p.sinkConfig(n)
 	case n.function != nil:
-		op.Kind, op.State = udf.Kind, statesOf(n.function.State)
+		op.Kind, op.State = udf.Kind, append(statesOf(n.function.State), udf.AwaitStates(n.function)...)
 		if n.keeps {
 			op.State = broadcastStates(n.function)
 		}
 		config = udf.Config{Module: n.module.Digest, Function: n.function.Name, Config: n.operator.Config, Broadcast: n.keeps, DeadLetters: n.letters,
-			CallTimeoutMs: n.operator.CallTimeout.Milliseconds(), MemoryPages: uint32(n.operator.MemoryMiB) * pagesPerMiB,
+			CallTimeoutMs: n.operator.CallTimeout.Milliseconds(), MemoryPages: uint32(n.operator.MemoryMiB) * pagesPerMiB, Endpoints: n.endpoints,
 		}
 		p.uses(n.module.Digest)
 	default:

@@ -54,6 +54,7 @@ const (
 	Drain   // sources stop after it: the last checkpoint of a job that stops
 	Swap    // tasks go over to other code behind it
 	Rescale // reserved: routing changes at it
+	Final   // the attempt ends after this checkpoint, for a stop or a restart
 )
 
 // Barrier is the boundary of a checkpoint in a stream.

@@ -4,6 +4,7 @@ import broadcast.broadcast
 import changelog.changelog
 import columns.columns
 import endless.endless
+import endpoints.endpoints
 import entries.entries
 import event_timer.event_timer
 import fee.fee

@@ -75,6 +75,13 @@ func (h *Harness) callFirings(due []fired) {
 // run calls until all causes of a batch are done.
 func (h *Harness) run(b *batch) {
 	h.t.Helper()
+	awaits := len(h.fn.Endpoints) > 0
+	if awaits && b.len() > 1 { // such a call has one cause
+		for i := range b.len() {
+			h.run(b.cut(i, i+1))
+		}
+		return
+	}
 	for b.len() > 0 {
 		if !h.settled && h.rng.IntN(4) == 0 {
 			h.open()
@@ -98,8 +105,10 @@ func (h *Harness) run(b *batch) {
 			continue
 		}
 		// The second call always: a test with few calls should find a counter in a package variable too.
-		if h.calls++; !h.settled && (h.calls == 2 || h.rng.IntN(3) == 0) {
+		if h.calls++; !h.settled && (awaits || h.calls == 2 || h.rng.IntN(3) == 0) {
+			h.journal = seen.exchanges
 			h.repeat(b, frame, slots, answer)
+			h.journal = nil
 		}
 		consumed, failed, err := h.take(b, seen, answer)
 		if err != nil {
@@ -149,8 +158,8 @@ func (h *Harness) call(b *batch, frame []byte, slots []*keyState) (seen *overlay
 func (h *Harness) repeat(b *batch, frame []byte, slots []*keyState, answer []byte) {
 	h.t.Helper()
 	h.open()
-	_, again, trap := h.call(b, frame, slots)
-	if trap == "" && bytes.Equal(again, answer) {
+	seen, again, trap := h.call(b, frame, slots)
+	if trap == "" && bytes.Equal(again, answer) && sameRequests(seen.exchanges, h.journal) {
 		return
 	}
 	h.t.Fatalf("function %s is non-deterministic: it returned different results for the same call. Do not keep data outside its state (package variables, caches), or use randomness "+

@@ -39,6 +39,9 @@ type Harness struct {
 	lateness time.Duration
 	eventCol map[string]string
 
+	endpoints map[string]Responder
+	journal   []exchange // of the call that is being repeated
+
 	calls    int
 	instance *guest.Instance
 	handle   int
@@ -105,6 +108,7 @@ type function struct {
 		Kind string
 	}
 	Requires       []string
+	Endpoints      []string
 	BroadcastState []struct{ Name string } `json:"broadcast_state"`
 	key            []column
 }
@@ -162,7 +166,7 @@ func New(t testing.TB, name string, opts ...Option) *Harness {
 	t.Helper()
 	h := &Harness{
 		t: t, seed: rand.Uint64() >> 1, config: "{}", lateness: -1, eventCol: map[string]string{}, clock: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixMicro(),
-		watermark: noTime, newest: noTime, keys: map[string]*keyState{}, metrics: map[string]float64{},
+		watermark: noTime, newest: noTime, keys: map[string]*keyState{}, metrics: map[string]float64{}, endpoints: map[string]Responder{},
 	}
 	if text := os.Getenv(SeedVariable); text != "" {
 		seed, err := strconv.ParseUint(text, 10, 64)

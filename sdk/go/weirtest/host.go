@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+
+	"github.com/weirstream/weir/sdk/go/internal/guest"
 )
 
 // The imports of a module, as the harness serves them.
@@ -28,8 +30,11 @@ func (h imports) Metric(kind uint32, name string, value float64) {
 
 // StateGet implements guest.Host.
 func (h imports) StateGet(state, slot uint32, key, buf []byte) int {
-	v, ok := h.hosted(state, slot)[string(key)]
-	if !ok {
+	var v []byte
+	var ok bool
+	if state == guest.JournalState {
+		v = h.overlay.exchanges[le.Uint32(key)].response
+	} else if v, ok = h.hosted(state, slot)[string(key)]; !ok {
 		return -1
 	}
 	if len(v) <= len(buf) {
@@ -50,6 +55,10 @@ func (h imports) StateDelete(state, slot uint32, key []byte) {
 
 // StateAppend implements guest.Host.
 func (h imports) StateAppend(state, slot uint32, value []byte) {
+	if state == guest.JournalState {
+		h.issue(value)
+		return
+	}
 	h.hosted(state, slot)
 	id := [2]uint32{state, slot}
 	key := binary.BigEndian.AppendUint64(nil, h.overlay.next[id])

@@ -219,6 +219,8 @@ type overlay struct {
 	ops    []hostedOp
 	lines  []string
 	sums   []metric
+
+	exchanges []exchange
 }
 
 type hostedOp struct {

@@ -46,6 +46,7 @@ static char trouble[WEIR_MAX_TEXT_BYTES];
 static weir_ctx *now;
 static function *here;
 static uint64_t calls;
+static uint32_t issued; /* requests of the current row or timer */
 
 /* Takes the exception, if there is one; its text lives until the next. The handler is named where no line of the script is
  * in the traceback, because it was its answer that would not do. */
@@ -140,6 +141,7 @@ static void run(weir_ctx *c, handler *h) {
     }
     now = c;
     here = f;
+    issued = 0;
     PyObject *row = NULL, *fired = NULL, *answer = NULL, **args = h->stack + 1;
     bool done = true;
     for (uint32_t i = 0; done && i < h->count; i++) {
@@ -407,6 +409,23 @@ static PyObject *do_scan(PyObject *self, PyObject *index) {
     return (PyObject *)s;
 }
 
+#define JOURNAL_STATE UINT32_MAX
+
+/* Issues a request to an endpoint. Returns its response, or None if that has not arrived. */
+static PyObject *do_request(PyObject *self, PyObject *request) {
+    char *p;
+    Py_ssize_t n;
+    (void)self;
+    if (!in_call() || PyBytes_AsStringAndSize(request, &p, &n)) return NULL;
+    uint32_t number = issued++;
+    weirp_import_append(JOURNAL_STATE, now->slot, p, (uint32_t)n);
+    int64_t size = weirp_import_get(JOURNAL_STATE, now->slot, &number, sizeof number, p, 0);
+    if (size < 0) return Py_NewRef(Py_None);
+    PyObject *response = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)size);
+    if (response) weirp_import_get(JOURNAL_STATE, now->slot, &number, sizeof number, PyBytes_AS_STRING(response), (uint32_t)size);
+    return response;
+}
+
 static PyObject *do_log(PyObject *self, PyObject *args) {
     int level;
     const char *text;
@@ -432,7 +451,7 @@ static PyMethodDef methods[] = {
     {"emit", do_emit, METH_VARARGS, NULL}, {"timer", do_timer, METH_VARARGS, NULL}, {"fact", do_fact, METH_O, NULL},
     {"map_get", do_map_get, METH_VARARGS, NULL}, {"map_put", do_map_put, METH_VARARGS, NULL}, {"append", do_append, METH_VARARGS, NULL},
     {"clear", do_clear, METH_O, NULL}, {"scan", do_scan, METH_O, NULL}, {"log", do_log, METH_VARARGS, NULL},
-    {"metric", do_metric, METH_VARARGS, NULL}, {0}};
+    {"metric", do_metric, METH_VARARGS, NULL}, {"request", do_request, METH_O, NULL}, {0}};
 static struct PyModuleDef module = {PyModuleDef_HEAD_INIT, .m_name = "_weir", .m_size = -1, .m_methods = methods};
 static PyObject *module_init(void) { return PyType_Ready(&scan_type) ? NULL : PyModule_Create(&module); }
 

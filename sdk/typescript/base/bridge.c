@@ -10,6 +10,9 @@
 static const char text_aggregate[] = {
 #embed "../src/aggregate.js"
     , 0};
+static const char text_endpoint[] = {
+#embed "../src/endpoint.js"
+    , 0};
 static const char text_function[] = {
 #embed "../src/function.js"
     , 0};
@@ -33,6 +36,7 @@ static const char text_typed[] = {
     , 0};
 static const struct { const char *name, *text; size_t n; } files[] = {
     {"weir/aggregate.js", text_aggregate, sizeof text_aggregate - 1}, {"weir/function.js", text_function, sizeof text_function - 1},
+    {"weir/endpoint.js", text_endpoint, sizeof text_endpoint - 1},
     {"weir/host.js", text_host, sizeof text_host - 1}, {"weir/index.js", text_index, sizeof text_index - 1},
     {"weir/sandbox.js", text_sandbox, sizeof text_sandbox - 1}, {"weir/schema.js", text_schema, sizeof text_schema - 1},
     {"weir/stateful.js", text_stateful, sizeof text_stateful - 1}, {"weir/typed.js", text_typed, sizeof text_typed - 1}};
@@ -53,6 +57,7 @@ typedef struct function {
     state *states;
     uint32_t input_count, output_count, state_count, timer_count;
     int32_t main; /* the state that handlers get; -1: none */
+    bool awaits; /* it has endpoints, so its handlers can be async */
     enum { ROW, WHETHER, COLUMNS } gives; /* as in function.js. WHETHER: the row itself goes on if it is true */
     bool keyed, emits;
     JSValue context, declared;
@@ -106,6 +111,9 @@ static JSValue refuse(const shape *s, JSValueConst v) {
 static uint32_t unhandled;
 static JSValue rejected = JS_UNDEFINED, rejection = JS_UNDEFINED; /* one of them, and its reason */
 
+static uint32_t issued; /* requests to endpoints in that call */
+static bool suspended;  /* one of them has no response, so the host discards the call's effects */
+
 static void forget_rejection(void) {
     JS_FreeValue(js, rejected);
     JS_FreeValue(js, rejection);
@@ -126,7 +134,8 @@ static void track_rejection(JSContext *ctx, JSValueConst promise, JSValueConst r
 /* Calls a script's handler and then the promise callbacks that it has queued, so that their effects belong to the same row.
  * An unhandled rejection fails the call like an exception. */
 static JSValue call_handler(JSValueConst handler, int count, JSValueConst *arguments) {
-    unhandled = 0;
+    unhandled = issued = 0;
+    suspended = false;
     forget_rejection();
     JSValue answer = JS_Call(js, handler, JS_UNDEFINED, count, arguments);
     bool failed = JS_IsException(answer);
@@ -138,10 +147,20 @@ static JSValue call_handler(JSValueConst handler, int count, JSValueConst *argum
         else failed = true, error = JS_GetException(js);
     }
     bool promised = !failed && JS_IsObject(answer) && (int)JS_PromiseState(js, answer) >= 0;
+    if (promised && here->awaits) {
+        JSValue promise = answer;
+        int how = JS_PromiseState(js, promise);
+        answer = JS_PromiseResult(js, promise);
+        JS_FreeValue(js, promise);
+        promised = false;
+        if (how == JS_PROMISE_REJECTED) return JS_Throw(js, answer);
+        if (how == JS_PROMISE_PENDING)
+            return suspended ? JS_UNDEFINED : JS_ThrowTypeError(js, "the handler awaits a promise that never settles; only endpoints can be awaited");
+    }
     if (!failed && !promised && !unhandled) return answer;
     JS_FreeValue(js, answer);
     if (failed) return JS_Throw(js, error);
-    if (promised) return JS_ThrowTypeError(js, "the function is async, but handlers must be synchronous");
+    if (promised) return JS_ThrowTypeError(js, "the function is async, but handlers must be synchronous unless the function declares an endpoint()");
     if (JS_IsUndefined(rejected)) return JS_ThrowTypeError(js, "unhandled promise rejection");
     return JS_Throw(js, JS_DupValue(js, rejection));
 }
@@ -607,6 +626,26 @@ HOST(do_metric) {
     return JS_UNDEFINED;
 }
 
+#define JOURNAL_STATE UINT32_MAX
+
+/* Issues a request to an endpoint. Returns its response, or undefined if that has not arrived. */
+HOST(do_request) {
+    UNUSED;
+    scalar x;
+    if (!in_call()) return JS_EXCEPTION;
+    if (!bytes_of(argv[0], &x)) return JS_ThrowTypeError(js, "expected a Uint8Array");
+    uint32_t number = issued++;
+    weirp_import_append(JOURNAL_STATE, now->slot, x.b.p, x.b.n);
+    int64_t size = weirp_import_get(JOURNAL_STATE, now->slot, &number, sizeof number, &x, 0);
+    if (size < 0) return suspended = true, JS_UNDEFINED;
+    char *p = js_malloc(js, (size_t)size);
+    if (!p) return JS_EXCEPTION;
+    weirp_import_get(JOURNAL_STATE, now->slot, &number, sizeof number, p, (uint32_t)size);
+    JSValue response = bytes_from(p, (uint32_t)size);
+    js_free(js, p);
+    return response;
+}
+
 HOST(do_encode) {
     UNUSED;
     scalar x = {.text = NULL};
@@ -678,7 +717,8 @@ static const JSCFunctionListEntry host_functions[] = {
     JS_CFUNC_DEF("emit", 1, do_emit), JS_CFUNC_DEF("fact", 1, do_fact), JS_CFUNC_DEF("random", 0, do_random), JS_CFUNC_DEF("timer", 3, do_timer),
     JS_CFUNC_DEF("value", 1, do_value), JS_CFUNC_DEF("get", 2, do_get), JS_CFUNC_DEF("put", 3, do_put), JS_CFUNC_DEF("append", 2, do_append),
     JS_CFUNC_DEF("clear", 1, do_clear), JS_CFUNC_DEF("scan", 1, do_scan), JS_CFUNC_DEF("log", 2, do_log), JS_CFUNC_DEF("metric", 3, do_metric),
-    JS_CFUNC_DEF("encode", 1, do_encode), JS_CFUNC_DEF("decode", 1, do_decode), JS_CFUNC_DEF("run", 1, do_run)};
+    JS_CFUNC_DEF("encode", 1, do_encode), JS_CFUNC_DEF("decode", 1, do_decode), JS_CFUNC_DEF("run", 1, do_run),
+    JS_CFUNC_DEF("request", 1, do_request)};
 
 /* ---- Memory ---- */
 
@@ -820,6 +860,7 @@ static bool function_read(weir_function *d, function *f, JSValueConst o) {
     d->requires_ = text_at(o, "requires");
     f->gives = (unsigned)int_at(o, "gives");
     f->emits = int_at(o, "emits");
+    f->awaits = int_at(o, "awaits");
     f->context = JS_GetPropertyStr(js, o, "context");
     f->declared = JS_GetPropertyStr(js, o, "declared");
     f->main = -1;

@@ -1,4 +1,5 @@
 // Functions as a script declares them: what they take and give, and what their handlers are handed.
+import { endpointOf } from "./endpoint.js"
 import { ATTEMPT, CLOCK, host, KEY, KIND, TIME, WATERMARK } from "./host.js"
 import { checkMapKey, STRUCT, typeOf, zero } from "./schema.js"
 import { outcome, told } from "./typed.js"
@@ -52,6 +53,8 @@ export class Declared {
   states = []
   /** @type {Timer[]} */
   timers = []
+  /** @type {string[]} */
+  endpoints = []
   /** @type {Record<string, {given: any, defaults: any}>} */
   configs = {}
   /** @type {string | undefined} of a stateful function */
@@ -85,6 +88,7 @@ export class Declared {
       throw new TypeError(`${this.states.at(-1)?.name} requires a broadcast input: declare one with broadcast({…})`)
     if (!this.keyed && (this.states.some((s) => !s.shared) || this.timers.length))
       throw new TypeError("only a keyed function has state and timers")
+    if (!this.keyed && this.endpoints.length) throw new TypeError("only a keyed function can await endpoints")
   }
 
   /** @param {string} name @param {Named} n */
@@ -95,6 +99,7 @@ export class Declared {
       throw new TypeError(`${name} is a reserved name; choose another`)
     if (n.what === "output") this.outputs.push({ name, type: rowType(n.of) })
     else if (n.what === "timer") this.timers.push({ name, event: n.of })
+    else if (n.what === "endpoint") this.endpoints.push(name)
     else if (n.what === "config") this.configs[name] = { given: structure(n.of), defaults: n.of }
     else if (n.what === "input") {
       const type = rowType(n.of)
@@ -218,6 +223,7 @@ export function contextOf(f, run) {
     const place = (list) => list.findIndex((p) => p.name === name)
     if (n.what === "output") Object.assign(context, { [name]: { emit: run.emit(place(f?.outputs ?? [])) } })
     else if (n.what === "timer") Object.assign(context, { [name]: timer(run, place(f?.timers ?? [])) })
+    else if (n.what === "endpoint") Object.assign(context, { [name]: endpointOf(run, name) })
     else if (n.what === "config") Object.assign(context, { [name]: f?.configs[name]?.given })
     else if (n.what === "map") Object.assign(context, { [name]: new StoredMap(run, place(f?.states ?? [])) })
     else if (n.what === "list") Object.assign(context, { [name]: new StoredList(run, place(f?.states ?? [])) })
@@ -367,6 +373,7 @@ export const broadcast = (of) => new Named("broadcast", of)
 export const shared = (key, value) => new Named("map", value, { key, shared: true })
 /** @param {any} defaults */
 export const config = (defaults) => new Named("config", defaults)
+export const endpoint = () => new Named("endpoint")
 export const eventTimer = () => new Named("timer", true)
 export const processingTimer = () => new Named("timer", false)
 

@@ -13,6 +13,7 @@
  * @property {(state: number, value: any) => void} append
  * @property {(state: number) => void} clear
  * @property {(state: number) => Iterator<any>} scan
+ * @property {(encoded: Uint8Array) => Uint8Array | undefined} request returns the response, if it has arrived
  * @property {(level: number, text: string) => void} log
  * @property {(kind: number, name: string, value: number) => void} metric
  * @property {(name: string) => Uint8Array} asset

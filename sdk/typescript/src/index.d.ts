@@ -116,6 +116,9 @@ declare class Broadcast<C> {
 declare class Timer {
   private readonly event: boolean
 }
+declare class EndpointDeclaration {
+  private readonly endpoint: true
+}
 declare class Config<T> {
   private readonly config: T
 }
@@ -140,6 +143,41 @@ export function eventTimer(): Timer
 export function processingTimer(): Timer
 /** Declares the operator's `config` in the pipeline file, with its defaults. */
 export function config<T extends object>(defaults: T): Config<T>
+
+/**
+ * Declares an HTTP API that the pipeline file defines under `endpoints`, with the same name. The handlers of a keyed
+ * function with endpoints can be async. They run again from their start when the responses have arrived.
+ */
+export function endpoint(): EndpointDeclaration
+
+export interface RequestOptions {
+  json?: unknown
+  body?: string | Uint8Array
+  params?: Record<string, string | number | boolean | undefined | readonly (string | number)[]>
+  headers?: Record<string, string>
+}
+/** A server's response. A status such as 404 does not reject the promise. */
+export interface EndpointResponse {
+  readonly status: number
+  /** Whether the status is from 200 to 299. */
+  readonly ok: boolean
+  /** The headers, by lowercase name. */
+  readonly headers: Record<string, string>
+  readonly body: Uint8Array
+  text(): string
+  // biome-ignore lint/suspicious/noExplicitAny: like JSON.parse
+  json<T = any>(): T
+}
+/** A request was invalid or failed in all of its attempts. */
+export class EndpointError extends Error {
+  /** The response to the last attempt. Its status is 0 if there was none. */
+  readonly response: EndpointResponse
+}
+type Send = (path?: string, options?: RequestOptions) => Promise<EndpointResponse>
+/** Sends requests. A path is relative to the endpoint's URL. */
+export interface Endpoint extends Readonly<Record<"get" | "post" | "put" | "patch" | "delete", Send>> {
+  request(method: string, path?: string, options?: RequestOptions): Promise<EndpointResponse>
+}
 
 /** The type of a state in tests. */
 export type Stored<N> =
@@ -197,6 +235,9 @@ type StateOf<S> = S extends { readonly state: ValueState<infer C> } ? Of<C> : S 
 type Row<S> = S extends { readonly out: infer C } ? Of<C> : never
 /** A handler returns one row or nothing. Use `out.emit` for any number of rows. */
 type Result<S> = Row<S> | null | undefined | void
+/** Whether a function has endpoints. */
+export type Awaits<S> = [Extract<S[keyof S], EndpointDeclaration>] extends [never] ? false : true
+type KeyedResult<S> = Result<S> | (Awaits<S> extends true ? Promise<Result<S>> : never)
 
 export type Kind = "insert" | "update_before" | "update_after" | "delete"
 export interface EmitOptions {
@@ -237,7 +278,9 @@ type Handle<N> =
             ? { /** Twice for one time is once. */ set(at: number): void; delete(at: number): void }
             : N extends Config<infer T>
               ? Readonly<T>
-              : never
+              : N extends EndpointDeclaration
+                ? Endpoint
+                : never
 /** The last argument of a handler: its context, and everything that the function declares, by name. */
 export type Out<S, K = unknown> = Context<S, K> & { readonly [N in Exclude<keyof S, Own>]: Handle<S[N]> }
 
@@ -255,7 +298,7 @@ export interface Keyed<S, K = unknown> extends Declared<S> {
   /** Handles another input or a timer. The handler receives the row or the timer's time. */
   on<N extends Ports<S>>(
     name: N,
-    handle: (event: Event<S[N]>, state: S[N] extends Broadcast<unknown> ? undefined : StateOf<S>, out: Out<S, K>) => Result<S>,
+    handle: (event: Event<S[N]>, state: S[N] extends Broadcast<unknown> ? undefined : StateOf<S>, out: Out<S, K>) => KeyedResult<S>,
   ): this
 }
 
@@ -277,7 +320,7 @@ export function filter<In extends object>(handle: (row: In) => boolean): Declare
 export function keyed<const S extends Spec, const K extends Key<S["in"]> = Key<S["in"]>>(
   key: K,
   spec: S,
-  handle: (row: Of<S["in"]>, state: StateOf<S>, out: Out<S, KeyOf<S["in"], K>>) => Result<S>,
+  handle: (row: Of<S["in"]>, state: StateOf<S>, out: Out<S, KeyOf<S["in"], K>>) => KeyedResult<S>,
 ): Keyed<S, KeyOf<S["in"], K>>
 
 /**

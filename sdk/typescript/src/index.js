@@ -1,12 +1,14 @@
 // What a script imports from "weir". index.d.ts says the types.
 
 export { aggregate } from "./aggregate.js"
+export { EndpointError } from "./endpoint.js"
 export {
   asset,
   broadcast,
   columns,
   config,
   count,
+  endpoint,
   eventTimer,
   filter,
   gauge,

@@ -75,6 +75,7 @@ function describe(name, f) {
     requires: f.requires.join(),
     gives: f.gives,
     emits: f.emits,
+    awaits: f.endpoints.length > 0,
     context,
     declared: f,
     inputs: f.inputs.map((p) => ({
@@ -120,6 +121,7 @@ export function manifest() {
     type: f.type,
     doc: f.doc,
     aggregate: f.aggregate,
+    endpoints: f.endpoints.length ? f.endpoints : undefined,
     requires: f.requires,
     inputs: f.inputs.map((p) => ({ name: p.name, columns: p.type.columns, key: p.key, broadcast: p.broadcast })),
     outputs: f.outputs.map((p) => ({ name: p.name, columns: p.type.columns })),
@@ -127,7 +129,7 @@ export function manifest() {
     state: f.states.filter((s) => !s.shared).map(stateOf),
     broadcast_state: f.states.filter((s) => s.shared).map(stateOf),
   }))
-  const minor = declared.some(([, f]) => f.aggregate) ? 3 : 2
+  const minor = Math.max(...declared.map(([, f]) => (f.endpoints.length ? 4 : f.aggregate ? 3 : 2)))
   return JSON.stringify({ abi: { major: 1, minor }, sdk: "javascript/0.1.0", functions, graph: graph?.file })
 }
 

@@ -1,4 +1,4 @@
-import type { Address, Declared, MessageType, Of, Output, Stored } from "./index.js"
+import type { Address, Awaits, Declared, MessageType, Of, Output, Stored } from "./index.js"
 
 export interface Options {
   /** The event-time column. */
@@ -9,7 +9,30 @@ export interface Options {
   config?: object
   /** Collects failed rows in deadLetters instead of throwing. */
   keepGoing?: boolean
+  /** Answers the requests to each endpoint. */
+  endpoints?: Record<string, (request: Request) => Reply>
 }
+
+/** A request that a handler has issued to an endpoint. */
+export interface Request {
+  endpoint: string
+  method: string
+  path: string
+  headers: Record<string, string>
+  body: Uint8Array
+  // biome-ignore lint/suspicious/noExplicitAny: like JSON.parse
+  json<T = any>(): T
+}
+/** A response. The default status is 200, and `error` stands for a request that failed in all of its attempts. */
+export interface Reply {
+  status?: number
+  headers?: Record<string, string>
+  json?: unknown
+  body?: string | Uint8Array
+  error?: string
+}
+/** A step of a function with endpoints must be awaited. */
+type Done<S> = Awaits<S> extends true ? Promise<void> : void
 
 type In<S> = S extends { readonly in: infer C } ? Of<C> : never
 type Rows<S> = S extends { readonly out: infer C } ? Of<C> : never
@@ -21,16 +44,18 @@ export interface Harness<S> {
   readonly deadLetters: { row: unknown; error: unknown }[]
   readonly logs: string[]
   readonly metrics: Record<string, number>
+  /** The requests to endpoints so far. */
+  readonly requests: Request[]
   /** Sends rows to the main input. */
-  send(...rows: In<S>[]): void
+  send(...rows: In<S>[]): Done<S>
   /** Sends rows to another input. */
-  sendTo(input: string, ...rows: object[]): void
+  sendTo(input: string, ...rows: object[]): Done<S>
   /** Advances event time and fires the timers that are due. */
-  advance(to: number): void
+  advance(to: number): Done<S>
   /** Advances the clock by milliseconds and fires the timers that are due. */
-  advanceClock(by: number): void
+  advanceClock(by: number): Done<S>
   /** Ends the input and fires all event-time timers. */
-  finish(): void
+  finish(): Done<S>
   /** Returns the rows of the main output. */
   rows(): Rows<S>[]
   /** Returns the rows of a side output. */

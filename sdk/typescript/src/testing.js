@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { isDeepStrictEqual } from "node:util"
+import { decodeMessage, encodeMessage } from "./endpoint.js"
 import { COLUMNS, contextOf, WHETHER } from "./function.js"
 import { COUNTER, setHost } from "./host.js"
 import { check, zero } from "./schema.js"
@@ -30,6 +31,31 @@ function dice(seed) {
 /** @param {any} key */
 const textOf = (key) => JSON.stringify(key, (_, v) => (typeof v === "bigint" ? `${v}n` : v))
 
+/** @typedef {Generator<any, any, any>} Steps yields what each handler returns, and receives its awaited value */
+
+/** Runs steps whose handlers are synchronous. @param {Steps} steps */
+function runSync(steps) {
+  let step = steps.next()
+  while (!step.done) {
+    step =
+      step.value instanceof Promise
+        ? steps.throw(new TypeError("the function is async, but handlers must be synchronous unless the function declares an endpoint()"))
+        : steps.next(step.value)
+  }
+  return step.value
+}
+
+/** Runs steps whose handlers can be async. @param {Steps} steps */
+async function runAsync(steps) {
+  let step = steps.next()
+  while (!step.done) {
+    step = await Promise.resolve(step.value).then(
+      (value) => steps.next(value),
+      (error) => steps.throw(error),
+    )
+  }
+}
+
 /** A failure of the function itself, not of a row. */
 class Forgetful extends Error {}
 
@@ -52,6 +78,10 @@ class Runner {
   key = /** @type {any} */ (undefined)
   held = /** @type {any[]} */ ([])
   values = /** @type {any[]} */ ([])
+  endpoints = /** @type {Record<string, (request: any) => any>} */ ({})
+  requests = /** @type {any[]} */ ([])
+  journal = /** @type {Uint8Array[][]} */ ([]) // the requests and responses of the current row
+  unrepeated = /** @type {Uint8Array[][]} */ ([]) // those of its first run that the second has not issued
 
   /** @param {Declared} f */
   constructor(f) {
@@ -61,8 +91,8 @@ class Runner {
     this.out = contextOf(f, this)
   }
 
-  /** @param {Handler} handle @param {any} event @param {any} key @param {number | null} at */
-  call(handle, event, key, at) {
+  /** @param {Handler} handle @param {any} event @param {any} key @param {number | null} at @returns {Steps} */
+  *call(handle, event, key, at) {
     const text = textOf(key),
       before = { state: this.state.get(text), timers: this.timers, emitted: this.emitted, logs: this.logs, metrics: this.metrics }
     const previous = setHost(this)
@@ -80,13 +110,15 @@ class Runner {
       this.values = []
       this.logs = [...before.logs]
       this.metrics = { ...before.metrics }
-      this.run(handle, structuredClone(event))
-      return this.emitted
+      return this.run(handle, structuredClone(event))
     }
     try {
-      const rehearsed = this.chance() < REPEATED ? once() : undefined
-      const emitted = once()
-      if (rehearsed && !isDeepStrictEqual(rehearsed, emitted)) {
+      this.journal = []
+      this.unrepeated = []
+      const rehearsed = this.chance() < REPEATED || this.f.endpoints.length ? yield* once() : undefined
+      this.unrepeated = [...this.journal]
+      const emitted = yield* once()
+      if (rehearsed && (this.unrepeated.length || !isDeepStrictEqual(rehearsed, emitted))) {
         throw new Forgetful(
           `the function returned a different result when it was called again: it keeps data outside of its state (WEIR_SEED=${this.seed})`,
         )
@@ -105,14 +137,16 @@ class Runner {
     }
   }
 
-  /** @param {Handler} handle @param {any} event */
-  run(handle, event) {
+  /** @param {Handler} handle @param {any} event @returns {Steps} the emitted rows */
+  *run(handle, event) {
     const { f } = this
-    if (f.gives === COLUMNS) return this.runColumns(handle, event)
+    if (f.gives === COLUMNS) {
+      this.runColumns(handle, event)
+      return this.emitted
+    }
     const main = f.states.findIndex((s) => s.name === "state")
     const given = f.keyed ? [event, main < 0 || this.broadcast ? undefined : this.value(main), this.out] : [event, this.out]
-    let answer = handle(...given)
-    if (answer instanceof Promise) throw new TypeError("the function is async, but handlers must be synchronous")
+    let answer = yield handle(...given)
     if (f.gives === WHETHER) answer = answer ? event : undefined
     if (answer !== undefined && answer !== null) this.out.emit(answer)
     this.values.forEach((value, i) => {
@@ -120,6 +154,7 @@ class Runner {
       check(type, value)
       this.held[i] = isDeepStrictEqual(value, zero(type)) ? undefined : value // as new is as none
     })
+    return this.emitted
   }
 
   /** A row is a batch of one here. @param {Handler} handle @param {any} row */
@@ -224,6 +259,22 @@ class Runner {
     return (held instanceof Map ? [...held].sort(([a], [b]) => (a < b ? -1 : 1)) : held)[Symbol.iterator]()
   }
 
+  /** @param {Uint8Array} encoded */
+  request(encoded) {
+    const repeated = this.unrepeated.findIndex(([issued]) => isDeepStrictEqual(issued, encoded))
+    if (repeated >= 0) return this.unrepeated.splice(repeated, 1)[0]?.[1]
+    const [head, sent] = decodeMessage(encoded)
+    const respond = this.endpoints[head.endpoint]
+    if (!respond) throw new Forgetful(`the test does not answer endpoint ${head.endpoint}; pass endpoints: { ${head.endpoint}: … }`)
+    const request = { ...head, body: sent, json: () => JSON.parse(new TextDecoder().decode(sent)) }
+    this.requests.push(request)
+    const { error = "", status = error ? 0 : 200, headers = {}, json, body = JSON.stringify(json) ?? "" } = respond(request)
+    const lowercase = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]))
+    const response = encodeMessage({ status, headers: lowercase, error }, body)
+    this.journal.push([encoded, response])
+    return response
+  }
+
   /** @param {number} _level @param {string} text */
   log(_level, text) {
     this.logs.push(text)
@@ -257,11 +308,13 @@ class Harness {
   deadLetters = []
 
   /** @param {Declared} f @param {any} options */
-  constructor(f, { time, lateness, config, keepGoing = false }) {
+  constructor(f, { time, lateness, config, keepGoing = false, endpoints = {} }) {
     f.finish()
     f.configure(config ? JSON.stringify(config) : "")
     this.f = f
     this.runner = new Runner(f)
+    this.runner.endpoints = endpoints
+    this.drive = f.endpoints.length ? runAsync : runSync
     this.time = time
     this.lateness = lateness
     this.keepGoing = keepGoing
@@ -276,42 +329,61 @@ class Harness {
   get logs() {
     return this.runner.logs
   }
+  get requests() {
+    return this.runner.requests
+  }
   get metrics() {
     return this.runner.metrics
   }
 
   /** @param {...any} rows */
   send(...rows) {
-    this.sendTo("in", ...rows)
+    return this.sendTo("in", ...rows)
   }
 
   /** @param {string} name @param {...any} rows */
   sendTo(name, ...rows) {
+    return this.drive(this.sending(name, rows))
+  }
+
+  /** @param {string} name @param {any[]} rows @returns {Steps} */
+  *sending(name, rows) {
     const port = this.f.inputs.find((p) => p.name === name)
     if (!port?.handle) throw new TypeError(`the function has no input ${name}; it has ${this.f.inputs.map((p) => p.name).join(", ")}`)
     for (const row of rows) {
       check(port.type, row)
       const key = port.key.map((column) => row[column]),
         at = this.time ? (row[this.time] ?? null) : null
-      this.handle(port.handle, row, port.key.length === 1 ? key[0] : key, at)
-      if (at !== null && this.lateness !== undefined && at - this.lateness > (this.watermark ?? -Infinity)) this.advance(at - this.lateness)
+      yield* this.handle(port.handle, row, port.key.length === 1 ? key[0] : key, at)
+      if (at !== null && this.lateness !== undefined && at - this.lateness > (this.watermark ?? -Infinity))
+        yield* this.advancing(at - this.lateness)
     }
   }
 
   /** @param {number} to */
   advance(to) {
+    return this.drive(this.advancing(to))
+  }
+
+  /** @param {number} to @returns {Steps} */
+  *advancing(to) {
     this.runner.watermark = Math.max(to, this.runner.watermark ?? to)
-    this.fire(true, this.runner.watermark)
+    yield* this.fire(true, this.runner.watermark)
   }
 
   /** @param {number} by */
   advanceClock(by) {
     this.runner.clock += by
-    this.fire(false, this.runner.clock)
+    return this.drive(this.fire(false, this.runner.clock))
   }
 
   finish() {
-    this.fire(true, Infinity)
+    return this.drive(this.finishing())
+  }
+
+  /** @returns {Steps} */
+  *finishing() {
+    yield* this.fire(true, Infinity)
     this.runner.watermark = null
   }
 
@@ -330,20 +402,20 @@ class Harness {
     return structuredClone(this.runner.state.get(textOf(key))?.[at])
   }
 
-  /** @param {boolean} event @param {number} until */
-  fire(event, until) {
+  /** @param {boolean} event @param {number} until @returns {Steps} */
+  *fire(event, until) {
     for (;;) {
       const due = this.runner.timers.filter((t) => this.f.timers[t.timer]?.event === event && t.at <= until).sort((a, b) => a.at - b.at)[0]
       if (!due) return
       this.runner.timers = this.runner.timers.filter((t) => t !== due)
-      this.handle(/** @type {Handler} */ (this.f.timers[due.timer]?.handle), due.at, JSON.parse(due.key), due.at)
+      yield* this.handle(/** @type {Handler} */ (this.f.timers[due.timer]?.handle), due.at, JSON.parse(due.key), due.at)
     }
   }
 
-  /** @param {Handler} handle @param {any} event @param {any} key @param {number | null} at */
-  handle(handle, event, key, at) {
+  /** @param {Handler} handle @param {any} event @param {any} key @param {number | null} at @returns {Steps} */
+  *handle(handle, event, key, at) {
     try {
-      this.runner.call(handle, event, key, at)
+      yield* this.runner.call(handle, event, key, at)
     } catch (e) {
       if (!this.keepGoing || e instanceof Forgetful) throw e
       this.deadLetters.push({ row: event, error: e })
@@ -393,7 +465,7 @@ class Application {
       runner.clock = this.clock
       const row = { id: m.to.id, caller_type: m.from?.type ?? null, caller_id: m.from?.id ?? null, typename: m.typename, value: m.value }
       const handle = /** @type {Handler} */ (runner.f.inputs[0]?.handle)
-      for (const { output, row: sent } of runner.call(handle, row, m.to.id, null)) {
+      for (const { output, row: sent } of runSync(runner.call(handle, row, m.to.id, null))) {
         const name = runner.f.outputs[output]?.name
         if (name === "egress") this.given.push(sent)
         else if (name === "requests") this.requests.push({ ...sent, name: sent.handler, to: m.to })

@@ -74,7 +74,9 @@ func sinkLevel(c *connectorConfig) int {
 	return max(c.level(false), levelIf(changelog, catalog.LevelChanges))
 }
 
-func functionLevel(c *udf.Config) int { return levelIf(c.Canary != nil, catalog.LevelCanary) }
+func functionLevel(c *udf.Config) int {
+	return max(levelIf(c.Canary != nil, catalog.LevelCanary), levelIf(len(c.Endpoints) > 0, catalog.LevelEndpoints))
+}
 
 func aggregateCallsLevel(calls []aggfunc.Call) int {
 	return levelIf(slices.ContainsFunc(calls, func(call aggfunc.Call) bool { return call.Outside() }), catalog.LevelFolds)

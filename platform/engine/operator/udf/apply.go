@@ -69,6 +69,9 @@ func (o *Operator) applyTimers(t *frame.TimerChanges) {
 		if uint8(t.Kinds[i]) == abi.TimerProcessing {
 			timer.Kind = state.ProcessingTime
 		}
+		if o.awaiter != nil && o.awaiter.changeTimer(timer, t.Ops[i] == abi.TimerSet) {
+			continue
+		}
 		slot := o.table.Slots[t.Slots[i]]
 		if t.Ops[i] == abi.TimerSet {
 			o.ctx.State.SetTimer(slot, timer)

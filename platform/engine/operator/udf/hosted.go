@@ -197,6 +197,9 @@ func (h *overlay) StateDelete(at wasmhost.Access, number, slot uint32, key []byt
 
 // StateAppend adds an element to a list.
 func (h *overlay) StateAppend(at wasmhost.Access, number, slot uint32, value []byte) error {
+	if number == abi.JournalState && h.o.awaiter != nil {
+		return h.o.awaiter.issue(value)
+	}
 	return h.write(at, number, slot, opAppend, nil, value)
 }
 
@@ -207,14 +210,10 @@ func (h *overlay) StateClear(at wasmhost.Access, number, slot uint32) error {
 
 // StateGet reads a map entry: this call's writes first, then the backend.
 func (h *overlay) StateGet(_ wasmhost.Access, number, slot uint32, key, dst []byte) (int64, error) {
-	p, err := h.place(number, slot)
+	value, ok, err := h.lookup(number, slot, key)
 	if err != nil {
 		return 0, err
 	}
-	if p.slot != abi.BroadcastSlot && h.lists[number] {
-		return 0, h.otherKind(number)
-	}
-	value, ok := h.read(p, key)
 	if !ok {
 		h.told(-1, nil)
 		return -1, nil
@@ -225,6 +224,23 @@ func (h *overlay) StateGet(_ wasmhost.Access, number, slot uint32, key, dst []by
 	}
 	h.told(int64(len(value)), dst[:n])
 	return int64(len(value)), nil
+}
+
+// lookup returns a map entry or, for the journal, a response.
+func (h *overlay) lookup(number, slot uint32, key []byte) (value []byte, ok bool, err error) {
+	if number == abi.JournalState && h.o.awaiter != nil {
+		value, err = h.o.awaiter.response(key)
+		return value, value != nil, err
+	}
+	p, err := h.place(number, slot)
+	if err != nil {
+		return nil, false, err
+	}
+	if p.slot != abi.BroadcastSlot && h.lists[number] {
+		return nil, false, h.otherKind(number)
+	}
+	value, ok = h.read(p, key)
+	return value, ok, nil
 }
 
 func (h *overlay) read(p hostedPlace, key []byte) ([]byte, bool) {
@@ -238,6 +254,9 @@ func (h *overlay) read(p hostedPlace, key []byte) ([]byte, bool) {
 	}
 	stored, slot := h.stands(p)
 	value, ok := stored.GetEntry(slot, p.id, key)
+	if h.o.awaiter != nil {
+		value, ok = h.o.awaiter.pin(p.id, key, value, ok)
+	}
 	return h.own(p, value), ok
 }
 
@@ -327,12 +346,22 @@ func (h *overlay) fresh(p hostedPlace, after []byte, cleared int) []scanEntry {
 // Log passes a line of the guest on.
 func (h *overlay) Log(level int, line []byte) {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelInfo, slog.LevelWarn, slog.LevelError}
-	h.o.ctx.Log.Log(noContext, levels[min(max(level, 0), len(levels)-1)], string(line))
+	severity, text := levels[min(max(level, 0), len(levels)-1)], string(line)
+	if a := h.o.awaiter; a != nil && a.run.active {
+		a.deferReport(func() { h.o.ctx.Log.Log(noContext, severity, text) })
+		return
+	}
+	h.o.ctx.Log.Log(noContext, severity, text)
 }
 
 // Metric passes a metric of the guest on.
 func (h *overlay) Metric(kind int, name []byte, value float64) {
-	if h.o.deps.Metrics != nil {
-		h.o.deps.Metrics.Metric(h.o.ctx.PipelineUID, h.o.ctx.Operator, kind == wasmhost.MetricGauge, string(name), value)
+	o, gauge, text := h.o, kind == wasmhost.MetricGauge, string(name)
+	switch {
+	case o.deps.Metrics == nil:
+	case o.awaiter != nil && o.awaiter.run.active:
+		o.awaiter.deferReport(func() { o.deps.Metrics.Metric(o.ctx.PipelineUID, o.ctx.Operator, gauge, text, value) })
+	default:
+		o.deps.Metrics.Metric(o.ctx.PipelineUID, o.ctx.Operator, gauge, text, value)
 	}
 }

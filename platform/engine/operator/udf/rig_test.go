@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
@@ -156,6 +157,7 @@ type plan struct {
 	ending           chan struct{}
 	trial            bool
 	canary           *canaryPlan
+	endpoints        map[string]endpoint.Config
 }
 
 // canaryPlan gives a share of the keys another configuration.
@@ -221,7 +223,7 @@ func tryOpen(t testing.TB, p plan) (*rig, error) {
 	r.rows = make([][]operatortest.Row, len(f.Outputs)+1)
 	p.deps.Modules = &shared
 	r.Operator = New(p.deps)
-	config := Config{Module: p.module, Function: p.function, DeadLetters: !p.failing, CallTimeoutMs: p.timeoutMs, MemoryPages: p.pages}
+	config := Config{Module: p.module, Function: p.function, DeadLetters: !p.failing, CallTimeoutMs: p.timeoutMs, MemoryPages: p.pages, Endpoints: p.endpoints}
 	if p.canary != nil {
 		others := config
 		config.Config, config.Canary = json.RawMessage(p.canary.code), &Canary{Share: p.canary.share, Others: others}
@@ -243,7 +245,13 @@ func descriptors(f *manifest.Function) []state.Descriptor {
 		if s.Form == manifest.Hosted {
 			d.Form = state.Entries
 		}
+		if f.Awaits() && s.TTLMs > 0 {
+			d.TTLMs, d.TTLOn = s.TTLMs, state.TTLOnWrite
+		}
 		out = append(out, d)
+	}
+	if f.Awaits() {
+		out = append(out, state.Descriptor{Name: queueState, Form: state.Entries}, state.Descriptor{Name: counterState, Form: state.Single})
 	}
 	return out
 }

@@ -10,6 +10,16 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
+// input is one input of the function: which columns of the batch it declared.
+type input struct {
+	number  int   // of the function's
+	columns []int // declared column -> column of the batch
+	keyer   *batch.Keyer
+	keyCols []int
+	view    []frame.Column
+	keys    []frame.Column
+}
+
 // bind finds the columns that the function declares among those that come.
 func (o *Operator) bind(f *manifest.Function, from, to int) error {
 	wired := to - from
@@ -20,29 +30,37 @@ func (o *Operator) bind(f *manifest.Function, from, to int) error {
 		return fmt.Errorf("function %s has %d inputs, but %d are connected", f.Name, wired, len(o.ctx.Inputs))
 	}
 	for i := from; i < to; i++ {
-		have, want := o.ctx.Inputs[i-from], o.sig.Inputs[i]
-		in := input{number: i, view: make([]frame.Column, len(want.Fields))}
-		for j := range want.Fields {
-			at := have.Index(want.Fields[j].Name)
-			if at < 0 || !fits(have.Fields[at].Type, want.Fields[j].Type) {
-				return fmt.Errorf("input %d of function %s requires %s, which %s does not have", i, f.Name, want.Fields[j].Name, have)
-			}
-			in.columns = append(in.columns, at)
-		}
-		if o.sig.Key != nil {
-			var err error
-			if in.keyer, err = batch.NewKeyer(have, f.Inputs[i].Key); err != nil {
-				return err
-			}
-			in.keys = make([]frame.Column, len(f.Inputs[i].Key))
-			for _, name := range f.Inputs[i].Key {
-				in.keyCols = append(in.keyCols, want.Index(name))
-			}
+		in, err := o.bindInput(f, i, o.ctx.Inputs[i-from])
+		if err != nil {
+			return err
 		}
 		o.inputs = append(o.inputs, in)
 	}
 	o.outputs = make([]output, len(o.sig.Outputs))
 	return nil
+}
+
+// bindInput maps the declared columns of input i to the columns of its rows.
+func (o *Operator) bindInput(f *manifest.Function, i int, have *schema.Schema) (input, error) {
+	want := o.sig.Inputs[i]
+	in := input{number: i, view: make([]frame.Column, len(want.Fields))}
+	for j := range want.Fields {
+		at := have.Index(want.Fields[j].Name)
+		if at < 0 || !fits(have.Fields[at].Type, want.Fields[j].Type) {
+			return in, fmt.Errorf("input %d of function %s requires %s, which %s does not have", i, f.Name, want.Fields[j].Name, have)
+		}
+		in.columns = append(in.columns, at)
+	}
+	if o.sig.Key == nil {
+		return in, nil
+	}
+	in.keys = make([]frame.Column, len(f.Inputs[i].Key))
+	for _, name := range f.Inputs[i].Key {
+		in.keyCols = append(in.keyCols, want.Index(name))
+	}
+	var err error
+	in.keyer, err = batch.NewKeyer(have, f.Inputs[i].Key)
+	return in, err
 }
 
 // fits says whether a column can be handed on without a conversion: the same
@@ -71,34 +89,42 @@ func (o *Operator) Process(in int, b *batch.Batch) error {
 		}
 	}
 	defer b.Release()
+	if o.awaiter != nil {
+		return o.awaiter.addRows(in, b)
+	}
 	o.clock = o.ctx.Clock()
+	if o.sig.Key != nil {
+		keys := state.Keys{Bytes: src.keyer.Keys.Bytes, Offsets: src.keyer.Keys.Offsets}
+		o.resolved = o.ctx.State.Resolve(keys, src.keyer.Hashes, o.resolved[:0])
+	}
+	err := o.handleRows(src, b)
+	o.meter()
+	return err
+}
+
+// handleRows calls the function for rows whose slots are in o.resolved.
+func (o *Operator) handleRows(src *input, b *batch.Batch) error {
 	for i, c := range src.columns {
 		src.view[i] = b.Columns[c]
 		// The function's own type decides nullability in the frame.
 		src.view[i].Type = &o.sig.Inputs[src.number].Fields[i].Type
 	}
-	if o.sig.Key != nil {
-		keys := state.Keys{Bytes: src.keyer.Keys.Bytes, Offsets: src.keyer.Keys.Offsets}
-		o.resolved = o.ctx.State.Resolve(keys, src.keyer.Hashes, o.resolved[:0])
-		for i, c := range src.keyCols {
-			src.keys[i] = src.view[c]
-			src.keys[i].Type = &o.sig.Key.Fields[i].Type
-		}
+	for i, c := range src.keyCols {
+		src.keys[i] = src.view[c]
+		src.keys[i].Type = &o.sig.Key.Fields[i].Type
 	}
-	o.rows = rowCauses{o: o, in: in, b: b}
+	o.rows = rowCauses{o: o, src: src, b: b}
 	if o.sig.Positions {
 		o.rows.meta = o.meta.columns(b)
 	}
-	err := o.work(&o.rows, b.Len())
-	o.meter()
-	return err
+	return o.work(&o.rows, b.Len())
 }
 
 // rowCauses are the rows of one batch as causes of calls.
 type rowCauses struct {
-	o  *Operator
-	in int
-	b  *batch.Batch
+	o   *Operator
+	src *input
+	b   *batch.Batch
 
 	meta []frame.Column // where the rows were read, if the function asks
 }
@@ -106,7 +132,7 @@ type rowCauses struct {
 // prepare describes n rows, from the given one on, in o.call.
 func (r *rowCauses) prepare(from, n int) {
 	o, c := r.o, &r.o.call
-	src := &o.inputs[r.in]
+	src := r.src
 	o.pick = o.pick[:0]
 	for i := from; i < from+n; i++ {
 		o.pick = append(o.pick, int32(r.b.Row(i)))
@@ -153,7 +179,7 @@ func (r *rowCauses) times(out []int64, causes []uint32) {
 // and state, and by writes of hosted state.
 func (r *rowCauses) most() int {
 	size := 0
-	view := r.o.inputs[r.in].view
+	view := r.src.view
 	for i := range view {
 		size += view[i].Size()
 	}
@@ -188,6 +214,9 @@ func (o *Operator) fetchStates(slots []state.Slot, causes int) {
 		state.Warm(o.ctx.State, slots, state.ID(id))
 		for _, s := range slots {
 			value, ok := o.ctx.State.Get(s, state.ID(id))
+			if o.awaiter != nil {
+				value, ok = o.awaiter.pin(state.ID(id), nil, value, ok)
+			}
 			if ok && value == nil {
 				value = emptyValue
 			}

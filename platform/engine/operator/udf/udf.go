@@ -20,7 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/keytable"
 	"github.com/weirstream/weir/platform/engine/operator/quota"
-	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/element"
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/wasmhost"
@@ -60,6 +60,8 @@ type Config struct {
 	Timers []string `json:"timers,omitempty"`
 	// Canary: all this is for some of the keys only.
 	Canary *Canary `json:"canary,omitempty"`
+	// Endpoints are the endpoints that the function declares, by name.
+	Endpoints map[string]endpoint.Config `json:"endpoints,omitempty"`
 }
 
 func (c *Config) text() json.RawMessage {
@@ -87,6 +89,8 @@ type Deps struct {
 	Modules Modules
 	Metrics UserMetrics     // nil: dropped
 	Quotas  *quota.Accounts // nil: no limits
+	// Endpoints returns the environment of endpoint clients for the pipeline that ctx identifies.
+	Endpoints func(ctx context.Context) endpoint.Env
 	// BeforeCall, if set, may look at the instance before every call or close it,
 	// as tests do: the host may replace an instance between any two calls.
 	BeforeCall func(*wasmhost.Instance) error
@@ -127,6 +131,8 @@ type Operator struct {
 	copies   *copies // nil: nothing is broadcast to it
 	codes    *codes  // nil: all keys have one code
 	of       *codes  // whose part it is; nil: it is no part
+
+	awaiter *awaiter // nil if the function has no endpoints
 
 	broadcast []manifest.State // of the function
 	follows   *Operator        // that it is to take over from; nil: it begins by itself, or has done so
@@ -230,6 +236,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if o.keeper != nil {
 		return o.keeper.open(o, states)
 	}
+	if f.Awaits() {
+		return o.openAwaiter(f)
+	}
 	return nil
 }
 
@@ -245,6 +254,9 @@ func (o *Operator) Watermark(in int, w element.Watermark) error {
 	merged, changed := o.merger.Update(in, w)
 	if !changed {
 		return nil
+	}
+	if o.awaiter != nil {
+		return o.awaiter.watermark(merged)
 	}
 	o.call.Watermark = merged.Time
 	if o.ctx.State != nil {
@@ -262,6 +274,9 @@ func (o *Operator) Timers(clockMicros int64) error {
 	if o.codes != nil {
 		return o.codes.timers(clockMicros)
 	}
+	if a := o.awaiter; a != nil {
+		return a.addTimers(state.ProcessingTime, clockMicros, a.input.Time)
+	}
 	if o.keeper != nil && clockMicros >= o.keeper.until {
 		return o.keeper.begin()
 	}
@@ -276,9 +291,14 @@ func (o *Operator) Timers(clockMicros int64) error {
 }
 
 // Barrier freezes the keyed state; everything else is a cache.
-func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	if o.codes != nil {
 		return o.codes.barrier()
+	}
+	if o.awaiter != nil {
+		if err := o.awaiter.barrier(b); err != nil {
+			return operator.Snapshot{}, err
+		}
 	}
 	if err := o.verdict(1); err != nil {
 		return operator.Snapshot{}, err
@@ -313,6 +333,9 @@ func (o *Operator) EndOfInput(int) error {
 func (o *Operator) Close() error {
 	if o.codes != nil {
 		return o.codes.close()
+	}
+	if o.awaiter != nil {
+		o.awaiter.close()
 	}
 	err := o.guest.close(context.Background())
 	if o.copies != nil {
@@ -364,14 +387,4 @@ func trapOf(err error) (*wasmhost.Trap, bool) {
 	var t *wasmhost.Trap
 	ok := errors.As(err, &t)
 	return t, ok
-}
-
-// input is one input of the function: which columns of the batch it declared.
-type input struct {
-	number  int   // of the function's
-	columns []int // declared column -> column of the batch
-	keyer   *batch.Keyer
-	keyCols []int
-	view    []frame.Column
-	keys    []frame.Column
 }

@@ -37,6 +37,8 @@ type result struct {
 	refused  *refusal // of the cause at consumed
 	trapped  *trapped
 	tooLarge *refusal // the call was not made
+
+	suspended bool // the only cause awaits a response, and no effect was applied
 }
 
 // trapped says at which cause a call died, if the guest told.
@@ -62,6 +64,9 @@ func (o *Operator) work(c causes, total int) error {
 		switch {
 		case err != nil:
 			return err
+		case r.suspended:
+			o.share(r.took)
+			return nil
 		case r.tooLarge != nil && n > 1:
 			o.cut(n / 2)
 			continue
@@ -170,6 +175,10 @@ func (o *Operator) invoke(c causes) (result, error) {
 		}
 	}()
 	o.hosted.begin()
+	if o.awaiter != nil {
+		o.call.Seed = o.awaiter.beginCall()
+		defer o.awaiter.endCall()
+	}
 	r := result{fresh: o.guest.fresh}
 	o.guest.fresh = false
 	started := time.Now()
@@ -198,6 +207,11 @@ func (o *Operator) invoke(c causes) (result, error) {
 	}
 	if o.effects.Status == abi.StatusFailed && o.effects.Consumed == 0 && strings.HasPrefix(string(o.effects.Text), outOfMemory) {
 		return result{tooLarge: &refusal{reason: string(o.effects.Text)}}, nil
+	}
+	if o.awaiter != nil {
+		if r.suspended, r.refused = o.awaiter.finishCall(); r.suspended || r.refused != nil {
+			return r, nil
+		}
 	}
 	if err := o.apply(c); err != nil {
 		return result{}, err

@@ -46,6 +46,8 @@ type File struct {
 	Operators   []Operator    `json:"Operators"`
 	Sinks       []Sink        `json:"Sinks"`
 	Functions   *Functions    `json:"Functions"` // nil: the pipeline has none
+	// Endpoints are the HTTP APIs that functions can await.
+	Endpoints []Endpoint `json:"Endpoints,omitempty"`
 	// Warnings are those of the SQL script from which the file was compiled.
 	Warnings []Problem `json:"-"`
 	// PlanVersion is the plan version of a SQL script, as the job graph records it.

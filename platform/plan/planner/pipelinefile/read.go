@@ -69,6 +69,7 @@ func parse(text []byte) (*File, []Problem) {
 			r.each(n, "sinks", func(name Text, n *yaml.Node) { f.Sinks = append(f.Sinks, r.sink(name, n)) })
 		},
 		"functions": func(n *yaml.Node) { f.Functions = r.functions(n) },
+		"endpoints": func(n *yaml.Node) { f.Endpoints = r.endpoints(n) },
 	})
 	if f.Name.Value == "" && len(r.problems) == 0 {
 		r.add(doc.Content[0], "the 'pipeline' field is missing", "start with: pipeline: NAME")

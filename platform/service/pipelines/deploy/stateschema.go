@@ -41,7 +41,7 @@ func (s *Service) adopt(ctx context.Context, p *planned) error {
 			if err != nil {
 				return err
 			}
-			for k := range o.State {
+			for k := range states {
 				own := &states[k]
 				o.State[k].Value = own.Value // an earlier comparison may have left another
 				if old == nil || own.Row() == nil {
@@ -101,7 +101,7 @@ func (s *Service) statesOf(ctx context.Context, o *jobgraph.Operator) ([]manifes
 	if err != nil {
 		return nil, fmt.Errorf("operator %s: %w", o.ID, err)
 	}
-	if states := c.States(f); len(states) == len(o.State) {
+	if states := c.States(f); len(states)+len(udf.AwaitStates(f)) == len(o.State) {
 		return states, nil
 	}
 	return nil, fmt.Errorf("operator %s: module %s has no function %s with matching states", o.ID, c.Module, c.Function)

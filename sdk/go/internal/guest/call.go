@@ -75,6 +75,8 @@ type Call struct {
 	Bytes            int // upper bound of the effects so far
 	Fn               *Function
 	Randomized       uint32 // 1 + the cause for which Rand was seeded
+	Suspended        bool   // a response that the handler waited for is missing
+	issued           uint32
 	fault            error
 	code             uint32
 	soft, max        int

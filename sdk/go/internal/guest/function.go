@@ -27,6 +27,9 @@ type Function struct {
 	Requires []string
 	Call     *Call
 
+	// Endpoints names the endpoints that its handlers can await.
+	Endpoints []string
+
 	// Aggregate: it keeps a state for groups of rows; nil: it does not.
 	Aggregate *Aggregate
 
@@ -223,6 +226,9 @@ func (f *Function) check() error {
 	}
 	if !f.Keyed() && len(f.States)+len(f.Timers) > 0 {
 		complain("only keyed functions have state and timers: declare it with weir.Keyed and its key columns")
+	}
+	if f.awaits() && (!f.Keyed() || f.Type != "" || f.broadcasts()) {
+		complain("only a function that is declared with weir.Keyed and has no broadcast input can use endpoints")
 	}
 	if len(f.Inputs) > 0 && f.Inputs[0].Broadcast {
 		complain("all inputs are broadcast inputs: declare a regular input with weir.In")

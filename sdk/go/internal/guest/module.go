@@ -91,6 +91,9 @@ func (m *Module) Describe(data []byte) []byte {
 
 // minor is the lowest minor version of the contract that has what the module uses.
 func (m *Module) minor() int64 {
+	if slices.ContainsFunc(m.Functions, (*Function).awaits) {
+		return awaitMinor
+	}
 	if slices.ContainsFunc(m.Functions, func(f *Function) bool { return f.Aggregate != nil }) {
 		return abi.AggregateMinor
 	}
@@ -206,6 +209,9 @@ func (f *Function) manifest(j *JSON) {
 			j.Close('}')
 		}
 		j.Close(']')
+	}
+	if f.awaits() {
+		j.Texts("endpoints", f.Endpoints)
 	}
 	requires := slices.Clone(f.Requires)
 	slices.Sort(requires)

@@ -37,7 +37,7 @@ func (c *Call) begin(o *opened, data []byte) error {
 	c.fault, c.code, c.text = nil, 0, ""
 	c.consumed, c.status = c.Causes, abi.StatusDone
 	c.Time, c.Slot, c.Cause = abi.NoTime, 0, 0
-	c.Randomized = 0
+	c.Randomized, c.issued, c.Suspended = 0, 0, false
 	c.timers = c.timers[:0]
 	c.Arena.Reset()
 	for _, out := range c.Fn.Outputs {

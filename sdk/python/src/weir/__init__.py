@@ -7,6 +7,7 @@ from typing import Any
 from . import _host
 from ._aggregate import aggregate
 from ._assets import asset
+from ._endpoint import Endpoint, EndpointError, EndpointResponse, gather
 from ._function import Function, clear, columns, config, filter, flat_map, keep, keyed, map, pipeline, process, state
 from ._handles import Context, EventTimer, Kind, List, Map, Output, ProcessingTimer
 from ._schema import decimal, float32, int8, int16, int32
@@ -15,10 +16,10 @@ from ._stateful import Address, Egress, Http, Mail, Response, stateful, typename
 __version__ = "0.1.0"
 
 __all__ = [
-    "Address", "Context", "Egress", "EventTimer", "Function", "Http", "Kind", "List", "Mail", "Map", "Output",
-    "ProcessingTimer", "Response", "aggregate", "asset", "clear", "columns", "config", "count", "decimal", "filter",
-    "flat_map", "float32", "gauge", "int16", "int32", "int8", "keep", "keyed", "log", "map", "pipeline", "process", "state",
-    "stateful", "typename",
+    "Address", "Context", "Egress", "Endpoint", "EndpointError", "EndpointResponse", "EventTimer", "Function", "Http",
+    "Kind", "List", "Mail", "Map", "Output", "ProcessingTimer", "Response", "aggregate", "asset", "clear", "columns",
+    "config", "count", "decimal", "filter", "flat_map", "float32", "gather", "gauge", "int16", "int32", "int8", "keep",
+    "keyed", "log", "map", "pipeline", "process", "state", "stateful", "typename",
 ]  # fmt: skip
 
 _LEVELS = {"debug": _host.DEBUG, "info": _host.INFO, "warning": _host.WARNING, "error": _host.ERROR}

@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 from typing import Annotated, Any, Generic, ParamSpec, TypeVar, dataclass_transform
 
 from . import _schema
+from ._endpoint import Endpoint, synchronous
 from ._handles import Context, EventTimer, Kind, List, Map, Output, ProcessingTimer
 
 P = ParamSpec("P")
@@ -20,6 +21,8 @@ F = TypeVar("F", bound=Callable[..., Any])
 # What an argument is, and what becomes of the answer: as in base/bridge.c.
 GIVEN, ROW, STATE, FIRED, KIND = range(5)
 NOTHING, ONE, MANY, WHETHER, COLUMNS = range(5)
+
+_COROUTINE, _ASYNC_GENERATOR = 0x80, 0x200  # flags of code objects
 
 _MANY = (list, collections.abc.Iterator, collections.abc.Iterable, collections.abc.Generator, collections.abc.Sequence)
 
@@ -110,6 +113,15 @@ class Handler:
         return self.call.__code__.co_varnames[: self.call.__code__.co_argcount]
 
     @property
+    def is_async(self) -> bool:
+        return bool(self.call.__code__.co_flags & _COROUTINE)
+
+    @property
+    def entry(self) -> Callable[..., Any]:
+        """The synchronous function that runs the handler."""
+        return synchronous(self.call) if self.is_async else self.call
+
+    @property
     def where(self) -> str:
         code = self.call.__code__
         return f"{code.co_filename}:{code.co_firstlineno}: {self.call.__name__}()"
@@ -135,6 +147,7 @@ class Function(Generic[P, R]):
         self.states: list[Held] = []
         self.timers: dict[str, tuple[bool, Handler | None]] = {}
         self.configs: list[Any] = []
+        self.endpoints: list[str] = []
         self.changelog = False
         self.shared: set[str] = set()
         declared.append(self)
@@ -190,6 +203,8 @@ class Function(Generic[P, R]):
             raise TypeError(f"{self.handlers[0].where}: a vectorized function has one input, and its return value is the only output")
         if (self.timers or any(not s.shared for s in self.states)) and not self.inputs[0].key:
             raise TypeError(f"{self.handlers[0].where}: only a keyed function has state and timers; write @weir.keyed(key=...)")
+        if self.endpoints and not self.inputs[0].key:
+            raise TypeError(f"{self.handlers[0].where}: only a keyed function can await endpoints; write @weir.keyed(key=...)")
         self._order_states()
 
     def _order_states(self) -> None:
@@ -204,6 +219,8 @@ class Function(Generic[P, R]):
                     given._at = places[given._at]
 
     def _returns(self, h: Handler) -> _schema.Type | None:
+        if h.call.__code__.co_flags & _ASYNC_GENERATOR:
+            raise TypeError("an async handler cannot yield; return a list, or emit rows to a weir.Output")
         known = _schema.hints(h.call)
         if self.gives == WHETHER:
             h.gives = WHETHER
@@ -233,6 +250,8 @@ class Function(Generic[P, R]):
             argument = self._argument(name, known[name], bool(h.timer))
             if h.broadcast and not isinstance(argument[2], (Map, Context)) and getattr(argument[2], "__weir__", "") != "config":
                 raise TypeError(f"parameter {name}: a broadcast handler has no key; use a weir.Map")
+            if isinstance(argument[2], Endpoint) and not h.is_async:
+                raise TypeError(f"parameter {name}: a handler with an endpoint must be declared with async def")
             h.arguments.append(argument)
         if h.timer:
             if h.timer not in self.timers:
@@ -258,6 +277,12 @@ class Function(Generic[P, R]):
             return FIRED, 0, None
         if hint is Context:
             return GIVEN, 0, Context()
+        if hint is Endpoint:
+            if self.type:
+                raise TypeError(f"parameter {name}: stateful functions cannot await endpoints; use weir.Http, or a keyed function")
+            if name not in self.endpoints:
+                self.endpoints.append(name)
+            return GIVEN, 0, Endpoint(name)
         if hint is Kind:
             self.changelog = True
             return KIND, 0, tuple(Kind)

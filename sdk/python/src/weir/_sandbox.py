@@ -29,7 +29,7 @@ def load(assets: dict[str, bytes]) -> tuple[Any, ...]:
 
 
 def _handler(f: Function[..., Any], h: Handler) -> tuple[Any, ...]:
-    return h.call, h.gives, tuple(h.arguments)
+    return h.entry, h.gives, tuple(h.arguments)
 
 
 def _key(f: Function[..., Any]) -> _schema.Type:
@@ -92,9 +92,10 @@ def manifest() -> str:
             "timers": [{"name": name, "kind": "event" if event else "processing"} for name, (event, _) in f.timers.items()],
             "requires": _requires(f),
         }
+        | ({"endpoints": f.endpoints} if f.endpoints else {})
         for f in declared
     ]
-    minor = 3 if any(f.aggregate for f in declared) else 2
+    minor = 4 if any(f.endpoints for f in declared) else 3 if any(f.aggregate for f in declared) else 2
     whole: dict[str, Any] = {"abi": {"major": 1, "minor": minor}, "sdk": "python/" + __version__, "functions": functions}
     if graphs:
         whole["graph"] = graphs[-1]

@@ -15,11 +15,12 @@ import os
 import random
 from array import array
 from binascii import b2a_base64
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from . import _host, _schema
+from ._endpoint import EndpointError, EndpointResponse
 from ._function import COLUMNS, FIRED, KIND, MANY, ONE, ROW, STATE, WHETHER, Function, Handler
 from ._handles import Kind
 from ._stateful import ANSWER, CANCEL, SEND, Address, Asked, Given, Received, Stateful, encode, name_of
@@ -35,15 +36,41 @@ class Failed(AssertionError):
     """Raised for a row that would become a dead letter."""
 
 
+@dataclasses.dataclass
+class Request:
+    """A request that a handler has issued to an endpoint."""
+
+    endpoint: str
+    method: str
+    path: str
+    headers: dict[str, str]
+    body: bytes
+
+    def json(self) -> Any:
+        """The body, decoded as JSON."""
+        return json.loads(self.body)
+
+
 class Harness:
     """Runs one function with all of its keys.
 
     time is the event-time field, and lateness is the watermark delay. Without lateness, only advance() moves the
     watermark. config is the operator's configuration. The harness handles some rows twice, and fails if the results
     differ because the function keeps data outside of its state. WEIR_SEED selects those rows.
+
+    endpoints maps each endpoint's name to a function that answers a Request. It returns a weir.EndpointResponse or a
+    value for a JSON body, or raises weir.EndpointError.
     """
 
-    def __init__(self, function: Function[..., Any], *, time: str = "", lateness: timedelta | None = None, config: str = "{}") -> None:
+    def __init__(
+        self,
+        function: Function[..., Any],
+        *,
+        time: str = "",
+        lateness: timedelta | None = None,
+        config: str = "{}",
+        endpoints: Mapping[str, Callable[[Request], Any]] | None = None,
+    ) -> None:
         function.resolve()
         self.function = function
         self.watermark: datetime | None = None
@@ -52,6 +79,10 @@ class Harness:
         self.logs: list[str] = []
         self.metrics: dict[str, float] = {}
         self.keep_going = False  # collect failed rows in dead_letters instead of raising
+        self.requests: list[Request] = []
+        self._endpoints = endpoints or {}
+        self._journal: list[tuple[bytes, bytes]] = []  # the requests and responses of the current row
+        self._unrepeated: list[tuple[bytes, bytes]] = []  # those of its first run that the second has not issued
         self._time, self._lateness = time, lateness
         self._emitted: list[tuple[int, Any, datetime | None, Kind]] = []
         self._state: dict[tuple[int, Any], Any] = {}
@@ -133,16 +164,18 @@ class Harness:
         self._now, self._key, self._broadcast = at, key, handler.broadcast
         try:
             rehearsed = None
-            if self._random.random() < 0.25:
+            self._journal, self._unrepeated = [], []
+            if self._random.random() < 0.25 or self.function.endpoints:
                 said = list(self.logs), dict(self.metrics)
                 self._state, self._timers = copy.deepcopy(before[0]), dict(before[1])
                 self._call(handler, copy.deepcopy(row), at)
                 rehearsed = self._emitted[before[2] :]
                 del self._emitted[before[2] :]
                 self.logs, self.metrics = said
+                self._unrepeated = list(self._journal)
             self._state, self._timers = copy.deepcopy(before[0]), dict(before[1])
             self._call(handler, row, at)
-            if rehearsed is not None and self._emitted[before[2] :] != rehearsed:
+            if rehearsed is not None and (self._unrepeated or self._emitted[before[2] :] != rehearsed):
                 raise Failed(
                     f"{handler.where} returned a different result when it was called again: "
                     f"it keeps data outside of its state (WEIR_SEED={self._seed})"
@@ -169,7 +202,7 @@ class Harness:
         if handler.gives == COLUMNS:
             self._call_columns(handler, arguments)
             return
-        answer = handler.call(*arguments)
+        answer = handler.entry(*arguments)
         if handler.gives == WHETHER:
             answer = row if answer else None
         if handler.gives in (ONE, WHETHER) and answer is not None:
@@ -198,7 +231,7 @@ class Harness:
         for name, kid in zip(taken.names, taken.kids, strict=True):
             if kid.kind in _ARRAYS and not kid.nullable:
                 columns[name] = memoryview(array(_ARRAYS[kid.kind], columns[name])).toreadonly()  # type: ignore[assignment]
-        answer: Any = handler.call(dataclasses.replace(given, **columns), *arguments[1:])
+        answer: Any = handler.entry(dataclasses.replace(given, **columns), *arguments[1:])
         if gives.cls not in type(answer).__mro__:
             raise TypeError(f"expected {gives.cls and gives.cls.__name__}, got {type(answer).__name__}")
         out = {name: list(getattr(answer, name)) for name in gives.names}
@@ -254,6 +287,27 @@ class Harness:
         if held.shared and writes and not self._broadcast:
             raise TypeError(f"{held.name} is broadcast state, which only a broadcast handler can write")
         return state, None if held.shared else self._key
+
+    def request(self, encoded: bytes, /) -> bytes:
+        for i, (issued, response) in enumerate(self._unrepeated):
+            if issued == encoded:
+                del self._unrepeated[i]
+                return response
+        line, _, body = encoded.partition(b"\n")
+        request = Request(**json.loads(line), body=body)
+        if request.endpoint not in self._endpoints:
+            raise Failed(f"the test does not answer endpoint {request.endpoint}; pass endpoints={{{request.endpoint!r}: ...}}")
+        self.requests.append(request)
+        error = ""
+        try:
+            answer = self._endpoints[request.endpoint](request)
+        except EndpointError as e:
+            answer, error = e.response, str(e)
+        if not isinstance(answer, EndpointResponse):
+            answer = EndpointResponse(200, json.dumps(answer).encode(), {"content-type": "application/json"})
+        head = {"status": answer.status, "headers": {name.lower(): value for name, value in answer.headers.items()}, "error": error}
+        self._journal.append((encoded, json.dumps(head).encode() + b"\n" + answer.body))
+        return self._journal[-1][1]
 
     def log(self, level: int, text: str, /) -> None:
         self.logs.append(text)

@@ -1,0 +1,212 @@
+package udf
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/engine/operator/async"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/record/element"
+)
+
+// A function with endpoints awaits by replay. Each call has one cause. If the handler issues a request that has no
+// response in the cause's journal, the operator discards all effects of the call, sends the request, and later calls the
+// handler again from its start. Until the handler completes, the later rows and timers of its key wait in a queue.
+//
+//	row or timer -> queue of its key -> handler -> completed: apply the effects
+//	                                      ^   \--> suspended: send the requests
+//	                                      \------- all responses are in the journal
+//
+// Queues and journals live in memory, and each barrier writes the changed ones to keyed state.
+
+// Limits of one task of a function that awaits.
+const (
+	// MaxWaiting and MaxWaitingBytes bound the rows and timers in all queues. Above them, the sources pause.
+	MaxWaiting      = 20_000
+	MaxWaitingBytes = 64 << 20
+	// MaxSteps and MaxJournalBytes bound the journal of one row or timer.
+	MaxSteps        = 256
+	MaxJournalBytes = 16 << 20
+	// DrainTimeout is how long the last checkpoint before a planned restart waits for suspended handlers.
+	DrainTimeout = 10 * time.Second
+	// restartGrace is how much longer no handler starts after that checkpoint, in case the restart is canceled.
+	restartGrace = 20 * time.Second
+)
+
+// awaiter is the part of an operator whose function has endpoints.
+type awaiter struct {
+	o        *Operator
+	function *manifest.Function
+	clients  map[string]*endpoint.Client
+	calls    *async.Calls[completion]
+	arrived  chan struct{} // signaled along with Context.Wake
+	stop     func()
+
+	queues  map[string]*keyQueue // by canonical key
+	ready   []*keyQueue          // queues whose next cause has not started
+	changed map[string]*keyQueue // since the last barrier
+	layouts []*layout            // of the inputs, followed by those of restored rows
+	holds   watermarkHolds
+	input   element.Watermark // merged
+	output  element.Watermark
+	run     handlerRun
+
+	waiting, bytes          int
+	suspended, maxSuspended int
+	full, pausing           bool
+	startAfter              int64 // the processing time before which no handler starts, because the attempt is about to end
+}
+
+// completion is the outcome of one request.
+type completion struct {
+	queue    *keyQueue
+	step     *journalStep
+	response endpoint.Response
+	err      error
+}
+
+func (o *Operator) openAwaiter(f *manifest.Function) error {
+	start := element.Watermark{Time: element.MinTime}
+	a := &awaiter{
+		o: o, function: f, clients: map[string]*endpoint.Client{}, arrived: make(chan struct{}, 1),
+		queues: map[string]*keyQueue{}, changed: map[string]*keyQueue{}, input: start, output: start,
+	}
+	var life context.Context
+	life, a.stop = o.ctx.Life(connector.For(context.Background(), connector.Who{PipelineUID: o.ctx.PipelineUID}))
+	a.calls = async.New[completion](0, a.wake) // maxSuspended bounds the calls
+	o.awaiter = a
+	for _, name := range f.Endpoints {
+		config, ok := o.config.Endpoints[name]
+		if !ok || o.deps.Endpoints == nil {
+			return fmt.Errorf("endpoint %s of function %s is not available", name, f.Name)
+		}
+		client, err := endpoint.Open(name, config, o.ctx.Parallelism, o.deps.Endpoints(life), o.ctx.Meter.Hear)
+		if err != nil {
+			return err
+		}
+		a.clients[name] = client
+		a.maxSuspended += client.Backlog()
+	}
+	for i := range o.inputs {
+		a.layouts = append(a.layouts, &layout{Input: f.Inputs[i].Name, Columns: o.ctx.Inputs[i].String(), schema: o.ctx.Inputs[i], bound: &o.inputs[i]})
+	}
+	return a.restore()
+}
+
+func (a *awaiter) wake() {
+	select {
+	case a.arrived <- struct{}{}:
+	default:
+	}
+	a.o.ctx.Wake()
+}
+
+func (a *awaiter) close() {
+	a.calls.Close()
+	a.stop()
+	for _, client := range a.clients {
+		client.Close()
+	}
+	a.o.ctx.Checkpoints.SetPause(&a.pausing, false)
+}
+
+// Woken implements operator.Waker. It resumes the handlers whose responses have arrived.
+func (o *Operator) Woken() error {
+	if o.awaiter == nil {
+		return nil
+	}
+	return o.awaiter.resume()
+}
+
+// Calling implements operator.Caller, so that a pipeline does not sleep while rows wait.
+func (o *Operator) Calling() int {
+	if o.awaiter == nil {
+		return 0
+	}
+	return o.awaiter.waiting
+}
+
+// Unfinished implements operator.Finisher.
+func (o *Operator) Unfinished() bool { return o.Calling() > 0 }
+
+// Braking implements operator.Brake.
+func (o *Operator) Braking() bool { return o.awaiter != nil && o.awaiter.full }
+
+func (a *awaiter) resume() error {
+	for _, c := range a.calls.Take() {
+		if c.err != nil {
+			return c.err
+		}
+		q := c.queue
+		c.step.Response = encodeResponse(c.response)
+		a.resize(q, q.Running, len(c.step.Response))
+		if q.outstanding--; q.outstanding > 0 {
+			continue
+		}
+		a.suspended--
+		if err := a.handle(q); err != nil {
+			return err
+		}
+	}
+	return a.advance()
+}
+
+// advance starts the handlers that can start, and then updates the backpressure and the output watermark.
+func (a *awaiter) advance() error {
+	for len(a.ready) > 0 && a.suspended < a.maxSuspended && a.o.ctx.Clock() >= a.startAfter {
+		q := a.ready[0]
+		a.ready[0], a.ready = nil, a.ready[1:]
+		if err := a.handle(q); err != nil {
+			return err
+		}
+	}
+	a.o.meter()
+	a.o.ctx.Meter.MessagesWaiting.Store(int64(a.waiting))
+	a.o.ctx.Meter.RequestsInFlight.Store(int64(a.calls.Flying()))
+	a.throttle()
+	w := a.input
+	if hold, ok := a.holds.lowest(); ok {
+		w = element.Watermark{Time: min(hold, w.Time)}
+	}
+	if w.Time = max(w.Time, a.output.Time); w == a.output {
+		return nil
+	}
+	a.output, a.o.passed = w, w.Time
+	return a.o.ctx.Output.Watermark(w)
+}
+
+// throttle applies backpressure from the limits until half of the backlog is gone. The brake alone is not enough: a task
+// reads up to each requested barrier, so every checkpoint would admit more rows unless the sources pause.
+func (a *awaiter) throttle() {
+	switch {
+	case a.waiting >= MaxWaiting || a.bytes >= MaxWaitingBytes:
+		a.full = true
+	case a.full && a.waiting <= MaxWaiting/2 && a.bytes <= MaxWaitingBytes/2:
+		a.full = false
+		a.o.ctx.Wake()
+	}
+	a.o.ctx.Checkpoints.SetPause(&a.pausing, a.full)
+}
+
+// drain lets suspended handlers complete on the code that started them. The next attempt may run another revision.
+func (a *awaiter) drain() error {
+	a.startAfter = a.o.ctx.Clock() + (DrainTimeout + restartGrace).Microseconds()
+	timeout := time.NewTimer(DrainTimeout)
+	defer timeout.Stop()
+	for a.suspended > 0 {
+		select {
+		case <-a.arrived:
+		case <-timeout.C:
+			return nil
+		case <-a.o.ctx.Ending:
+			return context.Canceled
+		}
+		if err := a.resume(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,150 @@
+package udf
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// handle calls the handler of a queue's running or next cause once.
+func (a *awaiter) handle(q *keyQueue) error {
+	o := a.o
+	if q.Running == nil {
+		q.Running = q.take()
+	}
+	c := q.Running
+	if c.Journal == nil {
+		c.Journal = &journal{Clock: o.ctx.Clock(), Seed: o.rng.Uint64(), Attempt: uint32(o.ctx.Attempt), Module: o.config.Module}
+	}
+	state.MakeRoom(o.ctx.State)
+	slot := a.slot(q)
+	a.run.queue, a.run.suspended, a.run.reads = q, false, maps.Clone(c.Journal.Reads)
+	o.clock, o.call.Watermark, o.call.Attempt = c.Journal.Clock, c.Watermark, c.Journal.Attempt
+	var err error
+	if c.Block != nil {
+		q.chained = 0
+		err = a.handleRow(c, slot)
+	} else {
+		err = a.handleTimer(q, slot)
+	}
+	switch {
+	case err != nil:
+		return err
+	case a.run.suspended:
+		return a.suspend(q, slot)
+	}
+	a.release(q, c)
+	if q.Running = nil; len(q.Rows)+len(q.Timers) > 0 {
+		a.ready = append(a.ready, q)
+		return nil
+	}
+	delete(a.queues, q.key)
+	if !q.stored {
+		delete(a.changed, q.key)
+	}
+	return nil
+}
+
+func (a *awaiter) slot(q *keyQueue) state.Slot {
+	o := a.o
+	o.resolved = o.ctx.State.Resolve(state.Keys{Bytes: []byte(q.key), Offsets: []int32{0, int32(len(q.key))}}, []uint64{q.hash}, o.resolved[:0])
+	return o.resolved[0]
+}
+
+func (a *awaiter) handleRow(c *cause, slot state.Slot) error {
+	l := a.layouts[c.Layout]
+	b := batch.New(l.schema)
+	defer b.Release()
+	buffer := batch.NewBuffer(len(c.Block))
+	copy(buffer.Bytes, c.Block)
+	if err := b.DecodeBlock(buffer, 1); err != nil {
+		return fmt.Errorf("read a waiting row: %w", err)
+	}
+	b.MakeTimes()[0] = c.Time
+	if c.Kind != batch.Insert {
+		b.MakeKinds()[0] = c.Kind
+	}
+	if p := c.Origin; p != nil {
+		origin := b.MakeOrigin(p.Topic, p.Partition)
+		origin.Sequences[0], origin.Rows[0] = p.Sequence, p.Row
+	}
+	a.o.resolved = append(a.o.resolved[:0], slot)
+	return a.o.handleRows(l.bound, b)
+}
+
+func (a *awaiter) handleTimer(q *keyQueue, slot state.Slot) error {
+	o, c := a.o, q.Running
+	f := &o.firing
+	if f.due = o.timed.known(append(f.due[:0], state.Firing{Slot: slot, Timer: c.timer()})); len(f.due) == 0 {
+		return nil
+	}
+	if c.Time > q.lastFired && c.Watermark != element.MaxTime {
+		q.chained, q.lastFired = 0, c.Time
+	}
+	if q.chained++; q.chained > MaxChainedFirings+len(q.Timers) {
+		return o.neverEnds(c.timer().Kind, f.due[0], q.chained, c.Watermark)
+	}
+	return o.work(f, 1)
+}
+
+// suspend adds the new steps of the last call to the journal, and sends the requests that have no response.
+func (a *awaiter) suspend(q *keyQueue, slot state.Slot) error {
+	c := q.Running
+	j := c.Journal
+	before := j.size()
+	if j.ID == nil {
+		var err error
+		if j.ID, err = a.identify(q, slot); err != nil {
+			return err
+		}
+	}
+	j.Reads = a.run.reads
+	for _, issued := range a.run.issued {
+		s := issued.step
+		if s.Response != nil {
+			continue
+		}
+		number := slices.Index(j.Steps, s)
+		if number < 0 {
+			number, j.Steps = len(j.Steps), append(j.Steps, s)
+		}
+		key := sha256.Sum256(fmt.Appendf(nil, "%x %d %x", j.ID, number, s.Digest))
+		client := a.clients[issued.request.Endpoint]
+		q.outstanding++
+		a.calls.Start(func(ctx context.Context) completion {
+			response, err := client.Do(ctx, issued.request, hex.EncodeToString(key[:16]))
+			return completion{q, s, response, err}
+		})
+	}
+	a.suspended++
+	a.resize(q, c, j.size()-before)
+	return nil
+}
+
+// identify returns the basis of a cause's idempotency keys. It is the same if the cause is processed again after a crash,
+// because it depends only on the cause and on the number of earlier suspended causes of its key. That counter expires, so
+// the event time, or else the current period of the counter's TTL, separates equal rows that are far apart.
+func (a *awaiter) identify(q *keyQueue, slot state.Slot) ([]byte, error) {
+	ctx, c := a.o.ctx, q.Running
+	count := uint64(0)
+	if value, ok := ctx.State.Get(slot, a.stateID(stateCounter)); ok && len(value) == 8 {
+		count = binary.BigEndian.Uint64(value)
+	}
+	if err := ctx.State.Put(slot, a.stateID(stateCounter), binary.BigEndian.AppendUint64(nil, count+1)); err != nil {
+		return nil, fmt.Errorf("write state %s: %w", counterState, err)
+	}
+	at := c.Time
+	if at == batch.NoTime {
+		at = c.Journal.Clock / counterTTL.Microseconds()
+	}
+	id := sha256.Sum256(fmt.Appendf(nil, "%q %d %q %q %d %d %d %x", ctx.PipelineUID, ctx.Born, ctx.Operator, q.key, count, at, c.Timer, c.Block))
+	return id[:16], nil
+}

@@ -1,0 +1,195 @@
+package udf
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/state"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// The states that follow those of a function with endpoints. The dot prevents a clash with the function's own names.
+const (
+	queueState   = "await.queue"   // a storedQueue in JSON, split into list elements
+	counterState = "await.counter" // see awaiter.identify
+	counterTTL   = time.Hour
+)
+
+const (
+	stateQueue = iota
+	stateCounter
+)
+
+// AwaitStates returns the states that the operator adds to those of a function.
+func AwaitStates(f *manifest.Function) []jobgraph.State {
+	if !f.Awaits() {
+		return nil
+	}
+	return []jobgraph.State{
+		{Name: queueState, Kind: "list", Form: "hosted", Codec: "bytes", Version: 1},
+		{Name: counterState, Kind: "value", Form: "framed", Codec: "bytes", Version: 1, TTLMs: counterTTL.Milliseconds(), TTLOn: "write"},
+	}
+}
+
+// Awaits reports whether an operator runs a function with endpoints.
+func Awaits(o *jobgraph.Operator) bool {
+	return slices.ContainsFunc(o.State, func(s jobgraph.State) bool { return s.Name == queueState })
+}
+
+func (a *awaiter) stateID(n int) state.ID { return state.ID(len(a.function.State) + n) }
+
+// queueMarker is a timer that is always due. Each key with a stored queue has it, so that a restore finds those keys.
+var queueMarker = state.Timer{Kind: state.EventTime, Name: math.MaxUint16, Time: element.MinTime + 1}
+
+type storedQueue struct {
+	Queue   *keyQueue       `json:"queue"`
+	Layouts map[int]*layout `json:"layouts,omitempty"`
+}
+
+func (q *keyQueue) causes() []*cause {
+	all := slices.Concat(q.Rows, q.Timers)
+	if q.Running != nil {
+		all = append(all, q.Running)
+	}
+	return all
+}
+
+// barrier writes the changed queues to keyed state.
+func (a *awaiter) barrier(b element.Barrier) error {
+	if b.Actions&element.Final != 0 {
+		if err := a.drain(); err != nil {
+			return err
+		}
+	}
+	for _, q := range a.changed {
+		if err := a.store(q); err != nil {
+			return fmt.Errorf("write state %s: %w", queueState, err)
+		}
+	}
+	clear(a.changed)
+	return nil
+}
+
+func (a *awaiter) store(q *keyQueue) error {
+	backend, id := a.o.ctx.State, a.stateID(stateQueue)
+	state.MakeRoom(backend)
+	slot := a.slot(q)
+	if q.stored {
+		backend.Clear(slot, id)
+	}
+	causes := q.causes()
+	if q.stored = len(causes) > 0; !q.stored {
+		backend.DeleteTimer(slot, queueMarker)
+		return nil
+	}
+	s := storedQueue{Queue: q, Layouts: map[int]*layout{}}
+	for _, c := range causes {
+		if c.Block != nil {
+			s.Layouts[c.Layout] = a.layouts[c.Layout]
+		}
+	}
+	encoded, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	for part := range slices.Chunk(encoded, state.MaxValueBytes) {
+		if err := backend.AppendEntry(slot, id, part); err != nil {
+			return err
+		}
+	}
+	backend.SetTimer(slot, queueMarker)
+	return nil
+}
+
+// restore loads the stored queues. Their handlers run when the task is first woken.
+func (a *awaiter) restore() error {
+	backend := a.o.ctx.State
+	var due, others []state.Firing
+	for {
+		if due = backend.Due(state.EventTime, queueMarker.Time, MaxFirings, due[:0]); len(due) == 0 {
+			break
+		}
+		for _, d := range due {
+			if d.Timer != queueMarker {
+				others = append(others, d)
+			} else if err := a.load(d.Slot); err != nil {
+				return fmt.Errorf("restore the waiting rows of function %s: %w", a.function.Name, err)
+			}
+		}
+	}
+	for _, d := range others {
+		backend.SetTimer(d.Slot, d.Timer)
+	}
+	if len(a.ready) > 0 {
+		a.throttle()
+		a.o.ctx.Wake()
+	}
+	return nil
+}
+
+func (a *awaiter) load(slot state.Slot) error {
+	var encoded []byte
+	for _, part := range a.o.ctx.State.Scan(slot, a.stateID(stateQueue), nil) {
+		encoded = append(encoded, part...)
+	}
+	if encoded == nil {
+		return nil // an earlier revision dropped the state
+	}
+	s := storedQueue{Queue: a.queueOf(a.o.ctx.State.Key(slot))}
+	q := s.Queue
+	q.stored = true
+	if err := json.Unmarshal(encoded, &s); err != nil {
+		return err
+	}
+	causes := q.causes()
+	if len(causes) == 0 {
+		return errors.New("the stored queue is empty")
+	}
+	for _, c := range causes {
+		if c.Block != nil {
+			var err error
+			if c.Layout, err = a.adoptLayout(s.Layouts[c.Layout]); err != nil {
+				return err
+			}
+		}
+		a.admit(q, c)
+	}
+	return nil
+}
+
+// adoptLayout returns the index of a stored layout, after checking that the function can still read its rows.
+func (a *awaiter) adoptLayout(l *layout) (int, error) {
+	if l == nil {
+		return 0, errors.New("a stored row has no layout")
+	}
+	if i := slices.IndexFunc(a.layouts, func(k *layout) bool { return k.Input == l.Input && k.Columns == l.Columns }); i >= 0 {
+		return i, nil
+	}
+	var err error
+	if l.schema, err = schema.Parse(l.Columns); err != nil {
+		return 0, err
+	}
+	number := slices.IndexFunc(a.function.Inputs, func(in manifest.Input) bool { return in.Name == l.Input })
+	if number < 0 && len(a.function.Inputs) == 1 {
+		number = 0 // scripts name an input after a parameter, which can be renamed
+	}
+	var bound input
+	if number < 0 {
+		err = fmt.Errorf("the input %s no longer exists", l.Input)
+	} else {
+		bound, err = a.o.bindInput(a.function, number, l.schema)
+	}
+	if err != nil {
+		return 0, a.o.blame("this revision cannot process them: %v; roll back, and apply the change when no rows are waiting", err)
+	}
+	l.bound = &bound
+	a.layouts = append(a.layouts, l)
+	return len(a.layouts) - 1, nil
+}

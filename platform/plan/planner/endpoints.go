@@ -1,0 +1,72 @@
+package planner
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/platform/base/auth/secrets"
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
+)
+
+// resolveEndpoints validates the file's endpoints and assigns them to the functions that declare them.
+func (l *logical) resolveEndpoints() {
+	users := map[string][]*node{}
+	for _, n := range l.nodes {
+		if n.function == nil {
+			continue
+		}
+		for _, name := range n.function.Endpoints {
+			users[name] = append(users[name], n)
+			if !slices.ContainsFunc(l.file.Endpoints, func(e pipelinefile.Endpoint) bool { return e.Name.Value == name }) {
+				l.undeclaredEndpoint(n, name)
+			}
+		}
+	}
+	for _, e := range l.file.Endpoints {
+		name := e.Name.Value
+		config := l.checkEndpoint("endpoint "+name, e.Name.Pos, e.Config)
+		config.Operators = len(users[name])
+		for _, n := range users[name] {
+			if n.endpoints == nil {
+				n.endpoints = map[string]endpoint.Config{}
+			}
+			n.endpoints[name] = config
+		}
+		if len(users[name]) == 0 {
+			l.warnings = append(l.warnings, pipelinefile.Problem{Pos: e.Name.Pos, Message: fmt.Sprintf("no function uses endpoint %s", name), Hint: "remove it"})
+		}
+	}
+}
+
+func (l *logical) undeclaredEndpoint(n *node, name string) {
+	hint := fmt.Sprintf("add endpoints: {%s: {url: https://HOST/PATH}}", name)
+	if n.operator.Gives.Value != "" {
+		hint = "SQL scripts cannot declare endpoints; run the function in a pipeline file"
+	}
+	l.problem(n.pos, hint, "function %s uses endpoint %s, which the pipeline does not declare", n.function.Name, name)
+}
+
+// checkEndpoint validates an endpoint and returns it with its secrets qualified by the namespace.
+func (l *logical) checkEndpoint(what string, pos pipelinefile.Pos, config endpoint.Config) endpoint.Config {
+	if config.CertificateKey != "" && !secrets.HasRef(config.CertificateKey) {
+		l.problem(pos, "store it with weir secret set NAME, and use ${secret:NAME}", "%s: certificate_key is a secret and must not be written in a file", what)
+		return config
+	}
+	qualified, err := config.MapStrings(func(text string) (string, error) {
+		text, names, err := secrets.Qualify(text, l.namespace())
+		for _, name := range names {
+			if !l.world.HasSecret(name) {
+				l.problem(pos, "create it with: weir secret set "+name, "secret %q not found", name)
+			}
+		}
+		return text, err
+	})
+	if err == nil {
+		err = qualified.Validate()
+	}
+	if err != nil {
+		l.problem(pos, "", "%s: %v", what, err)
+	}
+	return qualified
+}

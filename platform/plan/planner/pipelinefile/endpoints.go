@@ -1,0 +1,103 @@
+package pipelinefile
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
+)
+
+// Endpoint is an HTTP API that functions can call by name.
+type Endpoint struct {
+	Name   Text            `json:"Name"`
+	Config endpoint.Config `json:"Config"`
+}
+
+func (r *reader) endpoints(n *yaml.Node) (all []Endpoint) {
+	seen := map[string]bool{}
+	r.each(n, "endpoints", func(name Text, n *yaml.Node) {
+		if seen[name.Value] {
+			r.add(n, fmt.Sprintf("duplicate endpoint %q", name.Value), "remove one of them")
+		}
+		seen[name.Value] = true
+		all = append(all, Endpoint{name, r.endpoint(name.Value, n)})
+	})
+	return all
+}
+
+func (r *reader) endpoint(name string, n *yaml.Node) (c endpoint.Config) {
+	before := len(r.problems)
+	r.fields(n, "endpoint "+name, table{
+		"url":         func(n *yaml.Node) { c.URL = r.text(n).Value },
+		"headers":     func(n *yaml.Node) { c.Headers = r.endpointHeaders(n) },
+		"timeout":     func(n *yaml.Node) { c.TimeoutMs = r.positiveMillis(n) },
+		"concurrency": func(n *yaml.Node) { c.Concurrency = r.count(n, 1, endpoint.MaxConcurrency) },
+		"rate_limit":  func(n *yaml.Node) { c.RateLimit = r.rateLimit(n) },
+		"retry": func(n *yaml.Node) {
+			r.fields(n, "retry", table{
+				"attempts": func(n *yaml.Node) { c.Attempts = r.count(n, 1, endpoint.MaxAttempts) },
+				"timeout":  func(n *yaml.Node) { c.RetryTimeoutMs = r.positiveMillis(n) },
+			})
+		},
+		"tls": func(n *yaml.Node) {
+			r.fields(n, "tls", table{
+				"ca":              func(n *yaml.Node) { c.CA = r.text(n).Value },
+				"certificate":     func(n *yaml.Node) { c.Certificate = r.text(n).Value },
+				"certificate_key": func(n *yaml.Node) { c.CertificateKey = r.text(n).Value },
+			})
+		},
+	})
+	if c.URL == "" && len(r.problems) == before {
+		r.add(n, fmt.Sprintf("endpoint %s is missing the 'url' field", name), "add url: https://HOST/PATH")
+	}
+	return c
+}
+
+func (r *reader) endpointHeaders(n *yaml.Node) map[string]string {
+	if n = resolve(n); n.Kind != yaml.MappingNode {
+		r.add(n, "headers must be a mapping, found "+kindName(n), "")
+		return nil
+	}
+	headers, seen := map[string]string{}, map[string]bool{}
+	for i := 0; i+1 < len(n.Content); i += 2 {
+		name := r.text(n.Content[i]).Value
+		if seen[strings.ToLower(name)] {
+			r.add(n.Content[i], fmt.Sprintf("duplicate header %q", name), "remove one of them")
+		}
+		headers[name], seen[strings.ToLower(name)] = r.text(n.Content[i+1]).Value, true
+	}
+	return headers
+}
+
+func (r *reader) positiveMillis(n *yaml.Node) int64 {
+	t := r.text(n)
+	d, err := time.ParseDuration(t.Value)
+	if err != nil || d < time.Millisecond {
+		r.add(n, fmt.Sprintf("invalid duration %q", t.Value), "use a value such as 500ms, 10s or 5m")
+	}
+	return d.Milliseconds()
+}
+
+func (r *reader) rateLimit(n *yaml.Node) float64 {
+	t := r.text(n)
+	rate, ok := ParseRateLimit(t.Value)
+	if !ok {
+		r.add(n, fmt.Sprintf("invalid rate limit %q", t.Value), "use a value such as 100/s, 600/m or 1000/h")
+	}
+	return rate
+}
+
+// ParseRateLimit converts a limit such as 600/m to requests per second. The default unit is a second.
+func ParseRateLimit(text string) (perSecond float64, ok bool) {
+	count, unit, _ := strings.Cut(text, "/")
+	seconds := map[string]float64{"": 1, "s": 1, "m": 60, "min": 60, "h": 3600}[strings.TrimSpace(unit)]
+	n, err := strconv.ParseUint(strings.TrimSpace(count), 10, 32)
+	if err != nil || n == 0 || seconds == 0 {
+		return 0, false
+	}
+	return float64(n) / seconds, true
+}

@@ -1,0 +1,16 @@
+package all
+
+import (
+	"context"
+
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
+)
+
+// Endpoints returns the environment of endpoint clients, which have the same limits and secrets as connectors.
+func (env Environment) Endpoints(ctx context.Context) endpoint.Env {
+	e := env.env(ctx)
+	return endpoint.Env{
+		Dial: e.Dial, Proxy: e.Proxy,
+		Secret: func(namespace, name string) (string, error) { return env.secret(ctx, namespace, name) },
+	}
+}

@@ -1,0 +1,255 @@
+package endpoint
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/platform/base/auth/secrets"
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+const (
+	firstBackoff = 100 * time.Millisecond
+	maxBackoff   = 10 * time.Second
+	// minRedactedBytes is the length from which a secret is removed from responses. Shorter values occur in data by chance.
+	minRedactedBytes = 8
+	redacted         = "[redacted]"
+)
+
+// Env connects a client to the process that runs it.
+type Env struct {
+	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	Proxy  func(*http.Request) (*url.URL, error)
+	Secret func(namespace, name string) (string, error)
+	// Stub, if set, can answer a request in place of the server. An error fails the job.
+	Stub func(*Request) (response Response, ok bool, err error)
+}
+
+// Client sends the requests of one task to one endpoint. It is safe for concurrent use.
+type Client struct {
+	config  Config // with the values of its secrets
+	base    *url.URL
+	http    *http.Client
+	limiter *limiter
+	secrets []string
+	stub    func(*Request) (Response, bool, error)
+	report  func(reason string)
+	unready error // why only a stub can answer
+}
+
+// Open returns a client with one task's share of the endpoint's limits. The client calls report with the reason for each
+// failed attempt, and with "" after each successful one.
+func Open(name string, config Config, tasks int, env Env, report func(reason string)) (*Client, error) {
+	shares := max(tasks, 1) * max(config.Operators, 1)
+	c := &Client{
+		stub: env.Stub, report: report,
+		limiter: newLimiter(max(cmp.Or(config.Concurrency, DefaultConcurrency)/shares, 1), config.RateLimit/float64(shares)),
+	}
+	if err := c.connect(config, env); err != nil {
+		c.unready = fmt.Errorf("endpoint %s: %w", name, err)
+		if env.Stub == nil {
+			return nil, c.unready
+		}
+	}
+	return c, nil
+}
+
+func (c *Client) connect(config Config, env Env) (err error) {
+	c.config, err = config.MapStrings(func(text string) (string, error) {
+		return secrets.Expand(text, func(namespace, name string) (string, error) {
+			value, err := env.Secret(namespace, name)
+			if v := strings.TrimSpace(value); len(v) >= minRedactedBytes {
+				c.secrets = append(c.secrets, v, url.QueryEscape(v))
+			}
+			return value, err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	c.config.URL = strings.TrimSpace(c.config.URL)
+	if err := c.config.Validate(); err != nil {
+		return fmt.Errorf("%w: %w", err, connector.ErrPermanent)
+	}
+	if c.base, err = url.Parse(c.config.URL); err != nil {
+		return fmt.Errorf("the URL is invalid: %w", connector.ErrPermanent)
+	}
+	tlsConfig, err := c.config.tls()
+	if err != nil {
+		return err
+	}
+	c.http = &http.Client{
+		Transport: &http.Transport{
+			DialContext: env.Dial, Proxy: env.Proxy, TLSClientConfig: tlsConfig, ForceAttemptHTTP2: true,
+			MaxIdleConnsPerHost: cap(c.limiter.slots), IdleConnTimeout: time.Minute, MaxResponseHeaderBytes: 64 << 10,
+			// Requests share an HTTP/2 connection, so their timeouts do not close one whose peer has disappeared.
+			HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second},
+		},
+		// A redirect could send the credentials to another server.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	return nil
+}
+
+// Backlog returns how many outstanding requests keep the endpoint busy and still complete within a few seconds.
+func (c *Client) Backlog() int { return c.limiter.backlog() }
+
+// Close closes idle connections.
+func (c *Client) Close() {
+	if c.http != nil {
+		c.http.CloseIdleConnections()
+	}
+}
+
+// Do sends a request and retries it. A request that fails has a Response with an Error. Do returns an error only if ctx
+// is done or if no request can succeed until the configuration changes.
+func (c *Client) Do(ctx context.Context, r *Request, idempotencyKey string) (Response, error) {
+	if c.stub != nil {
+		if response, ok, err := c.stub(r); ok || err != nil {
+			return response, err
+		}
+	}
+	if c.unready != nil {
+		return Response{}, c.unready
+	}
+	u, err := r.resolve(c.base)
+	if err != nil {
+		return Response{Error: fmt.Sprintf("%s: %v", r, err)}, nil
+	}
+	delays := backoff.Policy{Initial: firstBackoff, Max: maxBackoff}.Start()
+	var deadline time.Time
+	for attempts := 1; ; attempts++ {
+		if !c.limiter.acquire(ctx) {
+			return Response{}, ctx.Err()
+		}
+		if attempts == 1 {
+			deadline = time.Now().Add(duration(c.config.RetryTimeoutMs, DefaultRetryTimeout))
+		}
+		response, err := c.attempt(ctx, r, u, idempotencyKey)
+		c.limiter.release()
+		if err == nil {
+			c.report("")
+			return response, nil
+		}
+		if ctx.Err() != nil {
+			return Response{}, ctx.Err()
+		}
+		reason := c.redact(fmt.Sprintf("%s: %v", r, err))
+		if isPermanent(err) {
+			return Response{}, &permanentError{reason, err}
+		}
+		c.report(reason)
+		delay := max(delays.Next(), retryAfter(response.Headers["retry-after"], time.Now()))
+		if errors.Is(err, errTooLarge) || attempts >= cmp.Or(c.config.Attempts, MaxAttempts) || delay > time.Until(deadline) {
+			if response.Error = reason; attempts > 1 {
+				response.Error += fmt.Sprintf(" (after %d attempts)", attempts)
+			}
+			return response, nil
+		}
+		if !backoff.Sleep(ctx, delay) {
+			return Response{}, ctx.Err()
+		}
+	}
+}
+
+var errTooLarge = fmt.Errorf("the response exceeds the limit of %d MiB", MaxResponseBytes>>20)
+
+// attempt sends a request once. It returns an error, along with the response, for a status that should be retried.
+func (c *Client) attempt(ctx context.Context, r *Request, u *url.URL, idempotencyKey string) (Response, error) {
+	timeout := duration(c.config.TimeoutMs, DefaultTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no response within %s", timeout))
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, r.Method, u.String(), bytes.NewReader(r.Body))
+	if err != nil {
+		return Response{}, withoutURL(err)
+	}
+	request.Header.Set("User-Agent", "weir")
+	if idempotencyKey != "" {
+		request.Header.Set("Idempotency-Key", idempotencyKey)
+	}
+	for _, headers := range []map[string]string{r.Headers, c.config.Headers} {
+		for name, value := range headers {
+			request.Header.Set(name, strings.TrimSpace(value))
+		}
+	}
+	request.Header.Del("Accept-Encoding") // the transport negotiates it, and redaction requires the decoded body
+	received, err := c.http.Do(request)
+	if err != nil {
+		return Response{}, withoutURL(err)
+	}
+	defer received.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(received.Body, MaxResponseBytes+1))
+	if err != nil {
+		return Response{}, fmt.Errorf("read the response: %w", err)
+	}
+	if len(body) > MaxResponseBytes {
+		return Response{}, errTooLarge
+	}
+	response := Response{Status: received.StatusCode, Headers: map[string]string{}, Body: []byte(c.redact(string(body)))}
+	for name, values := range received.Header {
+		response.Headers[strings.ToLower(name)] = c.redact(strings.Join(values, ", "))
+	}
+	if s := response.Status; Retryable(s) {
+		return response, fmt.Errorf("status %d %s", s, http.StatusText(s))
+	}
+	return response, nil
+}
+
+// Retryable reports whether a status is retried.
+func Retryable(status int) bool {
+	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
+}
+
+// redact removes the endpoint's secrets, which servers often quote in their error messages.
+func (c *Client) redact(text string) string {
+	for _, secret := range c.secrets {
+		text = strings.ReplaceAll(text, secret, redacted)
+	}
+	return text
+}
+
+// withoutURL strips the URL, which can contain a secret, from an error of net/http.
+func withoutURL(err error) error {
+	var wrapped *url.Error
+	if errors.As(err, &wrapped) {
+		return wrapped.Err
+	}
+	return err
+}
+
+func isPermanent(err error) bool {
+	var certificate *tls.CertificateVerificationError
+	return errors.Is(err, connector.ErrPermanent) || errors.As(err, &certificate) || errors.Is(err, http.ErrSchemeMismatch)
+}
+
+// permanentError fails the job. Its message is redacted.
+type permanentError struct {
+	message string
+	cause   error
+}
+
+func (e *permanentError) Error() string   { return e.message }
+func (e *permanentError) Unwrap() []error { return []error{e.cause, connector.ErrPermanent} }
+
+// retryAfter parses a Retry-After header, which is a number of seconds or a date.
+func retryAfter(value string, now time.Time) time.Duration {
+	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	if at, err := http.ParseTime(value); err == nil {
+		return at.Sub(now)
+	}
+	return 0
+}

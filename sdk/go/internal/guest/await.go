@@ -1,0 +1,42 @@
+package guest
+
+import "slices"
+
+const (
+	// JournalState is the state index through which a handler issues requests and reads their responses.
+	JournalState = 0xffffffff
+	awaitMinor   = 4
+	responseRoom = 1024
+)
+
+// AddEndpoint declares an endpoint.
+func (f *Function) AddEndpoint(name string) {
+	f.Fail(checkName("endpoint", name))
+	if !slices.Contains(f.Endpoints, name) {
+		f.Endpoints = append(f.Endpoints, name)
+	}
+}
+
+func (f *Function) awaits() bool { return len(f.Endpoints) > 0 }
+
+// Issue passes a request to the host and returns its number.
+func (c *Call) Issue(request []byte) uint32 {
+	StateAppend(JournalState, c.Slot, request)
+	c.issued++
+	return c.issued - 1
+}
+
+// Response returns the response to a request. If it has not arrived, the call is suspended.
+func (c *Call) Response(number uint32) ([]byte, bool) {
+	key, buf := le.AppendUint32(nil, number), make([]byte, responseRoom)
+	n := StateGet(JournalState, c.Slot, key, buf)
+	if n < 0 {
+		c.Suspended = true
+		return nil, false
+	}
+	if n > len(buf) {
+		buf = make([]byte, n)
+		StateGet(JournalState, c.Slot, key, buf)
+	}
+	return buf[:n], true
+}

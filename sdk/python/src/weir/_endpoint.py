@@ -1,0 +1,191 @@
+"""Endpoints, and the driver of the handlers that await them.
+
+A handler that awaits a missing response is abandoned. The host discards its effects, sends its requests, and calls it
+again from the start.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import json as _json
+from collections.abc import Awaitable, Callable, Generator, Mapping
+from typing import Any, TypedDict, Unpack
+
+from . import _host
+
+_SUSPEND = object()
+_abandoning = False
+
+
+@dataclasses.dataclass(slots=True)
+class EndpointResponse:
+    """A server's response. A status such as 404 does not raise an exception."""
+
+    status: int = 200
+    body: bytes = b""
+    headers: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The headers, by lowercase name."""
+
+    @property
+    def ok(self) -> bool:
+        """Whether the status is from 200 to 299."""
+        return 200 <= self.status < 300
+
+    @property
+    def text(self) -> str:
+        """The body, decoded as UTF-8."""
+        return self.body.decode()
+
+    def json(self) -> Any:
+        """The body, decoded as JSON."""
+        try:
+            return _json.loads(self.body)
+        except ValueError as e:
+            raise ValueError(f"the response with status {self.status} is not JSON: {e}") from None
+
+    def raise_for_status(self) -> None:
+        """Raises EndpointError unless the status is from 200 to 299."""
+        if not self.ok:
+            raise EndpointError(f"the response has status {self.status}", self)
+
+
+class EndpointError(Exception):
+    """Raised for a request that was invalid or failed in all of its attempts."""
+
+    def __init__(self, message: str, response: EndpointResponse | None = None) -> None:
+        super().__init__(message)
+        self.response = response or EndpointResponse(0)
+        """The response to the last attempt. Its status is 0 if there was none."""
+
+
+class Options(TypedDict, total=False):
+    """The optional parts of a request."""
+
+    json: Any
+    body: bytes | str
+    params: Mapping[str, Any]
+    headers: Mapping[str, str]
+
+
+class Pending:
+    """A request that has been issued. Requests that are issued before the next await run concurrently."""
+
+    __slots__ = ("_encoded",)
+
+    def __init__(self, encoded: bytes | None) -> None:
+        self._encoded = encoded
+
+    def __await__(self) -> Generator[Any, None, EndpointResponse]:
+        while self._encoded is None:
+            yield _SUSPEND
+        line, _, body = self._encoded.partition(b"\n")
+        head = _json.loads(line)
+        response = EndpointResponse(head["status"], body, head["headers"])
+        if head["error"]:
+            raise EndpointError(head["error"], response)
+        return response
+
+
+class Endpoint:
+    """An HTTP API that the pipeline file declares under endpoints, with the name of the parameter."""
+
+    __slots__ = ("name",)
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+
+    def request(self, method: str, path: str = "", **options: Unpack[Options]) -> Pending:
+        """Issues a request. The path is relative to the endpoint's URL."""
+        if _abandoning:  # a finally block must not mistake the suspension for the end of the handler
+            raise GeneratorExit
+        for name in options:
+            if name not in Options.__annotations__:
+                raise TypeError(f"unknown request option {name}; use json, body, params or headers")
+        headers = {name.lower(): str(value) for name, value in options.get("headers", {}).items()}
+        body = options.get("body", b"")
+        if "json" in options:
+            if body:
+                raise TypeError("a request cannot have both json and body")
+            body = _json.dumps(options["json"], separators=(",", ":"), allow_nan=False, default=_plain)
+            headers.setdefault("content-type", "application/json")
+        if params := options.get("params"):
+            from urllib.parse import urlencode
+
+            path += ("&" if "?" in path else "?") + urlencode(params, doseq=True)
+        head = _json.dumps({"endpoint": self.name, "method": method.upper(), "path": path, "headers": headers})
+        return Pending(_host.current.request(head.encode() + b"\n" + (body.encode() if isinstance(body, str) else body)))
+
+    def get(self, path: str = "", **options: Unpack[Options]) -> Pending:
+        """Issues a GET request."""
+        return self.request("GET", path, **options)
+
+    def post(self, path: str = "", **options: Unpack[Options]) -> Pending:
+        """Issues a POST request."""
+        return self.request("POST", path, **options)
+
+    def put(self, path: str = "", **options: Unpack[Options]) -> Pending:
+        """Issues a PUT request."""
+        return self.request("PUT", path, **options)
+
+    def patch(self, path: str = "", **options: Unpack[Options]) -> Pending:
+        """Issues a PATCH request."""
+        return self.request("PATCH", path, **options)
+
+    def delete(self, path: str = "", **options: Unpack[Options]) -> Pending:
+        """Issues a DELETE request."""
+        return self.request("DELETE", path, **options)
+
+
+def _plain(value: Any) -> Any:
+    """Converts rows, times and decimals for JSON."""
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return dataclasses.asdict(value)
+    if hasattr(value, "isoformat"):
+        return value.isoformat()
+    if type(value).__name__ == "Decimal":
+        return str(value)
+    raise TypeError(f"a {type(value).__name__} cannot be converted to JSON")
+
+
+def _advance(steps: Generator[Any, None, Any]) -> tuple[bool, Any]:
+    """Runs an awaitable until it completes or is suspended. Returns whether it completed, and its result."""
+    global _abandoning
+    try:
+        signal = next(steps)
+    except StopIteration as done:
+        return True, done.value
+    _abandoning = True
+    try:
+        steps.close()
+    except Exception:  # the host discards this run
+        pass
+    finally:
+        _abandoning = False
+    if signal is not _SUSPEND:
+        raise TypeError("a handler can await only endpoints and weir.gather(); asyncio is not supported")
+    return False, None
+
+
+async def gather(*awaitables: Awaitable[Any], return_exceptions: bool = False) -> list[Any]:
+    """Awaits requests or coroutines concurrently and returns their results in order, like asyncio.gather."""
+    results: list[Any] = []
+    errors: list[Exception] = []
+    complete = True
+    for awaitable in awaitables:
+        try:
+            done, result = _advance(awaitable.__await__())
+        except Exception as e:
+            done, result = True, e
+            errors.append(e)
+        complete &= done
+        results.append(result)
+    if not complete:
+        await Pending(None)
+    if errors and not return_exceptions:
+        raise errors[0]
+    return results
+
+
+def synchronous(call: Callable[..., Awaitable[Any]]) -> Callable[..., Any]:
+    """Wraps an async handler. The wrapper returns None if the handler is suspended."""
+    return lambda *arguments: _advance(call(*arguments).__await__())[1]

@@ -1,0 +1,124 @@
+"""Handlers that await endpoints."""
+
+from __future__ import annotations
+
+import itertools
+import json
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+from typing import Any
+
+import pytest
+
+import weir
+from weir import _endpoint, _host
+from weir.testing import Failed, Harness, Request
+
+
+@dataclass
+class Payment:
+    user: str
+    merchant: str
+    amount: int
+
+
+@dataclass
+class Scored:
+    risk: int
+    total: int
+
+
+@weir.state
+class Seen:
+    total: int = 0
+
+
+@weir.keyed(key="user")
+async def score(p: Payment, seen: Seen, risk: weir.Endpoint) -> Scored:
+    answer = await risk.post("/score", json={"merchant": p.merchant}, params={"for": "a b"})
+    seen.total += p.amount
+    return Scored(answer.json()["risk"], seen.total)
+
+
+def test_the_harness_answers_each_request_once() -> None:
+    h = Harness(score, endpoints={"risk": lambda r: {"risk": len(r.json()["merchant"])}})
+    h.send(Payment("ann", "shop", 5), Payment("ann", "market", 7))
+    assert h.rows() == [Scored(4, 5), Scored(6, 12)]
+    assert [(r.method, r.path, r.headers) for r in h.requests] == [("POST", "/score?for=a+b", {"content-type": "application/json"})] * 2
+
+
+def test_a_failed_request_fails_its_row() -> None:
+    def unavailable(_: Request) -> Any:
+        raise weir.EndpointError("status 503", weir.EndpointResponse(503))
+
+    h = Harness(score, endpoints={"risk": unavailable})
+    with pytest.raises(weir.EndpointError) as failure:
+        h.send(Payment("ann", "shop", 5))
+    assert failure.value.response.status == 503
+    assert h.state("seen", "ann") is None
+
+
+def test_the_harness_detects_a_request_that_changes_on_replay() -> None:
+    numbers = itertools.count()
+
+    @weir.keyed(key="user")
+    async def numbered(p: Payment, api: weir.Endpoint) -> None:
+        await api.get(f"/{next(numbers)}")
+
+    with pytest.raises(Failed, match="outside of its state"):
+        Harness(numbered, endpoints={"api": lambda _: {}}).send(Payment("ann", "shop", 5))
+
+
+def test_invalid_declarations() -> None:
+    @weir.keyed(key="user")
+    def synchronous(p: Payment, api: weir.Endpoint) -> None: ...
+
+    @weir.map
+    async def unkeyed(p: Payment, api: weir.Endpoint) -> None: ...
+
+    with pytest.raises(TypeError, match="async def"):
+        Harness(synchronous)
+    with pytest.raises(TypeError, match="only a keyed function"):
+        Harness(unkeyed)
+
+
+def rounds(handler: Callable[[weir.Endpoint], Awaitable[None]], monkeypatch: pytest.MonkeyPatch) -> list[list[str]]:
+    """Replays a handler like the host, and returns the paths of the new requests of each run."""
+    sent: list[list[str]] = []
+
+    class Host:
+        def request(self, encoded: bytes) -> bytes | None:
+            path = json.loads(encoded.partition(b"\n")[0])["path"]
+            if any(path in earlier for earlier in sent[:-1]):
+                return b'{"status":200,"headers":{},"error":""}\n'
+            sent[-1].append(path)
+            return None
+
+    monkeypatch.setattr(_host, "current", Host())
+    while not sent or sent[-1]:
+        sent.append([])
+        _endpoint.synchronous(handler)(weir.Endpoint("api"))
+    return sent[:-1]
+
+
+def test_a_suspension_issues_no_request_from_a_finally_block(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def handler(api: weir.Endpoint) -> None:
+        try:
+            await api.post("/lock")
+            await api.post("/work")
+        finally:
+            await api.post("/unlock")
+
+    assert rounds(handler, monkeypatch) == [["/lock"], ["/work"], ["/unlock"]]
+
+
+def test_gather_advances_all_branches_together(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def branch(api: weir.Endpoint, name: str) -> None:
+        await api.get(name + "1")
+        await api.get(name + "2")
+
+    async def handler(api: weir.Endpoint) -> None:
+        await weir.gather(branch(api, "a"), branch(api, "b"), api.get("c"))
+        await api.get("d")
+
+    assert rounds(handler, monkeypatch) == [["c", "a1", "b1"], ["a2", "b2"], ["d"]]
