@@ -66,7 +66,9 @@ func java(t *testing.T, dir string) string {
 	}
 	for _, b := range behaviours {
 		name := filepath.Join(b.folder, b.folder+".java")
-		put(t, filepath.Join(source, name), read(t, filepath.Join("cases", name)))
+		if file := filepath.Join("cases", name); exists(file) {
+			put(t, filepath.Join(source, name), read(t, file))
+		}
 	}
 	sdk := filepath.Join(dir, scaffold.SDKFolder)
 	put(t, filepath.Join(sdk, "pom.xml"), read(t, "../java/pom.xml"))

@@ -24,9 +24,6 @@ import (
 
 // Limits of one task of a function that awaits.
 const (
-	// MaxWaiting and MaxWaitingBytes bound the rows and timers in all queues. Above them, the sources pause.
-	MaxWaiting      = 20_000
-	MaxWaitingBytes = 64 << 20
 	// MaxSteps and MaxJournalBytes bound the journal of one row or timer.
 	MaxSteps        = 256
 	MaxJournalBytes = 16 << 20
@@ -54,9 +51,8 @@ type awaiter struct {
 	output  element.Watermark
 	run     handlerRun
 
-	waiting, bytes          int
+	backlog                 async.Backlog
 	suspended, maxSuspended int
-	full, pausing           bool
 	startAfter              int64 // the processing time before which no handler starts, because the attempt is about to end
 }
 
@@ -73,6 +69,7 @@ func (o *Operator) openAwaiter(f *manifest.Function) error {
 	a := &awaiter{
 		o: o, function: f, clients: map[string]*endpoint.Client{}, arrived: make(chan struct{}, 1),
 		queues: map[string]*keyQueue{}, changed: map[string]*keyQueue{}, input: start, output: start,
+		backlog: async.Backlog{Checkpoints: o.ctx.Checkpoints, Wake: o.ctx.Wake},
 	}
 	var life context.Context
 	life, a.stop = o.ctx.Life(connector.For(context.Background(), connector.Who{PipelineUID: o.ctx.PipelineUID}))
@@ -110,7 +107,7 @@ func (a *awaiter) close() {
 	for _, client := range a.clients {
 		client.Close()
 	}
-	a.o.ctx.Checkpoints.SetPause(&a.pausing, false)
+	a.backlog.Close()
 }
 
 // Woken implements operator.Waker. It resumes the handlers whose responses have arrived.
@@ -126,14 +123,15 @@ func (o *Operator) Calling() int {
 	if o.awaiter == nil {
 		return 0
 	}
-	return o.awaiter.waiting
+	rows, _ := o.awaiter.backlog.Size()
+	return rows
 }
 
 // Unfinished implements operator.Finisher.
 func (o *Operator) Unfinished() bool { return o.Calling() > 0 }
 
 // Braking implements operator.Brake.
-func (o *Operator) Braking() bool { return o.awaiter != nil && o.awaiter.full }
+func (o *Operator) Braking() bool { return o.awaiter != nil && o.awaiter.backlog.Full() }
 
 func (a *awaiter) resume() error {
 	for _, c := range a.calls.Take() {
@@ -164,9 +162,9 @@ func (a *awaiter) advance() error {
 		}
 	}
 	a.o.meter()
-	a.o.ctx.Meter.MessagesWaiting.Store(int64(a.waiting))
+	a.o.ctx.Meter.MessagesWaiting.Store(int64(a.o.Calling()))
 	a.o.ctx.Meter.RequestsInFlight.Store(int64(a.calls.Flying()))
-	a.throttle()
+	a.backlog.Throttle()
 	w := a.input
 	if hold, ok := a.holds.lowest(); ok {
 		w = element.Watermark{Time: min(hold, w.Time)}
@@ -176,19 +174,6 @@ func (a *awaiter) advance() error {
 	}
 	a.output, a.o.passed = w, w.Time
 	return a.o.ctx.Output.Watermark(w)
-}
-
-// throttle applies backpressure from the limits until half of the backlog is gone. The brake alone is not enough: a task
-// reads up to each requested barrier, so every checkpoint would admit more rows unless the sources pause.
-func (a *awaiter) throttle() {
-	switch {
-	case a.waiting >= MaxWaiting || a.bytes >= MaxWaitingBytes:
-		a.full = true
-	case a.full && a.waiting <= MaxWaiting/2 && a.bytes <= MaxWaitingBytes/2:
-		a.full = false
-		a.o.ctx.Wake()
-	}
-	a.o.ctx.Checkpoints.SetPause(&a.pausing, a.full)
 }
 
 // drain lets suspended handlers complete on the code that started them. The next attempt may run another revision.

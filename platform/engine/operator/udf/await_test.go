@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/async"
 	"github.com/weirstream/weir/platform/engine/operator/operatortest"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 	"github.com/weirstream/weir/platform/record/element"
@@ -176,8 +177,9 @@ func (r *awaitRig) verifySessions(rows []operatortest.Row, want map[string][]str
 	if late := r.meter.LateRecords.Load(); late > 0 {
 		r.t.Errorf("%d rows were emitted behind the watermark", late)
 	}
-	if last := r.marks[len(r.marks)-1].Time; last != element.MaxTime || r.Unfinished() || r.awaiter.bytes != 0 {
-		r.t.Errorf("at the end, the watermark is %d and %d causes with %d bytes wait", last, r.Calling(), r.awaiter.bytes)
+	_, bytes := r.awaiter.backlog.Size()
+	if last := r.marks[len(r.marks)-1].Time; last != element.MaxTime || r.Unfinished() || bytes != 0 {
+		r.t.Errorf("at the end, the watermark is %d and %d causes with %d bytes wait", last, r.Calling(), bytes)
 	}
 }
 
@@ -277,14 +279,14 @@ func TestDivergenceOnReplayIsADeadLetter(t *testing.T) {
 func TestABacklogPausesTheSourcesButNotBarriers(t *testing.T) {
 	r := openAwaiting(t, plan{function: "cached"})
 	control := &operator.CheckpointControl{PauseChanged: func() {}}
-	r.ctx.Checkpoints = control
-	r.send(0, slices.Repeat([]operatortest.Row{operatortest.Of(1, "a", int64(1))}, MaxWaiting)...)
+	r.awaiter.backlog.Checkpoints = control
+	r.send(0, slices.Repeat([]operatortest.Row{operatortest.Of(1, "a", int64(1))}, async.MaxBacklogRows)...)
 	if !r.Braking() || !control.Paused() {
 		t.Fatalf("with %d rows waiting: braking %t, paused %t", r.Calling(), r.Braking(), control.Paused())
 	}
 	restored := openAwaiting(t, plan{function: "cached", segments: [][]state.Entry{r.barrier()}})
-	if restored.Calling() != MaxWaiting || !restored.Braking() {
-		t.Errorf("%d rows were restored, want %d and backpressure", restored.Calling(), MaxWaiting)
+	if restored.Calling() != async.MaxBacklogRows || !restored.Braking() {
+		t.Errorf("%d rows were restored, want %d and backpressure", restored.Calling(), async.MaxBacklogRows)
 	}
 	if r.close(); control.Paused() {
 		t.Error("the sources are still paused after Close")

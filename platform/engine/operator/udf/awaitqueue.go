@@ -16,6 +16,9 @@ type keyQueue struct {
 	Running *cause   `json:"running,omitempty"` // its handler has started
 	Rows    []*cause `json:"rows,omitempty"`    // in arrival order
 	Timers  []*cause `json:"timers,omitempty"`  // in order of time
+	// Reached is the input watermark at the last barrier. The input watermark restarts after a restore, but a timer that
+	// the waiting causes set before Reached must still fire ahead of later rows.
+	Reached int64 `json:"reached"`
 
 	key         string
 	hash        uint64
@@ -106,7 +109,7 @@ func (q *keyQueue) findTimer(t state.Timer) (int, bool) {
 func (a *awaiter) queueOf(key []byte, hash uint64) *keyQueue {
 	q := a.queues[string(key)]
 	if q == nil {
-		q = &keyQueue{key: string(key), hash: hash, lastFired: element.MinTime}
+		q = &keyQueue{key: string(key), hash: hash, Reached: element.MinTime, lastFired: element.MinTime}
 		if emptied := a.changed[q.key]; emptied != nil {
 			q.stored = emptied.stored
 		}
@@ -118,21 +121,21 @@ func (a *awaiter) queueOf(key []byte, hash uint64) *keyQueue {
 
 // admit accounts for a cause that was added to a queue.
 func (a *awaiter) admit(q *keyQueue, c *cause) {
-	a.waiting++
+	a.backlog.Add(1, 0)
 	a.holds.add(c.Hold, 1)
 	a.resize(q, c, causeOverhead+len(c.Block)+c.Journal.size())
 }
 
 // release accounts for a cause that was removed from a queue.
 func (a *awaiter) release(q *keyQueue, c *cause) {
-	a.waiting--
+	a.backlog.Add(-1, 0)
 	a.holds.add(c.Hold, -1)
 	a.resize(q, c, -c.size)
 }
 
 func (a *awaiter) resize(q *keyQueue, c *cause, by int) {
 	c.size += by
-	a.bytes += by
+	a.backlog.Add(0, by)
 	a.changed[q.key] = q
 }
 
@@ -142,7 +145,7 @@ func (a *awaiter) addRows(in int, b *batch.Batch) error {
 	var encoder frame.Encoder
 	for i := range b.Len() {
 		row := b.Row(i)
-		c := &cause{Layout: in, Kind: b.Kind(row), Time: b.Time(row), Watermark: a.input.Time, Arrived: now, Hold: a.input.Time}
+		c := &cause{Layout: in, Kind: b.Kind(row), Time: b.Time(row), Arrived: now, Hold: a.input.Time}
 		selection := []int32{int32(row)}
 		c.Block = make([]byte, encoder.Size(b.Schema, b.Columns, selection, 1))
 		encoder.Put(c.Block, b.Schema, b.Columns, selection, 1)
@@ -150,6 +153,7 @@ func (a *awaiter) addRows(in int, b *batch.Batch) error {
 			c.Origin = &position{o.Topic, o.Partition, o.Sequences[row], o.Rows[row]}
 		}
 		q := a.queueOf(keyer.Keys.Bytes[keyer.Keys.Offsets[i]:keyer.Keys.Offsets[i+1]], keyer.Hashes[i])
+		c.Watermark = a.watermarkOf(q)
 		q.Rows = append(q.Rows, c)
 		a.admit(q, c)
 	}
@@ -188,10 +192,7 @@ func (a *awaiter) addTimer(q *keyQueue, t state.Timer, hold int64) {
 	if exists {
 		return
 	}
-	c := &cause{Time: t.Time, Timer: t.Name, Processing: t.Kind == state.ProcessingTime, Watermark: a.input.Time, Arrived: a.o.ctx.Clock(), Hold: hold}
-	if !c.Processing {
-		c.Watermark = max(c.Watermark, t.Time) // the input watermark restarts after a restore
-	}
+	c := &cause{Time: t.Time, Timer: t.Name, Processing: t.Kind == state.ProcessingTime, Watermark: a.watermarkOf(q), Arrived: a.o.ctx.Clock(), Hold: hold}
 	q.Timers = slices.Insert(q.Timers, i, c)
 	a.admit(q, c)
 }
@@ -214,15 +215,13 @@ func (a *awaiter) changeTimer(t state.Timer, set bool) bool {
 
 // overdue reports whether time has passed a timer that the running handler sets.
 func (a *awaiter) overdue(q *keyQueue, t state.Timer) bool {
-	last := cause{Watermark: q.Running.Watermark, Arrived: element.MinTime}
-	if len(q.Rows) > 0 {
-		last = *q.Rows[len(q.Rows)-1]
-	}
 	if t.Kind == state.ProcessingTime {
-		return t.Time <= last.Arrived
+		return len(q.Rows) > 0 && t.Time <= q.Rows[len(q.Rows)-1].Arrived
 	}
-	return t.Time <= max(last.Watermark, a.input.Time)
+	return t.Time <= a.watermarkOf(q)
 }
+
+func (a *awaiter) watermarkOf(q *keyQueue) int64 { return max(a.input.Time, q.Reached) }
 
 // watermarkHolds counts the waiting causes by the watermark that they hold, in ascending order.
 type watermarkHolds []hold

@@ -68,6 +68,11 @@ func (a *awaiter) barrier(b element.Barrier) error {
 			return err
 		}
 	}
+	for _, q := range a.queues {
+		if q.Reached < a.input.Time {
+			q.Reached, a.changed[q.key] = a.input.Time, q
+		}
+	}
 	for _, q := range a.changed {
 		if err := a.store(q); err != nil {
 			return fmt.Errorf("write state %s: %w", queueState, err)
@@ -128,7 +133,7 @@ func (a *awaiter) restore() error {
 		backend.SetTimer(d.Slot, d.Timer)
 	}
 	if len(a.ready) > 0 {
-		a.throttle()
+		a.backlog.Throttle()
 		a.o.ctx.Wake()
 	}
 	return nil

@@ -1,0 +1,47 @@
+package async
+
+import "github.com/weirstream/weir/platform/engine/operator"
+
+// The limits of the rows that wait for external calls in one task.
+const (
+	MaxBacklogRows  = 20_000
+	MaxBacklogBytes = 64 << 20
+)
+
+// Backlog counts the rows that wait for external calls, and applies backpressure from its limits until half of them are
+// gone. A brake alone is not enough: a task reads up to each requested barrier, so every checkpoint would admit more rows
+// unless the sources pause.
+type Backlog struct {
+	Checkpoints *operator.CheckpointControl
+	Wake        func()
+
+	rows, bytes   int
+	full, pausing bool
+}
+
+// Add changes the counts.
+func (b *Backlog) Add(rows, bytes int) {
+	b.rows += rows
+	b.bytes += bytes
+}
+
+// Size returns the counts.
+func (b *Backlog) Size() (rows, bytes int) { return b.rows, b.bytes }
+
+// Full reports whether the operator must brake.
+func (b *Backlog) Full() bool { return b.full }
+
+// Throttle updates the backpressure after the counts have changed.
+func (b *Backlog) Throttle() {
+	switch {
+	case b.rows >= MaxBacklogRows || b.bytes >= MaxBacklogBytes:
+		b.full = true
+	case b.full && b.rows <= MaxBacklogRows/2 && b.bytes <= MaxBacklogBytes/2:
+		b.full = false
+		b.Wake()
+	}
+	b.Checkpoints.SetPause(&b.pausing, b.full)
+}
+
+// Close resumes the sources.
+func (b *Backlog) Close() { b.Checkpoints.SetPause(&b.pausing, false) }
