@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
+	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -178,7 +179,7 @@ func operatorNumbers(t *tasks.Task, now int64) []metrics.Operator {
 			LiveSegments: m.LiveSegments.Load(), CompactionDebt: m.CompactionDebt.Load(),
 			PendingBytes: m.PendingTransactionBytes.Load(), SpilledBytes: m.SpilledBytes.Load(), Sink: spec.Kind == sink.Kind,
 			GuestCalls: m.GuestCalls.Load(), GuestSeconds: float64(m.GuestNanos.Load()) / 1e9, GuestMemory: m.GuestBytes.Load(), GuestTraps: m.GuestTraps.Load(),
-			Asks: spec.Kind == remote.Kind || spec.Kind == fetch.Kind || udf.Awaits(spec), MessagesWaiting: m.MessagesWaiting.Load(), RequestsInFlight: m.RequestsInFlight.Load(), Quarantined: m.Quarantined.Load(),
+			Asks: spec.Kind == remote.Kind || spec.Kind == fetch.Kind || spec.Kind == predict.Kind || udf.Awaits(spec), MessagesWaiting: m.MessagesWaiting.Load(), RequestsInFlight: m.RequestsInFlight.Load(), Quarantined: m.Quarantined.Load(),
 			Loops: spec.Kind == dispatch.Kind, LoopBytes: m.LoopBytes.Load(),
 		}
 		if c := m.Canary.Load(); c != nil {

@@ -65,7 +65,7 @@ const (
 	LevelViewSources
 	// LevelMemoryLimits is for the memory limits of namespaces, pipelines and queries.
 	LevelMemoryLimits
-	// LevelEndpoints is for graphs with functions that await endpoints.
+	// LevelEndpoints is for graphs with functions that await endpoints, or with ML_PREDICT.
 	LevelEndpoints
 
 	afterHighest
@@ -107,7 +107,7 @@ var brings = [afterHighest]string{
 
 	LevelMemoryLimits: "memory limits of namespaces, pipelines and queries",
 
-	LevelEndpoints: "functions that await endpoints",
+	LevelEndpoints: "functions that await endpoints, and ML_PREDICT",
 }
 
 // Brings describes the features that a level enables.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/predict"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
@@ -58,7 +59,7 @@ func (all *responseStubs) add(text []byte, known []string) error {
 		return fmt.Errorf("invalid @response: %w", err)
 	}
 	if !slices.Contains(known, s.Endpoint) {
-		return fmt.Errorf("invalid @response: the pipeline has no endpoint %q", s.Endpoint)
+		return fmt.Errorf("invalid @response: the pipeline has no endpoint or model %q", s.Endpoint)
 	}
 	*all = append(*all, s)
 	return nil
@@ -102,6 +103,12 @@ func (s *responseStub) response(r *endpoint.Request) endpoint.Response {
 func (p *project) endpointNames() (names []string) {
 	for _, e := range p.file.Endpoints {
 		names = append(names, e.Name.Value)
+	}
+	for i := range p.file.Operators {
+		var c predict.Config
+		if o := &p.file.Operators[i]; o.Kind.Value == predict.Kind && json.Unmarshal(o.Config, &c) == nil {
+			names = append(names, c.Model)
+		}
 	}
 	return names
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/ordering"
 	"github.com/weirstream/weir/platform/engine/operator/over"
+	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
@@ -58,6 +59,7 @@ type labelConfig struct {
 	Name     string          `json:"name"`
 	Function string          `json:"function"`
 	Join     string          `json:"join"`
+	Model    string          `json:"model"`
 	Window   string          `json:"window"`
 	Calls    []aggfunc.Call  `json:"calls"`
 	Places   []aggfunc.Call  `json:"places"`
@@ -100,6 +102,8 @@ func label(o *jobgraph.Operator) string {
 		text = c.Join + " interval join" + joinLabel(o.Key)
 	case temporal.Kind:
 		text = "temporal join" + joinLabel(o.Key)
+	case predict.Kind:
+		text = "model " + c.Model
 	case temporalfilter.Kind:
 		text = "temporal filter"
 	case changelognormalize.Kind:

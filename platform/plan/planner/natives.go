@@ -83,6 +83,9 @@ func (l *logical) native(n *node) {
 	if name == lookupjoin.Kind {
 		config = l.question(n, config)
 	}
+	if c, ok := modelOf(o); ok {
+		config = l.modelConfig(n, c)
+	}
 	if name == project.Kind && len(key) == 0 {
 		p, computes, err = expressions(o.Config, inputs)
 	}

@@ -177,6 +177,8 @@ func (l *lowering) relation(r *query.Relation) *place {
 		return l.match(r, op)
 	case *query.Versions:
 		return l.versions(op)
+	case *query.Predict:
+		return l.predict(r, op)
 	case *query.Apply:
 		return l.apply(r, op)
 	case *query.Unnest:

@@ -108,7 +108,8 @@ type reader struct {
 	views     map[string]*syntax.CreateView
 	ahead     map[string][]syntax.Statement // that make tables and views, by name, as long as they were not come to
 	functions map[string]*query.Function    // by their names in capitals
-	unclear   bool                          // what one of them gives is not known
+	models    map[string]*query.Model
+	unclear   bool // what one of them gives is not known
 	options   options
 	script    *Script
 	outputs   []output
@@ -174,6 +175,9 @@ func (r *reader) statement(s syntax.Statement) {
 	case *syntax.CreateFunction:
 		err = r.function(s)
 		r.unclear = r.unclear || err != nil
+	case *syntax.CreateModel:
+		err = r.createModel(s)
+		r.unclear = r.unclear || err != nil
 	case *syntax.Insert:
 		err = r.insert(s)
 	case *syntax.Show:
@@ -208,7 +212,7 @@ func (r *reader) ask(q *syntax.Query, inner bool) (*query.Relation, *syntax.Erro
 }
 
 func (r *reader) binder() *query.Binder {
-	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Options: query.Options{
+	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, Options: query.Options{
 		Zone: r.options.zone, Once: r.options.once, Span: span, PlanVersion: r.options.version,
 		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, Emit: r.options.windowEmit(),
 	}}

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/outbox"
 	"github.com/weirstream/weir/platform/engine/operator/over"
 	"github.com/weirstream/weir/platform/engine/operator/parked"
+	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/engine/operator/project"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
@@ -173,6 +174,11 @@ var descriptors = []Descriptor{
 		Kind: lookupjoin.Kind, Description: "Lookup join with an external table",
 		Origin: SQL, Plan: lookupjoin.Plan, Level: catalog.LevelRelations,
 		New: func(d Deps) operator.Operator { return lookupjoin.New(d.Lookup) },
+	},
+	{
+		Kind: predict.Kind, Description: "Adds a model's prediction to each row",
+		Origin: SQL, Plan: predict.Plan, Level: catalog.LevelEndpoints,
+		New: func(d Deps) operator.Operator { return predict.New(d.Functions.Endpoints) },
 	},
 	{
 		Kind: temporalfilter.Kind, Description: "Inserts and retracts rows as the current time passes their bounds",

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/join/temporal"
 	"github.com/weirstream/weir/platform/engine/operator/match"
 	"github.com/weirstream/weir/platform/engine/operator/over"
+	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/view"
@@ -39,6 +40,7 @@ var stateBounds = map[string]func(*jobgraph.Operator) StateBound{
 	windowagg.Kind:        always(ByWatermark),
 	sessionagg.Kind:       always(ByWatermark),
 	equijoin.IntervalKind: always(ByWatermark),
+	predict.Kind:          always(ByKeys),
 	temporal.Kind:         always(ByKeys),
 	externalsort.Kind:     always(ByInput),
 	hashjoin.Kind:         always(ByInput),

@@ -43,6 +43,7 @@ type Binder struct {
 	Views   map[string]*syntax.CreateView
 	// Functions are those of modules, by their names in capitals.
 	Functions map[string]*Function
+	Models    map[string]*Model
 	Options   Options
 	// ClockFilters is a result of Query.
 	ClockFilters ClockFilters

@@ -227,6 +227,9 @@ func (b *Binder) tableCall(t *syntax.TableCall, outer *scope) *Relation {
 	if t.Name.Text == "STATE" {
 		return b.state(t)
 	}
+	if t.Name.Text == "ML_PREDICT" {
+		return b.predict(t, outer)
+	}
 	form := windowKinds[t.Name.Text]
 	if form == "" {
 		known := []string{"TUMBLE", "HOP", "CUMULATE", "SESSION"}

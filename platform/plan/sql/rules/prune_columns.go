@@ -147,6 +147,11 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 		n.In = trimmed(op.In, w.copy().read(op.Where).without(own).add(op.Column))
 		out.Columns = append(slices.Clone(n.In.Columns), own...)
 		out.Op = &n
+	case *query.Predict:
+		n := *op
+		own := r.Columns[len(r.Columns)-1:]
+		n.In = trimmed(op.In, w.copy().without(own).add(op.Column))
+		out.Columns, out.Op = append(slices.Clone(n.In.Columns), own...), &n
 	case *query.Apply:
 		n := *op
 		n.In = nil

@@ -60,7 +60,7 @@ func (p pusher) push(r *query.Relation, conditions []*expr.Node) (out *query.Rel
 func passingColumns(r *query.Relation) func(id string) bool {
 	var keys []string
 	switch op := r.Op.(type) {
-	case *query.Windows, *query.Unnest, *query.Repeat, *query.Versions, *query.TemporalFilter:
+	case *query.Windows, *query.Unnest, *query.Repeat, *query.Predict, *query.Versions, *query.TemporalFilter:
 		return columnOf(op.Inputs()[0])
 	case *query.Group:
 		keys = op.Keys

@@ -391,6 +391,10 @@ func (p *parser) tableArgument() TableArgument {
 				a.Partition = []Expr{p.expr()}
 			}
 		}
+	case p.is("MODEL") && (p.ahead(1).kind == word || p.ahead(1).kind == quoted):
+		p.at++
+		name := p.modelName()
+		a.Model = &name
 	case p.is("DESCRIPTOR") && p.ahead(1).is("("):
 		p.at++
 		a.Descriptor = p.names("a column")

@@ -209,6 +209,8 @@ func (p *parser) create(from Span) Statement {
 		}
 		t.Span = from.to(p.last())
 		return t
+	case p.eat("MODEL"):
+		return p.createModel(from, replace)
 	case p.eat("FUNCTION"):
 		return p.function(from)
 	case p.eat("AGGREGATE", "FUNCTION"):

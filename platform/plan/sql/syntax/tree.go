@@ -301,6 +301,7 @@ type TableArgument struct {
 	Table      Table
 	Partition  []Expr
 	Descriptor []Name
+	Model      *Name
 	Value      Expr
 }
 

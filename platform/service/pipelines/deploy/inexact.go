@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
@@ -23,6 +24,8 @@ func inexactFeatures(r *result) []string {
 		switch {
 		case o.Kind == lookupjoin.Kind:
 			found["a lookup join"] = true
+		case o.Kind == predict.Kind:
+			found["a model"] = true
 		case o.Kind == udf.Kind:
 			found["a keyed or table function"] = true
 		case backfill.IsScan(o), lineage.ConnectorOf(o).Kind == "kafka" && backfill.IsBounded(o):

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
+	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -71,7 +72,7 @@ func onlyWaits(g *jobgraph.Graph) bool {
 			return kind != connectors.Topic || !source.OnlyWaits(o.Config)
 		case sink.Kind:
 			return kind != connectors.Topic
-		case view.Kind, lookupjoin.Kind:
+		case view.Kind, lookupjoin.Kind, predict.Kind:
 			return true
 		}
 		d, _ := registry.Lookup(o.Kind)

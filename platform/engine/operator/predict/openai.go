@@ -1,0 +1,115 @@
+package predict
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
+)
+
+// A prediction is a tag, followed by its value.
+const (
+	tagNull   = iota
+	tagValue  // UTF-8, or little-endian float32 values
+	tagFailed // the reason
+)
+
+const maxQuotedBytes = 300
+
+type message struct {
+	Role    string `json:"role"`
+	Content string `json:"content"`
+}
+
+// request returns the request for one input.
+func (c *Config) request(input string) (*endpoint.Request, error) {
+	body := map[string]any{}
+	for name, value := range c.Parameters {
+		body[name] = value
+	}
+	switch {
+	case c.Task == Embedding:
+		body["input"], body["encoding_format"] = input, "float"
+	case c.SystemPrompt == "":
+		body["messages"] = []message{{"user", input}}
+	default:
+		body["messages"] = []message{{"system", c.SystemPrompt}, {"user", input}}
+	}
+	encoded, err := json.Marshal(body)
+	return &endpoint.Request{Endpoint: c.Model, Method: http.MethodPost, Headers: map[string]string{"Content-Type": "application/json"}, Body: encoded}, err
+}
+
+// prediction converts a response. It returns an error if the response shows that no row can succeed.
+func (c *Config) prediction(r endpoint.Response) ([]byte, error) {
+	var err error
+	switch s := r.Status; {
+	case s == http.StatusUnauthorized, s == http.StatusForbidden, s == http.StatusNotFound, s == http.StatusMethodNotAllowed, s/100 == 3:
+		return nil, fmt.Errorf("model %s: %w; check its endpoint, api-key and model options: %w", c.Model, statusError(r), connector.ErrPermanent)
+	case r.Error != "":
+		err = errors.New(r.Error)
+	case s/100 != 2:
+		err = statusError(r)
+	default:
+		var value []byte
+		if value, err = decodeResponse(c.Task, r.Body); err == nil {
+			return append([]byte{tagValue}, value...), nil
+		}
+	}
+	return fmt.Appendf([]byte{tagFailed}, "model %s: %v", c.Model, err), nil
+}
+
+func statusError(r endpoint.Response) error {
+	var body struct {
+		Error struct {
+			Message string `json:"message"`
+		} `json:"error"`
+	}
+	if json.Unmarshal(r.Body, &body) != nil || body.Error.Message == "" {
+		body.Error.Message = string(r.Body)
+	}
+	return fmt.Errorf("status %d: %.*q", r.Status, maxQuotedBytes, body.Error.Message)
+}
+
+func decodeResponse(task Task, body []byte) ([]byte, error) {
+	var r struct {
+		Choices []struct {
+			Message struct {
+				Content *string `json:"content"`
+			} `json:"message"`
+		} `json:"choices"`
+		Data []struct {
+			Embedding []float32 `json:"embedding"`
+		} `json:"data"`
+	}
+	if err := json.Unmarshal(body, &r); err != nil {
+		return nil, fmt.Errorf("invalid response: %w", err)
+	}
+	if task == Completion && len(r.Choices) > 0 && r.Choices[0].Message.Content != nil {
+		return []byte(*r.Choices[0].Message.Content), nil
+	}
+	if task == Embedding && len(r.Data) > 0 && len(r.Data[0].Embedding) > 0 {
+		return binary.Append(nil, binary.LittleEndian, r.Data[0].Embedding)
+	}
+	return nil, fmt.Errorf("the response contains no %s: %.*q", task, maxQuotedBytes, body)
+}
+
+// appendPrediction adds a prediction that has not failed to the result column.
+func appendPrediction(column *frame.ColumnBuilder, task Task, prediction []byte) {
+	switch value := prediction[1:]; {
+	case prediction[0] == tagNull:
+		column.AppendNull()
+	case task == Completion:
+		column.AppendBytes(value)
+	default:
+		column.AppendList()
+		for ; len(value) >= 4; value = value[4:] {
+			column.Child(0).AppendFloat32(math.Float32frombits(binary.LittleEndian.Uint32(value)))
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package predict
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+const headerBytes = 12
+
+// MaxRowBytes is the size limit of an input row, which must fit into a state value.
+const MaxRowBytes = state.MaxValueBytes - headerBytes
+
+// marker is a timer that the key has while its queue is stored, so that a restore finds the key.
+var marker = state.Timer{Kind: state.EventTime, Time: element.MinTime + 1}
+
+// storage tracks the copy of the queue in keyed state.
+type storage struct {
+	key      []byte // nil before the first row
+	hash     uint64
+	from, to uint64 // the stored sequence numbers; to is exclusive
+	next     uint64
+}
+
+func (o *Operator) rememberKey(b *batch.Batch) error {
+	if o.stored.key != nil || b.Len() == 0 {
+		return nil
+	}
+	keyer, err := batch.NewKeyer(b.Schema, o.ctx.Key[0])
+	if err == nil {
+		err = keyer.Encode(b)
+	}
+	if err != nil {
+		return err
+	}
+	o.stored.key, o.stored.hash = bytes.Clone(keyer.Keys.Bytes[:keyer.Keys.Offsets[1]]), keyer.Hashes[0]
+	return nil
+}
+
+// Barrier writes the changes of the queue to keyed state.
+func (o *Operator) Barrier(element.Barrier) (operator.Snapshot, error) {
+	if s := &o.stored; s.from < s.to || len(o.queue) > 0 {
+		if err := o.store(); err != nil {
+			return operator.Snapshot{}, fmt.Errorf("store the queue of model %s: %w", o.config.Model, err)
+		}
+	}
+	return operator.Snapshot{Keyed: o.ctx.State.Freeze()}, nil
+}
+
+func (o *Operator) store() error {
+	s, backend := &o.stored, o.ctx.State
+	slot := backend.Resolve(state.Keys{Bytes: s.key, Offsets: []int32{0, int32(len(s.key))}}, []uint64{s.hash}, nil)[0]
+	first := s.next - uint64(len(o.queue))
+	for sequence := s.from; sequence < min(s.to, first); sequence++ {
+		backend.DeleteEntry(slot, queueState, binary.BigEndian.AppendUint64(nil, sequence))
+	}
+	if s.from, s.to = first, s.next; len(o.queue) == 0 {
+		backend.DeleteTimer(slot, marker)
+		return nil
+	}
+	backend.SetTimer(slot, marker)
+	var value []byte
+	for _, e := range o.queue {
+		if e.stored {
+			continue
+		}
+		value = binary.LittleEndian.AppendUint64(value[:0], uint64(e.time))
+		value = append(binary.LittleEndian.AppendUint32(value, uint32(len(e.row))), e.row...)
+		if len(value)+len(e.prediction) <= state.MaxValueBytes { // a larger prediction is requested again after a restart
+			value = append(value, e.prediction...)
+		}
+		if err := backend.PutEntry(slot, queueState, binary.BigEndian.AppendUint64(nil, e.sequence), value); err != nil {
+			return err
+		}
+		e.stored = true
+	}
+	return nil
+}
+
+// restore loads the stored queue. Its rows hold back all watermarks, which restart with the attempt.
+func (o *Operator) restore() error {
+	due := o.ctx.State.Due(state.EventTime, marker.Time, 1, nil)
+	if len(due) == 0 {
+		return nil
+	}
+	key, hash := o.ctx.State.Key(due[0].Slot)
+	o.stored.key, o.stored.hash = bytes.Clone(key), hash
+	for sequence, value := range o.ctx.State.Scan(due[0].Slot, queueState, nil) {
+		if len(sequence) != 8 || len(value) < headerBytes || int(binary.LittleEndian.Uint32(value[8:])) > len(value)-headerBytes {
+			return fmt.Errorf("restore the queue of model %s: %w", o.config.Model, state.ErrDamaged)
+		}
+		value = bytes.Clone(value)
+		end := headerBytes + int(binary.LittleEndian.Uint32(value[8:]))
+		e := &entry{sequence: binary.BigEndian.Uint64(sequence), time: int64(binary.LittleEndian.Uint64(value)), watermark: element.MinTime, row: value[headerBytes:end], stored: true}
+		if end < len(value) {
+			e.prediction = value[end:]
+		}
+		o.add(e)
+	}
+	o.stored.from, o.stored.to = o.stored.next-uint64(len(o.queue)), o.stored.next
+	o.backlog.Throttle()
+	o.ctx.Wake()
+	return nil
+}

@@ -1,0 +1,80 @@
+package query
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/engine/operator/predict"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+)
+
+// Model is a model that a script has created.
+type Model struct {
+	Name   string
+	At     syntax.Span
+	Output Field
+	// Configure returns the operator's configuration for the CONFIG argument of a call.
+	Configure func(settings []syntax.Option) (predict.Config, *syntax.Error)
+}
+
+const predictForm = "use ML_PREDICT(TABLE t, MODEL m, DESCRIPTOR(column))"
+
+// predict binds ML_PREDICT.
+func (b *Binder) predict(t *syntax.TableCall, outer *scope) *Relation {
+	named := windowArguments{names: map[string]int{"input": 0, "model": 1, "args": 2, "config": 3}}
+	args := named.order(t)
+	if len(args) < 3 || len(args) > 4 || slices.Contains(args, nil) || args[0].Table == nil || args[1].Model == nil || args[2].Descriptor == nil {
+		fail(t, predictForm, "ML_PREDICT requires a table, a model and a column")
+	}
+	name := args[1].Model
+	model := b.Models[name.Text]
+	if model == nil {
+		fail(name, orElse(nearest.Suggest(name.Text, slices.Collect(maps.Keys(b.Models))), "declare it with CREATE MODEL in the same script"), "model %s not found", name.Text)
+	}
+	if len(args[0].Partition) > 0 {
+		fail(args[0].Partition[0], "remove PARTITION BY", "the input of ML_PREDICT cannot be partitioned")
+	}
+	in, s := b.from(args[0].Table, outer)
+	if in.Changes {
+		fail(args[0], "call the model before the aggregation or join", "ML_PREDICT requires an append-only input, but this input contains retractions")
+	}
+	if n := len(args[2].Descriptor); n != 1 {
+		fail(args[2], predictForm, "model %s has 1 input column, but DESCRIPTOR lists %d", model.Name, n)
+	}
+	column := must(s.Column(args[2].Descriptor))
+	if !column.Type.Kind.Text() || in.Find(column.Name) == nil {
+		fail(args[2], "pass a STRING column of the table; convert other types with CAST in a subquery", "model %s takes a STRING, but column %s has type %s", model.Name, args[2].Descriptor[0].Text, column.Type.Plain())
+	}
+	var settings []syntax.Option
+	if len(args) == 4 {
+		settings = predictSettings(args[3])
+	}
+	op := &Predict{In: in, Column: column.Name, Model: model, Config: must(model.Configure(settings))}
+	output := model.Output.Name
+	for i := 0; slices.ContainsFunc(in.Columns, func(c Column) bool { return c.Name == output }); i++ { // as in Flink
+		output = model.Output.Name + strconv.Itoa(i)
+	}
+	columns := append(slices.Clone(in.Columns), Column{ID: b.id(output), Name: output, Type: model.Output.Type})
+	return &Relation{Columns: columns, Bounded: in.Bounded, Window: in.Window, Op: op}
+}
+
+func predictSettings(a *syntax.TableArgument) (settings []syntax.Option) {
+	const hint = "use MAP['name', 'value', ...]"
+	items, ok := a.Value.(*syntax.Items)
+	if !ok || items.Kind != "MAP" || len(items.List)%2 != 0 {
+		fail(a, hint, "the configuration of ML_PREDICT must be a map")
+	}
+	text := func(e syntax.Expr) string {
+		literal, ok := e.(*syntax.Literal)
+		if !ok || literal.Kind != "TEXT" {
+			fail(e, hint, "the configuration of ML_PREDICT must consist of string literals")
+		}
+		return literal.Text
+	}
+	for pair := range slices.Chunk(items.List, 2) {
+		settings = append(settings, syntax.Option{Span: pair[0].At(), Key: text(pair[0]), Value: text(pair[1])})
+	}
+	return settings
+}

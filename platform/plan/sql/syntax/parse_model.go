@@ -1,0 +1,46 @@
+package syntax
+
+// CreateModel is CREATE MODEL.
+type CreateModel struct {
+	sentence
+	Name          Name
+	IfMissing     bool
+	Replace       bool
+	Input, Output []ColumnDefinition
+	Options       []Option
+}
+
+// createModel parses what follows CREATE [OR REPLACE] [TEMPORARY] MODEL.
+func (p *parser) createModel(from Span, replace bool) Statement {
+	m := &CreateModel{Replace: replace, IfMissing: p.eat("IF", "NOT", "EXISTS")}
+	m.Name = p.modelName()
+	p.comment()
+	p.expect("INPUT")
+	m.Input = p.modelColumns()
+	p.expect("OUTPUT")
+	m.Output = p.modelColumns()
+	p.comment()
+	p.expect("WITH")
+	m.Options = p.options()
+	m.Span = from.to(p.last())
+	return m
+}
+
+// modelName parses a model's name and drops its catalog and database.
+func (p *parser) modelName() Name {
+	path := p.path("a model")
+	return path[len(path)-1]
+}
+
+func (p *parser) modelColumns() (columns []ColumnDefinition) {
+	p.expect("(")
+	for more := true; more; more = p.eat(",") {
+		c := ColumnDefinition{Name: p.name("a column")}
+		c.Type = p.typ()
+		p.comment()
+		c.Span = c.Name.to(p.last())
+		columns = append(columns, c)
+	}
+	p.expect(")")
+	return columns
+}
