@@ -36,8 +36,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	var c groupagg.Config
 	if len(keys) == 0 {
 		in = l.one(op.In, in, "all")
-		keys, width, c.Hidden, c.Always = []string{""}, 1, 1, l.once
-		c.KeepEmpty = op.KeepEmpty
+		keys, width, c.Hidden, c.Always = []string{""}, 1, 1, l.once || op.KeepEmpty
 	}
 	out := &place{names: map[string]string{}}
 	taken := map[string]bool{}

@@ -37,7 +37,9 @@ type lowering struct {
 	ttl     int64
 	sources map[*query.Table]*source
 	made    map[string]bool
-	pos     func(syntax.Span) pipelinefile.Pos
+	// valuesOf contains the source of each VALUES, which its consumers share.
+	valuesOf map[*query.Values]*place
+	pos      func(syntax.Span) pipelinefile.Pos
 
 	functions map[string]*query.Function
 	unbounded bool // some source never ends
@@ -141,7 +143,10 @@ func (l *lowering) relation(r *query.Relation) *place {
 	case *query.Scan:
 		return l.scan(r, op)
 	case *query.Values:
-		return l.values(r, op)
+		if l.valuesOf[op] == nil || l.version < planversion.V2 {
+			l.valuesOf[op] = l.values(r, op)
+		}
+		return l.valuesOf[op]
 	case *query.Calc:
 		return l.calc(r, op)
 	case *query.Windows:
@@ -170,7 +175,7 @@ func (l *lowering) relation(r *query.Relation) *place {
 		out.from = l.add(repeat.Kind, repeat.Config{Times: in.names[op.Times]}, []string{in.from}, nil, 0)
 		return &out
 	case *query.TemporalFilter:
-		return l.temporalFilter(op)
+		return l.temporalFilter(r, op)
 	case *query.Over:
 		return l.over(r, op)
 	case *query.Match:

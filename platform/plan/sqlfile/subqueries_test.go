@@ -2,6 +2,7 @@ package sqlfile_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,12 +22,56 @@ func TestSubqueriesAndGuards(t *testing.T) {
 		"SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.k = a.k LIMIT 1)":                            "1",
 		"SELECT id FROM a WHERE id = 1 OR NOT EXISTS (SELECT MAX(k) FROM b WHERE id > 100)":                  "1",
 		"SELECT SUM(10 / v) FILTER (WHERE v <> 0) AS x, COUNT(*) AS n FROM a":                                "4, 3",
+
+		"SELECT a.id, l.id AS b FROM a, LATERAL (SELECT id FROM b WHERE b.k = a.k ORDER BY id LIMIT 1) AS l": "1, 1",
+
+		// Aggregates of no rows.
+		"SELECT id, n FROM a, (SELECT COUNT(*) AS n FROM b WHERE id > 100) AS t":                                  "1, 0|2, 0|3, 0",
+		"SELECT id, n FROM a, (SELECT COUNT(*) AS n FROM b WHERE id > 1) AS t":                                    "1, 2|2, 2|3, 2",
+		"SELECT id, k IN (SELECT MAX(k) FROM b WHERE id > 100) AS x FROM a":                                       "1, null|2, null|3, null",
+		"SELECT id FROM a WHERE v IN (SELECT COUNT(DISTINCT k) FROM b WHERE id > 100)":                            "1",
+		"SELECT id FROM a WHERE id = (SELECT COUNT(*) + 1 FROM b WHERE id > 100)":                                 "1",
+		"SELECT id, (SELECT COALESCE(MAX(k), 7) FROM b WHERE id > 100) AS x FROM a WHERE id = 1":                  "1, 7",
+		"SELECT COUNT(*) AS n FROM a UNION ALL SELECT COUNT(*) FROM b WHERE id > 100":                             "0|3",
+		"SELECT k, COUNT(*) AS n, SUM(id) AS s, FIRST_VALUE(id) AS f FROM a WHERE id > 5 GROUP BY ROLLUP (k)":     "null, 0, null, null",
+		"SELECT GROUPING(k, v) AS g, COUNT(*) FILTER (WHERE v = 0) AS n FROM a WHERE id > 5 GROUP BY CUBE (k, v)": "3, 0",
+		"SELECT COUNT(*) AS n FROM a WHERE id > 5 GROUP BY GROUPING SETS ((), (k), ())":                           "0|0",
+		"SELECT v, COUNT(*) AS n, AVG(id) AS m FROM a GROUP BY ROLLUP (v)":                                        "0, 1, 1|5, 2, 2|null, 3, 2",
+		"SELECT v, COUNT(*) AS n FROM a GROUP BY v, ROLLUP (v)":                                                   "0, 1|0, 1|5, 2|5, 2",
+		"SELECT id, (SELECT COUNT(*) FROM b WHERE b.k = a.k GROUP BY GROUPING SETS (())) AS n FROM a":             "1, 2|2, 0|3, 0",
+		"SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.k = a.k GROUP BY ROLLUP (b.k))":                   "1|2|3",
+
+		// Subqueries that would fail without their guards.
+		"SELECT id FROM a WHERE v = 0 OR EXISTS (SELECT 1 FROM b WHERE b.id = 10 / a.v)":                              "1|2|3",
+		"SELECT id FROM a WHERE v = 0 OR 15 / v IN (SELECT id FROM b)":                                                "1",
+		"SELECT id FROM a WHERE v = 0 OR 25 / v NOT IN (SELECT k FROM b)":                                             "1",
+		"SELECT id, CASE WHEN v <> 0 THEN (SELECT COUNT(*) FROM b WHERE b.id = 10 / a.v) END AS n FROM a":             "1, null|2, 1|3, 1",
+		"SELECT id, IF(v = 0, -1, (SELECT MAX(b.id) FROM b WHERE b.id < 10 / a.v)) AS n FROM a":                       "1, -1|2, 1|3, 1",
+		"SELECT id, COALESCE(NULLIF(v, 5), (SELECT b.id + 10 / a.v FROM b WHERE b.id = 5)) AS n FROM a":               "1, 0|2, 7|3, 7",
+		"SELECT id, CASE WHEN k <> 1 THEN (SELECT b.id FROM b WHERE b.k = a.k) ELSE 0 END AS n FROM a":                "1, 0|2, null|3, 0",
+		"SELECT id, CASE WHEN v > 9 THEN (SELECT id FROM b) ELSE 0 END AS n FROM a":                                   "1, 0|2, 0|3, 0",
+		"SELECT SUM(CASE WHEN v <> 0 THEN (SELECT MAX(id) FROM b WHERE b.id = 10 / a.v) END) AS n FROM a":             "4",
+		"SELECT v, CASE WHEN v <> 0 THEN (SELECT COUNT(*) FROM b WHERE b.id <= 10 / a.v) END AS n FROM a GROUP BY v":  "0, null|5, 2",
+		"SELECT a.id FROM a JOIN b ON a.id = b.id AND (v = 0 OR EXISTS (SELECT 1 FROM b AS c WHERE c.id = 10 / a.v))": "1|2",
 	} {
 		for _, mode := range []string{"streaming", "batch"} {
 			t.Run(mode+"/"+sql, func(t *testing.T) {
 				requireRows(t, "SET 'execution.runtime-mode' = '"+mode+"';\n"+tables+sql, strings.Split(want, "|"))
 			})
 		}
+	}
+}
+
+func TestGuardedScalarSubqueryFailsOnlyWhereItIsUsed(t *testing.T) {
+	got, err := run(t, `SET 'execution.runtime-mode' = 'batch';
+		WITH a (k) AS (VALUES (1), (2), (3)), b (id, k) AS (VALUES (1, 1), (2, 1), (3, 2), (4, 3), (5, 3))
+		SELECT k, CASE WHEN k = 3 OR (SELECT COUNT(*) FROM b WHERE b.k = a.k) = 1 THEN (SELECT id FROM b WHERE b.k = a.k) END AS id FROM a`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	slices.Sort(got.rows)
+	if !slices.Equal(got.rows, []string{"1, null", "2, 3"}) || len(got.dead) != 1 || !strings.Contains(got.dead[0], "a scalar subquery returned 2 rows") {
+		t.Errorf("rows %q and dead letters %q, want a dead letter for k = 3 only", got.rows, got.dead)
 	}
 }
 

@@ -41,9 +41,14 @@ func (t *table) acceptsUpdates() bool {
 	return err == nil && (slices.Contains(traits.Takes, connector.Retract) || len(t.Key) > 0 && slices.Contains(traits.Takes, connector.Upsert))
 }
 
-func (l *lowering) temporalFilter(op *query.TemporalFilter) *place {
+func (l *lowering) temporalFilter(r *query.Relation, op *query.TemporalFilter) *place {
 	in := l.relation(op.In)
-	out := *in
-	out.from = l.add(temporalfilter.Kind, temporalfilter.Config{Condition: in.rename(op.Condition)}, []string{in.from}, in.all(op.Keys), 0)
-	return &out
+	marks := r.Columns[len(r.Columns)-len(op.Marks):]
+	out := in.with(marks)
+	c := temporalfilter.Config{Condition: in.rename(op.Condition)}
+	for i, condition := range op.Marks {
+		c.Marks = append(c.Marks, temporalfilter.Mark{Condition: in.rename(condition), As: out.names[marks[i].ID]})
+	}
+	out.from = l.add(temporalfilter.Kind, c, []string{in.from}, in.all(op.Keys), 0)
+	return out
 }

@@ -60,9 +60,26 @@ func TestTemporalFiltersFollowTheClock(t *testing.T) {
 		},
 		"SELECT a.n FROM events AS a JOIN events AS b ON a.n = b.n AND b.ts > NOW() - INTERVAL '10' SECOND":                        recent,
 		"SELECT a.n FROM events AS a LEFT JOIN events AS b ON a.n = b.n AND b.ts > NOW() - INTERVAL '10' SECOND WHERE b.n IS NULL": each(func(_, age int) bool { return age >= 10 }),
-		// A global aggregate keeps its row when all rows have expired. Row 0 makes sure that it has one from the start.
-		"SELECT COUNT(*) + COALESCE(MAX(n), 100) FROM events WHERE ts > NOW() - INTERVAL '10' SECOND OR n = 0 AND NOW() < TIMESTAMP '2000-01-01 00:00:08'": func(arrived, now int) []int {
-			rows := each(func(n, age int) bool { return age < 10 || n == 0 && now < 8 })(arrived, now)
+		// The current time is read indirectly.
+		"SELECT n FROM (SELECT n, ts, NOW() AS t FROM events) AS x WHERE ts > t - INTERVAL '10' SECOND":                          recent,
+		"SELECT n FROM (SELECT n, f AS g FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events) AS x) AS y WHERE g": recent,
+		from + "ts > (SELECT NOW() - INTERVAL '10' SECOND)":                                                                      recent,
+		"WITH p AS (SELECT NOW() - INTERVAL '10' SECOND AS cutoff) SELECT n FROM events, p WHERE ts > cutoff":                    recent,
+		"WITH p AS (SELECT NOW() - INTERVAL '10' SECOND AS cutoff) SELECT n FROM events JOIN p ON ts > cutoff":                   recent,
+		// The condition is in an aggregation.
+		"SELECT n FROM events GROUP BY n HAVING COUNT(*) FILTER (WHERE ts > NOW() - INTERVAL '10' SECOND) = 1":         recent,
+		"SELECT n FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events) AS x GROUP BY n, f HAVING NOT f": each(func(_, age int) bool { return age >= 10 }),
+		`SELECT COUNT(*) * 10000 + SUM(CASE WHEN n = 0 THEN 0 WHEN TIMESTAMPADD(SECOND, n / n, ts) > NOW() THEN 100 ELSE 0 END) +
+			COUNT(*) FILTER (WHERE ts > NOW() - INTERVAL '10' SECOND) FROM events`: func(arrived, now int) []int {
+			future := each(func(n, age int) bool { return n > 0 && age < 1 })
+			return []int{arrived*10000 + len(future(arrived, now))*100 + len(recent(arrived, now))}
+		},
+		"SELECT COUNT(*) FILTER (WHERE t < NOW()) FROM (SELECT LAST_VALUE(ts) AS t FROM events GROUP BY MOD(n, 5)) AS x": func(arrived, now int) []int {
+			return []int{len(each(func(n, age int) bool { return n+5 >= arrived && age > 0 })(arrived, now))}
+		},
+		// A global aggregate has a row before any row passes the filter, and after all rows have expired.
+		"SELECT COUNT(*) + COALESCE(MAX(n), 100) FROM events WHERE ts > NOW() - INTERVAL '10' SECOND AND n > 20": func(arrived, now int) []int {
+			rows := each(func(n, age int) bool { return age < 10 && n > 20 })(arrived, now)
 			if len(rows) == 0 {
 				return []int{100}
 			}
@@ -147,11 +164,13 @@ func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
 		{"SET 'pipeline.plan-version' = '1';" + view + "SELECT city" + recent, false, ""},
 		{"SET 'execution.runtime-mode' = 'batch'; SELECT city" + recent, false, ""},
 		{view + "SELECT city FROM sales WHERE HOUR(sold_at) = HOUR(NOW())", false, "this form of condition is not supported"},
-		{view + "SELECT city FROM (SELECT city, sold_at, NOW() AS n FROM sales) AS x WHERE sold_at > n", false, "this form of condition is not supported"},
-		{view + "SELECT city FROM (SELECT city, sold_at > NOW() AS f FROM sales) AS x WHERE f", false, "this form of condition is not supported"},
-		{view + "SELECT city FROM sales WHERE sold_at > (SELECT NOW())", false, "this form of condition is not supported"},
-		{view + "SELECT city, COUNT(*) FILTER (WHERE sold_at > NOW()) AS n FROM sales GROUP BY city", false, "this form of condition is not supported"},
-		{view + "SELECT SUM(CASE WHEN sold_at > NOW() THEN 1 ELSE 0 END) AS n FROM sales", false, "this form of condition is not supported"},
+		{view + "SELECT city FROM (SELECT city, sold_at, NOW() AS n FROM sales) AS x WHERE sold_at > n", true, ""},
+		{view + "SELECT city FROM (SELECT city, sold_at > NOW() AS f FROM sales) AS x WHERE f", true, ""},
+		{view + "SELECT city FROM sales WHERE sold_at > (SELECT NOW())", true, ""},
+		{view + "SELECT city FROM sales WHERE sold_at > (SELECT MAX(NOW()) FROM sales)", false, "this form of condition is not supported"},
+		{view + "SELECT COUNT(*) FILTER (WHERE HOUR(NOW()) < 12) AS n FROM sales", false, "this form of condition is not supported"},
+		{view + "SELECT city, COUNT(*) FILTER (WHERE sold_at > NOW()) AS n FROM sales GROUP BY city", true, ""},
+		{view + "SELECT SUM(CASE WHEN sold_at > NOW() THEN 1 ELSE 0 END) AS n FROM sales", true, ""},
 		{view + "SELECT city, MAX(NOW()) AS updated FROM sales GROUP BY city", false, ""},
 		{view + "SELECT COUNT(*) AS n" + recent + " GROUP BY TUMBLE(sold_at, INTERVAL '1' MINUTE)", false, "not a time attribute"},
 	} {

@@ -39,9 +39,26 @@ func operators() []Function {
 
 		{Name: "PRESENT", least: 1, most: 1, run: byRow(present), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Null(), nil }},
 		{Name: "REQUIRED", least: 2, most: 2, run: everyRow(required), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Or(false), nil }},
+		{Name: SingleRow, least: 2, most: 2, run: everyRow(singleRow), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Null(), nil }},
 
 		{Name: castName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: tryCastName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
+	}
+}
+
+// SingleRow is the function that returns the value of a scalar subquery, given that value and the number of rows that the
+// subquery returned. It fails if there are several rows.
+const SingleRow = "SINGLE ROW"
+
+func singleRow(e *Eval, u *unit, i int32, a []*Vector) {
+	switch {
+	case !a[1].Null(i) && a[1].Ints[i] > 1:
+		e.fail(i, "a scalar subquery returned %d rows", a[1].Ints[i])
+		u.null(e, i)
+	case a[0].Null(i):
+		u.null(e, i)
+	default:
+		u.out.copyRow(u.storage, a[0], i)
 	}
 }
 

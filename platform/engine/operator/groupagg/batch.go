@@ -54,6 +54,9 @@ func (o *Operator) mergePartial(rows *aggfunc.Rows) error {
 
 // EndOfInput emits the final results, including the result of a global aggregate over no rows.
 func (o *Operator) EndOfInput(int) error {
+	if !o.config.AtEnd {
+		return o.Woken()
+	}
 	empty := o.config.Always && !o.answered
 	o.answered = o.config.Always
 	if empty {
@@ -62,24 +65,15 @@ func (o *Operator) EndOfInput(int) error {
 			break
 		}
 	}
-	if o.config.AtEnd {
-		if err := state.Each(o.ctx.State, o.ctx.Clock, o.closeGroup); err != nil {
-			return err
-		}
-		if err := o.emit(); err != nil {
-			return err
-		}
+	if err := state.Each(o.ctx.State, o.ctx.Clock, o.closeGroup); err != nil {
+		return err
 	}
-	if !empty {
-		return nil
+	if err := o.emit(); err != nil || !empty {
+		return err
 	}
 	if err := o.set.Write(make([]byte, o.set.Width()), &aggfunc.Held{}, 0, o.out, 0); err != nil {
 		return err
 	}
-	if o.config.AtEnd {
-		o.out.EndRow(batch.NoTime)
-	} else {
-		o.out.EndChange(batch.NoTime, batch.Insert)
-	}
+	o.out.EndRow(batch.NoTime)
 	return o.emit()
 }

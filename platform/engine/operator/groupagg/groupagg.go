@@ -29,10 +29,8 @@ type Config struct {
 	Changes bool           `json:"changes,omitempty"` // the input takes rows back
 	// Hidden are key columns that are no part of the output.
 	Hidden int `json:"hidden,omitempty"`
-	// Always: there is a result even if no row ever came, of one group for all rows.
+	// Always is set if a global aggregate has a result even while it has no input rows.
 	Always bool `json:"always,omitempty"`
-	// KeepEmpty is set if a group keeps a result after all its rows have been retracted.
-	KeepEmpty bool `json:"keep_empty,omitempty"`
 	// Closes is the key column with the time of the window: then there is one result, when it ends.
 	Closes string `json:"closes,omitempty"`
 	// Emit adds early and late results to a window.
@@ -149,6 +147,7 @@ type Operator struct {
 	hidden  []bool // by group: its window has no result yet; nil unless windows have several results
 
 	answered bool // a global aggregate has emitted its final result
+	started  bool // Woken has run
 
 	folders aggfunc.Folders // nil: no function of a module can be asked
 	refused bool            // rows of the batch, by one of those
@@ -201,6 +200,9 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	}
 	if o.config.Closes == "" && !o.config.AtEnd {
 		o.openExpiry()
+		if o.config.Always {
+			ctx.Wake()
+		}
 		return nil
 	}
 	keys, err := in.Project(ctx.Key[0]...)
@@ -326,7 +328,7 @@ func (o *Operator) begin(b *batch.Batch) {
 	o.had = o.had[:0]
 	for _, slot := range o.table.Slots {
 		isNew := false
-		if o.config.KeepEmpty {
+		if o.config.keepsEmpty() {
 			_, stored := s.Get(slot, accumulators)
 			isNew = !stored
 		}
@@ -358,7 +360,7 @@ func (o *Operator) begin(b *batch.Batch) {
 // hasResult reports whether a group with these accumulators is part of the output.
 func (o *Operator) hasResult(acc []byte) bool {
 	n := aggfunc.Count(acc)
-	return n > 0 || n == 0 && o.config.KeepEmpty
+	return n > 0 || n == 0 && o.config.keepsEmpty()
 }
 
 // write gives the result of every group that has rows: what ceases to hold before
@@ -387,7 +389,7 @@ func (o *Operator) write(b *batch.Batch, kind batch.Kind, shelves aggfunc.Shelve
 // forget drops groups without rows. One that had more taken out than in stays: what
 // is missing may still come.
 func (o *Operator) forget() {
-	if o.config.KeepEmpty || !o.config.Changes && !o.refused {
+	if o.config.keepsEmpty() || !o.config.Changes && !o.refused {
 		return
 	}
 	for g, acc := range o.rows.Accs {

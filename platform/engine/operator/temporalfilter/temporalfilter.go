@@ -21,13 +21,13 @@ const (
 
 	digestBytes = 16
 	countBytes  = 8
-	statusBytes = 17
+	statusBytes = 24
 )
 
 // status describes the rows of a key.
 type status struct {
-	visible bool  // the rows are in the result
-	due     int64 // the time of the key's timer, or never
+	truth   uint64 // a bit for each condition that is true
+	due     int64  // the time of the key's timer, or never
 	entries int64
 }
 
@@ -35,13 +35,13 @@ func (st *status) timer() state.Timer { return state.Timer{Kind: state.Processin
 
 // Operator filters one input by the current time.
 type Operator struct {
-	ctx      *operator.Context
-	config   Config
-	schedule *schedule
-	keyer    *batch.Keyer
-	format   *packed.Format
-	samples  *batch.Builder // one row of each key whose timer has fired
-	out      *batch.Builder
+	ctx       *operator.Context
+	config    Config
+	schedules []*schedule // by condition
+	keyer     *batch.Keyer
+	format    *packed.Format
+	samples   *batch.Builder // one row of each key whose timer has fired
+	out       *batch.Builder
 
 	slots   []state.Slot
 	firings []state.Firing
@@ -58,13 +58,51 @@ func (o *Operator) Open(ctx *operator.Context) error {
 		return fmt.Errorf("read configuration: %w", err)
 	}
 	in := ctx.Inputs[0]
-	o.ctx, o.format, o.samples, o.out = ctx, packed.New(in), batch.NewBuilder(in), batch.NewBuilder(in)
-	var err error
+	out, err := o.config.output(in)
+	if err != nil {
+		return err
+	}
+	o.ctx, o.format, o.samples, o.out = ctx, packed.New(in), batch.NewBuilder(in), batch.NewBuilder(out)
 	if o.keyer, err = batch.NewKeyer(in, ctx.Key[0]); err != nil {
 		return err
 	}
-	o.schedule, err = newSchedule(o.config.Condition, in)
-	return err
+	for _, condition := range o.config.conditions() {
+		s, err := newSchedule(condition, in)
+		if err != nil {
+			return err
+		}
+		o.schedules = append(o.schedules, s)
+	}
+	return nil
+}
+
+// evaluate computes the schedules of a batch.
+func (o *Operator) evaluate(b *batch.Batch, now int64) {
+	for _, s := range o.schedules {
+		s.compute(b, now)
+	}
+}
+
+// evaluated returns the conditions that are true for a row of the evaluated batch, and the time of their next change.
+func (o *Operator) evaluated(row int) (truth uint64, due int64) {
+	due = never
+	for bit, s := range o.schedules {
+		if due = min(due, s.due[row]); s.visible[row] {
+			truth |= 1 << bit
+		}
+	}
+	return truth, due
+}
+
+// visible reports whether rows are in the result, given the conditions that are true for them.
+func (o *Operator) visible(truth uint64) bool { return truth != 0 || len(o.config.Marks) > 0 }
+
+// endRow appends the marks to the current output row, and completes it.
+func (o *Operator) endRow(truth uint64, kind batch.Kind) {
+	for bit := range o.config.Marks {
+		o.out.Column(len(o.ctx.Inputs[0].Fields) + bit).AppendBool(truth>>bit&1 != 0)
+	}
+	o.out.EndChange(batch.NoTime, kind)
 }
 
 // Process stores the rows for which the condition can still change, and forwards those for which it is true.
@@ -74,7 +112,7 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 		return err
 	}
 	defer b.Release()
-	o.schedule.compute(b, o.ctx.Clock())
+	o.evaluate(b, o.ctx.Clock())
 	o.slots = o.ctx.State.Resolve(state.Keys{Bytes: o.keyer.Keys.Bytes, Offsets: o.keyer.Keys.Offsets}, o.keyer.Hashes, o.slots[:0])
 	for i, slot := range o.slots {
 		if err := o.apply(slot, b, b.Row(i)); err != nil {
@@ -96,10 +134,12 @@ func (o *Operator) apply(slot state.Slot, b *batch.Batch, row int) error {
 		if delta < 0 {
 			return nil // the row has expired
 		}
-		if reason, failed := o.schedule.failed[row]; failed {
-			return o.ctx.Refuse(reason, b, row)
+		for _, s := range o.schedules {
+			if reason, failed := s.failed[row]; failed {
+				return o.ctx.Refuse(reason, b, row)
+			}
 		}
-		st = status{visible: o.schedule.visible[row], due: o.schedule.due[row]}
+		st.truth, st.due = o.evaluated(row)
 	}
 	if o.requiresState(&st) {
 		o.entry = o.format.Append(append(o.entry[:0], make([]byte, countBytes)...), b.Columns, row)
@@ -114,17 +154,17 @@ func (o *Operator) apply(slot state.Slot, b *batch.Batch, row int) error {
 		}
 		o.store(slot, &st, !stored)
 	}
-	if st.visible {
+	if o.visible(st.truth) {
 		for c := range b.Columns {
 			o.out.Column(c).AppendFrom(&b.Columns[c], row)
 		}
-		o.out.EndChange(batch.NoTime, kind)
+		o.endRow(st.truth, kind)
 	}
 	return nil
 }
 
 func (o *Operator) requiresState(st *status) bool {
-	return st.due != never || st.visible && o.config.Changes
+	return st.due != never || o.visible(st.truth) && o.config.Changes
 }
 
 // count changes the multiplicity of the row in o.entry. It returns false for the retraction of an unknown row.
@@ -152,7 +192,7 @@ func (o *Operator) status(slot state.Slot) (status, bool) {
 	if !ok {
 		return status{}, false
 	}
-	return status{visible: v[0] != 0, due: int64(binary.LittleEndian.Uint64(v[1:])), entries: int64(binary.LittleEndian.Uint64(v[9:]))}, true
+	return status{truth: binary.LittleEndian.Uint64(v), due: int64(binary.LittleEndian.Uint64(v[8:])), entries: int64(binary.LittleEndian.Uint64(v[16:]))}, true
 }
 
 // store writes the status of a key, or deletes a key that no longer requires state. arm also sets its timer.
@@ -167,11 +207,9 @@ func (o *Operator) store(slot state.Slot, st *status, arm bool) {
 		return
 	}
 	v := s.Mutable(slot, statusState, statusBytes)
-	if v[0] = 0; st.visible {
-		v[0] = 1
-	}
-	binary.LittleEndian.PutUint64(v[1:], uint64(st.due))
-	binary.LittleEndian.PutUint64(v[9:], uint64(st.entries))
+	binary.LittleEndian.PutUint64(v, st.truth)
+	binary.LittleEndian.PutUint64(v[8:], uint64(st.due))
+	binary.LittleEndian.PutUint64(v[16:], uint64(st.entries))
 	if arm && st.due != never {
 		s.SetTimer(slot, st.timer())
 	}
@@ -206,16 +244,19 @@ func (o *Operator) fire(now int64) error {
 		o.samples.EndRow(batch.NoTime)
 	}
 	samples := o.samples.Finish("", 0)
-	o.schedule.compute(samples, now)
+	o.evaluate(samples, now)
 	samples.Release()
 	for i, f := range o.firings {
 		st, _ := o.status(f.Slot)
-		if st.visible != o.schedule.visible[i] {
-			if err := o.emitAll(f.Slot, st.visible); err != nil {
+		before := st.truth
+		if st.truth, st.due = o.evaluated(i); st.truth != before {
+			if err := o.emitAll(f.Slot, before, batch.Delete); err != nil {
+				return err
+			}
+			if err := o.emitAll(f.Slot, st.truth, batch.Insert); err != nil {
 				return err
 			}
 		}
-		st.visible, st.due = o.schedule.visible[i], o.schedule.due[i]
 		o.store(f.Slot, &st, true)
 	}
 	return nil
@@ -228,11 +269,10 @@ func (o *Operator) read(entry []byte, into *batch.Builder) error {
 	return nil
 }
 
-// emitAll inserts or retracts all rows of a key.
-func (o *Operator) emitAll(slot state.Slot, retract bool) error {
-	kind := batch.Insert
-	if retract {
-		kind = batch.Delete
+// emitAll inserts or retracts all rows of a key, if they are visible with the given conditions true.
+func (o *Operator) emitAll(slot state.Slot, truth uint64, kind batch.Kind) error {
+	if !o.visible(truth) {
+		return nil
 	}
 	o.cursor.Begin(o.ctx.State, slot, rowsState, nil)
 	for _, entry, ok := o.cursor.Next(); ok; _, entry, ok = o.cursor.Next() {
@@ -240,7 +280,7 @@ func (o *Operator) emitAll(slot state.Slot, retract bool) error {
 			if err := o.read(entry, o.out); err != nil {
 				return err
 			}
-			if o.out.EndChange(batch.NoTime, kind); o.out.Len() < maxBatchRows {
+			if o.endRow(truth, kind); o.out.Len() < maxBatchRows {
 				continue
 			}
 			if err := operator.Flush(o.ctx.Output, o.out); err != nil {

@@ -123,7 +123,7 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 		}
 		return g.result(text, call, strings.ToLower(c.Fold.Name.Text), t.Null())
 	}
-	t, err := aggfunc.TypeOf(fn, arg, len(g.keys) > 0 || fn == "LISTAGG" && !g.b.Options.Once) // a group that is there has a text
+	t, err := aggfunc.TypeOf(fn, arg, len(g.keys) > 0 && len(g.totals()) == 0 || fn == "LISTAGG" && !g.b.Options.Once) // a group that is there has a text
 	if err != nil {
 		fail(c, "add an explicit CAST", "%v", err)
 	}
@@ -136,11 +136,15 @@ func (g *groups) aggregate(c *syntax.Call, fn string) *expr.Node {
 	return g.result(text, call, strings.ToLower(fn), t)
 }
 
+// ignoresNull reports whether a row whose argument is NULL has no effect on an aggregate function.
+func ignoresNull(fn string) bool {
+	return slices.Contains([]string{"COUNT", "SUM", "AVG", "MIN", "MAX", "VAR_POP", "VAR_SAMP", "STDDEV_POP", "STDDEV_SAMP"}, fn)
+}
+
 // guardedByFilter makes the argument of an aggregate NULL for the rows that its FILTER excludes, if the argument can
 // fail for them. It applies to the functions that ignore NULL.
 func (g *groups) guardedByFilter(c *syntax.Call, fn string, argument *expr.Node) *expr.Node {
-	ignoresNull := slices.Contains([]string{"COUNT", "SUM", "AVG", "MIN", "MAX", "VAR_POP", "VAR_SAMP", "STDDEV_POP", "STDDEV_SAMP"}, fn)
-	if !g.b.optimizes() || c.Filter == nil || c.Fold != nil || !ignoresNull || !CanFail(argument) {
+	if !g.b.optimizes() || c.Filter == nil || c.Fold != nil || !ignoresNull(fn) || !CanFail(argument) {
 		return argument
 	}
 	filter := must(g.binder().Condition(c.Filter, "FILTER"))

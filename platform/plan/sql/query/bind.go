@@ -60,6 +60,7 @@ type Binder struct {
 	around    *Relation                    // the rows that a query in brackets may speak of
 	within    map[*syntax.CreateView]bool  // whose queries are being bound
 	sparse    *Group                       // that may lack a row where nothing is chosen
+	guards    []*expr.Node                 // of the subquery that is being decorrelated
 	reads     int                          // of views and of tables of WITH
 }
 
@@ -307,7 +308,7 @@ func (b *Binder) extend(in *Relation, more []Column, values []*expr.Node) *Relat
 
 // filter keeps the rows for which a condition is true.
 func (b *Binder) filter(in *Relation, where *expr.Node) *Relation {
-	if temporal, others := b.splitTemporal(Conjuncts(where)); len(temporal) > 0 {
+	if temporal, others := b.splitTemporal(Conjuncts(where), &in); len(temporal) > 0 {
 		return b.filterOverTime(in, temporal, others)
 	}
 	if w, ok := in.Op.(*Windows); ok { // rows are chosen before they are put into windows

@@ -121,8 +121,8 @@ func (b *Binder) pullRank(at syntax.Node, r *Relation, op *Rank) (*Relation, []*
 	in, conditions = b.ofEach(at, in, conditions)
 	own := *op
 	own.In = in
-	if _, lateral := at.(*syntax.TableQuery); lateral || !b.optimizes() {
-		if !lateral && And(conditions...).Type.Nullable {
+	if !b.optimizes() {
+		if And(conditions...).Type.Nullable {
 			b.warnOfVersion1(at, "a correlated subquery with LIMIT treats two NULL keys as equal")
 		}
 		for i, c := range conditions {
@@ -251,7 +251,7 @@ func (b *Binder) each(at syntax.Node, expressions []*expr.Node) *each {
 			out.same = append(out.same, b.call(at, "IS NOT DISTINCT FROM", own.node(), around))
 		})
 	}
-	out.rows = b.grouped(b.calc(b.around, nil, columns, values), keys, lists)
+	out.rows = b.grouped(b.calc(b.around, guardFor(expressions, b.guards, b.around), columns, values), keys, lists)
 	return out
 }
 

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -44,7 +45,7 @@ type groups struct {
 	results  []Column
 	computed map[string]string // value -> its column
 	known    map[string]*expr.Node
-	queries  map[string]*expr.Node // in brackets, whose values were joined to the rows
+	queries  map[string]map[string]*expr.Node // the subqueries that were joined to the rows, by text and by guards
 }
 
 type key struct {
@@ -53,7 +54,8 @@ type key struct {
 }
 
 func (b *Binder) groupBy(s *syntax.Select, in *Relation, names *scope) *groups {
-	g := &groups{b: b, inner: names, in: in, computed: map[string]string{}, known: map[string]*expr.Node{}}
+	g := &groups{b: b, inner: names, in: in, computed: map[string]string{}, known: map[string]*expr.Node{}, queries: map[string]map[string]*expr.Node{}}
+	var plain []int
 	for _, e := range s.Group {
 		c, ok := e.(*syntax.Call)
 		switch {
@@ -62,8 +64,11 @@ func (b *Binder) groupBy(s *syntax.Select, in *Relation, names *scope) *groups {
 		case ok && windowKinds[c.Name.Text] != "":
 			g.groupWindow(c)
 		default:
-			g.key(e)
+			plain = append(plain, g.key(e))
 		}
+	}
+	if b.optimizes() {
+		g.includeInAllSets(plain)
 	}
 	return g
 }
@@ -94,24 +99,33 @@ func (g *groups) binder() *scalar.Binder {
 		if !isQuery(e) {
 			return nil, nil
 		}
-		text := syntax.Text(e)
-		if g.queries[text] == nil {
-			if _, ok := g.in.Op.(*Sessions); ok {
-				fail(e, "use FROM TABLE("+windowKinds["SESSION"]+")", "subqueries are not supported in an aggregate with GROUP BY SESSION")
-			}
-			if g.queries == nil {
-				g.queries = map[string]*expr.Node{}
-			}
-			if m := g.b.mark(g.inner, e, func(v syntax.Expr) *expr.Node { return must(g.binder().Bind(v)) }); m != nil {
-				g.in, g.queries[text] = g.b.marked(g.in, m), m.node
-			} else {
-				one := g.b.single(g.inner, e.(*syntax.Subquery))
-				g.in, g.queries[text] = g.b.withSingle(g.in, &one), one.node
-			}
-		}
-		return g.queries[text], nil
+		return g.subquery(e, g.b.guardsOf(sb)), nil
 	}
 	return sb
+}
+
+// subquery joins a subquery to the rows that are grouped, unless its value is already available.
+func (g *groups) subquery(e syntax.Expr, guards []*expr.Node) *expr.Node {
+	text, guard := syntax.Text(e), ""
+	if len(guards) > 0 {
+		guard = And(guards...).String()
+	}
+	if n := cmp.Or(g.queries[text][""], g.queries[text][guard]); n != nil {
+		return n
+	}
+	if _, ok := g.in.Op.(*Sessions); ok {
+		fail(e, "use FROM TABLE("+windowKinds["SESSION"]+")", "subqueries are not supported in an aggregate with GROUP BY SESSION")
+	}
+	if g.queries[text] == nil {
+		g.queries[text] = map[string]*expr.Node{}
+	}
+	if m := g.b.mark(g.inner, e, guards, func(v syntax.Expr) *expr.Node { return must(g.binder().Bind(v)) }); m != nil {
+		g.in, g.queries[text][guard] = g.b.marked(g.in, m), m.node
+	} else {
+		one := g.b.single(g.inner, e.(*syntax.Subquery), guards)
+		g.in, g.queries[text][guard] = g.b.withSingle(g.in, &one), one.node
+	}
+	return g.queries[text][guard]
 }
 
 // asksAnew tells whether a query stands in an expression that is part of no key.
@@ -322,7 +336,7 @@ func (g *groups) build(*Relation) *Relation {
 			ids = append(ids, w.Time)
 		}
 	}
-	rows := g.b.calc(in, nil, g.columns, g.values)
+	rows := g.b.calc(g.markTemporal(in), nil, g.columns, g.values)
 	if g.sets != nil {
 		return g.unionOfSets(rows, ids)
 	}

@@ -11,8 +11,10 @@ type Group struct {
 	Close string
 	Emit  trigger.Emit
 	TTL   int64 // milliseconds; 0 selects the TTL of the script
-	// KeepEmpty is set if a global aggregate keeps its row after all its input has been retracted.
+	// KeepEmpty is set if a global aggregate in streaming mode has a row even while its input is empty.
 	KeepEmpty bool
+	// OmitEmpty is set if the consumer of a global aggregate treats a missing row like the row for an empty input.
+	OmitEmpty bool
 }
 
 // Call is an aggregate of a column, or of rows if the column is empty.

@@ -8,6 +8,8 @@ type TemporalFilter struct {
 	In        *Relation
 	Keys      []string // the columns that the condition reads
 	Condition *expr.Node
+	// Marks replace Condition. All rows then pass, and the last columns report whether each mark is true at present.
+	Marks []*expr.Node
 }
 
 // Inputs implements Op.
@@ -20,5 +22,9 @@ func (o *TemporalFilter) withInputs(in []*Relation) Op {
 }
 
 func (o *TemporalFilter) String() string {
-	return describe("TemporalFilter", "where", Format(o.Condition))
+	var marks []string
+	for _, m := range o.Marks {
+		marks = append(marks, Format(m))
+	}
+	return describe("TemporalFilter", "where", Format(o.Condition), "marks", list(marks))
 }

@@ -19,9 +19,10 @@ type selection struct {
 	overs  []over
 	// windows are those that WINDOW names.
 	windows map[string]*syntax.Over
-	// singles are queries that stand for one value.
+	// singles are the scalar subqueries without guards. They are joined first.
 	singles []single
-	marks   []*mark
+	// joins add the other subqueries in their written order, because a guard can read the result of an earlier one.
+	joins []func(*Relation) *Relation
 }
 
 // item is a column of the result.
@@ -82,13 +83,13 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 	for i := range x.singles {
 		in = b.withSingle(in, &x.singles[i])
 	}
-	for _, m := range x.marks {
-		in = b.marked(in, m)
+	for _, join := range x.joins {
+		in = join(in)
 	}
 	if having != nil {
 		in = b.filter(in, having)
 	}
-	if len(x.singles)+len(x.marks) > 0 {
+	if len(x.singles)+len(x.joins) > 0 {
 		in = b.Options.Optimize(in)
 	}
 	if in = x.number(in); qualify != nil {
@@ -99,30 +100,39 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 
 func (x *selection) binder() *scalar.Binder {
 	sb := x.Binder.binder(x.names)
-	sb.Before = x.before
+	sb.Before = func(e syntax.Expr) (*expr.Node, *syntax.Error) { return x.before(sb, e) }
 	return sb
 }
 
 func (x *selection) bind(e syntax.Expr) *expr.Node { return must(x.binder().Bind(e)) }
 
 // before binds what scalar expressions do not know.
-func (x *selection) before(e syntax.Expr) (*expr.Node, *syntax.Error) {
+func (x *selection) before(sb *scalar.Binder, e syntax.Expr) (*expr.Node, *syntax.Error) {
 	if c, ok := e.(*syntax.Call); ok && c.Over != nil {
 		return x.over(c), nil
 	}
-	if m := x.mark(x.names, e, x.bind); m != nil {
-		x.marks = append(x.marks, m)
-		return m.node, nil
-	}
-	if q, ok := e.(*syntax.Subquery); ok {
-		one := x.single(x.names, q)
-		x.singles = append(x.singles, one)
-		return one.node, nil
+	if isQuery(e) {
+		return x.subquery(e, x.guardsOf(sb)), nil
 	}
 	if x.groups != nil {
 		return x.groups.before(e)
 	}
 	return nil, nil
+}
+
+// subquery binds a subquery, which is joined after the aggregation.
+func (x *selection) subquery(e syntax.Expr, guards []*expr.Node) *expr.Node {
+	if m := x.mark(x.names, e, guards, x.bind); m != nil {
+		x.joins = append(x.joins, func(in *Relation) *Relation { return x.marked(in, m) })
+		return m.node
+	}
+	one := x.single(x.names, e.(*syntax.Subquery), guards)
+	if len(guards) == 0 {
+		x.singles = append(x.singles, one)
+	} else {
+		x.joins = append(x.joins, func(in *Relation) *Relation { return x.withSingle(in, &one) })
+	}
+	return one.node
 }
 
 func (x *selection) storable(s *syntax.Select, it *item) {
@@ -214,7 +224,7 @@ func (x *selection) orderNodes(s *syntax.Select, items []item, order []syntax.Or
 				}
 			}
 		}
-		return x.before(e)
+		return x.before(sb, e)
 	}
 	for _, o := range order {
 		if l, ok := o.By.(*syntax.Literal); ok && l.Kind == "NUMBER" {

@@ -107,7 +107,60 @@ func (g *groups) unionOfSets(rows *Relation, ids []string) *Relation {
 		u.In = append(u.In, g.b.calc(rows, nil, slices.Clone(columns), values))
 	}
 	all := &Relation{Columns: columns, Changes: rows.Changes, Bounded: rows.Bounded, Window: u.In[0].Window, Op: u}
+	if totals := g.totals(); len(totals) > 0 {
+		all = g.withTotals(all, totals)
+	}
 	return g.b.grouped(all, append(slices.Clone(ids), which.ID), g)
+}
+
+// includeInAllSets adds the keys that GROUP BY also lists outside the grouping sets to every set.
+func (g *groups) includeInAllSets(keys []int) {
+	for i, set := range g.sets {
+		g.sets[i] = slices.Concat(set, keys)
+	}
+}
+
+// totals returns the numbers of the empty grouping sets, which have a row even if the input is empty.
+func (g *groups) totals() (numbers []int) {
+	for n, set := range g.sets {
+		if len(set) == 0 && g.window == nil && g.b.optimizes() {
+			numbers = append(numbers, n)
+		}
+	}
+	return numbers
+}
+
+// withTotals adds a placeholder row for each empty grouping set to a union of sets. The placeholder creates the group.
+// All its other columns are NULL, and the aggregates ignore it.
+func (g *groups) withTotals(sets *Relation, totals []int) *Relation {
+	which := *sets.Find(g.which)
+	numbers := &Values{}
+	for _, n := range totals {
+		numbers.Rows = append(numbers.Rows, []*expr.Node{expr.Integer(int64(n))})
+	}
+	isInput := Column{ID: g.b.id("is_input"), Type: boolean.Null()}
+	columns := append(slices.Clone(sets.Columns), isInput)
+	values := make([]*expr.Node, len(columns))
+	for i := range columns {
+		c := &columns[i]
+		if c.ID == which.ID {
+			values[i] = which.node()
+			continue
+		}
+		c.Type, c.Time = c.Type.Null(), false
+		values[i] = expr.NullOf(c.Type)
+	}
+	u := &Union{}
+	for _, set := range sets.Op.Inputs() {
+		u.In = append(u.In, g.b.extend(set, []Column{isInput}, []*expr.Node{expr.Literal(isInput.Type, expr.Constant{Int: 1})}))
+	}
+	u.In = append(u.In, g.b.calc(&Relation{Columns: []Column{which}, Bounded: true, Op: numbers}, nil, slices.Clone(columns), values))
+	for i := range g.calls {
+		if c := &g.calls[i]; c.Filter == "" && (c.Column == "" || !ignoresNull(c.Fn)) {
+			c.Filter = isInput.ID
+		}
+	}
+	return &Relation{Columns: columns, Changes: sets.Changes, Bounded: sets.Bounded, Op: u}
 }
 
 // setNumber is the column that tells which of GROUPING SETS a group is of.

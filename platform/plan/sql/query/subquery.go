@@ -22,7 +22,7 @@ func (b *Binder) where(in *Relation, names *scope, e syntax.Expr) *Relation {
 		}
 		sb := b.binder(names)
 		sb.Before = func(e syntax.Expr) (*expr.Node, *syntax.Error) {
-			if m := b.mark(names, e, func(v syntax.Expr) *expr.Node { return must(b.binder(names).Bind(v)) }); m != nil {
+			if m := b.mark(names, e, b.guardsOf(sb), func(v syntax.Expr) *expr.Node { return must(b.binder(names).Bind(v)) }); m != nil {
 				in = b.marked(in, m)
 				return m.node, nil
 			}
@@ -30,7 +30,7 @@ func (b *Binder) where(in *Relation, names *scope, e syntax.Expr) *Relation {
 			if !ok {
 				return nil, nil
 			}
-			one := b.single(names, q)
+			one := b.single(names, q, b.guardsOf(sb))
 			in = b.withSingle(in, &one)
 			return one.node, nil
 		}
@@ -141,12 +141,13 @@ type mark struct {
 	rows       *Relation
 	conditions []*expr.Node
 	compared   []*expr.Node // of IN
+	guards     []*expr.Node
 	node       *expr.Node
 }
 
 // mark binds such an expression; nil: it is none.
-func (b *Binder) mark(names *scope, e syntax.Expr, bind func(syntax.Expr) *expr.Node) *mark {
-	m := &mark{at: e}
+func (b *Binder) mark(names *scope, e syntax.Expr, guards []*expr.Node, bind func(syntax.Expr) *expr.Node) *mark {
+	m := &mark{at: e, guards: guards}
 	t, not := boolean, false
 	switch e := e.(type) {
 	case *syntax.Subquery:
@@ -158,12 +159,12 @@ func (b *Binder) mark(names *scope, e syntax.Expr, bind func(syntax.Expr) *expr.
 			m.node = expr.Literal(boolean, expr.Constant{Int: 1})
 			return m
 		}
-		m.rows, m.conditions = b.correlated(e, rows)
+		m.rows, m.conditions = b.correlatedUnder(guards, e, rows)
 	case *syntax.In:
 		if e.Query == nil {
 			return nil
 		}
-		m.rows, m.conditions = b.correlated(e, b.query(e.Query, names))
+		m.rows, m.conditions = b.correlatedUnder(guards, e, b.query(e.Query, names))
 		m.compared, not = b.compared(e, m.rows, bind), e.Not
 		for _, c := range m.compared {
 			t.Nullable = t.Nullable || c.Type.Nullable
@@ -189,7 +190,8 @@ func (b *Binder) marked(in *Relation, m *mark) *Relation {
 		column = column.Args[0]
 	}
 	found := Column{ID: column.Name, Type: column.Type}
-	equal := append(slices.Clone(m.conditions), m.compared...)
+	in, guard := b.guardJoin(in, m.guards, slices.Concat(m.conditions, m.compared))
+	equal := slices.Concat(guard, m.conditions, m.compared)
 	u := &Union{}
 	part := func(rows *Relation, v expr.Constant) {
 		var columns []Column
@@ -210,7 +212,7 @@ func (b *Binder) marked(in *Relation, m *mark) *Relation {
 		part(rest, expr.Constant{})
 	} else {
 		// Equal, or perhaps: no comparison is FALSE.
-		perhaps := slices.Clone(m.conditions)
+		perhaps := slices.Concat(guard, m.conditions)
 		test := "IS NOT FALSE"
 		if b.optimizes() && len(m.compared) == 1 {
 			test = "IS NULL" // the remaining rows have no equal value
@@ -231,16 +233,17 @@ func (b *Binder) marked(in *Relation, m *mark) *Relation {
 // single is a query that stands for one value, before it is joined.
 type single struct {
 	at         *syntax.Subquery
-	rows       *Relation
+	rows       *Relation // nil if node does not require a join
 	conditions []*expr.Node
-	column     string // in its rows
+	guards     []*expr.Node
+	column     string // in its rows; empty if node reads them directly
 	node       *expr.Node
 	counted    bool // without rows it is 0 and not NULL
 	id         string
 }
 
 // single binds a query that stands for one value.
-func (b *Binder) single(names *scope, q *syntax.Subquery) single {
+func (b *Binder) single(names *scope, q *syntax.Subquery, guards []*expr.Node) single {
 	r := b.query(q.Query, names)
 	columns := r.Visible()
 	if len(columns) != 1 {
@@ -248,27 +251,51 @@ func (b *Binder) single(names *scope, q *syntax.Subquery) single {
 	}
 	value := columns[0]
 	_, fn := resultOf(r, value.ID)
-	out := single{at: q, counted: fn == "COUNT"}
+	out := single{at: q, counted: fn == "COUNT", guards: guards}
+	if out.node = b.clockSubquery(r, value); out.node != nil {
+		return out
+	}
 	if calc, ok := r.Op.(*Calc); !ok || !oneRow(calc.In) {
+		if len(guards) > 0 && !r.UniqueOn() {
+			b.checkedOnUse(&out, r, value)
+			return out
+		}
 		n := &groups{b: b, computed: map[string]string{}, known: map[string]*expr.Node{}}
 		result := Column{ID: b.id("single"), Name: value.Name, Type: value.Type.Null()}
 		n.calls, n.results = []Call{{Fn: "SINGLE_VALUE", Column: value.ID, ID: result.ID}}, []Column{result}
 		r, value = b.grouped(r, nil, n), result
 	}
-	defer func(before *Group) { b.sparse = before }(b.sparse)
-	b.sparse, _ = resultOf(r, value.ID) // to lack the row is NULL, too
+	sparse, _ := resultOf(r, value.ID) // to lack the row is NULL, too
 	if b.optimizes() && nullOnEmpty(r, value.ID) {
-		b.sparse = topGroup(r)
+		sparse = topGroup(r)
 	}
-	r, out.conditions = b.correlated(q, r)
+	defer b.omitEmpty(sparse)()
+	r, out.conditions = b.correlatedUnder(guards, q, r)
 	out.rows, out.column, out.id = r, value.ID, b.id("value")
 	out.node = expr.Column(out.id, value.Type.Null())
 	return out
 }
 
+// omitEmpty declares that the subquery being bound does not require the result of a global aggregate over no rows. The
+// aggregate can be nil. The caller must call the returned function after decorrelation.
+func (b *Binder) omitEmpty(g *Group) (done func()) {
+	before := b.sparse
+	if b.sparse = g; g != nil {
+		g.OmitEmpty = true
+	}
+	return func() { b.sparse = before }
+}
+
 // withSingle joins the one value that a query gives.
 func (b *Binder) withSingle(in *Relation, s *single) *Relation {
-	out := b.joined(s.at, "left", in, s.rows, s.conditions)
+	if s.rows == nil {
+		return in
+	}
+	in, guard := b.guardJoin(in, s.guards, s.conditions)
+	out := b.joined(s.at, "left", in, s.rows, slices.Concat(guard, s.conditions))
+	if s.column == "" {
+		return out
+	}
 	n := out.Find(s.column).node()
 	if s.counted {
 		n = b.call(s.at, "COALESCE", n, expr.Literal(n.Type.Or(false), expr.Constant{}))

@@ -13,13 +13,14 @@ type ClockFilters struct {
 	Unsupported int // conditions that are evaluated only once per row, although the result is maintained
 }
 
-// splitTemporal separates the conditions that become a temporal filter from the others.
-func (b *Binder) splitTemporal(conditions []*expr.Node) (temporal, others []*expr.Node) {
+// splitTemporal separates the conditions that become a temporal filter from the others. It replaces an input if a
+// condition reads the current time through one of its columns.
+func (b *Binder) splitTemporal(conditions []*expr.Node, inputs ...**Relation) (temporal, others []*expr.Node) {
 	if !b.Options.Maintained {
 		return nil, conditions
 	}
 	for _, c := range conditions {
-		if isTemporal(c) {
+		if c = b.revealClock(c, inputs); isTemporal(c) {
 			temporal = append(temporal, c)
 			continue
 		}
@@ -48,23 +49,27 @@ func (b *Binder) filterOverTime(in *Relation, temporal, others []*expr.Node) *Re
 	}
 	b.ClockFilters.Maintained += len(temporal)
 	keys := &temporalKeys{binder: b, ids: map[string]string{}}
-	condition := keys.extract(And(temporal...), nil)
-	if len(keys.columns) == 0 {
-		keys.add(expr.Literal(boolean, expr.Constant{Int: 1}))
+	op := &TemporalFilter{Condition: keys.extract(And(temporal...), nil)}
+	return b.filter(keys.apply(b.filter(in, And(before...)), op), And(after...))
+}
+
+// apply completes a temporal filter whose conditions have been extracted, and returns its result.
+func (k *temporalKeys) apply(in *Relation, op *TemporalFilter, marks ...Column) *Relation {
+	if len(k.columns) == 0 {
+		k.add(expr.Literal(boolean, expr.Constant{Int: 1}))
 	}
-	rows := b.extend(b.filter(in, And(before...)), keys.columns, keys.values)
-	out := &Relation{Columns: slices.Clone(rows.Columns), Changes: true, Bounded: in.Bounded}
-	out.Op = &TemporalFilter{In: rows, Keys: IDs(keys.columns), Condition: condition}
+	op.In, op.Keys = k.binder.extend(in, k.columns, k.values), IDs(k.columns)
+	out := &Relation{Columns: slices.Concat(op.In.Columns, marks), Changes: true, Bounded: in.Bounded, Op: op}
 	for i := range out.Columns {
 		out.Columns[i].Time, out.Columns[i].Now = false, false // a row can be emitted long after its watermark
 	}
-	return b.filter(out, And(after...))
+	return out
 }
 
 // splitTemporalJoin takes the temporal conditions out of an ON clause. It returns them to be applied after an inner join,
 // and applies them to the nullable input of an outer join if they read only that input.
 func (b *Binder) splitTemporalJoin(kind string, l, r *Relation, on []*expr.Node) (left, right *Relation, rest, after []*expr.Node) {
-	temporal, rest := b.splitTemporal(on)
+	temporal, rest := b.splitTemporal(on, &l, &r)
 	for _, c := range temporal {
 		readsLeft, readsRight := reads(c, l)
 		switch {

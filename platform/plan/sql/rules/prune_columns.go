@@ -112,7 +112,9 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 	case *query.TemporalFilter:
 		n := *op
 		n.In = trimmed(op.In, w.copy().add(op.Keys...))
-		out.Columns = slices.DeleteFunc(slices.Clone(r.Columns), func(c query.Column) bool { return n.In.Find(c.ID) == nil })
+		marks := len(r.Columns) - len(op.Marks)
+		out.Columns = slices.DeleteFunc(slices.Clone(r.Columns[:marks]), func(c query.Column) bool { return n.In.Find(c.ID) == nil })
+		out.Columns = append(out.Columns, r.Columns[marks:]...)
 		out.Op = &n
 	case *query.Repeat:
 		n := *op

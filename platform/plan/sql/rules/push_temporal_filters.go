@@ -12,7 +12,7 @@ import (
 func pushTemporalFilters(_ *Optimizer, root *query.Relation) *query.Relation {
 	return bottomUp(root, func(r *query.Relation) *query.Relation {
 		filter, ok := r.Op.(*query.TemporalFilter)
-		if !ok {
+		if !ok || len(filter.Marks) > 0 {
 			return r
 		}
 		in := filter.In

@@ -52,6 +52,7 @@ var version2 = slices.Concat(clauseRules, []Rule{
 	{"order-joins-by-size", orderJoinsBySize},
 	{"null-aware-anti-joins", nullAwareAntiJoins},
 	{"extract-join-keys", extractJoinKeys},
+	{"keep-empty-aggregates", keepEmptyAggregates},
 	{"prune-columns", pruneColumns},
 	{"delay-watermarks", delayWatermarks},
 	{"scan-ranges", scanRanges},

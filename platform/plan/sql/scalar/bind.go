@@ -32,6 +32,8 @@ type Binder struct {
 	Before func(e syntax.Expr) (*expr.Node, *syntax.Error)
 	// Functions gives those of modules by their names in capitals; nil: there are none.
 	Functions func(name string) *Function
+
+	guards []guard
 }
 
 // Function is a user-defined scalar function.
@@ -76,7 +78,7 @@ func (b *Binder) Bind(e syntax.Expr) (*expr.Node, *syntax.Error) {
 	case *syntax.Field:
 		return b.part(e)
 	case *syntax.Items:
-		args, err := b.all(e.List)
+		args, err := b.arguments(e.Kind, e.List)
 		if err != nil {
 			return nil, err
 		}
@@ -144,7 +146,7 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 	case e.Filter != nil, e.Distinct:
 		return nil, refuse(e, "", "DISTINCT and FILTER are not allowed because %s is not an aggregate function", name)
 	}
-	args, refused := b.all(e.Args)
+	args, refused := b.arguments(name, e.Args)
 	if refused != nil {
 		return nil, refused
 	}
@@ -181,18 +183,6 @@ func (b *Binder) invoke(e *syntax.Call, f *Function, args []*expr.Node) (*expr.N
 		return nil, refuse(e, "", "%v", err)
 	}
 	return n, nil
-}
-
-func (b *Binder) all(list []syntax.Expr) ([]*expr.Node, *syntax.Error) {
-	var out []*expr.Node
-	for _, e := range list {
-		n, err := b.Bind(e)
-		if err != nil {
-			return nil, err
-		}
-		out = append(out, n)
-	}
-	return out, nil
 }
 
 // part binds x.field and x[index].
@@ -279,6 +269,7 @@ func (b *Binder) cast(e *syntax.Cast) (*expr.Node, *syntax.Error) {
 }
 
 func (b *Binder) caseOf(e *syntax.Case) (*expr.Node, *syntax.Error) {
+	defer b.dropGuards(len(b.guards))
 	var args []*expr.Node
 	for _, w := range e.Whens {
 		condition := w.If
@@ -289,10 +280,12 @@ func (b *Binder) caseOf(e *syntax.Case) (*expr.Node, *syntax.Error) {
 		if err != nil {
 			return nil, err
 		}
+		b.guards = append(b.guards, guard{"IS TRUE", c})
 		v, err := b.Bind(w.Then)
 		if err != nil {
 			return nil, err
 		}
+		b.guards[len(b.guards)-1].test = "IS NOT TRUE"
 		args = append(args, c, v)
 	}
 	last := expr.NullOf(sqltype.Type{})

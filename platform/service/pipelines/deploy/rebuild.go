@@ -61,7 +61,7 @@ func (p *planned) replayable() error {
 	}
 	for _, o := range p.Graph.Operators() {
 		var c groupagg.Config
-		if o.Kind == groupagg.Kind && json.Unmarshal(o.Config, &c) == nil && c.Always {
+		if o.Kind == groupagg.Kind && json.Unmarshal(o.Config, &c) == nil && c.Always && c.AtEnd {
 			return &obstacle{reason: planner.Title(o) + " runs in batch mode and would emit a second result at the cutover"}
 		}
 		if err := backfill.Replayable(o); err != nil {

@@ -1,0 +1,92 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// markTemporal maintains the conditions on the current time in the keys, arguments and filters of an aggregation, as in
+// COUNT(*) FILTER (WHERE ts > NOW() - INTERVAL '1' HOUR). It replaces each condition by a column that a temporal filter
+// updates, and returns the rows with these columns.
+func (g *groups) markTemporal(in *Relation) *Relation {
+	if !g.b.Options.Maintained || in.Window != nil {
+		return in
+	}
+	m := &temporalMarks{keys: temporalKeys{binder: g.b, ids: map[string]string{}}, known: map[string]*expr.Node{}}
+	for i, value := range g.values {
+		if g.b.clockUseOf(value) != clockInCondition {
+			continue
+		}
+		id, uses := g.columns[i].ID, m.uses
+		extended, inlined := g.b.inlineClock(in, value)
+		if marked := m.replace(inlined, nil, g.onlyFilters(id)); m.uses > uses {
+			in, g.values[i] = extended, marked
+			delete(g.b.clockColumns, id)
+		}
+	}
+	if len(m.columns) == 0 {
+		return in
+	}
+	g.b.ClockFilters.Maintained += len(m.columns)
+	return m.keys.apply(in, &TemporalFilter{Marks: m.conditions}, m.columns...)
+}
+
+// onlyFilters reports whether a column is neither a key nor an argument.
+func (g *groups) onlyFilters(id string) bool {
+	return !slices.ContainsFunc(g.keys, func(k key) bool { return k.column.ID == id }) &&
+		!slices.ContainsFunc(g.calls, func(c Call) bool { return c.Column == id })
+}
+
+// temporalMarks collects the marks of a temporal filter.
+type temporalMarks struct {
+	keys       temporalKeys
+	conditions []*expr.Node
+	columns    []Column
+	known      map[string]*expr.Node // the columns, by condition
+	uses       int
+}
+
+// replace substitutes marks for the temporal conditions in an expression that is evaluated under the given guards.
+// nullIsFalse is set if the context does not distinguish NULL from FALSE.
+func (m *temporalMarks) replace(n *expr.Node, guards []*expr.Node, nullIsFalse bool) *expr.Node {
+	b, at := m.keys.binder, syntax.Span{}
+	switch {
+	case !n.ReadsClock():
+		return n
+	case n.Type.Kind != boolean.Kind || !isTemporal(n):
+	case len(m.columns)+2 > temporalfilter.MaxMarks:
+		return n
+	case nullIsFalse || !n.Type.Nullable:
+		return m.mark(n, guards)
+	default:
+		yes, no := expr.Literal(boolean, expr.Constant{Int: 1}), expr.Literal(boolean, expr.Constant{})
+		return b.call(at, "CASE", m.mark(n, guards), yes, m.mark(b.call(at, "NOT", n), guards), no, expr.NullOf(n.Type))
+	}
+	out := *n
+	out.Args = make([]*expr.Node, len(n.Args))
+	for i, a := range n.Args {
+		branches := n.Name == "CASE" || n.Name == "IF"
+		own := guards
+		if branches && i%2 == 1 && n.Args[i-1].Pure() {
+			own = append(slices.Clip(guards), b.call(at, "IS TRUE", n.Args[i-1]))
+			guards = append(slices.Clip(guards), b.call(at, "IS NOT TRUE", n.Args[i-1]))
+		}
+		out.Args[i] = m.replace(a, own, branches && i%2 == 0 && i < len(n.Args)-1)
+	}
+	return &out
+}
+
+// mark returns the column that reports whether a condition is true.
+func (m *temporalMarks) mark(condition *expr.Node, guards []*expr.Node) *expr.Node {
+	m.uses++
+	condition = m.keys.extract(condition, guards)
+	text := condition.String()
+	if m.known[text] == nil {
+		column := Column{ID: m.keys.binder.id("current"), Type: boolean}
+		m.conditions, m.columns, m.known[text] = append(m.conditions, condition), append(m.columns, column), column.node()
+	}
+	return m.known[text]
+}
