@@ -5,8 +5,10 @@ import (
 	"bytes"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/engine/operator/recursive"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
@@ -45,6 +47,8 @@ func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pip
 		return nil, explained(script)
 	case script.Result != nil:
 		return nil, []pipelinefile.Problem{{Pos: begin, Message: "a pipeline cannot contain a SELECT without a sink", Hint: "use INSERT INTO … SELECT …, or run the query with weir sql"}}
+	case slices.ContainsFunc(script.File.Operators, func(o pipelinefile.Operator) bool { return o.Kind.Value == recursive.Kind }):
+		return nil, []pipelinefile.Problem{{Pos: begin, Message: "WITH RECURSIVE is not supported in a pipeline", Hint: "run the query with weir sql or weir run"}}
 	case script.File.Name.Value == "":
 		return nil, []pipelinefile.Problem{{Pos: begin, Message: "the pipeline has no name", Hint: "add SET 'pipeline.name' = '…';"}}
 	}

@@ -37,9 +37,10 @@ type lowering struct {
 	ttl     int64
 	sources map[*query.Table]*source
 	made    map[string]bool
-	// valuesOf contains the source of each VALUES, which its consumers share.
-	valuesOf map[*query.Values]*place
-	pos      func(syntax.Span) pipelinefile.Pos
+	// leaves contains the places of VALUES and of placeholders, which their consumers share.
+	leaves  map[query.Op]*place
+	problem func(*syntax.Error)
+	pos     func(syntax.Span) pipelinefile.Pos
 
 	functions map[string]*query.Function
 	unbounded bool // some source never ends
@@ -143,10 +144,14 @@ func (l *lowering) relation(r *query.Relation) *place {
 	case *query.Scan:
 		return l.scan(r, op)
 	case *query.Values:
-		if l.valuesOf[op] == nil || l.version < planversion.V2 {
-			l.valuesOf[op] = l.values(r, op)
+		if l.leaves[op] == nil || l.version < planversion.V2 {
+			l.leaves[op] = l.values(r, op)
 		}
-		return l.valuesOf[op]
+		return l.leaves[op]
+	case *query.Placeholder:
+		return l.leaves[op]
+	case *query.Recursive:
+		return l.recursive(r, op)
 	case *query.Calc:
 		return l.calc(r, op)
 	case *query.Windows:
@@ -297,12 +302,7 @@ func (l *lowering) union(r *query.Relation, op *query.Union) *place {
 	}
 	var from []string
 	for _, side := range op.In {
-		in := l.relation(side)
-		c := calc.Config{}
-		for i, col := range r.Columns {
-			c.Columns = append(c.Columns, calc.Column{Name: names[i], Value: l.as(in, side, col)})
-		}
-		from = append(from, l.add(calc.Kind, c, []string{in.from}, nil, 0))
+		from = append(from, l.aligned(side, r.Columns, names))
 	}
 	if out.from = from[0]; len(from) > 1 {
 		out.from = l.add(union.Kind, struct{}{}, from, nil, 0)
@@ -310,9 +310,15 @@ func (l *lowering) union(r *query.Relation, op *query.Union) *place {
 	return out
 }
 
-// as gives a column the type that it has in a union: NULL allowed if any input has it.
-func (l *lowering) as(in *place, side *query.Relation, col query.Column) *expr.Node {
-	return expr.Column(in.names[col.ID], side.Find(col.ID).Type.Or(col.Type.Nullable))
+// aligned lowers an input of a union, and gives its columns the names and the nullability that they have in the union.
+func (l *lowering) aligned(side *query.Relation, columns []query.Column, names []string) string {
+	in := l.relation(side)
+	var c calc.Config
+	for i, col := range columns {
+		value := expr.Column(in.names[col.ID], side.Find(col.ID).Type.Or(col.Type.Nullable))
+		c.Columns = append(c.Columns, calc.Column{Name: names[i], Value: value})
+	}
+	return l.add(calc.Kind, c, []string{in.from}, nil, 0)
 }
 
 // columnsOf is the schema of a source, as its columns are written.

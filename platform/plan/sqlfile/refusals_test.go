@@ -20,10 +20,9 @@ func TestStatementsOfFlinkAreRefusedByNameWithAWayOut(t *testing.T) {
 		"ADD JAR 'x.jar'":                                                      "ADD JAR is not supported; user-defined functions are Wasm modules",
 		"EXPLAIN ESTIMATED_COST SELECT 1":                                      "EXPLAIN options are not supported; use plain EXPLAIN",
 		"SELECT * FROM t TABLESAMPLE BERNOULLI (10)":                           "TABLESAMPLE is not supported; use WHERE RAND()",
-		"WITH RECURSIVE r AS (SELECT 1) SELECT * FROM r":                       "WITH RECURSIVE is not supported; write out a fixed number of steps",
 		"CREATE TABLE t (a INT, PRIMARY KEY (a)) WITH ('connector' = 'topic')": "key constraints cannot be enforced; use PRIMARY KEY (…) NOT ENFORCED",
-		"SHOW TABLES FROM other":                                               "SHOW TABLES supports only the current namespace; select another namespace with weir sql --namespace",
-		"FROBNICATE t":                                                         "unknown statement FROBNICATE",
+		"SHOW TABLES FROM other": "SHOW TABLES supports only the current namespace; select another namespace with weir sql --namespace",
+		"FROBNICATE t":           "unknown statement FROBNICATE",
 	} {
 		_, problems := Parse("p", sql, nil)
 		if len(problems) == 0 {

@@ -410,7 +410,7 @@ func (r *reader) finish() {
 		return
 	}
 	r.script.Once = r.options.once
-	l := &lowering{file: r.script.File, version: r.options.version, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, valuesOf: map[*query.Values]*place{}, pos: r.pos, functions: r.functions}
+	l := &lowering{file: r.script.File, version: r.options.version, zone: r.options.zone, once: r.options.once, ttl: r.options.ttl, sources: map[*query.Table]*source{}, made: map[string]bool{}, leaves: map[query.Op]*place{}, problem: r.problem, pos: r.pos, functions: r.functions}
 	r.options.apply(r.script.File)
 	for i := range r.outputs {
 		o := &r.outputs[i]

@@ -41,6 +41,13 @@ func TestSubqueriesAndGuards(t *testing.T) {
 		"SELECT id, (SELECT COUNT(*) FROM b WHERE b.k = a.k GROUP BY GROUPING SETS (())) AS n FROM a":             "1, 2|2, 0|3, 0",
 		"SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.k = a.k GROUP BY ROLLUP (b.k))":                   "1|2|3",
 
+		// Aggregations without an aggregate function that is used.
+		"SELECT 1 AS x FROM a HAVING TRUE":                                            "1",
+		"SELECT 1 AS x FROM a GROUP BY ()":                                            "1",
+		"SELECT 1 AS x FROM a GROUP BY GROUPING SETS ((), ())":                        "1|1",
+		"SELECT x FROM (SELECT 1 AS x, COUNT(*) FROM a) AS t":                         "1",
+		"SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.k = a.k GROUP BY ())": "1|2|3",
+
 		// Subqueries that would fail without their guards.
 		"SELECT id FROM a WHERE v = 0 OR EXISTS (SELECT 1 FROM b WHERE b.id = 10 / a.v)":                              "1|2|3",
 		"SELECT id FROM a WHERE v = 0 OR 15 / v IN (SELECT id FROM b)":                                                "1",
@@ -80,6 +87,7 @@ func TestPlanVersion1WarnsOfTheResultsThatItKeeps(t *testing.T) {
 	for _, sql := range []string{
 		"SELECT n FROM a, LATERAL (SELECT COUNT(*) AS n FROM b WHERE b.k = a.k) AS l",
 		"SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.k = a.k LIMIT 1)",
+		"SELECT 1 FROM a GROUP BY ()",
 		"SELECT a.id FROM a JOIN b ON a.k IS NOT DISTINCT FROM b.k AND b.ts BETWEEN a.ts AND a.ts + INTERVAL '5' SECOND",
 	} {
 		for _, version := range []planversion.Version{planversion.V1, planversion.V2} {

@@ -61,11 +61,10 @@ func TestTemporalFiltersFollowTheClock(t *testing.T) {
 		"SELECT a.n FROM events AS a JOIN events AS b ON a.n = b.n AND b.ts > NOW() - INTERVAL '10' SECOND":                        recent,
 		"SELECT a.n FROM events AS a LEFT JOIN events AS b ON a.n = b.n AND b.ts > NOW() - INTERVAL '10' SECOND WHERE b.n IS NULL": each(func(_, age int) bool { return age >= 10 }),
 		// The current time is read indirectly.
-		"SELECT n FROM (SELECT n, ts, NOW() AS t FROM events) AS x WHERE ts > t - INTERVAL '10' SECOND":                          recent,
-		"SELECT n FROM (SELECT n, f AS g FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events) AS x) AS y WHERE g": recent,
-		from + "ts > (SELECT NOW() - INTERVAL '10' SECOND)":                                                                      recent,
-		"WITH p AS (SELECT NOW() - INTERVAL '10' SECOND AS cutoff) SELECT n FROM events, p WHERE ts > cutoff":                    recent,
-		"WITH p AS (SELECT NOW() - INTERVAL '10' SECOND AS cutoff) SELECT n FROM events JOIN p ON ts > cutoff":                   recent,
+		"SELECT n FROM (SELECT n, ts, NOW() AS t FROM events) AS x WHERE ts > t - INTERVAL '10' SECOND":                                      recent,
+		"SELECT n FROM (SELECT n, f AS g FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events) AS x) AS y WHERE g":             recent,
+		from + "ts > (SELECT NOW() - INTERVAL '10' SECOND)":                                                                                  recent,
+		"WITH p AS (SELECT n AS m, NOW() - INTERVAL '10' SECOND AS cutoff FROM events) SELECT n FROM events JOIN p ON n = m AND ts > cutoff": recent,
 		// The condition is in an aggregation.
 		"SELECT n FROM events GROUP BY n HAVING COUNT(*) FILTER (WHERE ts > NOW() - INTERVAL '10' SECOND) = 1":         recent,
 		"SELECT n FROM (SELECT n, ts > NOW() - INTERVAL '10' SECOND AS f FROM events) AS x GROUP BY n, f HAVING NOT f": each(func(_, age int) bool { return age >= 10 }),
@@ -167,6 +166,7 @@ func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
 		{view + "SELECT city FROM (SELECT city, sold_at, NOW() AS n FROM sales) AS x WHERE sold_at > n", true, ""},
 		{view + "SELECT city FROM (SELECT city, sold_at > NOW() AS f FROM sales) AS x WHERE f", true, ""},
 		{view + "SELECT city FROM sales WHERE sold_at > (SELECT NOW())", true, ""},
+		{view + "WITH p AS (SELECT NOW() AS cutoff) SELECT city FROM sales, p WHERE sold_at > cutoff", true, ""},
 		{view + "SELECT city FROM sales WHERE sold_at > (SELECT MAX(NOW()) FROM sales)", false, "this form of condition is not supported"},
 		{view + "SELECT COUNT(*) FILTER (WHERE HOUR(NOW()) < 12) AS n FROM sales", false, "this form of condition is not supported"},
 		{view + "SELECT city, COUNT(*) FILTER (WHERE sold_at > NOW()) AS n FROM sales GROUP BY city", true, ""},

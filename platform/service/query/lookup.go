@@ -68,7 +68,7 @@ func parseLookup(sql string) *lookupQuery {
 		return nil
 	}
 	s, ok := show.Query.Body.(*syntax.Select)
-	if !ok || s.Where == nil || s.Distinct || s.Group != nil || s.Having != nil || s.Qualify != nil || len(s.Windows)+len(s.Lifetimes) > 0 {
+	if !ok || s.Where == nil || s.Distinct || s.Grouped || s.Having != nil || s.Qualify != nil || len(s.Windows)+len(s.Lifetimes) > 0 {
 		return nil
 	}
 	from, ok := s.From.(*syntax.TableName)

@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/engine/operator/project"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/engine/operator/recursive"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
 	"github.com/weirstream/weir/platform/engine/operator/repeat"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -120,6 +121,10 @@ var descriptors = []Descriptor{
 	{
 		Kind: hashagg.Kind, Description: "Hash aggregation of bounded input",
 		Origin: SQL, Plan: hashagg.Plan, New: plain(hashagg.New), Level: catalog.LevelPlanVersion2,
+	},
+	{
+		Kind: recursive.Kind, Description: "Repeats the recursive term of WITH RECURSIVE until it adds no rows",
+		Origin: SQL, Plan: recursive.Plan, New: plain(recursive.New), Level: catalog.LevelPlanVersion2,
 	},
 	{
 		Kind: assigner.Kind, Description: "Assigns rows to tumbling, hopping or cumulative windows",

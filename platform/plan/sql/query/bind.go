@@ -68,6 +68,8 @@ type commonTable struct {
 	name    string
 	query   *syntax.CommonTable
 	visible int // how many of those before it it may use
+	// recursion is set instead of query while the table's own query is being bound.
+	recursion *recursion
 }
 
 // Query binds a query.

@@ -97,6 +97,9 @@ func (b *Binder) named(t *syntax.TableName) *Relation {
 	if len(t.Parts) == 1 {
 		for i := len(b.common) - 1; i >= 0; i-- {
 			if c := b.common[i]; c.name == t.ShortName() {
+				if c.recursion != nil {
+					return b.previousIteration(name, c.recursion)
+				}
 				return b.commonTable(&c)
 			}
 		}
@@ -154,6 +157,9 @@ func (b *Binder) commonTable(c *commonTable) *Relation {
 	before := b.common
 	b.common = b.common[:c.visible]
 	defer func() { b.common = before }()
+	if c.query.Recursive {
+		b.common = append(slices.Clip(b.common), commonTable{name: c.query.Name.Text, recursion: &recursion{table: c.query}})
+	}
 	r := b.query(c.query.Query, nil)
 	if len(c.query.Columns) > 0 {
 		r, _ = b.renamed(c.query.Name, r, nil, c.query.Columns, "", nil)

@@ -323,6 +323,9 @@ func (g *groups) build(*Relation) *Relation {
 	if len(g.columns) == 0 { // COUNT(*) of everything
 		g.columns, g.values = []Column{{ID: g.b.id("one"), Type: boolean}}, []*expr.Node{expr.Literal(boolean, expr.Constant{Int: 1})}
 	}
+	if len(g.keys)+len(g.calls) == 0 { // a relation requires a column
+		g.result("", Call{Fn: "COUNT"}, "rows", sqltype.Of(sqltype.BigInt))
+	}
 	if s, ok := in.Op.(*Sessions); ok {
 		return g.ofSessions(s)
 	}

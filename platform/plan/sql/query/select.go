@@ -142,10 +142,19 @@ func (b *Binder) cast(at syntax.Node, n *expr.Node, to sqltype.Type) *expr.Node 
 // setOperation binds UNION, INTERSECT and EXCEPT. The latter two count how often a row is
 // on each side.
 func (b *Binder) setOperation(o *syntax.SetOperation, outer *scope) *Relation {
-	l, r := b.body(o.Left, outer), b.body(o.Right, outer)
+	l, recursion := b.body(o.Left, outer), b.recursionOf(o)
+	var r *Relation
+	if recursion != nil {
+		r = b.recursiveTerm(o, recursion, l, outer)
+	} else {
+		r = b.body(o.Right, outer)
+	}
 	ls, rs := l.Visible(), r.Visible()
 	if len(ls) != len(rs) {
 		fail(o.Right, "", "both inputs of %s must have the same number of columns, got %d and %d", o.Kind, len(ls), len(rs))
+	}
+	if recursion != nil && recursion.previous != nil {
+		return b.recursiveUnion(o, recursion, l, r)
 	}
 	out := &Relation{Changes: l.Changes || r.Changes, Bounded: l.Bounded && r.Bounded}
 	for i := range ls {

@@ -53,8 +53,10 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 		x.windows[s.Windows[i].Name.Text] = &s.Windows[i].Over
 	}
 	items := x.items(s)
-	if len(s.Group) > 0 || s.Having != nil || slices.ContainsFunc(items, func(i item) bool { return aggregated(i.value) }) || slices.ContainsFunc(order, func(o syntax.Order) bool { return aggregated(o.By) }) {
+	if len(s.Group) > 0 || s.Grouped && b.optimizes() || s.Having != nil || slices.ContainsFunc(items, func(i item) bool { return aggregated(i.value) }) || slices.ContainsFunc(order, func(o syntax.Order) bool { return aggregated(o.By) }) {
 		x.groups = b.groupBy(s, in, names)
+	} else if s.Grouped {
+		b.warnOfVersion1(s, "GROUP BY () has no effect without an aggregate function")
 	}
 	for i := range items {
 		if items[i].value == nil && x.groups != nil {

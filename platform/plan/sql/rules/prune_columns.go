@@ -67,6 +67,9 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 		out.Op = &n
 	case *query.Group:
 		n := *op
+		if len(op.Keys) == 0 && len(w.of(r.Columns)) == 0 {
+			w = wanted{}.add(r.Columns[0].ID) // a row without columns cannot be counted
+		}
 		n.Calls = slices.DeleteFunc(slices.Clone(op.Calls), func(c query.Call) bool { return !w[c.ID] })
 		in := wanted{}.add(op.Keys...)
 		for _, c := range n.Calls {
@@ -161,6 +164,8 @@ func prune(r *query.Relation, w wanted) *query.Relation {
 			n.In = append(n.In, prune(in, wanted{}.add(query.IDs(in.Visible())...)))
 		}
 		out.Op = &n
+	case *query.Recursive: // the next iteration can read any column
+		return mapInputs(r, func(in *query.Relation) *query.Relation { return prune(in, wanted{}.add(query.IDs(r.Columns)...)) })
 	case *query.Union:
 		n := query.Union{}
 		for _, in := range op.In {

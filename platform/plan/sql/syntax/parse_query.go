@@ -8,11 +8,9 @@ func (p *parser) query() *Query {
 	from := p.here().Span
 	q := &Query{}
 	if p.eat("WITH") {
-		if p.is("RECURSIVE") && p.ahead(1).kind == word && !p.ahead(1).is("AS") {
-			panic(&Error{Span: p.here().Span, Message: "WITH RECURSIVE is not supported", Hint: "write out a fixed number of steps, or use a user-defined function"})
-		}
+		recursive := !p.ahead(1).is("AS") && !p.ahead(1).is("(") && p.eat("RECURSIVE") // it is also a valid table name
 		for {
-			t := CommonTable{Name: p.name("a table")}
+			t := CommonTable{Name: p.name("a table"), Recursive: recursive}
 			if p.is("(") {
 				t.Columns = p.names("a column")
 			}
@@ -128,7 +126,7 @@ func (p *parser) selection(from Span) Body {
 		s.Where = p.expr()
 	}
 	if p.eat("GROUP", "BY") {
-		s.Group = p.grouping()
+		s.Group, s.Grouped = p.grouping(), true
 	}
 	if p.eat("HAVING") {
 		s.Having = p.expr()

@@ -148,6 +148,8 @@ type CommonTable struct {
 	Name    Name
 	Columns []Name
 	Query   *Query
+	// Recursive is set if the query can reference the table itself.
+	Recursive bool
 }
 
 // Body is a Select, a Values or a SetOperation.
@@ -170,6 +172,7 @@ type (
 		From      Table // nil: one row without columns
 		Where     Expr
 		Group     []Expr
+		Grouped   bool // there is a GROUP BY clause, which can be empty
 		Having    Expr
 		Qualify   Expr
 		Windows   []NamedWindow

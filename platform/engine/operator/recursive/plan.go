@@ -1,0 +1,120 @@
+// Package recursive is the native operator for WITH RECURSIVE over bounded, append-only input.
+//
+// The first input is the result of the non-recursive term. The other inputs are the parts of the recursive term that do not
+// depend on the recursion. When all inputs have ended, the operator runs the rest of the recursive term, which is a list of
+// ordinary operators, over the rows of the previous iteration, until an iteration adds no rows.
+package recursive
+
+import (
+	"encoding/json"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/calc"
+	"github.com/weirstream/weir/platform/engine/operator/hashagg"
+	"github.com/weirstream/weir/platform/engine/operator/join/hashjoin"
+	"github.com/weirstream/weir/platform/engine/operator/native"
+	"github.com/weirstream/weir/platform/engine/operator/repeat"
+	"github.com/weirstream/weir/platform/engine/operator/union"
+	"github.com/weirstream/weir/platform/engine/operator/unnest"
+	"github.com/weirstream/weir/platform/record/batch"
+)
+
+// Kind identifies the operator in job graphs.
+const Kind = "recursive"
+
+// MaxIterations stops a recursion that does not terminate.
+const MaxIterations = 1_000_000
+
+// Config is the operator's configuration in a job graph.
+type Config struct {
+	// Distinct is set for UNION, which discards the rows that are already in the result.
+	Distinct bool `json:"distinct,omitempty"`
+	// Steps are the operators of the recursive term. The last one returns the rows of an iteration.
+	Steps []Step `json:"steps"`
+}
+
+// Step is an operator of the recursive term.
+type Step struct {
+	Kind   string          `json:"kind"`
+	Config json.RawMessage `json:"config"`
+	// Inputs are stream numbers. Stream 0 contains the rows of the previous iteration. It is followed by the operator's
+	// other inputs, and then by the outputs of the earlier steps.
+	Inputs []int    `json:"inputs"`
+	Key    []string `json:"key,omitempty"`
+}
+
+// stepKind is a kind of operator that can be a step.
+type stepKind struct {
+	plan func(json.RawMessage, []native.Input, []string) (native.Plan, error)
+	new  func() operator.Operator
+	// stateless is set if one instance can serve all iterations.
+	stateless bool
+}
+
+var stepKinds = map[string]stepKind{
+	calc.Kind:           {calc.Plan, func() operator.Operator { return calc.New() }, true},
+	union.Kind:          {union.Plan, func() operator.Operator { return union.New() }, true},
+	unnest.Kind:         {unnest.Plan, func() operator.Operator { return unnest.New() }, true},
+	repeat.Kind:         {repeat.Plan, func() operator.Operator { return repeat.New() }, true},
+	hashjoin.Kind:       {hashjoin.Plan, func() operator.Operator { return hashjoin.New() }, false},
+	hashagg.PartialKind: {hashagg.PlanPartial, func() operator.Operator { return hashagg.NewPartial() }, false},
+	hashagg.Kind:        {hashagg.Plan, func() operator.Operator { return hashagg.New() }, false},
+}
+
+// Supports reports whether an operator kind can be a step.
+func Supports(kind string) bool { return stepKinds[kind].plan != nil }
+
+// Plan validates a configuration against the inputs. The output has the columns of the first input.
+func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan, error) {
+	var c Config
+	if err := native.Decode(raw, &c); err != nil {
+		return native.Plan{}, err
+	}
+	if len(inputs) == 0 || len(key) > 0 || len(c.Steps) == 0 {
+		return native.Plan{}, native.Refuse("", "a recursive query requires an input, a step and no key")
+	}
+	var schemas []*schema.Schema
+	for _, in := range inputs {
+		if in.Changelog {
+			return native.Plan{}, native.Refuse("", "a recursive query requires append-only inputs")
+		}
+		schemas = append(schemas, in.Schema)
+	}
+	if _, err := batch.NewKeyer(schemas[0], schemas[0].Names()); err != nil && c.Distinct {
+		return native.Plan{}, native.Refuse("use UNION ALL", "a recursive query with UNION cannot compare its rows: %v", err)
+	}
+	_, err := c.planSteps(schemas)
+	return native.Plan{Config: c, Output: schemas[0]}, err
+}
+
+// planSteps returns the part of each step's context that describes the step.
+func (c *Config) planSteps(inputs []*schema.Schema) ([]operator.Context, error) {
+	streams := append([]*schema.Schema{}, inputs...)
+	contexts := make([]operator.Context, len(c.Steps))
+	for i, s := range c.Steps {
+		if !Supports(s.Kind) {
+			return nil, native.Refuse("", "a recursive term cannot contain an operator of kind %s", s.Kind)
+		}
+		ctx := &contexts[i]
+		var stepInputs []native.Input
+		for _, stream := range s.Inputs {
+			if stream < 0 || stream >= len(streams) {
+				return nil, native.Refuse("", "step %d reads the unknown stream %d", i, stream)
+			}
+			ctx.Inputs, stepInputs = append(ctx.Inputs, streams[stream]), append(stepInputs, native.Input{Schema: streams[stream]})
+		}
+		p, err := stepKinds[s.Kind].plan(s.Config, stepInputs, s.Key)
+		if err != nil {
+			return nil, err
+		}
+		if ctx.Config, err = json.Marshal(p.Config); err != nil {
+			return nil, err
+		}
+		ctx.Key, ctx.Outputs, streams = p.Key, []*schema.Schema{p.Output}, append(streams, p.Output)
+	}
+	if result := streams[len(streams)-1]; !result.Equal(inputs[0]) {
+		return nil, native.Refuse("", "the recursive term returns the columns %s, but %s are required", result, inputs[0])
+	}
+	return contexts, nil
+}
