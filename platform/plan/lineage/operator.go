@@ -18,7 +18,7 @@ import (
 // counts as it is written, so a new operator or option is treated conservatively.
 var (
 	// tuningFields do not define the result.
-	tuningFields = []string{"ttl", "ttl_ms", "per", "options", "cache_rows", "cache_ms", "quick"}
+	tuningFields = []string{"ttl", "ttl_ms", "per", "options", "cache_rows", "cache_ms", "quick", "forward_unchanged"}
 	// columnFields contain names of input columns.
 	columnFields = []string{"column", "filter", "default", "time", "times", "closes", "key", "right_key"}
 	// resultFields contain names of output columns, which are identified by their position in the field.

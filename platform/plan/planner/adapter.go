@@ -225,9 +225,10 @@ func continuedConfig(now, old *described, results []calc.Column) (config json.Ra
 	if json.Unmarshal(old.Config, &was) != nil || json.Unmarshal(now.Config, &is) != nil {
 		return nil, false, false
 	}
-	delete(was, "ttl_ms")
-	if is["ttl_ms"] != nil {
-		was["ttl_ms"] = is["ttl_ms"]
+	for _, field := range []string{"ttl_ms", "forward_unchanged"} {
+		if delete(was, field); is[field] != nil {
+			was[field] = is[field]
+		}
 	}
 	if !slices.Contains(aggregating, old.Kind) {
 		return encode(was), false, true

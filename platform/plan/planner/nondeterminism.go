@@ -147,7 +147,7 @@ func (l *logical) remember(n *node) *node {
 		n.operator, n.inputs = &whole, nil
 		l.native(n)
 	}
-	n.table = l.beside(rememberedPrefix+n.name, changelognormalize.Kind, changelognormalize.Config{}, key, port{node: n}, n.pos, n.operator.Errors).node
+	n.table = l.beside(rememberedPrefix+n.name, changelognormalize.Kind, l.normalizeConfig(), key, port{node: n}, n.pos, n.operator.Errors).node
 	if len(all.Columns) > len(c.Columns) {
 		for _, column := range c.Columns {
 			after.Columns = append(after.Columns, calc.Column{Name: column.Name, Value: expr.Column(column.Name, column.Value.Type)})

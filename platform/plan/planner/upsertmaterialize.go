@@ -43,10 +43,14 @@ const tablePrefix = "table."
 // table gives others the changes of a source whose rows replace each other, in full:
 // with what each row takes the place of.
 func (l *logical) table(n *node, key []string) {
-	table := l.beside(tablePrefix+n.name, changelognormalize.Kind, changelognormalize.Config{}, key, port{node: n}, n.pos, n.source.Errors)
+	table := l.beside(tablePrefix+n.name, changelognormalize.Kind, l.normalizeConfig(), key, port{node: n}, n.pos, n.source.Errors)
 	if len(table.node.outputs) > 0 {
 		n.table = table.node
 	}
+}
+
+func (l *logical) normalizeConfig() changelognormalize.Config {
+	return changelognormalize.Config{ForwardUnchanged: l.file.State.Expires}
 }
 
 // keyPrefix begins the id of the operator that brings the changes of a sink's keys together.

@@ -1,8 +1,6 @@
 package sqlfile
 
 import (
-	"cmp"
-
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
@@ -47,7 +45,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	for i, name := range named(results, taken) {
 		out.names[results[i].ID] = name
 	}
-	c.Calls, c.Changes, c.Closes, c.TTLMs = calls(op.Calls, r, in, out), l.retracts(op.In), in.names[op.Close], cmp.Or(op.TTL, l.ttl)
+	c.Calls, c.Changes, c.Closes, c.TTLMs = calls(op.Calls, r, in, out), l.retracts(op.In), in.names[op.Close], l.stateTTL(op.TTL)
 	if op.Close == "" {
 		c.Closes, c.AtEnd = "", l.once
 	} else {

@@ -1,7 +1,6 @@
 package sqlfile
 
 import (
-	"cmp"
 	"strconv"
 
 	"github.com/weirstream/weir/platform/engine/operator/calc"
@@ -52,7 +51,7 @@ func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 		c.Closes = [2]string{left.names[op.Close[0]], right.names[op.Close[1]]}
 	} else {
 		c.DistinctPartners = l.version >= planversion.V2 && (op.Kind == equijoin.Semi || op.Kind == equijoin.Anti)
-		c.TTLMs = [2]int64{cmp.Or(op.TTL[0], l.ttl), cmp.Or(op.TTL[1], l.ttl)}
+		c.TTLMs = [2]int64{l.stateTTL(op.TTL[0]), l.stateTTL(op.TTL[1])}
 	}
 	out.from = l.add(equijoin.Kind, c, []string{left.from, right.from}, left.all(keys[0]), width)
 	return out

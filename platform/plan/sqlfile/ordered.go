@@ -30,7 +30,7 @@ func (l *lowering) rank(r *query.Relation, op *query.Rank) *place {
 	if op.Close != "" {
 		c.Closes = in.names[op.Close]
 	} else if !op.AtEnd {
-		c.TTLMs = l.ttl
+		c.TTLMs = l.stateTTL(0)
 	}
 	c.Order = l.orders(op.Order, in)
 	out := in
@@ -87,7 +87,7 @@ func (l *lowering) over(r *query.Relation, op *query.Over) *place {
 		c.Order = l.orders(op.Order, in)
 	}
 	if op.Live {
-		c.Live, c.TTLMs = true, l.ttl
+		c.Live, c.TTLMs = true, l.stateTTL(0)
 	}
 	for _, p := range op.Places {
 		call := over.Call{Fn: p.Fn, Column: in.names[p.Column], Offset: p.Offset, Type: r.Find(p.ID).Type, As: out.names[p.ID]}

@@ -21,7 +21,10 @@ import (
 const Kind = "newest"
 
 // Config is the operator's configuration in a job graph.
-type Config struct{}
+type Config struct {
+	// ForwardUnchanged is set if an identical row is emitted as an update, so that it renews state with a TTL downstream.
+	ForwardUnchanged bool `json:"forward_unchanged,omitempty"`
+}
 
 // held is the state: the row of a key.
 const held state.ID = 0
@@ -48,6 +51,7 @@ func Plan(raw json.RawMessage, inputs []native.Input, key []string) (native.Plan
 type Operator struct {
 	operator.Stateless
 	ctx    *operator.Context
+	config Config
 	keyer  *batch.Keyer
 	format *packed.Format
 	out    *batch.Builder
@@ -66,14 +70,17 @@ func (o *Operator) Open(ctx *operator.Context) error {
 	if len(ctx.Inputs) != 1 || len(ctx.Key) != 1 || ctx.State == nil {
 		return fmt.Errorf("changelog normalization requires one keyed input, got %d inputs and %d keys", len(ctx.Inputs), len(ctx.Key))
 	}
-	var err error
+	err := native.Decode(ctx.Config, &o.config)
+	if err != nil {
+		return fmt.Errorf("read configuration: %w", err)
+	}
 	o.keyer, err = batch.NewKeyer(ctx.Inputs[0], ctx.Key[0])
 	o.format, o.out = packed.New(ctx.Inputs[0]), batch.NewBuilder(ctx.Inputs[0])
 	o.toastable = changerow.Toastable(ctx.Inputs[0])
 	return err
 }
 
-// Process replaces the stored rows of the batch's keys. An identical row produces no output.
+// Process replaces the stored rows of the batch's keys. By default, an identical row produces no output.
 func (o *Operator) Process(_ int, b *batch.Batch) error {
 	b, err := o.keyer.EncodeFitting(b, o.ctx.Refuse)
 	if err != nil {
@@ -123,7 +130,7 @@ func (o *Operator) upsert(b *batch.Batch, row int, slot state.Slot) error {
 	}
 	kind := batch.Insert
 	if known {
-		if bytes.Equal(was, o.row) {
+		if !o.config.ForwardUnchanged && bytes.Equal(was, o.row) {
 			return nil
 		}
 		if err := o.emit(was, b.Time(row), batch.UpdateBefore); err != nil {

@@ -19,6 +19,14 @@ var spec = operatortest.Spec{
 
 // Rows that replace each other become changes that name what they take the place of.
 func TestEachRowIsToldWithWhatItReplaces(t *testing.T) {
+	checkAgainstModel(t, Config{})
+	checkAgainstModel(t, Config{ForwardUnchanged: true})
+}
+
+func checkAgainstModel(t *testing.T, c Config) {
+	t.Helper()
+	spec := spec
+	spec.Config = fmt.Sprintf(`{"forward_unchanged": %t}`, c.ForwardUnchanged)
 	operatortest.Histories(t, spec, operatortest.EveryRow, func(r *rand.Rand) []operatortest.Event {
 		var events []operatortest.Event
 		for i := range 400 {
@@ -45,7 +53,7 @@ func TestEachRowIsToldWithWhatItReplaces(t *testing.T) {
 				}
 				delete(held, key)
 				continue
-			case known && was.Text() == e.Row.Text():
+			case known && was.Text() == e.Row.Text() && !c.ForwardUnchanged:
 				continue
 			case known:
 				out = append(out, was.As(batch.UpdateBefore), e.Row.As(batch.UpdateAfter))

@@ -68,6 +68,8 @@ type Checkpoint struct {
 // State says where keyed state is kept.
 type State struct {
 	Backend Text `json:"Backend"` // Auto, Memory or Disk; empty means Auto
+	// Expires is set if a SQL script of plan version 2 has a state TTL.
+	Expires bool `json:"Expires,omitempty"`
 }
 
 // The backends of keyed state.
