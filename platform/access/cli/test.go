@@ -47,7 +47,7 @@ message to a stateful function. Delayed messages are delivered in virtual time u
 none remain.
 
 A line such as {"@response":{"endpoint":"risk","path":"/score","json":{"risk":3}}}
-answers the requests of the lines after it. An endpoint without such lines is called.
+answers the requests of the lines after it. Without one, the real server is called.
 
 In expected.jsonl, the "@output" field names the output or sink of a line; the default
 is the first output. Dead letters use the output "dead_letters". Lines are compared as

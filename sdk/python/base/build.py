@@ -224,10 +224,10 @@ def compiler() -> list[str]:
 
 def main() -> None:
     options = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    options.add_argument("out", type=Path, help="the module to write")
+    options.add_argument("out", type=Path, help="the output file")
     options.add_argument("--source", type=Path, help="CPython 3.11's source; default: Debian's")
     options.add_argument("--zlib", type=Path, help="zlib's source; default: Debian's")
-    options.add_argument("--work", type=Path, help="keeps what is made on the way, for the next time")
+    options.add_argument("--work", type=Path, help="the directory that caches intermediate files")
     o = options.parse_args()
     if sys.version_info[:2] != (3, 11):
         sys.exit(f"this is Python {sys.version.split()[0]}; run it with 3.11, whose bytecode it freezes")

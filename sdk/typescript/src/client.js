@@ -129,7 +129,7 @@ export class Client {
 
 /** Aborts an attempt if the server stays silent. @template T @param {Promise<T>} promise @param {AbortController} attempt */
 function watched(promise, attempt) {
-  const timer = setTimeout(() => attempt.abort(new Error("the server does not respond")), STREAM_TIMEOUT)
+  const timer = setTimeout(() => attempt.abort(new Error("the server did not respond")), STREAM_TIMEOUT)
   return promise.finally(() => clearTimeout(timer))
 }
 

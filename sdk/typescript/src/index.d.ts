@@ -275,7 +275,7 @@ type Handle<N> =
         : N extends Output<infer C>
           ? { emit(row: Of<C>, options?: EmitOptions): void }
           : N extends Timer
-            ? { /** Twice for one time is once. */ set(at: number): void; delete(at: number): void }
+            ? { /** A repeated time fires only once. */ set(at: number): void; delete(at: number): void }
             : N extends Config<infer T>
               ? Readonly<T>
               : N extends EndpointDeclaration
@@ -433,9 +433,9 @@ export interface StatefulSpec {
 }
 type Way<N> =
   N extends Egress<infer T>
-    ? { /** The key says which partition it goes to; "": any. */ send(key: string, value: T): void }
+    ? { /** The key selects the partition. With an empty key, any partition is used. */ send(key: string, value: T): void }
     : N extends Http
-      ? { /** The payload comes back with the answer. */ send(request: Request, payload?: Uint8Array): void }
+      ? { /** Sends a request. The payload is returned with the response. */ send(request: Request, payload?: Uint8Array): void }
       : Handle<N>
 export type Mail<S> = Omit<Context<S>, "emit" | "kind"> & { readonly [N in Exclude<keyof S, Own>]: Way<S[N]> } & {
   readonly self: Address

@@ -1,5 +1,4 @@
-"""Functions that give queries the value of a group of rows, and keep a state for it. A row of their calls is a group, as
-abi/README.md has it in section 9."""
+"""Aggregate functions for SQL, with an accumulator per group. Each row of a call is a group; see section 9 of abi/README.md."""
 
 from __future__ import annotations
 
@@ -15,7 +14,7 @@ C = TypeVar("C", bound=type)
 
 
 class Aggregate(Function[..., Any]):
-    """Runs a class as such a function."""
+    """Runs a class as an aggregate function."""
 
     def __init__(self, cls: Any, doc: str) -> None:
         super().__init__(cls.add, ())
@@ -49,7 +48,7 @@ class Aggregate(Function[..., Any]):
         self.outputs = [Port("out", _schema.row(dataclasses.make_dataclass("Made", [("state", bytes), ("value", gives)], slots=True)))]
 
     def group(self, row: Any) -> Any:
-        """Gives a group its next state, and its value."""
+        """Computes a group's next state and its result."""
         kept = self._open(row.state)
         for values, name in ((row.add, "add"), (row.remove, "remove")):
             step = getattr(kept, name, kept.add)

@@ -1,4 +1,4 @@
-"""Files that belong to the code: those of the folder assets beside the script."""
+"""Access to the files in the assets directory next to the script."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def asset(name: str) -> bytes:
 
 
 def _beside_caller(name: str) -> bytes:
-    """In a test: the script is the first file up the stack that is none of this package."""
+    """In a test, the script is the first file on the stack that is outside this package."""
     import inspect
     from pathlib import Path
 

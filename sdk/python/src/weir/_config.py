@@ -10,7 +10,7 @@ from . import _json
 
 
 def fill(made: Any, text: str) -> None:
-    """Sets the fields of an instance by a JSON object and the defaults of its class."""
+    """Sets the fields of an instance from a JSON object and the defaults of its class."""
     given: dict[str, Any] = json.loads(text or "{}")
     cls = type(made)
     known = [f.name for f in dataclasses.fields(cls)]

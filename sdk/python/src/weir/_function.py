@@ -1,4 +1,4 @@
-"""Functions as a script declares them: what their parameters ask for, and what they are in a manifest."""
+"""Function declarations: the meaning of their parameters, and their entries in a manifest."""
 
 from __future__ import annotations
 
@@ -83,7 +83,7 @@ class Port:
 
 @dataclasses.dataclass
 class Held:
-    """A state: of a class, a map or a list."""
+    """A state: a class, a map or a list."""
 
     name: str
     kind: str
@@ -99,7 +99,7 @@ class Held:
 
 @dataclasses.dataclass
 class Handler:
-    """A Python function and what it is called with."""
+    """A Python function and its arguments."""
 
     call: Callable[..., Any]
     key: tuple[str, ...] = ()
@@ -175,7 +175,7 @@ class Function(Generic[P, R]):
         return call
 
     def resolve(self) -> None:
-        """Finds out what all parameters ask for. Types may stand below the functions, so it comes when all is read."""
+        """Resolves all parameters. It runs after the script is loaded, because types may follow the functions."""
         if self.inputs:
             return
         self.handlers.sort(key=lambda h: h.broadcast)  # such inputs stand last
@@ -208,7 +208,7 @@ class Function(Generic[P, R]):
         self._order_states()
 
     def _order_states(self) -> None:
-        """Puts maps that belong to no key behind the others, as the contract has it."""
+        """Moves broadcast state after keyed state, as the ABI requires."""
         order = sorted(range(len(self.states)), key=lambda i: self.states[i].shared)
         places = {old: new for new, old in enumerate(order)}
         self.states = [self.states[i] for i in order]
@@ -349,7 +349,7 @@ def pipeline(graph: dict[str, Any]) -> None:
 
 
 def _bare(hint: Any) -> tuple[Any, tuple[Any, ...]]:
-    """Takes Annotated[...] off a hint."""
+    """Removes Annotated[...] from a hint."""
     if typing.get_origin(hint) is not Annotated:
         return hint, ()
     args = typing.get_args(hint)

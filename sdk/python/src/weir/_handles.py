@@ -1,4 +1,4 @@
-"""What a handler asks for by its parameters, beside its row and state."""
+"""The types of handler parameters other than the row and the state."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Kind(IntEnum):
     """The kind of a changelog row. A handler with a parameter of this type also receives retractions."""
 
     INSERT = 0
-    UPDATE_BEFORE = 1  # takes back what the next row replaces
+    UPDATE_BEFORE = 1  # retracts the row that the next row replaces
     UPDATE_AFTER = 2
     DELETE = 3
 

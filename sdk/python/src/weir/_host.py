@@ -1,4 +1,4 @@
-"""What a function asks of the one that runs it: the module _weir in the sandbox, a harness in a test."""
+"""The host interface, implemented by the module _weir in the sandbox and by the harness in a test."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ COUNTER, GAUGE = range(2)
 
 
 class Host(Protocol):
-    """Outputs, timers and states go by their places in the function's lists."""
+    """Outputs, timers and states are identified by their indexes in the function's lists."""
 
     def emit(self, output: int, row: Any, at: datetime | None, kind: int, /) -> None: ...
     def timer(self, timer: int, at: datetime, on: bool, /) -> None: ...

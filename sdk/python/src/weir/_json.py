@@ -19,7 +19,7 @@ def _decimal(text: str) -> Any:
     return Decimal(text)
 
 
-# What has no form of its own in JSON, and is a text there.
+# Converts a value that has no JSON type to a string.
 _TEXTS: dict[int, Callable[[str], Any]] = {
     _schema.TIMESTAMP: datetime.fromisoformat,
     _schema.DATE32: date.fromisoformat,
@@ -34,7 +34,7 @@ def _members(cls: type) -> dict[str, _schema.Type]:
 
 
 def read(cls: Any, given: Any) -> Any:
-    """Makes an instance of a dataclass. Members that it does not know are left out, missing ones have their defaults."""
+    """Creates an instance of a dataclass. Unknown members are ignored, and missing ones get their defaults."""
     if not isinstance(given, dict):
         raise TypeError(f"expected {cls.__name__}, got {type(given).__name__}")
     known = _members(cls)

@@ -1,4 +1,4 @@
-"""The side of base/bridge.c that is easier in Python: finding the script, and telling what its functions are."""
+"""The Python part of base/bridge.c: finds the script and describes its functions."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from ._importer import MAIN, SOURCES
 
 
 def load(assets: dict[str, bytes]) -> tuple[Any, ...]:
-    """Imports the script, and gives its functions in the form of function_read in base/bridge.c."""
+    """Imports the script, and returns its functions in the form of function_read in base/bridge.c."""
     main = assets.get(MAIN)
     if main is None:
         raise LookupError("this module is the Python runtime and requires a script; use the script as the module, such as clicks.py")
@@ -133,7 +133,7 @@ def configure(function: str, text: str) -> None:
 
 
 def reason(e: BaseException, handler: Any = None) -> str:
-    """What an exception was, with the last line of the script that was part of it."""
+    """Describes an exception, with the last line of the script in its traceback."""
     where, trace = "", e.__traceback__
     while trace:
         file = trace.tb_frame.f_code.co_filename

@@ -1,4 +1,4 @@
-"""Columns and state as type hints tell them. Dataclasses are rows; the texts and kinds are those of abi/README.md."""
+"""Derives columns and state from type hints. Dataclasses are rows; type names and kinds follow abi/README.md."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def decimal(precision: int, scale: int) -> Narrow:
 
 @dataclasses.dataclass(frozen=True)
 class Type:
-    """The type of a column or of what stands in one."""
+    """The type of a column or of a nested value."""
 
     text: str
     kind: int
@@ -80,7 +80,7 @@ class Type:
 
     @property
     def nested(self) -> bool:
-        """Tells whether a row has columns that are lists, structs or maps."""
+        """Reports whether a row has columns that are lists, structs or maps."""
         return any(kid.kind >= LIST for kid in self.kids)
 
     def shape(self) -> tuple[Any, ...]:
@@ -135,7 +135,7 @@ def row(cls: Any, level: int = 0, whole: bool = False) -> Type:
 
 
 def optional(hint: Any) -> tuple[Any, bool]:
-    """Takes `| None` off a hint."""
+    """Removes `| None` from a hint."""
     if typing.get_origin(hint) not in (Union, types.UnionType):
         return hint, False
     rest = [a for a in typing.get_args(hint) if a is not type(None)]
@@ -145,7 +145,7 @@ def optional(hint: Any) -> tuple[Any, bool]:
 
 
 def of(hint: Any, level: int = 1) -> Type:
-    """The type that a hint tells."""
+    """The type that a hint declares."""
     if level > MAX_LEVELS:
         raise TypeError("the type is nested more than 16 levels deep")
     hint, nullable = optional(hint)
@@ -178,14 +178,14 @@ def _one(hint: Any, level: int) -> Type:
 
 
 def decimal_in(number: int, scale: int) -> Decimal:
-    """Makes a Decimal of an unscaled number, however many digits that has."""
+    """Creates a Decimal from an unscaled number of any length."""
     from decimal import Decimal
 
     return Decimal(f"{number}E-{scale}")
 
 
 def decimal_out(value: Decimal, precision: int, scale: int) -> int:
-    """The unscaled number of a Decimal. What does not fit is refused, not rounded."""
+    """The unscaled number of a Decimal. A value that does not fit is rejected, not rounded."""
     from decimal import Decimal
 
     if not isinstance(value, Decimal):
@@ -213,7 +213,7 @@ _CLASSES: dict[int, tuple[type, ...]] = {
 
 
 def check(t: Type, value: Any, where: str = "") -> None:
-    """Refuses what the sandbox would refuse, for tests."""
+    """Rejects the values that the sandbox would reject, for tests."""
     prefix = where and where + ": "
     if value is None:
         if not t.nullable:

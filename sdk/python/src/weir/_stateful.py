@@ -1,4 +1,4 @@
-"""Functions with an address, which get messages and send them. Messages are rows, as abi/README.md has them in section 9."""
+"""Stateful functions, which have an address and exchange messages. Messages are rows; see section 9 of abi/README.md."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ ANSWER = "io.weir/answer"
 
 @dataclasses.dataclass(slots=True)
 class Received:
-    """A message as it comes."""
+    """An incoming message."""
 
     id: str
     caller_type: str | None
@@ -36,7 +36,7 @@ class Received:
 
 @dataclasses.dataclass(slots=True)
 class Sent:
-    """What goes to another function."""
+    """A message to another function."""
 
     type: str
     id: str
@@ -49,7 +49,7 @@ class Sent:
 
 @dataclasses.dataclass(slots=True)
 class Given:
-    """What goes to an egress."""
+    """A message to an egress."""
 
     egress: str
     typename: str
@@ -59,7 +59,7 @@ class Given:
 
 @dataclasses.dataclass(slots=True)
 class Asked:
-    """A call over HTTP."""
+    """An HTTP request."""
 
     method: str
     url: str
@@ -87,9 +87,9 @@ class Response:
     headers: dict[str, str]
     body: bytes
     payload: bytes
-    """What was sent along with the request."""
+    """The payload that was passed with the request."""
     error: str
-    """Why there is no good answer; empty if the server gave one."""
+    """Why the request failed. It is empty on success."""
 
 
 def typename(name: str) -> Callable[[C], C]:
@@ -113,7 +113,7 @@ def name_of(of: type) -> str:
 
 
 def encode(message: Any) -> bytes:
-    """A message as it travels."""
+    """An encoded message."""
     if isinstance(message, str):
         return message.encode()
     return message if isinstance(message, bytes) else _json.write(message)
@@ -194,7 +194,7 @@ class Http(_Way):
         timeout: timedelta = timedelta(),
         attempts: int = 0,
     ) -> None:
-        """Asks for a call. The payload comes back with the answer; the timeout is that of one attempt, 10 seconds without."""
+        """Sends a request. The payload is returned with the response. The timeout is per attempt, 10 seconds by default."""
         texts = json.dumps(headers) if headers else None
         wait = timeout // timedelta(milliseconds=1)
         row = Asked(method, url, texts, body or None, self._name, payload or None, wait, attempts)

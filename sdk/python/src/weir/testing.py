@@ -222,7 +222,7 @@ class Harness:
                 self._state[number, self._key] = value
 
     def _call_columns(self, handler: Handler, arguments: list[Any]) -> None:
-        """Numbers come as they do in the sandbox, and go out as lists."""
+        """Passes numeric columns as the sandbox does, and returns them as lists."""
         given, taken, gives = arguments[0], self.function.inputs[0].row, self.function.outputs[0].row
         columns = {name: list(getattr(given, name)) for name in taken.names}
         rows = {len(values) for values in columns.values()}
@@ -395,7 +395,7 @@ class Application:
 
 
 class _Later(Received):
-    """A message that waits, with the token of its sender."""
+    """A pending message, with its sender's token."""
 
     token: tuple[Address, str] | None
 
