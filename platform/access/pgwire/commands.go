@@ -71,9 +71,13 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 		return nil, &refusal{code: abortedTransaction, text: "current transaction is aborted, commands ignored until end of transaction block", hint: "end the transaction with ROLLBACK"}
 	}
 	if tag := nothings[first]; tag != "" {
+		if tag == "COMMIT" && c.transaction == failed {
+			tag = "ROLLBACK"
+		}
 		return &meaning{tag: tag, command: func() error {
 			switch {
 			case first == "BEGIN" || first == "START":
+				c.warnAboutIsolation(s.Values())
 				if c.transaction == idle {
 					c.onCommit, c.onRollback = maps.Clone(c.settings), maps.Clone(c.settings)
 				}
@@ -180,6 +184,7 @@ func (c *session) show(names []string) (*meaning, error) {
 
 // set takes the words and values behind SET.
 func (c *session) set(values []string) error {
+	c.warnAboutIsolation(values)
 	local := len(values) > 0 && strings.EqualFold(values[0], "LOCAL")
 	if local && c.transaction == idle {
 		return nil
@@ -188,7 +193,7 @@ func (c *session) set(values []string) error {
 		values = values[1:]
 	}
 	if len(values) == 0 || strings.EqualFold(values[0], "TRANSACTION") || strings.EqualFold(values[0], "CHARACTERISTICS") {
-		return nil // everything is read only, and as of one moment
+		return nil // transactions are always read-only and READ COMMITTED
 	}
 	name, values := values[0], values[1:]
 	if strings.EqualFold(name, "TIME") && len(values) > 0 && strings.EqualFold(values[0], "ZONE") {
@@ -205,6 +210,15 @@ func (c *session) set(values []string) error {
 	}
 	c.report(name)
 	return nil
+}
+
+// warnAboutIsolation warns if the words of a command request a stricter isolation level than the port provides. An error
+// would lock out the clients that request one by default.
+func (c *session) warnAboutIsolation(words []string) {
+	command := strings.ToUpper(strings.Join(words, " "))
+	if strings.Contains(command, "ISOLATION") && (strings.Contains(command, "REPEATABLE") || strings.Contains(command, "SERIALIZABLE")) {
+		c.notice("WARNING", warning, "only READ COMMITTED is supported: each statement sees the newest committed results")
+	}
 }
 
 func (c *session) reset(values []string) error {
