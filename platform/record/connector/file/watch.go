@@ -75,6 +75,9 @@ func (s *Source) find(ctx context.Context, after string, isNew func(string) bool
 			if err != nil || !info.Mode().IsRegular() {
 				return nil //nolint:nilerr // it is gone again, or a link to nowhere
 			}
+			if info.Size() == 0 { // its writer may have created it long before the first write
+				return nil
+			}
 			if age := time.Since(info.ModTime()); age.Abs() < s.cfg.Settle {
 				young = true
 				return nil

@@ -182,6 +182,17 @@ func TestAFileThatIsStillWrittenIsLeftAlone(t *testing.T) {
 	}
 }
 
+func TestAnEmptyFileIsReadOnceItHasContent(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir+"/a.jsonl", "")
+	s := sourceOf(t, "json", SourceConfig{Path: dir, Watch: time.Hour})
+	_, _, at := readSome(t, s, laneID(0, 1), nil, 100)
+	write(t, dir+"/a.jsonl", jsonLines(0, 2))
+	if rows, _, _ := readSome(t, s, laneID(0, 1), at, 100); !slices.Equal(rows, wantRows(0, 2)) {
+		t.Errorf("got %v, want the two rows", rows)
+	}
+}
+
 func TestAFolderThatIsNotThereIsNamed(t *testing.T) {
 	_, err := sourceOf(t, "json", SourceConfig{Path: t.TempDir() + "/none", Watch: time.Second}).Splits(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "the directory to watch") {
