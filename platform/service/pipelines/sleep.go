@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"context"
+	"slices"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -36,7 +37,9 @@ func (s *Service) DescribeSleep(ctx context.Context, p *catalog.Pipeline, out *w
 		if topic == planner.MessagesTopic(p.Name) {
 			topic = functionsWake
 		}
-		out.WakesOn = append(out.WakesOn, topic)
+		if !slices.Contains(out.WakesOn, topic) {
+			out.WakesOn = append(out.WakesOn, topic)
+		}
 	}
 	out.WakesOn = append(out.WakesOn, u.outside...)
 }

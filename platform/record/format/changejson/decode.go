@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/format/changerow"
 	"github.com/weirstream/weir/platform/record/format/json"
 	"github.com/weirstream/weir/platform/record/format/rowkey"
 )
@@ -175,6 +176,7 @@ func (d *Decoder) debezium(b *batch.Builder) error {
 		if was != nil {
 			return d.gone(b, was, batch.Delete)
 		}
+		return refuse(changerow.UnknownDeletedRow)
 	case `"t"`:
 		return format.Truncated(d.skipTruncate)
 	case `"m"`: // a message that is about no row

@@ -65,6 +65,9 @@ var errChanges = errors.New("a changelog record can contain several rows")
 // Decode implements format.Decoder. Callers that support format.Changes use DecodeChanges instead.
 func (d *Decoder) Decode(*batch.Builder, *format.Record) error { return errChanges }
 
+// UnknownDeletedRow is the reason for rejecting a delete event that does not identify its row.
+const UnknownDeletedRow = "the delete event has no before image, which must contain at least the primary key"
+
 const wholeRows = "the record has no before image: log whole rows (REPLICA IDENTITY FULL in PostgreSQL), or declare the table's primary key"
 
 // DecodeChanges implements format.Changes. It ignores a tombstone, which only follows a delete for
@@ -113,6 +116,7 @@ func (d *Decoder) changes(b *batch.Builder, envelope []frame.Column) error {
 		if !was.Null(0) {
 			return d.row(b, was, batch.Delete)
 		}
+		return &format.Error{Reason: UnknownDeletedRow}
 	case "t":
 		return format.Truncated(d.SkipTruncate)
 	case "m": // a message that is about no row
