@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/over"
 	"github.com/weirstream/weir/platform/engine/operator/predict"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/engine/operator/recursive"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
@@ -104,6 +105,8 @@ func label(o *jobgraph.Operator) string {
 		text = "temporal join" + joinLabel(o.Key)
 	case predict.Kind:
 		text = "model " + c.Model
+	case recursive.Kind:
+		text = "recursive query"
 	case temporalfilter.Kind:
 		text = "temporal filter"
 	case changelognormalize.Kind:
