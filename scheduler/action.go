@@ -60,6 +60,8 @@ type WriteManifest struct {
 	Previous catalog.Digest // the manifest before, of which unchanged parts are taken over
 	Parts    []WorkerPart   // by worker
 	Same     bool           // it adds nothing to the one before, and need not be written
+	// Frequent means that the job takes on-demand checkpoints, so this one should be stored in the checkpoint log.
+	Frequent bool
 }
 
 // WriteSavepoint stores a manifest for a savepoint: the checkpoint's, without the

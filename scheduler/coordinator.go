@@ -208,7 +208,7 @@ func (c *Core) ack(j *job, e Ack) {
 		cp.commit.Prepared = cp.commit.Prepared || cp.parts[epoch].Prepared
 	}
 	cp.same = c.same(j, cp)
-	write.Same = cp.same != 0
+	write.Same, write.Frequent = cp.same != 0, c.frequent(j, cp)
 	c.act(write)
 }
 
@@ -255,6 +255,7 @@ func (c *Core) manifestWritten(j *job, e ManifestWritten) {
 	cp.phase = waiting
 	cp.commit.UID, cp.commit.ID, cp.commit.Attempt = j.uid, cp.id, cp.attempt
 	cp.commit.Manifest, cp.commit.NextTimer, cp.commit.Revision = e.Digest, e.NextTimer, cp.revision
+	cp.commit.Logged = e.Logged
 }
 
 func (c *Core) manifestFailed(j *job, e ManifestFailed) {

@@ -1,6 +1,10 @@
 package scheduler
 
-import "github.com/weirstream/weir/raftmeta/catalog"
+import (
+	"slices"
+
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
 
 // Pacing of on-demand checkpoints, in microseconds.
 const (
@@ -27,13 +31,15 @@ type demand struct {
 	// requested and urgent are the lowest checkpoint IDs that satisfy the newest requests; 0: there was none.
 	requested, urgent uint64
 	requestedAt       int64
-	// cost and minInterval are the highest that a worker reported for the last checkpoint.
-	cost, minInterval int64
-	publishedAt       int64 // when all workers had published the last checkpoint; 0: they have not
+	// costs are the highest that a worker reported for each of the last checkpoints. Workers measure elapsed time, which
+	// includes every stall of the process or the disk, so the lowest one is the estimate of the CPU time.
+	costs       [3]int64
+	minInterval int64 // the highest that a worker reported for the last checkpoint
+	publishedAt int64 // when all workers had published the last checkpoint; 0: they have not
 }
 
 // OnDemand enables on-demand checkpoints for pipelines without an explicit interval, and sets the number of CPUs whose
-// share they may use. It suits object stores where a write is cheap, and is called before the first step.
+// share they may use. It can be called between any two steps, with 0 while checkpoints are expensive to store.
 func (c *Core) OnDemand(cpus int) { c.cpus = int64(min(cpus, maxPacedCPUs)) }
 
 func (c *Core) need(j *job, e CheckpointNeeded) {
@@ -61,10 +67,23 @@ func (c *Core) onDemand(j *job) bool {
 	return c.paced(j) && (j.p.Job.Revision != j.p.Current.Number || !j.p.OnTrial())
 }
 
+// frequent reports whether a checkpoint is one of a series of on-demand checkpoints. The final one of an attempt is not,
+// so a job that has stopped or sleeps does not depend on the checkpoint log.
+func (c *Core) frequent(j *job, cp *checkpoint) bool {
+	last := j.p.Job.Last
+	return c.paced(j) && cp.kind != FinalStop && cp.kind != FinalDrain && j.minInterval < c.interval &&
+		last != nil && (last.Logged || j.open(j.requested))
+}
+
 // pacedInterval returns the shortest interval between a job's on-demand checkpoints. Each busy job gets an equal part
 // of the CPU share.
 func (c *Core) pacedInterval(j *job) int64 {
-	paced := max(c.busy, 1) * (fixedCost + costFactor*j.cost) * cpuShareDivisor / c.cpus
+	paced := max(c.busy, 1) * (fixedCost + costFactor*slices.Min(j.costs[:])) * cpuShareDivisor / c.cpus
+	if paced >= preciseBelow {
+		// Jobs that read the same input would otherwise stay in step, and wait for each other at every checkpoint.
+		paced = min(paced, c.interval)
+		paced += int64(mix(hash(j.uid)+j.ids.First)%uint64(paced/2+1)) - paced/4
+	}
 	return max(paced, j.minInterval, MinOnDemandInterval)
 }
 
@@ -103,9 +122,10 @@ func (c *Core) countBusy() {
 
 // measure takes what the workers report with their parts of a checkpoint.
 func (j *job) measure(cp *checkpoint) {
-	j.cost, j.minInterval = 0, 0
+	copy(j.costs[1:], j.costs[:])
+	j.costs[0], j.minInterval = 0, 0
 	for _, part := range cp.parts {
-		j.cost, j.minInterval = max(j.cost, part.Cost), max(j.minInterval, part.MinInterval)
+		j.costs[0], j.minInterval = max(j.costs[0], part.Cost), max(j.minInterval, part.MinInterval)
 		cp.commit.LastTransaction = max(cp.commit.LastTransaction, part.LastTransaction)
 	}
 	j.ids.First = max(j.ids.First, cp.commit.LastTransaction+1)

@@ -153,6 +153,7 @@ type ManifestWritten struct {
 	Digest    catalog.Digest
 	NextTimer int64 // the earliest processing-time timer of the whole manifest
 	Same      bool  // nothing was written: see WriteManifest
+	Logged    bool  // the manifest is in the checkpoint log
 }
 
 // ManifestFailed answers WriteManifest, too.

@@ -1,12 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"time"
 
@@ -183,19 +183,10 @@ func (s *process) blobDir() string {
 
 // checkpointInterval is that of pipelines whose file names none.
 func (s *process) checkpointInterval() time.Duration {
-	if bloburl.Remote(s.blobURL()) {
+	if bloburl.Remote(cmp.Or(s.about.BlobURL, s.blobURL())) {
 		return remoteInterval
 	}
 	return 0
-}
-
-// onDemandCPUs returns the CPUs that on-demand checkpoints have a share of. A bucket has none, because each checkpoint
-// costs requests.
-func (s *process) onDemandCPUs() int {
-	if bloburl.Remote(s.blobURL()) {
-		return 0
-	}
-	return runtime.GOMAXPROCS(0)
 }
 
 // shownURL is a URL without its parameters.

@@ -12,7 +12,7 @@ func (s *process) checks() []rpc.Check {
 	if s.nats == nil {
 		hint = "set sync_interval: always on the external NATS server, or use three replicas per stream: nats stream edit STREAM --replicas 3"
 	}
-	return []rpc.Check{
+	checks := []rpc.Check{
 		rpc.CheckDisk(s.options.DataDir),
 		rpc.CheckBlobs(s.store, shownURL(s.blobURL())),
 		s.checkServed(),
@@ -32,8 +32,12 @@ func (s *process) checks() []rpc.Check {
 		rpc.CheckDurability(func() []string { return s.durability(catalog.ExactlyOnce) }, hint),
 		rpc.CheckTopics(s.node, s.conn, s.nats != nil),
 		rpc.CheckPipelines(s.node, s.pipelines.Status.CheckpointProblem, s.pipelines.Status.WaitsFor, s.pipelines.Status.Outage),
-		rpc.CheckCheckpoints(s.node, s.store, controller.ManifestName, controller.TotalBytes),
+		rpc.CheckCheckpoints(s.node, s.uncachedBlobs(), controller.ManifestName, controller.TotalBytes),
 	}
+	if s.tier != nil {
+		checks = append(checks, s.checkCheckpointLog())
+	}
+	return checks
 }
 
 // ports are those that others may reach, with what protects them.

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -16,10 +15,6 @@ import (
 
 // sweepEvery is how often files that no checkpoint needs any more are deleted.
 const sweepEvery = 10 * time.Second
-
-// sweepGrace is how long a checkpoint remains readable after it is dropped. Queries read views from the last
-// checkpoint, and on-demand checkpoints replace it within milliseconds.
-const sweepGrace = 2 * time.Second
 
 // definitionsEvery is how often graphs and pipeline files are looked through.
 const definitionsEvery = 10 * time.Minute
@@ -67,7 +62,7 @@ func (s *process) keepHouse(ctx context.Context) {
 			continue
 		}
 		err := left.sweep(ctx, view)
-		if !backoff.Sleep(ctx, sweepGrace) {
+		if !backoff.Sleep(ctx, controller.SweepGrace) {
 			return
 		}
 		done := s.sweepPipelines(ctx, view, swept)
@@ -97,7 +92,7 @@ func (s *process) sweepPipelines(ctx context.Context, view *catalog.State, swept
 		if _, exists := s.node.View().Pipeline(p.UID); !exists || p.Job.Last == nil {
 			continue
 		}
-		mark := sweepMark{p.Job.Last.ID, savepointsOf(view, p.UID)}
+		mark := sweepMark{p.Job.Durable().ID, savepointsOf(view, p.UID)}
 		mu.Lock()
 		before := swept[p.UID] == mark
 		mu.Unlock()
@@ -142,19 +137,9 @@ func savepointsOf(view *catalog.State, uid string) string {
 
 // sweep deletes a pipeline's files that nothing names.
 func (s *process) sweep(ctx context.Context, view *catalog.State, p *catalog.Pipeline) ([]string, error) {
-	roots := snapshot.Roots{Pipeline: p.UID, Newest: p.Job.Last.ID}
-	if p.Job.State.HasTasks() {
-		roots.Live = []uint64{p.Job.Attempt}
-		roots.InFlight = s.controller.MergesInFlight(p.UID, p.Job.Last.ID)
-	}
-	for _, cp := range append([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained...) {
-		name := controller.ManifestName(p.UID, cp)
-		m, err := snapshot.ReadManifest(ctx, s.blobs, name, snapshot.Digest(cp.Manifest))
-		if err != nil {
-			return nil, fmt.Errorf("read manifest of checkpoint %d: %w", cp.ID, err)
-		}
-		roots.Kept = append(roots.Kept, m)
-		roots.KeptNames = append(roots.KeptNames, name)
+	roots, err := s.controller.Roots(ctx, p)
+	if err != nil {
+		return nil, err
 	}
 	kept, err := s.savedManifests(ctx, view, p.UID)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 
 	"github.com/weirstream/weir/platform/base/logbook"
@@ -40,7 +41,7 @@ func (s *process) lead(ctx, running context.Context) error {
 		ring.Streams = s.nats.Streams
 	}
 	sleepers := wakeup.New(ring)
-	s.controller = controller.New(controller.Options{Bell: sleepers, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: s.onDemandCPUs(), Clock: s.options.Clock})
+	s.controller = controller.New(controller.Options{Bell: sleepers, Node: s.node, Blobs: s.blobs, Log: s.log(), Interval: s.checkpointInterval(), OnDemandCPUs: runtime.GOMAXPROCS(0), Tier: s.tier, Clock: s.options.Clock})
 	s.desk = cluster.NewDesk(cluster.DeskOptions{Node: s.node, Scheduler: s.controller, About: s.aboutCluster, Lines: s.takeLines, Closing: s.closing, Clock: s.options.Clock})
 	s.controller.SetWorkers(s.desk)
 	if err := s.services(); err != nil {

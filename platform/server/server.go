@@ -41,6 +41,7 @@ import (
 	"github.com/weirstream/weir/platform/store/blob/bucket"
 	"github.com/weirstream/weir/platform/store/blob/cacheblob"
 	"github.com/weirstream/weir/platform/store/blob/meterblob"
+	"github.com/weirstream/weir/platform/store/blob/tierblob"
 	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/platform/store/modules"
 	"github.com/weirstream/weir/platform/store/state/backends"
@@ -69,7 +70,8 @@ type process struct {
 	store         *meterblob.Store // where objects are
 	bucket        *bucket.Store    // the same; nil: it is none
 	cache         *cacheblob.Store // before a store that is far away; nil: none
-	blobs         blob.Store       // the cache, or the store
+	tier          *tierblob.Store  // the bucket and the checkpoint log; nil without a bucket
+	blobs         blob.Store       // the tier, the cache or the store
 	wasm          *wasmhost.Host
 	modules       *modules.Store
 	node          *raftmeta.Node         // of a controller
@@ -236,7 +238,10 @@ func (s *process) engines(ctx context.Context) error {
 	if s.nats != nil {
 		s.topicThrottle = sink.NewThrottle(s.options.MemoryBytes / 10 * natsCacheTenths)
 	}
-	return errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	return s.openCheckpointLog()
 }
 
 // log is the server's log; lines of pipelines are kept in the leader's logbook too.

@@ -105,7 +105,7 @@ func (s *process) engage() {
 		Ended:       func(pipeline string, tasks []*runtime.Task) { s.usage.Ended(readings(pipeline, tasks)) },
 		NewOperator: s.newOperator, NewState: s.newState, Reporter: discreet{s.agent, s.hidden},
 		EagerBytes: s.options.EagerBytes, Spare: spareMemory, Exchange: farExchange{s.hub, remote.NewDialer(exchange)},
-		Tracer: s.tracer, Spans: spans, OpenAccount: s.pipelineAccount, SpillDir: s.spillDir(),
+		BucketInterval: s.checkpointInterval(), Tracer: s.tracer, Spans: spans, OpenAccount: s.pipelineAccount, SpillDir: s.spillDir(),
 	}), s.session)
 }
 

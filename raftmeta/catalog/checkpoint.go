@@ -22,6 +22,9 @@ type Checkpoint struct {
 	Revision  uint64 `json:"r"` // of the pipeline, that wrote it
 	Time      int64  `json:"t"`
 	NextTimer int64  `json:"w,omitempty"` // the earliest processing-time timer in it
+	// Logged means that the manifest is in the checkpoint log, and can refer to other objects there. Only Job.Last can be
+	// logged; see FoldCheckpoint.
+	Logged bool `json:"l,omitempty" level:"28"`
 }
 
 // ReserveCheckpoints reserves the next Count ids of a pipeline for the leader
@@ -70,6 +73,8 @@ type Commit struct {
 	// LastTransaction is the highest transaction ID of the checkpoint, if it exceeds ID. A sink that splits its output
 	// numbers the parts with the following IDs, so they are never given to a checkpoint.
 	LastTransaction uint64 `json:"last_transaction,omitempty" level:"23"`
+	// Logged becomes Checkpoint.Logged.
+	Logged bool `json:"logged,omitempty" level:"28"`
 }
 
 // LastUsedID returns an ID that is at least that of every committed checkpoint and transaction, and below that of every
@@ -116,14 +121,8 @@ func (tx *txn) commit(at int64, c *Commit) error {
 	if c.LastTransaction > c.ID {
 		done.Reserved = Range{First: c.LastTransaction + 1, Last: max(job.Reserved.Last, c.LastTransaction)}
 	}
-	if old := job.Last; old != nil {
-		done.Retained = slices.Insert(done.Retained, 0, *old)
-	}
-	if keep := p.Current.Retain; len(done.Retained) > keep {
-		tx.result.Dropped = append(tx.result.Dropped, done.Retained[keep:]...)
-		done.Retained = slices.Clone(done.Retained[:keep])
-	}
-	done.Last = &Checkpoint{ID: c.ID, Attempt: c.Attempt, Manifest: c.Manifest, Revision: job.Revision, Time: at, NextTimer: c.NextTimer}
+	done.Last = &Checkpoint{ID: c.ID, Attempt: c.Attempt, Manifest: c.Manifest, Revision: job.Revision, Time: at, NextTimer: c.NextTimer, Logged: c.Logged}
+	next.retain(tx, job.Last)
 	done.Newest, done.Base = c.ID, nil
 	if c.Revision != 0 {
 		done.Revision = c.Revision
@@ -196,6 +195,9 @@ func (p *Pipeline) startFrom(tx *txn, what string, from StartFrom) error {
 		return refuse(ErrConflict, "%s from a different restore point: its job is %s; stop it first", what, p.Shown())
 	}
 	if job.Last != nil && from.Checkpoint == job.Last.ID {
+		if job.Last.Logged && !job.Unfolded() { // its copy does not depend on the checkpoint log
+			job.Last, job.Retained = new(job.Retained[0]), slices.Clone(job.Retained[1:])
+		}
 		return nil
 	}
 	if job.Last != nil && p.Current.Delivery == ExactlyOnce && !from.AllowDuplicates {

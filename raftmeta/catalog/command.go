@@ -59,6 +59,7 @@ var commands = []struct {
 	{"pipeline.halt", LevelBeginnings, func() Command { return new(Halt) }},
 	{"table.define", LevelTables, func() Command { return new(DefineTables) }},
 	{"pipeline.takeback", LevelRevisions, func() Command { return new(TakeBack) }},
+	{"checkpoint.fold", LevelCheckpointLog, func() Command { return new(FoldCheckpoint) }},
 	{"cluster.level", LevelJoin, func() Command { return new(RaiseLevel) }},
 }
 

@@ -67,6 +67,8 @@ const (
 	LevelMemoryLimits
 	// LevelEndpoints is for graphs with functions that await endpoints, or with ML_PREDICT.
 	LevelEndpoints
+	// LevelCheckpointLog is for checkpoints that are stored in JetStream before they are copied to a bucket.
+	LevelCheckpointLog
 
 	afterHighest
 )
@@ -108,6 +110,8 @@ var brings = [afterHighest]string{
 	LevelMemoryLimits: "memory limits of namespaces, pipelines and queries",
 
 	LevelEndpoints: "functions that await endpoints, and ML_PREDICT",
+
+	LevelCheckpointLog: "on-demand checkpoints with state in a bucket",
 }
 
 // Brings describes the features that a level enables.

@@ -30,6 +30,7 @@ const (
 	PublishedNoticed   = "published.noticed"    // the worker knows that all is visible, the leader does not
 	PublishedCommit    = "published.committed"  // the catalog knows that all is visible
 	MergeWritten       = "merge.written"        // merged segments are stored, no manifest names them
+	FoldWritten        = "fold.written"         // a logged checkpoint is copied to the bucket, the catalog has not recorded it
 	SweepDeleted       = "sweep.deleted"        // a sweep deleted one object
 	AttemptStarting    = "attempt.starting"     // the checkpoint is read, no task is open
 	PieceLoaded        = "piece.loaded"         // a piece of state is restored, others are not

@@ -289,8 +289,11 @@ func (a *Agent) committed(p *catalog.Pipeline, j *job) {
 	a.mu.Unlock()
 	if news && failpoint.Hit(failpoint.CommitNoticed) == nil {
 		a.worker.Committed(p.UID, j.attempt, last.ID)
-		a.keep(p.UID, j, *last)
+		if !last.Logged {
+			a.keep(p.UID, j, *last)
+		}
 	}
+	a.worker.Durable(p.UID, j.attempt, p.Job.Durable().ID)
 }
 
 func (a *Agent) stop(uid string) {

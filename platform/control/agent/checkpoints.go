@@ -39,6 +39,7 @@ func (a *Agent) compact(w *wish, attempt uint64) {
 	if last == nil {
 		return
 	}
+	j.UseLog(last.Logged)
 	j.Compact(worker.Compaction{
 		Attempt: attempt, KeepOldest: p.Job.Revision != p.Current.Number,
 		ReadManifest: func(ctx context.Context) (*snapshot.Manifest, error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/platform/control/controller"
 	"github.com/weirstream/weir/platform/engine/worker"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/scheduler"
 )
@@ -91,6 +92,10 @@ func (a *Agent) newestFrom(p scheduler.Prepare) func(context.Context) (*snapshot
 			return known, nil
 		}
 		m, err := snapshot.ReadManifest(ctx, a.options.Blobs, controller.ManifestName(p.UID, cp), snapshot.Digest(cp.Manifest))
+		if errors.Is(err, blob.ErrNotFound) && !cp.Logged { // the protocol does not transmit Prepare.From.Logged
+			cp.Logged = true
+			m, err = snapshot.ReadManifest(ctx, a.options.Blobs, controller.ManifestName(p.UID, cp), snapshot.Digest(cp.Manifest))
+		}
 		if err != nil {
 			return nil, fmt.Errorf("read checkpoint %d: %w", cp.ID, err)
 		}

@@ -1,8 +1,6 @@
 package agent
 
 import (
-	"bytes"
-	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -16,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
@@ -63,13 +62,25 @@ func (a *Agent) Acknowledged(ack worker.Ack) {
 		_, _ = rand.Read(random[:])
 		part.Object = fmt.Sprintf("%s/%020d/%010d/%s/%s", ack.UID, ack.Checkpoint, ack.Attempt, a.options.WorkerID, hex.EncodeToString(random[:]))
 		part.Digest = sha256.Sum256(part.Inline)
-		if _, err := a.options.Blobs.Put(context.Background(), part.Object, bytes.NewReader(part.Inline)); err != nil {
+		if err := a.storePart(&part, ack.Part.ID.Logged); err != nil {
 			a.leader.Tell(scheduler.Decline{Worker: a.leader.Epoch(), UID: ack.UID, Attempt: ack.Attempt, ID: ack.Checkpoint, Reason: err.Error()})
 			return
 		}
 		part.Inline = nil
 	}
 	a.leader.Tell(scheduler.Ack{Worker: a.leader.Epoch(), UID: ack.UID, Attempt: ack.Attempt, ID: ack.Checkpoint, Part: part})
+}
+
+// storePart writes a part to its object, in the checkpoint log if that is requested and possible.
+func (a *Agent) storePart(part *scheduler.Part, logged bool) error {
+	if logged {
+		if _, err := blob.PutBytes(a.ctx, a.options.Blobs, blob.LogName(part.Object), part.Inline); err == nil {
+			part.Object = blob.LogName(part.Object)
+			return nil
+		}
+	}
+	_, err := blob.PutBytes(a.ctx, a.options.Blobs, part.Object, part.Inline)
+	return err
 }
 
 // Stuck keeps why a part cannot be written, for status and metrics.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/blob/tierblob"
 	"github.com/weirstream/weir/raftmeta"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
@@ -58,6 +59,10 @@ type Options struct {
 	Interval time.Duration
 	// OnDemandCPUs enables on-demand checkpoints, which use a share of that many CPUs; 0 disables them.
 	OnDemandCPUs int
+	// Tier is set if Blobs is a bucket with a checkpoint log, and is then the same store. Interval must be set too.
+	Tier *tierblob.Store
+	// VolumeBits overrides snapshot.DefaultVolumeBits for folds.
+	VolumeBits int
 	// Clock is what people see, and may jump; nil: time.Now.
 	Clock func() time.Time
 }
@@ -74,6 +79,7 @@ type Controller struct {
 	history    history
 	losses     losses
 	merger     merger
+	folder     folder
 	stuck      stuck
 	savepoints savepoints
 	outbox     *outbox
@@ -124,12 +130,14 @@ func (c *Controller) Run(ctx context.Context) {
 	if c.options.Interval > 0 {
 		core.Every(c.options.Interval.Microseconds())
 	}
-	core.OnDemand(c.options.OnDemandCPUs)
 	ctx, cancel := context.WithCancel(ctx)
 	defer c.jobs.Wait()
 	defer cancel()
 	updates := make(chan raftmeta.Update)
 	c.jobs.Go(func() { c.outbox.run(ctx) })
+	if c.options.Tier != nil {
+		c.runLog(ctx)
+	}
 	c.jobs.Go(func() {
 		for u := range c.options.Node.Watch(ctx, 0) {
 			select {
@@ -175,6 +183,7 @@ func (c *Controller) Run(ctx context.Context) {
 			continue
 		}
 		now := c.now()
+		core.OnDemand(c.onDemandCPUs())
 		core.Ahead(c.options.Clock().UnixMicro() - now)
 		for _, a := range core.Step(now, event) {
 			c.act(ctx, a)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
@@ -25,7 +26,7 @@ const (
 // store that is full or away is tried again for as long as the attempt lives:
 // what changed in the epoch is in no other checkpoint.
 func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifest) scheduler.Event {
-	if a.Same && !c.merges(a.UID, a.Attempt) {
+	if a.Same && !c.merges(a.UID, a.Attempt) && !c.lastIsLogged(a.UID) {
 		c.history.dropped(a.UID, a.ID)
 		return scheduler.ManifestWritten{UID: a.UID, Attempt: a.Attempt, ID: a.ID, Same: true}
 	}
@@ -33,16 +34,12 @@ func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifes
 	term := c.term.Load()
 	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
 	for {
-		m, digest, err := c.storeManifest(ctx, a)
+		written, err := c.storeManifest(ctx, a)
 		if c.term.Load() != term {
 			return nil // the core has forgotten that it asked
 		}
 		if err == nil {
-			next := m.NextTimers().Processing
-			if next == snapshot.NoTimer {
-				next = 0
-			}
-			return scheduler.ManifestWritten{UID: a.UID, Attempt: a.Attempt, ID: a.ID, Digest: catalog.Digest(digest), NextTimer: next}
+			return written
 		}
 		if !c.lives(a) || final(err) {
 			return scheduler.ManifestFailed{UID: a.UID, Attempt: a.Attempt, ID: a.ID, Reason: err.Error()}
@@ -56,17 +53,38 @@ func (c *Controller) writeManifest(ctx context.Context, a scheduler.WriteManifes
 	}
 }
 
-func (c *Controller) storeManifest(ctx context.Context, a scheduler.WriteManifest) (m *snapshot.Manifest, digest snapshot.Digest, err error) {
-	if m, err = c.buildManifest(ctx, a); err != nil {
-		return nil, digest, &finalError{err}
+// storeManifest writes the manifest to the checkpoint log if it can, and otherwise to the object store.
+func (c *Controller) storeManifest(ctx context.Context, a scheduler.WriteManifest) (scheduler.ManifestWritten, error) {
+	out := scheduler.ManifestWritten{UID: a.UID, Attempt: a.Attempt, ID: a.ID}
+	m, added, err := c.buildManifest(ctx, a)
+	if err != nil {
+		return out, &finalError{err}
 	}
-	if err = failpoint.Hit(failpoint.ManifestBuilt); err == nil {
-		_, digest, err = snapshot.WriteManifest(ctx, c.options.Blobs, m)
+	if err := failpoint.Hit(failpoint.ManifestBuilt); err != nil {
+		return out, err
 	}
-	if err == nil {
-		err = failpoint.Hit(failpoint.CheckpointWritten)
+	var digest snapshot.Digest
+	if a.Frequent && c.canLog(a.UID) {
+		var size int64
+		digest, size, err = snapshot.WriteLoggedManifest(ctx, c.options.Blobs, m)
+		out.Logged = err == nil
+		c.folder.add(a.UID, added+size)
 	}
-	return m, digest, err
+	if !out.Logged {
+		if digest, err = c.writeFolded(ctx, m, nil); err != nil {
+			return out, err
+		}
+	}
+	out.Digest = catalog.Digest(digest)
+	if next := m.NextTimers().Processing; next != snapshot.NoTimer {
+		out.NextTimer = next
+	}
+	return out, failpoint.Hit(failpoint.CheckpointWritten)
+}
+
+func (c *Controller) lastIsLogged(uid string) bool {
+	p, ok := c.options.Node.View().Pipeline(uid)
+	return ok && p.Job.Last != nil && p.Job.Last.Logged
 }
 
 // finalError marks what trying again does not mend: parts that contradict each other.
@@ -85,10 +103,11 @@ func (c *Controller) lives(a scheduler.WriteManifest) bool {
 	return ok && p.Job.Attempt == a.Attempt && p.Job.State.HasTasks()
 }
 
-func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifest) (*snapshot.Manifest, error) {
+// buildManifest returns the manifest of a checkpoint, and the bytes that its parts add.
+func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifest) (*snapshot.Manifest, int64, error) {
 	prev, err := c.previous(ctx, a)
 	if err != nil {
-		return nil, fmt.Errorf("read the previous manifest: %w", err)
+		return nil, 0, fmt.Errorf("read the previous manifest: %w", err)
 	}
 	var parts []*snapshot.Part
 	named := map[string]bool{}
@@ -97,12 +116,12 @@ func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifes
 		b := w.Part.Inline
 		if w.Part.Object != "" {
 			if b, err = c.read(ctx, w.Part.Object); err != nil {
-				return nil, fmt.Errorf("read the part of worker %d: %w", w.Worker, err)
+				return nil, 0, fmt.Errorf("read the part of worker %d: %w", w.Worker, err)
 			}
 		}
 		part, err := snapshot.UnmarshalPart(b)
 		if err != nil {
-			return nil, fmt.Errorf("read the part of worker %d: %w", w.Worker, err)
+			return nil, 0, fmt.Errorf("read the part of worker %d: %w", w.Worker, err)
 		}
 		for _, op := range part.Operators {
 			named[op.Operator] = true
@@ -121,7 +140,7 @@ func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifes
 		Pipeline: a.UID, Checkpoint: a.ID, Attempt: a.Attempt, Revision: a.Revision, Kind: kind, TakenMicros: time.Now().UnixMicro(),
 	}, parts)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	// Operators that a newer revision has no more end with the first checkpoint
 	// of that revision: every worker names all operators of its graph.
@@ -133,7 +152,7 @@ func (c *Controller) buildManifest(ctx context.Context, a scheduler.WriteManifes
 	}
 	m = m.Without(gone...)
 	c.history.note(a.UID, a.ID, func(r *Report) { r.SizeBytes, r.TotalBytes = added, TotalBytes(m) })
-	return m, nil
+	return m, added, nil
 }
 
 // previous reads the manifest that this checkpoint follows; nil if there is none.
@@ -153,13 +172,21 @@ func (c *Controller) previous(ctx context.Context, a scheduler.WriteManifest) (*
 	if last == nil || last.Manifest != a.Previous {
 		return nil, fmt.Errorf("checkpoint %s is no longer the latest", a.Previous)
 	}
-	return snapshot.ReadManifest(ctx, c.options.Blobs, ManifestName(a.UID, *last), snapshot.Digest(last.Manifest))
+	return c.readManifest(ctx, a.UID, *last)
+}
+
+func (c *Controller) readManifest(ctx context.Context, uid string, cp catalog.Checkpoint) (*snapshot.Manifest, error) {
+	return snapshot.ReadManifest(ctx, c.options.Blobs, ManifestName(uid, cp), snapshot.Digest(cp.Manifest))
 }
 
 // ManifestName is where the manifest of a committed checkpoint is kept.
 func ManifestName(uid string, cp catalog.Checkpoint) string {
 	m := snapshot.Manifest{Meta: snapshot.Meta{Pipeline: uid, Checkpoint: cp.ID, Attempt: cp.Attempt}}
-	return m.Name(snapshot.Digest(cp.Manifest))
+	name := m.Name(snapshot.Digest(cp.Manifest))
+	if cp.Logged {
+		return blob.LogName(name)
+	}
+	return name
 }
 
 func (c *Controller) read(ctx context.Context, name string) ([]byte, error) {

@@ -74,7 +74,7 @@ func (c *Controller) mergeAfter(ctx context.Context, uid string, cp catalog.Chec
 
 // merge does what is due of a committed checkpoint; nil if nothing is or it failed.
 func (c *Controller) merge(ctx context.Context, uid string, cp catalog.Checkpoint, id uint64) *snapshot.Part {
-	manifest, err := snapshot.ReadManifest(ctx, c.options.Blobs, ManifestName(uid, cp), snapshot.Digest(cp.Manifest))
+	manifest, err := c.readManifest(ctx, uid, cp)
 	if err == nil {
 		if TotalBytes(manifest) > maxControllerStateBytes {
 			c.raiseLevel(ctx)

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta"
+	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
 )
 
@@ -87,12 +88,22 @@ func (s *savepoints) resign() {
 	}
 }
 
+// durableManifest returns a manifest of a checkpoint that does not refer to the checkpoint log.
+func (c *Controller) durableManifest(ctx context.Context, uid string, cp catalog.Checkpoint) (m *snapshot.Manifest, err error) {
+	if cp.Logged {
+		if cp, err = c.fold(ctx, uid, cp); err != nil {
+			return nil, err
+		}
+	}
+	return c.readManifest(ctx, uid, cp)
+}
+
 // writeSavepoint stores the manifest of a savepoint and answers the core.
 func (c *Controller) writeSavepoint(ctx context.Context, a scheduler.WriteSavepoint) scheduler.Event {
 	out := scheduler.SavepointWritten{UID: a.UID, Token: a.Token}
 	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
 	for try := 1; ; try++ {
-		m, err := snapshot.ReadManifest(ctx, c.options.Blobs, ManifestName(a.UID, a.Checkpoint), snapshot.Digest(a.Checkpoint.Manifest))
+		m, err := c.durableManifest(ctx, a.UID, a.Checkpoint)
 		if err == nil {
 			var digest snapshot.Digest
 			if digest, err = snapshot.WriteSavepoint(ctx, c.options.Blobs, m.ForSavepoint()); err == nil {

@@ -168,10 +168,17 @@ func (t *Task) Committers() []string {
 // called from any goroutine once the task has sent its snapshot.
 func (t *Task) Committed(id uint64) {
 	for _, l := range t.chain.listeners {
-		switch op := l.op.(type) {
-		case operator.Committer:
+		if op, ok := l.op.(operator.Committer); ok {
 			op.Committed(id)
-		case operator.CommitListener:
+		}
+	}
+}
+
+// Durable notifies the operators that a committed checkpoint no longer depends on the checkpoint log. It is called like
+// Committed.
+func (t *Task) Durable(id uint64) {
+	for _, l := range t.chain.listeners {
+		if op, ok := l.op.(operator.CommitListener); ok {
 			op.Inform(id)
 		}
 	}

@@ -47,6 +47,7 @@ func (j *Job) write(p *pending, attempt uint64) {
 	}
 	ack.Moved += compactions
 	id := j.partID(p.barrier.ID, attempt)
+	id.Logged = j.logging.Load()
 	begin, stuck := time.Now(), false
 	retry := backoff.Policy{Initial: firstRetry, Max: mostRetry}.Start()
 	for {
@@ -71,7 +72,7 @@ func (j *Job) write(p *pending, attempt uint64) {
 	if stuck {
 		j.options.Reporter.Stuck(j.uid, attempt, p.barrier.ID, "")
 	}
-	ack.left, ack.MinInterval = standingOf(&ack, ops), j.minInterval()
+	ack.left, ack.MinInterval = standingOf(&ack, ops), j.minInterval(ack.Part)
 	release() // before the acknowledgement, after which the next barrier can freeze the state again
 	j.mu.Lock()
 	if j.lastTransaction > ack.Checkpoint {

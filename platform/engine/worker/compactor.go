@@ -206,7 +206,7 @@ func inputBytes(merges []snapshot.Merge, operatorID string, g snapshot.Groups) (
 func (c *compactor) start(merges []snapshot.Merge, large bool) {
 	ctx, cancel := context.WithCancel(c.job.ctx)
 	r := &round{id: c.job.partID(c.acked+1, c.attempt), merges: merges, cancel: cancel}
-	r.id.Worker = snapshot.MergeWorker
+	r.id.Worker, r.id.Logged = snapshot.MergeWorker, c.job.logging.Load()
 	c.rounds = append(c.rounds, r)
 	c.work.Go(func() {
 		retry := backoff.Policy{Initial: firstRetry, Max: time.Minute}.Start()
@@ -273,7 +273,7 @@ func (c *compactor) take(checkpoint uint64, changed bool) (merged []snapshot.Mer
 	if changed && c.job.storage.Load() {
 		c.changes = append(c.changes, checkpoint)
 	}
-	c.stale = c.stale || changed || len(merged) > 0
+	c.stale = c.stale || changed || len(merged) > 0 || len(ids) > 0 // a fold can move the inputs of a merge
 	c.throttle()
 	return merged, inFlight, c.finished
 }

@@ -27,20 +27,22 @@ type Job struct {
 	control   *operator.CheckpointControl
 	compactor *compactor
 	storage   atomic.Bool // see Start.Storage
+	logging   atomic.Bool // see UseLog
 
-	mu         sync.Mutex // guards what follows, and what regions say of it
-	attempt    uint64
-	regions    []*region
-	whole      int             // how many regions the attempt has here; fewer run while others wait to restart
-	tasks      []*runtime.Task // of all regions; never changed in place
-	pending    *pending
-	early      []runtime.TaskSnapshot // of a checkpoint whose trigger has not come yet
-	latest     element.Barrier        // of the last checkpoint that was triggered
-	acked      *Ack                   // of the last one that was acknowledged
-	stands     *standing              // of the last one that is committed; nil: this attempt has none yet
-	lastCommit uint64
-	told       Told
-	ahead      *ahead // of the attempt, until it runs
+	mu          sync.Mutex // guards what follows, and what regions say of it
+	attempt     uint64
+	regions     []*region
+	whole       int             // how many regions the attempt has here; fewer run while others wait to restart
+	tasks       []*runtime.Task // of all regions; never changed in place
+	pending     *pending
+	early       []runtime.TaskSnapshot // of a checkpoint whose trigger has not come yet
+	latest      element.Barrier        // of the last checkpoint that was triggered
+	acked       *Ack                   // of the last one that was acknowledged
+	stands      *standing              // of the last one that is committed; nil: this attempt has none yet
+	lastCommit  uint64
+	lastDurable uint64
+	told        Told
+	ahead       *ahead // of the attempt, until it runs
 
 	lastTransaction uint64 // the highest ID that sinks have claimed
 }
@@ -256,6 +258,21 @@ func (j *Job) committed(checkpoint uint64) {
 	}
 	j.mu.Unlock()
 	j.show(checkpoint)
+}
+
+// durable notifies the sources of a durable checkpoint, once.
+func (j *Job) durable(checkpoint uint64) {
+	j.mu.Lock()
+	tasks := j.tasks
+	if checkpoint <= j.lastDurable || !j.told.Running {
+		tasks = nil
+	} else {
+		j.lastDurable = checkpoint
+	}
+	j.mu.Unlock()
+	for _, t := range tasks {
+		t.Durable(checkpoint)
+	}
 }
 
 // show has every region that has not heard of a commit make its output visible.

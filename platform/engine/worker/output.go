@@ -16,6 +16,9 @@ const (
 	catchUpInterval = time.Second
 )
 
+// expensiveSinkInterval is the minimum interval of sinks such as files and Iceberg, which write objects for each commit.
+const expensiveSinkInterval = time.Second
+
 // newControl returns the checkpoint control of a job, whose events go to the callbacks of its first attempt here.
 func (j *Job) newControl(s *Start) *operator.CheckpointControl {
 	requested, pauseChanged := s.Requested, s.PauseChanged
@@ -42,9 +45,15 @@ func (j *Job) Checkpoints() *operator.CheckpointControl { return j.control }
 // EnableStorage is called once Start.Storage becomes true for a running job.
 func (j *Job) EnableStorage() { j.storage.Store(true) }
 
+// UseLog sets whether the job's parts and compactions are written to the checkpoint log.
+func (j *Job) UseLog(use bool) { j.logging.Store(use) }
+
 // minInterval returns the shortest interval between on-demand checkpoints that suits the tasks on this worker.
-func (j *Job) minInterval() time.Duration {
+func (j *Job) minInterval(part *snapshot.Part) time.Duration {
 	interval := max(j.control.MinInterval(), j.compactor.minInterval())
+	if part.Overflowed || j.control.MinInterval() >= expensiveSinkInterval {
+		interval = max(interval, j.options.BucketInterval)
+	}
 	behind := j.options.Clock().Add(-catchUpLag).UnixMicro()
 	for _, t := range j.Tasks() {
 		if since := t.Meters()[0].LagSince.Load(); since != 0 && since < behind {

@@ -43,6 +43,9 @@ type Options struct {
 	SpillDir string
 	// VolumeBits overrides snapshot.DefaultVolumeBits.
 	VolumeBits int
+	// BucketInterval is the default checkpoint interval if Blobs is a bucket, and otherwise 0. It applies instead of
+	// on-demand checkpoints if those would cause requests to a bucket.
+	BucketInterval time.Duration
 	// EagerBytes is up to which size, in the store, an operator's state is loaded
 	// before its task reads; more of it is loaded while it is used.
 	EagerBytes int64
@@ -270,6 +273,14 @@ func (w *Worker) Trigger(uid string, b element.Barrier) error {
 func (w *Worker) Committed(uid string, attempt, checkpoint uint64) {
 	if j := w.job(uid); j != nil && j.Attempt() == attempt {
 		j.committed(checkpoint)
+	}
+}
+
+// Durable reports that a committed checkpoint no longer depends on the checkpoint log, so sources can acknowledge its
+// positions to external systems.
+func (w *Worker) Durable(uid string, attempt, checkpoint uint64) {
+	if j := w.job(uid); j != nil && j.Attempt() == attempt {
+		j.durable(checkpoint)
 	}
 }
 

@@ -104,6 +104,11 @@ func (w *world) dumped(t *testing.T, flags ...string) map[string]int {
 // applyChaos makes the pipeline that chaos tests run, with its topics and module.
 func (w *world) applyChaos(t *testing.T) (uid string, streams map[string]string) {
 	t.Helper()
+	return w.applyChaosFile(t, pipelineFile(2, 200*time.Millisecond, ""))
+}
+
+func (w *world) applyChaosFile(t *testing.T, file string) (uid string, streams map[string]string) {
+	t.Helper()
 	if err := w.client.PushModule(t.Context(), "guest", built.guest); err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +116,7 @@ func (w *world) applyChaos(t *testing.T) (uid string, streams map[string]string)
 	for _, name := range rescaleTopics {
 		streams[name] = w.topic(t, name, 8)
 	}
-	p, err := w.client.Apply(t.Context(), pipelineFile(2, 200*time.Millisecond, ""))
+	p, err := w.client.Apply(t.Context(), file)
 	if err != nil {
 		t.Fatal(err)
 	}

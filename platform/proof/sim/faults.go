@@ -37,6 +37,8 @@ var ways = []struct {
 	{5, (*Cluster).disturb},
 	{1, (*Cluster).killEverybody},
 	{4, (*Cluster).killDuringOutput},
+	{5, (*Cluster).disturbStorage},
+	{5, (*Cluster).killDuringFold},
 }
 
 // fault lets one thing go wrong. Most of them mend by themselves after a while.
@@ -172,6 +174,12 @@ func (c *Cluster) setBlobRate(rate float64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.blobRate = rate
+}
+
+func (c *Cluster) setBlobDelay(delay time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.blobDelay = delay
 }
 
 func (c *Cluster) failOperators(context.Context) (string, error) {
@@ -317,7 +325,7 @@ func (c *Cluster) tryCode(ctx context.Context) (string, error) {
 // heal mends everything that does not mend by itself.
 func (c *Cluster) heal(ctx context.Context) {
 	c.net.heal()
-	c.setBlobRate(0)
+	c.healStorage()
 	c.mu.Lock()
 	c.failing = 0
 	c.mu.Unlock()

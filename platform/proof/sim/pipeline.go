@@ -110,8 +110,11 @@ func (c *Cluster) reviseFor(ctx context.Context, i, parallelism int, code string
 		return err
 	}
 	interval := []int64{0, 0, 20, 100, 500}[c.plan.intn(5)] // 0: on demand
-	after := []int64{0, 50, 300}[c.plan.intn(3)]            // without anything to do; 0: it never sleeps
-	asleep := c.plan.chance(0.5)                            // from the beginning, if it may
+	if c.variant.checkpointLog && c.plan.chance(0.7) {
+		interval = 0
+	}
+	after := []int64{0, 50, 300}[c.plan.intn(3)] // without anything to do; 0: it never sleeps
+	asleep := c.plan.chance(0.5)                 // from the beginning, if it may
 	r, err := c.propose(ctx, func() catalog.Command {
 		return &catalog.ApplyPipeline{
 			At: time.Now().UnixMicro(), Namespace: catalog.DefaultNamespace, Name: fmt.Sprintf("p%d", i),
@@ -184,17 +187,21 @@ type store struct {
 // wrong waits as long as the access takes and says whether it fails.
 func (s *store) wrong(ctx context.Context) bool {
 	s.c.mu.Lock()
-	rate := s.c.blobRate
+	rate, delay := s.c.blobRate, s.c.blobDelay
 	s.c.mu.Unlock()
 	most := 3 * time.Millisecond
 	if s.c.rng.chance(0.01) {
 		most = 500 * time.Millisecond
 	}
-	sleep(ctx, s.c.rng.between(time.Millisecond, most))
+	sleep(ctx, delay+s.c.rng.between(time.Millisecond, most))
 	return rate > 0 && s.c.rng.chance(rate)
 }
 
 func (s *store) Put(ctx context.Context, name string, r io.Reader) (blob.Info, error) {
+	select {
+	case <-s.c.bucketWrite:
+	default:
+	}
 	if !s.wrong(ctx) {
 		return s.inner.Put(ctx, name, r)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
 	"github.com/weirstream/weir/raftmeta"
+	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -48,6 +49,13 @@ func (v *controllerProcess) up() bool {
 	return v.alive
 }
 
+// view returns the catalog of the current or the last life.
+func (v *controllerProcess) view() *catalog.State {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.node.View()
+}
+
 // front is where calls arrive; nil while the process is down.
 func (v *controllerProcess) front() *cluster.Desk {
 	v.mu.Lock()
@@ -72,7 +80,11 @@ func (v *controllerProcess) start(ctx context.Context) error {
 		return err
 	}
 	log := v.c.o.Log.With("process", v.id)
-	control := controller.New(controller.Options{Node: node, Blobs: v.c.view(), Log: log, OnDemandCPUs: 2, Bell: &bell{c: v.c, sleepers: map[string]context.CancelFunc{}}})
+	blobs, tier, interval := v.c.storage()
+	control := controller.New(controller.Options{
+		Node: node, Blobs: blobs, Tier: tier, Interval: interval, VolumeBits: v.c.variant.volumeBits, Log: log, OnDemandCPUs: 2,
+		Bell: &bell{c: v.c, sleepers: map[string]context.CancelFunc{}},
+	})
 	desk := cluster.NewDesk(cluster.DeskOptions{Node: node, Scheduler: control, About: func() cluster.Joined { return cluster.Joined{} }})
 	control.SetWorkers(desk)
 	life, cancel := context.WithCancel(context.Background())
@@ -129,7 +141,7 @@ func (w *workerProcess) start(context.Context) {
 		return
 	}
 	log := w.c.o.Log.With("process", w.id)
-	blobs := w.c.view()
+	blobs, _, interval := w.c.storage()
 	a := agent.New(agent.Options{WorkerID: w.id, Blobs: blobs, Log: log})
 	s := cluster.NewSession(cluster.SessionOptions{
 		Leader: &remoteLeader{c: w.c, self: w.id, at: w.c.rng.intn(len(w.c.voters))}, Host: a, Log: log,
@@ -137,8 +149,8 @@ func (w *workerProcess) start(context.Context) {
 	})
 	a.Connect(worker.New(worker.Options{
 		ID: w.id, Log: log, Blobs: blobs, Clock: time.Now, NewOperator: w.c.world.NewOperator, Reporter: a, VolumeBits: w.c.variant.volumeBits,
-		NewState: func(_ jobgraph.Backend, o state.Options) (state.Backend, error) { return arena.Open(o) },
-		Exchange: &exchange{f: w.c.fabric, self: w.id, parts: &w.c.parts},
+		NewState:       func(_ jobgraph.Backend, o state.Options) (state.Backend, error) { return arena.Open(o) },
+		BucketInterval: interval, Exchange: &exchange{f: w.c.fabric, self: w.id, parts: &w.c.parts},
 	}), s)
 	life, cancel := context.WithCancel(context.Background())
 	tasks := &sync.WaitGroup{}

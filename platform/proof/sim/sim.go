@@ -16,6 +16,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/runtime/runtimetest"
@@ -36,6 +37,13 @@ type Options struct {
 	Faults      int
 	Dir         string // where the controllers' logs are
 	Log         *slog.Logger
+	// Coverage, if not nil, counts the situations that the run has reached.
+	Coverage *Coverage
+}
+
+// Coverage counts the checkpoints that leaders have observed, by their relation to the checkpoint log.
+type Coverage struct {
+	Logged, Folded atomic.Int64
 }
 
 // Defaults are a run of middling size.
@@ -60,6 +68,7 @@ type Cluster struct {
 	raft    *memnet.Net
 	fabric  *fabric
 	blobs   blob.Store // the truth behind the processes' faulty views
+	log     *logContents
 	world   *runtimetest.World
 	voters  []*controllerProcess
 	workers []*workerProcess
@@ -69,9 +78,13 @@ type Cluster struct {
 	parts   sync.WaitGroup // everything that runs on after the call that began it
 	faults  []string       // what went wrong, for the report
 
-	mu       sync.Mutex // guards failing
-	failing  int        // batches whose operator fails
-	blobRate float64    // how likely an access to objects goes wrong
+	mu        sync.Mutex    // guards the fields below
+	failing   int           // batches whose operator fails
+	blobRate  float64       // how likely an access to objects goes wrong
+	blobDelay time.Duration // added to each access to objects
+	violation error         // of an invariant that is checked concurrently
+
+	bucketWrite chan struct{} // a sender waits for the next write to the object store
 }
 
 // random is a source that several goroutines may use.
@@ -104,7 +117,9 @@ func Run(ctx context.Context, o Options) error {
 	c := &Cluster{o: o, widths: map[int]int{}, code: map[int]string{}, rng: &random{rng: rand.New(rand.NewPCG(o.Seed, 7))}, plan: &random{rng: rand.New(rand.NewPCG(o.Seed, 8))}, blobs: memblob.New(memblob.Options{}), world: runtimetest.NewWorld(splits, o.Rows)}
 	c.variant = newVariant(c.plan)
 	c.world.BufferRows = c.variant.bufferRows
+	c.log, c.bucketWrite = &logContents{objects: map[string][]byte{}}, make(chan struct{})
 	c.world.SetBefore(c.before)
+	c.world.Informed = c.informed
 	c.net, c.raft = newNetwork(c.rng), memnet.New()
 	c.fabric = newFabric(c.net)
 	ctx, cancel := context.WithCancel(ctx)
@@ -143,6 +158,9 @@ func (c *Cluster) run(ctx context.Context) error {
 			return err
 		}
 		sleep(ctx, c.plan.between(200*time.Millisecond, 6*time.Second))
+		if err := c.verifyCheckpoints(ctx); err != nil {
+			return err
+		}
 	}
 	c.heal(ctx)
 	c.world.Allow(c.o.Rows)
@@ -232,6 +250,9 @@ func (c *Cluster) judge(ctx context.Context) error {
 				return err
 			}
 		}
+	}
+	if err := c.awaitEmptyLog(ctx); err != nil {
+		return err
 	}
 	if err := c.verifyCheckpoints(ctx); err != nil {
 		return err

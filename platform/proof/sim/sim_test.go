@@ -32,15 +32,21 @@ func TestNothingIsLostDoubledOrReorderedWhateverGoesWrong(t *testing.T) {
 		}
 	}
 	debug.SetGCPercent(800) // a run lives for a second and a few megabytes
+	var coverage sim.Coverage
 	for s := first; s < first+uint64(count) && !t.Failed(); s++ {
-		one(t, s)
+		one(t, s, &coverage)
 		if count > inCI && (s-first+1)%inCI == 0 {
 			t.Logf("%d seeds held", s-first+1)
 		}
 	}
+	logged, folded := coverage.Logged.Load(), coverage.Folded.Load()
+	t.Logf("observed %d logged and %d folded checkpoints", logged, folded)
+	if count >= inCI && !t.Failed() && min(logged, folded) == 0 {
+		t.Error("the seeds do not exercise the checkpoint log")
+	}
 }
 
-func one(t *testing.T, seed uint64) {
+func one(t *testing.T, seed uint64, coverage *sim.Coverage) {
 	// The controllers' logs are synced all the time, which is most of a run on a disk.
 	dir, err := os.MkdirTemp("/dev/shm", "weir-sim-")
 	if err != nil {
@@ -52,6 +58,7 @@ func one(t *testing.T, seed uint64) {
 	defer os.RemoveAll(dir)
 	synctest.Test(t, func(t *testing.T) {
 		o := sim.Defaults(seed, dir)
+		o.Coverage = coverage
 		if *loud {
 			o.Log = slog.New(slog.NewTextHandler(os.Stderr, nil))
 		}

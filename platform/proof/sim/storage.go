@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/platform/control/controller"
@@ -18,12 +19,14 @@ type variant struct {
 	bufferRows  int // of a real sink, after which it spills
 	volumeBits  int // if not 0, segments are stored in volumes instead of manifests
 	raiseBefore int // the fault before which the catalog is raised to its highest level
+	// checkpointLog treats the object store as a bucket, with a checkpoint log next to it.
+	checkpointLog bool
 }
 
 func newVariant(plan *random) variant {
 	return variant{
 		realSink: plan.chance(0.7), bufferRows: []int{0, 2, 5}[plan.intn(3)],
-		volumeBits: []int{0, 7}[plan.intn(2)], raiseBefore: []int{0, 0, 5, -1}[plan.intn(4)],
+		volumeBits: []int{0, 7}[plan.intn(2)], raiseBefore: []int{0, 0, 5, -1}[plan.intn(4)], checkpointLog: plan.chance(0.6),
 	}
 }
 
@@ -60,46 +63,71 @@ func (c *Cluster) sweepWhileLeading(ctx context.Context, node *raftmeta.Node, co
 			if p.Job.Last == nil {
 				continue
 			}
-			roots, err := c.roots(ctx, p)
+			if counts := c.o.Coverage; counts != nil && p.Job.Unfolded() {
+				counts.Logged.Add(1)
+			} else if counts != nil && p.Job.Last.Logged {
+				counts.Folded.Add(1)
+			}
+			roots, err := control.Roots(ctx, p)
 			if err != nil {
 				continue // the view is so old that its manifests were swept
 			}
 			sleep(ctx, c.rng.between(time.Microsecond, 20*time.Millisecond))
-			if p.Job.State.HasTasks() {
-				roots.Live, roots.InFlight = []uint64{p.Job.Attempt}, control.MergesInFlight(p.UID, p.Job.Last.ID)
-			}
 			_, _ = snapshot.Sweep(ctx, c.blobs, roots) // it fails only when the process ends
 		}
 	}
 }
 
-func (c *Cluster) roots(ctx context.Context, p *catalog.Pipeline) (snapshot.Roots, error) {
-	roots := snapshot.Roots{Pipeline: p.UID, Newest: p.Job.Last.ID}
-	for _, cp := range append([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained...) {
-		name := controller.ManifestName(p.UID, cp)
-		m, err := snapshot.ReadManifest(ctx, c.blobs, name, snapshot.Digest(cp.Manifest))
-		if err != nil {
-			return roots, err
+// newestView returns the most recent catalog of any controller.
+func (c *Cluster) newestView() *catalog.State {
+	newest := catalog.New()
+	for _, v := range c.voters {
+		if view := v.view(); view.Revision > newest.Revision {
+			newest = view
 		}
-		roots.Kept, roots.KeptNames = append(roots.Kept, m), append(roots.KeptNames, name)
 	}
-	return roots, nil
+	return newest
 }
 
-// verifyCheckpoints reads everything that the retained checkpoints of the finished pipelines refer to.
+// informed checks that a source acknowledges only what the bucket contains.
+func (c *Cluster) informed(uid string, checkpoint uint64) {
+	if p, ok := c.newestView().Pipeline(uid); ok && checkpoint > p.Job.Durable().ID {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.violation = fmt.Errorf("a source of pipeline %s acknowledged checkpoint %d before it was in the bucket", uid, checkpoint)
+	}
+}
+
+// verifyCheckpoints reads everything that the checkpoints in the catalog refer to. Only a logged checkpoint may require
+// the log, and a pipeline that has finished or sleeps has none.
 func (c *Cluster) verifyCheckpoints(ctx context.Context) error {
-	for _, uid := range c.uids {
-		p, _ := c.pipeline(uid)
-		if p == nil {
-			continue // there is no leader at the moment
+	for p := range c.newestView().Pipelines("") {
+		if p.Job.Last == nil {
+			continue
 		}
-		roots, err := c.roots(ctx, p)
-		for i := 0; err == nil && i < len(roots.Kept); i++ {
-			err = snapshot.Verify(ctx, c.blobs, roots.Kept[i])
+		if p.Job.Last.Logged && (p.Job.State == catalog.JobDormant || p.Job.State == catalog.JobFinished) {
+			return fmt.Errorf("pipeline %s is %s, but its checkpoint %d is in the log", p.UID, p.Job.State, p.Job.Last.ID)
 		}
-		if err != nil {
-			return fmt.Errorf("verify the checkpoints of pipeline %s: %w", uid, err)
+		for _, cp := range append([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained...) {
+			err := c.verify(ctx, p.UID, cp)
+			if now, _ := c.newestView().Pipeline(p.UID); err != nil && (*now.Job.Last == cp || slices.Contains(now.Job.Retained, cp)) {
+				return fmt.Errorf("verify checkpoint %d of pipeline %s: %w", cp.ID, p.UID, err)
+			}
 		}
 	}
-	return nil
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.violation
+}
+
+func (c *Cluster) verify(ctx context.Context, uid string, cp catalog.Checkpoint) error {
+	store := c.blobs
+	if cp.Logged {
+		store = c.truth()
+	}
+	m, err := snapshot.ReadManifest(ctx, store, controller.ManifestName(uid, cp), snapshot.Digest(cp.Manifest))
+	if err != nil {
+		return err
+	}
+	return snapshot.Verify(ctx, store, m)
 }

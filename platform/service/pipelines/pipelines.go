@@ -95,6 +95,8 @@ type Options struct {
 	// external systems.
 	OpenSource func(ctx context.Context, kind string, options json.RawMessage, rows *schema.Schema) (connector.Source, error)
 	Connects   bool
+	// CheckpointLog reports whether state is in a bucket, where on-demand checkpoints require the checkpoint log.
+	CheckpointLog bool
 	// Deleted removes the objects of a pipeline that is gone.
 	Deleted func(ctx context.Context, uid string) error
 	// Warnings are what every status of a pipeline with that delivery should say of the server.

@@ -137,7 +137,7 @@ func choose(p *catalog.Pipeline, id uint64) (catalog.Checkpoint, error) {
 	if p.Job.Last == nil {
 		return catalog.Checkpoint{}, problem.Hint(fmt.Errorf("read state of pipeline %s: it has no checkpoint yet: %w", p.Name, catalog.ErrNotFound), "check weir pipeline status %s", p.Name)
 	}
-	kept := append([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained...)
+	kept := p.Job.Checkpoints()
 	if id == 0 {
 		return kept[0], nil
 	}

@@ -45,11 +45,14 @@ func (m *Merge) InputBytes() (total int64) {
 	return total
 }
 
-// HasInputs reports whether all inputs of a merge are still live. If not, its result would be discarded.
+// HasInputs reports whether all inputs of a merge are still live, and have not been moved out of the checkpoint log. If
+// not, its result would be discarded or its inputs deleted.
 func (m *Manifest) HasInputs(merge Merge) bool {
 	o := m.Operator(merge.Operator)
 	return o != nil && !slices.ContainsFunc(merge.Inputs, func(in SegmentRef) bool {
-		return !slices.ContainsFunc(o.Segments, func(s SegmentRef) bool { return s.same(in.Extent) && s.Groups.contains(merge.Groups) })
+		return !slices.ContainsFunc(o.Segments, func(s SegmentRef) bool {
+			return s.same(in.Extent) && s.Groups.contains(merge.Groups) && (s.logged() || !in.logged())
+		})
 	})
 }
 

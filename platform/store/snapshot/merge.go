@@ -137,7 +137,7 @@ func chooseRun(live []SegmentRef, g Groups) int {
 // until then; id.Checkpoint is an id of its own, so that the sweeper can tell an
 // unfinished merge from what was dropped.
 func RunMerge(ctx context.Context, store blob.Store, id PartID, merges []Merge) (*Part, error) {
-	w := newObjectWriter(ctx, store, id.objectName())
+	w := newObjectWriter(ctx, store, id)
 	p := &Part{ID: id}
 	for _, m := range merges {
 		output, err := w.merge(ctx, id, m)

@@ -18,6 +18,8 @@ type PartID struct {
 	// VolumeBits splits the part's object into volumes of 2^VolumeBits bytes; 0 writes a single object. It is not
 	// encoded with the part, because object names include it.
 	VolumeBits int
+	// Logged stores the part's object in the checkpoint log if it fits there. It is not encoded either.
+	Logged bool
 }
 
 // MergeWorker takes the place of the worker in the names of compacted objects.

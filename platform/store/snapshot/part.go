@@ -13,6 +13,9 @@ type Part struct {
 	Operators   []PartOperator
 	Merged      []Merged
 	ObjectBytes int64 // of the object; 0: there is none
+	// Overflowed means that the checkpoint log did not accept the object, which is therefore in the bucket. It is not
+	// encoded.
+	Overflowed bool
 }
 
 // PartOperator is one operator of one task.

@@ -2,10 +2,12 @@ package snapshot
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/state"
@@ -23,7 +25,7 @@ const (
 // if it is small. On an error nothing counts; the caller may call again with the
 // same snapshots, as long as their generations are not released.
 func WritePart(ctx context.Context, store blob.Store, id PartID, snaps []OperatorSnapshot) (*Part, error) {
-	w := newObjectWriter(ctx, store, id.objectName())
+	w := newObjectWriter(ctx, store, id)
 	p := &Part{ID: id}
 	for _, s := range snaps {
 		o, err := w.operator(id, s)
@@ -42,7 +44,7 @@ func WritePart(ctx context.Context, store blob.Store, id PartID, snaps []Operato
 // WriteChunks stores the chunks of an item ahead of its checkpoint; see Item.Stored. It does not retain a chunk after
 // the next one is produced. id.Checkpoint must exceed every ID that is committed before a manifest names the chunks.
 func WriteChunks(ctx context.Context, store blob.Store, id PartID, chunks iter.Seq[[]byte]) ([]Chunk, error) {
-	w := newObjectWriter(ctx, store, id.objectName())
+	w := newObjectWriter(ctx, store, id)
 	var item ItemRef
 	for data := range chunks {
 		c, err := w.chunk(data)
@@ -108,14 +110,21 @@ type objectWriter struct {
 	buf    []byte
 	length int64
 	inline int // the most bytes that need no object
+	// buffered is the most bytes that are kept in memory. It exceeds inline for objects that can go to the checkpoint log.
+	buffered int
 
 	out  *bufio.Writer
 	pipe *io.PipeWriter
 	done chan error // gives the put's end
 }
 
-func newObjectWriter(ctx context.Context, store blob.Store, name string) *objectWriter {
-	return &objectWriter{ctx: ctx, store: store, name: name, inline: int(min(InlineBytes, volumeBytes(name)))}
+func newObjectWriter(ctx context.Context, store blob.Store, id PartID) *objectWriter {
+	w := &objectWriter{ctx: ctx, store: store, name: id.objectName()}
+	w.inline = int(min(InlineBytes, volumeBytes(w.name)))
+	if w.buffered = w.inline; id.Logged {
+		w.buffered = blob.MaxLogBytes
+	}
+	return w
 }
 
 func (w *objectWriter) Write(b []byte) (int, error) {
@@ -123,8 +132,11 @@ func (w *objectWriter) Write(b []byte) (int, error) {
 	if w.out != nil {
 		return w.out.Write(b)
 	}
+	if len(w.buf)+len(b) > cap(w.buf) {
+		w.buf = slices.Grow(w.buf, max(len(b), len(w.buf))) // append would copy a large buffer many more times
+	}
 	w.buf = append(w.buf, b...)
-	if len(w.buf) <= w.inline {
+	if len(w.buf) <= w.buffered {
 		return len(b), nil
 	}
 	r, pipe := io.Pipe()
@@ -173,37 +185,63 @@ func (w *objectWriter) chunk(data []byte) (Chunk, error) {
 	return c, err
 }
 
-// finish ends the object, or turns what it would hold into inline bytes.
-func (w *objectWriter) finish(p *Part) error {
-	if w.out != nil {
-		if err := w.out.Flush(); err != nil {
-			w.abort(err)
-			return err
+// inlined reports whether the bytes that were written require no object.
+func (w *objectWriter) inlined() bool { return w.length <= int64(w.inline) }
+
+// close stores the object, unless it is inlined. If the checkpoint log accepts the object, its name changes.
+func (w *objectWriter) close() error {
+	switch {
+	case w.inlined():
+		return nil
+	case w.out == nil:
+		if _, err := blob.PutBytes(w.ctx, w.store, blob.LogName(w.name), w.buf); err == nil {
+			w.name = blob.LogName(w.name)
+			return nil
 		}
-		if err := w.pipe.Close(); err != nil {
-			return err
-		}
-		p.ObjectBytes = w.length
-		return <-w.done
+		return putVolumes(w.ctx, w.store, w.name, bytes.NewReader(w.buf))
 	}
-	inline := func(x *Extent) {
-		if x.Inline == nil && x.Object == w.name {
+	if err := w.out.Flush(); err != nil {
+		w.abort(err)
+		return err
+	}
+	if err := w.pipe.Close(); err != nil {
+		return err
+	}
+	return <-w.done
+}
+
+// finish closes the writer, and updates the extents of a part with the location of their bytes.
+func (w *objectWriter) finish(p *Part) error {
+	name := w.name
+	if err := w.close(); err != nil {
+		return err
+	}
+	if !w.inlined() {
+		p.ObjectBytes = w.length
+	}
+	p.Overflowed = !w.inlined() && w.out == nil && w.name == name
+	locate := func(x *Extent) {
+		switch {
+		case x.Inline != nil || x.Object != name:
+		case w.inlined():
 			x.Inline = w.buf[x.Offset : x.Offset+x.Length : x.Offset+x.Length]
+		default:
+			x.Object = w.name
 		}
 	}
 	for i := range p.Operators {
 		for j := range p.Operators[i].Segments {
-			inline(&p.Operators[i].Segments[j].Extent)
+			locate(&p.Operators[i].Segments[j].Extent)
 		}
 		for j := range p.Operators[i].Items {
 			for k := range p.Operators[i].Items[j].Chunks {
-				inline(&p.Operators[i].Items[j].Chunks[k].Extent)
+				locate(&p.Operators[i].Items[j].Chunks[k].Extent)
 			}
 		}
 	}
 	for i := range p.Merged {
 		for j := range p.Merged[i].Output {
-			inline(&p.Merged[i].Output[j].Extent)
+			locate(&p.Merged[i].Output[j].Extent)
 		}
 	}
 	return nil

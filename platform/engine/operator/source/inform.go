@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// maxNoted bounds the checkpoints whose commit is waited for.
-const maxNoted = 16
+// maxNoted limits the checkpoints whose positions are kept until they are durable.
+const maxNoted = 64
 
 // informer tells a source which positions were committed.
 type informer struct {
@@ -67,9 +67,21 @@ func (i *informer) note(checkpoint uint64, splits []*split) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if len(i.noted) == maxNoted {
-		i.noted = i.noted[1:]
+		i.thin()
 	}
 	i.noted = append(i.noted, noted{checkpoint, at})
+}
+
+// thin drops every second entry of the older half. Hundreds of checkpoints can be committed while one is copied to the
+// bucket, and an entry at or shortly before that one must remain. The lock is held.
+func (i *informer) thin() {
+	kept := i.noted[:0]
+	for n, entry := range i.noted {
+		if n%2 == 0 || n >= maxNoted/2 {
+			kept = append(kept, entry)
+		}
+	}
+	i.noted = kept
 }
 
 // latest gives the positions of the last committed checkpoint; nil: they were given before.
@@ -89,7 +101,7 @@ func (i *informer) close() {
 	}
 }
 
-// Inform reports that a checkpoint is committed.
+// Inform reports that a checkpoint is durable.
 func (o *Operator) Inform(checkpoint uint64) {
 	i := o.inform
 	if i == nil {

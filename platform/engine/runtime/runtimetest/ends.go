@@ -24,6 +24,13 @@ type source struct {
 	rows   *batch.Builder
 }
 
+// Inform implements operator.CommitListener.
+func (s *source) Inform(checkpoint uint64) {
+	if s.world.Informed != nil {
+		s.world.Informed(s.ctx.PipelineUID, checkpoint)
+	}
+}
+
 func (s *source) Open(ctx *operator.Context) error {
 	s.ctx, s.mark, s.rows = ctx, element.MinTime, batch.NewBuilder(s.world.schema)
 	at := map[string]int64{}

@@ -55,6 +55,8 @@ type World struct {
 	Before func(id operator.Identity, rows int) error
 	// Compile, if set, is what the count operator does ahead of an attempt.
 	Compile func(context.Context) error
+	// Informed, if set, is called when a source would acknowledge a checkpoint to an external system.
+	Informed func(uid string, checkpoint uint64)
 
 	schema *schema.Schema
 

@@ -149,7 +149,10 @@ func (r *Run) Commit(id uint64) bool {
 }
 
 // Notice tells the worker of the last commit.
-func (r *Run) Notice() { r.Worker.Committed(UID, r.Attempt, r.Last.Meta.Checkpoint) }
+func (r *Run) Notice() {
+	r.Worker.Committed(UID, r.Attempt, r.Last.Meta.Checkpoint)
+	r.Worker.Durable(UID, r.Attempt, r.Last.Meta.Checkpoint)
+}
 
 // Heard gives what was reported so far.
 func (r *Run) Heard() Heard {

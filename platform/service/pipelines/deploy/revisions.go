@@ -29,6 +29,11 @@ func (s *Service) sign(ctx context.Context, p *planned, c *catalog.ApplyPipeline
 	if err := s.Options.Node.Raise(ctx, catalog.LevelWorkerStorage); err != nil && !errors.Is(err, catalog.ErrOlder) {
 		return err
 	}
+	if s.Options.CheckpointLog && p.revision().IntervalMs == 0 {
+		if err := s.Options.Node.Raise(ctx, catalog.LevelCheckpointLog); err != nil && !errors.Is(err, catalog.ErrOlder) {
+			return err
+		}
+	}
 	c.By = auth.From(ctx).ID
 	c.Alike = p.old != nil && p.savepoint == nil && jobgraph.Alike(p.oldGraph, p.Graph, registry.HotSwap())
 	return nil

@@ -60,7 +60,7 @@ func (s *Service) committed(p *catalog.Pipeline) {
 	if !ok || p.Job.Last == nil {
 		return
 	}
-	for _, c := range append([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained...) {
+	for _, c := range p.Job.Checkpoints() {
 		if c.ID == r.ID {
 			s.history.Committed(p.UID, history.Checkpoint{
 				ID: r.ID, Attempt: c.Attempt, Revision: p.Current.Shown(c.Revision), At: c.Time, Took: r.Took, SizeBytes: r.SizeBytes, TotalBytes: r.TotalBytes,

@@ -369,7 +369,7 @@ func (s *Service) Checkpoints(ctx context.Context, r *weirv1.ListCheckpointsRequ
 	if p.Job.Last == nil {
 		return out, nil
 	}
-	for _, cp := range append([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained...) {
+	for _, cp := range p.Job.Checkpoints() {
 		out.Checkpoints = append(out.Checkpoints, s.checkpoint(ctx, p, cp))
 	}
 	return out, nil

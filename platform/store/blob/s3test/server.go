@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
@@ -136,6 +137,17 @@ func (s *Server) conditional(w http.ResponseWriter, r *http.Request) {
 func Late(_ http.ResponseWriter, r *http.Request, serve http.Handler) {
 	serve.ServeHTTP(httptest.NewRecorder(), r)
 	panic(http.ErrAbortHandler)
+}
+
+// Slow returns a fault that delays a request.
+func Slow(delay time.Duration) Fault {
+	return func(w http.ResponseWriter, r *http.Request, serve http.Handler) {
+		select {
+		case <-time.After(delay):
+			serve.ServeHTTP(w, r)
+		case <-r.Context().Done():
+		}
+	}
 }
 
 // Away answers 503, as a store does that is overrun.

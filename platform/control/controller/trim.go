@@ -1,0 +1,117 @@
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/store/snapshot"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+const (
+	// SweepGrace is how long a checkpoint remains readable after it is dropped. Queries read views from the last
+	// checkpoint, and on-demand checkpoints replace it within milliseconds.
+	SweepGrace = 2 * time.Second
+	trimEvery  = 3 * time.Second
+)
+
+// Roots returns what the garbage collector must keep for the checkpoints of a pipeline that has any. The caller adds
+// the savepoints.
+//
+// Only objects up to the durable checkpoint are collected, as if it were the last one. A fold of any later checkpoint
+// therefore finds its objects, in the log and in the bucket.
+func (c *Controller) Roots(ctx context.Context, p *catalog.Pipeline) (snapshot.Roots, error) {
+	durable := p.Job.Durable()
+	roots := snapshot.Roots{Pipeline: p.UID, Newest: durable.ID}
+	if p.Job.State.HasTasks() {
+		roots.Live, roots.InFlight = []uint64{p.Job.Attempt}, c.MergesInFlight(p.UID, durable.ID)
+	}
+	if p.Job.Unfolded() {
+		roots.Live = append(roots.Live, durable.Attempt)
+	}
+	for _, cp := range append([]catalog.Checkpoint{*p.Job.Last}, p.Job.Retained...) {
+		m, err := c.readManifest(ctx, p.UID, cp)
+		if err != nil {
+			return roots, fmt.Errorf("read manifest of checkpoint %d: %w", cp.ID, err)
+		}
+		roots.Kept, roots.KeptNames = append(roots.Kept, m), append(roots.KeptNames, ManifestName(p.UID, cp))
+	}
+	return roots, nil
+}
+
+// trimmer collects the garbage in the checkpoint log.
+type trimmer struct {
+	controller *Controller
+	trimmed    map[string]trimMark
+	clean      *catalog.State // nothing was left to delete for this one
+}
+
+// trimMark changes whenever a pipeline's objects in the log can become garbage.
+type trimMark struct {
+	durable uint64
+	logged  bool
+	running bool
+}
+
+func (t *trimmer) run(ctx context.Context) {
+	o := &t.controller.options
+	if !o.Node.Leads() || o.Node.View() == t.clean {
+		return
+	}
+	if err := t.trim(ctx); err != nil && ctx.Err() == nil && o.Tier.Available() {
+		o.Log.Warn("failed to trim the checkpoint log; retrying", "error", err)
+	}
+}
+
+func (t *trimmer) trim(ctx context.Context) error {
+	o := &t.controller.options
+	view := o.Node.View()
+	names, err := o.Tier.Log().Names(ctx)
+	if err != nil {
+		return err
+	}
+	if len(names) > 0 {
+		// A pipeline exists before its objects do, so after the barrier, one that is missing has been deleted.
+		if err := o.Node.Barrier(ctx); err != nil {
+			return err
+		}
+		if view = o.Node.View(); !backoff.Sleep(ctx, SweepGrace) {
+			return ctx.Err()
+		}
+	}
+	byPipeline := map[string][]string{}
+	for _, name := range names {
+		uid, _, _ := strings.Cut(name, "/")
+		byPipeline[uid] = append(byPipeline[uid], name)
+	}
+	trimmed := map[string]trimMark{}
+	for uid, garbage := range byPipeline {
+		var mark trimMark
+		if p, ok := view.Pipeline(uid); ok {
+			mark = trimMark{p.Job.Durable().ID, p.Job.Last != nil && p.Job.Last.Logged, p.Job.State.HasTasks()}
+			// Without a logged checkpoint, no fold follows that would lead to another look at late writes.
+			if p.Job.Last == nil || mark.logged && t.trimmed[uid] == mark {
+				trimmed[uid] = mark
+				continue
+			}
+			roots, failure := t.controller.Roots(ctx, p)
+			if failure != nil {
+				err = errors.Join(err, failure)
+				continue
+			}
+			garbage = snapshot.PlanSweep(roots, garbage)
+		}
+		if failure := o.Tier.Log().Delete(ctx, garbage); failure != nil {
+			return failure
+		}
+		trimmed[uid] = mark
+	}
+	if t.trimmed = trimmed; err == nil {
+		t.clean = view
+	}
+	return err
+}

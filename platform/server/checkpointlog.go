@@ -1,0 +1,70 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/store/blob"
+	"github.com/weirstream/weir/platform/store/blob/tierblob"
+	"github.com/weirstream/weir/platform/store/checkpointlog"
+)
+
+// openCheckpointLog adds the checkpoint log to a bucket. It sends no request.
+func (s *process) openCheckpointLog() error {
+	if s.bucket == nil {
+		return nil
+	}
+	log, err := checkpointlog.New(checkpointlog.Options{
+		Conn: s.conn, Disk: s.logDisk, Cluster: s.clusterID(), Strict: s.options.Durability == Strict || s.about.Strict,
+	})
+	if err != nil {
+		return fmt.Errorf("open the checkpoint log: %w", err)
+	}
+	s.tier = tierblob.New(s.blobs, log)
+	s.blobs = s.tier
+	return nil
+}
+
+// clusterID returns a function that returns the cluster's ID, which may not exist yet when a process starts.
+func (s *process) clusterID() func() string {
+	if s.node != nil {
+		return func() string { return s.node.View().Settings.ClusterID }
+	}
+	var mu sync.Mutex
+	id := s.about.Cluster
+	return func() string {
+		mu.Lock()
+		defer mu.Unlock()
+		if id == "" {
+			ctx, cancel := context.WithTimeout(context.Background(), announceLimit)
+			defer cancel()
+			about, _ := s.client.About(ctx) // without an ID, the access to the log fails and is retried
+			id = about.Cluster
+		}
+		return id
+	}
+}
+
+// checkCheckpointLog reports why a cluster with a bucket does not take checkpoints on demand.
+func (s *process) checkCheckpointLog() rpc.Check {
+	return rpc.Check{Name: "checkpoint log", Do: func(context.Context) ([]rpc.Finding, error) {
+		finding := rpc.Finding{Severity: rpc.OK, Text: "checkpoints do not wait for the bucket"}
+		switch err := s.tier.Err(); {
+		case err != nil:
+			finding = rpc.Finding{Severity: rpc.Warning, Text: err.Error(), Hint: fmt.Sprintf("until this is fixed, exactly-once output is delayed by up to %s", remoteInterval)}
+		case !s.tier.Available():
+			finding.Text = "not used until a pipeline is applied and all processes support it"
+		}
+		return []rpc.Finding{finding}, nil
+	}}
+}
+
+// uncachedBlobs returns a store that reads every object from where it is stored.
+func (s *process) uncachedBlobs() blob.Store {
+	if s.tier == nil {
+		return s.store
+	}
+	return tierblob.New(s.store, s.tier.Log())
+}
