@@ -311,6 +311,12 @@ tasks:
     cmds:
       - go run ./platform/proof/bench {{.CLI_ARGS}}
 
+  bench:latency:
+    desc: 'Measure the latency of exactly-once output, next to a 1 s checkpoint interval: task bench:latency -- -duration 30s'
+    deps: ['guests:bench']
+    cmds:
+      - go run ./platform/proof/bench -only commits {{.CLI_ARGS}}
+
   bench:flink:
     desc: 'Run the Nexmark queries on Weir and Flink alternately: QUERIES="q5 q9" task bench:flink (requires Java 17 and Maven)'
     deps: [build]

@@ -33,6 +33,10 @@ type load struct {
 	message   func(id string) *weirv1.FunctionMessage
 }
 
+func answerMessage(id string) *weirv1.FunctionMessage {
+	return &weirv1.FunctionMessage{Type: answerType, Id: id, Typename: "io.weir/bytes", Value: make([]byte, bounceBytes)}
+}
+
 // runCalls calls functions through the API.
 func runCalls(ctx context.Context, c *config) error {
 	r, err := newRig(ctx)
@@ -46,11 +50,7 @@ func runCalls(ctx context.Context, c *config) error {
 	if err := r.apply(ctx, fmt.Sprintf("pipeline: answer\nmodule: answer\ncheckpoint: {interval: 1s}\nfunctions: {types: [%s], parallelism: 2}\n", answerType)); err != nil {
 		return err
 	}
-	value := make([]byte, bounceBytes)
-	message := func(id string) *weirv1.FunctionMessage {
-		return &weirv1.FunctionMessage{Type: answerType, Id: id, Typename: "io.weir/bytes", Value: value}
-	}
-	for _, l := range []load{{1000, callsLast, false, message}, {2000, callsLast, false, message}, {2000, callsLast, true, message}} {
+	for _, l := range []load{{1000, callsLast, false, answerMessage}, {2000, callsLast, false, answerMessage}, {2000, callsLast, true, answerMessage}} {
 		name := "at once"
 		if l.committed {
 			name = "committed"

@@ -72,25 +72,36 @@ sinks:
 	}
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
-	l := &arrivals{begin: time.Now().Add(warmUp)}
+	l := &arrivals{}
+	l.measureFrom(time.Now().Add(warmUp))
 	if err := l.read(reading, r, out); err != nil {
 		return nil, err
 	}
-	if err := trickle(ctx, r, in); err != nil {
+	p := pace{rate: latencyRate, duration: latencySeconds * time.Second}
+	if err := trickle(ctx, r, in, p); err != nil {
 		return nil, err
 	}
-	select {
-	case <-time.After(2500 * time.Millisecond): // the last epoch
-	case <-ctx.Done():
+	if err := l.await(ctx, p.records()); err != nil {
+		return nil, err
 	}
 	stop()
 	l.wait.Wait()
 	return l.times, r.remove(ctx, name)
 }
 
+// pace describes a steady load in which each record has its own key.
+type pace struct {
+	rate     int // records per second
+	duration time.Duration
+	// preloaded is the number of keys that fill has published. The sum of such a key is the key itself.
+	preloaded int
+}
+
+func (p pace) records() int { return int(p.duration.Seconds() * float64(p.rate)) }
+
 // trickle publishes a frame to each partition every few milliseconds, as a client
 // with a linger of that time does.
-func trickle(ctx context.Context, r *rig, topic jetstream.Topic) error {
+func trickle(ctx context.Context, r *rig, topic jetstream.Topic, load pace) error {
 	const every = 5 * time.Millisecond
 	p, err := jetstream.NewPublisher(ctx, r.conn, topic, jetstream.PublisherOptions{})
 	if err != nil {
@@ -103,13 +114,13 @@ func trickle(ctx context.Context, r *rig, topic jetstream.Topic) error {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	start, sent := time.Now(), 0
-	for sent < latencyRate*latencySeconds {
+	for sent < load.records() {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		due := int(time.Since(start).Seconds() * latencyRate)
+		due := min(int(time.Since(start).Seconds()*float64(load.rate)), load.records())
 		for partition := range topic.Partitions {
 			share := (due - sent) / (topic.Partitions - partition)
 			if share == 0 {
@@ -119,7 +130,11 @@ func trickle(ctx context.Context, r *rig, topic jetstream.Topic) error {
 			now := time.Now().UnixMicro()
 			for range share {
 				b.Column(0).AppendInt64(int64(sent))
-				b.Column(1).AppendInt64(now)
+				if sent < load.preloaded {
+					b.Column(1).AppendInt64(now - int64(sent))
+				} else {
+					b.Column(1).AppendInt64(now)
+				}
 				b.Column(2).AppendBytes(pad)
 				sent++
 			}
@@ -137,10 +152,11 @@ func trickle(ctx context.Context, r *rig, topic jetstream.Topic) error {
 
 // arrivals collects how old records are when they can be read.
 type arrivals struct {
-	begin time.Time
-	wait  sync.WaitGroup
+	wait sync.WaitGroup
 
-	mu    sync.Mutex // guards times
+	mu    sync.Mutex // guards the fields below
+	begin int64      // only records that were sent later are measured; 0: none is
+	count int
 	times []float64
 }
 
@@ -180,14 +196,40 @@ func readAll(ctx context.Context, r *rig, topic jetstream.Topic, columns *schema
 	return nil
 }
 
-func (l *arrivals) note(f connector.Fetch) {
-	now := time.Now()
-	if now.Before(l.begin) {
-		return
-	}
+func (l *arrivals) note(f connector.Fetch) { l.add(f.Batch.Columns[2].Int64s()) }
+
+// add records the arrival of records that were sent at the given times, in microseconds.
+func (l *arrivals) add(sent []int64) {
+	now := time.Now().UnixMicro()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, sent := range f.Batch.Columns[2].Int64s() {
-		l.times = append(l.times, float64(now.UnixMicro()-sent)/1000)
+	l.count += len(sent)
+	for _, at := range sent {
+		if l.begin != 0 && at >= l.begin {
+			l.times = append(l.times, float64(now-at)/1000)
+		}
+	}
+}
+
+func (l *arrivals) measureFrom(begin time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.begin = begin.UnixMicro()
+}
+
+// await waits until exactly the given number of records has arrived.
+func (l *arrivals) await(ctx context.Context, want int) error {
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	for ; ; rest(ctx, 20*time.Millisecond) {
+		l.mu.Lock()
+		count := l.count
+		l.mu.Unlock()
+		if count == want {
+			return nil
+		}
+		if count > want || ctx.Err() != nil {
+			return fmt.Errorf("%d records have arrived, expected %d", count, want)
+		}
 	}
 }

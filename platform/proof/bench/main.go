@@ -35,6 +35,12 @@ var scenarios = []scenario{
 	{"frame", "guests against the same function compiled natively, behind the same calls", runFrame},
 	{"exchange", "records to another process, against a task of this one and a bare connection", runExchange},
 	{"latency", "20,000 records a second, from publishing to reading", runLatency},
+	{"commits-topic", "latency of exactly-once output at 20,000 records/s through a keyed function", commitCase{run: chain(1, 0)}.scenario("topic")},
+	{"commits-bucket", "the same with a million keys, in a bucket that answers in 100 ms", commitCase{bucket: true, run: chain(1, bucketKeys)}.scenario("bucket")},
+	{"commits-chain", "the same through three pipelines in sequence", commitCase{run: chain(3, 0)}.scenario("chain")},
+	{"commits-call", "latency of committed function calls at 500/s", commitCase{run: committedCalls}.scenario("call")},
+	{"commits-view", "latency from a record to a subscriber of a view at 500 records/s", commitCase{run: viewChanges}.scenario("view")},
+	{"commits-busy", "latency of 100 pipelines that each read 20 records/s", commitCase{run: busy}.scenario("busy")},
 	{"checkpoint", "a million keys, a tenth of them dirty every second", runCheckpoint},
 	{"disk", "state that outgrows memory: updates, memory, restart, on disk and in memory", runDisk},
 	{"restart", "gigabytes of state: from SIGKILL of the worker to the first new output, and its memory", runLarge},
@@ -68,6 +74,7 @@ type config struct {
 	// operator is the one that flows run; empty: each.
 	operator string
 	profile  string
+	duration time.Duration // of each run of the commits scenarios
 }
 
 func main() {
@@ -79,6 +86,7 @@ func main() {
 	flag.IntVar(&c.gigabytes, "gigabytes", 5, "state of the scenario restart; the disk needs four times that")
 	flag.IntVar(&c.pipelines, "pipelines", 1_000, "how many the scenario pipelines runs")
 	flag.DurationVar(&c.interval, "interval", time.Second, "checkpoint interval of the scenario pipelines")
+	flag.DurationVar(&c.duration, "duration", 4*time.Second, "duration of each run of the commits scenarios")
 	flag.StringVar(&c.operator, "operator", "", "native, c or go, in the scenarios disk and restart disk or memory, in load native or costly; empty: each")
 	flag.StringVar(&c.profile, "profile", "", "write a CPU profile of the flows to this file")
 	flag.Usage = func() {
