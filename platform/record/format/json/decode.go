@@ -103,10 +103,11 @@ func (d *Decoder) object(o *object, depth int) error {
 		if d.blanks() != '"' {
 			return d.syntax("a quoted field name")
 		}
-		i := o.expected(k, d.src[d.pos:])
+		var i int
 		var err error
-		if i >= 0 {
-			d.pos += len(o.fields[i].quoted)
+		if m := o.expected(k, d.src[d.pos:]); m != nil {
+			i = m.field
+			d.pos += len(m.text)
 		} else if i, err = d.name(o, k); err != nil {
 			return err
 		}
@@ -118,9 +119,8 @@ func (d *Decoder) object(o *object, depth int) error {
 				return errRepeated
 			}
 			filled++
-			at := d.pos
-			if err = d.value(n, depth+1); err != nil {
-				err = d.forgive(n, base, at, depth+1, err)
+			if !d.common(n) {
+				err = d.item(n, depth+1)
 			}
 		}
 		if err != nil {
@@ -144,16 +144,16 @@ func (d *Decoder) object(o *object, depth int) error {
 
 // name reads a member's name and colon, and gives its field or -1.
 func (d *Decoder) name(o *object, k int) (int, error) {
+	start := d.pos
 	name, _, err := d.text()
 	if err != nil {
 		return 0, err
 	}
-	i := o.find(k, name)
 	if d.blanks() != ':' {
 		return 0, d.syntax("a colon")
 	}
 	d.pos++
-	return i, nil
+	return o.remember(k, name, d.src[start:d.pos]), nil
 }
 
 // absent gives null to the columns that the object had nothing for.
@@ -218,7 +218,7 @@ func (d *Decoder) forgive(n *node, values, at, depth int, err error) error {
 	return nil
 }
 
-// item reads an element of a list or the value of a map's entry.
+// item reads the value of a member, a list element or a map entry.
 func (d *Decoder) item(n *node, depth int) error {
 	at, values := d.pos, n.col.Len()
 	err := d.value(n, depth)

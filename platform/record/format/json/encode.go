@@ -92,6 +92,8 @@ func appendValue(dst []byte, w *written, c *frame.Column, row int) []byte {
 		return append(dst, "null"...)
 	}
 	switch c.Type.Kind {
+	case schema.Int64:
+		return strconv.AppendInt(dst, c.IntAt(row), 10)
 	case schema.Utf8:
 		return AppendString(dst, c.BytesAt(row))
 	case schema.Binary:
@@ -180,14 +182,10 @@ const hex = "0123456789abcdef"
 func AppendString(dst, t []byte) []byte {
 	dst = append(dst, '"')
 	start := 0
-	for i := 0; i < len(t); {
-		if i+8 <= len(t) { // eight bytes at once, as in the scanner
-			x := binary.LittleEndian.Uint64(t[i:])
-			quote, slash := x^(each*'"'), x^(each*'\\')
-			if ((quote-each)&^quote|(slash-each)&^slash|(x-each*0x20)&^x)&highs == 0 {
-				i += 8
-				continue
-			}
+	for i := plainPrefix(t); i < len(t); {
+		if i+8 <= len(t) && specials(binary.LittleEndian.Uint64(t[i:])) == 0 {
+			i += 8
+			continue
 		}
 		c := t[i]
 		if c >= 0x20 && c != '"' && c != '\\' {

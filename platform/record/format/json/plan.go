@@ -7,39 +7,35 @@ import (
 
 // node is a column, or a part of a nested one, with what decoding it needs.
 type node struct {
-	typ    *schema.Type
-	name   string
-	quoted string // "name": as it mostly stands in a record
-	path   string // for errors: address.lines[]
-	col    *frame.ColumnBuilder
-	object *object // struct
-	elem   *node   // list: its elements; map: its values
-	key    *node   // map
+	typ     *schema.Type
+	integer bool
+	path    string // for errors: address.lines[]
+	col     *frame.ColumnBuilder
+	object  *object // struct
+	elem    *node   // list: its elements; map: its values
+	key     *node   // map
 }
 
 // object is the fields of a record or a struct.
 type object struct {
 	fields []node
 	index  map[string]int
-	// guess is the field that was the k-th of the last object, because the
-	// records of a stream mostly have the same fields in the same order.
-	guess []int
+	// last holds the members of the previous object, because the records of a stream mostly have the same members in the
+	// same order.
+	last []member
 }
 
 func newObject(fields []schema.Field, prefix string) *object {
 	o := &object{fields: make([]node, len(fields)), index: make(map[string]int, len(fields))}
 	for i := range fields {
 		o.fields[i] = newNode(&fields[i].Type, prefix+fields[i].Name)
-		o.fields[i].name = fields[i].Name
-		o.fields[i].quoted = string(AppendString(nil, []byte(fields[i].Name))) + ":"
 		o.index[fields[i].Name] = i
-		o.guess = append(o.guess, i)
 	}
 	return o
 }
 
 func newNode(t *schema.Type, path string) node {
-	n := node{typ: t, path: path}
+	n := node{typ: t, path: path, integer: t.Kind.Integer()}
 	switch t.Kind {
 	case schema.Struct:
 		n.object = newObject(t.Fields, path+".")
@@ -73,31 +69,39 @@ func (n *node) bind(c *frame.ColumnBuilder) {
 	}
 }
 
-// expected gives the field that mostly stands k-th, if the text begins with its
-// name and colon, or -1.
-func (o *object) expected(k int, text []byte) int {
-	if k < len(o.guess) {
-		i := o.guess[k]
-		if q := o.fields[i].quoted; len(text) >= len(q) && string(text[:len(q)]) == q {
-			return i
-		}
-	}
-	return -1
+// Limits of what an object remembers about the names of its members.
+const (
+	maxRemembered     = 256
+	maxRememberedName = 64 // bytes
+)
+
+// member is the name that an object had at some position.
+type member struct {
+	text  []byte // as it was written, from the opening quote to the colon; empty: unknown
+	field int    // -1: no column has the name
 }
 
-// find gives the field of a name that stands k-th in its object, or -1.
-func (o *object) find(k int, name []byte) int {
-	if k < len(o.guess) {
-		if i := o.guess[k]; o.fields[i].name == string(name) {
-			return i
+// expected returns the member at position k of the last object, if text starts with the same name.
+func (o *object) expected(k int, text []byte) *member {
+	if k < len(o.last) {
+		if m := &o.last[k]; len(m.text) > 0 && len(text) >= len(m.text) && string(text[:len(m.text)]) == string(m.text) {
+			return m
 		}
 	}
-	i, ok := o.index[string(name)]
+	return nil
+}
+
+// remember returns the field of a name, or -1, and expects the name's text at position k from now on.
+func (o *object) remember(k int, name, text []byte) int {
+	field, ok := o.index[string(name)]
 	if !ok {
-		return -1
+		field = -1
 	}
-	if k < len(o.guess) {
-		o.guess[k] = i
+	if k == len(o.last) && k < maxRemembered {
+		o.last = append(o.last, member{})
 	}
-	return i
+	if k < len(o.last) && len(text) <= maxRememberedName {
+		o.last[k] = member{append(o.last[k].text[:0], text...), field}
+	}
+	return field
 }

@@ -45,24 +45,20 @@ func (s *scanner) blanks() byte {
 	return 0
 }
 
-// Masks that work on eight bytes at once.
-const (
-	each  = 0x0101010101010101
-	highs = 0x8080808080808080
-)
-
 // text reads a string at a quote. The result is a view of the source, or of
 // scratch if there were escapes. ascii is false if a byte of it is not ASCII.
 func (s *scanner) text() (t []byte, ascii bool, err error) {
 	s.pos++
-	start, i := s.pos, s.pos
-	src := s.src
+	start, src := s.pos, s.src
+	i := start + plainPrefix(src[start:])
+	if i < len(src) && src[i] == '"' {
+		s.pos = i + 1
+		return src[start:i], true, nil
+	}
 	var high uint64
 	for i+8 <= len(src) {
 		x := binary.LittleEndian.Uint64(src[i:])
-		quote, slash := x^(each*'"'), x^(each*'\\')
-		special := ((quote-each)&^quote | (slash-each)&^slash | (x-each*0x20)&^x) & highs
-		if special != 0 {
+		if special := specials(x); special != 0 {
 			n := bits.TrailingZeros64(special)
 			high |= x & (1<<n - 1)
 			i += n / 8
@@ -198,11 +194,9 @@ func (s *scanner) number() ([]byte, error) {
 func (s *scanner) at(c byte) bool { return s.pos < len(s.src) && s.src[s.pos] == c }
 
 func (s *scanner) digits() bool {
-	start := s.pos
-	for s.pos < len(s.src) && s.src[s.pos]-'0' <= 9 {
-		s.pos++
-	}
-	return s.pos > start
+	_, n := leadingDigits(s.src[s.pos:])
+	s.pos += n
+	return n > 0
 }
 
 // word reads one of true, false and null.

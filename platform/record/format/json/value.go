@@ -16,6 +16,25 @@ import (
 // maxShown is how much of a wrong value an error repeats.
 const maxShown = 40
 
+// common reads an integer or a plain ASCII string, and reports whether it did. It leaves all other values to value.
+func (d *Decoder) common(n *node) bool {
+	c := d.blanks()
+	if n.integer {
+		return c != 0 && d.shortInt(n)
+	}
+	if c != '"' || n.typ.Kind != schema.Utf8 {
+		return false
+	}
+	rest := d.src[d.pos+1:]
+	end := plainPrefix(rest)
+	if end == len(rest) || rest[end] != '"' {
+		return false
+	}
+	n.col.AppendBytes(rest[:end])
+	d.pos += end + 2
+	return true
+}
+
 // value reads one value into a column.
 func (d *Decoder) value(n *node, depth int) error {
 	c := d.blanks()
@@ -153,7 +172,7 @@ func (d *Decoder) fromNumber(n *node, c byte) error {
 	if c != '-' && c-'0' > 9 {
 		return d.wrong(n, c)
 	}
-	if n.typ.Kind.Integer() && d.shortInt(n) {
+	if n.integer && d.shortInt(n) {
 		return nil
 	}
 	at := d.pos
@@ -189,15 +208,12 @@ func (d *Decoder) shortInt(n *node) bool {
 	if negative {
 		i++
 	}
-	first := i
-	var v int64
-	for i < len(src) && src[i]-'0' <= 9 {
-		v = v*10 + int64(src[i]-'0')
-		i++
-	}
-	if i == first || i-first > fastDigits || (src[first] == '0' && i-first > 1) {
+	digits, count := leadingDigits(src[i:])
+	if count == 0 || count > fastDigits || (src[i] == '0' && count > 1) {
 		return false
 	}
+	v := int64(digits)
+	i += count
 	if i < len(src) && (src[i] == '.' || src[i] == 'e' || src[i] == 'E') {
 		return false
 	}
