@@ -92,6 +92,7 @@ func hostPort(listen string) (string, int, error) {
 // Server is a running NATS server.
 type Server struct {
 	server     *server.Server
+	mappings   *mappings
 	recovery   *recovery
 	stop       context.CancelFunc // of the recovery
 	syncer     *syncer            // nil: each message is synced before it is acknowledged
@@ -111,8 +112,12 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	}
 	log := newLogger(o.Log)
 	s.SetLoggerV2(log, false, false, false)
+	mapped, err := loadMappings(s.GlobalAccount(), opts.StoreDir)
+	if err != nil {
+		return nil, err
+	}
 	s.Start()
-	out := &Server{server: s}
+	out := &Server{server: s, mappings: mapped}
 	if err := awaitReady(ctx, s, log); err != nil {
 		out.Close()
 		return nil, fmt.Errorf("start embedded nats server in %s: %w", o.DataDir, err)

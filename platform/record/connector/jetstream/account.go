@@ -42,7 +42,7 @@ func newAccount(nc *nats.Conn, t Topic, at map[string]connector.Position) *accou
 		a.read += p.Count.Messages
 		a.complete = a.complete && p.Count.Complete
 	}
-	if len(at) != t.Partitions || t.Partitions == 1 {
+	if len(at) != t.width() || t.width() == 1 {
 		return nil // in an only partition a gap is plain to see
 	}
 	reach := a.since
@@ -184,6 +184,13 @@ func (t Topic) lost(partition int, from, to uint64, why string) *connector.DataL
 // Settle implements connector.PositionReconciler. The first reader that is opened reports any
 // missing records.
 func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) map[string]connector.Position {
+	if s.shards != nil {
+		settled := maps.Clone(at)
+		for _, shard := range s.shards {
+			maps.Copy(settled, shard.Settle(ctx, shard.cfg.Topic.Positions(at)))
+		}
+		return settled
+	}
 	a := newAccount(s.nc, s.cfg.Topic, at)
 	if a == nil {
 		return at
@@ -195,10 +202,11 @@ func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) m
 	}
 	s.sound = a.sound
 	if missing > 0 {
-		s.missing.Store(s.cfg.Topic.unread(0, a.since+1, last, missing, behindCheckpoint))
-		p := a.positions["0"]
+		first := s.cfg.Topic.first()
+		s.missing.Store(s.cfg.Topic.unread(first, a.since+1, last, missing, behindCheckpoint))
+		p := a.positions[strconv.Itoa(first)]
 		p.Count.Messages += missing // if it is skipped, it is told once
-		a.positions["0"] = p
+		a.positions[strconv.Itoa(first)] = p
 	}
 	return a.encoded()
 }
@@ -206,14 +214,24 @@ func (s *Source) Settle(ctx context.Context, at map[string]connector.Position) m
 // Lost returns the records that a source would miss if it resumed at the given positions, by the
 // same rule as readers use.
 func Lost(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector.Position) (lost []*connector.DataLost, err error) {
-	t = t.Normalize()
+	for _, shard := range t.Shards() {
+		more, err := shard.lostAt(ctx, nc, shard.Positions(at))
+		if err != nil {
+			return nil, err
+		}
+		lost = append(lost, more...)
+	}
+	return lost, nil
+}
+
+func (t Topic) lostAt(ctx context.Context, nc *nats.Conn, at map[string]connector.Position) (lost []*connector.DataLost, err error) {
 	if a := newAccount(nc, t, at); a != nil {
 		missing, last, err := a.settle(ctx)
 		if err != nil {
 			return nil, err
 		}
 		if missing > 0 {
-			lost = append(lost, t.unread(0, a.since+1, last, missing, behindCheckpoint))
+			lost = append(lost, t.unread(t.first(), a.since+1, last, missing, behindCheckpoint))
 		}
 		at = a.encoded()
 	}

@@ -57,7 +57,7 @@ func (s *Source) first() *Source {
 	if s.before == nil {
 		cfg := s.cfg
 		cfg.Topic, cfg.Bound = s.cfg.Topic.beginning(), connector.UntilEnd
-		s.before = &Source{cfg: cfg, nc: s.nc, tally: newTally(cfg.Topic.Partitions), hold: s.hold}
+		s.before = &Source{cfg: cfg, nc: s.nc, tally: newTally(cfg.Topic), hold: s.hold}
 	}
 	return s.before
 }

@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -70,22 +71,21 @@ func appendRecordChunk(dst []byte, partition int, r record) []byte {
 	return append(dst, r.value...)
 }
 
-// message takes a chunk apart into what is published.
-func chunkMessage(c []byte) (nats.Header, []byte, error) {
+// chunkMessage returns the data of a chunk's message, and adds the message's headers to h.
+func chunkMessage(c []byte, h nats.Header) ([]byte, error) {
 	if _, err := chunkPartition(c); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	h := nats.Header{}
 	if c[0] == chunkFrame {
 		h[headerFrame] = []string{frameVersion1}
-		return h, c[chunkHeader:], nil
+		return c[chunkHeader:], nil
 	}
 	r, err := readRecordChunk(c[chunkHeader:])
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	setRecord(h, r, true)
-	return h, r.value, nil
+	return r.value, nil
 }
 
 func readRecordChunk(b []byte) (record, error) {
@@ -143,7 +143,12 @@ type txnMark struct {
 }
 
 func (m txnMark) String() string {
-	return fmt.Sprintf("%d;%d/%d;%016x", m.checkpoint, m.chunk, m.of, m.digest)
+	var digest [8]byte
+	binary.BigEndian.PutUint64(digest[:], m.digest)
+	text := append(strconv.AppendUint(make([]byte, 0, 80), m.checkpoint, 10), ';')
+	text = append(strconv.AppendInt(text, int64(m.chunk), 10), '/')
+	text = append(strconv.AppendInt(text, int64(m.of), 10), ';')
+	return string(hex.AppendEncode(text, digest[:]))
 }
 
 func parseTxnMark(text string) (txnMark, error) {
@@ -174,6 +179,16 @@ type txnMeta struct {
 	Last        uint64 `json:"last"` // the stream's last sequence before any chunk was published
 	// Noted: whoever publishes it notes that in the writer's ledger first.
 	Noted bool `json:"noted,omitempty"`
+	// Shards replaces the other fields if the topic has several streams.
+	Shards []txnMeta `json:"shards,omitempty"`
+}
+
+// of returns the metadata for a shard. If the topic was recreated with other streams, it names a different stream.
+func (m txnMeta) of(shard Topic) txnMeta {
+	if len(m.Shards) == 0 {
+		return m
+	}
+	return m.Shards[shard.first()%len(m.Shards)]
 }
 
 func parseTxnMeta(data []byte) (txnMeta, error) {

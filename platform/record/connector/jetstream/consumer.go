@@ -40,7 +40,7 @@ type consumerConfig struct {
 	StartSequence uint64     `json:"opt_start_seq,omitempty"`
 	StartTime     *time.Time `json:"opt_start_time,omitempty"`
 	Ack           string     `json:"ack_policy"`
-	Filter        string     `json:"filter_subject"`
+	Filter        string     `json:"filter_subject,omitempty"`
 	Replay        string     `json:"replay_policy"`
 	Inactive      int64      `json:"inactive_threshold"`
 	Replicas      int        `json:"num_replicas"`
@@ -51,7 +51,12 @@ func createConsumer(ctx context.Context, nc *nats.Conn, t Topic, partition int, 
 	c := consumer{stream: t.Stream, name: "weir-" + nuid.Next()}
 	cfg := consumerConfig{
 		Name: c.name, Deliver: "all", Ack: "none", Replay: "instant",
-		Filter: t.PartitionFilter(partition), Inactive: int64(inactiveThreshold), Replicas: 1, Memory: true,
+		Inactive: int64(inactiveThreshold), Replicas: 1, Memory: true,
+	}
+	call := "CONSUMER.CREATE." + t.Stream + "." + c.name
+	if partition != allPartitions {
+		cfg.Filter = t.PartitionFilter(partition)
+		call += "." + cfg.Filter
 	}
 	switch {
 	case from.end:
@@ -69,7 +74,6 @@ func createConsumer(ctx context.Context, nc *nats.Conn, t Topic, partition int, 
 		} `json:"delivered"`
 	}
 	body := map[string]any{"stream_name": t.Stream, "config": cfg, "action": "create"}
-	call := "CONSUMER.CREATE." + t.Stream + "." + c.name + "." + cfg.Filter
 	if err := request(ctx, nc, call, body, &answer); err != nil {
 		return c, fmt.Errorf("open partition %d of topic %s: %w", partition, t.Name, err)
 	}

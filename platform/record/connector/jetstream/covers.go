@@ -35,11 +35,11 @@ func Covers(here, there connector.Position) (bool, error) {
 	return a.reach() >= b.Sequence, nil
 }
 
-// Past reports whether the positions, by split, cover everything up to a sequence of the topic's
+// Past reports whether the positions, by split, cover everything up to a sequence of a shard's
 // stream.
 func Past(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector.Position, end uint64) (bool, error) {
 	t = t.Normalize()
-	for partition := range t.Partitions {
+	for _, partition := range t.PartitionNumbers() {
 		var p position
 		if here := at[strconv.Itoa(partition)]; here != nil {
 			var err error

@@ -32,6 +32,7 @@ type decoding struct {
 
 	decoder format.Decoder
 	changes format.Changes // the decoder, where its records tell of changes; else nil
+	input   format.Record  // a local variable would be allocated for each record
 	builder *batch.Builder
 	frames  frame.StoredDecoder
 	fitting *projection // for the last foreign schema
@@ -87,16 +88,16 @@ func (d *decoding) append(r *record, sequence uint64, row int32) error {
 	case d.decoder == nil:
 		return fmt.Errorf("the record is not a frame of typed columns, and the source has no format to decode it; set format")
 	default:
-		rec := format.Record{Key: r.key, Value: r.value, TimeMicros: r.timeMicros, Headers: r.headers}
+		d.input = format.Record{Key: r.key, Value: r.value, TimeMicros: r.timeMicros, Headers: r.headers}
 		if d.changes != nil {
-			kinds, err := d.changes.DecodeChanges(d.builder, &rec)
+			kinds, err := d.changes.DecodeChanges(d.builder, &d.input)
 			d.describe(r, sequence, len(kinds))
 			for _, kind := range kinds {
 				d.builder.EndReadChange(r.timeMicros, sequence, row, kind)
 			}
 			return err
 		}
-		if err := d.decoder.Decode(d.builder, &rec); err != nil {
+		if err := d.decoder.Decode(d.builder, &d.input); err != nil {
 			return err
 		}
 		d.describe(r, sequence, 1)

@@ -42,6 +42,8 @@ type feed struct {
 	timer    *time.Timer
 
 	reconnects uint64 // of the connection, when the consumer was made
+
+	sharing sharing
 }
 
 // errQuiet says that nothing came for a while.
@@ -73,6 +75,7 @@ func (f *feed) start(ctx context.Context, from startAt) error {
 }
 
 func (f *feed) stop() {
+	f.sharing.leave()
 	if f.sub == nil {
 		return
 	}
@@ -101,6 +104,7 @@ func (f *feed) recycle() {
 
 func (f *feed) close() {
 	f.stop()
+	f.sharing.close()
 	f.timer.Stop()
 }
 
@@ -129,6 +133,9 @@ func (f *feed) ask() error {
 // next gives the next message. With wait 0 it does not wait; errQuiet says that
 // nothing came, in that time or so far.
 func (f *feed) next(ctx context.Context, wait time.Duration) (*nats.Msg, delivery, error) {
+	if f.shared() {
+		return f.nextShared(ctx, wait)
+	}
 	for {
 		m, err := f.receive(ctx, wait)
 		if err != nil {
@@ -151,10 +158,16 @@ func (f *feed) next(ctx context.Context, wait time.Duration) (*nats.Msg, deliver
 		f.expect++
 		f.asked--
 		f.last = d.stream
-		f.weigh(len(m.Data) + assumedSize)
+		f.weigh(messageSize(m))
+		if f.share(d) {
+			return m, d, nil
+		}
 		return m, d, f.ask()
 	}
 }
+
+// messageSize estimates the memory that a message requires.
+func messageSize(m *nats.Msg) int { return len(m.Data) + assumedSize }
 
 // weigh averages the size of messages. The first one counts whole: an average that
 // rose from nothing would ask for hundreds of frames at once.

@@ -53,7 +53,7 @@ func (r *reader) follows(ctx context.Context, d delivery) error {
 	previous := r.owed(d.stream) - 1
 	r.seen, r.fresh = d.stream, false
 	r.tally.take(r.partition, previous, d.stream)
-	if d.stream > previous+1 && r.cfg.Topic.Partitions == 1 {
+	if d.stream > previous+1 && r.cfg.Topic.width() == 1 {
 		if err := r.gap(ctx, previous+1, d.stream-1); err != nil {
 			return err
 		}
@@ -140,7 +140,7 @@ func (r *reader) recount(ctx context.Context, s state) error {
 		if s.leader == "" || time.Since(b.counted) > r.cfg.Patience {
 			b.until = s.last
 		}
-	case s.first > b.start+1 && s.leader == "":
+	case s.first > b.start+1 && s.leader == "" && !r.feed.shared():
 		return r.stillThere(ctx, s)
 	}
 	return nil

@@ -10,6 +10,8 @@ import (
 // as there are numbers means all of them, whatever the stream has dropped since and
 // whichever partition it was of.
 type tally struct {
+	stride int // between the numbers of the stream's partitions
+
 	mu    sync.Mutex // guards what follows
 	lanes []lane
 	sure  uint64 // all up to here were taken, at some time
@@ -51,13 +53,15 @@ type count struct {
 	Complete bool `json:"complete,omitempty"`
 }
 
-// newTally is nil for a topic of one partition, where a gap is plain to see.
-func newTally(partitions int) *tally {
-	if partitions == 1 {
+// newTally is nil for a stream of one partition, where a gap is plain to see.
+func newTally(shard Topic) *tally {
+	if shard.width() == 1 {
 		return nil
 	}
-	return &tally{lanes: make([]lane, partitions)}
+	return &tally{stride: shard.stride(), lanes: make([]lane, shard.width())}
 }
+
+func (t *tally) lane(partition int) *lane { return &t.lanes[partition/t.stride] }
 
 // open enters a partition that is read on behind end; begun says that all behind it has to come.
 func (t *tally) open(partition int, c count, end uint64, sound, begun bool) {
@@ -66,7 +70,7 @@ func (t *tally) open(partition int, c count, end uint64, sound, begun bool) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l := &t.lanes[partition]
+	l := t.lane(partition)
 	*l = lane{open: true, own: true, sound: sound, count: c, end: end, begin: unsure, taken: c.Messages}
 	if begun {
 		l.begin = end
@@ -81,7 +85,7 @@ func (t *tally) take(partition int, previous, sequence uint64) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l := &t.lanes[partition]
+	l := t.lane(partition)
 	if l.begin == unsure {
 		l.begin, l.end = previous, previous
 	}
@@ -97,7 +101,7 @@ func (t *tally) of(partition int) count {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c := t.lanes[partition].count
+	c := t.lane(partition).count
 	c.Complete = true
 	for i := range t.lanes {
 		c.Complete = c.Complete && t.lanes[i].open
@@ -117,7 +121,7 @@ func (t *tally) book(partition int, missing uint64) bool {
 		t.early -= missing
 		return false
 	}
-	t.lanes[partition].tell(missing)
+	t.lane(partition).tell(missing)
 	return true
 }
 
@@ -225,7 +229,7 @@ func (t *tally) leads() bool {
 func (t *tally) tell(partition int, missing uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.lanes[partition].tell(missing)
+	t.lane(partition).tell(missing)
 	t.early += missing
 }
 
@@ -236,7 +240,7 @@ func (t *tally) rest(partition int, last uint64) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l := &t.lanes[partition]
+	l := t.lane(partition)
 	if l.begin == unsure {
 		l.begin, l.end = max(last, l.end), max(last, l.end)
 	}

@@ -28,6 +28,11 @@ type taken struct {
 // Join implements connector.GroupJoiner. With the counts of the other tasks, lost records are
 // detected even if each task reads only some partitions.
 func (s *Source) Join(group string) error {
+	for i, shard := range s.shards {
+		if err := shard.Join(shardName(group, i)); err != nil {
+			return err
+		}
+	}
 	if s.tally == nil {
 		return nil
 	}
@@ -45,6 +50,14 @@ func (s *Source) Join(group string) error {
 	return nil
 }
 
+// fanoutGroup identifies the sources that can share a fanout: the tasks of one operator.
+func (s *Source) fanoutGroup() any {
+	if s.group == "" {
+		return s
+	}
+	return s.group
+}
+
 // tell says what was taken of a partition. If it gets lost, the next look says it again.
 func (s *Source) tell(partition int) {
 	if s.others == nil {
@@ -56,6 +69,9 @@ func (s *Source) tell(partition int) {
 }
 
 func (s *Source) leave() {
+	for _, shard := range s.shards {
+		shard.leave()
+	}
 	if s.others != nil {
 		_ = s.others.Unsubscribe() // fails only if the connection is closed, which does the same
 	}
@@ -64,7 +80,7 @@ func (s *Source) leave() {
 func (t *tally) say(partition int) taken {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l := &t.lanes[partition]
+	l := t.lane(partition)
 	return taken{
 		Partition: partition, Since: l.count.Since, Messages: l.count.Messages, End: l.end, Sound: l.sound,
 		Begin: l.begin, Taken: l.taken, Told: l.told, Past: l.past.encode(l.taken),
@@ -75,10 +91,10 @@ func (t *tally) say(partition int) taken {
 func (t *tally) hear(h taken) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if h.Partition < 0 || h.Partition >= len(t.lanes) || t.lanes[h.Partition].own {
+	if h.Partition < 0 || h.Partition/t.stride >= len(t.lanes) || t.lane(h.Partition).own {
 		return
 	}
-	l := &t.lanes[h.Partition]
+	l := t.lane(h.Partition)
 	*l = lane{open: true, sound: h.Sound, end: h.End, count: count{Since: h.Since, Messages: h.Messages}, begin: h.Begin, taken: h.Taken, told: h.Told}
 	if !l.past.decode(h.Past, l.taken) {
 		l.begin = unsure

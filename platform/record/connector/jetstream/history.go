@@ -10,6 +10,9 @@ import (
 
 // CheckHistory implements connector.HistoryChecker.
 func (s *Source) CheckHistory(ctx context.Context, _ map[string]connector.Position, _ map[string]bool) error {
+	if s.shards != nil {
+		return concurrently(len(s.shards), func(i int) error { return s.shards[i].CheckHistory(ctx, nil, nil) })
+	}
 	t, first := s.cfg.Topic, uint64(1)
 	switch {
 	case s.cfg.Start.Kind == AtSequence:

@@ -76,6 +76,9 @@ func parseHold(text string) (map[int]place, error) {
 // Hold implements connector.BoundSetter.
 func (s *Source) Hold(text string) (err error) {
 	s.hold, err = parseHold(text)
+	for _, shard := range s.shards {
+		shard.hold = s.hold
+	}
 	return err
 }
 

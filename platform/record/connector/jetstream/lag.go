@@ -25,7 +25,7 @@ func Lag(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector.Po
 			}
 			from, read = p.next(), uint64(p.Row)
 		}
-		next, ok, err := t.message(ctx, nc, messageQuery{Sequence: from, Next: t.PartitionFilter(partition)})
+		next, ok, err := t.shardOf(partition).message(ctx, nc, messageQuery{Sequence: from, Next: t.PartitionFilter(partition)})
 		if err != nil {
 			return 0, err
 		}

@@ -42,7 +42,7 @@ const quickLook = 500 * time.Millisecond
 
 // hurry brings the next look forward.
 func (r *reader) hurry(forgets bool) {
-	if forgets && r.cfg.Topic.Partitions > 1 {
+	if forgets && r.cfg.Topic.width() > 1 {
 		soon := r.looked.Add(max(quickLook, time.Duration(r.cfg.Topic.Partitions)*4*time.Millisecond))
 		if soon.Before(r.check) {
 			r.check = soon
@@ -127,11 +127,14 @@ func (r *reader) keepUp(ctx context.Context, s state) (moved bool, err error) {
 // nothingLeft finds out why the stream has nothing for the partition between what was
 // read and its end: there was nothing, it is still on its way here, or it was dropped.
 func (r *reader) nothingLeft(ctx context.Context, before state) (onItsWay bool, err error) {
+	if r.feed.shared() { // the feed soon returns to its own consumer, which can tell
+		return true, nil
+	}
 	s, err := r.cfg.Topic.streamInfo(ctx, r.nc)
 	if err != nil || s.leader != before.leader { // one that took over in between may have answered before it had all
 		return true, err
 	}
-	only := r.cfg.Topic.Partitions == 1
+	only := r.cfg.Topic.width() == 1
 	if s.first > r.seen+1 {
 		sent, err := r.feed.consumer.delivered(ctx, r.nc)
 		if err != nil || sent >= r.feed.expect {

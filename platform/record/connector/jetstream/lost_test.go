@@ -368,7 +368,7 @@ func FuzzChunk(f *testing.F) {
 	f.Add(appendRecordChunk(nil, 3, record{key: []byte("k"), value: []byte("v"), timeMicros: 9, headers: map[string][]byte{"A": []byte("b")}}))
 	f.Add(append(appendChunkHeader(nil, chunkFrame, 1), "frame"...))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		_, _, _ = chunkMessage(data) // must not panic
+		_, _ = chunkMessage(data, nats.Header{}) // must not panic
 	})
 }
 

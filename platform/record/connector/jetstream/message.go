@@ -58,7 +58,7 @@ func (t Topic) message(ctx context.Context, nc *nats.Conn, q messageQuery) (stor
 
 // LastSequence is the sequence of a partition's last message, 0 if it has none.
 func LastSequence(ctx context.Context, nc *nats.Conn, t Topic, partition int) (uint64, error) {
-	m, ok, err := t.message(ctx, nc, messageQuery{Last: t.PartitionFilter(partition)})
+	m, ok, err := t.shardOf(partition).message(ctx, nc, messageQuery{Last: t.PartitionFilter(partition)})
 	if err != nil || !ok {
 		return 0, err
 	}
@@ -72,18 +72,26 @@ type PartitionInfo struct {
 	LastSequence uint64
 }
 
+// StreamInfo is the state of one stream of a topic.
+type StreamInfo struct {
+	Name, Leader                string
+	Messages, Bytes             uint64
+	FirstSequence, LastSequence uint64
+}
+
 // Info is how a topic stands.
 type Info struct {
 	Messages, Bytes             uint64
-	FirstSequence, LastSequence uint64
+	FirstSequence, LastSequence uint64 // 0 if there are several streams
 	Replicas                    int
 	Partitions                  []PartitionInfo
+	Streams                     []StreamInfo
 }
 
-// Describe asks the stream's leader how a topic stands.
+// Describe asks the streams' leaders how a topic stands.
 func Describe(ctx context.Context, nc *nats.Conn, t Topic) (Info, error) {
 	t = t.Normalize()
-	s, err := t.streamInfo(ctx, nc)
+	states, err := t.states(func(shard Topic) (state, error) { return shard.streamInfo(ctx, nc) })
 	if t.Late && errors.Is(err, ErrNoTopic) {
 		info := Info{Replicas: t.Replicas}
 		for p := range t.Partitions {
@@ -94,7 +102,15 @@ func Describe(ctx context.Context, nc *nats.Conn, t Topic) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	info := Info{Messages: s.messages, Bytes: s.bytes, FirstSequence: s.first, LastSequence: s.last, Replicas: s.replicas}
+	info := Info{Replicas: standingOf(states).Replicas}
+	for i, s := range states {
+		info.Messages += s.messages
+		info.Bytes += s.bytes
+		info.Streams = append(info.Streams, StreamInfo{t.shardOf(i).Stream, s.server, s.messages, s.bytes, s.first, s.last})
+	}
+	if !t.Sharded() {
+		info.FirstSequence, info.LastSequence = states[0].first, states[0].last
+	}
 	for p := range t.Partitions {
 		part := PartitionInfo{Partition: p}
 		if part.LastSequence, err = LastSequence(ctx, nc, t, p); err != nil {
@@ -111,7 +127,7 @@ func Describe(ctx context.Context, nc *nats.Conn, t Topic) (Info, error) {
 // count asks how many messages a partition holds from a sequence on, 0 for all:
 // what would wait for a consumer that starts there.
 func (t Topic) count(ctx context.Context, nc *nats.Conn, partition int, from uint64) (uint64, error) {
-	c, err := createConsumer(ctx, nc, t, partition, startAt{sequence: from})
+	c, err := createConsumer(ctx, nc, t.shardOf(partition), partition, startAt{sequence: from})
 	if err != nil {
 		return 0, err
 	}

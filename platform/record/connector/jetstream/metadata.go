@@ -11,6 +11,9 @@ type Metadata = recordmeta.Column
 
 // describe appends the metadata of a record to the rows that were made of it.
 func (d *decoding) describe(r *record, sequence uint64, rows int) {
+	if len(d.cfg.Metadata) == 0 {
+		return
+	}
 	first := len(d.cfg.Schema.Fields) - len(d.cfg.Metadata)
 	of := recordmeta.Record{Key: r.key, TimeMicros: r.timeMicros, Headers: r.headers, Topic: d.cfg.Topic.Name, Partition: int32(d.partition), Offset: int64(sequence)}
 	for i, m := range d.cfg.Metadata {

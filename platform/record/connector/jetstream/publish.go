@@ -4,11 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"sync"
 
 	"github.com/nats-io/nats.go"
-	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -18,7 +16,7 @@ const (
 	chunkAttempts      = 5  // tries of one chunk before the caller is asked to try again later
 )
 
-// publisher rolls committed transactions forward.
+// publisher rolls committed transactions forward in one stream.
 //
 // A writer's subject in a partition holds its chunks alone, and every chunk says
 // what must stand before it there. So the subject's last message tells how far a
@@ -26,8 +24,9 @@ const (
 // however often it is sent. (A zombie does no harm: it sends the same bytes.)
 // Where the topic's limits have removed that message, the writer's ledger tells.
 type publisher struct {
-	nc    *nats.Conn
-	topic Topic
+	nc      *nats.Conn
+	topic   Topic
+	batches batchLimits
 
 	mu      sync.Mutex
 	known   map[string]knownEnd // of subjects that were published to from here
@@ -127,7 +126,7 @@ func (p *publisher) roll(ctx context.Context, t connector.Transaction, do func([
 	return nil
 }
 
-// runs parts a transaction by partitions.
+// runs splits a transaction by the partitions of the publisher's stream.
 func (p *publisher) runs(t connector.Transaction) (runs []*run, err error) {
 	if len(t.Chunks) == 0 {
 		return nil, nil
@@ -143,6 +142,7 @@ func (p *publisher) runs(t connector.Transaction) (runs []*run, err error) {
 			err = fmt.Errorf("%w: partition %d does not exist; the topic has %d partitions", errChunk, partition, len(byPartition))
 		}
 		switch {
+		case err == nil && !p.topic.Holds(partition):
 		case err == nil:
 			byPartition[partition] = append(byPartition[partition], c)
 		case t.Doubt != connector.AssumePublished:
@@ -151,7 +151,7 @@ func (p *publisher) runs(t connector.Transaction) (runs []*run, err error) {
 	}
 	for partition, chunks := range byPartition {
 		if len(chunks) > 0 {
-			runs = append(runs, &run{publisher: p, meta: meta, txn: t, chunks: chunks, partition: partition, subject: p.topic.writerSubject(partition, writerToken(t.Writer))})
+			runs = append(runs, &run{publisher: p, meta: meta.of(p.topic), txn: t, chunks: chunks, partition: partition, subject: p.topic.writerSubject(partition, writerToken(t.Writer))})
 		}
 	}
 	return runs, nil
@@ -196,206 +196,4 @@ func each(runs []*run, do func(*run) error) error {
 	}
 	wg.Wait()
 	return errors.Join(errs...)
-}
-
-// run publishes one transaction's chunks of one partition.
-type run struct {
-	*publisher
-	meta      txnMeta
-	txn       connector.Transaction
-	partition int
-	subject   string
-	chunks    [][]byte
-	ledger    *ledger // nil: the topic keeps its messages
-
-	next   int    // chunk to publish, from 0
-	expect uint64 // sequence of the subject's last message
-	later  uint64 // the transaction of that message, if it is a later one
-	found  bool   // that is certain
-	going  bool   // chunks may have been sent from here
-	unsure bool   // chunk next was sent, and there was no answer
-}
-
-// settled is how far it has come, with nothing on its way.
-func (r *run) settled() settled {
-	if r.next == 0 {
-		return settled{}
-	}
-	return settled{Chunks: r.next, Last: r.expect}
-}
-
-// begin finds out how far the transaction has come.
-func (r *run) begin(ctx context.Context) error {
-	last := r.knownEnd()
-	r.expect = last.sequence
-	if last.checkpoint == 0 || last.checkpoint >= r.txn.Checkpoint || r.ledger != nil && r.ledger.entry.Checkpoint >= r.txn.Checkpoint {
-		if err := r.look(ctx); err != nil {
-			return err
-		}
-	}
-	r.found = true
-	if r.next == len(r.chunks) {
-		r.remember()
-	}
-	return nil
-}
-
-func (r *run) knownEnd() knownEnd {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.known[r.subject]
-}
-
-// do publishes the next chunks, as many as are given.
-func (r *run) do(ctx context.Context, most int) error {
-	r.going = true
-	end := min(r.next+most, len(r.chunks))
-	for attempts := 0; r.next < end; {
-		sequence, err := r.send(ctx)
-		if err == nil {
-			r.next, r.expect, r.unsure, attempts = r.next+1, sequence, false, 0
-			continue
-		}
-		if errors.Is(err, connector.ErrUnpublishable) && r.txn.Doubt == connector.AssumePublished {
-			r.next, attempts = r.next+1, 0
-			continue
-		}
-		r.unsure = r.unsure || !wrongSequence(err)
-		attempts++
-		r.forget()
-		if ctx.Err() != nil || attempts == chunkAttempts || errors.Is(err, connector.ErrPermanent) {
-			return err
-		}
-		// Wrong sequence, or no answer: what the leader holds says which.
-		if err := r.look(ctx); err != nil {
-			return err
-		}
-	}
-	if r.next == len(r.chunks) {
-		r.remember()
-	}
-	return nil
-}
-
-// remember is for a run that is whole.
-func (r *run) remember() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.known[r.subject].sequence < r.expect {
-		r.known[r.subject] = knownEnd{r.expect, max(r.txn.Checkpoint, r.later)}
-	}
-}
-
-func (r *run) forget() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.known, r.subject)
-}
-
-func (r *run) send(ctx context.Context) (uint64, error) {
-	c := r.chunks[r.next]
-	h, data, err := chunkMessage(c)
-	if err != nil {
-		return 0, fmt.Errorf("%w: %w", connector.ErrUnpublishable, err)
-	}
-	mark := txnMark{r.txn.Checkpoint, r.next + 1, len(r.chunks), chunkDigest(c)}
-	h[headerTxn] = []string{mark.String()}
-	h[headerExpect] = []string{strconv.FormatUint(r.expect, 10)}
-	pad(h)
-	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
-	defer cancel()
-	answer, err := r.nc.RequestMsgWithContext(ctx, &nats.Msg{Subject: r.subject, Header: h, Data: data})
-	if err == nil {
-		err = failpoint.Hit(failpoint.SinkAckLost)
-	}
-	var sequence uint64
-	if err == nil {
-		sequence, err = readAck(answer)
-	}
-	if refusedForGood(err) {
-		return 0, fmt.Errorf("%w: chunk %d of %d: %w", connector.ErrUnpublishable, mark.chunk, mark.of, err)
-	}
-	if err != nil {
-		return 0, fmt.Errorf("publish chunk %s: %w", mark, err)
-	}
-	return sequence, failpoint.Hit(failpoint.SinkChunkPublished)
-}
-
-// look asks the stream's leader how far the transaction has come.
-func (r *run) look(ctx context.Context) error {
-	m, ok, err := r.topic.message(ctx, r.nc, messageQuery{Last: r.subject})
-	if err != nil {
-		return err
-	}
-	if !ok {
-		return r.lookAtEmpty(ctx)
-	}
-	mark, err := parseTxnMark(m.headers().Get(headerTxn))
-	if err != nil {
-		return r.doubt(m.Sequence, fmt.Sprintf("message %d on the writer's subject %s was not written by this writer: %v", m.Sequence, r.subject, err))
-	}
-	r.expect, r.unsure = m.Sequence, false
-	switch {
-	case mark.checkpoint > r.txn.Checkpoint: // a later one stands there, so this one is whole
-		r.next, r.later = len(r.chunks), mark.checkpoint
-	case mark.checkpoint < r.txn.Checkpoint:
-		r.next = 0
-	case mark.of != len(r.chunks) || mark.digest != chunkDigest(r.chunks[mark.chunk-1]):
-		return r.doubt(m.Sequence, fmt.Sprintf("message %d on subject %s belongs to the same checkpoint but has different content", m.Sequence, r.subject))
-	default:
-		r.next = mark.chunk
-	}
-	return nil
-}
-
-// lookAtEmpty decides when the subject holds nothing. If nothing behind the last
-// sequence at Prepare was removed, nothing of the transaction was there. Otherwise the
-// ledger may tell.
-func (r *run) lookAtEmpty(ctx context.Context) error {
-	s, err := r.topic.streamInfo(ctx, r.nc)
-	if err != nil {
-		return err
-	}
-	same := s.incarnation == r.meta.Incarnation && r.topic.Stream == r.meta.Stream && s.last >= r.meta.Last
-	if same && r.ledger != nil && r.going && !r.unsure && s.last >= r.expect {
-		if err := r.ledger.mine(ctx); err != nil {
-			return err
-		}
-		r.expect = 0 // the chunks up to next were there, and the topic's limits have removed them
-		return nil
-	}
-	if same && r.ledger != nil && !r.going {
-		if done, ok := r.ledger.of(r); ok && s.first > done.Last {
-			r.next, r.expect = done.Chunks, 0
-			return nil
-		}
-	}
-	switch {
-	case s.incarnation != r.meta.Incarnation || r.topic.Stream != r.meta.Stream:
-		return r.doubt(0, fmt.Sprintf("stream %s (incarnation %d) was recreated; the transaction was prepared for stream %s, incarnation %d",
-			r.topic.Stream, s.incarnation, r.meta.Stream, r.meta.Incarnation))
-	case !same:
-		return r.doubt(0, fmt.Sprintf("stream %s was recreated or truncated: its last sequence is %d, but was %d", r.topic.Stream, s.last, r.meta.Last))
-	case s.first > r.meta.Last+1:
-		return r.doubt(0, fmt.Sprintf("stream %s starts at sequence %d, so messages published after sequence %d may have been removed while partition %d was "+
-			"being published; the topic's retention must cover the output of several checkpoints and the longest downtime of the pipeline",
-			r.topic.Stream, s.first, r.meta.Last, r.partition))
-	}
-	r.next, r.expect = 0, 0
-	return nil
-}
-
-// doubt does as the user decided where nothing tells how far the transaction has
-// come; last is the sequence of the subject's last message.
-func (r *run) doubt(last uint64, why string) error {
-	r.expect = last
-	switch r.txn.Doubt {
-	case connector.AssumePublished:
-		r.next = len(r.chunks)
-	case connector.PublishAgain:
-		r.next = 0
-	default:
-		return fmt.Errorf("%w: %s", connector.ErrInDoubt, why)
-	}
-	return nil
 }

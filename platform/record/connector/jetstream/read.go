@@ -107,6 +107,7 @@ func At(ctx context.Context, nc *nats.Conn, t Topic, partition int, sequence uin
 // readPartition steps through a partition as a source's reader does, but takes
 // frames of any schema apart.
 func readPartition(ctx context.Context, nc *nats.Conn, cfg SourceConfig, partition int, each func(Found) error) error {
+	cfg.Topic = cfg.Topic.shardOf(partition)
 	src := &Source{cfg: cfg, nc: nc}
 	r, err := openReader(ctx, src, partition, nil, cfg.Start)
 	if err != nil {

@@ -67,6 +67,7 @@ func openReader(ctx context.Context, s *Source, partition int, after connector.P
 	if r.feed, err = openFeed(ctx, r.nc, r.cfg.Topic, partition, from); err != nil {
 		return nil, err
 	}
+	r.feed.sharing.fanout = openFanout(r.nc, r.cfg.Topic, s.fanoutGroup())
 	r.looked = time.Now()
 	r.check = r.looked.Add(r.cfg.CheckInterval)
 	r.hurry(r.cfg.Topic.forgets())

@@ -19,8 +19,13 @@ func (s *Shower) Show(m *nats.Msg, sequence uint64, stored time.Time, partition 
 
 // PartitionOf returns the partition of a message, from its subject.
 func (t Topic) PartitionOf(subject string) (int, bool) {
-	rest, ours := strings.CutPrefix(subject, t.root())
+	rest, ok := strings.CutPrefix(subject, internalRoot)
+	for _, token := range [...]string{t.Namespace, ".", t.Name, "."} {
+		if ok {
+			rest, ok = strings.CutPrefix(rest, token)
+		}
+	}
 	number, _, _ := strings.Cut(rest, ".")
 	partition, err := strconv.Atoi(number)
-	return partition, ours && err == nil
+	return partition, ok && err == nil && partition >= 0 && partition < t.Partitions
 }

@@ -73,9 +73,9 @@ func (c SinkConfig) Validate() error {
 
 // Sink writes to a topic.
 type Sink struct {
-	cfg SinkConfig
-	nc  *nats.Conn
-	pub *publisher
+	cfg  SinkConfig
+	nc   *nats.Conn
+	pubs []*publisher // by shard
 }
 
 // NewSink makes a sink of a topic on a connection, which it does not close.
@@ -87,7 +87,11 @@ func NewSink(nc *nats.Conn, cfg SinkConfig) (*Sink, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	return &Sink{cfg: cfg, nc: nc, pub: newPublisher(nc, cfg.Topic)}, nil
+	s := &Sink{cfg: cfg, nc: nc}
+	for _, shard := range cfg.Topic.Shards() {
+		s.pubs = append(s.pubs, newPublisher(nc, shard))
+	}
+	return s, nil
 }
 
 // Open starts a writer once the topic's stream proves fit. Where there may be none yet, that
@@ -111,12 +115,14 @@ func (s *Sink) Secure(ctx context.Context, ts []connector.Transaction) error {
 		byWriter[t.Writer] = append(byWriter[t.Writer], t)
 	}
 	for _, own := range byWriter {
-		t, err := s.pub.interrupted(ctx, own)
-		if err == nil {
-			err = s.pub.secure(ctx, t)
-		}
-		if err != nil {
-			return err
+		for _, p := range s.pubs {
+			t, err := p.interrupted(ctx, own)
+			if err == nil {
+				err = p.secure(ctx, t)
+			}
+			if err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -124,7 +130,7 @@ func (s *Sink) Secure(ctx context.Context, ts []connector.Transaction) error {
 
 // Publish makes a committed transaction visible; see publisher.
 func (s *Sink) Publish(ctx context.Context, t connector.Transaction) error {
-	return s.pub.publish(ctx, t)
+	return concurrently(len(s.pubs), func(i int) error { return s.pubs[i].publish(ctx, t) })
 }
 
 // Close ends the sink; its connection stays.

@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strconv"
@@ -25,6 +26,9 @@ const (
 	AtSequence StartKind = "sequence"
 	AtTime     StartKind = "time"
 )
+
+// ErrSequence rejects a sequence number as the start of a topic with several streams.
+var ErrSequence = errors.New("cannot start at a sequence number, because each of the topic's streams has its own")
 
 // Start is where a split without a position begins.
 type Start struct {
@@ -94,6 +98,9 @@ func (c SourceConfig) Validate() error {
 	switch c.Start.Kind {
 	case Earliest, Latest:
 	case AtSequence:
+		if c.Topic.Sharded() {
+			return fmt.Errorf("source for topic %s: %w", c.Topic.Name, ErrSequence)
+		}
 		if c.Start.Sequence == 0 {
 			return fmt.Errorf("source for topic %s: invalid start sequence 0; sequences start at 1", c.Topic.Name)
 		}
@@ -115,8 +122,11 @@ func (c SourceConfig) Validate() error {
 
 // Source reads a topic: a split is a partition.
 type Source struct {
-	cfg   SourceConfig
-	nc    *nats.Conn
+	cfg SourceConfig
+	nc  *nats.Conn
+	// shards are the sources of the streams, if there are several. They then hold all of the state below.
+	shards []*Source
+
 	tally *tally
 	// missing is what Settle found, until a reader tells of it.
 	missing atomic.Pointer[connector.DataLost]
@@ -136,7 +146,15 @@ func NewSource(nc *nats.Conn, cfg SourceConfig) (*Source, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	return &Source{cfg: cfg, nc: nc, tally: newTally(cfg.Topic.Partitions)}, nil
+	if !cfg.Topic.Sharded() {
+		return &Source{cfg: cfg, nc: nc, tally: newTally(cfg.Topic)}, nil
+	}
+	s := &Source{cfg: cfg, nc: nc}
+	for _, shard := range s.cfg.Topic.Shards() {
+		cfg.Topic = shard
+		s.shards = append(s.shards, &Source{cfg: cfg, nc: nc, tally: newTally(shard)})
+	}
+	return s, nil
 }
 
 // Schema is the schema of the rows that come.
@@ -159,6 +177,9 @@ func (s *Source) Open(ctx context.Context, split connector.Split, after connecto
 	partition, err := strconv.Atoi(split.ID)
 	if err != nil || partition < 0 || partition >= s.cfg.Topic.Partitions {
 		return nil, fmt.Errorf("open split %q of topic %s: the partition is out of range (0 to %d)", split.ID, s.cfg.Topic.Name, s.cfg.Topic.Partitions-1)
+	}
+	if s.shards != nil {
+		return s.shards[partition%len(s.shards)].Open(ctx, split, after)
 	}
 	var r connector.Reader
 	if s.begins(after) {

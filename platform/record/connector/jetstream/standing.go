@@ -2,34 +2,59 @@ package jetstream
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/nats-io/nats.go"
 )
 
-// Standing is how a topic's stream stands, whatever the topic's own incarnation is.
+// Standing is the state of a topic's streams, whatever the topic's own incarnation is.
 type Standing struct {
 	Incarnation uint64 // 0: no client of ours made it
-	First, Last uint64
 	Messages    uint64
-	Replicas    int // servers that are to keep it
-	Behind      int // those of them that are not there or not up to date
+	Replicas    int // servers that are to keep it; the lowest number of any stream
+	Behind      int // replicas that are not there or not up to date
 }
 
-func (s state) standing() Standing {
-	return Standing{s.incarnation, s.first, s.last, s.messages, s.replicas, s.behind}
-}
-
-// Check is Verify, and says how the stream stands.
-func Check(ctx context.Context, nc *nats.Conn, t Topic) (Standing, error) {
-	s, err := t.Normalize().verify(ctx, nc)
-	return s.standing(), err
-}
-
-// Stand looks at a topic's stream: ErrNoTopic if there is none, ErrUnfit if it could not be the topic's.
-func Stand(ctx context.Context, nc *nats.Conn, t Topic) (Standing, error) {
-	s, err := t.Normalize().streamInfo(ctx, nc)
-	if err != nil {
-		return Standing{}, err
+func standingOf(states []state) Standing {
+	out := Standing{Incarnation: states[0].incarnation, Replicas: states[0].replicas}
+	for _, s := range states {
+		out.Messages += s.messages
+		out.Behind += s.behind
+		out.Replicas = min(out.Replicas, s.replicas)
 	}
-	return s.standing(), nil
+	return out
+}
+
+// Check is Verify, and returns the state of the streams.
+func Check(ctx context.Context, nc *nats.Conn, t Topic) (Standing, error) {
+	states, err := t.states(func(shard Topic) (state, error) { return shard.verify(ctx, nc) })
+	return standingOf(states), err
+}
+
+// Stand looks at a topic's streams. It returns ErrNoTopic if there are none, and ErrUnfit if they cannot be the topic's.
+func Stand(ctx context.Context, nc *nats.Conn, t Topic) (Standing, error) {
+	var states []state
+	var missing []string
+	var absent error
+	for _, shard := range t.Shards() {
+		switch s, err := shard.streamInfo(ctx, nc); {
+		case errors.Is(err, ErrNoTopic):
+			missing, absent = append(missing, shard.Stream), err
+		case err != nil:
+			return Standing{}, err
+		default:
+			states = append(states, s)
+		}
+	}
+	switch {
+	case len(states) == 0:
+		return Standing{}, absent
+	case len(missing) > 0:
+		return Standing{}, fmt.Errorf("topic %s: %w: the streams %v are missing, but the others exist", t.Name, ErrUnfit, missing)
+	case slices.ContainsFunc(states, func(s state) bool { return s.incarnation != states[0].incarnation }):
+		return Standing{}, fmt.Errorf("topic %s: %w: its streams have different incarnations", t.Name, ErrUnfit)
+	}
+	return standingOf(states), nil
 }

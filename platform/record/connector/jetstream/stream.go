@@ -31,25 +31,26 @@ const formerWindow = 100 * time.Millisecond
 // the transform places the message into its partition before any check, so
 // expected sequences are those of the transformed subject.
 func (t Topic) config() nats_js.StreamConfig {
-	return nats_js.StreamConfig{
-		Name:              t.Stream,
-		Description:       "Weir topic " + t.Namespace + "/" + t.Name,
-		Subjects:          []string{t.PublicSubject("*"), t.root() + ">"},
-		Retention:         nats_js.LimitsPolicy,
-		Discard:           nats_js.DiscardOld,
-		Storage:           nats_js.FileStorage,
-		MaxMsgs:           orUnlimited(t.MaxMessages),
-		MaxBytes:          orUnlimited(t.MaxBytes),
-		MaxAge:            t.MaxAge,
-		MaxMsgsPerSubject: -1,
-		Replicas:          t.Replicas,
-		Duplicates:        t.duplicateWindow(),
-		SubjectTransform: &nats_js.SubjectTransformConfig{
-			Source:      t.PublicSubject("*"),
-			Destination: t.root() + "{{partition(" + strconv.Itoa(t.Partitions) + ",1)}}.k.{{wildcard(1)}}",
-		},
-		Metadata: map[string]string{metadataIncarnation: strconv.FormatUint(t.Incarnation, 10)},
+	c := nats_js.StreamConfig{
+		Name:               t.Stream,
+		Description:        "Weir topic " + t.Namespace + "/" + t.Name,
+		Subjects:           t.Subjects(),
+		Retention:          nats_js.LimitsPolicy,
+		Discard:            nats_js.DiscardOld,
+		Storage:            nats_js.FileStorage,
+		MaxMsgs:            orUnlimited(t.MaxMessages),
+		MaxBytes:           orUnlimited(t.MaxBytes),
+		MaxAge:             t.MaxAge,
+		MaxMsgsPerSubject:  -1,
+		Replicas:           t.Replicas,
+		Duplicates:         t.duplicateWindow(),
+		AllowAtomicPublish: t.Layout == Records,
+		Metadata:           map[string]string{metadataIncarnation: strconv.FormatUint(t.Incarnation, 10)},
 	}
+	if m := t.Mapping(); t.shard == 0 {
+		c.SubjectTransform = &nats_js.SubjectTransformConfig{Source: m.Source, Destination: m.Destination}
+	}
+	return c
 }
 
 // duplicateWindow is no longer than messages are kept, which the server refuses.
@@ -83,13 +84,28 @@ const (
 	storePause                   = 100 * time.Millisecond
 )
 
-// Create makes the topic's stream. Creating one that is there as asked is no
-// error; one that differs is ErrTopicExists.
+// Create creates the topic's streams. A stream that exists as requested is no error; one that differs is
+// ErrTopicExists. If one stream of several fails, Create deletes the others, so repair a topic shard by shard.
 func Create(ctx context.Context, nc *nats.Conn, t Topic) error {
 	t = t.Normalize()
 	if err := t.Validate(); err != nil {
 		return err
 	}
+	shards := t.Shards()
+	for i, shard := range shards { // one after the other, so that NATS places each on the emptiest servers
+		err := shard.create(ctx, nc)
+		if err == nil {
+			continue
+		}
+		for _, created := range shards[:i] {
+			err = errors.Join(err, Delete(context.WithoutCancel(ctx), nc, created))
+		}
+		return err
+	}
+	return nil
+}
+
+func (t Topic) create(ctx context.Context, nc *nats.Conn) error {
 	js, err := nats_js.New(nc)
 	if err != nil {
 		return fmt.Errorf("create topic %s: %w", t.Name, err)
@@ -126,6 +142,9 @@ func Clustered(nc *nats.Conn) bool { return nc.ConnectedClusterName() != "" }
 // today. What somebody has changed beside Weir stays.
 func Renew(ctx context.Context, nc *nats.Conn, t Topic) error {
 	t = t.Normalize()
+	if t.Streams > 1 {
+		return nil // no older version created it
+	}
 	return t.edit(ctx, nc, func(c map[string]any) bool {
 		if c["duplicate_window"] != json.Number(strconv.FormatInt(int64(formerWindow), 10)) || t.duplicateWindow() == formerWindow {
 			return false
@@ -137,14 +156,15 @@ func Renew(ctx context.Context, nc *nats.Conn, t Topic) error {
 
 // SetLimits changes how long a topic keeps its messages to what t says.
 func SetLimits(ctx context.Context, nc *nats.Conn, t Topic) error {
-	t = t.Normalize()
 	if err := Verify(ctx, nc, t); err != nil {
 		return err
 	}
-	return t.edit(ctx, nc, func(c map[string]any) bool {
-		c["max_age"], c["max_bytes"], c["max_msgs"] = t.MaxAge, orUnlimited(t.MaxBytes), orUnlimited(t.MaxMessages)
-		c["duplicate_window"] = t.duplicateWindow()
-		return true
+	return t.eachShard(func(shard Topic) error {
+		return shard.edit(ctx, nc, func(c map[string]any) bool {
+			c["max_age"], c["max_bytes"], c["max_msgs"] = shard.MaxAge, orUnlimited(shard.MaxBytes), orUnlimited(shard.MaxMessages)
+			c["duplicate_window"] = shard.duplicateWindow()
+			return true
+		})
 	})
 }
 
@@ -187,17 +207,18 @@ func (t Topic) edit(ctx context.Context, nc *nats.Conn, change func(config map[s
 	return nil
 }
 
-// Delete removes the topic's stream; absent is no error.
+// Delete removes the topic's streams; absent is no error.
 func Delete(ctx context.Context, nc *nats.Conn, t Topic) error {
-	t = t.Normalize()
-	js, err := nats_js.New(nc)
-	if err == nil {
-		err = js.DeleteStream(ctx, t.Stream)
-	}
-	if err != nil && !errors.Is(err, nats_js.ErrStreamNotFound) {
-		return fmt.Errorf("delete topic %s: %w", t.Name, err)
-	}
-	return nil
+	return t.eachShard(func(shard Topic) error {
+		js, err := nats_js.New(nc)
+		if err == nil {
+			err = js.DeleteStream(ctx, shard.Stream)
+		}
+		if err != nil && !errors.Is(err, nats_js.ErrStreamNotFound) {
+			return fmt.Errorf("delete topic %s: %w", t.Name, err)
+		}
+		return nil
+	})
 }
 
 // state is what the checks of sources and sinks need to know of a stream.
@@ -209,10 +230,12 @@ type state struct {
 	bytes       uint64
 	metadata    map[string]string
 	forgets     bool   // its limits remove messages
+	atomic      bool   // it allows atomic batches
 	largest     int64  // message that it takes; 0: no limit of its own
 	created     int64  // when the stream was made, in nanoseconds
 	lastStored  int64  // when the message at last was, in nanoseconds
 	leader      string // who answered; empty: the stream has one copy only
+	server      string // the leader's name even if there is one copy; empty outside a cluster
 	replicas    int
 	behind      int // copies that are not there or not up to date
 }
@@ -242,7 +265,10 @@ func (t Topic) streamInfo(ctx context.Context, nc *nats.Conn) (state, error) {
 	out := state{
 		incarnation: incarnation, first: s.FirstSeq, last: s.LastSeq, messages: s.Msgs, deleted: uint64(s.NumDeleted), bytes: s.Bytes,
 		metadata: answer.Config.Metadata, forgets: answer.Config.MaxAge > 0 || answer.Config.MaxBytes > 0 || answer.Config.MaxMsgs > 0, largest: max(int64(answer.Config.MaxMsgSize), 0),
-		created: answer.Created.UnixNano(), lastStored: s.LastTime.UnixNano(), replicas: max(answer.Config.Replicas, 1),
+		created: answer.Created.UnixNano(), lastStored: s.LastTime.UnixNano(), replicas: max(answer.Config.Replicas, 1), atomic: answer.Config.AllowAtomicPublish,
+	}
+	if answer.Cluster != nil && answer.Cluster.Name != "" {
+		out.server = answer.Cluster.Leader
 	}
 	if answer.Config.Replicas > 1 && answer.Cluster != nil {
 		out.leader = answer.Cluster.Leader
@@ -277,6 +303,8 @@ func (t Topic) fit(c nats_js.StreamConfig) error {
 		why = "it discards new messages when full, but a topic must discard old ones"
 	case c.AllowRollup:
 		why = "it allows roll-ups, which delete messages and are not supported for topics"
+	case t.shard > 0:
+		why = t.shardMismatch(c.Subjects, c.SubjectTransform != nil)
 	case c.SubjectTransform == nil || *c.SubjectTransform != *t.config().SubjectTransform:
 		why = fmt.Sprintf("its subject transform is not %s -> %s", t.config().SubjectTransform.Source, t.config().SubjectTransform.Destination)
 	}
@@ -286,9 +314,9 @@ func (t Topic) fit(c nats_js.StreamConfig) error {
 	return fmt.Errorf("stream %s of topic %s: %w: %s", t.Stream, t.Name, ErrUnfit, why)
 }
 
-// Verify checks that the topic's stream is there, fit, and of the topic's incarnation.
+// Verify checks that the topic's streams are there, fit, and of the topic's incarnation.
 func Verify(ctx context.Context, nc *nats.Conn, t Topic) error {
-	_, err := t.Normalize().verify(ctx, nc)
+	_, err := Check(ctx, nc, t)
 	return err
 }
 
@@ -305,57 +333,4 @@ func (t Topic) verify(ctx context.Context, nc *nats.Conn) (state, error) {
 			t.Stream, t.Name, ErrUnfit, s.incarnation, t.Incarnation)
 	}
 	return s, nil
-}
-
-// apiError is the error part of the server's answers.
-type apiError struct {
-	Error *nats_js.APIError `json:"error,omitempty"`
-}
-
-func (e apiError) notFound() bool { return e.Error != nil && e.Error.Code == 404 }
-
-// noLeader is what a cluster answers while nobody leads the stream, or itself.
-const noLeader nats_js.ErrorCode = 10008
-
-// leaderless tells whether this is worth asking again, and is empty then.
-func (e *apiError) leaderless() bool {
-	if e.Error == nil || e.Error.ErrorCode != noLeader {
-		return false
-	}
-	e.Error = nil
-	return true
-}
-
-// apiTimeout bounds a request to the stream's leader when the caller's context does not.
-const apiTimeout = 5 * time.Second
-
-// leaderPause lets a cluster choose its leader.
-const leaderPause = 50 * time.Millisecond
-
-var errNoLeader = errors.New("the stream has no leader; the NATS cluster has lost a server or is holding an election")
-
-// request calls the JetStream API, which the stream's leader answers. While there is
-// none it asks again.
-func request(ctx context.Context, nc *nats.Conn, call string, body any, answer interface{ leaderless() bool }) error {
-	var data []byte
-	if body != nil {
-		var err error
-		if data, err = json.Marshal(body); err != nil {
-			return err
-		}
-	}
-	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
-	defer cancel()
-	for {
-		m, err := nc.RequestWithContext(ctx, "$JS.API."+call, data)
-		if err != nil {
-			return err
-		}
-		if err := json.Unmarshal(m.Data, answer); err != nil || !answer.leaderless() {
-			return err
-		}
-		if !backoff.Sleep(ctx, leaderPause) {
-			return errNoLeader
-		}
-	}
 }

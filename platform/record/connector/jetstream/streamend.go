@@ -19,8 +19,8 @@ type streamEnd struct {
 }
 
 type endAnswer struct {
-	state state
-	err   error
+	states []state // by shard
+	err    error
 }
 
 // ask asks once an epoch; later calls cost a comparison.
@@ -34,26 +34,30 @@ func (e *streamEnd) ask(s *Sink) {
 	e.answer, e.cancel = answer, cancel
 	go func() {
 		defer cancel()
-		st, err := s.cfg.Topic.streamInfo(ctx, s.nc)
+		st, err := s.streamStates(ctx)
 		answer <- endAnswer{st, err}
 	}()
 }
 
 // get gives the answer and ends the epoch's question. One that failed is asked
 // again, in the caller's time.
-func (e *streamEnd) get(ctx context.Context, s *Sink) (state, error) {
+func (e *streamEnd) get(ctx context.Context, s *Sink) ([]state, error) {
 	if e.asked {
 		e.asked = false
 		select {
 		case a := <-e.answer:
 			if a.err == nil {
-				return a.state, nil
+				return a.states, nil
 			}
 		case <-ctx.Done():
-			return state{}, ctx.Err()
+			return nil, ctx.Err()
 		}
 	}
-	return s.cfg.Topic.streamInfo(ctx, s.nc)
+	return s.streamStates(ctx)
+}
+
+func (s *Sink) streamStates(ctx context.Context) ([]state, error) {
+	return s.cfg.Topic.states(func(shard Topic) (state, error) { return shard.streamInfo(ctx, s.nc) })
 }
 
 // close gives an open question up and waits for its end.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -56,7 +54,7 @@ type TailOptions struct {
 	Opened func() error
 }
 
-// Tail reads a topic in the order in which its records were stored. It passes each record to each, with the offset that
+// Tail reads a shard in the order in which its records were stored. It passes each record to each, with the offset that
 // follows it. It returns a *connector.DataLost if records that it should read no longer exist.
 func Tail(ctx context.Context, nc *nats.Conn, t Topic, o TailOptions, each func(f Found, next Offset) error) error {
 	t = t.Normalize()
@@ -122,13 +120,12 @@ func (t Topic) tail(ctx context.Context, nc *nats.Conn, from Offset, bound conne
 // tailMessage passes on the records of a message that are at or after from. Each record is delayed by one, because the
 // offset after the last one is in the next message, and stays valid when this message expires.
 func (t Topic) tailMessage(show *shower, m *nats.Msg, d delivery, from Offset, each func(Found, Offset) error) error {
-	token, _, _ := strings.Cut(strings.TrimPrefix(m.Subject, t.root()), ".")
-	partition, err := strconv.Atoi(token)
-	if err != nil {
-		return nil //nolint:nilerr // the message belongs to no partition
+	partition, ok := t.PartitionOf(m.Subject)
+	if !ok {
+		return nil
 	}
 	var held *Found
-	err = show.message(m, d, partition, func(f Found) error {
+	err := show.message(m, d, partition, func(f Found) error {
 		if f.Sequence == from.Sequence && f.Row < from.Row {
 			return nil
 		}

@@ -50,6 +50,10 @@ type Topic struct {
 	FrameBytes int
 	// Begins is what is read before the topic's own records; nil: nothing.
 	Begins *Beginning
+	// Streams is the number of streams that share the partitions; 0 means 1. See shard.go.
+	Streams int
+
+	shard int // 0: the whole topic; otherwise the number of its stream, plus 1
 }
 
 var namePattern = regexp.MustCompile(`^[a-zA-Z0-9_][a-zA-Z0-9_-]{0,62}$`)
@@ -114,7 +118,7 @@ func (t Topic) Validate() error {
 	case t.Stream == "" || strings.ContainsAny(t.Stream, ">*. /\\\t\r\n"):
 		return fmt.Errorf("topic %s: invalid stream name %q: it must not contain spaces, dots, slashes or wildcards", t.Name, t.Stream)
 	}
-	return nil
+	return t.validateStreams()
 }
 
 // StreamName is the stream of a topic that has one for itself. The plus sign,
@@ -158,6 +162,19 @@ func (t Topic) PublishExample(url string) string {
 		line += " --server " + url
 	}
 	return line
+}
+
+// ConsumeExamples returns a command line for each stream that prints its records. It returns none for the layout frames,
+// which plain clients cannot decode.
+func (t Topic) ConsumeExamples(url string) []string {
+	if t.Layout != Records {
+		return nil
+	}
+	var lines []string
+	for _, shard := range t.Shards() {
+		lines = append(lines, "nats sub --stream "+shard.Stream+" --all --server "+url)
+	}
+	return lines
 }
 
 // subjectKey gives the key that a plain client put into the subject.

@@ -13,14 +13,21 @@ import (
 // Watched implements connector.Watched: see Subjects and Unread.
 func (s *Source) Watched() bool { return true }
 
-// Subjects returns the subjects of the topic's stream.
+// Subjects returns the subjects of a shard's stream.
 func (t Topic) Subjects() []string {
 	t = t.Normalize()
-	return []string{t.PublicSubject("*"), t.root() + ">"}
+	if t.shard == 0 {
+		return []string{t.PublicSubject("*"), t.root() + ">"}
+	}
+	var subjects []string
+	for _, p := range t.PartitionNumbers() {
+		subjects = append(subjects, t.PartitionFilter(p))
+	}
+	return subjects
 }
 
 // Unread reports whether a reader at the positions, by split, would find new records or data loss.
-// end is the last sequence of the stream.
+// t must be a shard, and end is the last sequence of its stream.
 func Unread(ctx context.Context, nc *nats.Conn, t Topic, at map[string]connector.Position) (end uint64, unread bool, err error) {
 	t = t.Normalize()
 	s, err := t.streamInfo(ctx, nc)
@@ -55,7 +62,7 @@ func (t Topic) Owns(metadata map[string]string) bool {
 	return metadata[metadataIncarnation] == strconv.FormatUint(t.Incarnation, 10)
 }
 
-// End returns the last sequence of the topic's stream.
+// End returns the last sequence of a shard's stream.
 func End(ctx context.Context, nc *nats.Conn, t Topic) (uint64, error) {
 	s, err := t.Normalize().verify(ctx, nc)
 	return s.last, err

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/nats-io/nats.go"
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -20,9 +21,9 @@ type writer struct {
 	scatter *scatter
 	flight  *flight // at least once only
 	encoder frame.StoredEncoder
-	forgets bool  // the topic has limits: how far transactions have come is noted beside it
-	largest int64 // message that the stream takes; 0: what the server takes
-	late    bool  // the topic may have no stream yet
+	forgets []bool // by shard, the stream has limits: how far transactions have come is noted beside it
+	largest int64  // message that the stream takes; 0: what the server takes
+	late    bool   // the topic may have no stream yet
 
 	arena  arena
 	chunks [][]byte
@@ -35,16 +36,23 @@ type writer struct {
 // open looks at the stream, and gets ready to write to it.
 func (w *writer) open(ctx context.Context) error {
 	s := w.sink
-	stream, err := s.cfg.Topic.verify(ctx, s.nc)
+	states, err := s.cfg.Topic.states(func(shard Topic) (state, error) { return shard.verify(ctx, s.nc) })
 	if err != nil {
 		return fmt.Errorf("open writer %s: %w", w.id, err)
 	}
-	w.largest = stream.largest
+	w.forgets = make([]bool, len(states))
+	for i, stream := range states {
+		if w.largest == 0 || stream.largest > 0 && stream.largest < w.largest {
+			w.largest = stream.largest
+		}
+		s.pubs[i].batches.observe(stream)
+		if w.forgets[i] = stream.forgets && s.cfg.Guarantee != connector.AtLeastOnce; w.forgets[i] && err == nil {
+			_, err = s.pubs[i].ledger(ctx, w.id) // read now, and not at the first barrier
+		}
+	}
 	w.scatter = newScatter(s.cfg, w.limit())
 	if s.cfg.Guarantee == connector.AtLeastOnce {
 		w.flight, err = newFlight(s.nc)
-	} else if w.forgets = stream.forgets; w.forgets {
-		_, err = s.pub.ledger(ctx, w.id) // read now, and not at the first barrier
 	}
 	if err != nil {
 		return fmt.Errorf("open writer %s: %w", w.id, err)
@@ -142,7 +150,8 @@ func (w *writer) chunk(partition int, c []byte) error {
 		w.chunks = append(w.chunks, w.arena.keep(c))
 		return nil
 	}
-	h, data, err := chunkMessage(c)
+	h := nats.Header{}
+	data, err := chunkMessage(c, h)
 	if err != nil {
 		return err
 	}
@@ -180,31 +189,47 @@ func (w *writer) Prepare(ctx context.Context, checkpoint uint64) (connector.Tran
 	if len(w.chunks) == 0 {
 		return t, nil
 	}
-	topic := w.sink.cfg.Topic
-	s, err := w.end.get(ctx, w.sink)
+	meta, err := w.meta(ctx, checkpoint)
 	if err != nil {
 		return t, fmt.Errorf("prepare transaction %d of %s: %w", checkpoint, w.id, err)
 	}
-	if s.incarnation != topic.Incarnation {
-		return t, fmt.Errorf("prepare transaction %d of %s: stream %s was recreated (incarnation %d, expected %d): %w",
-			checkpoint, w.id, topic.Stream, s.incarnation, topic.Incarnation, ErrUnfit)
-	}
-	if w.forgets {
-		l, err := w.sink.pub.ledger(ctx, w.id)
-		if err == nil {
-			err = l.ensure(ctx, checkpoint)
-		}
-		if err != nil {
-			return t, fmt.Errorf("prepare transaction %d of %s: %w", checkpoint, w.id, err)
-		}
-	}
-	if t.Meta, err = json.Marshal(txnMeta{topic.Stream, s.incarnation, s.last, w.forgets}); err != nil {
+	if t.Meta, err = json.Marshal(meta); err != nil {
 		return t, err
 	}
 	t.Chunks = w.chunks
 	w.chunks, w.bytes = nil, 0
 	w.arena.seal(checkpoint)
 	return t, nil
+}
+
+// meta returns the metadata of the transaction that is being prepared, and starts the ledgers that it requires.
+func (w *writer) meta(ctx context.Context, checkpoint uint64) (txnMeta, error) {
+	states, err := w.end.get(ctx, w.sink)
+	if err != nil {
+		return txnMeta{}, err
+	}
+	shards := make([]txnMeta, len(states))
+	for i, s := range states {
+		p := w.sink.pubs[i]
+		if s.incarnation != p.topic.Incarnation {
+			return txnMeta{}, fmt.Errorf("stream %s was recreated (incarnation %d, expected %d): %w", p.topic.Stream, s.incarnation, p.topic.Incarnation, ErrUnfit)
+		}
+		p.batches.observe(s)
+		if w.forgets[i] {
+			l, err := p.ledger(ctx, w.id)
+			if err == nil {
+				err = l.ensure(ctx, checkpoint)
+			}
+			if err != nil {
+				return txnMeta{}, err
+			}
+		}
+		shards[i] = txnMeta{Stream: p.topic.Stream, Incarnation: s.incarnation, Last: s.last, Noted: w.forgets[i]}
+	}
+	if len(shards) == 1 {
+		return shards[0], nil
+	}
+	return txnMeta{Shards: shards}, nil
 }
 
 // Push sends what was written and does not wait until it is stored.

@@ -19,8 +19,21 @@ import (
 // readyWait is for how long a cluster may take to agree on who leads.
 const readyWait = 30 * time.Second
 
+// Server starts a single server with JetStream and the given options, and connects to it.
+func Server(t testing.TB, o *server.Options) *nats.Conn {
+	t.Helper()
+	o.DontListen = true
+	return Connect(t, start(t, o))
+}
+
 // Cluster starts three servers that replicate streams, and connects to one.
 func Cluster(t testing.TB) *nats.Conn {
+	t.Helper()
+	return Connect(t, Servers(t)[0])
+}
+
+// Servers starts a cluster of three servers.
+func Servers(t testing.TB) []*server.Server {
 	t.Helper()
 	routes := routes(t, 3)
 	servers := make([]*server.Server, len(routes))
@@ -29,23 +42,35 @@ func Cluster(t testing.TB) *nats.Conn {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := &server.Options{
-			ServerName: fmt.Sprint("n", i), Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true,
-			JetStream: true, StoreDir: t.TempDir(), DisableJetStreamBanner: true, Routes: routes,
+		servers[i] = start(t, &server.Options{
+			ServerName: fmt.Sprint("n", i), Host: "127.0.0.1", Port: server.RANDOM_PORT, Routes: routes,
 			Cluster: server.ClusterOpts{Name: "c", Host: "127.0.0.1", Port: port},
-		}
-		if servers[i], err = server.NewServer(o); err != nil {
-			t.Fatal(err)
-		}
-		servers[i].Start()
-		t.Cleanup(func() { servers[i].Shutdown(); servers[i].WaitForShutdown() })
+		})
 	}
-	nc, err := nats.Connect("", nats.InProcessServer(servers[0]), nats.MaxReconnects(-1))
+	await(t, Connect(t, servers[0]))
+	return servers
+}
+
+func start(t testing.TB, o *server.Options) *server.Server {
+	t.Helper()
+	o.NoSigs, o.JetStream, o.StoreDir, o.DisableJetStreamBanner = true, true, t.TempDir(), true
+	s, err := server.NewServer(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Start()
+	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	return s
+}
+
+// Connect opens an in-process connection to a server.
+func Connect(t testing.TB, s *server.Server) *nats.Conn {
+	t.Helper()
+	nc, err := nats.Connect("", nats.InProcessServer(s), nats.MaxReconnects(-1))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(nc.Close)
-	await(t, nc)
 	return nc
 }
 

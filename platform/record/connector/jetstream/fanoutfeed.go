@@ -1,0 +1,114 @@
+package jetstream
+
+import (
+	"context"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// When a feed joins a fanout.
+const (
+	minFanoutBacklog = 2048    // pending messages of the partition
+	maxFanoutSize    = 4 << 10 // average bytes per message
+	// After leaving, a feed reads this many messages by itself. The number doubles each time.
+	firstSolo, maxSolo = 2048, 1 << 20
+)
+
+// sharing is the part of a feed that switches between its own consumer and a fanout.
+type sharing struct {
+	fanout *fanout // nil: the feed always uses its own consumer
+	member *member // nil while it does
+
+	ready   []queued
+	left    uint64    // messages that were pending at the time of joining and have not been delivered
+	end     uint64    // the stream's last sequence when the first message arrived
+	starved time.Time // since when ready is empty
+	solo    int       // messages to read before joining again
+	penalty int
+}
+
+// share switches to the fanout if that is worthwhile, and reports whether it did. d is the message just delivered.
+func (f *feed) share(d delivery) bool {
+	s := &f.sharing
+	if s.solo > 0 {
+		s.solo--
+		return false
+	}
+	if s.fanout == nil || d.pending < minFanoutBacklog || f.avgSize > maxFanoutSize {
+		return false
+	}
+	m := s.fanout.join(f.partition, d.stream)
+	if m == nil {
+		s.solo = minFeed
+		return false
+	}
+	f.stop()
+	s.member, s.left, s.end, s.starved = m, d.pending, 0, time.Time{}
+	return true
+}
+
+// shared reports whether the feed is reading from the fanout, and so has no consumer.
+func (f *feed) shared() bool { return f.sharing.member != nil }
+
+// nextShared is next for a member. The feed's own consumer delivers the last message of the backlog, because only that
+// consumer can tell whether the partition is drained.
+func (f *feed) nextShared(ctx context.Context, wait time.Duration) (*nats.Msg, delivery, error) {
+	s := &f.sharing
+	stay := s.left > 1 && (len(s.ready) > 0 || s.refill(ctx, wait))
+	switch {
+	case wait > 0 && ctx.Err() != nil:
+		return nil, delivery{}, context.Cause(ctx)
+	case !stay && wait > 0:
+		return nil, delivery{}, f.restart(ctx)
+	case !stay || len(s.ready) == 0:
+		return nil, delivery{}, errQuiet
+	}
+	m, d := s.ready[0].msg, s.ready[0].at
+	s.ready[0], s.ready = queued{}, s.ready[1:]
+	s.left--
+	end := d.stream + d.pending
+	if s.end == 0 {
+		s.end = end
+	}
+	// New messages are assumed to be spread evenly over the partitions.
+	d.pending = s.left + (end-min(end, s.end))/uint64(f.topic.width())
+	f.last = d.stream
+	return m, d, nil
+}
+
+// refill takes the next messages from the fanout, and reports whether the feed should remain a member.
+func (s *sharing) refill(ctx context.Context, wait time.Duration) bool {
+	now := time.Now()
+	if s.starved.IsZero() && wait > 0 {
+		s.starved = now
+	}
+	var ok bool
+	s.ready, ok = s.fanout.take(ctx, s.member, now.Add(min(wait, fanoutStall)))
+	if len(s.ready) > 0 {
+		s.starved = time.Time{}
+	}
+	return ok && (s.starved.IsZero() || time.Since(s.starved) < fanoutStall)
+}
+
+// leave ends the membership, if there is one.
+func (s *sharing) leave() {
+	if s.member == nil {
+		return
+	}
+	s.fanout.leave(s.member)
+	if s.left > 1 {
+		s.penalty = min(max(2*s.penalty, firstSolo), maxSolo)
+	} else {
+		s.penalty = 0
+	}
+	s.member, s.ready, s.solo = nil, nil, s.penalty
+}
+
+func (s *sharing) close() {
+	s.leave()
+	if s.fanout != nil {
+		s.fanout.release()
+		s.fanout = nil
+	}
+}

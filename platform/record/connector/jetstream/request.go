@@ -1,0 +1,66 @@
+package jetstream
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	nats_js "github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/platform/base/backoff"
+)
+
+// apiError is the error part of the server's answers.
+type apiError struct {
+	Error *nats_js.APIError `json:"error,omitempty"`
+}
+
+func (e apiError) notFound() bool { return e.Error != nil && e.Error.Code == 404 }
+
+// noLeader is what a cluster answers while nobody leads the stream, or itself.
+const noLeader nats_js.ErrorCode = 10008
+
+// leaderless tells whether this is worth asking again, and is empty then.
+func (e *apiError) leaderless() bool {
+	if e.Error == nil || e.Error.ErrorCode != noLeader {
+		return false
+	}
+	e.Error = nil
+	return true
+}
+
+// apiTimeout bounds a request to the stream's leader when the caller's context does not.
+const apiTimeout = 5 * time.Second
+
+// leaderPause lets a cluster choose its leader.
+const leaderPause = 50 * time.Millisecond
+
+var errNoLeader = errors.New("the stream has no leader; the NATS cluster has lost a server or is holding an election")
+
+// request calls the JetStream API, which the stream's leader answers. While there is
+// none it asks again.
+func request(ctx context.Context, nc *nats.Conn, call string, body any, answer interface{ leaderless() bool }) error {
+	var data []byte
+	if body != nil {
+		var err error
+		if data, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	for {
+		m, err := nc.RequestWithContext(ctx, "$JS.API."+call, data)
+		if err != nil {
+			return err
+		}
+		if err := json.Unmarshal(m.Data, answer); err != nil || !answer.leaderless() {
+			return err
+		}
+		if !backoff.Sleep(ctx, leaderPause) {
+			return errNoLeader
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package embednats
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// mappingsFile holds a JSON object of destinations by source subject. The mappings are stored so that they apply before
+// the first client connects: a client that reconnects immediately sends its buffered messages.
+const mappingsFile = "mappings.json"
+
+// mappings are the subject mappings of the server's account.
+type mappings struct {
+	account *server.Account
+	path    string
+
+	mu     sync.Mutex
+	stored map[string]string
+}
+
+func loadMappings(account *server.Account, dir string) (*mappings, error) {
+	m := &mappings{account: account, path: filepath.Join(dir, mappingsFile), stored: map[string]string{}}
+	data, err := os.ReadFile(m.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return m, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &m.stored)
+	}
+	for source, destination := range m.stored {
+		err = errors.Join(err, account.AddMapping(source, destination))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("load subject mappings from %s: %w; delete the file to recreate it from the catalog", m.path, err)
+	}
+	return m, nil
+}
+
+// SetMapping durably maps the subjects that match source. An empty destination removes the mapping.
+func (s *Server) SetMapping(source, destination string) error {
+	if err := s.mappings.set(source, destination); err != nil {
+		return fmt.Errorf("map subject %s: %w", source, err)
+	}
+	return nil
+}
+
+func (m *mappings) set(source, destination string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.stored[source] == destination {
+		return nil
+	}
+	next := map[string]string{}
+	maps.Copy(next, m.stored)
+	if next[source] = destination; destination == "" {
+		delete(next, source)
+	}
+	if err := m.save(next); err != nil {
+		return err
+	}
+	m.stored = next
+	if destination == "" {
+		m.account.RemoveMapping(source)
+		return nil
+	}
+	return m.account.AddMapping(source, destination)
+}
+
+func (m *mappings) save(all map[string]string) error {
+	data, err := json.Marshal(all)
+	if err != nil {
+		return err
+	}
+	temporary := m.path + ".tmp"
+	if err := os.WriteFile(temporary, data, 0o600); err != nil {
+		return err
+	}
+	if err := syncFile(temporary); err != nil {
+		return err
+	}
+	if err := os.Rename(temporary, m.path); err != nil {
+		return err
+	}
+	return syncFile(filepath.Dir(m.path))
+}
