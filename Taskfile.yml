@@ -331,6 +331,14 @@ tasks:
       - bin/tpc/venv/bin/pip install --quiet --disable-pip-version-check duckdb==1.5.5 duckdb-extension-tpch==1.5.5 duckdb-extension-tpcds==1.5.5
       - bin/tpc/venv/bin/python platform/proof/bench/tpc/compare.py {{.CLI_ARGS | default "tpch"}}
 
+  bench:endtoend:
+    desc: 'Compare the CPU time of JSON in, SQL and JSON out with DuckDB: task bench:endtoend -- bin/weir OTHER-BUILD'
+    deps: [build]
+    cmds:
+      - python3 -m venv bin/endtoend/venv
+      - bin/endtoend/venv/bin/pip install --quiet --disable-pip-version-check duckdb==1.5.5
+      - bin/endtoend/venv/bin/python platform/proof/bench/endtoend/compare.py {{.CLI_ARGS}}
+
   bench:kafka:
     desc: Benchmark a Kafka-to-Kafka pipeline on Weir and Flink alternately (requires Java 17 and Maven)
     cmds:

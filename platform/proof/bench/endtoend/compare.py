@@ -1,0 +1,248 @@
+"""Measures the CPU time per record of JSON in a topic, through SQL, to JSON in a topic, exactly once.
+
+Each case runs on a small and a large input, and the result is the difference, so that startup costs cancel out. Weir's
+figure is the CPU time of the whole server, including the embedded NATS. The peer is single-threaded DuckDB, from file to
+file. The exit status is 1 if the outputs differ. Requires Linux. docs/internals/benchmarks.md describes the method.
+"""
+
+import argparse
+import contextlib
+import itertools
+import json
+import os
+import pathlib
+import random
+import socket
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+
+import duckdb
+
+BIDS = """auction BIGINT, bidder BIGINT, price BIGINT, channel STRING, url STRING, extra STRING, ts BIGINT,
+  t AS TO_TIMESTAMP_LTZ(ts, 3), WATERMARK FOR t AS t - INTERVAL '4' SECOND"""
+PROJECTION = "SELECT auction, bidder, price * 0.908E0 AS euro, url FROM bids WHERE channel <> 'Baidu'"
+# The output columns, Weir's query and DuckDB's query. Outputs are compared by their count and sum of auction.
+QUERIES = {
+    "projection": ("auction BIGINT, bidder BIGINT, euro DOUBLE, url STRING", PROJECTION, PROJECTION),
+    "window": (
+        "auction BIGINT, closed TIMESTAMP(3), bids BIGINT, highest BIGINT",
+        """SELECT auction, window_end, COUNT(*), MAX(price)
+           FROM TABLE(TUMBLE(TABLE bids, DESCRIPTOR(t), INTERVAL '10' SECOND)) GROUP BY auction, window_start, window_end""",
+        "SELECT auction, ts // 10000 AS closed, COUNT(*) AS bids, MAX(price) AS highest FROM bids GROUP BY ALL",
+    ),
+}
+# The query, who fills the input topic, and the layout of the output topic.
+CASES = {
+    "projection": ("projection", "weir", "frames"),
+    "window": ("window", "weir", "frames"),
+    "plain-in": ("projection", "plain", "frames"),
+    "plain-in-out": ("projection", "plain", "records"),
+}
+PLAIN_SHARE = 8  # plain clients publish this many times fewer records
+TRICKLE_RATE = 1000
+# The settings of the trickle cases.
+TRICKLES = {"trickle": "", "trickle-1s": "SET 'execution.checkpointing.interval' = '1s';\n"}
+
+
+def bids(directory, count):
+    """Returns a file of Nexmark-like bids of about 190 bytes, which it writes unless an earlier run has."""
+    path = directory / f"bids-{count}.jsonl"
+    if path.exists():
+        return path
+    rng = random.Random(1)
+    with open(path.with_suffix(".tmp"), "w") as out:
+        for i in range(count):
+            out.write(
+                f'{{"auction":{i // 200 + rng.randrange(500)},"bidder":{rng.randrange(10**5)},"price":{rng.randrange(10**7)},'
+                f'"channel":"{rng.choice(("Google", "Facebook", "Baidu", "Apple"))}",'
+                f'"url":"https://example.com/{rng.getrandbits(60):x}/item.htm?query=1",'
+                f'"extra":"{rng.getrandbits(240):x}","ts":{1_700_000_000_000 + i // 10}}}\n'
+            )
+    return path.with_suffix(".tmp").rename(path)
+
+
+def free_ports(count):
+    with contextlib.ExitStack() as stack:
+        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+
+
+class PlainClient(contextlib.AbstractContextManager):
+    """A NATS client that publishes one record per message."""
+
+    def __init__(self, port, keys):
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=60)
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.replies = self.socket.makefile("rb")
+        self.replies.readline()
+        self.socket.sendall(b'CONNECT {"verbose":false}\r\nSUB acks 1\r\n')
+        self.keys = itertools.cycle(range(keys))
+
+    def __exit__(self, *_):
+        self.replies.close()
+        self.socket.close()
+
+    def publish(self, topic, lines):
+        """Publishes lines and waits until they are stored."""
+        messages = (b"PUB %s.k%d acks %d\r\n%s\r\n" % (topic.encode(), next(self.keys), len(line) - 1, line[:-1]) for line in lines)
+        self.socket.sendall(b"".join(messages))
+        pending = len(lines)
+        while pending:
+            reply = self.replies.readline()
+            if not reply or b'"error"' in reply:
+                sys.exit(f"publish to {topic}: {reply!r}")
+            if reply.startswith(b"PING"):
+                self.socket.sendall(b"PONG\r\n")
+            pending -= reply.startswith(b"{")
+
+
+class Server(contextlib.AbstractContextManager):
+    """A Weir server with default settings on an empty directory."""
+
+    def __init__(self, program, args):
+        self.program, self.args, self.names, self.inputs = program, args, itertools.count(), {}
+        self.directory = tempfile.TemporaryDirectory(dir=args.data)
+        http, self.nats = free_ports(2)
+        self.env = {**os.environ, "WEIR_SERVER": f"http://127.0.0.1:{http}"}
+        flags = ["--data-dir", f"{self.directory.name}/data", "--listen", f"127.0.0.1:{http}", "--nats-listen", f"127.0.0.1:{self.nats}"]
+        self.process = subprocess.Popen([program, "server", *flags], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        self.process.stdout.readline()
+
+    def __exit__(self, *_):
+        self.process.terminate()
+        self.process.wait()
+        self.directory.cleanup()
+
+    def weir(self, *args):
+        done = subprocess.run([self.program, *map(str, args)], env=self.env, capture_output=True, text=True)
+        if done.returncode:
+            sys.exit(f"weir {args[0]} {args[1]}: {done.stderr}")
+        return done.stdout
+
+    def cpu(self):
+        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def topic(self, layout="frames"):
+        name = f"t{next(self.names)}"
+        self.weir("topic", "create", name, "--partitions", self.args.partitions, "--layout", layout)
+        return name
+
+    def input(self, path, client):
+        """Returns a topic with the records of a file."""
+        if (path, client) not in self.inputs:
+            topic = self.inputs[path, client] = self.topic()
+            if client == "weir":
+                self.weir("topic", "publish", topic, "--file", path)
+            else:
+                with PlainClient(self.nats, self.args.keys) as plain, open(path, "rb") as lines:
+                    while some := list(itertools.islice(lines, 1000)):
+                        plain.publish(topic, some)
+        return self.inputs[path, client]
+
+    def apply(self, query, source, sink, options="", settings=""):
+        """Starts a pipeline that has the name of its sink."""
+        columns, select, _ = QUERIES[query]
+        script = pathlib.Path(self.directory.name, f"{sink}.sql")
+        script.write_text(
+            f"{settings}CREATE TABLE bids ({BIDS}) WITH ('connector' = 'topic', 'format' = 'json', 'topic' = '{source}'{options});\n"
+            f"CREATE TABLE results ({columns}) WITH ('connector' = 'topic', 'format' = 'json', 'topic' = '{sink}');\n"
+            f"INSERT INTO results {select};\n"
+        )
+        self.weir("pipeline", "apply", script)
+
+    def run(self, case, path, verify):
+        """Returns the CPU time of a case, and the summary of its output if verify is set."""
+        query, client, layout = CASES[case]
+        source, sink = self.input(path, client), self.topic(layout)
+        start = self.cpu()
+        self.apply(query, source, sink, ", 'scan.bounded.mode' = 'latest-offset'")
+        while "finished" not in (status := self.weir("pipeline", "status", sink))[:200]:
+            if "failed" in status[:200]:
+                sys.exit(status)
+            time.sleep(0.5)
+        seconds = self.cpu() - start
+        return seconds, summary(self.weir("topic", "read", sink, "--from", "start", "--until-end").splitlines()) if verify else None
+
+    def trickle(self, case, path, seconds):
+        """Returns the share of a CPU that a trickle of single messages takes, after two seconds of warm-up."""
+        source, sink = self.topic(), self.topic("records")
+        self.apply("projection", source, sink, settings=TRICKLES[case])
+        with PlainClient(self.nats, self.args.keys) as plain, open(path, "rb") as lines:
+            start = time.monotonic()
+            for i, line in enumerate(itertools.islice(itertools.cycle(lines), (2 + seconds) * TRICKLE_RATE)):
+                if i == 2 * TRICKLE_RATE:
+                    cpu, warm = self.cpu(), time.monotonic()
+                time.sleep(max(0, start + i / TRICKLE_RATE - time.monotonic()))
+                plain.publish(source, [line])
+        share = (self.cpu() - cpu) / (time.monotonic() - warm)
+        self.weir("pipeline", "stop", sink)
+        return share
+
+
+class DuckDB:
+    def __init__(self, args):
+        self.output = args.data / "duckdb.json"
+
+    def run(self, case, path, verify):
+        with duckdb.connect() as db:
+            db.execute(f"SET threads = 1; SET enable_progress_bar = false; CREATE VIEW bids AS FROM read_json('{path}')")
+            start = time.process_time()
+            db.execute(f"COPY ({QUERIES[CASES[case][0]][2]}) TO '{self.output}'")
+            seconds = time.process_time() - start
+        result = summary(self.output.read_text().splitlines()) if verify else None
+        self.output.unlink()
+        return seconds, result
+
+
+def summary(lines):
+    return len(lines), sum(json.loads(line)["auction"] for line in lines)
+
+
+def compare(case, engines, args):
+    """Prints the median CPU time per record of each engine, and returns whether their outputs are equal."""
+    large = args.records // (PLAIN_SHARE if CASES[case][1] == "plain" else 1)
+    small = large // 10
+    costs, outputs = {name: [] for name in engines}, {}
+    for i in range(args.rounds):
+        for name, engine in engines.items():
+            short, output = engine.run(case, bids(args.data, small), verify=i == 0)
+            long, _ = engine.run(case, bids(args.data, large), verify=False)
+            outputs.setdefault(name, output)
+            costs[name].append((long - short) / (large - small) * 1e6)
+    for name, values in costs.items():
+        print(f"{case:14} {name:30} {statistics.median(values):6.2f} µs per record", flush=True)
+    if len(set(outputs.values())) > 1:
+        print(f"{case}: the outputs differ: {outputs}")
+        return False
+    return True
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("programs", nargs="*", default=["bin/weir"], help="the builds of Weir to run in turn")
+    parser.add_argument("--cases", default=",".join([*CASES, *TRICKLES]), help="default: %(default)s")
+    parser.add_argument("--records", type=int, default=2_000_000)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--partitions", type=int, default=8)
+    parser.add_argument("--keys", type=int, default=1000, help="keys of the plain client")
+    parser.add_argument("--seconds", type=int, default=10, help="duration of the trickle")
+    parser.add_argument("--data", type=pathlib.Path, default=pathlib.Path("bin/endtoend"), help="directory for inputs and servers")
+    args = parser.parse_args()
+    args.data.mkdir(parents=True, exist_ok=True)
+    equal = True
+    with contextlib.ExitStack() as stack:
+        servers = {program: stack.enter_context(Server(program, args)) for program in args.programs}
+        for case in args.cases.split(","):
+            if case in CASES:
+                equal &= compare(case, {**servers, "duckdb": DuckDB(args)}, args)
+                continue
+            for name, server in servers.items():
+                print(f"{case:14} {name:30} {server.trickle(case, bids(args.data, 20_000), args.seconds):6.1%} of a CPU", flush=True)
+    sys.exit(0 if equal else 1)
+
+
+if __name__ == "__main__":
+    main()
