@@ -30,7 +30,7 @@ func (s *process) checks() []rpc.Check {
 		rpc.CheckNATS(s.conn, s.natsTrouble, s.natsSpace),
 		s.checkNATSPermissions(),
 		rpc.CheckDurability(func() []string { return s.durability(catalog.ExactlyOnce) }, hint),
-		rpc.CheckTopics(s.node, s.conn, s.nats != nil),
+		s.checkTopics(),
 		rpc.CheckPipelines(s.node, s.pipelines.Status.CheckpointProblem, s.pipelines.Status.WaitsFor, s.pipelines.Status.Outage),
 		rpc.CheckCheckpoints(s.node, s.uncachedBlobs(), controller.ManifestName, controller.TotalBytes),
 	}

@@ -23,7 +23,7 @@ import (
 
 // services makes what the API calls.
 func (s *process) services() error {
-	s.topics = topics.New(topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Trouble: s.natsTrouble, Log: s.log(), Clock: s.options.Clock})
+	s.topics = topics.New(s.topicOptions())
 	s.pipelines = components.New(pipelines.Options{
 		Node: s.node, Blobs: s.blobs, Modules: s.modules, Topics: s.topics, Logs: s.logs, Jobs: s.controller, Tasks: s,
 		ManifestName: controller.ManifestName, TotalBytes: controller.TotalBytes,

@@ -69,6 +69,8 @@ const (
 	LevelEndpoints
 	// LevelCheckpointLog is for checkpoints that are stored in JetStream before they are copied to a bucket.
 	LevelCheckpointLog
+	// LevelTopicStreams is for topics that span several streams.
+	LevelTopicStreams
 
 	afterHighest
 )
@@ -112,6 +114,7 @@ var brings = [afterHighest]string{
 	LevelEndpoints: "functions that await endpoints, and ML_PREDICT",
 
 	LevelCheckpointLog: "on-demand checkpoints with state in a bucket",
+	LevelTopicStreams:  "topics that span several streams",
 }
 
 // Brings describes the features that a level enables.

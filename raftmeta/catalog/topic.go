@@ -44,6 +44,9 @@ type Topic struct {
 	Changed uint64 `json:"changed"`
 	// Begins is what is read in place of the topic's records up to some sequence; nil: these.
 	Begins *Beginning `json:"begins,omitempty" level:"14"`
+	// Streams is the number of streams that share the partitions, if there are several. Stream is then the prefix of
+	// their names.
+	Streams int `json:"streams,omitempty" level:"29"`
 }
 
 // Beginning is a topic whose records another one begins with: the result of a query, built anew.
@@ -74,7 +77,8 @@ type CreateTopic struct {
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	Above       uint64 `json:"above,omitempty"`
 	// Begins comes with a restore, too.
-	Begins *Beginning `json:"begins,omitempty" level:"14"`
+	Begins  *Beginning `json:"begins,omitempty" level:"14"`
+	Streams int        `json:"streams,omitempty" level:"29"`
 }
 
 // MaxIncarnation bounds the incarnations that a restore may bring.
@@ -95,6 +99,9 @@ func (c *CreateTopic) apply(tx *txn) error {
 	if c.Partitions < 1 || c.Partitions > MaxPartitions {
 		return refuse(ErrInvalid, "%s with %d partitions: choose 1 to %d", what, c.Partitions, MaxPartitions)
 	}
+	if c.Streams < 0 || c.Streams > c.Partitions {
+		return refuse(ErrInvalid, "%s with %d streams: choose 1 to %d, the number of partitions", what, c.Streams, c.Partitions)
+	}
 	if c.Layout != LayoutFrames && c.Layout != LayoutRecords {
 		return refuse(ErrInvalid, "%s with layout %q: choose %s or %s", what, c.Layout, LayoutFrames, LayoutRecords)
 	}
@@ -114,7 +121,7 @@ func (c *CreateTopic) apply(tx *txn) error {
 	t := &Topic{
 		Namespace: c.Namespace, Name: c.Name, Incarnation: incarnation, Partitions: c.Partitions, Layout: c.Layout,
 		Stream: c.Stream, Subject: c.Subject, Replicas: max(c.Replicas, 1), Retention: c.Retention, System: c.System,
-		Origin: c.Origin, Created: c.At, Changed: tx.Revision, Begins: c.Begins,
+		Origin: c.Origin, Created: c.At, Changed: tx.Revision, Begins: c.Begins, Streams: c.Streams,
 	}
 	if t.Stream == "" {
 		t.Stream = fmt.Sprintf("%s-%s-%d", t.Namespace, t.Name, t.Incarnation)

@@ -26,6 +26,7 @@ func (a *app) topicCreate() *cobra.Command {
 		maxAge     time.Duration
 		maxBytes   uint64
 		replicas   uint32
+		streams    uint32
 		o          outputFormat
 		ifMissing  bool
 	)
@@ -39,9 +40,14 @@ each message, which uses far less CPU per record, but only Weir clients can read
 "records" stores one record per message, so that any NATS client can read it.
 
 NATS clients can publish to either layout. A message that is resent with the same
-Nats-Msg-Id within two minutes is stored only once.`,
+Nats-Msg-Id within two minutes is stored only once.
+
+With --streams, the partitions are spread over several JetStream streams, so that the
+topic can use the disks and CPUs of several NATS servers. An external NATS then requires
+a subject mapping. If the mapping is missing, the command fails and prints it.`,
 		Example: `  weir topic create flights --partitions 8
-  weir topic create alerts --partitions 4 --layout records --max-age 168h`,
+  weir topic create alerts --partitions 4 --layout records --max-age 168h
+  weir topic create clicks --partitions 12 --streams 3`,
 		Args: names("NAME"),
 		RunE: a.call(func(cmd *cobra.Command, c *clients, args []string) error {
 			l, err := parseLayout(layout)
@@ -56,7 +62,7 @@ Nats-Msg-Id within two minutes is stored only once.`,
 			}
 			r, err := c.topics.CreateTopic(cmd.Context(), connect.NewRequest(&weirv1.CreateTopicRequest{
 				Namespace: a.namespace, Name: args[0], Partitions: partitions, Layout: l,
-				MaxAgeMs: uint64(maxAge.Milliseconds()), MaxBytes: maxBytes, Replicas: replicas,
+				MaxAgeMs: uint64(maxAge.Milliseconds()), MaxBytes: maxBytes, Replicas: replicas, Streams: streams,
 			}))
 			if ifMissing && connect.CodeOf(err) == connect.CodeAlreadyExists {
 				a.confirm("topic %s already exists", args[0])
@@ -69,7 +75,11 @@ Nats-Msg-Id within two minutes is stored only once.`,
 				return printJSON(a.env.Stdout, r.Msg.GetTopic())
 			}
 			t := r.Msg.GetTopic()
-			a.confirm("created topic %s: %s, layout %s", t.GetName(), many(uint64(t.GetPartitions()), "partition"), layoutWord(t.GetLayout()))
+			partitioning := many(uint64(t.GetPartitions()), "partition")
+			if t.GetStreams() > 1 {
+				partitioning += fmt.Sprintf(" in %d streams", t.GetStreams())
+			}
+			a.confirm("created topic %s: %s, layout %s", t.GetName(), partitioning, layoutWord(t.GetLayout()))
 			return nil
 		}),
 	}
@@ -79,6 +89,7 @@ Nats-Msg-Id within two minutes is stored only once.`,
 	f.DurationVar(&maxAge, "max-age", 0, "delete records older than this (0: no limit)")
 	f.Var((*sizeFlag)(&maxBytes), "max-bytes", "delete the oldest records when the topic exceeds this size, such as 10GiB (0: no limit)")
 	f.Uint32Var(&replicas, "replicas", 0, "replication factor in NATS, 1 to 5 (0: 3 if there are at least three NATS servers, otherwise 1)")
+	f.Uint32Var(&streams, "streams", 1, "number of JetStream streams that share the partitions, 1 to 32; cannot be changed later")
 	f.BoolVar(&ifMissing, "if-not-exists", false, "succeed if the topic already exists")
 	outputFlag(cmd, &o, formatTable, formatJSON)
 	return cmd
@@ -127,6 +138,9 @@ func (a *app) topicList() *cobra.Command {
 }
 
 func sequences(m *weirv1.GetTopicResponse) string {
+	if len(m.GetStreams()) > 1 {
+		return "" // each stream has its own
+	}
 	if m.GetMessages() == 0 {
 		return fmt.Sprintf("none (last sequence: %d)", m.GetLastSequence())
 	}
@@ -161,8 +175,8 @@ func (a *app) topicInfo() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "info NAME", Short: "Show the details of a topic",
 		Long: `Show a topic's partitions, size and retention, and the pipelines that read and write
-it. If the server was started with --nats-listen or --nats, the output also includes a
-command that publishes to the topic with the NATS CLI.`,
+it. If the server was started with --nats-listen or --nats, the output also includes
+commands that publish to the topic and consume it with the NATS CLI.`,
 		Example:           "  weir topic info flights\n  weir topic info flights -o json",
 		Args:              names("NAME"),
 		ValidArgsFunction: a.completeName(topicNames),
@@ -184,12 +198,17 @@ command that publishes to the topic with the NATS CLI.`,
 				"messages", count(m.GetMessages()),
 				"size", size(m.GetBytes()),
 				"sequences", sequences(m),
-				"stream", fmt.Sprintf("%s (incarnation %d)", t.GetStream(), t.GetIncarnation()),
+				"stream", fmt.Sprintf("%s (incarnation %d)", streamNames(m), t.GetIncarnation()),
+				"subject mapping", m.GetSubjectMapping(),
 				"created", moment(t.GetCreated()),
 				"read by", strings.Join(m.GetReadBy(), ", "),
 				"written by", strings.Join(m.GetWrittenBy(), ", "),
 				"publish with", orDefault(m.GetPublishExample(), "weir topic publish "+t.GetName()+"; to use the NATS CLI, start the server with --nats-listen ADDRESS"),
+				"consume with", consumeWith(m),
 			)
+			if err == nil {
+				err = a.printStreams(m.GetStreams())
+			}
 			if err != nil || len(m.GetPartitions()) == 0 {
 				return err
 			}

@@ -24,6 +24,21 @@ type stand struct {
 	outside   *Outside                      // nil: it is a topic
 }
 
+// perStream returns a stand for each stream of the source's topic that still has splits to read.
+func (s stand) perStream(at map[string]connector.Position) []stand {
+	if s.outside != nil {
+		s.positions = at
+		return []stand{s}
+	}
+	var out []stand
+	for _, shard := range s.topic.Shards() {
+		if own := shard.Positions(at); at == nil || len(own) > 0 {
+			out = append(out, stand{topic: shard, positions: own})
+		}
+	}
+	return out
+}
+
 // stands reads where a checkpoint left all sources that have not ended.
 func (b *Bell) stands(ctx context.Context, l scheduler.Listen) ([]stand, error) {
 	g, err := b.graph(ctx, l)
@@ -57,8 +72,7 @@ func (b *Bell) stands(ctx context.Context, l scheduler.Listen) ([]stand, error) 
 			if err != nil {
 				return nil, err
 			}
-			one.positions = at
-			out = append(out, one)
+			out = append(out, one.perStream(at)...)
 		}
 	}
 	return out, nil

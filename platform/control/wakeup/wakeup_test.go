@@ -68,7 +68,11 @@ func (r *rig) run() {
 }
 
 func (r *rig) topic(namespace, name string) jetstream.Topic {
-	return jetstream.Topic{Namespace: namespace, Name: name, Partitions: 2, Incarnation: 1}.Normalize()
+	t := jetstream.Topic{Namespace: namespace, Name: name, Partitions: 2, Incarnation: 1}
+	if name == "sharded" {
+		t.Streams = 2
+	}
+	return t.Normalize()
 }
 
 func (r *rig) create(name string) {
@@ -182,6 +186,26 @@ func TestARecordRingsForAllWhoSleepOverItsTopic(t *testing.T) {
 	r.quiet(both)
 	if n := len(r.bell.topics) + len(r.bell.subjects) + len(r.bell.sleepers); n != 0 {
 		t.Errorf("%d things are left of those who were woken", n)
+	}
+}
+
+func TestARecordInAnyStreamOfATopicWakesItsPipelines(t *testing.T) {
+	r := newRig(t)
+	r.run()
+	r.create("sharded")
+	publish := func(partition int) {
+		if _, err := r.nc.Request(fmt.Sprintf("weir.t.default.sharded.%d.r", partition), nil, patience); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for read := range uint64(2) {
+		first := int(read) // each stream is first once
+		calls := r.listen(r.sleeps(fmt.Sprint("asleep", read), read, "sharded"))
+		r.want(calls, false)
+		publish(first)
+		r.want(calls, true)
+		r.want(r.listen(r.sleeps(fmt.Sprint("behind", read), read, "sharded")), true)
+		publish(1 - first)
 	}
 }
 

@@ -148,13 +148,13 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 	key := catalog.Key(t.Namespace, t.Name)
 	out := &restoredTopic{topic: &catalog.Topic{
 		Namespace: t.Namespace, Name: t.Name, Incarnation: t.Incarnation, Partitions: t.Partitions, Layout: catalog.Layout(t.Layout), Stream: t.Stream, Subject: t.Subject,
-		Replicas: t.Replicas, Retention: catalog.Retention{MaxAgeMs: t.MaxAgeMs, MaxBytes: t.MaxBytes, MaxMessages: t.MaxMessages}, System: t.System, Origin: p.r.header.Cluster,
+		Streams: t.Streams, Replicas: t.Replicas, Retention: catalog.Retention{MaxAgeMs: t.MaxAgeMs, MaxBytes: t.MaxBytes, MaxMessages: t.MaxMessages}, System: t.System, Origin: p.r.header.Cluster,
 	}}
 	service := p.r.service.options.Topics
 	after := func(ctx context.Context) error { return service.Ensure(ctx, t.Namespace, t.Name) }
 	at, found, err := service.Stand(ctx, out.topic)
 	if old, ok := p.view.Topic(t.Namespace, t.Name); ok {
-		if old.Origin != p.r.header.Cluster || old.Partitions != t.Partitions || old.Layout != out.topic.Layout || old.Stream != t.Stream || old.Subject != t.Subject {
+		if old.Origin != p.r.header.Cluster || old.Partitions != t.Partitions || old.Layout != out.topic.Layout || old.Stream != t.Stream || old.Streams != t.Streams || old.Subject != t.Subject {
 			p.clash("topic", key, "its definition differs")
 			return out, nil
 		}
@@ -177,7 +177,7 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 	c := &catalog.CreateTopic{
 		Namespace: t.Namespace, Name: t.Name, Partitions: t.Partitions, Layout: out.topic.Layout, Stream: t.Stream, Subject: t.Subject, Replicas: t.Replicas,
 		Retention: out.topic.Retention, System: t.System, Origin: p.r.header.Cluster, Incarnation: at.Incarnation, Above: p.r.catalog.Incarnations,
-		Begins: t.Begins,
+		Begins: t.Begins, Streams: t.Streams,
 	}
 	done, note := doneBound, fmt.Sprintf("stream %s contains %d messages", t.Stream, at.Messages)
 	out.topic.Incarnation = at.Incarnation

@@ -47,7 +47,7 @@ func (t *savepointSet) records() (*archive.Catalog, []*catalog.Savepoint) {
 		out.Topics = append(out.Topics, archive.Topic{
 			Namespace: p.Namespace, Name: p.Name, Incarnation: p.Incarnation, Partitions: p.Partitions, Layout: string(p.Layout), Stream: p.Stream,
 			Subject: p.Subject, Replicas: p.Replicas, MaxAgeMs: p.Retention.MaxAgeMs, MaxBytes: p.Retention.MaxBytes, MaxMessages: p.Retention.MaxMessages,
-			System: p.System, Created: p.Created, Begins: p.Begins,
+			System: p.System, Created: p.Created, Begins: p.Begins, Streams: p.Streams,
 		})
 	}
 	numbers := &numbered{ids: map[string]int{}, records: &out.Savepoints}

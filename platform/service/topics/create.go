@@ -34,6 +34,7 @@ func message(t *catalog.Topic) *weirv1.Topic {
 	return &weirv1.Topic{
 		Namespace: t.Namespace, Name: t.Name, Partitions: uint32(t.Partitions), Layout: layout, Stream: t.Stream, Incarnation: t.Incarnation,
 		Created: timestamppb.New(time.UnixMicro(t.Created)), MaxAgeMs: uint64(t.Retention.MaxAgeMs), MaxBytes: uint64(t.Retention.MaxBytes), System: t.System,
+		Streams: uint32(max(t.Streams, 1)),
 	}
 }
 
@@ -55,10 +56,17 @@ func (s *Service) Create(ctx context.Context, r *weirv1.CreateTopicRequest) (*we
 	if partitions == 0 {
 		partitions = jetstream.DefaultPartitions
 	}
-	t, err := s.create(ctx, catalog.CreateTopic{
+	if most := min(partitions, jetstream.MaxStreams); r.GetStreams() > uint32(most) {
+		return nil, problem.Refuse(catalog.ErrInvalid, "create topic %s: invalid stream count %d for %d partitions; use 1 to %d", r.GetName(), r.GetStreams(), partitions, most)
+	}
+	c := catalog.CreateTopic{
 		Namespace: Namespace(r.GetNamespace()), Name: r.GetName(), Partitions: partitions, Layout: layout, Replicas: int(r.GetReplicas()),
 		Retention: catalog.Retention{MaxAgeMs: int64(r.GetMaxAgeMs()), MaxBytes: int64(r.GetMaxBytes())},
-	})
+	}
+	if r.GetStreams() > 1 { // one stream requires no catalog level
+		c.Streams = int(r.GetStreams())
+	}
+	t, err := s.create(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -137,6 +145,12 @@ func (s *Service) create(ctx context.Context, c catalog.CreateTopic) (*catalog.T
 	if err := jetstream.CheckName("topic", c.Name); err != nil {
 		return nil, problem.Refuse(catalog.ErrInvalid, "create topic: %w", err)
 	}
+	if err := s.checkMapping(ctx, &c); err != nil {
+		return nil, err
+	}
+	if err := s.options.Node.Raise(ctx, catalog.Needs(&c)); err != nil {
+		return nil, fmt.Errorf("create topic %s: %w", c.Name, err)
+	}
 	if c.Replicas > 0 {
 		return s.enter(ctx, c)
 	}
@@ -164,7 +178,7 @@ func (s *Service) enter(ctx context.Context, c catalog.CreateTopic) (*catalog.To
 	if topic.Late {
 		return t, nil
 	}
-	if err := jetstream.Create(ctx, s.options.Conn, topic); err != nil {
+	if err := s.createStreams(ctx, topic); err != nil {
 		return nil, errors.Join(s.explainCreate(t, err), s.takeBack(t))
 	}
 	return t, nil
@@ -178,6 +192,9 @@ func (s *Service) today(t *catalog.Topic) jetstream.Topic {
 }
 
 func (s *Service) explainCreate(t *catalog.Topic, err error) error {
+	if errors.Is(err, jetstream.ErrTopicExists) && t.Streams > 1 {
+		return problem.Hint(err, "that stream does not belong to this topic; back up its contents, then remove it with nats stream rm")
+	}
 	if errors.Is(err, jetstream.ErrTopicExists) {
 		return problem.Hint(err, "stream %s does not belong to this topic; back up its contents, then run: nats stream rm %s", t.Stream, t.Stream)
 	}
@@ -228,7 +245,7 @@ func (s *Service) Delete(ctx context.Context, r *weirv1.DeleteTopicRequest) (*we
 		}
 	}
 	s.forget(t)
-	if err := jetstream.Delete(ctx, s.options.Conn, Convert(t)); err != nil {
+	if err := errors.Join(s.removeMapping(Convert(t)), jetstream.Delete(ctx, s.options.Conn, Convert(t))); err != nil {
 		return nil, err
 	}
 	_, err = s.options.Node.Propose(ctx, &catalog.DeleteTopic{At: s.now(), Namespace: t.Namespace, Name: t.Name, Incarnation: t.Incarnation})
@@ -270,6 +287,14 @@ func (s *Service) Reconcile(ctx context.Context) error {
 const reconcileAtOnce = 32
 
 func (s *Service) reconcile(ctx context.Context, t jetstream.Topic) error {
+	err := s.setMapping(t)
+	for _, shard := range t.Shards() {
+		err = errors.Join(err, s.reconcileShard(ctx, shard))
+	}
+	return err
+}
+
+func (s *Service) reconcileShard(ctx context.Context, t jetstream.Topic) error {
 	err := jetstream.Verify(ctx, s.options.Conn, t)
 	if errors.Is(err, jetstream.ErrNoTopic) {
 		s.options.Log.Warn("the stream of a topic is missing; creating an empty one", "topic", catalog.Key(t.Namespace, t.Name), "stream", t.Stream)

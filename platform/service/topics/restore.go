@@ -26,14 +26,16 @@ func (s *Service) Ensure(ctx context.Context, namespace, name string) error {
 		return err
 	}
 	topic := s.today(t)
-	err = jetstream.Verify(ctx, s.options.Conn, topic)
-	if errors.Is(err, jetstream.ErrNoTopic) {
-		err = s.remake(ctx, topic)
+	for _, shard := range topic.Shards() {
+		err := jetstream.Verify(ctx, s.options.Conn, shard)
+		if errors.Is(err, jetstream.ErrNoTopic) {
+			err = s.remake(ctx, shard)
+		}
+		if err != nil {
+			return s.explainCreate(t, fmt.Errorf("topic %s: %w", t.Name, err))
+		}
 	}
-	if err != nil {
-		return s.explainCreate(t, fmt.Errorf("topic %s: %w", t.Name, err))
-	}
-	return nil
+	return s.setMapping(topic)
 }
 
 // Lost tells what reading on at the positions of all partitions would miss, by the rule of sources.

@@ -42,7 +42,7 @@ type Message struct {
 // errStop ends a scan early.
 var errStop = errors.New("enough")
 
-// Scan gives messages in the order of each partition until the range ends, ctx
+// Scan gives the messages of a shard in the order of each partition until the range ends, ctx
 // ends or take returns an error.
 func (s *Service) Scan(ctx context.Context, t jetstream.Topic, r Range, take func(Message) error) error {
 	t = t.Normalize()
@@ -126,9 +126,7 @@ func scanConfig(t jetstream.Topic, r Range) nats_js.OrderedConsumerConfig {
 	}
 	partitions := r.Partitions
 	if len(partitions) == 0 {
-		for p := range t.Partitions {
-			partitions = append(partitions, p)
-		}
+		partitions = t.PartitionNumbers()
 	}
 	for _, p := range partitions {
 		c.FilterSubjects = append(c.FilterSubjects, t.PartitionFilter(p))

@@ -45,17 +45,16 @@ func (s *Service) Search(ctx context.Context, r *weirv1.SearchRequest) (*weirv1.
 		return nil, problem.Refuse(catalog.ErrInvalid, "search topic %s: %d records requested, the limit is %d; fetch the results in pages", c.Name, limit, MaxFound)
 	}
 	t := Convert(c).Normalize()
-	look := &search{service: s, topic: t, request: r, limit: limit, needle: bytes.ToLower([]byte(r.GetContains()))}
+	look := &search{service: s, request: r, limit: limit, needle: bytes.ToLower([]byte(r.GetContains()))}
 	for _, p := range r.GetPartitions() {
 		if int(p) >= t.Partitions {
 			return nil, problem.Refuse(catalog.ErrInvalid, "search topic %s: partition %d is out of range (0 to %d)", c.Name, p, t.Partitions-1)
 		}
-		look.partitions = append(look.partitions, int(p))
 	}
 	if empty, err := jetstream.Empty(ctx, s.options.Conn, t); err != nil || empty {
 		return &weirv1.SearchResponse{}, err
 	}
-	if err := look.back(ctx); err != nil {
+	if err := look.shards(ctx, t); err != nil {
 		return nil, fmt.Errorf("search topic %s: %w", c.Name, s.explain(err))
 	}
 	return look.answer(), nil
@@ -64,9 +63,10 @@ func (s *Service) Search(ctx context.Context, r *weirv1.SearchRequest) (*weirv1.
 // search is one on its way back.
 type search struct {
 	service    *Service
-	topic      jetstream.Topic
 	request    *weirv1.SearchRequest
-	partitions []int
+	topic      jetstream.Topic // the shard that is being searched
+	partitions []int           // the requested ones of that shard
+	start      uint64          // the sequence in it before which to search; 0: its end
 	needle     []byte
 	limit      int
 
@@ -78,6 +78,36 @@ type search struct {
 	row           uint32
 	lower         []byte // for one value at a time
 	shower        jetstream.Shower
+}
+
+// shardShift is the position in a cursor of the number of streams that have been searched. The sequence is below it.
+const shardShift = 56
+
+// shards searches the streams that hold the requested partitions, one after the other.
+func (l *search) shards(ctx context.Context, t jetstream.Topic) error {
+	unwanted := func(p int) bool {
+		return len(l.request.GetPartitions()) > 0 && !slices.Contains(l.request.GetPartitions(), uint32(p))
+	}
+	shards := slices.DeleteFunc(t.Shards(), func(shard jetstream.Topic) bool {
+		return len(slices.DeleteFunc(shard.PartitionNumbers(), unwanted)) == 0
+	})
+	first := uint64(0)
+	if l.start = l.request.GetBefore(); len(shards) > 1 {
+		first, l.start = l.start>>shardShift, l.start&(1<<shardShift-1)
+	}
+	for i := first; i < uint64(len(shards)); i++ {
+		if i > first && (len(l.found) >= l.limit) {
+			l.before = i << shardShift
+			return nil
+		}
+		l.topic, l.partitions = shards[i], slices.DeleteFunc(shards[i].PartitionNumbers(), unwanted)
+		if err := l.back(ctx); err != nil || l.before != 0 {
+			l.before |= i << shardShift
+			return err
+		}
+		l.start = 0
+	}
+	return nil
 }
 
 func (l *search) back(ctx context.Context) error {
@@ -119,7 +149,7 @@ func (l *search) bounds(ctx context.Context) (first, end uint64, err error) {
 	}
 	state := stream.CachedInfo().State
 	first, end = max(state.FirstSeq, 1), state.LastSeq+1
-	switch before, at := l.request.GetBefore(), l.request.GetBeforeTime(); {
+	switch before, at := l.start, l.request.GetBeforeTime(); {
 	case before != 0 && l.request.GetBeforeRow() > 0: // some of that message is wanted too
 		end = min(end, before+1)
 	case before != 0:
@@ -152,7 +182,7 @@ func (l *search) window(ctx context.Context, from, to uint64) (cut bool, err err
 		l.bytes += len(m.Data)
 		msg := &nats.Msg{Subject: m.Subject, Header: m.Header, Data: m.Data}
 		return l.shower.Show(msg, m.Sequence, m.Time, partition, func(f jetstream.Found) error {
-			if m.Sequence == l.request.GetBefore() && uint32(f.Row) >= l.request.GetBeforeRow() {
+			if m.Sequence == l.start && uint32(f.Row) >= l.request.GetBeforeRow() {
 				return nil
 			}
 			l.looked++

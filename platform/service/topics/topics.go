@@ -46,8 +46,12 @@ type Options struct {
 	NATSURL string
 	// Trouble says why streams refuse messages; empty, or nil: they do not.
 	Trouble func() string
-	Log     *slog.Logger
-	Clock   func() time.Time
+	// SetMapping changes a subject mapping of the embedded NATS, and CheckMapping tests one of an external NATS. Either
+	// can be nil.
+	SetMapping   func(source, destination string) error
+	CheckMapping func(context.Context, jetstream.Topic) error
+	Log          *slog.Logger
+	Clock        func() time.Time
 }
 
 // Service serves topics.
@@ -93,7 +97,7 @@ func Convert(t *catalog.Topic) jetstream.Topic {
 	return jetstream.Topic{
 		Begins: begins, FrameBytes: frameBytes, Late: t.System == SystemDeadLetters,
 		Namespace: t.Namespace, Name: t.Name, Partitions: t.Partitions, Layout: jetstream.Layout(t.Layout),
-		Stream: t.Stream, Subject: t.Subject, Incarnation: t.Incarnation, Replicas: t.Replicas,
+		Stream: t.Stream, Subject: t.Subject, Incarnation: t.Incarnation, Replicas: t.Replicas, Streams: t.Streams,
 		MaxAge:   time.Duration(t.Retention.MaxAgeMs) * time.Millisecond,
 		MaxBytes: t.Retention.MaxBytes, MaxMessages: t.Retention.MaxMessages,
 	}
@@ -171,9 +175,18 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetTopicRequest) (*weirv1.G
 	}
 	if s.options.NATSURL != "" {
 		out.PublishExample = topic.PublishExample(s.options.NATSURL)
+		out.ConsumeExamples = topic.ConsumeExamples(s.options.NATSURL)
 		if s.options.Conn.AuthRequired() {
 			out.PublishExample += "  # add your credentials: --creds FILE, or --user and --password"
 		}
+	}
+	if topic.Sharded() {
+		out.SubjectMapping = topic.Mapping().String()
+	}
+	for _, one := range info.Streams {
+		out.Streams = append(out.Streams, &weirv1.StreamInfo{
+			Name: one.Name, Leader: one.Leader, Messages: one.Messages, Bytes: one.Bytes, FirstSequence: one.FirstSequence, LastSequence: one.LastSequence,
+		})
 	}
 	for _, p := range info.Partitions {
 		out.Partitions = append(out.Partitions, &weirv1.PartitionInfo{Partition: uint32(p.Partition), Messages: p.Messages, LastSequence: p.LastSequence})
@@ -189,6 +202,8 @@ func (s *Service) explain(err error) error {
 	case errors.Is(err, jetstream.ErrFull):
 		return problem.Hint(err, "run weir doctor to see storage usage and limits, then lower the retention of some topics (weir topic set NAME --max-age "+
 			"or --max-bytes), free up disk space, or raise --log-max-bytes")
+	case errors.Is(err, jetstream.ErrSequence):
+		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "%w", err), "read from the start or the end")
 	case errors.Is(err, jetstream.ErrUnfit):
 		return problem.Hint(err, "the topic's stream was modified outside Weir; run weir doctor for details")
 	}

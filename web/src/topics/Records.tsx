@@ -21,7 +21,7 @@ export function Records({ namespace, name, partitions }: { namespace: string; na
     queryKey: ['records', namespace, name, contains, key, partition, from],
     queryFn: ({ pageParam, signal }) => topics.search({ namespace, topic: name, ...request, ...pageParam }, { signal }),
     initialPageParam: {},
-    getNextPageParam: (last) => (last.before > 0n ? { before: last.before, beforeRow: last.beforeRow, beforeTime: undefined } : undefined),
+    getNextPageParam: (last) => (last.before > 0n ? { before: last.before, beforeRow: last.beforeRow } : undefined),
     refetchInterval: false,
     enabled: !follow,
     placeholderData: keepPreviousData,

@@ -72,18 +72,20 @@ func (Layout) EnumDescriptor() ([]byte, []int) {
 }
 
 type Topic struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Namespace   string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	Name        string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Partitions  uint32                 `protobuf:"varint,3,opt,name=partitions,proto3" json:"partitions,omitempty"`
-	Layout      Layout                 `protobuf:"varint,4,opt,name=layout,proto3,enum=weir.v1.Layout" json:"layout,omitempty"`
-	Stream      string                 `protobuf:"bytes,5,opt,name=stream,proto3" json:"stream,omitempty"` // The JetStream stream that stores the topic.
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Namespace  string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
+	Name       string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Partitions uint32                 `protobuf:"varint,3,opt,name=partitions,proto3" json:"partitions,omitempty"`
+	Layout     Layout                 `protobuf:"varint,4,opt,name=layout,proto3,enum=weir.v1.Layout" json:"layout,omitempty"`
+	// The JetStream stream that stores the topic. With several streams, their names are this one followed by +0, +1, ...
+	Stream      string                 `protobuf:"bytes,5,opt,name=stream,proto3" json:"stream,omitempty"`
 	Incarnation uint64                 `protobuf:"varint,6,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Created     *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created,proto3" json:"created,omitempty"`
 	MaxAgeMs    uint64                 `protobuf:"varint,8,opt,name=max_age_ms,json=maxAgeMs,proto3" json:"max_age_ms,omitempty"` // 0: unlimited retention.
 	MaxBytes    uint64                 `protobuf:"varint,9,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`   // 0: no limit.
 	// The purpose of a topic that a pipeline created, such as dead_letter; empty if a user created it.
 	System        string `protobuf:"bytes,10,opt,name=system,proto3" json:"system,omitempty"`
+	Streams       uint32 `protobuf:"varint,11,opt,name=streams,proto3" json:"streams,omitempty"` // The number of streams. Partition p is stored in stream p mod streams.
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -188,6 +190,13 @@ func (x *Topic) GetSystem() string {
 	return ""
 }
 
+func (x *Topic) GetStreams() uint32 {
+	if x != nil {
+		return x.Streams
+	}
+	return 0
+}
+
 type PartitionInfo struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Partition     uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
@@ -248,6 +257,90 @@ func (x *PartitionInfo) GetLastSequence() uint64 {
 	return 0
 }
 
+type StreamInfo struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Leader        string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"` // The NATS server that leads the stream; empty if NATS is not clustered.
+	Messages      uint64                 `protobuf:"varint,3,opt,name=messages,proto3" json:"messages,omitempty"`
+	Bytes         uint64                 `protobuf:"varint,4,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	FirstSequence uint64                 `protobuf:"varint,5,opt,name=first_sequence,json=firstSequence,proto3" json:"first_sequence,omitempty"`
+	LastSequence  uint64                 `protobuf:"varint,6,opt,name=last_sequence,json=lastSequence,proto3" json:"last_sequence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StreamInfo) Reset() {
+	*x = StreamInfo{}
+	mi := &file_weir_v1_topic_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StreamInfo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StreamInfo) ProtoMessage() {}
+
+func (x *StreamInfo) ProtoReflect() protoreflect.Message {
+	mi := &file_weir_v1_topic_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StreamInfo.ProtoReflect.Descriptor instead.
+func (*StreamInfo) Descriptor() ([]byte, []int) {
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *StreamInfo) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *StreamInfo) GetLeader() string {
+	if x != nil {
+		return x.Leader
+	}
+	return ""
+}
+
+func (x *StreamInfo) GetMessages() uint64 {
+	if x != nil {
+		return x.Messages
+	}
+	return 0
+}
+
+func (x *StreamInfo) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *StreamInfo) GetFirstSequence() uint64 {
+	if x != nil {
+		return x.FirstSequence
+	}
+	return 0
+}
+
+func (x *StreamInfo) GetLastSequence() uint64 {
+	if x != nil {
+		return x.LastSequence
+	}
+	return 0
+}
+
 type CreateTopicRequest struct {
 	state      protoimpl.MessageState `protogen:"open.v1"`
 	Namespace  string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -257,14 +350,17 @@ type CreateTopicRequest struct {
 	MaxAgeMs   uint64                 `protobuf:"varint,5,opt,name=max_age_ms,json=maxAgeMs,proto3" json:"max_age_ms,omitempty"`
 	MaxBytes   uint64                 `protobuf:"varint,6,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
 	// The number of NATS servers that store the topic, from 1 to 5; defaults to 3 if that many exist.
-	Replicas      uint32 `protobuf:"varint,7,opt,name=replicas,proto3" json:"replicas,omitempty"`
+	Replicas uint32 `protobuf:"varint,7,opt,name=replicas,proto3" json:"replicas,omitempty"`
+	// The number of JetStream streams that share the partitions, from 1 to 32; defaults to 1. With an external NATS,
+	// more than one stream requires a subject mapping.
+	Streams       uint32 `protobuf:"varint,8,opt,name=streams,proto3" json:"streams,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CreateTopicRequest) Reset() {
 	*x = CreateTopicRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[2]
+	mi := &file_weir_v1_topic_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -276,7 +372,7 @@ func (x *CreateTopicRequest) String() string {
 func (*CreateTopicRequest) ProtoMessage() {}
 
 func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[2]
+	mi := &file_weir_v1_topic_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -289,7 +385,7 @@ func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicRequest.ProtoReflect.Descriptor instead.
 func (*CreateTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{2}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *CreateTopicRequest) GetNamespace() string {
@@ -341,6 +437,13 @@ func (x *CreateTopicRequest) GetReplicas() uint32 {
 	return 0
 }
 
+func (x *CreateTopicRequest) GetStreams() uint32 {
+	if x != nil {
+		return x.Streams
+	}
+	return 0
+}
+
 type CreateTopicResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Topic         *Topic                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -350,7 +453,7 @@ type CreateTopicResponse struct {
 
 func (x *CreateTopicResponse) Reset() {
 	*x = CreateTopicResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[3]
+	mi := &file_weir_v1_topic_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -362,7 +465,7 @@ func (x *CreateTopicResponse) String() string {
 func (*CreateTopicResponse) ProtoMessage() {}
 
 func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[3]
+	mi := &file_weir_v1_topic_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -375,7 +478,7 @@ func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicResponse.ProtoReflect.Descriptor instead.
 func (*CreateTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{3}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CreateTopicResponse) GetTopic() *Topic {
@@ -397,7 +500,7 @@ type UpdateTopicRequest struct {
 
 func (x *UpdateTopicRequest) Reset() {
 	*x = UpdateTopicRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[4]
+	mi := &file_weir_v1_topic_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -409,7 +512,7 @@ func (x *UpdateTopicRequest) String() string {
 func (*UpdateTopicRequest) ProtoMessage() {}
 
 func (x *UpdateTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[4]
+	mi := &file_weir_v1_topic_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -422,7 +525,7 @@ func (x *UpdateTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTopicRequest.ProtoReflect.Descriptor instead.
 func (*UpdateTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{4}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *UpdateTopicRequest) GetNamespace() string {
@@ -462,7 +565,7 @@ type UpdateTopicResponse struct {
 
 func (x *UpdateTopicResponse) Reset() {
 	*x = UpdateTopicResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[5]
+	mi := &file_weir_v1_topic_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -474,7 +577,7 @@ func (x *UpdateTopicResponse) String() string {
 func (*UpdateTopicResponse) ProtoMessage() {}
 
 func (x *UpdateTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[5]
+	mi := &file_weir_v1_topic_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -487,7 +590,7 @@ func (x *UpdateTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateTopicResponse.ProtoReflect.Descriptor instead.
 func (*UpdateTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{5}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *UpdateTopicResponse) GetTopic() *Topic {
@@ -507,7 +610,7 @@ type GetTopicRequest struct {
 
 func (x *GetTopicRequest) Reset() {
 	*x = GetTopicRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[6]
+	mi := &file_weir_v1_topic_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -519,7 +622,7 @@ func (x *GetTopicRequest) String() string {
 func (*GetTopicRequest) ProtoMessage() {}
 
 func (x *GetTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[6]
+	mi := &file_weir_v1_topic_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -532,7 +635,7 @@ func (x *GetTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTopicRequest.ProtoReflect.Descriptor instead.
 func (*GetTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{6}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *GetTopicRequest) GetNamespace() string {
@@ -550,24 +653,29 @@ func (x *GetTopicRequest) GetName() string {
 }
 
 type GetTopicResponse struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Topic          *Topic                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
-	Messages       uint64                 `protobuf:"varint,2,opt,name=messages,proto3" json:"messages,omitempty"`
-	Bytes          uint64                 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
-	FirstSequence  uint64                 `protobuf:"varint,4,opt,name=first_sequence,json=firstSequence,proto3" json:"first_sequence,omitempty"`
-	LastSequence   uint64                 `protobuf:"varint,5,opt,name=last_sequence,json=lastSequence,proto3" json:"last_sequence,omitempty"`
-	Partitions     []*PartitionInfo       `protobuf:"bytes,6,rep,name=partitions,proto3" json:"partitions,omitempty"`
-	ReadBy         []string               `protobuf:"bytes,7,rep,name=read_by,json=readBy,proto3" json:"read_by,omitempty"` // Pipeline names.
-	WrittenBy      []string               `protobuf:"bytes,8,rep,name=written_by,json=writtenBy,proto3" json:"written_by,omitempty"`
-	PublishExample string                 `protobuf:"bytes,9,opt,name=publish_example,json=publishExample,proto3" json:"publish_example,omitempty"` // A working `nats pub` command; empty if NATS clients cannot connect directly.
-	Replicas       uint32                 `protobuf:"varint,10,opt,name=replicas,proto3" json:"replicas,omitempty"`                                 // The number of NATS servers that store the topic.
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Topic    *Topic                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Messages uint64                 `protobuf:"varint,2,opt,name=messages,proto3" json:"messages,omitempty"`
+	Bytes    uint64                 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// Both are 0 if the topic has several streams, because each stream has its own sequence numbers.
+	FirstSequence  uint64           `protobuf:"varint,4,opt,name=first_sequence,json=firstSequence,proto3" json:"first_sequence,omitempty"`
+	LastSequence   uint64           `protobuf:"varint,5,opt,name=last_sequence,json=lastSequence,proto3" json:"last_sequence,omitempty"`
+	Partitions     []*PartitionInfo `protobuf:"bytes,6,rep,name=partitions,proto3" json:"partitions,omitempty"`
+	ReadBy         []string         `protobuf:"bytes,7,rep,name=read_by,json=readBy,proto3" json:"read_by,omitempty"` // Pipeline names.
+	WrittenBy      []string         `protobuf:"bytes,8,rep,name=written_by,json=writtenBy,proto3" json:"written_by,omitempty"`
+	PublishExample string           `protobuf:"bytes,9,opt,name=publish_example,json=publishExample,proto3" json:"publish_example,omitempty"` // A working `nats pub` command; empty if NATS clients cannot connect directly.
+	Replicas       uint32           `protobuf:"varint,10,opt,name=replicas,proto3" json:"replicas,omitempty"`                                 // The number of NATS servers that store the topic.
+	// Working `nats sub` commands, one per stream; empty if NATS clients cannot connect directly or the layout is frames.
+	ConsumeExamples []string      `protobuf:"bytes,11,rep,name=consume_examples,json=consumeExamples,proto3" json:"consume_examples,omitempty"`
+	Streams         []*StreamInfo `protobuf:"bytes,12,rep,name=streams,proto3" json:"streams,omitempty"`
+	SubjectMapping  string        `protobuf:"bytes,13,opt,name=subject_mapping,json=subjectMapping,proto3" json:"subject_mapping,omitempty"` // The NATS subject mapping that a topic with several streams requires.
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *GetTopicResponse) Reset() {
 	*x = GetTopicResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[7]
+	mi := &file_weir_v1_topic_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -579,7 +687,7 @@ func (x *GetTopicResponse) String() string {
 func (*GetTopicResponse) ProtoMessage() {}
 
 func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[7]
+	mi := &file_weir_v1_topic_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -592,7 +700,7 @@ func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTopicResponse.ProtoReflect.Descriptor instead.
 func (*GetTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{7}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetTopicResponse) GetTopic() *Topic {
@@ -665,6 +773,27 @@ func (x *GetTopicResponse) GetReplicas() uint32 {
 	return 0
 }
 
+func (x *GetTopicResponse) GetConsumeExamples() []string {
+	if x != nil {
+		return x.ConsumeExamples
+	}
+	return nil
+}
+
+func (x *GetTopicResponse) GetStreams() []*StreamInfo {
+	if x != nil {
+		return x.Streams
+	}
+	return nil
+}
+
+func (x *GetTopicResponse) GetSubjectMapping() string {
+	if x != nil {
+		return x.SubjectMapping
+	}
+	return ""
+}
+
 type ListTopicsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Namespace     string                 `protobuf:"bytes,1,opt,name=namespace,proto3" json:"namespace,omitempty"`
@@ -674,7 +803,7 @@ type ListTopicsRequest struct {
 
 func (x *ListTopicsRequest) Reset() {
 	*x = ListTopicsRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[8]
+	mi := &file_weir_v1_topic_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -686,7 +815,7 @@ func (x *ListTopicsRequest) String() string {
 func (*ListTopicsRequest) ProtoMessage() {}
 
 func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[8]
+	mi := &file_weir_v1_topic_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -699,7 +828,7 @@ func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsRequest.ProtoReflect.Descriptor instead.
 func (*ListTopicsRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{8}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListTopicsRequest) GetNamespace() string {
@@ -718,7 +847,7 @@ type ListTopicsResponse struct {
 
 func (x *ListTopicsResponse) Reset() {
 	*x = ListTopicsResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[9]
+	mi := &file_weir_v1_topic_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -730,7 +859,7 @@ func (x *ListTopicsResponse) String() string {
 func (*ListTopicsResponse) ProtoMessage() {}
 
 func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[9]
+	mi := &file_weir_v1_topic_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -743,7 +872,7 @@ func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsResponse.ProtoReflect.Descriptor instead.
 func (*ListTopicsResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{9}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListTopicsResponse) GetTopics() []*Topic {
@@ -763,7 +892,7 @@ type DeleteTopicRequest struct {
 
 func (x *DeleteTopicRequest) Reset() {
 	*x = DeleteTopicRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[10]
+	mi := &file_weir_v1_topic_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -775,7 +904,7 @@ func (x *DeleteTopicRequest) String() string {
 func (*DeleteTopicRequest) ProtoMessage() {}
 
 func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[10]
+	mi := &file_weir_v1_topic_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -788,7 +917,7 @@ func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicRequest.ProtoReflect.Descriptor instead.
 func (*DeleteTopicRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{10}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DeleteTopicRequest) GetNamespace() string {
@@ -813,7 +942,7 @@ type DeleteTopicResponse struct {
 
 func (x *DeleteTopicResponse) Reset() {
 	*x = DeleteTopicResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[11]
+	mi := &file_weir_v1_topic_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -825,7 +954,7 @@ func (x *DeleteTopicResponse) String() string {
 func (*DeleteTopicResponse) ProtoMessage() {}
 
 func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[11]
+	mi := &file_weir_v1_topic_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -838,7 +967,7 @@ func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicResponse.ProtoReflect.Descriptor instead.
 func (*DeleteTopicResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{11}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{12}
 }
 
 type Record struct {
@@ -859,7 +988,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_weir_v1_topic_proto_msgTypes[12]
+	mi := &file_weir_v1_topic_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -871,7 +1000,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[12]
+	mi := &file_weir_v1_topic_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -884,7 +1013,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{12}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Record) GetKey() []byte {
@@ -954,7 +1083,7 @@ type PublishRequest struct {
 
 func (x *PublishRequest) Reset() {
 	*x = PublishRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[13]
+	mi := &file_weir_v1_topic_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -966,7 +1095,7 @@ func (x *PublishRequest) String() string {
 func (*PublishRequest) ProtoMessage() {}
 
 func (x *PublishRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[13]
+	mi := &file_weir_v1_topic_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -979,7 +1108,7 @@ func (x *PublishRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishRequest.ProtoReflect.Descriptor instead.
 func (*PublishRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{13}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PublishRequest) GetNamespace() string {
@@ -1012,7 +1141,7 @@ type PublishResponse struct {
 
 func (x *PublishResponse) Reset() {
 	*x = PublishResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[14]
+	mi := &file_weir_v1_topic_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1024,7 +1153,7 @@ func (x *PublishResponse) String() string {
 func (*PublishResponse) ProtoMessage() {}
 
 func (x *PublishResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[14]
+	mi := &file_weir_v1_topic_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1037,7 +1166,7 @@ func (x *PublishResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishResponse.ProtoReflect.Descriptor instead.
 func (*PublishResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{14}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PublishResponse) GetRecords() uint64 {
@@ -1057,7 +1186,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_weir_v1_topic_proto_msgTypes[15]
+	mi := &file_weir_v1_topic_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1069,7 +1198,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[15]
+	mi := &file_weir_v1_topic_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1082,7 +1211,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{15}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Frame) GetPartition() uint32 {
@@ -1110,7 +1239,7 @@ type PublishFramesRequest struct {
 
 func (x *PublishFramesRequest) Reset() {
 	*x = PublishFramesRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[16]
+	mi := &file_weir_v1_topic_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1122,7 +1251,7 @@ func (x *PublishFramesRequest) String() string {
 func (*PublishFramesRequest) ProtoMessage() {}
 
 func (x *PublishFramesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[16]
+	mi := &file_weir_v1_topic_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1135,7 +1264,7 @@ func (x *PublishFramesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishFramesRequest.ProtoReflect.Descriptor instead.
 func (*PublishFramesRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{16}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PublishFramesRequest) GetNamespace() string {
@@ -1168,7 +1297,7 @@ type PublishFramesResponse struct {
 
 func (x *PublishFramesResponse) Reset() {
 	*x = PublishFramesResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[17]
+	mi := &file_weir_v1_topic_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1180,7 +1309,7 @@ func (x *PublishFramesResponse) String() string {
 func (*PublishFramesResponse) ProtoMessage() {}
 
 func (x *PublishFramesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[17]
+	mi := &file_weir_v1_topic_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1193,7 +1322,7 @@ func (x *PublishFramesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishFramesResponse.ProtoReflect.Descriptor instead.
 func (*PublishFramesResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{17}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PublishFramesResponse) GetRecords() uint64 {
@@ -1222,7 +1351,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[18]
+	mi := &file_weir_v1_topic_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1234,7 +1363,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[18]
+	mi := &file_weir_v1_topic_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1247,7 +1376,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{18}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReadRequest) GetNamespace() string {
@@ -1332,7 +1461,7 @@ type ReadRequest_End struct {
 }
 
 type ReadRequest_Sequence struct {
-	Sequence uint64 `protobuf:"varint,5,opt,name=sequence,proto3,oneof"` // A sequence number in the stream.
+	Sequence uint64 `protobuf:"varint,5,opt,name=sequence,proto3,oneof"` // A sequence number in the stream. Not supported if the topic has several streams.
 }
 
 func (*ReadRequest_Start) isReadRequest_From() {}
@@ -1350,7 +1479,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[19]
+	mi := &file_weir_v1_topic_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1362,7 +1491,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[19]
+	mi := &file_weir_v1_topic_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1375,7 +1504,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{19}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReadResponse) GetRecords() []*Record {
@@ -1403,7 +1532,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_weir_v1_topic_proto_msgTypes[20]
+	mi := &file_weir_v1_topic_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1415,7 +1544,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[20]
+	mi := &file_weir_v1_topic_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1428,7 +1557,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{20}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SearchRequest) GetNamespace() string {
@@ -1496,7 +1625,7 @@ func (x *SearchRequest) GetLimit() uint32 {
 
 type SearchResponse struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
-	Records []*Record              `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"` // Newest first.
+	Records []*Record              `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"` // Newest first. A topic with several streams is searched one stream after another.
 	// The position at which to continue; before is 0 if the search is complete.
 	Before        uint64                 `protobuf:"varint,2,opt,name=before,proto3" json:"before,omitempty"`
 	BeforeRow     uint32                 `protobuf:"varint,3,opt,name=before_row,json=beforeRow,proto3" json:"before_row,omitempty"`
@@ -1508,7 +1637,7 @@ type SearchResponse struct {
 
 func (x *SearchResponse) Reset() {
 	*x = SearchResponse{}
-	mi := &file_weir_v1_topic_proto_msgTypes[21]
+	mi := &file_weir_v1_topic_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1520,7 +1649,7 @@ func (x *SearchResponse) String() string {
 func (*SearchResponse) ProtoMessage() {}
 
 func (x *SearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_weir_v1_topic_proto_msgTypes[21]
+	mi := &file_weir_v1_topic_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1533,7 +1662,7 @@ func (x *SearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchResponse.ProtoReflect.Descriptor instead.
 func (*SearchResponse) Descriptor() ([]byte, []int) {
-	return file_weir_v1_topic_proto_rawDescGZIP(), []int{21}
+	return file_weir_v1_topic_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SearchResponse) GetRecords() []*Record {
@@ -1575,7 +1704,7 @@ var File_weir_v1_topic_proto protoreflect.FileDescriptor
 
 const file_weir_v1_topic_proto_rawDesc = "" +
 	"\n" +
-	"\x13weir/v1/topic.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc5\x02\n" +
+	"\x13weir/v1/topic.proto\x12\aweir.v1\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdf\x02\n" +
 	"\x05Topic\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -1590,11 +1719,20 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"max_age_ms\x18\b \x01(\x04R\bmaxAgeMs\x12\x1b\n" +
 	"\tmax_bytes\x18\t \x01(\x04R\bmaxBytes\x12\x16\n" +
 	"\x06system\x18\n" +
-	" \x01(\tR\x06system\"n\n" +
+	" \x01(\tR\x06system\x12\x18\n" +
+	"\astreams\x18\v \x01(\rR\astreams\"n\n" +
 	"\rPartitionInfo\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\x04R\bmessages\x12#\n" +
-	"\rlast_sequence\x18\x03 \x01(\x04R\flastSequence\"\xe6\x01\n" +
+	"\rlast_sequence\x18\x03 \x01(\x04R\flastSequence\"\xb6\x01\n" +
+	"\n" +
+	"StreamInfo\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06leader\x18\x02 \x01(\tR\x06leader\x12\x1a\n" +
+	"\bmessages\x18\x03 \x01(\x04R\bmessages\x12\x14\n" +
+	"\x05bytes\x18\x04 \x01(\x04R\x05bytes\x12%\n" +
+	"\x0efirst_sequence\x18\x05 \x01(\x04R\rfirstSequence\x12#\n" +
+	"\rlast_sequence\x18\x06 \x01(\x04R\flastSequence\"\x80\x02\n" +
 	"\x12CreateTopicRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
@@ -1605,7 +1743,8 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"\n" +
 	"max_age_ms\x18\x05 \x01(\x04R\bmaxAgeMs\x12\x1b\n" +
 	"\tmax_bytes\x18\x06 \x01(\x04R\bmaxBytes\x12\x1a\n" +
-	"\breplicas\x18\a \x01(\rR\breplicas\";\n" +
+	"\breplicas\x18\a \x01(\rR\breplicas\x12\x18\n" +
+	"\astreams\x18\b \x01(\rR\astreams\";\n" +
 	"\x13CreateTopicResponse\x12$\n" +
 	"\x05topic\x18\x01 \x01(\v2\x0e.weir.v1.TopicR\x05topic\"\xa8\x01\n" +
 	"\x12UpdateTopicRequest\x12\x1c\n" +
@@ -1621,7 +1760,7 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"\x05topic\x18\x01 \x01(\v2\x0e.weir.v1.TopicR\x05topic\"C\n" +
 	"\x0fGetTopicRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\xeb\x02\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xee\x03\n" +
 	"\x10GetTopicResponse\x12$\n" +
 	"\x05topic\x18\x01 \x01(\v2\x0e.weir.v1.TopicR\x05topic\x12\x1a\n" +
 	"\bmessages\x18\x02 \x01(\x04R\bmessages\x12\x14\n" +
@@ -1636,7 +1775,10 @@ const file_weir_v1_topic_proto_rawDesc = "" +
 	"written_by\x18\b \x03(\tR\twrittenBy\x12'\n" +
 	"\x0fpublish_example\x18\t \x01(\tR\x0epublishExample\x12\x1a\n" +
 	"\breplicas\x18\n" +
-	" \x01(\rR\breplicas\"1\n" +
+	" \x01(\rR\breplicas\x12)\n" +
+	"\x10consume_examples\x18\v \x03(\tR\x0fconsumeExamples\x12-\n" +
+	"\astreams\x18\f \x03(\v2\x13.weir.v1.StreamInfoR\astreams\x12'\n" +
+	"\x0fsubject_mapping\x18\r \x01(\tR\x0esubjectMapping\"1\n" +
 	"\x11ListTopicsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"<\n" +
 	"\x12ListTopicsResponse\x12&\n" +
@@ -1739,74 +1881,76 @@ func file_weir_v1_topic_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_topic_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_weir_v1_topic_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_weir_v1_topic_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_weir_v1_topic_proto_goTypes = []any{
 	(Layout)(0),                   // 0: weir.v1.Layout
 	(*Topic)(nil),                 // 1: weir.v1.Topic
 	(*PartitionInfo)(nil),         // 2: weir.v1.PartitionInfo
-	(*CreateTopicRequest)(nil),    // 3: weir.v1.CreateTopicRequest
-	(*CreateTopicResponse)(nil),   // 4: weir.v1.CreateTopicResponse
-	(*UpdateTopicRequest)(nil),    // 5: weir.v1.UpdateTopicRequest
-	(*UpdateTopicResponse)(nil),   // 6: weir.v1.UpdateTopicResponse
-	(*GetTopicRequest)(nil),       // 7: weir.v1.GetTopicRequest
-	(*GetTopicResponse)(nil),      // 8: weir.v1.GetTopicResponse
-	(*ListTopicsRequest)(nil),     // 9: weir.v1.ListTopicsRequest
-	(*ListTopicsResponse)(nil),    // 10: weir.v1.ListTopicsResponse
-	(*DeleteTopicRequest)(nil),    // 11: weir.v1.DeleteTopicRequest
-	(*DeleteTopicResponse)(nil),   // 12: weir.v1.DeleteTopicResponse
-	(*Record)(nil),                // 13: weir.v1.Record
-	(*PublishRequest)(nil),        // 14: weir.v1.PublishRequest
-	(*PublishResponse)(nil),       // 15: weir.v1.PublishResponse
-	(*Frame)(nil),                 // 16: weir.v1.Frame
-	(*PublishFramesRequest)(nil),  // 17: weir.v1.PublishFramesRequest
-	(*PublishFramesResponse)(nil), // 18: weir.v1.PublishFramesResponse
-	(*ReadRequest)(nil),           // 19: weir.v1.ReadRequest
-	(*ReadResponse)(nil),          // 20: weir.v1.ReadResponse
-	(*SearchRequest)(nil),         // 21: weir.v1.SearchRequest
-	(*SearchResponse)(nil),        // 22: weir.v1.SearchResponse
-	nil,                           // 23: weir.v1.Record.HeadersEntry
-	(*timestamppb.Timestamp)(nil), // 24: google.protobuf.Timestamp
+	(*StreamInfo)(nil),            // 3: weir.v1.StreamInfo
+	(*CreateTopicRequest)(nil),    // 4: weir.v1.CreateTopicRequest
+	(*CreateTopicResponse)(nil),   // 5: weir.v1.CreateTopicResponse
+	(*UpdateTopicRequest)(nil),    // 6: weir.v1.UpdateTopicRequest
+	(*UpdateTopicResponse)(nil),   // 7: weir.v1.UpdateTopicResponse
+	(*GetTopicRequest)(nil),       // 8: weir.v1.GetTopicRequest
+	(*GetTopicResponse)(nil),      // 9: weir.v1.GetTopicResponse
+	(*ListTopicsRequest)(nil),     // 10: weir.v1.ListTopicsRequest
+	(*ListTopicsResponse)(nil),    // 11: weir.v1.ListTopicsResponse
+	(*DeleteTopicRequest)(nil),    // 12: weir.v1.DeleteTopicRequest
+	(*DeleteTopicResponse)(nil),   // 13: weir.v1.DeleteTopicResponse
+	(*Record)(nil),                // 14: weir.v1.Record
+	(*PublishRequest)(nil),        // 15: weir.v1.PublishRequest
+	(*PublishResponse)(nil),       // 16: weir.v1.PublishResponse
+	(*Frame)(nil),                 // 17: weir.v1.Frame
+	(*PublishFramesRequest)(nil),  // 18: weir.v1.PublishFramesRequest
+	(*PublishFramesResponse)(nil), // 19: weir.v1.PublishFramesResponse
+	(*ReadRequest)(nil),           // 20: weir.v1.ReadRequest
+	(*ReadResponse)(nil),          // 21: weir.v1.ReadResponse
+	(*SearchRequest)(nil),         // 22: weir.v1.SearchRequest
+	(*SearchResponse)(nil),        // 23: weir.v1.SearchResponse
+	nil,                           // 24: weir.v1.Record.HeadersEntry
+	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
 }
 var file_weir_v1_topic_proto_depIdxs = []int32{
 	0,  // 0: weir.v1.Topic.layout:type_name -> weir.v1.Layout
-	24, // 1: weir.v1.Topic.created:type_name -> google.protobuf.Timestamp
+	25, // 1: weir.v1.Topic.created:type_name -> google.protobuf.Timestamp
 	0,  // 2: weir.v1.CreateTopicRequest.layout:type_name -> weir.v1.Layout
 	1,  // 3: weir.v1.CreateTopicResponse.topic:type_name -> weir.v1.Topic
 	1,  // 4: weir.v1.UpdateTopicResponse.topic:type_name -> weir.v1.Topic
 	1,  // 5: weir.v1.GetTopicResponse.topic:type_name -> weir.v1.Topic
 	2,  // 6: weir.v1.GetTopicResponse.partitions:type_name -> weir.v1.PartitionInfo
-	1,  // 7: weir.v1.ListTopicsResponse.topics:type_name -> weir.v1.Topic
-	24, // 8: weir.v1.Record.time:type_name -> google.protobuf.Timestamp
-	23, // 9: weir.v1.Record.headers:type_name -> weir.v1.Record.HeadersEntry
-	13, // 10: weir.v1.PublishRequest.records:type_name -> weir.v1.Record
-	16, // 11: weir.v1.PublishFramesRequest.frames:type_name -> weir.v1.Frame
-	13, // 12: weir.v1.ReadResponse.records:type_name -> weir.v1.Record
-	24, // 13: weir.v1.SearchRequest.before_time:type_name -> google.protobuf.Timestamp
-	13, // 14: weir.v1.SearchResponse.records:type_name -> weir.v1.Record
-	24, // 15: weir.v1.SearchResponse.back_to:type_name -> google.protobuf.Timestamp
-	3,  // 16: weir.v1.TopicService.CreateTopic:input_type -> weir.v1.CreateTopicRequest
-	7,  // 17: weir.v1.TopicService.GetTopic:input_type -> weir.v1.GetTopicRequest
-	9,  // 18: weir.v1.TopicService.ListTopics:input_type -> weir.v1.ListTopicsRequest
-	5,  // 19: weir.v1.TopicService.UpdateTopic:input_type -> weir.v1.UpdateTopicRequest
-	11, // 20: weir.v1.TopicService.DeleteTopic:input_type -> weir.v1.DeleteTopicRequest
-	14, // 21: weir.v1.TopicService.Publish:input_type -> weir.v1.PublishRequest
-	17, // 22: weir.v1.TopicService.PublishFrames:input_type -> weir.v1.PublishFramesRequest
-	19, // 23: weir.v1.TopicService.Read:input_type -> weir.v1.ReadRequest
-	21, // 24: weir.v1.TopicService.Search:input_type -> weir.v1.SearchRequest
-	4,  // 25: weir.v1.TopicService.CreateTopic:output_type -> weir.v1.CreateTopicResponse
-	8,  // 26: weir.v1.TopicService.GetTopic:output_type -> weir.v1.GetTopicResponse
-	10, // 27: weir.v1.TopicService.ListTopics:output_type -> weir.v1.ListTopicsResponse
-	6,  // 28: weir.v1.TopicService.UpdateTopic:output_type -> weir.v1.UpdateTopicResponse
-	12, // 29: weir.v1.TopicService.DeleteTopic:output_type -> weir.v1.DeleteTopicResponse
-	15, // 30: weir.v1.TopicService.Publish:output_type -> weir.v1.PublishResponse
-	18, // 31: weir.v1.TopicService.PublishFrames:output_type -> weir.v1.PublishFramesResponse
-	20, // 32: weir.v1.TopicService.Read:output_type -> weir.v1.ReadResponse
-	22, // 33: weir.v1.TopicService.Search:output_type -> weir.v1.SearchResponse
-	25, // [25:34] is the sub-list for method output_type
-	16, // [16:25] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	3,  // 7: weir.v1.GetTopicResponse.streams:type_name -> weir.v1.StreamInfo
+	1,  // 8: weir.v1.ListTopicsResponse.topics:type_name -> weir.v1.Topic
+	25, // 9: weir.v1.Record.time:type_name -> google.protobuf.Timestamp
+	24, // 10: weir.v1.Record.headers:type_name -> weir.v1.Record.HeadersEntry
+	14, // 11: weir.v1.PublishRequest.records:type_name -> weir.v1.Record
+	17, // 12: weir.v1.PublishFramesRequest.frames:type_name -> weir.v1.Frame
+	14, // 13: weir.v1.ReadResponse.records:type_name -> weir.v1.Record
+	25, // 14: weir.v1.SearchRequest.before_time:type_name -> google.protobuf.Timestamp
+	14, // 15: weir.v1.SearchResponse.records:type_name -> weir.v1.Record
+	25, // 16: weir.v1.SearchResponse.back_to:type_name -> google.protobuf.Timestamp
+	4,  // 17: weir.v1.TopicService.CreateTopic:input_type -> weir.v1.CreateTopicRequest
+	8,  // 18: weir.v1.TopicService.GetTopic:input_type -> weir.v1.GetTopicRequest
+	10, // 19: weir.v1.TopicService.ListTopics:input_type -> weir.v1.ListTopicsRequest
+	6,  // 20: weir.v1.TopicService.UpdateTopic:input_type -> weir.v1.UpdateTopicRequest
+	12, // 21: weir.v1.TopicService.DeleteTopic:input_type -> weir.v1.DeleteTopicRequest
+	15, // 22: weir.v1.TopicService.Publish:input_type -> weir.v1.PublishRequest
+	18, // 23: weir.v1.TopicService.PublishFrames:input_type -> weir.v1.PublishFramesRequest
+	20, // 24: weir.v1.TopicService.Read:input_type -> weir.v1.ReadRequest
+	22, // 25: weir.v1.TopicService.Search:input_type -> weir.v1.SearchRequest
+	5,  // 26: weir.v1.TopicService.CreateTopic:output_type -> weir.v1.CreateTopicResponse
+	9,  // 27: weir.v1.TopicService.GetTopic:output_type -> weir.v1.GetTopicResponse
+	11, // 28: weir.v1.TopicService.ListTopics:output_type -> weir.v1.ListTopicsResponse
+	7,  // 29: weir.v1.TopicService.UpdateTopic:output_type -> weir.v1.UpdateTopicResponse
+	13, // 30: weir.v1.TopicService.DeleteTopic:output_type -> weir.v1.DeleteTopicResponse
+	16, // 31: weir.v1.TopicService.Publish:output_type -> weir.v1.PublishResponse
+	19, // 32: weir.v1.TopicService.PublishFrames:output_type -> weir.v1.PublishFramesResponse
+	21, // 33: weir.v1.TopicService.Read:output_type -> weir.v1.ReadResponse
+	23, // 34: weir.v1.TopicService.Search:output_type -> weir.v1.SearchResponse
+	26, // [26:35] is the sub-list for method output_type
+	17, // [17:26] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_topic_proto_init() }
@@ -1814,21 +1958,21 @@ func file_weir_v1_topic_proto_init() {
 	if File_weir_v1_topic_proto != nil {
 		return
 	}
-	file_weir_v1_topic_proto_msgTypes[4].OneofWrappers = []any{}
-	file_weir_v1_topic_proto_msgTypes[12].OneofWrappers = []any{}
-	file_weir_v1_topic_proto_msgTypes[18].OneofWrappers = []any{
+	file_weir_v1_topic_proto_msgTypes[5].OneofWrappers = []any{}
+	file_weir_v1_topic_proto_msgTypes[13].OneofWrappers = []any{}
+	file_weir_v1_topic_proto_msgTypes[19].OneofWrappers = []any{
 		(*ReadRequest_Start)(nil),
 		(*ReadRequest_End)(nil),
 		(*ReadRequest_Sequence)(nil),
 	}
-	file_weir_v1_topic_proto_msgTypes[20].OneofWrappers = []any{}
+	file_weir_v1_topic_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_topic_proto_rawDesc), len(file_weir_v1_topic_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

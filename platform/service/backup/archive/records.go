@@ -110,6 +110,8 @@ type Topic struct {
 	Created     int64  `json:"created"`
 	// Begins is what is read before its own records.
 	Begins *catalog.Beginning `json:"begins,omitempty"`
+	// Streams is set if the topic has several.
+	Streams int `json:"streams,omitempty"`
 }
 
 // Savepoint is one whose whole archive stands further on, under its number.

@@ -195,15 +195,23 @@ func (s *Service) past(ctx context.Context, p *catalog.Pipeline, here pipelines.
 	if !ok {
 		return false, fmt.Errorf("topic %s was deleted: %w", here.Topic, catalog.ErrNotFound)
 	}
-	topic, conn, key := topics.Convert(found), s.Options.Topics.Conn(), p.UID+" "+here.Topic
-	if _, looked := ends[key]; !looked {
-		end, err := jetstream.End(ctx, conn, topic)
+	conn, all := s.Options.Topics.Conn(), true
+	for _, shard := range topics.Convert(found).Shards() {
+		key := p.UID + " " + shard.Stream
+		if _, looked := ends[key]; !looked {
+			end, err := jetstream.End(ctx, conn, shard)
+			if err != nil {
+				return false, err
+			}
+			ends[key] = end
+		}
+		past, err := jetstream.Past(ctx, conn, shard, here.Positions, ends[key])
 		if err != nil {
 			return false, err
 		}
-		ends[key] = end
+		all = all && past
 	}
-	return jetstream.Past(ctx, conn, topic, here.Positions, ends[key])
+	return all, nil
 }
 
 // SourcePositions returns the positions of a pipeline's topic sources at its last checkpoint. A source that has not

@@ -215,6 +215,9 @@ func deadLetterTopic(state *catalog.State, p *planned) error {
 	case ok && t.Layout != catalog.LayoutFrames:
 		return misplaced(p.File, p.File.DeadLetters.Pos, "set dead_letters: to a new topic name; the topic is created automatically",
 			"dead-letter topic %s has layout %s, but the frames layout is required", t.Name, t.Layout)
+	case ok && t.Streams > 1:
+		return misplaced(p.File, p.File.DeadLetters.Pos, "set dead_letters: to a new topic name; the topic is created automatically",
+			"dead-letter topic %s has %d streams, but one stream is required", t.Name, t.Streams)
 	case !pipelinefile.ValidName(p.DeadLetters):
 		return misplaced(p.File, p.File.DeadLetters.Pos, fmt.Sprintf("use letters, digits, _ and -, starting with a letter, up to %d characters", pipelinefile.MaxNameBytes),
 			"invalid topic name %q", p.DeadLetters)

@@ -221,6 +221,9 @@ func (s *Service) renewTopic(ctx context.Context, p *planned, b *rebuild, o outc
 	if namespace != p.namespace {
 		return &obstacle{fmt.Sprintf("topic %s belongs to another namespace", key), "apply the pipeline in that namespace"}
 	}
+	if t.Streams > 1 {
+		return &obstacle{fmt.Sprintf("topic %s has %d streams, and only a topic with one stream can be backfilled", name, t.Streams), "write the new results to another topic"}
+	}
 	if reads, _ := pipelines.TopicsOf(p.Graph); slices.Contains(reads, key) {
 		return &obstacle{"the pipeline also reads topic " + name, "use different topics for input and output"}
 	}

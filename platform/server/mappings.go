@@ -1,0 +1,100 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/weirstream/weir/platform/access/rpc"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/platform/service/topics"
+	"github.com/weirstream/weir/platform/store/embednats"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// topicOptions configures the topic service. Weir sets the subject mappings of the embedded NATS, and only tests those of
+// an external one.
+func (s *process) topicOptions() topics.Options {
+	o := topics.Options{Node: s.node, Conn: s.conn, NATSURL: embednats.Public(s.NATSURL()), Trouble: s.natsTrouble, Log: s.log(), Clock: s.options.Clock}
+	if s.nats != nil {
+		o.SetMapping = s.nats.SetMapping
+		return o
+	}
+	o.CheckMapping = func(ctx context.Context, t jetstream.Topic) error {
+		return s.probeNATS(t.Sharded(), func(nc *nats.Conn) error { return jetstream.CheckMapping(ctx, nc, t) })
+	}
+	return o
+}
+
+// probeNATS calls probe with a separate connection, which ignores permission errors. With every, it does so for each
+// reachable server of the configured list, because each server has its own mappings.
+func (s *process) probeNATS(every bool, probe func(*nats.Conn) error) error {
+	if s.nats != nil {
+		return probe(s.conn)
+	}
+	urls := []string{s.options.NATSURL}
+	if every {
+		urls = strings.Split(s.options.NATSURL, ",")
+	}
+	var unreachable []error
+	for _, url := range urls {
+		quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
+		nc, err := embednats.ConnectExternal(strings.TrimSpace(url), "weir-probe", s.options.NATSLogin, quiet)
+		if err != nil {
+			unreachable = append(unreachable, err)
+			continue
+		}
+		err = probe(nc)
+		nc.Close()
+		if err != nil {
+			return err
+		}
+	}
+	if len(unreachable) == len(urls) {
+		return errors.Join(unreachable...)
+	}
+	return nil
+}
+
+// mappingFindings tests the subject mappings of the topics that have several streams.
+func (s *process) mappingFindings(ctx context.Context) ([]rpc.Finding, error) {
+	var sharded []jetstream.Topic
+	for t := range s.node.View().Topics("") {
+		if t.Streams > 1 && len(sharded) < maxTopicProbes {
+			sharded = append(sharded, topics.Convert(t))
+		}
+	}
+	if len(sharded) == 0 {
+		return nil, nil
+	}
+	var found []rpc.Finding
+	err := s.probeNATS(true, func(nc *nats.Conn) error {
+		for _, t := range sharded {
+			err := jetstream.CheckMapping(ctx, nc, t)
+			if errors.Is(err, jetstream.ErrMapping) {
+				text := fmt.Sprintf("topic %s does not receive the records of plain NATS clients correctly: %v", catalog.Key(t.Namespace, t.Name), err)
+				found = append(found, rpc.Finding{Severity: rpc.Error, Text: text, Hint: t.MappingHint()})
+			} else if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return found, err
+}
+
+// checkTopics adds the findings about subject mappings to those about streams.
+func (s *process) checkTopics() rpc.Check {
+	streams := rpc.CheckTopics(s.node, s.conn, s.nats != nil)
+	return rpc.Check{Name: streams.Name, Do: func(ctx context.Context) ([]rpc.Finding, error) {
+		found, err := streams.Do(ctx)
+		if err != nil {
+			return nil, err
+		}
+		wrong, err := s.mappingFindings(ctx)
+		return append(wrong, found...), err
+	}}
+}

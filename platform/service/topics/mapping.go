@@ -1,0 +1,57 @@
+package topics
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/record/connector/jetstream"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// checkMapping rejects a new topic if an external NATS would lose or misroute the records of plain clients.
+func (s *Service) checkMapping(ctx context.Context, c *catalog.CreateTopic) error {
+	if _, exists := s.options.Node.View().Topic(c.Namespace, c.Name); exists || c.System != "" || s.options.CheckMapping == nil {
+		return nil
+	}
+	t := jetstream.Topic{Namespace: c.Namespace, Name: c.Name, Partitions: c.Partitions, Streams: c.Streams}
+	switch err := s.options.CheckMapping(ctx, t); {
+	case errors.Is(err, jetstream.ErrMapping):
+		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "create topic %s: %w", c.Name, err), "%s", t.MappingHint())
+	case err != nil && t.Sharded():
+		return fmt.Errorf("create topic %s: %w", c.Name, err)
+	}
+	return nil
+}
+
+// setMapping gives the embedded NATS the mapping that a topic requires, which is none if it has one stream.
+func (s *Service) setMapping(t jetstream.Topic) error {
+	if s.options.SetMapping == nil {
+		return nil
+	}
+	m := t.Mapping()
+	if !t.Sharded() {
+		m.Destination = ""
+	}
+	return s.options.SetMapping(m.Source, m.Destination)
+}
+
+func (s *Service) removeMapping(t jetstream.Topic) error {
+	t.Streams = 1
+	return s.setMapping(t)
+}
+
+// createStreams creates the streams of a new topic, and routes plain clients to them.
+func (s *Service) createStreams(ctx context.Context, t jetstream.Topic) error {
+	if err := s.setMapping(t); err != nil {
+		return err
+	}
+	if err := jetstream.Create(ctx, s.options.Conn, t); err != nil {
+		return errors.Join(err, s.removeMapping(t))
+	}
+	if err := jetstream.SpreadLeaders(ctx, s.options.Conn, t); err != nil {
+		s.options.Log.Warn("the leaders of a topic's streams are not spread evenly", "topic", catalog.Key(t.Namespace, t.Name), "error", err)
+	}
+	return nil
+}
