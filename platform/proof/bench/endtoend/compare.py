@@ -48,7 +48,7 @@ TRICKLES = {"trickle": "", "trickle-1s": "SET 'execution.checkpointing.interval'
 
 
 def bids(directory, count):
-    """Returns a file of Nexmark-like bids of about 190 bytes, which it writes unless an earlier run has."""
+    """Returns a file of Nexmark-like bids of about 215 bytes, which it writes unless an earlier run has."""
     path = directory / f"bids-{count}.jsonl"
     if path.exists():
         return path
