@@ -51,7 +51,7 @@ func runCalls(ctx context.Context, c *config) error {
 		return err
 	}
 	for _, l := range []load{{1000, callsLast, false, answerMessage}, {2000, callsLast, false, answerMessage}, {2000, callsLast, true, answerMessage}} {
-		name := "at once"
+		name := "immediate"
 		if l.committed {
 			name = "committed"
 		}
@@ -66,7 +66,7 @@ func runCalls(ctx context.Context, c *config) error {
 			return err
 		}
 		m := from.to(readOdometer(), uint64(l.rate)*uint64((callsWarmUp+l.last)/time.Second))
-		fmt.Printf("%-9s at %d/s  p50 %7.1f ms  p90 %7.1f  p99 %7.1f  p99.9 %7.1f  max %7.1f  of %d calls, %.0f us of CPU and %.0f objects each\n", name, l.rate,
+		fmt.Printf("%-9s at %d/s  p50 %7.1f ms  p90 %7.1f  p99 %7.1f  p99.9 %7.1f  max %7.1f  (%d calls), %.0f us of CPU and %.0f objects each\n", name, l.rate,
 			quantile(times, 0.5), quantile(times, 0.9), quantile(times, 0.99), quantile(times, 0.999), times[len(times)-1], len(times), m.cpuNs/1000, m.objects)
 	}
 	return nil

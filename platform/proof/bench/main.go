@@ -26,39 +26,39 @@ type scenario struct {
 }
 
 var scenarios = []scenario{
-	{"publish", "publishing through our client, in frames and one record a message", runPublish},
+	{"publish", "publishing throughput of Weir's client, with frames and with one record per message", runPublish},
 	{"flow", "topic to topic through one keyed operator: native, C and Go", runFlow},
-	{"kafka", "from a topic of Kafka to another through one keyed operator in C, beside Flink (needs Java 17 and Maven)", runKafka},
-	{"meter", "the same flows with and without the meter in the modules", runMeter},
-	{"records", "exactly once into a topic of one record a message", runRecords},
-	{"allocs", "who allocates in a flow's steady state", runAllocs},
-	{"frame", "guests against the same function compiled natively, behind the same calls", runFrame},
-	{"exchange", "records to another process, against a task of this one and a bare connection", runExchange},
-	{"latency", "20,000 records a second, from publishing to reading", runLatency},
+	{"kafka", "Kafka to Kafka through one keyed operator in C, compared with Flink (requires Java 17 and Maven)", runKafka},
+	{"meter", "metering overhead: the same flows with and without metering", runMeter},
+	{"records", "exactly-once output to a topic with one record per message", runRecords},
+	{"allocs", "allocations of a flow in steady state", runAllocs},
+	{"frame", "Wasm guests compared with the same function compiled natively", runFrame},
+	{"exchange", "exchange with another process, compared with a local task and a plain TCP connection", runExchange},
+	{"latency", "end-to-end latency at 20,000 records per second", runLatency},
 	{"commits-topic", "latency of exactly-once output at 20,000 records/s through a keyed function", commitCase{run: chain(1, 0)}.scenario("topic")},
-	{"commits-bucket", "the same with a million keys, in a bucket that answers in 100 ms", commitCase{bucket: true, run: chain(1, bucketKeys)}.scenario("bucket")},
+	{"commits-bucket", "the same with a million keys and a bucket with 100 ms of latency", commitCase{bucket: true, run: chain(1, bucketKeys)}.scenario("bucket")},
 	{"commits-chain", "the same through three pipelines in sequence", commitCase{run: chain(3, 0)}.scenario("chain")},
 	{"commits-call", "latency of committed function calls at 500/s", commitCase{run: committedCalls}.scenario("call")},
 	{"commits-view", "latency from a record to a subscriber of a view at 500 records/s", commitCase{run: viewChanges}.scenario("view")},
 	{"commits-busy", "latency of 100 pipelines that each read 20 records/s", commitCase{run: busy}.scenario("busy")},
-	{"checkpoint", "a million keys, a tenth of them dirty every second", runCheckpoint},
-	{"disk", "state that outgrows memory: updates, memory, restart, on disk and in memory", runDisk},
-	{"restart", "gigabytes of state: from SIGKILL of the worker to the first new output, and its memory", runLarge},
-	{"rescale", "2 to 5 to 3 tasks at 200,000 records a second: how long nothing comes out", runRescale},
-	{"swap", "new code for a function at 50,000 records a second: how long nothing comes out", runSwap},
+	{"checkpoint", "checkpoints of a million keys, 10% of which change every second", runCheckpoint},
+	{"disk", "state larger than memory: update throughput, memory use and restart time of each backend", runDisk},
+	{"restart", "recovery of gigabytes of state: time from SIGKILL to the first new output, and memory use", runLarge},
+	{"rescale", "output gap when rescaling from 2 to 5 to 3 tasks at 200,000 records per second", runRescale},
+	{"swap", "output gap during a hot swap at 50,000 records per second", runSwap},
 	{"workers", "the same tasks in one worker process and in two", runWorkers},
-	{"wake", "a record through a pipeline that sleeps, and through the same one awake", runWake},
-	{"sleepers", "what many pipelines that sleep take on one node, and how soon they wake", runSleepers},
-	{"load", "1,000 to 300,000 records a second and back to nothing: width, lag, and each record once", runLoad},
-	{"pipelines", "a thousand small pipelines: the controller, and how late checkpoints are", runPipelines},
-	{"failover", "workers and leading controllers that are killed", runFailover},
-	{"functions-messages", "messages of stateful functions, from address to address", runFunctions},
-	{"functions-calls", "request and reply by the API, answers at once and committed ones", runCalls},
-	{"functions-timers", "a million delayed messages: memory, and how late those are that become due", runAlarms},
-	{"functions-remote", "functions at a server with StateFun's Go SDK, on the same processors", runRemote},
-	{"functions-neighbours", "calls to one endpoint beside another that works, fails or is slow", runNeighbours},
-	{"memory", "what a process takes for a million new keys: at most, after the burst, after a restart", runMemory},
-	{"process", "start, idle and restart of a real process", runProcess},
+	{"wake", "latency of a record through a sleeping pipeline and through a running one", runWake},
+	{"sleepers", "resource usage and wake-up latency of many sleeping pipelines on one node", runSleepers},
+	{"load", "autoscaling as the load ramps from 1,000 to 300,000 records per second and back to zero", runLoad},
+	{"pipelines", "controller load and checkpoint delay with a thousand small pipelines", runPipelines},
+	{"failover", "recovery time after a worker or the leading controller is killed", runFailover},
+	{"functions-messages", "message throughput between stateful functions", runFunctions},
+	{"functions-calls", "latency of function calls through the API, with immediate and committed replies", runCalls},
+	{"functions-timers", "memory use and delivery delay of a million delayed messages", runAlarms},
+	{"functions-remote", "remote functions on a StateFun Go SDK server that shares the CPUs", runRemote},
+	{"functions-neighbours", "call latency of one endpoint while another is healthy, failing or slow", runNeighbours},
+	{"memory", "memory use for a million new keys: at the peak, after the burst and after a restart", runMemory},
+	{"process", "startup time, idle memory and restart time of a real process", runProcess},
 }
 
 // config is what the flags say.
@@ -79,15 +79,15 @@ type config struct {
 
 func main() {
 	var c config
-	only := flag.String("only", "", "comma-separated scenarios; empty: all")
-	flag.IntVar(&c.records, "records", 8_000_000, "records of a flow")
-	flag.IntVar(&c.rounds, "rounds", 3, "rounds, of which the median counts")
-	flag.IntVar(&c.keys, "keys", 10_000_000, "keys of the scenario disk")
-	flag.IntVar(&c.gigabytes, "gigabytes", 5, "state of the scenario restart; the disk needs four times that")
-	flag.IntVar(&c.pipelines, "pipelines", 1_000, "how many the scenario pipelines runs")
-	flag.DurationVar(&c.interval, "interval", time.Second, "checkpoint interval of the scenario pipelines")
+	only := flag.String("only", "", "comma-separated scenarios to run (default: all)")
+	flag.IntVar(&c.records, "records", 8_000_000, "number of records per flow")
+	flag.IntVar(&c.rounds, "rounds", 3, "number of rounds; the median is reported")
+	flag.IntVar(&c.keys, "keys", 10_000_000, "number of keys in the disk scenario")
+	flag.IntVar(&c.gigabytes, "gigabytes", 5, "state size in the restart scenario; requires four times as much disk space")
+	flag.IntVar(&c.pipelines, "pipelines", 1_000, "number of pipelines in the pipelines scenario")
+	flag.DurationVar(&c.interval, "interval", time.Second, "checkpoint interval in the pipelines scenario")
 	flag.DurationVar(&c.duration, "duration", 4*time.Second, "duration of each run of the commits scenarios")
-	flag.StringVar(&c.operator, "operator", "", "native, c or go, in the scenarios disk and restart disk or memory, in load native or costly; empty: each")
+	flag.StringVar(&c.operator, "operator", "", "variant to run: native, c or go; disk or memory in the disk and restart scenarios; native or costly in the load scenario (default: all)")
 	flag.StringVar(&c.profile, "profile", "", "write a CPU profile of the flows to this file")
 	flag.Usage = func() {
 		fmt.Fprintln(os.Stderr, "usage: bench [flags]\n\nscenarios:")

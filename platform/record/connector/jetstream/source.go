@@ -28,7 +28,7 @@ const (
 )
 
 // ErrSequence rejects a sequence number as the start of a topic with several streams.
-var ErrSequence = errors.New("cannot start at a sequence number, because each of the topic's streams has its own")
+var ErrSequence = errors.New("cannot start at a sequence number, because each of the topic's streams has its own sequence numbers")
 
 // Start is where a split without a position begins.
 type Start struct {

@@ -36,7 +36,7 @@ func whyBack(r *catalog.PastRevision) string {
 // watchEvery is how often a watcher hears of numbers, and at most of changes.
 const watchEvery = time.Second
 
-// Get tells how a pipeline stands, and its file as it was applied.
+// Get returns the status of a pipeline and its applied file.
 func (s *Service) Get(ctx context.Context, r *weirv1.GetPipelineRequest) (*weirv1.GetPipelineResponse, error) {
 	p, err := s.Find("get", r.GetNamespace(), r.GetName())
 	if err != nil {
@@ -53,8 +53,8 @@ func (s *Service) Get(ctx context.Context, r *weirv1.GetPipelineRequest) (*weirv
 	return out, nil
 }
 
-// Watch sends the status at once, at changes, and while the job has tasks, each
-// second at most, until ctx ends or the pipeline is deleted.
+// Watch sends the status immediately and after each change, and periodically while the job has tasks, at most once per
+// second. It returns when ctx is canceled or the pipeline is deleted.
 func (s *Service) Watch(ctx context.Context, r *weirv1.WatchPipelineRequest, send func(*weirv1.WatchPipelineResponse) error) error {
 	p, err := s.Find("watch", r.GetNamespace(), r.GetName())
 	if err != nil {
@@ -130,7 +130,7 @@ func (s *Service) failure(ctx context.Context, e *catalog.JobError) *catalog.Job
 	return &whole
 }
 
-// FailureText is the text of a failure, as whole as it is kept.
+// FailureText returns the full stored message of a failure.
 func (s *Service) FailureText(ctx context.Context, e *catalog.JobError) string {
 	if whole := s.failure(ctx, e); whole != nil {
 		e = whole
@@ -190,13 +190,13 @@ func outside(m *cluster.OperatorNumbers) string {
 	return ""
 }
 
-// WaitsFor says what a pipeline that is to run does not find, such as slots; empty if it lacks nothing.
+// WaitsFor returns the resource that a pipeline is waiting for, such as slots, or an empty string.
 func (s *Service) WaitsFor(p *catalog.Pipeline) string {
 	status, _ := s.Options.Jobs.Status(p.UID)
 	return status.Waiting
 }
 
-// CheckpointProblem says what keeps checkpoints from completing; empty if nothing does.
+// CheckpointProblem returns the reason why checkpoints do not complete, or an empty string.
 func (s *Service) CheckpointProblem(p *catalog.Pipeline) string {
 	if stuck := s.Options.Stuck(p.UID); stuck != "" {
 		return stuck
@@ -359,7 +359,7 @@ func (s *Service) checkpoint(ctx context.Context, p *catalog.Pipeline, cp catalo
 	return out
 }
 
-// Checkpoints lists those that are kept, newest first.
+// Checkpoints lists the retained checkpoints, newest first.
 func (s *Service) Checkpoints(ctx context.Context, r *weirv1.ListCheckpointsRequest) (*weirv1.ListCheckpointsResponse, error) {
 	p, err := s.Find("list checkpoints of", r.GetNamespace(), r.GetName())
 	if err != nil {
