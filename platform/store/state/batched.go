@@ -54,6 +54,8 @@ func gather(entries iter.Seq2[[]byte, []byte], limit int, page []Element) []Elem
 const (
 	firstPage   = 16
 	longestPage = 256
+	// pageBytes is the estimated size at which pages stop growing, because pages that are read from disk are copies.
+	pageBytes = 1 << 20
 )
 
 // Cursor steps through the entries of a state. Used again for one scan after
@@ -78,7 +80,9 @@ func (c *Cursor) Begin(b Backend, s Slot, id ID, after []byte) {
 func (c *Cursor) fetch(after []byte) {
 	c.page, c.at = ScanPage(c.backend, c.slot, c.id, after, c.limit, c.page[:0]), 0
 	c.last = len(c.page) < c.limit
-	c.limit = min(2*c.limit, longestPage)
+	if !c.last && c.limit*len(c.page[0].Value) < pageBytes {
+		c.limit = min(2*c.limit, longestPage)
+	}
 }
 
 // Next gives the next entry; false if there is none.

@@ -51,6 +51,9 @@ type Descriptor struct {
 	TTLMs int64
 	TTLOn TTLOn
 	Width int // of the fixed values of form InPanes, in bytes: a multiple of 8
+	// Paged allows a backend to leave the entries of a key on disk, so that they can exceed memory. The operator must
+	// hold on to only a bounded number of them at a time.
+	Paged bool
 }
 
 // Options open a backend. ID i is Descriptors[i].

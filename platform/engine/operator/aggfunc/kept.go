@@ -82,9 +82,16 @@ func (k *Kept) Clear(group uint32) {
 		k.Backend.Clear(k.Slots[group], k.ID)
 		return
 	}
+	const keysAtOnce = 1 << 14
 	var keys [][]byte
-	k.Each(group, nil, func(key, _ []byte) bool { keys = append(keys, bytes.Clone(key)); return true })
-	for _, key := range keys {
-		k.Delete(group, key)
+	for more := true; more; more = len(keys) == keysAtOnce {
+		keys = keys[:0]
+		k.Each(group, nil, func(key, _ []byte) bool {
+			keys = append(keys, bytes.Clone(key))
+			return len(keys) < keysAtOnce
+		})
+		for _, key := range keys {
+			k.Delete(group, key)
+		}
 	}
 }

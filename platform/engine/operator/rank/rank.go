@@ -10,6 +10,7 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/keytable"
 	"github.com/weirstream/weir/platform/engine/operator/native"
@@ -102,6 +103,9 @@ func (c *Config) build(in *schema.Schema) (*schema.Schema, *ordering.Order, erro
 // entry is a row that is kept: its place in the order, and the row.
 type entry struct{ key, row []byte }
 
+// entryBytes is the memory of an entry beyond its key and row.
+const entryBytes = 64
+
 // Operator ranks one input.
 type Operator struct {
 	ctx    *operator.Context
@@ -119,6 +123,7 @@ type Operator struct {
 	key    []byte
 	cursor state.Cursor
 	ties   ties
+	copies memory.Buffer  // see top
 	sizes  map[string]int // of large groups, by key; see changeable
 
 	together bool // see few
@@ -190,7 +195,10 @@ func (o *Operator) group(b *batch.Batch, slot state.Slot, wanted []int32) error 
 	}
 	var before changeable
 	if !o.config.once() {
-		before = o.changeable(slot, b, wanted)
+		var err error
+		if before, err = o.changeable(slot, b, wanted); err != nil {
+			return err
+		}
 	}
 	number := int64(0)
 	if v, ok := o.ctx.State.Get(slot, next); ok {
@@ -264,13 +272,18 @@ func (o *Operator) trim(slot state.Slot) (n int64, last []byte) {
 }
 
 // top returns the rows after a key, or from the first for nil, up to the last selected rank.
-func (o *Operator) top(slot state.Slot, after []byte) []entry {
+func (o *Operator) top(slot state.Slot, after []byte) ([]entry, error) {
 	var out []entry
+	size := int64(0)
 	o.cursor.Begin(o.ctx.State, slot, rows, after)
 	for k, row, ok := o.cursor.Next(); ok && int64(len(out)) < o.last; k, row, ok = o.cursor.Next() {
+		size += int64(len(k) + len(row) + entryBytes)
+		if err := o.copies.Grow(o.ctx.Memory, 2*size); err != nil { // the rows before and after a batch
+			return nil, err
+		}
 		out = append(out, entry{bytes.Clone(k), bytes.Clone(row)})
 	}
-	return out
+	return out, nil
 }
 
 func (o *Operator) emit(row []byte, number int, kind batch.Kind) error {
@@ -297,25 +310,30 @@ func (o *Operator) flush() error {
 
 // finish gives the rows wanted of a group, and forgets it.
 func (o *Operator) finish(slot state.Slot) error {
-	var all []entry
+	number := int64(0)
+	emit := func(row []byte) error {
+		if number++; number < o.config.First {
+			return nil
+		}
+		return o.emit(row, int(number), batch.Insert)
+	}
 	if o.together {
 		o.load(slot)
-		all = o.few.views(nil)
+		for _, e := range o.few.views(nil) {
+			if err := emit(e.row); err != nil {
+				return err
+			}
+		}
 	} else {
-		all = o.top(slot, nil)
-	}
-	for i, e := range all {
-		if int64(i) < o.config.First-1 {
-			continue
+		o.cursor.Begin(o.ctx.State, slot, rows, nil)
+		for _, row, ok := o.cursor.Next(); ok && number < o.last; _, row, ok = o.cursor.Next() {
+			if err := emit(row); err != nil {
+				return err
+			}
 		}
-		if err := o.emit(e.row, i+1, batch.Insert); err != nil {
-			return err
-		}
-	}
-	o.ctx.State.Clear(slot, rows)
-	if !o.together {
 		o.ctx.State.Clear(slot, next)
 	}
+	o.ctx.State.Clear(slot, rows)
 	return nil
 }
 
@@ -341,14 +359,8 @@ func (o *Operator) EndOfInput(int) error {
 	if !o.config.AtEnd {
 		return nil
 	}
-	var all []state.Slot
-	for slot := range o.ctx.State.Keys() {
-		all = append(all, slot)
-	}
-	for _, slot := range all {
-		if err := o.finish(slot); err != nil {
-			return err
-		}
+	if err := state.Each(o.ctx.State, o.ctx.Clock, o.finish); err != nil {
+		return err
 	}
 	return o.flush()
 }

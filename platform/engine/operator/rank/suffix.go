@@ -19,7 +19,7 @@ type changeable struct {
 
 // changeable returns the selected rows that the listed rows can affect. Without a last rank, those are the rows from
 // the lowest listed sort key on. Their ranks follow from the size of the group, if that is cached.
-func (o *Operator) changeable(slot state.Slot, b *batch.Batch, listed []int32) (c changeable) {
+func (o *Operator) changeable(slot state.Slot, b *batch.Batch, listed []int32) (c changeable, err error) {
 	group, _ := o.ctx.State.Key(slot)
 	size, counted := o.sizes[string(group)]
 	for i := 0; counted && i < len(listed); i++ {
@@ -27,15 +27,18 @@ func (o *Operator) changeable(slot state.Slot, b *batch.Batch, listed []int32) (
 			c.after = append(c.after[:0], o.key...)
 		}
 	}
-	if c.rows = o.top(slot, c.after); counted {
+	if c.rows, err = o.top(slot, c.after); counted {
 		c.skipped = size - len(c.rows)
 	}
-	return c
+	return c, err
 }
 
 // emitChanges emits the difference between a range before the batch and now.
 func (o *Operator) emitChanges(slot state.Slot, before changeable) error {
-	now := o.top(slot, before.after)
+	now, err := o.top(slot, before.after)
+	if err != nil {
+		return err
+	}
 	if o.config.Last == 0 && o.config.TTLMs == 0 {
 		group, _ := o.ctx.State.Key(slot)
 		if size := before.skipped + len(now); size >= minCountedRows {

@@ -17,6 +17,8 @@ const (
 	minIndexGrowth = 1 << 16
 	// indexedRowBytes is the approximate memory of an indexed row.
 	indexedRowBytes = 80
+	// rowsPerBudgetCheck is how many rows are indexed between two checks of the memory budget.
+	rowsPerBudgetCheck = 4096
 )
 
 // tieIndex finds a row among many with the same sort key. It maps row hashes to the numbers that end the rows' keys,
@@ -91,13 +93,19 @@ func (o *Operator) retract(slot state.Slot) {
 	}
 }
 
+// buildIndex indexes the rows with the current sort key, unless the index would exceed the memory budget.
 func (o *Operator) buildIndex(slot state.Slot) {
-	x, n := tieIndex{}, 0
+	x, n, fits := tieIndex{}, 0, true
 	o.eachTie(slot, func(key, row []byte) bool {
 		x.add(key, row)
-		n++
-		return true
+		if n++; n%rowsPerBudgetCheck == 0 {
+			fits = int64(n)*indexedRowBytes <= o.ctx.Memory.SpillableLimit()-o.ctx.Memory.Used()
+		}
+		return fits
 	})
+	if !fits {
+		return
+	}
 	if o.ties.indexes == nil {
 		o.ties.indexes = map[string]tieIndex{}
 	}

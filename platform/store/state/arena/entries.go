@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"iter"
 	"math"
 
 	"github.com/tidwall/btree"
@@ -101,6 +100,9 @@ func (b *Backend) GetEntry(s state.Slot, id state.ID, key []byte) ([]byte, bool)
 	if *b.slots.cell(uint32(s), id) == 0 {
 		return nil, false
 	}
+	if c := b.Collection(s, id); c != nil {
+		return c.Get(key)
+	}
 	item, ok := b.findEntry(uint32(s), d, key)
 	if !ok || b.expired(d, entryHead, item.cell) {
 		return nil, false
@@ -126,6 +128,10 @@ func (b *Backend) PutEntry(s state.Slot, id state.ID, key, value []byte) error {
 	if len(key) > state.MaxEntryKeyBytes {
 		return fmt.Errorf("write an entry of state %s with a key of %d bytes: %w of %d; use a shorter key, such as a hash",
 			d.Name, len(key), state.ErrTooLarge, state.MaxEntryKeyBytes)
+	}
+	if c := b.Collection(s, id); c != nil {
+		c.Put(key, value)
+		return nil
 	}
 	head := b.entriesHead(uint32(s), id)
 	if !isBehind(head, key) { // or there is nothing to look for: so lists and mailboxes grow
@@ -162,7 +168,9 @@ func isBehind(head, key []byte) bool {
 // AppendEntry adds at the end of a list.
 func (b *Backend) AppendEntry(s state.Slot, id state.ID, value []byte) error {
 	var key [8]byte
-	if r := *b.slots.cell(uint32(s), id); r != 0 {
+	if c := b.Collection(s, id); c != nil {
+		binary.BigEndian.PutUint64(key[:], c.NextIndex())
+	} else if r := *b.slots.cell(uint32(s), id); r != 0 {
 		binary.BigEndian.PutUint64(key[:], binary.LittleEndian.Uint64(b.mem.cell(r)[8:]))
 	}
 	b.listKey = key
@@ -241,6 +249,10 @@ func (b *Backend) DeleteEntry(s state.Slot, id state.ID, key []byte) {
 	if *b.slots.cell(uint32(s), id) == 0 {
 		return
 	}
+	if c := b.Collection(s, id); c != nil {
+		c.Delete(key)
+		return
+	}
 	b.probed = key
 	if item, ok := b.states[id].entries.DeleteHint(entryItem{slot: uint32(s), cell: probeCell}, &b.states[id].hint); ok {
 		b.deletedEntry(id, item)
@@ -294,6 +306,10 @@ func (b *Backend) clearEntries(s uint32, id state.ID) {
 	if *p == 0 {
 		return
 	}
+	if c := b.Collection(state.Slot(s), id); c != nil {
+		c.Clear()
+		return
+	}
 	d := &b.states[id]
 	b.itemsOf(s, d)
 	b.changed(s).clear(id)
@@ -323,65 +339,4 @@ func (b *Backend) itemsOf(s uint32, d *stateOf) {
 		b.items = append(b.items, item)
 		return true
 	})
-}
-
-// pageScan is a ScanPage on its way. Its function is made once: one for each
-// scan would be an allocation for each.
-type pageScan struct {
-	each  func(entryItem) bool
-	slot  uint32
-	d     *stateOf
-	after []byte
-	left  int
-	page  []state.Element
-}
-
-// ScanPage appends entries in order of their keys.
-func (b *Backend) ScanPage(s state.Slot, id state.ID, after []byte, limit int, page []state.Element) []state.Element {
-	if limit <= 0 || *b.slots.cell(uint32(s), id) == 0 {
-		return page
-	}
-	p := &b.scan
-	p.slot, p.d, p.after, p.left, p.page = uint32(s), &b.states[id], after, limit, page
-	b.probed = after
-	p.d.entries.Ascend(entryItem{slot: p.slot, cell: probeCell}, p.each)
-	page, p.page, p.after = p.page, nil, nil
-	return page
-}
-
-func (b *Backend) toPage(item entryItem) bool {
-	p := &b.scan
-	if item.slot != p.slot {
-		return false
-	}
-	c := b.mem.cell(item.cell)
-	key := entryKey(c)
-	if b.expired(p.d, entryHead, item.cell) || p.after != nil && bytes.Equal(key, p.after) {
-		return true
-	}
-	p.page = append(p.page, state.Element{Key: key, Value: entryValue(c)})
-	p.left--
-	return p.left > 0
-}
-
-// Scan yields entries in order of their keys.
-func (b *Backend) Scan(s state.Slot, id state.ID, after []byte) iter.Seq2[[]byte, []byte] {
-	return func(yield func([]byte, []byte) bool) {
-		if *b.slots.cell(uint32(s), id) == 0 {
-			return
-		}
-		d := &b.states[id]
-		b.probed = after
-		d.entries.Ascend(entryItem{slot: uint32(s), cell: probeCell}, func(item entryItem) bool {
-			if item.slot != uint32(s) {
-				return false
-			}
-			c := b.mem.cell(item.cell)
-			key := entryKey(c)
-			if b.expired(d, entryHead, item.cell) || after != nil && bytes.Equal(key, after) {
-				return true
-			}
-			return yield(key, entryValue(c))
-		})
-	}
 }

@@ -30,6 +30,7 @@ const (
 	flagFresh     // made, and not yet filled from what is kept elsewhere
 	flagUsedLate  // asked for since the hand of the clock came by
 	flagUncounted // holds nothing and is kept only until that is known elsewhere
+	flagPinned    // must not be evicted
 )
 
 const (

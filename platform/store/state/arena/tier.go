@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// Tier is an arena that holds only the keys in use, each of them whole, for a
+// Tier is an arena that holds only the keys in use, each whole except for its collections, for a
 // backend that keeps the rest elsewhere: below. Its owner fills a slot that is
 // new from below before anyone looks at it, merges every generation into what
 // is below, and may then evict keys that have not changed since.
@@ -20,6 +20,8 @@ type tier struct {
 	fresh  []state.Slot // made since the last Fresh
 	merged uint32       // generations up to this one are below
 	hand   uint32       // of the clock: the slot to look at next
+
+	collections map[collectionID]Collection
 }
 
 // OpenTier makes an empty tier.
@@ -97,7 +99,7 @@ func (t Tier) Merged(generation uint32) {
 // UsedBytes is about how much memory is in use, of which Evict gives back.
 func (t Tier) UsedBytes() int64 {
 	keys := int64(t.slots.count) - int64(len(t.slots.free))
-	return t.mem.usedBytes + keys*(slotRecordBytes+int64(t.slots.extra)*4+indexBytesPerKey)
+	return t.mem.usedBytes + keys*(slotRecordBytes+int64(t.slots.extra)*4+indexBytesPerKey) + int64(len(t.tier.collections))*collectionBytes
 }
 
 // indexBytesPerKey: eight for an entry, of which three in five are in use.
@@ -144,7 +146,7 @@ func (t Tier) EvictNow(s state.Slot, going func(state.Slot)) bool {
 
 // mayGo: what is queued is looked at by dropEmpty, and goes by itself.
 func (t Tier) mayGo(rec *slotRecord) bool {
-	return rec.flags&(flagUsed|flagFresh|flagQueued) == flagUsed && rec.changed <= t.tier.merged
+	return rec.flags&(flagUsed|flagFresh|flagQueued|flagPinned) == flagUsed && rec.changed <= t.tier.merged
 }
 
 func (t Tier) evict(s uint32, rec *slotRecord) {
@@ -159,6 +161,7 @@ func (t Tier) evict(s uint32, rec *slotRecord) {
 			t.drop(*p)
 		} else {
 			t.evictEntries(s, d)
+			delete(t.tier.collections, collectionID{state.Slot(s), id})
 			t.mem.give(*p)
 		}
 		*p = 0

@@ -78,6 +78,14 @@ func (b *Backend) viewState(s state.Slot, id state.ID, after []byte, e state.Ent
 		e.Value = c[d.headBytes : d.headBytes+cellLength(c)]
 		return yield(e)
 	}
+	if c := b.Collection(s, id); c != nil {
+		for entry := range entriesOf(c, after) {
+			if e.Sub, e.Value, e.Expires = entry.Sub, entry.Value, entry.Expires; !yield(e) {
+				return false
+			}
+		}
+		return true
+	}
 	more := true
 	b.probed = after
 	d.entries.Ascend(entryItem{slot: uint32(s), cell: probeCell}, func(item entryItem) bool {

@@ -256,13 +256,11 @@ func (b *Backend) take(p piece) {
 	if b.loaded[p.number].Load() {
 		return
 	}
+	if p.oversized() {
+		b.stream(p.number)
+	}
 	for _, e := range p.entries {
-		if ttl := b.ttls[e.State]; ttl > 0 && e.Expires == 0 {
-			e.Expires = b.options.ClockMicros + ttl
-		}
-		if err := b.LoadLate(e); err != nil {
-			panic(state.Failure{Err: fmt.Errorf("restore operator %s: %w", b.options.Operator, err)})
-		}
+		b.checkLoad(b.loadEntry(e))
 	}
 	b.loaded[p.number].Store(true)
 	if err := failpoint.Hit(failpoint.PieceLoaded); err != nil {
@@ -272,6 +270,31 @@ func (b *Backend) take(p piece) {
 		b.cancel() // nothing is read any more
 		b.reader.Store(nil)
 		b.due = [2]dueQueue{}
+	}
+}
+
+// stream loads a piece while it is read. A retry loads the same entries again, which changes nothing.
+func (b *Backend) stream(number int) {
+	var failed error
+	err := b.read(number, number, func(_ int, e state.Entry) error {
+		if failed = b.loadEntry(e); failed != nil {
+			return errStopped
+		}
+		return nil
+	}, func() {})
+	b.checkLoad(cmp.Or(failed, err))
+}
+
+func (b *Backend) loadEntry(e state.Entry) error {
+	if ttl := b.ttls[e.State]; ttl > 0 && e.Expires == 0 {
+		e.Expires = b.options.ClockMicros + ttl
+	}
+	return b.LoadLate(e)
+}
+
+func (b *Backend) checkLoad(err error) {
+	if err != nil {
+		panic(state.Failure{Err: fmt.Errorf("restore operator %s: %w", b.options.Operator, err)})
 	}
 }
 

@@ -30,6 +30,10 @@ const (
 	fewPieces = 16
 	// slabBytes is how much room for keys and values is taken at once.
 	slabBytes = 64 << 10
+	// maxPieceBytes is the size above which a piece is not buffered. One key can have any number of entries.
+	maxPieceBytes = 2 << 20
+	// entryBytes is the memory of a buffered entry beyond its key and value.
+	entryBytes = 128
 )
 
 // Retries of a reading that fails: about a minute, then the attempt ends.
@@ -44,11 +48,19 @@ type piece struct {
 	number  int
 	entries []state.Entry
 	room    []byte // of the open slab
+	bytes   int    // of the entries that were added
 	err     error
 }
 
+// oversized reports whether the entries were discarded. The task then streams them into the backend.
+func (p *piece) oversized() bool { return p.bytes > maxPieceBytes }
+
 // add copies an entry, whose slices end with the visit.
 func (p *piece) add(e state.Entry) {
+	if p.bytes += len(e.Key) + len(e.Sub) + len(e.Value) + entryBytes; p.oversized() {
+		p.entries, p.room = nil, nil
+		return
+	}
 	e.Key = p.keep(e.Key)
 	if e.Sub != nil {
 		e.Sub = p.keep(e.Sub)
@@ -124,10 +136,15 @@ func (b *Backend) load(numbers []int) {
 // fetch reads one piece.
 func (b *Backend) fetch(number int) piece {
 	p := piece{number: number}
-	p.err = b.read(number, number, func(n int, e state.Entry) error {
-		p.add(e)
+	err := b.read(number, number, func(_ int, e state.Entry) error {
+		if p.add(e); p.oversized() {
+			return errStopped
+		}
 		return nil
-	}, func() { p.entries = p.entries[:0] })
+	}, func() { p = piece{number: number} })
+	if !p.oversized() {
+		p.err = err
+	}
 	return p
 }
 
@@ -148,7 +165,7 @@ func (b *Backend) read(from, to int, visit func(number int, e state.Entry) error
 			return nil
 		case b.ctx.Err() != nil:
 			return context.Cause(b.ctx)
-		case errors.Is(err, state.ErrDamaged):
+		case errors.Is(err, state.ErrDamaged), errors.Is(err, errStopped):
 			return err
 		case try >= maxTries:
 			return fmt.Errorf("failed after %d attempts: %w", try, err)
@@ -243,6 +260,7 @@ func (b *Backend) readUrgent(numbers []int) bool {
 	return true
 }
 
+// errStopped ends a read without a retry.
 var errStopped = errors.New("the restore was abandoned")
 
 // stretch reads neighbouring pieces and sends each when it is complete.

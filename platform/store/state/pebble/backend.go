@@ -40,6 +40,7 @@ type Backend struct {
 	timers   coldTimers
 	expiry   expiryWalk
 	lapsed   []state.Slot // expireCold's
+	paged    paging
 
 	misc    []miss // of the batch, in order of hashes
 	readers []reader
@@ -150,6 +151,7 @@ func (b *Backend) Advance(clockMicros int64) {
 		return
 	}
 	b.settle(noWait)
+	b.check(b.paged.reader.rest(b))
 	b.expireCold()
 	b.makeRoom()
 }
@@ -171,6 +173,7 @@ func (b *Backend) Stats() state.Stats {
 	st.Keys += b.cold.keys
 	st.Timers += b.cold.timers
 	st.StateBytes += b.cold.bytes
+	st.Expired += b.paged.expired
 	st.DiskBytes, st.Hits, st.Misses = b.disk.Load(), b.hits, b.misses
 	return st
 }
@@ -191,7 +194,7 @@ func (b *Backend) Close() error {
 	for i := range b.readers {
 		errs = append(errs, b.readers[i].close())
 	}
-	errs = append(errs, b.expiry.close())
+	errs = append(errs, b.expiry.close(), b.paged.reader.close())
 	for _, r := range b.runs {
 		r.release()
 	}

@@ -42,11 +42,7 @@ func (b *Backend) FreezeWith(last state.Frozen, obsolete func(state.Entry) bool)
 
 // Write merges entries into the LSM, bypassing the tier, and releases them. Only Lookup and Range can read them.
 func (b *Backend) Write(entries state.Frozen) {
-	m := merge{frozen: &generation{Frozen: entries}}
-	m.frozen.holds.Store(1)
-	b.unmerged++
-	b.merges <- m
-	b.settle(wait)
+	b.mergeNow(entries, nil)
 }
 
 // Lookup visits the entries in the LSM that have any of the hashes.

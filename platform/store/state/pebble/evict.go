@@ -1,6 +1,8 @@
 package pebble
 
 import (
+	"math"
+
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/arena"
 )
@@ -35,6 +37,7 @@ func (b *Backend) shrink(limit int64) {
 	if b.hot.Footprint() <= max(limit, b.usedBytes())/2*3+slackBytes {
 		return
 	}
+	b.spillCollections()
 	b.spill()
 	for b.unmerged > 0 {
 		b.settle(wait)
@@ -56,15 +59,26 @@ func (b *Backend) makeRoom() {
 	}
 	b.evict(limit, evictSlots+evictPerFilled*filled)
 	for b.usedBytes() > limit+limit/overShare {
-		if b.unmerged == 0 {
-			if b.hot.Changes() == 0 {
-				return // a few keys that are larger than all the memory
-			}
+		switch {
+		case b.unmerged > 0:
+		case b.hot.Changes() > 0:
 			b.spill()
+		case len(b.paged.changed) > 0:
+			b.spillCollections()
+		default:
+			b.evictAny(limit)
+			return
 		}
 		b.settle(wait)
 		b.hot.Advance(b.clock) // gives back what the generation held
-		b.evict(limit, 2*int(b.hot.Stats().Keys)+evictSlots)
+		b.evictAny(limit)
+	}
+}
+
+// evictAny is like evict, but also evicts keys that were used recently.
+func (b *Backend) evictAny(limit int64) {
+	for range 2 { // the first round clears the marks of recent use
+		b.evict(limit, math.MaxInt)
 	}
 }
 

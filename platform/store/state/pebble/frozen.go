@@ -87,12 +87,13 @@ func (r *run) entries(sc *schema, fail *error) iter.Seq[state.Entry] {
 // frozen is what changed between two barriers: runs, oldest first, and the
 // generation that the barrier ended.
 type frozen struct {
-	b        *Backend
-	whole    *pebble.Snapshot // of a backend that was loaded as changed: older than all
-	runs     []*run
-	last     *generation
-	obsolete func(state.Entry) bool // can be nil
-	released atomic.Bool
+	b           *Backend
+	whole       *pebble.Snapshot // of a backend that was loaded as changed: older than all
+	runs        []*run
+	collections collectionChanges
+	last        *generation
+	obsolete    func(state.Entry) bool // can be nil
+	released    atomic.Bool
 
 	mu  sync.Mutex
 	err error
@@ -109,7 +110,8 @@ func (b *Backend) Freeze() state.Frozen {
 	if b.dirtyBytes() > b.limit()/spillShare {
 		b.spill()
 	}
-	f := &frozen{b: b, whole: b.whole, runs: b.runs, last: b.freeze(2, nil)}
+	collections := b.freezeCollections()
+	f := &frozen{b: b, whole: b.whole, runs: b.runs, collections: collections, last: b.freeze(2, nil)}
 	if b.whole != nil {
 		b.holds.Add(1)
 	}
@@ -135,7 +137,7 @@ func (f *frozen) Release() {
 
 // Len counts what changed, more than once if it changed in several runs.
 func (f *frozen) Len() int {
-	n := f.last.Len() + len(f.runs)
+	n := f.last.Len() + len(f.runs) + f.collections.Len()
 	if f.whole != nil {
 		n++
 	}
@@ -151,7 +153,7 @@ func (f *frozen) Err() error {
 
 // Entries merges the runs and the generation.
 func (f *frozen) Entries() iter.Seq[state.Entry] {
-	if len(f.runs) == 0 && f.whole == nil {
+	if len(f.runs) == 0 && len(f.collections) == 0 && f.whole == nil {
 		return f.last.Entries()
 	}
 	return func(yield func(state.Entry) bool) {
@@ -163,7 +165,7 @@ func (f *frozen) Entries() iter.Seq[state.Entry] {
 		for i, r := range f.runs {
 			oldestFirst = append(oldestFirst, r.entries(&f.b.schema, &fails[i]))
 		}
-		mergeRuns(append(oldestFirst, f.last.Entries()), func(e state.Entry) bool {
+		mergeRuns(append(oldestFirst, f.collections.Entries(), f.last.Entries()), func(e state.Entry) bool {
 			// A source that fails ends: nothing of what follows may be taken for whole.
 			return errors.Join(fails...) == nil && (f.obsolete != nil && f.obsolete(e) || yield(e))
 		})

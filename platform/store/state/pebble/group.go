@@ -4,174 +4,121 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-// group is what there is of a hash while it is loaded: usually a few rows of one
-// key. It counts keys, timers and bytes before and after.
+// group counts the keys, timers and bytes of the hash that is being loaded. It merges the incoming rows with those in the
+// LSM, so its memory does not depend on the number of rows.
 type group struct {
-	hash   uint64
-	rows   []groupRow
-	stored int // the first rows, which are in the LSM
-	any    bool
-	bytes  []byte // of the rows' keys
-	at     row
+	hash    uint64
+	prefix  []byte // of the hash's rows; empty if no hash is being loaded
+	cleared []byte // prefix of the rows that the last deletion of a whole state removes
+	keys    []groupKey
+	at      row
 }
 
-type groupRow struct {
-	begin, end int // of its key in group.bytes
-	size       int // of sub and data
-	before     bool
-	after      bool
+// The indexes of a groupKey's fields.
+const (
+	beforeLoad = iota
+	afterLoad
+)
+
+type groupKey struct {
+	key     []byte
+	present [2]bool
+	first   [2][2]state.Timer // the earliest timer of each kind; its Kind is 0 if there is none
 }
 
-func (g *group) empty() bool { return !g.any }
-
-func (g *group) begin(hash uint64) {
-	g.hash, g.any, g.stored = hash, true, 0
-	g.rows, g.bytes = g.rows[:0], g.bytes[:0]
-}
-
-func (g *group) key(r *groupRow) []byte { return g.bytes[r.begin:r.end] }
-
-func (g *group) append(key []byte, r groupRow) {
-	r.begin = len(g.bytes)
-	g.bytes = append(g.bytes, key...)
-	r.end = len(g.bytes)
-	g.rows = append(g.rows, r)
-}
-
-// had adds a row that is in the LSM.
-func (g *group) had(b *Backend, key, value []byte) {
-	g.at.parse(key)
-	data, _ := b.value(g.at.rank, value)
-	g.append(key, groupRow{size: b.sizeOf(g.at.rank, g.at.sub, data), before: true, after: true})
-	g.stored++
-}
-
-// sizeOf is what a row is counted with; timers are counted as such.
-func (sc *schema) sizeOf(rank int, sub, data []byte) int {
-	if sc.states[rank].form == 0 {
-		return 0
-	}
-	return len(sub) + len(data)
-}
-
-// apply does what an entry does to the rows.
-func (g *group) apply(b *Backend, e *state.Entry, rank int, key []byte) {
-	clear := b.isClear(e, rank)
-	if clear {
-		key = key[:len(key)-1]
-	}
-	// Only rows of the LSM can match, because those of a run come in order.
-	found, exact := slices.BinarySearchFunc(g.rows[:g.stored], key, func(r groupRow, key []byte) int { return bytes.Compare(g.key(&r), key) })
-	for i := found; clear && i < g.stored && bytes.HasPrefix(g.key(&g.rows[i]), key); i++ {
-		g.rows[i].after = false
-	}
-	if !exact {
-		found = -1
-	}
-	switch {
-	case clear:
-	case found >= 0 && e.Tombstone:
-		g.rows[found].after = false
-	case e.Tombstone:
-	default:
-		if found >= 0 {
-			g.rows[found].after = false // another takes its place
-		}
-		g.append(key, groupRow{size: b.sizeOf(rank, e.Sub, e.Value), after: true})
-	}
-}
-
-// endGroup takes the difference to the disk's account.
-func (l *loader) endGroup() error {
+// count updates the sizes for an incoming entry, whose row is l.row.
+func (l *loader) count(e *state.Entry, rank int) error {
 	g := &l.group
-	if !g.any {
-		return nil
-	}
-	g.any = false
-	c := &l.b.cold
-	for i := range g.rows {
-		r := &g.rows[i]
-		g.at.parse(g.key(r))
-		timers := 0
-		if l.b.states[g.at.rank].form == 0 {
-			timers = 1
+	if len(g.prefix) == 0 || g.hash != e.Hash {
+		if err := l.endGroup(); err != nil {
+			return err
 		}
-		if r.before {
-			c.bytes -= int64(r.size)
-			c.timers -= timers
-		}
-		if r.after {
-			c.bytes += int64(r.size)
-			c.timers += timers
+		g.hash, g.prefix, g.cleared = e.Hash, appendPrefix(g.prefix, e.Hash), g.cleared[:0]
+		if l.iter.Valid() && bytes.Compare(l.iter.Key(), g.prefix) < 0 {
+			l.iter.SeekGE(g.prefix)
 		}
 	}
-	l.countKeys()
+	if err := l.countStored(l.row); err != nil {
+		return err
+	}
+	if l.b.isClear(e, rank) {
+		g.cleared = append(g.cleared[:0], l.row[:len(l.row)-1]...)
+	} else if !e.Tombstone {
+		l.countRow(afterLoad, rank, e.Key, e.Sub, e.Value)
+	}
 	return nil
 }
 
-// countKeys counts the keys of a group, and lists their earliest timers.
-func (l *loader) countKeys() {
+// countStored counts the hash's rows in the LSM up to a row that replaces its namesake, or all of them for nil.
+func (l *loader) countStored(upTo []byte) error {
 	g := &l.group
-	var seen [][]byte
-	for i := range g.rows {
-		g.at.parse(g.key(&g.rows[i]))
-		known := false
-		for _, k := range seen {
-			known = known || bytes.Equal(k, g.at.key)
+	for ; l.iter.Valid() && bytes.HasPrefix(l.iter.Key(), g.prefix); l.iter.Next() {
+		stored := l.iter.Key()
+		if upTo != nil && bytes.Compare(stored, upTo) > 0 {
+			break
 		}
-		if !known {
-			key := bytes.Clone(g.at.key)
-			seen = append(seen, key)
-			l.countKey(key)
+		g.at.parse(stored)
+		data, _ := l.b.value(g.at.rank, l.iter.Value())
+		l.countRow(beforeLoad, g.at.rank, g.at.key, g.at.sub, data)
+		if !bytes.Equal(stored, upTo) && (len(g.cleared) == 0 || !bytes.HasPrefix(stored, g.cleared)) {
+			l.countRow(afterLoad, g.at.rank, g.at.key, g.at.sub, data)
 		}
+	}
+	return l.iter.Error()
+}
+
+// countRow subtracts a row that exists before the load, or adds one that exists after it.
+func (l *loader) countRow(when, rank int, key, sub, data []byte) {
+	k, sign := l.group.keyOf(key), 2*when-1
+	k.present[when] = true
+	if l.b.states[rank].form != 0 {
+		l.b.cold.bytes += int64(sign * (len(sub) + len(data)))
+		return
+	}
+	l.b.cold.timers += sign
+	t, err := state.ParseTimerSub(sub)
+	l.b.check(err)
+	if first := &k.first[when][t.Kind-state.EventTime]; first.Kind == 0 { // timers arrive in order
+		*first = t
 	}
 }
 
-func (l *loader) countKey(key []byte) {
-	g := &l.group
-	var before, after bool
-	var first [2][2]*state.Timer // before and after, by kind
-	for i := range g.rows {
-		r := &g.rows[i]
-		g.at.parse(g.key(r))
-		if !bytes.Equal(g.at.key, key) {
-			continue
-		}
-		before, after = before || r.before, after || r.after
-		if l.b.states[g.at.rank].form != 0 {
-			continue
-		}
-		t, err := state.ParseTimerSub(g.at.sub)
-		l.b.check(err)
-		for when, is := range [2]bool{r.before, r.after} {
-			p := &first[when][t.Kind-state.EventTime]
-			if is && (*p == nil || earlier(t, **p)) {
-				*p = &t
+func (g *group) keyOf(key []byte) *groupKey {
+	i := slices.IndexFunc(g.keys, func(k groupKey) bool { return bytes.Equal(k.key, key) })
+	if i < 0 {
+		i = len(g.keys)
+		g.keys = slices.Grow(g.keys, 1)[:i+1]
+		g.keys[i] = groupKey{key: append(g.keys[i].key[:0], key...)}
+	}
+	return &g.keys[i]
+}
+
+// endGroup counts the keys of the hash, and indexes their earliest timers.
+func (l *loader) endGroup() error {
+	g, b := &l.group, l.b
+	if len(g.prefix) == 0 {
+		return nil
+	}
+	err := l.countStored(nil)
+	for i := range g.keys {
+		k := &g.keys[i]
+		for when, index := range [2]func(*pebble.DB, coldTimer){beforeLoad: b.timers.remove, afterLoad: b.timers.add} {
+			if sign := 2*when - 1; k.present[when] {
+				b.cold.keys += sign
+				b.cold.bytes += int64(sign * len(k.key))
+			}
+			for _, t := range k.first[when] {
+				if t.Kind != 0 {
+					index(b.db, coldTimer{t.Kind, t.Time, g.hash, t.Name, string(k.key)})
+				}
 			}
 		}
 	}
-	c := &l.b.cold
-	if before {
-		c.keys--
-		c.bytes -= int64(len(key))
-	}
-	if after {
-		c.keys++
-		c.bytes += int64(len(key))
-	}
-	for i := range first[0] {
-		if t := first[0][i]; t != nil {
-			l.b.timers.remove(l.b.db, coldTimer{t.Kind, t.Time, g.hash, t.Name, string(key)})
-		}
-		if t := first[1][i]; t != nil {
-			l.b.timers.add(l.b.db, coldTimer{t.Kind, t.Time, g.hash, t.Name, string(key)})
-		}
-	}
-}
-
-func earlier(x, y state.Timer) bool {
-	return x.Time < y.Time || x.Time == y.Time && x.Name < y.Name
+	g.prefix, g.keys = g.prefix[:0], g.keys[:0]
+	return err
 }

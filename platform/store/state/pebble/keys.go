@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"iter"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -59,10 +60,7 @@ func (b *Backend) coldKeys(s *pebble.Snapshot, from []byte) (slots []state.Slot,
 	}
 	var at row
 	var last []byte // of the row before: up to its part
-	for ok := it.First(); ok; ok = it.Next() {
-		if last != nil && bytes.HasPrefix(it.Key(), last) {
-			continue
-		}
+	for ok := it.First(); ok; ok = skipRows(it, last) {
 		at.parse(it.Key())
 		// A hash is not left halfway: rows of its keys stand between each other.
 		if len(slots) >= keysAtOnce && !bytes.HasPrefix(it.Key(), last[:prefixBytes]) {
@@ -77,6 +75,17 @@ func (b *Backend) coldKeys(s *pebble.Snapshot, from []byte) (slots []state.Slot,
 	return slots, next, errors.Join(it.Error(), it.Close())
 }
 
+// skipRows moves an iterator past the rows of one key and state, which have a prefix in common.
+func skipRows(it *pebble.Iterator, prefix []byte) bool {
+	const stepsPerSeek = 16
+	for range stepsPerSeek {
+		if ok := it.Next(); !ok || !bytes.HasPrefix(it.Key(), prefix) {
+			return ok
+		}
+	}
+	return it.SeekGE(append(slices.Clip(prefix), partEntry+1))
+}
+
 // expiryWalk goes round the rows on disk for ever, so that what nobody reads
 // goes away too when it has expired.
 type expiryWalk struct {
@@ -84,6 +93,8 @@ type expiryWalk struct {
 	left int // rows with this iterator
 	pace state.Pace
 	gone int // keys that left the tier since the last Advance
+	// seen and lastSeen count the rows of the current and the previous round. A key can have any number of rows.
+	seen, lastSeen int
 }
 
 // rowsPerIterator is how many rows are looked at with the same iterator, which
@@ -109,39 +120,56 @@ func (b *Backend) expireCold() {
 	w := &b.expiry
 	gone := w.gone
 	w.gone = 0
-	if b.cold.keys == 0 || b.shortestLife() == 0 {
+	if b.cold.keys == 0 && b.cold.bytes == 0 || b.shortestLife() == 0 {
 		return
 	}
 	if w.left <= 0 || w.iter == nil {
 		b.check(b.renewWalk())
 	}
 	var at row
+	var entries []expiredEntry
 	slots := b.lapsed[:0]
-	for left := w.pace.Steps(b.clock, b.shortestLife(), b.cold.keys, gone); left > 0; left-- {
-		if len(slots) >= max(lapsedAtOnce, 2*gone) {
+	rows := max(b.cold.keys, w.seen, w.lastSeen, lapsedAtOnce)
+	for left := w.pace.Steps(b.clock, b.shortestLife(), rows, gone); left > 0; left-- {
+		if len(slots)+len(entries) >= max(lapsedAtOnce, 2*gone) {
 			w.pace.PutBack(left)
 			break
 		}
 		w.left--
 		if !w.iter.Valid() {
 			b.check(w.iter.Error())
-			w.left = 0
+			w.left, w.seen, w.lastSeen = 0, 0, w.seen
 			break
 		}
+		w.seen++
 		at.parse(w.iter.Key())
-		if _, expires := b.value(at.rank, w.iter.Value()); expires != 0 && expires <= b.clock && !b.hot.Has(at.key, at.hash) {
-			slots = append(slots, b.hot.Slot(at.key, at.hash))
+		if _, expires := b.value(at.rank, w.iter.Value()); expires != 0 && expires <= b.clock {
+			if !b.hot.Has(at.key, at.hash) {
+				slots = append(slots, b.hot.Slot(at.key, at.hash))
+			}
+			if d := &b.states[at.rank]; d.paged {
+				entries = append(entries, expiredEntry{b.hot.Slot(at.key, at.hash), d.id, bytes.Clone(at.sub)})
+			}
 		}
 		w.iter.Next()
 	}
 	b.lapsed = slots
-	if len(slots) == 0 {
-		return
-	}
 	b.fill()
 	for _, s := range slots {
 		b.hot.ExpireSlot(s)
 	}
+	for _, e := range entries {
+		if c, ok := b.hot.Collection(e.slot, e.id).(*collection); ok {
+			c.expire(e.key)
+		}
+	}
+}
+
+// expiredEntry is an entry that was found expired on disk, and may belong to a collection.
+type expiredEntry struct {
+	slot state.Slot
+	id   state.ID
+	key  []byte
 }
 
 // renewWalk goes on from where the last iterator stood.

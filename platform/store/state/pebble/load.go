@@ -27,7 +27,6 @@ type loader struct {
 	batch batchWriter // at first
 	files *files      // once it is large
 	bytes int
-	wrote uint64 // the hash written last
 }
 
 // Load brings in an entry of a segment: in the order of segments it is quickest.
@@ -105,7 +104,10 @@ func (b *Backend) loadRow(e *state.Entry, rank int) error {
 		return b.loadRow(e, rank)
 	}
 	l.last = append(l.last[:0], l.row...)
-	return l.add(e, rank)
+	if err := l.count(e, rank); err != nil {
+		return err
+	}
+	return l.write(e, rank)
 }
 
 func newLoader(b *Backend) (*loader, error) {
@@ -117,42 +119,14 @@ func newLoader(b *Backend) (*loader, error) {
 	return &loader{b: b, iter: it, batch: batchWriter{b: b, clears: clearing{db: b.db}}}, nil
 }
 
-// add counts a row and writes it.
-func (l *loader) add(e *state.Entry, rank int) error {
-	if l.group.hash != e.Hash || l.group.empty() {
-		if err := l.endGroup(); err != nil {
-			return err
-		}
-		l.group.begin(e.Hash)
-		if err := l.meet(e.Hash); err != nil {
-			return err
-		}
-	}
-	l.group.apply(l.b, e, rank, l.row)
-	return l.write(e, rank)
-}
-
-// meet gathers the rows that are there of a hash.
-func (l *loader) meet(hash uint64) error {
-	prefix := appendPrefix(nil, hash)
-	if l.iter.Valid() && bytes.Compare(l.iter.Key(), prefix) < 0 {
-		l.iter.SeekGE(prefix)
-	}
-	for ; l.iter.Valid() && bytes.HasPrefix(l.iter.Key(), prefix); l.iter.Next() {
-		l.group.had(l.b, l.iter.Key(), l.iter.Value())
-	}
-	return l.iter.Error()
-}
-
 // write writes a row to the batch, and from some size on to files.
 func (l *loader) write(e *state.Entry, rank int) error {
-	if l.files == nil && l.bytes > ingestLoadBytes && e.Hash != l.wrote {
+	if l.files == nil && l.bytes > ingestLoadBytes {
 		if err := l.batch.finish(); err != nil {
 			return err
 		}
 		l.files = l.b.newFiles(nil)
 	}
-	l.wrote = e.Hash
 	l.bytes += len(l.row) + len(e.Value)
 	if l.files != nil {
 		return l.files.add(e, rank)

@@ -2,15 +2,19 @@ package pebble
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 )
 
+// errManyRows reports that a hash may have a collection that stays on disk.
+var errManyRows = errors.New("too many rows")
+
 // rowsOf finds the rows of a hash in tables, newest first. One is enough if a key has
 // no more than one row, and it is of the key that is wanted; else wanted is nil.
 func (r *reader) rowsOf(t *tables, miss int, hash uint64, wanted []byte) error {
-	first, from := len(r.found), 0
+	first, from, maxBytes := len(r.found), 0, len(r.bytes)+r.pagedBytes
 	r.prefix = appendPrefix(r.prefix[:0], hash)
 	levels := t.levels
 	if !t.upper.mayHave(hash) {
@@ -23,7 +27,7 @@ func (r *reader) rowsOf(t *tables, miss int, hash uint64, wanted []byte) error {
 			if !l.files[j].mayHold(r.prefix) {
 				continue
 			}
-			if err := r.rowsIn(l.files[j], miss, hash); err != nil {
+			if err := r.rowsIn(l.files[j], miss, hash, maxBytes); err != nil {
 				return err
 			}
 		}
@@ -40,7 +44,7 @@ func (r *reader) rowsOf(t *tables, miss int, hash uint64, wanted []byte) error {
 }
 
 // rowsIn appends the rows of a hash that a table has.
-func (r *reader) rowsIn(t *table, miss int, hash uint64) error {
+func (r *reader) rowsIn(t *table, miss int, hash uint64, maxBytes int) error {
 	for i := t.blockOf(hash); i < len(t.ends); i++ {
 		data, err := t.readBlock(&r.block, i)
 		if err != nil {
@@ -51,7 +55,9 @@ func (r *reader) rowsIn(t *table, miss int, hash uint64) error {
 			case at > hash || r.rows.key[0] != tagRow:
 				return nil
 			case at == hash:
-				r.add(miss, r.rows.key, r.rows.value, r.rows.kind)
+				if r.add(miss, r.rows.key, r.rows.value, r.rows.kind); len(r.bytes) > maxBytes {
+					return errManyRows
+				}
 			}
 		}
 		if t.ends[i] > hash {

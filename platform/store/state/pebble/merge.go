@@ -56,12 +56,25 @@ func (b *Backend) freeze(holds int32, r *run) *generation {
 	m := merge{number: b.hot.Generation(), run: r}
 	m.frozen = &generation{Frozen: b.hot.Freeze()}
 	m.frozen.holds.Store(holds)
+	b.send(m)
+	return m.frozen
+}
+
+// mergeNow merges entries that are not in the tier into the LSM, and into r unless it is nil. It waits for all merges.
+func (b *Backend) mergeNow(entries state.Frozen, r *run) {
+	m := merge{number: b.hot.Generation() - 1, frozen: &generation{Frozen: entries}, run: r}
+	m.frozen.holds.Store(1)
+	for b.send(m); b.unmerged > 0; {
+		b.settle(wait)
+	}
+}
+
+func (b *Backend) send(m merge) {
 	for b.unmerged >= maxUnmerged {
 		b.settle(wait)
 	}
 	b.unmerged++
 	b.merges <- m
-	return m.frozen
 }
 
 type patience uint8
@@ -178,13 +191,27 @@ type batchWriter struct {
 	key, value []byte
 }
 
-func (w *batchWriter) remove(key []byte) error { return w.batch.Delete(key, nil) }
+func (w *batchWriter) remove(key []byte) error {
+	return w.commitIfFull(w.open().Delete(key, nil))
+}
 
-func (w *batchWriter) add(e *state.Entry, rank int) error {
-	w.key = w.b.appendRow(w.key[:0], e, rank)
+func (w *batchWriter) open() *pebble.Batch {
 	if w.batch == nil {
 		w.batch = w.b.db.NewBatchWithSize(64 << 10)
 	}
+	return w.batch
+}
+
+// commitIfFull takes the result of a write to the batch.
+func (w *batchWriter) commitIfFull(err error) error {
+	if err != nil || w.batch.Len() < batchBytes {
+		return err
+	}
+	return w.commit()
+}
+
+func (w *batchWriter) add(e *state.Entry, rank int) error {
+	w.key = w.b.appendRow(w.key[:0], e, rank)
 	if err := w.clears.upTo(w.key, w.remove); err != nil {
 		return err
 	}
@@ -196,10 +223,7 @@ func (w *batchWriter) add(e *state.Entry, rank int) error {
 	}
 	w.b.sees(rank)
 	w.value = w.b.appendValue(w.value[:0], e, rank)
-	if err := w.batch.Set(w.key, w.value, nil); err != nil || w.batch.Len() < batchBytes {
-		return err
-	}
-	return w.commit()
+	return w.commitIfFull(w.open().Set(w.key, w.value, nil))
 }
 
 func (w *batchWriter) commit() error {
@@ -240,7 +264,6 @@ type files struct {
 	paths      []string
 	w          *sstable.Writer
 	bytes      int
-	hash       uint64
 	key, value []byte
 	clears     clearing
 }
@@ -268,9 +291,6 @@ func (f *files) add(e *state.Entry, rank int) error {
 	if err := f.clears.upTo(f.key, f.remove); err != nil {
 		return err
 	}
-	if err := f.room(e.Hash); err != nil {
-		return err
-	}
 	switch {
 	case f.b.isClear(e, rank):
 		if err := f.clears.begin(f.key); err != nil || f.run == nil {
@@ -285,17 +305,23 @@ func (f *files) add(e *state.Entry, rank int) error {
 	return f.set(f.key, f.value)
 }
 
-func (f *files) remove(key []byte) error { return f.w.Delete(key) }
+func (f *files) remove(key []byte) error {
+	if err := f.reserve(len(key)); err != nil {
+		return err
+	}
+	return f.w.Delete(key)
+}
 
 func (f *files) set(key, value []byte) error {
-	f.bytes += len(key) + len(value)
+	if err := f.reserve(len(key) + len(value)); err != nil {
+		return err
+	}
 	return f.w.Set(key, value)
 }
 
-// room begins a file; within a hash there is no other.
-func (f *files) room(hash uint64) error {
-	if f.w != nil && (f.bytes < spillFileBytes || hash == f.hash) {
-		f.hash = hash
+// reserve counts a row, and starts a new file for it if the current one is full.
+func (f *files) reserve(size int) error {
+	if f.bytes += size; f.w != nil && f.bytes <= spillFileBytes {
 		return nil
 	}
 	if err := f.closeFile(); err != nil {
@@ -312,7 +338,7 @@ func (f *files) room(hash uint64) error {
 		return err
 	}
 	f.paths = append(f.paths, path)
-	f.hash, f.bytes = hash, 0
+	f.bytes = size
 	f.w = sstable.NewWriter(objstorageprovider.NewFileWritable(vfs.NewSyncingFile(file, vfs.SyncingFileOptions{NoSyncOnClose: true, BytesPerSync: writtenBytes})),
 		f.b.options.MakeWriterOptions(0, f.b.db.TableFormat()))
 	return nil

@@ -39,7 +39,9 @@ func TestPebble(t *testing.T) {
 	for name, bytes := range map[string]int64{"everything in memory": 64 << 20, "some in memory": 16 << 10, "hardly anything in memory": 1} {
 		t.Run(name, func(t *testing.T) {
 			s := testStore(t, bytes)
-			statetest.Run(t, func(t *testing.T, opts state.Options) state.Backend { return open(t, s, opts) })
+			openIn := func(t *testing.T, opts state.Options) state.Backend { return open(t, s, opts) }
+			statetest.RunCases(t, openIn)
+			statetest.RunHistories(t, openIn, 2) // one for each hash function
 		})
 	}
 }

@@ -27,24 +27,26 @@ type miss struct {
 
 // reader reads a part of a batch's misses, from tables if they say all.
 type reader struct {
-	db     *pebble.DB
-	iter   *pebble.Iterator
-	epoch  uint64 // of the iterator
-	tables *tables
-	misses []miss
-	prefix []byte
-	block  []byte
-	rows   blockRows
-	row    row
-	bytes  []byte // of found
-	found  []found
-	err    error
+	db         *pebble.DB
+	iter       *pebble.Iterator
+	epoch      uint64 // of the iterator
+	tables     *tables
+	misses     []miss
+	prefix     []byte
+	block      []byte
+	rows       blockRows
+	row        row
+	bytes      []byte // of found
+	found      []found
+	pagedBytes int // see Backend.pagedBytes
+	err        error
 }
 
 // found is a row: its key and value lie one behind the other in reader.bytes.
 type found struct {
 	miss            uint32
 	gone            bool // a deletion
+	paged           bool // the first row of a collection that stays on disk, in place of all its rows
 	key, value, end uint32
 }
 
@@ -94,7 +96,11 @@ func (r *reader) read(b *Backend) {
 			if alone := i+1 == len(r.misses) || r.misses[i+1].hash != m.hash; alone && b.hasOneRow() {
 				wanted, _ = b.hot.Key(m.slot)
 			}
-			r.err = r.rowsOf(r.tables, i, m.hash, wanted)
+			rows, size := len(r.found), len(r.bytes)
+			if r.err = r.rowsOf(r.tables, i, m.hash, wanted); errors.Is(r.err, errManyRows) {
+				r.found, r.bytes = r.found[:rows], r.bytes[:size]
+				r.err = r.seek(b, i)
+			}
 		}
 		if r.err != nil {
 			return
@@ -108,12 +114,32 @@ func (r *reader) seek(b *Backend, miss int) error {
 		return err
 	}
 	r.prefix = appendPrefix(r.prefix[:0], r.misses[miss].hash)
-	for ok := r.iter.SeekPrefixGE(r.prefix); ok; ok = r.iter.Next() {
+	first := -1 // in r.found, of the collection that is being read
+	var collection []byte
+	for ok := r.iter.SeekPrefixGE(r.prefix); ok; {
 		value, err := r.iter.ValueAndErr()
 		if err != nil {
 			return err
 		}
-		r.add(miss, r.iter.Key(), value, pebble.InternalKeyKindSet)
+		key := r.iter.Key()
+		r.add(miss, key, value, pebble.InternalKeyKindSet)
+		if !b.states[key[rankAt]].paged {
+			ok = r.iter.Next()
+			continue
+		}
+		if first < 0 || !bytes.HasPrefix(key, collection) {
+			r.row.parse(key)
+			first, collection = len(r.found)-1, append(collection[:0], key[:len(key)-len(r.row.sub)]...)
+		}
+		f := &r.found[first]
+		if len(r.bytes)-int(f.key) <= r.pagedBytes {
+			ok = r.iter.Next()
+			continue
+		}
+		f.paged, f.end = true, f.value
+		r.found, r.bytes, first = r.found[:first+1], r.bytes[:f.end], -1
+		collection[len(collection)-1]++
+		ok = r.iter.SeekPrefixGE(collection)
 	}
 	return r.iter.Error()
 }
@@ -168,10 +194,10 @@ func (b *Backend) readMisses() {
 		}
 		b.readers[i].misses, rest = rest[:part], rest[part:]
 	}
-	t := b.tablesNow()
+	t, pagedBytes := b.tablesNow(), b.pagedBytes(len(b.misc))
 	var beside sync.WaitGroup
 	for i := range n {
-		b.readers[i].tables, b.readers[i].err = t, nil
+		b.readers[i].tables, b.readers[i].pagedBytes, b.readers[i].err = t, pagedBytes, nil
 		if i > 0 {
 			beside.Go(func() { b.readers[i].read(b) })
 		}
@@ -199,7 +225,11 @@ func (b *Backend) take(r *reader) {
 		if known, _ := b.hot.Key(s); !bytes.Equal(known, r.row.key) {
 			s = b.hot.Slot(r.row.key, m.hash)
 		}
-		if b.hot.IsFresh(s) {
+		switch {
+		case !b.hot.IsFresh(s):
+		case f.paged:
+			b.attach(s, r.row.rank)
+		default:
 			b.bring(s, r.row.rank, r.row.sub, r.bytes[f.value:f.end])
 		}
 	}

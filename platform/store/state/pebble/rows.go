@@ -45,14 +45,17 @@ type rank struct {
 	id        state.ID
 	form      state.Form // 0: timers
 	ttlMicros int64
+	// renewedOnRead is true if reading restarts the time to live.
+	renewedOnRead bool
+	paged         bool
 }
 
 func newSchema(descriptors []state.Descriptor) schema {
 	sc := schema{ranks: make([]uint8, len(descriptors)), states: []rank{{name: state.TimerState}}}
 	for i, d := range descriptors {
-		r := rank{name: d.Name, id: state.ID(i), form: d.Form}
+		r := rank{name: d.Name, id: state.ID(i), form: d.Form, paged: d.Paged && d.Form == state.Entries}
 		if d.TTLOn != state.TTLNever {
-			r.ttlMicros = d.TTLMs * 1000
+			r.ttlMicros, r.renewedOnRead = d.TTLMs*1000, d.TTLMs > 0 && d.TTLOn == state.TTLOnReadWrite
 		}
 		sc.states = append(sc.states, r)
 	}

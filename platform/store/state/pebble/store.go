@@ -18,8 +18,9 @@
 // The LSM has no log and is never synced. It is a cache of one attempt, deleted
 // on opening: what lasts are the checkpoint's segments.
 //
-// A key is the unit of residence: one with more entries or timers than fit into
-// memory is not for this backend.
+// Large collections. If a key has many entries in a state that is declared as Paged,
+// they stay in the LSM when the key is read into the tier; see collection. The values
+// and timers of a key, and its entries in other states, must fit in memory.
 //
 // It must not know tasks, barriers' alignment, or where segments are kept.
 package pebble
@@ -29,7 +30,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -70,28 +70,28 @@ const (
 
 // Store is what the backends of a process share: a folder and its memory.
 type Store struct {
-	dir     string
-	log     *slog.Logger
-	most    int64 // backends
-	tiers   int64 // bytes
-	least   int64 // bytes of a tier
-	filters int64 // bytes
-	ingest  int   // ingestChanges
-	gather  int   // l0Threshold
-	cache   *pebble.Cache
-	files   *pebble.FileCache
-	on      vfs.FS
-	open    atomic.Int64
-	account *memory.Account
-	caches  int64 // bytes
+	dir      string
+	log      *slog.Logger
+	most     int64 // backends
+	tiers    int64 // bytes
+	least    int64 // bytes of a tier
+	filters  int64 // bytes
+	ingest   int   // ingestChanges
+	gather   int   // l0Threshold
+	minPaged int64 // minPagedBytes
+	cache    *pebble.Cache
+	files    *pebble.FileCache
+	on       vfs.FS
+	open     atomic.Int64
+	account  *memory.Account
+	caches   int64 // bytes
 
 	removing sync.WaitGroup // folders of closed backends
 
-	mu   sync.Mutex
-	next int // number of the next folder
+	mu sync.Mutex
 }
 
-// OpenStore makes an empty store, and deletes what was left by a former process.
+// OpenStore creates an empty store, and deletes the files of a previous process in the background.
 func OpenStore(o StoreOptions) (*Store, error) {
 	if o.MemoryBytes == 0 {
 		o.MemoryBytes = DefaultMemoryBytes
@@ -102,18 +102,23 @@ func OpenStore(o StoreOptions) (*Store, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	if err := os.RemoveAll(o.Dir); err != nil {
-		return nil, fmt.Errorf("clear the state cache: %w", err)
-	}
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("create the state cache: %w", err)
 	}
+	leftovers, err := os.ReadDir(o.Dir)
+	if err != nil {
+		return nil, fmt.Errorf("clear the state cache: %w", err)
+	}
 	cacheBytes, tableBytes := o.MemoryBytes/cacheShare, o.MemoryBytes/tableShare
-	return &Store{
+	s := &Store{
 		dir: o.Dir, log: o.Log, most: o.MemoryBytes / MinBackendBytes, tiers: o.MemoryBytes - heapPerByte*(cacheBytes+tableBytes), filters: tableBytes / 2, least: minTierBytes, ingest: ingestChanges, gather: l0Threshold,
 		cache: pebble.NewCache(cacheBytes), files: pebble.NewFileCache(fileCacheShards, maxOpenFiles), on: vfs.Default,
-		account: o.Account, caches: heapPerByte * (cacheBytes + tableBytes),
-	}, nil
+		minPaged: minPagedBytes, account: o.Account, caches: heapPerByte * (cacheBytes + tableBytes),
+	}
+	for _, entry := range leftovers {
+		s.remove(filepath.Join(o.Dir, entry.Name()))
+	}
+	return s, nil
 }
 
 // admit counts a backend in, unless there is no memory for it.
@@ -141,13 +146,7 @@ func (s *Store) leave() {
 }
 
 // folder makes a folder for a backend.
-func (s *Store) folder() (string, error) {
-	s.mu.Lock()
-	s.next++
-	dir := filepath.Join(s.dir, strconv.Itoa(s.next))
-	s.mu.Unlock()
-	return dir, os.Mkdir(dir, 0o755)
-}
+func (s *Store) folder() (string, error) { return os.MkdirTemp(s.dir, "") }
 
 // Share returns the memory of one tier.
 func (s *Store) Share() int64 {

@@ -73,10 +73,7 @@ func (b *Backend) keysFrom(hash uint64) (keys []walked, next state.Place, err er
 	var at row
 	var last []byte // of the row before: up to its part
 	first := 0      // of the keys with the same hash
-	for ok := it.First(); ok; ok = it.Next() {
-		if last != nil && bytes.HasPrefix(it.Key(), last) {
-			continue
-		}
+	for ok := it.First(); ok; ok = skipRows(it, last) {
 		at.parse(it.Key())
 		// A hash is not left halfway: rows of its keys stand between each other.
 		if len(keys) >= keysAtOnce && !bytes.HasPrefix(it.Key(), last[:prefixBytes]) {

@@ -27,11 +27,12 @@ const lengthBytes = 4
 
 // appended is what such a join has beside the other one.
 type appended struct {
-	table  keytable.Table
-	others [2][][]byte // rows of a key, by side: views on the state
-	chunk  []byte      // the rows of a key in a batch
-	ends   []int       // of its entries
-	kept   []int32     // the rows themselves
+	table   keytable.Table
+	cursors [sides]state.Cursor
+	pages   [sides][][]byte // views of stored rows
+	chunk   []byte          // the rows of a key in a batch
+	ends    []int           // of its entries
+	kept    []int32         // the rows themselves
 }
 
 // takeAppended joins the rows of a batch, whose slots are found, key by key.
@@ -95,35 +96,45 @@ func (o *Operator) packAll(own *side, b *batch.Batch, rows []int32) ([]int32, er
 
 // meetAll makes the pairs of rows of a key with what the other side has.
 func (o *Operator) meetAll(input int, slot state.Slot, b *batch.Batch, rows []int32) error {
-	others := &o.appended.others[1-input]
-	if *others = o.rowsOf(slot, 1-input, (*others)[:0]); len(*others) == 0 {
-		return nil
-	}
-	for _, row := range rows {
-		for _, with := range *others {
-			if err := o.meet(input, b.Columns, int(row), with); err != nil {
-				return err
+	return o.eachPage(slot, 1-input, func(others [][]byte) error {
+		for _, row := range rows {
+			for _, with := range others {
+				if err := o.meet(input, b.Columns, int(row), with); err != nil {
+					return err
+				}
 			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 func tooLong(n int) string {
 	return fmt.Sprintf("the row has %d bytes, and the limit for a join is %d: select fewer columns", n, state.MaxValueBytes-headBytes)
 }
 
-// rowsOf appends views of the rows that a side has of a key.
-func (o *Operator) rowsOf(slot state.Slot, side int, out [][]byte) [][]byte {
-	o.cursor.Begin(o.ctx.State, slot, state.ID(side), nil)
-	for _, chunk, ok := o.cursor.Next(); ok; _, chunk, ok = o.cursor.Next() {
-		for len(chunk) >= lengthBytes {
-			end := lengthBytes + int(binary.LittleEndian.Uint32(chunk))
-			out = append(out, chunk[lengthBytes:end])
-			chunk = chunk[end:]
+// eachPage visits views of the rows that a side has of a key, about pageBytes at a time.
+func (o *Operator) eachPage(slot state.Slot, side int, visit func(rows [][]byte) error) error {
+	cursor, page := &o.appended.cursors[side], &o.appended.pages[side]
+	cursor.Begin(o.ctx.State, slot, state.ID(side), nil)
+	for more := true; more; {
+		*page = (*page)[:0]
+		for size := 0; more && size < pageBytes; {
+			var chunk []byte
+			_, chunk, more = cursor.Next()
+			for size += len(chunk); len(chunk) >= lengthBytes; {
+				end := lengthBytes + int(binary.LittleEndian.Uint32(chunk))
+				*page = append(*page, chunk[lengthBytes:end])
+				chunk = chunk[end:]
+			}
+		}
+		if len(*page) == 0 {
+			break
+		}
+		if err := visit(*page); err != nil {
+			return err
 		}
 	}
-	return out
+	return nil
 }
 
 // meet makes a pair of a row at hand and one that was kept.
@@ -168,15 +179,21 @@ func (o *Operator) flushPairs() error {
 
 // closeAppended joins all rows of a window that has ended, and forgets them.
 func (o *Operator) closeAppended(slot state.Slot) error {
-	a := &o.appended
-	for i := range a.others {
-		if a.others[i] = o.rowsOf(slot, i, a.others[i][:0]); len(a.others[i]) == 0 {
-			a.others[0] = a.others[0][:0] // nothing meets, and what the other side has need not be read
-			break
-		}
+	err := o.eachPage(slot, 0, func(left [][]byte) error {
+		return o.eachPage(slot, 1, func(right [][]byte) error { return o.pairAll(left, right) })
+	})
+	if err != nil {
+		return err
 	}
-	for _, l := range a.others[0] {
-		for _, r := range a.others[1] {
+	for i := range o.sides {
+		o.ctx.State.Clear(slot, o.sides[i].id)
+	}
+	return nil
+}
+
+func (o *Operator) pairAll(left, right [][]byte) error {
+	for _, l := range left {
+		for _, r := range right {
 			if err := o.pair(o.out, l, r); err != nil {
 				return err
 			}
@@ -184,9 +201,6 @@ func (o *Operator) closeAppended(slot state.Slot) error {
 				return err
 			}
 		}
-	}
-	for i := range o.sides {
-		o.ctx.State.Clear(slot, o.sides[i].id)
 	}
 	return nil
 }

@@ -11,11 +11,11 @@ func (o *Operator) remainsPresent(own *side, slot state.Slot, sign int64) bool {
 // keepDuplicate changes the count of a right row without affecting any result; see Config.DistinctPartners. The row's
 // own number of matches is required only with a TTL; see neverPaired.
 func (o *Operator) keepDuplicate(own *side, slot state.Slot, sign int64) error {
-	o.found = o.found[:0]
+	matches := int64(0)
 	if o.config.TTLMs != [sides]int64{} {
-		if err := o.partners(1, slot, own.row); err != nil {
+		if err := o.eachPartner(1, slot, own.row, func(*stored) error { matches++; return nil }); err != nil {
 			return err
 		}
 	}
-	return o.keep(own, slot, sign, int64(len(o.found)))
+	return o.keep(own, slot, sign, matches)
 }

@@ -3,10 +3,8 @@
 package equijoin
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
@@ -25,8 +23,7 @@ type Operator struct {
 
 	slots  []state.Slot
 	out    *batch.Builder
-	found  []stored
-	cursor state.Cursor
+	pagers [sides]pager
 
 	appends  bool // see appended
 	appended appended
@@ -148,15 +145,11 @@ func (o *Operator) keep(own *side, slot state.Slot, sign, matches int64) error {
 // match joins the row at hand with the rows of the other side, and gives how many there are.
 func (o *Operator) match(input int, slot state.Slot, sign int64, expired bool) (int64, error) {
 	other := 1 - input
-	if err := o.partners(input, slot, o.sides[input].row); err != nil {
-		return 0, err
-	}
 	matches := int64(0)
 	turns := o.config.counts(other) // rows of the other side come or go by their first partner
-	for i := range o.found {
-		e := &o.found[i]
+	err := o.eachPartner(input, slot, o.sides[input].row, func(e *stored) error {
 		if expired && o.config.neverPaired(input, e) {
-			continue
+			return nil
 		}
 		if o.config.DistinctPartners {
 			matches += min(e.count, 1)
@@ -165,11 +158,11 @@ func (o *Operator) match(input int, slot state.Slot, sign int64, expired bool) (
 		}
 		if turns {
 			if err := o.turn(other, slot, e, sign); err != nil {
-				return 0, err
+				return err
 			}
 		}
 		if o.config.leftOnly() {
-			continue
+			return nil
 		}
 		l, r := o.sides[input].row, e.row
 		if input == 1 {
@@ -177,11 +170,12 @@ func (o *Operator) match(input int, slot state.Slot, sign int64, expired bool) (
 		}
 		for range max(e.count, -e.count) {
 			if err := o.emit(l, r, sign*signOf(e.count)); err != nil {
-				return 0, err
+				return err
 			}
 		}
-	}
-	return matches, nil
+		return nil
+	})
+	return matches, err
 }
 
 func signOf(n int64) int64 {
@@ -216,18 +210,11 @@ func (o *Operator) turn(other int, slot state.Slot, e *stored, sign int64) error
 	return nil
 }
 
-// partners finds the rows of the other side that match a row: copies, since what
-// follows writes.
-func (o *Operator) partners(input int, slot state.Slot, row []byte) error {
-	o.found = o.found[:0]
-	other := o.sides[1-input]
-	o.cursor.Begin(o.ctx.State, slot, other.id, nil)
-	for key, value, ok := o.cursor.Next(); ok; key, value, ok = o.cursor.Next() {
-		o.found = append(o.found, read(bytes.Clone(key), bytes.Clone(value)))
-	}
-	var err error
-	o.found, err = o.holding(input, row, o.found)
-	return err
+// eachPartner visits the rows of the other side that match a row.
+func (o *Operator) eachPartner(input int, slot state.Slot, row []byte, visit func(*stored) error) error {
+	p := &o.pagers[1-input]
+	p.begin(o.ctx.State, slot, o.sides[1-input].id, nil)
+	return o.eachMatch(p, input, row, visit)
 }
 
 // alone gives a row without a partner.
@@ -272,87 +259,6 @@ func (o *Operator) Watermark(input int, w element.Watermark) error {
 		return o.clock.Advance(o.ctx, input, w, o.closeAppended, o.flushPairs)
 	}
 	return o.clock.Advance(o.ctx, input, w, o.closeWindow, o.flush)
-}
-
-// closeWindow joins all rows of a window that has ended, and forgets them.
-func (o *Operator) closeWindow(slot state.Slot) error {
-	var rows []stored
-	o.cursor.Begin(o.ctx.State, slot, o.sides[0].id, nil)
-	for key, value, ok := o.cursor.Next(); ok; key, value, ok = o.cursor.Next() {
-		rows = append(rows, read(bytes.Clone(key), bytes.Clone(value)))
-	}
-	paired := map[string]bool{} // rows of the right, by their keys
-	for _, e := range rows {
-		if err := o.partners(0, slot, e.row); err != nil {
-			return err
-		}
-		if o.nullRow(0, e.row) {
-			o.found = o.found[:0]
-		}
-		if err := o.closeRow(&e, paired); err != nil {
-			return err
-		}
-	}
-	if o.config.keeps(1) {
-		if err := o.closeRight(slot, paired); err != nil {
-			return err
-		}
-	}
-	for i := range o.sides {
-		o.ctx.State.Clear(slot, o.sides[i].id)
-	}
-	return nil
-}
-
-// closeRow gives a row of the left with its partners.
-func (o *Operator) closeRow(e *stored, paired map[string]bool) error {
-	for range e.count {
-		switch {
-		case o.config.leftOnly():
-			if (len(o.found) > 0) == (o.config.Join == Semi) {
-				if err := o.emit(e.row, nil, 1); err != nil {
-					return err
-				}
-			}
-			continue
-		case len(o.found) == 0 && o.config.keeps(0):
-			if err := o.emit(e.row, nil, 1); err != nil {
-				return err
-			}
-		}
-		for i := range o.found {
-			paired[string(o.found[i].key)] = true
-			for range o.found[i].count {
-				if err := o.emit(e.row, o.found[i].row, 1); err != nil {
-					return err
-				}
-			}
-		}
-	}
-	return nil
-}
-
-func (o *Operator) closeRight(slot state.Slot, paired map[string]bool) error {
-	var alone []stored
-	o.cursor.Begin(o.ctx.State, slot, o.sides[1].id, nil)
-	for key, value, ok := o.cursor.Next(); ok; key, value, ok = o.cursor.Next() {
-		if !paired[string(key)] {
-			alone = append(alone, read(bytes.Clone(key), bytes.Clone(value)))
-		}
-	}
-	for _, e := range alone {
-		for range e.count {
-			if err := o.emit(nil, e.row, 1); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// nullRow is nullKey of a packed row.
-func (o *Operator) nullRow(input int, row []byte) bool {
-	return slices.ContainsFunc(o.sides[input].keys, func(c int) bool { return row[c>>3]&(1<<(c&7)) == 0 })
 }
 
 // Timers does nothing, because the state backend removes expired rows.

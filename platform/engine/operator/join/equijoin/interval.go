@@ -90,6 +90,7 @@ type Interval struct {
 
 	slots   []state.Slot
 	cursor  state.Cursor
+	pager   pager
 	key     []byte
 	value   []byte
 	firings []state.Firing
@@ -167,28 +168,19 @@ func (o *Interval) row(input int, b *batch.Batch, row int, slot state.Slot) erro
 		return o.alone(input, own.row, 1)
 	}
 	at := time.IntAt(row)
-	found, err := o.partners(input, slot, at)
+	matches, err := o.match(input, slot, at)
 	if err != nil {
 		return err
 	}
-	if o.leftOnly() && input == 0 && len(found) > 0 { // the result for this row is final
+	if o.leftOnly() && input == 0 && matches > 0 { // the result for this row is final
 		if o.config.Join == Semi {
 			return o.emit(own.row, nil, 1)
 		}
 		return nil
 	}
-	for i := 0; i < len(found) && o.config.Join != Anti; i++ {
-		l, r := own.row, found[i].row
-		if input == 1 {
-			l, r = r, l
-		}
-		if err := o.emit(l, r, found[i].count); err != nil {
-			return err
-		}
-	}
 	_, to := o.reach(input)
 	if at+to <= o.marks.Passed() { // nothing comes any more that lies close to it
-		if len(found) == 0 {
+		if matches == 0 {
 			if at+o.grace() <= o.marks.Passed() { // its partners may have expired
 				o.ctx.Meter.LateRecords.Add(1)
 			}
@@ -198,7 +190,7 @@ func (o *Interval) row(input int, b *batch.Batch, row int, slot state.Slot) erro
 	}
 	o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: at + to + o.grace()})
 	o.key = append(appendTime(o.key[:0], at), own.key...)
-	e := stored{key: own.key, row: own.row, count: 1, matches: int64(len(found))}
+	e := stored{key: own.key, row: own.row, count: 1, matches: matches}
 	if old, ok := o.ctx.State.GetEntry(slot, own.id, o.key); ok {
 		e.count += read(own.key, old).count
 	}
@@ -226,38 +218,37 @@ func (o *Interval) write(s *side, slot state.Slot, at int64, e *stored) error {
 	return nil
 }
 
-// partners finds the rows of the other side that match the row at hand, and notes that they have one.
-func (o *Interval) partners(input int, slot state.Slot, at int64) ([]stored, error) {
-	other := o.sides[1-input]
+// match joins the current row with the rows of the other side, marks them as matched, and returns their number.
+func (o *Interval) match(input int, slot state.Slot, at int64) (matches int64, err error) {
+	row, other := o.sides[input].row, o.sides[1-input]
 	from, to := o.reach(input)
-	var found []stored
-	times := map[string]int64{}
-	o.cursor.Begin(o.ctx.State, slot, other.id, appendTime(nil, at+from))
-	for key, value, ok := o.cursor.Next(); ok && timeOf(key) <= at+to; key, value, ok = o.cursor.Next() {
-		key = bytes.Clone(key)
-		found = append(found, read(key[timeBytes:], bytes.Clone(value)))
-		times[string(key[timeBytes:])] = timeOf(key)
-	}
-	found, err := o.holding(input, o.sides[input].row, found)
-	if o.leftOnly() && input == 1 { // a left row is stored only until its first partner arrives
-		for _, e := range found {
-			o.key = append(appendTime(o.key[:0], times[string(e.key)]), e.key...)
-			o.ctx.State.DeleteEntry(slot, other.id, o.key)
-		}
-		return found, err
-	}
-	if err != nil || !o.keeps(1-input) {
-		return found, err
-	}
-	for i := range found {
-		if e := &found[i]; e.matches == 0 {
+	o.pager.timed, o.pager.until = true, at+to
+	o.pager.begin(o.ctx.State, slot, other.id, appendTime(nil, at+from))
+	err = o.eachMatch(&o.pager, input, row, func(e *stored) error {
+		matches++
+		switch {
+		case o.leftOnly() && input == 1: // a left row is stored only until its first partner arrives
+			o.delete(other, slot, e)
+		case o.keeps(1-input) && e.matches == 0:
 			e.matches = 1
-			if err := o.write(other, slot, times[string(e.key)], e); err != nil {
-				return nil, err
+			if err := o.write(other, slot, e.at, e); err != nil {
+				return err
 			}
 		}
-	}
-	return found, nil
+		switch {
+		case o.config.Join == Anti || o.leftOnly() && input == 0:
+			return nil
+		case input == 0:
+			return o.emit(row, e.row, e.count)
+		}
+		return o.emit(e.row, row, e.count)
+	})
+	return matches, err
+}
+
+func (o *Interval) delete(s *side, slot state.Slot, e *stored) {
+	o.key = append(appendTime(o.key[:0], e.at), e.key...)
+	o.ctx.State.DeleteEntry(slot, s.id, o.key)
 }
 
 // alone gives a row without a partner, if the join keeps it.
@@ -326,21 +317,27 @@ func (o *Interval) expire(number int, slot state.Slot) error {
 	side := o.sides[number]
 	_, to := o.reach(number)
 	var gone [][]byte
-	o.cursor.Begin(o.ctx.State, slot, side.id, nil)
-	for key, value, ok := o.cursor.Next(); ok; key, value, ok = o.cursor.Next() {
-		if end := timeOf(key) + to + o.grace(); end > o.marks.Passed() {
-			o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: end}) // one of before had no grace
-			break
-		}
-		if e := read(key[timeBytes:], value); e.matches == 0 {
-			if err := o.alone(number, e.row, e.count); err != nil {
-				return err
+	for more := true; more; gone = gone[:0] {
+		more = false
+		o.cursor.Begin(o.ctx.State, slot, side.id, nil)
+		for key, value, ok := o.cursor.Next(); ok; key, value, ok = o.cursor.Next() {
+			if end := timeOf(key) + to + o.grace(); end > o.marks.Passed() {
+				o.ctx.State.SetTimer(slot, state.Timer{Kind: state.EventTime, Time: end}) // one of before had no grace
+				break
 			}
+			if more = len(gone) == pageRows; more {
+				break
+			}
+			if e := read(key[timeBytes:], value); e.matches == 0 {
+				if err := o.alone(number, e.row, e.count); err != nil {
+					return err
+				}
+			}
+			gone = append(gone, bytes.Clone(key))
 		}
-		gone = append(gone, bytes.Clone(key))
-	}
-	for _, key := range gone {
-		o.ctx.State.DeleteEntry(slot, side.id, key)
+		for _, key := range gone {
+			o.ctx.State.DeleteEntry(slot, side.id, key)
+		}
 	}
 	return nil
 }

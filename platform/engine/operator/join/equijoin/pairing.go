@@ -38,6 +38,22 @@ func newPairing(ctx *operator.Context, pair *schema.Schema, condition *expr.Node
 	return p, err
 }
 
+// eachMatch visits the rows of a pager that satisfy the condition together with a row of the given input.
+func (p *pairing) eachMatch(partners *pager, input int, row []byte, visit func(*stored) error) error {
+	for page := partners.next(); len(page) > 0; page = partners.next() {
+		found, err := p.holding(input, row, page)
+		if err != nil {
+			return err
+		}
+		for i := range found {
+			if err := visit(&found[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // holding leaves those of a row's partners for which the condition is true.
 func (p *pairing) holding(input int, row []byte, found []stored) ([]stored, error) {
 	if p.condition == nil || len(found) == 0 {

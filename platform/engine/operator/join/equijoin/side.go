@@ -79,6 +79,7 @@ type stored struct {
 	key            []byte
 	row            []byte
 	count, matches int64
+	at             int64 // the row's time in an interval join
 }
 
 func read(key, value []byte) stored {
