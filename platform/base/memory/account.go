@@ -49,6 +49,7 @@ type Account struct {
 	used     int64 // including descendants
 	own      int64 // excluding descendants
 	peak     int64
+	withheld int64 // from spillable memory; see withhold
 	children map[*Account]struct{}
 	closed   bool
 	abort    func(error) // see OnAbort
@@ -218,8 +219,12 @@ func (a *Account) available(share int64) (bytes int64, binding *Account) {
 	if share == spillableShare && (a.scope == Pipeline || a.scope == Query) {
 		limit -= limit / 4 // its operators together must not fill it with spillable memory
 	}
-	if limit > 0 && limit-a.used <= bytes {
-		return limit - a.used, a
+	left := limit - a.used
+	if share == spillableShare {
+		left -= a.withheld
+	}
+	if limit > 0 && left <= bytes {
+		return left, a
 	}
 	return bytes, binding
 }

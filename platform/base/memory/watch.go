@@ -16,6 +16,9 @@ const (
 	busyInterval = 50 * time.Millisecond
 )
 
+// minUnreserved is how much memory a process can use without reservations before its budget shrinks.
+const minUnreserved = 128 << 20
+
 // PressureError aborts a query when the process is about to exceed its limit.
 type PressureError struct{ Limit int64 }
 
@@ -47,10 +50,28 @@ func (a *Account) abortLargest(cause error) {
 	}
 }
 
-func (a *Account) hasAbortable() bool {
+// abortable returns the number of jobs that can be aborted.
+func (a *Account) abortable() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.largestAbortable() != nil
+	return a.countAbortable()
+}
+
+func (a *Account) countAbortable() (n int64) {
+	if a.abort != nil {
+		return 1
+	}
+	for child := range a.children {
+		n += child.countAbortable()
+	}
+	return n
+}
+
+// withhold lowers the account's limit for spillable memory by the given amount, which replaces the previous one.
+func (a *Account) withhold(bytes int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.withheld = bytes
 }
 
 func (a *Account) largestAbortable() (largest *Account) {
@@ -85,12 +106,28 @@ func anonymousLimit(limit int64) int64 { return limit - max(limit/8, min(limit/4
 // goLimit returns the memory limit for the Go runtime.
 func (s sample) goLimit(limit int64) int64 { return max(anonymousLimit(limit)-s.outside, limit/4) }
 
-// critical reports whether collecting garbage may no longer keep the process within its limit.
-func (s sample) critical(limit int64) bool { return s.live+s.outside > anonymousLimit(limit)-limit/16 }
+// excess returns by how much the process exceeds the size up to which collecting garbage keeps it within its limit.
+func (s sample) excess(limit int64) int64 {
+	return s.live + s.outside - (anonymousLimit(limit) - limit/16)
+}
+
+// victims returns how many of the abortable jobs must be aborted. Their real sizes are not known, and the others keep
+// growing, so it is twice the number whose equal parts would cover the excess.
+func (s sample) victims(limit, jobs int64) int64 {
+	if s.excess(limit) <= 0 {
+		return 0
+	}
+	return min(jobs, 1+2*jobs*s.excess(limit)/(s.live+s.outside))
+}
+
+// unreserved returns how much memory is in use beyond the reservations and the part of the headroom that is meant for it.
+func (s sample) unreserved(limit, reserved int64) int64 {
+	return max(s.live+s.outside-reserved-max((anonymousLimit(limit)-Budget(limit))/2, minUnreserved), 0)
+}
 
 // Watch keeps the process within its limit until stop is called. It makes the garbage collector allow for memory outside
-// the heap. If memory that no account covers still brings the process near the limit, it aborts queries, the largest
-// first.
+// the heap, and takes memory that no account covers from the spillable memory. If the process still comes near the
+// limit, it aborts queries, the largest first.
 func Watch(limit int64, root *Account) (stop func()) {
 	original := goMemoryLimit()
 	stopping, stopped := make(chan struct{}), make(chan struct{})
@@ -98,7 +135,7 @@ func Watch(limit int64, root *Account) (stop func()) {
 		defer close(stopped)
 		timer := time.NewTimer(0)
 		defer timer.Stop()
-		for current := original; ; {
+		for current, live := original, int64(0); ; {
 			select {
 			case <-stopping:
 				return
@@ -112,9 +149,13 @@ func Watch(limit int64, root *Account) (stop func()) {
 			if s.runtime+s.outside > limit/4 {
 				interval = busyInterval
 			}
-			if s.critical(limit) && root.hasAbortable() {
+			if s.live != live { // only a recent collection can be compared with the reservations
+				live = s.live
+				root.withhold(s.unreserved(limit, root.Used()))
+			}
+			if s.excess(limit) > 0 && root.abortable() > 0 {
 				runtime.GC() // the live size can be outdated
-				if takeSample().critical(limit) {
+				for range takeSample().victims(limit, root.abortable()) {
 					root.abortLargest(&PressureError{Limit: limit})
 				}
 			}

@@ -43,3 +43,26 @@ func TestPressureAbortsTheLargestQueryFirst(t *testing.T) {
 	}
 	runtime.KeepAlive(unaccounted)
 }
+
+func TestMoreQueriesAreAbortedTheHigherThePressure(t *testing.T) {
+	for live, want := range map[int64]int64{704: 0, 710: 1, 800: 4, 900: 7, 5000: 16} {
+		if got := (sample{live: live * mib}).victims(1024*mib, 16); got != want {
+			t.Errorf("%d of 16 queries are aborted at %d MiB, want %d", got, live, want)
+		}
+	}
+}
+
+func TestUnreservedMemoryIsTakenFromSpillableMemory(t *testing.T) {
+	const limit = 1024 * mib
+	root := NewRoot(Budget(limit))
+	root.Charge(200 * mib)
+	for inUse, want := range map[int64]int64{250: 512, 328: 512, 500: 340, 900: 0} {
+		root.withhold(sample{live: (inUse - 100) * mib, outside: 100 * mib}.unreserved(limit, root.Used()))
+		if got := root.SpillableLimit() / mib; got != want {
+			t.Errorf("%d MiB are spillable with %d MiB in use, want %d", got, inUse, want)
+		}
+	}
+	if err := root.Reserve(312 * mib); err != nil {
+		t.Errorf("required memory is affected: %v", err)
+	}
+}
