@@ -361,6 +361,24 @@ tasks:
     cmds:
       - go run ./platform/proof/memory {{.CLI_ARGS}} expensive
 
+  test:churn:
+    desc: Check that the controller's load and the live segments do not grow with state (about 70 minutes)
+    deps: [build]
+    cmds:
+      - go run ./platform/proof/memory {{.CLI_ARGS}} churn
+
+  test:backlog:
+    desc: 'Copy a backlog of 5 GiB on a server limited to 1 GiB: task test:backlog -- -kafka HOST:PORT -database URL'
+    deps: [build]
+    cmds:
+      - go run ./platform/proof/memory -state 5120 {{.CLI_ARGS}} backlog
+
+  test:parallelism:
+    desc: Run a pipeline with parallelism 256 on four workers
+    deps: [build]
+    cmds:
+      - go run ./platform/proof/memory {{.CLI_ARGS}} parallelism
+
   bench:remote:
     desc: Build the remote function server that the benchmarks call
     dir: platform/proof/sdktest/go

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// caseLimit is how long a case may run. A case that is still running then has kept within the memory limit.
-const caseLimit = 10 * time.Second
+// caseTimeout ends a case that neither finishes nor uses its CPU time.
+const caseTimeout = 2 * time.Minute
 
 // expensive is a query over the table t, whose column n counts from 1 to rows.
 type expensive struct {
@@ -77,7 +77,7 @@ func runExpensive(ctx context.Context, c config) error {
 	var server *process
 	var failures []error
 	for i, e := range expensiveCases() {
-		if !c.only.MatchString(e.name) {
+		if !c.only.MatchString(e.name) || ctx.Err() != nil {
 			continue
 		}
 		if server == nil || !server.alive() {
@@ -94,7 +94,7 @@ func runExpensive(ctx context.Context, c config) error {
 			failures = append(failures, fmt.Errorf("%s: %w", e.name, err))
 		}
 	}
-	return errors.Join(failures...)
+	return errors.Join(append(failures, ctx.Err())...)
 }
 
 // check runs a case. The server must survive, and the neighbor must make progress without a restart.
@@ -114,18 +114,25 @@ func (e expensive) check(ctx context.Context, server *process) error {
 	if err == nil && (after.ended() || after.Pipeline.Restarts > before.Pipeline.Restarts) {
 		err = fmt.Errorf("the neighbor failed: %s", after.Pipeline.Error)
 	}
+	if e.pipeline {
+		server.kill() // deleting the pipeline would wait for the batch that it is processing
+	}
 	return err
 }
 
 func (e expensive) run(ctx context.Context, server *process) string {
-	table := fmt.Sprintf(`CREATE TABLE t (n BIGINT, ts AS TO_TIMESTAMP_LTZ(n, 3), WATERMARK FOR ts AS ts) WITH ('connector' = 'datagen',
-'rows-per-second' = '0', 'fields.n.kind' = 'sequence', 'fields.n.start' = '1', 'fields.n.end' = '%d');`, e.rows)
-	limited, cancel := context.WithTimeout(ctx, caseLimit)
+	table := sequence("t", 1, int64(e.rows), 0)
+	limited, cancel := context.WithTimeout(ctx, caseTimeout)
 	defer cancel()
+	go func(start float64) { // CPU time, so that a case gets equally far on a loaded machine
+		defer cancel()
+		for limited.Err() == nil && server.cpuSeconds()-start < server.caseCPU.Seconds() {
+			time.Sleep(pollInterval)
+		}
+	}(server.cpuSeconds())
 	errs := make([]error, max(e.copies, 1))
 	if e.pipeline {
 		errs[0] = runPipeline(limited, server, table+"CREATE TABLE o WITH ('connector' = 'blackhole') AS "+e.query+";")
-		errs = append(errs, server.cli(ctx, nil, "pipeline", "delete", "expensive", "--yes", "-q"))
 	} else {
 		var clients sync.WaitGroup
 		for i := range errs {
@@ -143,12 +150,9 @@ func (e expensive) run(ctx context.Context, server *process) string {
 }
 
 func runPipeline(ctx context.Context, server *process, sql string) error {
-	if err := server.apply(ctx, "expensive", "SET 'execution.runtime-mode' = 'streaming';"+sql); err != nil {
+	if err := server.apply(ctx, "expensive", streaming+sql); err != nil {
 		return err
 	}
-	s, err := server.await(ctx, "expensive", func(s status) bool { return s.ended() })
-	if err == nil && s.Pipeline.Error != "" {
-		err = errors.New(s.Pipeline.Error)
-	}
+	_, err := server.awaitFinished(ctx, "expensive")
 	return err
 }

@@ -1,8 +1,11 @@
 // Command memory runs bin/weir under a watchdog that kills it when its resident memory exceeds a limit, as a container
 // would. It requires Linux.
 //
-//	memory expensive   runs queries and pipelines that require far more memory than the limit, next to a neighbor
-//	memory state       benchmarks a GROUP BY, a join and a window whose state is far larger than the limit
+//	memory expensive     runs queries and pipelines that require far more memory than the limit, next to a neighbor
+//	memory state         benchmarks a GROUP BY, a join and a window whose state is far larger than the limit
+//	memory churn         measures the controller and the live segments while state of two sizes is updated
+//	memory backlog       copies a large topic to another topic, to Kafka and to a database
+//	memory parallelism   runs a pipeline with parallelism 256 on four workers
 package main
 
 import (
@@ -12,14 +15,18 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"syscall"
+	"time"
 )
 
 type config struct {
-	binary, dir       string
-	limitMiB          int64
-	only              *regexp.Regexp
-	stateMiB, updates int64
-	keyBytes          int64
+	binary, dir            string
+	limitMiB               int64
+	only                   *regexp.Regexp
+	stateMiB, updates      int64
+	keyBytes               int64
+	duration, caseCPU      time.Duration
+	minio, kafka, database string
 }
 
 func main() {
@@ -34,22 +41,29 @@ func run() (err error) {
 	flag.StringVar(&c.binary, "weir", "bin/weir", "the program to run")
 	flag.Int64Var(&c.limitMiB, "limit", 1024, "memory limit in MiB")
 	only := flag.String("only", "", "regular expression that selects the cases")
-	flag.Int64Var(&c.stateMiB, "state", 3072, "state: size of the state in MiB")
-	flag.Int64Var(&c.keyBytes, "bytes", 200, "state: bytes per key")
-	flag.Int64Var(&c.updates, "updates", 2_000_000, "state: records per access pattern")
+	flag.StringVar(&c.minio, "minio", "bin/minio-server/bin/minio", "the MinIO server to run")
+	flag.Int64Var(&c.stateMiB, "state", 3072, "state, churn, backlog: size of the state or backlog in MiB")
+	flag.Int64Var(&c.keyBytes, "bytes", 200, "state, churn: bytes per key")
+	flag.Int64Var(&c.updates, "updates", 2_000_000, "state: records per access pattern; parallelism: records")
+	flag.DurationVar(&c.caseCPU, "cpu", 10*time.Second, "expensive: CPU time after which a case that has kept within the limit is stopped")
+	flag.DurationVar(&c.duration, "duration", 30*time.Minute, "churn: how long each size of state is updated")
+	flag.StringVar(&c.kafka, "kafka", "", "backlog: address of a Kafka broker with an empty topic named backlog")
+	flag.StringVar(&c.database, "database", "", "backlog: URL of a database with an empty table backlog (id BIGINT, body TEXT)")
 	flag.Parse()
 	if c.only, err = regexp.Compile(*only); err != nil {
 		return err
 	}
-	suite := map[string]func(context.Context, config) error{"expensive": runExpensive, "state": runState}[flag.Arg(0)]
+	suite := map[string]func(context.Context, config) error{
+		"expensive": runExpensive, "state": runState, "churn": runChurn, "backlog": runBacklog, "parallelism": runParallelism,
+	}[flag.Arg(0)]
 	if suite == nil {
-		return fmt.Errorf("invalid suite %q: expected expensive or state", flag.Arg(0))
+		return fmt.Errorf("invalid suite %q: expected expensive, state, churn, backlog or parallelism", flag.Arg(0))
 	}
 	if c.dir, err = os.MkdirTemp("", "weir-memory-"); err != nil {
 		return err
 	}
 	defer os.RemoveAll(c.dir)
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	return suite(ctx, c)
 }

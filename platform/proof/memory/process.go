@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -38,8 +39,9 @@ func start(ctx context.Context, c config, limited bool, args ...string) (*proces
 	p := &process{config: c, exited: make(chan struct{})}
 	p.cmd = exec.CommandContext(ctx, c.binary, append(args, "--listen", "127.0.0.1:0", "--log-level", "error")...)
 	p.cmd.Stderr = os.Stderr
+	p.cmd.Env = append(os.Environ(), "AWS_ACCESS_KEY_ID="+minioUser, "AWS_SECRET_ACCESS_KEY="+minioPassword)
 	if limited {
-		p.cmd.Env = append(os.Environ(), fmt.Sprintf("GOMEMLIMIT=%dMiB", c.limitMiB))
+		p.cmd.Env = append(p.cmd.Env, fmt.Sprintf("GOMEMLIMIT=%dMiB", c.limitMiB))
 	}
 	out, err := p.cmd.StdoutPipe()
 	if err == nil {
@@ -89,6 +91,34 @@ func (p *process) cpuSeconds() float64 {
 		_, _ = fmt.Sscan(fields[userTime]+" "+fields[userTime+1], &user, &system)
 	}
 	return (user + system) / ticksPerSecond
+}
+
+// ioBytes returns the number of bytes that the process has read and written, in files and on sockets.
+func (p *process) ioBytes() float64 {
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", p.cmd.Process.Pid))
+	var read, written float64
+	_, _ = fmt.Sscanf(string(text), "rchar: %f\nwchar: %f", &read, &written) // 0 once the process is gone
+	return read + written
+}
+
+// metrics is a process's metrics in the Prometheus text format.
+type metrics string
+
+// metrics returns no metrics if the request fails.
+func (p *process) metrics(ctx context.Context) metrics {
+	text, _ := request(ctx, http.MethodGet, p.url+"/metrics", "")
+	return metrics(text)
+}
+
+// highest returns the highest value of the series of a metric whose labels contain a string, or 0.
+func (m metrics) highest(name, label string) (highest float64) {
+	for line := range strings.Lines(string(m)) {
+		if strings.HasPrefix(line, name+"{") && strings.Contains(line, label) {
+			value, _ := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]), 64)
+			highest = max(highest, value)
+		}
+	}
+	return highest
 }
 
 func (p *process) alive() bool {
@@ -141,15 +171,15 @@ func (s *status) ended() bool { return s.Pipeline.State == "finished" || s.Pipel
 
 func (p *process) status(ctx context.Context, name string) (status, error) {
 	var response struct{ Status status }
-	body, err := p.request(ctx, http.MethodPost, "/weir.v1.PipelineService/GetPipeline", fmt.Sprintf(`{"name":%q}`, name))
+	body, err := request(ctx, http.MethodPost, p.url+"/weir.v1.PipelineService/GetPipeline", fmt.Sprintf(`{"name":%q}`, name))
 	if err == nil {
 		err = json.Unmarshal(body, &response)
 	}
 	return response.Status, err
 }
 
-func (p *process) request(ctx context.Context, method, path, body string) ([]byte, error) {
-	r, err := http.NewRequestWithContext(ctx, method, p.url+path, strings.NewReader(body))
+func request(ctx context.Context, method, url, body string) ([]byte, error) {
+	r, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +189,11 @@ func (p *process) request(ctx context.Context, method, path, body string) ([]byt
 		return nil, err
 	}
 	defer response.Body.Close()
-	return io.ReadAll(response.Body)
+	text, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s", response.Status, text)
+	}
+	return text, err
 }
 
 // await polls the status of a pipeline until done returns true.

@@ -1,17 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -34,18 +27,16 @@ func (w workload) key(n int64) int64 {
 }
 
 func (w workload) table() string {
-	return fmt.Sprintf(`SET 'execution.runtime-mode' = 'streaming'; SET 'execution.checkpointing.interval' = '5s';
-CREATE TABLE numbers (n BIGINT, ts AS TO_TIMESTAMP_LTZ(n, 3), WATERMARK FOR ts AS ts) WITH ('connector' = 'datagen',
-  'rows-per-second' = '0', 'fields.n.kind' = 'sequence', 'fields.n.start' = '0', 'fields.n.end' = '%[1]d');
-CREATE TEMPORARY VIEW keyed AS SELECT n, ts, CASE WHEN n < %[2]d THEN n
-  WHEN n < %[3]d AND MOD(n, 10) < 9 THEN MOD(MOD(n * 2654435761, 4294967291), %[4]d) * 100
-  ELSE MOD(MOD(n * 2654435761, 4294967291), %[2]d) END AS k FROM numbers;
-CREATE TEMPORARY VIEW t AS SELECT n, ts, k, RPAD(CAST(k AS STRING), %[5]d, '-') AS padded FROM keyed;
-`, w.records()-1, w.keys, w.keys+w.updates, w.keys/100, w.bytes)
+	return streaming + "SET 'execution.checkpointing.interval' = '5s';" + sequence("numbers", 0, w.records()-1, 0) +
+		fmt.Sprintf(`CREATE TEMPORARY VIEW keyed AS SELECT n, ts, CASE WHEN n < %[1]d THEN n
+  WHEN n < %[2]d AND MOD(n, 10) < 9 THEN MOD(MOD(n * 2654435761, 4294967291), %[3]d) * 100
+  ELSE MOD(MOD(n * 2654435761, 4294967291), %[1]d) END AS k FROM numbers;
+CREATE TEMPORARY VIEW t AS SELECT n, ts, k, %[4]s AS padded FROM keyed;
+`, w.keys, w.keys+w.updates, w.keys/100, padded("k", w.bytes))
 }
 
-// model returns the expected results of the aggregations and of the join.
-func (w workload) model() (counted, joined string) {
+// model returns the expected results of the aggregations and of the join, and the highest count of a key.
+func (w workload) model() (counted, joined string, highest int64) {
 	counts := make([]int32, w.keys)
 	var squares, keySum int64
 	for n := range w.records() {
@@ -56,7 +47,7 @@ func (w workload) model() (counted, joined string) {
 			keySum += k + w.bytes
 		}
 	}
-	return fmt.Sprint(w.keys, "/", squares), fmt.Sprint(w.records()-w.keys, "/", keySum)
+	return fmt.Sprint(w.keys, "/", squares), fmt.Sprint(w.records()-w.keys, "/", keySum), int64(slices.Max(counts))
 }
 
 type stateCase struct {
@@ -66,7 +57,7 @@ type stateCase struct {
 
 func runState(ctx context.Context, c config) error {
 	w := workload{keys: c.stateMiB << 20 / c.keyBytes, updates: c.updates, bytes: c.keyBytes}
-	counted, joined := w.model()
+	counted, joined, highest := w.model()
 	const totals = "SELECT COUNT(*) AS a, SUM(c * c) AS b FROM (SELECT COUNT(*) AS c FROM "
 	fmt.Printf("%d keys of %d bytes (%d MiB) in a worker limited to %d MiB\n", w.keys, w.bytes, c.stateMiB, c.limitMiB)
 	for _, s := range []stateCase{
@@ -74,96 +65,84 @@ func runState(ctx context.Context, c config) error {
 		{"join", fmt.Sprintf(`SELECT COUNT(*) AS a, SUM(r.k + CHAR_LENGTH(l.padded)) AS b
 FROM (SELECT k, padded FROM t WHERE n < %[1]d) l JOIN (SELECT k, n FROM t WHERE n >= %[1]d) r ON l.k = r.k`, w.keys), joined, "view"},
 		{"window", totals + "TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '90' DAY)) GROUP BY window_start, window_end, padded)", counted, "window"},
+		// In the remaining cases, one key holds all the state.
+		{"hot-join", fmt.Sprintf(`SELECT COUNT(*) AS a, SUM(CHAR_LENGTH(l.padded)) AS b FROM (SELECT k / %[1]d AS one, padded FROM t WHERE n < %[1]d) l
+JOIN (SELECT k / %[1]d AS one FROM t WHERE n = %[2]d) r ON l.one = r.one`, w.keys, w.records()-1), fmt.Sprint(w.keys, "/", w.keys*w.bytes), "source"},
+		{"hot-top-n", `SELECT COUNT(*) AS a, SUM(c + CHAR_LENGTH(padded)) AS b FROM (SELECT *, ROW_NUMBER() OVER (ORDER BY c DESC, k) AS place
+FROM (SELECT k, padded, COUNT(*) AS c FROM t GROUP BY k, padded)) WHERE place <= 1`, fmt.Sprint("1/", highest+w.bytes), "rank"},
+		{"hot-distinct", `SELECT COUNT(DISTINCT padded) AS a, COUNT(*) AS b
+FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '90' DAY)) GROUP BY window_start, window_end`, fmt.Sprint(w.keys, "/", w.records()), "source"},
 	} {
 		if !c.only.MatchString(s.name) {
 			continue
 		}
-		if err := s.run(ctx, c, w); err != nil {
+		if err := withCluster(ctx, c, func(k *cluster) error { return s.run(ctx, k, w) }); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
 	return nil
 }
 
-func (s stateCase) run(ctx context.Context, c config, w workload) error {
-	dir := filepath.Join(c.dir, s.name)
-	defer os.RemoveAll(dir)
-	server, err := start(ctx, c, false, "server", "--role", "controller,gateway", "--data-dir", filepath.Join(dir, "server"))
+func (s stateCase) run(ctx context.Context, k *cluster, w workload) error {
+	server := k.controller
+	worker, err := k.startWorker(ctx, "worker")
 	if err != nil {
 		return err
 	}
-	defer server.kill()
-	join := []string{"worker", "--join", server.url, "--id", "w", "--data-dir", filepath.Join(dir, "worker")}
-	worker, err := start(ctx, c, true, join...)
-	if err != nil {
-		return err
-	}
-	defer func(first *process) { first.kill() }(worker)
 	if err := server.apply(ctx, "state", w.table()+"CREATE MATERIALIZED VIEW totals AS "+s.query+";"); err != nil {
 		return err
 	}
 	var read int64
 	for i, phase := range []string{"load", "90% on 1% of the keys", "uniform"} {
 		started, from, cpu := time.Now(), read, worker.cpuSeconds()
-		if read, err = awaitRecords(ctx, server, worker, "source", w.keys+int64(i)*w.updates); err != nil {
+		if read, err = awaitRecords(ctx, k, worker, "source", w.keys+int64(i)*w.updates); err != nil {
 			return err
 		}
 		records := float64(read - from)
-		fmt.Printf("%-9s %-22s %8.0f records/s, %8.0f per CPU second of the worker\n", s.name, phase,
-			records/time.Since(started).Seconds(), records/(worker.cpuSeconds()-cpu))
+		fmt.Printf("%-12s %-22s %8.0f records/s, %8.0f per CPU second of the worker; peak %d MiB\n", s.name, phase,
+			records/time.Since(started).Seconds(), records/(worker.cpuSeconds()-cpu), worker.peakMiB.Load())
 	}
 	worker.kill()
 	peak, killed := worker.peakMiB.Load(), time.Now()
-	if worker, err = start(ctx, c, true, join...); err != nil {
+	if worker, err = k.startWorker(ctx, "worker"); err != nil {
 		return err
 	}
-	defer worker.kill()
-	if _, err := awaitRecords(ctx, server, worker, s.probe, 1); err != nil {
+	if _, err := awaitRecords(ctx, k, worker, s.probe, 1); err != nil {
 		return err
 	}
-	fmt.Printf("%-9s first records at the %s %.1f s after kill -9\n", s.name, s.probe, time.Since(killed).Seconds())
-	last, err := server.await(ctx, "state", func(now status) bool { return now.ended() || !worker.alive() })
-	switch {
-	case err != nil:
-		return err
-	case !worker.alive():
-		return errKilled
-	case last.Pipeline.State == "failed":
-		return errors.New(last.Pipeline.Error)
-	}
-	var result bytes.Buffer
-	if err := server.cli(ctx, &result, "sql", "-o", "json", "-e", "SELECT CAST(a AS STRING) || '/' || CAST(b AS STRING) FROM totals"); err != nil {
+	fmt.Printf("%-12s first records at the %s %.1f s after kill -9\n", s.name, s.probe, time.Since(killed).Seconds())
+	if _, err := server.awaitFinished(ctx, "state", worker); err != nil {
 		return err
 	}
-	if !strings.Contains(result.String(), `"`+s.want+`"`) {
-		return fmt.Errorf("the result is %s, expected %s", result.String(), s.want)
+	if err := server.expect(ctx, "", "SELECT a, b FROM totals", s.want); err != nil {
+		return err
 	}
-	fmt.Printf("%-9s the result equals the model; peak resident memory %d MiB\n", s.name, max(peak, worker.peakMiB.Load()))
+	fmt.Printf("%-12s the result equals the model %.0f s and %.0f CPU seconds after kill -9; peak %d MiB; at most %d parts per object\n",
+		s.name, time.Since(killed).Seconds(), worker.cpuSeconds(), max(peak, worker.peakMiB.Load()), k.store.highestPart.Load())
 	return nil
 }
 
 // awaitRecords waits until an operator of a kind has received a number of records on the worker, and returns its count.
 // It reads the worker's metrics, which are more recent than the status and start at 0 in a new process.
-func awaitRecords(ctx context.Context, server, worker *process, kind string, records int64) (int64, error) {
+func awaitRecords(ctx context.Context, k *cluster, worker *process, kind string, records int64) (int64, error) {
 	id := ""
 	for ; worker.alive(); time.Sleep(pollInterval) {
-		now, err := server.status(ctx, "state")
+		now, err := k.controller.status(ctx, "state")
 		if err != nil {
 			return 0, err
 		}
 		if now.ended() {
 			return 0, fmt.Errorf("the pipeline has %s too early: %s", now.Pipeline.State, now.Pipeline.Error)
 		}
+		if now.Pipeline.Restarts > 0 && len(k.workers) == 1 {
+			return 0, errors.New("the pipeline restarted before the worker was killed")
+		}
 		i := slices.IndexFunc(now.Operators, func(o operatorStatus) bool { return o.Kind == kind })
 		if i >= 0 {
 			id = now.Operators[i].Operator
 		} // the status has no operators while the job restarts
-		metrics, _ := worker.request(ctx, http.MethodGet, "/metrics", "") // a failure is retried
-		counter := regexp.MustCompile(`(?m)^weir_operator_records_in_total\{.*operator="` + regexp.QuoteMeta(id) + `".*\} (.*)$`)
-		if m := counter.FindSubmatch(metrics); m != nil {
-			if count, _ := strconv.ParseFloat(string(m[1]), 64); int64(count) >= records {
-				return int64(count), nil
-			}
+		if count := int64(worker.metrics(ctx).highest("weir_operator_records_in_total", `operator="`+id+`"`)); count >= records {
+			return count, nil
 		}
 	}
 	return 0, errKilled
