@@ -5,6 +5,7 @@ package local
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,6 +20,8 @@ import (
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/platform/store/modules"
@@ -65,6 +68,12 @@ func open(ctx context.Context, path string, paths map[string]string, parse parse
 		return nil, fmt.Errorf("read pipeline: %w", err)
 	}
 	text = frontend.OfFile(text, path)
+	text, problems := frontend.Inferred(text, func(kind string, options json.RawMessage) (connector.Description, error) {
+		return connectors.Describe(ctx, connectors.Environment{}, jetstream.DefaultNamespace, kind, options)
+	})
+	if len(problems) > 0 {
+		return nil, &ProblemsError{path, problems}
+	}
 	f, problems := parse(text)
 	if len(problems) > 0 && !frontend.LeavesOut(text) {
 		return nil, &ProblemsError{path, problems}

@@ -71,6 +71,11 @@ func createsDatabase(statements []syntax.Statement) bool {
 	})
 }
 
+func isCatalog(s syntax.Statement) bool {
+	_, ok := s.(*syntax.Catalog)
+	return ok
+}
+
 // heading is how a statement begins that makes a table which lasts.
 var heading = regexp.MustCompile("^CREATE (TABLE|VIEW) `([^`]*)`")
 
@@ -98,11 +103,12 @@ func Placed(text, completed []byte, problems []pipelinefile.Problem) []pipelinef
 }
 
 // Lasting reports whether a script only creates, alters and drops persistent tables and views.
-// before contains the preceding statements, whose tables are local. After CREATE DATABASE, all tables are.
+// before contains the preceding statements, whose tables are local. After CREATE DATABASE or
+// CREATE CATALOG, all tables are.
 func Lasting(before, text string) bool {
 	own := map[string]bool{}
 	earlier, _ := syntax.Parse(before)
-	if createsDatabase(earlier) {
+	if createsDatabase(earlier) || slices.ContainsFunc(earlier, isCatalog) {
 		return false
 	}
 	for _, s := range earlier {

@@ -32,7 +32,7 @@ func (r *reader) create(s *syntax.CreateTable) *syntax.Error {
 		return refuse(s.Name[len(s.Name)-1], "use CREATE OR REPLACE TABLE, or DROP TABLE first", "table %s already exists", name)
 	}
 	r.forget(name)
-	r.tables[name] = &table{definition: s}
+	r.tables[name] = r.newTable(s)
 	return nil
 }
 

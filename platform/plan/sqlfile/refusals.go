@@ -11,8 +11,7 @@ import (
 // elsewhere says for statements of Flink's that are not there how to do what they do. The
 // longest beginning that fits counts.
 var elsewhere = []struct{ words, hint string }{
-	{"CREATE CATALOG", "a server has a single catalog; remove the statement"},
-	{"DROP CATALOG", "a server has a single catalog"},
+	{"DROP CATALOG", "a catalog ends with its script; remove the statement"},
 	{"DESCRIBE CATALOG", "SHOW TABLES lists the contents of the catalog"},
 	{"ALTER DATABASE", "databases have no options; remove the statement"},
 	{"CREATE MATERIALIZED TABLE", "use CREATE MATERIALIZED VIEW name AS SELECT …"},
@@ -45,7 +44,7 @@ var elsewhere = []struct{ words, hint string }{
 	{"CALL", "Weir has no stored procedures; call functions with SELECT"},
 	{"COMPILE", "the plan is stored with the pipeline: weir pipeline apply FILE.sql"},
 	{"EXECUTE PLAN", "the plan is stored with the pipeline: weir pipeline apply FILE.sql"},
-	{"USE CATALOG", "a server has a single catalog; remove the statement"},
+	{"USE CATALOG", "qualify the table names instead: catalog.schema.table"},
 	{"HELP", `run weir sql --help, or enter \? at the prompt`},
 	{"QUIT", `enter \q at the weir sql prompt`},
 	{"EXIT", `enter \q at the weir sql prompt`},

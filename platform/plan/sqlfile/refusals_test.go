@@ -8,8 +8,8 @@ import (
 // What people bring from Flink and what is not there is refused by its name, with a way out.
 func TestStatementsOfFlinkAreRefusedByNameWithAWayOut(t *testing.T) {
 	for sql, want := range map[string]string{
-		"CREATE CATALOG c WITH ('type' = 'x')": "CREATE CATALOG is not supported; a server has a single catalog",
-		"USE shop":                             "database shop not found; add CREATE DATABASE shop",
+		"DROP CATALOG c": "DROP CATALOG is not supported; a catalog ends with its script",
+		"USE shop":       "database shop not found; add CREATE DATABASE shop",
 		"CREATE TEMPORARY SYSTEM FUNCTION f AS 'com.example.F'":                "CREATE SYSTEM FUNCTION is not supported; use CREATE FUNCTION",
 		"CREATE MATERIALIZED TABLE t FRESHNESS = INTERVAL '1' DAY AS SELECT 1": "CREATE MATERIALIZED TABLE is not supported; use CREATE MATERIALIZED VIEW",
 		"INSERT OVERWRITE t SELECT 1":                                          "INSERT OVERWRITE is not supported; empty the destination",

@@ -41,7 +41,10 @@ func (r *reader) answer(s *syntax.Look) *syntax.Error {
 		return refuse(s, "run them separately", "only one statement in a script can return rows")
 	}
 	switch s.What {
-	case "CATALOGS", "CURRENT CATALOG":
+	case "CATALOGS":
+		r.script.Answer = r.catalogs.show()
+		return nil
+	case "CURRENT CATALOG":
 		r.script.Answer = &Answer{Columns: []string{"catalog"}, Rows: [][]string{{"default_catalog"}}}
 		return nil
 	case "DATABASES", "CURRENT DATABASE":

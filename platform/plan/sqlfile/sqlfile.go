@@ -116,6 +116,7 @@ type reader struct {
 	fileRows  map[*table]float64 // estimated sizes
 	problems  []pipelinefile.Problem
 
+	catalogs        catalogs
 	databases       []string // those that the script has created
 	currentDatabase string   // empty before USE
 }
@@ -170,6 +171,8 @@ func (r *reader) statement(s syntax.Statement) {
 		_, err = r.ask(s.Query, true) // what is wrong with it is said where it stands
 	case *syntax.Database:
 		err = r.database(s)
+	case *syntax.Catalog:
+		err = r.catalogs.add(s)
 	case *syntax.Alter:
 		err = r.alter(s)
 	case *syntax.CreateFunction:
@@ -393,7 +396,7 @@ func (r *reader) wayOn() string {
 		}
 	}
 	for _, t := range r.tables {
-		if t.definition != nil && len(r.databases) == 0 {
+		if t.definition != nil && len(r.databases)+len(r.catalogs) == 0 {
 			return "add INSERT INTO … SELECT …, or create the tables as persistent tables with weir sql -f FILE.sql"
 		}
 	}

@@ -46,7 +46,8 @@ type table struct {
 	version planversion.Version
 	warn    func(at syntax.Node, message, hint string)
 
-	sinkParallelism int // 0: that of the pipeline
+	sinkParallelism int    // 0: that of the pipeline
+	insertTarget    *table // replaces a catalog's table in INSERT INTO
 }
 
 // Follower is a Kept whose views can be read as changelogs instead of snapshots.
@@ -183,6 +184,10 @@ func (r *reader) Names() []string {
 }
 
 func (r *reader) target(name syntax.Name) (*table, *syntax.Error) {
+	if t := r.tables[name.Text]; t != nil && t.insertTarget != nil {
+		refused, _ := errors.AsType[*syntax.Error](r.bindForUse(t.insertTarget))
+		return t.insertTarget, refused
+	}
 	found, err := r.Table(name.Text)
 	if refused, ok := err.(*syntax.Error); ok {
 		return nil, refused
@@ -271,6 +276,9 @@ func (r *reader) bind(t *table) error {
 // bindForUse binds a table that is read or written. A table that is only described, or copied with LIKE,
 // does not need columns.
 func (r *reader) bindForUse(t *table) error {
+	if err := t.checkCapturable(); err != nil {
+		return err
+	}
 	if err := r.bind(t); err != nil || t.definition == nil || len(t.read()) > 0 {
 		return err
 	}

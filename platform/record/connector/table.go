@@ -74,12 +74,20 @@ type SourceKind struct {
 	// Open makes a source that gives rows of the schema. An error that only another
 	// configuration mends is ErrPermanent.
 	Open func(context.Context, Env, Values, *schema.Schema) (Source, error)
+	// Describe infers the columns and the key from the external system; nil: the connector cannot.
+	Describe func(context.Context, Env, Values) (Description, error)
 	// Forget gives back what such a source holds outside, once its pipeline is deleted; nil:
 	// it holds nothing. See OwnerSetter for the owner.
 	Forget func(ctx context.Context, env Env, v Values, owner string) error
 	// Lookout finds out whether something has come while nobody reads; nil: nobody can, and a
 	// pipeline with such a source stays awake.
 	Lookout *LookoutKind
+}
+
+// Description is the schema of a source as its external system defines it.
+type Description struct {
+	Columns *schema.Schema // nil: the system defines none
+	Key     []string
 }
 
 // SinkKind describes a connector's sink.

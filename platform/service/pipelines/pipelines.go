@@ -97,6 +97,8 @@ type Options struct {
 	Connects   bool
 	// CheckpointLog reports whether state is in a bucket, where on-demand checkpoints require the checkpoint log.
 	CheckpointLog bool
+	// Describe infers the columns of a source from its external system.
+	Describe func(ctx context.Context, namespace, kind string, options json.RawMessage) (connector.Description, error)
 	// Deleted removes the objects of a pipeline that is gone.
 	Deleted func(ctx context.Context, uid string) error
 	// Warnings are what every status of a pipeline with that delivery should say of the server.

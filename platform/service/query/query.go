@@ -42,6 +42,8 @@ type Pipelines interface {
 	Table(namespace, name string) string
 	Tables(namespace string) []*catalog.Table
 	HasSecret(namespace, name string) bool
+	// Infer adds the columns that a script leaves to external systems.
+	Infer(ctx context.Context, namespace string, text []byte) ([]byte, error)
 }
 
 // Options configures the service.
@@ -157,7 +159,13 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	refused := func(problems []pipelinefile.Problem) error {
 		return &pipelines.ProblemsError{Problems: frontend.Placed(typed, whole, problems)}
 	}
-	script, problems := parse("query", string(whole), tables)
+	inferred, err := tables.infer(whole)
+	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok {
+		return nil, nil, refused(bad.Problems)
+	} else if err != nil {
+		return nil, nil, err
+	}
+	script, problems := parse("query", string(inferred), tables)
 	if err := tables.views.failure; err != nil {
 		return nil, nil, err
 	}
@@ -203,6 +211,14 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 		return nil, nil, refused(problems)
 	}
 	return plan, script, nil
+}
+
+// infer adds the columns that a script leaves to external systems.
+func (t *tables) infer(text []byte) ([]byte, error) {
+	if t.pipelines == nil {
+		return text, nil
+	}
+	return t.pipelines.Infer(t.ctx, t.namespace, text)
 }
 
 // tables are the topics and the views of a namespace, for the planner and for SQL.

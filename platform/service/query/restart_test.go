@@ -24,6 +24,9 @@ func (*sweeping) ModuleNames(string) []string    { return nil }
 func (*sweeping) Table(string, string) string    { return "" }
 func (*sweeping) HasSecret(string, string) bool  { return false }
 func (*sweeping) Tables(string) []*catalog.Table { return nil }
+func (*sweeping) Infer(_ context.Context, _ string, text []byte) ([]byte, error) {
+	return text, nil
+}
 func (s *sweeping) Views(context.Context, string) ([]pipelines.View, error) {
 	s.asked++
 	p := &catalog.Pipeline{Name: "p", Job: catalog.Job{Last: &catalog.Checkpoint{ID: uint64(s.asked)}}}

@@ -46,6 +46,9 @@ func (l *loop) try(ctx context.Context) (project, error) {
 		return project{}, err
 	}
 	file, problems := frontend.Parse(whole, nil)
+	if frontend.MayInfer(whole) { // only the server has the secrets that inference requires
+		file, problems = &pipelinefile.File{Name: pipelinefile.Text{Value: frontend.ScriptName(whole)}}, nil
+	}
 	if len(problems) > 0 {
 		lines := make([]string, len(problems))
 		for i, p := range problems {
@@ -57,7 +60,7 @@ func (l *loop) try(ctx context.Context) (project, error) {
 	if namespace == "" {
 		namespace = cli.DefaultNamespace
 	}
-	for _, path := range file.ModulePaths() {
+	for _, path := range frontend.ModulePaths(whole) {
 		if slices.Contains(pushed, path) {
 			continue
 		}

@@ -76,6 +76,7 @@ type parser struct {
 	// aggregates are those of modules that the text has named so far, in capitals.
 	aggregates map[string]*CreateFunction
 	databases  databases
+	catalogs   map[string]*Catalog
 }
 
 // one parses a statement. Productions panic with an *Error, which ends here.

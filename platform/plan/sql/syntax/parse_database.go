@@ -100,6 +100,9 @@ func (p *parser) useDatabase(from Span) Statement {
 // tablePath reads the name of a table or a view. In a script that creates no database, qualifiers are ignored.
 func (p *parser) tablePath(what string) []Name {
 	path := p.path(what)
+	if c := p.catalogs[path[0].Text]; c != nil && len(path) > 1 {
+		return c.catalogPath(path)
+	}
 	if p.databases.declared == nil {
 		return path
 	}
@@ -121,7 +124,7 @@ func (p *parser) tablePath(what string) []Name {
 // tableReference reads a table in FROM.
 func (p *parser) tableReference() *TableName {
 	t := &TableName{Parts: p.tablePath("a table")}
-	if p.databases.declared != nil {
+	if p.databases.declared != nil || p.catalogs != nil {
 		t.Written = p.tokens[p.at-1].text
 	}
 	return t

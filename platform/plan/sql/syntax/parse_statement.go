@@ -26,6 +26,8 @@ func (p *parser) statement() Statement {
 	case p.eat("SET"):
 		o := p.setting()
 		return &Set{at(), o}
+	case p.eat("CREATE", "CATALOG"):
+		return p.createCatalog(from)
 	case p.eat("CREATE", "DATABASE"):
 		return p.createDatabase(from)
 	case p.eat("DROP", "DATABASE"):

@@ -32,6 +32,9 @@ var postgresConnector = func() connector.Connector {
 		Open: func(ctx context.Context, env connector.Env, v connector.Values, rows *schema.Schema) (connector.Source, error) {
 			return of(v).Source.Open(ctx, env, v, rows)
 		},
+		Describe: func(ctx context.Context, env connector.Env, v connector.Values) (connector.Description, error) {
+			return of(v).Source.Describe(ctx, env, v)
+		},
 	}
 	c.Sink = &connector.SinkKind{
 		Spec: pg.Sink.Spec,

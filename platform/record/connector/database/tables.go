@@ -20,12 +20,14 @@ type Tables[S, W any] struct {
 	Ask    func(of S, env connector.Env, key []string) connector.Lookup
 	Fill   func(W, connector.Env, connector.SinkPlan) (connector.Sink, error)
 	Single bool // one task writes
+	// Describe infers the columns of a source. It is optional.
+	Describe func(context.Context, connector.Env, connector.Values) (connector.Description, error)
 }
 
 // SourceKind returns the bounded source.
 func (t Tables[S, W]) SourceKind() *connector.SourceKind {
 	return &connector.SourceKind{
-		Spec: t.Source,
+		Spec: t.Source, Describe: t.Describe,
 		About: func(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 			_, err := t.Read(v, rows)
 			return connector.SourceTraits{Bounded: true}, err

@@ -35,7 +35,7 @@ GROUP BY c.name, k.page;`,
 }
 
 var tables = database.Tables[ScanConfig, SinkConfig]{
-	Source: scanSpec, Sink: sinkSpec, Read: scanConfig, Write: sinkConfig,
+	Source: scanSpec, Sink: sinkSpec, Read: scanConfig, Write: sinkConfig, Describe: describer(scanSpec),
 	Scan: func(cfg ScanConfig, env connector.Env) connector.Source {
 		cfg.Server.Use(env)
 		return &restrictedScan{NewScan(cfg), cfg}
@@ -137,7 +137,7 @@ CREATE TABLE sums (customer INT, amount DECIMAL(38, 2), PRIMARY KEY (customer) N
   'username' = 'weir', 'password' = '${secret:shop}'
 );
 INSERT INTO sums SELECT customer, SUM(amount) FROM orders GROUP BY customer;`,
-	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture},
+	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec)},
 }
 
 const notNeeded = "Accepted for compatibility with Flink and ignored."

@@ -208,6 +208,16 @@ func (t *table) keyed(key []string) bool {
 	return slices.ContainsFunc(t.unique, func(x index) bool { return x.keeps(key) })
 }
 
+// identifyingColumns returns the primary key, or else the first unique index without nullable columns, or nil.
+func (t *table) identifyingColumns() []string {
+	for _, x := range t.unique {
+		if x.whole && !slices.ContainsFunc(x.columns, func(name string) bool { return t.column(name).null }) {
+			return x.columns
+		}
+	}
+	return nil
+}
+
 // place is what a table can be read in the order of.
 type place struct {
 	sql   string
@@ -217,11 +227,8 @@ type place struct {
 // order gives what the table is read in the order of: the first columns that keep all rows apart, or
 // those that somebody names.
 func (t *table) order(key []string) ([]place, error) {
-	for _, x := range t.unique {
-		if x.whole && !slices.ContainsFunc(x.columns, func(name string) bool { return t.column(name).null }) {
-			key = x.columns
-			break
-		}
+	if own := t.identifyingColumns(); own != nil {
+		key = own
 	}
 	if len(key) == 0 {
 		return nil, database.Lasting(nil, "%s has no primary key to read it in order; specify columns that uniquely identify a row (key: in a pipeline file, "+

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -37,7 +36,7 @@ SELECT c.name, k.page FROM clicks AS k LEFT JOIN customers FOR SYSTEM_TIME AS OF
 }
 
 var tables = database.Tables[ScanConfig, SinkConfig]{
-	Source: scanSpec, Sink: sinkSpec, Read: scanConfig, Write: sinkConfig,
+	Source: scanSpec, Sink: sinkSpec, Read: scanConfig, Write: sinkConfig, Describe: describer(scanSpec),
 	Scan: func(cfg ScanConfig, env connector.Env) connector.Source {
 		cfg.Server.Use(env)
 		return NewScan(cfg)
@@ -128,7 +127,7 @@ CREATE TABLE sums (customer INT, amount DECIMAL(38, 2), PRIMARY KEY (customer) N
   'username' = 'weir', 'password' = '${secret:shop}'
 );
 INSERT INTO sums SELECT customer, SUM(amount) FROM orders GROUP BY customer;`,
-	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture, Forget: forgetCapture},
+	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec), Forget: forgetCapture},
 }
 
 var captureSpec = connector.Spec{
@@ -166,10 +165,7 @@ func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, 
 	if cfg.Server, err = serverOf(captureSpec, v); err != nil {
 		return cfg, err
 	}
-	cfg.Schema, cfg.Table, cfg.Key = rows, Name(v.Text("table")), connector.KeyColumns(v.Text("key"), rows)
-	if name := v.Text("schema_name"); name != "" && !strings.Contains(string(cfg.Table), ".") {
-		cfg.Table = Name(name) + "." + cfg.Table
-	}
+	cfg.Schema, cfg.Table, cfg.Key = rows, tableOf(v), connector.KeyColumns(v.Text("key"), rows)
 	cfg.Slot, cfg.Publication = v.Text("slot"), cmp.Or(v.Text("publication"), database.Short("weir_"+string(cfg.Table), maxName))
 	cfg.Start, cfg.OnDataLost = Start(v.Text("start")), connector.LostPolicy(v.Text("on_data_lost"))
 	switch {

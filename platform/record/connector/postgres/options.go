@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"strings"
+
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
@@ -10,6 +12,15 @@ var address = database.URL{Example: "postgres://db.example.com:5432/shop", Also:
 var tableField = connector.Field{Name: "table", Also: []string{"table-name"}, Type: connector.Text, Public: true, Required: true,
 	Doc: "The table name, optionally qualified with its schema: orders or sales.orders. Names are case-sensitive. Enclose a name " +
 		"that contains a dot in double quotes."}
+
+// tableOf returns the table that the options of a source name.
+func tableOf(v connector.Values) Name {
+	table := v.Text("table")
+	if v.Text("schema_name") != "" && !strings.Contains(table, ".") {
+		table = v.Text("schema_name") + "." + table
+	}
+	return Name(table)
+}
 
 // serverOf reads where the database is. The errors are *connector.FieldError.
 func serverOf(spec connector.Spec, v connector.Values) (Server, error) {

@@ -100,6 +100,8 @@ type column struct {
 	anyScale bool
 	// looseEquality is set if different strings can be equal, as in citext or with a nondeterministic collation.
 	looseEquality bool
+	modifier      int // atttypmod; negative: none
+	dimensions    int // as declared for an array
 }
 
 // table is one as the catalog has it.
@@ -150,13 +152,16 @@ func (s *Server) describe(ctx context.Context, c *pgconn.PgConn, name Name) (*ta
 	t.rows, _ = strconv.ParseInt(string(rows[0][5]), 10, 64)
 	rows, err = query(ctx, c, "SELECT a.attname, a.attnum, a.attnotnull AND NOT a.atthasdef AND a.attidentity = '', a.attgenerated <> '', a.attidentity = 'a', "+
 		"'numeric'::regtype IN (b.oid, e.oid) AND a.atttypmod < 0 AND t.typtypmod < 0, "+
-		"b.typname = 'citext' OR EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic), "+kindFields+
+		"b.typname = 'citext' OR EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic), GREATEST(a.atttypmod, t.typtypmod), a.attndims, "+kindFields+
 		" FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid "+kindJoins+" WHERE a.attrelid = $1::int8::oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum", t.oid)
 	if err != nil {
 		return nil, s.explain(err)
 	}
 	for _, v := range rows {
-		t.columns = append(t.columns, column{name: string(v[0]), number: int(number(v[1])), needed: v[2][0] == 't', made: v[3][0] == 't', ordered: v[4][0] == 't', anyScale: isTrue(v[5]), looseEquality: isTrue(v[6]), kind: kindOf(v[7:])})
+		t.columns = append(t.columns, column{name: string(v[0]), number: int(number(v[1])), needed: v[2][0] == 't', made: v[3][0] == 't', ordered: v[4][0] == 't', anyScale: isTrue(v[5]), looseEquality: isTrue(v[6]), kind: kindOf(v[9:])})
+		added := &t.columns[len(t.columns)-1]
+		added.modifier, _ = strconv.Atoi(string(v[7]))
+		added.dimensions = int(number(v[8]))
 	}
 	rows, err = query(ctx, c, "SELECT indkey::text, indnkeyatts, indisprimary, indisreplident FROM pg_index "+
 		"WHERE indrelid = $1::int8::oid AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL", t.oid)

@@ -68,7 +68,11 @@ func (s *Service) plan(ctx context.Context, namespace, text string, replan bool)
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.planText(ctx, namespace, string(whole), version)
+	var p *planned
+	inferred, err := s.Infer(ctx, known.namespace, whole)
+	if err == nil {
+		p, err = s.planText(ctx, namespace, string(inferred), version)
+	}
 	if err == nil {
 		p.replan = replan
 		p.warnOfChangedJoins()

@@ -1,0 +1,27 @@
+package frontend
+
+import (
+	"encoding/json"
+
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// Inferred adds the columns that a SQL script leaves to external systems, so that it can be planned without them.
+func Inferred(text []byte, describe sqlfile.Describer) ([]byte, []pipelinefile.Problem) {
+	if !IsSQL(text) {
+		return text, nil
+	}
+	sql, problems := sqlfile.Infer(string(text), describe)
+	return []byte(sql), problems
+}
+
+// MayInfer reports whether Inferred would contact an external system.
+func MayInfer(text []byte) (asks bool) {
+	Inferred(text, func(string, json.RawMessage) (connector.Description, error) {
+		asks = true
+		return connector.Description{}, nil
+	})
+	return asks
+}

@@ -1,0 +1,136 @@
+package sqlfile
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+)
+
+// catalogTypes maps the type of a catalog to the connector that scans and writes its tables. The connector that
+// captures their changes has the same name with cdcSuffix.
+var catalogTypes = map[string]string{"postgres": "postgres", "postgresql": "postgres", "mysql": "mysql", "mariadb": "mysql"}
+
+const cdcSuffix = "-cdc"
+
+// perTableOptions cannot be set for a whole catalog.
+var perTableOptions = []string{"table", "schema_name", "key", "slot", "hostname", "port", "database"}
+
+// catalog is a validated CREATE CATALOG statement.
+type catalog struct {
+	*syntax.Catalog
+	tables, changes *connector.Connector
+}
+
+func newCatalog(s *syntax.Catalog) (*catalog, *syntax.Error) {
+	const types = "set 'type' to 'postgres' or 'mysql'"
+	at := slices.IndexFunc(s.Options, func(o syntax.Option) bool { return o.Key == "type" })
+	if at < 0 {
+		return nil, refuse(s, types, "catalog %s is missing the 'type' option", s.Name.Text)
+	}
+	kind := catalogTypes[s.Options[at].Value]
+	if kind == "" {
+		return nil, refuse(s.Options[at], types, "catalog type %q is not supported", s.Options[at].Value)
+	}
+	c := &catalog{Catalog: s}
+	var err error
+	if c.tables, err = connectors.Find(kind); err == nil {
+		c.changes, err = connectors.Find(kind + cdcSuffix)
+	}
+	if err != nil {
+		return nil, refuse(s.Options[at], "", "%v", err)
+	}
+	for _, o := range s.Options {
+		_, name := c.changes.Source.Spec.Field(o.Key)
+		switch {
+		case o.Key == "type":
+		case slices.Contains(perTableOptions, name):
+			return nil, refuse(o, "set the address with 'url', and the options of one table with CREATE TABLE "+s.Name.Text+".schema.table WITH (…)", "option '%s' is not supported for a catalog", o.Key)
+		case !accepts(c.tables, o.Key) && !accepts(c.changes, o.Key):
+			return nil, refuse(o, "a catalog accepts the options of the connectors "+c.tables.Name+" and "+c.changes.Name, "unknown option '%s'", o.Key)
+		}
+	}
+	if !slices.ContainsFunc(s.Options, func(o syntax.Option) bool { return o.Key == "url" }) {
+		return nil, refuse(s, "add 'url' = '"+kind+"://HOST/DATABASE'", "catalog %s is missing the 'url' option", s.Name.Text)
+	}
+	return c, nil
+}
+
+func accepts(c *connector.Connector, option string) bool {
+	return c.Source != nil && c.Source.Spec.Has(option) || c.Sink != nil && c.Sink.Spec.Has(option)
+}
+
+// define completes the definition of one of the catalog's tables with the options for a connector. The definition's own
+// options take precedence.
+func (c *catalog) define(s *syntax.CreateTable, ref *syntax.CatalogTable, with *connector.Connector) *syntax.CreateTable {
+	var parts []string
+	for _, part := range ref.Path {
+		if strings.Contains(part.Text, ".") {
+			part.Text = `"` + part.Text + `"`
+		}
+		parts = append(parts, part.Text)
+	}
+	defaults := []syntax.Option{{Span: ref.Span, Key: "connector", Value: with.Name}, {Span: ref.Span, Key: "table", Value: strings.Join(parts, ".")}}
+	defined := Merged(s, &syntax.CreateTable{Options: append(defaults, c.Options...)})
+	defined.Span = ref.Span
+	defined.Options = slices.DeleteFunc(defined.Options, func(o syntax.Option) bool {
+		return o.Key == "type" || !accepts(with, o.Key) && (accepts(c.tables, o.Key) || accepts(c.changes, o.Key))
+	})
+	return defined
+}
+
+// catalogs are those of a script.
+type catalogs []*catalog
+
+// find returns the catalog of a table, or nil.
+func (cs catalogs) find(table string) (*catalog, *syntax.CatalogTable) {
+	for _, c := range cs {
+		if ref := c.Table(table); ref != nil {
+			return c, ref
+		}
+	}
+	return nil, nil
+}
+
+func (cs *catalogs) add(s *syntax.Catalog) *syntax.Error {
+	c, err := newCatalog(s)
+	if err == nil {
+		*cs = append(*cs, c)
+	}
+	return err
+}
+
+func (cs catalogs) show() *Answer {
+	names := []string{"default_catalog"}
+	for _, c := range cs {
+		names = append(names, c.Name.Text)
+	}
+	slices.Sort(names)
+	return &Answer{Columns: []string{"catalog"}, Rows: slices.Collect(slices.Chunk(slices.Compact(names), 1))}
+}
+
+// newTable returns the table of a definition. A streaming query reads the changes of a catalog's table, and a batch
+// query reads its current rows.
+func (r *reader) newTable(s *syntax.CreateTable) *table {
+	c, ref := r.catalogs.find(last(s.Name))
+	if c == nil {
+		return &table{definition: s}
+	}
+	read := c.changes
+	if r.options.once {
+		read = c.tables
+	}
+	return &table{definition: c.define(s, ref, read), insertTarget: &table{definition: c.define(s, ref, c.tables)}}
+}
+
+// checkCapturable rejects reading the changes of a catalog's table that has no key.
+func (t *table) checkCapturable() *syntax.Error {
+	d := t.definition
+	captured := func(o syntax.Option) bool { return o.Key == "connector" && strings.HasSuffix(o.Value, cdcSuffix) }
+	if t.insertTarget == nil || len(d.Key) > 0 || !slices.ContainsFunc(d.Options, captured) {
+		return nil
+	}
+	return refuse(d, "add a primary key in the database, or read the table in batch mode", "table %s has no primary key, so its changes cannot be captured", last(d.Name))
+}

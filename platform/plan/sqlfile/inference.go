@@ -1,0 +1,169 @@
+package sqlfile
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/platform/record/sqltype"
+)
+
+// MaxInferredTables is the number of tables whose columns one script can infer.
+const MaxInferredTables = 256
+
+// Describer looks up the columns of a source in its external system. They are nil if the system does not define any.
+type Describer func(connector string, options json.RawMessage) (connector.Description, error)
+
+// inferredHeading introduces the definitions that Infer appends.
+const inferredHeading = "\n;\n-- Inferred definitions of the catalog tables that this script uses:\n"
+
+// Infer makes a script independent of external systems. It inserts the columns of the tables that are defined without
+// any, and appends a definition for each table of a catalog that has none. Line numbers do not change.
+func Infer(sql string, describe Describer) (string, []pipelinefile.Problem) {
+	statements, errs := syntax.Parse(sql)
+	if len(errs) > 0 {
+		return sql, nil // they are reported when the script is compiled
+	}
+	in := &inference{describe: describe}
+	out, err := in.complete(sql, statements)
+	if err != nil {
+		r := &reader{text: sql}
+		r.problem(err)
+		return "", r.problems
+	}
+	return out, nil
+}
+
+type inference struct {
+	describe Describer
+	catalogs catalogs
+	count    int
+}
+
+func (in *inference) complete(sql string, statements []syntax.Statement) (string, *syntax.Error) {
+	used, defined := map[string]bool{}, map[string]bool{}
+	for _, s := range statements {
+		if c, ok := s.(*syntax.Catalog); ok {
+			if err := in.catalogs.add(c); err != nil {
+				return "", err
+			}
+		}
+		if t, ok := s.(*syntax.CreateTable); ok && t.Like != nil {
+			continue // a table that only lends its options does not have to exist
+		}
+		for _, name := range syntax.Reads(s) {
+			used[name] = true
+		}
+	}
+	var out strings.Builder
+	copied := 0
+	for _, s := range statements {
+		defined[makes(s)] = true
+		t, ok := s.(*syntax.CreateTable)
+		if !ok || !used[last(t.Name)] || !lacksColumns(t) {
+			continue
+		}
+		elements, err := in.elements(t)
+		if err != nil {
+			return "", err
+		}
+		if elements == "" {
+			continue
+		}
+		at, insert := t.Name[len(t.Name)-1].To, " ("+elements+")"
+		if len(t.Columns) > 0 || len(t.Key) > 0 || t.Watermark != nil {
+			at, insert = at+strings.IndexByte(sql[at:], '(')+1, elements+", "
+		}
+		out.WriteString(sql[copied:at] + insert)
+		copied = at
+	}
+	out.WriteString(sql[copied:])
+	heading := inferredHeading
+	for _, c := range in.catalogs {
+		for i := range c.Tables {
+			ref := &c.Tables[i]
+			if defined[ref.Flat] {
+				continue
+			}
+			elements, err := in.elements(&syntax.CreateTable{Name: []syntax.Name{{Text: ref.Flat}}})
+			if err != nil {
+				return "", err
+			}
+			fmt.Fprintf(&out, "%sCREATE TEMPORARY TABLE %s (%s);\n", heading, c.Qualified(ref), elements)
+			heading = ""
+		}
+	}
+	return out.String(), nil
+}
+
+func lacksColumns(t *syntax.CreateTable) bool {
+	physical := func(c syntax.ColumnDefinition) bool { return c.Value == nil && c.Metadata == "" }
+	return t.Like == nil && t.Query == nil && !slices.ContainsFunc(t.Columns, physical)
+}
+
+// elements returns the inferred columns and key of a table as they are written in CREATE TABLE. The result is empty if
+// the table's connector infers none.
+func (in *inference) elements(t *syntax.CreateTable) (string, *syntax.Error) {
+	name := last(t.Name)
+	if c, ref := in.catalogs.find(name); c != nil {
+		t, name = c.define(t, ref, c.changes), strings.ReplaceAll(c.Qualified(ref), "`", "")
+	}
+	kind, options := describable(t)
+	if kind == "" {
+		return "", nil
+	}
+	if in.count++; in.count > MaxInferredTables {
+		return "", refuse(t, "split the script into several pipelines", "a script can infer the columns of at most %d tables", MaxInferredTables)
+	}
+	d, err := in.describe(kind, options)
+	if err != nil {
+		return "", refuse(t, "", "cannot infer the columns of table %s: %s", name, connector.Plain(err))
+	}
+	if d.Columns == nil {
+		return "", nil
+	}
+	var elements, key []string
+	for _, f := range d.Columns.Fields {
+		typ, err := sqltype.FromColumn(f.Type)
+		if err != nil {
+			return "", refuse(t, "declare the columns", "cannot infer column %s of table %s: %v", f.Name, name, err)
+		}
+		elements = append(elements, quoteIdentifier(f.Name)+" "+typ.String())
+	}
+	for _, column := range d.Key {
+		key = append(key, quoteIdentifier(column))
+	}
+	if len(key) > 0 && len(t.Key) == 0 {
+		elements = append(elements, "PRIMARY KEY ("+strings.Join(key, ", ")+") NOT ENFORCED")
+	}
+	return strings.Join(elements, ", "), nil
+}
+
+func quoteIdentifier(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+
+// describable returns the connector of a table and the options of its source, if the connector can infer columns.
+func describable(t *syntax.CreateTable) (kind string, options json.RawMessage) {
+	with := map[string]string{}
+	for _, o := range t.Options {
+		with[o.Key] = o.Value
+	}
+	c, err := connectors.Find(with["connector"])
+	if err != nil || c.Source == nil || c.Source.Describe == nil {
+		return "", nil
+	}
+	known := map[string]string{}
+	for option, value := range with {
+		if own := renamed[strings.TrimPrefix(option, "value.")]; own != "" {
+			option = own
+		}
+		if c.Source.Spec.Has(option) && option != "scan.startup.mode" { // the others are checked when the script is compiled
+			known[option] = value
+		}
+	}
+	return c.Name, raw(c.Source.Spec.Options(known))
+}

@@ -1,0 +1,58 @@
+package all
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/platform/base/auth/secrets"
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// DescribeTimeout bounds the inference of one table's columns.
+const DescribeTimeout = 15 * time.Second
+
+// Describe infers the columns of a source on behalf of a namespace. The options are as the user wrote them.
+func Describe(ctx context.Context, env Environment, namespace, kind string, options json.RawMessage) (d connector.Description, err error) {
+	s, err := Source(kind)
+	if err != nil || s.Describe == nil {
+		return d, err
+	}
+	ctx, cancel := context.WithTimeout(connector.For(ctx, connector.Who{Namespace: namespace, Once: true}), DescribeTimeout)
+	defer cancel()
+	if options, err = qualifySecrets(s.Spec, options, namespace); err != nil {
+		return d, err
+	}
+	if options, err = env.reveal(ctx, options); err != nil {
+		return d, err
+	}
+	v, err := s.Spec.Read(options)
+	if err != nil {
+		return d, err
+	}
+	return s.Describe(ctx, env.env(ctx), v)
+}
+
+// qualifySecrets binds the secrets that options reference to a namespace.
+func qualifySecrets(spec connector.Spec, options json.RawMessage, namespace string) (json.RawMessage, error) {
+	given := map[string]any{}
+	if err := json.Unmarshal(options, &given); err != nil {
+		return nil, err
+	}
+	for name, v := range given {
+		text, _ := v.(string)
+		if !secrets.HasRef(text) {
+			continue
+		}
+		if f, _ := spec.Field(name); f != nil && f.Public {
+			return nil, fmt.Errorf("option %q cannot reference a secret because its value appears in positions and status", name)
+		}
+		qualified, _, err := secrets.Qualify(text, namespace)
+		if err != nil {
+			return nil, fmt.Errorf("option %q: %w", name, err)
+		}
+		given[name] = qualified
+	}
+	return json.Marshal(given)
+}

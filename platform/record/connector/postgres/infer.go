@@ -1,0 +1,84 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+)
+
+const numericOID = 1700
+
+// inferredKinds maps type OIDs to column types. Types that are not listed are read as strings.
+var inferredKinds = map[uint32]schema.Kind{
+	16: schema.Bool, 21: schema.Int16, 23: schema.Int32, 20: schema.Int64, 700: schema.Float32, 701: schema.Float64,
+	byteaOID: schema.Binary, dateOID: schema.Date32, timeOID: schema.Time, timestampOID: schema.DateTime, timestamptz: schema.Timestamp,
+}
+
+// unconstrainedNumeric is the type of a numeric without a precision, as in Flink.
+var unconstrainedNumeric = schema.DecimalOf(database.MaxPrecision, 18)
+
+// describer returns the Describe function of a source with the given options.
+func describer(spec connector.Spec) func(context.Context, connector.Env, connector.Values) (connector.Description, error) {
+	return func(ctx context.Context, env connector.Env, v connector.Values) (connector.Description, error) {
+		server, err := serverOf(spec, v)
+		if err != nil {
+			return connector.Description{}, err
+		}
+		server.Use(env)
+		return server.infer(ctx, tableOf(v))
+	}
+}
+
+// infer returns the columns and the key of a table. Only key columns are NOT NULL, because dropping that constraint
+// is a compatible schema change.
+func (s *Server) infer(ctx context.Context, name Name) (d connector.Description, err error) {
+	c, err := s.connect(ctx, nil)
+	if err != nil {
+		return d, err
+	}
+	defer hangUp(c)
+	t, err := s.describe(ctx, c, name)
+	if err != nil {
+		return d, err
+	}
+	var key []int
+	for _, x := range t.unique {
+		if x.identity && t.identity == 'i' || x.primary && key == nil {
+			key = x.columns
+		}
+	}
+	fields := make([]schema.Field, len(t.columns))
+	for i := range t.columns {
+		column := &t.columns[i]
+		fields[i] = schema.Field{Name: column.name, Type: inferType(column.kind, column)}
+		if slices.Contains(key, column.number) {
+			d.Key, fields[i].Type.Nullable = append(d.Key, column.name), false
+		}
+	}
+	d.Columns, err = schema.New(fields...)
+	return d, err
+}
+
+func inferType(k *kind, c *column) schema.Type {
+	if kind, ok := inferredKinds[k.oid]; ok {
+		return schema.Of(kind).Null()
+	}
+	switch {
+	case k.elem != nil && k.name != "int2vector" && k.name != "oidvector": // these are not written as arrays
+		t := inferType(k.elem, c)
+		for range max(c.dimensions, 1) {
+			t = schema.ListOf(t).Null()
+		}
+		return t
+	case k.oid != numericOID:
+		return schema.Of(schema.Utf8).Null()
+	case c.modifier < 0:
+		return unconstrainedNumeric.Null()
+	}
+	// The modifier holds the precision and an 11-bit signed scale, after a header of 4.
+	precision, scale := (c.modifier-4)>>16, ((c.modifier-4)&0x7ff^0x400)-0x400
+	return database.DecimalType(max(precision, precision-scale, scale), max(scale, 0))
+}

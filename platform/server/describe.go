@@ -1,0 +1,26 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/platform/base/auth"
+	"github.com/weirstream/weir/platform/record/connector"
+	connectors "github.com/weirstream/weir/platform/record/connector/all"
+	"github.com/weirstream/weir/raftmeta/catalog"
+)
+
+// describeSource infers the columns of a source. The options choose the server that receives the namespace's secrets,
+// so the caller must be allowed to deploy pipelines.
+func (s *process) describeSource(ctx context.Context, namespace, kind string, options json.RawMessage) (connector.Description, error) {
+	if role := auth.From(ctx).Role; role != catalog.RoleDeploy && role != catalog.RoleAdmin {
+		return connector.Description{}, fmt.Errorf("schema inference requires the role %s", catalog.RoleDeploy)
+	}
+	d, err := connectors.Describe(ctx, s.environment(), namespace, kind, options)
+	if err != nil {
+		return d, errors.New(s.hidden.Text(connector.Plain(err)))
+	}
+	return d, nil
+}
