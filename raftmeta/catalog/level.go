@@ -71,6 +71,8 @@ const (
 	LevelCheckpointLog
 	// LevelTopicStreams is for topics that span several streams.
 	LevelTopicStreams
+	// LevelSharedLogs is for graphs whose CDC sources share a connection to their database.
+	LevelSharedLogs
 
 	afterHighest
 )
@@ -115,6 +117,7 @@ var brings = [afterHighest]string{
 
 	LevelCheckpointLog: "on-demand checkpoints with state in a bucket",
 	LevelTopicStreams:  "topics that span several streams",
+	LevelSharedLogs: "pipelines whose CDC sources share a connection",
 }
 
 // Brings describes the features that a level enables.
