@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -24,8 +25,8 @@ const (
 	releaseRetry = 10 * time.Minute
 )
 
-// holdingSources returns, by operator ID, the sources that hold a resource in an external system,
-// such as a replication slot.
+// holdingSources returns the sources that hold a resource in an external system, such as a replication slot,
+// by the name of its owner: their operator ID or their shared log.
 func holdingSources(graphs ...*jobgraph.Graph) map[string]source.Config {
 	sources := map[string]source.Config{}
 	for _, g := range graphs {
@@ -33,7 +34,7 @@ func holdingSources(graphs ...*jobgraph.Graph) map[string]source.Config {
 			for _, o := range g.Stages[i].Operators {
 				var c source.Config
 				if o.Kind == source.Kind && json.Unmarshal(o.Config, &c) == nil && connectors.Holds(c.Connector) {
-					sources[o.ID] = c
+					sources[cmp.Or(c.SharedLog, o.ID)] = c
 				}
 			}
 		}

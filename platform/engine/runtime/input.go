@@ -136,8 +136,13 @@ func (t *Task) onOutsideEnded() error {
 }
 
 func (t *Task) endSource() error {
-	if err := t.chain.endNode(t.chain.nodes[0]); err != nil {
-		return err
+	for _, n := range t.chain.nodes {
+		if n.inputs > 0 {
+			continue
+		}
+		if err := t.chain.endNode(n); err != nil {
+			return err
+		}
 	}
 	return t.onAllEnded()
 }

@@ -75,10 +75,13 @@ func (t *Task) runSource(ctx context.Context) error {
 			return nil
 		default:
 		}
-		if !t.drained && !t.ended && !t.services.Checkpoints.Paused() {
+		if !t.drained && !t.ended && (!t.services.Checkpoints.Paused() || t.chain.inTransaction()) {
 			more, err := t.chain.source.Poll()
 			if err != nil {
 				return t.chain.nodes[0].wrap(err)
+			}
+			if err := t.completeDelayed(); err != nil {
+				return err
 			}
 			if t.chain.source.Done() && !more {
 				if err := t.endSource(); err != nil {

@@ -12,6 +12,10 @@ func (t *Task) onTrigger(b element.Barrier) error {
 	if b.ID <= t.done {
 		return nil
 	}
+	if t.chain.inTransaction() {
+		t.delayed = &b
+		return nil
+	}
 	if t.chain.source == nil && !t.ended && (t.cycle == nil || t.cycle.outside > 0) {
 		return t.relieve() // the barrier may stand behind what the brake holds up
 	}

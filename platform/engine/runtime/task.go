@@ -55,6 +55,7 @@ type Task struct {
 	open      []int             // stage input -> channels that have not ended
 	held      [][]local.Message // per channel: what came behind the barrier
 	trigger   element.Barrier   // last one told by command
+	delayed   *element.Barrier  // the trigger that waits for the end of a transaction
 	done      uint64            // id of the last barrier that was handled
 	alignFrom time.Time
 	clock     int64

@@ -75,7 +75,7 @@ func MakeScaled(f *pipelinefile.File, w World, scale Scale) (*Plan, []pipelinefi
 // build places the nodes in stages.
 func (l *logical) build() (*Plan, []pipelinefile.Problem) {
 	f := l.file
-	p := &physical{logical: l, places: map[*node]place{}, plan: &Plan{
+	p := &physical{logical: l, places: map[*node]place{}, logs: l.sharedLogs(), plan: &Plan{
 		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
 		Changes: map[string]bool{}, IDs: map[string]string{}, Reused: map[string]bool{},
 	}}
@@ -131,6 +131,7 @@ type physical struct {
 	*logical
 	plan    *Plan
 	places  map[*node]place
+	logs    map[*node]string // the shared log of each source that has one
 	letters []letterOutput
 }
 
@@ -152,6 +153,9 @@ func (p *physical) node(n *node) error {
 	op, err := p.operator(n)
 	if err != nil {
 		return err
+	}
+	if p.joinLog(n, op) {
+		return nil
 	}
 	if up, ok := p.chainable(n); ok {
 		stage := &p.plan.Graph.Stages[up.stage]

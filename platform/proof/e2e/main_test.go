@@ -13,6 +13,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
@@ -45,6 +46,7 @@ func runTests(m *testing.M) int {
 	code := m.Run()
 	kafkatest.Stop()
 	postgrestest.Stop()
+	mysqltest.Stop()
 	if shared.world != nil {
 		if err := shared.close(); err != nil {
 			fmt.Fprintln(os.Stderr, "the shared server:", err)

@@ -23,11 +23,11 @@ func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	apply := func(tables ...string) {
+	apply := func(tables ...string) { // sources with different publications do not share a slot
 		t.Helper()
 		text := "SET 'execution.checkpointing.interval' = '200 ms';\n"
 		for _, table := range tables {
-			text += fmt.Sprintf("CREATE TABLE %[1]s (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'postgres-cdc', 'url' = '%[2]s', 'username' = '%[3]s', 'password' = '${secret:shop}', 'table' = '%[1]s');\n"+
+			text += fmt.Sprintf("CREATE TABLE %[1]s (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'postgres-cdc', 'url' = '%[2]s', 'username' = '%[3]s', 'password' = '${secret:shop}', 'table' = '%[1]s', 'publication' = 'weir_%[1]s');\n"+
 				"CREATE MATERIALIZED VIEW all_%[1]s AS SELECT * FROM %[1]s;\n", table, db.URL(), postgrestest.Admin)
 		}
 		file := filepath.Join(t.TempDir(), "slots.sql")
@@ -46,7 +46,8 @@ func TestReplicationSlotsFollowTheirSources(t *testing.T) {
 			}
 		}
 	}
-	slots := fmt.Sprintf("pg_replication_slots WHERE slot_name ~ '_(%s|%s)_'", kept, removed)
+	others := db.Rows(t, "SELECT COALESCE(string_agg(slot_name, ','), '') FROM pg_replication_slots")[0]
+	slots := "pg_replication_slots WHERE slot_name::text <> ALL (string_to_array('" + others + "', ','))"
 	counts := fmt.Sprintf("SELECT (SELECT count(*) FROM pg_publication WHERE pubname IN ('weir_%s', 'weir_%s')), count(*) FROM %s", kept, removed, slots)
 	weir(postgrestest.Password, "secret", "set", "shop")
 	apply(kept, removed)

@@ -76,6 +76,9 @@ type SourceKind struct {
 	Open func(context.Context, Env, Values, *schema.Schema) (Source, error)
 	// Describe infers the columns and the key from the external system; nil: the connector cannot.
 	Describe func(context.Context, Env, Values) (Description, error)
+	// LogKey returns a string that is equal for sources that can be read through one connection, and empty for a source
+	// that requires its own. It is nil unless the sources implement LogSource.
+	LogKey func(Values) string
 	// Forget gives back what such a source holds outside, once its pipeline is deleted; nil:
 	// it holds nothing. See OwnerSetter for the owner.
 	Forget func(ctx context.Context, env Env, v Values, owner string) error

@@ -123,8 +123,8 @@ func stateOf(g *jobgraph.Graph) (out []string) {
 	for _, shape := range deploy.Shapes(g) {
 		out = append(out, fmt.Sprint(shape))
 	}
-	for i := range g.Stages {
-		if op := &g.Stages[i].Operators[0]; op.Kind == source.Kind {
+	for _, op := range g.Operators() {
+		if op.Kind == source.Kind {
 			out = append(out, op.ID+" "+pipelines.Endpoint(op))
 		}
 	}

@@ -56,6 +56,7 @@ type connectorConfig struct {
 	Connector string         `json:"connector"`
 	Mode      connector.Mode `json:"mode"`
 	Options   map[string]any `json:"options"`
+	SharedLog string         `json:"shared_log"`
 }
 
 func (c *connectorConfig) level(isSource bool) int {
@@ -67,7 +68,9 @@ func (c *connectorConfig) level(isSource bool) int {
 	)
 }
 
-func sourceLevel(c *connectorConfig) int { return c.level(true) }
+func sourceLevel(c *connectorConfig) int {
+	return max(c.level(true), levelIf(c.SharedLog != "", catalog.LevelSharedLogs))
+}
 
 func sinkLevel(c *connectorConfig) int {
 	changelog := c.Mode == connector.Upsert || c.Mode == connector.Retract && !connectors.Later(c.Connector)

@@ -103,6 +103,9 @@ func (i *informer) close() {
 
 // Inform reports that a checkpoint is durable.
 func (o *Operator) Inform(checkpoint uint64) {
+	if o.log != nil && checkpoint > o.log.committed.Load() {
+		o.log.committed.Store(checkpoint)
+	}
 	i := o.inform
 	if i == nil {
 		return

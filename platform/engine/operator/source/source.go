@@ -69,6 +69,9 @@ type Config struct {
 	Ranges []valuerange.Range `json:"ranges,omitempty"`
 	// Until is set in the staging graph of a backfill.
 	Until *Until `json:"until,omitempty"`
+	// SharedLog names the database log that the source reads together with the other sources of its stage. It replaces
+	// the operator's ID as the owner of external resources.
+	SharedLog string `json:"shared_log,omitempty"`
 }
 
 // Deps is what the operator needs from its server.
@@ -92,7 +95,9 @@ type Operator struct {
 	declared *declared // nil: the configuration has none
 
 	source   connector.Source
+	life     context.Context //nolint:containedctx // a shared log is opened after Open has returned
 	stop     func()
+	log      *sharedLog // nil unless the source leads one
 	splits   []*split
 	next     int // split to ask first
 	merger   *element.Merger
@@ -139,7 +144,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	who := connector.Who{PipelineUID: ctx.PipelineUID, Follows: ctx.Tracer != nil}
 	background, stop := ctx.Life(connector.Heard(connector.For(context.Background(), who), ctx.Meter.Hear))
-	o.stop = stop
+	o.life, o.stop = background, stop
 	defer func() { err = operator.Unless(background, err) }()
 	answer := operator.NewWait(ctx.Meter, "waiting for a response")
 	answer.Begin()
@@ -151,7 +156,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 		s.Restrict(o.config.Ranges)
 	}
 	if s, ok := o.source.(connector.OwnerSetter); ok {
-		s.Own(connector.Owner(ctx.PipelineUID, ctx.Identity.Operator))
+		s.Own(connector.Owner(ctx.PipelineUID, cmp.Or(o.config.SharedLog, ctx.Identity.Operator)))
 	}
 	if err := o.hold(background); err != nil {
 		return err
@@ -207,10 +212,12 @@ func (o *Operator) openSplits(ctx context.Context) error {
 		}
 		o.merger.Update(i, element.Watermark{Time: s.Watermark, Status: s.status()})
 	}
-	if err := o.openReaders(ctx); err != nil {
-		return err
+	if o.config.SharedLog == "" { // otherwise the leader does both
+		if err := o.openReaders(ctx); err != nil {
+			return err
+		}
+		o.inform = newInformer(ctx, o.source, o.ctx.Log)
 	}
-	o.inform = newInformer(ctx, o.source, o.ctx.Log)
 	o.growth.start(ctx, o, len(all))
 	o.ctx.Meter.LagKnown.Store(true)
 	o.ctx.Wake()
@@ -279,6 +286,9 @@ func (o *Operator) Poll() (bool, error) {
 		return false, nil
 	}
 	now := o.ctx.Clock()
+	if o.log != nil {
+		return o.log.poll(now)
+	}
 	o.grow()
 	if err := o.markIdle(now); err != nil {
 		return false, err
@@ -422,6 +432,9 @@ func (o *Operator) Done() bool {
 // Barrier gives where each split stands in what was emitted.
 func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	var out operator.Snapshot
+	if o.log != nil {
+		o.log.barrier(b)
+	}
 	silence := int64(0)
 	if p := o.idleness; p != nil && p.merged() && len(o.splits) > 0 && !o.Done() {
 		silence, out.WakeAt = p.silence, p.wakeAt(o.ctx.Clock())
@@ -475,7 +488,7 @@ func (o *Operator) Close() error {
 	if o.stop != nil {
 		o.stop()
 	}
-	errs := []error{o.growth.close()}
+	errs := []error{o.growth.close(), o.log.close()}
 	o.inform.close()
 	for _, s := range o.splits {
 		errs = append(errs, s.close())

@@ -46,3 +46,10 @@ func UsesProcessingTime(config json.RawMessage) bool {
 	var c Config
 	return json.Unmarshal(config, &c) == nil && c.Declared != nil && c.Declared.clocked()
 }
+
+// SharedLogOf returns the name of the log that a source shares, or an empty string.
+func SharedLogOf(config json.RawMessage) string {
+	var c Config
+	_ = json.Unmarshal(config, &c) // Open reports an invalid configuration
+	return c.SharedLog
+}

@@ -34,6 +34,19 @@ func Describe(ctx context.Context, env Environment, namespace, kind string, opti
 	return s.Describe(ctx, env.env(ctx), v)
 }
 
+// LogKey returns a string that is equal for sources that can share a connection to a database's log, or an empty one.
+func LogKey(kind string, options json.RawMessage) string {
+	s, err := Source(kind)
+	if err != nil || s.LogKey == nil {
+		return ""
+	}
+	v, err := s.Spec.Read(options)
+	if err != nil || s.LogKey(v) == "" {
+		return ""
+	}
+	return kind + " " + s.LogKey(v)
+}
+
 // qualifySecrets binds the secrets that options reference to a namespace.
 func qualifySecrets(spec connector.Spec, options json.RawMessage, namespace string) (json.RawMessage, error) {
 	given := map[string]any{}

@@ -56,6 +56,13 @@ type scanned struct {
 	Read int64    `json:"read,omitempty"` // rows so far
 }
 
+// ScannedRows returns the number of rows before a position of a Scan.
+func ScannedRows(p connector.Position) int64 {
+	var at scanned
+	_ = json.Unmarshal(p, &at) // Open reports an invalid position
+	return at.Read
+}
+
 // Open starts reading a split.
 func (s *Scan) Open(ctx context.Context, split connector.Split, after connector.Position) (connector.Reader, error) {
 	r := &scanReader{Scan: s, link: s.Link()}

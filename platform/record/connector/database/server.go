@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/url"
@@ -30,6 +31,15 @@ type Server struct {
 
 // Address returns the host and port.
 func (s *Server) Address() string { return net.JoinHostPort(s.Host, strconv.Itoa(int(s.Port))) }
+
+// Identity returns a string that is equal for options that connect to the same server in the same way.
+func (s *Server) Identity(v connector.Values) string {
+	parts := []any{strings.ToLower(s.Address()), s.User, s.Password, s.PlainToo, s.TLS == nil, s.TLS != nil && s.TLS.InsecureSkipVerify}
+	for _, f := range tlsoptions.Fields {
+		parts = append(parts, v.Text(f.Name))
+	}
+	return fmt.Sprintf("%#v", parts)
+}
 
 // Use takes the dialer and logger from env.
 func (s *Server) Use(env connector.Env) { s.Dial, s.Log = env.Dial, env.Log }

@@ -10,26 +10,33 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // advanceEvery is how often the position of a quiet table is checkpointed, so that it stays ahead of binlog expiry.
 const advanceEvery = 10 * time.Second
 
-// changes is the state of reading the binlog.
-type changes struct {
-	layout layout
-
+// transaction is the state of reading the binlog.
+type transaction struct {
 	at   spot
 	file uint64                // the number in the name of the file
 	made *gomysql.MysqlGTIDSet // MySQL's transactions that have been read; nil: GTIDs are not used
 
-	txn        string                 // the current transaction; empty: none
-	id         gtid                   // its GTID in MariaDB
-	gtid       *replication.GTIDEvent // its GTID in MySQL
-	whole      bool                   // it has a BEGIN and an end, as opposed to a single statement
-	n          int                    // its changes so far
-	given      int                    // how many of them were emitted before the connection was made
-	time       int64
+	txn   string                 // the current transaction; empty: none
+	id    gtid                   // its GTID in MariaDB
+	gtid  *replication.GTIDEvent // its GTID in MySQL
+	whole bool                   // it has a BEGIN and an end, as opposed to a single statement
+	time  int64
+
+	rows, bytes int // collected for the next fetch
+}
+
+// changes is the state of decoding the changes of one table.
+type changes struct {
+	layout layout
+
+	n          int            // its changes in the current transaction so far
+	given      int            // how many of them were emitted before the connection was made
 	savepoints map[string]int // the value of n at each
 	xa         *prepared      // nil: it is not an XA transaction
 	xaRoom     int            // how many bytes of it can be held back
@@ -38,201 +45,242 @@ type changes struct {
 	room          []byte
 }
 
-func (r *captureReader) captured(m *replication.TableMapEvent) bool {
-	return string(m.Schema) == r.table.schema && string(m.Table) == r.table.bare
+func (r *tableReader) captured(m *replication.TableMapEvent) bool {
+	return string(m.Table) == r.table.bare && string(m.Schema) == r.table.schema
+}
+
+func (l *logReader) captured(m *replication.TableMapEvent) bool {
+	return l.find(func(r *tableReader) bool { return r.captured(m) }) != nil
+}
+
+// eachStreaming calls do for every table whose changes are read, until it fails.
+func (l *logReader) eachStreaming(do func(*tableReader) error) error {
+	return l.each(func(r *tableReader) error {
+		if r.at.Added {
+			return nil
+		}
+		return do(r)
+	})
 }
 
 // connect starts reading the binlog at the position.
-func (r *captureReader) connect(ctx context.Context) (err error) {
-	c := &r.changes
-	c.txn, c.at, c.layout.source, c.xa, c.gtid, r.drained = "", spot{}, nil, nil, nil, false
-	if c.made, err = parseGTIDSet(r.at.Made); err == nil {
-		err = r.checkHistory(ctx)
-	}
-	if err == nil && r.at.Columns == nil {
-		err = r.tryResolve(ctx)
+func (l *logReader) connect(ctx context.Context) (err error) {
+	l.current, l.drained = transaction{}, false
+	if l.current.made, err = parseGTIDSet(l.at.Made); err == nil {
+		err = l.checkHistory(ctx)
 	}
 	if err == nil {
-		r.stream, err = r.cfg.Server.follow(ctx, r.master, r.at, r.captured)
+		err = l.eachStreaming(func(r *tableReader) error {
+			if r.changes.layout.source, r.changes.xa = nil, nil; r.at.Columns != nil {
+				return nil
+			}
+			return r.tryResolve(ctx)
+		})
+	}
+	if err == nil {
+		l.stream, err = l.server.follow(ctx, l.master, l.at, l.captured)
 	}
 	return err
 }
 
-// follow reads the next changes from the binlog.
-func (r *captureReader) follow(ctx context.Context, fetch *connector.Fetch) error {
-	c := &r.changes
-	if r.stream == nil {
-		if err := r.connect(ctx); err != nil {
-			return err
+// follow collects the next changes, and reports whether the binlog has been read to its end.
+func (l *logReader) follow(ctx context.Context) (drained bool, err error) {
+	if l.stream == nil {
+		if err := l.connect(ctx); err != nil {
+			return false, err
 		}
 	}
-	defer r.stream.interrupt(ctx)()
+	defer l.stream.interrupt(ctx)()
+	c := &l.current
+	c.rows, c.bytes = 0, 0
+	continued, replaying := l.find((*tableReader).inTransaction) != nil, l.find((*tableReader).replaying) != nil
 	for {
-		e, err := r.stream.next(ctx)
+		e, err := l.stream.next(ctx)
 		if err != nil {
-			return err
+			return false, err
 		}
-		c.at = r.stream.at
-		if err := r.take(ctx, e, fetch); err != nil {
-			return err
+		c.at = l.stream.at
+		if err := l.take(ctx, e); err != nil {
+			return false, err
 		}
-		idle := !r.stream.waits()
-		drained := idle && c.txn == "" && !r.stream.behind() && !r.at.Resnapshot
+		idle, caughtUp := !l.stream.waits(), c.txn == "" && !l.stream.behind()
 		switch {
-		case r.rows.Full(fetch), r.snapshotDue(), r.holdState() != connector.BeforeHold:
-		case idle && (r.rows.Len() > 0 || len(fetch.Rejected) > 0 || r.skipped != nil || r.warning != ""):
-		case drained && !r.drained:
-		case c.txn == "" && r.advanceDue():
+		case c.rows >= database.MaxBatchRows || c.bytes >= database.MaxBatchBytes:
+		case l.shared && c.txn != "": // the transaction has committed, so the rest of it follows immediately
+			continue
+		case l.shared && continued && l.find((*tableReader).inTransaction) == nil: // a checkpoint may be waiting
+		case l.snapshotDue(), l.holdState() != connector.BeforeHold, replaying && caughtUp:
+		case idle && (c.rows > 0 || l.find((*tableReader).hasNotice) != nil):
+		case idle && caughtUp && !l.drained:
+		case c.txn == "" && l.advanceDue():
 		default:
 			continue
 		}
-		if r.rows.Len() > 0 {
-			fetch.Batch = r.rows.Finish(r.rows.Origin, 0)
+		for _, r := range l.tables {
+			r.at.Replaying = r.at.Replaying && !caughtUp
 		}
-		if fetch.Drained = drained; !drained {
-			fetch.Lag = 1 // the amount is unknown until it has been read
-		}
-		return nil
+		return idle && caughtUp && l.find((*tableReader).scheduled) == nil, nil
 	}
 }
 
-// snapshotDue reports whether a scheduled snapshot can start. Catching up first lets one snapshot serve several causes.
-func (r *captureReader) snapshotDue() bool {
-	return r.at.Resnapshot && r.stream != nil && r.changes.txn == "" && !r.stream.behind()
-}
-
-func (r *captureReader) advanceDue() bool {
-	return r.changes.at != r.advanced && time.Since(r.advancedAt) >= advanceEvery
-}
-
 // take handles an event.
-func (r *captureReader) take(ctx context.Context, e event, fetch *connector.Fetch) error {
-	c := &r.changes
+func (l *logReader) take(ctx context.Context, e event) error {
+	c := &l.current
 	switch body := e.Event.(type) {
 	case *replication.RotateEvent:
 		c.file, _ = strconv.ParseUint(c.at.File[strings.LastIndexByte(c.at.File, '.')+1:], 10, 32)
-		if c.txn == "" && !r.master.maria {
-			r.at.Spot = c.at
+		if c.txn == "" && !l.master.maria {
+			l.at.Spot = c.at
 		}
 	case *replication.MariadbGTIDEvent:
 		c.id = gtid{domain: body.GTID.DomainID, server: body.GTID.ServerID, sequence: body.GTID.SequenceNumber}
-		if r.start(e, c.id.String(), !body.IsStandalone()); body.Flags&mariaPreparedXA != 0 {
-			r.beginXA()
+		if l.start(e, c.id.String(), !body.IsStandalone()); body.Flags&mariaPreparedXA != 0 {
+			l.beginXA()
 		}
 	case *replication.GTIDEvent:
-		r.startGTID(e, body)
+		l.startGTID(e, body)
 	case *replication.GtidTaggedLogEvent:
-		r.startGTID(e, &body.GTIDEvent)
+		l.startGTID(e, &body.GTIDEvent)
 	case *replication.XIDEvent:
-		r.end()
+		l.end()
 	case *replication.QueryEvent:
-		return r.query(ctx, e, body, fetch)
+		return l.query(ctx, e, body)
 	case *replication.ExecuteLoadQueryEvent: // LOAD DATA in statement format
 		const fixedBytes = 26
 		if start := fixedBytes + int(body.StatusVars); start+int(body.SchemaLength) < len(e.body) {
 			rest := e.body[start:]
-			return r.statement(ctx, string(rest[int(body.SchemaLength)+1:]), rest[:body.SchemaLength], false)
+			return l.statement(ctx, string(rest[int(body.SchemaLength)+1:]), rest[:body.SchemaLength], false)
 		}
 	case *replication.TableMapEvent:
-		if r.captured(body) {
+		return l.eachStreaming(func(r *tableReader) error {
+			if !r.captured(body) {
+				return nil
+			}
 			return r.learn(ctx, body, e.body)
-		}
+		})
 	case *replication.RowsEvent:
-		if r.captured(body.Table) {
-			fetch.Bytes += len(e.body)
-			return r.rowEvent(ctx, body, e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT, fetch)
-		}
+		return l.eachStreaming(func(r *tableReader) error {
+			if !r.captured(body.Table) {
+				return nil
+			}
+			c.bytes, r.pending.Bytes = c.bytes+len(e.body), r.pending.Bytes+len(e.body)
+			return r.rowEvent(ctx, body, e.Header.EventType == replication.PARTIAL_UPDATE_ROWS_EVENT)
+		})
 	case *replication.TransactionPayloadEvent: // a compressed transaction
 		for _, inner := range body.Events {
-			if err := r.take(ctx, event{inner, inner.RawData[replication.EventHeaderSize:]}, fetch); err != nil {
+			if err := l.take(ctx, event{inner, inner.RawData[replication.EventHeaderSize:]}); err != nil {
 				return err
 			}
 		}
 	default:
 		if e.Header.EventType == replication.XA_PREPARE_LOG_EVENT {
-			r.prepareXA(len(e.body) > 0 && e.body[0] != 0, fetch)
+			for _, r := range l.tables {
+				r.prepareXA(len(e.body) > 0 && e.body[0] != 0)
+			}
+			l.end()
 		}
 	}
 	return nil
 }
 
 // startGTID starts a transaction of MySQL.
-func (r *captureReader) startGTID(e event, g *replication.GTIDEvent) {
-	if r.changes.made == nil || e.Header.EventType == replication.ANONYMOUS_GTID_EVENT {
-		r.start(e, r.spotName(), false)
+func (l *logReader) startGTID(e event, g *replication.GTIDEvent) {
+	if l.current.made == nil || e.Header.EventType == replication.ANONYMOUS_GTID_EVENT {
+		l.start(e, l.spotName(), false)
 		return
 	}
-	r.start(e, formatGTID(g), false)
-	r.changes.gtid = g
+	l.start(e, formatGTID(g), false)
+	l.current.gtid = g
 }
 
 // spotName names a transaction without a GTID by the position before it.
-func (r *captureReader) spotName() string { return fmt.Sprintf("%s:%d", r.at.Spot.File, r.at.Spot.At) }
+func (l *logReader) spotName() string { return fmt.Sprintf("%s:%d", l.at.Spot.File, l.at.Spot.At) }
 
 // start starts a transaction.
-func (r *captureReader) start(e event, name string, whole bool) {
-	c := &r.changes
-	c.txn, c.whole, c.n, c.given, c.time, c.savepoints = name, whole, 0, 0, int64(e.Header.Timestamp)*1e6, nil
-	if r.at.Txn == name {
-		c.given = r.at.Rows
+func (l *logReader) start(e event, name string, whole bool) {
+	c := &l.current
+	c.txn, c.whole, c.time = name, whole, int64(e.Header.Timestamp)*1e6
+	for _, r := range l.tables {
+		if r.changes.n, r.changes.given, r.changes.savepoints = 0, 0, nil; r.at.Txn == name {
+			r.changes.given = r.at.Rows
+		}
 	}
 }
 
 // end moves the position past the current transaction.
-func (r *captureReader) end() {
-	c := &r.changes
-	if r.master.maria {
-		r.at.GTIDs.note(c.id)
+func (l *logReader) end() {
+	c := &l.current
+	if l.master.maria {
+		l.at.GTIDs.note(c.id)
 	} else {
-		r.at.Spot = c.at
+		l.at.Spot = c.at
 	}
 	if g := c.gtid; g != nil {
 		c.made.AddGTIDWithTag([replication.SidLength]byte(g.SID), g.Tag, g.GNO)
 	}
-	if r.at.Last = (lastTransaction{}); c.gtid != nil || c.made == nil {
-		r.at.Last = lastTransaction{Name: c.txn, Time: c.time}
+	if l.at.Last = (lastTransaction{}); c.gtid != nil || c.made == nil {
+		l.at.Last = lastTransaction{Name: c.txn, Time: c.time}
 	}
-	r.at.Txn, r.at.Rows, c.txn, c.gtid, c.xa = "", 0, "", nil, nil
+	c.txn, c.gtid = "", nil
+	for _, r := range l.tables {
+		r.at.Txn, r.at.Rows, r.changes.xa = "", 0, nil
+	}
 }
 
 // query handles transaction control, and passes other statements on.
-func (r *captureReader) query(ctx context.Context, e event, q *replication.QueryEvent, fetch *connector.Fetch) error {
-	c := &r.changes
+func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEvent) error {
+	c := &l.current
 	sql := string(q.Query)
 	first, rest, _ := strings.Cut(sql, " ")
 	second, operand, _ := strings.Cut(rest, " ")
 	switch {
 	case first == "BEGIN", first == "XA" && second == "START":
 		if c.txn == "" { // before MySQL 5.7 no GTID event precedes it
-			r.start(e, r.spotName(), true)
+			l.start(e, l.spotName(), true)
 		}
 		if c.whole = true; first == "XA" {
-			r.beginXA()
+			l.beginXA()
 		}
 	case first == "XA" && second == "END":
-		if c.xa != nil {
-			c.xa.XID = operand
+		for _, r := range l.tables {
+			if r.changes.xa != nil {
+				r.changes.xa.XID = operand
+			}
 		}
 	case first == "XA":
-		return r.finishXA(operand, second == "COMMIT", fetch)
+		defer l.end()
+		return l.eachStreaming(func(r *tableReader) error { return r.finishXA(operand, second == "COMMIT") })
 	case first == "COMMIT":
-		r.end()
+		l.end()
 	case first == "SAVEPOINT":
-		if c.savepoints == nil {
-			c.savepoints = map[string]int{}
+		for _, r := range l.tables {
+			if r.changes.savepoints == nil {
+				r.changes.savepoints = map[string]int{}
+			}
+			r.changes.savepoints[strings.ToLower(rest)] = r.changes.n
 		}
-		c.savepoints[strings.ToLower(rest)] = c.n
 	case first == "ROLLBACK":
-		// Rows that are rolled back reach the binlog if the transaction also changed a nontransactional table.
-		undone := r.table.atomic && c.n > c.savepoints[strings.ToLower(operand)]
 		if rest == "" {
-			r.end()
+			defer l.end()
 		}
-		if undone {
+		// Rows that are rolled back reach the binlog if the transaction also changed a nontransactional table.
+		return l.eachStreaming(func(r *tableReader) error {
+			if !r.table.atomic || r.changes.n <= r.changes.savepoints[strings.ToLower(operand)] {
+				return nil
+			}
 			return r.unlogged(fmt.Sprintf("the binlog contains rows that were later undone by %q, in a transaction that also changed a nontransactional table", sql))
-		}
+		})
 	default:
-		return r.statement(ctx, sql, q.Schema, isStrict(q.StatusVars))
+		return l.statement(ctx, sql, q.Schema, isStrict(q.StatusVars))
 	}
 	return nil
+}
+
+// beginXA marks the current transaction as an XA transaction.
+func (l *logReader) beginXA() {
+	for _, r := range l.tables {
+		if !r.at.Added {
+			r.beginXA()
+		}
+	}
 }

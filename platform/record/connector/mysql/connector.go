@@ -137,7 +137,7 @@ CREATE TABLE sums (customer INT, amount DECIMAL(38, 2), PRIMARY KEY (customer) N
   'username' = 'weir', 'password' = '${secret:shop}'
 );
 INSERT INTO sums SELECT customer, SUM(amount) FROM orders GROUP BY customer;`,
-	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec)},
+	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec), LogKey: logKey},
 }
 
 const notNeeded = "Accepted for compatibility with Flink and ignored."
@@ -171,6 +171,15 @@ const flinksLatest = "latest-offset"
 func aboutCapture(v connector.Values, rows *schema.Schema) (connector.SourceTraits, error) {
 	cfg, err := captureConfig(v, rows)
 	return connector.SourceTraits{Mode: connector.Upsert, Key: cfg.Key}, err
+}
+
+// logKey identifies the binlog connection that a source can share. One binlog covers all databases of a server.
+func logKey(v connector.Values) string {
+	server, err := serverOf(captureSpec, v)
+	if err != nil {
+		return ""
+	}
+	return server.Identity(v)
 }
 
 func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, err error) {

@@ -29,16 +29,16 @@ type lastTransaction struct {
 const maxHistoryEvents = 1000
 
 // checkHistory returns a *connector.DataLost if the last transaction before the position has been replaced.
-func (r *captureReader) checkHistory(ctx context.Context) error {
-	last := r.at.Last
+func (l *logReader) checkHistory(ctx context.Context) error {
+	last := l.at.Last
 	if last.Name == "" {
 		return nil
 	}
-	before, err := r.positionBeforeLast(ctx)
+	before, err := l.positionBeforeLast(ctx)
 	if err != nil {
 		return err
 	}
-	f, err := r.cfg.Server.follow(ctx, r.master, before, func(*replication.TableMapEvent) bool { return false })
+	f, err := l.server.follow(ctx, l.master, before, func(*replication.TableMapEvent) bool { return false })
 	if err != nil {
 		return err
 	}
@@ -66,29 +66,29 @@ func (r *captureReader) checkHistory(ctx context.Context) error {
 }
 
 // positionBeforeLast returns the position from which the server sends the last transaction again.
-func (r *captureReader) positionBeforeLast(ctx context.Context) (position, error) {
-	name := r.at.Last.Name
-	if r.master.maria {
+func (l *logReader) positionBeforeLast(ctx context.Context) (position, error) {
+	name := l.at.Last.Name
+	if l.master.maria {
 		var id gtid
 		err := id.UnmarshalText([]byte(name))
-		before := slices.DeleteFunc(slices.Clone(r.at.GTIDs), func(g gtid) bool { return g.domain == id.domain })
+		before := slices.DeleteFunc(slices.Clone(l.at.GTIDs), func(g gtid) bool { return g.domain == id.domain })
 		if id.sequence--; id.sequence > 0 {
 			before = append(before, id)
 		}
 		return position{GTIDs: before}, err
 	}
-	if r.at.Made == "" {
+	if l.at.Made == "" {
 		colon := strings.LastIndexByte(name, ':')
 		offset, err := strconv.ParseUint(name[colon+1:], 10, 64)
 		return position{Spot: spot{File: name[:max(colon, 0)], At: offset}}, err
 	}
-	before := position{Made: r.at.Made}
-	err := r.withConnection(ctx, func(c *conn) error {
-		rows, err := c.all(ctx, "SELECT GTID_SUBTRACT("+text(r.at.Made)+", "+text(name)+")")
+	before := position{Made: l.at.Made}
+	err := l.withConnection(ctx, func(c *conn) error {
+		rows, err := c.all(ctx, "SELECT GTID_SUBTRACT("+text(l.at.Made)+", "+text(name)+")")
 		if err == nil && len(rows[0][0]) > 0 {
 			before.Made = string(rows[0][0])
 		}
-		return r.cfg.Server.explain(err)
+		return l.server.explain(err)
 	})
 	return before, err
 }

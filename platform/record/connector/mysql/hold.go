@@ -17,7 +17,7 @@ func (s *Capture) HoldAt(positions map[string]connector.Position) error {
 	if !ok {
 		return nil
 	}
-	s.bound = new(position)
+	s.bound = new(storedPosition)
 	if err := json.Unmarshal(p, s.bound); err != nil {
 		return fmt.Errorf("invalid position %s: %w", p, err)
 	}
@@ -25,16 +25,22 @@ func (s *Capture) HoldAt(positions map[string]connector.Position) error {
 }
 
 // holdState compares the reader's position with its bound. No position within a snapshot can be reached again.
-func (r *captureReader) holdState() connector.HoldState {
+func (l *logReader) holdState() connector.HoldState {
 	switch {
-	case r.bound == nil || r.copying != nil:
+	case l.bound == nil || l.find((*tableReader).copying) != nil:
 		return connector.BeforeHold
-	case r.bound.Copying != nil:
+	case l.bound.inSnapshot():
 		return connector.PastHold
 	}
-	r.syncGTIDs()
-	return connector.HoldStateOf(cmp.Or(r.at.compareTransactions(r.bound), cmp.Compare(r.at.Rows, r.bound.Rows)))
+	l.syncGTIDs()
+	rows := 0 // only a table with its own connection is held within a transaction
+	if r := l.find((*tableReader).inTransaction); r != nil {
+		rows = r.at.Rows
+	}
+	return connector.HoldStateOf(cmp.Or(l.at.compareTransactions(&l.bound.position), cmp.Compare(rows, l.bound.Rows)))
 }
+
+func (p *tablePosition) inSnapshot() bool { return p.Copying != nil || p.Added || p.Replaying }
 
 // compareTransactions orders two positions by the transactions that precede them.
 func (p *position) compareTransactions(o *position) int {

@@ -10,7 +10,6 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/weirstream/weir/platform/record/connector"
-	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
 // definition is a column as it was defined at a position of the binlog. It is stored in positions.
@@ -61,7 +60,7 @@ type layout struct {
 const tableIDBytes = 6
 
 // learn prepares the layout for the rows that follow a table map of the captured table.
-func (r *captureReader) learn(ctx context.Context, m *replication.TableMapEvent, body []byte) error {
+func (r *tableReader) learn(ctx context.Context, m *replication.TableMapEvent, body []byte) error {
 	if bytes.Equal(r.changes.layout.source, body[tableIDBytes:]) {
 		return nil
 	}
@@ -81,12 +80,11 @@ func (r *captureReader) learn(ctx context.Context, m *replication.TableMapEvent,
 		if later != "" {
 			cause = fmt.Sprintf("the table was altered again by %.200q before they were read", later)
 		}
-		return r.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
-			"the binlog contains rows of table %s whose columns cannot be identified, because %s; to prevent this, run SET GLOBAL "+
-				"binlog_row_metadata = 'FULL'", r.table.name, cause)})
+		return r.log.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf(
+			"the binlog contains rows of table %s whose columns cannot be identified, because %s; to prevent this, run SET GLOBAL binlog_row_metadata = 'FULL'", r.table.name, cause)})
 	}
 	if slices.Contains(l.columns, -1) { // it is NULL if it was added later, and an error if it was dropped
-		if err := r.withConnection(ctx, func(c *conn) error { return r.describe(ctx, c) }); err != nil {
+		if err := r.log.withConnection(ctx, func(c *conn) error { return r.describe(ctx, c) }); err != nil {
 			return err
 		}
 	}
@@ -95,16 +93,8 @@ func (r *captureReader) learn(ctx context.Context, m *replication.TableMapEvent,
 	return nil
 }
 
-// lostChanges returns the error for changes that cannot be read. With on_data_lost = skip, Next takes a new snapshot.
-func (r *captureReader) lostChanges(lost *connector.DataLost) error {
-	if r.cfg.OnDataLost != connector.SkipLoss {
-		lost.Reason += "; set on_data_lost = skip to take a new snapshot"
-	}
-	return database.Unrecoverable(lost)
-}
-
 // place finds the captured columns by their names in the table map, or else by their order in the stored definition.
-func (r *captureReader) place(m *replication.TableMapEvent) (l layout, ok bool, err error) {
+func (r *tableReader) place(m *replication.TableMapEvent) (l layout, ok bool, err error) {
 	defer recoverInvalid(&err)
 	columns := r.at.Columns
 	if len(m.ColumnName) > 0 {
@@ -126,7 +116,7 @@ func (r *captureReader) place(m *replication.TableMapEvent) (l layout, ok bool, 
 		if err != nil {
 			return l, false, err
 		}
-		values.repertoire = r.master.repertoires[columns[at].Charset]
+		values.repertoire = r.log.master.repertoires[columns[at].Charset]
 		if logged := slices.Concat(enums[at], sets[at]); len(logged) > 0 {
 			for i, label := range logged {
 				converted, err := values.convert([]byte(label), 0)
@@ -143,7 +133,7 @@ func (r *captureReader) place(m *replication.TableMapEvent) (l layout, ok bool, 
 }
 
 // loggedDefinitions derives the columns from a table map that was written with binlog_row_metadata = FULL.
-func (r *captureReader) loggedDefinitions(m *replication.TableMapEvent) []definition {
+func (r *tableReader) loggedDefinitions(m *replication.TableMapEvent) []definition {
 	unsigned, collations, labelCollations := m.UnsignedMap(), m.CollationMap(), m.EnumSetCollationMap()
 	out := make([]definition, len(m.ColumnName))
 	for i, name := range m.ColumnNameString() {
@@ -151,7 +141,7 @@ func (r *captureReader) loggedDefinitions(m *replication.TableMapEvent) []defini
 			out[i] = r.at.Columns[at]
 			continue
 		}
-		d := definition{Name: name, Charset: r.master.charsets[collations[i]+labelCollations[i]]} // at most one is set
+		d := definition{Name: name, Charset: r.log.master.charsets[collations[i]+labelCollations[i]]} // at most one is set
 		if c := r.table.column(name); c != nil && d.Charset == "" {
 			d.Charset = c.chars
 		}

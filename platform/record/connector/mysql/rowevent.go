@@ -11,7 +11,6 @@ import (
 	gomysql "github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // image is a row of a row event.
@@ -21,7 +20,7 @@ type image struct {
 }
 
 // rowEvent emits the rows of an event of the captured table.
-func (r *captureReader) rowEvent(ctx context.Context, e *replication.RowsEvent, partial bool, fetch *connector.Fetch) error {
+func (r *tableReader) rowEvent(ctx context.Context, e *replication.RowsEvent, partial bool) error {
 	c := &r.changes
 	kind, step := e.Type(), 1
 	if partial || kind == replication.EnumRowsEventTypeUpdate {
@@ -38,31 +37,31 @@ func (r *captureReader) rowEvent(ctx context.Context, e *replication.RowsEvent, 
 		row := image{e.Rows[i], e.SkippedColumns[i]}
 		switch kind {
 		case replication.EnumRowsEventTypeDelete:
-			r.deliver(r.format(batch.Delete, row, &c.before), fetch)
+			r.deliver(r.format(batch.Delete, row, &c.before))
 		case replication.EnumRowsEventTypeUpdate:
-			if err := r.update(ctx, row, image{e.Rows[i+1], e.SkippedColumns[i+1]}, partial, fetch); err != nil {
+			if err := r.update(ctx, row, image{e.Rows[i+1], e.SkippedColumns[i+1]}, partial); err != nil {
 				return err
 			}
 		default:
-			r.deliver(r.format(batch.Insert, row, &c.after), fetch)
+			r.deliver(r.format(batch.Insert, row, &c.after))
 		}
 		if c.xa == nil || c.xa.Emitted {
-			r.at.Txn, r.at.Rows = c.txn, c.n
+			r.at.Txn, r.at.Rows = r.log.current.txn, c.n
 		}
 	}
 	return nil
 }
 
 // update emits an UPDATE, preceded by a delete if it changes the key.
-func (r *captureReader) update(ctx context.Context, was, is image, partial bool, fetch *connector.Fetch) error {
+func (r *tableReader) update(ctx context.Context, was, is image, partial bool) error {
 	c := &r.changes
-	is.omitted = slices.DeleteFunc(is.omitted, func(at int) bool { // an omitted column has not changed
+	is.omitted = slices.DeleteFunc(slices.Clone(is.omitted), func(at int) bool { // an omitted column has not changed
 		is.values[at] = was.values[at]
 		return !slices.Contains(was.omitted, at)
 	})
 	before, after := r.format(batch.Delete, was, &c.before), r.format(batch.UpdateAfter, is, &c.after)
 	if slices.ContainsFunc(r.rows.Key, func(at int) bool { return string(before.Values[at]) != string(after.Values[at]) }) {
-		r.deliver(before, fetch)
+		r.deliver(before)
 	}
 	if partial && c.layout.hasJSONDiff(is) {
 		current, err := r.lookUp(ctx, after.Values)
@@ -71,7 +70,7 @@ func (r *captureReader) update(ctx context.Context, was, is image, partial bool,
 		}
 		after.Values, after.Error = current, ""
 	}
-	r.deliver(after, fetch)
+	r.deliver(after)
 	return nil
 }
 
@@ -89,7 +88,7 @@ func (l *layout) hasJSONDiff(row image) bool {
 
 // lookUp returns the current row with the key of values, or nil. The locking read waits until the
 // transaction in the binlog is visible.
-func (r *captureReader) lookUp(ctx context.Context, values [][]byte) ([][]byte, error) {
+func (r *tableReader) lookUp(ctx context.Context, values [][]byte) ([][]byte, error) {
 	var columns, conditions []string
 	for i, name := range r.cfg.Schema.Names() {
 		c := r.table.column(name)
@@ -101,13 +100,13 @@ func (r *captureReader) lookUp(ctx context.Context, values [][]byte) ([][]byte, 
 			conditions = append(conditions, quote(c.name)+" = "+place{class: c.class}.literal(value))
 		}
 	}
-	if r.side == nil {
+	if r.log.side == nil {
 		var err error
-		if r.side, err = r.cfg.Server.connect(ctx); err != nil {
+		if r.log.side, err = r.cfg.Server.connect(ctx); err != nil {
 			return nil, err
 		}
 	}
-	rows, err := r.side.all(ctx, "SELECT "+strings.Join(columns, ", ")+" FROM "+r.table.name+" WHERE "+strings.Join(conditions, " AND ")+" LOCK IN SHARE MODE")
+	rows, err := r.log.side.all(ctx, "SELECT "+strings.Join(columns, ", ")+" FROM "+r.table.name+" WHERE "+strings.Join(conditions, " AND ")+" LOCK IN SHARE MODE")
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
@@ -115,7 +114,7 @@ func (r *captureReader) lookUp(ctx context.Context, values [][]byte) ([][]byte, 
 }
 
 // format returns the captured columns of a row as text, or only the key for a delete. The values are valid until the next row.
-func (r *captureReader) format(kind batch.Kind, row image, into *[][]byte) change {
+func (r *tableReader) format(kind batch.Kind, row image, into *[][]byte) change {
 	c := &r.changes
 	ch := change{Kind: kind, Values: (*into)[:0]}
 	for i, at := range c.layout.columns {
@@ -139,8 +138,9 @@ func (r *captureReader) format(kind batch.Kind, row image, into *[][]byte) chang
 }
 
 // emit appends a change to the batch, or to the rejected records.
-func (r *captureReader) emit(ch change, fetch *connector.Fetch) {
-	c := &r.changes
+func (r *tableReader) emit(ch change) {
+	c := &r.log.current
+	c.rows++
 	var err error
 	switch {
 	case ch.Error != "":
@@ -152,8 +152,8 @@ func (r *captureReader) emit(ch change, fetch *connector.Fetch) {
 	}
 	sequence := c.file<<32 | c.at.At&(1<<32-1)
 	if err != nil {
-		fetch.Rejected = append(fetch.Rejected, r.rows.Reject(ch.Values, sequence, fmt.Sprintf("%s, binlog %s:%d", r.table.name, c.at.File, c.at.At), err))
+		r.pending.Rejected = append(r.pending.Rejected, r.rows.Reject(ch.Values, sequence, fmt.Sprintf("%s, binlog %s:%d", r.table.name, c.at.File, c.at.At), err))
 		return
 	}
-	r.rows.EndReadChange(c.time, sequence, int32(c.n), ch.Kind)
+	r.rows.EndReadChange(c.time, sequence, int32(r.changes.n), ch.Kind)
 }

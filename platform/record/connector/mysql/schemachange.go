@@ -19,7 +19,7 @@ import (
 // position therefore stores the table's definition. After DDL, the server's current definition replaces it,
 // but only if the rest of the binlog has no further DDL that would make it wrong for the rows in between.
 
-func (r *captureReader) subject(current []byte) *subject {
+func (r *tableReader) subject(current []byte) *subject {
 	return &subject{schema: r.table.schema, table: r.table.bare, columns: r.cfg.Schema.Names(), current: string(current)}
 }
 
@@ -35,20 +35,30 @@ func isStrict(vars []byte) bool {
 }
 
 // statement handles a statement that is not transaction control.
-func (r *captureReader) statement(ctx context.Context, sql string, current []byte, strict bool) error {
-	c := &r.changes
-	e := r.subject(current).analyze(sql)
-	if e.unlogged {
-		if c.n++; c.n > c.given {
-			if err := r.unlogged(fmt.Sprintf("the binlog contains the statement %.200q, which does not identify the rows that it changes", sql)); err != nil {
-				return err
-			}
-			r.at.Txn, r.at.Rows = c.txn, c.n
+func (l *logReader) statement(ctx context.Context, sql string, current []byte, strict bool) error {
+	effects := map[*tableReader]effect{}
+	err := l.eachStreaming(func(r *tableReader) error {
+		c := &r.changes
+		if effects[r] = r.subject(current).analyze(sql); !effects[r].unlogged {
+			return nil
 		}
+		if c.n++; c.n <= c.given {
+			return nil
+		}
+		r.at.Txn, r.at.Rows = l.current.txn, c.n
+		return r.unlogged(fmt.Sprintf("the binlog contains the statement %.200q, which does not identify the rows that it changes", sql))
+	})
+	if err != nil {
+		return err
 	}
-	if !c.whole {
-		r.end()
+	if !l.current.whole {
+		l.end()
 	}
+	return l.eachStreaming(func(r *tableReader) error { return r.alter(ctx, sql, effects[r], strict) })
+}
+
+// alter handles the effect of a statement on the table's definition.
+func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bool) error {
 	if !e.altered {
 		return nil
 	}
@@ -61,41 +71,41 @@ func (r *captureReader) statement(ctx context.Context, sql string, current []byt
 	if key := (subject{columns: r.cfg.Key}); e.replaced || len(rewritten) > 0 {
 		r.correct(fmt.Sprintf("the statement %.200q", sql), e.replaced || slices.ContainsFunc(rewritten, key.captures))
 	}
-	if c.layout.source = nil; e.reshaped {
+	if r.changes.layout.source = nil; e.reshaped {
 		r.at.Columns = nil
 	}
 	return r.tryResolve(ctx)
 }
 
 // unlogged applies on_data_lost to changes that have no row events.
-func (r *captureReader) unlogged(cause string) error {
+func (r *tableReader) unlogged(cause string) error {
 	lost := &connector.DataLost{Split: changesSplit, Reason: cause + "; the results keep the previous rows"}
 	if r.cfg.OnDataLost != connector.SkipLoss {
 		lost.Reason += "; set on_data_lost = skip to continue"
 		return database.Unrecoverable(lost)
 	}
-	r.cfg.Server.Log.Warn("skipping changes that have no row events", "table", r.cfg.Table, "at", r.changes.at, "reason", cause)
-	r.skipped = lost
+	r.cfg.Server.Log.Warn("skipping changes that have no row events", "table", r.cfg.Table, "at", r.log.current.at, "reason", cause)
+	r.pending.Skipped = lost
 	return nil
 }
 
 // correct schedules a new snapshot for rows that may have changed without row events. Stale says that
 // rows may also have disappeared, which a snapshot does not show.
-func (r *captureReader) correct(cause string, stale bool) {
+func (r *tableReader) correct(cause string, stale bool) {
 	text := fmt.Sprintf("%s may have changed rows of table %s without row events", cause, r.table.name)
 	if r.cfg.Start == Latest {
-		r.warning = text + "; they are not read again, because the source takes no snapshots"
+		r.pending.Warning = text + "; they are not read again, because the source takes no snapshots"
 		return
 	}
 	r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", text)
 	if r.at.Resnapshot = true; stale {
-		r.warning = text + "; a new snapshot is taken, but rows whose key no longer exists remain in the results"
+		r.pending.Warning = text + "; a new snapshot is taken, but rows whose key no longer exists remain in the results"
 	}
 }
 
 // tryResolve updates the stored definition while the source is close to the DDL. If the table is unusable
 // at the moment, the error is left to the next row, because a migration may still be under way.
-func (r *captureReader) tryResolve(ctx context.Context) error {
+func (r *tableReader) tryResolve(ctx context.Context) error {
 	if _, err := r.resolve(ctx); !errors.Is(err, connector.ErrPermanent) {
 		return err
 	}
@@ -103,8 +113,8 @@ func (r *captureReader) tryResolve(ctx context.Context) error {
 }
 
 // resolve stores the server's current definition in the position, unless it returns a later statement that prevents this.
-func (r *captureReader) resolve(ctx context.Context) (later string, err error) {
-	err = r.withConnection(ctx, func(c *conn) error {
+func (r *tableReader) resolve(ctx context.Context) (later string, err error) {
+	err = r.log.withConnection(ctx, func(c *conn) error {
 		// DDL holds its metadata lock until it is both in the binlog and visible, so these reads wait for it.
 		wait := "SELECT 1 FROM " + r.table.name + " LIMIT 0"
 		_, err := c.all(ctx, wait)
@@ -126,9 +136,9 @@ func (r *captureReader) resolve(ctx context.Context) (later string, err error) {
 }
 
 // laterReshaping reads ahead to the end of the binlog and returns the first statement that reshapes the table.
-func (r *captureReader) laterReshaping(ctx context.Context) (string, error) {
-	r.syncGTIDs()
-	f, err := r.cfg.Server.follow(ctx, r.master, r.at, func(*replication.TableMapEvent) bool { return false })
+func (r *tableReader) laterReshaping(ctx context.Context) (string, error) {
+	r.log.syncGTIDs()
+	f, err := r.cfg.Server.follow(ctx, r.log.master, r.log.at, func(*replication.TableMapEvent) bool { return false })
 	if err != nil {
 		return "", err
 	}
@@ -146,8 +156,8 @@ func (r *captureReader) laterReshaping(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-func (r *captureReader) withConnection(ctx context.Context, do func(*conn) error) error {
-	c, err := r.cfg.Server.connect(ctx)
+func (l *logReader) withConnection(ctx context.Context, do func(*conn) error) error {
+	c, err := l.server.connect(ctx)
 	if err != nil {
 		return err
 	}
@@ -156,7 +166,7 @@ func (r *captureReader) withConnection(ctx context.Context, do func(*conn) error
 }
 
 // warnOfCascades reports foreign keys whose actions change captured rows. InnoDB does not write those changes to the binlog.
-func (r *captureReader) warnOfCascades(ctx context.Context, c *conn) error {
+func (r *tableReader) warnOfCascades(ctx context.Context, c *conn) error {
 	rows, err := c.all(ctx, "SHOW CREATE TABLE "+r.table.name) // information_schema hides foreign keys from users with only SELECT
 	if numberOf(err) == tableDenied {                          // the user has only column privileges
 		return nil
@@ -166,7 +176,7 @@ func (r *captureReader) warnOfCascades(ctx context.Context, c *conn) error {
 	}
 	names := r.subject(nil).cascades(string(rows[0][1]))
 	if len(names) > 0 && !slices.Equal(names, r.cascades) {
-		r.warning = fmt.Sprintf("table %s has foreign keys with CASCADE or SET NULL (%s); the binlog omits the changes that they make, so the results can keep deleted or outdated rows; "+
+		r.pending.Warning = fmt.Sprintf("table %s has foreign keys with CASCADE or SET NULL (%s); the binlog omits the changes that they make, so the results can keep deleted or outdated rows; "+
 			"delete or update the rows of this table explicitly", r.table.name, strings.Join(names, ", "))
 	}
 	r.cascades = names

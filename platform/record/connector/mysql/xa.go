@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // An XA transaction's rows are in the binlog when it is prepared, and its outcome follows later as a
@@ -40,10 +39,10 @@ type prepared struct {
 }
 
 // deliver emits a change, or holds it back if it belongs to an XA transaction.
-func (r *captureReader) deliver(ch change, fetch *connector.Fetch) {
+func (r *tableReader) deliver(ch change) {
 	xa := r.changes.xa
 	if xa == nil || xa.Emitted {
-		r.emit(ch, fetch)
+		r.emit(ch)
 		return
 	}
 	ch.Values = slices.Clone(ch.Values)
@@ -54,12 +53,12 @@ func (r *captureReader) deliver(ch change, fetch *connector.Fetch) {
 	}
 	xa.Changes = append(xa.Changes, ch)
 	if xa.Bytes > r.changes.xaRoom {
-		r.release(xa, fetch)
+		r.release(xa)
 	}
 }
 
 // beginXA starts holding back the changes of the current transaction, unless some were emitted before a restart.
-func (r *captureReader) beginXA() {
+func (r *tableReader) beginXA() {
 	c := &r.changes
 	c.xa, c.xaRoom = &prepared{Emitted: c.given > 0}, maxPreparedBytes
 	for _, p := range r.at.Prepared {
@@ -68,32 +67,30 @@ func (r *captureReader) beginXA() {
 }
 
 // release emits the changes that were held back.
-func (r *captureReader) release(xa *prepared, fetch *connector.Fetch) {
+func (r *tableReader) release(xa *prepared) {
 	for _, ch := range xa.Changes {
-		r.emit(ch, fetch)
+		r.emit(ch)
 	}
 	xa.Changes, xa.Bytes, xa.Emitted = nil, 0, true
 }
 
 // prepareXA ends the first phase of the current transaction, which commits it if onePhase is set.
-func (r *captureReader) prepareXA(onePhase bool, fetch *connector.Fetch) {
+func (r *tableReader) prepareXA(onePhase bool) {
 	xa := r.changes.xa
 	switch {
 	case xa == nil:
 	case onePhase, len(r.at.Prepared) >= maxPrepared:
-		r.release(xa, fetch)
+		r.release(xa)
 	default:
 		if len(xa.Changes) > 0 {
 			xa.Columns = r.cfg.Schema.Names()
 		}
 		r.at.Prepared = append(slices.Clip(r.at.Prepared), *xa)
 	}
-	r.end()
 }
 
 // finishXA handles XA COMMIT and XA ROLLBACK of a prepared transaction.
-func (r *captureReader) finishXA(xid string, commit bool, fetch *connector.Fetch) error {
-	defer r.end()
+func (r *tableReader) finishXA(xid string, commit bool) error {
 	at := slices.IndexFunc(r.at.Prepared, func(p prepared) bool { return p.XID == xid })
 	if at < 0 {
 		if commit {
@@ -110,7 +107,7 @@ func (r *captureReader) finishXA(xid string, commit bool, fetch *connector.Fetch
 	case len(xa.Changes) > 0 && !slices.Equal(xa.Columns, r.cfg.Schema.Names()):
 		r.correct(fmt.Sprintf("XA transaction %s, which was prepared before the source's columns changed,", xid), true)
 	default:
-		r.release(&xa, fetch)
+		r.release(&xa)
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,12 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
-// auditEvery is how often a running source compares the catalog with the state in its position.
-const auditEvery = 3 * time.Second
-
-// errAuditDue interrupts reading the WAL at a point where no rows are pending.
-var errAuditDue = errors.New("the catalog check is due")
-
 // findings are the consequences of the differences between two catalog states.
 type findings struct {
 	lost    string   // changes were missed, and the slot cannot supply them
@@ -28,7 +21,7 @@ type findings struct {
 }
 
 // useTable checks that the WAL reports the changes of a table, and plans how its rows are read.
-func (r *captureReader) useTable(t *table) error {
+func (r *tableReader) useTable(t *table) error {
 	if t.inherited {
 		return database.Lasting(nil, "table %s has child tables (INHERITS), whose changes are not published as changes of the parent; use declarative partitioning, or read the tables that have no children", t.name)
 	}
@@ -44,13 +37,13 @@ func (r *captureReader) useTable(t *table) error {
 	}
 	r.rows.Columns, r.rows.kinds = rows.Columns, rows.kinds
 	if t.rowSecurity && (r.table == nil || !r.table.rowSecurity) {
-		r.warning = r.rowSecurityText(t)
+		r.pending.Warning = r.rowSecurityText(t)
 	}
 	r.table = t
 	return nil
 }
 
-func (r *captureReader) rowSecurityText(t *table) string {
+func (r *tableReader) rowSecurityText(t *table) string {
 	user := r.cfg.Server.User
 	return fmt.Sprintf("row-level security hides rows of table %s from user %q, so snapshots and lookups of TOAST values are incomplete; run ALTER ROLE %s BYPASSRLS", t.name, user, quote(user))
 }
@@ -59,8 +52,8 @@ const tableReplaced = "the table was replaced by another table with the same nam
 
 // inspect reads the catalog and compares it with the position. Unless wait is set, it fails with
 // lockNotAvailable instead of waiting for DDL to finish.
-func (r *captureReader) inspect(ctx context.Context, wait bool) (now *catalogState, f findings, err error) {
-	c, err := r.aside(ctx)
+func (r *tableReader) inspect(ctx context.Context, wait bool) (now *catalogState, f findings, err error) {
+	c, err := r.log.aside(ctx)
 	if err != nil {
 		return nil, f, err
 	}
@@ -100,7 +93,7 @@ func (r *captureReader) inspect(ctx context.Context, wait bool) (now *catalogSta
 }
 
 // compare finds what has happened to the table since the state in the position was read.
-func (r *captureReader) compare(ctx context.Context, now *catalogState, truncates bool, f *findings) error {
+func (r *tableReader) compare(ctx context.Context, now *catalogState, truncates bool, f *findings) error {
 	old := r.at.Catalog
 	if now.Publication.differs(old.Publication) {
 		f.lost = fmt.Sprintf("publication %s was altered or recreated, so it may have omitted changes", r.publication)
@@ -125,7 +118,7 @@ func (r *captureReader) compare(ctx context.Context, now *catalogState, truncate
 		case is.File == was.File, truncates && oid == r.table.oid, was.Empty && is.Empty && is.vacuumedEmpty:
 		case rewritten && !is.Empty:
 		default: // VACUUM FULL and CLUSTER also replace the file, but they keep old rows
-			kept, err := hasRowsBefore(ctx, r.side, r.table, oid, old.Horizon, "0")
+			kept, err := hasRowsBefore(ctx, r.log.side, r.table, oid, old.Horizon, "0")
 			if err != nil {
 				return err
 			}
@@ -139,7 +132,7 @@ func (r *captureReader) compare(ctx context.Context, now *catalogState, truncate
 		if old.Storage[oid].File != "" || is.Empty {
 			continue
 		}
-		filled, err := hasRowsBefore(ctx, r.side, r.table, oid, is.Attached, is.attachCommand)
+		filled, err := hasRowsBefore(ctx, r.log.side, r.table, oid, is.Attached, is.attachCommand)
 		if err != nil {
 			return err
 		}
@@ -151,7 +144,7 @@ func (r *captureReader) compare(ctx context.Context, now *catalogState, truncate
 }
 
 // audit looks for changes that the WAL does not report, and corrects them, skips them or fails.
-func (r *captureReader) audit(ctx context.Context, wait bool) error {
+func (r *tableReader) audit(ctx context.Context, wait bool) error {
 	now, f, err := r.inspect(ctx, wait)
 	switch {
 	case !wait && codeOf(err) == lockNotAvailable:
@@ -159,10 +152,12 @@ func (r *captureReader) audit(ctx context.Context, wait bool) error {
 		return nil
 	case err != nil:
 		return err
+	case f.lost == tableReplaced && len(r.log.tables) > 1:
+		return r.replace(ctx, &connector.DataLost{Reason: f.lost})
 	case f.lost != "":
-		return r.restart(ctx, &connector.DataLost{Reason: f.lost})
+		return r.log.restart(ctx, &connector.DataLost{Reason: f.lost})
 	case len(f.removed) > 0:
-		if err := r.rowsRemoved(r.lsn, strings.Join(f.removed, ", ")); err != nil {
+		if err := r.rowsRemoved(r.log.lsn, strings.Join(f.removed, ", ")); err != nil {
 			return err
 		}
 	}
@@ -175,66 +170,26 @@ func (r *captureReader) audit(ctx context.Context, wait bool) error {
 
 // correct schedules a new snapshot. It has to wait until the WAL has been read up to the given position,
 // because earlier changes would overwrite its rows with outdated values.
-func (r *captureReader) correct(after lsn, f *findings) {
+func (r *tableReader) correct(after lsn, f *findings) {
 	cause := fmt.Sprintf("table %s changed without WAL records (%s)", r.table.name, strings.Join(f.changed, ", "))
 	if r.cfg.Start != Initial {
-		r.warning = cause + "; the affected rows are not read again, because the source takes no snapshots"
+		r.pending.Warning = cause + "; the affected rows are not read again, because the source takes no snapshots"
 		return
 	}
 	r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", cause)
 	if r.at.SnapshotAfter = uint64(after); f.stale {
-		r.warning = cause + "; a new snapshot is taken, but rows whose key no longer exists remain in the results"
+		r.pending.Warning = cause + "; a new snapshot is taken, but rows whose key no longer exists remain in the results"
 	}
-}
-
-// snapshotDue reports whether a scheduled snapshot can start.
-func (r *captureReader) snapshotDue() bool {
-	return r.at.SnapshotAfter != 0 && uint64(r.lsn) >= r.at.SnapshotAfter && r.changes.txn == 0
-}
-
-// auditDue reports whether the catalog should be checked. A preview is too short-lived to need it.
-func (r *captureReader) auditDue() bool {
-	return !r.cfg.Passing && time.Since(r.audited) >= auditEvery
-}
-
-// maintain runs a due catalog check and starts a due snapshot. No rows may be pending.
-func (r *captureReader) maintain(ctx context.Context) error {
-	if r.auditDue() {
-		if err := r.audit(ctx, false); err != nil {
-			return err
-		}
-	}
-	if r.snapshotDue() {
-		r.closeStream()
-		r.at.Copying, r.at.SnapshotAfter = true, 0
-	}
-	return nil
 }
 
 // rowsRemoved applies on_data_lost to rows that were deleted without being named in the WAL.
-func (r *captureReader) rowsRemoved(at lsn, cause string) error {
-	lost := &connector.DataLost{Split: r.cfg.Slot, From: sequence(at), To: sequence(at), Reason: cause + "; the WAL does not identify the deleted rows, so they remain in the results"}
+func (r *tableReader) rowsRemoved(at lsn, cause string) error {
+	lost := &connector.DataLost{Split: r.log.slot, From: sequence(at), To: sequence(at), Reason: cause + "; the WAL does not identify the deleted rows, so they remain in the results"}
 	if r.cfg.OnDataLost != connector.SkipLoss {
 		lost.Reason += "; set on_data_lost = skip to continue"
 		return database.Unrecoverable(lost)
 	}
 	r.cfg.Server.Log.Warn("skipping rows that were deleted without WAL records", "table", r.cfg.Table, "at", at, "reason", cause)
-	r.skipped = lost
+	r.pending.Skipped = lost
 	return nil
-}
-
-// restart applies on_data_lost to changes that the slot cannot supply: it fails, or starts over with a new slot.
-func (r *captureReader) restart(ctx context.Context, lost *connector.DataLost) error {
-	lost.Split, lost.From = r.cfg.Slot, uint64(r.lsn)
-	if r.cfg.OnDataLost != connector.SkipLoss {
-		lost.Reason += "; set on_data_lost = skip to take a new snapshot"
-		return database.Unrecoverable(lost)
-	}
-	r.cfg.Server.Log.Warn("changes were lost; taking a new snapshot", "table", r.cfg.Table, "error", lost)
-	r.closeStream()
-	r.skipped, r.txn = lost, 0
-	if err := r.publish(ctx, r.table); err != nil {
-		return err
-	}
-	return r.begin(ctx)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
@@ -65,7 +66,7 @@ func (s *scenario) change(sql string, stopped bool) *databasetest.Follower {
 		_ = f.Close()
 	}
 	s.exec(sql)
-	f.Reader.(*captureReader).audited = time.Time{}
+	readerOf(f).audited = time.Time{}
 	return f
 }
 
@@ -117,7 +118,7 @@ func TestMaintenanceNeitherStopsTheSourceNorRepeatsTheSnapshot(t *testing.T) {
 	s := newScenario(t, partitionedTable+"; CREATE TABLE @_idle PARTITION OF @ FOR VALUES FROM (20) TO (30)")
 	f := s.change("VACUUM FULL @;; ALTER TABLE @ ADD more int; CREATE TABLE @_more PARTITION OF @ DEFAULT;; INSERT INTO @ VALUES (99, 'c')", false)
 	databasetest.Same(t, f.Take(1), []string{`+{"n":99,"s":"c"}`})
-	if at := f.Reader.(*captureReader).at; at.SnapshotAfter != 0 || at.Copying || f.Warning != "" {
+	if at := readerOf(f).at; at.SnapshotAfter != 0 || at.Copying || f.Warning != "" {
 		t.Errorf("position %+v, warning %q", at, f.Warning)
 	}
 }
@@ -197,4 +198,8 @@ func TestAPublicationIsDroppedWithItsLastSlot(t *testing.T) {
 		}
 		databasetest.Same(t, s.Rows(t, "SELECT (SELECT count(*) FROM pg_publication WHERE pubname = 'weir_"+name+"'), count(*) FROM pg_replication_slots WHERE starts_with(slot_name, 'weir_"+name+"_')"), []string{want})
 	}
+}
+
+func readerOf(f *databasetest.Follower) *tableReader {
+	return f.Reader.(database.SingleTable).LogReader.(*logReader).tables[0]
 }

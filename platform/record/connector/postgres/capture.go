@@ -3,13 +3,10 @@ package postgres
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strconv"
 	"sync/atomic"
-	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
@@ -33,18 +30,16 @@ type CaptureConfig struct {
 	Key         []string
 	Slot        string // empty: one by the source's owner
 	Publication string
-	Start       Start
-	OnDataLost  connector.LostPolicy
+	// DefaultPublication is set if the options name no publication. Tables on a shared slot then share one too.
+	DefaultPublication bool
+	Start              Start
+	OnDataLost         connector.LostPolicy
 	// Passing is set for a preview. The slot is temporary, and Forget drops the publication if one had to be created.
 	Passing bool
 }
 
-// Capture reads a snapshot of a table and then its changes from the WAL. It has one split, because the WAL is totally
-// ordered.
-//
-// A replication slot retains the WAL from the time of the first snapshot. The snapshot is read in key order, and
-// after a restart the remaining rows come from a newer snapshot. Replaying the WAL then briefly reverts those rows,
-// but the upsert stream converges to the table's contents.
+// Capture reads a snapshot of a table and then its changes from the WAL, alone or together with other tables. It has
+// one split, because the WAL is totally ordered.
 type Capture struct {
 	cfg    CaptureConfig
 	own    string        // the name of what is made for the source alone
@@ -74,26 +69,49 @@ func (s *Capture) Splits(context.Context) ([]connector.Split, error) {
 	return []connector.Split{{ID: changesSplit}}, nil
 }
 
-// place is a position: all changes up to LSN were given, and so many of the transaction that follows.
+// place is the position of a table.
 type place struct {
+	logPlace
+	tablePlace
+}
+
+// logPlace is the part of a position that all tables of a slot have in common. All changes up to LSN have been
+// delivered, and Rows changes of the transaction that follows.
+type logPlace struct {
 	System string `json:"system"` // the server's identifier
-	Table  string `json:"table"`  // its number in the database
-	Slot   string `json:"slot"`   // that has kept what follows
+	Slot   string `json:"slot"`   // retains the WAL that follows
 	LSN    string `json:"lsn"`
-	Txn    string `json:"txn,omitempty"` // where that transaction was committed
+	Txn    string `json:"txn,omitempty"` // the commit LSN of that transaction
 	Rows   int    `json:"rows,omitempty"`
+	// Started is the server's start time when its WAL was last known to contain LastCommit.
+	Started    string     `json:"started,omitempty"`
+	LastCommit lastCommit `json:"last_commit,omitzero"`
+}
+
+// tablePlace is the part of a position that belongs to one table.
+type tablePlace struct {
+	Table string `json:"table"` // its OID
 	// Copying is set while a snapshot is being read. Key is the key of the last row.
 	Copying bool     `json:"copying,omitempty"`
 	Key     []string `json:"key,omitempty"`
 	Copied  int64    `json:"copied,omitempty"` // rows so far
 	// Catalog is nil in positions of earlier versions, until the catalog has been read.
 	Catalog *catalogState `json:"catalog,omitempty"`
-	// Started is the server's start time when its WAL was last known to contain LastCommit.
-	Started    string     `json:"started,omitempty"`
-	LastCommit lastCommit `json:"last_commit,omitzero"`
 	// SnapshotAfter schedules a new snapshot for when the WAL has been read up to this LSN.
 	SnapshotAfter uint64 `json:"snapshot_after,omitempty"`
+
+	// The remaining fields are only used on a shared slot.
+
+	// Added is set until the first snapshot of a table that joined an existing slot starts. Its changes are skipped.
+	Added bool `json:"added,omitempty"`
+	// AwaitXID delays that snapshot until all transactions with a lower ID have ended.
+	AwaitXID uint64 `json:"await_xid,omitempty"`
+	// Replaying is set while rows of a snapshot may be newer than the position.
+	Replaying bool `json:"replaying,omitempty"`
 }
+
+// noLSN is the text of the zero LSN.
+const noLSN = "0/0"
 
 func parsePlace(p connector.Position) (at place, from lsn, err error) {
 	if err := json.Unmarshal(p, &at); err != nil {
@@ -126,252 +144,43 @@ func (s *Capture) Open(ctx context.Context, split connector.Split, after connect
 	if split.ID != changesSplit {
 		return nil, fmt.Errorf("%w: unknown split %q", connector.ErrPermanent, split.ID)
 	}
-	r := &captureReader{Capture: s}
-	err := s.cfg.Server.persist(ctx, "start CDC for table "+string(s.cfg.Table), func() error {
-		err := r.open(ctx, after)
+	l, err := s.openLog(ctx, []connector.LogTable{{Source: s, After: after}}, false)
+	if err != nil {
+		return nil, err
+	}
+	return database.SingleTable{LogReader: l}, nil
+}
+
+// OpenLog implements connector.LogSource.
+func (s *Capture) OpenLog(ctx context.Context, tables []connector.LogTable) (connector.LogReader, error) {
+	return s.openLog(ctx, tables, true)
+}
+
+func (s *Capture) openLog(ctx context.Context, tables []connector.LogTable, shared bool) (connector.LogReader, error) {
+	l := &logReader{source: s, server: &s.cfg.Server, slot: s.cfg.Slot, shared: shared}
+	for _, t := range tables {
+		c, ok := t.Source.(*Capture)
+		if !ok {
+			return nil, fmt.Errorf("%w: a source of type %T cannot share a replication slot", connector.ErrPermanent, t.Source)
+		}
+		l.tables = append(l.tables, &tableReader{cfg: &c.cfg, log: l, storedValues: t.StoredValues})
+		l.bound = l.bound.with(c.bound)
+	}
+	err := l.server.persist(ctx, "start CDC for "+l.name(), func() error {
+		err := l.open(ctx, tables)
 		if err != nil {
-			_ = r.Close()
+			_ = l.Close()
 		}
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("table %s: %w", s.cfg.Table, err)
+		return nil, fmt.Errorf("%s: %w", l.name(), err)
 	}
-	return r, nil
-}
-
-func (r *captureReader) open(ctx context.Context, after connector.Position) error {
-	var err error
-	server := &r.cfg.Server
-	if after != nil {
-		if r.at, r.lsn, err = parsePlace(after); err != nil {
-			return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
-		}
-		if r.txn, err = parseLSN(orNone(r.at.Txn)); err != nil {
-			return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
-		}
-	}
-	if r.side, err = server.connect(ctx, nil); err != nil {
-		return err
-	}
-	t, err := server.describe(ctx, r.side, r.cfg.Table)
-	if err == nil {
-		err = r.useTable(t)
-	}
-	if err != nil {
-		return err
-	}
-	if after != nil && r.at.Table != t.oid {
-		err = r.restart(ctx, &connector.DataLost{Reason: tableReplaced})
-	} else if err = r.publish(ctx, t); err == nil && after == nil {
-		err = r.begin(ctx)
-	} else if err == nil {
-		err = r.verify(ctx)
-	}
-	r.kept.Store(uint64(r.lsn))
-	r.advanced, r.advancedAt = r.lsn, time.Now()
-	return err
-}
-
-func orNone(text string) string {
-	if text == "" {
-		return "0/0"
-	}
-	return text
-}
-
-// begin finds the first position.
-func (r *captureReader) begin(ctx context.Context) error {
-	server := &r.cfg.Server
-	replica, err := server.connect(ctx, replication)
-	if err != nil {
-		return server.slotFault(r.cfg.Slot, err)
-	}
-	defer func() { hangUp(replica) }()
-	r.at = place{Table: r.table.oid, Slot: r.cfg.Slot, Copying: r.cfg.Start == Initial}
-	if r.at.System, _, err = identify(ctx, replica); err != nil {
-		return server.explain(err)
-	}
-	catalog, found, err := r.inspect(ctx, true)
-	if err != nil {
-		return err
-	}
-	if found.lost != "" { // just now, so the next attempt starts with the new state
-		return &database.Fault{Text: found.lost}
-	}
-	r.at.Catalog, r.audited = catalog, time.Now()
-	if r.at.Copying && r.table.rowSecurity { // before a slot exists that would retain WAL
-		return database.Lasting(nil, "%s", r.rowSecurityText(r.table))
-	}
-	if r.cfg.Start == AtSlot {
-		if r.lsn, err = server.standing(ctx, r.side, r.cfg.Slot); errors.As(err, new(*connector.DataLost)) {
-			return database.Lasting(err, "replication slot %s does not exist; create it with SELECT pg_create_logical_replication_slot('%s', 'pgoutput')", r.cfg.Slot, r.cfg.Slot)
-		}
-		return err
-	}
-	var snapshot string
-	if r.lsn, snapshot, err = server.createSlot(ctx, replica, r.side, r.cfg.Slot, r.at.Copying, r.cfg.Passing); err != nil {
-		return err
-	}
-	r.kept.Store(uint64(r.lsn))
-	r.at.LastCommit = lastCommit{End: uint64(r.lsn)}
-	if r.cfg.Passing {
-		r.keeper, replica = replica, nil
-	}
-	if !r.at.Copying {
-		return nil
-	}
-	return r.copyFrom(ctx, snapshot)
-}
-
-// verify makes sure that what follows the position is still there, or begins anew.
-func (r *captureReader) verify(ctx context.Context) error {
-	if r.at.Slot != r.cfg.Slot {
-		if err := r.cfg.Server.copySlot(ctx, r.side, r.at.Slot, r.cfg.Slot); err != nil {
-			return err
-		}
-		r.at.Slot = r.cfg.Slot
-	}
-	stands, err := r.cfg.Server.standing(ctx, r.side, r.cfg.Slot)
-	lost := (*connector.DataLost)(nil)
-	switch {
-	case errors.As(err, &lost):
-	case err != nil:
-		return err
-	case stands > r.lsn:
-		lost = &connector.DataLost{To: uint64(stands), Reason: fmt.Sprintf("the replication slot has advanced from %s to %s, because another client read it or the restored state is older than the slot", r.lsn, stands)}
-	default:
-		return r.audit(ctx, true)
-	}
-	return r.restart(ctx, lost)
+	return l, nil
 }
 
 // Close closes the source. Its readers must already be closed.
 func (s *Capture) Close() error { return nil }
-
-// captureReader gives the rows that are there, and then what changes.
-type captureReader struct {
-	*Capture
-	table *table
-	rows  *rowReader
-	side  *pgconn.PgConn // for questions beside the log
-	// keeper is the connection that a passing slot ends with. Only that one can read it.
-	keeper *pgconn.PgConn
-	// publication has the table.
-	publication string
-	at          place // but for what follows
-	lsn         lsn
-	txn         lsn // of whose changes at.Rows were given; 0: of none
-
-	copying *copying
-	stream  *stream
-	changes changes
-
-	advanced   lsn // the position of the last fetch that requested a checkpoint
-	advancedAt time.Time
-	audited    time.Time // when the catalog was last checked
-	warning    string    // for the next fetch
-
-	drained bool // the last fetch said so
-	skipped *connector.DataLost
-	trouble database.Trouble
-}
-
-// Position is where the reader stands.
-func (r *captureReader) Position() connector.Position {
-	r.at.LSN, r.at.Txn = r.lsn.String(), ""
-	if r.txn != 0 {
-		r.at.Txn = r.txn.String()
-	}
-	p, err := json.Marshal(r.at)
-	if err != nil {
-		panic("postgres: positions are plain data: " + err.Error())
-	}
-	return p
-}
-
-// Next gives the rows that have come.
-func (r *captureReader) Next(ctx context.Context) (connector.Fetch, error) {
-	for {
-		if err := ctx.Err(); err != nil {
-			return connector.Fetch{}, err
-		}
-		if state := r.holdState(); state != connector.BeforeHold {
-			return connector.Fetch{After: r.Position(), Hold: state}, nil
-		}
-		var fetch connector.Fetch
-		var err error
-		at, from, txn := r.at, r.lsn, r.txn
-		if !r.at.Copying && r.stream == nil && !r.cfg.Passing {
-			err = r.checkHistory(ctx)
-		}
-		if err == nil && !r.at.Copying {
-			err = r.maintain(ctx)
-		}
-		if err == nil && r.at.Copying {
-			err = r.copyNext(ctx, &fetch)
-		} else if err == nil {
-			err = r.follow(ctx, &fetch)
-		}
-		if errors.Is(err, errAuditDue) {
-			r.trouble.Over()
-			continue
-		}
-		if err == nil {
-			r.trouble.Over()
-			fetch.After, fetch.Skipped, r.skipped = r.Position(), r.skipped, nil
-			fetch.Warning, r.warning, r.drained = r.warning, "", fetch.Drained
-			if fetch.Advanced = r.advanceDue() || fetch.Skipped != nil; fetch.Advanced {
-				r.advanced, r.advancedAt = r.lsn, time.Now()
-			}
-			return fetch, nil
-		}
-		r.rows.Reset()
-		r.audited = time.Time{}
-		r.at, r.lsn, r.txn = at, from, txn // nobody has got what was read since
-		_ = r.Close()                      // both ways go on from the position
-		if r.cfg.Passing {                 // whose slot has ended
-			return connector.Fetch{}, fmt.Errorf("read changes of table %s: %w", r.cfg.Table, r.cfg.Server.explain(err))
-		}
-		if err := r.trouble.Wait(ctx, r.cfg.Server.Log, "table "+string(r.cfg.Table), r.cfg.Server.explain(err)); err != nil {
-			return connector.Fetch{}, fmt.Errorf("read changes of table %s: %w", r.cfg.Table, err)
-		}
-	}
-}
-
-// aside gives the connection for questions.
-func (r *captureReader) aside(ctx context.Context) (*pgconn.PgConn, error) {
-	if r.side == nil || r.side.IsClosed() {
-		var err error
-		if r.side, err = r.cfg.Server.connect(ctx, nil); err != nil {
-			r.side = nil
-			return nil, err
-		}
-	}
-	return r.side, nil
-}
-
-// Close ends the reader's connections. It can go on after that.
-func (r *captureReader) Close() error {
-	r.closeStream()
-	r.copying = nil
-	hangUp(r.side)
-	hangUp(r.keeper)
-	r.side, r.keeper = nil, nil
-	return nil
-}
-
-func (r *captureReader) closeStream() {
-	if r.stream != nil {
-		r.stream.close()
-		r.stream, r.changes.txn = nil, 0
-	}
-}
-
-// advanceDue reports whether the position has moved enough to deserve a checkpoint, which lets the slot advance.
-func (r *captureReader) advanceDue() bool {
-	return r.lsn > r.advanced+moveBytes || r.lsn > r.advanced && time.Since(r.advancedAt) >= moveEvery
-}
 
 // sequence is a number for a place of the log in dead letters.
 func sequence(l lsn) uint64 { return uint64(l) &^ (1 << 63) }

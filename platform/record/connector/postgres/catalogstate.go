@@ -52,7 +52,7 @@ const storageStates = "WITH RECURSIVE tree(oid, linked, command) AS (SELECT $1::
 
 // readCatalog reads the state of a table. It must run in a REPEATABLE READ transaction.
 func readCatalog(ctx context.Context, c *pgconn.PgConn, t *table, columns []string, p *publication) (*catalogState, error) {
-	rows, err := query(ctx, c, "SELECT txid_snapshot_xmin(txid_current_snapshot()) % 4294967296, CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END")
+	rows, err := query(ctx, c, "SELECT txid_snapshot_xmin(txid_current_snapshot()) % 4294967296, "+currentLSN)
 	if err != nil {
 		return nil, err
 	}

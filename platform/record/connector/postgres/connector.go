@@ -127,7 +127,7 @@ CREATE TABLE sums (customer INT, amount DECIMAL(38, 2), PRIMARY KEY (customer) N
   'username' = 'weir', 'password' = '${secret:shop}'
 );
 INSERT INTO sums SELECT customer, SUM(amount) FROM orders GROUP BY customer;`,
-	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec), Forget: forgetCapture},
+	Source: &connector.SourceKind{Spec: captureSpec, About: aboutCapture, Open: openCapture, Describe: describer(captureSpec), LogKey: logKey, Forget: forgetCapture},
 }
 
 var captureSpec = connector.Spec{
@@ -161,12 +161,22 @@ func aboutCapture(v connector.Values, rows *schema.Schema) (connector.SourceTrai
 	return connector.SourceTraits{Mode: connector.Upsert, Key: cfg.Key}, err
 }
 
+// logKey identifies the slot that a source can share. A slot with an explicit name belongs to its source alone.
+func logKey(v connector.Values) string {
+	server, err := serverOf(captureSpec, v)
+	if err != nil || v.Text("slot") != "" {
+		return ""
+	}
+	return fmt.Sprintf("%s %q %q", server.Identity(v), server.Database, v.Text("publication"))
+}
+
 func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, err error) {
 	if cfg.Server, err = serverOf(captureSpec, v); err != nil {
 		return cfg, err
 	}
 	cfg.Schema, cfg.Table, cfg.Key = rows, tableOf(v), connector.KeyColumns(v.Text("key"), rows)
 	cfg.Slot, cfg.Publication = v.Text("slot"), cmp.Or(v.Text("publication"), database.Short("weir_"+string(cfg.Table), maxName))
+	cfg.DefaultPublication = v.Text("publication") == ""
 	cfg.Start, cfg.OnDataLost = Start(v.Text("start")), connector.LostPolicy(v.Text("on_data_lost"))
 	switch {
 	case cfg.Table.Check() != nil:

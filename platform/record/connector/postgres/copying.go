@@ -7,7 +7,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/weirstream/weir/platform/record/batch"
-	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database"
 )
 
@@ -15,89 +14,122 @@ import (
 // sorts nothing.
 const pageRows = 50_000
 
-// copying is a snapshot of the table that is being read, on the connection for questions.
-type copying struct {
-	begun int64 // microseconds: the time of its rows
-	page  *pgconn.ResultReader
-	read  int // of page
-	key   database.LastKey
+// snapshot is an open transaction on the side connection, in which tables are copied.
+type snapshot struct {
+	begun    int64 // the time of its rows, in microseconds
+	exported bool  // by the slot, so the WAL continues exactly where it ends
+}
+
+// page is the result of one query for a table's rows.
+type page struct {
+	*pgconn.ResultReader
+	read int
+	key  database.LastKey
 }
 
 // patient keeps the database from ending a transaction whose rows are taken slowly.
 const patient = "; SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0"
 
-// copyFrom begins to read a snapshot; empty: the table as it is now.
-func (r *captureReader) copyFrom(ctx context.Context, snapshot string) error {
-	if r.table.rowSecurity {
-		return database.Lasting(nil, "%s", r.rowSecurityText(r.table))
-	}
-	c, err := r.aside(ctx)
+// openSnapshot imports an exported snapshot, or takes a new one if the name is empty.
+func (l *logReader) openSnapshot(ctx context.Context, exported string) error {
+	c, err := l.aside(ctx)
 	if err != nil {
 		return err
 	}
 	sql := "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"
-	if snapshot != "" {
-		sql += "; SET TRANSACTION SNAPSHOT '" + snapshot + "'"
+	if exported != "" {
+		sql += "; SET TRANSACTION SNAPSHOT '" + exported + "'"
 	}
 	if err := run(ctx, c, sql+patient); err != nil {
-		return r.cfg.Server.explain(err)
+		return l.server.explain(err)
 	}
-	r.copying = &copying{begun: time.Now().UnixMicro()}
+	l.snapshot = &snapshot{begun: time.Now().UnixMicro(), exported: exported != ""}
 	return nil
 }
 
-// copyNext gives the next rows of the snapshot.
-func (r *captureReader) copyNext(ctx context.Context, fetch *connector.Fetch) error {
-	if r.copying == nil {
-		if err := r.copyFrom(ctx, ""); err != nil {
+// closeSnapshot ends the snapshot after its last table.
+func (l *logReader) closeSnapshot(ctx context.Context) {
+	if l.find((*tableReader).copying) != nil {
+		return
+	}
+	l.snapshot = nil
+	if err := run(ctx, l.side, "COMMIT"); err != nil { // all rows have been read nevertheless
+		hangUp(l.side)
+		l.side = nil
+	}
+}
+
+// snapshotProgress describes the snapshots that keep the tables from being consistent with each other.
+func (l *logReader) snapshotProgress() string {
+	if r := l.find((*tableReader).copying); r != nil {
+		left := 0
+		for _, other := range l.tables {
+			if other.at.Copying {
+				left++
+			}
+		}
+		return database.SnapshotCopying(r.table.name, r.at.Copied, r.table.rows, left)
+	}
+	if r := l.find(func(r *tableReader) bool { return r.at.Added || r.at.SnapshotAfter != 0 }); r != nil {
+		return fmt.Sprintf(database.SnapshotScheduled, r.table.name)
+	}
+	if l.find((*tableReader).replaying) != nil {
+		return database.SnapshotReplaying
+	}
+	return ""
+}
+
+// copyNext collects the next rows of the snapshot.
+func (r *tableReader) copyNext(ctx context.Context) error {
+	if r.table.rowSecurity {
+		return database.Lasting(nil, "%s", r.rowSecurityText(r.table))
+	}
+	if r.log.snapshot == nil {
+		if err := r.log.openSnapshot(ctx, ""); err != nil {
 			return err
 		}
 	}
-	p := r.copying
-	if p.page == nil {
-		p.page, p.read = r.page(), 0
+	if r.page == nil {
+		r.page = &page{ResultReader: r.queryPage()}
 	}
-	socket := r.side.Conn() // the field may be nil by the time that it is interrupted
+	p, fetch := r.page, &r.pending.Fetch
+	r.at.Replaying = r.log.shared && !r.log.snapshot.exported
+	socket := r.log.side.Conn() // the field may be nil by the time that it is interrupted
 	defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) })()
 	read := p.read
-	for r.rows.Len() < database.MaxBatchRows && len(fetch.Rejected) < database.MaxBatchRows && fetch.Bytes < database.MaxBatchBytes && p.page.NextRow() {
+	for !r.rows.Full(fetch) && p.NextRow() {
 		p.read++
-		values := p.page.Values()
+		values := p.Values()
 		for _, v := range values {
 			fetch.Bytes += len(v)
 		}
 		p.key.Note(values, r.rows.Key)
 		if err := r.rows.Row(values); err != nil {
-			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, sequence(r.lsn), fmt.Sprintf("%s, row with key %s", r.table.name, p.key.Texts()), err))
+			fetch.Rejected = append(fetch.Rejected, r.rows.Reject(values, sequence(r.log.lsn), fmt.Sprintf("%s, row with key %s", r.table.name, p.key.Texts()), err))
 		} else {
-			r.rows.EndReadChange(p.begun, sequence(r.lsn), int32(p.read), batch.Insert)
+			r.rows.EndReadChange(r.log.snapshot.begun, sequence(r.log.lsn), int32(p.read), batch.Insert)
 		}
 	}
 	if p.read == read { // the page has ended
-		if _, err := p.page.Close(); err != nil {
+		if _, err := p.Close(); err != nil {
 			return err
 		}
-		p.page = nil
+		r.page = nil
 		if p.read == pageRows {
-			return r.copyNext(ctx, fetch)
+			return r.copyNext(ctx)
 		}
-		r.at.Copying, r.at.Key, r.at.Copied, r.copying = false, nil, 0, nil
-		if err := run(ctx, r.side, "COMMIT"); err != nil { // all was read nevertheless
-			hangUp(r.side)
-			r.side = nil
-		}
+		r.at.Copying, r.at.Key, r.at.Copied = false, nil, 0
+		r.pending.Advanced = true
+		r.log.closeSnapshot(ctx)
 		return nil
 	}
 	r.at.Key, r.at.Copied = p.key.Texts(), r.at.Copied+int64(p.read-read)
 	fetch.Lag = uint64(max(r.table.rows-r.at.Copied, 1)) // at least this is not the end
-	if r.rows.Len() > 0 {
-		fetch.Batch = r.rows.Finish(r.rows.Origin, 0)
-	}
 	return nil
 }
 
-// page asks for the rows behind the last key.
-func (r *captureReader) page() *pgconn.ResultReader {
+// queryPage queries the rows after the last key.
+func (r *tableReader) queryPage() *pgconn.ResultReader {
 	key, parameters := r.rows.tuple(1)
 	sql := "SELECT " + quoteAll(r.cfg.Schema.Names()) + " FROM " + r.table.name
 	var values [][]byte
@@ -109,5 +141,5 @@ func (r *captureReader) page() *pgconn.ResultReader {
 	}
 	sql += fmt.Sprintf(" ORDER BY %s LIMIT %d", key, pageRows)
 	// Its context is that of each call which reads it.
-	return r.side.ExecParams(context.Background(), sql, values, nil, nil, nil)
+	return r.log.side.ExecParams(context.Background(), sql, values, nil, nil, nil)
 }

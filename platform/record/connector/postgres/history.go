@@ -22,55 +22,55 @@ type lastCommit struct {
 }
 
 // checkHistory applies on_data_lost if the server's WAL has diverged from the WAL that the source has read.
-func (r *captureReader) checkHistory(ctx context.Context) error {
-	server := &r.cfg.Server
-	c, err := r.aside(ctx)
+func (l *logReader) checkHistory(ctx context.Context) error {
+	server := l.server
+	c, err := l.aside(ctx)
 	if err != nil {
 		return err
 	}
-	rows, err := query(ctx, c, "SELECT extract(epoch FROM pg_postmaster_start_time())::text, NOT pg_is_in_recovery() AND pg_current_wal_insert_lsn() < $1::pg_lsn", r.lsn.String())
+	rows, err := query(ctx, c, "SELECT extract(epoch FROM pg_postmaster_start_time())::text, NOT pg_is_in_recovery() AND pg_current_wal_insert_lsn() < $1::pg_lsn", l.lsn.String())
 	if err != nil {
 		return server.explain(err)
 	}
 	started, diverged := string(rows[0][0]), isTrue(rows[0][1])
-	if !diverged && r.at.Started != "" && r.at.Started != started && r.at.LastCommit.End != 0 {
-		if diverged, err = r.commitReplaced(ctx, c); err != nil {
+	if !diverged && l.at.Started != "" && l.at.Started != started && l.at.LastCommit.End != 0 {
+		if diverged, err = l.commitReplaced(ctx, c); err != nil {
 			return err
 		}
 	}
 	if diverged {
-		return r.restart(ctx, &connector.DataLost{Reason: fmt.Sprintf("the database was restored to an earlier state: its WAL up to %s differs from the WAL that the source has read", r.lsn)})
+		return l.restart(ctx, &connector.DataLost{Reason: fmt.Sprintf("the database was restored to an earlier state: its WAL up to %s differs from the WAL that the source has read", l.lsn)})
 	}
-	r.at.Started = started
+	l.at.Started = started
 	return nil
 }
 
 // commitReplaced decodes the WAL between the slot and the position again, without consuming it, and reports whether
 // its last commit differs from the one that was read.
-func (r *captureReader) commitReplaced(ctx context.Context, c *pgconn.PgConn) (bool, error) {
-	server := &r.cfg.Server
-	confirmed, err := server.standing(ctx, c, r.cfg.Slot)
-	if errors.As(err, new(*connector.DataLost)) || err == nil && confirmed >= r.lsn {
+func (l *logReader) commitReplaced(ctx context.Context, c *pgconn.PgConn) (bool, error) {
+	server := l.server
+	confirmed, err := server.standing(ctx, c, l.slot)
+	if errors.As(err, new(*connector.DataLost)) || err == nil && confirmed >= l.lsn {
 		return false, nil // a lost slot is reported when it is opened
 	}
 	if err != nil {
 		return false, err
 	}
 	rows, err := query(ctx, c, "SELECT encode(data, 'hex') FROM pg_logical_slot_peek_binary_changes($1, $2::pg_lsn, NULL, 'proto_version', '1', 'publication_names', $3) "+
-		"WHERE get_byte(data, 0) = ascii('C') AND lsn <= $2::pg_lsn ORDER BY lsn DESC LIMIT 1", r.cfg.Slot, r.lsn.String(), quote(r.publication))
+		"WHERE get_byte(data, 0) = ascii('C') AND lsn <= $2::pg_lsn ORDER BY lsn DESC LIMIT 1", l.slot, l.lsn.String(), l.publications())
 	if codeOf(err) == undefinedObject { // the publication is newer than the slot's position
 		return false, nil
 	}
 	if err != nil {
-		return false, server.slotFault(r.cfg.Slot, err)
+		return false, server.slotFault(l.slot, err)
 	}
 	if len(rows) == 0 {
-		return r.at.LastCommit.End > uint64(confirmed) && r.at.LastCommit.Time != 0, nil
+		return l.at.LastCommit.End > uint64(confirmed) && l.at.LastCommit.Time != 0, nil
 	}
 	message, err := hex.DecodeString(string(rows[0][0]))
 	var commit change
 	if err == nil {
 		err = commit.decode(message)
 	}
-	return err == nil && r.at.LastCommit != (lastCommit{End: uint64(commit.lsn), Time: commit.at}), err
+	return err == nil && l.at.LastCommit != (lastCommit{End: uint64(commit.lsn), Time: commit.at}), err
 }

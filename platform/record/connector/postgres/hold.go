@@ -23,33 +23,41 @@ func (s *Capture) HoldAt(positions map[string]connector.Position) error {
 	if err != nil {
 		return err
 	}
-	txn, err := parseLSN(orNone(at.Txn))
-	s.bound = &bound{lsn: from, txn: txn, rows: at.Rows, copying: at.Copying}
+	txn, err := parseLSN(cmp.Or(at.Txn, noLSN))
+	s.bound = &bound{lsn: from, txn: txn, rows: at.Rows, copying: at.Copying || at.Added || at.Replaying}
 	return err
 }
 
+// with combines the bounds of two tables of one slot, either of which can be nil.
+func (b *bound) with(other *bound) *bound {
+	if b == nil || other != nil && other.copying {
+		return other
+	}
+	return b
+}
+
 // holdState compares the reader's position with its bound. No position within a snapshot can be reached again.
-func (r *captureReader) holdState() connector.HoldState {
-	b := r.bound
+func (l *logReader) holdState() connector.HoldState {
+	b := l.bound
 	switch {
-	case b == nil || r.at.Copying:
+	case b == nil || l.find((*tableReader).copying) != nil:
 		return connector.BeforeHold
 	case b.copying:
 		return connector.PastHold
-	case b.txn != 0 && r.txn == b.txn:
-		return connector.HoldStateOf(cmp.Compare(r.at.Rows, b.rows))
-	case r.lsn > b.lsn, r.lsn == b.lsn && r.txn != 0:
+	case b.txn != 0 && l.txn == b.txn:
+		return connector.HoldStateOf(cmp.Compare(l.at.Rows, b.rows))
+	case l.lsn > b.lsn, l.lsn == b.lsn && l.txn != 0:
 		return connector.PastHold
-	case r.lsn == b.lsn && b.txn == 0:
+	case l.lsn == b.lsn && b.txn == 0:
 		return connector.AtHold
 	}
 	return connector.BeforeHold
 }
 
-// advanceTo moves the position over WAL that contains no change to the table, but not beyond the bound.
-func (r *captureReader) advanceTo(at lsn) {
-	if r.bound != nil {
-		at = min(at, r.bound.lsn)
+// advanceTo moves the position over WAL that contains no change to the tables, but not beyond the bound.
+func (l *logReader) advanceTo(at lsn) {
+	if l.bound != nil {
+		at = min(at, l.bound.lsn)
 	}
-	r.lsn = max(r.lsn, at)
+	l.lsn = max(l.lsn, at)
 }

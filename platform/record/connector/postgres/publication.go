@@ -95,22 +95,59 @@ func (p publicationState) differs(old publicationState) bool {
 	return p.Name == old.Name && (p.Member != old.Member || p.Version != old.Version && !ownerChanged)
 }
 
-// publish creates the publication if it is missing, and registers the source's slot as one of its users.
-// A preview creates a private publication instead of a shared one.
-func (r *captureReader) publish(ctx context.Context, t *table) error {
-	c := r.side
+// publish chooses the publication of the table and makes sure that it contains the table.
+//
+// A slot cannot decode WAL from before the creation of a publication that it is asked for. The tables of a shared slot
+// therefore use one publication, to which more can be added. A user who may not publish a table depends on the
+// publication that its owner has created under the default name.
+func (r *tableReader) publish(ctx context.Context) error {
+	switch {
+	case !r.log.shared || !r.cfg.DefaultPublication:
+		return r.publishIn(ctx, r.cfg.Publication)
+	case r.at.Catalog != nil:
+		return r.publishIn(ctx, r.at.Catalog.Publication.Name)
+	}
+	name := r.log.slot
+	if other := r.log.find((*tableReader).hasSharedPublication); other != nil {
+		name = other.at.Catalog.Publication.Name // it is not named after the slot if the state comes from a savepoint
+	}
+	if err := r.publishIn(ctx, name); codeOf(err) != noRight {
+		return err
+	}
+	return r.publishIn(ctx, r.cfg.Publication)
+}
+
+func (r *tableReader) hasSharedPublication() bool {
+	return r.at.Catalog != nil && r.at.Catalog.Publication.Name != r.cfg.Publication
+}
+
+// publications returns the publications of all tables, quoted and separated by commas.
+func (l *logReader) publications() string {
+	var names []string
+	for _, r := range l.tables {
+		if !slices.Contains(names, r.publication) {
+			names = append(names, r.publication)
+		}
+	}
+	return quoteAll(names)
+}
+
+// publishIn creates a publication if it is missing, and registers the slot as one of its users.
+// A preview creates a private publication instead.
+func (r *tableReader) publishIn(ctx context.Context, name string) error {
+	c, t := r.log.side, r.table
 	return inTransaction(ctx, c, "BEGIN; "+lockPublications, func() error {
-		r.publication = r.cfg.Publication
+		r.publication = name
 		p, found, err := findPublication(ctx, c, r.publication, t)
 		if err != nil {
 			return err
 		}
 		if !found {
-			if r.cfg.Passing && r.own != "" {
-				r.publication = r.own
+			if own := r.log.source.own; r.cfg.Passing && own != "" {
+				r.publication = own
 			}
 			if p, found, err = findPublication(ctx, c, r.publication, t); err == nil && !found {
-				err = r.cfg.Server.createPublication(ctx, c, r.publication, r.cfg.Publication, t)
+				err = r.cfg.Server.createPublication(ctx, c, r.publication, name, t, r.log.shared)
 			}
 			if err == nil {
 				p, _, err = findPublication(ctx, c, r.publication, t)
@@ -133,10 +170,10 @@ func (r *captureReader) publish(ctx context.Context, t *table) error {
 			return err
 		}
 		slots := strings.Fields(users)
-		if !managed || !p.owned || r.cfg.Passing || slices.Contains(slots, r.cfg.Slot) {
+		if !managed || !p.owned || r.cfg.Passing || slices.Contains(slots, r.log.slot) {
 			return nil
 		}
-		return setUsers(ctx, c, r.publication, append(slots, r.cfg.Slot))
+		return setUsers(ctx, c, r.publication, append(slots, r.log.slot))
 	})
 }
 
@@ -159,10 +196,10 @@ func setUsers(ctx context.Context, c *pgconn.PgConn, publication string, slots [
 }
 
 // createPublication creates a publication. Without the privilege, the error shows how to create the configured one.
-func (s *Server) createPublication(ctx context.Context, c *pgconn.PgConn, publication, configured string, t *table) error {
+func (s *Server) createPublication(ctx context.Context, c *pgconn.PgConn, publication, configured string, t *table, shared bool) error {
 	create := func(name string) string {
 		command := fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s", quote(name), t.name)
-		if t.relation == 'p' {
+		if t.relation == 'p' || shared { // a partitioned table may be added later
 			command += " WITH (publish_via_partition_root = true)"
 		}
 		return command

@@ -69,9 +69,9 @@ func identify(ctx context.Context, c *pgconn.PgConn) (system string, end lsn, er
 
 var replication = map[string]string{"replication": "database"}
 
-// follow starts what a slot sends of a publication, from where the slot stands or from a later place.
+// follow starts streaming a list of quoted publications, from the position of the slot or from a later one.
 // It takes over the connection.
-func (s *Server) follow(ctx context.Context, c *pgconn.PgConn, slot, publication string, from lsn, kept *atomic.Uint64, report chan struct{}) (*stream, error) {
+func (s *Server) follow(ctx context.Context, c *pgconn.PgConn, slot, publications string, from lsn, kept *atomic.Uint64, report chan struct{}) (*stream, error) {
 	var err error
 	f := &stream{kept: kept, report: report, closing: make(chan struct{})}
 	if f.system, f.end, err = identify(ctx, c); err == nil {
@@ -87,7 +87,7 @@ func (s *Server) follow(ctx context.Context, c *pgconn.PgConn, slot, publication
 	}
 	f.conn, f.in = h.Conn, bufio.NewReaderSize(h.Conn, streamBuffer)
 	defer f.interrupt(ctx)()
-	start := pgproto3.Query{String: fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (proto_version '1', publication_names '%s')", quote(slot), from, strings.ReplaceAll(quote(publication), "'", "''"))}
+	start := pgproto3.Query{String: fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (proto_version '1', publication_names '%s')", quote(slot), from, strings.ReplaceAll(publications, "'", "''"))}
 	message, err := start.Encode(nil)
 	if err == nil {
 		_, err = f.conn.Write(message)

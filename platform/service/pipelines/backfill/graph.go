@@ -47,7 +47,7 @@ func copyQuery(staging *jobgraph.Graph, region int, original *jobgraph.Graph, ou
 		return output, nil
 	}
 	if o.Kind == source.Kind {
-		if err := stageSource(&o, o.ID); err != nil {
+		if err := stageCopy(&o); err != nil {
 			return output, err
 		}
 	}
@@ -84,6 +84,17 @@ func copyQuery(staging *jobgraph.Graph, region int, original *jobgraph.Graph, ou
 	return output, nil
 }
 
+// stageCopy turns a source of the original pipeline into a copy that reads the same input through its own connection.
+func stageCopy(o *jobgraph.Operator) error {
+	if err := stageSource(o, o.ID); err != nil {
+		return err
+	}
+	return editConfig(o, func(c *source.Config) error {
+		c.SharedLog = ""
+		return nil
+	})
+}
+
 func regionWidth(g *jobgraph.Graph, region int) int { return catalog.Widths(g)[region] }
 
 // copiedSources returns a graph with the copies that a backfill may have made of the original's sources.
@@ -91,7 +102,7 @@ func copiedSources(original *jobgraph.Graph, regions int) *jobgraph.Graph {
 	g := &jobgraph.Graph{}
 	for _, o := range original.Operators() {
 		for region := range regions {
-			if copied := *o; o.Kind == source.Kind && stageSource(&copied, o.ID) == nil {
+			if copied := *o; o.Kind == source.Kind && stageCopy(&copied) == nil {
 				copied.ID = copyID(region, o.ID)
 				addStage(g, 1, copied)
 			}

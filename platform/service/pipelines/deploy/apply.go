@@ -71,6 +71,9 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 	if err == nil && r.GetFromSavepoint() == "" {
 		p, err = s.fitCluster(ctx, p)
 	}
+	if err == nil {
+		err = s.fitSharedLogs(ctx, p)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}

@@ -125,7 +125,7 @@ func (p *planned) backfillsAutomatically(diff *weirv1.DiffPipelineResponse, all 
 // createSuccessor plans the file without state, and enters it into the catalog as the successor of p.old.
 func (s *Service) createSuccessor(ctx context.Context, p *planned, b *rebuild) (*weirv1.Pipeline, error) {
 	name, old, original, warnings := p.File.Name.Value, p.old, p.oldGraph, p.Warnings
-	p.old, p.oldGraph = nil, nil
+	p.old, p.oldGraph, p.replaced = nil, nil, original
 	if err := s.remake(ctx, p); err != nil {
 		return nil, err
 	}

@@ -50,6 +50,9 @@ type planned struct {
 	replan     bool                   // it moves to the latest plan version
 	accepted   bool                   // the user accepts lost state and stale results
 	discarded  []string               // operators of oldGraph whose state is not to be reused
+
+	replaced     *jobgraph.Graph // of the pipeline that this backfill replaces
+	separateLogs bool            // the cluster does not support CDC sources that share a connection
 }
 
 // plan reads a file and plans it against what is there. What is wrong with the
@@ -148,6 +151,7 @@ func (s *Service) make(ctx context.Context, state *catalog.State, p *planned, fi
 		return err
 	}
 	w := &world{ctx: func() context.Context { return ctx }, state: state, namespace: p.namespace, store: s.Options.Modules, same: same, before: p.oldGraph, discarded: p.discarded, elsewhere: p.elsewhere}
+	w.replaced, w.separateLogs = p.replaced, p.separateLogs
 	plan, problems := planner.Make(file, w)
 	if w.err != nil {
 		return w.err

@@ -31,6 +31,9 @@ type world struct {
 	same      *jobgraph.Graph // by which the same file runs already; nil: it is new, or has changed
 	discarded []string        // operators of before whose state is not to be reused
 	elsewhere bool            // sources do not continue at their positions
+
+	replaced     *jobgraph.Graph // of the pipeline that a backfill replaces
+	separateLogs bool            // CDC sources do not share connections
 }
 
 // Renewed implements planner.Renewal.

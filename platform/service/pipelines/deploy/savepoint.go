@@ -87,8 +87,7 @@ func (s *Service) compareWith(ctx context.Context, p *planned, id string) error 
 // cluster, or of one that was made anew since.
 func (s *Service) checkPositions(ctx context.Context, p *planned, what string, policy catalog.Positions) error {
 	state := s.Catalog()
-	for i := range p.Graph.Stages {
-		o := &p.Graph.Stages[i].Operators[0] // a source heads its stage
+	for _, o := range p.Graph.Operators() {
 		if o.Kind != source.Kind {
 			continue
 		}

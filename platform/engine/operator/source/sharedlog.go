@@ -1,0 +1,196 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/element"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// Sources with the same Config.SharedLog form one stage, and each of them has one split. The first one, the leader,
+// reads the log for all of them and passes each its rows. Because they run in one task, a barrier cuts all tables at the
+// same point of the log, and the task delays it until that point is between two transactions.
+
+// maxLogFetches is how far the reader of a shared log runs ahead of the task. A fetch has about a megabyte at most.
+const maxLogFetches = 8
+
+// sharedLog is the leader's state.
+type sharedLog struct {
+	members  []*Operator
+	reader   connector.LogReader
+	queue    chan logFetched
+	done     chan struct{}         // closed when the goroutine has ended
+	progress connector.LogProgress // of what has been emitted
+
+	// notice is the snapshot's progress in the status, and warning is what it has displaced. It stays until the first
+	// consistent checkpoint is committed, because views are read from checkpoints.
+	notice, warning *operator.Problem
+	consistentFrom  uint64 // that checkpoint; 0: it has not been taken
+	committed       atomic.Uint64
+}
+
+type logFetched struct {
+	connector.LogFetch
+	err error
+}
+
+// Lead starts reading the log that the source shares with the other operators of its stage, which are open.
+func (o *Operator) Lead(others []operator.Operator) (err error) {
+	if o.config.SharedLog == "" || len(o.splits) == 0 {
+		return nil
+	}
+	l := &sharedLog{members: []*Operator{o}, queue: make(chan logFetched, maxLogFetches), done: make(chan struct{})}
+	for _, other := range others {
+		if member, ok := other.(*Operator); ok {
+			l.members = append(l.members, member)
+		}
+	}
+	tables := make([]connector.LogTable, len(l.members))
+	for i, m := range l.members {
+		if m.config.SharedLog != o.config.SharedLog || len(m.splits) != 1 {
+			return fmt.Errorf("source %s cannot share the log %s", m.ctx.Operator, o.config.SharedLog)
+		}
+		tables[i] = connector.LogTable{Source: m.source, After: m.splits[0].Position, StoredValues: !m.timeReadsStrings()}
+	}
+	source, ok := o.source.(connector.LogSource)
+	if !ok {
+		return fmt.Errorf("sources of connector %s cannot share a log", o.config.Connector)
+	}
+	answer := operator.NewWait(o.ctx.Meter, "waiting for a response")
+	answer.Begin()
+	defer answer.End()
+	if l.reader, err = source.OpenLog(o.life, tables); err != nil {
+		return operator.Unless(o.life, err)
+	}
+	o.log, l.progress = l, l.reader.Progress()
+	o.inform = newInformer(o.life, o.source, o.ctx.Log)
+	l.showSnapshot(o.ctx.Clock())
+	go l.read(o.life, o.ctx.Wake)
+	return nil
+}
+
+// timeReadsStrings reports whether event time is computed from a string or bytes, which then must be complete.
+func (o *Operator) timeReadsStrings() (reads bool) {
+	d, rows := o.config.Declared, o.ctx.Outputs[Rows]
+	if d == nil {
+		return false
+	}
+	for _, n := range []*expr.Node{d.Time, d.Watermark} {
+		n.Columns(func(name string) {
+			kind := rows.Fields[rows.Index(name)].Type.Kind
+			reads = reads || kind == schema.Utf8 || kind == schema.Binary
+		})
+	}
+	return reads
+}
+
+// InTransaction reports whether only a part of a transaction has been emitted, so that a barrier has to wait.
+func (o *Operator) InTransaction() bool { return o.log != nil && o.log.progress.InTransaction }
+
+func (l *sharedLog) read(ctx context.Context, wake func()) {
+	defer close(l.done)
+	for {
+		f, err := l.reader.Next(ctx)
+		last := err != nil || slices.ContainsFunc(f.Tables, func(t connector.TableFetch) bool { return t.Hold != connector.BeforeHold })
+		if ctx.Err() != nil {
+			f.Release()
+			return
+		}
+		select {
+		case l.queue <- logFetched{f, err}:
+			wake()
+		case <-ctx.Done():
+			f.Release()
+			return
+		}
+		if last {
+			return
+		}
+	}
+}
+
+// poll emits one fetch.
+func (l *sharedLog) poll(now int64) (bool, error) {
+	var f logFetched
+	select {
+	case f = <-l.queue:
+	default:
+		l.showSnapshot(now)
+		return false, nil
+	}
+	if f.err != nil {
+		return false, f.err
+	}
+	l.progress = f.LogProgress
+	for len(f.Tables) > 0 {
+		t := f.Tables[0]
+		f.Tables = f.Tables[1:]
+		if err := l.members[t.Table].handleShared(t.Fetch, now); err != nil {
+			f.Release()
+			return false, err
+		}
+	}
+	l.showSnapshot(now)
+	return true, nil
+}
+
+// handleShared emits the source's part of a fetch.
+func (o *Operator) handleShared(f connector.Fetch, now int64) error {
+	o.splits[0].behind.Store(f.Lag)
+	if err := errors.Join(o.markIdle(now), o.handle(0, fetched{Fetch: f}, now)); err != nil {
+		return err
+	}
+	return o.passWatermark()
+}
+
+// showSnapshot keeps the progress of a snapshot in the leader's status.
+func (l *sharedLog) showSnapshot(now int64) {
+	meter, text := l.members[0].ctx.Meter, l.progress.Snapshot
+	switch {
+	case text != "":
+		l.consistentFrom = 0
+		if shown := meter.Problem.Load(); shown != l.notice {
+			l.warning = shown
+		} else if l.notice != nil && l.notice.Text == text {
+			break
+		}
+		l.notice = &operator.Problem{Text: text, Micros: now}
+		meter.Problem.Store(l.notice)
+	case l.notice == nil:
+	case l.consistentFrom == 0:
+		meter.Ripe.Add(1)
+	case l.committed.Load() >= l.consistentFrom:
+		meter.Problem.CompareAndSwap(l.notice, l.warning)
+		l.notice, l.warning = nil, nil
+	}
+}
+
+// barrier gives the splits their positions, before any member takes its snapshot.
+func (l *sharedLog) barrier(b element.Barrier) {
+	for i, p := range l.progress.Positions() {
+		l.members[i].splits[0].Position = p
+	}
+	if l.progress.Snapshot == "" && l.consistentFrom == 0 {
+		l.consistentFrom = b.ID
+	}
+}
+
+// close waits for the goroutine, whose context has ended, and drops what it has read.
+func (l *sharedLog) close() error {
+	if l == nil {
+		return nil
+	}
+	<-l.done
+	for len(l.queue) > 0 {
+		f := <-l.queue
+		f.Release()
+	}
+	return l.reader.Close()
+}

@@ -1,0 +1,158 @@
+package e2e
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+)
+
+const catalogSQL = `SET 'pipeline.name' = '%s'; SET 'parallelism.default' = '%d'; SET 'execution.checkpointing.interval' = '100 ms';
+CREATE CATALOG shop WITH ('type' = '%s', 'url' = '%s', 'username' = '%s', 'password' = '${secret:shop}');
+`
+
+// awaitCSV runs a query until it returns the given rows.
+func (w *world) awaitCSV(t *testing.T, query, want string) {
+	t.Helper()
+	for ctx := within(t, 3*time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		got, err := w.weir(t, "", "sql", "-o", "csv", "-e", query)
+		if _, rows, _ := strings.Cut(strings.TrimSpace(got), "\n"); err == nil && rows == want {
+			return
+		}
+		if ctx.Err() != nil {
+			t.Fatalf("%s: got %q and error %v, want %q", query, got, err, want)
+		}
+	}
+}
+
+// awaitSnapshot waits until the status of a pipeline no longer reports a snapshot.
+func (w *world) awaitSnapshot(t *testing.T, pipeline string) {
+	t.Helper()
+	for ctx := within(t, 3*time.Minute); ; time.Sleep(50 * time.Millisecond) {
+		s, err := w.client.Status(ctx, pipeline)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.GetRecordsIn() > 0 && !slices.ContainsFunc(s.GetWarnings(), func(text string) bool { return strings.Contains(text, "snapshotting") }) {
+			return
+		}
+	}
+}
+
+func TestViewsShowWholeTransactionsThroughKills(t *testing.T) {
+	t.Run("postgres", func(t *testing.T) {
+		db := postgrestest.Shared(t)
+		bankTransfers(t, db, fmt.Sprintf(catalogSQL, "bank", 4, "postgres", db.URL(), postgrestest.Admin), postgrestest.Password)
+	})
+	t.Run("mysql", func(t *testing.T) {
+		db := mysqltest.Shared(t)
+		bankTransfers(t, db, fmt.Sprintf(catalogSQL, "bank", 4, "mysql", db.URL(), mysqltest.Admin), mysqltest.Password)
+	})
+}
+
+// bankTransfers moves money between two tables while the server is killed. Every read of the view must have the same total.
+func bankTransfers(t *testing.T, db databasetest.Server, header, password string) {
+	t.Helper()
+	const accounts = 6000 // an update of all rows takes several batches
+	checking, savings := db.Table(t, "id int PRIMARY KEY, balance int"), db.Table(t, "id int PRIMARY KEY, balance int")
+	rows := make([]string, accounts)
+	for id := range rows {
+		rows[id] = fmt.Sprintf("(%d, 100)", id)
+	}
+	db.Exec(t, fmt.Sprintf("INSERT INTO %s VALUES %s; INSERT INTO %s SELECT * FROM %[1]s", checking, strings.Join(rows, ", "), savings))
+	w := alone(t)
+	w.mustWeir(t, password, "secret", "set", "shop")
+	w.mustWeir(t, header+fmt.Sprintf("CREATE MATERIALIZED VIEW branches AS SELECT MOD(c.id, 16) AS branch, SUM(c.balance + s.balance) AS total, SUM(s.balance) AS saved "+
+		"FROM shop.%s c, shop.%s s WHERE c.id = s.id GROUP BY MOD(c.id, 16);", checking, savings), "pipeline", "apply", "-")
+	w.awaitSnapshot(t, "bank")
+
+	random := rand.New(rand.NewPCG(1, 2))
+	transferAndRead := func() {
+		t.Helper()
+		const transfer = "BEGIN; UPDATE %s SET balance = balance - 3 WHERE %s; UPDATE %s SET balance = balance + 3 WHERE %s; COMMIT;"
+		sql := fmt.Sprintf(transfer, checking, "id >= 0", savings, "id >= 0")
+		for range 20 {
+			sql += fmt.Sprintf(transfer, savings, fmt.Sprint("id = ", random.IntN(accounts)), checking, fmt.Sprint("id = ", random.IntN(accounts)))
+		}
+		db.Exec(t, sql)
+		got, err := w.weir(t, "", "sql", "-o", "csv", "-e", "SELECT SUM(total) AS total FROM branches")
+		if want := fmt.Sprintf("total\n%d\n", 200*accounts); err == nil && got != want { // it fails if the server has just been killed
+			t.Fatalf("the view has %q, want %q", got, want)
+		}
+	}
+	for _, place := range []string{failpoint.ManifestBuilt, failpoint.CheckpointWritten, failpoint.CheckpointCommit} {
+		w.process.Kill()
+		p, err := w.setup.Start(t.Context(), failpoint.EnvVar+"="+place+":2:kill")
+		if w.process = p; err != nil && p == nil {
+			t.Fatal(err)
+		}
+		for ctx, dead := within(t, 3*time.Minute), false; !dead; {
+			transferAndRead()
+			select {
+			case <-p.Ended():
+				dead = true
+			case <-ctx.Done():
+				t.Fatalf("the server did not reach %s", place)
+			case <-time.After(100 * time.Millisecond):
+			}
+		}
+		if w.process, err = w.setup.Start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		transferAndRead()
+	}
+	w.awaitCSV(t, "SELECT SUM(saved), SUM(total) FROM branches", fmt.Sprintf("%s,%d", db.Rows(t, "SELECT SUM(balance) FROM "+savings)[0], 200*accounts))
+	w.deletePipeline(t, "bank")
+}
+
+// deletePipeline stops and deletes a pipeline, which drops its replication slots.
+func (w *world) deletePipeline(t *testing.T, name string) {
+	t.Helper()
+	if err := w.client.Stop(t.Context(), name); err != nil {
+		t.Fatal(err)
+	}
+	w.state(t, name, "stopped")
+	w.mustWeir(t, "", "pipeline", "delete", name, "--yes")
+}
+
+func TestFiftyTablesShareOneSlot(t *testing.T) {
+	db := postgrestest.Shared(t)
+	var tables, selects []string
+	for range 51 {
+		table := db.Table(t, "id int PRIMARY KEY")
+		db.Exec(t, "INSERT INTO "+table+" VALUES (1)")
+		tables, selects = append(tables, table), append(selects, "SELECT id FROM shop.public."+table)
+	}
+	slots := func() []string {
+		return db.Rows(t, "SELECT slot_name FROM pg_replication_slots WHERE slot_name LIKE 'weir%log%' ORDER BY 1")
+	}
+	others := slots()
+	w := alone(t)
+	w.mustWeir(t, postgrestest.Password, "secret", "set", "shop")
+	text := fmt.Sprintf(catalogSQL, "wide", 1, "postgres", db.URL(), postgrestest.Admin) +
+		"CREATE MATERIALIZED VIEW all_ids AS SELECT SUM(id) AS total FROM (" + strings.Join(selects[:50], " UNION ALL ") + ");\n"
+	w.mustWeir(t, text, "pipeline", "apply", "-")
+	w.awaitCSV(t, "SELECT * FROM all_ids", "50")
+	before := slots()
+	if len(before) != len(others)+1 {
+		t.Fatalf("the slots are %q, and were %q", before, others)
+	}
+
+	w.mustWeir(t, text+"CREATE MATERIALIZED VIEW later AS "+selects[50], "pipeline", "apply", "-")
+	w.awaitCSV(t, "SELECT * FROM later", "1")
+	db.Exec(t, "UPDATE "+strings.Join(tables, " SET id = 2; UPDATE ")+" SET id = 2")
+	w.awaitCSV(t, "SELECT * FROM all_ids", "100")
+	w.awaitCSV(t, "SELECT * FROM later", "2")
+	if after := slots(); !slices.Equal(after, before) {
+		t.Errorf("the slots are %q after a table was added, and were %q", after, before)
+	}
+	w.awaitCSV(t, "CREATE CATALOG shop WITH ('type' = 'postgres', 'url' = '"+db.URL()+"', 'username' = '"+postgrestest.Admin+"', 'password' = '${secret:shop}'); "+selects[0], "2")
+	w.deletePipeline(t, "wide")
+}

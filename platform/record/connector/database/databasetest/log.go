@@ -1,0 +1,130 @@
+package databasetest
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+)
+
+// Balances is the schema of the tables that a LogReplica maintains. The key is n.
+var Balances = schema.MustParse("n:int64,v:int64?")
+
+// LogReplica maintains copies of tables from a shared log, and takes and restores checkpoints as a job does.
+type LogReplica struct {
+	connector.LogProgress
+	Tables []map[int64]int64
+
+	t       *testing.T
+	ctx     context.Context //nolint:containedctx // bounds the test
+	sources []connector.Source
+	reader  connector.LogReader
+
+	positions []connector.Position
+	saved     []map[int64]int64
+}
+
+// NewLogReplica starts reading the given sources.
+func NewLogReplica(t *testing.T, sources ...connector.Source) *LogReplica {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), Deadline)
+	r := &LogReplica{t: t, ctx: ctx}
+	t.Cleanup(func() {
+		cancel()
+		r.Kill()
+	})
+	r.Restart(sources...)
+	return r
+}
+
+// Checkpoint records the state, unless a transaction is incomplete.
+func (r *LogReplica) Checkpoint() {
+	if !r.InTransaction {
+		r.positions, r.saved = r.Positions(), cloneTables(r.Tables)
+	}
+}
+
+// Kill closes the reader.
+func (r *LogReplica) Kill() {
+	if r.reader != nil {
+		_ = r.reader.Close()
+		r.reader = nil
+	}
+}
+
+// Restart returns to the last checkpoint, with the given tables added.
+func (r *LogReplica) Restart(added ...connector.Source) {
+	r.t.Helper()
+	r.Kill()
+	for _, s := range added {
+		r.sources, r.positions, r.saved = append(r.sources, s), append(r.positions, nil), append(r.saved, map[int64]int64{})
+	}
+	tables := make([]connector.LogTable, len(r.sources))
+	for i, s := range r.sources {
+		tables[i] = connector.LogTable{Source: s, After: r.positions[i]}
+	}
+	var err error
+	if r.reader, err = r.sources[0].(connector.LogSource).OpenLog(r.ctx, tables); err != nil {
+		r.t.Fatal(err)
+	}
+	r.LogProgress, r.Tables = r.reader.Progress(), cloneTables(r.saved)
+}
+
+func cloneTables(tables []map[int64]int64) []map[int64]int64 {
+	out := slices.Clone(tables)
+	for i := range out {
+		out[i] = maps.Clone(out[i])
+	}
+	return out
+}
+
+// Read applies the next fetch.
+func (r *LogReplica) Read() {
+	r.t.Helper()
+	f, err := r.reader.Next(r.ctx)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.LogProgress = f.LogProgress
+	for _, part := range f.Tables {
+		if len(part.Rejected) > 0 {
+			r.t.Fatalf("a row was rejected: %s", part.Rejected[0].Reason)
+		}
+		for _, line := range Lines(part.Batch) {
+			var row struct{ N, V int64 }
+			if err := json.Unmarshal([]byte(line[1:]), &row); err != nil {
+				r.t.Fatal(err)
+			}
+			if delete(r.Tables[part.Table], row.N); line[0] != '-' {
+				r.Tables[part.Table][row.N] = row.V
+			}
+		}
+	}
+}
+
+// Consistent reports whether the copies claim to be the tables at one point in commit order.
+func (r *LogReplica) Consistent() bool { return !r.InTransaction && r.Snapshot == "" }
+
+// Total returns the sum of the balances in the first n tables.
+func (r *LogReplica) Total(n int) (sum int64) {
+	for _, table := range r.Tables[:n] {
+		for _, v := range table {
+			sum += v
+		}
+	}
+	return sum
+}
+
+// Equals reports whether the copy of a table has the given rows, each of which is n and v separated by a space.
+func (r *LogReplica) Equals(table int, rows []string) bool {
+	var got []string
+	for n, v := range r.Tables[table] {
+		got = append(got, fmt.Sprint(n, v))
+	}
+	return slices.Equal(Sorted(got), Sorted(rows))
+}

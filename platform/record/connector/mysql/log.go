@@ -1,0 +1,197 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database"
+)
+
+// logReader reads the snapshots of its tables, and then their changes through one binlog connection.
+//
+// The binlog is read from the time of the first snapshot. Other tables, and the rest of a table after a restart, are
+// read from newer snapshots. Replaying the binlog briefly reverts those rows, and they equal the database again once
+// the binlog has been read up to the time of the last snapshot.
+type logReader struct {
+	server *Server
+	master *master
+	tables []*tableReader
+	bound  *storedPosition // nil: the reader is not held
+	// shared is set if checkpoints are taken only between transactions, and tables can be added.
+	shared bool
+
+	at      position
+	stream  *stream
+	current transaction
+	side    *conn // for lookups; nil until one is needed
+
+	advanced   spot // the position of the last fetch that requested a checkpoint
+	advancedAt time.Time
+	drained    bool // the last fetch reported it
+	trouble    database.Trouble
+	saved      []tablePosition // the positions to return to if a read fails
+}
+
+// tableReader is the part of a logReader that belongs to one table.
+type tableReader struct {
+	cfg   *CaptureConfig
+	log   *logReader
+	table *table
+	rows  *database.RowReader
+	at    tablePosition
+
+	scan     connector.Reader // of the snapshot; nil: it is not open
+	changes  changes
+	cascades []string // the foreign keys that were reported
+	pending  database.Pending
+}
+
+// name describes what is read, for messages.
+func (l *logReader) name() string {
+	if len(l.tables) == 1 {
+		return "table " + string(l.tables[0].cfg.Table)
+	}
+	return "server " + l.server.Address()
+}
+
+// each calls do for every table, until it fails. The error names the table, unless it is the only one.
+func (l *logReader) each(do func(*tableReader) error) error {
+	for _, r := range l.tables {
+		switch err := do(r); {
+		case err == nil:
+		case len(l.tables) == 1:
+			return err
+		default:
+			return fmt.Errorf("table %s: %w", r.cfg.Table, l.server.explain(err))
+		}
+	}
+	return nil
+}
+
+// find returns the first table that satisfies a condition, or nil.
+func (l *logReader) find(condition func(*tableReader) bool) *tableReader {
+	if i := slices.IndexFunc(l.tables, condition); i >= 0 {
+		return l.tables[i]
+	}
+	return nil
+}
+
+func (r *tableReader) copying() bool       { return r.at.Copying != nil }
+func (r *tableReader) scheduled() bool     { return r.at.Resnapshot }
+func (r *tableReader) replaying() bool     { return r.at.Replaying }
+func (r *tableReader) inTransaction() bool { return r.at.Txn != "" }
+func (r *tableReader) hasNotice() bool     { return r.pending.HasNotice() }
+
+// syncGTIDs copies the GTIDs that have been read into the position.
+func (l *logReader) syncGTIDs() {
+	if l.current.made != nil {
+		l.at.Made = l.current.made.String()
+	}
+}
+
+// position returns a copy of the position.
+func (l *logReader) position() position {
+	l.syncGTIDs()
+	at := l.at
+	at.GTIDs = slices.Clone(at.GTIDs)
+	return at
+}
+
+// Progress implements connector.LogReader.
+func (l *logReader) Progress() connector.LogProgress {
+	at, positions := l.position(), make([]storedPosition, len(l.tables))
+	for i, r := range l.tables {
+		positions[i] = storedPosition{at, r.at}
+	}
+	return connector.LogProgress{Positions: database.EncodePositions(positions), InTransaction: l.find((*tableReader).inTransaction) != nil, Snapshot: l.snapshotProgress()}
+}
+
+// Next implements connector.LogReader.
+func (l *logReader) Next(ctx context.Context) (connector.LogFetch, error) {
+	for {
+		if err := ctx.Err(); err != nil {
+			return connector.LogFetch{}, err
+		}
+		if l.snapshotDue() {
+			if err := l.startScheduledSnapshots(ctx); err != nil {
+				return connector.LogFetch{}, err
+			}
+		}
+		if r := l.find((*tableReader).copying); r != nil {
+			if err := r.copyNext(ctx); err != nil {
+				return connector.LogFetch{}, err
+			}
+			return l.flush(false), nil
+		}
+		if state := l.holdState(); state != connector.BeforeHold {
+			for _, r := range l.tables {
+				r.pending.Hold = state
+			}
+			return l.flush(false), nil
+		}
+		restore := l.save()
+		drained, err := l.follow(ctx)
+		if err == nil {
+			l.trouble.Over()
+			return l.flush(drained), nil
+		}
+		restore()
+		_ = l.Close()
+		if lost, ok := errors.AsType[*connector.DataLost](err); ok && l.skipsLoss() {
+			err = l.lose(ctx, lost)
+		}
+		if err == nil {
+			continue
+		}
+		if err := l.trouble.Wait(ctx, l.server.Log, l.name(), l.server.explain(err)); err != nil {
+			return connector.LogFetch{}, fmt.Errorf("read changes of %s: %w", l.name(), err)
+		}
+	}
+}
+
+// save returns a function that discards everything that is read from now on.
+func (l *logReader) save() (restore func()) {
+	at := l.position()
+	l.saved = l.saved[:0]
+	for _, r := range l.tables {
+		l.saved = append(l.saved, r.at)
+	}
+	return func() {
+		l.at = at
+		for i, r := range l.tables {
+			r.at = l.saved[i]
+			r.pending.Discard(r.rows)
+		}
+	}
+}
+
+// flush returns what has been collected.
+func (l *logReader) flush(drained bool) (f connector.LogFetch) {
+	if l.drained = drained; l.advanceDue() {
+		l.tables[0].pending.Advanced = true
+		l.advanced, l.advancedAt = l.current.at, time.Now()
+	}
+	for i, r := range l.tables {
+		r.pending.Flush(&f, i, r.rows, drained)
+	}
+	f.LogProgress = l.Progress()
+	return f
+}
+
+func (l *logReader) advanceDue() bool {
+	return l.current.at != l.advanced && time.Since(l.advancedAt) >= advanceEvery
+}
+
+// Close closes the connections. The reader can continue afterward.
+func (l *logReader) Close() error {
+	if l.stream != nil {
+		l.stream.close()
+	}
+	l.side.hangUp()
+	l.stream, l.side, l.current.made = nil, nil, nil // the position has the GTIDs that were emitted
+	return l.each((*tableReader).closeScan)
+}

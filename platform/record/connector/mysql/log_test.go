@@ -1,0 +1,41 @@
+package mysql
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+)
+
+func balancesOf(t *testing.T, table string) connector.Source {
+	t.Helper()
+	return captureOf(t, CaptureConfig{Table: Name(table), Schema: databasetest.Balances})
+}
+
+func TestSharedBinlogIsConsistentThroughKillsAndDDL(t *testing.T) {
+	databasetest.Bank(t, databasetest.BankCase{
+		Server: mysqltest.Shared(t), Source: func(table string) connector.Source { return balancesOf(t, table) },
+		Widen: "ALTER TABLE %s MODIFY v bigint", CatchUpAfterDDL: true,
+	})
+}
+
+func TestXATransactionReachesAllTablesAtItsCommit(t *testing.T) {
+	s := mysqltest.Shared(t)
+	a, b := s.Table(t, "n bigint PRIMARY KEY, v int"), s.Table(t, "n bigint PRIMARY KEY, v int")
+	r := databasetest.NewLogReplica(t, balancesOf(t, a), balancesOf(t, b), balancesOf(t, a))
+	for !r.Consistent() {
+		r.Read()
+	}
+	transfer := func(xid, n, outcome string) string {
+		return "XA START " + xid + "; INSERT INTO " + a + " VALUES (" + n + ", 5); INSERT INTO " + b + " VALUES (" + n + ", -5); XA END " + xid + "; XA PREPARE " + xid + "; XA " + outcome + " " + xid
+	}
+	s.Exec(t, transfer("'undone'", "1", "ROLLBACK"))
+	s.Exec(t, transfer("'done'", "2", "COMMIT"))
+	for len(r.Tables[0])+len(r.Tables[1]) == 0 {
+		r.Read()
+	}
+	if !r.Equals(0, []string{"2 5"}) || !r.Equals(1, []string{"2 -5"}) || !r.Equals(2, []string{"2 5"}) {
+		t.Errorf("got %v", r.Tables)
+	}
+}

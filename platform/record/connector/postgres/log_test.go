@@ -1,0 +1,138 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+	"github.com/weirstream/weir/platform/record/format/changerow"
+)
+
+// sharedSlot returns a function that creates sources of one slot, which is dropped after the test.
+func sharedSlot(t *testing.T, rows *schema.Schema, edit func(*CaptureConfig)) func(table string) connector.Source {
+	t.Helper()
+	at := server(t)
+	t.Cleanup(func() {
+		if err := at.dropSlot(context.WithoutCancel(t.Context()), slotOf(t.Name())); err != nil {
+			t.Error(err)
+		}
+	})
+	return func(table string) connector.Source {
+		cfg := CaptureConfig{Server: at, Table: Name(table), Schema: rows, Key: []string{"n"}, Start: Initial, Publication: "weir_" + table, DefaultPublication: true}
+		if edit != nil {
+			edit(&cfg)
+		}
+		s := NewCapture(cfg)
+		s.Own(t.Name())
+		return s
+	}
+}
+
+const balances = "n bigint PRIMARY KEY, v int"
+
+func TestSharedSlotIsConsistentThroughKillsAndDDL(t *testing.T) {
+	databasetest.Bank(t, databasetest.BankCase{Server: postgrestest.Shared(t), Source: sharedSlot(t, databasetest.Balances, nil), Widen: "ALTER TABLE %s ALTER v TYPE bigint"})
+}
+
+// The slot never reports a change that was made before its table was published, even if it commits afterward.
+func TestAddedTableWaitsForEarlierWriters(t *testing.T) {
+	s, source := postgrestest.Shared(t), sharedSlot(t, databasetest.Balances, nil)
+	first, added := s.Table(t, balances), s.Table(t, balances)
+	r := databasetest.NewLogReplica(t, source(first))
+	for !r.Consistent() {
+		r.Read()
+	}
+	r.Checkpoint()
+	at := server(t)
+	writer, err := at.connect(t.Context(), nil)
+	if err == nil {
+		defer hangUp(writer)
+		err = run(t.Context(), writer, "BEGIN; INSERT INTO "+added+" VALUES (1, 10)")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Restart(source(added))
+	s.Exec(t, "INSERT INTO "+first+" VALUES (2, 20)")
+	for !r.Equals(0, []string{"2 20"}) {
+		r.Read()
+	}
+	if !strings.Contains(r.Snapshot, "waiting for earlier transactions") {
+		t.Errorf("the progress is %q", r.Snapshot)
+	}
+	if err := run(t.Context(), writer, "COMMIT"); err != nil {
+		t.Fatal(err)
+	}
+	for !r.Consistent() {
+		r.Read()
+	}
+	if !r.Equals(1, []string{"1 10"}) {
+		t.Errorf("the added table has %v", r.Tables[1])
+	}
+	s.Exec(t, "INSERT INTO "+added+" VALUES (3, 30)")
+	for !r.Equals(1, []string{"1 10", "3 30"}) {
+		r.Read()
+	}
+}
+
+func TestReplacedTableDoesNotRestartTheSlot(t *testing.T) {
+	s, source := postgrestest.Shared(t), sharedSlot(t, databasetest.Balances, func(c *CaptureConfig) { c.OnDataLost = connector.SkipLoss })
+	kept, replaced := s.Table(t, balances), s.Table(t, balances)
+	s.Exec(t, "INSERT INTO "+kept+" VALUES (1, 1)")
+	r := databasetest.NewLogReplica(t, source(kept), source(replaced))
+	for !r.Consistent() {
+		r.Read()
+	}
+	r.Checkpoint()
+	r.Kill()
+	s.Exec(t, fmt.Sprintf("DELETE FROM %s; DROP TABLE %[2]s; CREATE TABLE %[2]s (%s); INSERT INTO %[2]s VALUES (2, 2)", kept, replaced, balances))
+	for r.Restart(); !r.Consistent(); {
+		r.Read()
+	}
+	if !r.Equals(0, nil) || !r.Equals(1, []string{"2 2"}) {
+		t.Errorf("got %v", r.Tables)
+	}
+}
+
+func TestSharedSlotUsesThePublicationsOfTheOwner(t *testing.T) {
+	s := postgrestest.Shared(t)
+	a, b := s.Table(t, balances), s.Table(t, balances)
+	s.Exec(t, fmt.Sprintf("CREATE ROLE reader_%[1]s LOGIN REPLICATION PASSWORD '%[3]s'; GRANT SELECT ON %[1]s, %[2]s TO reader_%[1]s; "+
+		"CREATE PUBLICATION weir_%[1]s FOR TABLE %[1]s; CREATE PUBLICATION weir_%[2]s FOR TABLE %[2]s", a, b, postgrestest.Password))
+	source := sharedSlot(t, databasetest.Balances, func(c *CaptureConfig) { c.Server.User = "reader_" + a })
+	r := databasetest.NewLogReplica(t, source(a), source(b))
+	s.Exec(t, "INSERT INTO "+a+" VALUES (1, 5); INSERT INTO "+b+" VALUES (1, -5)")
+	for !r.Equals(0, []string{"1 5"}) || !r.Equals(1, []string{"1 -5"}) {
+		r.Read()
+	}
+}
+
+func TestUnchangedToastValuesAreNotReadFromTheTable(t *testing.T) {
+	s := postgrestest.Shared(t)
+	name := s.Table(t, "n bigint PRIMARY KEY, s text, v int")
+	s.Exec(t, "ALTER TABLE "+name+" ALTER s SET STORAGE EXTERNAL; INSERT INTO "+name+" VALUES (1, repeat('a', 3000), 0)")
+	source := sharedSlot(t, schema.MustParse("n:int64,s:utf8?,v:int32?"), nil)(name)
+	l, err := source.(connector.LogSource).OpenLog(t.Context(), []connector.LogTable{{Source: source, StoredValues: true}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = l.Close() }()
+	s.Exec(t, "UPDATE "+name+" SET v = 1")
+	s.Exec(t, "UPDATE "+name+" SET s = 'later'")
+	var got []string
+	for len(got) < 3 {
+		f, err := l.Next(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, part := range f.Tables {
+			got = append(got, databasetest.Lines(part.Batch)...)
+		}
+	}
+	databasetest.Same(t, got[1:], []string{`~{"n":1,"s":"` + changerow.Placeholder + `","v":1}`, `~{"n":1,"s":"later","v":1}`})
+}

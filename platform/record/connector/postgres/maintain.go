@@ -1,0 +1,67 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+const (
+	// auditEvery is how often a running source compares the catalog with the state in a table's position.
+	auditEvery = 3 * time.Second
+	// auditSpacing is the minimum average time between the checks of two tables, which interrupt reading the WAL.
+	auditSpacing = 200 * time.Millisecond
+)
+
+// errMaintenanceDue interrupts reading the WAL at a point where no rows are pending.
+var errMaintenanceDue = errors.New("maintenance is due")
+
+func (l *logReader) auditPeriod() time.Duration {
+	return max(auditEvery, time.Duration(len(l.tables))*auditSpacing)
+}
+
+// staggerAudits spreads the catalog checks of the tables over their period.
+func (l *logReader) staggerAudits() {
+	for i, r := range l.tables {
+		r.audited = time.Now().Add(l.auditPeriod() / time.Duration(len(l.tables)) * time.Duration(i))
+	}
+}
+
+// auditDue reports whether the next table's catalog entries should be checked. A preview is too short-lived to need it.
+func (l *logReader) auditDue() bool {
+	return !l.source.cfg.Passing && time.Since(l.tables[l.nextAudit].audited) >= l.auditPeriod()
+}
+
+// snapshotDue reports whether a scheduled snapshot can start.
+func (r *tableReader) snapshotDue() bool {
+	l := r.log
+	return r.at.SnapshotAfter != 0 && r.at.AwaitXID == 0 && uint64(l.lsn) >= r.at.SnapshotAfter && l.current.lsn == 0 && l.txn == 0
+}
+
+func (l *logReader) maintenanceDue() bool {
+	return l.auditDue() || l.find(func(r *tableReader) bool { return r.snapshotDue() || r.pollDue() }) != nil
+}
+
+// maintain runs the catalog checks and starts the snapshots that are due. No rows may be pending.
+func (l *logReader) maintain(ctx context.Context) error {
+	for range l.tables {
+		if !l.auditDue() || l.snapshot != nil { // a check can start over with a new snapshot
+			break
+		}
+		r := l.tables[l.nextAudit]
+		l.nextAudit = (l.nextAudit + 1) % len(l.tables)
+		if err := r.audit(ctx, false); err != nil {
+			return r.wrap(err)
+		}
+	}
+	return l.each(func(r *tableReader) (err error) {
+		if r.pollDue() {
+			err = r.pollWriters(ctx)
+		}
+		if err == nil && r.snapshotDue() {
+			l.closeStream()
+			r.at.Copying, r.at.Added, r.at.SnapshotAfter = true, false, 0
+		}
+		return err
+	})
+}

@@ -1,0 +1,61 @@
+package connector
+
+import "context"
+
+// LogSource is a Source with one split that reads a table from the transaction log of a database. Several such sources
+// of one database can be read through one connection.
+type LogSource interface {
+	// OpenLog starts reading the given tables, the first of which is the receiver's. All of them are sources of the
+	// same connector with the same connection options and the same owner.
+	OpenLog(ctx context.Context, tables []LogTable) (LogReader, error)
+}
+
+// LogTable is a table of a shared log.
+type LogTable struct {
+	Source Source
+	After  Position // nil: the table is new
+	// StoredValues allows changerow.Placeholder in place of a string or bytes value that an update has not changed.
+	StoredValues bool
+}
+
+// LogReader reads the changes of several tables in commit order. One goroutine uses it at a time.
+type LogReader interface {
+	// Next waits for changes.
+	Next(ctx context.Context) (LogFetch, error)
+	// Progress returns the state after Open or after the last fetch.
+	Progress() LogProgress
+	Close() error
+}
+
+// LogFetch is a consecutive part of a log. The caller owns the batches.
+type LogFetch struct {
+	// Tables has an entry for each table with something to report. Their After is not set.
+	Tables []TableFetch
+	LogProgress
+}
+
+// TableFetch is the part of a LogFetch that belongs to one table.
+type TableFetch struct {
+	Table int // the index in the argument of OpenLog
+	Fetch
+}
+
+// LogProgress is how far a log has been read.
+type LogProgress struct {
+	// Positions returns the position of each table. It encodes them on demand, and may run concurrently with Next.
+	Positions func() []Position
+	// InTransaction is set if only a part of a transaction has been delivered. No checkpoint is taken then.
+	InTransaction bool
+	// Snapshot describes the progress of a snapshot. It is empty if the rows that were delivered are the contents of
+	// all tables at one point in commit order.
+	Snapshot string
+}
+
+// Release releases the batches of a fetch that is not emitted.
+func (f *LogFetch) Release() {
+	for i := range f.Tables {
+		if b := f.Tables[i].Batch; b != nil {
+			b.Release()
+		}
+	}
+}
