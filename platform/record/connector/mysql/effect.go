@@ -10,10 +10,11 @@ type effect struct {
 	unlogged bool // it changes rows without row events
 	altered  bool // it may change the table's definition
 	// reshaped is set if rows written before the statement cannot be decoded with the definition after it.
-	reshaped bool
-	replaced bool                  // another table takes the name
-	filled   []string              // captured columns that get their values from elsewhere
-	retyped  map[string]definition // the new types of captured columns
+	reshaped  bool
+	versioned bool                  // it turns on system versioning
+	replaced  bool                  // another table takes the name
+	filled    []string              // captured columns that get their values from elsewhere
+	retyped   map[string]definition // the new types of captured columns
 	// ignoresErrors is set for ALTER IGNORE, which adjusts values that do not fit a new type.
 	ignoresErrors bool
 }
@@ -137,6 +138,10 @@ var notColumns = []string{"INDEX", "KEY", "UNIQUE", "PRIMARY", "FOREIGN", "CONST
 
 // clause analyzes one clause of an ALTER TABLE of the captured table.
 func (s *subject) clause(ts tokens, e *effect) {
+	if before, _, found := ts.cut("VERSIONING"); found && len(before) >= 2 && before[len(before)-1].is("SYSTEM") && before[len(before)-2].is("ADD", "WITH") {
+		e.versioned = true
+		return
+	}
 	verb := ts.next()
 	switch {
 	case verb.is("TRUNCATE", "DISCARD", "IMPORT"), verb.is("DROP") && ts.accept("PARTITION"):

@@ -62,6 +62,9 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 	if !e.altered {
 		return nil
 	}
+	if e.versioned {
+		return r.log.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog has the statement %.200q, and %v", sql, errVersioned)})
+	}
 	rewritten := e.filled
 	for _, name := range slices.Sorted(maps.Keys(e.retyped)) {
 		if at := indexOf(r.at.Columns, name); at < 0 || !strict || e.ignoresErrors || !keepsValues(&r.at.Columns[at], e.retyped[name]) {
@@ -106,7 +109,7 @@ func (r *tableReader) correct(cause string, stale bool) {
 // tryResolve updates the stored definition while the source is close to the DDL. If the table is unusable
 // at the moment, the error is left to the next row, because a migration may still be under way.
 func (r *tableReader) tryResolve(ctx context.Context) error {
-	if _, err := r.resolve(ctx); !errors.Is(err, connector.ErrPermanent) {
+	if _, err := r.resolve(ctx); !errors.Is(err, connector.ErrPermanent) || errors.Is(err, errVersioned) {
 		return err
 	}
 	return nil

@@ -194,3 +194,14 @@ func TestDDLThatAdjustsValuesIsCorrectedByASnapshot(t *testing.T) {
 		})
 	}
 }
+
+func TestSystemVersionedTablesAreRejected(t *testing.T) {
+	if !mysqltest.Shared(t).Maria() {
+		t.Skip("only MariaDB has system versioning")
+	}
+	s := newScenario(t, "s char(1)")
+	s.exec("ALTER TABLE @@@ ADD SYSTEM VERSIONING; UPDATE @@@ SET s = 'b'")
+	s.Fails("ADD SYSTEM VERSIONING")
+	_, err := captureOf(t, s.cfg).Open(t.Context(), connector.Split{ID: changesSplit}, nil)
+	databasetest.Permanent(t, err, "system-versioned tables are not supported")
+}

@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -75,11 +76,16 @@ func (l *logReader) restore(tables []connector.LogTable) (restored bool, err err
 	return restored, nil
 }
 
+var errVersioned = errors.New("system-versioned tables are not supported, because the binlog contains their history rows as current rows")
+
 // describe looks up the current definition of the table.
 func (r *tableReader) describe(ctx context.Context, c *conn) error {
 	t, err := r.cfg.Server.describe(ctx, c, r.cfg.Table)
 	if err != nil {
 		return err
+	}
+	if t.versioned {
+		return database.Lasting(errVersioned, "table %s: %v; run ALTER TABLE %[1]s DROP SYSTEM VERSIONING, or capture another table", t.name, errVersioned)
 	}
 	if !t.keyed(r.cfg.Key) {
 		return database.Lasting(nil, "table %s has no primary key or unique index on exactly (%s)", t.name, strings.Join(r.cfg.Key, ", "))

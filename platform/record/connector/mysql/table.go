@@ -105,6 +105,7 @@ type table struct {
 	schema, bare string
 	name         string // quoted
 	view         bool
+	versioned    bool // WITH SYSTEM VERSIONING in MariaDB
 	atomic       bool // it has transactions
 	engine       string
 	rows         int64 // about
@@ -134,6 +135,7 @@ func (s *Server) describe(ctx context.Context, c *conn, name Name) (*table, erro
 	}
 	r := rows[0]
 	t := &table{schema: string(r[0]), bare: string(r[1]), view: strings.Contains(string(r[2]), "VIEW"), engine: string(r[3]), atomic: string(r[5]) == "YES"}
+	t.versioned = string(r[2]) == "SYSTEM VERSIONED"
 	t.name = quote(t.schema) + "." + quote(t.bare)
 	t.rows, _ = strconv.ParseInt(string(r[4]), 10, 64)
 	of := " WHERE TABLE_SCHEMA = " + text(t.schema) + " AND TABLE_NAME = " + text(t.bare)
