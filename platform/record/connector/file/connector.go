@@ -59,8 +59,9 @@ INSERT INTO cities SELECT city, amount FROM landed;`,
 			}
 			return traits, formatoptions.SetReadMode(sourceSpec, v, rows, &traits)
 		},
-		Open:    openSource,
-		Lookout: &connector.LookoutKind{Place: lookoutPlace, Open: openLookout},
+		Open:     openSource,
+		Describe: inferColumns,
+		Lookout:  &connector.LookoutKind{Place: lookoutPlace, Open: openLookout},
 	},
 	Sink: &connector.SinkKind{Spec: sinkSpec, About: aboutSink, Open: openSink},
 }

@@ -28,10 +28,11 @@ CREATE TABLE large (id BIGINT, country STRING) WITH (
 );
 INSERT INTO large SELECT id, country FROM orders WHERE amount > 1000;`,
 	Source: &connector.SourceKind{
-		Spec:    sourceSpec,
-		About:   aboutSource,
-		Open:    openSource,
-		Lookout: &connector.LookoutKind{Place: lookoutPlace, Open: openLookout},
+		Spec:     sourceSpec,
+		About:    aboutSource,
+		Open:     openSource,
+		Describe: inferColumns,
+		Lookout:  &connector.LookoutKind{Place: lookoutPlace, Open: openLookout},
 	},
 	Sink: &connector.SinkKind{
 		Spec:  sinkSpec,

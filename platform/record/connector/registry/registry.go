@@ -146,6 +146,20 @@ func (c *Client) Find(id int32) (format.Schema, error) {
 	return s, nil
 }
 
+// Latest returns the latest version of a subject's schema.
+func (c *Client) Latest(ctx context.Context, subject string) (format.Schema, error) {
+	const latestVersion = -1
+	found, err := call(ctx, func() (sr.SubjectSchema, error) { return c.api.SchemaByVersion(ctx, subject, latestVersion) })
+	s := format.Schema{ID: int32(found.ID), Kind: found.Type.String(), Text: found.Schema.Schema}
+	if err == nil {
+		s.Needed, err = c.resolve(ctx, found.References, nil, 0)
+	}
+	if err != nil {
+		return s, fmt.Errorf("subject %s: %w", subject, c.explain(err))
+	}
+	return s, nil
+}
+
 func (c *Client) notFound(id int32) error {
 	return &format.Error{Reason: fmt.Sprintf("schema %d not found in the schema registry at %s", id, c.base)}
 }

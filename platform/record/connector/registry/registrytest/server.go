@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -125,8 +126,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		refuse(w, http.StatusNotFound, 40403, "Schema "+path[2]+" not found")
 	case r.Method == http.MethodGet && len(path) == 4 && path[0] == "subjects":
-		for _, have := range s.all {
-			if have.Subject == path[1] && strconv.Itoa(have.Version) == path[3] {
+		for _, have := range slices.Backward(s.all) {
+			if have.Subject == path[1] && (strconv.Itoa(have.Version) == path[3] || path[3] == "latest" || path[3] == "-1") {
 				answer(w, have)
 				return
 			}

@@ -1,0 +1,48 @@
+package file
+
+import (
+	"bytes"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/format"
+	formats "github.com/weirstream/weir/platform/record/format/all"
+)
+
+func TestColumnsAreInferredFromTheLastFile(t *testing.T) {
+	for _, name := range []string{"avro", "parquet"} {
+		if !formats.IsTable(name) {
+			continue // the build tag light omits it
+		}
+		dir := t.TempDir()
+		for file, columns := range map[string]string{"part-1": "id:int64", "part-2": "id:int64,price:decimal(10,2)?,tags:list<utf8>"} {
+			var out bytes.Buffer
+			w, err := formats.NewTableWriter(name, &out, schema.MustParse(columns), format.Options{})
+			if err == nil {
+				err = w.Close()
+			}
+			if err == nil {
+				err = os.WriteFile(filepath.Join(dir, file+"."+name), out.Bytes(), 0o600)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		options, err := json.Marshal(map[string]string{"path": dir, "format": name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		v, err := sourceSpec.Read(options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d, err := inferColumns(t.Context(), connector.Env{}, v)
+		if want := "id:int64?,price:decimal(10,2)?,tags:list<utf8>?"; err != nil || d.Columns.String() != want {
+			t.Errorf("%s: got %v and error %v, want %s", name, d.Columns, err, want)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package kafka
+
+import (
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/registry/registrytest"
+)
+
+func TestColumnsAreInferredFromTheRegistry(t *testing.T) {
+	const order = `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"},{"name":"note","type":["null","string"]}]}`
+	s := registrytest.Start(t)
+	s.Add("orders-value", registrytest.Schema{Text: `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}`})
+	s.Add("orders-value", registrytest.Schema{Text: order})
+	s.Add("changes-value", registrytest.Schema{
+		Text:   `{"type":"record","name":"Envelope","fields":[{"name":"before","type":["null","Order"]},{"name":"after","type":["null","Order"]},{"name":"op","type":"string"}]}`,
+		Needed: []registrytest.Reference{{Name: "Order", Subject: "orders-value", Version: 2}},
+	})
+	for _, c := range []struct{ topic, format, want string }{
+		{"orders", "avro-confluent", "id:int64,note:utf8?"},
+		{"changes", "debezium-avro-confluent", "id:int64,note:utf8?"},
+		{"orders", "debezium-avro-confluent", "does not describe Debezium change events"},
+		{"absent", "avro-confluent", "subject absent-value"},
+	} {
+		v, err := sourceSpec.Read(fmt.Appendf(nil, `{"brokers":"unused:9092","topic":%q,"format":%q,"registry":%q}`, c.topic, c.format, s.URL))
+		if err != nil {
+			t.Fatal(err)
+		}
+		d, err := inferColumns(t.Context(), connector.Env{Dial: new(net.Dialer).DialContext}, v)
+		if err != nil && !strings.Contains(err.Error(), c.want) || err == nil && d.Columns.String() != c.want {
+			t.Errorf("%s as %s: got %v and error %v, want %s", c.topic, c.format, d.Columns, err, c.want)
+		}
+	}
+}
