@@ -2,12 +2,9 @@ package database
 
 import "github.com/weirstream/weir/abi/schema"
 
-// MaxPrecision is the number of digits that a decimal column can hold.
-const MaxPrecision = 38
-
 // DecimalType returns the nullable type for the values of a database's decimal type. Wider ones are read as strings.
 func DecimalType(precision, scale int) schema.Type {
-	if precision > MaxPrecision {
+	if precision > schema.MaxPrecision {
 		return schema.Of(schema.Utf8).Null()
 	}
 	return schema.DecimalOf(precision, scale).Null()

@@ -139,14 +139,14 @@ var captureSpec = connector.Spec{
 		"while the pipeline is stopped. The slot is dropped with its source or pipeline, provided that the database is " +
 		"reachable and no savepoint requires the slot. Otherwise the server logs a warning. In that case, and after weir dev, " +
 		"find the slot in pg_replication_slots and run SELECT pg_drop_replication_slot('NAME'). Set max_slot_wal_keep_size to " +
-		"limit the WAL that a forgotten slot retains. Unchanged TOAST values are not in the WAL, so their current value is read " +
-		"from the table unless it has REPLICA IDENTITY FULL.",
+		"limit the WAL that a forgotten slot retains. The tables that a pipeline reads from one database share a slot, and its " +
+		"checkpoints contain only whole transactions.",
 	Fields: slices.Concat(address.Fields(), address.HostFields(), []connector.Field{
 		tableField,
 		{Name: "schema_name", Also: []string{"schema-name"}, Type: connector.Text, Public: true, Doc: "The table's schema, if the table option does not include it."},
 		{Name: "key", Type: connector.Text, Public: true, Doc: "The table's primary key columns, separated by semicolons. In SQL, declare a PRIMARY KEY instead."},
-		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Public: true, Doc: "The name of the replication slot. By default, a name is generated for each source. Pipelines cannot share a slot."},
-		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Public: true, Doc: "The publication that contains the table. It is created if it does not exist. The default is weir_ followed by the table name."},
+		{Name: "slot", Also: []string{"slot.name"}, Type: connector.Text, Public: true, Doc: "The name of the replication slot. By default, a name is generated. A source that names a slot does not share it with other tables or pipelines."},
+		{Name: "publication", Also: []string{"debezium.publication.name"}, Type: connector.Text, Public: true, Doc: "The publication that contains the table. It is created if it does not exist. By default, it is named after the shared slot, or else weir_ followed by the table name."},
 		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: string(AtSlot), Doc: "read from the position of an existing replication slot"}}},
 		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do when changes are lost, because the replication slot, publication or table was replaced, or because TRUNCATE " +

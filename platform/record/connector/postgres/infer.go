@@ -18,7 +18,7 @@ var inferredKinds = map[uint32]schema.Kind{
 }
 
 // unconstrainedNumeric is the type of a numeric without a precision, as in Flink.
-var unconstrainedNumeric = schema.DecimalOf(database.MaxPrecision, 18)
+var unconstrainedNumeric = schema.DecimalOf(schema.MaxPrecision, 18)
 
 // describer returns the Describe function of a source with the given options.
 func describer(spec connector.Spec) func(context.Context, connector.Env, connector.Values) (connector.Description, error) {

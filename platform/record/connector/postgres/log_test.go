@@ -131,7 +131,7 @@ func TestUnchangedToastValuesAreNotReadFromTheTable(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, part := range f.Tables {
-			got = append(got, databasetest.Lines(part.Batch)...)
+			got = append(got, databasetest.Changes(part.Batch)...)
 		}
 	}
 	databasetest.Same(t, got[1:], []string{`~{"n":1,"s":"` + changerow.Placeholder + `","v":1}`, `~{"n":1,"s":"later","v":1}`})

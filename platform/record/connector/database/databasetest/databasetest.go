@@ -138,14 +138,20 @@ func (f *Follower) Changes() (changes []string) {
 	if f.Last.Warning != "" {
 		f.Warning = f.Last.Warning
 	}
-	if b := f.Last.Batch; b != nil {
-		e := json.NewEncoder(b.Schema)
-		for i := range b.Len() {
-			row := b.Row(i)
-			changes = append(changes, string(e.Append([]byte(signs[b.Kind(row):][:1]), b.Columns, row)))
-		}
-		b.Release()
-		f.Last.Batch = nil
+	changes, f.Last.Batch = Changes(f.Last.Batch), nil
+	return changes
+}
+
+// Changes returns the rows of a batch as JSON, each after the sign of its kind. It releases the batch, which can be nil.
+func Changes(b *batch.Batch) (changes []string) {
+	if b == nil {
+		return nil
+	}
+	defer b.Release()
+	e := json.NewEncoder(b.Schema)
+	for i := range b.Len() {
+		row := b.Row(i)
+		changes = append(changes, string(e.Append([]byte(signs[b.Kind(row):][:1]), b.Columns, row)))
 	}
 	return changes
 }

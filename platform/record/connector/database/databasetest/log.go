@@ -95,7 +95,7 @@ func (r *LogReplica) Read() {
 		if len(part.Rejected) > 0 {
 			r.t.Fatalf("a row was rejected: %s", part.Rejected[0].Reason)
 		}
-		for _, line := range Lines(part.Batch) {
+		for _, line := range Changes(part.Batch) {
 			var row struct{ N, V int64 }
 			if err := json.Unmarshal([]byte(line[1:]), &row); err != nil {
 				r.t.Fatal(err)
