@@ -63,7 +63,7 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 		return nil
 	}
 	if e.versioned {
-		return r.log.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog has the statement %.200q, and %v", sql, errVersioned)})
+		return r.log.lostChanges(&connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog contains the statement %.200q, and %v", sql, errVersioned)})
 	}
 	rewritten := e.filled
 	for _, name := range slices.Sorted(maps.Keys(e.retyped)) {

@@ -1,0 +1,88 @@
+package sqlfile_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/platform/engine/operator/source"
+	"github.com/weirstream/weir/platform/plan/planner"
+	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
+)
+
+// sharingWorld plans a revision that follows before.
+type sharingWorld struct {
+	world
+	before *jobgraph.Graph
+	shares bool
+}
+
+func (w sharingWorld) Before() *jobgraph.Graph             { return w.before }
+func (w sharingWorld) SharesLogs() (*jobgraph.Graph, bool) { return w.before, w.shares }
+
+// planLogs plans a view for each table, which is a name and further options. It returns the sources of each stage, and
+// the shared log of each source.
+func planLogs(t *testing.T, w sharingWorld, tables ...string) (g *jobgraph.Graph, stages string, logs map[string]string) {
+	t.Helper()
+	var sql strings.Builder
+	for _, table := range tables {
+		name, options, _ := strings.Cut(table, " ")
+		fmt.Fprintf(&sql, "CREATE TABLE %[1]s (id INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'postgres-cdc', 'username' = 'weir', 'table' = '%[1]s', %[2]s);"+
+			"CREATE MATERIALIZED VIEW all_%[1]s AS SELECT * FROM %[1]s;", name, options)
+	}
+	script, problems := sqlfile.Parse("test", sql.String(), nil)
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	plan, problems := planner.Make(script.File, w)
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	logs, byStage := map[string]string{}, map[jobgraph.StageID]string{}
+	for stage, o := range plan.Graph.Operators() {
+		if o.Kind == source.Kind {
+			logs[o.ID] = source.SharedLogOf(o.Config)
+			byStage[stage.ID] += o.ID
+		}
+	}
+	return plan.Graph, strings.Join(slices.Sorted(maps.Values(byStage)), " "), logs
+}
+
+func TestSourcesOfOneDatabaseShareALog(t *testing.T) {
+	const shop, moved = " 'url' = 'postgres://db/shop'", " 'url' = 'postgres://new/shop'"
+	first, stages, logs := planLogs(t, sharingWorld{shares: true},
+		"b"+shop, "c 'hostname' = 'DB', 'database-name' = 'shop'", "d 'url' = 'postgres://db/other'", "e"+shop+", 'slot' = 'mine'", "f"+shop+", 'sslmode' = 'require'")
+	if stages != "bc d e f" || logs["e"] != "" || logs["b"] == logs["d"] {
+		t.Errorf("got the stages %q and the logs %v", stages, logs)
+	}
+
+	// The slot survives a new first table, the removal of the previous one, and a new address.
+	_, stages, next := planLogs(t, sharingWorld{before: first, shares: true}, "a"+moved, "c"+moved)
+	if stages != "ac" || next["a"] != logs["b"] {
+		t.Errorf("got the stages %q and the logs %v, after %v", stages, next, logs)
+	}
+
+	// Positions of different slots cannot be merged.
+	if _, stages, _ = planLogs(t, sharingWorld{before: first, shares: true}, "b"+shop, "f"+shop); stages != "b f" {
+		t.Errorf("got the stages %q", stages)
+	}
+}
+
+func TestExistingSourcesKeepTheirOwnLog(t *testing.T) {
+	const shop = " 'url' = 'postgres://db/shop'"
+	released, _, _ := planLogs(t, sharingWorld{}, "a"+shop, "b"+shop)
+	again, _, _ := planLogs(t, sharingWorld{before: released, shares: true}, "a"+shop, "b"+shop)
+	was, err := jobgraph.Encode(released)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if is, err := jobgraph.Encode(again); err != nil || !slices.Equal(was, is) {
+		t.Errorf("the graph has changed from %s to %s (%v)", was, is, err)
+	}
+	if _, stages, _ := planLogs(t, sharingWorld{before: released, shares: true}, "a"+shop, "b"+shop, "c"+shop, "d"+shop); stages != "a b cd" {
+		t.Errorf("got the stages %q", stages)
+	}
+}
