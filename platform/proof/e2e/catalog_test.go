@@ -156,7 +156,8 @@ func TestFiftyTablesShareOneSlot(t *testing.T) {
 	w.awaitCSV(t, "CREATE CATALOG shop WITH ('type' = 'postgres', 'url' = '"+db.URL()+"', 'username' = '"+postgrestest.Admin+"', 'password' = '${secret:shop}'); "+selects[0], "2")
 	w.deletePipeline(t, "wide")
 
-	w.mustWeir(t, "", "namespace", "create", "limited", "--hosts", "none")
+	w.mustWeir(t, "", "namespace", "create", "limited")
+	w.mustWeir(t, "", "namespace", "limit", "limited", "--hosts", "none")
 	w.mustWeir(t, postgrestest.Password, "secret", "set", "shop", "--namespace", "limited")
 	w.refusedWeir(t, "is not allowed to access", text, "pipeline", "diff", "-", "--namespace", "limited")
 }

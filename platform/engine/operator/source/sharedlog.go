@@ -57,6 +57,9 @@ func (o *Operator) Lead(others []operator.Operator) (err error) {
 		if m.config.SharedLog != o.config.SharedLog || len(m.splits) != 1 {
 			return fmt.Errorf("source %s cannot share the log %s", m.ctx.Operator, o.config.SharedLog)
 		}
+		if m.skips(m.splits[0]) {
+			return nil // a backfill must not read before the original pipeline has a position
+		}
 		tables[i] = connector.LogTable{Source: m.source, After: m.splits[0].Position, StoredValues: !m.timeReadsStrings()}
 	}
 	source, ok := o.source.(connector.LogSource)
