@@ -117,7 +117,7 @@ var brings = [afterHighest]string{
 
 	LevelCheckpointLog: "on-demand checkpoints with state in a bucket",
 	LevelTopicStreams:  "topics that span several streams",
-	LevelSharedLogs: "pipelines whose CDC sources share a connection",
+	LevelSharedLogs:    "pipelines whose CDC sources share a connection",
 }
 
 // Brings describes the features that a level enables.

@@ -106,7 +106,7 @@ func (s *subject) rename(ts tokens, e *effect) {
 
 func (s *subject) alter(ts tokens, e *effect) {
 	ts.skip("ONLINE")
-	ignore := ts.accept("IGNORE") // deletes the rows that violate a new unique index
+	ignore := ts.accept("IGNORE") // deletes the rows that violate a new constraint
 	if !ts.accept("TABLE") {
 		return
 	}
@@ -119,9 +119,9 @@ func (s *subject) alter(ts tokens, e *effect) {
 		var clause tokens
 		clause, ts, _ = ts.cut(",")
 		_, other, exchanges := clause.cut("TABLE") // EXCHANGE PARTITION, CONVERT TABLE
-		_, _, unique := clause.cut("UNIQUE", "PRIMARY")
+		_, _, constrains := clause.cut("UNIQUE", "PRIMARY", "CHECK")
 		switch {
-		case exchanges && (e.altered || s.named(&other)), e.altered && ignore && unique:
+		case exchanges && (e.altered || s.named(&other)), e.altered && ignore && constrains:
 			e.unlogged = true
 		case e.altered:
 			s.clause(clause, e)

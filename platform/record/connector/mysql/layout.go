@@ -65,11 +65,12 @@ func (r *tableReader) learn(ctx context.Context, m *replication.TableMapEvent, b
 		return nil
 	}
 	named, later := len(m.ColumnName) > 0, ""
-	if !named && !slices.EqualFunc(r.at.Columns, m.ColumnType, func(d definition, kind byte) bool { return d.logged(kind) }) {
+	if r.unusable || !named && !slices.EqualFunc(r.at.Columns, m.ColumnType, func(d definition, kind byte) bool { return d.logged(kind) }) {
 		var err error
 		if later, err = r.resolve(ctx); err != nil {
 			return err
 		}
+		r.unusable = false
 	}
 	l, ok, err := r.place(m)
 	if err != nil {

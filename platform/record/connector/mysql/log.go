@@ -46,6 +46,7 @@ type tableReader struct {
 
 	scan     connector.Reader // of the snapshot; nil: it is not open
 	changes  changes
+	unusable bool     // the table could not be captured when it was last described
 	cascades []string // the foreign keys that were reported
 	pending  database.Pending
 }

@@ -109,7 +109,8 @@ func (r *tableReader) correct(cause string, stale bool) {
 // tryResolve updates the stored definition while the source is close to the DDL. If the table is unusable
 // at the moment, the error is left to the next row, because a migration may still be under way.
 func (r *tableReader) tryResolve(ctx context.Context) error {
-	if _, err := r.resolve(ctx); !errors.Is(err, connector.ErrPermanent) || errors.Is(err, errVersioned) {
+	_, err := r.resolve(ctx)
+	if r.unusable = errors.Is(err, connector.ErrPermanent); !r.unusable {
 		return err
 	}
 	return nil

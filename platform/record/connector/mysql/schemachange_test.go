@@ -205,3 +205,18 @@ func TestSystemVersionedTablesAreRejected(t *testing.T) {
 	_, err := captureOf(t, s.cfg).Open(t.Context(), connector.Split{ID: changesSplit}, nil)
 	databasetest.Permanent(t, err, "system-versioned tables are not supported")
 }
+
+func TestRowsAfterTheKeyIsDroppedStopTheSource(t *testing.T) {
+	s := newScenario(t, "s char(1)")
+	s.exec("ALTER TABLE @@@ DROP PRIMARY KEY; INSERT INTO @@@ VALUES (1, 'b'); DELETE FROM @@@ WHERE s = 'b'")
+	s.Fails("has no primary key")
+}
+
+func TestRowsDeletedByANewCheckStopTheSource(t *testing.T) {
+	if !mysqltest.Shared(t).Maria() {
+		t.Skip("only MariaDB has ALTER IGNORE")
+	}
+	s := newScenario(t, "s char(1)")
+	s.exec("ALTER IGNORE TABLE @@@ ADD CHECK (s <> 'a')")
+	s.Fails("ADD CHECK")
+}

@@ -203,3 +203,23 @@ func TestAPublicationIsDroppedWithItsLastSlot(t *testing.T) {
 func readerOf(f *databasetest.Follower) *tableReader {
 	return f.Reader.(database.SingleTable).LogReader.(*logReader).tables[0]
 }
+
+func TestChangesToNestedTypesCauseASnapshot(t *testing.T) {
+	db := postgrestest.Shared(t)
+	for _, c := range []struct{ types, change, before, after string }{
+		{"CREATE TYPE @_e AS ENUM ('a'); CREATE DOMAIN @_d AS @_e; CREATE DOMAIN @_t AS @_d[]", "ALTER TYPE @_e RENAME VALUE 'a' TO 'b'", "{a}", "{b}"},
+		{"CREATE TYPE @_t AS (x int)", "ALTER TYPE @_t ADD ATTRIBUTE y int", "(1)", "(1,)"},
+	} {
+		name := db.Table(t, "n bigint PRIMARY KEY")
+		db.Exec(t, strings.ReplaceAll(c.types+"; ALTER TABLE @ ADD s @_t; INSERT INTO @ VALUES (1, '"+c.before+"')", "@", name))
+		f, replica := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name)}), nil), databasetest.Replica{}
+		replica.Await(f, `{"n":1,"s":"`+c.before+`"}`)
+		db.Exec(t, strings.ReplaceAll(c.change, "@", name))
+		readerOf(f).audited = time.Time{}
+		replica.Await(f, `{"n":1,"s":"`+c.after+`"}`)
+		_ = f.Close()
+		if err := readerOf(f).log.server.dropSlot(t.Context(), "slot_"+name); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

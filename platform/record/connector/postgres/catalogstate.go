@@ -28,6 +28,7 @@ type columnState struct {
 	Number  int      `json:"number"`
 	Version string   `json:"version"`          // xmin of the pg_attribute row
 	Labels  []string `json:"labels,omitempty"` // of an enum, in the order of their creation
+	Fields  string   `json:"fields,omitempty"` // the attribute numbers of a composite type
 }
 
 // storageState identifies the file of a table or partition.
@@ -41,8 +42,13 @@ type storageState struct {
 	vacuumedEmpty bool   // the statistics count zero rows, whereas TRUNCATE resets them to unknown
 }
 
-const columnStates = "SELECT a.attname, a.attnum, a.xmin::text, (SELECT json_agg(enumlabel ORDER BY e.oid) FROM pg_enum AS e WHERE enumtypid IN (t.oid, t.typbasetype, t.typelem)) " +
-	"FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid WHERE a.attrelid = $1::int8::oid AND a.attnum > 0 AND NOT a.attisdropped"
+// columnStates finds the columns, each with the enums and composite types that its type contains at any depth.
+const columnStates = "SELECT a.attname, a.attnum, a.xmin::text, " +
+	"(SELECT json_agg(enumlabel ORDER BY e.oid) FROM pg_enum AS e WHERE enumtypid = ANY (nested.types)), " +
+	"(SELECT string_agg(f.attnum::text, ',' ORDER BY t.oid, f.attnum) FROM pg_type AS t JOIN pg_attribute AS f ON f.attrelid = t.typrelid WHERE t.oid = ANY (nested.types) AND f.attnum > 0 AND NOT f.attisdropped) " +
+	"FROM pg_attribute AS a, LATERAL (WITH RECURSIVE used(oid) AS (SELECT a.atttypid UNION SELECT part.oid FROM used JOIN pg_type AS u ON u.oid = used.oid, " +
+	"LATERAL (SELECT u.typbasetype UNION ALL SELECT u.typelem UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = u.typrelid AND attnum > 0) AS part(oid)) " +
+	"SELECT array_agg(oid) AS types FROM used) AS nested WHERE a.attrelid = $1::int8::oid AND a.attnum > 0 AND NOT a.attisdropped"
 
 // storageStates finds the leaves of the partition tree, each with the newest link on its path to the root.
 const storageStates = "WITH RECURSIVE tree(oid, linked, command) AS (SELECT $1::int8::oid, NULL::xid, NULL::cid UNION ALL " +
@@ -67,7 +73,7 @@ func readCatalog(ctx context.Context, c *pgconn.PgConn, t *table, columns []stri
 		if !slices.Contains(columns, string(v[0])) {
 			continue
 		}
-		column := columnState{Number: int(number(v[1])), Version: string(v[2])}
+		column := columnState{Number: int(number(v[1])), Version: string(v[2]), Fields: string(v[4])}
 		if v[3] != nil {
 			if err := json.Unmarshal(v[3], &column.Labels); err != nil {
 				return nil, err
@@ -100,7 +106,7 @@ func (s *catalogState) withPartition(oid uint32, name string) *catalogState {
 }
 
 // rewrittenColumns returns the columns whose values may have changed since an earlier state: by
-// ALTER COLUMN TYPE, by renaming an enum label, or because another column took the name.
+// ALTER COLUMN TYPE, by renaming an enum label, by altering a composite type, or because another column took the name.
 func (s *catalogState) rewrittenColumns(old *catalogState) (names []string, tableRewritten bool) {
 	newFiles := false
 	for oid, was := range old.Storage {
@@ -113,7 +119,7 @@ func (s *catalogState) rewrittenColumns(old *catalogState) (names []string, tabl
 		was, known := old.Columns[name]
 		altered := known && newFiles && is.Version != was.Version
 		relabeled := len(is.Labels) < len(was.Labels) || !slices.Equal(is.Labels[:len(was.Labels)], was.Labels)
-		if altered || known && (is.Number != was.Number || relabeled) {
+		if altered || known && (is.Number != was.Number || relabeled || was.Fields != "" && is.Fields != was.Fields) {
 			names = append(names, name)
 		}
 		tableRewritten = tableRewritten || altered
