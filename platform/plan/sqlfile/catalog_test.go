@@ -85,10 +85,10 @@ func TestCatalogTableWithUnusualName(t *testing.T) {
 
 func TestCatalogErrors(t *testing.T) {
 	for sql, want := range map[string]string{
-		shopCatalog + "SELECT * FROM shop.public.absent":                                        "2:15: cannot infer the columns of table shop.public.absent: no such table",
-		shopCatalog + "SELECT * FROM shop.events":                                               "2:15: table shop-events has no primary key",
-		shopCatalog + "SELECT * FROM shop.a.b.c":                                                "2:15: the table name has too many parts",
-		shopCatalog + shopCatalog:                                                               "2:16: catalog shop already exists",
+		shopCatalog + "SELECT * FROM shop.public.absent":                                        "line 2, column 15: cannot infer the columns of table shop.public.absent: no such table",
+		shopCatalog + "SELECT * FROM shop.events":                                               "line 2, column 15: table shop-events has no primary key",
+		shopCatalog + "SELECT * FROM shop.a.b.c":                                                "line 2, column 15: the table name has too many parts",
+		shopCatalog + shopCatalog:                                                               "line 2, column 16: catalog shop already exists",
 		"CREATE CATALOG c WITH ('type' = 'hive')":                                               `catalog type "hive" is not supported`,
 		"CREATE CATALOG c WITH ('url' = 'mysql://db/x')":                                        "missing the 'type' option",
 		"CREATE CATALOG c WITH ('type' = 'mysql')":                                              "missing the 'url' option",

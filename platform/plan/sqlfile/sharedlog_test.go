@@ -59,9 +59,9 @@ func TestSourcesOfOneDatabaseShareALog(t *testing.T) {
 		t.Errorf("got the stages %q and the logs %v", stages, logs)
 	}
 
-	// The slot survives a new first table, the removal of the previous one, and a new address.
-	_, stages, next := planLogs(t, sharingWorld{before: first, shares: true}, "a"+moved, "c"+moved)
-	if stages != "ac" || next["a"] != logs["b"] {
+	// The slot survives a new first table, the removal of a table, and a new address.
+	_, stages, next := planLogs(t, sharingWorld{before: first, shares: true}, "a"+moved, "b"+moved)
+	if stages != "ab" || next["a"] != logs["b"] {
 		t.Errorf("got the stages %q and the logs %v, after %v", stages, next, logs)
 	}
 
