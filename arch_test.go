@@ -44,7 +44,7 @@ var layers = []string{
 
 	"platform/control/cluster", "platform/control/controller", "platform/control/wakeup", "platform/control/agent",
 
-	"platform/plan/planversion", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/frontend",
+	"platform/plan/planversion", "platform/plan/pipelinespec", "platform/plan/twophase", "platform/plan/lineage", "platform/plan/sql", "platform/plan/planner", "platform/plan/sqlfile", "platform/plan/pipelinefile", "platform/plan/statefunfile", "platform/plan/frontend",
 
 	"platform/service/diagnose", "platform/service/usage", "platform/service/topics", "platform/service/history", "platform/service/pipelines", "platform/service/conntest", "platform/service/views", "platform/service/query", "platform/service/tables", "platform/service/savepoints", "platform/service/backup", "platform/service/statereader", "platform/service/gateway",
 
@@ -66,7 +66,7 @@ var owners = map[string]string{
 	"go.etcd.io/bbolt":                    "raftmeta",
 	"github.com/nats-io/nats-server/v2":   "platform/store/embednats",
 	"github.com/spf13/cobra":              "platform/access/cli",
-	"go.yaml.in/yaml/v3":                  "platform/plan/planner",
+	"go.yaml.in/yaml/v3":                  "platform/plan/pipelinefile",
 	"github.com/prometheus/client_golang": "platform/base/metrics",
 	"github.com/cockroachdb/pebble/v2":    "platform/store/state/pebble",
 	"github.com/aws/aws-sdk-go-v2":        "platform/store/blob/awsconfig",
@@ -139,7 +139,7 @@ func TestPureCoresImportNoOneElse(t *testing.T) {
 var seconds = map[string][]string{
 	"github.com/aws/aws-sdk-go-v2": {"platform/record/connector/kinesis"},                         // the Kinesis client
 	"github.com/twmb/franz-go":     {"platform/record/connector/registry"},                        // its schema registry client
-	"go.yaml.in/yaml/v3":           {"platform/access/cli"},                                       // files with flags
+	"go.yaml.in/yaml/v3":           {"platform/plan/statefunfile", "platform/access/cli"},         // files with flags
 	"golang.org/x/oauth2":          {"platform/access/signin", "platform/record/connector/kafka"}, // user sign-in and OAUTHBEARER
 }
 

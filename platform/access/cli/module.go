@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/store/modules/bundle"
 )
 
@@ -68,7 +68,7 @@ functions when they are opened. The limit is 64 files and 32 MiB in total.`,
 			}
 			req := &weirv1.PushModuleRequest{Namespace: a.namespace, Name: name}
 			var err error
-			if pipelinefile.IsScript(args[0]) {
+			if pipelinespec.IsScript(args[0]) {
 				var beside []frame.Asset
 				req.Wasm, beside, err = modulefile.Read(args[0])
 				req.Assets = assetMessages(beside)

@@ -13,8 +13,8 @@ import (
 	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 )
 
 // readPipeline reads a pipeline's text. SQL that does not say its name has that of its file.
@@ -115,7 +115,7 @@ func (a *app) pushModule(ctx context.Context, c *clients, path string, req *weir
 	p := a.startProgress(waiting(fmt.Sprintf("pushing %s (%s): upload, check, compile", req.GetName(), size(uint64(len(req.GetWasm()))))))
 	r, err := c.modules.PushModule(ctx, connect.NewRequest(req))
 	p.end()
-	if len(req.GetWasm()) > 0 || !pipelinefile.IsScript(path) || connect.CodeOf(err) != connect.CodeInvalidArgument {
+	if len(req.GetWasm()) > 0 || !pipelinespec.IsScript(path) || connect.CodeOf(err) != connect.CodeInvalidArgument {
 		return r, err
 	}
 	if err := a.ensureRuntime(ctx, path); err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
-	"github.com/weirstream/weir/platform/plan/planner/statefunfile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/plan/statefunfile"
 )
 
 // playgroundPartitions are those of the topics that stand for StateFun's playground,
@@ -122,7 +122,7 @@ func (a *app) convertModule(path, name string) (*statefunfile.Converted, error) 
 		if err != nil || path == "-" {
 			return nil, usageError(errors.New("a pipeline name is required"), "specify one with --pipeline NAME")
 		}
-		if name = filepath.Base(filepath.Dir(absolute)); !pipelinefile.ValidName(name) {
+		if name = filepath.Base(filepath.Dir(absolute)); !pipelinespec.ValidName(name) {
 			return nil, usageError(fmt.Errorf("directory name %q is not a valid pipeline name", name), "specify one with --pipeline NAME")
 		}
 	}
@@ -134,7 +134,7 @@ func (a *app) convertModule(path, name string) (*statefunfile.Converted, error) 
 	return converted, nil
 }
 
-func wireProblems(problems []pipelinefile.Problem) []*weirv1.Problem {
+func wireProblems(problems []pipelinespec.Problem) []*weirv1.Problem {
 	var out []*weirv1.Problem
 	for _, p := range problems {
 		out = append(out, &weirv1.Problem{Message: p.Message, Hint: p.Hint, Line: uint32(p.Pos.Line), Column: uint32(p.Pos.Column)})

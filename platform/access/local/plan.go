@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/platform/access/modulefile"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -31,7 +31,7 @@ import (
 // ProblemsError is a pipeline file that cannot be planned.
 type ProblemsError struct {
 	File     string
-	Problems []pipelinefile.Problem
+	Problems []pipelinespec.Problem
 }
 
 func (e *ProblemsError) Error() string {
@@ -45,14 +45,14 @@ func (e *ProblemsError) Error() string {
 // project is a pipeline file with its modules compiled.
 type project struct {
 	dir     string
-	file    *pipelinefile.File
+	file    *pipelinespec.Pipeline
 	host    *wasmhost.Host
 	modules *modules.Store
 	known   map[string]planner.Module
 }
 
 // parser is frontend.ParseOnce or frontend.ParseLocal.
-type parser func(text []byte) (*pipelinefile.File, []pipelinefile.Problem)
+type parser func(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem)
 
 // open reads a pipeline file and the modules that it names by path. Modules
 // says where others are, by name.
@@ -195,7 +195,7 @@ func (p *project) outputName(operator string, number int) (name string, main boo
 }
 
 // inputOf names the function's input that a source feeds, where that is one.
-func (p *project) inputOf(o *pipelinefile.Operator, f *manifest.Function, source string) string {
+func (p *project) inputOf(o *pipelinespec.Operator, f *manifest.Function, source string) string {
 	for i, in := range o.Inputs {
 		if in.From.Value != source {
 			continue

@@ -15,7 +15,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/base/rpcretry"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/platform/service/gateway"
@@ -118,7 +118,7 @@ func codeOf(err error) connect.Code {
 			return c.code
 		}
 	}
-	var bad pipelinefile.Problem
+	var bad pipelinespec.Problem
 	var lost *connector.DataLost
 	var evaluation *query.EvaluationError
 	switch {

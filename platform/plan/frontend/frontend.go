@@ -9,7 +9,8 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/recursive"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
@@ -20,7 +21,7 @@ import (
 type Topics = sqlfile.Topics
 
 // Parse parses a pipeline. It returns either a file or problems.
-func Parse(text []byte, topics Topics) (*pipelinefile.File, []pipelinefile.Problem) {
+func Parse(text []byte, topics Topics) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	return ParseVersion(text, topics, planversion.Latest)
 }
 
@@ -33,7 +34,7 @@ func ScriptName(text []byte) string {
 }
 
 // ParseVersion is Parse with the plan version that applies unless the script sets one.
-func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pipelinefile.File, []pipelinefile.Problem) {
+func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	if !IsSQL(text) {
 		return pipelinefile.Parse(text)
 	}
@@ -41,33 +42,33 @@ func ParseVersion(text []byte, topics Topics, version planversion.Version) (*pip
 	if len(problems) > 0 {
 		return nil, problems
 	}
-	begin := pipelinefile.Pos{Line: 1, Column: 1}
+	begin := pipelinespec.Pos{Line: 1, Column: 1}
 	switch {
 	case script.Explain:
 		return nil, explained(script)
 	case script.Result != nil:
-		return nil, []pipelinefile.Problem{{Pos: begin, Message: "a pipeline cannot contain a SELECT without a sink", Hint: "use INSERT INTO … SELECT …, or run the query with weir sql"}}
-	case slices.ContainsFunc(script.File.Operators, func(o pipelinefile.Operator) bool { return o.Kind.Value == recursive.Kind }):
-		return nil, []pipelinefile.Problem{{Pos: begin, Message: "WITH RECURSIVE is not supported in a pipeline", Hint: "run the query with weir sql or weir run"}}
+		return nil, []pipelinespec.Problem{{Pos: begin, Message: "a pipeline cannot contain a SELECT without a sink", Hint: "use INSERT INTO … SELECT …, or run the query with weir sql"}}
+	case slices.ContainsFunc(script.File.Operators, func(o pipelinespec.Operator) bool { return o.Kind.Value == recursive.Kind }):
+		return nil, []pipelinespec.Problem{{Pos: begin, Message: "WITH RECURSIVE is not supported in a pipeline", Hint: "run the query with weir sql or weir run"}}
 	case script.File.Name.Value == "":
-		return nil, []pipelinefile.Problem{{Pos: begin, Message: "the pipeline has no name", Hint: "add SET 'pipeline.name' = '…';"}}
+		return nil, []pipelinespec.Problem{{Pos: begin, Message: "the pipeline has no name", Hint: "add SET 'pipeline.name' = '…';"}}
 	}
 	return script.File, nil
 }
 
 // ParseOnce parses a pipeline for bounded input. The rows of a SELECT go to standard output as
 // JSON.
-func ParseOnce(text []byte) (*pipelinefile.File, []pipelinefile.Problem) {
+func ParseOnce(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	return parseLocal(text, false)
 }
 
 // ParseLocal is like ParseOnce, but a script that reads an unbounded table runs in streaming mode unless it sets another
 // mode, because batch mode would never emit its results. Rows that can change are written as changelog-json.
-func ParseLocal(text []byte) (*pipelinefile.File, []pipelinefile.Problem) {
+func ParseLocal(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	return parseLocal(text, true)
 }
 
-func parseLocal(text []byte, mayStream bool) (*pipelinefile.File, []pipelinefile.Problem) {
+func parseLocal(text []byte, mayStream bool) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	if !IsSQL(text) {
 		return pipelinefile.Parse(text)
 	}
@@ -93,8 +94,8 @@ func parseLocal(text []byte, mayStream bool) (*pipelinefile.File, []pipelinefile
 }
 
 // explained rejects a script with EXPLAIN, whose statement must not be executed.
-func explained(script *sqlfile.Script) []pipelinefile.Problem {
-	return []pipelinefile.Problem{{
+func explained(script *sqlfile.Script) []pipelinespec.Problem {
+	return []pipelinespec.Problem{{
 		Pos: script.ExplainPos, Message: "EXPLAIN is not supported in a pipeline",
 		Hint: "show the plan with weir sql -f FILE, or remove EXPLAIN to run the statement",
 	}}

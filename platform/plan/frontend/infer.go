@@ -3,13 +3,13 @@ package frontend
 import (
 	"encoding/json"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
 // Inferred adds the columns that a SQL script leaves to external systems, so that it can be planned without them.
-func Inferred(text []byte, describe sqlfile.Describer) ([]byte, []pipelinefile.Problem) {
+func Inferred(text []byte, describe sqlfile.Describer) ([]byte, []pipelinespec.Problem) {
 	if !IsSQL(text) {
 		return text, nil
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -80,7 +80,7 @@ func isCatalog(s syntax.Statement) bool {
 var heading = regexp.MustCompile("^CREATE (TABLE|VIEW) `([^`]*)`")
 
 // Placed attributes problems in the appended definitions to their tables.
-func Placed(text, completed []byte, problems []pipelinefile.Problem) []pipelinefile.Problem {
+func Placed(text, completed []byte, problems []pipelinespec.Problem) []pipelinespec.Problem {
 	if len(text) == len(completed) {
 		return problems
 	}
@@ -97,7 +97,7 @@ func Placed(text, completed []byte, problems []pipelinefile.Problem) []pipelinef
 				break
 			}
 		}
-		p.Pos = pipelinefile.Pos{Line: 1, Column: 1}
+		p.Pos = pipelinespec.Pos{Line: 1, Column: 1}
 	}
 	return problems
 }

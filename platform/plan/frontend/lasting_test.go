@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/plan/frontend"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 var catalog = map[string]string{
@@ -62,10 +62,10 @@ func TestWhatIsWrongWithATableThatLastsNamesIt(t *testing.T) {
 		t.Fatal("it is taken")
 	}
 	p := frontend.Placed([]byte(text), []byte(whole), problems)[0]
-	if p.Pos != (pipelinefile.Pos{Line: 1, Column: 1}) || !strings.HasPrefix(p.Message, "persistent view wrong: unknown column nothing") {
+	if p.Pos != (pipelinespec.Pos{Line: 1, Column: 1}) || !strings.HasPrefix(p.Message, "persistent view wrong: unknown column nothing") {
 		t.Errorf("%+v", p)
 	}
-	own := []pipelinefile.Problem{{Pos: pipelinefile.Pos{Line: 3, Column: 2}, Message: "x"}}
+	own := []pipelinespec.Problem{{Pos: pipelinespec.Pos{Line: 3, Column: 2}, Message: "x"}}
 	if got := frontend.Placed([]byte(text), []byte(whole), own)[0]; fmt.Sprint(got) != fmt.Sprint(own[0]) {
 		t.Errorf("a problem of the text itself moved: %+v", got)
 	}

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // Whatever a front can make of a text comes back from the store as it was.
@@ -30,11 +30,11 @@ func TestAStoredPlanIsThatOfItsText(t *testing.T) {
 			continue
 		}
 		read++
-		b, err := pipelinefile.Store(f)
+		b, err := pipelinespec.Store(f)
 		if err != nil {
 			t.Fatalf("%s: %v", path, err)
 		}
-		back, err := pipelinefile.Stored(b)
+		back, err := pipelinespec.Stored(b)
 		if err != nil {
 			t.Fatalf("%s: %v", path, err)
 		}
@@ -48,19 +48,19 @@ func TestAStoredPlanIsThatOfItsText(t *testing.T) {
 }
 
 func TestAPlanThatCannotBeUsedIsNoPlan(t *testing.T) {
-	b, err := pipelinefile.Store(&pipelinefile.File{})
+	b, err := pipelinespec.Store(&pipelinespec.Pipeline{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for i := range b {
 		b[i] ^= 1
-		if _, err := pipelinefile.Stored(b); err == nil {
+		if _, err := pipelinespec.Stored(b); err == nil {
 			t.Errorf("byte %d", i)
 		}
 		b[i] ^= 1
 	}
 	for n := range b {
-		if _, err := pipelinefile.Stored(b[:n]); err == nil {
+		if _, err := pipelinespec.Stored(b[:n]); err == nil {
 			t.Errorf("%d bytes", n)
 		}
 	}

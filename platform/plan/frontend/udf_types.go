@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -80,7 +80,7 @@ func ModulePaths(text []byte) []string {
 	var paths []string
 	for _, f := range functionsOf(text) {
 		module, _, _ := strings.Cut(f.As.Text, "#")
-		if pipelinefile.IsModuleFile(module) && !slices.Contains(paths, module) {
+		if pipelinespec.IsModuleFile(module) && !slices.Contains(paths, module) {
 			paths = append(paths, module)
 		}
 	}

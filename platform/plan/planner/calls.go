@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/project"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -166,7 +166,7 @@ func columnsOf(schemas []*schema.Schema) (string, error) {
 
 // declared holds the types that a query has for a function against the module's. An
 // argument may become wider, and so may the value; a DECIMAL is rounded to what is declared.
-func (l *logical) declared(call pipelinefile.Call, f *callee, at *expr.Node) {
+func (l *logical) declared(call pipelinespec.Call, f *callee, at *expr.Node) {
 	hint := "use CREATE FUNCTION "
 	if call.Aggregate {
 		hint = "use CREATE AGGREGATE FUNCTION "

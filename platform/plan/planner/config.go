@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -51,9 +51,9 @@ func (p *physical) sourceConfig(n *node) source.Config {
 const DefaultMaxAhead = 24 * time.Hour
 
 // maxAhead is 0 where there is no limit.
-func (l *logical) maxAhead(s *pipelinefile.Source) time.Duration {
+func (l *logical) maxAhead(s *pipelinespec.Source) time.Duration {
 	switch d := s.EventTime.MaxAhead; {
-	case d == pipelinefile.NoLimit:
+	case d == pipelinespec.NoLimit:
 		return 0
 	case d != 0:
 		return d
@@ -66,7 +66,7 @@ func (l *logical) maxAhead(s *pipelinefile.Source) time.Duration {
 }
 
 // sourceOptions are what a source's connector is told.
-func (l *logical) sourceOptions(s *pipelinefile.Source) (kind string, options map[string]any) {
+func (l *logical) sourceOptions(s *pipelinespec.Source) (kind string, options map[string]any) {
 	options = optionsOf(s.Options)
 	if s.Format.Value != formatColumns {
 		set(options, "format", s.Format.Value)
@@ -94,7 +94,7 @@ func (l *logical) sourceOptions(s *pipelinefile.Source) (kind string, options ma
 }
 
 // sinkOptions are what a sink's connector is told.
-func (l *logical) sinkOptions(s *pipelinefile.Sink) (kind string, options map[string]any) {
+func (l *logical) sinkOptions(s *pipelinespec.Sink) (kind string, options map[string]any) {
 	options = optionsOf(s.Options)
 	set(options, "format", s.Format.Value)
 	switch {

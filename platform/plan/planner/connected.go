@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	formats "github.com/weirstream/weir/platform/record/format/all"
@@ -18,7 +18,7 @@ import (
 
 // shorten writes a topic or a file that is named as a connector as the field that
 // means the same.
-func shorten(name *pipelinefile.Text, options *json.RawMessage, topic, file *pipelinefile.Text) {
+func shorten(name *pipelinespec.Text, options *json.RawMessage, topic, file *pipelinespec.Text) {
 	c, err := connectors.Find(name.Value)
 	if err != nil || c.Name != connectors.Topic && c.Name != connectors.File {
 		return
@@ -33,7 +33,7 @@ func shorten(name *pipelinefile.Text, options *json.RawMessage, topic, file *pip
 		return // the connector says that it is required
 	}
 	delete(given, option)
-	*to, *options, *name = pipelinefile.Text{Value: text, Pos: name.Pos}, encode(given), pipelinefile.Text{}
+	*to, *options, *name = pipelinespec.Text{Value: text, Pos: name.Pos}, encode(given), pipelinespec.Text{}
 }
 
 // ownName is the name that a connector has in graphs, whatever the file calls it.
@@ -45,8 +45,8 @@ func ownName(name string) string {
 }
 
 // named refuses connectors that only fronts place: these stand nowhere in a text.
-func named(name pipelinefile.Text, err error) error {
-	if name.Pos != (pipelinefile.Pos{}) && name.Value != "" {
+func named(name pipelinespec.Text, err error) error {
+	if name.Pos != (pipelinespec.Pos{}) && name.Value != "" {
 		if _, unknown := connectors.Find(name.Value); unknown != nil {
 			return unknown
 		}
@@ -81,14 +81,14 @@ func sinkTraits(kind string, options map[string]any, rows *schema.Schema) (trait
 
 // optionsAt is where the options of a part stand in the file.
 type optionsAt struct {
-	part   pipelinefile.Pos
-	places pipelinefile.Places
+	part   pipelinespec.Pos
+	places pipelinespec.Places
 	spec   connector.Spec
 }
 
 // option is where an option stands, whatever it is called there. One that was written
 // as a field of the part stands at the part.
-func (w optionsAt) option(name string) pipelinefile.Pos {
+func (w optionsAt) option(name string) pipelinespec.Pos {
 	if pos, ok := w.places[name]; ok {
 		return pos
 	}
@@ -147,7 +147,7 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 	if g := connector.Guarantee(s.Guarantee.Value); g != "" && !slices.Contains(traits.Guarantees, g) {
 		l.problem(s.Guarantee.Pos, fmt.Sprintf("set guarantee: %s", n.chosen.Guarantee), "sink %s: connector %s does not support %s", n.name, kind, g)
 	}
-	if traits.Single && s.Parallelism == 0 && l.file.Follows != (pipelinefile.Range{}) {
+	if traits.Single && s.Parallelism == 0 && l.file.Follows != (pipelinespec.Range{}) {
 		n.parallelism = 1
 	}
 	if traits.Single && n.parallelism > 1 {
@@ -156,7 +156,7 @@ func (l *logical) choose(n *node, kind string, options map[string]any, rows *sch
 }
 
 // waysOut says how a sink can take changes, or a query be without them.
-func waysOut(spec connector.Spec, s *pipelinefile.Sink) string {
+func waysOut(spec connector.Spec, s *pipelinespec.Sink) string {
 	var ways []string
 	if f, _ := spec.Field("key"); f != nil && s.Key.Value == "" {
 		ways = append(ways, "declare a key to write upserts (PRIMARY KEY in SQL, key: in a pipeline file)")

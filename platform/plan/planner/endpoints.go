@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/base/auth/secrets"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
@@ -18,7 +18,7 @@ func (l *logical) resolveEndpoints() {
 		}
 		for _, name := range n.function.Endpoints {
 			users[name] = append(users[name], n)
-			if !slices.ContainsFunc(l.file.Endpoints, func(e pipelinefile.Endpoint) bool { return e.Name.Value == name }) {
+			if !slices.ContainsFunc(l.file.Endpoints, func(e pipelinespec.Endpoint) bool { return e.Name.Value == name }) {
 				l.undeclaredEndpoint(n, name)
 			}
 		}
@@ -34,7 +34,7 @@ func (l *logical) resolveEndpoints() {
 			n.endpoints[name] = config
 		}
 		if len(users[name]) == 0 {
-			l.warnings = append(l.warnings, pipelinefile.Problem{Pos: e.Name.Pos, Message: fmt.Sprintf("no function uses endpoint %s", name), Hint: "remove it"})
+			l.warnings = append(l.warnings, pipelinespec.Problem{Pos: e.Name.Pos, Message: fmt.Sprintf("no function uses endpoint %s", name), Hint: "remove it"})
 		}
 	}
 }
@@ -48,7 +48,7 @@ func (l *logical) undeclaredEndpoint(n *node, name string) {
 }
 
 // checkEndpoint validates an endpoint and returns it with its secrets qualified by the namespace.
-func (l *logical) checkEndpoint(what string, pos pipelinefile.Pos, config endpoint.Config) endpoint.Config {
+func (l *logical) checkEndpoint(what string, pos pipelinespec.Pos, config endpoint.Config) endpoint.Config {
 	if config.CertificateKey != "" && !secrets.HasRef(config.CertificateKey) {
 		l.problem(pos, "store it with weir secret set NAME, and use ${secret:NAME}", "%s: certificate_key is a secret and must not be written in a file", what)
 		return config

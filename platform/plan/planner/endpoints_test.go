@@ -8,8 +8,9 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/plan/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -27,7 +28,7 @@ sinks:
   out: {topic: out, input: second}
 `
 
-func planAwaiting(t *testing.T, text string) (*planner.Plan, []pipelinefile.Problem) {
+func planAwaiting(t *testing.T, text string) (*planner.Plan, []pipelinespec.Problem) {
 	t.Helper()
 	m, err := manifest.Parse([]byte(`{"abi":{"major":1,"minor":4},"functions":[{"name":"score","endpoints":["risk"],
  "inputs":[{"name":"in","columns":"user:utf8","key":["user"]}],"outputs":[{"name":"out","columns":"user:utf8"}]}]}`))

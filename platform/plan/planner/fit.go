@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/project"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
@@ -19,7 +19,7 @@ const castPrefix = "cast."
 
 // fit checks that the columns which a function declares come. Where they come
 // in narrower types it puts a projection in front that widens them.
-func (l *logical) fit(pos pipelinefile.Pos, from port, n *node, input int) port {
+func (l *logical) fit(pos pipelinespec.Pos, from port, n *node, input int) port {
 	f, out := n.function, from.node.outputs[from.output]
 	if out.changelog && !n.module.Manifest.Needs(f, abi.CapabilityChangelog) {
 		l.problem(pos, fmt.Sprintf("set emit: updates on %s, or change the function to handle a changelog", portName(from)), "%s produces retractions, but function %s does not read the change kind of its rows", portName(from), f.Name)

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/fetch"
 	"github.com/weirstream/weir/platform/engine/operator/ingress"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/functions"
@@ -57,7 +57,7 @@ func RepliesTopic(pipeline string) string { return pipeline + "-replies" }
 
 // application is a pipeline's stateful functions whose names are resolved.
 type application struct {
-	*pipelinefile.Functions
+	*pipelinespec.Functions
 	types       []statefulType
 	parallelism int
 	letters     bool
@@ -108,12 +108,12 @@ func (l *logical) application() {
 			l.problem(n.pos, "choose another name", "the name %s is reserved for the pipeline's stateful functions", n.name)
 		}
 	}
-	if most := pipelinefile.MaxNameBytes - len(messagesSuffix); len(l.file.Name.Value) > most {
+	if most := pipelinespec.MaxNameBytes - len(messagesSuffix); len(l.file.Name.Value) > most {
 		l.problem(l.file.Name.Pos, "choose a shorter name", "the name of a pipeline with stateful functions is limited to %d bytes because its topics are named after it: %q has %d", most, l.file.Name.Value, len(l.file.Name.Value))
 	}
 	modules := f.Modules
 	if len(modules) == 0 && l.file.Module.Value != "" {
-		modules = []pipelinefile.Text{l.file.Module}
+		modules = []pipelinespec.Text{l.file.Module}
 	}
 	if len(modules) == 0 && len(f.Remote) == 0 {
 		l.problem(f.Pos, "add modules: [NAME] to functions, or module: NAME to the pipeline", "functions does not specify a module")
@@ -139,7 +139,7 @@ func (l *logical) application() {
 }
 
 // typesOf adds the stateful functions of a module; false if they cannot be known.
-func (l *logical) typesOf(a *application, name pipelinefile.Text) bool {
+func (l *logical) typesOf(a *application, name pipelinespec.Text) bool {
 	m, ok := l.module(name)
 	if !ok {
 		return false
@@ -165,7 +165,7 @@ func (l *logical) typesOf(a *application, name pipelinefile.Text) bool {
 
 // takes tells whether the file wants a type of its modules: all, unless it names some.
 func (a *application) takes(t statefulType) bool {
-	return len(a.Types) == 0 || slices.ContainsFunc(a.Types, func(wanted pipelinefile.Text) bool { return wanted.Value == t.name })
+	return len(a.Types) == 0 || slices.ContainsFunc(a.Types, func(wanted pipelinespec.Text) bool { return wanted.Value == t.name })
 }
 
 // chooseTypes keeps the types that the file takes. The order is that of their
@@ -207,7 +207,7 @@ func (l *logical) typeConfigs(a *application) {
 		t := &a.types[i]
 		for k := range t.function.Outputs {
 			if t.function.Outputs[k].Name == functions.RequestsName && len(a.HTTP.Allow) == 0 {
-				l.warnings = append(l.warnings, pipelinefile.Problem{
+				l.warnings = append(l.warnings, pipelinespec.Problem{
 					Pos: a.Pos, Hint: "add http: {allow: [HOST]} to functions",
 					Message: fmt.Sprintf("function %s makes HTTP calls, but no host is allowed, so every call will fail", t.name),
 				})
@@ -246,7 +246,7 @@ func (l *logical) remote(a *application, i int) bool {
 }
 
 // remoteModule checks that a module speaks the protocol.
-func (l *logical) remoteModule(r *pipelinefile.Remote) {
+func (l *logical) remoteModule(r *pipelinespec.Remote) {
 	m, ok := l.module(r.Module)
 	if !ok {
 		return
@@ -261,7 +261,7 @@ func (l *logical) remoteModule(r *pipelinefile.Remote) {
 	}
 }
 
-func endpointOf(r *pipelinefile.Remote) endpoint.Config {
+func endpointOf(r *pipelinespec.Remote) endpoint.Config {
 	return endpoint.Config{
 		URL: r.URL.Value, CallTimeoutMs: r.CallTimeout.Milliseconds(), ConnectMs: r.ConnectTimeout.Milliseconds(),
 		WriteMs: r.WriteTimeout.Milliseconds(), ReadMs: r.ReadTimeout.Milliseconds(), Insecure: r.TLS.Insecure,
@@ -269,7 +269,7 @@ func endpointOf(r *pipelinefile.Remote) endpoint.Config {
 	}
 }
 
-func (l *logical) findType(a *application, name pipelinefile.Text) (int, bool) {
+func (l *logical) findType(a *application, name pipelinespec.Text) (int, bool) {
 	names := a.typeNames()
 	at := slices.Index(names, name.Value)
 	if at < 0 {
@@ -281,7 +281,7 @@ func (l *logical) findType(a *application, name pipelinefile.Text) (int, bool) {
 	return at, at >= 0
 }
 
-func (l *logical) ingress(a *application, in *pipelinefile.Ingress) {
+func (l *logical) ingress(a *application, in *pipelinespec.Ingress) {
 	if in.Connector.Value == "" {
 		l.topic(in.Topic)
 	}
@@ -304,7 +304,7 @@ func (l *logical) ingress(a *application, in *pipelinefile.Ingress) {
 	}
 }
 
-func (l *logical) egress(e *pipelinefile.Egress) {
+func (l *logical) egress(e *pipelinespec.Egress) {
 	if err := functions.CheckEgress(e.ID.Value); err != nil {
 		l.problem(e.ID.Pos, "name an egress like a type: namespace/name", "egress %q: %v", e.ID.Value, err)
 	} else if len(e.ID.Value) > maxEgressBytes {
@@ -325,7 +325,7 @@ func (l *logical) egress(e *pipelinefile.Egress) {
 }
 
 // carries tells whether a connector has records with bytes, as functions take and give them.
-func (l *logical) carries(part string, name pipelinefile.Text, kind string, spec connector.Spec) bool {
+func (l *logical) carries(part string, name pipelinespec.Text, kind string, spec connector.Spec) bool {
 	switch {
 	case name.Value == "":
 	case kind == connectors.Topic:
@@ -339,7 +339,7 @@ func (l *logical) carries(part string, name pipelinefile.Text, kind string, spec
 }
 
 // egressNode is the sink of an egress, with what its connector does best.
-func (l *logical) egressNode(e *pipelinefile.Egress) *node {
+func (l *logical) egressNode(e *pipelinespec.Egress) *node {
 	n := &node{name: e.ID.Value, sink: egressSink(e), pos: e.Pos}
 	if e.Connector.Value == "" {
 		return n
@@ -352,22 +352,22 @@ func (l *logical) egressNode(e *pipelinefile.Egress) *node {
 }
 
 // ingressSource is the source of an ingress: records as they are stored.
-func ingressSource(in *pipelinefile.Ingress) *pipelinefile.Source {
-	s := &pipelinefile.Source{Name: in.Name, Topic: in.Topic, Connector: in.Connector, Start: in.Start, Options: in.Options, Places: in.Places, Pos: in.Pos}
+func ingressSource(in *pipelinespec.Ingress) *pipelinespec.Source {
+	s := &pipelinespec.Source{Name: in.Name, Topic: in.Topic, Connector: in.Connector, Start: in.Start, Options: in.Options, Places: in.Places, Pos: in.Pos}
 	if in.Connector.Value != "" {
 		s.Format.Value = rawFormat
 	}
 	return s
 }
 
-func egressSink(e *pipelinefile.Egress) *pipelinefile.Sink {
-	return &pipelinefile.Sink{Name: e.ID, Topic: e.Topic, Connector: e.Connector, Guarantee: e.Guarantee, Options: e.Options, Places: e.Places, Format: pipelinefile.Text{Value: rawFormat}, Pos: e.Pos}
+func egressSink(e *pipelinespec.Egress) *pipelinespec.Sink {
+	return &pipelinespec.Sink{Name: e.ID, Topic: e.Topic, Connector: e.Connector, Guarantee: e.Guarantee, Options: e.Options, Places: e.Places, Format: pipelinespec.Text{Value: rawFormat}, Pos: e.Pos}
 }
 
 // rawFormat writes records of the columns of schema.Raw as they are.
 const rawFormat = "raw"
 
-func ingressConfig(in *pipelinefile.Ingress, letters bool) ingress.Config {
+func ingressConfig(in *pipelinespec.Ingress, letters bool) ingress.Config {
 	c := ingress.Config{Field: in.Field.Value, Typename: in.Typename.Value, Wrap: in.Wrap, DeadLetters: letters}
 	for _, to := range in.To {
 		c.To = append(c.To, to.Value)

@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/functions"
@@ -157,7 +157,7 @@ func (b *stageBuilder) remoteConfig(h *home) remote.Config {
 	return config
 }
 
-func (b *stageBuilder) placeOf(r *pipelinefile.Remote) remote.Place {
+func (b *stageBuilder) placeOf(r *pipelinespec.Remote) remote.Place {
 	if r.Module.Value == "" {
 		return remote.Place{Endpoint: endpointOf(r), MaxBatch: r.MaxBatch, MaxInFlight: r.MaxInFlight}
 	}
@@ -283,7 +283,7 @@ func (b *stageBuilder) replies(from jobgraph.Port) {
 }
 
 // ingress places a source of records and the operator that makes messages of them.
-func (b *stageBuilder) ingress(in *pipelinefile.Ingress) {
+func (b *stageBuilder) ingress(in *pipelinespec.Ingress) {
 	policy := in.Errors
 	if policy == "" {
 		policy = b.app.Errors

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -98,11 +98,11 @@ func fieldsOf(columns string) []schema.Field {
 
 // isSQL reports whether the pipeline was compiled from a script. Operators of pipeline files keep their given names.
 func (l *logical) isSQL() bool {
-	return l.file.PlanVersion != 0 || slices.ContainsFunc(l.file.Operators, func(o pipelinefile.Operator) bool { return o.Relational })
+	return l.file.PlanVersion != 0 || slices.ContainsFunc(l.file.Operators, func(o pipelinespec.Operator) bool { return o.Relational })
 }
 
 // identify gives the sources and the stateful operators of a plan their final IDs, and returns the resulting plan.
-func (l *logical) identify(first *Plan, before *jobgraph.Graph) (*Plan, []pipelinefile.Problem) {
+func (l *logical) identify(first *Plan, before *jobgraph.Graph) (*Plan, []pipelinespec.Problem) {
 	id := &identity{logical: l, before: twophase.Merge(cmp.Or(before, &jobgraph.Graph{})), claimed: map[string]bool{}, taken: map[string]bool{}, reused: map[*node]bool{}}
 	if w, ok := l.world.(Continuation); ok {
 		id.resetsOffsets = w.ResetsOffsets()

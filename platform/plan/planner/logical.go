@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/view"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
@@ -22,11 +22,11 @@ import (
 // node is a source, an operator or a sink of the logical plan.
 type node struct {
 	name        string
-	pos         pipelinefile.Pos
+	pos         pipelinespec.Pos
 	line        int // of the SQL statement that it belongs to; 0 if unknown
-	source      *pipelinefile.Source
-	operator    *pipelinefile.Operator
-	sink        *pipelinefile.Sink
+	source      *pipelinespec.Source
+	operator    *pipelinespec.Operator
+	sink        *pipelinespec.Sink
 	chosen      connector.SinkPlan // of a sink; an empty guarantee is as the file says
 	parallelism int
 	alone       bool // it runs in the one task that reads a source of one part
@@ -63,22 +63,22 @@ type output struct {
 
 // logical is a pipeline whose names are resolved.
 type logical struct {
-	file   *pipelinefile.File
+	file   *pipelinespec.Pipeline
 	world  World
 	scale  Scale
 	nodes  []*node // sources and operators in the order of the file, then sinks
 	byName map[string]*node
 	// functions are the pipeline's stateful functions; nil: it has none.
 	functions *application
-	problems  []pipelinefile.Problem
-	warnings  []pipelinefile.Problem
+	problems  []pipelinespec.Problem
+	warnings  []pipelinespec.Problem
 }
 
-func (l *logical) problem(pos pipelinefile.Pos, hint, format string, args ...any) {
-	l.problems = append(l.problems, pipelinefile.Problem{Pos: pos, Message: fmt.Sprintf(format, args...), Hint: hint})
+func (l *logical) problem(pos pipelinespec.Pos, hint, format string, args ...any) {
+	l.problems = append(l.problems, pipelinespec.Problem{Pos: pos, Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
-func resolve(f *pipelinefile.File, w World, scale Scale) *logical {
+func resolve(f *pipelinespec.Pipeline, w World, scale Scale) *logical {
 	l := &logical{file: f, world: w, scale: scale, byName: map[string]*node{}}
 	width := l.width()
 	for _, written := range f.Sources {
@@ -106,7 +106,7 @@ func resolve(f *pipelinefile.File, w World, scale Scale) *logical {
 		switch {
 		case s.Parallelism > 0:
 			n.parallelism = s.Parallelism
-		case whole && f.Follows != (pipelinefile.Range{}): // one task writes it, however many there are before
+		case whole && f.Follows != (pipelinespec.Range{}): // one task writes it, however many there are before
 			n.parallelism = 1
 		}
 		l.nodes = append(l.nodes, n)
@@ -131,10 +131,10 @@ func resolve(f *pipelinefile.File, w World, scale Scale) *logical {
 		}
 	}
 	if len(f.Sources) == 0 {
-		l.problem(pipelinefile.Pos{Line: 1, Column: 1}, "add sources:", "the pipeline has no source")
+		l.problem(pipelinespec.Pos{Line: 1, Column: 1}, "add sources:", "the pipeline has no source")
 	}
-	if len(f.Sinks) == 0 && !slices.ContainsFunc(f.Operators, func(o pipelinefile.Operator) bool { return o.Relational && o.Kind.Value == view.Kind }) {
-		l.problem(pipelinefile.Pos{Line: 1, Column: 1}, "add sinks:", "the pipeline has no sink")
+	if len(f.Sinks) == 0 && !slices.ContainsFunc(f.Operators, func(o pipelinespec.Operator) bool { return o.Relational && o.Kind.Value == view.Kind }) {
+		l.problem(pipelinespec.Pos{Line: 1, Column: 1}, "add sinks:", "the pipeline has no sink")
 	}
 	return l
 }
@@ -163,11 +163,11 @@ func (l *logical) add(n *node) {
 	l.byName[n.name] = n
 }
 
-func (l *logical) deadLetters(p pipelinefile.Policy) bool {
+func (l *logical) deadLetters(p pipelinespec.Policy) bool {
 	if p == "" {
 		p = l.file.Errors
 	}
-	return p != pipelinefile.Fail
+	return p != pipelinespec.Fail
 }
 
 // node resolves a node after what it reads from; a cycle is found on the way.
@@ -240,7 +240,7 @@ func (l *logical) source(n *node) {
 	}
 }
 
-func (l *logical) topic(t pipelinefile.Text) {
+func (l *logical) topic(t pipelinespec.Text) {
 	if _, ok := l.world.Topic(t.Value); !ok {
 		hint := fmt.Sprintf("create it with: weir topic create %s --partitions 8", t.Value)
 		if near := nearest.Suggest(t.Value, l.world.TopicNames()); strings.HasPrefix(near, "did you mean") {
@@ -288,7 +288,7 @@ func (l *logical) operator(n *node) {
 	l.gives(n)
 }
 
-func (l *logical) functionOf(m Module, name pipelinefile.Text) (*manifest.Function, bool) {
+func (l *logical) functionOf(m Module, name pipelinespec.Text) (*manifest.Function, bool) {
 	f := m.Manifest.Function(name.Value)
 	if f == nil {
 		var names []string
@@ -300,11 +300,11 @@ func (l *logical) functionOf(m Module, name pipelinefile.Text) (*manifest.Functi
 	return f, f != nil
 }
 
-func (l *logical) module(name pipelinefile.Text) (Module, bool) {
+func (l *logical) module(name pipelinespec.Text) (Module, bool) {
 	m, ok := l.world.Module(ModuleName(name.Value))
 	if !ok {
 		file := "FILE.wasm"
-		if pipelinefile.IsModuleFile(name.Value) {
+		if pipelinespec.IsModuleFile(name.Value) {
 			file = name.Value
 		}
 		hint := "push it with: weir module push " + file
@@ -391,7 +391,7 @@ func (l *logical) sink(n *node) {
 }
 
 // wholeFiles refuses exactly once where output is written as it comes.
-func (l *logical) wholeFiles(s *pipelinefile.Sink) {
+func (l *logical) wholeFiles(s *pipelinespec.Sink) {
 	if s.File.Value == "" || strings.HasSuffix(s.File.Value, "/") || connector.Guarantee(s.Guarantee.Value) == connector.AtLeastOnce {
 		return
 	}
@@ -404,7 +404,7 @@ func (l *logical) wholeFiles(s *pipelinefile.Sink) {
 }
 
 // port finds what others read by "name" or "name.output".
-func (l *logical) port(t pipelinefile.Text) (port, bool) {
+func (l *logical) port(t pipelinespec.Text) (port, bool) {
 	p, ok := l.output(t)
 	if !ok || p.output > 0 {
 		return p, ok
@@ -416,7 +416,7 @@ func (l *logical) port(t pipelinefile.Text) (port, bool) {
 }
 
 // output finds it as it is given out.
-func (l *logical) output(t pipelinefile.Text) (port, bool) {
+func (l *logical) output(t pipelinespec.Text) (port, bool) {
 	if t.Value == "" {
 		return port{}, false
 	}
@@ -463,7 +463,7 @@ func portName(p port) string {
 // ModuleName is the name that a module has on the server: that of a file is its
 // base name.
 func ModuleName(text string) string {
-	if pipelinefile.IsModuleFile(text) {
+	if pipelinespec.IsModuleFile(text) {
 		base := path.Base(strings.ReplaceAll(text, "\\", "/"))
 		return strings.TrimSuffix(base, path.Ext(base))
 	}

@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 
 	"github.com/weirstream/weir/platform/engine/operator/predict"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // modelOf returns the configuration of an operator that calls a model.
-func modelOf(o *pipelinefile.Operator) (c predict.Config, ok bool) {
+func modelOf(o *pipelinespec.Operator) (c predict.Config, ok bool) {
 	ok = o.Kind.Value == predict.Kind && json.Unmarshal(o.Config, &c) == nil
 	return c, ok
 }

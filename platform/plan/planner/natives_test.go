@@ -6,7 +6,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/manifest"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -42,7 +43,7 @@ func world(t *testing.T, requires string) World {
 	return oneModule{m}
 }
 
-func plan(t *testing.T, w World, sources, operators, sink string) (*Plan, []pipelinefile.Problem) {
+func plan(t *testing.T, w World, sources, operators, sink string) (*Plan, []pipelinespec.Problem) {
 	t.Helper()
 	f, problems := pipelinefile.Parse([]byte(fmt.Sprintf(`
 pipeline: p

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator/deadletter"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/twophase"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -24,7 +24,7 @@ const (
 
 // Plan is what a pipeline file comes to.
 type Plan struct {
-	File        *pipelinefile.File
+	File        *pipelinespec.Pipeline
 	Graph       *jobgraph.Graph
 	Modules     []string // digests
 	Guarantee   connector.Guarantee
@@ -34,7 +34,7 @@ type Plan struct {
 	Messages, Replies string
 	Reads             []string // topics
 	Writes            []string
-	Warnings          []pipelinefile.Problem
+	Warnings          []pipelinespec.Problem
 	Changes           map[string]bool // operators whose rows may take back earlier ones
 	// IDs maps the names in a SQL script's File to the IDs in the graph.
 	IDs map[string]string
@@ -47,13 +47,13 @@ type Plan struct {
 type Scale map[string]int
 
 // Make plans a file. Either there is a plan or there are problems.
-func Make(f *pipelinefile.File, w World) (*Plan, []pipelinefile.Problem) {
+func Make(f *pipelinespec.Pipeline, w World) (*Plan, []pipelinespec.Problem) {
 	return MakeScaled(f, w, nil)
 }
 
 // MakeScaled plans a file at another parallelism than its own. What the scale
 // does not name is as the file says.
-func MakeScaled(f *pipelinefile.File, w World, scale Scale) (*Plan, []pipelinefile.Problem) {
+func MakeScaled(f *pipelinespec.Pipeline, w World, scale Scale) (*Plan, []pipelinespec.Problem) {
 	l := resolve(f, w, scale)
 	if len(l.problems) > 0 {
 		for i := 0; i < len(l.problems) && l.isSQL(); i++ {
@@ -73,7 +73,7 @@ func MakeScaled(f *pipelinefile.File, w World, scale Scale) (*Plan, []pipelinefi
 }
 
 // build places the nodes in stages.
-func (l *logical) build() (*Plan, []pipelinefile.Problem) {
+func (l *logical) build() (*Plan, []pipelinespec.Problem) {
 	f := l.file
 	p := &physical{logical: l, places: map[*node]place{}, logs: l.sharedLogs(), plan: &Plan{
 		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
@@ -81,20 +81,20 @@ func (l *logical) build() (*Plan, []pipelinefile.Problem) {
 	}}
 	for _, n := range l.nodes {
 		if err := p.node(n); err != nil {
-			return nil, []pipelinefile.Problem{{Pos: n.pos, Message: err.Error()}}
+			return nil, []pipelinespec.Problem{{Pos: n.pos, Message: err.Error()}}
 		}
 	}
 	p.functionStage()
 	if err := p.deadLetters(); err != nil {
-		return nil, []pipelinefile.Problem{{Message: err.Error()}}
+		return nil, []pipelinespec.Problem{{Message: err.Error()}}
 	}
 	p.backend()
 	p.plan.Graph.Version = p.plan.Graph.Lowest()
 	if err := p.plan.Graph.Validate(); err != nil {
 		if limit := (*jobgraph.Problem)(nil); errors.As(err, &limit) && limit.Where == "graph" {
-			return nil, []pipelinefile.Problem{{Message: "the pipeline's job graph " + limit.Text, Hint: limit.Hint}}
+			return nil, []pipelinespec.Problem{{Message: "the pipeline's job graph " + limit.Text, Hint: limit.Hint}}
 		}
-		return nil, []pipelinefile.Problem{{Message: err.Error()}}
+		return nil, []pipelinespec.Problem{{Message: err.Error()}}
 	}
 	return p.plan, nil
 }
@@ -106,7 +106,7 @@ func isPaned(op *jobgraph.Operator) bool {
 // backend says where the keyed operators keep their state.
 func (p *physical) backend() {
 	chosen := p.file.State.Backend
-	if chosen.Value != pipelinefile.Disk {
+	if chosen.Value != pipelinespec.Disk {
 		return
 	}
 	keyed := false
@@ -122,7 +122,7 @@ func (p *physical) backend() {
 		}
 	}
 	if !keyed {
-		p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: chosen.Pos, Message: "no operator is keyed, so there is no state to store on disk", Hint: "remove the state setting"})
+		p.plan.Warnings = append(p.plan.Warnings, pipelinespec.Problem{Pos: chosen.Pos, Message: "no operator is keyed, so there is no state to store on disk", Hint: "remove the state setting"})
 	}
 }
 
@@ -216,7 +216,7 @@ func (p *physical) edge(n *node, input int, from port, to place) {
 		if n.operator != nil && n.operator.Relational {
 			break // the parallelism of a single SQL operator cannot be set
 		}
-		p.plan.Warnings = append(p.plan.Warnings, pipelinefile.Problem{Pos: n.pos, Message: fmt.Sprintf("%s has a different parallelism than %s, so rows are rebalanced and lose their order", n.name, portName(from)), Hint: "use the same parallelism for both to preserve the order"})
+		p.plan.Warnings = append(p.plan.Warnings, pipelinespec.Problem{Pos: n.pos, Message: fmt.Sprintf("%s has a different parallelism than %s, so rows are rebalanced and lose their order", n.name, portName(from)), Hint: "use the same parallelism for both to preserve the order"})
 	}
 	p.plan.Graph.Edges = append(p.plan.Graph.Edges, e)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
@@ -19,7 +19,7 @@ import (
 // requiredPrefix begins the ids of these operators.
 const requiredPrefix = "required."
 
-func (l *logical) required(pos pipelinefile.Pos, from port, n *node, input int) port {
+func (l *logical) required(pos pipelinespec.Pos, from port, n *node, input int) port {
 	have, want := from.node.outputs[from.output].schema, n.function.Inputs[input].Schema()
 	var c calc.Config
 	needed := false

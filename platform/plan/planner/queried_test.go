@@ -5,12 +5,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
 // queried plans a query over the function sums.
-func queried(t *testing.T, function, from string) (*Plan, []pipelinefile.Problem) {
+func queried(t *testing.T, function, from string) (*Plan, []pipelinespec.Problem) {
 	t.Helper()
 	script, problems := sqlfile.Parse("p", fmt.Sprintf(`CREATE TABLE events (k STRING, v INT, f DOUBLE) WITH ('connector' = 'topic', 'topic' = 'rows', 'format' = 'json');
 CREATE TABLE out (k STRING, total BIGINT) WITH ('connector' = 'topic', 'topic' = 'out', 'format' = 'json');

@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/dispatch"
 	"github.com/weirstream/weir/platform/engine/operator/remote"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -37,7 +37,7 @@ type former struct{ pattern, home string }
 
 // homes says which operators the file's remotes come to. Where nothing was before
 // there is one for each remote, called after its first pattern.
-func homes(remotes []pipelinefile.Remote, before *jobgraph.Graph) []home {
+func homes(remotes []pipelinespec.Remote, before *jobgraph.Graph) []home {
 	h := &housing{remotes: remotes, before: formers(before), at: map[string]int{}}
 	h.place()
 	h.keep()
@@ -66,7 +66,7 @@ func formers(g *jobgraph.Graph) (out []former) {
 }
 
 type housing struct {
-	remotes []pipelinefile.Remote
+	remotes []pipelinespec.Remote
 	before  []former
 	homes   []home
 	at      map[string]int // by id

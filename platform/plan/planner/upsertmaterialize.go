@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/project"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/plan/lineage"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -19,8 +19,8 @@ import (
 // out has that by its own key; for any other key the operators here see to it.
 
 // beside places an operator between two parts of the file.
-func (l *logical) beside(id, kind string, config any, key []string, from port, pos pipelinefile.Pos, errors pipelinefile.Policy) port {
-	o := &pipelinefile.Operator{Name: text(id), Kind: text(kind), Config: encode(config), Relational: true, Errors: errors, Pos: pos}
+func (l *logical) beside(id, kind string, config any, key []string, from port, pos pipelinespec.Pos, errors pipelinespec.Policy) port {
+	o := &pipelinespec.Operator{Name: text(id), Kind: text(kind), Config: encode(config), Relational: true, Errors: errors, Pos: pos}
 	for _, k := range key {
 		o.Key = append(o.Key, text(k))
 	}
@@ -35,7 +35,7 @@ func (l *logical) beside(id, kind string, config any, key []string, from port, p
 	return port{node: n}
 }
 
-func text(s string) pipelinefile.Text { return pipelinefile.Text{Value: s} }
+func text(s string) pipelinespec.Text { return pipelinespec.Text{Value: s} }
 
 // tablePrefix begins the id of the operator that makes a table of a source's rows.
 const tablePrefix = "table."

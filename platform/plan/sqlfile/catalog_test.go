@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
@@ -29,7 +29,7 @@ func describeShop(_ string, options json.RawMessage) (connector.Description, err
 	return connector.Description{}, errors.New("no such table")
 }
 
-func compileInferred(t *testing.T, sql string) (*Script, []pipelinefile.Problem) {
+func compileInferred(t *testing.T, sql string) (*Script, []pipelinespec.Problem) {
 	t.Helper()
 	inferred, problems := Infer(sql, describeShop)
 	if len(problems) > 0 {
@@ -78,7 +78,7 @@ func TestCatalogTableWithUnusualName(t *testing.T) {
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	if s := script.File.Sources[0]; !pipelinefile.ValidName(s.Name.Value) || !strings.Contains(string(s.Options), `"table":"public.\"odd.name\""`) {
+	if s := script.File.Sources[0]; !pipelinespec.ValidName(s.Name.Value) || !strings.Contains(string(s.Options), `"table":"public.\"odd.name\""`) {
 		t.Errorf("got source %s with options %s", s.Name.Value, s.Options)
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -97,7 +97,7 @@ func (t *table) connect(d *syntax.CreateTable) error {
 			}
 			continue
 		case name == "sink.parallelism":
-			r, ok := pipelinefile.ParseRange(o.Value)
+			r, ok := pipelinespec.ParseRange(o.Value)
 			if t.sinkParallelism = r.Least; !ok || r.Least != r.Most {
 				return refuse(o, "use a number from 1 to 256", "invalid value '%s' for %s", o.Value, name)
 			}
@@ -286,9 +286,9 @@ func raw(options map[string]any) json.RawMessage {
 }
 
 // place puts a source's or sink's options where a pipeline file has them.
-func (t *table) place(spec connector.Spec, fields []query.Field) (kind, topic, path, format, key pipelinefile.Text, options json.RawMessage) {
+func (t *table) place(spec connector.Spec, fields []query.Field) (kind, topic, path, format, key pipelinespec.Text, options json.RawMessage) {
 	all := t.given(spec, fields)
-	out := func(name string) pipelinefile.Text {
+	out := func(name string) pipelinespec.Text {
 		s, _ := all[name].(string)
 		delete(all, name)
 		return text(s)
@@ -339,7 +339,7 @@ func (t *table) asked(fields []query.Field, c *lookupjoin.Config) error {
 }
 
 // sink makes a sink write the table.
-func (t *table) sink(s *pipelinefile.Sink, at syntax.Node) *syntax.Error {
+func (t *table) sink(s *pipelinespec.Sink, at syntax.Node) *syntax.Error {
 	if t.kept != "" {
 		return refuse(at, "", "cannot insert into materialized view %s", t.Name)
 	}

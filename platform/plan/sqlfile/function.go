@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/platform/engine/operator/aggfunc"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -100,15 +100,15 @@ func (l *lowering) function(n *expr.Node) *query.Function {
 }
 
 // calls are the functions of modules that a calc calls.
-func (l *lowering) calls(c calc.Config) []pipelinefile.Call {
-	var out []pipelinefile.Call
+func (l *lowering) calls(c calc.Config) []pipelinespec.Call {
+	var out []pipelinespec.Call
 	note := func(n *expr.Node) {
-		if slices.ContainsFunc(out, func(c pipelinefile.Call) bool { return c.Name == n.Name }) {
+		if slices.ContainsFunc(out, func(c pipelinespec.Call) bool { return c.Name == n.Name }) {
 			return
 		}
 		if f := l.function(n); f != nil {
 			pos := l.pos(f.At.At())
-			out = append(out, pipelinefile.Call{Name: n.Name, Module: pipelinefile.Text{Value: f.Module, Pos: pos}, Function: pipelinefile.Text{Value: f.Function, Pos: pos}, Aggregate: f.Value.Aggregate})
+			out = append(out, pipelinespec.Call{Name: n.Name, Module: pipelinespec.Text{Value: f.Module, Pos: pos}, Function: pipelinespec.Text{Value: f.Function, Pos: pos}, Aggregate: f.Value.Aggregate})
 		}
 	}
 	c.Where.Calls(note)
@@ -119,17 +119,17 @@ func (l *lowering) calls(c calc.Config) []pipelinefile.Call {
 }
 
 // folds are the aggregates of modules that keep a state for groups.
-func (l *lowering) folds(calls []aggfunc.Call) []pipelinefile.Call {
-	var out []pipelinefile.Call
+func (l *lowering) folds(calls []aggfunc.Call) []pipelinespec.Call {
+	var out []pipelinespec.Call
 	for i := range calls {
 		fn := calls[i].Fn
-		if !calls[i].Outside() || slices.ContainsFunc(out, func(c pipelinefile.Call) bool { return c.Name == fn }) {
+		if !calls[i].Outside() || slices.ContainsFunc(out, func(c pipelinespec.Call) bool { return c.Name == fn }) {
 			continue
 		}
 		for _, name := range slices.Sorted(maps.Keys(l.functions)) {
 			if f := l.functions[name]; f.Value != nil && f.Value.Name == fn {
 				pos := l.pos(f.At.At())
-				out = append(out, pipelinefile.Call{Name: fn, Module: pipelinefile.Text{Value: f.Module, Pos: pos}, Function: pipelinefile.Text{Value: f.Function, Pos: pos}, Aggregate: true})
+				out = append(out, pipelinespec.Call{Name: fn, Module: pipelinespec.Text{Value: f.Module, Pos: pos}, Function: pipelinespec.Text{Value: f.Function, Pos: pos}, Aggregate: true})
 				break
 			}
 		}
@@ -146,16 +146,16 @@ func (l *lowering) apply(r *query.Relation, op *query.Apply) *place {
 		panic(refuse(f.At, "", "function %s: %v", f.Name, err))
 	}
 	pos := l.pos(f.At.At())
-	o := pipelinefile.Operator{
-		Module: pipelinefile.Text{Value: f.Module, Pos: pos}, Function: pipelinefile.Text{Value: f.Function, Pos: pos},
-		Gives: pipelinefile.Text{Value: columns, Pos: pos}, Relational: true, Pos: pos,
+	o := pipelinespec.Operator{
+		Module: pipelinespec.Text{Value: f.Module, Pos: pos}, Function: pipelinespec.Text{Value: f.Function, Pos: pos},
+		Gives: pipelinespec.Text{Value: columns, Pos: pos}, Relational: true, Pos: pos,
 	}
 	digest := sha256.New()
 	digest.Write([]byte(f.Module + "#" + f.Function))
 	for i, in := range op.In {
 		from := l.plainly(in)
 		digest.Write([]byte("\n" + op.Names[i] + "=" + from))
-		o.Inputs = append(o.Inputs, pipelinefile.Input{Name: pipelinefile.Text{Value: op.Names[i], Pos: pos}, From: pipelinefile.Text{Value: from, Pos: pos}})
+		o.Inputs = append(o.Inputs, pipelinespec.Input{Name: pipelinespec.Text{Value: op.Names[i], Pos: pos}, From: pipelinespec.Text{Value: from, Pos: pos}})
 	}
 	o.Name = text("function_" + hex.EncodeToString(digest.Sum(nil)[:5]))
 	if !l.made[o.Name.Value] {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
@@ -24,7 +24,7 @@ const inferredHeading = "\n;\n-- Inferred definitions of the catalog tables that
 
 // Infer makes a script independent of external systems. It inserts the columns of the tables that are defined without
 // any, and appends a definition for each table of a catalog that has none. Line numbers do not change.
-func Infer(sql string, describe Describer) (string, []pipelinefile.Problem) {
+func Infer(sql string, describe Describer) (string, []pipelinespec.Problem) {
 	statements, errs := syntax.Parse(sql)
 	if len(errs) > 0 {
 		return sql, nil // they are reported when the script is compiled

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
@@ -196,7 +196,7 @@ func TestWindowAfterChainedIntervalJoins(t *testing.T) {
 	requireWatermarkBounds(t, sql)
 	requireRows(t, sql, want)
 	script, _ := sqlfile.Parse("test", sql, nil)
-	if !slices.ContainsFunc(script.File.Operators, func(o pipelinefile.Operator) bool { return bytes.Contains(o.Config, []byte(`"delay":20000000`)) }) {
+	if !slices.ContainsFunc(script.File.Operators, func(o pipelinespec.Operator) bool { return bytes.Contains(o.Config, []byte(`"delay":20000000`)) }) {
 		t.Error("no join delays its watermark by 20 seconds")
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -33,7 +33,7 @@ func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 }
 
 func (r *reader) warnOnce(at syntax.Node, message, hint string) {
-	warning := pipelinefile.Problem{Pos: r.pos(at.At()), Message: message, Hint: hint}
+	warning := pipelinespec.Problem{Pos: r.pos(at.At()), Message: message, Hint: hint}
 	if !slices.Contains(r.script.File.Warnings, warning) {
 		r.script.File.Warnings = append(r.script.File.Warnings, warning)
 	}

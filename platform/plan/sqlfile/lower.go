@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/unnest"
 	"github.com/weirstream/weir/platform/engine/operator/window/assigner"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/rules"
@@ -31,7 +31,7 @@ import (
 // those of the query where they are alone with them, so that a change elsewhere in
 // the text changes neither a name nor the state that is kept by it.
 type lowering struct {
-	file    *pipelinefile.File
+	file    *pipelinespec.Pipeline
 	version planversion.Version
 	zone    string
 	once    bool
@@ -41,7 +41,7 @@ type lowering struct {
 	// leaves contains the places of VALUES and of placeholders, which their consumers share.
 	leaves  map[query.Op]*place
 	problem func(*syntax.Error)
-	pos     func(syntax.Span) pipelinefile.Pos
+	pos     func(syntax.Span) pipelinespec.Pos
 
 	functions map[string]*query.Function
 	unbounded bool // some source never ends
@@ -118,9 +118,9 @@ func (l *lowering) add(kind string, config any, inputs []string, key []string, p
 		return name
 	}
 	l.made[name] = true
-	o := pipelinefile.Operator{Name: text(name), Kind: text(kind), Config: b, Parallelism: parallelism, Relational: true}
+	o := pipelinespec.Operator{Name: text(name), Kind: text(kind), Config: b, Parallelism: parallelism, Relational: true}
 	for _, in := range inputs {
-		o.Inputs = append(o.Inputs, pipelinefile.Input{From: text(in)})
+		o.Inputs = append(o.Inputs, pipelinespec.Input{From: text(in)})
 	}
 	for _, k := range key {
 		o.Key = append(o.Key, text(k))
@@ -146,7 +146,7 @@ func (l *lowering) stateTTL(hint int64) int64 {
 	return ttl
 }
 
-func text(s string) pipelinefile.Text { return pipelinefile.Text{Value: s} }
+func text(s string) pipelinespec.Text { return pipelinespec.Text{Value: s} }
 
 func (l *lowering) relation(r *query.Relation) *place {
 	r = rules.MergeCalcs(r)

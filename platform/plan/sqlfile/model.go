@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/predict"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -46,7 +46,7 @@ var modelOptions = map[string]modelOption{
 		return err == nil && n >= 0 && n < endpoint.MaxAttempts
 	}},
 	"rate-limit": {expected: "a rate such as '100/s' or '600/m'", set: func(c *predict.Config, v string) (ok bool) {
-		c.Endpoint.RateLimit, ok = pipelinefile.ParseRateLimit(v)
+		c.Endpoint.RateLimit, ok = pipelinespec.ParseRateLimit(v)
 		return ok
 	}},
 	"ca": {set: func(c *predict.Config, v string) bool { c.Endpoint.CA = v; return true }},

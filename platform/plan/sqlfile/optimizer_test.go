@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/engine/operator/registry"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
 
@@ -34,7 +34,7 @@ CREATE TABLE c (c1 INT, c2 INT) WITH ('connector' = 'topic', 'topic' = 'c', 'for
 `
 
 // oneLine formats a plan with a slash before each input, and without the columns of scans.
-func oneLine(t *testing.T, script *sqlfile.Script, problems []pipelinefile.Problem) string {
+func oneLine(t *testing.T, script *sqlfile.Script, problems []pipelinespec.Problem) string {
 	t.Helper()
 	if len(problems) > 0 {
 		t.Fatal(problems)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/nearest"
 	"github.com/weirstream/weir/platform/engine/operator/window/trigger"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/sqltype/timezone"
@@ -22,10 +22,10 @@ type options struct {
 	ttl         int64 // milliseconds
 	dropsNull   bool  // rows without a value for a column that is NOT NULL are left out
 	name        string
-	parallelism pipelinefile.Range
-	checkpoint  pipelinefile.Checkpoint
+	parallelism pipelinespec.Range
+	checkpoint  pipelinespec.Checkpoint
 	backend     string
-	sleep       time.Duration // as in pipelinefile.File
+	sleep       time.Duration // as in pipelinespec.Pipeline
 	lateness    time.Duration // the allowed lateness of windows
 	lateFire    *bool         // nil: late results are enabled by setting lateness
 	earlyFire   bool
@@ -33,7 +33,7 @@ type options struct {
 }
 
 // apply puts into the file what it has a place for.
-func (o *options) apply(f *pipelinefile.File) {
+func (o *options) apply(f *pipelinespec.Pipeline) {
 	if o.name != "" {
 		f.Name = text(o.name)
 	}
@@ -63,13 +63,13 @@ var settings = map[string]func(o *options, value string) (hint string){
 		return ""
 	},
 	"pipeline.name": func(o *options, v string) string {
-		if o.name = pipelineName(v); !pipelinefile.ValidName(o.name) {
+		if o.name = pipelineName(v); !pipelinespec.ValidName(o.name) {
 			return "use letters, digits, _ and -, starting with a letter"
 		}
 		return ""
 	},
 	"parallelism.default": func(o *options, v string) string {
-		r, ok := pipelinefile.ParseRange(v)
+		r, ok := pipelinespec.ParseRange(v)
 		if !ok {
 			return "use a number from 1 to 256, or a range for autoscaling, such as 1..32"
 		}
@@ -120,11 +120,11 @@ var settings = map[string]func(o *options, value string) (hint string){
 	},
 	"execution.checkpointing.savepoint-interval": func(o *options, v string) string { // Weir's own
 		if strings.EqualFold(v, "none") {
-			o.checkpoint.SavepointInterval = pipelinefile.NoLimit
+			o.checkpoint.SavepointInterval = pipelinespec.NoLimit
 			return ""
 		}
 		d, ok := span(v)
-		o.checkpoint.SavepointInterval = cmp.Or(d, pipelinefile.NoLimit)
+		o.checkpoint.SavepointInterval = cmp.Or(d, pipelinespec.NoLimit)
 		return wrongSpan(ok)
 	},
 	"execution.checkpointing.savepoint-retention": func(o *options, v string) string { // Weir's own
@@ -134,17 +134,17 @@ var settings = map[string]func(o *options, value string) (hint string){
 	},
 	"pipeline.sleep": func(o *options, v string) string { // Weir's own
 		if strings.EqualFold(v, "never") {
-			o.sleep = pipelinefile.NoLimit
+			o.sleep = pipelinespec.NoLimit
 			return ""
 		}
 		d, ok := span(v)
-		if o.sleep = d; !ok || d < pipelinefile.LeastSleepAfter {
+		if o.sleep = d; !ok || d < pipelinespec.LeastSleepAfter {
 			return "use never, or a duration of at least 1 s"
 		}
 		return ""
 	},
 	"state.backend.type": func(o *options, v string) string {
-		o.backend = map[string]string{"auto": pipelinefile.Auto, "hashmap": pipelinefile.Memory, "memory": pipelinefile.Memory, "rocksdb": pipelinefile.Disk, "forst": pipelinefile.Disk, "filesystem": pipelinefile.Memory, "disk": pipelinefile.Disk}[strings.ToLower(v)]
+		o.backend = map[string]string{"auto": pipelinespec.Auto, "hashmap": pipelinespec.Memory, "memory": pipelinespec.Memory, "rocksdb": pipelinespec.Disk, "forst": pipelinespec.Disk, "filesystem": pipelinespec.Memory, "disk": pipelinespec.Disk}[strings.ToLower(v)]
 		if o.backend == "" {
 			return "use auto or disk"
 		}

@@ -3,7 +3,7 @@ package sqlfile
 import (
 	"strconv"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -11,7 +11,7 @@ import (
 const planVersionOption = "pipeline.plan-version"
 
 // ParseVersion is Parse with the plan version that applies unless the script sets one.
-func ParseVersion(name, sql string, topics Topics, version planversion.Version) (*Script, []pipelinefile.Problem) {
+func ParseVersion(name, sql string, topics Topics, version planversion.Version) (*Script, []pipelinespec.Problem) {
 	return parse(name, sql, topics, options{version: version})
 }
 

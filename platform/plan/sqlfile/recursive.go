@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/platform/engine/operator/recursive"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 )
 
@@ -20,7 +20,7 @@ func (l *lowering) recursive(r *query.Relation, op *query.Recursive) *place {
 		return out
 	}
 	inner := *l
-	inner.file, inner.made = &pipelinefile.File{}, map[string]bool{}
+	inner.file, inner.made = &pipelinespec.Pipeline{}, map[string]bool{}
 	inner.aligned(t.isolate(op.Step), r.Columns, t.names)
 
 	c := recursive.Config{Distinct: op.Distinct}

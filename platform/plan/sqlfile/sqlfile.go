@@ -1,5 +1,5 @@
-// Package sqlfile compiles SQL scripts to pipelines. It binds the statements and produces the same
-// sources, operators and sinks as a pipeline file.
+// Package sqlfile compiles SQL scripts to pipelines. It binds the statements and produces a pipeline
+// specification.
 package sqlfile
 
 import (
@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -47,17 +47,17 @@ type Rewriter interface {
 
 // Script is a compiled SQL script.
 type Script struct {
-	File *pipelinefile.File
+	File *pipelinespec.Pipeline
 	// Plans are the optimized logical plans of the statements that produce rows.
 	Plans []*query.Relation
 	// Result are the columns of the query whose rows are shown; nil: there is none.
 	Result []query.Column
 	// Endless are the tables, topics aside, whose rows have no end.
-	Endless []pipelinefile.Text
+	Endless []pipelinespec.Text
 	// Explain: it is asked what the statement comes to.
 	Explain bool
 	// ExplainPos is the position of the last EXPLAIN.
-	ExplainPos pipelinefile.Pos
+	ExplainPos pipelinespec.Pos
 	// Answer is what a statement about tables says; nil: there is none.
 	Answer *Answer
 	// Changes tells whether its rows may be taken back.
@@ -65,22 +65,22 @@ type Script struct {
 	// Once: results come once, at the end of the input.
 	Once bool
 	// Views are the materialised views that the text makes.
-	Views []pipelinefile.Text
+	Views []pipelinespec.Text
 }
 
 // Parse compiles statements. It returns either a script or problems.
-func Parse(name, sql string, topics Topics) (*Script, []pipelinefile.Problem) {
+func Parse(name, sql string, topics Topics) (*Script, []pipelinespec.Problem) {
 	return parse(name, sql, topics, options{})
 }
 
 // ParseOnce is Parse with batch mode as the default, in which results are emitted at the end of the
 // input.
-func ParseOnce(name, sql string, topics Topics) (*Script, []pipelinefile.Problem) {
+func ParseOnce(name, sql string, topics Topics) (*Script, []pipelinespec.Problem) {
 	return parse(name, sql, topics, options{once: true, asks: true})
 }
 
-func parse(name, sql string, topics Topics, o options) (*Script, []pipelinefile.Problem) {
-	r := &reader{text: sql, options: o, tables: map[string]*table{}, views: map[string]*syntax.CreateView{}, functions: map[string]*query.Function{}, topics: topics, fileRows: map[*table]float64{}, script: &Script{File: &pipelinefile.File{Name: text(name)}}}
+func parse(name, sql string, topics Topics, o options) (*Script, []pipelinespec.Problem) {
+	r := &reader{text: sql, options: o, tables: map[string]*table{}, views: map[string]*syntax.CreateView{}, functions: map[string]*query.Function{}, topics: topics, fileRows: map[*table]float64{}, script: &Script{File: &pipelinespec.Pipeline{Name: text(name)}}}
 	statements, errs := syntax.Parse(sql)
 	for _, e := range errs {
 		r.problem(e)
@@ -114,7 +114,7 @@ type reader struct {
 	script    *Script
 	outputs   []output
 	fileRows  map[*table]float64 // estimated sizes
-	problems  []pipelinefile.Problem
+	problems  []pipelinespec.Problem
 
 	catalogs        catalogs
 	databases       []string // those that the script has created
@@ -130,14 +130,14 @@ type output struct {
 }
 
 func (r *reader) problem(e *syntax.Error) {
-	r.problems = append(r.problems, pipelinefile.Problem{Pos: r.pos(e.Span), Message: sqltype.InSQLTerms(e.Message), Hint: e.Hint})
+	r.problems = append(r.problems, pipelinespec.Problem{Pos: r.pos(e.Span), Message: sqltype.InSQLTerms(e.Message), Hint: e.Hint})
 }
 
 // pos is where a piece of the text begins; columns count characters.
-func (r *reader) pos(at syntax.Span) pipelinefile.Pos {
+func (r *reader) pos(at syntax.Span) pipelinespec.Pos {
 	before := r.text[:min(max(at.From, 0), len(r.text))]
 	line := strings.Count(before, "\n")
-	return pipelinefile.Pos{Line: line + 1, Column: utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:]) + 1}
+	return pipelinespec.Pos{Line: line + 1, Column: utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:]) + 1}
 }
 
 func refuse(at syntax.Node, hint, format string, args ...any) *syntax.Error {
@@ -409,7 +409,7 @@ func (r *reader) finish() {
 		return
 	}
 	if len(r.outputs) == 0 {
-		r.problems = append(r.problems, pipelinefile.Problem{Pos: pipelinefile.Pos{Line: 1, Column: 1}, Message: "the script contains no query", Hint: r.wayOn()})
+		r.problems = append(r.problems, pipelinespec.Problem{Pos: pipelinespec.Pos{Line: 1, Column: 1}, Message: "the script contains no query", Hint: r.wayOn()})
 		return
 	}
 	r.script.Once = r.options.once
@@ -458,7 +458,7 @@ func (r *reader) sink(l *lowering, o *output) *syntax.Error {
 		l.keep(o.view, final, at)
 		return nil
 	}
-	s := pipelinefile.Sink{Name: text(ResultSink), Input: text(at.from), Pos: r.pos(o.at.At())}
+	s := pipelinespec.Sink{Name: text(ResultSink), Input: text(at.from), Pos: r.pos(o.at.At())}
 	if o.into == nil {
 		r.script.Changes = o.rows.Changes
 		s.Connector = text(connectors.Result)

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
@@ -363,12 +363,12 @@ func (t *table) field(name string) *query.Field {
 }
 
 // source makes the source of a table with some of its columns.
-func (t *table) source(fields []query.Field, once bool) (pipelinefile.Source, error) {
+func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, error) {
 	columns, err := columnsOf(fields)
 	if err != nil {
-		return pipelinefile.Source{}, fmt.Errorf("table %s: %w", t.Name, err)
+		return pipelinespec.Source{}, fmt.Errorf("table %s: %w", t.Name, err)
 	}
-	s := pipelinefile.Source{Name: text(t.Name), Columns: text(columns), Bounded: t.Bounded && t.connector != nil && t.connector.Name == connectors.Topic}
+	s := pipelinespec.Source{Name: text(t.Name), Columns: text(columns), Bounded: t.Bounded && t.connector != nil && t.connector.Name == connectors.Topic}
 	if t.kept != "" {
 		s.Connector, s.Options = text(t.kept), raw(t.where)
 	} else if t.connector == nil { // a topic that nobody described
@@ -455,7 +455,7 @@ func (r *reader) sources(l *lowering) *syntax.Error {
 		r.script.File.Sources = append(r.script.File.Sources, made)
 		l.unbounded = l.unbounded || !t.Bounded && !r.options.asks // an ad hoc query reads a topic to its current end
 		if !t.Bounded && made.Topic.Value == "" {
-			r.script.Endless = append(r.script.Endless, pipelinefile.Text{Value: t.Name, Pos: r.pos(t.at().At())})
+			r.script.Endless = append(r.script.Endless, pipelinespec.Text{Value: t.Name, Pos: r.pos(t.at().At())})
 		}
 	}
 	return nil
@@ -486,7 +486,7 @@ func (l *lowering) values(r *query.Relation, op *query.Values) *place {
 	}
 	name := fmt.Sprintf("values_%d", len(l.file.Sources)+1)
 	options, _ := json.Marshal(map[string]string{"rows": string(rows)}) // plain data
-	l.file.Sources = append(l.file.Sources, pipelinefile.Source{Name: text(name), Columns: text(columns), Connector: text("values"), Options: options})
+	l.file.Sources = append(l.file.Sources, pipelinespec.Source{Name: text(name), Columns: text(columns), Connector: text("values"), Options: options})
 	p.from = name
 	return p
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
@@ -37,7 +37,7 @@ func TestTemporalJoinComparesOtherColumnsWithTheCurrentVersion(t *testing.T) {
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	if !slices.ContainsFunc(script.File.Warnings, func(w pipelinefile.Problem) bool { return strings.Contains(w.Message, "outdated versions") }) {
+	if !slices.ContainsFunc(script.File.Warnings, func(w pipelinespec.Problem) bool { return strings.Contains(w.Message, "outdated versions") }) {
 		t.Errorf("plan version 1 has the warnings %v, want one about outdated versions", script.File.Warnings)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/view"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
@@ -15,7 +15,7 @@ import (
 func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 	name := s.Name[len(s.Name)-1]
 	switch {
-	case !pipelinefile.ValidName(name.Text):
+	case !pipelinespec.ValidName(name.Text):
 		return refuse(name, "use letters, digits, _ and -, starting with a letter", "invalid materialized view name %q", name.Text)
 	case r.views[name.Text] != nil || r.tables[name.Text] != nil:
 		return refuse(name, "rename one of them", "a table or view named %s already exists", name.Text)
@@ -47,7 +47,7 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 		}
 	}
 	r.outputs = append(r.outputs, output{view: name.Text, rows: &named, at: s})
-	r.script.Views = append(r.script.Views, pipelinefile.Text{Value: name.Text, Pos: r.pos(name.Span)})
+	r.script.Views = append(r.script.Views, pipelinespec.Text{Value: name.Text, Pos: r.pos(name.Span)})
 	return nil
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -53,7 +53,7 @@ func (w *watermarkOptions) set(o syntax.Option) *syntax.Error {
 }
 
 // apply configures a source that has a watermark. defaultIdle is the script's idle timeout.
-func (w *watermarkOptions) apply(e *pipelinefile.EventTime, defaultIdle time.Duration) {
+func (w *watermarkOptions) apply(e *pipelinespec.EventTime, defaultIdle time.Duration) {
 	if e.Watermark != nil {
 		e.Idle, e.MaxDrift = cmp.Or(w.idle, defaultIdle), w.maxDrift
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/rules"
@@ -16,7 +16,7 @@ import (
 // bySlices plans a group of a window that can be made of slices of time, in which a
 // row is counted once however many windows it is in; nil: it is made row by row.
 func (l *lowering) bySlices(r *query.Relation, op *query.Group) *place {
-	if op.Close == "" || op.Emit.Updates() || op.In.Changes || l.version < planversion.V2 && l.file.State.Backend.Value == pipelinefile.Disk {
+	if op.Close == "" || op.Emit.Updates() || op.In.Changes || l.version < planversion.V2 && l.file.State.Backend.Value == pipelinespec.Disk {
 		return nil
 	}
 	in := rules.MergeCalcs(op.In)

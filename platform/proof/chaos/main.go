@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/proof/e2e"
 )
 
@@ -46,10 +46,10 @@ func run(ctx context.Context) error {
 	ids := flag.Int("ids", 10_000, "number of IDs per function type")
 	flag.BoolVar(&o.Sleeps, "sleeps", false, "publish records in bursts, so that the pipeline sleeps in between")
 	strict := flag.Bool("strict", false, "sync all writes to disk before they are acknowledged")
-	flag.StringVar(&o.State, "state", pipelinefile.Memory, "state backend: memory, or disk with a small cache")
+	flag.StringVar(&o.State, "state", pipelinespec.Memory, "state backend: memory, or disk with a small cache")
 	flag.Parse()
 	if o.Keys == 0 {
-		o.Keys = map[string]int{pipelinefile.Memory: 10_000, pipelinefile.Disk: 80_000}[o.State]
+		o.Keys = map[string]int{pipelinespec.Memory: 10_000, pipelinespec.Disk: 80_000}[o.State]
 	}
 	if *rescale {
 		o.Widths = []int{5, 3, 2}

@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/store/blob"
 )
 
@@ -118,7 +118,7 @@ sinks:
   reached: {topic: reached, input: chaos, format: columns, key: key}
   violations: {topic: violations, input: chaos.violations, format: columns}
   totals: {topic: totals, input: chaos2, format: columns, key: bucket}
-`, cmp.Or(backend, pipelinefile.Memory), parallelism, interval.Milliseconds(), StepColumns)
+`, cmp.Or(backend, pipelinespec.Memory), parallelism, interval.Milliseconds(), StepColumns)
 }
 
 // RunChaos feeds, kills and checks. A nil error means that everything held.
@@ -150,7 +150,7 @@ func RunChaos(ctx context.Context, o ChaosOptions) (ChaosReport, error) {
 // stateArgs give a process as little memory for state on disk as it takes, so
 // that most of it is there.
 func stateArgs(backend string) []string {
-	if backend != pipelinefile.Disk {
+	if backend != pipelinespec.Disk {
 		return nil
 	}
 	return []string{"--state-memory", "16"}

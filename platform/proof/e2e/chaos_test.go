@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // The short form of platform/proof/chaos. WEIR_CHAOS_SEED replays a failure.
@@ -14,7 +14,7 @@ func TestNothingIsLostDoubledOrReorderedWhenTheServerIsKilledAgainAndAgain(t *te
 	seed := chaosSeed(t)
 	o := ChaosOptions{
 		Seed: seed, Records: 120_000, Keys: 2_000, Partitions: 8, Parallelism: 2, Widths: []int{5, 3, 2}, Kills: 8, Interval: 200 * time.Millisecond,
-		State: []string{pipelinefile.Memory, pipelinefile.Disk}[seed%2],
+		State: []string{pipelinespec.Memory, pipelinespec.Disk}[seed%2],
 		Dir:   t.TempDir(), Binary: built.binary, Module: built.guest, Out: t.Output(),
 	}
 	r, err := RunChaos(t.Context(), o)

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // diskPipeline counts by key; its name, parallelism and backend are open.
@@ -43,7 +43,7 @@ type diskWorld struct {
 }
 
 func openDiskWorld(t *testing.T, args ...string) *diskWorld {
-	w := &diskWorld{world: alone(t, append(stateArgs(pipelinefile.Disk), args...)...)}
+	w := &diskWorld{world: alone(t, append(stateArgs(pipelinespec.Disk), args...)...)}
 	if err := w.client.PushModule(t.Context(), "count", built.count); err != nil {
 		t.Fatal(err)
 	}

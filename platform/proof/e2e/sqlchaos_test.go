@@ -13,7 +13,7 @@ import (
 	"connectrpc.com/connect"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 const (
@@ -87,7 +87,7 @@ func startSQLChaos(t *testing.T, seed uint64) *sqlChaos {
 		Binary: built.binary, Dir: dir, Controllers: 1, Workers: len(shopPipelines) * sqlChaosParallelism / sqlChaosSlots, Slots: sqlChaosSlots,
 		BlobURL: "file://" + filepath.Join(dir, "blobs"),
 		// After kills, one worker can run a whole pipeline, and each stateful operator of each task requires 1 MiB.
-		WorkerArgs: append(stateArgs(pipelinefile.Disk), "--state-memory", "128"),
+		WorkerArgs: append(stateArgs(pipelinespec.Disk), "--state-memory", "128"),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/plan/planner/statefunfile"
+	"github.com/weirstream/weir/platform/plan/statefunfile"
 	"github.com/weirstream/weir/platform/record/connector/kafka/kafkatest"
 	weir "github.com/weirstream/weir/platform/server"
 )

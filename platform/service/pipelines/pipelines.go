@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/platform/base/logbook"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/topics"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -161,7 +161,7 @@ func New(o Options) *Service {
 // ProblemsError says what is wrong with a pipeline file, with places and hints.
 type ProblemsError struct {
 	Pipeline string
-	Problems []pipelinefile.Problem
+	Problems []pipelinespec.Problem
 }
 
 func (e *ProblemsError) Error() string {
@@ -176,7 +176,7 @@ func (e *ProblemsError) Error() string {
 func (e *ProblemsError) Unwrap() error { return catalog.ErrInvalid }
 
 // Problems makes messages of problems.
-func Problems(list []pipelinefile.Problem) []*weirv1.Problem {
+func Problems(list []pipelinespec.Problem) []*weirv1.Problem {
 	var out []*weirv1.Problem
 	for _, p := range list {
 		out = append(out, &weirv1.Problem{Message: p.Message, Hint: p.Hint, Line: uint32(p.Pos.Line), Column: uint32(p.Pos.Column)})

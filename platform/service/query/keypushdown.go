@@ -10,7 +10,7 @@ import (
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/platform/record/sqltype"
@@ -22,7 +22,7 @@ const maxPushedKeys = 100_000
 
 // narrow restricts the reads of views to the keys that a query's filter allows, and to the rows that its LIMIT requires. The
 // query's operators still run, so it is safe to read more.
-func (t *tables) narrow(f *pipelinefile.File) {
+func (t *tables) narrow(f *pipelinespec.Pipeline) {
 	for i := range f.Sources {
 		s := &f.Sources[i]
 		h := t.views.held[s.Name.Value]
@@ -38,7 +38,7 @@ func (t *tables) narrow(f *pipelinefile.File) {
 }
 
 // onlyReader returns the operator that reads a source or another operator, or nil if there is any other reader.
-func onlyReader(f *pipelinefile.File, name string) (reader *pipelinefile.Operator) {
+func onlyReader(f *pipelinespec.Pipeline, name string) (reader *pipelinespec.Operator) {
 	for i := range f.Sinks {
 		if f.Sinks[i].Input.Value == name {
 			return nil
@@ -59,7 +59,7 @@ func onlyReader(f *pipelinefile.File, name string) (reader *pipelinefile.Operato
 }
 
 // calcOf returns the configuration of a calc operator, and nil for any other.
-func calcOf(o *pipelinefile.Operator) *calc.Config {
+func calcOf(o *pipelinespec.Operator) *calc.Config {
 	var c calc.Config
 	if o == nil || o.Kind.Value != calc.Kind || json.Unmarshal(o.Config, &c) != nil {
 		return nil

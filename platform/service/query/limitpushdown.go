@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/expr"
 )
@@ -20,7 +20,7 @@ type limit struct {
 
 // limitAfter returns the limit of a chain of calc operators that starts at first and ends in LIMIT without ORDER BY, or nil.
 // Only the first operator may drop rows.
-func limitAfter(f *pipelinefile.File, first *pipelinefile.Operator) *limit {
+func limitAfter(f *pipelinespec.Pipeline, first *pipelinespec.Operator) *limit {
 	o, last := first, calcOf(first)
 	if last == nil {
 		return nil

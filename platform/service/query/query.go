@@ -18,8 +18,8 @@ import (
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -156,7 +156,7 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	}
 	typed := frontend.Typed([]byte(r.GetSql()), tables.Module)
 	whole := frontend.Completed(typed, tables.lasting)
-	refused := func(problems []pipelinefile.Problem) error {
+	refused := func(problems []pipelinespec.Problem) error {
 		return &pipelines.ProblemsError{Problems: frontend.Placed(typed, whole, problems)}
 	}
 	inferred, err := tables.infer(whole)
@@ -172,22 +172,22 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	if len(problems) > 0 {
 		return nil, nil, refused(problems)
 	}
-	begin := pipelinefile.Pos{Line: 1, Column: 1}
+	begin := pipelinespec.Pos{Line: 1, Column: 1}
 	if script.Answer != nil {
 		return nil, script, nil
 	}
 	if script.Result == nil && !script.Explain {
-		return nil, nil, refused([]pipelinefile.Problem{{Pos: begin, Message: "the SQL script contains no query that returns rows", Hint: "run INSERT INTO as a pipeline: weir pipeline apply FILE.sql"}})
+		return nil, nil, refused([]pipelinespec.Problem{{Pos: begin, Message: "the SQL script contains no query that returns rows", Hint: "run INSERT INTO as a pipeline: weir pipeline apply FILE.sql"}})
 	}
 	if len(script.File.Sinks) > 1 && !script.Explain {
-		return nil, nil, refused([]pipelinefile.Problem{{Pos: begin, Message: "an ad hoc query cannot write to a table", Hint: "run INSERT INTO as a pipeline: weir pipeline apply FILE.sql"}})
+		return nil, nil, refused([]pipelinespec.Problem{{Pos: begin, Message: "an ad hoc query cannot write to a table", Hint: "run INSERT INTO as a pipeline: weir pipeline apply FILE.sql"}})
 	}
 	if script.Once && len(script.Endless) > 0 {
 		table := script.Endless[0]
-		return nil, nil, refused([]pipelinefile.Problem{{Pos: table.Pos, Message: fmt.Sprintf("table %s is unbounded, but a batch query requires bounded input", table.Value), Hint: "set a bound in the table's options, use weir sql --follow, or run the query as a pipeline"}})
+		return nil, nil, refused([]pipelinespec.Problem{{Pos: table.Pos, Message: fmt.Sprintf("table %s is unbounded, but a batch query requires bounded input", table.Value), Hint: "set a bound in the table's options, use weir sql --follow, or run the query as a pipeline"}})
 	}
 	if len(script.Views) > 0 {
-		return nil, nil, refused([]pipelinefile.Problem{{Pos: script.Views[0].Pos, Message: "an ad hoc query cannot create a materialized view", Hint: "create the view in a pipeline: weir pipeline apply FILE.sql"}})
+		return nil, nil, refused([]pipelinespec.Problem{{Pos: script.Views[0].Pos, Message: "an ad hoc query cannot create a materialized view", Hint: "create the view in a pipeline: weir pipeline apply FILE.sql"}})
 	}
 	if !script.Once && !script.Explain && tables.followViews(script.File) {
 		return s.plan(r, tables)
@@ -197,7 +197,7 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	for i := range script.File.Sources {
 		src := &script.File.Sources[i]
 		if src.File.Value != "" {
-			return nil, nil, refused([]pipelinefile.Problem{{Pos: src.Pos, Message: fmt.Sprintf("table %s reads a file, but ad hoc queries cannot access the server's files", src.Name.Value), Hint: "publish the file to a topic with weir topic publish, or query it locally with weir run"}})
+			return nil, nil, refused([]pipelinespec.Problem{{Pos: src.Pos, Message: fmt.Sprintf("table %s reads a file, but ad hoc queries cannot access the server's files", src.Name.Value), Hint: "publish the file to a topic with weir topic publish, or query it locally with weir run"}})
 		}
 		src.Bounded = src.Bounded || script.Once && src.Topic.Value != ""
 	}

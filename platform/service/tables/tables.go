@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/topics"
@@ -124,15 +124,15 @@ func (d *drafts) read() error {
 	}
 	bad := &pipelines.ProblemsError{}
 	for _, e := range errs {
-		bad.Problems = append(bad.Problems, pipelinefile.Problem{Pos: d.pos(e.From), Message: e.Message, Hint: e.Hint})
+		bad.Problems = append(bad.Problems, pipelinespec.Problem{Pos: d.pos(e.From), Message: e.Message, Hint: e.Hint})
 	}
 	return bad
 }
 
 // pos is a place of the text as people count.
-func (d *drafts) pos(at int) pipelinefile.Pos {
+func (d *drafts) pos(at int) pipelinespec.Pos {
 	before := d.sql[:min(at, len(d.sql))]
-	return pipelinefile.Pos{Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:]) + 1}
+	return pipelinespec.Pos{Line: strings.Count(before, "\n") + 1, Column: utf8.RuneCountInString(before[strings.LastIndexByte(before, '\n')+1:]) + 1}
 }
 
 // keep enters all changes into the catalog at once.
@@ -167,8 +167,8 @@ func (d *drafts) free() error {
 	for i := range views {
 		v := &views[i]
 		if c := d.changed[v.Name]; c != nil && c.Statement != "" {
-			return &pipelines.ProblemsError{Problems: []pipelinefile.Problem{{
-				Pos:     pipelinefile.Pos{Line: 1, Column: 1},
+			return &pipelines.ProblemsError{Problems: []pipelinespec.Problem{{
+				Pos:     pipelinespec.Pos{Line: 1, Column: 1},
 				Message: fmt.Sprintf("pipeline %s already has a materialized view named %s", v.Pipeline.Name, v.Name), Hint: "choose another name for the table",
 			}}}
 		}

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // killed is how long a build that was killed may hold its output open.
@@ -33,7 +33,7 @@ type Module struct {
 
 // Buildable reports whether the module has a build command.
 func (m Module) Buildable() bool {
-	if pipelinefile.IsScript(m.Path) {
+	if pipelinespec.IsScript(m.Path) {
 		return false
 	}
 	return m.Command != "" || m.beside("build.sh") || m.beside("go.mod") || m.beside("Makefile")

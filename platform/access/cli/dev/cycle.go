@@ -19,8 +19,8 @@ import (
 	"github.com/weirstream/weir/platform/access/modulefile"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 )
 
 // Topics of a dev server have one partition, so that records come out in the
@@ -33,7 +33,7 @@ const afresh = "\n  to discard the state, rename it, or restart weir dev, which 
 // project is an applied pipeline file.
 type project struct {
 	namespace string
-	file      *pipelinefile.File
+	file      *pipelinespec.Pipeline
 }
 
 func (l *loop) try(ctx context.Context) (project, error) {
@@ -47,7 +47,7 @@ func (l *loop) try(ctx context.Context) (project, error) {
 	}
 	file, problems := frontend.Parse(whole, nil)
 	if frontend.MayInfer(whole) { // only the server has the secrets that inference requires
-		file, problems = &pipelinefile.File{Name: pipelinefile.Text{Value: frontend.ScriptName(whole)}}, nil
+		file, problems = &pipelinespec.Pipeline{Name: pipelinespec.Text{Value: frontend.ScriptName(whole)}}, nil
 	}
 	if len(problems) > 0 {
 		lines := make([]string, len(problems))
@@ -122,7 +122,7 @@ func applied(r *weirv1.ApplyPipelineResponse) string {
 	return text
 }
 
-func topicsOf(f *pipelinefile.File) []string {
+func topicsOf(f *pipelinespec.Pipeline) []string {
 	var topics []string
 	note := func(t string) {
 		if t != "" && !slices.Contains(topics, t) {
@@ -144,7 +144,7 @@ func topicsOf(f *pipelinefile.File) []string {
 }
 
 // outputTopics are those whose records are shown.
-func outputTopics(f *pipelinefile.File) []string {
+func outputTopics(f *pipelinespec.Pipeline) []string {
 	var topics []string
 	for _, s := range f.Sinks {
 		topics = append(topics, s.Topic.Value)

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/platform/access/cli"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinefile"
 )
 
 // fake answers what the loop asks and notes it.

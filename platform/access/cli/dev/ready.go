@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/cli"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // maxExampleBytes is how long a record may be that stands in a command to copy.
@@ -67,7 +67,7 @@ func (l *loop) example(p project) string {
 	return command + "FILE"
 }
 
-func firstInput(f *pipelinefile.File) (topic, name string) {
+func firstInput(f *pipelinespec.Pipeline) (topic, name string) {
 	for _, s := range f.Sources {
 		if s.Topic.Value != "" {
 			return s.Topic.Value, s.Name.Value

@@ -13,7 +13,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/objects"
@@ -262,7 +262,7 @@ func (p *planned) revision() catalog.Revision {
 		retain = DefaultRetain
 	}
 	savepointMs := cp.SavepointInterval.Milliseconds()
-	if cp.SavepointInterval == pipelinefile.NoLimit {
+	if cp.SavepointInterval == pipelinespec.NoLimit {
 		savepointMs = -1
 	}
 	return catalog.Revision{

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -162,7 +162,7 @@ func (s *Service) stage(ctx context.Context, p *planned, original *jobgraph.Grap
 	for _, key := range slices.Sorted(maps.Keys(b.renewed)) {
 		t := b.renewed[key]
 		suffix := fmt.Sprintf("-built-%d", s.Catalog().Incarnations()+1)
-		name := t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix), pipelinefile.MaxNameBytes-len(suffix))] + suffix
+		name := t.Name[:min(len(t.Name), catalog.MaxNameBytes-len(suffix), pipelinespec.MaxNameBytes-len(suffix))] + suffix
 		made, err := s.Options.Topics.CreateBeginning(ctx, t, name)
 		if err != nil {
 			return fmt.Errorf("create backfill topic for %s: %w", t.Name, err)

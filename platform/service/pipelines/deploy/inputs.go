@@ -3,7 +3,7 @@ package deploy
 import (
 	"fmt"
 	"github.com/weirstream/weir/abi/manifest"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"slices"
 )
@@ -11,7 +11,7 @@ import (
 // inputsInPlace refuses a function that has its inputs in another order than the one before it,
 // while the file still gives it the same rows by that order: they would reach other handlers.
 func (p *planned) inputsInPlace(operator string, was, now *manifest.Function) error {
-	at := slices.IndexFunc(p.File.Operators, func(o pipelinefile.Operator) bool { return o.Name.Value == operator })
+	at := slices.IndexFunc(p.File.Operators, func(o pipelinespec.Operator) bool { return o.Name.Value == operator })
 	if at < 0 || len(p.File.Operators[at].Inputs) < 2 || p.File.Operators[at].Inputs[0].Name.Value != "" {
 		return nil // it says which input gets what
 	}

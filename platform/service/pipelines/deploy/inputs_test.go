@@ -3,8 +3,8 @@ package deploy
 import (
 	"github.com/weirstream/weir/abi/manifest"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"strings"
 	"testing"
@@ -25,18 +25,18 @@ func TestInputsThatChangePlacesUnderAFileAreRefused(t *testing.T) {
 		}
 		return f
 	}
-	file := func(names ...string) *pipelinefile.File {
-		o := pipelinefile.Operator{Name: pipelinefile.Text{Value: "join"}}
+	file := func(names ...string) *pipelinespec.Pipeline {
+		o := pipelinespec.Operator{Name: pipelinespec.Text{Value: "join"}}
 		for i, from := range []string{"a", "b"} {
-			o.Inputs = append(o.Inputs, pipelinefile.Input{From: pipelinefile.Text{Value: from}})
+			o.Inputs = append(o.Inputs, pipelinespec.Input{From: pipelinespec.Text{Value: from}})
 			if names != nil {
 				o.Inputs[i].Name.Value = names[i]
 			}
 		}
-		return &pipelinefile.File{Operators: []pipelinefile.Operator{o}}
+		return &pipelinespec.Pipeline{Operators: []pipelinespec.Operator{o}}
 	}
 	for name, c := range map[string]struct {
-		file *pipelinefile.File
+		file *pipelinespec.Pipeline
 		now  *jobgraph.Graph
 		f    *manifest.Function
 		want string

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
@@ -32,7 +32,7 @@ func (s *Service) typesFree(ctx context.Context, state *catalog.State, p *planne
 }
 
 // typePos is where a file takes a type.
-func typePos(f *pipelinefile.File, name string) pipelinefile.Pos {
+func typePos(f *pipelinespec.Pipeline, name string) pipelinespec.Pos {
 	for _, t := range f.Functions.Types {
 		if t.Value == name {
 			return t.Pos
@@ -56,13 +56,13 @@ func (s *Service) viewsFree(ctx context.Context, state *catalog.State, p *planne
 	}
 	for _, v := range mine {
 		if t, ok := state.Table(p.namespace, v.Name); ok {
-			return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, "rename one of them; SHOW TABLES in weir sql lists the existing names", "a persistent table or view named %s already exists", t.Name)
+			return misplaced(p.File, pipelinespec.Pos{Line: 1, Column: 1}, "rename one of them; SHOW TABLES in weir sql lists the existing names", "a persistent table or view named %s already exists", t.Name)
 		}
 	}
 	other, taken, err := s.ViewTaken(ctx, state, p.namespace, p.File.Name.Value, p.Graph)
 	if err != nil || other == "" {
 		return err
 	}
-	return misplaced(p.File, pipelinefile.Pos{Line: 1, Column: 1}, fmt.Sprintf("rename the view, or delete the other pipeline: weir pipeline delete %s", other),
+	return misplaced(p.File, pipelinespec.Pos{Line: 1, Column: 1}, fmt.Sprintf("rename the view, or delete the other pipeline: weir pipeline delete %s", other),
 		"pipeline %s already has a materialized view %s", other, taken)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/plan/frontend"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/service/pipelines/backfill"
@@ -145,7 +145,7 @@ func (s *Service) recall(ctx context.Context, state *catalog.State, p *planned, 
 }
 
 // make plans the file for the state that it goes on from.
-func (s *Service) make(ctx context.Context, state *catalog.State, p *planned, file *pipelinefile.File) error {
+func (s *Service) make(ctx context.Context, state *catalog.State, p *planned, file *pipelinespec.Pipeline) error {
 	same, err := s.graphOf(ctx, state, p.namespace, file.Name.Value, p.text)
 	if err != nil {
 		return err
@@ -226,18 +226,18 @@ func deadLetterTopic(state *catalog.State, p *planned) error {
 	case ok && t.Streams > 1:
 		return misplaced(p.File, p.File.DeadLetters.Pos, "set dead_letters: to a new topic name; the topic is created automatically",
 			"dead-letter topic %s has %d streams, but one stream is required", t.Name, t.Streams)
-	case !pipelinefile.ValidName(p.DeadLetters):
-		return misplaced(p.File, p.File.DeadLetters.Pos, fmt.Sprintf("use letters, digits, _ and -, starting with a letter, up to %d characters", pipelinefile.MaxNameBytes),
+	case !pipelinespec.ValidName(p.DeadLetters):
+		return misplaced(p.File, p.File.DeadLetters.Pos, fmt.Sprintf("use letters, digits, _ and -, starting with a letter, up to %d characters", pipelinespec.MaxNameBytes),
 			"invalid topic name %q", p.DeadLetters)
 	}
 	return nil
 }
 
-func misplaced(f *pipelinefile.File, at pipelinefile.Pos, hint, format string, args ...any) error {
-	return &pipelines.ProblemsError{Pipeline: nameOf(f), Problems: []pipelinefile.Problem{{Pos: at, Message: fmt.Sprintf(format, args...), Hint: hint}}}
+func misplaced(f *pipelinespec.Pipeline, at pipelinespec.Pos, hint, format string, args ...any) error {
+	return &pipelines.ProblemsError{Pipeline: nameOf(f), Problems: []pipelinespec.Problem{{Pos: at, Message: fmt.Sprintf(format, args...), Hint: hint}}}
 }
 
-func nameOf(f *pipelinefile.File) string {
+func nameOf(f *pipelinespec.Pipeline) string {
 	if f == nil {
 		return ""
 	}

@@ -2,7 +2,7 @@ package deploy
 
 import (
 	"context"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -12,7 +12,7 @@ import (
 // keepPlan stores a graph and, beside it, the plan that it was made of. The caller holds
 // naming until the catalog names the graph.
 func (s *Service) keepPlan(ctx context.Context, p *planned) error {
-	b, err := pipelinefile.Store(p.File)
+	b, err := pipelinespec.Store(p.File)
 	if err != nil {
 		return err
 	}
@@ -30,7 +30,7 @@ func (s *Service) keepPlan(ctx context.Context, p *planned) error {
 // kept gives a file as it was planned for a graph that is gone on from: another build
 // might make other operators of the same text, and these would begin without state. It
 // is the given file if the text has changed since, or if that plan cannot be read.
-func (s *Service) kept(ctx context.Context, file *pipelinefile.File, text []byte, graph, spec catalog.Digest) *pipelinefile.File {
+func (s *Service) kept(ctx context.Context, file *pipelinespec.Pipeline, text []byte, graph, spec catalog.Digest) *pipelinespec.Pipeline {
 	if spec != jobgraph.DigestOf(text) {
 		return file
 	}
@@ -38,7 +38,7 @@ func (s *Service) kept(ctx context.Context, file *pipelinefile.File, text []byte
 	if err != nil {
 		return file
 	}
-	stored, err := pipelinefile.Stored(b)
+	stored, err := pipelinespec.Stored(b)
 	if err != nil || stored.PlanVersion != file.PlanVersion {
 		return file
 	}

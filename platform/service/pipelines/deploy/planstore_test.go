@@ -3,8 +3,8 @@ package deploy
 import (
 	"testing"
 
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/blob/memblob"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -13,8 +13,8 @@ import (
 func TestAnUnchangedTextGoesOnAsItWasPlanned(t *testing.T) {
 	s := &Service{Service: pipelines.New(pipelines.Options{Blobs: memblob.New(memblob.Options{})})}
 	text, graph := []byte("INSERT INTO counts …"), []byte("a graph")
-	named := func(operator string) *pipelinefile.File {
-		return &pipelinefile.File{Namespace: pipelinefile.Text{Value: "n"}, Operators: []pipelinefile.Operator{{Name: pipelinefile.Text{Value: operator}}}}
+	named := func(operator string) *pipelinespec.Pipeline {
+		return &pipelinespec.Pipeline{Namespace: pipelinespec.Text{Value: "n"}, Operators: []pipelinespec.Operator{{Name: pipelinespec.Text{Value: operator}}}}
 	}
 	p := &planned{text: text, encoded: graph, graph: jobgraph.DigestOf(graph), spec: jobgraph.DigestOf(text)}
 	now := named("as a later build names it")

@@ -9,8 +9,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/join/equijoin"
 	"github.com/weirstream/weir/platform/plan/frontend"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -32,7 +32,7 @@ func (s *Service) planVersion(ctx context.Context, namespace string, text []byte
 }
 
 // parseLike parses a pipeline with the plan version of the job graph whose state it continues from.
-func parseLike(g *jobgraph.Graph, namespace string, text []byte) (*pipelinefile.File, error) {
+func parseLike(g *jobgraph.Graph, namespace string, text []byte) (*pipelinespec.Pipeline, error) {
 	file, problems := frontend.ParseVersion(text, nil, planversion.Of(g))
 	if len(problems) > 0 {
 		return nil, &pipelines.ProblemsError{Pipeline: frontend.ScriptName(text), Problems: problems}

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
@@ -33,7 +33,7 @@ type rebuild struct {
 	progress map[string]source.Progress // of the original's sources
 	lost     map[string]bool            // sources whose history is incomplete
 	renewed  map[string]*catalog.Topic  // topics whose contents are replaced, by key
-	warnings []pipelinefile.Problem
+	warnings []pipelinespec.Problem
 }
 
 // obstacle is a reason why a pipeline cannot be backfilled.
@@ -51,7 +51,7 @@ func obstacleHint(err error) string {
 }
 
 func (b *rebuild) warn(hint, format string, args ...any) {
-	b.warnings = append(b.warnings, pipelinefile.Problem{Message: fmt.Sprintf(format, args...), Hint: hint})
+	b.warnings = append(b.warnings, pipelinespec.Problem{Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
 // replayable returns an *obstacle if a pipeline's input cannot be processed again.

@@ -9,8 +9,8 @@ import (
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -105,7 +105,7 @@ func (s *Service) planRescale(ctx context.Context, old *catalog.Pipeline, n int,
 }
 
 // again reads what a revision was planned of, to plan it once more for the state that is there.
-func (s *Service) again(ctx context.Context, old *catalog.Pipeline, rev *catalog.Revision) (*planned, *pipelinefile.File, *pinned, error) {
+func (s *Service) again(ctx context.Context, old *catalog.Pipeline, rev *catalog.Revision) (*planned, *pipelinespec.Pipeline, *pinned, error) {
 	text, err := s.ReadObject(ctx, objects.File(rev.Spec), rev.Spec)
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("read its file: %w", err)
@@ -136,7 +136,7 @@ func (s *Service) again(ctx context.Context, old *catalog.Pipeline, rev *catalog
 // run: the one that is named at n and the others as they run now, or all at n
 // that follow the pipeline's own parallelism. kept tells of those that do not. At 0 all
 // stay as they run. graphIDs translates the names in the file where the graph has other IDs.
-func scaleTo(file *pipelinefile.File, graphIDs map[string]string, now *jobgraph.Graph, n int, operator string) (scale planner.Scale, kept []string, err error) {
+func scaleTo(file *pipelinespec.Pipeline, graphIDs map[string]string, now *jobgraph.Graph, n int, operator string) (scale planner.Scale, kept []string, err error) {
 	scale = planner.Scale{}
 	var ids []string
 	part := func(name string, own int, single bool) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/scheduler"
@@ -19,7 +19,7 @@ func (s *Service) Resize(ctx context.Context, old *catalog.Pipeline, to schedule
 	if err != nil {
 		return err
 	}
-	var problems []pipelinefile.Problem
+	var problems []pipelinespec.Problem
 	p.Plan, problems = planner.Make(file.At(to.Width), w)
 	switch {
 	case w.err != nil:
@@ -60,7 +60,7 @@ func widthOf(old *catalog.Pipeline) int {
 // load is what the catalog keeps of a range, and of what load has chosen in it.
 func (p *planned) load() *catalog.Load {
 	r := p.File.Follows
-	if r == (pipelinefile.Range{}) {
+	if r == (pipelinespec.Range{}) {
 		return nil
 	}
 	l := &catalog.Load{Least: r.Least, Most: r.Most, Width: p.File.Parallelism}
@@ -78,7 +78,7 @@ func (p *planned) levelOfLoad() int {
 }
 
 // widest refuses a file that would do now, and not when load asks for all that it allows.
-func (p *planned) widest(file *pipelinefile.File, w *world) error {
+func (p *planned) widest(file *pipelinespec.Pipeline, w *world) error {
 	if p.load() == nil {
 		return nil
 	}

@@ -3,8 +3,8 @@ package deploy
 import (
 	"testing"
 
+	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 )
 
 // What writes one file has one task at every width; all others follow.

@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/platform/store/objects"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -225,8 +225,8 @@ func (s *Service) planBack(ctx context.Context, old *catalog.Pipeline, rev *cata
 	if err != nil {
 		return nil, err
 	}
-	var problems []pipelinefile.Problem
-	if file.Follows != (pipelinefile.Range{}) {
+	var problems []pipelinespec.Problem
+	if file.Follows != (pipelinespec.Range{}) {
 		p.Plan, problems = planner.Make(file.At(widthOf(old)), w)
 	} else {
 		p.Plan, problems = planner.MakeScaled(file, w, scale)

@@ -1,8 +1,8 @@
 package deploy
 
 import (
+	"github.com/weirstream/weir/platform/plan/pipelinefile"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"maps"
 	"strings"
 	"testing"

@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/view"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/catalog"
@@ -32,7 +32,7 @@ func (p *planned) sleepsAfter(state *catalog.State) time.Duration {
 			return 0
 		}
 	}
-	return pipelinefile.DefaultSleepAfter
+	return pipelinespec.DefaultSleepAfter
 }
 
 // letSleep makes the catalog hold that a pipeline sleeps, and costs next to nothing then.

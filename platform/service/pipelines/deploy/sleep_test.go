@@ -1,8 +1,8 @@
 package deploy
 
 import (
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 	"testing"
@@ -27,7 +27,7 @@ func TestWhoSaysNothingSleepsUnlessItWasAwakeBefore(t *testing.T) {
 		Graph: spec, Spec: spec, Widths: []int{1}, Delivery: catalog.AtLeastOnce,
 	}})
 	raised := apply(used, &catalog.RaiseLevel{Level: catalog.LevelSleep})
-	const never, silent = pipelinefile.NoLimit, 0
+	const never, silent = pipelinespec.NoLimit, 0
 	for _, c := range []struct {
 		name  string
 		says  time.Duration
@@ -46,7 +46,7 @@ func TestWhoSaysNothingSleepsUnlessItWasAwakeBefore(t *testing.T) {
 		{"a stored one with another file", silent, stored(0), false, raised, 10 * time.Second},
 		{"a stored one that slept and shall not", never, stored(10_000), false, raised, 0},
 	} {
-		p := &planned{Plan: &planner.Plan{File: &pipelinefile.File{SleepAfter: c.says}}, old: c.old}
+		p := &planned{Plan: &planner.Plan{File: &pipelinespec.Pipeline{SleepAfter: c.says}}, old: c.old}
 		if c.same {
 			p.spec = spec
 		}

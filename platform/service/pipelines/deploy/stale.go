@@ -11,8 +11,8 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planner"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
 	"github.com/weirstream/weir/platform/service/pipelines"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -125,7 +125,7 @@ func (p *planned) checkResults(accepted bool) error {
 }
 
 func (p *planned) warn(hint, format string, args ...any) {
-	p.Warnings = append(p.Warnings, pipelinefile.Problem{Message: fmt.Sprintf(format, args...), Hint: hint})
+	p.Warnings = append(p.Warnings, pipelinespec.Problem{Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
 // rebuildHint describes how to recompute the results from the whole input.

@@ -1,7 +1,7 @@
-// Package pipelinefile reads pipeline files: YAML (or JSON, which is YAML) to
-// a File in which every part knows its line and column. It checks form alone
-// and must not know which modules and topics exist.
-package pipelinefile
+// Package pipelinespec is the typed description of a pipeline: its sources, operators, sinks and settings. SQL scripts
+// (package sqlfile) and pipeline files (package pipelinefile) are both compiled to it, and it is the only input of the
+// physical planner. It is independent of any syntax, and is stored with each revision.
+package pipelinespec
 
 import (
 	"encoding/json"
@@ -12,12 +12,8 @@ import (
 	"github.com/weirstream/weir/platform/record/valuerange"
 )
 
-// Limits of a pipeline file.
-const (
-	MaxFileBytes = 256 << 10
-	MaxParts     = 256 // sources, operators and sinks together
-	MaxNameBytes = 63
-)
+// MaxNameBytes is the maximum length of the name of a pipeline or of its parts.
+const MaxNameBytes = 63
 
 // Pos is a place in the file.
 type Pos = problem.Pos
@@ -28,8 +24,8 @@ type Text struct {
 	Pos   Pos    `json:"Pos"`
 }
 
-// File is one pipeline as its author wrote it.
-type File struct {
+// Pipeline describes one pipeline. Positions refer to the text from which it was compiled.
+type Pipeline struct {
 	Name        Text `json:"Name"` // field pipeline
 	Namespace   Text `json:"Namespace"`
 	Module      Text `json:"Module"`      // the module of operators that name none
@@ -193,3 +189,18 @@ type Sink struct {
 
 // Problem is something wrong with a file, for its author.
 type Problem = problem.Problem
+
+// ValidName says whether s can name a pipeline or a part of one.
+func ValidName(s string) bool {
+	if s == "" || len(s) > MaxNameBytes {
+		return false
+	}
+	for i := range len(s) {
+		c := s[i]
+		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
+		if !letter && (i == 0 || !(c >= '0' && c <= '9' || c == '_' || c == '-')) {
+			return false
+		}
+	}
+	return true
+}

@@ -6,7 +6,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // playIn is StateFun's server for messages over HTTP, which Weir has at its own port.
@@ -35,7 +35,7 @@ func (c *converter) topicIn(n *yaml.Node) {
 	c.fields(n, kindTopicIn, strict, table{
 		"id": func(v *yaml.Node) {
 			in.Name = strings.NewReplacer("/", "-", ".", "-").Replace(c.text(v))
-			if in.Name != "" && !pipelinefile.ValidName(in.Name) {
+			if in.Name != "" && !pipelinespec.ValidName(in.Name) {
 				c.problem(v, "use NAME or NAMESPACE/NAME, consisting of letters, digits, dots, underscores and hyphens", "invalid ingress id %q", v.Value)
 			}
 			c.once(v, "ingress", in.Name)

@@ -9,7 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/functions"
@@ -134,7 +134,7 @@ func partName(names ...string) string {
 		}
 		return '-'
 	}, whole)
-	if !pipelinefile.ValidName(name) { // too long, or it begins with a digit
+	if !pipelinespec.ValidName(name) { // too long, or it begins with a digit
 		name = fmt.Sprintf("in-%.48s-%.4x", name, sha256.Sum256([]byte(whole)))
 	}
 	return name

@@ -1,4 +1,4 @@
-package pipelinefile
+package pipelinespec
 
 import (
 	"slices"
@@ -14,7 +14,7 @@ func IsScript(name string) bool {
 }
 
 // ModulePaths lists the modules that the file names by path, each once.
-func (f *File) ModulePaths() []string {
+func (f *Pipeline) ModulePaths() []string {
 	var paths []string
 	note := func(m Text) {
 		if IsModuleFile(m.Value) && !slices.Contains(paths, m.Value) {

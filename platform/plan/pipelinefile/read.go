@@ -1,8 +1,8 @@
+// Package pipelinefile parses pipeline files, which are YAML or JSON, into pipeline specifications. It checks only
+// the form of a file, and does not look up modules or topics.
 package pipelinefile
 
 import (
-	"github.com/weirstream/weir/platform/base/nearest"
-
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -13,10 +13,19 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/platform/base/nearest"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+)
+
+// Limits of a pipeline file.
+const (
+	MaxFileBytes = 256 << 10
+	MaxParts     = 256 // sources, operators and sinks together
 )
 
 // Parse reads a file. It finds as many problems as it can, not only the first.
-func Parse(file []byte) (*File, []Problem) {
+func Parse(file []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	text, problems := decode(file)
 	if len(problems) > 0 {
 		return nil, problems
@@ -25,17 +34,17 @@ func Parse(file []byte) (*File, []Problem) {
 	return f, explain(text, problems)
 }
 
-func parse(text []byte) (*File, []Problem) {
+func parse(text []byte) (*pipelinespec.Pipeline, []pipelinespec.Problem) {
 	if len(text) > MaxFileBytes {
-		return nil, []Problem{{Message: fmt.Sprintf("the file has %d bytes, but the limit is %d", len(text), MaxFileBytes), Hint: "split the pipeline into several that are connected by topics"}}
+		return nil, []pipelinespec.Problem{{Message: fmt.Sprintf("the file has %d bytes, but the limit is %d", len(text), MaxFileBytes), Hint: "split the pipeline into several that are connected by topics"}}
 	}
 	var doc yaml.Node
 	dec := yaml.NewDecoder(bytes.NewReader(text))
 	if err := dec.Decode(&doc); err != nil {
 		if errors.Is(err, io.EOF) {
-			return nil, []Problem{{Pos: Pos{Line: 1, Column: 1}, Message: "the file is empty", Hint: "start with: pipeline: NAME"}}
+			return nil, []pipelinespec.Problem{{Pos: pipelinespec.Pos{Line: 1, Column: 1}, Message: "the file is empty", Hint: "start with: pipeline: NAME"}}
 		}
-		return nil, []Problem{syntaxProblem(err)}
+		return nil, []pipelinespec.Problem{syntaxProblem(err)}
 	}
 	for next := (yaml.Node{}); ; next = (yaml.Node{}) {
 		err := dec.Decode(&next)
@@ -43,11 +52,11 @@ func parse(text []byte) (*File, []Problem) {
 			break
 		}
 		if err != nil || len(next.Content) > 0 && next.Content[0].Tag != "!!null" { // a last --- begins an empty one
-			return nil, []Problem{{Message: "the file contains more than one YAML document", Hint: "define one pipeline per file"}}
+			return nil, []pipelinespec.Problem{{Message: "the file contains more than one YAML document", Hint: "define one pipeline per file"}}
 		}
 	}
 	r := &reader{}
-	f := &File{}
+	f := &pipelinespec.Pipeline{}
 	r.fields(doc.Content[0], "a pipeline", table{
 		"pipeline":     func(n *yaml.Node) { f.Name = r.name(n, "pipeline name") },
 		"namespace":    func(n *yaml.Node) { f.Namespace = r.name(n, "namespace") },
@@ -60,13 +69,13 @@ func parse(text []byte) (*File, []Problem) {
 		"sleep":        func(n *yaml.Node) { f.SleepAfter = r.sleep(n) },
 		"max_restarts": func(n *yaml.Node) { f.MaxRestarts = r.count(n, 0, 1<<20) },
 		"sources": func(n *yaml.Node) {
-			r.each(n, "sources", func(name Text, n *yaml.Node) { f.Sources = append(f.Sources, r.source(name, n)) })
+			r.each(n, "sources", func(name pipelinespec.Text, n *yaml.Node) { f.Sources = append(f.Sources, r.source(name, n)) })
 		},
 		"operators": func(n *yaml.Node) {
-			r.each(n, "operators", func(name Text, n *yaml.Node) { f.Operators = append(f.Operators, r.operator(name, n)) })
+			r.each(n, "operators", func(name pipelinespec.Text, n *yaml.Node) { f.Operators = append(f.Operators, r.operator(name, n)) })
 		},
 		"sinks": func(n *yaml.Node) {
-			r.each(n, "sinks", func(name Text, n *yaml.Node) { f.Sinks = append(f.Sinks, r.sink(name, n)) })
+			r.each(n, "sinks", func(name pipelinespec.Text, n *yaml.Node) { f.Sinks = append(f.Sinks, r.sink(name, n)) })
 		},
 		"functions": func(n *yaml.Node) { f.Functions = r.functions(n) },
 		"endpoints": func(n *yaml.Node) { f.Endpoints = r.endpoints(n) },
@@ -87,16 +96,16 @@ func parse(text []byte) (*File, []Problem) {
 
 // reader turns nodes into values and collects problems.
 type reader struct {
-	problems []Problem
+	problems []pipelinespec.Problem
 }
 
 type table map[string]func(*yaml.Node)
 
 func (r *reader) add(n *yaml.Node, message, hint string) {
-	r.problems = append(r.problems, Problem{Pos: posOf(n), Message: message, Hint: hint})
+	r.problems = append(r.problems, pipelinespec.Problem{Pos: posOf(n), Message: message, Hint: hint})
 }
 
-func posOf(n *yaml.Node) Pos { return Pos{Line: n.Line, Column: n.Column} }
+func posOf(n *yaml.Node) pipelinespec.Pos { return pipelinespec.Pos{Line: n.Line, Column: n.Column} }
 
 // fields reads a mapping of known fields; an unknown one is refused with the nearest name.
 func (r *reader) fields(n *yaml.Node, what string, known table) {
@@ -122,7 +131,7 @@ func (r *reader) fields(n *yaml.Node, what string, known table) {
 }
 
 // each reads a mapping from names to parts, in the order of the file.
-func (r *reader) each(n *yaml.Node, what string, part func(Text, *yaml.Node)) {
+func (r *reader) each(n *yaml.Node, what string, part func(pipelinespec.Text, *yaml.Node)) {
 	n = resolve(n)
 	if n.Kind != yaml.MappingNode {
 		r.add(n, fmt.Sprintf("%s must be a mapping from names to definitions, found %s", what, kindName(n)), "")
@@ -133,36 +142,21 @@ func (r *reader) each(n *yaml.Node, what string, part func(Text, *yaml.Node)) {
 	}
 }
 
-func (r *reader) text(n *yaml.Node) Text {
+func (r *reader) text(n *yaml.Node) pipelinespec.Text {
 	n = resolve(n)
 	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
 		r.add(n, "expected a string, found "+kindName(n), "")
-		return Text{Pos: posOf(n)}
+		return pipelinespec.Text{Pos: posOf(n)}
 	}
-	return Text{Value: n.Value, Pos: posOf(n)}
+	return pipelinespec.Text{Value: n.Value, Pos: posOf(n)}
 }
 
-func (r *reader) name(n *yaml.Node, what string) Text {
+func (r *reader) name(n *yaml.Node, what string) pipelinespec.Text {
 	t := r.text(n)
-	if t.Value != "" && !ValidName(t.Value) {
-		r.add(n, fmt.Sprintf("invalid %[2]s: %[1]q", t.Value, what), fmt.Sprintf("use at most %d letters, digits, underscores and hyphens, starting with a letter", MaxNameBytes))
+	if t.Value != "" && !pipelinespec.ValidName(t.Value) {
+		r.add(n, fmt.Sprintf("invalid %[2]s: %[1]q", t.Value, what), fmt.Sprintf("use at most %d letters, digits, underscores and hyphens, starting with a letter", pipelinespec.MaxNameBytes))
 	}
 	return t
-}
-
-// ValidName says whether s can name a pipeline or a part of one.
-func ValidName(s string) bool {
-	if s == "" || len(s) > MaxNameBytes {
-		return false
-	}
-	for i := range len(s) {
-		c := s[i]
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'
-		if !letter && (i == 0 || !(c >= '0' && c <= '9' || c == '_' || c == '-')) {
-			return false
-		}
-	}
-	return true
 }
 
 func (r *reader) count(n *yaml.Node, least, most int) int {
@@ -197,7 +191,7 @@ func (r *reader) duration(n *yaml.Node) time.Duration {
 func (r *reader) limit(n *yaml.Node) time.Duration {
 	t := r.text(n)
 	if t.Value == "none" {
-		return NoLimit
+		return pipelinespec.NoLimit
 	}
 	d, err := time.ParseDuration(t.Value)
 	if err != nil || d < time.Millisecond {
@@ -206,13 +200,13 @@ func (r *reader) limit(n *yaml.Node) time.Duration {
 	return d
 }
 
-func (r *reader) policy(n *yaml.Node) Policy {
+func (r *reader) policy(n *yaml.Node) pipelinespec.Policy {
 	t := r.text(n)
-	r.oneOf(n, t.Value, string(DeadLetter), string(Fail))
-	return Policy(t.Value)
+	r.oneOf(n, t.Value, string(pipelinespec.DeadLetter), string(pipelinespec.Fail))
+	return pipelinespec.Policy(t.Value)
 }
 
-func (r *reader) choice(n *yaml.Node, allowed ...string) Text {
+func (r *reader) choice(n *yaml.Node, allowed ...string) pipelinespec.Text {
 	t := r.text(n)
 	r.oneOf(n, t.Value, allowed...)
 	return t
@@ -261,11 +255,11 @@ func namesAreText(n *yaml.Node, seen map[*yaml.Node]bool) {
 	}
 }
 
-func (r *reader) texts(n *yaml.Node) []Text {
+func (r *reader) texts(n *yaml.Node) []pipelinespec.Text {
 	if n = resolve(n); n.Kind != yaml.SequenceNode {
-		return []Text{r.text(n)}
+		return []pipelinespec.Text{r.text(n)}
 	}
-	var out []Text
+	var out []pipelinespec.Text
 	for _, c := range n.Content {
 		out = append(out, r.text(c))
 	}
@@ -296,13 +290,13 @@ func kindName(n *yaml.Node) string {
 const notYAML = "the file is not well-formed YAML"
 
 // syntaxProblem takes the line out of the YAML library's message.
-func syntaxProblem(err error) Problem {
+func syntaxProblem(err error) pipelinespec.Problem {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
-	p := Problem{Message: text, Hint: notYAML}
+	p := pipelinespec.Problem{Message: text, Hint: notYAML}
 	var line int
 	if _, scan := fmt.Sscanf(text, "line %d:", &line); scan == nil {
 		_, p.Message, _ = strings.Cut(text, ": ")
-		p.Pos = Pos{Line: line, Column: 1}
+		p.Pos = pipelinespec.Pos{Line: line, Column: 1}
 	}
 	return p
 }

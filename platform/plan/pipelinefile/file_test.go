@@ -7,6 +7,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 const good = `
@@ -46,7 +47,7 @@ func TestAFileIsReadWithThePlaceOfEveryPart(t *testing.T) {
 	if s.Topic.Value != "flights" || s.EventTime.Column.Value != "departure" || s.EventTime.Lateness != 5*time.Minute {
 		t.Fatalf("%+v", s)
 	}
-	if s.Columns.Pos != (Pos{Line: 10, Column: 14}) {
+	if s.Columns.Pos != (pipelinespec.Pos{Line: 10, Column: 14}) {
 		t.Fatalf("columns stand at %+v", s.Columns.Pos)
 	}
 	o := f.Operators[0]
@@ -124,10 +125,10 @@ func TestFunctionsAreRead(t *testing.T) {
 	if fn.Parallelism != 3 || len(fn.Modules) != 2 || fn.Modules[1].Value != "audit" || fn.Config[0].Type.Value != "com.example/cart" || string(fn.Config[0].Config) != `{"limit":3}` {
 		t.Fatalf("%+v", fn)
 	}
-	if in := fn.Ingress[0]; in.Name.Value != "orders" || in.Field.Value != "" || len(in.To) != 1 || in.Pos != (Pos{Line: 8, Column: 7}) {
+	if in := fn.Ingress[0]; in.Name.Value != "orders" || in.Field.Value != "" || len(in.To) != 1 || in.Pos != (pipelinespec.Pos{Line: 8, Column: 7}) {
 		t.Fatalf("%+v", in)
 	}
-	if in := fn.Ingress[1]; in.Name.Value != "again" || in.Field.Value != "order.no" || in.To[1].Value != "com.example/audit" || in.Errors != Fail {
+	if in := fn.Ingress[1]; in.Name.Value != "again" || in.Field.Value != "order.no" || in.To[1].Value != "com.example/audit" || in.Errors != pipelinespec.Fail {
 		t.Fatalf("%+v", in)
 	}
 	if e := fn.Egress[0]; e.ID.Value != "com.example/bills" || e.Topic.Value != "bills" || e.Guarantee.Value != "at_least_once" || string(e.Options) != `{"codec":"zstd"}` {
@@ -233,7 +234,7 @@ func TestNamesOfOptionsAreText(t *testing.T) {
 }
 
 func TestSleepSaysAfterHowLong(t *testing.T) {
-	for text, want := range map[string]time.Duration{"never": NoLimit, "{}": DefaultSleepAfter, "{after: 1m}": time.Minute} {
+	for text, want := range map[string]time.Duration{"never": pipelinespec.NoLimit, "{}": pipelinespec.DefaultSleepAfter, "{after: 1m}": time.Minute} {
 		f, problems := Parse([]byte("pipeline: p\nsleep: " + text + "\n"))
 		if len(problems) > 0 || f.SleepAfter != want {
 			t.Errorf("%s is %v, %v, want %s", text, f, problems, want)

@@ -6,11 +6,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/abi/schema"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
-func (r *reader) checkpoint(n *yaml.Node, c *Checkpoint) {
+func (r *reader) checkpoint(n *yaml.Node, c *pipelinespec.Checkpoint) {
 	r.fields(n, "checkpoint", table{
 		"interval":  func(n *yaml.Node) { c.Interval = r.duration(n) },
 		"min_pause": func(n *yaml.Node) { c.MinPause = r.duration(n) },
@@ -22,9 +24,9 @@ func (r *reader) checkpoint(n *yaml.Node, c *Checkpoint) {
 	})
 }
 
-func (r *reader) state(n *yaml.Node, s *State) {
+func (r *reader) state(n *yaml.Node, s *pipelinespec.State) {
 	r.fields(n, "state", table{
-		"backend": func(n *yaml.Node) { s.Backend = r.choice(n, Auto, Memory, Disk) },
+		"backend": func(n *yaml.Node) { s.Backend = r.choice(n, pipelinespec.Auto, pipelinespec.Memory, pipelinespec.Disk) },
 	})
 }
 
@@ -34,22 +36,22 @@ func (r *reader) sleep(n *yaml.Node) time.Duration {
 		if t := r.text(n); t.Value != "never" {
 			r.add(n, fmt.Sprintf("invalid sleep setting %q", t.Value), "use {after: 10s} or never")
 		}
-		return NoLimit
+		return pipelinespec.NoLimit
 	}
-	after := DefaultSleepAfter
+	after := pipelinespec.DefaultSleepAfter
 	r.fields(n, "sleep", table{
 		"after": func(n *yaml.Node) {
 			wrong := len(r.problems)
-			if after = r.duration(n); after < LeastSleepAfter && len(r.problems) == wrong {
-				r.add(n, fmt.Sprintf("the idle time of %s before sleep is too short", after), fmt.Sprintf("use at least %s, or sleep: never", LeastSleepAfter))
+			if after = r.duration(n); after < pipelinespec.LeastSleepAfter && len(r.problems) == wrong {
+				r.add(n, fmt.Sprintf("the idle time of %s before sleep is too short", after), fmt.Sprintf("use at least %s, or sleep: never", pipelinespec.LeastSleepAfter))
 			}
 		},
 	})
 	return after
 }
 
-func (r *reader) source(name Text, n *yaml.Node) Source {
-	s := Source{Name: name, Pos: posOf(n)}
+func (r *reader) source(name pipelinespec.Text, n *yaml.Node) pipelinespec.Source {
+	s := pipelinespec.Source{Name: name, Pos: posOf(n)}
 	r.fields(n, "source "+name.Value, table{
 		"topic":     func(n *yaml.Node) { s.Topic = r.text(n) },
 		"file":      func(n *yaml.Node) { s.File = r.text(n) },
@@ -70,8 +72,8 @@ func (r *reader) source(name Text, n *yaml.Node) Source {
 }
 
 // places finds where the names in a mapping stand.
-func places(n *yaml.Node) Places {
-	out := Places{}
+func places(n *yaml.Node) pipelinespec.Places {
+	out := pipelinespec.Places{}
 	var visit func(string, *yaml.Node, int)
 	visit = func(before string, n *yaml.Node, depth int) {
 		if n = resolve(n); n.Kind != yaml.MappingNode || depth > maxDepth {
@@ -91,16 +93,16 @@ func places(n *yaml.Node) Places {
 const maxDepth = 8
 
 // key takes a column or a list of them.
-func (r *reader) key(n *yaml.Node) Text {
+func (r *reader) key(n *yaml.Node) pipelinespec.Text {
 	var names []string
 	for _, t := range r.texts(n) {
 		names = append(names, t.Value)
 	}
-	return Text{Value: strings.Join(names, ";"), Pos: posOf(n)}
+	return pipelinespec.Text{Value: strings.Join(names, ";"), Pos: posOf(n)}
 }
 
 // columns takes a schema's text, or a mapping from names to types.
-func (r *reader) columns(n *yaml.Node) Text {
+func (r *reader) columns(n *yaml.Node) pipelinespec.Text {
 	n = resolve(n)
 	if n.Kind != yaml.MappingNode {
 		return r.text(n)
@@ -113,10 +115,10 @@ func (r *reader) columns(n *yaml.Node) Text {
 		}
 		fields = append(fields, name+":"+r.text(n.Content[i+1]).Value)
 	}
-	return Text{Value: strings.Join(fields, ","), Pos: posOf(n)}
+	return pipelinespec.Text{Value: strings.Join(fields, ","), Pos: posOf(n)}
 }
 
-func (r *reader) eventTime(n *yaml.Node, e *EventTime) {
+func (r *reader) eventTime(n *yaml.Node, e *pipelinespec.EventTime) {
 	if n := resolve(n); n.Kind == yaml.ScalarNode {
 		e.Column = r.text(n)
 		return
@@ -130,13 +132,13 @@ func (r *reader) eventTime(n *yaml.Node, e *EventTime) {
 	})
 }
 
-func (r *reader) operator(name Text, n *yaml.Node) Operator {
-	o := Operator{Name: name, Pos: posOf(n)}
+func (r *reader) operator(name pipelinespec.Text, n *yaml.Node) pipelinespec.Operator {
+	o := pipelinespec.Operator{Name: name, Pos: posOf(n)}
 	r.fields(n, "operator "+name.Value, table{
 		"module":       func(n *yaml.Node) { o.Module = r.text(n) },
 		"function":     func(n *yaml.Node) { o.Function = r.text(n) },
 		"kind":         func(n *yaml.Node) { o.Kind = r.text(n) },
-		"input":        func(n *yaml.Node) { o.Inputs = append(o.Inputs, r.input(Text{}, n)) },
+		"input":        func(n *yaml.Node) { o.Inputs = append(o.Inputs, r.input(pipelinespec.Text{}, n)) },
 		"inputs":       func(n *yaml.Node) { r.inputs(n, &o) },
 		"key":          func(n *yaml.Node) { o.Key = r.texts(n) },
 		"parallelism":  func(n *yaml.Node) { o.Parallelism = r.count(n, 1, 256) },
@@ -155,22 +157,22 @@ func (r *reader) operator(name Text, n *yaml.Node) Operator {
 	return o
 }
 
-func (r *reader) inputs(n *yaml.Node, o *Operator) {
+func (r *reader) inputs(n *yaml.Node, o *pipelinespec.Operator) {
 	n = resolve(n)
 	if n.Kind == yaml.SequenceNode {
 		for _, c := range n.Content {
-			o.Inputs = append(o.Inputs, r.input(Text{}, c))
+			o.Inputs = append(o.Inputs, r.input(pipelinespec.Text{}, c))
 		}
 		return
 	}
-	r.each(n, "inputs", func(name Text, n *yaml.Node) {
+	r.each(n, "inputs", func(name pipelinespec.Text, n *yaml.Node) {
 		o.Inputs = append(o.Inputs, r.input(name, n))
 	})
 }
 
 // input is what an input reads, alone or in a mapping that says more.
-func (r *reader) input(name Text, n *yaml.Node) Input {
-	in := Input{Name: name}
+func (r *reader) input(name pipelinespec.Text, n *yaml.Node) pipelinespec.Input {
+	in := pipelinespec.Input{Name: name}
 	if resolve(n).Kind != yaml.MappingNode {
 		in.From = r.text(n)
 		return in
@@ -185,8 +187,8 @@ func (r *reader) input(name Text, n *yaml.Node) Input {
 	return in
 }
 
-func (r *reader) sink(name Text, n *yaml.Node) Sink {
-	s := Sink{Name: name, Pos: posOf(n)}
+func (r *reader) sink(name pipelinespec.Text, n *yaml.Node) pipelinespec.Sink {
+	s := pipelinespec.Sink{Name: name, Pos: posOf(n)}
 	r.fields(n, "sink "+name.Value, table{
 		"topic":     func(n *yaml.Node) { s.Topic = r.text(n) },
 		"file":      func(n *yaml.Node) { s.File = r.text(n) },
@@ -208,7 +210,7 @@ func (r *reader) sink(name Text, n *yaml.Node) Sink {
 }
 
 // place wants one of the fields that say where rows come from or go to.
-func (r *reader) place(n *yaml.Node, what string, topic, file, connector Text) {
+func (r *reader) place(n *yaml.Node, what string, topic, file, connector pipelinespec.Text) {
 	r.conflictingOptions(n, what)
 	switch {
 	case connector.Value == "":
@@ -221,7 +223,7 @@ func (r *reader) place(n *yaml.Node, what string, topic, file, connector Text) {
 }
 
 // either wants exactly one of two fields.
-func (r *reader) either(n *yaml.Node, what, nameA string, a Text, nameB string, b Text) {
+func (r *reader) either(n *yaml.Node, what, nameA string, a pipelinespec.Text, nameB string, b pipelinespec.Text) {
 	switch {
 	case a.Value == "" && b.Value == "":
 		r.add(n, fmt.Sprintf("%s has neither %s nor %s", what, nameA, nameB), "add one of them")
@@ -231,11 +233,11 @@ func (r *reader) either(n *yaml.Node, what, nameA string, a Text, nameB string, 
 }
 
 // uniqueNames refuses two parts of one name: they could not be told apart as inputs.
-func (r *reader) uniqueNames(f *File) {
-	seen := map[string]Pos{}
-	check := func(t Text) {
+func (r *reader) uniqueNames(f *pipelinespec.Pipeline) {
+	seen := map[string]pipelinespec.Pos{}
+	check := func(t pipelinespec.Text) {
 		if at, ok := seen[t.Value]; ok {
-			r.problems = append(r.problems, Problem{Pos: t.Pos, Message: fmt.Sprintf("duplicate name %q", t.Value), Hint: "it is first defined at " + at.String() + "; choose a different name"})
+			r.problems = append(r.problems, pipelinespec.Problem{Pos: t.Pos, Message: fmt.Sprintf("duplicate name %q", t.Value), Hint: "it is first defined at " + at.String() + "; choose a different name"})
 			return
 		}
 		seen[t.Value] = t.Pos
@@ -250,7 +252,7 @@ func (r *reader) uniqueNames(f *File) {
 	sinks := map[string]bool{}
 	for _, s := range f.Sinks {
 		if sinks[s.Name.Value] {
-			r.problems = append(r.problems, Problem{Pos: s.Name.Pos, Message: fmt.Sprintf("duplicate sink name %q", s.Name.Value), Hint: "choose a different name"})
+			r.problems = append(r.problems, pipelinespec.Problem{Pos: s.Name.Pos, Message: fmt.Sprintf("duplicate sink name %q", s.Name.Value), Hint: "choose a different name"})
 		}
 		sinks[s.Name.Value] = true
 	}

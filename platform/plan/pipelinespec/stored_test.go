@@ -1,4 +1,4 @@
-package pipelinefile
+package pipelinespec
 
 import (
 	"reflect"
@@ -14,7 +14,7 @@ func TestEveryStoredFieldHasAnExplicitName(t *testing.T) {
 		switch kind := of.Kind(); {
 		case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Map:
 			check(of.Elem())
-		case kind == reflect.Struct && !seen[of] && of.PkgPath() == reflect.TypeFor[File]().PkgPath():
+		case kind == reflect.Struct && !seen[of] && of.PkgPath() == reflect.TypeFor[Pipeline]().PkgPath():
 			seen[of] = true
 			for i := range of.NumField() {
 				f := of.Field(i)

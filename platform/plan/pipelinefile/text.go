@@ -5,14 +5,15 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/format/charset"
 )
 
 // decode gives a file as UTF-8, in whatever way an editor saved it.
-func decode(file []byte) ([]byte, []Problem) {
+func decode(file []byte) ([]byte, []pipelinespec.Problem) {
 	text, err := charset.Text(file, "")
 	if err != nil {
-		return nil, []Problem{{Message: "cannot read the file: " + err.Error()}}
+		return nil, []pipelinespec.Problem{{Message: "cannot read the file: " + err.Error()}}
 	}
 	if !utf8.Valid(text) {
 		line := 1
@@ -26,7 +27,7 @@ func decode(file []byte) ([]byte, []Problem) {
 			}
 			rest = rest[size:]
 		}
-		return nil, []Problem{{Pos: Pos{Line: line, Column: 1}, Message: "the line is not valid UTF-8", Hint: "save the file with UTF-8 encoding"}}
+		return nil, []pipelinespec.Problem{{Pos: pipelinespec.Pos{Line: line, Column: 1}, Message: "the line is not valid UTF-8", Hint: "save the file with UTF-8 encoding"}}
 	}
 	return text, nil
 }
@@ -49,7 +50,7 @@ var lookalikes = []struct{ sign, name, plain string }{
 
 // explain says of problems what only looks like YAML in their lines, or above them
 // where the text makes no sense at all.
-func explain(text []byte, problems []Problem) []Problem {
+func explain(text []byte, problems []pipelinespec.Problem) []pipelinespec.Problem {
 	lines := strings.Split(string(text), "\n")
 	for i := range problems {
 		p := &problems[i]

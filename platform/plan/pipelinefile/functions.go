@@ -1,97 +1,15 @@
 package pipelinefile
 
 import (
-	"encoding/json"
 	"fmt"
-	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
-// Functions are the stateful functions of a pipeline: the types that its modules
-// have, the topics that messages to them come from, and those that they write to.
-type Functions struct {
-	Modules     []Text        `json:"Modules"`     // empty: the pipeline's
-	Types       []Text        `json:"Types"`       // empty: all that the modules have
-	Parallelism int           `json:"Parallelism"` // 0: the pipeline's
-	Errors      Policy        `json:"Errors"`
-	CallTimeout time.Duration `json:"CallTimeout"` // of one call of a function; 0: the default
-	MemoryMiB   int           `json:"MemoryMiB"`   // of an instance; 0: the default
-	Config      []TypeConfig  `json:"Config"`
-	Ingress     []Ingress     `json:"Ingress"`
-	Egress      []Egress      `json:"Egress"`
-	HTTP        HTTP          `json:"HTTP"`
-	Remote      []Remote      `json:"Remote"`
-	Pos         Pos           `json:"Pos"`
-}
-
-// Remote has functions that speak StateFun's protocol: a server, or a module.
-type Remote struct {
-	Types       []Text        `json:"Types"` // each a type, or namespace/*
-	URL         Text          `json:"URL"`
-	Module      Text          `json:"Module"`      // in place of the URL and of all that is about connections
-	MaxBatch    int           `json:"MaxBatch"`    // messages of a request; 0: the default
-	MaxInFlight int           `json:"MaxInFlight"` // requests under way in a task; 0: the default
-	CallTimeout time.Duration `json:"CallTimeout"` // of a call with all its attempts; 0: the default
-	// How long an attempt may stand still in each of its parts; 0: the defaults.
-	ConnectTimeout time.Duration `json:"ConnectTimeout"`
-	WriteTimeout   time.Duration `json:"WriteTimeout"`
-	ReadTimeout    time.Duration `json:"ReadTimeout"`
-	H2C            bool          `json:"H2C"`
-	TLS            ClientTLS     `json:"TLS"`
-	Pos            Pos           `json:"Pos"`
-}
-
-// ClientTLS names files of a client of TLS.
-type ClientTLS struct {
-	CAFile     Text `json:"CAFile"`
-	CertFile   Text `json:"CertFile"`
-	KeyFile    Text `json:"KeyFile"`
-	ServerName Text `json:"ServerName"`
-	Insecure   bool `json:"Insecure"` // whoever answers is believed
-}
-
-// HTTP says which servers functions may ask the host to call.
-type HTTP struct {
-	Allow       []Text `json:"Allow"`
-	MaxInFlight int    `json:"MaxInFlight"` // requests under way in a task; 0: the default
-}
-
-// TypeConfig is what a module is told for the functions of one type.
-type TypeConfig struct {
-	Type   Text            `json:"Type"`
-	Config json.RawMessage `json:"Config,omitempty"`
-}
-
-// Ingress makes messages of a topic's records, or of those that a connector reads.
-type Ingress struct {
-	Name      Text            `json:"Name"` // the topic's if left out
-	Topic     Text            `json:"Topic"`
-	Connector Text            `json:"Connector,omitzero"` // instead of Topic: Options say all else
-	To        []Text          `json:"To"`                 // types
-	Field     Text            `json:"Field"`              // of the record's JSON that is the id; empty: the record's key
-	Typename  Text            `json:"Typename"`
-	Wrap      bool            `json:"Wrap"`
-	Start     Text            `json:"Start"`
-	Errors    Policy          `json:"Errors"`
-	Options   json.RawMessage `json:"Options,omitempty"` // of the connector
-	Places    Places          `json:"Places,omitempty"`  // of the options of Connector
-	Pos       Pos             `json:"Pos"`
-}
-
-// Egress writes what functions give to it to a topic, or by a connector.
-type Egress struct {
-	ID        Text            `json:"ID"` // namespace/name
-	Topic     Text            `json:"Topic"`
-	Connector Text            `json:"Connector,omitzero"` // instead of Topic: Options say all else
-	Guarantee Text            `json:"Guarantee"`
-	Options   json.RawMessage `json:"Options,omitempty"`
-	Places    Places          `json:"Places,omitempty"` // of the options of Connector
-	Pos       Pos             `json:"Pos"`
-}
-
-func (r *reader) functions(n *yaml.Node) *Functions {
-	f := &Functions{Pos: posOf(n)}
+func (r *reader) functions(n *yaml.Node) *pipelinespec.Functions {
+	f := &pipelinespec.Functions{Pos: posOf(n)}
 	r.fields(n, "functions", table{
 		"modules":      func(n *yaml.Node) { f.Modules = r.texts(n) },
 		"types":        func(n *yaml.Node) { f.Types = r.texts(n) },
@@ -120,8 +38,8 @@ func (r *reader) functions(n *yaml.Node) *Functions {
 	return f
 }
 
-func (r *reader) remote(n *yaml.Node) Remote {
-	out := Remote{Pos: posOf(n)}
+func (r *reader) remote(n *yaml.Node) pipelinespec.Remote {
+	out := pipelinespec.Remote{Pos: posOf(n)}
 	r.fields(n, "a remote entry", table{
 		"types":           func(n *yaml.Node) { out.Types = r.texts(n) },
 		"url":             func(n *yaml.Node) { out.URL = r.text(n) },
@@ -150,26 +68,26 @@ func (r *reader) remote(n *yaml.Node) Remote {
 	switch {
 	case out.URL.Value == "" && out.Module.Value == "":
 		r.add(n, "the remote entry is missing the 'url' field", "add url: http://HOST:PORT/PATH for a function server, or module: NAME for a module that contains the functions")
-	case out.Module.Value != "" && (out.URL.Value != "" || out.MaxInFlight != 0 || out.ConnectTimeout+out.WriteTimeout+out.ReadTimeout != 0 || out.H2C || out.TLS != ClientTLS{}):
+	case out.Module.Value != "" && (out.URL.Value != "" || out.MaxInFlight != 0 || out.ConnectTimeout+out.WriteTimeout+out.ReadTimeout != 0 || out.H2C || out.TLS != pipelinespec.ClientTLS{}):
 		r.add(n, "connection settings cannot be combined with 'module' in a remote entry", "remove either module, or url, max_in_flight, h2c, tls and the connection timeouts")
 	}
 	return out
 }
 
-func (r *reader) typeConfigs(n *yaml.Node) (out []TypeConfig) {
+func (r *reader) typeConfigs(n *yaml.Node) (out []pipelinespec.TypeConfig) {
 	n = resolve(n)
 	if n.Kind != yaml.MappingNode {
 		r.add(n, "config must be a mapping from function types to configurations, found "+kindName(n), "")
 		return nil
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
-		out = append(out, TypeConfig{Type: r.text(n.Content[i]), Config: r.json(n.Content[i+1])})
+		out = append(out, pipelinespec.TypeConfig{Type: r.text(n.Content[i]), Config: r.json(n.Content[i+1])})
 	}
 	return out
 }
 
-func (r *reader) ingress(n *yaml.Node) Ingress {
-	in := Ingress{Pos: posOf(n)}
+func (r *reader) ingress(n *yaml.Node) pipelinespec.Ingress {
+	in := pipelinespec.Ingress{Pos: posOf(n)}
 	r.fields(n, "an ingress", table{
 		"name":      func(n *yaml.Node) { in.Name = r.name(n, "ingress name") },
 		"topic":     func(n *yaml.Node) { in.Topic = r.text(n) },
@@ -198,7 +116,7 @@ func (r *reader) ingress(n *yaml.Node) Ingress {
 }
 
 // idField reads `key`, which is no field, or {field: NAME}.
-func (r *reader) idField(n *yaml.Node) (field Text) {
+func (r *reader) idField(n *yaml.Node) (field pipelinespec.Text) {
 	if n := resolve(n); n.Kind == yaml.MappingNode {
 		r.fields(n, "id", table{"field": func(n *yaml.Node) { field = r.text(n) }})
 		if field.Value == "" {
@@ -209,11 +127,11 @@ func (r *reader) idField(n *yaml.Node) (field Text) {
 	if t := r.text(n); t.Value != "key" {
 		r.add(n, fmt.Sprintf("invalid id source %q", t.Value), "use id: key for the record key, or id: {field: NAME} for a JSON field")
 	}
-	return Text{}
+	return pipelinespec.Text{}
 }
 
-func (r *reader) egress(n *yaml.Node) Egress {
-	e := Egress{Pos: posOf(n)}
+func (r *reader) egress(n *yaml.Node) pipelinespec.Egress {
+	e := pipelinespec.Egress{Pos: posOf(n)}
 	r.fields(n, "an egress", table{
 		"id":        func(n *yaml.Node) { e.ID = r.text(n) },
 		"topic":     func(n *yaml.Node) { e.Topic = r.text(n) },
@@ -231,7 +149,7 @@ func (r *reader) egress(n *yaml.Node) Egress {
 }
 
 // end wants a topic or a connector.
-func (r *reader) end(n *yaml.Node, what string, topic, connector Text) {
+func (r *reader) end(n *yaml.Node, what string, topic, connector pipelinespec.Text) {
 	r.conflictingOptions(n, what)
 	if topic.Value == "" && connector.Value == "" {
 		r.add(n, what+" requires a topic or a connector", "add topic: NAME, or connector: NAME with its options")
@@ -254,18 +172,18 @@ func (r *reader) list(n *yaml.Node, what string, part func(*yaml.Node)) {
 
 // uniqueIngress refuses two ingresses of one name, since state belongs to names,
 // and two egresses of one id.
-func (r *reader) uniqueIngress(f *Functions) {
+func (r *reader) uniqueIngress(f *pipelinespec.Functions) {
 	seen := map[string]bool{}
 	for _, in := range f.Ingress {
 		if in.Name.Value != "" && seen[in.Name.Value] {
-			r.problems = append(r.problems, Problem{Pos: in.Name.Pos, Message: fmt.Sprintf("duplicate ingress %q", in.Name.Value), Hint: "give one of them a different name with name: NAME; the read positions are stored under this name"})
+			r.problems = append(r.problems, pipelinespec.Problem{Pos: in.Name.Pos, Message: fmt.Sprintf("duplicate ingress %q", in.Name.Value), Hint: "give one of them a different name with name: NAME; the read positions are stored under this name"})
 		}
 		seen[in.Name.Value] = true
 	}
 	ids := map[string]bool{}
 	for _, e := range f.Egress {
 		if e.ID.Value != "" && ids[e.ID.Value] {
-			r.problems = append(r.problems, Problem{Pos: e.ID.Pos, Message: fmt.Sprintf("duplicate egress %q", e.ID.Value), Hint: "choose a different id"})
+			r.problems = append(r.problems, pipelinespec.Problem{Pos: e.ID.Pos, Message: fmt.Sprintf("duplicate egress %q", e.ID.Value), Hint: "choose a different id"})
 		}
 		ids[e.ID.Value] = true
 	}

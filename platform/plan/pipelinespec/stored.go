@@ -1,4 +1,4 @@
-package pipelinefile
+package pipelinespec
 
 import (
 	"bytes"
@@ -16,12 +16,12 @@ const storedFormat = 1
 var ErrStored = errors.New("the stored plan is corrupt or was written by another version")
 
 type stored struct {
-	Format int   `json:"Format"`
-	File   *File `json:"File"`
+	Format int       `json:"Format"`
+	File   *Pipeline `json:"File"`
 }
 
 // Store encodes a file, including everything derived from its text, preceded by a digest.
-func Store(f *File) ([]byte, error) {
+func Store(f *Pipeline) ([]byte, error) {
 	b, err := json.Marshal(stored{storedFormat, f})
 	if err != nil {
 		return nil, fmt.Errorf("store the plan of %s: %w", f.Name.Value, err)
@@ -31,7 +31,7 @@ func Store(f *File) ([]byte, error) {
 }
 
 // Stored decodes the output of Store.
-func Stored(b []byte) (*File, error) {
+func Stored(b []byte) (*Pipeline, error) {
 	if len(b) < sha256.Size || sha256.Sum256(b[sha256.Size:]) != [sha256.Size]byte(b[:sha256.Size]) {
 		return nil, ErrStored
 	}

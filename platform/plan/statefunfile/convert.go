@@ -14,7 +14,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/weirstream/weir/platform/base/nearest"
-	"github.com/weirstream/weir/platform/plan/planner/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinefile"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 )
 
 // Limits of a file.
@@ -54,12 +55,12 @@ const PlaygroundEgress = "io.statefun.playground"
 type Converted struct {
 	Text     string   // of a pipeline file
 	Topics   []string // that the playground makes by itself
-	Warnings []pipelinefile.Problem
+	Warnings []pipelinespec.Problem
 }
 
 // Convert makes the file of a pipeline. Either there is a result or there are problems.
-func Convert(text []byte, pipeline string) (*Converted, []pipelinefile.Problem) {
-	c := &converter{out: &Converted{}, seen: map[string]pipelinefile.Pos{}}
+func Convert(text []byte, pipeline string) (*Converted, []pipelinespec.Problem) {
+	c := &converter{out: &Converted{}, seen: map[string]pipelinespec.Pos{}}
 	if len(text) > MaxFileBytes {
 		c.problem(nil, "split the application", "the file has %d bytes, but the limit is %d", len(text), MaxFileBytes)
 		return nil, c.problems
@@ -158,23 +159,23 @@ type egress struct {
 type converter struct {
 	file     file
 	out      *Converted
-	problems []pipelinefile.Problem
-	seen     map[string]pipelinefile.Pos // what may stand once: patterns of functions, ids
+	problems []pipelinespec.Problem
+	seen     map[string]pipelinespec.Pos // what may stand once: patterns of functions, ids
 }
 
 func (c *converter) problem(n *yaml.Node, hint, format string, args ...any) {
-	c.problems = append(c.problems, pipelinefile.Problem{Pos: posOf(n), Message: fmt.Sprintf(format, args...), Hint: hint})
+	c.problems = append(c.problems, pipelinespec.Problem{Pos: posOf(n), Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
 func (c *converter) warn(n *yaml.Node, hint, format string, args ...any) {
-	c.out.Warnings = append(c.out.Warnings, pipelinefile.Problem{Pos: posOf(n), Message: fmt.Sprintf(format, args...), Hint: hint})
+	c.out.Warnings = append(c.out.Warnings, pipelinespec.Problem{Pos: posOf(n), Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
-func posOf(n *yaml.Node) pipelinefile.Pos {
+func posOf(n *yaml.Node) pipelinespec.Pos {
 	if n == nil {
-		return pipelinefile.Pos{}
+		return pipelinespec.Pos{}
 	}
-	return pipelinefile.Pos{Line: n.Line, Column: n.Column}
+	return pipelinespec.Pos{Line: n.Line, Column: n.Column}
 }
 
 func (c *converter) document(n *yaml.Node) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
@@ -48,7 +49,7 @@ func TestInvalidEndpoints(t *testing.T) {
 func FuzzParseRateLimit(f *testing.F) {
 	f.Add("600/m")
 	f.Fuzz(func(t *testing.T, text string) {
-		if rate, ok := ParseRateLimit(text); ok != (rate > 0) {
+		if rate, ok := pipelinespec.ParseRateLimit(text); ok != (rate > 0) {
 			t.Fatalf("%q: rate %v, valid %t", text, rate, ok)
 		}
 	})

@@ -2,29 +2,23 @@ package pipelinefile
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/record/connector/endpoint"
 )
 
-// Endpoint is an HTTP API that functions can call by name.
-type Endpoint struct {
-	Name   Text            `json:"Name"`
-	Config endpoint.Config `json:"Config"`
-}
-
-func (r *reader) endpoints(n *yaml.Node) (all []Endpoint) {
+func (r *reader) endpoints(n *yaml.Node) (all []pipelinespec.Endpoint) {
 	seen := map[string]bool{}
-	r.each(n, "endpoints", func(name Text, n *yaml.Node) {
+	r.each(n, "endpoints", func(name pipelinespec.Text, n *yaml.Node) {
 		if seen[name.Value] {
 			r.add(n, fmt.Sprintf("duplicate endpoint %q", name.Value), "remove one of them")
 		}
 		seen[name.Value] = true
-		all = append(all, Endpoint{name, r.endpoint(name.Value, n)})
+		all = append(all, pipelinespec.Endpoint{Name: name, Config: r.endpoint(name.Value, n)})
 	})
 	return all
 }
@@ -84,20 +78,9 @@ func (r *reader) positiveMillis(n *yaml.Node) int64 {
 
 func (r *reader) rateLimit(n *yaml.Node) float64 {
 	t := r.text(n)
-	rate, ok := ParseRateLimit(t.Value)
+	rate, ok := pipelinespec.ParseRateLimit(t.Value)
 	if !ok {
 		r.add(n, fmt.Sprintf("invalid rate limit %q", t.Value), "use a value such as 100/s, 600/m or 1000/h")
 	}
 	return rate
-}
-
-// ParseRateLimit converts a limit such as 600/m to requests per second. The default unit is a second.
-func ParseRateLimit(text string) (perSecond float64, ok bool) {
-	count, unit, _ := strings.Cut(text, "/")
-	seconds := map[string]float64{"": 1, "s": 1, "m": 60, "min": 60, "h": 3600}[strings.TrimSpace(unit)]
-	n, err := strconv.ParseUint(strings.TrimSpace(count), 10, 32)
-	if err != nil || n == 0 || seconds == 0 {
-		return 0, false
-	}
-	return float64(n) / seconds, true
 }

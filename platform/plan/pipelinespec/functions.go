@@ -1,0 +1,88 @@
+package pipelinespec
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// Functions are the stateful functions of a pipeline: the types that its modules
+// have, the topics that messages to them come from, and those that they write to.
+type Functions struct {
+	Modules     []Text        `json:"Modules"`     // empty: the pipeline's
+	Types       []Text        `json:"Types"`       // empty: all that the modules have
+	Parallelism int           `json:"Parallelism"` // 0: the pipeline's
+	Errors      Policy        `json:"Errors"`
+	CallTimeout time.Duration `json:"CallTimeout"` // of one call of a function; 0: the default
+	MemoryMiB   int           `json:"MemoryMiB"`   // of an instance; 0: the default
+	Config      []TypeConfig  `json:"Config"`
+	Ingress     []Ingress     `json:"Ingress"`
+	Egress      []Egress      `json:"Egress"`
+	HTTP        HTTP          `json:"HTTP"`
+	Remote      []Remote      `json:"Remote"`
+	Pos         Pos           `json:"Pos"`
+}
+
+// Remote has functions that speak StateFun's protocol: a server, or a module.
+type Remote struct {
+	Types       []Text        `json:"Types"` // each a type, or namespace/*
+	URL         Text          `json:"URL"`
+	Module      Text          `json:"Module"`      // in place of the URL and of all that is about connections
+	MaxBatch    int           `json:"MaxBatch"`    // messages of a request; 0: the default
+	MaxInFlight int           `json:"MaxInFlight"` // requests under way in a task; 0: the default
+	CallTimeout time.Duration `json:"CallTimeout"` // of a call with all its attempts; 0: the default
+	// How long an attempt may stand still in each of its parts; 0: the defaults.
+	ConnectTimeout time.Duration `json:"ConnectTimeout"`
+	WriteTimeout   time.Duration `json:"WriteTimeout"`
+	ReadTimeout    time.Duration `json:"ReadTimeout"`
+	H2C            bool          `json:"H2C"`
+	TLS            ClientTLS     `json:"TLS"`
+	Pos            Pos           `json:"Pos"`
+}
+
+// ClientTLS names files of a client of TLS.
+type ClientTLS struct {
+	CAFile     Text `json:"CAFile"`
+	CertFile   Text `json:"CertFile"`
+	KeyFile    Text `json:"KeyFile"`
+	ServerName Text `json:"ServerName"`
+	Insecure   bool `json:"Insecure"` // whoever answers is believed
+}
+
+// HTTP says which servers functions may ask the host to call.
+type HTTP struct {
+	Allow       []Text `json:"Allow"`
+	MaxInFlight int    `json:"MaxInFlight"` // requests under way in a task; 0: the default
+}
+
+// TypeConfig is what a module is told for the functions of one type.
+type TypeConfig struct {
+	Type   Text            `json:"Type"`
+	Config json.RawMessage `json:"Config,omitempty"`
+}
+
+// Ingress makes messages of a topic's records, or of those that a connector reads.
+type Ingress struct {
+	Name      Text            `json:"Name"` // the topic's if left out
+	Topic     Text            `json:"Topic"`
+	Connector Text            `json:"Connector,omitzero"` // instead of Topic: Options say all else
+	To        []Text          `json:"To"`                 // types
+	Field     Text            `json:"Field"`              // of the record's JSON that is the id; empty: the record's key
+	Typename  Text            `json:"Typename"`
+	Wrap      bool            `json:"Wrap"`
+	Start     Text            `json:"Start"`
+	Errors    Policy          `json:"Errors"`
+	Options   json.RawMessage `json:"Options,omitempty"` // of the connector
+	Places    Places          `json:"Places,omitempty"`  // of the options of Connector
+	Pos       Pos             `json:"Pos"`
+}
+
+// Egress writes what functions give to it to a topic, or by a connector.
+type Egress struct {
+	ID        Text            `json:"ID"` // namespace/name
+	Topic     Text            `json:"Topic"`
+	Connector Text            `json:"Connector,omitzero"` // instead of Topic: Options say all else
+	Guarantee Text            `json:"Guarantee"`
+	Options   json.RawMessage `json:"Options,omitempty"`
+	Places    Places          `json:"Places,omitempty"` // of the options of Connector
+	Pos       Pos             `json:"Pos"`
+}
