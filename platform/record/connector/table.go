@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
@@ -160,6 +161,8 @@ type Env struct {
 	Proxy func(*http.Request) (*url.URL, error)
 	// Files must be used for every access to the server's file system.
 	Files Files
+	// Memory is the account from which a source reserves large buffers. Nil means unlimited.
+	Memory *memory.Account
 	// Alone: this process is the only controller, which sees the files that its sources read.
 	Alone bool
 	// Guest: the namespace has limits, and the server lends it nothing of its own, such as credentials.

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/batch"
 )
 
@@ -125,6 +126,8 @@ const NotUTF8 = "is not valid UTF-8: save the data as UTF-8, or set encoding to 
 // Options are what a pipeline file may say of a format; each format refuses
 // those it does not know.
 type Options struct {
+	// Memory is the account from which the rows of a Table reserve their buffers. Nil means unlimited.
+	Memory *memory.Account `json:"-"`
 	// TimeUnit is the unit of timestamps that are numbers; text is always RFC 3339.
 	TimeUnit Unit
 	// Encoding is that of records which are not in UTF-8, as charset names it.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/allowlist"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
@@ -32,6 +33,7 @@ func (env Environment) limits(ctx context.Context) (*allowlist.Limits, error) {
 // env returns the environment of one connector. Limits are read on every use, so that changes apply immediately.
 func (env Environment) env(ctx context.Context) connector.Env {
 	e := connector.Env{Log: env.Log, Dial: new(net.Dialer).DialContext, Proxy: http.ProxyFromEnvironment, Alone: env.Alone, Stdin: env.Stdin, Stdout: env.Stdout}
+	e.Memory = memory.FromContext(ctx)
 	e.Ours = topic.Cluster{NATS: env.NATS, Find: env.topic}
 	if e.Log == nil {
 		e.Log = slog.New(slog.DiscardHandler)

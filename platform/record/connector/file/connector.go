@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -240,22 +239,12 @@ func ReadSourceConfig(env connector.Env, v connector.Values, rows *schema.Schema
 	}
 	cfg = SourceConfig{
 		Files: env.Files, Bucket: place, Shared: env.Alone || place != nil, Watch: v.Duration("watch"), Settle: v.Duration("settle"), Lanes: int(v.Number("splits")), InOrder: v.Flag("in_order"),
-		Path: path, Schema: all, Records: rows, Metadata: metadata, Stdin: env.Stdin, Log: env.Log,
+		Path: path, Schema: all, Records: rows, Metadata: metadata, Stdin: env.Stdin, Log: env.Log, Memory: env.Memory,
 		Text:       textfile.Options{Format: name, Header: SourceHeader(v), Said: options, Encoding: options.Encoding},
 		NewDecoder: func(o format.Options) (format.Decoder, error) { return formats.NewDecoder(name, rows, o) },
 	}
 	if formats.IsTable(name) {
-		cfg.Rows = func(f *os.File, after format.Place) (format.Rows, error) {
-			of, err := formats.OpenFile(f)
-			if err != nil {
-				return nil, err
-			}
-			t, err := formats.OpenTable(name, of)
-			if err != nil {
-				return nil, err
-			}
-			return t.Rows(rows, options, after)
-		}
+		cfg.Rows = tableOpener(name, rows, options)
 	} else if _, err := cfg.NewDecoder(options); err != nil {
 		return cfg, err
 	}

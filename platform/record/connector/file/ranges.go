@@ -3,6 +3,7 @@ package file
 import (
 	"os"
 
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/valuerange"
 )
@@ -13,8 +14,8 @@ func (s *Source) Restrict(ranges []valuerange.Range) {
 	if open == nil {
 		return
 	}
-	s.cfg.Rows = func(f *os.File, after format.Place) (format.Rows, error) {
-		rows, err := open(f, after)
+	s.cfg.Rows = func(f *os.File, after format.Place, account *memory.Account) (format.Rows, error) {
+		rows, err := open(f, after, account)
 		if r, ok := rows.(valuerange.Restricter); ok && err == nil {
 			r.Restrict(ranges)
 		}

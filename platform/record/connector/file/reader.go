@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/zstd"
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
@@ -51,8 +51,8 @@ type reader struct {
 	name     string
 	file     handle // nil for standard input
 	packed   bool
-	unpacker *zstd.Decoder // nil: nothing to give back
-	pump     *pump         // of standard input
+	unpacker *zstdReader // nil for other files
+	pump     *pump       // of standard input
 	text     *textfile.Reader
 	builder  *batch.Builder
 	decoder  format.Decoder
@@ -137,7 +137,7 @@ func (r *reader) unpack() (io.Reader, error) {
 		return gzip.NewReader(in)
 	case bytes.Equal(head[:n], zstdMagic):
 		r.packed = true
-		z, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+		z, err := newZstdReader(in, r.cfg.Memory)
 		if err != nil {
 			return nil, err
 		}
@@ -146,9 +146,6 @@ func (r *reader) unpack() (io.Reader, error) {
 	}
 	return in, nil
 }
-
-// maxWindow bounds the memory of a decompressor: as much as zstd --ultra asks for.
-const maxWindow = 128 << 20
 
 var gzipMagic, zstdMagic = []byte{0x1f, 0x8b}, []byte{0x28, 0xb5, 0x2f, 0xfd}
 
@@ -290,7 +287,7 @@ func (r *reader) ending(err error) error {
 		return err
 	}
 	_, number := r.text.Position()
-	if failing := (*fs.PathError)(nil); r.packed && !errors.As(err, &failing) {
+	if failing := (*fs.PathError)(nil); r.packed && !errors.As(err, &failing) && !errors.As(err, new(*memory.LimitError)) {
 		err = fmt.Errorf("%w: %w", gzip.ErrHeader, err) // of whatever has packed it
 	}
 	return fmt.Errorf("read %s at line %d: %w", r.name, number+1, lasting(err))

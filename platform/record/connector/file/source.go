@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/textfile"
@@ -47,7 +48,7 @@ type SourceConfig struct {
 	// NewDecoder makes a decoder, by Text's options and what a file's beginning adds.
 	NewDecoder func(format.Options) (format.Decoder, error)
 	// Rows reads files that have their columns themselves, behind a place; nil: files are text.
-	Rows  func(*os.File, format.Place) (format.Rows, error)
+	Rows  func(*os.File, format.Place, *memory.Account) (format.Rows, error)
 	Stdin io.Reader // nil: the process's
 	Log   *slog.Logger
 	// Bucket has the files, and Path is a key, the beginning of keys that ends in a slash, or a
@@ -63,6 +64,8 @@ type SourceConfig struct {
 	Files connector.Files
 	// InOrder: names of new files sort behind those of all earlier ones.
 	InOrder bool
+	// Memory is the account from which decoders reserve their buffers. Nil means unlimited.
+	Memory *memory.Account
 }
 
 // Source reads files: each is a split, and each ends. A folder that is watched has lanes instead.

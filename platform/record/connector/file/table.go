@@ -12,10 +12,13 @@ import (
 	"strconv"
 
 	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/rowbuffer"
 	"github.com/weirstream/weir/platform/record/format"
+	formats "github.com/weirstream/weir/platform/record/format/all"
 )
 
 // tableReader reads a file that has its columns itself.
@@ -23,9 +26,27 @@ type tableReader struct {
 	name    string
 	file    *os.File
 	rows    format.Rows
+	memory  *memory.Account
 	builder *batch.Builder
 	broken  error // what ended the last fetch early
 	about   []frame.Column
+}
+
+// tableOpener returns a SourceConfig.Rows that reads the given columns of files in a format.
+func tableOpener(name string, columns *schema.Schema, options format.Options) func(*os.File, format.Place, *memory.Account) (format.Rows, error) {
+	return func(f *os.File, after format.Place, account *memory.Account) (format.Rows, error) {
+		sized, err := formats.OpenFile(f)
+		if err != nil {
+			return nil, err
+		}
+		t, err := formats.OpenTable(name, sized)
+		if err != nil {
+			return nil, err
+		}
+		o := options
+		o.Memory = account
+		return t.Rows(columns, o, after)
+	}
 }
 
 func (s *Source) openTable(ctx context.Context, name string, after connector.Position) (*tableReader, error) {
@@ -45,19 +66,19 @@ func (s *Source) openTable(ctx context.Context, name string, after connector.Pos
 	if err != nil {
 		return nil, err
 	}
-	r := &tableReader{name: name, file: f, builder: batch.NewBuilder(s.cfg.Schema)}
-	if r.rows, err = s.cfg.Rows(f, place); err == nil {
+	r := &tableReader{name: name, file: f, memory: decoderAccount(s.cfg.Memory), builder: batch.NewBuilder(s.cfg.Schema)}
+	if r.rows, err = s.cfg.Rows(f, place, r.memory); err == nil {
 		r.about, err = s.about(ctx, name)
 	}
 	if err != nil {
-		return nil, errors.Join(lastingTable(err), f.Close())
+		return nil, errors.Join(lastingTable(err), r.Close())
 	}
 	return r, nil
 }
 
 // lastingTable marks what is wrong with the file itself.
 func lastingTable(err error) error {
-	if failing := (*fs.PathError)(nil); errors.As(err, &failing) {
+	if failing := (*fs.PathError)(nil); errors.As(err, &failing) || errors.As(err, new(*memory.LimitError)) {
 		return lasting(err)
 	}
 	return fmt.Errorf("%w: %w", connector.ErrPermanent, err)
@@ -111,7 +132,10 @@ func (r *tableReader) Position() connector.Position {
 }
 
 // Close closes the file.
-func (r *tableReader) Close() error { return r.file.Close() }
+func (r *tableReader) Close() error {
+	r.memory.Close()
+	return r.file.Close()
+}
 
 // keep adds the rows of a batch to the open file. It is made of them when it is closed, so that it is whole wherever
 // they came from.

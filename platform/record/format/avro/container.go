@@ -3,18 +3,15 @@ package avro
 import (
 	"bufio"
 	"bytes"
-	"compress/bzip2"
 	stdbinary "encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"strings"
 
-	"github.com/klauspost/compress/flate"
-	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
 )
@@ -140,7 +137,7 @@ func (c *Container) Rows(columns *schema.Schema, o format.Options, after format.
 			return nil, err
 		}
 	}
-	r := &rows{Container: c, place: after}
+	r := &rows{Container: c, place: after, memory: o.Memory}
 	if r.plan, err = newPlan(c.typ, reader, columns, o.TimeUnit); err != nil {
 		return nil, err
 	}
@@ -161,6 +158,9 @@ type rows struct {
 	left  int64  // records of it
 	clear []byte // memory of what was compressed
 	zstd  *zstd.Decoder
+
+	memory                   *memory.Account
+	blockBuffer, clearBuffer memory.Buffer
 }
 
 // Place implements format.Rows.
@@ -243,6 +243,9 @@ func (r *rows) open() error {
 	case length > MaxBlockBytes:
 		return fmt.Errorf("the block at byte %d has %d MiB, but the limit is %d MiB", r.place.Block, length>>20, MaxBlockBytes>>20)
 	}
+	if err := r.blockBuffer.Grow(r.memory, length); err != nil {
+		return err
+	}
 	if int64(cap(r.block)) < length+syncBytes {
 		r.block = make([]byte, length+syncBytes)
 	}
@@ -254,6 +257,9 @@ func (r *rows) open() error {
 		return damaged
 	}
 	clear, err := r.unpack(r.block[:length])
+	if errors.As(err, new(*memory.LimitError)) {
+		return err
+	}
 	if err != nil {
 		return fmt.Errorf("%w: the block at byte %d: %w", errDamaged, r.place.Block, err)
 	}
@@ -273,46 +279,4 @@ func (r *rows) open() error {
 		return fmt.Errorf("%w: %w", errDamaged, r.failed)
 	}
 	return nil
-}
-
-var errLong = fmt.Errorf("the decompressed size exceeds %d MiB", MaxBlockBytes>>20)
-
-// unpack gives the records of a block. They lie in memory that the next block takes.
-func (r *rows) unpack(block []byte) (_ []byte, err error) {
-	switch r.codec {
-	case "snappy":
-		if len(block) < crc32.Size {
-			return nil, io.ErrUnexpectedEOF
-		}
-		packed, sum := block[:len(block)-crc32.Size], block[len(block)-crc32.Size:]
-		if n, err := s2.DecodedLen(packed); err != nil || n > MaxBlockBytes {
-			return nil, errors.Join(err, errLong)
-		}
-		if r.clear, err = s2.Decode(r.clear[:cap(r.clear)], packed); err == nil && crc32.ChecksumIEEE(r.clear) != stdbinary.BigEndian.Uint32(sum) {
-			err = errors.New("checksum mismatch")
-		}
-		return r.clear, err
-	case "zstandard":
-		if r.zstd == nil {
-			if r.zstd, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(MaxBlockBytes)); err != nil {
-				return nil, err
-			}
-		}
-		r.clear, err = r.zstd.DecodeAll(block, r.clear[:0])
-		return r.clear, err
-	case "deflate":
-		return r.inflate(flate.NewReader(bytes.NewReader(block)))
-	case "bzip2":
-		return r.inflate(bzip2.NewReader(bytes.NewReader(block)))
-	}
-	return block, nil
-}
-
-func (r *rows) inflate(in io.Reader) ([]byte, error) {
-	to := bytes.NewBuffer(r.clear[:0])
-	n, err := to.ReadFrom(io.LimitReader(in, MaxBlockBytes+1))
-	if r.clear = to.Bytes(); n > MaxBlockBytes {
-		err = errLong
-	}
-	return r.clear, err
 }

@@ -83,11 +83,19 @@ func (c pageCodec) readAll(dst []byte, r io.Reader) ([]byte, error) {
 	}
 }
 
-// readCodecs returns the option that selects the codecs for reading.
-var readCodecs = sync.OnceValue(func() pq.FileOption {
-	var codecs []compress.Codec
+// pageCodecs returns the codecs that all files share.
+var pageCodecs = sync.OnceValue(func() (codecs []compress.Codec) {
 	for _, id := range []pqformat.CompressionCodec{pqformat.Snappy, pqformat.Gzip, pqformat.Brotli, pqformat.Zstd, pqformat.Lz4, pqformat.Lz4Raw} {
 		codecs = append(codecs, newPageCodec(pq.LookupCompressionCodec(id), maxPageBytes))
 	}
-	return pq.FileCompressionCodecs(codecs...)
+	return codecs
 })
+
+// codecs returns the option that selects the codecs for reading a table.
+func (t *Table) codecs() pq.FileOption {
+	var codecs []compress.Codec
+	for _, c := range pageCodecs() {
+		codecs = append(codecs, reservingCodec{c, t})
+	}
+	return pq.FileCompressionCodecs(codecs...)
+}

@@ -5,13 +5,16 @@ import (
 	"io"
 
 	pq "github.com/parquet-go/parquet-go"
+
+	"github.com/weirstream/weir/platform/base/memory"
 )
 
 // leaf reads the values of one Parquet column.
 type leaf struct {
 	column int
 	pages  pq.Pages
-	page   pq.Page // values can refer to its memory
+	buffer memory.Buffer // of pages
+	page   pq.Page       // values can refer to its memory
 	from   pq.ValueReader
 	values []pq.Value
 	at, n  int // values[at:n] are still to come

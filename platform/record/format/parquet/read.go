@@ -10,6 +10,7 @@ import (
 
 	pq "github.com/parquet-go/parquet-go"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/typed"
@@ -22,7 +23,10 @@ const Magic = "PAR1"
 var errDamaged = errors.New("the file is corrupt or truncated")
 
 // Table is a Parquet file.
-type Table struct{ file *pq.File }
+type Table struct {
+	file   *pq.File
+	memory *memory.Account // of the last call of Rows
+}
 
 // guard makes an error of a panic: what is read comes from outside, and the library that
 // reads it is large.
@@ -34,7 +38,7 @@ func guard(err *error) {
 
 func damaged(p any) error {
 	err, ok := p.(error)
-	if disk := (*fs.PathError)(nil); errors.As(err, &disk) {
+	if disk := (*fs.PathError)(nil); errors.As(err, &disk) || errors.As(err, new(*memory.LimitError)) {
 		return err
 	}
 	if ok {
@@ -46,18 +50,20 @@ func damaged(p any) error {
 // ReadTable reads a file's footer, which contains its schema.
 func ReadTable(f format.Sized) (_ *Table, err error) {
 	defer guard(&err)
-	file, err := pq.OpenFile(f, f.Size(), pq.SkipPageIndex(true), pq.SkipBloomFilters(true), readCodecs())
+	t := &Table{}
+	t.file, err = pq.OpenFile(f, f.Size(), pq.SkipPageIndex(true), pq.SkipBloomFilters(true), t.codecs())
 	if err != nil {
 		return nil, fmt.Errorf("not a complete Parquet file: %w", err)
 	}
-	return &Table{file}, nil
+	return t, nil
 }
 
 // Rows implements format.Table.
 func (t *Table) Rows(columns *schema.Schema, o format.Options, after format.Place) (_ format.Rows, err error) {
 	defer guard(&err)
 	p := planner{file: t.file.Metadata(), unit: o.TimeUnit}
-	r := &rows{file: t.file, place: after}
+	t.memory = o.Memory
+	r := &rows{file: t.file, memory: o.Memory, place: after}
 	if r.parts, err = p.fields(t.file.Root(), columns.Fields, ""); err != nil {
 		return nil, err
 	}
@@ -80,6 +86,7 @@ const (
 // rows reads row groups one after the other.
 type rows struct {
 	file     *pq.File
+	memory   *memory.Account
 	parts    []node
 	leaves   []leaf
 	place    format.Place
@@ -187,7 +194,7 @@ func (r *rows) group() error {
 		chunks := g.ColumnChunks()
 		for i := range r.leaves {
 			l := &r.leaves[i]
-			l.at, l.n, l.ended, l.pages = 0, 0, false, chunks[l.column].Pages()
+			l.at, l.n, l.ended, l.pages = 0, 0, false, reservingPages{chunks[l.column].Pages(), r.memory, &l.buffer}
 			if err := l.pages.SeekToRow(r.place.Row); err != nil {
 				return err
 			}
