@@ -228,7 +228,7 @@ func Descriptors(op *jobgraph.Operator) ([]state.Descriptor, error) {
 		d := state.Descriptor{Name: s.Name, Form: state.Single, TTLMs: s.TTLMs}
 		switch s.Form {
 		case "hosted":
-			d.Form = state.Entries
+			d.Form, d.Paged = state.Entries, pagedKinds[op.Kind]
 		case jobgraph.InPanes:
 			d.Form, d.Width = state.InPanes, s.Width
 		}

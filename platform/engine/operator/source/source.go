@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
-	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/deadletter"
@@ -150,7 +149,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	answer := operator.NewWait(ctx.Meter, "waiting for a response")
 	answer.Begin()
 	defer answer.End()
-	if o.source, err = o.deps.Open(memory.NewContext(background, o.ctx.Memory), o.config.Connector, o.config.Options, rows); err != nil {
+	if o.source, err = o.deps.Open(background, o.config.Connector, o.config.Options, rows); err != nil {
 		return fmt.Errorf("open source: %w", err)
 	}
 	if s, ok := o.source.(valuerange.Restricter); ok && len(o.config.Ranges) > 0 {
