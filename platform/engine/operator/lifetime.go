@@ -3,12 +3,15 @@ package operator
 import (
 	"context"
 	"fmt"
+
+	"github.com/weirstream/weir/platform/base/memory"
 )
 
 // Life returns a context for an operator's external calls. It is canceled when the task stops, even
-// while the operator is blocked in such a call. The caller must call end in Close.
+// while the operator is blocked in such a call. It carries the operator's memory account.
+// The caller must call end in Close.
 func (c *Context) Life(parent context.Context) (life context.Context, end func()) {
-	life, cancel := context.WithCancel(parent)
+	life, cancel := context.WithCancel(memory.NewContext(parent, c.Memory))
 	watched := make(chan struct{})
 	go func() {
 		defer close(watched)
