@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/record/connector/jetstream"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
+
+// staleMappingTimeout limits the search for a leftover mapping, which a topic with one stream can do without.
+const staleMappingTimeout = 2 * time.Second
 
 // checkMapping rejects a new topic if an external NATS would lose or misroute the records of plain clients.
 func (s *Service) checkMapping(ctx context.Context, c *catalog.CreateTopic) error {
@@ -16,6 +20,11 @@ func (s *Service) checkMapping(ctx context.Context, c *catalog.CreateTopic) erro
 		return nil
 	}
 	t := jetstream.Topic{Namespace: c.Namespace, Name: c.Name, Partitions: c.Partitions, Streams: c.Streams}
+	if !t.Sharded() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, staleMappingTimeout)
+		defer cancel()
+	}
 	switch err := s.options.CheckMapping(ctx, t); {
 	case errors.Is(err, jetstream.ErrMapping):
 		return problem.Hint(problem.Refuse(catalog.ErrInvalid, "create topic %s: %w", c.Name, err), "%s", t.MappingHint())

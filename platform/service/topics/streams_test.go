@@ -155,8 +155,8 @@ func TestLifecycleOfATopicWithSeveralStreams(t *testing.T) {
 
 func TestAnExternalNATSRequiresTheMappingFirst(t *testing.T) {
 	s, server := embeddedService(t)
-	s.options.CheckMapping = func(ctx context.Context, topic jetstream.Topic) error {
-		return jetstream.CheckMapping(ctx, s.Conn(), topic)
+	s.options.CheckMapping = func(_ context.Context, topic jetstream.Topic) error {
+		return jetstream.CheckMapping(t.Context(), s.Conn(), topic)
 	}
 	request := &weirv1.CreateTopicRequest{Name: "t", Partitions: 4, Streams: 2}
 	_, err := s.Create(t.Context(), request)

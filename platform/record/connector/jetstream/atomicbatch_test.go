@@ -161,7 +161,7 @@ func TestSinkFallsBackToSingleMessages(t *testing.T) {
 		{name: "too many batches in flight", limits: server.JSLimitOpts{MaxBatchInflightPerStream: 1, MaxBatchTimeout: ledgersKept}, occupied: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			nc := natstest.Server(t, &server.Options{JetStreamLimits: c.limits})
+			nc := natstest.Connect(t, natstest.Server(t, &server.Options{JetStreamLimits: c.limits}))
 			topic := create(t, nc, Topic{Name: "t", Partitions: 1, Layout: Records})
 			if c.before {
 				disable(t, nc, topic)

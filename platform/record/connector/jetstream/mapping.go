@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nuid"
 )
 
 // Mapping routes the messages of plain clients to the partitions of a topic. A topic with one stream has it as the
@@ -57,16 +58,20 @@ func CheckMapping(ctx context.Context, nc *nats.Conn, t Topic) error {
 // MappingHint returns the fix for ErrMapping.
 func (t Topic) MappingHint() string {
 	if !t.Sharded() {
-		return fmt.Sprintf("remove the mapping of %q from every NATS server and reload them", t.Mapping().Source)
+		return fmt.Sprintf("remove the mapping of %q from every NATS server and restart them", t.Mapping().Source)
 	}
 	return fmt.Sprintf("add this to Weir's account on every NATS server and reload them: mappings { %s }", t.Mapping())
 }
+
+// tracePrefix starts the subjects that receive traces. NATS requires the permission to publish to them, which Weir's user
+// does not have for inboxes.
+const tracePrefix = "_weir.trace."
 
 // traceMapping returns the subject to which the server maps another, or an empty string.
 func traceMapping(ctx context.Context, nc *nats.Conn, subject string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
-	sub, err := nc.SubscribeSync(nats.NewInbox())
+	sub, err := nc.SubscribeSync(tracePrefix + nuid.Next())
 	if err != nil {
 		return "", err
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/embednats"
 	"github.com/weirstream/weir/platform/store/embednats/natstest"
 )
 
@@ -176,6 +177,28 @@ func TestCheckMapping(t *testing.T) {
 		}
 		return err
 	})
+}
+
+func TestCheckMappingNeedsOnlyTheRequiredPermissions(t *testing.T) {
+	allowed := &server.Permissions{Publish: &server.SubjectPermission{}, Subscribe: &server.SubjectPermission{}}
+	for _, p := range embednats.RequiredPermissions {
+		to := allowed.Publish
+		if p.Subscribe {
+			to = allowed.Subscribe
+		}
+		to.Allow = append(to.Allow, p.Pattern)
+	}
+	topic := Topic{Name: "t", Partitions: 4, Streams: 2}
+	s := natstest.Server(t, &server.Options{Users: []*server.User{{Username: "weir", Permissions: allowed}}, NoAuthUser: "weir"})
+	nc := natstest.Connect(t, s)
+	nc.SetErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
+	if err := CheckMapping(t.Context(), nc, topic); !errors.Is(err, ErrMapping) {
+		t.Errorf("without a mapping: got %v, want %v", err, ErrMapping)
+	}
+	addMapping(t, []*server.Server{s}, topic.Mapping())
+	if err := CheckMapping(t.Context(), nc, topic); err != nil {
+		t.Errorf("with the mapping: %v", err)
+	}
 }
 
 // spread returns an error unless each of three servers leads one stream with about a third of the topic's bytes.

@@ -19,11 +19,11 @@ import (
 // readyWait is for how long a cluster may take to agree on who leads.
 const readyWait = 30 * time.Second
 
-// Server starts a single server with JetStream and the given options, and connects to it.
-func Server(t testing.TB, o *server.Options) *nats.Conn {
+// Server starts a single server with JetStream and the given options.
+func Server(t testing.TB, o *server.Options) *server.Server {
 	t.Helper()
 	o.DontListen = true
-	return Connect(t, start(t, o))
+	return start(t, o)
 }
 
 // Cluster starts three servers that replicate streams, and connects to one.
