@@ -78,9 +78,9 @@ func (p *process) expect(ctx context.Context, declarations, query, want string) 
 
 // sequence declares a table whose column n counts from first to last, at a rate per second. A rate of 0 is unlimited.
 func sequence(name string, first, last, rate int64) string {
-	return fmt.Sprintf(`CREATE TABLE %s (n BIGINT, ts AS TO_TIMESTAMP_LTZ(n, 3), WATERMARK FOR ts AS ts) WITH ('connector' = 'datagen',
+	return fmt.Sprintf(`CREATE TABLE %s (n BIGINT, ts AS TO_TIMESTAMP_LTZ(n, 3)%s) WITH ('connector' = 'datagen',
   'rows-per-second' = '%d', 'fields.n.kind' = 'sequence', 'fields.n.start' = '%d', 'fields.n.end' = '%d');
-`, name, rate, first, last)
+`, name, watermark, rate, first, last)
 }
 
 // padded returns an expression for a string of a given size that is unique for each value of an integer expression.
@@ -93,4 +93,7 @@ func padded(integer string, size int64) string {
 	return fmt.Sprintf("RPAD(CONCAT(%s), %d, '-')", strings.Join(parts, ", "), size)
 }
 
-const streaming = "SET 'execution.runtime-mode' = 'streaming';\n"
+const (
+	streaming = "SET 'execution.runtime-mode' = 'streaming';\n"
+	watermark = ", WATERMARK FOR ts AS ts"
+)
