@@ -19,6 +19,8 @@ import (
 var (
 	// tuningFields do not define the result.
 	tuningFields = []string{"ttl", "ttl_ms", "per", "options", "cache_rows", "cache_ms", "quick", "forward_unchanged"}
+	// codeFields can change the result without invalidating state.
+	codeFields = []string{"module", "system_prompt", "model_parameters"}
 	// columnFields contain names of input columns.
 	columnFields = []string{"column", "filter", "default", "time", "times", "closes", "key", "right_key"}
 	// resultFields contain names of output columns, which are identified by their position in the field.
@@ -169,7 +171,7 @@ func (s *scope) canonical(field string, value any) any {
 		out := map[string]any{}
 		for name, item := range v {
 			switch {
-			case slices.Contains(tuningFields, name), name == "module" && s.purpose == OfState:
+			case slices.Contains(tuningFields, name), slices.Contains(codeFields, name) && s.purpose == OfState:
 			case name == "type", name == "value" && v["op"] == string(expr.OpConstant):
 				out[name] = item
 			case name == "name" && v["op"] == string(expr.OpColumn):

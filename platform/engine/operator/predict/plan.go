@@ -36,7 +36,7 @@ type Config struct {
 	As           string `json:"as"`
 	SystemPrompt string `json:"system_prompt,omitempty"`
 	// Parameters are the fields of each request's body, apart from the input.
-	Parameters map[string]json.RawMessage `json:"parameters"`
+	Parameters map[string]json.RawMessage `json:"model_parameters"`
 	// Endpoint is stored as "options", because lineage ignores that field: a new key or limit keeps the state.
 	Endpoint endpoint.Config `json:"options"`
 }

@@ -42,14 +42,15 @@ type awaiter struct {
 	arrived  chan struct{} // signaled along with Context.Wake
 	stop     func()
 
-	queues  map[string]*keyQueue // by canonical key
-	ready   []*keyQueue          // queues whose next cause has not started
-	changed map[string]*keyQueue // since the last barrier
-	layouts []*layout            // of the inputs, followed by those of restored rows
-	holds   watermarkHolds
-	input   element.Watermark // merged
-	output  element.Watermark
-	run     handlerRun
+	queues   map[string]*keyQueue // by canonical key
+	ready    []*keyQueue          // queues whose next cause has not started
+	answered []*keyQueue          // queues whose suspended handler has all of its responses
+	changed  map[string]*keyQueue // since the last barrier
+	layouts  []*layout            // of the inputs, followed by those of restored rows
+	holds    watermarkHolds
+	input    element.Watermark // merged
+	output   element.Watermark
+	run      handlerRun
 
 	backlog                 async.Backlog
 	suspended, maxSuspended int
@@ -141,22 +142,43 @@ func (a *awaiter) resume() error {
 		q := c.queue
 		c.step.Response = encodeResponse(c.response)
 		a.resize(q, q.Running, len(c.step.Response))
-		if q.outstanding--; q.outstanding > 0 {
-			continue
-		}
-		a.suspended--
-		if err := a.handle(q); err != nil {
-			return err
+		if q.outstanding--; q.outstanding == 0 {
+			a.answered = append(a.answered, q)
 		}
 	}
 	return a.advance()
 }
 
-// advance starts the handlers that can start, and then updates the backpressure and the output watermark.
+// callsPerTurn bounds the handlers that run before the task can attend to barriers and input again.
+const callsPerTurn = 32
+
+// runnable returns the list whose first queue runs next, or nil.
+func (a *awaiter) runnable() *[]*keyQueue {
+	switch {
+	case len(a.answered) > 0:
+		return &a.answered
+	case len(a.ready) > 0 && a.suspended < a.maxSuspended && a.o.ctx.Clock() >= a.startAfter:
+		return &a.ready
+	}
+	return nil
+}
+
+// advance runs some of the handlers that can run, and then updates the backpressure and the output watermark.
 func (a *awaiter) advance() error {
-	for len(a.ready) > 0 && a.suspended < a.maxSuspended && a.o.ctx.Clock() >= a.startAfter {
-		q := a.ready[0]
-		a.ready[0], a.ready = nil, a.ready[1:]
+	for calls := 0; ; calls++ {
+		list := a.runnable()
+		if list == nil {
+			break
+		}
+		if calls == callsPerTurn {
+			a.wake()
+			break
+		}
+		if list == &a.answered {
+			a.suspended--
+		}
+		q := (*list)[0]
+		(*list)[0], *list = nil, (*list)[1:]
 		if err := a.handle(q); err != nil {
 			return err
 		}

@@ -1,7 +1,10 @@
 package deploy
 
 import (
+	"bytes"
+
 	"github.com/weirstream/weir/platform/engine/operator/registry"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -11,11 +14,24 @@ func (p *planned) takeover() string {
 	if p.old == nil || p.savepoint != nil || p.old.Job.State != catalog.JobRunning || p.graph == p.old.Current.Graph {
 		return ""
 	}
-	if why := jobgraph.Unlike(p.oldGraph, p.Graph, registry.HotSwap()); why != "" {
+	if why := p.restartReason(); why != "" {
 		if isGenerated(p.Graph) { // the reason would name operators that the user has not written
 			why = "the change affects more than filters, expressions and function code"
 		}
 		return "tasks restart briefly: " + why
 	}
 	return "hot swap: tasks keep running and switch at a barrier"
+}
+
+// restartReason returns why running tasks cannot switch to the plan at a barrier, or an empty string if they can.
+func (p *planned) restartReason() string {
+	if why := jobgraph.Unlike(p.oldGraph, p.Graph, registry.HotSwap()); why != "" {
+		return why
+	}
+	for _, o := range p.Graph.Operators() {
+		if _, old, ok := p.oldGraph.Operator(o.ID); ok && udf.Awaits(o) && !bytes.Equal(old.Config, o.Config) {
+			return "function " + o.ID + " awaits endpoints"
+		}
+	}
+	return ""
 }

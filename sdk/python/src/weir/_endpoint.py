@@ -9,12 +9,14 @@ from __future__ import annotations
 import dataclasses
 import json as _json
 from collections.abc import Awaitable, Callable, Generator, Mapping
+from json.encoder import encode_basestring_ascii as _quote
 from typing import Any, TypedDict, Unpack
 
 from . import _host
 
 _SUSPEND = object()
 _abandoning = False
+_decoder = _json.JSONDecoder()  # json.loads and json.dumps add a considerable cost per call
 
 
 @dataclasses.dataclass(slots=True)
@@ -39,7 +41,7 @@ class EndpointResponse:
     def json(self) -> Any:
         """The body, decoded as JSON."""
         try:
-            return _json.loads(self.body)
+            return _decoder.decode(self.body.decode())
         except ValueError as e:
             raise ValueError(f"the response with status {self.status} is not JSON: {e}") from None
 
@@ -79,7 +81,7 @@ class Pending:
         while self._encoded is None:
             yield _SUSPEND
         line, _, body = self._encoded.partition(b"\n")
-        head = _json.loads(line)
+        head = _decoder.raw_decode(line.decode())[0]
         response = EndpointResponse(head["status"], body, head["headers"])
         if head["error"]:
             raise EndpointError(head["error"], response)
@@ -106,13 +108,14 @@ class Endpoint:
         if "json" in options:
             if body:
                 raise TypeError("a request cannot have both json and body")
-            body = _json.dumps(options["json"], separators=(",", ":"), allow_nan=False, default=_plain)
+            body = _encoder.encode(options["json"])
             headers.setdefault("content-type", "application/json")
         if params := options.get("params"):
             from urllib.parse import urlencode
 
             path += ("&" if "?" in path else "?") + urlencode(params, doseq=True)
-        head = _json.dumps({"endpoint": self.name, "method": method.upper(), "path": path, "headers": headers})
+        fields = ",".join([f"{_quote(name)}:{_quote(value)}" for name, value in headers.items()])
+        head = f'{{"endpoint":{_quote(self.name)},"method":{_quote(method.upper())},"path":{_quote(path)},"headers":{{{fields}}}}}'
         return Pending(_host.current.request(head.encode() + b"\n" + (body.encode() if isinstance(body, str) else body)))
 
     def get(self, path: str = "", **options: Unpack[Options]) -> Pending:
@@ -145,6 +148,9 @@ def _plain(value: Any) -> Any:
     if type(value).__name__ == "Decimal":
         return str(value)
     raise TypeError(f"a {type(value).__name__} cannot be converted to JSON")
+
+
+_encoder = _json.JSONEncoder(separators=(",", ":"), allow_nan=False, default=_plain)
 
 
 def _advance(steps: Generator[Any, None, Any]) -> tuple[bool, Any]:
