@@ -130,10 +130,14 @@ func (t *Task) runInputs(ctx context.Context) error {
 	fired, began, last := start, start, start
 	paced := t.cycle == nil && t.gate == nil // those hold one channel back until another one has brought something
 	for {
+		// Triggers come first. If they competed with an operator that is always awake, they would pile up.
+		for len(t.control) > 0 {
+			if err := t.onTrigger(<-t.control); err != nil {
+				return err
+			}
+		}
 		var err error
-		select { // commands and failures are heard also while there is always work
-		case b := <-t.control:
-			err = t.onTrigger(b)
+		select { // wake-ups and failures are handled even if there is always input
 		case <-t.wake:
 			err = t.onWake()
 		case l := <-t.looks:
