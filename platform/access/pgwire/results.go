@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/access/pgwire/dialect"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/service/query"
 )
 
@@ -38,17 +39,9 @@ func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
 		c.reader.watch()
 		go func() { // ends with ctx, which stop ends
 			defer close(a.portions)
-			a.failure = c.server.options.Queries.Run(query.WithTables(ctx, m.catalog), &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}, func(r *weirv1.RunQueryResponse) error {
-				slow := time.NewTimer(slowLimit)
-				defer slow.Stop()
-				select {
-				case a.portions <- r:
-					return nil
-				case <-slow.C:
-					return errSlow
-				case <-ctx.Done():
-					return context.Cause(ctx)
-				}
+			a.failure = panics.Catch(func() error {
+				request := &weirv1.RunQueryRequest{Namespace: c.namespace, Sql: m.sql}
+				return c.server.options.Queries.Run(query.WithTables(ctx, m.catalog), request, func(r *weirv1.RunQueryResponse) error { return a.enqueue(ctx, r) })
 			})
 		}()
 	}
@@ -69,6 +62,20 @@ func (c *session) ask(m *meaning, formats []int16) (*answer, error) {
 	c.told(first)
 	a.rows = first.GetRows()
 	return a, nil
+}
+
+// enqueue passes a part of the result to the session, and waits while the client is slow.
+func (a *answer) enqueue(ctx context.Context, r *weirv1.RunQueryResponse) error {
+	slow := time.NewTimer(slowLimit)
+	defer slow.Stop()
+	select {
+	case a.portions <- r:
+		return nil
+	case <-slow.C:
+		return errSlow
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 // described gives columns the names and types that the client sees.

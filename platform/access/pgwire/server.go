@@ -17,6 +17,7 @@ import (
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
 	"github.com/weirstream/weir/platform/base/auth"
 	"github.com/weirstream/weir/platform/base/backoff"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/service/query"
 )
 
@@ -121,6 +122,11 @@ func (s *Server) accept() {
 
 func (s *Server) handle(conn net.Conn) {
 	defer func() { _ = conn.Close() }() // the client is gone if it fails
+	defer func() {
+		if value := recover(); value != nil {
+			s.options.Log.Error("closed a client connection after an internal error", "remote", conn.RemoteAddr().String(), "error", panics.New(value))
+		}
+	}()
 	stop := context.AfterFunc(s.ctx, func() { _ = conn.Close() })
 	defer stop()
 	_ = conn.SetDeadline(time.Now().Add(startLimit)) // reading fails if this does

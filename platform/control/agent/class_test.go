@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/abi/key"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator/native"
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/engine/operator/udf"
-	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -30,13 +30,13 @@ func TestAFailureHasTheClassOfWhoCanMendIt(t *testing.T) {
 		{&snapshot.DamageError{}, catalog.ErrorUser},
 		{connector.ErrInDoubt, catalog.ErrorUser},
 		{connector.ErrPermanent, catalog.ErrorUser},
-		{&runtime.PanicError{Value: "index out of range"}, catalog.ErrorBug},
+		{&panics.Error{Value: "index out of range"}, catalog.ErrorBug},
 		{blob.ErrFull, catalog.ErrorRetryable},
 		{context.DeadlineExceeded, catalog.ErrorRetryable},
 		{context.Canceled, catalog.ErrorRetryable},
 		{errors.New("connection refused"), catalog.ErrorRetryable},
 		// The user's comes first: closing after it may well fail too.
-		{errors.Join(&native.RowError{}, &runtime.PanicError{}), catalog.ErrorUser},
+		{errors.Join(&native.RowError{}, &panics.Error{}), catalog.ErrorUser},
 	} {
 		wrapped := fmt.Errorf("operator x: %w", c.err)
 		if got := classOf(wrapped); got != c.want {

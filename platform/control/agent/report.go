@@ -10,8 +10,8 @@ import (
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/control/cluster"
-	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/worker"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/blob"
@@ -161,7 +161,7 @@ func classOf(err error) catalog.ErrorClass {
 	var user userFault
 	var lost *connector.DataLost
 	var damage *snapshot.DamageError
-	var bug *runtime.PanicError
+	var bug *panics.Error
 	switch {
 	case errors.As(err, &user) && user.UserFault(), errors.As(err, &lost), errors.As(err, &damage),
 		errors.Is(err, key.ErrTooLong), errors.Is(err, connector.ErrInDoubt), errors.Is(err, connector.ErrPermanent):

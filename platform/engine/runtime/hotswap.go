@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"runtime/debug"
 
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -65,7 +65,7 @@ func (t *Task) Renew(stage *jobgraph.Stage, trial bool) error {
 func (t *Task) heir(n *node, to *jobgraph.Operator, trial bool) (next operator.Successor, err error) {
 	defer func() {
 		if r := recover(); r != nil { // as in a task: it must not take others down
-			err = &PanicError{Value: r, Stack: debug.Stack()}
+			err = panics.New(r)
 		}
 	}()
 	op, err := t.services.NewOperator(to.Kind)

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/stopwatch"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime/barrier"
@@ -225,7 +225,7 @@ func (t *Task) run(ctx context.Context) (err error) {
 		case *expr.SizeError:
 			err = r
 		default:
-			err = fmt.Errorf("task %s: %w", t.id, &PanicError{Value: r, Stack: debug.Stack()})
+			err = fmt.Errorf("task %s: %w", t.id, panics.New(r))
 		}
 	}()
 	if err := t.prepare(ctx); err != nil {
@@ -243,11 +243,3 @@ func (t *Task) run(ctx context.Context) (err error) {
 	}
 	return t.runInputs(ctx)
 }
-
-// PanicError is a bug that a task ran into.
-type PanicError struct {
-	Value any
-	Stack []byte
-}
-
-func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v\n%s", e.Value, e.Stack) }

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/runtime"
 	"github.com/weirstream/weir/platform/engine/runtime/runtimetest"
@@ -201,7 +202,7 @@ func TestAPanicOfAnOperatorIsAnErrorWithItsStack(t *testing.T) {
 	bubble(t, w, runtimetest.Pass, nil, func(t *testing.T, run *workertest.Run) {
 		synctest.Wait()
 		f := run.Heard().Failures
-		var bug *runtime.PanicError
+		var bug *panics.Error
 		if len(f) != 1 || !errors.As(f[0].Err, &bug) || bug.Value != "what a bug" || !strings.Contains(string(bug.Stack), "runtimetest") {
 			t.Fatalf("failures are %v", f)
 		}

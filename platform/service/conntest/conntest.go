@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/abi/schema"
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/join/lookupjoin"
 	"github.com/weirstream/weir/platform/engine/operator/sink"
@@ -132,7 +133,7 @@ func placeOf(spec connector.Spec, options json.RawMessage) string {
 func (t *trial) run(ctx context.Context, hide func(string) string) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	err := t.try(ctx)
+	err := panics.Catch(func() error { return t.try(ctx) })
 	if err == nil {
 		return
 	}

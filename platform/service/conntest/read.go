@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/record/format/json"
@@ -132,6 +133,11 @@ func readSplit(ctx context.Context, src connector.Source, split connector.Split,
 			return false
 		}
 	}
+	defer func() {
+		if value := recover(); value != nil {
+			send(brought{err: panics.New(value)})
+		}
+	}()
 	r, err := src.Open(ctx, split, nil)
 	if err != nil {
 		send(brought{err: err})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/view"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -56,7 +57,9 @@ func pushed(ctx context.Context, read func(ctx context.Context, give func(connec
 	r := &pushedReader{stop: stop, fetches: make(chan connector.Fetch)}
 	r.reading.Go(func() {
 		defer close(r.fetches)
-		r.failure = read(ctx, func(f connector.Fetch) error { return r.give(ctx, f) })
+		r.failure = panics.Catch(func() error {
+			return read(ctx, func(f connector.Fetch) error { return r.give(ctx, f) })
+		})
 	})
 	return r
 }

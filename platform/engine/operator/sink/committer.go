@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/platform/base/backoff"
 	"github.com/weirstream/weir/platform/base/failpoint"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/store/snapshot"
@@ -212,7 +213,7 @@ func (c *committer) run(ctx context.Context) {
 	defer close(c.done)
 	for {
 		for e := c.oldest(); e != nil; e = c.oldest() {
-			if err := c.publish(ctx, e); err != nil {
+			if err := panics.Catch(func() error { return c.publish(ctx, e) }); err != nil {
 				if ctx.Err() == nil {
 					c.ctx.Fail(err)
 				}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/trace"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/engine/operator/deadletter"
@@ -243,7 +244,10 @@ func (o *Operator) openReaders(ctx context.Context) error {
 		places <- struct{}{}
 		opening.Go(func() {
 			defer func() { <-places }()
-			readers[i], errs[i] = o.source.Open(ctx, connector.Split{ID: s.id}, s.Position)
+			errs[i] = panics.Catch(func() (err error) {
+				readers[i], err = o.source.Open(ctx, connector.Split{ID: s.id}, s.Position)
+				return err
+			})
 		})
 	}
 	opening.Wait()

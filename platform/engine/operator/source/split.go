@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
@@ -140,7 +141,11 @@ func (s *split) start(ctx context.Context, r connector.Reader, wake func()) {
 func (s *split) read(ctx context.Context, wake func()) {
 	defer close(s.done)
 	for s.awaitRoom(ctx) {
-		fetch, err := s.reader.Next(ctx)
+		var fetch connector.Fetch
+		err := panics.Catch(func() (err error) { // decoders run here
+			fetch, err = s.reader.Next(ctx)
+			return err
+		})
 		if ctx.Err() != nil {
 			if fetch.Batch != nil {
 				fetch.Batch.Release()

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/base/problem"
 	"github.com/weirstream/weir/platform/engine/operator/registry"
 	"github.com/weirstream/weir/platform/plan/pipelinespec"
@@ -195,7 +196,7 @@ func together(do ...func() error) error {
 	errs := make([]error, len(do))
 	var all sync.WaitGroup
 	for i, f := range do {
-		all.Go(func() { errs[i] = f() })
+		all.Go(func() { errs[i] = panics.Catch(f) })
 	}
 	all.Wait()
 	return cmp.Or(errs...)
