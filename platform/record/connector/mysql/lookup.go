@@ -6,6 +6,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -133,8 +134,17 @@ func (l *asked) find(ctx context.Context, keys *batch.Batch, some []int32, give 
 	}
 }
 
-// Refusal is nil: a key that is no value of its column is NULL.
-func (l *asked) Refusal(error) error { return nil }
+// Refusal returns err if a key contains a character that its column's character set lacks. Other invalid keys are sent
+// as NULL. If the statement is pure ASCII, the same errors come from the table's definition and must not be ignored.
+func (l *asked) Refusal(err error) error {
+	switch numberOf(err) {
+	case illegalCollationMix, impossibleConversion, unconvertibleString:
+		if utf8.RuneCount(l.sql) < len(l.sql) {
+			return err
+		}
+	}
+	return nil
+}
 
 // Close ends the connection.
 func (l *asked) Close() {

@@ -67,6 +67,9 @@ const (
 	needsPrivilege         = 1227
 	statementsNotLogged    = 1665
 	outOfRange             = 1690
+	illegalCollationMix    = 1267
+	impossibleConversion   = 3988
+	unconvertibleString    = 3854
 	syntaxError            = 1064
 	deadlock               = 1213
 	duplicateEntry         = 1062

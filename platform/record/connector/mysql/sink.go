@@ -153,7 +153,7 @@ var refusals = map[uint16]bool{
 	1369: true,             // CHECK OPTION of a view
 	1526: true,             // no partition for the value
 	1643: true, 1644: true, // SIGNAL in a trigger, with any SQLSTATE
-	1367: true, 3854: true, 3988: true, // a value that cannot be converted
+	1367: true, unconvertibleString: true, impossibleConversion: true, illegalCollationMix: true, // a value that cannot be converted
 	1390: true, 1411: true, 1525: true, 1292: true, 1264: true, 1406: true, 1416: true,
 }
 

@@ -186,10 +186,10 @@ func (s *statements) removal(b *batch.Batch, rows []int32) (rest []int32) {
 				s.sql = append(s.sql, " AND "...)
 			}
 			s.sql = append(append(s.sql, s.names[j]...), " = "...)
-			start := len(s.sql)
-			s.sql = s.columns[at].key(s.sql, &b.Columns[at], int(row))
+			key := s.columns[at].key(nil, &b.Columns[at], int(row))
+			s.sql = s.columns[at].column.appendStored(s.sql, key)
 			if exact := s.exact[j]; exact != "" {
-				s.sql = fmt.Appendf(s.sql, " AND "+exact+" = "+exact, s.names[j], string(s.sql[start:]))
+				s.sql = fmt.Appendf(s.sql, " AND "+exact+" = "+exact, s.names[j], key)
 			}
 		}
 		s.sql = append(s.sql, ')')

@@ -16,12 +16,12 @@ import (
 
 // encoder writes values as literals of SQL.
 type encoder struct {
-	class class              // of the table's column
-	json  *json.ValueEncoder // nil: the value has no parts
+	column *column
+	json   *json.ValueEncoder // nil: the value has no parts
 }
 
 func newEncoder(t *schema.Type, c *column) *encoder {
-	e := &encoder{class: c.class}
+	e := &encoder{column: c}
 	if t.Kind.Nested() {
 		e.json = json.NewValueEncoder(t)
 	}
@@ -77,8 +77,11 @@ func (e *encoder) key(dst []byte, c *frame.Column, row int) []byte {
 	if c.Null(row) {
 		return append(dst, null...)
 	}
-	switch e.class {
+	switch e.column.class {
 	case numbers, truths, floats:
+		if kind == schema.Float32 && e.column.class == floats {
+			return appendFloat(dst, scalar.AppendText(nil, c, row))
+		}
 		if kind == schema.Utf8 || kind == schema.Float32 || kind == schema.Float64 {
 			return number(dst, scalar.AppendText(nil, c, row))
 		}
@@ -105,7 +108,7 @@ func number(dst, text []byte) []byte {
 // time tells whether a text is one of the column's kind.
 func (e *encoder) time(text []byte) bool {
 	var p scalar.Problem
-	switch e.class {
+	switch e.column.class {
 	case dates:
 		_, p = scalar.ParseDate(text)
 	case clocks:

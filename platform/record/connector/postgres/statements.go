@@ -35,7 +35,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 	}
 	s := &statements{link: l}
 	var names, arrays, values, set []string
-	loose := map[string]bool{}
+	columns := map[string]*column{}
 	insists := ""
 	for i := range rows.Fields {
 		f := &rows.Fields[i]
@@ -54,7 +54,8 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
 		// Without the length of its column, a text that is too long is refused, not cut.
 		values = append(values, fmt.Sprintf("r.c%d::%s", i+1, c.kind.name))
-		if loose[f.Name] = c.looseEquality; c.looseEquality || !slices.Contains(key, f.Name) {
+		columns[f.Name] = c
+		if c.looseEquality || !slices.Contains(key, f.Name) {
 			set = append(set, quote(f.Name)+" = EXCLUDED."+quote(f.Name))
 		}
 	}
@@ -85,16 +86,25 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		}
 		s.key = append(s.key, at)
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
-		same = append(same, fmt.Sprintf("t.%s = r.c%d%s", quote(name), i+1, strings.TrimPrefix(values[at], fmt.Sprintf("r.c%d", at+1))))
+		same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", quote(name), i+1, columns[name].keyType()))
 		// If a key changes only its case, the delete of the old spelling can arrive from another task after the upsert
 		// of the new one. The upsert therefore stores the spelling, and a delete matches it exactly.
-		if loose[name] {
+		if columns[name].looseEquality {
 			same = append(same, fmt.Sprintf(`t.%s::text COLLATE "C" = r.c%d`, quote(name), i+1))
 		}
 	}
 	s.byKey = fmt.Sprintf("unnest(%s) AS r(%s) WHERE %s", strings.Join(arrays, ", "), numbered(len(key)), strings.Join(same, " AND "))
 	s.remove = "DELETE FROM " + t.name + " AS t USING " + s.byKey
 	return s, nil
+}
+
+// keyType returns the type that converts a key to the value that the column stores. Numbers and times are rounded to the
+// column's precision. Strings are not truncated to its length, because the result could be another row's key.
+func (c *column) keyType() string {
+	if strings.IndexByte("NDT", c.kind.category) >= 0 {
+		return c.declared
+	}
+	return c.kind.name
 }
 
 // numbered gives names to so many arrays.

@@ -96,6 +96,8 @@ type column struct {
 	needed  bool // it has no default and takes no NULL
 	made    bool // the database makes its values
 	ordered bool // by the database, unless somebody insists
+	// declared is the type with its length or precision, such as numeric(6,1).
+	declared string
 	// anyScale is set for a numeric without a declared scale, whose values may have any number of decimal places.
 	anyScale bool
 	// looseEquality is set if different strings can be equal, as in citext or with a nondeterministic collation.
@@ -152,13 +154,13 @@ func (s *Server) describe(ctx context.Context, c *pgconn.PgConn, name Name) (*ta
 	t.rows, _ = strconv.ParseInt(string(rows[0][5]), 10, 64)
 	rows, err = query(ctx, c, "SELECT a.attname, a.attnum, a.attnotnull AND NOT a.atthasdef AND a.attidentity = '', a.attgenerated <> '', a.attidentity = 'a', "+
 		"'numeric'::regtype IN (b.oid, e.oid) AND a.atttypmod < 0 AND t.typtypmod < 0, "+
-		"b.typname = 'citext' OR EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic), GREATEST(a.atttypmod, t.typtypmod), a.attndims, "+kindFields+
+		"b.typname = 'citext' OR EXISTS (SELECT FROM pg_collation WHERE oid = a.attcollation AND NOT collisdeterministic), GREATEST(a.atttypmod, t.typtypmod), a.attndims, format_type(a.atttypid, a.atttypmod), "+kindFields+
 		" FROM pg_attribute AS a JOIN pg_type AS t ON t.oid = a.atttypid "+kindJoins+" WHERE a.attrelid = $1::int8::oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum", t.oid)
 	if err != nil {
 		return nil, s.explain(err)
 	}
 	for _, v := range rows {
-		t.columns = append(t.columns, column{name: string(v[0]), number: int(number(v[1])), needed: v[2][0] == 't', made: v[3][0] == 't', ordered: v[4][0] == 't', anyScale: isTrue(v[5]), looseEquality: isTrue(v[6]), kind: kindOf(v[9:])})
+		t.columns = append(t.columns, column{name: string(v[0]), number: int(number(v[1])), needed: v[2][0] == 't', made: v[3][0] == 't', ordered: v[4][0] == 't', anyScale: isTrue(v[5]), looseEquality: isTrue(v[6]), declared: string(v[9]), kind: kindOf(v[10:])})
 		added := &t.columns[len(t.columns)-1]
 		added.modifier, _ = strconv.Atoi(string(v[7]))
 		added.dimensions = int(number(v[8]))

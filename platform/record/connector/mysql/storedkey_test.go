@@ -1,0 +1,51 @@
+package mysql
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
+)
+
+func TestADeleteFindsAKeyThatTheColumnRoundedOrPadded(t *testing.T) {
+	s := mysqltest.Shared(t)
+	for _, c := range []struct{ column, declared, deleted, kept string }{
+		{"float", "float32", "1.1", "1.2"},
+		{"float", "float64", "1.1", "1.2"},
+		{"decimal(6,1)", "decimal(6,2)", "1.05", "1.04"},
+		{"int", "decimal(6,2)", "2.50", "2.49"},
+		{"datetime", "datetime", `"2024-01-01 00:00:01.623"`, `"2024-01-01 00:00:00"`},
+		{"timestamp(2)", "timestamp", `"2024-01-01T00:00:01.129Z"`, `"2024-01-01T00:00:01.11Z"`},
+		{"time", "time", `"10:00:01.623"`, `"10:00:00"`},
+		{"binary(4)", "binary", `"YQ=="`, `"Yg=="`},
+	} {
+		t.Run(c.column+" "+c.declared, func(t *testing.T) {
+			name := s.Table(t, "k "+c.column+" PRIMARY KEY, v int")
+			columns := schema.MustParse("k:" + c.declared + ",v:int32")
+			sink := sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, Key: []string{"k"}})
+			databasetest.InsertTwoAndDeleteOne(t, sink, columns, c.deleted, c.kept)
+			databasetest.Same(t, s.Rows(t, "SELECT v FROM "+name), []string{"2"})
+		})
+	}
+}
+
+func TestKeysThatAColumnCannotStoreMatchNoRow(t *testing.T) {
+	s := mysqltest.Shared(t)
+	for _, charset := range []string{"utf8mb3", "latin1"} {
+		name := s.Table(t, "s varchar(9) CHARACTER SET "+charset+" PRIMARY KEY, f float")
+		s.Exec(t, "INSERT INTO "+name+" VALUES ('a', 0.1), ('?', 0.1), ('é', 0.1)")
+		columns := schema.MustParse("s:utf8,f:float32")
+		lookup := NewLookup(ScanConfig{Server: server(t), Table: Name(name), Schema: schema.MustParse("s:utf8"), Key: []string{"s", "f"}})
+		rows, _, err := lookup.Find(t.Context(), databasetest.Made(t, columns, `{"s":"a","f":0.1}`, `{"s":"😀","f":0.1}`, `{"s":"é","f":0.1}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		lookup.Close()
+		databasetest.Same(t, databasetest.Lines(rows), []string{`{"s":"a"}`, `{"s":"é"}`})
+
+		sink := sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, Key: []string{"s"}})
+		databasetest.Put(t, sink, 1, databasetest.Made(t, columns, `-{"s":"😀","f":0.1}`, `-{"s":"a","f":0.1}`))
+		databasetest.Same(t, databasetest.Sorted(s.Rows(t, "SELECT s FROM "+name)), []string{"?", "é"})
+	}
+}

@@ -1,0 +1,28 @@
+package postgres
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
+)
+
+func TestADeleteFindsAKeyThatTheColumnRounded(t *testing.T) {
+	s := postgrestest.Shared(t)
+	for _, c := range []struct{ column, declared, deleted, kept string }{
+		{"real", "float64", "1.1", "1.2"},
+		{"numeric(6,1)", "decimal(6,2)", "1.05", "1.04"},
+		{"timestamp(0)", "datetime", `"2024-01-01 00:00:01.623"`, `"2024-01-01 00:00:01"`},
+		{"timestamptz(2)", "timestamp", `"2024-01-01T00:00:01.129Z"`, `"2024-01-01T00:00:01.12Z"`},
+		{"time(0)", "time", `"10:00:01.623"`, `"10:00:01"`},
+	} {
+		t.Run(c.column, func(t *testing.T) {
+			name := s.Table(t, "k "+c.column+" PRIMARY KEY, v int")
+			columns := schema.MustParse("k:" + c.declared + ",v:int32")
+			sink := sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, Key: []string{"k"}})
+			databasetest.InsertTwoAndDeleteOne(t, sink, columns, c.deleted, c.kept)
+			databasetest.Same(t, s.Rows(t, "SELECT v FROM "+name), []string{"2"})
+		})
+	}
+}
