@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/base/panics"
 	"github.com/weirstream/weir/platform/engine/operator"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/element"
@@ -100,7 +101,11 @@ func (o *Operator) InTransaction() bool { return o.log != nil && o.log.progress.
 func (l *sharedLog) read(ctx context.Context, wake func()) {
 	defer close(l.done)
 	for {
-		f, err := l.reader.Next(ctx)
+		var f connector.LogFetch
+		err := panics.Catch(func() (err error) {
+			f, err = l.reader.Next(ctx)
+			return err
+		})
 		last := err != nil || slices.ContainsFunc(f.Tables, func(t connector.TableFetch) bool { return t.Hold != connector.BeforeHold })
 		if ctx.Err() != nil {
 			f.Release()
