@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file weir/v1/topic.proto.
  */
 export const file_weir_v1_topic: GenFile = /*@__PURE__*/
-  fileDesc("ChN3ZWlyL3YxL3RvcGljLnByb3RvEgd3ZWlyLnYxIuYBCgVUb3BpYxIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRISCgpwYXJ0aXRpb25zGAMgASgNEh8KBmxheW91dBgEIAEoDjIPLndlaXIudjEuTGF5b3V0Eg4KBnN0cmVhbRgFIAEoCRITCgtpbmNhcm5hdGlvbhgGIAEoBBIrCgdjcmVhdGVkGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBISCgptYXhfYWdlX21zGAggASgEEhEKCW1heF9ieXRlcxgJIAEoBBIOCgZzeXN0ZW0YCiABKAkiSwoNUGFydGl0aW9uSW5mbxIRCglwYXJ0aXRpb24YASABKA0SEAoIbWVzc2FnZXMYAiABKAQSFQoNbGFzdF9zZXF1ZW5jZRgDIAEoBCKjAQoSQ3JlYXRlVG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhIKCnBhcnRpdGlvbnMYAyABKA0SHwoGbGF5b3V0GAQgASgOMg8ud2Vpci52MS5MYXlvdXQSEgoKbWF4X2FnZV9tcxgFIAEoBBIRCgltYXhfYnl0ZXMYBiABKAQSEAoIcmVwbGljYXMYByABKA0iNAoTQ3JlYXRlVG9waWNSZXNwb25zZRIdCgV0b3BpYxgBIAEoCzIOLndlaXIudjEuVG9waWMigwEKElVwZGF0ZVRvcGljUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRIXCgptYXhfYWdlX21zGAMgASgESACIAQESFgoJbWF4X2J5dGVzGAQgASgESAGIAQFCDQoLX21heF9hZ2VfbXNCDAoKX21heF9ieXRlcyI0ChNVcGRhdGVUb3BpY1Jlc3BvbnNlEh0KBXRvcGljGAEgASgLMg4ud2Vpci52MS5Ub3BpYyIyCg9HZXRUb3BpY1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAki/QEKEEdldFRvcGljUmVzcG9uc2USHQoFdG9waWMYASABKAsyDi53ZWlyLnYxLlRvcGljEhAKCG1lc3NhZ2VzGAIgASgEEg0KBWJ5dGVzGAMgASgEEhYKDmZpcnN0X3NlcXVlbmNlGAQgASgEEhUKDWxhc3Rfc2VxdWVuY2UYBSABKAQSKgoKcGFydGl0aW9ucxgGIAMoCzIWLndlaXIudjEuUGFydGl0aW9uSW5mbxIPCgdyZWFkX2J5GAcgAygJEhIKCndyaXR0ZW5fYnkYCCADKAkSFwoPcHVibGlzaF9leGFtcGxlGAkgASgJEhAKCHJlcGxpY2FzGAogASgNIiYKEUxpc3RUb3BpY3NSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCSI0ChJMaXN0VG9waWNzUmVzcG9uc2USHgoGdG9waWNzGAEgAygLMg4ud2Vpci52MS5Ub3BpYyI1ChJEZWxldGVUb3BpY1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEgwKBG5hbWUYAiABKAkiFQoTRGVsZXRlVG9waWNSZXNwb25zZSKJAgoGUmVjb3JkEhAKA2tleRgBIAEoDEgAiAEBEhIKBXZhbHVlGAIgASgMSAGIAQESKAoEdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoHaGVhZGVycxgEIAMoCzIcLndlaXIudjEuUmVjb3JkLkhlYWRlcnNFbnRyeRIRCglwYXJ0aXRpb24YBSABKA0SEAoIc2VxdWVuY2UYBiABKAQSCwoDcm93GAcgASgNEgwKBGpzb24YCCABKAkaLgoMSGVhZGVyc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoDDoCOAFCBgoEX2tleUIICgZfdmFsdWUiVAoOUHVibGlzaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBXRvcGljGAIgASgJEiAKB3JlY29yZHMYAyADKAsyDy53ZWlyLnYxLlJlY29yZCIiCg9QdWJsaXNoUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBCIoCgVGcmFtZRIRCglwYXJ0aXRpb24YASABKA0SDAoEZGF0YRgCIAEoDCJYChRQdWJsaXNoRnJhbWVzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDQoFdG9waWMYAiABKAkSHgoGZnJhbWVzGAMgAygLMg4ud2Vpci52MS5GcmFtZSIoChVQdWJsaXNoRnJhbWVzUmVzcG9uc2USDwoHcmVjb3JkcxgBIAEoBCKhAQoLUmVhZFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBXRvcGljGAIgASgJEg8KBXN0YXJ0GAMgASgISAASDQoDZW5kGAQgASgISAASEgoIc2VxdWVuY2UYBSABKARIABIRCgl1bnRpbF9lbmQYBiABKAgSDQoFbGltaXQYByABKAQSEgoKcGFydGl0aW9ucxgIIAMoDUIGCgRmcm9tIjAKDFJlYWRSZXNwb25zZRIgCgdyZWNvcmRzGAEgAygLMg8ud2Vpci52MS5SZWNvcmQi1QEKDVNlYXJjaFJlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBXRvcGljGAIgASgJEg4KBmJlZm9yZRgDIAEoBBISCgpiZWZvcmVfcm93GAQgASgNEi8KC2JlZm9yZV90aW1lGAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBISCgpwYXJ0aXRpb25zGAYgAygNEhAKA2tleRgHIAEoDEgAiAEBEhAKCGNvbnRhaW5zGAggASgJEg0KBWxpbWl0GAkgASgNQgYKBF9rZXkikwEKDlNlYXJjaFJlc3BvbnNlEiAKB3JlY29yZHMYASADKAsyDy53ZWlyLnYxLlJlY29yZBIOCgZiZWZvcmUYAiABKAQSEgoKYmVmb3JlX3JvdxgDIAEoDRIOCgZsb29rZWQYBCABKAQSKwoHYmFja190bxgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAqRwoGTGF5b3V0EhYKEkxBWU9VVF9VTlNQRUNJRklFRBAAEhEKDUxBWU9VVF9GUkFNRVMQARISCg5MQVlPVVRfUkVDT1JEUxACMoMFCgxUb3BpY1NlcnZpY2USSAoLQ3JlYXRlVG9waWMSGy53ZWlyLnYxLkNyZWF0ZVRvcGljUmVxdWVzdBocLndlaXIudjEuQ3JlYXRlVG9waWNSZXNwb25zZRJECghHZXRUb3BpYxIYLndlaXIudjEuR2V0VG9waWNSZXF1ZXN0Ghkud2Vpci52MS5HZXRUb3BpY1Jlc3BvbnNlIgOQAgESSgoKTGlzdFRvcGljcxIaLndlaXIudjEuTGlzdFRvcGljc1JlcXVlc3QaGy53ZWlyLnYxLkxpc3RUb3BpY3NSZXNwb25zZSIDkAIBEkgKC1VwZGF0ZVRvcGljEhsud2Vpci52MS5VcGRhdGVUb3BpY1JlcXVlc3QaHC53ZWlyLnYxLlVwZGF0ZVRvcGljUmVzcG9uc2USSAoLRGVsZXRlVG9waWMSGy53ZWlyLnYxLkRlbGV0ZVRvcGljUmVxdWVzdBocLndlaXIudjEuRGVsZXRlVG9waWNSZXNwb25zZRI8CgdQdWJsaXNoEhcud2Vpci52MS5QdWJsaXNoUmVxdWVzdBoYLndlaXIudjEuUHVibGlzaFJlc3BvbnNlEk4KDVB1Ymxpc2hGcmFtZXMSHS53ZWlyLnYxLlB1Ymxpc2hGcmFtZXNSZXF1ZXN0Gh4ud2Vpci52MS5QdWJsaXNoRnJhbWVzUmVzcG9uc2USNQoEUmVhZBIULndlaXIudjEuUmVhZFJlcXVlc3QaFS53ZWlyLnYxLlJlYWRSZXNwb25zZTABEj4KBlNlYXJjaBIWLndlaXIudjEuU2VhcmNoUmVxdWVzdBoXLndlaXIudjEuU2VhcmNoUmVzcG9uc2UiA5ACAUI4WjZnaXRodWIuY29tL3dlaXJzdHJlYW0vd2Vpci9wbGF0Zm9ybS9hcGkvd2Vpci92MTt3ZWlydjFiBnByb3RvMw", [file_google_protobuf_timestamp]);
+  fileDesc("ChN3ZWlyL3YxL3RvcGljLnByb3RvEgd3ZWlyLnYxIvcBCgVUb3BpYxIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCRISCgpwYXJ0aXRpb25zGAMgASgNEh8KBmxheW91dBgEIAEoDjIPLndlaXIudjEuTGF5b3V0Eg4KBnN0cmVhbRgFIAEoCRITCgtpbmNhcm5hdGlvbhgGIAEoBBIrCgdjcmVhdGVkGAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBISCgptYXhfYWdlX21zGAggASgEEhEKCW1heF9ieXRlcxgJIAEoBBIOCgZzeXN0ZW0YCiABKAkSDwoHc3RyZWFtcxgLIAEoDSJLCg1QYXJ0aXRpb25JbmZvEhEKCXBhcnRpdGlvbhgBIAEoDRIQCghtZXNzYWdlcxgCIAEoBBIVCg1sYXN0X3NlcXVlbmNlGAMgASgEInoKClN0cmVhbUluZm8SDAoEbmFtZRgBIAEoCRIOCgZsZWFkZXIYAiABKAkSEAoIbWVzc2FnZXMYAyABKAQSDQoFYnl0ZXMYBCABKAQSFgoOZmlyc3Rfc2VxdWVuY2UYBSABKAQSFQoNbGFzdF9zZXF1ZW5jZRgGIAEoBCK0AQoSQ3JlYXRlVG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhIKCnBhcnRpdGlvbnMYAyABKA0SHwoGbGF5b3V0GAQgASgOMg8ud2Vpci52MS5MYXlvdXQSEgoKbWF4X2FnZV9tcxgFIAEoBBIRCgltYXhfYnl0ZXMYBiABKAQSEAoIcmVwbGljYXMYByABKA0SDwoHc3RyZWFtcxgIIAEoDSI0ChNDcmVhdGVUb3BpY1Jlc3BvbnNlEh0KBXRvcGljGAEgASgLMg4ud2Vpci52MS5Ub3BpYyKDAQoSVXBkYXRlVG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJEhcKCm1heF9hZ2VfbXMYAyABKARIAIgBARIWCgltYXhfYnl0ZXMYBCABKARIAYgBAUINCgtfbWF4X2FnZV9tc0IMCgpfbWF4X2J5dGVzIjQKE1VwZGF0ZVRvcGljUmVzcG9uc2USHQoFdG9waWMYASABKAsyDi53ZWlyLnYxLlRvcGljIjIKD0dldFRvcGljUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkSDAoEbmFtZRgCIAEoCSLWAgoQR2V0VG9waWNSZXNwb25zZRIdCgV0b3BpYxgBIAEoCzIOLndlaXIudjEuVG9waWMSEAoIbWVzc2FnZXMYAiABKAQSDQoFYnl0ZXMYAyABKAQSFgoOZmlyc3Rfc2VxdWVuY2UYBCABKAQSFQoNbGFzdF9zZXF1ZW5jZRgFIAEoBBIqCgpwYXJ0aXRpb25zGAYgAygLMhYud2Vpci52MS5QYXJ0aXRpb25JbmZvEg8KB3JlYWRfYnkYByADKAkSEgoKd3JpdHRlbl9ieRgIIAMoCRIXCg9wdWJsaXNoX2V4YW1wbGUYCSABKAkSEAoIcmVwbGljYXMYCiABKA0SGAoQY29uc3VtZV9leGFtcGxlcxgLIAMoCRIkCgdzdHJlYW1zGAwgAygLMhMud2Vpci52MS5TdHJlYW1JbmZvEhcKD3N1YmplY3RfbWFwcGluZxgNIAEoCSImChFMaXN0VG9waWNzUmVxdWVzdBIRCgluYW1lc3BhY2UYASABKAkiNAoSTGlzdFRvcGljc1Jlc3BvbnNlEh4KBnRvcGljcxgBIAMoCzIOLndlaXIudjEuVG9waWMiNQoSRGVsZXRlVG9waWNSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRIMCgRuYW1lGAIgASgJIhUKE0RlbGV0ZVRvcGljUmVzcG9uc2UiiQIKBlJlY29yZBIQCgNrZXkYASABKAxIAIgBARISCgV2YWx1ZRgCIAEoDEgBiAEBEigKBHRpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KB2hlYWRlcnMYBCADKAsyHC53ZWlyLnYxLlJlY29yZC5IZWFkZXJzRW50cnkSEQoJcGFydGl0aW9uGAUgASgNEhAKCHNlcXVlbmNlGAYgASgEEgsKA3JvdxgHIAEoDRIMCgRqc29uGAggASgJGi4KDEhlYWRlcnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAw6AjgBQgYKBF9rZXlCCAoGX3ZhbHVlIlQKDlB1Ymxpc2hSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgV0b3BpYxgCIAEoCRIgCgdyZWNvcmRzGAMgAygLMg8ud2Vpci52MS5SZWNvcmQiIgoPUHVibGlzaFJlc3BvbnNlEg8KB3JlY29yZHMYASABKAQiKAoFRnJhbWUSEQoJcGFydGl0aW9uGAEgASgNEgwKBGRhdGEYAiABKAwiWAoUUHVibGlzaEZyYW1lc1JlcXVlc3QSEQoJbmFtZXNwYWNlGAEgASgJEg0KBXRvcGljGAIgASgJEh4KBmZyYW1lcxgDIAMoCzIOLndlaXIudjEuRnJhbWUiKAoVUHVibGlzaEZyYW1lc1Jlc3BvbnNlEg8KB3JlY29yZHMYASABKAQioQEKC1JlYWRSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgV0b3BpYxgCIAEoCRIPCgVzdGFydBgDIAEoCEgAEg0KA2VuZBgEIAEoCEgAEhIKCHNlcXVlbmNlGAUgASgESAASEQoJdW50aWxfZW5kGAYgASgIEg0KBWxpbWl0GAcgASgEEhIKCnBhcnRpdGlvbnMYCCADKA1CBgoEZnJvbSIwCgxSZWFkUmVzcG9uc2USIAoHcmVjb3JkcxgBIAMoCzIPLndlaXIudjEuUmVjb3JkItUBCg1TZWFyY2hSZXF1ZXN0EhEKCW5hbWVzcGFjZRgBIAEoCRINCgV0b3BpYxgCIAEoCRIOCgZiZWZvcmUYAyABKAQSEgoKYmVmb3JlX3JvdxgEIAEoDRIvCgtiZWZvcmVfdGltZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoKcGFydGl0aW9ucxgGIAMoDRIQCgNrZXkYByABKAxIAIgBARIQCghjb250YWlucxgIIAEoCRINCgVsaW1pdBgJIAEoDUIGCgRfa2V5IpMBCg5TZWFyY2hSZXNwb25zZRIgCgdyZWNvcmRzGAEgAygLMg8ud2Vpci52MS5SZWNvcmQSDgoGYmVmb3JlGAIgASgEEhIKCmJlZm9yZV9yb3cYAyABKA0SDgoGbG9va2VkGAQgASgEEisKB2JhY2tfdG8YBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wKkcKBkxheW91dBIWChJMQVlPVVRfVU5TUEVDSUZJRUQQABIRCg1MQVlPVVRfRlJBTUVTEAESEgoOTEFZT1VUX1JFQ09SRFMQAjKDBQoMVG9waWNTZXJ2aWNlEkgKC0NyZWF0ZVRvcGljEhsud2Vpci52MS5DcmVhdGVUb3BpY1JlcXVlc3QaHC53ZWlyLnYxLkNyZWF0ZVRvcGljUmVzcG9uc2USRAoIR2V0VG9waWMSGC53ZWlyLnYxLkdldFRvcGljUmVxdWVzdBoZLndlaXIudjEuR2V0VG9waWNSZXNwb25zZSIDkAIBEkoKCkxpc3RUb3BpY3MSGi53ZWlyLnYxLkxpc3RUb3BpY3NSZXF1ZXN0Ghsud2Vpci52MS5MaXN0VG9waWNzUmVzcG9uc2UiA5ACARJICgtVcGRhdGVUb3BpYxIbLndlaXIudjEuVXBkYXRlVG9waWNSZXF1ZXN0Ghwud2Vpci52MS5VcGRhdGVUb3BpY1Jlc3BvbnNlEkgKC0RlbGV0ZVRvcGljEhsud2Vpci52MS5EZWxldGVUb3BpY1JlcXVlc3QaHC53ZWlyLnYxLkRlbGV0ZVRvcGljUmVzcG9uc2USPAoHUHVibGlzaBIXLndlaXIudjEuUHVibGlzaFJlcXVlc3QaGC53ZWlyLnYxLlB1Ymxpc2hSZXNwb25zZRJOCg1QdWJsaXNoRnJhbWVzEh0ud2Vpci52MS5QdWJsaXNoRnJhbWVzUmVxdWVzdBoeLndlaXIudjEuUHVibGlzaEZyYW1lc1Jlc3BvbnNlEjUKBFJlYWQSFC53ZWlyLnYxLlJlYWRSZXF1ZXN0GhUud2Vpci52MS5SZWFkUmVzcG9uc2UwARI+CgZTZWFyY2gSFi53ZWlyLnYxLlNlYXJjaFJlcXVlc3QaFy53ZWlyLnYxLlNlYXJjaFJlc3BvbnNlIgOQAgFCOFo2Z2l0aHViLmNvbS93ZWlyc3RyZWFtL3dlaXIvcGxhdGZvcm0vYXBpL3dlaXIvdjE7d2VpcnYxYgZwcm90bzM", [file_google_protobuf_timestamp]);
 
 /**
  * @generated from message weir.v1.Topic
@@ -39,7 +39,7 @@ export type Topic = Message<"weir.v1.Topic"> & {
   layout: Layout;
 
   /**
-   * The JetStream stream that stores the topic.
+   * The JetStream stream that stores the topic. With several streams, their names are this one followed by +0, +1, ...
    *
    * @generated from field: string stream = 5;
    */
@@ -75,6 +75,13 @@ export type Topic = Message<"weir.v1.Topic"> & {
    * @generated from field: string system = 10;
    */
   system: string;
+
+  /**
+   * The number of streams. Partition p is stored in stream p mod streams.
+   *
+   * @generated from field: uint32 streams = 11;
+   */
+  streams: number;
 };
 
 /**
@@ -110,6 +117,50 @@ export type PartitionInfo = Message<"weir.v1.PartitionInfo"> & {
  */
 export const PartitionInfoSchema: GenMessage<PartitionInfo> = /*@__PURE__*/
   messageDesc(file_weir_v1_topic, 1);
+
+/**
+ * @generated from message weir.v1.StreamInfo
+ */
+export type StreamInfo = Message<"weir.v1.StreamInfo"> & {
+  /**
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The NATS server that leads the stream; empty if NATS is not clustered.
+   *
+   * @generated from field: string leader = 2;
+   */
+  leader: string;
+
+  /**
+   * @generated from field: uint64 messages = 3;
+   */
+  messages: bigint;
+
+  /**
+   * @generated from field: uint64 bytes = 4;
+   */
+  bytes: bigint;
+
+  /**
+   * @generated from field: uint64 first_sequence = 5;
+   */
+  firstSequence: bigint;
+
+  /**
+   * @generated from field: uint64 last_sequence = 6;
+   */
+  lastSequence: bigint;
+};
+
+/**
+ * Describes the message weir.v1.StreamInfo.
+ * Use `create(StreamInfoSchema)` to create a new message.
+ */
+export const StreamInfoSchema: GenMessage<StreamInfo> = /*@__PURE__*/
+  messageDesc(file_weir_v1_topic, 2);
 
 /**
  * @generated from message weir.v1.CreateTopicRequest
@@ -153,6 +204,14 @@ export type CreateTopicRequest = Message<"weir.v1.CreateTopicRequest"> & {
    * @generated from field: uint32 replicas = 7;
    */
   replicas: number;
+
+  /**
+   * The number of JetStream streams that share the partitions, from 1 to 32; defaults to 1. With an external NATS,
+   * more than one stream requires a subject mapping.
+   *
+   * @generated from field: uint32 streams = 8;
+   */
+  streams: number;
 };
 
 /**
@@ -160,7 +219,7 @@ export type CreateTopicRequest = Message<"weir.v1.CreateTopicRequest"> & {
  * Use `create(CreateTopicRequestSchema)` to create a new message.
  */
 export const CreateTopicRequestSchema: GenMessage<CreateTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 2);
+  messageDesc(file_weir_v1_topic, 3);
 
 /**
  * @generated from message weir.v1.CreateTopicResponse
@@ -177,7 +236,7 @@ export type CreateTopicResponse = Message<"weir.v1.CreateTopicResponse"> & {
  * Use `create(CreateTopicResponseSchema)` to create a new message.
  */
 export const CreateTopicResponseSchema: GenMessage<CreateTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 3);
+  messageDesc(file_weir_v1_topic, 4);
 
 /**
  * @generated from message weir.v1.UpdateTopicRequest
@@ -213,7 +272,7 @@ export type UpdateTopicRequest = Message<"weir.v1.UpdateTopicRequest"> & {
  * Use `create(UpdateTopicRequestSchema)` to create a new message.
  */
 export const UpdateTopicRequestSchema: GenMessage<UpdateTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 4);
+  messageDesc(file_weir_v1_topic, 5);
 
 /**
  * @generated from message weir.v1.UpdateTopicResponse
@@ -230,7 +289,7 @@ export type UpdateTopicResponse = Message<"weir.v1.UpdateTopicResponse"> & {
  * Use `create(UpdateTopicResponseSchema)` to create a new message.
  */
 export const UpdateTopicResponseSchema: GenMessage<UpdateTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 5);
+  messageDesc(file_weir_v1_topic, 6);
 
 /**
  * @generated from message weir.v1.GetTopicRequest
@@ -252,7 +311,7 @@ export type GetTopicRequest = Message<"weir.v1.GetTopicRequest"> & {
  * Use `create(GetTopicRequestSchema)` to create a new message.
  */
 export const GetTopicRequestSchema: GenMessage<GetTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 6);
+  messageDesc(file_weir_v1_topic, 7);
 
 /**
  * @generated from message weir.v1.GetTopicResponse
@@ -274,6 +333,8 @@ export type GetTopicResponse = Message<"weir.v1.GetTopicResponse"> & {
   bytes: bigint;
 
   /**
+   * Both are 0 if the topic has several streams, because each stream has its own sequence numbers.
+   *
    * @generated from field: uint64 first_sequence = 4;
    */
   firstSequence: bigint;
@@ -313,6 +374,25 @@ export type GetTopicResponse = Message<"weir.v1.GetTopicResponse"> & {
    * @generated from field: uint32 replicas = 10;
    */
   replicas: number;
+
+  /**
+   * Working `nats sub` commands, one per stream; empty if NATS clients cannot connect directly or the layout is frames.
+   *
+   * @generated from field: repeated string consume_examples = 11;
+   */
+  consumeExamples: string[];
+
+  /**
+   * @generated from field: repeated weir.v1.StreamInfo streams = 12;
+   */
+  streams: StreamInfo[];
+
+  /**
+   * The NATS subject mapping that a topic with several streams requires.
+   *
+   * @generated from field: string subject_mapping = 13;
+   */
+  subjectMapping: string;
 };
 
 /**
@@ -320,7 +400,7 @@ export type GetTopicResponse = Message<"weir.v1.GetTopicResponse"> & {
  * Use `create(GetTopicResponseSchema)` to create a new message.
  */
 export const GetTopicResponseSchema: GenMessage<GetTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 7);
+  messageDesc(file_weir_v1_topic, 8);
 
 /**
  * @generated from message weir.v1.ListTopicsRequest
@@ -337,7 +417,7 @@ export type ListTopicsRequest = Message<"weir.v1.ListTopicsRequest"> & {
  * Use `create(ListTopicsRequestSchema)` to create a new message.
  */
 export const ListTopicsRequestSchema: GenMessage<ListTopicsRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 8);
+  messageDesc(file_weir_v1_topic, 9);
 
 /**
  * @generated from message weir.v1.ListTopicsResponse
@@ -354,7 +434,7 @@ export type ListTopicsResponse = Message<"weir.v1.ListTopicsResponse"> & {
  * Use `create(ListTopicsResponseSchema)` to create a new message.
  */
 export const ListTopicsResponseSchema: GenMessage<ListTopicsResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 9);
+  messageDesc(file_weir_v1_topic, 10);
 
 /**
  * @generated from message weir.v1.DeleteTopicRequest
@@ -376,7 +456,7 @@ export type DeleteTopicRequest = Message<"weir.v1.DeleteTopicRequest"> & {
  * Use `create(DeleteTopicRequestSchema)` to create a new message.
  */
 export const DeleteTopicRequestSchema: GenMessage<DeleteTopicRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 10);
+  messageDesc(file_weir_v1_topic, 11);
 
 /**
  * @generated from message weir.v1.DeleteTopicResponse
@@ -389,7 +469,7 @@ export type DeleteTopicResponse = Message<"weir.v1.DeleteTopicResponse"> & {
  * Use `create(DeleteTopicResponseSchema)` to create a new message.
  */
 export const DeleteTopicResponseSchema: GenMessage<DeleteTopicResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 11);
+  messageDesc(file_weir_v1_topic, 12);
 
 /**
  * @generated from message weir.v1.Record
@@ -447,7 +527,7 @@ export type Record = Message<"weir.v1.Record"> & {
  * Use `create(RecordSchema)` to create a new message.
  */
 export const RecordSchema: GenMessage<Record> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 12);
+  messageDesc(file_weir_v1_topic, 13);
 
 /**
  * @generated from message weir.v1.PublishRequest
@@ -476,7 +556,7 @@ export type PublishRequest = Message<"weir.v1.PublishRequest"> & {
  * Use `create(PublishRequestSchema)` to create a new message.
  */
 export const PublishRequestSchema: GenMessage<PublishRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 13);
+  messageDesc(file_weir_v1_topic, 14);
 
 /**
  * @generated from message weir.v1.PublishResponse
@@ -493,7 +573,7 @@ export type PublishResponse = Message<"weir.v1.PublishResponse"> & {
  * Use `create(PublishResponseSchema)` to create a new message.
  */
 export const PublishResponseSchema: GenMessage<PublishResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 14);
+  messageDesc(file_weir_v1_topic, 15);
 
 /**
  * @generated from message weir.v1.Frame
@@ -517,7 +597,7 @@ export type Frame = Message<"weir.v1.Frame"> & {
  * Use `create(FrameSchema)` to create a new message.
  */
 export const FrameSchema: GenMessage<Frame> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 15);
+  messageDesc(file_weir_v1_topic, 16);
 
 /**
  * @generated from message weir.v1.PublishFramesRequest
@@ -544,7 +624,7 @@ export type PublishFramesRequest = Message<"weir.v1.PublishFramesRequest"> & {
  * Use `create(PublishFramesRequestSchema)` to create a new message.
  */
 export const PublishFramesRequestSchema: GenMessage<PublishFramesRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 16);
+  messageDesc(file_weir_v1_topic, 17);
 
 /**
  * @generated from message weir.v1.PublishFramesResponse
@@ -561,7 +641,7 @@ export type PublishFramesResponse = Message<"weir.v1.PublishFramesResponse"> & {
  * Use `create(PublishFramesResponseSchema)` to create a new message.
  */
 export const PublishFramesResponseSchema: GenMessage<PublishFramesResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 17);
+  messageDesc(file_weir_v1_topic, 18);
 
 /**
  * @generated from message weir.v1.ReadRequest
@@ -594,7 +674,7 @@ export type ReadRequest = Message<"weir.v1.ReadRequest"> & {
     case: "end";
   } | {
     /**
-     * A sequence number in the stream.
+     * A sequence number in the stream. Not supported if the topic has several streams.
      *
      * @generated from field: uint64 sequence = 5;
      */
@@ -629,7 +709,7 @@ export type ReadRequest = Message<"weir.v1.ReadRequest"> & {
  * Use `create(ReadRequestSchema)` to create a new message.
  */
 export const ReadRequestSchema: GenMessage<ReadRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 18);
+  messageDesc(file_weir_v1_topic, 19);
 
 /**
  * @generated from message weir.v1.ReadResponse
@@ -646,7 +726,7 @@ export type ReadResponse = Message<"weir.v1.ReadResponse"> & {
  * Use `create(ReadResponseSchema)` to create a new message.
  */
 export const ReadResponseSchema: GenMessage<ReadResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 19);
+  messageDesc(file_weir_v1_topic, 20);
 
 /**
  * @generated from message weir.v1.SearchRequest
@@ -717,14 +797,14 @@ export type SearchRequest = Message<"weir.v1.SearchRequest"> & {
  * Use `create(SearchRequestSchema)` to create a new message.
  */
 export const SearchRequestSchema: GenMessage<SearchRequest> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 20);
+  messageDesc(file_weir_v1_topic, 21);
 
 /**
  * @generated from message weir.v1.SearchResponse
  */
 export type SearchResponse = Message<"weir.v1.SearchResponse"> & {
   /**
-   * Newest first.
+   * Newest first. A topic with several streams is searched one stream after another.
    *
    * @generated from field: repeated weir.v1.Record records = 1;
    */
@@ -762,7 +842,7 @@ export type SearchResponse = Message<"weir.v1.SearchResponse"> & {
  * Use `create(SearchResponseSchema)` to create a new message.
  */
 export const SearchResponseSchema: GenMessage<SearchResponse> = /*@__PURE__*/
-  messageDesc(file_weir_v1_topic, 21);
+  messageDesc(file_weir_v1_topic, 22);
 
 /**
  * @generated from enum weir.v1.Layout
