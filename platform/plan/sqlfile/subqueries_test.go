@@ -69,6 +69,12 @@ func TestSubqueriesAndGuards(t *testing.T) {
 	}
 }
 
+func TestRollupOfWindowColumnsHasOneTotal(t *testing.T) {
+	requireRows(t, inBatchMode+`WITH t (ts) AS (VALUES (TIMESTAMP '2000-01-01 00:00:00'), (TIMESTAMP '2000-01-01 05:00:00'))
+		SELECT GROUPING(window_start) AS g, COUNT(*) AS n FROM TABLE(TUMBLE(TABLE t, DESCRIPTOR(ts), INTERVAL '1' HOUR))
+		GROUP BY ROLLUP ((window_start, window_end))`, []string{"0, 1", "0, 1", "1, 2"})
+}
+
 func TestGuardedScalarSubqueryFailsOnlyWhereItIsUsed(t *testing.T) {
 	got, err := run(t, `SET 'execution.runtime-mode' = 'batch';
 		WITH a (k) AS (VALUES (1), (2), (3)), b (id, k) AS (VALUES (1, 1), (2, 1), (3, 2), (4, 3), (5, 3))

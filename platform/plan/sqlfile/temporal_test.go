@@ -171,6 +171,7 @@ func TestWhichConditionsBecomeTemporalFilters(t *testing.T) {
 		{view + "SELECT COUNT(*) FILTER (WHERE HOUR(NOW()) < 12) AS n FROM sales", false, "this form of condition is not supported"},
 		{view + "SELECT city, COUNT(*) FILTER (WHERE sold_at > NOW()) AS n FROM sales GROUP BY city", true, ""},
 		{view + "SELECT SUM(CASE WHEN sold_at > NOW() THEN 1 ELSE 0 END) AS n FROM sales", true, ""},
+		{view + "SELECT LAST_VALUE(city) AS c, COUNT(*) FILTER (WHERE sold_at > NOW()) AS n FROM sales", false, "this form of condition is not supported"},
 		{view + "SELECT city, MAX(NOW()) AS updated FROM sales GROUP BY city", false, ""},
 		{view + "SELECT COUNT(*) AS n" + recent + " GROUP BY TUMBLE(sold_at, INTERVAL '1' MINUTE)", false, "not a time attribute"},
 	} {

@@ -299,7 +299,7 @@ func (g *groups) build(*Relation) *Relation {
 	for _, k := range g.keys {
 		ids = append(ids, k.column.ID)
 	}
-	if w := in.Window; w != nil && slices.Contains(ids, w.Start) && slices.Contains(ids, w.End) {
+	if w := in.Window; w != nil && g.alwaysGroupsBy(w.Start) && g.alwaysGroupsBy(w.End) {
 		g.compute(in.Find(w.Time).node())
 		if !slices.Contains(ids, w.Time) {
 			ids = append(ids, w.Time)

@@ -120,6 +120,13 @@ func (g *groups) includeInAllSets(keys []int) {
 	}
 }
 
+// alwaysGroupsBy reports whether a column is a key of every grouping set. Plan version 1 accepts a key of any set.
+func (g *groups) alwaysGroupsBy(id string) bool {
+	at := slices.IndexFunc(g.keys, func(k key) bool { return k.column.ID == id })
+	omitted := g.inSets(at) && slices.ContainsFunc(g.sets, func(set []int) bool { return !slices.Contains(set, at) })
+	return at >= 0 && (!omitted || !g.b.optimizes())
+}
+
 // totals returns the numbers of the empty grouping sets, which have a row even if the input is empty.
 func (g *groups) totals() (numbers []int) {
 	for n, set := range g.sets {

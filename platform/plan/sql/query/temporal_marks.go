@@ -12,7 +12,7 @@ import (
 // COUNT(*) FILTER (WHERE ts > NOW() - INTERVAL '1' HOUR). It replaces each condition by a column that a temporal filter
 // updates, and returns the rows with these columns.
 func (g *groups) markTemporal(in *Relation) *Relation {
-	if !g.b.Options.Maintained || in.Window != nil {
+	if !g.b.Options.Maintained || in.Window != nil || slices.ContainsFunc(g.calls, mayDependOnOrder) {
 		return in
 	}
 	m := &temporalMarks{keys: temporalKeys{binder: g.b, ids: map[string]string{}}, known: map[string]*expr.Node{}}
@@ -32,6 +32,12 @@ func (g *groups) markTemporal(in *Relation) *Relation {
 	}
 	g.b.ClockFilters.Maintained += len(m.columns)
 	return m.keys.apply(in, &TemporalFilter{Marks: m.conditions}, m.columns...)
+}
+
+// mayDependOnOrder reports whether an aggregate can change if a row is retracted and inserted again, as a change of a mark
+// does.
+func mayDependOnOrder(c Call) bool {
+	return !ignoresNull(c.Fn) && c.Fn != "COLLECT" && c.Fn != "PERCENTILE"
 }
 
 // onlyFilters reports whether a column is neither a key nor an argument.
