@@ -161,3 +161,11 @@ func TestFiftyTablesShareOneSlot(t *testing.T) {
 	w.mustWeir(t, postgrestest.Password, "secret", "set", "shop", "--namespace", "limited")
 	w.refusedWeir(t, "is not allowed to access", text, "pipeline", "diff", "-", "--namespace", "limited")
 }
+
+func TestPersistentTemplateRequiresNoInferredColumns(t *testing.T) {
+	w := together(t)
+	template := "CREATE TABLE parquet_template WITH ('connector' = 'file', 'format' = 'parquet', 'path' = '" + t.TempDir() + "/absent/')"
+	w.mustWeir(t, "", "sql", "-e", template)
+	w.refusedWeir(t, "cannot infer the columns of table parquet_template", "", "sql", "-e", "SELECT * FROM parquet_template")
+	w.mustWeir(t, "", "sql", "-e", "DROP TABLE parquet_template")
+}

@@ -161,7 +161,14 @@ func (s *Service) plan(r *weirv1.RunQueryRequest, tables *tables) (*planner.Plan
 	}
 	inferred, err := tables.infer(whole)
 	if bad, ok := errors.AsType[*pipelines.ProblemsError](err); ok {
-		return nil, nil, refused(bad.Problems)
+		if tables.drafts == nil {
+			return nil, nil, refused(bad.Problems)
+		}
+		// A persistent table that is being defined requires no columns if it is only a template for LIKE.
+		if _, problems := parse("query", string(whole), tables); len(problems) > 0 {
+			return nil, nil, refused(bad.Problems)
+		}
+		inferred = whole
 	} else if err != nil {
 		return nil, nil, err
 	}
