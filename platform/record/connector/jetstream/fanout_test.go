@@ -68,6 +68,16 @@ func (r *backlogReader) readUpTo(ctx context.Context, n int) error {
 	return nil
 }
 
+// reopen replaces the reader with one that starts at its position.
+func (r *backlogReader) reopen(t *testing.T, src *Source, partition int) {
+	t.Helper()
+	at := r.Position()
+	if err := r.Close(); err != nil {
+		t.Fatal(err)
+	}
+	r.Reader = openSplit(t, src, partition, at)
+}
+
 // openBacklog opens all partitions and reads the first records of each, which makes it join the fanout.
 func openBacklog(t *testing.T, nc *nats.Conn, topic Topic, bound connector.Bound) (*Source, []*backlogReader) {
 	t.Helper()
@@ -96,11 +106,7 @@ func TestFanoutDeliversEachPartitionInOrderAcrossARestore(t *testing.T) {
 		if err := r.readUpTo(within(t), 1+1000*p); err != nil {
 			t.Fatal(err)
 		}
-		at := r.Position()
-		if err := r.Close(); err != nil {
-			t.Fatal(err)
-		}
-		r.Reader = openSplit(t, src, p, at)
+		r.reopen(t, src, p)
 		wg.Go(func() {
 			if err := r.readUpTo(within(t), everyRecord); err != nil || !slices.Equal(r.got, want[p]) {
 				t.Errorf("partition %d: read %d records, want %d in order; error: %v", p, len(r.got), len(want[p]), err)
@@ -127,7 +133,13 @@ func TestRecordsPurgedDuringAFanoutAreReportedAsLost(t *testing.T) {
 	for _, partitions := range []int{1, 2} {
 		topic := create(t, nc, Topic{Name: "t" + strconv.Itoa(partitions), Partitions: partitions})
 		plainBacklog(t, nc, topic, 8000, 0)
-		_, readers := openBacklog(t, nc, topic, connector.Unbounded)
+		src, readers := openBacklog(t, nc, topic, connector.Unbounded)
+		for p, r := range readers { // a restored reader counts its backlog immediately, a new one at its first check
+			r.reopen(t, src, p)
+			if err := r.readUpTo(within(t), len(r.got)+1); err != nil {
+				t.Fatal(err)
+			}
+		}
 		purge(t, nc, topic, nats_js.WithPurgeSequence(7000))
 		ctx, cancel := context.WithCancel(within(t))
 		err := concurrently(partitions, func(p int) error {
