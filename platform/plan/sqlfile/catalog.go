@@ -122,15 +122,15 @@ func (r *reader) newTable(s *syntax.CreateTable) *table {
 	if r.options.once {
 		read = c.tables
 	}
-	return &table{definition: c.define(s, ref, read), insertTarget: &table{definition: c.define(s, ref, c.tables)}}
+	return &table{definition: c.define(s, ref, read), sinkDefinition: c.define(s, ref, c.tables)}
 }
 
 // checkCapturable rejects reading the changes of a catalog's table that has no key.
 func (t *table) checkCapturable() *syntax.Error {
 	d := t.definition
 	captured := func(o syntax.Option) bool { return o.Key == "connector" && strings.HasSuffix(o.Value, cdcSuffix) }
-	if t.insertTarget == nil || len(d.Key) > 0 || !slices.ContainsFunc(d.Options, captured) {
+	if t.sinkDefinition == nil || len(d.Key) > 0 || !slices.ContainsFunc(d.Options, captured) {
 		return nil
 	}
-	return refuse(d, "add a primary key in the database, or read the table in batch mode", "table %s has no primary key, so its changes cannot be captured", last(d.Name))
+	return refuse(d, "add a primary key that is not DEFERRABLE, or read the table in batch mode", "table %s has no primary key, or a deferrable one, so its changes cannot be captured", last(d.Name))
 }

@@ -73,6 +73,26 @@ func TestCatalogTablesUseTheConnectorForTheirRole(t *testing.T) {
 	}
 }
 
+func TestInsertWritesOnlyTheListedColumnsOfACatalogTable(t *testing.T) {
+	for insert, want := range map[string]string{
+		"(customer, id) VALUES (1, 2)":                                 "id customer, key id",
+		"(customer) VALUES (1)":                                        "customer, key ",
+		"/*+ OPTIONS('delivery' = 'at-least-once') */ (id) VALUES (1)": "id, key id",
+	} {
+		script, problems := compileInferred(t, shopCatalog+"INSERT INTO shop.orders "+insert)
+		if len(problems) > 0 {
+			t.Fatalf("%s: %v", insert, problems)
+		}
+		var columns []string
+		for _, c := range script.Plans[0].Visible() {
+			columns = append(columns, c.Name)
+		}
+		if got := strings.Join(columns, " ") + ", key " + script.File.Sinks[0].Key.Value; got != want {
+			t.Errorf("%s: got %q, want %q", insert, got, want)
+		}
+	}
+}
+
 func TestCatalogTableWithUnusualName(t *testing.T) {
 	script, problems := compileInferred(t, shopCatalog+"SELECT `odd.name`.id FROM shop.public.`odd.name`")
 	if len(problems) > 0 {
@@ -85,9 +105,13 @@ func TestCatalogTableWithUnusualName(t *testing.T) {
 
 func TestCatalogErrors(t *testing.T) {
 	for sql, want := range map[string]string{
-		shopCatalog + "SELECT * FROM shop.public.absent":                                        "line 2, column 15: cannot infer the columns of table shop.public.absent: no such table",
-		shopCatalog + "SELECT * FROM shop.events":                                               "line 2, column 15: table shop-events has no primary key",
-		shopCatalog + "SELECT * FROM shop.a.b.c":                                                "line 2, column 15: the table name has too many parts",
+		shopCatalog + "SELECT * FROM shop.public.absent":                                                                                    "line 2, column 15: cannot infer the columns of table shop.public.absent: no such table",
+		shopCatalog + "SELECT * FROM shop.events":                                                                                           "line 2, column 15: table shop-events has no primary key",
+		shopCatalog + "SELECT * FROM shop.a.b.c":                                                                                            "line 2, column 15: the table name has too many parts",
+		shopCatalog + "SELECT * FROM shop.orders, shop.public.orders":                                                                       "table orders is referenced both with and without its schema",
+		shopCatalog + "INSERT INTO shop.orders (id) VALUES (1); INSERT INTO shop.orders (id, customer) VALUES (2, 3)":                       "must have the same columns and options",
+		shopCatalog + "INSERT INTO shop.orders (absent) VALUES (1)":                                                                         "table shop-orders has no column absent",
+		"CREATE TABLE c WITH ('connector' = 'postgres', 'url' = 'postgres://u@db/x', 'table' = 'customers'); INSERT INTO c (id) VALUES (1)": "that it does not list to NULL",
 		shopCatalog + shopCatalog:                                                               "line 2, column 16: catalog shop already exists",
 		"CREATE CATALOG c WITH ('type' = 'hive')":                                               `catalog type "hive" is not supported`,
 		"CREATE CATALOG c WITH ('url' = 'mysql://db/x')":                                        "missing the 'type' option",

@@ -29,7 +29,7 @@ func Infer(sql string, describe Describer) (string, []pipelinespec.Problem) {
 	if len(errs) > 0 {
 		return sql, nil // they are reported when the script is compiled
 	}
-	in := &inference{describe: describe}
+	in := &inference{describe: describe, partial: map[string]*syntax.Insert{}}
 	out, err := in.complete(sql, statements)
 	if err != nil {
 		r := &reader{text: sql}
@@ -43,6 +43,7 @@ type inference struct {
 	describe Describer
 	catalogs catalogs
 	count    int
+	partial  map[string]*syntax.Insert // by table, the INSERT statement with the shortest column list
 }
 
 func (in *inference) complete(sql string, statements []syntax.Statement) (string, *syntax.Error) {
@@ -51,6 +52,11 @@ func (in *inference) complete(sql string, statements []syntax.Statement) (string
 		if c, ok := s.(*syntax.Catalog); ok {
 			if err := in.catalogs.add(c); err != nil {
 				return "", err
+			}
+		}
+		if insert, ok := s.(*syntax.Insert); ok && len(insert.Columns) > 0 {
+			if other := in.partial[last(insert.Into)]; other == nil || len(insert.Columns) < len(other.Columns) {
+				in.partial[last(insert.Into)] = insert
 			}
 		}
 		if t, ok := s.(*syntax.CreateTable); ok && t.Like != nil {
@@ -126,6 +132,9 @@ func (in *inference) elements(t *syntax.CreateTable) (string, *syntax.Error) {
 	}
 	if d.Columns == nil {
 		return "", nil
+	}
+	if insert := in.partial[name]; insert != nil && catalogTypes[kind] != "" && len(insert.Columns) < len(d.Columns.Fields) {
+		return "", refuse(insert, "declare only the columns to write, or use a table of a catalog", "INSERT would set the inferred columns of table %s that it does not list to NULL", name)
 	}
 	var elements, key []string
 	for _, f := range d.Columns.Fields {

@@ -242,17 +242,9 @@ func (r *reader) show(s *syntax.Show) *syntax.Error {
 }
 
 func (r *reader) insert(s *syntax.Insert) *syntax.Error {
-	name := s.Into[len(s.Into)-1]
-	t, err := r.target(name)
+	t, err := r.insertTarget(s)
 	if err != nil {
 		return err
-	}
-	if len(s.Options) > 0 {
-		other, why := r.with(name, s.Options)
-		if refused, ok := why.(*syntax.Error); ok {
-			return refused
-		}
-		t = other
 	}
 	bind := r.query
 	if t.acceptsUpdates() {

@@ -46,8 +46,10 @@ type table struct {
 	version planversion.Version
 	warn    func(at syntax.Node, message, hint string)
 
-	sinkParallelism int    // 0: that of the pipeline
-	insertTarget    *table // replaces a catalog's table in INSERT INTO
+	sinkParallelism int // 0: that of the pipeline
+	// sinkDefinition is set for a table of a catalog, and catalogSink once INSERT INTO has used it.
+	sinkDefinition *syntax.CreateTable
+	catalogSink    *table
 }
 
 // Follower is a Kept whose views can be read as changelogs instead of snapshots.
@@ -184,10 +186,6 @@ func (r *reader) Names() []string {
 }
 
 func (r *reader) target(name syntax.Name) (*table, *syntax.Error) {
-	if t := r.tables[name.Text]; t != nil && t.insertTarget != nil {
-		refused, _ := errors.AsType[*syntax.Error](r.bindForUse(t.insertTarget))
-		return t.insertTarget, refused
-	}
 	found, err := r.Table(name.Text)
 	if refused, ok := err.(*syntax.Error); ok {
 		return nil, refused

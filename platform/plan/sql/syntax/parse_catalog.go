@@ -68,6 +68,11 @@ func (c *Catalog) catalogPath(path []Name) []Name {
 	if len(t.Path) > 2 {
 		panic(&Error{Span: t.Span, Message: "the table name has too many parts", Hint: "use " + c.Name.Text + ".schema.table or " + c.Name.Text + ".table"})
 	}
+	for _, other := range c.Tables { // only the database knows whether the two are the same table
+		if table := t.Path[len(t.Path)-1].Text; len(other.Path) != len(t.Path) && other.Path[len(other.Path)-1].Text == table {
+			panic(&Error{Span: t.Span, Message: "table " + table + " is referenced both with and without its schema", Hint: "write " + c.Name.Text + ".SCHEMA." + table + " everywhere"})
+		}
+	}
 	if c.Table(t.Flat) == nil {
 		c.Tables = append(c.Tables, t)
 	}

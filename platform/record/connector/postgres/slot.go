@@ -61,6 +61,9 @@ func (t *table) checkIdentity(key []string) error {
 			return nil
 		}
 	}
+	if t.identity == 'n' && slices.ContainsFunc(t.unique, func(x index) bool { return x.primary }) {
+		return database.Lasting(nil, "table %s has no replica identity, so the WAL cannot identify deleted rows; run ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT", t.name)
+	}
 	return database.Lasting(nil, "table %s has no replica identity, so the WAL cannot identify deleted rows; add a primary key, or run ALTER TABLE %s "+
 		"REPLICA IDENTITY FULL", t.name, t.name)
 }

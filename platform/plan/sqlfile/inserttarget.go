@@ -1,0 +1,47 @@
+package sqlfile
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+)
+
+// insertTarget returns the table that an INSERT statement writes, with the options of its hint.
+func (r *reader) insertTarget(s *syntax.Insert) (*table, *syntax.Error) {
+	name := s.Into[len(s.Into)-1]
+	if t := r.tables[name.Text]; t != nil && t.sinkDefinition != nil {
+		return r.catalogTarget(t, s)
+	}
+	t, refused := r.target(name)
+	if refused != nil || len(s.Options) == 0 {
+		return t, refused
+	}
+	t, err := r.with(name, s.Options)
+	refused, _ = errors.AsType[*syntax.Error](err)
+	return t, refused
+}
+
+// catalogTarget returns the sink for a table of a catalog. It has only the columns that the statement lists, so that
+// the database keeps the values of the others or applies their defaults. Without the whole key, rows are appended.
+func (r *reader) catalogTarget(t *table, s *syntax.Insert) (*table, *syntax.Error) {
+	d := Merged(&syntax.CreateTable{Name: t.sinkDefinition.Name, Options: s.Options}, t.sinkDefinition)
+	d.Span, d.Watermark = t.sinkDefinition.Span, nil
+	omitted := func(column syntax.Name) bool {
+		return len(s.Columns) > 0 && !slices.ContainsFunc(s.Columns, func(listed syntax.Name) bool { return listed.Text == column.Text })
+	}
+	d.Columns = slices.DeleteFunc(d.Columns, func(c syntax.ColumnDefinition) bool { return c.Value != nil || omitted(c.Name) })
+	if slices.ContainsFunc(d.Key, omitted) {
+		d.Key = nil
+	}
+	switch {
+	case len(d.Columns) == 0 && len(s.Columns) > 0:
+		return nil, refuse(s.Columns[0], "", "table %s has no column %s", last(d.Name), s.Columns[0].Text)
+	case t.catalogSink == nil:
+		t.catalogSink = &table{definition: d}
+	case t.catalogSink.definition.String() != d.String():
+		return nil, refuse(s, "use separate pipelines", "all INSERT statements for table %s must have the same columns and options", last(d.Name))
+	}
+	refused, _ := errors.AsType[*syntax.Error](r.bindForUse(t.catalogSink))
+	return t.catalogSink, refused
+}
