@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -23,9 +24,6 @@ import (
 const (
 	firstBackoff = 100 * time.Millisecond
 	maxBackoff   = 10 * time.Second
-	// minRedactedBytes is the length from which a secret is removed from responses. Shorter values occur in data by chance.
-	minRedactedBytes = 8
-	redacted         = "[redacted]"
 )
 
 // Env connects a client to the process that runs it.
@@ -43,7 +41,7 @@ type Client struct {
 	base    *url.URL
 	http    *http.Client
 	limiter *limiter
-	secrets []string
+	secrets []*regexp.Regexp
 	stub    func(*Request) (Response, bool, error)
 	report  func(reason string)
 	unready error // why only a stub can answer
@@ -71,7 +69,7 @@ func (c *Client) connect(config Config, env Env) (err error) {
 		return secrets.Expand(text, func(namespace, name string) (string, error) {
 			value, err := env.Secret(namespace, name)
 			if v := strings.TrimSpace(value); len(v) >= minRedactedBytes {
-				c.secrets = append(c.secrets, v, url.QueryEscape(v))
+				c.secrets = append(c.secrets, secretPattern(v))
 			}
 			return value, err
 		})
@@ -210,14 +208,6 @@ func (c *Client) attempt(ctx context.Context, r *Request, u *url.URL, idempotenc
 // Retryable reports whether a status is retried.
 func Retryable(status int) bool {
 	return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests || status >= 500 && status != http.StatusNotImplemented
-}
-
-// redact removes the endpoint's secrets, which servers often quote in their error messages.
-func (c *Client) redact(text string) string {
-	for _, secret := range c.secrets {
-		text = strings.ReplaceAll(text, secret, redacted)
-	}
-	return text
 }
 
 // withoutURL strips the URL, which can contain a secret, from an error of net/http.
