@@ -97,7 +97,7 @@ func TestPredict(t *testing.T) {
 			if err != nil || !slices.Equal(got["result"], c.want) {
 				t.Fatalf("got %q, %v; want %q", got, err, c.want)
 			}
-			if letters := got[""]; len(letters) != c.deadLetters || len(letters) > 0 && !strings.Contains(letters[0], "too many tokens") {
+			if letters := got[""]; len(letters) != c.deadLetters || len(letters) > 0 && (!strings.Contains(letters[0], "too many tokens") || !strings.Contains(letters[0], `"sequence":3`)) {
 				t.Errorf("dead letters: %q", letters)
 			}
 			if len(model.requests) != c.requests || !slices.Contains(model.requests, c.request) {

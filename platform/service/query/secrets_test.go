@@ -16,6 +16,7 @@ func TestOnlyDeployersChooseWhereSecretsAreSent(t *testing.T) {
 		"CREATE TABLE t WITH ('url' = 'postgres://localhost/other') LIKE stored; SELECT * FROM t":     false,
 		"ALTER TABLE stored SET ('url' = 'postgres://localhost/other'); SELECT * FROM stored":         false,
 		"CREATE TABLE t (n INT) WITH ('password' = '${secret:db}'); SELECT * FROM t":                  false,
+		"CREATE MODEL m INPUT (a STRING) OUTPUT (b STRING) WITH ('api-key' = '${secret:key}')":        false,
 	} {
 		if err := admitSecrets(auth.Principal{Role: catalog.RoleRead}, sql); errors.Is(err, auth.ErrDenied) == readerMay {
 			t.Errorf("reader: %s: got %v", sql, err)

@@ -43,7 +43,10 @@ type Config struct {
 
 // The state of the only key:
 //
-//	queue: | sequence number 8 | -> | event time 8 | row length 4 | packed row | prediction, if it has arrived |
+//	queue: | sequence number 8 | -> | event time 8 | origin length 4 | row length 4 | origin | packed row | prediction |
+//	origin: | sequence 8 | partition 4 | row 4 | topic |
+//
+// The origin is empty if it is unknown, and the prediction is empty until it arrives.
 const queueState state.ID = 0
 
 // Plan validates a configuration against the input.

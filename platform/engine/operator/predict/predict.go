@@ -40,13 +40,14 @@ type Operator struct {
 type entry struct {
 	sequence   uint64
 	time       int64
-	watermark  int64 // of the input when the row arrived
+	watermark  int64  // of the input when the row arrived
+	origin     []byte // where the row was read, which a dead letter needs for its replay
 	row        []byte
 	prediction []byte // nil until it arrives
 	stored     bool   // keyed state has its current value
 }
 
-func (e *entry) size() int { return len(e.row) + len(e.prediction) }
+func (e *entry) size() int { return len(e.origin) + len(e.row) + len(e.prediction) }
 
 type completion struct {
 	entry      *entry
@@ -90,9 +91,9 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 	}
 	for i := range b.Len() {
 		row := b.Row(i)
-		e := &entry{sequence: o.stored.next, time: b.Time(row), watermark: o.input.Time, row: o.format.Append(nil, b.Columns, row)}
-		if len(e.row) > MaxRowBytes {
-			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, but the limit of ML_PREDICT is %d", len(e.row), MaxRowBytes), b, row); err != nil {
+		e := &entry{sequence: o.stored.next, time: b.Time(row), watermark: o.input.Time, origin: encodeOrigin(b.Origin, row), row: o.format.Append(nil, b.Columns, row)}
+		if e.size() > MaxRowBytes {
+			if err := o.ctx.Refuse(fmt.Sprintf("the row has %d bytes, but the limit of ML_PREDICT is %d", e.size(), MaxRowBytes), b, row); err != nil {
 				return err
 			}
 			continue
@@ -219,6 +220,7 @@ func (o *Operator) emit(e *entry) error {
 			return err
 		}
 		defer b.Release()
+		setOrigin(b, e.origin)
 		return o.ctx.Refuse(string(e.prediction[1:]), b, 0)
 	}
 	if err := o.format.Read(e.row, o.out.Rows, 0); err != nil {

@@ -11,7 +11,10 @@ import (
 	"github.com/weirstream/weir/platform/store/state"
 )
 
-const headerBytes = 12
+const (
+	headerBytes = 16
+	originBytes = 16 // without the topic
+)
 
 // MaxRowBytes is the size limit of an input row, which must fit into a state value.
 const MaxRowBytes = state.MaxValueBytes - headerBytes
@@ -70,7 +73,9 @@ func (o *Operator) store() error {
 			continue
 		}
 		value = binary.LittleEndian.AppendUint64(value[:0], uint64(e.time))
-		value = append(binary.LittleEndian.AppendUint32(value, uint32(len(e.row))), e.row...)
+		value = binary.LittleEndian.AppendUint32(value, uint32(len(e.origin)))
+		value = binary.LittleEndian.AppendUint32(value, uint32(len(e.row)))
+		value = append(append(value, e.origin...), e.row...)
 		if len(value)+len(e.prediction) <= state.MaxValueBytes { // a larger prediction is requested again after a restart
 			value = append(value, e.prediction...)
 		}
@@ -91,14 +96,9 @@ func (o *Operator) restore() error {
 	key, hash := o.ctx.State.Key(due[0].Slot)
 	o.stored.key, o.stored.hash = bytes.Clone(key), hash
 	for sequence, value := range o.ctx.State.Scan(due[0].Slot, queueState, nil) {
-		if len(sequence) != 8 || len(value) < headerBytes || int(binary.LittleEndian.Uint32(value[8:])) > len(value)-headerBytes {
+		e, ok := restoreEntry(sequence, bytes.Clone(value))
+		if !ok {
 			return fmt.Errorf("restore the queue of model %s: %w", o.config.Model, state.ErrDamaged)
-		}
-		value = bytes.Clone(value)
-		end := headerBytes + int(binary.LittleEndian.Uint32(value[8:]))
-		e := &entry{sequence: binary.BigEndian.Uint64(sequence), time: int64(binary.LittleEndian.Uint64(value)), watermark: element.MinTime, row: value[headerBytes:end], stored: true}
-		if end < len(value) {
-			e.prediction = value[end:]
 		}
 		o.add(e)
 	}
@@ -106,4 +106,42 @@ func (o *Operator) restore() error {
 	o.backlog.Throttle()
 	o.ctx.Wake()
 	return nil
+}
+
+func restoreEntry(sequence, value []byte) (*entry, bool) {
+	if len(sequence) != 8 || len(value) < headerBytes {
+		return nil, false
+	}
+	rowStart := headerBytes + int(binary.LittleEndian.Uint32(value[8:]))
+	rowEnd := rowStart + int(binary.LittleEndian.Uint32(value[12:]))
+	if rowEnd > len(value) {
+		return nil, false
+	}
+	e := &entry{
+		sequence: binary.BigEndian.Uint64(sequence), time: int64(binary.LittleEndian.Uint64(value)), watermark: element.MinTime,
+		origin: value[headerBytes:rowStart], row: value[rowStart:rowEnd], stored: true,
+	}
+	if rowEnd < len(value) {
+		e.prediction = value[rowEnd:]
+	}
+	return e, true
+}
+
+func encodeOrigin(origin *batch.Origin, row int) []byte {
+	if origin == nil {
+		return nil
+	}
+	b := binary.LittleEndian.AppendUint64(make([]byte, 0, originBytes+len(origin.Topic)), origin.Sequences[row])
+	b = binary.LittleEndian.AppendUint32(b, uint32(origin.Partition))
+	b = binary.LittleEndian.AppendUint32(b, uint32(origin.Rows[row]))
+	return append(b, origin.Topic...)
+}
+
+// setOrigin restores the origin of a batch with one row.
+func setOrigin(b *batch.Batch, encoded []byte) {
+	if len(encoded) < originBytes {
+		return
+	}
+	origin := b.MakeOrigin(string(encoded[originBytes:]), int32(binary.LittleEndian.Uint32(encoded[8:])))
+	origin.Sequences[0], origin.Rows[0] = binary.LittleEndian.Uint64(encoded), int32(binary.LittleEndian.Uint32(encoded[12:]))
 }
