@@ -27,6 +27,7 @@ func TestRecursiveQueries(t *testing.T) {
 		"r (i, x) AS (SELECT 0, 1 UNION ALL SELECT i + 1, x + 0.25 FROM r WHERE i < 2) SELECT MAX(x) FROM r":                                                        `"1.50"`,
 		"r (n, p) AS (SELECT 2, '2' UNION ALL SELECT b, p || '>' || CAST(b AS STRING) FROM r JOIN e ON a = n WHERE b <> 2) SELECT p FROM r":                         `"2"|"2>3"|"2>3>1"|"2>3>4"`,
 		"r (n, p) AS (SELECT 1, ARRAY[1] UNION ALL SELECT b, ARRAY_APPEND(p, b) FROM r JOIN e ON a = n WHERE NOT ARRAY_CONTAINS(p, b)) SELECT p FROM r WHERE n = 4": "[1,2,3,4]",
+		"r (i, x) AS (SELECT 0, 1 UNION ALL SELECT i + 1, CAST(1.5 AS DECIMAL(21, 20)) FROM r WHERE i < 1) SELECT MAX(x) FROM r":                                    `"1.5000000000000000"`,
 		// An aggregate sees the rows of one iteration: the number of walks of length 3, by their end.
 		"r (i, n, w) AS (SELECT DISTINCT 0, a, 1 FROM e UNION ALL SELECT i + 1, b, SUM(w) FROM r JOIN e ON a = n WHERE i < 3 GROUP BY i, b) SELECT n, w FROM r WHERE i = 3": "1, 1|2, 1|3, 1|4, 1",
 		// One recursive table reads another.

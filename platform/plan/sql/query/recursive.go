@@ -8,8 +8,12 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
-// maxWidenings limits how often a recursive term is bound again with wider column types.
-const maxWidenings = 8
+const (
+	// maxWidenedScale ends the growth of a decimal's scale, which a multiplication can increase in every iteration.
+	maxWidenedScale = 16
+	// maxWidenings limits how often a recursive term is bound again with wider column types.
+	maxWidenings = maxWidenedScale + 8
+)
 
 // recursion is a table of WITH RECURSIVE whose query is being bound.
 type recursion struct {
@@ -89,7 +93,7 @@ func widen(a, b sqltype.Type) (sqltype.Type, bool) {
 	case t.Kind.Blob():
 		t = sqltype.Bytes()
 	case t.Kind == sqltype.Decimal:
-		t = sqltype.DecimalOf(sqltype.MaxPrecision, max(a.AsDecimal().Scale, b.AsDecimal().Scale))
+		t = sqltype.DecimalOf(sqltype.MaxPrecision, max(a.AsDecimal().Scale, min(b.AsDecimal().Scale, maxWidenedScale)))
 	}
 	return t.Null(), ok
 }
