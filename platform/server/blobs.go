@@ -50,7 +50,11 @@ func (s *process) openBlobs(ctx context.Context) error {
 	if s.bucket != nil && !s.options.has(RoleController) {
 		far = &nearManifests{far, s.throughControllers()}
 	}
-	cache, err := cacheblob.Open(far, filepath.Join(s.options.DataDir, "cache", "blobs"), cacheblob.Options{MaxBytes: s.options.CacheBytes, Log: s.options.Log.With("part", "cache")})
+	dir, err := blobCacheDir(s.options.DataDir, s.clusterBlobURL())
+	if err != nil {
+		return err
+	}
+	cache, err := cacheblob.Open(far, dir, cacheblob.Options{MaxBytes: s.options.CacheBytes, Log: s.options.Log.With("part", "cache")})
 	if err != nil {
 		return err // Close closes the store
 	}
@@ -172,6 +176,9 @@ func (s *process) blobURL() string {
 	return folderScheme + filepath.Join(s.options.DataDir, "blobs")
 }
 
+// clusterBlobURL returns the store that the controllers use, also in a worker.
+func (s *process) clusterBlobURL() string { return cmp.Or(s.about.BlobURL, s.blobURL()) }
+
 // blobDir is the store's folder; empty if it is none.
 func (s *process) blobDir() string {
 	dir, ok := strings.CutPrefix(s.blobURL(), folderScheme)
@@ -183,7 +190,7 @@ func (s *process) blobDir() string {
 
 // checkpointInterval is that of pipelines whose file names none.
 func (s *process) checkpointInterval() time.Duration {
-	if bloburl.Remote(cmp.Or(s.about.BlobURL, s.blobURL())) {
+	if bloburl.Remote(s.clusterBlobURL()) {
 		return remoteInterval
 	}
 	return 0
