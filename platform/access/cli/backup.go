@@ -146,8 +146,10 @@ func (a *app) warn(warnings []string) {
 
 // contents counts what is in a backup.
 func contents(s *weirv1.BackupSummary) string {
-	return fmt.Sprintf("%d namespaces, %d tokens, %d secrets, %d modules, %d topics, %d pipelines, %d savepoints",
-		s.GetNamespaces(), s.GetTokens(), s.GetSecrets(), s.GetModules(), s.GetTopics(), s.GetPipelines(), s.GetSavepoints())
+	return fmt.Sprintf("%s, %s, %s, %s, %s, %s, %s",
+		many(uint64(s.GetNamespaces()), "namespace"), many(uint64(s.GetTokens()), "token"), many(uint64(s.GetSecrets()), "secret"),
+		many(uint64(s.GetModules()), "module"), many(uint64(s.GetTopics()), "topic"), many(uint64(s.GetPipelines()), "pipeline"),
+		many(uint64(s.GetSavepoints()), "savepoint"))
 }
 
 func (a *app) backupRestore() *cobra.Command {

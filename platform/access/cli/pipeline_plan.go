@@ -103,8 +103,12 @@ func (a *app) validated(cmd *cobra.Command, c *clients, name, text string, local
 // confirmStateBounds reports what bounds the state of each operator of a SQL pipeline.
 func (a *app) confirmStateBounds(graph []*weirv1.GraphOperator) {
 	for _, op := range graph {
-		if op.GetLabel() != "" && op.GetStateBound() != "" {
-			a.confirm("%s: state bounded by %s", op.GetLabel(), op.GetStateBound())
+		switch bound := op.GetStateBound(); {
+		case op.GetLabel() == "" || bound == "":
+		case bound == "nothing":
+			a.confirm("%s: state is unbounded", op.GetLabel())
+		default:
+			a.confirm("%s: state bounded by %s", op.GetLabel(), bound)
 		}
 	}
 }

@@ -180,6 +180,9 @@ func (p *plan) topic(ctx context.Context, t *archive.Topic) (*restoredTopic, err
 		Begins: t.Begins, Streams: t.Streams,
 	}
 	done, note := doneBound, fmt.Sprintf("stream %s contains %d messages", t.Stream, at.Messages)
+	if t.Streams > 1 {
+		note = fmt.Sprintf("its %d streams contain %d messages", t.Streams, at.Messages)
+	}
 	out.topic.Incarnation = at.Incarnation
 	switch {
 	case !found:

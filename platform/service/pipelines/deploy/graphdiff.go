@@ -45,7 +45,7 @@ func graphLines(from, to *jobgraph.Graph) []string {
 		}
 	}
 	if computes && len(from.Stages) > 0 {
-		lines = append(lines, "~ the filters, expressions, columns or TTLs of the query change")
+		lines = append(lines, "~ filters, expressions, columns or TTLs are added, removed or changed")
 	}
 	for i := range to.Stages {
 		for j := range to.Stages[i].Operators {
