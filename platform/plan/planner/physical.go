@@ -75,10 +75,11 @@ func MakeScaled(f *pipelinespec.Pipeline, w World, scale Scale) (*Plan, []pipeli
 // build places the nodes in stages.
 func (l *logical) build() (*Plan, []pipelinespec.Problem) {
 	f := l.file
-	p := &physical{logical: l, places: map[*node]place{}, logs: l.sharedLogs(), plan: &Plan{
+	p := &physical{logical: l, places: map[*node]place{}, plan: &Plan{
 		File: f, Graph: &jobgraph.Graph{PlanVersion: f.PlanVersion}, Guarantee: connector.AtLeastOnce, Warnings: slices.Concat(f.Warnings, l.warnings),
 		Changes: map[string]bool{}, IDs: map[string]string{}, Reused: map[string]bool{},
 	}}
+	p.shareLogs()
 	for _, n := range l.nodes {
 		if err := p.node(n); err != nil {
 			return nil, []pipelinespec.Problem{{Pos: n.pos, Message: err.Error()}}

@@ -2,10 +2,13 @@ package planner
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/source"
 	"github.com/weirstream/weir/platform/plan/lineage"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
@@ -26,31 +29,50 @@ type logGroup struct {
 	continues bool
 }
 
-// sharedLogs returns the name of the log for each source that shares one. The name determines the replication slot.
+// shareLogs names the log of each source that shares one. The name determines the replication slot.
 //
 // Positions are only comparable within one log, so a source is grouped as its predecessor was, which may be not at
 // all. A new source joins the first group with the same connection.
-func (l *logical) sharedLogs() map[*node]string {
-	w, ok := l.world.(LogSharing)
-	if !ok || l.isSQL() && l.file.PlanVersion == 0 {
-		return nil
+func (p *physical) shareLogs() {
+	w, ok := p.world.(LogSharing)
+	if !ok || p.isSQL() && p.file.PlanVersion == 0 {
+		return
 	}
 	previous, shares := w.SharesLogs()
 	if !shares {
-		return nil
+		return
 	}
-	names, taken := map[*node]string{}, map[string]bool{}
-	for _, g := range l.logGroups(cmp.Or(previous, &jobgraph.Graph{})) {
+	p.logs = map[*node]string{}
+	groups, taken := p.logGroups(cmp.Or(previous, &jobgraph.Graph{})), map[string]bool{}
+	for i, g := range groups {
 		name := g.previous
 		if !g.continues || taken[name] {
 			name = "log." + lineage.Fingerprint(g.members[0].id(), g.previous)[:idHashLength]
 		}
 		taken[name] = true
 		for _, n := range g.members {
-			names[n] = name
+			p.logs[n] = name
+		}
+		if at := slices.IndexFunc(groups[:i], g.sameDatabase); at >= 0 {
+			p.warnOfSeparateLogs(groups[at], g)
 		}
 	}
-	return names
+}
+
+func (g *logGroup) sameDatabase(other *logGroup) bool {
+	database, _, _ := strings.Cut(g.key, "\n")
+	return strings.HasPrefix(other.key, database+"\n")
+}
+
+func (p *physical) warnOfSeparateLogs(a, b *logGroup) {
+	hint := "use the same connection options and publication for both; once applied, only a new pipeline can combine them"
+	if a.key == b.key {
+		hint = "an earlier revision separated them; create a new pipeline to combine them"
+	}
+	p.plan.Warnings = append(p.plan.Warnings, pipelinespec.Problem{
+		Pos: b.members[0].pos, Hint: hint,
+		Message: fmt.Sprintf("sources %s and %s read the same database through separate connections, so results can reflect a part of a transaction", a.members[0].name, b.members[0].name),
+	})
 }
 
 func (l *logical) logGroups(previous *jobgraph.Graph) (groups []*logGroup) {

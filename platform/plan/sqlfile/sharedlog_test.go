@@ -18,6 +18,8 @@ type sharingWorld struct {
 	world
 	before *jobgraph.Graph
 	shares bool
+	// warnings, if set, receives the hints of the warnings about separate connections.
+	warnings *[]string
 }
 
 func (w sharingWorld) Before() *jobgraph.Graph             { return w.before }
@@ -40,6 +42,11 @@ func planLogs(t *testing.T, w sharingWorld, tables ...string) (g *jobgraph.Graph
 	plan, problems := planner.Make(script.File, w)
 	if len(problems) > 0 {
 		t.Fatal(problems)
+	}
+	for _, warning := range plan.Warnings {
+		if w.warnings != nil && strings.Contains(warning.Message, "separate connections") {
+			*w.warnings = append(*w.warnings, warning.Hint)
+		}
 	}
 	logs, byStage := map[string]string{}, map[jobgraph.StageID]string{}
 	for stage, o := range plan.Graph.Operators() {
@@ -84,5 +91,17 @@ func TestExistingSourcesKeepTheirOwnLog(t *testing.T) {
 	}
 	if _, stages, _ := planLogs(t, sharingWorld{before: released, shares: true}, "a"+shop, "b"+shop, "c"+shop, "d"+shop); stages != "a b cd" {
 		t.Errorf("got the stages %q", stages)
+	}
+}
+
+func TestSeparateConnectionsToOneDatabaseAreReported(t *testing.T) {
+	const shop = " 'url' = 'postgres://db/shop'"
+	var hints []string
+	w := sharingWorld{shares: true, warnings: &hints}
+	w.before, _, _ = planLogs(t, w, "a"+shop, "b"+shop, "c 'url' = 'postgres://db/other'")
+	w.before, _, _ = planLogs(t, w, "a"+shop, "b"+shop+", 'sslmode' = 'disable'")
+	planLogs(t, w, "a"+shop, "b"+shop)
+	if len(hints) != 2 || !strings.Contains(hints[0], "same connection options") || !strings.Contains(hints[1], "an earlier revision") {
+		t.Errorf("got the hints %q", hints)
 	}
 }

@@ -35,6 +35,7 @@ func Describe(ctx context.Context, env Environment, namespace, kind string, opti
 }
 
 // LogKey returns a string that is equal for sources that can share a connection to a database's log, or an empty one.
+// Its first line identifies the log, regardless of how the source connects to it.
 func LogKey(kind string, options json.RawMessage) string {
 	s, err := Source(kind)
 	if err != nil || s.LogKey == nil {

@@ -32,13 +32,14 @@ type Server struct {
 // Address returns the host and port.
 func (s *Server) Address() string { return net.JoinHostPort(s.Host, strconv.Itoa(int(s.Port))) }
 
-// Identity returns a string that is equal for options that connect to the same server in the same way.
+// Identity returns a string that is equal for options that connect to the same server in the same way. Its first
+// line is the address.
 func (s *Server) Identity(v connector.Values) string {
-	parts := []any{strings.ToLower(s.Address()), s.User, s.Password, s.PlainToo, s.TLS == nil, s.TLS != nil && s.TLS.InsecureSkipVerify}
+	parts := []any{s.User, s.Password, s.PlainToo, s.TLS == nil, s.TLS != nil && s.TLS.InsecureSkipVerify}
 	for _, f := range tlsoptions.Fields {
 		parts = append(parts, v.Text(f.Name))
 	}
-	return fmt.Sprintf("%#v", parts)
+	return fmt.Sprintf("%s\n%#v", strings.ToLower(s.Address()), parts)
 }
 
 // Use takes the dialer and logger from env.

@@ -167,7 +167,7 @@ func logKey(v connector.Values) string {
 	if err != nil || v.Text("slot") != "" {
 		return ""
 	}
-	return fmt.Sprintf("%s %q %q", server.Identity(v), server.Database, v.Text("publication"))
+	return fmt.Sprintf("%q %s %q", server.Database, server.Identity(v), v.Text("publication"))
 }
 
 func captureConfig(v connector.Values, rows *schema.Schema) (cfg CaptureConfig, err error) {
