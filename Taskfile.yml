@@ -48,18 +48,32 @@ tasks:
     desc: Install the test dependencies and run all tests
     deps: ['test:servers', 'test:static']
     cmds:
-      - task: types
+      - task: test:toolchains
+      - task: test:examples
+      - task: test:console
+      - task: test:packaging
+
+  # Most of these steps use one CPU, so the two lists run concurrently.
+  test:toolchains:
+    desc: Run the type checkers, the fuzz tests, and the tests of the SDKs and the release tool
+    deps: ['test:toolchains:go', 'test:toolchains:others']
+
+  test:toolchains:go:
+    internal: true
+    cmds:
       - task: test:fuzz
       - task: test:poison
       - task: test:sdk
+      - task: test:release
+
+  test:toolchains:others:
+    internal: true
+    cmds:
+      - task: types
       - task: test:python
       - task: test:rust
       - task: test:java
       - task: test:typescript
-      - task: test:examples
-      - task: test:console
-      - task: test:release
-      - task: test:packaging
 
   test:servers:
     internal: true
