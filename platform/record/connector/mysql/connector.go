@@ -146,8 +146,8 @@ var captureSpec = connector.Spec{
 	Kind: "mysql-cdc source",
 	Doc: "Takes an initial snapshot of a table, then reads each INSERT, UPDATE and DELETE from the binlog exactly once, in commit " +
 		"order. The output is an upsert stream, and Weir keeps the current rows in state. The event time of a change is its " +
-		"transaction's timestamp, in whole seconds. The server requires binlog_format = ROW and binlog_row_image = FULL, which " +
-		"is the default in MySQL but must be configured in MariaDB. The user requires the REPLICATION SLAVE, REPLICATION CLIENT " +
+		"transaction's timestamp, in whole seconds. The server requires binlog_format = ROW and binlog_row_image = FULL. Both " +
+		"are the defaults in MySQL, but in MariaDB you must set binlog_format. The user requires the REPLICATION SLAVE, REPLICATION CLIENT " +
 		"and SELECT privileges. Positions are GTIDs, so the source can continue after a failover. If gtid_mode is OFF in MySQL, " +
 		"positions are binlog file offsets of one server, and the user also requires LOCK TABLES to lock the table briefly " +
 		"before the snapshot. The server does not retain the binlog for a stopped pipeline, so resume it within " +

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"bytes"
 	"fmt"
 	"strconv"
 	"strings"
@@ -16,7 +17,7 @@ func (c *column) appendStored(dst, literal []byte) []byte {
 	switch {
 	case c.class == floats:
 		return appendFloat(dst, literal)
-	case c.class == numbers && c.kind != "double" && strings.ContainsAny(string(literal), ".eE"):
+	case c.class == numbers && c.kind != "double" && bytes.ContainsAny(literal, ".eE"):
 		return fmt.Appendf(dst, "ROUND(%s, %d)", literal, scale)
 	case c.class == moments:
 		return fmt.Appendf(dst, "CAST(%s AS DATETIME(%d))", literal, size)
