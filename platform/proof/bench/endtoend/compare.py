@@ -21,6 +21,8 @@ import time
 
 import duckdb
 
+Summary = tuple[int, int]  # the row count and a checksum
+
 BIDS = """auction BIGINT, bidder BIGINT, price BIGINT, channel STRING, url STRING, extra STRING, ts BIGINT,
   t AS TO_TIMESTAMP_LTZ(ts, 3), WATERMARK FOR t AS t - INTERVAL '4' SECOND"""
 PROJECTION = "SELECT auction, bidder, price * 0.908E0 AS euro, url FROM bids WHERE channel <> 'Baidu'"
@@ -47,7 +49,7 @@ TRICKLE_RATE = 1000
 TRICKLES = {"trickle": "", "trickle-1s": "SET 'execution.checkpointing.interval' = '1s';\n"}
 
 
-def bids(directory, count):
+def bids(directory: pathlib.Path, count: int) -> pathlib.Path:
     """Returns a file of Nexmark-like bids of about 215 bytes, which it writes unless an earlier run has."""
     path = directory / f"bids-{count}.jsonl"
     if path.exists():
@@ -64,7 +66,7 @@ def bids(directory, count):
     return path.with_suffix(".tmp").rename(path)
 
 
-def free_ports(count):
+def free_ports(count: int) -> list[int]:
     with contextlib.ExitStack() as stack:
         return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
 
@@ -72,7 +74,7 @@ def free_ports(count):
 class PlainClient(contextlib.AbstractContextManager):
     """A NATS client that publishes one record per message."""
 
-    def __init__(self, port, keys):
+    def __init__(self, port: int, keys: int) -> None:
         self.socket = socket.create_connection(("127.0.0.1", port), timeout=60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.replies = self.socket.makefile("rb")
@@ -80,11 +82,11 @@ class PlainClient(contextlib.AbstractContextManager):
         self.socket.sendall(b'CONNECT {"verbose":false}\r\nSUB acks 1\r\n')
         self.keys = itertools.cycle(range(keys))
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         self.replies.close()
         self.socket.close()
 
-    def publish(self, topic, lines):
+    def publish(self, topic: str, lines: list[bytes]) -> None:
         """Publishes lines and waits until they are stored."""
         messages = (b"PUB %s.k%d acks %d\r\n%s\r\n" % (topic.encode(), next(self.keys), len(line) - 1, line[:-1]) for line in lines)
         self.socket.sendall(b"".join(messages))
@@ -101,36 +103,38 @@ class PlainClient(contextlib.AbstractContextManager):
 class Server(contextlib.AbstractContextManager):
     """A Weir server with default settings on an empty directory."""
 
-    def __init__(self, program, args):
-        self.program, self.args, self.names, self.inputs = program, args, itertools.count(), {}
+    def __init__(self, program: str, args: argparse.Namespace) -> None:
+        self.program, self.args, self.names = program, args, itertools.count()
+        self.inputs: dict[tuple[pathlib.Path, str], str] = {}
         self.directory = tempfile.TemporaryDirectory(dir=args.data)
         http, self.nats = free_ports(2)
         self.env = {**os.environ, "WEIR_SERVER": f"http://127.0.0.1:{http}"}
         flags = ["--data-dir", f"{self.directory.name}/data", "--listen", f"127.0.0.1:{http}", "--nats-listen", f"127.0.0.1:{self.nats}"]
         self.process = subprocess.Popen([program, "server", *flags], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        assert self.process.stdout is not None
         self.process.stdout.readline()
 
-    def __exit__(self, *_):
+    def __exit__(self, *_: object) -> None:
         self.process.terminate()
         self.process.wait()
         self.directory.cleanup()
 
-    def weir(self, *args):
+    def weir(self, *args: object) -> str:
         done = subprocess.run([self.program, *map(str, args)], env=self.env, capture_output=True, text=True)
         if done.returncode:
             sys.exit(f"weir {args[0]} {args[1]}: {done.stderr}")
         return done.stdout
 
-    def cpu(self):
+    def cpu(self) -> float:
         fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
-    def topic(self, layout="frames"):
+    def topic(self, layout: str = "frames") -> str:
         name = f"t{next(self.names)}"
         self.weir("topic", "create", name, "--partitions", self.args.partitions, "--layout", layout)
         return name
 
-    def input(self, path, client):
+    def input(self, path: pathlib.Path, client: str) -> str:
         """Returns a topic with the records of a file."""
         if (path, client) not in self.inputs:
             topic = self.inputs[path, client] = self.topic()
@@ -142,7 +146,7 @@ class Server(contextlib.AbstractContextManager):
                         plain.publish(topic, some)
         return self.inputs[path, client]
 
-    def apply(self, query, source, sink, options="", settings=""):
+    def apply(self, query: str, source: str, sink: str, options: str = "", settings: str = "") -> None:
         """Starts a pipeline that has the name of its sink."""
         columns, select, _ = QUERIES[query]
         script = pathlib.Path(self.directory.name, f"{sink}.sql")
@@ -153,7 +157,7 @@ class Server(contextlib.AbstractContextManager):
         )
         self.weir("pipeline", "apply", script)
 
-    def run(self, case, path, verify):
+    def run(self, case: str, path: pathlib.Path, verify: bool) -> tuple[float, Summary | None]:
         """Returns the CPU time of a case, and the summary of its output if verify is set."""
         query, client, layout = CASES[case]
         source, sink = self.input(path, client), self.topic(layout)
@@ -166,7 +170,7 @@ class Server(contextlib.AbstractContextManager):
         seconds = self.cpu() - start
         return seconds, summary(self.weir("topic", "read", sink, "--from", "start", "--until-end").splitlines()) if verify else None
 
-    def trickle(self, case, path, seconds):
+    def trickle(self, case: str, path: pathlib.Path, seconds: int) -> float:
         """Returns the share of a CPU that a trickle of single messages takes, after two seconds of warm-up."""
         source, sink = self.topic(), self.topic("records")
         self.apply("projection", source, sink, settings=TRICKLES[case])
@@ -183,10 +187,10 @@ class Server(contextlib.AbstractContextManager):
 
 
 class DuckDB:
-    def __init__(self, args):
+    def __init__(self, args: argparse.Namespace) -> None:
         self.output = args.data / "duckdb.json"
 
-    def run(self, case, path, verify):
+    def run(self, case: str, path: pathlib.Path, verify: bool) -> tuple[float, Summary | None]:
         with duckdb.connect() as db:
             db.execute(f"SET threads = 1; SET enable_progress_bar = false; CREATE VIEW bids AS FROM read_json('{path}')")
             start = time.process_time()
@@ -197,15 +201,16 @@ class DuckDB:
         return seconds, result
 
 
-def summary(lines):
+def summary(lines: list[str]) -> Summary:
     return len(lines), sum(json.loads(line)["auction"] for line in lines)
 
 
-def compare(case, engines, args):
+def compare(case: str, engines: dict[str, Server | DuckDB], args: argparse.Namespace) -> bool:
     """Prints the median CPU time per record of each engine, and returns whether their outputs are equal."""
     large = args.records // (PLAIN_SHARE if CASES[case][1] == "plain" else 1)
     small = large // 10
-    costs, outputs = {name: [] for name in engines}, {}
+    costs: dict[str, list[float]] = {name: [] for name in engines}
+    outputs: dict[str, Summary | None] = {}
     for i in range(args.rounds):
         for name, engine in engines.items():
             short, output = engine.run(case, bids(args.data, small), verify=i == 0)
@@ -220,7 +225,7 @@ def compare(case, engines, args):
     return True
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("programs", nargs="*", default=["bin/weir"], help="the builds of Weir to run in turn")
     parser.add_argument("--cases", default=",".join([*CASES, *TRICKLES]), help="default: %(default)s")

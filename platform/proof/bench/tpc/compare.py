@@ -16,11 +16,15 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Sequence
+from typing import Any
 
 import duckdb
 
+Row = Sequence[Any]
 
-def connect(suite):
+
+def connect(suite: str) -> duckdb.DuckDBPyConnection:
     db = duckdb.connect()
     package = importlib.import_module(f"duckdb_extension_{suite}")
     extension = next(pathlib.Path(package.__path__[0]).glob("extensions/*/*.duckdb_extension"))
@@ -28,7 +32,7 @@ def connect(suite):
     return db
 
 
-def generate(suite, scale, directory):
+def generate(suite: str, scale: str, directory: pathlib.Path) -> None:
     """Writes one Parquet file per table, unless an earlier run has."""
     complete = directory / "complete"
     if complete.exists():
@@ -41,7 +45,7 @@ def generate(suite, scale, directory):
     complete.touch()
 
 
-def portable(query):
+def portable(query: str) -> str:
     """Returns a query that means the same in Flink's dialect and in DuckDB's."""
     tokens = re.findall(r"""'[^']*'|"[^"]*"|--.*|\w+|\s+|.""", query)
     query = "".join(t if t[0] in "'\"" else t.lower() for t in tokens).strip().rstrip(";")  # names are case-sensitive
@@ -55,7 +59,7 @@ def portable(query):
     return query
 
 
-def script(query, tables):
+def script(query: str, tables: dict[str, str]) -> str:
     """Returns the input of weir run."""
     query = re.sub(r'"([^"]*)"', r"`\1`", query)
     query = re.sub(r"(?<![\w'`])(at|returns|value)(?![\w'`])", r"`\1`", query)  # reserved words
@@ -63,7 +67,7 @@ def script(query, tables):
     return "\n".join([*used, query + ";\n"])
 
 
-def run_weir(weir, text):
+def run_weir(weir: str, text: str) -> tuple[list[Row] | str, float]:
     """Returns the rows or an error message, and the CPU seconds."""
     with tempfile.NamedTemporaryFile("w", suffix=".sql") as file, tempfile.TemporaryFile("w+") as output:
         file.write(text)
@@ -78,8 +82,8 @@ def run_weir(weir, text):
     return [json.loads(line, object_pairs_hook=lambda row: [value for _, value in row]) for line in lines], seconds
 
 
-def equal_rows(got, want):
-    def equal(a, b):
+def equal_rows(got: Row, want: Row) -> bool:
+    def equal(a: Any, b: Any) -> bool:
         if isinstance(b, float) and not math.isfinite(b):
             b = None  # a division by zero
         if a is not None and isinstance(b, (int, float, decimal.Decimal)):
@@ -89,7 +93,7 @@ def equal_rows(got, want):
     return len(got) == len(want) and all(map(equal, got, want))
 
 
-def difference(db, query, got, want):
+def difference(db: duckdb.DuckDBPyConnection, query: str, got: list[Row] | str, want: list[Row]) -> str:
     """Describes how two results differ. Ties can change the order of rows and the rows at a LIMIT."""
     if isinstance(got, str):
         return got
@@ -106,7 +110,7 @@ def difference(db, query, got, want):
     return ""
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("suite", choices=["tpch", "tpcds"])
     parser.add_argument("--scale", default="0.1")
