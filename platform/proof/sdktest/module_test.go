@@ -90,7 +90,7 @@ func TestTheGoSDKRunsUnchangedInAModule(t *testing.T) {
 		if err != nil || len(rows) != 2 || !strings.Contains(rows[0], "1: a x 1") || !strings.Contains(rows[1], "2: a second 2") {
 			t.Errorf("%v %q", err, rows)
 		}
-		if _, err := run("fail"); err == nil || !strings.Contains(err.Error(), "told to fail") {
+		if _, err := run("fail"); err == nil || !strings.Contains(err.Error(), "simulated failure") {
 			t.Error(err)
 		}
 	})

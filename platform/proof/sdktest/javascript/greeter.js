@@ -40,7 +40,7 @@ statefun.bind({
         case "nothing":
             return;
         case "fail":
-            throw new Error("told to fail");
+            throw new Error("simulated failure");
         }
         const seen = (context.storage.seen || 0) + 1;
         context.storage.seen = seen;

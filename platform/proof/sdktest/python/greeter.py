@@ -36,7 +36,7 @@ def greeter(ctx, message):
     elif name == "nothing":
         pass
     elif name == "fail":
-        raise RuntimeError("told to fail")
+        raise RuntimeError("simulated failure")
     else:
         seen = (ctx.storage.seen or 0) + 1
         ctx.storage.seen = seen

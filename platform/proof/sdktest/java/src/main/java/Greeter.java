@@ -57,7 +57,7 @@ public final class Greeter {
       case "nothing":
         return context.done();
       case "fail":
-        throw new IllegalStateException("told to fail");
+        throw new IllegalStateException("simulated failure");
     }
     int seen = context.storage().get(SEEN).orElse(0) + 1;
     context.storage().set(SEEN, seen);
