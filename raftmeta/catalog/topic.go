@@ -43,7 +43,7 @@ type Topic struct {
 	Created int64  `json:"created"`
 	Changed uint64 `json:"changed"`
 	// Begins is what is read in place of the topic's records up to some sequence; nil: these.
-	Begins *Beginning `json:"begins,omitempty"  level:"14"`
+	Begins *Beginning `json:"begins,omitempty" level:"14"`
 	// Streams is the number of streams that share the partitions, if there are several. Stream is then the prefix of
 	// their names.
 	Streams int `json:"streams,omitempty" level:"29"`
@@ -77,7 +77,7 @@ type CreateTopic struct {
 	Incarnation uint64 `json:"incarnation,omitempty"`
 	Above       uint64 `json:"above,omitempty"`
 	// Begins comes with a restore, too.
-	Begins  *Beginning `json:"begins,omitempty" level:"14"`
+	Begins  *Beginning `json:"begins,omitempty"  level:"14"`
 	Streams int        `json:"streams,omitempty" level:"29"`
 }
 
