@@ -91,7 +91,8 @@ func compareReaders(t *testing.T, b *Backend, rng *rand.Rand) (compared int) {
 		return 0
 	}
 	defer func() { check(b.newest.letGo(tables)) }()
-	var byTables, byIterator reader
+	const neverPaged = 1 << 30
+	byTables, byIterator := reader{pagedBytes: neverPaged}, reader{pagedBytes: neverPaged}
 	defer byIterator.close()
 	for range 400 {
 		key, hash := keyNumber(rng.IntN(comparedKeys * 11 / 10))
