@@ -107,3 +107,10 @@ func TestPlanVersion1WarnsOfTheResultsThatItKeeps(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLargestLimitAndOffsetDoNotOverflow(t *testing.T) {
+	const query = inBatchMode + "SELECT id FROM (VALUES (1), (2), (3)) AS t (id) ORDER BY id "
+	requireRows(t, query+"LIMIT 9223372036854775807 OFFSET 1", []string{"2", "3"})
+	requireRows(t, query+"LIMIT 5 OFFSET 9223372036854775807", nil)
+	requireRows(t, query+"OFFSET 9223372036854775807 ROWS", nil)
+}

@@ -2,6 +2,7 @@ package query
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -265,6 +266,9 @@ func (b *Binder) ordered(q *syntax.Query, r *Relation, order []Sort) *Relation {
 	if q.Limit != nil && limit == 0 {
 		return b.filter(r, expr.Literal(boolean, expr.Constant{}))
 	}
+	// Clients write the largest integer for "no limit", so the sums below must not overflow.
+	skip = min(skip, math.MaxInt64-1)
+	limit = min(limit, math.MaxInt64-skip)
 	rank := &Rank{In: r, Order: order, First: skip + 1, AtEnd: b.Options.Once}
 	if limit > 0 {
 		rank.Last = skip + limit
