@@ -62,7 +62,7 @@ type TypeConfig struct {
 
 // Ingress makes messages of a topic's records, or of those that a connector reads.
 type Ingress struct {
-	Name      Text            `json:"Name"` // the topic's if left out
+	Name      Text            `json:"Name"` // defaults to the topic's name
 	Topic     Text            `json:"Topic"`
 	Connector Text            `json:"Connector,omitzero"` // instead of Topic: Options say all else
 	To        []Text          `json:"To"`                 // types

@@ -56,7 +56,7 @@ func TestRetries(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		config     Config
-		statuses   []int // the last one repeats; 0 is no response
+		statuses   []int // the last status repeats; 0 means no response
 		retryAfter string
 		want       []time.Duration // the starts of the attempts
 		wantError  string

@@ -84,7 +84,7 @@ const (
 	storePause                   = 100 * time.Millisecond
 )
 
-// Create creates the topic's streams. A stream that exists as requested is no error; one that differs is
+// Create creates the topic's streams. An identical existing stream is accepted. A stream that differs is
 // ErrTopicExists. If one stream of several fails, Create deletes the others, so repair a topic shard by shard.
 func Create(ctx context.Context, nc *nats.Conn, t Topic) error {
 	t = t.Normalize()
@@ -207,7 +207,7 @@ func (t Topic) edit(ctx context.Context, nc *nats.Conn, change func(config map[s
 	return nil
 }
 
-// Delete removes the topic's streams; absent is no error.
+// Delete removes the topic's streams. It ignores streams that do not exist.
 func Delete(ctx context.Context, nc *nats.Conn, t Topic) error {
 	return t.eachShard(func(shard Topic) error {
 		js, err := nats_js.New(nc)
