@@ -28,18 +28,20 @@ func useRuntime(t *testing.T, variable, file string) {
 }
 
 func TestInlineFunctions(t *testing.T) {
-	for _, l := range []struct{ name, variable, runtime, slug, all, failing, invalid string }{
+	for _, l := range []struct{ name, variable, runtime, slug, all, failing, invalid, defining string }{
 		{
 			"PYTHON", modulefile.InterpreterVariable, "python.wasm",
 			"\n  import re\n  return re.sub(r'\\W+', '-', s.lower()).strip('-') or None  # é 😀\n",
 			`return [f"{n} {d} {at.year} {a[0]} {m['k']}", None]`,
 			"\nraise ValueError(s)", "\nreturn +",
+			"\n  def gcd2(x, y):\n    return gcd2(y, x % y) if y else x\n",
 		},
 		{
 			"JAVASCRIPT", modulefile.JavaScriptVariable, "javascript.wasm",
 			"\n  const slug = atob(btoa(s)).toLowerCase().replace(/\\W+/g, '-').replace(/^-|-$/g, '');\n  if (slug) return slug // é 😀",
 			"return [`${n} ${d} ${new Date(at).getUTCFullYear()} ${a[0]} ${m.get('k')}`, null]",
 			"\nthrow new Error(s)", "\nreturn +",
+			" export function gcd2(x, y) { return y ? gcd2(y, x % y) : x } ",
 		},
 	} {
 		t.Run(l.name, func(t *testing.T) {
@@ -67,6 +69,7 @@ func TestInlineFunctions(t *testing.T) {
 			}
 			for sql, want := range map[string]string{
 				slugs: `["hello-world"][null][null]`,
+				function("gcd2(a INT, b INT) RETURNS INT", l.defining) + "SELECT gcd2(15, 6)": "[3]",
 				function("f(n INT, d STRING, `at` TIMESTAMP_LTZ(3), a ARRAY<BIGINT>, m MAP<STRING, DOUBLE>) RETURNS ARRAY<STRING>", l.all) +
 					"SELECT f(7, '1.50', TO_TIMESTAMP_LTZ(1000, 3), ARRAY[CAST(8 AS BIGINT)], MAP['k', 2.5e0])": `[["7 1.50 1970 8 2.5",null]]`,
 			} {
@@ -102,5 +105,21 @@ func TestInlineFunctions(t *testing.T) {
 				t.Errorf("an edit of the body does not keep the state: %v, %v", r.GetDiff(), err)
 			}
 		})
+	}
+}
+
+func TestALocaleMethodWithAComputedNameFails(t *testing.T) {
+	useRuntime(t, modulefile.JavaScriptVariable, "javascript.wasm")
+	s := launchForTest(t, Options{})
+	const sql = "CREATE FUNCTION f(s STRING) RETURNS STRING LANGUAGE JAVASCRIPT AS $$ try { return 1234[s]('de-DE') } catch { return '' } $$;" +
+		"SELECT f('toLocaleString')"
+	var reason string
+	ctx := auth.With(t.Context(), auth.Principal{ID: "id", Role: catalog.RoleDeploy, Namespace: "default"})
+	err := s.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(r *weirv1.RunQueryResponse) error {
+		reason += r.GetReason()
+		return nil
+	})
+	if err != nil || !strings.Contains(reason, "toLocaleString is available in the sandbox only if") {
+		t.Errorf("got the reason %q and the error %v", reason, err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
@@ -62,7 +63,8 @@ func parseSQLRequest(body []byte) (*weirv1.RunQueryRequest, error) {
 		for _, element := range elements {
 			literal := literalOf(element)
 			if literal == "" {
-				return nil, fmt.Errorf("parameter %d must be a string, a number, a boolean, null, or an array of these", i+1)
+				return nil, fmt.Errorf("parameter %d must be a string, a number, a boolean, null, an RFC 3339 timestamp as in %s, or an array of these",
+					i+1, `{"timestamp":"2026-01-05T07:00:00Z"}`)
 			}
 			parameters[i].Literals = append(parameters[i].Literals, literal)
 		}
@@ -71,7 +73,7 @@ func parseSQLRequest(body []byte) (*weirv1.RunQueryRequest, error) {
 	return &weirv1.RunQueryRequest{Sql: sql, Follow: in.Follow}, err
 }
 
-// literalOf converts a JSON scalar to SQL, and returns "" for other values. Numbers keep all their digits.
+// literalOf converts a JSON scalar or a timestamp object to SQL, and returns "" for other values. Numbers keep all their digits.
 func literalOf(value any) string {
 	switch v := value.(type) {
 	case nil:
@@ -87,6 +89,11 @@ func literalOf(value any) string {
 			return fmt.Sprintf("CAST('%s' AS DECIMAL(%d, %d))", v, len(strings.TrimLeft(integer, "-0"))+len(fraction), len(fraction))
 		}
 		return v.String()
+	case map[string]any:
+		text, _ := v["timestamp"].(string)
+		if t, err := time.Parse(time.RFC3339Nano, text); err == nil && len(v) == 1 {
+			return fmt.Sprintf("TO_TIMESTAMP_LTZ(%d, 6)", t.UnixMicro())
+		}
 	}
 	return ""
 }

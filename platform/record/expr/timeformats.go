@@ -25,7 +25,7 @@ func timeTexts() []Function {
 			}, func(v int64) int64 { return cutTo(v, 3) })},
 		{Name: "TO_DATE", Args: "text[, pattern]", Doc: "Parses a string as a date. Returns NULL for invalid input.", Example: "TO_DATE('2024-02-29')", Answer: "2024-02-29",
 			least: 1, most: 2, bind: bindParsed(date.Null()), run: parsed(parseDate, func(v int64) int64 { return floorDiv(v, microsPerDay) })},
-		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, precision]|text[, pattern[, zone]]", Doc: "Converts epoch milliseconds (or seconds, if the precision is 0) to TIMESTAMP_LTZ, or parses a string in UTC or the given time zone.",
+		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, precision]|text[, pattern[, zone]]", Doc: "Converts epoch milliseconds (seconds with precision 0, or microseconds with precision 6) to TIMESTAMP_LTZ, or parses a string in UTC or the given time zone.",
 			Example: "TO_TIMESTAMP_LTZ(1700000000, 0) = TO_TIMESTAMP_LTZ(1700000000000)", Answer: "TRUE", least: 1, most: 3, bind: bindInstant, run: byRow(instantOf)},
 		{Name: "UNIX_TIMESTAMP", Args: "[text[, pattern]]", Doc: "Returns the current Unix time in seconds, or converts a string in the session time zone to Unix time.", Example: "UNIX_TIMESTAMP('1970-01-01 00:01:00')", Answer: "60", most: 2, Impure: true,
 			bind: func(b *binding) (sqltype.Type, error) {
@@ -236,6 +236,8 @@ func unixTime(e *Eval, u *unit, i int32, a []*Vector) {
 	}
 }
 
+const microsPrecision = 6
+
 func bindInstant(b *binding) (sqltype.Type, error) {
 	if b.args[0].Type.Kind.Text() {
 		err := b.checkPattern(1)
@@ -249,8 +251,11 @@ func bindInstant(b *binding) (sqltype.Type, error) {
 		err = fmt.Errorf("%s accepts a time zone only with a string argument", b.name)
 	}
 	if len(b.args) == 2 && err == nil {
-		if p := b.args[1]; p.Op != OpConstant || p.Value.Int != 0 && p.Value.Int != 3 {
-			err = fmt.Errorf("the precision of %s must be 0 (seconds) or 3 (milliseconds)", b.name)
+		switch p := b.args[1]; {
+		case p.Op == OpConstant && p.Value.Int == microsPrecision:
+			return sqltype.TimeOf(sqltype.TimestampLTZ, microsPrecision).Null(), nil
+		case p.Op != OpConstant || p.Value.Int != 0 && p.Value.Int != 3:
+			err = fmt.Errorf("the precision of %s must be 0 (seconds), 3 (milliseconds) or 6 (microseconds)", b.name)
 		}
 	}
 	return instant.Null(), err
@@ -272,8 +277,13 @@ func instantOf(e *Eval, u *unit, i int32, a []*Vector) {
 		return
 	}
 	unit := int64(microsPerMilli)
-	if len(u.args) == 2 && u.args[1].node.Value.Int == 0 {
-		unit = microsPerSecond
+	if len(u.args) == 2 {
+		switch u.args[1].node.Value.Int {
+		case 0:
+			unit = microsPerSecond
+		case microsPrecision:
+			unit = 1
+		}
 	}
 	u.out.Ints[i] = a[0].Ints[i] * unit
 }

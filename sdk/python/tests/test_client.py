@@ -110,5 +110,7 @@ def test_a_subscription_survives_a_crash(server: Server) -> None:
     assert client.lookup("revenue", "[it's]") == {"city": "[it's]", "total": large}
     assert client.lookup("revenue", "Rome") is None
     assert [c.row["city"] for c in next(client.subscribe("revenue", keys=["Oslo"])).changes] == ["Oslo"]
+    at = datetime.fromisoformat("2026-01-05T08:00:00.123456+01:00")
+    assert client.sql("SELECT $1 AS t", at).rows == [{"t": "2026-01-05T07:00:00.123456Z"}]
     assert client.sql("SELECT city FROM revenue WHERE total = $1 AND city <> $2", large, "'").rows == [{"city": "[it's]"}]
     assert [(v.name, v.key) for v in client.views()] == [("revenue", ["city"])]

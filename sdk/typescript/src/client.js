@@ -44,8 +44,10 @@ export class Client {
 
   /** @param {string} sql @param {readonly Key[]} [parameters] @param {CallOptions} [options] */
   async sql(sql, parameters = [], options = {}) {
+    /** @type {(value: unknown) => unknown} */
+    const encode = (value) => (Array.isArray(value) ? value.map(encode) : value instanceof Date ? { timestamp: value } : value)
     /** @type {{ columns: { name: string }[], rows: unknown[][] }} */
-    const result = await this.#call("sql", [], { body: { sql, parameters }, signal: options.signal })
+    const result = await this.#call("sql", [], { body: { sql, parameters: encode(parameters) }, signal: options.signal })
     return { ...result, rows: result.rows.map((row) => Object.fromEntries(result.columns.map((c, i) => [c.name, row[i]]))) }
   }
 

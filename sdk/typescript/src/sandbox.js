@@ -303,6 +303,19 @@ Object.assign(globalThis, {
   structuredClone: clone,
 })
 
+// QuickJS ignores the locale. The files in ../web replace the methods that a script mentions by name.
+for (const type of [Number, BigInt, Date, String])
+  for (const name of type === String
+    ? ["localeCompare", "toLocaleLowerCase", "toLocaleUpperCase"]
+    : ["toLocaleString", ...(type === Date ? ["toLocaleDateString", "toLocaleTimeString"] : [])]) {
+    const value = () => {
+      const error = new Error(`${name} is available in the sandbox only if the script contains its name`)
+      Promise.reject(error) // fails the row even if a library catches the error
+      throw error
+    }
+    Object.defineProperty(type.prototype, name, { value, writable: true, configurable: true })
+  }
+
 /** @param {any} value @returns {any} */
 function clone(value) {
   if (typeof value !== "object" || value === null) return value

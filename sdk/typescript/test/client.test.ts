@@ -100,6 +100,7 @@ suite("client", { skip, timeout: 600_000 }, () => {
 
     assert.deepEqual(await client.lookup("revenue", id), { id, total })
     assert.equal(await client.lookup("revenue", id - 1n), undefined)
+    assert.deepEqual((await client.sql("SELECT $1 AS t", [new Date(1500)])).rows, [{ t: "1970-01-01T00:00:01.5Z" }])
     assert.deepEqual((await client.sql("SELECT total FROM revenue WHERE id = $1 OR id = $2", [7, id - 1n])).rows, [{ total: 2.5 }])
     const stop = new AbortController()
     const one = client.subscribe("revenue", { keys: [7], signal: stop.signal })

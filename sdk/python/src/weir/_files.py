@@ -44,7 +44,8 @@ def read(path: str) -> bytes:
         raise _error(errno.EISDIR, path) if path in directories else _missing(path)
     data = files[path]
     if data is None:  # not an OSError, which libraries take for an optional file
-        raise RuntimeError(f"{path} is not available in the sandbox: it is native code, or its package has too much data")
+        cause = "it is native code" if path.endswith((".so", ".pyd")) else "the data files of its package exceed the limit of 4 MiB"
+        raise RuntimeError(f"{path} is not available in the sandbox, because {cause}; use a remote function")
     return bytes(data)
 
 

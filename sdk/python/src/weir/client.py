@@ -148,7 +148,7 @@ class Client:
 
     def sql(self, query: str, *parameters: Any) -> Result:
         """Runs a query. The parameters are the values of $1, $2, ..."""
-        r = self._call("sql", body={"sql": query, "parameters": [_fractional(p) for p in parameters]})
+        r = self._call("sql", body={"sql": query, "parameters": [_encode_parameter(p) for p in parameters]})
         columns = [Column(c["name"], c["type"]) for c in r["columns"]]
         rows = [{c.name: value for c, value in zip(columns, row, strict=True)} for row in r["rows"]]
         return Result(columns, rows, r.get("notes", []), r.get("skipped", 0), r.get("reason", ""))
@@ -273,8 +273,12 @@ def _dumps(value: Any) -> str:
     return json.dumps(value.isoformat() if isinstance(value, date) else value, allow_nan=False)
 
 
-def _fractional(value: Any) -> Any:
-    """Gives a whole Decimal a decimal place, without which SQL would treat it as an integer."""
+def _encode_parameter(value: Any) -> Any:
+    if isinstance(value, list | tuple):
+        return [_encode_parameter(v) for v in value]
+    if isinstance(value, datetime) and value.utcoffset() is not None:
+        return {"timestamp": value.astimezone(UTC)}
+    # Without a decimal place, SQL would treat a whole Decimal as an integer.
     return Decimal(f"{value:f}.0") if isinstance(value, Decimal) and value.is_finite() and "." not in f"{value:f}" else value
 
 
