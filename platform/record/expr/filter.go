@@ -2,7 +2,9 @@ package expr
 
 import (
 	"cmp"
+	"slices"
 
+	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/int128"
 )
 
@@ -10,6 +12,19 @@ import (
 // be large enough and may be the selection itself.
 func (p *Program) Filter(i int, out []int32) []int32 {
 	return p.eval.filter(p.roots[i], p.eval.all, out)
+}
+
+// JoinFilter is like Filter for a join condition, and grows out if necessary. It passes each pair of rows for which the
+// condition cannot be computed to reject, and omits that pair from the result.
+func (p *Program) JoinFilter(i int, out []int32, reject func(reason string, pairs *batch.Batch, row int) error) ([]int32, error) {
+	out = p.Filter(i, slices.Grow(out[:0], p.eval.rows+1))
+	for _, f := range p.Failed() {
+		if err := reject("join condition: "+f.Text, p.eval.batch, int(f.Row)); err != nil {
+			return nil, err
+		}
+		out = slices.DeleteFunc(out, func(row int32) bool { return row == f.Row })
+	}
+	return out, nil
 }
 
 // filter follows AND from condition to condition, so that later ones see fewer

@@ -15,6 +15,7 @@ func (o *Operator) step(b *batch.Batch, row int, live []run) ([]run, error) {
 		return nil, err
 	}
 	var next, done []run
+	o.failure = ""
 	for _, r := range append(live, run{start: row, element: -1}) {
 		switch {
 		case len(r.taken) >= MaxRows:
@@ -34,6 +35,11 @@ func (o *Operator) step(b *batch.Batch, row int, live []run) ([]run, error) {
 					next = append(next, n)
 				}
 			}
+		}
+	}
+	if o.failure != "" {
+		if err := o.ctx.Refuse("DEFINE condition: "+o.failure, b, row); err != nil {
+			return nil, err
 		}
 	}
 	if o.memoryless {

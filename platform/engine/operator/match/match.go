@@ -38,6 +38,7 @@ type Operator struct {
 	reader   *eventtimebuffer.Reader
 	selected []int32
 	walk     walk
+	failure  string // the error of a condition for the current row
 	// memoryless is set if runs in the same state can be merged.
 	memoryless bool
 }

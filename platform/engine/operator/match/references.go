@@ -11,7 +11,8 @@ func (ref *Reference) includes(variable byte) bool {
 	return int(variable) == ref.Variable || ref.Variable < 0 && variable != skipped
 }
 
-// fits reports whether the row after a run satisfies the condition of a variable.
+// fits reports whether the row after a run satisfies the condition of a variable. If the condition cannot be
+// computed, fits returns false and sets o.failure.
 func (o *Operator) fits(b *batch.Batch, r *run, variable int) bool {
 	at := o.defines[variable]
 	if at < 0 {
@@ -24,7 +25,12 @@ func (o *Operator) fits(b *batch.Batch, r *run, variable int) bool {
 	if cap(o.selected) == 0 {
 		o.selected = make([]int32, 0, 8)
 	}
-	return len(o.program.Filter(at, o.selected[:0])) > 0
+	holds := len(o.program.Filter(at, o.selected[:0])) > 0
+	if failed := o.program.Failed(); len(failed) > 0 {
+		o.failure = failed[0].Text
+		return false
+	}
+	return holds
 }
 
 // resolve gives the references of a run as one row.

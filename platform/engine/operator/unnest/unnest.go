@@ -94,6 +94,7 @@ type Operator struct {
 	out    *batch.Builder
 
 	chosen  *expr.Program // nil: there is no condition
+	matches []int32
 	fitting *batch.Builder
 	of      []int // by row of out, where there is a condition: the row that it came from
 	settled int   // input rows whose elements have all been tested
@@ -187,16 +188,17 @@ func (o *Operator) pass(b *batch.Batch) error {
 	all := o.out.Finish("", 0)
 	defer all.Release()
 	o.chosen.Load(all, time.Now().UnixMicro())
-	fits := o.chosen.Value(0)
-	for at, i := range o.of {
-		if fits.Null(int32(at)) || !fits.Bools[at] {
-			continue
-		}
+	var err error
+	if o.matches, err = o.chosen.JoinFilter(0, o.matches, o.ctx.Refuse); err != nil {
+		return err
+	}
+	for _, at := range o.matches {
+		i := o.of[at]
 		if err := o.settle(b, i); err != nil {
 			return err
 		}
 		o.found = true
-		if err := o.keep(all, at, b, i); err != nil {
+		if err := o.keep(all, int(at), b, i); err != nil {
 			return err
 		}
 	}

@@ -314,11 +314,9 @@ func (o *Operator) fits(row, held []byte) (bool, error) {
 	b := o.pair.Finish("", 0)
 	defer b.Release()
 	o.condition.Load(b, o.ctx.Clock())
-	holds := len(o.condition.Filter(o.holds, o.selected[:0])) > 0
-	if failed := o.condition.Failed(); len(failed) > 0 { // such a pair is none
-		return false, o.ctx.Refuse("join condition: "+failed[0].Text, b, 0)
-	}
-	return holds, nil
+	var err error
+	o.selected, err = o.condition.JoinFilter(o.holds, o.selected, o.ctx.Refuse)
+	return len(o.selected) > 0, err
 }
 
 // Watermark forwards the minimum of both inputs. The table's final watermark marks it as fully

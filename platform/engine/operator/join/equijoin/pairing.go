@@ -3,7 +3,6 @@ package equijoin
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/engine/operator"
@@ -109,17 +108,7 @@ func (p *pairing) chosen(b *batch.Batch, sel []int32) ([]int32, error) {
 	default:
 	}
 	p.condition.Load(b, p.clock())
-	if cap(sel) < b.Len() {
-		sel = make([]int32, 0, 2*b.Len())
-	}
-	sel = p.condition.Filter(p.holds, sel)
-	for _, f := range p.condition.Failed() {
-		if err := p.refuse("join condition: "+f.Text, b, int(f.Row)); err != nil {
-			return nil, err
-		}
-		sel = slices.DeleteFunc(sel, func(row int32) bool { return row == f.Row })
-	}
-	return sel, nil
+	return p.condition.JoinFilter(p.holds, sel, p.refuse)
 }
 
 // appendResult appends the columns of a result: the left row for a semi or anti join, otherwise the pair.

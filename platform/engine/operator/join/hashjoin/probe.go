@@ -206,14 +206,9 @@ func (j *joiner) removePairs(indexes []int32) {
 // filter selects the pairs that satisfy the condition. A pair for which the condition fails is a dead letter.
 func (j *joiner) filter(pairs *batch.Batch) error {
 	j.condition.Load(pairs, j.ctx.Clock())
-	j.scratch = j.condition.Filter(j.root, slices.Grow(j.scratch[:0], pairs.Len()))
-	for _, f := range j.condition.Failed() {
-		if err := j.ctx.Refuse("join condition: "+f.Text, pairs, int(f.Row)); err != nil {
-			return err
-		}
-		if at, found := slices.BinarySearch(j.scratch, f.Row); found {
-			j.scratch = slices.Delete(j.scratch, at, at+1)
-		}
+	var err error
+	if j.scratch, err = j.condition.JoinFilter(j.root, j.scratch, j.ctx.Refuse); err != nil {
+		return err
 	}
 	copy(pairs.Select(len(j.scratch)), j.scratch)
 	return nil

@@ -285,11 +285,9 @@ func (o *Operator) fits(b *batch.Batch, row int, held []byte) (bool, error) {
 	p := o.pair.Finish("", 0)
 	defer p.Release()
 	o.condition.Load(p, o.ctx.Clock())
-	holds := len(o.condition.Filter(o.holds, o.selected[:0])) > 0
-	if failed := o.condition.Failed(); len(failed) > 0 { // such a pair is none
-		return false, o.ctx.Refuse("join condition: "+failed[0].Text, p, 0)
-	}
-	return holds, nil
+	var err error
+	o.selected, err = o.condition.JoinFilter(o.holds, o.selected, o.ctx.Refuse)
+	return len(o.selected) > 0, err
 }
 
 // Close closes the lookup.

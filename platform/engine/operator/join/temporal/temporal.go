@@ -274,10 +274,9 @@ func (o *Operator) fits(row, version []byte) (bool, error) {
 	b := o.out.Finish("", 0)
 	defer b.Release()
 	o.condition.Load(b, o.ctx.Clock())
-	if cap(o.selected) == 0 {
-		o.selected = make([]int32, 0, 8)
-	}
-	return len(o.condition.Filter(o.holds, o.selected[:0])) > 0, nil
+	var err error
+	o.selected, err = o.condition.JoinFilter(o.holds, o.selected, o.ctx.Refuse)
+	return len(o.selected) > 0, err
 }
 
 // Watermark joins the rows that both watermarks have passed, and forwards the watermark.
