@@ -51,9 +51,12 @@ func (c *items) Cut(text []byte, last bool) int {
 	if from < len(text) {
 		n, more, err = c.json.Cut(text[from:])
 	}
-	if err != nil && inside && (last || !more) {
-		if end := balanced(text[from:], n, c.lineEnd); end > 0 { // an array can be on one line, so keep the following items
-			n, err = end, nil
+	if err != nil && inside && text[from] == '{' && (last || !more) {
+		indent := from - bytes.LastIndexByte(text[:from], c.lineEnd) - 1
+		if n = invalidObjectLength(text[from:], n, indent, c.lineEnd); n > 0 {
+			err = nil
+		} else {
+			n, more = len(text)-from, true
 		}
 	}
 	switch {
@@ -94,25 +97,4 @@ func (c *items) before(text []byte) (inside bool, from int) {
 		}
 	}
 	return inside, len(text)
-}
-
-// balanced returns the length of an object that is invalid at an offset, or 0 if it does not end on that line.
-func balanced(text []byte, invalidAt int, lineEnd byte) int {
-	depth, quoted := 0, false
-	for i := 0; i < len(text) && text[0] == '{' && (i < invalidAt || text[i] != lineEnd); i++ {
-		switch b := text[i]; {
-		case b == '"':
-			quoted = !quoted
-		case quoted && b == '\\':
-			i++
-		case quoted:
-		case b == '{':
-			depth++
-		case b == '}':
-			if depth--; depth == 0 {
-				return i + 1
-			}
-		}
-	}
-	return 0
 }

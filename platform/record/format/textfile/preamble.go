@@ -248,6 +248,8 @@ func (r *Reader) beginValues() error {
 		if err != nil || rest {
 			return err
 		}
+	case string(bytes.TrimSpace(line)) == "{": // an indented object, even if it is invalid
+		listed = true
 	case !listed:
 		if listed, err = r.whole(); err != nil {
 			return err
