@@ -40,6 +40,7 @@ const (
 	list
 	mapping
 	structure
+	ranged // computed from the row number; see rangeIndex
 )
 
 // node is a step with what it needs. A value is null where its definition level is below
@@ -51,6 +52,7 @@ type node struct {
 	col      *frame.ColumnBuilder
 	ints     typed.Ints
 	decimals typed.Decimals
+	index    *rangeIndex
 
 	def, elements int
 	rep           int // at which another element begins
@@ -65,7 +67,8 @@ type planner struct {
 	file   *pqformat.FileMetaData
 	unit   format.Unit
 	ids    map[*schema.Field]int // nil: fields are matched by name
-	leaves []*pq.Column          // that have to be read
+	index  *rangeIndex
+	leaves []*pq.Column // that have to be read
 }
 
 func (p *planner) fields(of *pq.Column, columns []schema.Field, prefix string) ([]node, error) {
@@ -74,17 +77,21 @@ func (p *planner) fields(of *pq.Column, columns []schema.Field, prefix string) (
 		c := &columns[i]
 		path := prefix + c.Name
 		var n node
-		if found := p.field(of, c); found != nil {
-			var err error
-			if n, err = p.value(found, found.Name(), &c.Type, path); err != nil {
-				return nil, err
-			}
-		} else if !c.Type.Nullable {
+		var err error
+		switch found := p.field(of, c); {
+		case found != nil:
+			n, err = p.value(found, found.Name(), &c.Type, path)
+		case p.index != nil && p.ids == nil && strings.EqualFold(p.index.Name, path):
+			n, err = p.rangeColumn(p.index, c)
+		case !c.Type.Nullable:
 			var names []string
 			for _, f := range of.Columns() {
 				names = append(names, f.Name())
 			}
-			return nil, typed.MissingField(path, names)
+			err = typed.MissingField(path, names)
+		}
+		if err != nil {
+			return nil, err
 		}
 		n.child = i
 		parts = append(parts, n)

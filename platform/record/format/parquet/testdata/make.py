@@ -72,3 +72,5 @@ NULLS = pa.table({
 pq.write_table(NULLS, "nulls.parquet", store_schema=False)
 pq.write_table(NULLS, "nulls-v2.parquet", store_schema=False, data_page_version="2.0", use_dictionary=False)
 pq.write_table(pa.table({"m": ["x" * 100_000] * 100}), "repeated.parquet", compression="zstd", store_schema=False, write_statistics=False)
+
+pandas.DataFrame({"s": ["a", "b", "c"]}, index=pandas.RangeIndex(10, 15, 2, name="id")).to_parquet("range-index.parquet", row_group_size=2)
