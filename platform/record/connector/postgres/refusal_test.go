@@ -4,7 +4,10 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
 func TestServerErrorsAreClassified(t *testing.T) {
@@ -28,6 +31,20 @@ func TestServerErrorsAreClassified(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%v is %s, want %s", err, got, c.want)
+		}
+	}
+}
+
+func TestInvalidInputForAnyTypeCostsOneRow(t *testing.T) {
+	s := postgrestest.Shared(t)
+	s.Exec(t, "CREATE EXTENSION IF NOT EXISTS ltree; CREATE EXTENSION IF NOT EXISTS hstore")
+	columns := schema.MustParse("id:int64,v:utf8?")
+	for _, typ := range []string{"ltree", "hstore", "tsvector", "tsquery", "jsonpath"} {
+		name := s.Table(t, "id int, v "+typ)
+		rows := databasetest.Made(t, columns, `{"id":1}`, `{"id":2,"v":"'a b.."}`, `{"id":3}`)
+		rejected := databasetest.Put(t, sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, Guarantee: connector.ExactlyOnce}), 1, rows)
+		if sum := s.Rows(t, "SELECT sum(id) FROM "+name)[0]; len(rejected) != 1 || sum != "4" {
+			t.Errorf("%s: rejected %q, and the stored IDs add up to %s", typ, rejected, sum)
 		}
 	}
 }

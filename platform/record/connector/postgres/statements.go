@@ -174,21 +174,8 @@ func (s *statements) count(ctx context.Context, sql string, b *batch.Batch, colu
 // refusal says why the database refuses a row; nil: the error is of something else.
 func refusal(err error) error {
 	var pg *pgconn.PgError
-	if !errors.As(err, &pg) || len(pg.Code) != 5 {
+	if !errors.As(err, &pg) || !causedByRow(pg) {
 		return nil
-	}
-	if strings.Contains(pg.Message, "to avoid wraparound") { // an outage, although it is reported as a size limit
-		return nil
-	}
-	switch pg.Code[:2] {
-	case "21", "22", "23", "27", "44", "54", "P0": // keys that the table considers equal, values, constraints, checks of views, sizes, triggers
-	case "08", "25", "40", "53", "55", "57", "58", "XX": // outages and conflicts, even if a trigger raises them
-		return nil
-	default:
-		raised := pg.Routine == "exec_stmt_raise" // by a trigger, with an error code of its own
-		if !raised && (pg.Code != noRight || !strings.Contains(pg.Message, "row-level security")) {
-			return nil
-		}
 	}
 	text := pg.Message
 	if pg.Detail != "" {
@@ -199,4 +186,23 @@ func refusal(err error) error {
 		return database.Conflict{Err: why, Unique: pg.Code != "23503"}
 	}
 	return why
+}
+
+// causedByRow reports whether an error depends on the values of a row.
+func causedByRow(pg *pgconn.PgError) bool {
+	if len(pg.Code) != 5 || strings.Contains(pg.Message, "to avoid wraparound") { // an outage that is reported as a size limit
+		return false
+	}
+	switch pg.Code[:2] {
+	case "20", "21", "22", "23", "27", "44", "54", "P0": // duplicate keys, values, constraints, view checks, sizes, triggers
+		return true
+	case "08", "25", "40", "53", "55", "57", "58": // outages and conflicts, even if a trigger raises them
+		return false
+	case "XX": // hstore before PostgreSQL 16, and PostGIS, report invalid input as an internal error
+		return pg.File == "hstore_io.c" || pg.File == "lwgeom_pg.c"
+	}
+	// Types such as tsvector and ltree report invalid input as a syntax error. A syntax error in SQL has a position.
+	invalidInput := pg.Code == "42601" && pg.Position == 0 && pg.InternalPosition == 0 && pg.Where == ""
+	raised := pg.Routine == "exec_stmt_raise" // by a trigger, with a custom error code
+	return invalidInput || raised || pg.Code == noRight && strings.Contains(pg.Message, "row-level security")
 }
