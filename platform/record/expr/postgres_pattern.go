@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"regexp/syntax"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -12,6 +14,7 @@ import (
 type compiledPattern struct {
 	pattern, option string
 	re              *regexp.Regexp
+	reversed        *regexp.Regexp // re with its alternatives in reverse order; compiled on demand
 }
 
 // pgPatterns are LIKE and the regular expression operators and functions.
@@ -38,7 +41,7 @@ func (c *pgCall) compile(pattern, option string, translate func() (string, error
 		return nil, fmt.Errorf("invalid or unsupported regular expression: %w", err)
 	}
 	re.Longest() // as POSIX requires
-	c.pattern = compiledPattern{strings.Clone(pattern), strings.Clone(option), re}
+	c.pattern = compiledPattern{strings.Clone(pattern), strings.Clone(option), re, nil}
 	return re, nil
 }
 
@@ -137,6 +140,11 @@ func pgRegexpReplace(c *pgCall, a []Constant) (Constant, error) {
 	if len(matches) > maxMatches {
 		return Constant{}, errMatches
 	}
+	if strings.Contains(a[1].Text, "|") && groupReference.MatchString(replacement) {
+		if err := c.pattern.checkGroups(s, matches); err != nil {
+			return Constant{}, err
+		}
+	}
 	for _, match := range matches {
 		b.WriteString(s[done:match[0]])
 		expandGroups(&b, replacement, s, match)
@@ -145,6 +153,37 @@ func pgRegexpReplace(c *pgCall, a []Constant) (Constant, error) {
 		}
 	}
 	return Constant{Text: b.String() + s[done:]}, nil
+}
+
+var groupReference = regexp.MustCompile(`\\[1-9]`)
+
+// checkGroups fails if the groups of the matches depend on the order of alternatives. Go prefers the first alternative,
+// and PostgreSQL the longest.
+func (p *compiledPattern) checkGroups(s string, matches [][]int) error {
+	if p.reversed == nil {
+		tree, err := syntax.Parse(p.re.String(), syntax.Perl)
+		if err != nil {
+			return err
+		}
+		reverseAlternatives(tree)
+		if p.reversed, err = regexp.Compile(tree.String()); err != nil {
+			return err
+		}
+		p.reversed.Longest()
+	}
+	if !slices.EqualFunc(matches, p.reversed.FindAllStringSubmatchIndex(s, len(matches)), slices.Equal) {
+		return fmt.Errorf("the groups of the regular expression %q are ambiguous; make its alternatives mutually exclusive", clipped(p.pattern))
+	}
+	return nil
+}
+
+func reverseAlternatives(re *syntax.Regexp) {
+	if re.Op == syntax.OpAlternate {
+		slices.Reverse(re.Sub)
+	}
+	for _, sub := range re.Sub {
+		reverseAlternatives(sub)
+	}
 }
 
 // expandGroups writes a replacement in which \1 to \9 are groups and \& is the whole match.

@@ -90,6 +90,8 @@ regexp_replace(s, 'an', '<\&>'), regexp_replace(s, '(a)(n)', '\2\1', 'g'), regex
 ? s ~ 'b' || 'a'
 ? s ~ '\ba'
 ? s ~ '(an)\1'
+regexp_replace(s, '(a|b)(n|an)', '\2-\1')
+? regexp_replace('Hello', '(H|He)(ell|l)(l*)', '\1-\2-\3')
 ? regexp_replace(s, 'a*', 'x', 'g')
 ? encode('a', 'hex')
 ? sha256('a')
