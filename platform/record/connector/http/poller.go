@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector/database"
 	"github.com/weirstream/weir/platform/record/connector/messaging"
 	"github.com/weirstream/weir/platform/record/format"
+	"github.com/weirstream/weir/platform/record/format/textfile"
 )
 
 // poller asks again and again.
@@ -138,11 +140,33 @@ func (p *poller) split(body []byte) []json.RawMessage {
 	if len(body) == 0 || string(body) == "null" {
 		return nil
 	}
-	if body[0] != '[' || json.Unmarshal(body, &list) != nil {
+	if json.Unmarshal(body, &list) != nil {
+		list = splitInvalidArray(body)
+	}
+	if list == nil {
 		return []json.RawMessage{body}
 	}
 	p.listed = true
 	return list
+}
+
+// splitInvalidArray returns the items of a complete array with an invalid item, such as an object that contains NaN. For
+// any other text, it returns nil.
+func splitInvalidArray(body []byte) (items []json.RawMessage) {
+	r, err := textfile.New(bytes.NewReader(body), textfile.Options{Format: "json"})
+	if err != nil || body[0] != '[' || body[len(body)-1] != ']' {
+		return nil
+	}
+	for {
+		item, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			return items
+		}
+		if err != nil || item.Err != nil || !r.Listed() {
+			return nil
+		}
+		items = append(items, bytes.Clone(item.Value))
+	}
 }
 
 // member gives the text of a field.
