@@ -79,6 +79,7 @@ func (p *pausing) Read(b []byte) (int, error) {
 func TestFilesThatAreNoTextAreRefusedWithAWayOut(t *testing.T) {
 	for file, want := range map[string]string{
 		"\xff\xfe\x00\x00{\x00\x00\x00": "UTF-32; save the file as UTF-8", "\x00\x00\xfe\xff\x00\x00\x00{": "UTF-32; save the file as UTF-8", "PK\x03\x04abc": "save the sheet as CSV UTF-8",
+		"BZh91AY&SY": "bzip2 compression is not supported", "\xfd7zXZ\x00": "xz compression",
 	} {
 		if _, err := Text([]byte(file), ""); !errors.Is(err, ErrNotText) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v", file, err)

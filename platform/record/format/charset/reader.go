@@ -91,6 +91,8 @@ func (r *Reader) look() error {
 		form = encodings[1].form // it goes by the mark
 	case bytes.HasPrefix(h, []byte("PK\x03\x04")):
 		return fmt.Errorf("%w: this is an Excel workbook or a ZIP archive; save the sheet as CSV UTF-8, or extract the archive", ErrNotText)
+	case compressedFormats[string(h)] != "":
+		return fmt.Errorf("%w: %s compression is not supported; decompress the file", ErrNotText, compressedFormats[string(h)])
 	case r.given.name != UTF8 || len(h) < headBytes:
 	case h[0] != 0 && h[1] == 0 && h[2] != 0 && h[3] == 0: // "{" or a letter, as every second byte says
 		form = encodings[1].form
@@ -106,6 +108,9 @@ func (r *Reader) look() error {
 	return nil
 }
 
+// compressedFormats names unsupported compression formats by their first bytes.
+var compressedFormats = map[string]string{"BZh9": "bzip2", "\xfd7zX": "xz", "\x04\x22\x4d\x18": "LZ4"}
+
 // undecided tells whether more bytes could make a file something else than UTF-8
 // without a mark. A pipe is not waited for without need.
 func undecided(head []byte) bool {
@@ -113,8 +118,10 @@ func undecided(head []byte) bool {
 		return true
 	}
 	switch head[0] {
-	case 0xEF, 0xFE, 0xFF, 0:
+	case 0xEF, 0xFD, 0xFE, 0xFF, 0, 0x04:
 		return true
+	case 'B':
+		return head[1] == 'Z'
 	case 'P':
 		return head[1] == 'K'
 	}
