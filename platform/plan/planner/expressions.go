@@ -145,9 +145,6 @@ type columns struct{ *schema.Schema }
 
 func (c columns) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	at := c.Index(parts[0].Text)
-	if len(parts) > 1 {
-		return nil, &syntax.Error{Span: parts[1].Span, Message: "nested field access is not supported here", Hint: "extract the field in a function"}
-	}
 	if at < 0 {
 		return nil, &syntax.Error{Span: parts[0].Span, Message: fmt.Sprintf("unknown column %q", parts[0].Text), Hint: nearest.Suggest(parts[0].Text, c.Names())}
 	}
@@ -155,7 +152,7 @@ func (c columns) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	if err != nil {
 		return nil, &syntax.Error{Span: parts[0].Span, Message: strings.TrimSuffix(err.Error(), "\n")}
 	}
-	return n, nil
+	return new(scalar.Binder).Fields(n, parts[1:])
 }
 
 func (c columns) field(at int) (*expr.Node, error) {

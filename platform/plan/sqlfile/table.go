@@ -315,10 +315,7 @@ func (s tableScope) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 	if n == nil {
 		return nil, refuse(parts[0], nearest.Suggest(parts[0].Text, s.names()), "unknown column %s", parts[0].Text)
 	}
-	if len(parts) > 1 {
-		return nil, refuse(parts[1], "extract the field in the query instead", "nested field access is not supported in a table definition")
-	}
-	return n, nil
+	return new(scalar.Binder).Fields(n, parts[1:])
 }
 
 // metadata is what a column has of the records beside their values.
