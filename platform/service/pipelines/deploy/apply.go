@@ -100,6 +100,9 @@ func (s *Service) apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 			return nil, fmt.Errorf("apply pipeline %s: %w", name, err)
 		}
 	}
+	if !r.GetBackfill() {
+		p.warnOfStricterSources()
+	}
 	if r.GetCanary() != 0 {
 		if err := s.applyCanary(ctx, p, r); err != nil {
 			return nil, err
