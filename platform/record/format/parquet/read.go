@@ -68,7 +68,7 @@ func (t *Table) rows(columns *schema.Schema, ids map[*schema.Field]int, o format
 	if r.parts, err = p.fields(t.file.Root(), columns.Fields, ""); err != nil {
 		return nil, err
 	}
-	r.flat = flat(r.parts)
+	r.flat, r.columns = flat(r.parts), p.leaves
 	for _, c := range p.leaves {
 		r.leaves = append(r.leaves, leaf{column: c.Index(), values: make([]pq.Value, valuesAtOnce)})
 	}
@@ -90,6 +90,7 @@ type rows struct {
 	memory   *memory.Account
 	parts    []node
 	leaves   []leaf
+	columns  []*pq.Column // of the leaves
 	place    format.Place
 	builder  *batch.Builder
 	open     bool
@@ -195,6 +196,13 @@ func (r *rows) group() error {
 		chunks := g.ColumnChunks()
 		for i := range r.leaves {
 			l := &r.leaves[i]
+			size, err := r.largestPage(r.columns[i])
+			if err == nil {
+				err = l.buffer.Grow(r.memory, 2*size) // a page is released only after the next one has been decoded
+			}
+			if err != nil {
+				return err
+			}
 			l.at, l.n, l.ended, l.pages = 0, 0, false, reservingPages{chunks[l.column].Pages(), r.memory, &l.buffer}
 			if err := l.pages.SeekToRow(r.place.Row); err != nil {
 				return err

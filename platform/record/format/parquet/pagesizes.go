@@ -1,0 +1,77 @@
+package parquet
+
+import (
+	"bufio"
+	byteorder "encoding/binary"
+	"errors"
+	"io"
+	"slices"
+
+	pq "github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/encoding/thrift"
+	pqformat "github.com/parquet-go/parquet-go/format"
+)
+
+const (
+	// bytesPerValue is the approximate size of a decoded number, index or offset, with its levels.
+	bytesPerValue = 10
+	// maxUnmeasuredValues is the size of a column chunk above which its pages are measured regardless of their encoding.
+	maxUnmeasuredValues = 4 << 20
+)
+
+// largestPage returns the decoded size of the largest page of a column chunk, or 0 if decoding cannot expand its pages
+// much. Run-length and delta encodings can turn kilobytes into gigabytes, and the library allocates a whole page at once.
+func (r *rows) largestPage(column *pq.Column) (largest int64, err error) {
+	chunk := &r.file.Metadata().RowGroups[r.place.Block].Columns[column.Index()].MetaData
+	if chunk.NumValues <= maxUnmeasuredValues && !slices.Contains(chunk.Encoding, pqformat.DeltaByteArray) {
+		return 0, nil
+	}
+	start := chunk.DataPageOffset
+	if chunk.DictionaryPageOffset != 0 {
+		start = chunk.DictionaryPageOffset
+	}
+	in := bufio.NewReaderSize(io.NewSectionReader(r.file, start, chunk.TotalCompressedSize), maxReadBytes)
+	headers := thrift.NewDecoder(new(thrift.CompactProtocol).NewReader(in))
+	for {
+		var header pqformat.PageHeader
+		if err := headers.Decode(&header); errors.Is(err, io.EOF) {
+			return largest, nil
+		} else if err != nil {
+			return 0, damaged(err)
+		}
+		size, err := decodedSize(in, &header, column)
+		if err != nil {
+			return 0, err
+		}
+		largest = max(largest, size)
+	}
+}
+
+// decodedSize consumes the page that follows a header.
+func decodedSize(in *bufio.Reader, header *pqformat.PageHeader, column *pq.Column) (int64, error) {
+	v1, v2 := &header.DataPageHeader.V, &header.DataPageHeaderV2.V
+	size := int64(max(v1.NumValues, v2.NumValues)) * bytesPerValue
+	if v1.Encoding != pqformat.DeltaByteArray && v2.Encoding != pqformat.DeltaByteArray {
+		_, err := in.Discard(int(header.CompressedPageSize))
+		return size, err
+	}
+	if max(size, int64(header.CompressedPageSize), int64(header.UncompressedPageSize)) > maxPageBytes {
+		return 0, errPageSize
+	}
+	page := make([]byte, header.CompressedPageSize)
+	_, err := io.ReadFull(in, page)
+	page = page[v2.RepetitionLevelsByteLength+v2.DefinitionLevelsByteLength:]
+	if compressed := !v2.IsCompressed.Valid || v2.IsCompressed.V; err == nil && compressed {
+		page, err = column.Compression().Decode(make([]byte, header.UncompressedPageSize), page)
+	}
+	if err != nil {
+		return 0, err
+	}
+	for _, level := range []int{column.MaxRepetitionLevel(), column.MaxDefinitionLevel()} {
+		if level > 0 && header.DataPageHeader.Valid { // version 1 compresses the levels together with the values
+			const lengthBytes = 4
+			page = page[lengthBytes+byteorder.LittleEndian.Uint32(page):]
+		}
+	}
+	return size + int64(pq.DeltaByteArray.EstimateDecodeByteArraySize(page)), nil
+}
