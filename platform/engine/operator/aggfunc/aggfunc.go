@@ -22,6 +22,9 @@ const MaxCalls = 100
 // MaxValueBytes is the maximum size of a distinct value in GroupMaps.
 const MaxValueBytes = 4000
 
+// maxUnkeyedBytes is the maximum size of a value that is not part of a key in GroupMaps.
+const maxUnkeyedBytes = 1_000_000
+
 // Call is one aggregate over the rows of a group.
 type Call struct {
 	Fn        string       `json:"fn"`
@@ -109,7 +112,7 @@ type Set struct {
 	calls    []call
 	once     []*once
 	folds    []*folded
-	texts    []int // columns whose values are used as map keys
+	texts    []textLimit
 	width    int
 	usesMaps bool
 
@@ -176,8 +179,8 @@ func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 		sh, keeps := f.(usesMaps)
 		keeps = keeps && sh.needsMap()
 		s.usesMaps = s.usesMaps || keeps
-		if (keeps && !c.Outside() || out.once) && at >= 0 && in.Fields[at].Type.Kind.VarLen() && !slices.Contains(s.texts, at) {
-			s.texts = append(s.texts, at)
+		if (keeps && !c.Outside() || out.once) && at >= 0 && in.Fields[at].Type.Kind.VarLen() {
+			s.texts = append(s.texts, textLimit{c.As, at, maxTextBytes(f, out.once, changes)})
 		}
 		out.function = f
 		if _, all := f.(countRows); all && out.filter < 0 { // every accumulator begins with that
@@ -197,6 +200,24 @@ func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 		s.Results = append(s.Results, schema.Field{Name: c.As, Type: t})
 	}
 	return s, nil
+}
+
+// textLimit is the maximum size of the strings in the input column of a call.
+type textLimit struct {
+	result        string
+	column, bytes int
+}
+
+// maxTextBytes returns the limit of a function. The limit for updating input must not change between releases, because
+// the retraction of a rejected row has to be rejected too.
+func maxTextBytes(f function, distinct, changes bool) int {
+	switch f.(type) {
+	case *list, quickText:
+		if !distinct && !changes {
+			return maxUnkeyedBytes
+		}
+	}
+	return MaxValueBytes
 }
 
 // sameOfDistinct are the functions to which it makes no difference that a value comes twice.
@@ -242,16 +263,16 @@ func Count(acc []byte) int64 { return load(acc) }
 
 // Refuses returns the reason why a row cannot be added, or an empty string.
 func (s *Set) Refuses(columns []frame.Column, row int) string {
-	for _, at := range s.texts {
-		if columns[at].Null(row) {
+	for _, limit := range s.texts {
+		if columns[limit.column].Null(row) {
 			continue
 		}
-		text := columns[at].BytesAt(row)
-		if 2*len(text) <= MaxValueBytes {
+		text := columns[limit.column].BytesAt(row)
+		if 2*len(text) <= limit.bytes {
 			continue
 		}
-		if n := len(text) + bytes.Count(text, zero); n > MaxValueBytes { // a zero takes two bytes in a key
-			return fmt.Sprintf("%s: a string of %d bytes exceeds the limit of %d; shorten it with LEFT", s.nameOver(at), n, MaxValueBytes)
+		if n := len(text) + bytes.Count(text, zero); n > limit.bytes { // a zero takes two bytes in a key
+			return fmt.Sprintf("%s: a string of %d bytes exceeds the limit of %d; shorten it with LEFT", limit.result, n, limit.bytes)
 		}
 	}
 	return ""

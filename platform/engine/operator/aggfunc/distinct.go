@@ -83,16 +83,6 @@ func (s *Set) onceOf(number, column int, in *schema.Schema) {
 	s.once = append(s.once, &once{id: byte(number) | ofDistinct, column: column, ints: k.Width() == 8 && k != schema.Float64, calls: []int{number}})
 }
 
-// nameOver is the name of the first result over a column.
-func (s *Set) nameOver(column int) string {
-	for i := range s.calls {
-		if s.calls[i].over == column {
-			return s.Results[i].Name
-		}
-	}
-	return ""
-}
-
 func (o *once) add(s *Set, r *Rows) error {
 	o.begin(s, r)
 	col := &r.Columns[o.column]
