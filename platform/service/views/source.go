@@ -73,30 +73,12 @@ func newProjection(d *definition, table *schema.Schema, key []string) (*projecti
 		if i < 0 || position < 0 {
 			return nil, problem.Refuse(catalog.ErrInvalid, "column %s not found in view %s", f.Name, d.Name)
 		}
-		if stored := d.Input.Fields[position].Type; !sameValues(&stored, &f.Type) {
+		if stored := d.Input.Fields[position].Type; !view.SameValues(&stored, &f.Type) {
 			return nil, problem.Refuse(catalog.ErrInvalid, "column %s of view %s is of type %s; declare the table's column with the same type", f.Name, d.Name, d.Columns[i].Type)
 		}
 		p.positions = append(p.positions, position)
 	}
 	return p, nil
-}
-
-// sameValues reports whether a declared type can hold the values of a stored one, apart from a NULL at the top level.
-func sameValues(stored, declared *schema.Type) bool {
-	if !stored.Kind.Nested() {
-		s, d := stored.Null(), declared.Null()
-		return s.Equal(&d)
-	}
-	if stored.Kind != declared.Kind || stored.Children() != declared.Children() {
-		return false
-	}
-	for i := range stored.Children() {
-		s, d := stored.Child(i), declared.Child(i)
-		if s.Nullable && !d.Nullable || !sameValues(s, d) || stored.Kind == schema.Struct && stored.Fields[i].Name != declared.Fields[i].Name {
-			return false
-		}
-	}
-	return true
 }
 
 // bag returns the rows that a key has after a change.

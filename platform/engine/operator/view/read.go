@@ -40,7 +40,8 @@ func NewReader(c *Config, in *schema.Schema, by []string, wanted *schema.Schema,
 	}
 	for i := range wanted.Fields {
 		f := &wanted.Fields[i]
-		if at := in.Index(f.Name); at < 0 || !in.Fields[at].Type.Equal(&f.Type) {
+		// SQL can declare a column as nullable that is stored as NOT NULL, such as the output of a table function.
+		if at := in.Index(f.Name); at < 0 || in.Fields[at].Type.Nullable && !f.Type.Nullable || !SameValues(&in.Fields[at].Type, &f.Type) {
 			return nil, fmt.Errorf("view %s has no column %s:%s", c.Name, f.Name, f.Type)
 		}
 	}
@@ -49,6 +50,24 @@ func NewReader(c *Config, in *schema.Schema, by []string, wanted *schema.Schema,
 		r.rest = batch.NewBuilder(l.rest)
 	}
 	return r, nil
+}
+
+// SameValues reports whether a declared type can hold the values of a stored one, apart from a NULL at the top level.
+func SameValues(stored, declared *schema.Type) bool {
+	if !stored.Kind.Nested() {
+		s, d := stored.Null(), declared.Null()
+		return s.Equal(&d)
+	}
+	if stored.Kind != declared.Kind || stored.Children() != declared.Children() {
+		return false
+	}
+	for i := range stored.Children() {
+		s, d := stored.Child(i), declared.Child(i)
+		if s.Nullable && !d.Nullable || !SameValues(s, d) || stored.Kind == schema.Struct && stored.Fields[i].Name != declared.Fields[i].Name {
+			return false
+		}
+	}
+	return true
 }
 
 // DamageError reports a state entry that is not a valid row.

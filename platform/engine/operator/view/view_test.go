@@ -203,3 +203,25 @@ func FuzzBag(f *testing.F) {
 		}
 	})
 }
+
+func TestNotNullColumnsCanBeReadAsNullable(t *testing.T) {
+	spec := specOf("city:utf8,tags:list<utf8>")
+	run := operatortest.Open(t, spec, operatortest.KeepRows)
+	defer run.Close()
+	b := batch.NewBuilder(spec.Inputs[0].Schema)
+	b.Column(0).AppendString("Oslo")
+	b.Column(1).AppendList()
+	b.EndRow(0)
+	if err := run.Operator.Process(0, b.Finish("", 0)); err != nil {
+		t.Fatal(err)
+	}
+	if got := contents(t, spec, run, "city:utf8?", [][]state.Entry{run.Barrier()}); !slices.Equal(got, []string{"Oslo"}) {
+		t.Errorf("got %v", got)
+	}
+	stored := schema.MustParse("k:utf8?,a:list<utf8>,b:list<utf8?>")
+	for wanted, valid := range map[string]bool{"a:list<utf8?>?": true, "b:list<utf8>": false, "k:utf8": false, "k:int64?": false} {
+		if _, err := NewReader(&Config{}, stored, []string{"k"}, schema.MustParse(wanted), 0, nil); (err == nil) != valid {
+			t.Errorf("%s: got %v", wanted, err)
+		}
+	}
+}
