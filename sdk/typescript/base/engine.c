@@ -10,11 +10,14 @@ SHORTCUT JSValue get_field(JSContext *ctx, JSValueConst object, JSAtom name);
 SHORTCUT int put_field(JSContext *ctx, JSValueConst object, JSAtom name, JSValue v, JSValueConst receiver, int flags);
 static int define_field(JSContext *ctx, JSValueConst object, JSAtom name, JSValue v, int flags);
 static int add_mixed(JSContext *ctx, JSValue *sp);
+static JSValue date_parse(JSContext *ctx, JSValueConst this_val, int argc, JSValueConst *argv);
 
 #include "patched.c"
 #undef malloc /* which QuickJS forbids itself to call */
 #undef realloc
 #undef free
+
+#include "date.h"
 
 /* ---- Memory ---- */
 

@@ -22,10 +22,12 @@ export function parse(text) {
   )
 }
 
-/** Writes JSON, with a bigint as a number. It rejects NaN and the infinities instead of writing null. @param {unknown} root */
+/** Writes JSON, with a bigint as a number. It rejects values that JSON.stringify would replace with null or {}. @param {unknown} root */
 export function stringify(root) {
   return JSON.stringify(root, (_, value) => {
     if (typeof value === "number" && !Number.isFinite(value)) throw new RangeError(`${value} cannot be written as JSON`)
+    if (value instanceof Map) throw new TypeError("a Map cannot be written as JSON; convert it with Object.fromEntries(map)")
+    if (value instanceof Set) throw new TypeError("a Set cannot be written as JSON; convert it with [...set]")
     return typeof value === "bigint" ? PREFIX + value : value
   }).replace(PREFIXED, "$1")
 }

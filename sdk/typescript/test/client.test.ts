@@ -67,6 +67,8 @@ suite("client", { skip, timeout: 600_000 }, () => {
     assert.deepEqual(await Array.fromAsync(client.read("raw", { from: stored[1]?.cursor })), stored.slice(2))
     await assert.rejects(client.publish("missing", { value: 1 }), { name: "WeirError", code: "not_found" })
     await assert.rejects(client.publish("raw", { value: Number.NaN }), RangeError)
+    await assert.rejects(client.publish("raw", { value: new Map([["a", 1]]) }), /a Map cannot/)
+    await assert.rejects(client.publish("raw", { value: { tags: new Set([1]) } }), /a Set cannot/)
   })
 
   test("a subscription survives a crash", async () => {

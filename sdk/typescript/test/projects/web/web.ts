@@ -1,5 +1,6 @@
 // Uses of web APIs whose results in the sandbox are compared with those in Node.js.
 import { map } from "weir"
+import { DATE_STRINGS } from "./dates.ts"
 
 function attempt(f: () => unknown) {
   try {
@@ -30,6 +31,7 @@ const FORMATS: [string, Intl.DateTimeFormatOptions][] = [
 ]
 
 export const groups: Record<string, () => unknown[]> = {
+  parsedDates: () => DATE_STRINGS.map((text) => `${text}: ${Date.parse(text)} ${new Date(text).getTime()}`),
   url: () =>
     URLS.flatMap((text) =>
       [undefined, "https://h/a/b?old"].map((base) =>
