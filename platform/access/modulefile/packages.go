@@ -61,6 +61,9 @@ type collector struct {
 	texts     map[string][]byte
 	data      map[string][]byte // nil for a file that is left out
 	dataBytes int64
+	optional  []string // top-level names that the packages try to import
+	codeBytes int64
+	codeLimit int64 // 0 while required packages are collected
 }
 
 // installedPackages returns the packages with the given top-level names, and all that they import.
@@ -72,6 +75,7 @@ func installedPackages(script string, names []string) (assets []frame.Asset, err
 	if err := c.take(names); err != nil {
 		return nil, err
 	}
+	c.takeOptional()
 	if len(c.texts) > 0 {
 		assets = append(assets, frame.Asset{Name: packagesAsset, Data: packed(c.texts)})
 	}
@@ -180,13 +184,18 @@ func requiredBy(site fs.FS, files []string) (names []string) {
 }
 
 // add reads the files of one package, and then the packages that it imports. A conditional import counts only if it names a
-// declared dependency, because the others are for optional features.
+// declared dependency. Imports with a fallback are left to takeOptional.
 func (c *collector) add(site fs.FS, files []string) error {
 	var dataBytes int64
 	for _, file := range files {
 		if info, err := fs.Stat(site, file); err == nil && !isCode(file) {
 			dataBytes += info.Size()
+		} else if err == nil && !isNative(file) {
+			c.codeBytes += info.Size()
 		}
+	}
+	if c.codeLimit > 0 && c.codeBytes > c.codeLimit {
+		return errOptionalLimit
 	}
 	fits := c.dataBytes+dataBytes <= maxPackageDataBytes
 	if fits {
@@ -208,6 +217,7 @@ func (c *collector) add(site fs.FS, files []string) error {
 			continue
 		}
 		c.texts[file], imports = content, append(imports, importsOf(file, content, false)...)
+		c.optional = append(c.optional, optionalImports(file, content)...)
 		for _, name := range importsOf(file, content, true) {
 			if top, _, _ := strings.Cut(name, "."); slices.Contains(required, top) {
 				imports = append(imports, top)

@@ -63,7 +63,11 @@ func pythonSources(script string) ([]frame.Asset, error) {
 		assets = append(assets, frame.Asset{Name: sourcesFolder + file, Data: p.texts[file]})
 	}
 	packages, err := installedPackages(script, p.external)
-	return append(assets, packages...), err
+	assets = append(assets, packages...)
+	if omitted := p.omitted(); len(omitted) > 0 && len(assets) < bundle.MaxAssets {
+		assets = append(assets, frame.Asset{Name: omittedAsset, Data: packed(omitted)})
+	}
+	return assets, err
 }
 
 // project collects the files that a script imports from its directory.
@@ -119,6 +123,13 @@ func (p *project) resolve(name string) (files []string) {
 	return files
 }
 
+// hasNoSources reports whether a directory is hidden, a virtual environment or one of notSources.
+func hasNoSources(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "pyvenv.cfg"))
+	name := filepath.Base(dir)
+	return err == nil || strings.HasPrefix(name, ".") || slices.Contains(notSources, name)
+}
+
 // projectFiles lists the Python files below a directory, without tests and virtual environments.
 func projectFiles(dir string) (files []string, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -127,8 +138,7 @@ func projectFiles(dir string) (files []string, err error) {
 		}
 		name := d.Name()
 		if d.IsDir() {
-			_, noEnvironment := os.Stat(filepath.Join(path, "pyvenv.cfg"))
-			if path != dir && (strings.HasPrefix(name, ".") || slices.Contains(notSources, name) || noEnvironment == nil) {
+			if path != dir && hasNoSources(path) {
 				return fs.SkipDir
 			}
 			return nil

@@ -35,6 +35,9 @@ SITE = {
     "words-1.2.dist-info/METADATA": "Name: words\nVersion: 1.2\n",
     "arrays/__init__.py": "try:\n    from . import _core\nexcept ImportError:\n    raise ImportError('reinstall me')\n",
     "arrays/_core.abi3.so": "",
+    "table.py": "try:\n    import width\nexcept ImportError:\n    width = None\n",
+    "width.py": "",
+    "plot.py": "def draw():\n    try: import huge\n    except ImportError: pass\ndef ask():\n    import getpass\n",
 }
 
 
@@ -113,3 +116,25 @@ def test_a_native_module_is_rejected_by_name(project: Path, tmp_path: Path, top:
     (project / "libraries.py").write_text(SCRIPT.format(top=top, body=body))
     with pytest.raises(AssertionError, match=r"arrays\._core is a native extension.*remote function"):
         run(str(project), [], "out", work=tmp_path)
+
+
+def test_nothing_is_omitted_silently(project: Path, tmp_path: Path) -> None:
+    (tmp_path / "site" / "huge.py").write_text("#" * (5 << 20))
+    for file in ("rules.json", "unrelated.log", "plugins/__init__.py", "plugins/a.py", "table/rules.json"):
+        (project / file).parent.mkdir(exist_ok=True)
+        (project / file).touch()
+    top = """import pathlib, pkgutil, plot, plugins, table
+RULES = pathlib.Path(__file__).parent / "rules.json"
+PLUGINS = [m.name for m in pkgutil.iter_modules(plugins.__path__)]"""
+    (project / "libraries.py").write_text(SCRIPT.format(top=top, body="return Text(str(eval(use.text)))"))
+    results = {"table.width.__name__": "width", "RULES.exists()": "True", "PLUGINS": "['a']", "list(RULES.parent.glob('*.log'))": "[]"}
+    failures = {
+        "RULES.read_text()": "rules.json was not uploaded",
+        "pathlib.Path(RULES.name).exists()": "rules.json was not uploaded",
+        "plot.draw()": "# weir: include huge",
+        "plot.ask()": "(imported by plot); this part of the standard library is not available in the sandbox",
+    }
+    got, _ = run(str(project), [{"text": text} for text in results | failures], "out", work=tmp_path)
+    assert [row["text"] for row in got["out"]] == list(results.values())
+    for letter, want in zip(got["dead_letters"], failures.values(), strict=True):
+        assert want in letter["reason"]

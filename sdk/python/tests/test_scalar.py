@@ -39,3 +39,18 @@ def test_errors_name_the_line_of_the_body(indent: str) -> None:
     with pytest.raises(ZeroDivisionError) as failed:
         inline("f", {"s": str, "return": str}, f"\n{indent}s = s\n{indent}return 1 / 0")("a")
     assert (invalid.value.lineno, failed.traceback[-1].lineno + 1) == (3, 3)
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "n = 10\ndef bump():\n  global n\n  n = 20\ndef f(x):\n  bump()\n  return n",
+        "from math import *\ndef f(x): return floor(x * 10.1)",
+        "import math\ndef f(x): return eval('math.floor(20.5)')",
+        "x = x * 10\ndef f(y): return y",
+        "def g(): return x * 10\ndef f(y): return g()",
+        "n = 10\ndef f(x):\n  nonlocal n\n  n *= x\n  return n",
+    ],
+)
+def test_an_inline_definition_is_a_module_unless_it_depends_on_the_call(body: str) -> None:
+    assert inline("f", {"x": int, "return": int}, body + "\nreturn f(x)")(2) == 20

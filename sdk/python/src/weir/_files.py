@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 ROOT = "/weir"
+PROJECT = ROOT + "/project"
 
 # The contents by absolute path. None is a file that exists in the project's environment but was not uploaded.
 files: dict[str, bytes | memoryview | None] = {}
@@ -39,11 +40,18 @@ def _missing(path: str) -> OSError:
     return _error(errno.ENOENT, path, "No such file in the sandbox, which has only imported code, package data and the assets directory")
 
 
+def _not_uploaded(file: str) -> RuntimeError:
+    fix = "name its module in a '# weir: include' comment" if file.endswith(".py") else "move it to the assets directory"
+    return RuntimeError(f"{file} was not uploaded to the sandbox; {fix}")
+
+
 def read(path: str) -> bytes:
     if path not in files:
         raise _error(errno.EISDIR, path) if path in directories else _missing(path)
     data = files[path]
     if data is None:  # not an OSError, which libraries take for an optional file
+        if path.startswith(PROJECT + "/"):
+            raise _not_uploaded(path.removeprefix(PROJECT + "/"))
         cause = "it is native code" if path.endswith((".so", ".pyd")) else "the data files of its package exceed the limit of 4 MiB"
         raise RuntimeError(f"{path} is not available in the sandbox, because {cause}; use a remote function")
     return bytes(data)
@@ -129,6 +137,8 @@ def _overlay(original: Callable[..., Any], own: Callable[..., Any], keyword: str
             if f"{path}/".startswith(f"{ROOT}/"):
                 options.pop(keyword, None)
                 return own(path, *args[1:], **options)
+            if files.get(f"{PROJECT}/{path}", b"") is None:  # a unit test finds it in the working directory
+                raise _not_uploaded(path)
         return original(*args, **options)
 
     return call

@@ -21,12 +21,15 @@ SOURCES = "python/"
 MAIN = SOURCES + "main"
 PACKAGES = SOURCES + "packages"
 DATA = SOURCES + "data"
+OMITTED = SOURCES + "omitted"  # the files of the project that were left out, in the same format
 
-PROJECT = _files.ROOT + "/project"
+PROJECT = _files.PROJECT
 SITE = _files.ROOT + "/site-packages"
 
 # The installed extension modules by name.
 native: set[str] = set()
+# Directories without uploaded files, which must not hide a package of the same name.
+_omitted_directories: set[str] = set()
 
 
 class _Importer:  # an importlib.abc.Loader, whose import would take time
@@ -40,7 +43,9 @@ class _Importer:  # an importlib.abc.Loader, whose import would take time
         file = next((f for f in (base + "/__init__.py", base + ".py") if f in _files.files), None)
         if name == "weir.testing":
             raise ModuleNotFoundError(f"{name} is not available in the sandbox; import it only in tests", name=name)
-        if file is None and base not in _files.directories:
+        if file is None and (base not in _files.directories or base in _omitted_directories):
+            if base + ".omitted" in _files.files:  # not an ImportError, which would silently select a fallback
+                raise RuntimeError(f"the optional package {name} was not uploaded to the sandbox; add the comment '# weir: include {name}'")
             return None
         spec = ModuleSpec(name, cast("Loader", self), origin=file)
         spec.has_location = file is not None
@@ -105,8 +110,13 @@ def install(assets: dict[str, bytes]) -> None:
                     native.add((directory + slash + file.partition(".")[0]).replace("/", "."))
         elif not name.startswith(SOURCES):
             _files.add(f"{PROJECT}/assets/{name}", data)
-        elif name != MAIN:
+        elif name not in (MAIN, OMITTED):
             _files.add(f"{PROJECT}/{name.removeprefix(SOURCES)}", data)
+    if OMITTED in assets:
+        uploaded = set(_files.directories)
+        for path, _ in _unpack(assets[OMITTED]):
+            _files.add(f"{PROJECT}/{path}", None)
+        _omitted_directories.update(_files.directories.keys() - uploaded)
     _files.mount()
     sys.path_hooks.insert(0, cast("Any", _Directory))
     sys.meta_path.insert(0, _Importer(PROJECT, "{}"))
@@ -136,3 +146,18 @@ def missing_native(e: BaseException | None) -> str | None:
                 return name
         e = e.__cause__ or e.__context__
     return None
+
+
+def explain_missing(e: ModuleNotFoundError) -> str:
+    """Returns the end of the message for a missing module: the package that imports it, and why the sandbox lacks it."""
+    if not e.name or not str(e).startswith("No module named"):
+        return ""
+    importer, trace = "", e.__traceback__
+    while trace:
+        names = trace.tb_frame.f_globals
+        if str(names.get("__file__")).startswith(SITE):
+            importer = f" (imported by {names.get('__name__')})"
+        trace = trace.tb_next
+    if e.name.partition(".")[0] in sys.stdlib_module_names:
+        return f"{importer}; this part of the standard library is not available in the sandbox, so use a remote function"
+    return importer and f"{importer}; to upload it to the sandbox, install it and add the comment '# weir: include {e.name}'"

@@ -145,6 +145,8 @@ def reason(e: BaseException, handler: Any = None) -> str:
         trace = trace.tb_next
     if name := _importer.missing_native(e):
         return f"{where}{name} is a native extension, which cannot run in the sandbox; use a pure Python package, or a remote function"
+    if isinstance(e, ModuleNotFoundError):
+        return f"{where}{type(e).__name__}: {e}{_importer.explain_missing(e)}"
     if isinstance(e, SyntaxError) and e.filename:
         return f"{e.filename}:{e.lineno}: {type(e).__name__}: {e.msg}"
     if not where and handler is not None and not handler.__code__.co_filename.startswith("<"):

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable
+import sys
+from collections.abc import Callable, Iterator
+from types import CodeType, ModuleType
 from typing import Any, ParamSpec, TypeVar
 
 from . import _schema
@@ -76,14 +78,53 @@ def inline(name: str, hints: dict[str, Any], body: str) -> Function[..., Any]:
     else:
         statements = ast.parse(body, file).body
     keyword = "async def" if Endpoint in hints.values() else "def"
-    module: Any = ast.parse(f"{keyword} body({', '.join(list(hints)[:-1])}): pass", file)
-    module.body[0].body = statements or module.body[0].body
+    module: Any = ast.parse(f"{keyword} __body({', '.join(list(hints)[:-1])}): pass", file)
     if "Decimal" in repr(hints):
         import decimal
 
         decimal.getcontext().prec = 76  # the product of two DECIMAL(38) values
     names: dict[str, Any] = {"__name__": name}
+    if code := _module_code(name, hints, statements, file):
+        own = sys.modules[file] = ModuleType(file)
+        exec(code, vars(own))
+        names |= {name: getattr(own, name), "__module": own}
+        endpoints = "\n".join(f"__module.{key} = {key}" for key, hint in hints.items() if hint is Endpoint)
+        statements = ast.parse(endpoints).body + statements[-1:]
+    module.body[0].body = statements or module.body[0].body
     exec(compile(module, file, "exec"), names)
-    call = names["body"]
+    call = names["__body"]
     call.__name__, call.__annotations__ = name, hints
     return scalar(call)
+
+
+def _module_code(name: str, hints: dict[str, Any], statements: list[Any], file: str) -> CodeType | None:
+    """Compiles a body that defines the function, without the call that platform/plan/sql/inline appends.
+
+    Returns None if the body must run for each row, for example because it reads an argument outside of the function.
+    """
+    import ast
+
+    if not any(isinstance(s, ast.FunctionDef | ast.AsyncFunctionDef) and s.name == name for s in statements[:-1]):
+        return None
+    module = ast.Module(statements[:-1], [])
+    try:
+        code = compile(module, file, "exec")
+    except SyntaxError:  # return, await or nonlocal
+        return None
+    uses = set(_name_uses(code))
+    requires_module = any(isinstance(n, ast.Global) or (isinstance(n, ast.alias) and n.name == "*") for n in ast.walk(module))
+    for parameter, hint in hints.items():
+        read = ("LOAD_NAME", parameter) in uses or (("LOAD_GLOBAL", parameter) in uses and hint is not Endpoint)
+        if read and not (requires_module and uses & {("STORE_NAME", parameter), ("STORE_GLOBAL", parameter)}):
+            return None
+    return code
+
+
+def _name_uses(code: CodeType) -> Iterator[tuple[str, str]]:
+    import dis
+
+    for instruction in dis.get_instructions(code):
+        if isinstance(instruction.argval, CodeType):
+            yield from _name_uses(instruction.argval)
+        elif instruction.opcode in dis.hasname:
+            yield instruction.opname, instruction.argval
