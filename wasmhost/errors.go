@@ -49,14 +49,17 @@ type Trap struct {
 }
 
 func (t *Trap) Error() string {
-	s := t.Export + ": " + t.Kind.Error()
+	s, slow := t.Kind.Error(), errors.Is(t.Kind, ErrDeadline)
+	if !slow || t.Progress == abi.NoCause { // the terms of the ABI do not help with a slow row
+		s = t.Export + ": " + s
+	}
 	if t.Detail != "" {
 		s += ": " + t.Detail
 	}
 	if t.Cause != nil {
 		s += ": " + t.Cause.Error()
 	}
-	if t.Progress != abi.NoCause {
+	if t.Progress != abi.NoCause && !slow {
 		s += fmt.Sprintf(" (at cause %d)", t.Progress)
 	}
 	if len(t.Stack) > 0 {

@@ -327,3 +327,9 @@ func TestAnImportIsBookedOnTheCauseInTheProgressWord(t *testing.T) {
 		t.Errorf("between calls the progress word is %d", in.progress())
 	}
 }
+
+func TestASlowRowIsReportedWithoutABITerms(t *testing.T) {
+	if got := (&Trap{Kind: ErrDeadline, Export: "weir_call", Progress: 3}).Error(); got != "time limit exceeded" {
+		t.Errorf("got %q", got)
+	}
+}

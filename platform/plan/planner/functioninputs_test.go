@@ -166,6 +166,7 @@ func TestWhatAQueryGetsWrongAboutAValueIsTold(t *testing.T) {
 		{strings.Replace(feeOf, "RETURNS DECIMAL(10, 2)", "RETURNS STRING", 1), "SELECT CAST(fee(d, k, v) AS DECIMAL(10, 2)) FROM sales", "function fee returns DECIMAL(38, 9), but is declared to return STRING"},
 		{strings.Replace(feeOf, "#fee", "#sums", 1), query, "function sums is not a scalar function: the function is keyed"},
 		{strings.Replace(feeOf, "RETURNS DECIMAL(10, 2)", "", 1), query, "function fee has no RETURNS clause"},
+		{"FUNCTION fee AS 'absent.py#fee'", query, "module absent.py has not been pushed"},
 		{strings.Replace(feeOf, "amount DECIMAL(10, 2)", "amount DECIMAL(20, 10)", 1), query, "function fee expects type DECIMAL(38, 9) for argument 1"},
 		{"AGGREGATE FUNCTION mean(x DOUBLE, w INT) RETURNS DOUBLE LANGUAGE WASM AS 'm.wasm#mean'", "SELECT CAST(mean(v, d) AS DECIMAL(10, 2)) FROM sales", "argument 2 of mean has type DECIMAL(10, 2), expected INT"},
 		{feeOf, "SELECT fee(d, k) FROM sales", "fee takes 3 arguments, got 2"},

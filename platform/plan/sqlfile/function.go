@@ -47,6 +47,8 @@ func (r *reader) function(s *syntax.CreateFunction) *syntax.Error {
 		return refuse(s.Language, "use LANGUAGE PYTHON or JAVASCRIPT, or compile the function to a module and use LANGUAGE WASM", "function language %s is not supported", strings.ToUpper(s.Language.Text))
 	case !ok || module == "" || name == "":
 		return refuse(s, "add AS 'module.wasm#function'", "function %s must specify a module and the name of a function in that module", s.Name.Text)
+	case len(s.Columns) == 0 && s.Gives == nil && pipelinespec.IsModuleFile(module):
+		return refuse(s, "check the name after #; queries do not upload files, so first run: weir module push "+module, "function %s has no RETURNS clause, and module %s has not been pushed or has no function %s", s.Name.Text, module, name)
 	case len(s.Columns) == 0 && s.Gives == nil:
 		return refuse(s, "push the module first, or add a signature after the function name: (argument TYPE, …) followed by either RETURNS TYPE or RETURNS TABLE (column TYPE, …)", "function %s has no RETURNS clause and was not found in module %s", s.Name.Text, module)
 	case s.Aggregate && (s.Gives == nil || len(s.Takes) == 0):

@@ -35,8 +35,12 @@ func Bind(script string, parameters []Parameter) (string, error) {
 		if p.List && (!isList || len(p.Literals) == 0) {
 			return "", fmt.Errorf("parameter %d is an array, so it must be non-empty and can be used only in IN ($%[1]d) or ARRAY[$%[1]d]", n)
 		}
+		value := strings.Join(p.Literals, ", ")
+		if strings.HasPrefix(value, "-") && strings.HasPrefix(script[tokens[i+1].From:], "::") { // a cast binds tighter than a sign
+			value = "(" + value + ")"
+		}
 		// The spaces keep a literal from forming a token or a comment with its neighbors.
-		out.WriteString(script[copied:dollar.From] + " " + strings.Join(p.Literals, ", ") + " ")
+		out.WriteString(script[copied:dollar.From] + " " + value + " ")
 		used[n-1], copied = true, digits.To
 		if out.Len() > MaxTextBytes {
 			return "", fmt.Errorf("the script exceeds the limit of %d bytes after its parameters are substituted", MaxTextBytes)

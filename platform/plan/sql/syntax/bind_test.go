@@ -9,6 +9,7 @@ func TestBindReplacesOnlyPlaceholders(t *testing.T) {
 	for _, c := range []struct{ script, literals, want string }{
 		{"SELECT $2, $1, $2", "1|'a'", "SELECT  'a' ,  1 ,  'a' "},
 		{"SELECT '$1', `$1`, EXPR$1 /* $1 */ -- $1\n, $1", "7", "SELECT '$1', `$1`, EXPR$1 /* $1 */ -- $1\n,  7 "},
+		{"SELECT $1::string", "-1", "SELECT  (-1) ::string"},
 		{"SELECT 1-$1", "-5", "SELECT 1- -5 "},
 		{"SELECT $1, $2", "'$2'|0", "SELECT  '$2' ,  0 "},
 		{"x in ($1), ARRAY[$1]", "1,2", "x in ( 1, 2 ), ARRAY[ 1, 2 ]"},
