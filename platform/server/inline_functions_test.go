@@ -123,3 +123,19 @@ func TestALocaleMethodWithAComputedNameFails(t *testing.T) {
 		t.Errorf("got the reason %q and the error %v", reason, err)
 	}
 }
+
+func TestJavaScriptStillParsesEuropeanTimeZones(t *testing.T) {
+	useRuntime(t, modulefile.JavaScriptVariable, "javascript.wasm")
+	s := launchForTest(t, Options{})
+	const sql = "CREATE FUNCTION f(s STRING) RETURNS STRING LANGUAGE JAVASCRIPT AS $$ return new Date(s).toISOString() $$;" +
+		"SELECT f('1 July 2026 12:00 CEST')"
+	var got string
+	ctx := auth.With(t.Context(), auth.Principal{ID: "id", Role: catalog.RoleDeploy, Namespace: "default"})
+	err := s.queries.Run(ctx, &weirv1.RunQueryRequest{Sql: sql}, func(r *weirv1.RunQueryResponse) error {
+		got += r.String()
+		return nil
+	})
+	if err != nil || !strings.Contains(got, "2026-07-01T10:00:00.000Z") {
+		t.Errorf("got %s and the error %v", got, err)
+	}
+}

@@ -23,20 +23,23 @@ static int date_char(DateParser *p) { return p->at < p->text->len ? string_get(p
 
 static DateToken date_word(DateParser *p) {
     static const struct {
-        char name[4];
+        char name[5];
         int kind, value;
     } words[] = {
         {"AM", DATE_MERIDIEM, 0}, {"PM", DATE_MERIDIEM, 12}, {"T", DATE_T, 0},       {"Z", DATE_ZONE, 0},    {"UT", DATE_ZONE, 0},
         {"UTC", DATE_ZONE, 0},    {"GMT", DATE_ZONE, 0},     {"EDT", DATE_ZONE, -4}, {"EST", DATE_ZONE, -5}, {"CDT", DATE_ZONE, -5},
         {"CST", DATE_ZONE, -6},   {"MDT", DATE_ZONE, -6},    {"MST", DATE_ZONE, -7}, {"PDT", DATE_ZONE, -7}, {"PST", DATE_ZONE, -8},
+        /* V8 rejects these, but released functions can rely on them. */
+        {"WET", DATE_ZONE, 0},    {"WEST", DATE_ZONE, 1},    {"CET", DATE_ZONE, 1},  {"CEST", DATE_ZONE, 2}, {"EET", DATE_ZONE, 2},
+        {"EEST", DATE_ZONE, 3},
     };
-    uint8_t prefix[4] = {0};
+    uint8_t prefix[5] = {0};
     int length = 0;
     for (int c; (c = date_char(p)) >= 'A' && !lre_is_space(c); p->at++, length++)
-        if (length < 3) prefix[length] = c < 128 ? upper_ascii(c) : '?';
+        if (length < 4) prefix[length] = c < 128 ? upper_ascii(c) : '?';
     int month = find_abbrev(prefix, 0, month_names, 12);
     if (month >= 0) return (DateToken){DATE_MONTH, month + 1, length};
-    for (size_t i = 0; length <= 3 && i < countof(words); i++)
+    for (size_t i = 0; length <= 4 && i < countof(words); i++)
         if (!memcmp(prefix, words[i].name, 4)) return (DateToken){words[i].kind, words[i].value, length};
     return (DateToken){DATE_WORD};
 }
