@@ -149,7 +149,7 @@ func (l *logReader) take(ctx context.Context, e event) error {
 		const fixedBytes = 26
 		if start := fixedBytes + int(body.StatusVars); start+int(body.SchemaLength) < len(e.body) {
 			rest := e.body[start:]
-			return l.statement(ctx, string(rest[int(body.SchemaLength)+1:]), rest[:body.SchemaLength], false)
+			return l.statement(ctx, string(rest[int(body.SchemaLength)+1:]), rest[:body.SchemaLength], false, false)
 		}
 	case *replication.TableMapEvent:
 		return l.eachStreaming(func(r *tableReader) error {
@@ -263,15 +263,15 @@ func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEven
 		if rest == "" {
 			defer l.end()
 		}
-		// Rows that are rolled back reach the binlog if the transaction also changed a nontransactional table.
+		// Rows that are rolled back reach the binlog if the transaction also used a temporary or nontransactional table.
 		return l.eachStreaming(func(r *tableReader) error {
 			if !r.table.atomic || r.changes.n <= r.changes.savepoints[strings.ToLower(operand)] {
 				return nil
 			}
-			return r.unlogged(fmt.Sprintf("the binlog contains rows that were later undone by %q, in a transaction that also changed a nontransactional table", sql))
+			return r.unlogged(fmt.Sprintf("the binlog contains rows that were later undone by %q, in a transaction that also created or dropped a temporary table, or changed a nontransactional table", sql))
 		})
 	default:
-		return l.statement(ctx, sql, q.Schema, isStrict(q.StatusVars))
+		return l.statement(ctx, sql, q.Schema, isStrict(q.StatusVars), e.Header.Flags&replication.LOG_EVENT_THREAD_SPECIFIC_F != 0)
 	}
 	return nil
 }

@@ -163,7 +163,7 @@ var captureSpec = connector.Spec{
 		{Name: "start", Also: []string{"scan.startup.mode"}, Type: connector.Text, Public: true, Default: string(Initial), Doc: "Where to start when there is no checkpoint.", Choices: []connector.Choice{
 			{Name: string(Initial), Doc: "take an initial snapshot, then read changes"}, {Name: string(Latest), Doc: "read only new changes"}, {Name: flinksLatest, Doc: "the Flink alias for latest"}}},
 		{Name: "on_data_lost", Type: connector.Text, Doc: "What to do if the source cannot read some of the table's changes. Changes are lost if the binlog has expired, or if a statement such as " +
-			"DROP PARTITION does not identify the rows that it deletes. If you set this option, it also applies to TRUNCATE.", Default: string(connector.FailOnLoss),
+			"DROP PARTITION does not identify the rows that it deletes. By default, TRUNCATE deletes all rows from the results. If you set this option explicitly, even to fail, TRUNCATE counts as data loss instead.", Default: string(connector.FailOnLoss),
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}}},
 		database.ExactFloatsField,
 		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Doc: notNeeded},

@@ -119,6 +119,10 @@ func (s *subject) analyzeTokens(ts tokens) (e effect) {
 	case verb.is("CREATE") && ts.accept("TABLE"):
 		ts.skip("IF", "NOT", "EXISTS")
 		e.altered = s.named(&ts)
+	case verb.is("CREATE") && ts.accept("UNIQUE"):
+		if _, ts, _ = ts.cut("ON"); s.named(&ts) {
+			e.altered, e.clauses = true, []tokens{append(tokenize("ADD UNIQUE"), ts...)}
+		}
 	case verb.is("RENAME") && ts.accept("TABLE", "TABLES"):
 		s.rename(ts, &e)
 	case verb.is("ALTER"):
@@ -233,12 +237,16 @@ func (s *subject) clause(ts tokens, e *effect) {
 	}
 }
 
-// discardsRows reports whether a clause moves the table to the BLACKHOLE engine, which stores no rows.
+// proxyEngines present rows that are stored elsewhere, and can change without row events for the table.
+var proxyEngines = []string{"MERGE", "MRG_MYISAM", "FEDERATED", "CONNECT", "SPIDER", "SPHINX", "OQGRAPH"}
+
+// discardsRows reports whether a clause moves the table to an engine that stores no rows of its own.
 func discardsRows(ts tokens) bool {
 	_, ts, found := ts.cut("ENGINE")
 	ts.skip("=")
 	engine := ts.next()
-	return found && strings.EqualFold(cmp.Or(engine.literal, engine.text), "BLACKHOLE")
+	name := cmp.Or(engine.literal, engine.text)
+	return found && (strings.EqualFold(name, "BLACKHOLE") || hasName(proxyEngines, name))
 }
 
 // columnType reads the type at the start of a column definition, such as decimal(10,2), with ZEROFILL and AUTO_INCREMENT.

@@ -46,3 +46,17 @@ func TestANewSnapshotDeletesTheKeysThatAMigrationRemoved(t *testing.T) {
 	databasetest.Migrations(t, s, func(table string) connector.Source { return balancesOf(t, table) }, s.Table(t, "n bigint PRIMARY KEY, v int"),
 		"CREATE TABLE %[1]s_new LIKE %[1]s; INSERT INTO %[1]s_new SELECT n + 5, 1 FROM %[1]s; RENAME TABLE %[1]s TO %[1]s_old, %[1]s_new TO %[1]s")
 }
+
+func TestTruncatingATemporaryTableKeepsTheRows(t *testing.T) {
+	s := mysqltest.Shared(t)
+	a := s.Table(t, "n bigint PRIMARY KEY, v int")
+	s.Exec(t, "INSERT INTO "+a+" VALUES (1, 1)")
+	r := databasetest.NewLogReplica(t, balancesOf(t, a))
+	for !r.Consistent() || len(r.Tables[0]) == 0 {
+		r.Read()
+	}
+	s.Exec(t, "SET binlog_format = MIXED; CREATE TEMPORARY TABLE "+a+" (x int); TRUNCATE "+a+"; DROP TEMPORARY TABLE "+a+"; SET binlog_format = ROW; INSERT INTO "+a+" VALUES (2, 2)")
+	for !r.Equals(0, []string{"1 1", "2 2"}) {
+		r.Read()
+	}
+}

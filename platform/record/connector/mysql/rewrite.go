@@ -57,6 +57,8 @@ func keepsValues(was *definition, now definition) bool {
 	switch {
 	case now.AutoIncrement && !was.AutoIncrement: // renumbers zero and NULL
 		return false
+	case now.Kind == "timestamp": // NOT NULL, which can be implicit, replaces NULL with the current time
+		return false
 	case now.Kind == "enum" && was.Kind == "enum": // labels are matched without regard to case
 		return !slices.ContainsFunc(labels(was.Type), func(label string) bool { return !slices.Contains(labels(now.Type), label) })
 	case oldType == now.Type, now.Kind == "char" && was.Kind == "char":
@@ -65,4 +67,34 @@ func keepsValues(was *definition, now definition) bool {
 		oldKind = "varchar"
 	}
 	return slices.ContainsFunc(losslessFamilies, func(f []string) bool { return slices.Contains(f, oldKind) && slices.Contains(f, now.Kind) })
+}
+
+// mayDropRows reports whether the statement reorganizes LIST partitions, which deletes the rows whose value is no longer
+// listed. The server rejects a reorganization that narrows RANGE partitions.
+func (e *effect) mayDropRows() bool {
+	all := tokens(slices.Concat(e.clauses...))
+	_, rest, _ := all.cut("REORGANIZE")
+	return slices.ContainsFunc(rest, func(t token) bool { return t.is("IN") })
+}
+
+// createsKey reports whether the statement makes the key unique. Before it, different rows can have shared a key.
+func (e *effect) createsKey(key []string) bool {
+	return slices.ContainsFunc(e.clauses, func(ts tokens) bool {
+		before, rest, unique := ts.cut("PRIMARY", "UNIQUE")
+		if !unique || ts.accept("DROP") {
+			return false
+		}
+		isKey := func(t token) bool { return hasName(key, t.text) }
+		open := slices.IndexFunc(rest, func(t token) bool { return t.is("(") })
+		if open < 0 { // a column attribute
+			return len(key) == 1 && slices.ContainsFunc(before, isKey)
+		}
+		n := 0
+		for rest = rest[open+1:]; len(rest) > 0; _, rest, _ = rest.cut(",") {
+			if n++; !isKey(rest[0]) {
+				return false
+			}
+		}
+		return n == len(key)
+	})
 }

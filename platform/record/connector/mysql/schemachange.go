@@ -43,8 +43,8 @@ func isStrict(vars []byte) bool {
 	return len(vars) > modeBytes && vars[0] == modeCode && binary.LittleEndian.Uint64(vars[1:])&(strictTransTables|strictAllTables) != 0
 }
 
-// statement handles a statement that is not transaction control.
-func (l *logReader) statement(ctx context.Context, sql string, current []byte, strict bool) error {
+// statement handles a statement that is not transaction control. Temporary is set if it may have used a temporary table.
+func (l *logReader) statement(ctx context.Context, sql string, current []byte, strict, temporary bool) error {
 	effects, indirect := map[*tableReader]effect{}, writesIndirectly(sql, string(current))
 	if !indirect {
 		l.programs = nil
@@ -63,8 +63,14 @@ func (l *logReader) statement(ctx context.Context, sql string, current []byte, s
 		}
 		r.at.Txn, r.at.Rows = l.current.txn, c.n
 		if effects[r].truncated && l.shared && !r.cfg.TruncateLosesData {
-			r.emit(change{Kind: batch.Truncate})
-			return nil
+			if !temporary {
+				r.emit(change{Kind: batch.Truncate})
+				return nil
+			}
+			if r.cfg.Start != Latest { // a temporary table can hide the captured one, and a snapshot is correct in both cases
+				r.correct(fmt.Sprintf("the statement %.200q", sql), true)
+				return nil
+			}
 		}
 		return r.unlogged(fmt.Sprintf("the binlog contains the statement %.200q, which does not identify the rows that it changes", sql))
 	})
@@ -87,8 +93,10 @@ func (r *tableReader) alter(ctx context.Context, sql string, e effect, strict bo
 	}
 	r.alteredBy = sql
 	rewritten := r.rewritten(e, strict)
-	if key := (subject{columns: r.cfg.Key}); e.replaced || len(rewritten) > 0 {
-		r.correct(fmt.Sprintf("the statement %.200q", sql), e.replaced || slices.ContainsFunc(rewritten, key.captures))
+	// A cascading foreign key can have been used and dropped by now, in which case warnOfCascades does not find it.
+	stale := e.replaced || e.mayDropRows() || slices.ContainsFunc(e.clauses, r.subject(nil).cascading)
+	if key := (subject{columns: r.cfg.Key}); stale || len(rewritten) > 0 || e.createsKey(r.cfg.Key) {
+		r.correct(fmt.Sprintf("the statement %.200q", sql), stale || slices.ContainsFunc(rewritten, key.captures))
 	}
 	if r.changes.layout.source = nil; e.clauses != nil {
 		r.at.Columns = replay(r.at.Columns, e.clauses)
@@ -242,16 +250,22 @@ func (s *subject) cascades(create string) (names []string) {
 		if !ts.accept("CONSTRAINT") {
 			continue
 		}
-		name := ts.next().text
-		columns, rest, _ := ts.cut("REFERENCES")
-		captured := slices.ContainsFunc(columns, func(t token) bool { return s.captures(t.text) })
-		for len(rest) > 0 {
-			_, rest, _ = rest.cut("ON")
-			if on, action := rest.next(), rest.next(); on.is("DELETE") && action.is("CASCADE") || captured && action.is("CASCADE", "SET") {
-				names = append(names, name)
-				break
-			}
+		if name := ts.next().text; s.cascading(ts) {
+			names = append(names, name)
 		}
 	}
 	return names
+}
+
+// cascading reports whether a clause defines a foreign key that deletes rows or changes captured columns.
+func (s *subject) cascading(ts tokens) bool {
+	columns, rest, _ := ts.cut("REFERENCES")
+	captured := slices.ContainsFunc(columns, func(t token) bool { return s.captures(t.text) })
+	for len(rest) > 0 {
+		_, rest, _ = rest.cut("ON")
+		if on, action := rest.next(), rest.next(); on.is("DELETE") && action.is("CASCADE") || captured && action.is("CASCADE", "SET") {
+			return true
+		}
+	}
+	return false
 }

@@ -256,3 +256,48 @@ func TestExpressionsWithEscapesAreEvaluatedAsWritten(t *testing.T) {
 	rejected := databasetest.Put(t, sinkOf(t, SinkConfig{Table: s.cfg.Table, Key: []string{"n"}}), 1, databasetest.Made(t, databasetest.Schema, `{"n":2,"s":"\\'\\n"}`))
 	databasetest.Same(t, append(rejected, s.server.Rows(t, "SELECT g FROM "+string(s.cfg.Table)+" WHERE n = 2")...), []string{`\'\nit's \`})
 }
+
+func TestDDLThatCanRemoveRowsIsNoticed(t *testing.T) {
+	for want, sql := range map[string]string{
+		"REORGANIZE":  "ALTER TABLE @@@ PARTITION BY LIST (n) (PARTITION p VALUES IN (1), PARTITION q VALUES IN (2)); ALTER TABLE @@@ REORGANIZE PARTITION p, q INTO (PARTITION p VALUES IN (2))",
+		"FOREIGN KEY": "CREATE TABLE @@@_p (n bigint PRIMARY KEY); ALTER TABLE @@@ ADD CONSTRAINT brief FOREIGN KEY (p) REFERENCES @@@_p (n) ON DELETE CASCADE; ALTER TABLE @@@ DROP FOREIGN KEY brief",
+	} {
+		s := newScenario(t, "s text, p bigint")
+		for s.whileStopped(sql); !strings.Contains(s.Warning, want); {
+			s.Changes()
+		}
+		_ = s.Close()
+	}
+}
+
+func TestARestoredKeyIsNoticed(t *testing.T) {
+	for _, restore := range []string{"ALTER TABLE @@@ ADD PRIMARY KEY (n)", "CREATE UNIQUE INDEX u ON @@@ (n)"} {
+		s := newScenario(t, "s text")
+		s.whileStopped("ALTER TABLE @@@ DROP PRIMARY KEY; INSERT INTO @@@ VALUES (1, 'x'), (2, 'b'); DELETE FROM @@@ WHERE s = 'x'; " + restore)
+		s.replica.Await(s.Follower, rowOne, `{"n":2,"s":"b"}`)
+	}
+}
+
+func TestAMergeEngineIsNoticed(t *testing.T) {
+	s := newScenario(t, "s char(1)")
+	s.exec("DELETE FROM @@@; ALTER TABLE @@@ ENGINE = MERGE")
+	s.Fails("ENGINE = MERGE")
+	_, err := captureOf(t, s.cfg).Open(t.Context(), connector.Split{ID: changesSplit}, nil)
+	databasetest.Permanent(t, err, "underlying tables")
+}
+
+func TestANullTimestampThatDDLReplacesIsCorrected(t *testing.T) {
+	s := newScenario(t, "s text")
+	s.exec("UPDATE @@@ SET s = NULL; ALTER TABLE @@@ MODIFY s timestamp NULL")
+	_ = s.Close()
+	s.Follower = databasetest.Follow(t, captureOf(t, s.cfg), nil)
+	s.Take(1)
+	s.replica.CatchUp(s.Follower)
+	if !s.server.Maria() {
+		t.Skip("only MariaDB replaces NULL by default")
+	}
+	s.whileStopped("ALTER TABLE @@@ MODIFY s timestamp NOT NULL")
+	if got := s.Take(1)[0]; strings.Contains(got, "null") {
+		t.Errorf("got %s, want the current time", got)
+	}
+}

@@ -89,6 +89,9 @@ func (r *tableReader) describe(ctx context.Context, c *conn) error {
 	if t.versioned {
 		return database.Permanent(errVersioned, "table %s: %v; run ALTER TABLE %[1]s DROP SYSTEM VERSIONING, or capture another table", t.name, errVersioned)
 	}
+	if hasName(proxyEngines, t.engine) {
+		return database.Permanent(nil, "table %s uses the engine %s, whose rows can change without binlog events for the table; capture the underlying tables instead", t.name, t.engine)
+	}
 	if !t.keyed(r.cfg.Key) {
 		return database.Permanent(nil, "table %s has no primary key or unique index whose columns are exactly (%s)", t.name, strings.Join(r.cfg.Key, ", "))
 	}

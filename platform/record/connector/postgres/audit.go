@@ -28,7 +28,7 @@ func (r *tableReader) useTable(t *table) error {
 	if err := t.checkIdentity(r.cfg.Key); err != nil {
 		return err
 	}
-	rows, err := newRowReader(t, r.cfg.Schema, r.cfg.Key, r.cfg.ExactFloats)
+	rows, err := r.planRows(t)
 	if err != nil {
 		return err
 	}
@@ -84,8 +84,11 @@ func (r *tableReader) inspect(ctx context.Context, wait bool) (now *catalogState
 		if err := p.check(t, r.cfg.Schema.Names()); err != nil {
 			return err
 		}
-		if now, err = readCatalog(ctx, c, t, r.cfg.Schema.Names(), &p); err != nil || r.at.Catalog == nil {
+		if now, err = readCatalog(ctx, c, t, r.cfg.Schema.Names(), &p); err != nil {
 			return err
+		}
+		if r.markExact(now); r.at.Catalog == nil {
+			return nil
 		}
 		return r.compare(ctx, now, p.truncates, &f)
 	})
@@ -129,10 +132,9 @@ func (r *tableReader) compare(ctx context.Context, now *catalogState, truncates 
 			f.removed = append(f.removed, fmt.Sprintf("partition %s was dropped or detached", was.Name))
 		case was.File == "" && is.Empty:
 			r.noteEmptied(f, is.Name+" was emptied")
-		case was.File == "":
-		case is.Attached != was.Attached:
+		case is.attachedAfter(was.Written), was.File != "" && is.Attached != was.Attached:
 			f.changed, f.stale = append(f.changed, fmt.Sprintf("partition %s was detached and attached again", is.Name)), true
-		case is.File == was.File, truncates && oid == r.table.oid, was.Empty && is.Empty && is.vacuumedEmpty:
+		case was.File == "", is.File == was.File, truncates && oid == r.table.oid, was.Empty && is.Empty && is.vacuumedEmpty:
 		case rewritten && !is.Empty:
 		default: // VACUUM FULL and CLUSTER also replace the file, but they keep old rows
 			kept, err := hasRowsBefore(ctx, r.log.side, r.table, oid, old.Horizon, "0")
@@ -146,6 +148,10 @@ func (r *tableReader) compare(ctx context.Context, now *catalogState, truncates 
 	}
 	for _, oid := range slices.Sorted(maps.Keys(now.Storage)) {
 		is := now.Storage[oid]
+		if old.Storage[oid].File == "" && is.File != oid { // a table's first file is named after its OID
+			f.changed, f.stale = append(f.changed, fmt.Sprintf("new partition %s was truncated or rewritten", is.Name)), true
+			continue
+		}
 		if old.Storage[oid].File != "" || is.Empty {
 			continue
 		}

@@ -104,6 +104,8 @@ func TestChangesMissingFromTheWALAreCorrectedByASnapshot(t *testing.T) {
 		{"USING with partitions", partitionedTable, "ALTER TABLE @ ALTER s TYPE text USING upper(s)", []string{`{"n":11,"s":"B"}`, `{"n":1,"s":"A"}`}},
 		{"column replaced", plainTable, "ALTER TABLE @ DROP s, ADD s text DEFAULT 'x'", []string{`{"n":11,"s":"x"}`, `{"n":1,"s":"x"}`}},
 		{"label renamed", "CREATE TYPE @_e AS ENUM ('a', 'b'); CREATE TABLE @ (n bigint PRIMARY KEY, s @_e)", "ALTER TYPE @_e RENAME VALUE 'a' TO 'z'", []string{rowEleven, `{"n":1,"s":"z"}`}},
+		{"columns swapped and restored", "CREATE TABLE @ (n bigint PRIMARY KEY, s text, w text)", "ALTER TABLE @ RENAME s TO x; ALTER TABLE @ RENAME w TO s; UPDATE @ SET x = 'r' WHERE n = 1; " +
+			"ALTER TABLE @ RENAME s TO w; ALTER TABLE @ RENAME x TO s", []string{rowEleven, `{"n":1,"s":"r"}`}},
 		{"column renamed twice", plainTable, "ALTER TABLE @ RENAME s TO x; UPDATE @ SET x = 'r' WHERE n = 1; ALTER TABLE @ RENAME x TO s", []string{rowEleven, `{"n":1,"s":"r"}`}},
 		{
 			"duplicate key while there is no primary key", plainTable + "; ALTER TABLE @ REPLICA IDENTITY FULL",
@@ -248,5 +250,47 @@ func TestChangesToTypesCauseASnapshot(t *testing.T) {
 		if err := readerOf(f).log.server.dropSlot(t.Context(), "slot_"+name); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+func TestRowsRemovedFromANewPartitionAreNoticed(t *testing.T) {
+	for sql, want := range map[string]string{
+		"TRUNCATE @_more": "truncated",
+		"ALTER TABLE @ DETACH PARTITION @_more; DELETE FROM @_more; ALTER TABLE @ ATTACH PARTITION @_more DEFAULT": "attached again",
+	} {
+		t.Run(want, func(t *testing.T) {
+			s := newScenario(t, partitionedTable)
+			at := s.change("CREATE TABLE @_more PARTITION OF @ DEFAULT;; INSERT INTO @ VALUES (99, 'c');; "+sql, true).Position()
+			for f := databasetest.Follow(t, captureOf(t, s.cfg), at); !strings.Contains(f.Warning, want); {
+				f.Changes()
+			}
+		})
+	}
+}
+
+func TestALabelRenamedInARangeIsNoticed(t *testing.T) {
+	s := newScenario(t, plainTable)
+	s.exec("CREATE TYPE @_e AS ENUM ('a', 'b'); CREATE TYPE @_range AS RANGE (subtype = @_e); DELETE FROM @ WHERE n > 1; ALTER TABLE @ ALTER s TYPE @_multirange USING '{[a,b]}'")
+	f := databasetest.Follow(t, captureOf(t, s.cfg), nil)
+	s.replica.Await(f, `{"n":1,"s":"{[a,b]}"}`)
+	s.exec("ALTER TYPE @_e RENAME VALUE 'a' TO 'z'")
+	s.replica.Await(f, `{"n":1,"s":"{[z,b]}"}`)
+}
+
+func TestRoundingAfterAWideningIsNoticed(t *testing.T) {
+	for from, typ := range map[string]schema.Type{"numeric(6,2)": schema.DecimalOf(6, 2), "float8": schema.Of(schema.Float64)} {
+		t.Run(from, func(t *testing.T) {
+			s := newScenario(t, plainTable)
+			s.exec("ALTER TABLE @ ALTER s TYPE " + from + " USING 1")
+			s.cfg.Schema, _ = schema.New(databasetest.Schema.Fields[0], schema.Field{Name: "s", Type: typ.Null()})
+			f := databasetest.Follow(t, captureOf(t, s.cfg), nil)
+			f.Take(2)
+			s.replica.CatchUp(f)
+			_ = f.Close()
+			s.exec("ALTER TABLE @ ALTER s TYPE numeric; INSERT INTO @ VALUES (2, 1.00000000000000000001), (3, 0.1)")
+			if got := databasetest.Follow(t, captureOf(t, s.cfg), f.Position()).Take(1)[0]; !strings.Contains(got, `"n":3`) {
+				t.Errorf("got %s, want row 2 to be rejected", got)
+			}
+		})
 	}
 }

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -34,6 +35,8 @@ type columnState struct {
 	Fields  string   `json:"fields,omitempty"`  // the attribute numbers of a composite type
 	// Type is the type's OID, except for strings. Some changes, such as timestamp to timestamptz, do not rewrite the table.
 	Type string `json:"type,omitempty"`
+	// Exact is set if the column has ever had a type that the source reads without rounding.
+	Exact bool `json:"exact,omitempty"`
 }
 
 // storageState identifies the file of a table or partition.
@@ -42,7 +45,10 @@ type storageState struct {
 	File     string `json:"file,omitempty"`     // empty: the partition is only known from the WAL
 	Attached string `json:"attached,omitempty"` // the transaction that made it a partition
 	Empty    bool   `json:"empty,omitempty"`
+	// Written is the first transaction that the WAL has shown to write to the partition since the state was read.
+	Written uint32 `json:"written,omitempty"`
 
+	attachedLater bool   // Attached is not the transaction that created it
 	attachCommand string // the command ID within Attached
 	vacuumedEmpty bool   // the statistics count zero rows, whereas TRUNCATE resets them to unknown
 }
@@ -53,13 +59,16 @@ const columnStates = "SELECT a.attname, a.attnum, a.xmin::text, " +
 	"(SELECT string_agg(f.attnum::text, ',' ORDER BY t.oid, f.attnum) FROM pg_type AS t JOIN pg_attribute AS f ON f.attrelid = t.typrelid WHERE t.oid = ANY (nested.types) AND f.attnum > 0 AND NOT f.attisdropped), " +
 	"(SELECT oid FROM pg_type WHERE oid = a.atttypid AND typcategory <> 'S') " +
 	"FROM pg_attribute AS a, LATERAL (WITH RECURSIVE used(oid) AS (SELECT a.atttypid UNION SELECT part.oid FROM used JOIN pg_type AS u ON u.oid = used.oid, " +
-	"LATERAL (SELECT u.typbasetype UNION ALL SELECT u.typelem UNION ALL SELECT atttypid FROM pg_attribute WHERE attrelid = u.typrelid AND attnum > 0) AS part(oid)) " +
+	"LATERAL (SELECT u.typbasetype UNION ALL SELECT u.typelem UNION ALL " +
+	"SELECT rngsubtype FROM pg_range AS r WHERE u.typtype IN ('r', 'm') AND u.oid::text IN (rngtypid::text, to_jsonb(r) ->> 'rngmultitypid') UNION ALL " + // multiranges require PostgreSQL 14
+	"SELECT atttypid FROM pg_attribute WHERE attrelid = u.typrelid AND attnum > 0) AS part(oid)) " +
 	"SELECT array_agg(oid) AS types FROM used) AS nested WHERE a.attrelid = $1::int8::oid AND a.attnum > 0 AND NOT a.attisdropped"
 
 // storageStates finds the leaves of the partition tree, each with the newest link on its path to the root.
 const storageStates = "WITH RECURSIVE tree(oid, linked, command) AS (SELECT $1::int8::oid, NULL::xid, NULL::cid UNION ALL " +
 	"SELECT i.inhrelid, CASE WHEN age(linked) < age(i.xmin) THEN linked ELSE i.xmin END, CASE WHEN age(linked) < age(i.xmin) THEN command ELSE i.cmin END FROM tree JOIN pg_inherits AS i ON i.inhparent = tree.oid) " +
-	"SELECT c.oid::text, c.oid::regclass::text, c.relfilenode::text, linked::text, command::text, pg_relation_size(c.oid) = 0, c.reltuples = 0, c.relkind = 'r' AND c.relpersistence = 'p' " +
+	"SELECT c.oid::text, c.oid::regclass::text, c.relfilenode::text, linked::text, command::text, pg_relation_size(c.oid) = 0, c.reltuples = 0, c.relkind = 'r' AND c.relpersistence = 'p', " +
+	"NOT EXISTS (SELECT FROM pg_type AS y WHERE y.oid = c.reltype AND y.xmin = linked) " +
 	"FROM tree JOIN pg_class AS c USING (oid) WHERE c.relkind <> 'p'"
 
 // readCatalog reads the state of a table. It must run in a REPEATABLE READ transaction.
@@ -95,21 +104,29 @@ func readCatalog(ctx context.Context, c *pgconn.PgConn, t *table, columns []stri
 		if !isTrue(v[7]) {
 			return nil, database.Permanent(nil, "%s is an unlogged or foreign table, whose changes are not written to the WAL", v[1])
 		}
-		s.Storage[string(v[0])] = storageState{Name: string(v[1]), File: string(v[2]), Attached: string(v[3]), attachCommand: string(v[4]), Empty: isTrue(v[5]), vacuumedEmpty: isTrue(v[6])}
+		s.Storage[string(v[0])] = storageState{Name: string(v[1]), File: string(v[2]), Attached: string(v[3]), attachCommand: string(v[4]), Empty: isTrue(v[5]), vacuumedEmpty: isTrue(v[6]), attachedLater: isTrue(v[8])}
 	}
 	return s, nil
 }
 
 // withPartition returns a state that includes a partition for which the WAL has changes.
-func (s *catalogState) withPartition(oid uint32, name string) *catalogState {
+func (s *catalogState) withPartition(oid, xid uint32, name string) *catalogState {
 	id := strconv.FormatUint(uint64(oid), 10)
-	if _, known := s.Storage[id]; known {
+	partition := s.Storage[id]
+	if partition.Written != 0 {
 		return s
 	}
+	partition.Name, partition.Written = cmp.Or(partition.Name, name), xid
 	next := *s
 	next.Storage = maps.Clone(s.Storage)
-	next.Storage[id] = storageState{Name: name}
+	next.Storage[id] = partition
 	return &next
+}
+
+// attachedAfter reports whether an existing table was attached as a partition after a transaction started.
+func (s *storageState) attachedAfter(xid uint32) bool {
+	attached, err := strconv.ParseUint(s.Attached, 10, 32)
+	return err == nil && s.attachedLater && xid != 0 && int32(uint32(attached)-xid) > 0 // transaction IDs wrap around
 }
 
 // differs reports whether rows may have changed between two states of a table, either of which can be unknown. The states can

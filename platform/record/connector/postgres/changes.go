@@ -69,7 +69,7 @@ func (r *tableReader) take(message []byte, at lsn, m *change) error {
 func (r *tableReader) notePartition(m *change) {
 	c := &r.changes
 	if c.leaf != 0 && m.relation == r.table.id && (m.kind == msgInsert || m.kind == msgUpdate) {
-		r.at.Catalog = r.at.Catalog.withPartition(c.leaf, m.named.name)
+		r.at.Catalog = r.at.Catalog.withPartition(c.leaf, r.log.current.xid, m.named.name)
 	}
 	switch {
 	case m.kind == msgType:
@@ -92,10 +92,9 @@ func (r *tableReader) learn(ctx context.Context, named *relation) error {
 	for _, column := range named.columns {
 		names = append(names, column.name)
 	}
-	whole := true
 	for i, name := range r.cfg.Schema.Names() {
 		columns[i] = slices.Index(names, name)
-		if whole = whole && columns[i] >= 0; columns[i] >= 0 {
+		if columns[i] >= 0 {
 			kinds[i] = named.columns[columns[i]].oid
 		}
 	}
@@ -103,7 +102,7 @@ func (r *tableReader) learn(ctx context.Context, named *relation) error {
 	if slices.Equal(columns, c.columns) && slices.Equal(kinds, c.kinds) {
 		return nil
 	}
-	if !whole || c.kinds != nil && !slices.Equal(kinds, c.kinds) {
+	if r.misplacedColumn(r.table, names) >= 0 || c.kinds != nil && !slices.Equal(kinds, c.kinds) {
 		// A column has another type, which may still fit, or is missing: that is an error if
 		// the table no longer has it, and otherwise NULL until a new snapshot.
 		side, err := r.log.aside(ctx)
@@ -114,13 +113,13 @@ func (r *tableReader) learn(ctx context.Context, named *relation) error {
 		if err != nil {
 			return err
 		}
-		rows, err := newRowReader(t, r.cfg.Schema, r.cfg.Key, r.cfg.ExactFloats)
+		rows, err := r.planRows(t)
 		if err != nil {
 			return err
 		}
 		r.rows.Columns, r.rows.kinds = rows.Columns, rows.kinds
-		if !whole {
-			if err := r.correctMissingColumn(ctx, side, slices.Index(columns, -1)); err != nil {
+		if column := r.misplacedColumn(t, names); column >= 0 {
+			if err := r.correctMissingColumn(ctx, side, column); err != nil {
 				return err
 			}
 		}

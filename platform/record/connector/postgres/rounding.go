@@ -1,6 +1,12 @@
 package postgres
 
-import "bytes"
+import (
+	"bytes"
+	"math/big"
+	"strconv"
+
+	"github.com/weirstream/weir/abi/schema"
+)
 
 // roundNumeric appends the text of a numeric, rounded half away from zero to the given scale as a
 // cast in PostgreSQL rounds it. NaN and infinity are appended unchanged.
@@ -26,4 +32,60 @@ func roundNumeric(dst, text []byte, scale int) []byte {
 		dst[i] = '0'
 	}
 	return bytes.TrimSuffix(dst, []byte{'.'})
+}
+
+// rounds reports whether reading the column as the given type can round it to a DECIMAL or a DOUBLE.
+func (c *column) rounds(t *schema.Type) bool {
+	k := c.kind
+	for t.Kind == schema.List {
+		t = t.Elem
+	}
+	for k.elem != nil {
+		k = k.elem
+	}
+	return t.Kind == schema.Decimal && c.anyScale || t.Kind == schema.Float64 && (k.oid == numericOID || inferredKinds[k.oid] == schema.Int64)
+}
+
+func (r *tableReader) wasExact(name string) bool {
+	return r.at.Catalog != nil && r.at.Catalog.Columns[name].Exact
+}
+
+// markExact completes a state that has just been read.
+func (r *tableReader) markExact(now *catalogState) {
+	for i := range r.cfg.Schema.Fields {
+		f := &r.cfg.Schema.Fields[i]
+		if c, err := r.table.find(f); err == nil {
+			state := now.Columns[f.Name]
+			state.Exact = r.wasExact(f.Name) || !c.rounds(&f.Type)
+			now.Columns[f.Name] = state
+		}
+	}
+}
+
+// planRows returns a row reader that does not start to round a column because its type was widened.
+func (r *tableReader) planRows(t *table) (*rowReader, error) {
+	rows, err := newRowReader(t, r.cfg.Schema, r.cfg.Key, r.cfg.ExactFloats)
+	if err != nil {
+		return nil, err
+	}
+	for i := range r.cfg.Schema.Fields {
+		f := &r.cfg.Schema.Fields[i]
+		if c, err := t.find(f); err == nil && c.rounds(&f.Type) && r.wasExact(f.Name) {
+			for d, _ := rows.Columns[i].(*decoder); d != nil; d = d.items {
+				d.round, d.exactDouble = false, d.typ.Kind == schema.Float64
+			}
+		}
+	}
+	return rows, nil
+}
+
+// fitsDouble reports whether a number is the exact value or the shortest form of a DOUBLE.
+func fitsDouble(text string) bool {
+	value, finite := new(big.Rat).SetString(text)
+	if !finite {
+		return true
+	}
+	nearest, exact := value.Float64()
+	shortest, finite := new(big.Rat).SetString(strconv.FormatFloat(nearest, 'g', -1, 64))
+	return exact || finite && shortest.Cmp(value) == 0
 }

@@ -51,6 +51,15 @@ func (r *tableReader) noteLabels(m *change) {
 	}
 }
 
+// misplacedColumn returns the index of a field whose name is missing from the WAL's columns or belongs to another column
+// there, or -1. Columns keep their order, so dropping others can only move one from its number to its current index.
+func (r *tableReader) misplacedColumn(t *table, logged []string) int {
+	return slices.IndexFunc(r.cfg.Schema.Names(), func(name string) bool {
+		was, is := slices.Index(logged, name), slices.IndexFunc(t.columns, func(c column) bool { return c.name == name })
+		return was < 0 || is < 0 || was >= t.columns[is].number || was < is && len(logged) >= len(t.columns)
+	})
+}
+
 // correctMissingColumn schedules a snapshot, because the WAL lacks a column that the table has now.
 func (r *tableReader) correctMissingColumn(ctx context.Context, c *pgconn.PgConn, column int) error {
 	rows, err := query(ctx, c, "SELECT "+currentLSN)
@@ -59,7 +68,8 @@ func (r *tableReader) correctMissingColumn(ctx context.Context, c *pgconn.PgConn
 	}
 	end, err := parseLSN(string(rows[0][0]))
 	if err == nil {
-		r.correct(end, &findings{changed: []string{fmt.Sprintf("column %s was missing or had another name", r.cfg.Schema.Fields[column].Name)}})
+		name := r.cfg.Schema.Fields[column].Name
+		r.correct(end, &findings{stale: slices.Contains(r.cfg.Key, name), changed: []string{fmt.Sprintf("column %s was missing or had another name", name)}})
 	}
 	return err
 }
