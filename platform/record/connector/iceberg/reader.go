@@ -133,6 +133,9 @@ func (r *reader) poll(ctx context.Context) (err error) {
 	if r.table, err = r.catalog.history(ctx); err != nil || r.follows(r.table) {
 		return err
 	}
+	if found, err := r.followsExpired(ctx); err != nil || found {
+		return err
+	}
 	return r.lost("the current snapshot does not descend from the last one that was read: unread snapshots have expired, or the table was rolled back or replaced")
 }
 
@@ -152,6 +155,41 @@ func (r *reader) follows(m *metadata) bool {
 	r.waiting = newer[:first+1]
 	slices.Reverse(r.waiting)
 	return first >= 0
+}
+
+// followsExpired is like follows for engines that clear a snapshot's parent when the parent expires. The oldest ancestor is
+// the child of the position's snapshot if it has the next sequence number and contains a file that this snapshot added.
+// The file rules out a rollback or a replacement.
+func (r *reader) followsExpired(ctx context.Context) (bool, error) {
+	current := r.table.currentID()
+	if current == nil || r.at.Snapshot == nil {
+		return false, nil
+	}
+	newer := table.AncestorsOf(*current, r.table.SnapshotByID)
+	slices.Reverse(newer)
+	if len(newer) == 0 || newer[0].ParentSnapshotID != nil || newer[0].SequenceNumber != r.at.Sequence+1 {
+		return false, nil
+	}
+	manifests, err := r.manifests(ctx, &newer[0])
+	if err != nil {
+		return false, err
+	}
+	for _, manifest := range manifests {
+		if manifest.SnapshotID() != *r.at.Snapshot && manifest.SnapshotID() != newer[0].SnapshotID {
+			continue
+		}
+		entries, err := r.entries(ctx, manifest)
+		if err != nil {
+			return false, err
+		}
+		for _, e := range entries {
+			if e.SnapshotID() == *r.at.Snapshot {
+				r.waiting = newer
+				return true, nil
+			}
+		}
+	}
+	return false, nil
 }
 
 // Next implements connector.Reader.
