@@ -18,6 +18,7 @@ func TestTheEndOfAFile(t *testing.T) {
 		{"json", "[{\"id\":1},{\"id\":x}]\n", []string{`1:{"id":1}`, `2:{"id":x}`}},
 		{"json", `[{"id":NaN,"s":"\"}","o":{}},{"id":2}]`, []string{`1:{"id":NaN,"s":"\"}","o":{}}`, `2:{"id":2}`}},
 		{"json", "{\"id\":1}\r\n\x1a", []string{`1:{"id":1}`}},
+		{"json", `{"id":1}{"id":NaN}{"id":3}`, []string{`1:{"id":1}`, `2:{"id":NaN}`, `3:{"id":3}`}},
 		{"csv", "id,name\r\n1,a\x1a\r\n2,b\x1a", []string{"2:1,a\x1a", "3:2,b"}},
 		{"csv", "id,name\r\n1,a\r\n\x1a", []string{"2:1,a"}},
 		{"raw", "a\x1a", []string{"1:a\x1a"}},

@@ -237,8 +237,8 @@ func (r *Reader) beginValues() error {
 	switch {
 	case err != nil && !more:
 		listed = listed && n > 1 // a broken line costs itself, a broken item too
-	case err == nil && !listed:
-		return nil
+	case err == nil && !listed: // Amazon Data Firehose writes objects without a separator
+		listed = bytes.HasPrefix(line[n:], []byte("{"))
 	case err == nil:
 		// Lines may be lists themselves. A file with one of them is a list of records.
 		if r.o.Grows {
