@@ -3,6 +3,7 @@ package file
 import (
 	"cmp"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -15,8 +16,12 @@ const temporarySettle = 10 * time.Minute
 
 var temporaryExtensions = []string{".part", ".partial", ".filepart", ".crdownload", ".download", ".tmp", ".temp", ".inprogress", "._copying_"}
 
+// downloadSuffix matches the eight random hexadecimal digits that the AWS CLI appends to a file during its download.
+var downloadSuffix = regexp.MustCompile(`\.[a-z]+\.[0-9a-fA-F]{8}$`)
+
 func isTemporary(name string) bool {
-	return slices.Contains(temporaryExtensions, strings.ToLower(path.Ext(name)))
+	ext := strings.ToLower(path.Ext(name))
+	return slices.Contains(temporaryExtensions, ext) || strings.ContainsAny(ext, "abcdef") && downloadSuffix.MatchString(name) // not a date
 }
 
 // candidates collects the files that a listing finds ready to be read.

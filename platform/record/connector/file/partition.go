@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/format/scalar"
+	"github.com/weirstream/weir/platform/store/blob/bucket"
 )
 
 // maxFolders bounds the folders in which a writer has files open.
@@ -122,7 +123,8 @@ func (p *partitioned) checkLength(dir []byte) error {
 	if p.sink.cfg.Bucket == nil {
 		name, limit = tempPrefix(name)+strings.Repeat("x", connector.TempSuffixLength), maxPathBytes
 	}
-	if remote := p.sink.cfg.Bucket; remote == nil || inHDFS(remote.Root()) {
+	// Stores such as MinIO map keys to files, and would reject the name only after its checkpoint has been committed.
+	if s3, ok := p.sink.cfg.Bucket.(*bucket.Files); !ok || !s3.IsAmazon() {
 		for element := range bytes.SplitSeq(dir, []byte{'/'}) {
 			if len(element) > maxNameBytes {
 				return fmt.Errorf("partition directory name %.40q... is %d bytes long, but the limit is %d", element, len(element), maxNameBytes)

@@ -58,6 +58,11 @@ func OpenFiles(bucket string, access Access, limits Limits) (*Files, error) {
 	return &Files{&Store{cloud: a, limits: limits, where: root, say: say}, a}, nil
 }
 
+// IsAmazon reports whether the bucket is in Amazon S3 itself, as opposed to a compatible store.
+func (f *Files) IsAmazon() bool {
+	return f.amazon != nil && strings.Contains(f.amazon.bucket.Host, ".amazonaws.com")
+}
+
 // Root returns the prefix of all full names: s3://BUCKET/.
 func (f *Files) Root() string { return f.store.where + "/" }
 
