@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/project"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/engine/operator/udf"
 	"github.com/weirstream/weir/platform/engine/operator/window/sessionagg"
 	"github.com/weirstream/weir/platform/engine/operator/window/windowagg"
 	"github.com/weirstream/weir/platform/plan/lineage"
@@ -77,7 +78,7 @@ func (l *logical) gather(n *node, from port) port {
 		return from
 	}
 	for alternate := range pipelinespec.MaxAlternateKeys {
-		if own, known := uniqueKey(from, alternate); known && subset(own, key) {
+		if own, known := uniqueKey(from, keySearch{alternate: alternate}); known && subset(own, key) {
 			return from
 		}
 	}
@@ -90,20 +91,33 @@ func subset(some, of []string) bool {
 
 // wayOf gives the columns by which the rows of an output are told apart and of which all
 // changes come by one task, in their order; false if none are known.
-func wayOf(p port) ([]string, bool) { return uniqueKey(p, -1) }
+func wayOf(p port) ([]string, bool) { return uniqueKey(p, keySearch{alternate: -1}) }
 
-// uniqueKey is like wayOf, but uses an aggregation's alternate key if it has one with that index.
-func uniqueKey(p port, alternate int) ([]string, bool) {
+// keySearch configures uniqueKey.
+type keySearch struct {
+	alternate int // the index of the alternate key to use, if an aggregation has it
+	// throughUDFs follows the key through scalar UDFs. Sinks do not set it, because they would lose a stateful operator.
+	throughUDFs bool
+}
+
+// uniqueKey is like wayOf, with options.
+func uniqueKey(p port, search keySearch) ([]string, bool) {
 	n := p.node
 	if p.output > 0 || n.kind == "" || len(n.inputs) == 0 {
 		return nil, false
 	}
-	switch c := n.native.Config.(type) {
+	config := n.native.Config
+	if c, ok := calcOf(n); ok && search.throughUDFs {
+		config = c
+	} else if c, ok := config.(udf.AwaitCalcConfig); ok && search.throughUDFs { // it keeps the order of its rows
+		config = c.Config
+	}
+	switch c := config.(type) {
 	case aggregate.Config, changelognormalize.Config:
 		return n.key[0], true
 	case groupagg.Config:
-		if alternate >= 0 && alternate < len(n.operator.AlternateKeys) {
-			return n.operator.AlternateKeys[alternate], true
+		if i := search.alternate; i >= 0 && i < len(n.operator.AlternateKeys) {
+			return n.operator.AlternateKeys[i], true
 		}
 		if c.Hidden == len(n.key[0]) { // one row for all
 			return nil, true
@@ -123,7 +137,7 @@ func uniqueKey(p port, alternate int) ([]string, bool) {
 			return slices.Concat(n.key[0], c.As[:2]), true
 		}
 	case calc.Config:
-		return renamed(n, alternate, func(column string) string {
+		return renamed(n, search, func(column string) string {
 			i := slices.IndexFunc(c.Columns, func(to calc.Column) bool { return lineage.PreservedColumn(to.Value) == column })
 			if i < 0 {
 				return ""
@@ -131,7 +145,7 @@ func uniqueKey(p port, alternate int) ([]string, bool) {
 			return c.Columns[i].Name
 		})
 	case project.Config:
-		return renamed(n, alternate, func(column string) string {
+		return renamed(n, search, func(column string) string {
 			i := slices.IndexFunc(c.Columns, func(to project.Column) bool { return to.Column == column })
 			switch {
 			case len(c.Columns) == 0:
@@ -146,9 +160,9 @@ func uniqueKey(p port, alternate int) ([]string, bool) {
 }
 
 // renamed is the way of the input under the names of the output.
-func renamed(n *node, alternate int, name func(column string) string) ([]string, bool) {
+func renamed(n *node, search keySearch, name func(column string) string) ([]string, bool) {
 	in := n.inputs[0]
-	own, known := uniqueKey(in, alternate)
+	own, known := uniqueKey(in, search)
 	if !known || in.node.parallelism != n.parallelism {
 		return nil, false
 	}

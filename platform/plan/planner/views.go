@@ -10,7 +10,7 @@ import (
 // goes on by those that it has, as long as they are right: what a later version knows of
 // its query must not cost its state.
 func (l *logical) viewKey(n *node) []string {
-	own, known := wayOf(n.inputs[0])
+	own, known := uniqueKey(n.inputs[0], keySearch{alternate: -1, throughUDFs: l.file.PlanVersion != 0})
 	if !known {
 		own = nil
 	}
