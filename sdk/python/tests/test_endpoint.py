@@ -5,6 +5,7 @@ from __future__ import annotations
 import itertools
 import json
 from collections.abc import Awaitable, Callable
+from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 
@@ -127,6 +128,22 @@ def test_gather_advances_all_branches_together(monkeypatch: pytest.MonkeyPatch) 
         await api.get("d")
 
     assert rounds(handler, monkeypatch) == [["c", "a1", "b1"], ["a2", "b2"], ["d"]]
+
+
+def test_runs_and_branches_have_their_own_context_variables(monkeypatch: pytest.MonkeyPatch) -> None:
+    tenant = ContextVar("tenant", default="")
+
+    async def branch(api: weir.Endpoint, name: str) -> None:
+        tenant.set(tenant.get() + name)
+        await api.get(name)
+        await api.get(tenant.get())
+
+    async def handler(api: weir.Endpoint) -> None:
+        assert tenant.get() == ""
+        tenant.set("/")
+        await weir.gather(branch(api, "a"), branch(api, "b"))
+
+    assert rounds(handler, monkeypatch) == [["a", "b"], ["/a", "/b"]]
 
 
 def test_branches_receive_their_own_responses_to_identical_requests() -> None:

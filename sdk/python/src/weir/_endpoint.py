@@ -11,6 +11,7 @@ import dataclasses
 import json as _json
 import types
 from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping
+from contextvars import copy_context
 from json.encoder import c_make_encoder  # type: ignore[attr-defined]
 from json.encoder import encode_basestring_ascii as _quote
 from typing import Any, TypedDict, Unpack
@@ -165,9 +166,7 @@ class Endpoint:
                 raise TypeError("a request cannot have both json and body")
             body, fields = "".join(_encode(options["json"], 0)), '"content-type":"application/json"'
         if "headers" in options:
-            headers = {
-                name.lower(): value.decode() if isinstance(value, bytes) else str(value) for name, value in _pairs(options["headers"])
-            }
+            headers = {name.lower(): _header_value(value) for name, value in _pairs(options["headers"])}
             if fields:
                 headers.setdefault("content-type", "application/json")
             fields = ",".join([f"{_quote(name)}:{_quote(value)}" for name, value in headers.items()])
@@ -206,6 +205,12 @@ def _pairs(given: Any) -> list[tuple[str, Any]]:
         raise TypeError("params and headers must be a mapping or a list of pairs, got a string")
     items = given.items() if hasattr(given, "items") else given or ()
     return [(name, value) for name, value in items if value is not None]
+
+
+def _header_value(value: Any) -> str:
+    if isinstance(value, str):  # str() would return the name of an enum member
+        return value
+    return value.decode() if isinstance(value, bytes) else str(value)
 
 
 def _plain(value: Any) -> Any:
@@ -248,12 +253,12 @@ async def gather(*awaitables: Awaitable[Any], return_exceptions: bool = False) -
     """Awaits requests or coroutines concurrently and returns their results in order, like asyncio.gather."""
     results: list[Any] = [None] * len(awaitables)
     errors: list[Exception] = []
-    running = {i: awaitable.__await__() for i, awaitable in enumerate(awaitables)}
+    running = {i: (copy_context(), awaitable.__await__()) for i, awaitable in enumerate(awaitables)}
     try:
         while running:
-            for i, steps in list(running.items()):
+            for i, (context, steps) in list(running.items()):
                 try:
-                    _advance(steps)
+                    context.run(_advance, steps)
                     continue
                 except StopIteration as done:
                     results[i] = done.value
@@ -264,8 +269,8 @@ async def gather(*awaitables: Awaitable[Any], return_exceptions: bool = False) -
             if running:
                 await _end_round()
     finally:
-        for steps in running.values():
-            _abandon(steps)
+        for context, steps in running.values():
+            context.run(_abandon, steps)
     if errors and not return_exceptions:
         raise errors[0]
     return results
@@ -293,4 +298,5 @@ def synchronous(call: Callable[..., Awaitable[Any]]) -> Callable[..., Any]:
         discard_unawaited()
         return None
 
-    return run
+    # Like an asyncio task, each run has its own context variables.
+    return lambda *arguments: copy_context().run(run, *arguments)
