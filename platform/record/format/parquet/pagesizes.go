@@ -4,6 +4,7 @@ import (
 	"bufio"
 	byteorder "encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 
@@ -18,6 +19,18 @@ const (
 	// maxUnmeasuredValues is the size of a column chunk above which its pages are measured regardless of their encoding.
 	maxUnmeasuredValues = 4 << 20
 )
+
+// reservePages reserves memory for two pages of a column, because a page is released only after the next is decoded.
+func (r *rows) reservePages(l *leaf, column *pq.Column) error {
+	size, err := r.largestPage(column)
+	if err != nil {
+		return err
+	}
+	if err := l.buffer.Grow(r.memory, 2*size); err != nil {
+		return fmt.Errorf("a page of column %q expands to %d MiB (write the file with fewer rows per page): %w", column.Path()[0], size>>20, err)
+	}
+	return nil
+}
 
 // largestPage returns the decoded size of the largest page of a column chunk, or 0 if decoding cannot expand its pages
 // much. Run-length and delta encodings can turn kilobytes into gigabytes, and the library allocates a whole page at once.

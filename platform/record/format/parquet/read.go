@@ -196,11 +196,7 @@ func (r *rows) group() error {
 		chunks := g.ColumnChunks()
 		for i := range r.leaves {
 			l := &r.leaves[i]
-			size, err := r.largestPage(r.columns[i])
-			if err == nil {
-				err = l.buffer.Grow(r.memory, 2*size) // a page is released only after the next one has been decoded
-			}
-			if err != nil {
+			if err := r.reservePages(l, r.columns[i]); err != nil {
 				return err
 			}
 			l.at, l.n, l.ended, l.pages = 0, 0, false, reservingPages{chunks[l.column].Pages(), r.memory, &l.buffer}
