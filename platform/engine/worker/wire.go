@@ -112,7 +112,23 @@ type wiring struct {
 	wrapLocal func(runtime.Sender, *schema.Schema) runtime.Sender // Options.WrapLocal
 }
 
+// localReceivers returns the number of tasks on this worker that have an input edge.
+func (w *wiring) localReceivers() (n int) {
+	for _, s := range w.start.Graph.Stages {
+		if !slices.ContainsFunc(w.start.Graph.Edges, func(e jobgraph.Edge) bool { return e.To == s.ID }) {
+			continue
+		}
+		for task := range s.Parallelism {
+			if w.start.here(task) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
 func (w *wiring) stage(s *jobgraph.Stage) {
+	receivers := w.localReceivers()
 	for task := range s.Parallelism {
 		var inputs []int
 		for _, e := range w.start.Graph.Edges {
@@ -125,6 +141,7 @@ func (w *wiring) stage(s *jobgraph.Stage) {
 		var inbox *local.Inbox
 		if w.start.here(task) {
 			inbox = local.NewInbox(len(inputs))
+			inbox.ShareMemory(receivers)
 			if !slices.ContainsFunc(w.start.Graph.Edges, func(e jobgraph.Edge) bool { return e.To == s.ID && e.Feedback }) {
 				inbox.Doubt()
 			}

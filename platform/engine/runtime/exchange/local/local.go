@@ -22,6 +22,10 @@ const Patience = 400 * time.Millisecond
 // MaxQueuedBytes is about how much one channel may queue at the receiver. A channel of large batches has fewer credits.
 const MaxQueuedBytes = 16 << 20
 
+// MaxJobQueuedBytes is about how much all tasks of a job may queue in one process. The receivers of a shuffle share each
+// batch, so this memory grows with the number of tasks, not of channels.
+const MaxJobQueuedBytes = 128 << 20
+
 // Message is an element and the channel it came by.
 type Message struct {
 	Channel int
@@ -35,6 +39,7 @@ type Message struct {
 type Inbox struct {
 	C        chan Message
 	channels []*Channel
+	maxBytes int // per channel
 
 	// Owned by the receiver.
 	cost time.Duration // of an element, about: it rises at once and falls slowly
@@ -44,11 +49,16 @@ type Inbox struct {
 
 // NewInbox makes the inbox of a task with n channels.
 func NewInbox(n int) *Inbox {
-	in := &Inbox{C: make(chan Message, n*Credits), channels: make([]*Channel, n)}
+	in := &Inbox{C: make(chan Message, n*Credits), channels: make([]*Channel, n), maxBytes: MaxQueuedBytes}
 	for i := range in.channels {
 		in.channels[i] = &Channel{inbox: in, number: i, credits: make(chan struct{}, Credits)}
 	}
 	return in
+}
+
+// ShareMemory limits the inbox to its share of MaxJobQueuedBytes. Call it before anything is sent.
+func (in *Inbox) ShareMemory(inboxes int) {
+	in.maxBytes = min(MaxQueuedBytes, MaxJobQueuedBytes/max(inboxes, 1))
 }
 
 // Doubt lets only two elements of a channel wait until it is known how long they take. It is
@@ -79,7 +89,7 @@ func (in *Inbox) Feed(i int, returned func(bytes int)) *Channel {
 func (in *Inbox) Pace(took time.Duration) {
 	in.cost = max(took, in.cost-in.cost/8)
 	all := in.cost * time.Duration(len(in.channels))
-	credits := min(Credits, MaxQueuedBytes/max(in.size, 1))
+	credits := min(Credits, in.maxBytes/max(in.size, 1))
 	if all > Patience/Credits {
 		credits = min(credits, int(Patience/all))
 	}
@@ -89,7 +99,9 @@ func (in *Inbox) Pace(took time.Duration) {
 // Done gives back the credit of a message that has been handled.
 func (in *Inbox) Done(m Message) {
 	c := in.channels[m.Channel]
-	in.size = max(m.Bytes, in.size-in.size/8)
+	if m.Element.Batch != nil { // the watermarks of many channels would hide the size of the batches
+		in.size = max(m.Bytes, in.size-in.size/8)
+	}
 	if c.returned != nil { // the other process counts credits by itself
 		<-c.credits
 		c.returned(m.Bytes)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/platform/engine/runtime/exchange/local"
+	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/element"
 )
 
@@ -76,6 +77,31 @@ func TestCreditsFollowTheReceiversPace(t *testing.T) {
 			in.Done(m)
 		case <-time.After(time.Minute):
 			t.Fatal("the sender waits for ever")
+		}
+	}
+}
+
+func TestManyTasksQueueFewerLargeBatches(t *testing.T) {
+	for tasks, want := range map[int]int{4: local.Credits, 64: 2, 256: 1} {
+		in := local.NewInbox(1)
+		in.ShareMemory(tasks)
+		pass := func(e element.Element, bytes int) (queued int) {
+			for in.Channel(0).Put(e, bytes) {
+				queued++
+			}
+			for range queued {
+				in.Pace(0)
+				in.Done(<-in.C)
+			}
+			return queued
+		}
+		large := element.Element{Batch: new(batch.Batch)}
+		pass(large, 1<<20)
+		for range 100 {
+			pass(element.Element{Kind: element.KindWatermark}, 0)
+		}
+		if got := pass(large, 1<<20); got != want {
+			t.Errorf("with %d tasks, %d batches are queued, want %d", tasks, got, want)
 		}
 	}
 }
