@@ -72,7 +72,7 @@ func keepsValues(was *definition, now definition) bool {
 // mayDropRows reports whether the statement reorganizes LIST partitions, which deletes the rows whose value is no longer
 // listed. The server rejects a reorganization that narrows RANGE partitions.
 func (e *effect) mayDropRows() bool {
-	all := tokens(slices.Concat(e.clauses...))
+	all := slices.Concat(e.clauses...)
 	_, rest, _ := all.cut("REORGANIZE")
 	return slices.ContainsFunc(rest, func(t token) bool { return t.is("IN") })
 }
