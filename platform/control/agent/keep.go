@@ -63,17 +63,39 @@ func (a *Agent) keepOne(ctx context.Context, uid string, before *snapshot.Manife
 	if running == nil || running.Attempt() != cp.Attempt {
 		return nil, fmt.Errorf("attempt %d has ended", cp.Attempt)
 	}
+	var parts []statePart
 	for _, t := range running.Tasks() {
 		own := runtime.GroupsOf(t.ID().Index, t.Stage().Parallelism)
-		groups := snapshot.Groups{First: uint16(own.First), Last: uint16(own.Last)}
 		for i := range t.Stage().Operators {
-			err := m.Needs(ctx, a.options.Blobs, t.Stage().Operators[i].ID, groups, before, func(object string, offset, length int64) error {
-				return a.options.Warm(ctx, object, offset, length)
-			})
-			if err != nil {
-				return nil, err
-			}
+			parts = append(parts, statePart{t.Stage().Operators[i].ID, snapshot.Groups{First: uint16(own.First), Last: uint16(own.Last)}})
 		}
 	}
-	return m, nil
+	return m, a.warm(ctx, m, before, parts)
+}
+
+// statePart is the state of one operator in one task.
+type statePart struct {
+	operator string
+	groups   snapshot.Groups
+}
+
+// warm fetches the new segments of a checkpoint. It skips state that exceeds the cache, whose segments would only evict
+// each other.
+func (a *Agent) warm(ctx context.Context, m, before *snapshot.Manifest, parts []statePart) error {
+	var total int64
+	for _, p := range parts {
+		total += m.StateBytes(p.operator, p.groups)
+	}
+	if total > a.options.CacheBytes {
+		return nil
+	}
+	for _, p := range parts {
+		err := m.Needs(ctx, a.options.Blobs, p.operator, p.groups, before, func(object string, offset, length int64) error {
+			return a.options.Warm(ctx, object, offset, length)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

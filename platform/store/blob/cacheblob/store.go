@@ -72,6 +72,9 @@ func Open(inner blob.Store, dir string, o Options) (*Store, error) {
 	return &Store{inner: inner, shelf: shelf, log: o.Log}, nil
 }
 
+// MaxBytes returns the capacity of the cache.
+func (s *Store) MaxBytes() int64 { return s.shelf.max }
+
 // Numbers tells how the cache does.
 func (s *Store) Numbers() Numbers {
 	n := Numbers{Hits: s.hits.Load(), Misses: s.misses.Load(), Damaged: s.damaged.Load()}
