@@ -206,6 +206,10 @@ func (o *Operator) resetArrival(s *split) {
 	if s.Hold != connector.BeforeHold && s.HoldOf != crc32.ChecksumIEEE(o.ctx.Config) {
 		s.Hold, s.HoldOf = connector.BeforeHold, 0
 	}
+	if s.Hold != connector.BeforeHold {
+		// The cutover waits for a checkpoint of this revision, even if only the clock of a temporal filter has changed.
+		o.ctx.Meter.Ripe.Add(1)
+	}
 	if o.held() {
 		s.Idle = false
 	}
