@@ -38,7 +38,7 @@ func (a *Agent) tellOwing(uid string, j *worker.Job) {
 		return
 	}
 	var names []string
-	handled := uint64(0)
+	handled := j.RestoreReads() // a timeout would restart the restore
 	for _, t := range tasks {
 		for _, m := range t.Meters() {
 			handled += m.RecordsIn.Load() + m.RecordsOut.Load() + m.GuestCalls.Load() + m.CommittedTransactions.Load()

@@ -154,6 +154,9 @@ func (j *Job) Waiting() []string {
 	return out
 }
 
+// RestoreReads returns the number of reads that lazy restores have loaded.
+func (j *Job) RestoreReads() uint64 { return j.restoreReads.Load() }
+
 // Owing returns the ID of the checkpoint in progress and the tasks that it is waiting for.
 func (j *Job) Owing() (checkpoint uint64, tasks []*runtime.Task) {
 	j.mu.Lock()

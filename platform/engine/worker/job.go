@@ -17,6 +17,8 @@ import (
 
 // Job is a pipeline's tasks on this worker.
 type Job struct {
+	restoreReads atomic.Uint64
+
 	options  Options
 	pipeline string // name
 	uid      string

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -269,7 +270,8 @@ func TestScatteredAccessLoadsPiecesInOrderAfterAHeadStart(t *testing.T) {
 	const pieces, batch = 16 << 10, 128
 	entries := large(2000)
 	store, m := filed(t, [][]state.Entry{entries}, none)
-	b := opened(t, state.Options{Descriptors: worldStates}, Options{Store: store, Manifest: m}, pieces)
+	var reads atomic.Uint64
+	b := opened(t, state.Options{Descriptors: worldStates}, Options{Store: store, Manifest: m, Reads: &reads}, pieces)
 	defer b.Close()
 	random := rand.New(rand.NewPCG(1, 2))
 	for hashes := make([]uint64, batch); b.left > 0; {
@@ -283,6 +285,9 @@ func TestScatteredAccessLoadsPiecesInOrderAfterAHeadStart(t *testing.T) {
 		if b.need(hashes); before-b.left > limit+fewPieces {
 			t.Fatalf("after %d hashes, one batch waited for %d pieces", b.singles, before-b.left)
 		}
+	}
+	if reads.Load() < uint64(len(b.loaded)) {
+		t.Errorf("%d reads were reported as progress for %d pieces", reads.Load(), len(b.loaded))
 	}
 	if b.singles > 2*(len(b.loaded)+batch) || len(b.partial) > 0 {
 		t.Errorf("%d hashes were loaded individually for %d pieces, and those of %d pieces are still tracked", b.singles, len(b.loaded), len(b.partial))

@@ -59,7 +59,9 @@ type Options struct {
 	// Patient: few keys may be asked for before the task ends, as after a sleep. Nothing is read ahead until some have
 	// been, but for timers that are due soon.
 	Patient bool
-	Log     *slog.Logger
+	// Reads, if set, counts the reads that have been loaded. One batch can require gigabytes of them.
+	Reads *atomic.Uint64
+	Log   *slog.Logger
 }
 
 // Backend is a state.Backend that is filled while it is used. What concerns
@@ -251,6 +253,9 @@ func (b *Backend) take(p piece) {
 	}
 	for _, e := range p.entries {
 		b.checkLoad(b.loadEntry(e))
+	}
+	if b.options.Reads != nil {
+		b.options.Reads.Add(1)
 	}
 	if p.hashes != nil {
 		b.markLoaded(p.hashes)
