@@ -226,6 +226,9 @@ func (o *Operator) noteArrival(s *split, f *fetched) {
 	}
 	b, bounded := until.Splits[s.id]
 	switch {
+	case f.Hold != connector.BeforeHold && !o.held():
+		// A new table shares the log of held ones, which report whether it is past the bounds. This state is never reset.
+		s.Hold = connector.AtHold
 	case f.Hold != connector.BeforeHold:
 		s.Hold = f.Hold
 	case f.ended && bounded && !b.Ended && o.config.Hold == "":
