@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -75,17 +76,32 @@ func setsCharset(clause tokens) bool {
 	return found && !clause.accept("ADD", "MODIFY", "CHANGE", "ALTER")
 }
 
+// restatesCharset reports whether a clause sets the table's default character set to the one that it already has.
+func restatesCharset(clause tokens, charset string) bool {
+	name, _ := namedCharset(clause)
+	return setsCharset(clause) && !clause.accept("CONVERT") && name != "" && name == charset
+}
+
+// namedCharset returns the character set of the first CHARACTER SET or COLLATE option.
+func namedCharset(ts tokens) (name string, found bool) {
+	_, rest, found := ts.cut("CHARACTER", "CHAR", "CHARSET", "COLLATE")
+	rest.skip("SET", "=")
+	value := rest.next()
+	name, _, _ = strings.Cut(strings.ToLower(cmp.Or(value.literal, value.text)), "_")
+	return name, found
+}
+
 // replay returns the definitions after the clauses of ALTER TABLE, or nil if they are unknown. The given definitions may
 // already include the clauses, unless these reshape the table. Like the server, it first applies all edits in place, and
 // then adds and moves columns in the order of the clauses.
 func replay(columns []definition, clauses []tokens) (out []definition) {
-	edits, ok := parseEdits(clauses)
-	if !ok || columns == nil {
-		return nil
-	}
 	charset := ""
 	if at := slices.IndexFunc(columns, func(d definition) bool { return d.Inherits }); at >= 0 {
 		charset = columns[at].Charset
+	}
+	edits, ok := parseEdits(slices.DeleteFunc(slices.Clone(clauses), func(clause tokens) bool { return restatesCharset(clause, charset) }))
+	if !ok || columns == nil {
+		return nil
 	}
 	for _, d := range columns {
 		at := slices.IndexFunc(edits, func(e columnEdit) bool { return strings.EqualFold(e.from, d.Name) })
@@ -179,9 +195,8 @@ func (e *columnEdit) define(was definition, charset string) definition {
 	if d.Charset = charset; (d.Kind == "enum" || d.Kind == "set") && !hasPlainLabels(attributes, was) {
 		return unknown
 	}
-	if _, rest, explicit := attributes.cut("CHARACTER", "CHAR", "CHARSET", "COLLATE"); explicit {
-		rest.skip("SET")
-		if d.Charset, _, _ = strings.Cut(strings.ToLower(rest.next().text), "_"); d.Charset != was.Charset && d.Charset != charset {
+	if name, explicit := namedCharset(attributes); explicit {
+		if d.Charset = name; name != was.Charset && name != charset {
 			return unknown
 		}
 	}

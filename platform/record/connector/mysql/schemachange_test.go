@@ -67,6 +67,15 @@ func TestRowsAreDecodedWithTheDefinitionOfTheirTime(t *testing.T) {
 	}
 }
 
+func TestRestatingACharacterSetKeepsTheDefinitionKnown(t *testing.T) {
+	for _, clause := range []string{"modify s varchar(100) character set %s", "MODIFY s varchar(100) COLLATE '%s_bin'", "DEFAULT CHARSET=%s"} {
+		s := newScenario(t, "s varchar(20)")
+		charset := mysqltest.Shared(t).Rows(t, "SELECT @@character_set_database")[0]
+		s.whileStopped("ALTER TABLE @@@ " + fmt.Sprintf(clause, charset) + "; INSERT INTO @@@ VALUES (2, 'b'); ALTER TABLE @@@ ADD z int AFTER n")
+		databasetest.Same(t, s.Take(1)[:1], []string{`+{"n":2,"s":"b"}`})
+	}
+}
+
 func TestRowsBetweenAConversionAndAnUnreadReorderingStopTheSource(t *testing.T) {
 	s := newScenario(t, "s char(1), x char(1)")
 	s.whileStopped("ALTER TABLE @@@ CONVERT TO CHARACTER SET latin1, MODIFY x char(1) AFTER n; INSERT INTO @@@ VALUES (2, 'x', 'b'); ALTER TABLE @@@ MODIFY x char(1) AFTER s")
