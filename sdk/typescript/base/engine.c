@@ -11,6 +11,7 @@ SHORTCUT int put_field(JSContext *ctx, JSValueConst object, JSAtom name, JSValue
 static int define_field(JSContext *ctx, JSValueConst object, JSAtom name, JSValue v, int flags);
 static int add_mixed(JSContext *ctx, JSValue *sp);
 static JSValue date_parse(JSContext *ctx, JSValueConst this_val, int argc, JSValueConst *argv);
+static int compare_elements(const void *a, const void *b, void *opaque);
 
 #include "patched.c"
 #undef malloc /* which QuickJS forbids itself to call */
@@ -18,6 +19,7 @@ static JSValue date_parse(JSContext *ctx, JSValueConst this_val, int argc, JSVal
 #undef free
 
 #include "date.h"
+#include "sort.h"
 
 /* ---- Memory ---- */
 

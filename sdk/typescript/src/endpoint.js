@@ -110,7 +110,7 @@ export function endpointOf(run, endpoint) {
     let body = options.body ?? ""
     if (options.json !== undefined) {
       if (options.body !== undefined) throw new TypeError("a request cannot have both json and body")
-      body = JSON.stringify(options.json)
+      body = JSON.stringify(options.json, plainCollections)
       headers["content-type"] ??= "application/json"
     }
     const head = { endpoint, method: method.toUpperCase(), path: withQuery(path, options.params ?? {}), headers }
@@ -123,4 +123,9 @@ export function endpointOf(run, endpoint) {
   /** @param {string} method @returns {(path?: string, options?: Options) => Promise<any>} */
   const using = (method) => (path, options) => request(method, path, options)
   return { request, get: using("GET"), post: using("POST"), put: using("PUT"), patch: using("PATCH"), delete: using("DELETE") }
+}
+
+/** Converts the collections that JSON.stringify would write as {}. @param {string} _ @param {unknown} value */
+function plainCollections(_, value) {
+  return value instanceof Map ? Object.fromEntries(value) : value instanceof Set ? [...value] : value
 }

@@ -75,3 +75,13 @@ test("params and headers can be iterables, but not strings", async () => {
   await assert.rejects(harness(asking("a=1"), { endpoints }).send(row), /params must be an object/)
   await assert.rejects(harness(asking({ a: { b: 1 } }), { endpoints }).send(row), /got an object/)
 })
+
+test("a Map and a Set keep their contents in a JSON body", async () => {
+  const f = map({ in: { n: "int32" }, out: { sent: "utf8" }, api: endpoint() }, async ({ n }, { api }) => {
+    const answer = await api.post("/", { json: new Map([["a", new Set([n])]]) })
+    return { sent: JSON.stringify(answer.json()) }
+  })
+  const h = harness(f, { endpoints: { api: (r) => ({ json: r.json() }) } })
+  await h.send({ n: 1 })
+  assert.deepEqual(h.rows(), [{ sent: '{"a":[1]}' }])
+})

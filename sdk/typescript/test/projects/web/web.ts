@@ -32,6 +32,11 @@ const FORMATS: [string, Intl.DateTimeFormatOptions][] = [
 
 export const groups: Record<string, () => unknown[]> = {
   parsedDates: () => DATE_STRINGS.map((text) => `${text}: ${Date.parse(text)} ${new Date(text).getTime()}`),
+  sortedTies: () =>
+    [3, 10, 30].flatMap((length) => {
+      const indexes = Array.from({ length }, (_, i) => i)
+      return [[...indexes].sort((a, b) => (a % 3 < b % 3 ? -1 : 1)).join(), [...indexes].sort((a, b) => (a % 3 > b % 3 ? 1 : -1)).join()]
+    }),
   url: () =>
     URLS.flatMap((text) =>
       [undefined, "https://h/a/b?old"].map((base) =>
