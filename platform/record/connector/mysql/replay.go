@@ -196,7 +196,7 @@ func (e *columnEdit) define(was definition, charset string) definition {
 		return unknown
 	}
 	if name, explicit := namedCharset(attributes); explicit {
-		if d.Charset = name; name != was.Charset && name != charset {
+		if d.Charset = name; name != was.Charset && name != charset && name != "utf8mb4" { // others can require the server's mapping
 			return unknown
 		}
 	}

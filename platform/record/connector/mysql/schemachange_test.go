@@ -76,6 +76,12 @@ func TestRestatingACharacterSetKeepsTheDefinitionKnown(t *testing.T) {
 	}
 }
 
+func TestAColumnThatMovesToUTF8MB4KeepsTheDefinitionKnown(t *testing.T) {
+	s := newScenario(t, "s varchar(20) CHARACTER SET latin1")
+	s.whileStopped("ALTER TABLE @@@ MODIFY s varchar(20) CHARACTER SET utf8mb4; INSERT INTO @@@ VALUES (2, 'é👍'); ALTER TABLE @@@ ADD z int AFTER n")
+	databasetest.Same(t, s.Take(1)[:1], []string{`+{"n":2,"s":"é👍"}`})
+}
+
 func TestRowsBetweenAConversionAndAnUnreadReorderingStopTheSource(t *testing.T) {
 	s := newScenario(t, "s char(1), x char(1)")
 	s.whileStopped("ALTER TABLE @@@ CONVERT TO CHARACTER SET latin1, MODIFY x char(1) AFTER n; INSERT INTO @@@ VALUES (2, 'x', 'b'); ALTER TABLE @@@ MODIFY x char(1) AFTER s")
