@@ -234,6 +234,7 @@ CREATE TABLE users (id INT, k INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connect
 		"SELECT k, COUNT(*) AS n FROM users WHERE id > 0 GROUP BY k":                    true,
 		"SELECT /*+ STATE_TTL('users' = '0') */ COUNT(*) AS n FROM users":               false,
 		"SELECT /*+ STATE_TTL('users' = '0') */ k, COUNT(*) AS n FROM users GROUP BY k": false,
+		"SELECT k, COUNT(*) AS n FROM events WHERE id > UNIX_TIMESTAMP() GROUP BY k":    true,
 		"SELECT k, COUNT(*) AS n FROM events GROUP BY k":                                false,
 	} {
 		script, problems := sqlfile.Parse("test", ddl+"CREATE MATERIALIZED VIEW v AS "+sql, nil)

@@ -40,7 +40,8 @@ func (r *reader) expiresUpdates(plan *query.Relation) bool {
 }
 
 func readsUpdatingTable(r *query.Relation) bool {
-	if _, ok := r.Op.(*query.Scan); ok {
+	switch r.Op.(type) {
+	case *query.Scan, *query.TemporalFilter: // neither expires its rows with the TTL
 		return r.Changes
 	}
 	return slices.ContainsFunc(r.Op.Inputs(), readsUpdatingTable)
