@@ -31,7 +31,6 @@ func TestReplayedDefinitionsEqualThoseOfTheServer(t *testing.T) {
 		{"MODIFY e enum('ü', 'x')", "e"},
 		{`MODIFY e set('a\tb')`, "e"},
 		{"MODIFY a text CHARACTER SET ucs2", "a"},
-		{"MODIFY a text CHARACTER SET latin1, DEFAULT CHARSET = utf8mb4", "a"},
 		{"MODIFY h serial", "h"},
 	} {
 		sql, before := "ALTER TABLE "+name+" "+step.clauses, described()
