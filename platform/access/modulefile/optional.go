@@ -13,7 +13,7 @@ import (
 const maxOptionalBytes = 4 << 20
 
 // omittedSuffix follows the name of an installed package that is not uploaded. Importing that package fails with an error
-// other than ImportError, so that it is not mistaken for one that is not installed.
+// other than ImportError, so that it is not mistaken for a missing package.
 const omittedSuffix = ".omitted"
 
 var errOptionalLimit = errors.New("optional packages exceed their size limit")

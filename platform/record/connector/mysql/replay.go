@@ -76,7 +76,7 @@ func setsCharset(clause tokens) bool {
 	return found && !clause.accept("ADD", "MODIFY", "CHANGE", "ALTER")
 }
 
-// restatesCharset reports whether a clause sets the table's default character set to the one that it already has.
+// restatesCharset reports whether a clause sets the table's default character set to its current value.
 func restatesCharset(clause tokens, charset string) bool {
 	name, _ := namedCharset(clause)
 	return setsCharset(clause) && !clause.accept("CONVERT") && name != "" && name == charset

@@ -69,7 +69,7 @@ func keepsValues(was *definition, now definition) bool {
 	return slices.ContainsFunc(losslessFamilies, func(f []string) bool { return slices.Contains(f, oldKind) && slices.Contains(f, now.Kind) })
 }
 
-// mayDropRows reports whether the statement reorganizes LIST partitions, which deletes the rows whose value is no longer
+// mayDropRows reports whether the statement reorganizes LIST partitions, which deletes any row whose value is not
 // listed. The server rejects a reorganization that narrows RANGE partitions.
 func (e *effect) mayDropRows() bool {
 	all := slices.Concat(e.clauses...)
