@@ -51,7 +51,7 @@ func (l *lowering) group(r *query.Relation, op *query.Group) *place {
 	for i, name := range named(results, taken) {
 		out.names[results[i].ID] = name
 	}
-	c.Calls, c.Changes, c.Closes, c.TTLMs = l.aggregateCalls(op.Calls, r, in, out), l.retracts(op.In), in.names[op.Close], l.stateTTL(op.TTL)
+	c.Calls, c.Changes, c.Closes, c.TTLMs = l.aggregateCalls(op.Calls, r, in, out), l.retracts(op.In), in.names[op.Close], l.stateTTL(op.TTL, op.In)
 	if op.Close == "" {
 		c.Closes, c.AtEnd = "", l.once
 	} else {

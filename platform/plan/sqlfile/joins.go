@@ -67,7 +67,7 @@ func (l *lowering) joinTTL(hint int64, in, other *query.Relation) int64 {
 	if hint == 0 && in.Bounded && !other.Bounded && l.version >= planversion.V2 {
 		return 0
 	}
-	return l.stateTTL(hint)
+	return l.stateTTL(hint, in)
 }
 
 func (l *lowering) apart(r *query.Relation, left, right *place) *place {

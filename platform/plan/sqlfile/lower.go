@@ -1,7 +1,6 @@
 package sqlfile
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -152,18 +151,6 @@ func (l *lowering) add(kind string, config any, inputs []string, key []string, p
 	}
 	l.file.Operators = append(l.file.Operators, o)
 	return name
-}
-
-// stateTTL returns the TTL of an operator in milliseconds, given its hint, and records whether any state expires.
-func (l *lowering) stateTTL(hint int64) int64 {
-	if hint == query.NoTTL {
-		return 0
-	}
-	ttl := cmp.Or(hint, l.ttl)
-	if ttl > 0 && l.version >= planversion.V2 {
-		l.file.State.Expires = true
-	}
-	return ttl
 }
 
 func text(s string) pipelinespec.Text { return pipelinespec.Text{Value: s} }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/plan/sqlfile"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // windowedTables adds the views wa, wb and wc, with tumbling windows, to the timed tables.
@@ -230,12 +231,13 @@ CREATE TABLE events (id INT, k INT) WITH ('connector' = 'topic', 'topic' = 'e');
 CREATE TABLE users (id INT, k INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'u');`
 	for sql, warns := range map[string]bool{
 		"SELECT /*+ STATE_TTL('z' = '0') */ COUNT(*) AS n FROM (SELECT a.k FROM users a JOIN users b ON a.id = b.k) z": true,
-		"SELECT COUNT(*) AS n FROM users":                                               true,
-		"SELECT k, COUNT(*) AS n FROM users WHERE id > 0 GROUP BY k":                    true,
-		"SELECT /*+ STATE_TTL('users' = '0') */ COUNT(*) AS n FROM users":               false,
-		"SELECT /*+ STATE_TTL('users' = '0') */ k, COUNT(*) AS n FROM users GROUP BY k": false,
-		"SELECT k, COUNT(*) AS n FROM events WHERE id > UNIX_TIMESTAMP() GROUP BY k":    true,
-		"SELECT k, COUNT(*) AS n FROM events GROUP BY k":                                false,
+		"SELECT COUNT(*) AS n FROM users":                                                                 true,
+		"SELECT k, COUNT(*) AS n FROM users WHERE id > 0 GROUP BY k":                                      true,
+		"SELECT /*+ STATE_TTL('users' = '0') */ COUNT(*) AS n FROM users":                                 false,
+		"SELECT /*+ STATE_TTL('users' = '0') */ k, COUNT(*) AS n FROM users GROUP BY k":                   false,
+		"SELECT k, COUNT(*) AS n FROM events WHERE id > UNIX_TIMESTAMP() GROUP BY k":                      false,
+		"SELECT /*+ STATE_TTL('events' = '1 h') */ COUNT(*) AS n FROM events WHERE id > UNIX_TIMESTAMP()": true,
+		"SELECT k, COUNT(*) AS n FROM events GROUP BY k":                                                  false,
 	} {
 		script, problems := sqlfile.Parse("test", ddl+"CREATE MATERIALIZED VIEW v AS "+sql, nil)
 		if len(problems) > 0 {
@@ -256,4 +258,38 @@ func TestAnOffsetOfARowNumberStillLimitsATopN(t *testing.T) {
 		}
 	}
 	requireRows(t, "SELECT v FROM (SELECT v, ROW_NUMBER() OVER (ORDER BY v) - 1 AS n FROM (VALUES (7), (8), (9)) AS t (v)) WHERE n = 1", []string{"8"})
+}
+
+func TestTheScriptsTTLDoesNotApplyAfterATemporalFilter(t *testing.T) {
+	const ddl = `SET 'table.exec.state.ttl' = '1 h';
+CREATE TABLE events (id INT, k INT, ts TIMESTAMP_LTZ(3)) WITH ('connector' = 'topic', 'topic' = 'e');
+CREATE VIEW recent AS SELECT * FROM events WHERE ts > NOW() - INTERVAL '1' DAY;
+CREATE MATERIALIZED VIEW v AS `
+	for _, c := range []struct{ sql, expiring string }{
+		{"SELECT * FROM recent", ""},
+		{"SELECT n, COUNT(*) AS c FROM (SELECT k, SUM(id) AS n FROM recent GROUP BY k) GROUP BY n", ""},
+		{"SELECT id FROM recent ORDER BY id LIMIT 3", ""},
+		{"SELECT id, SUM(k) OVER (ORDER BY id) AS s FROM recent", ""},
+		{"SELECT a.id FROM recent a LEFT JOIN recent b ON a.k = b.id", ""},
+		{"SELECT COUNT(*) AS n FROM recent JOIN (VALUES (1), (2)) AS t (x) ON k = x", ""},
+		{"SELECT id FROM recent UNION ALL SELECT id FROM events", "view"},
+		{"SELECT a.id FROM recent a JOIN events b ON a.k = b.id", "equijoin view"},
+		{"SELECT id, ts > NOW() AS future FROM events", "view"},
+	} {
+		graph, err := jobGraph(ddl+c.sql, nil)
+		if err != nil {
+			t.Fatal(c.sql, err)
+		}
+		var kinds []string
+		for _, stage := range graph.Stages {
+			for _, o := range stage.Operators {
+				if slices.ContainsFunc(o.State, func(s jobgraph.State) bool { return s.TTLMs > 0 }) {
+					kinds = append(kinds, o.Kind)
+				}
+			}
+		}
+		if got := strings.Join(kinds, " "); got != c.expiring {
+			t.Errorf("%s: the state of %q expires, want %q", c.sql, got, c.expiring)
+		}
+	}
 }

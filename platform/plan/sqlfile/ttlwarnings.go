@@ -1,7 +1,6 @@
 package sqlfile
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/weirstream/weir/platform/plan/sql/query"
@@ -32,7 +31,7 @@ func (r *reader) expiresUpdates(plan *query.Relation) bool {
 		}
 	}
 	for i, in := range plan.Op.Inputs() {
-		if i < len(hints) && cmp.Or(hints[i], r.options.ttl) > 0 && in.Changes && readsUpdatingTable(in) || r.expiresUpdates(in) {
+		if i < len(hints) && effectiveTTL(hints[i], r.options.ttl, in) > 0 && in.Changes && readsUpdatingTable(in) || r.expiresUpdates(in) {
 			return true
 		}
 	}

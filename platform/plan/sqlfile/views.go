@@ -55,7 +55,7 @@ func (r *reader) materialize(s *syntax.CreateView) *syntax.Error {
 func (l *lowering) keep(name string, rows *query.Relation, at *place) {
 	c := view.Config{Name: name}
 	if !l.once {
-		c.TTLMs = l.stateTTL(0)
+		c.TTLMs = l.stateTTL(0, rows)
 	}
 	for _, column := range rows.Columns {
 		c.Columns = append(c.Columns, view.Column{Name: at.names[column.ID], Type: column.Type})

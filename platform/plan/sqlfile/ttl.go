@@ -1,0 +1,42 @@
+package sqlfile
+
+import (
+	"cmp"
+
+	"github.com/weirstream/weir/platform/plan/planversion"
+	"github.com/weirstream/weir/platform/plan/sql/query"
+)
+
+// stateTTL returns the TTL in milliseconds of the state that stores an input, and records whether any state expires.
+func (l *lowering) stateTTL(hint int64, in *query.Relation) int64 {
+	ttl := effectiveTTL(hint, l.ttl, in)
+	if ttl > 0 && l.version >= planversion.V2 {
+		l.file.State.Expires = true
+	}
+	return ttl
+}
+
+// effectiveTTL combines a STATE_TTL hint with the script's TTL. The script's TTL does not apply after a temporal filter,
+// because the filter would retract rows that the state no longer contains.
+func effectiveTTL(hint, script int64, in *query.Relation) int64 {
+	if hint == query.NoTTL || hint == 0 && script > 0 && temporallyFiltered(in) {
+		return 0
+	}
+	return cmp.Or(hint, script)
+}
+
+// temporallyFiltered reports whether a relation reads a temporal filter, and no unbounded input bypasses such filters.
+func temporallyFiltered(r *query.Relation) bool {
+	if filter, ok := r.Op.(*query.TemporalFilter); ok && len(filter.Marks) == 0 {
+		return true
+	}
+	filtered := false
+	for _, in := range r.Op.Inputs() {
+		if temporallyFiltered(in) {
+			filtered = true
+		} else if !in.Bounded {
+			return false
+		}
+	}
+	return filtered
+}
