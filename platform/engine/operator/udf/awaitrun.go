@@ -2,8 +2,6 @@ package udf
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -157,23 +155,3 @@ func (a *awaiter) suspend(q *keyQueue, slot state.Slot, pending []issuedStep) er
 	return nil
 }
 
-// identify returns the basis of a cause's idempotency keys. It is the same if the cause is processed again after a crash,
-// because it depends only on the cause and on the number of earlier suspended causes of its key. That counter expires, so
-// the event time, or else the current period of the counter's TTL, separates equal rows that are far apart.
-func (a *awaiter) identify(q *keyQueue, slot state.Slot) ([]byte, error) {
-	ctx, c := a.o.ctx, q.Running
-	count, at := uint64(0), c.Time
-	if a.order == nil { // otherwise the key is a unique sequence number
-		if value, ok := ctx.State.Get(slot, a.stateID(stateCounter)); ok && len(value) == 8 {
-			count = binary.BigEndian.Uint64(value)
-		}
-		if err := ctx.State.Put(slot, a.stateID(stateCounter), binary.BigEndian.AppendUint64(nil, count+1)); err != nil {
-			return nil, fmt.Errorf("cannot write state %s: %w", counterState, err)
-		}
-		if at == batch.NoTime {
-			at = c.Journal.Clock / counterTTL.Microseconds()
-		}
-	}
-	id := sha256.Sum256(fmt.Appendf(nil, "%q %d %q %q %d %d %d %x", ctx.PipelineUID, ctx.Born, ctx.Operator, q.key, count, at, c.Timer, c.Block))
-	return id[:16], nil
-}
