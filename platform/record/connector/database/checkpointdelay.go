@@ -1,6 +1,9 @@
 package database
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // While a new snapshot replaces the rows of a table, and until the log has been read up to the time of that snapshot, the
 // results match no state of the database. A reader reports this period as one transaction, so no checkpoint contains it.
@@ -34,3 +37,18 @@ func (d *CheckpointDelay) Active(required bool) bool {
 
 // NoteRows records that the reader has delivered rows.
 func (d *CheckpointDelay) NoteRows() { d.lastRows = time.Now() }
+
+// maxAtomicSnapshotRows bounds the estimated size of an initial snapshot for which checkpoints wait.
+const maxAtomicSnapshotRows = 5_000_000
+
+// AtomicSnapshot reports whether checkpoints wait for the initial snapshot of some tables. They do if foreign keys link the
+// tables, because a sink with the same foreign keys would reject a child row whose parent is in a later checkpoint.
+func AtomicSnapshot[T any](tables []T, describe func(T) (r Relation, estimatedRows int64)) bool {
+	var keys []ForeignKey
+	names, total := map[string]bool{}, int64(0)
+	for _, t := range tables {
+		r, rows := describe(t)
+		keys, names[r.Name], total = append(keys, r.ForeignKeys...), true, total+max(rows, 0)
+	}
+	return total <= maxAtomicSnapshotRows && slices.ContainsFunc(keys, func(key ForeignKey) bool { return names[key.Parent] })
+}

@@ -16,6 +16,10 @@ import (
 // maxConflictRounds bounds each way of retrying conflicting rows.
 const maxConflictRounds = 8
 
+// manyConflicts is the number of waiting rows from which cycles are broken after a single round. A long chain of conflicts
+// loses only one row per round, while each round costs several statements per row.
+const manyConflicts = 100
+
 // The statements that enclose an attempt to break a cycle.
 const (
 	beginCycle = "SAVEPOINT weir_cycle"
@@ -36,8 +40,9 @@ func (c Conflict) Unwrap() error { return c.Err }
 // Vacater is implemented by Statements that can break a cycle of unique values.
 type Vacater interface {
 	// Vacate frees the unique values of the stored rows with these keys, if that is possible without side
-	// effects. The caller then writes all of the rows or rolls back.
-	Vacate(ctx context.Context, b *batch.Batch, rows []int32) error
+	// effects. It derives distinct placeholder values from the numbers offset+1 to offset+len(rows). The caller then writes
+	// all of the rows or rolls back.
+	Vacate(ctx context.Context, b *batch.Batch, rows []int32, offset int) error
 }
 
 // resolveConflicts writes as many of the waiting rows as it can. Referenced tables must come first.
@@ -45,44 +50,51 @@ func resolveConflicts(ctx context.Context, parts []*part) error {
 	for _, p := range parts {
 		p.waiting, p.byKey = slices.DeleteFunc(p.waiting, func(row connector.RefusedRow) bool { return row.Of == nil }), nil
 	}
-	if err := retryRounds(ctx, parts); err != nil {
+	many := waitingIn(parts).count() >= manyConflicts
+	retry := retryRounds
+	if many {
+		retry = retryOnce
+	}
+	if err := retry(ctx, parts); err != nil {
 		return err
 	}
 	for _, p := range parts {
-		before := len(p.waiting)
-		var err error
-		if p.waiting, err = p.breakCycles(ctx, p.waiting); err == nil && len(p.waiting) < before {
-			err = retryRounds(ctx, parts) // rows of other tables can depend on those of the cycle
-		}
-		if err != nil {
+		if err := p.breakUniqueCycles(ctx, parts); err != nil {
 			return err
 		}
 	}
-	return breakReferenceCycles(ctx, parts)
+	if err := breakReferenceCycles(ctx, parts); err != nil || !many {
+		return err
+	}
+	return retryRounds(ctx, parts)
 }
 
-// retryRounds retries the deletes from children to parents, then the other rows from parents to children, for as long as
-// that writes any.
+// retryRounds retries the waiting rows for as long as that writes any.
 func retryRounds(ctx context.Context, parts []*part) error {
 	for range maxConflictRounds {
 		before := waitingIn(parts).count()
-		upsertWaits := slices.ContainsFunc(parts, func(p *part) bool {
-			return slices.ContainsFunc(p.waiting, func(row connector.RefusedRow) bool { return !batch.TakesBack(row.Of.Kind(row.Row)) })
-		})
-		for _, p := range slices.Backward(parts) {
-			p.guardsDeletes = upsertWaits
-			err := p.retryWaiting(ctx, true)
-			if p.guardsDeletes = false; err != nil {
-				return err
-			}
+		if err := retryOnce(ctx, parts); err != nil || waitingIn(parts).count() == before {
+			return err
 		}
-		for _, p := range parts {
-			if err := p.retryWaiting(ctx, false); err != nil {
-				return err
-			}
+	}
+	return nil
+}
+
+// retryOnce retries the deletes from children to parents, then the other rows from parents to children.
+func retryOnce(ctx context.Context, parts []*part) error {
+	upsertWaits := slices.ContainsFunc(parts, func(p *part) bool {
+		return slices.ContainsFunc(p.waiting, func(row connector.RefusedRow) bool { return !batch.TakesBack(row.Of.Kind(row.Row)) })
+	})
+	for _, p := range slices.Backward(parts) {
+		p.guardsDeletes = upsertWaits
+		err := p.retryWaiting(ctx, true)
+		if p.guardsDeletes = false; err != nil {
+			return err
 		}
-		if waitingIn(parts).count() == before {
-			break
+	}
+	for _, p := range parts {
+		if err := p.retryWaiting(ctx, false); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -126,48 +138,47 @@ func (p *part) retry(ctx context.Context, rows []connector.RefusedRow) (left []c
 	return left, err
 }
 
-// breakCycles vacates the rows and writes them again. If some still fail, it rolls back and continues
-// without them, so that a rejected row keeps its stored values. It returns the rejected rows.
-func (p *part) breakCycles(ctx context.Context, rows []connector.RefusedRow) ([]connector.RefusedRow, error) {
+func violatesUniqueness(row connector.RefusedRow) bool {
+	var conflict Conflict
+	return errors.As(row.Why, &conflict) && conflict.Unique
+}
+
+// breakUniqueCycles vacates the part's waiting rows, and retries those of all parts. If a vacated row still fails, it rolls
+// back and continues without vacating that row, so that a rejected row keeps its stored values.
+func (p *part) breakUniqueCycles(ctx context.Context, parts []*part) error {
 	v, ok := p.statements.(Vacater)
 	if !ok {
-		return rows, nil
+		return nil
 	}
-	var rejected, candidates []connector.RefusedRow
-	for _, row := range rows {
-		if conflict := (Conflict{}); !errors.As(row.Why, &conflict) || !conflict.Unique || batch.TakesBack(row.Of.Kind(row.Row)) {
-			rejected = append(rejected, row)
-		} else {
-			candidates = append(candidates, row)
-		}
-	}
-	for round := 0; round < maxConflictRounds && len(candidates) > 1; round++ {
+	before, candidates := waitingIn(parts), p.waiting
+	for round := 0; round < maxConflictRounds && len(candidates) > 1 && slices.ContainsFunc(candidates, violatesUniqueness); round++ {
 		if err := p.to.Run(ctx, beginCycle); err != nil {
-			return nil, err
+			return err
 		}
-		failed := candidates
+		vacated := 0
 		err := eachBatch(candidates, func(b *batch.Batch, numbers []int32, _ []connector.RefusedRow) error {
-			return v.Vacate(ctx, b, numbers)
+			vacated += len(numbers)
+			return v.Vacate(ctx, b, numbers, vacated-len(numbers))
 		})
 		if err == nil {
-			failed, err = p.retry(ctx, candidates)
+			p.waiting = slices.Concat(candidates, without(p.waiting, candidates))
+			err = retryRounds(ctx, parts)
 		}
 		// A user who may not vacate rows still gets them as dead letters.
 		if err != nil && p.to.Refusal(err) == nil && connector.ClassOf(err) == connector.Transient {
-			return nil, err
+			return err
 		}
-		if err == nil && len(failed) == 0 {
-			return rejected, nil
+		written := without(candidates, p.waiting)
+		if err == nil && len(written) == len(candidates) {
+			return nil
 		}
-		if err := p.to.Run(ctx, undoCycle); err != nil {
-			return nil, err
+		before.assign(parts)
+		if undo := p.to.Run(ctx, undoCycle); undo != nil || err != nil {
+			return undo
 		}
-		if err != nil {
-			break
-		}
-		rejected, candidates = append(rejected, failed...), without(candidates, failed)
+		candidates = written
 	}
-	return append(rejected, candidates...), nil
+	return nil
 }
 
 // without returns rows except for some of them.

@@ -19,6 +19,7 @@ type ForeignKey struct {
 	Parent, ParentColumns string
 	// Cascades is set if deleting a parent row deletes or modifies its children.
 	Cascades bool
+	Nullable bool // at least one of Columns can be NULL
 }
 
 // ReferenceChecker is implemented by the Statements of a Joiner.
@@ -47,8 +48,12 @@ func (p *part) checkCascades(ctx context.Context, b *batch.Batch, rows []int32) 
 }
 
 // ParentsFirst returns the items so that each follows the items whose tables it references, and otherwise in their order.
-// A cycle is broken at its first item.
+// A cycle is broken at a nullable reference if it has one, and otherwise at its first item.
 func ParentsFirst[T any](items []T, relation func(T) Relation) []T {
+	return sortByReferences(sortByReferences(items, relation, true), relation, false)
+}
+
+func sortByReferences[T any](items []T, relation func(T) Relation, withNullable bool) []T {
 	byName := map[string][]int{}
 	for i, item := range items {
 		name := relation(item).Name
@@ -63,7 +68,9 @@ func ParentsFirst[T any](items []T, relation func(T) Relation) []T {
 		visited[i] = true
 		for _, key := range relation(items[i]).ForeignKeys {
 			for _, parent := range byName[key.Parent] {
-				visit(parent)
+				if withNullable || !key.Nullable {
+					visit(parent)
+				}
 			}
 		}
 		out = append(out, items[i])

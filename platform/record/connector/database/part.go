@@ -14,6 +14,7 @@ import (
 type part struct {
 	sink         *Sink
 	transactions []connector.Transaction
+	unpublished  []connector.Transaction // a subset of transactions
 	reject       func(*connector.Refused) error
 	// defersDeletes is set if a table of the group references this one, so that its changes have to come first.
 	defersDeletes bool

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/platform/base/failpoint"
 	"github.com/weirstream/weir/platform/record/batch"
@@ -25,24 +26,34 @@ const (
 	maxRetainedBytes = 128 << 20
 )
 
+// strategy is a way to write a transaction. Each is slower than the one before, and is tried if that one was rejected.
+type strategy int
+
+const (
+	onePass     strategy = iota // assumes that no row is rejected, which saves the savepoints
+	twoPasses                   // see writeDetached
+	isolateRows                 // see part.isolating
+)
+
 // commit writes the parts in one transaction on the sink's connection. Each writer's checkpoint number is visible if and
-// only if its rows are, which makes commit idempotent. The first attempt assumes that no row is rejected, which saves the
-// savepoints.
+// only if its rows are, which makes commit idempotent.
 func (s *Sink) commit(ctx context.Context, parts []*part) error {
-	isolating := false
+	how := onePass
 	for attempt := 1; ; attempt++ {
-		err := s.transact(ctx, parts, isolating)
+		err := s.transact(ctx, parts, how)
 		switch {
 		case errors.Is(err, ErrTransactionConflict) && attempt < maxAttempts:
-		case err != nil && !isolating && s.to.Refusal(err) != nil:
-			isolating = true
-		default:
+		case err == nil || how == isolateRows || s.to.Refusal(err) == nil:
 			return err
+		case how == onePass && violatesForeignKey(connector.RefusedRow{Why: s.to.Refusal(err)}) && slices.ContainsFunc(throughLastCycle(order(parts)), (*part).large):
+			how = twoPasses
+		default:
+			how = isolateRows
 		}
 	}
 }
 
-func (s *Sink) transact(ctx context.Context, parts []*part, isolating bool) error {
+func (s *Sink) transact(ctx context.Context, parts []*part, how strategy) error {
 	if err := s.to.open(ctx); err != nil {
 		return err
 	}
@@ -51,9 +62,9 @@ func (s *Sink) transact(ctx context.Context, parts []*part, isolating bool) erro
 	}
 	for _, p := range parts {
 		p.reset()
-		p.to, p.isolating, p.hasDeletes = &p.sink.to, isolating, false
+		p.to, p.isolating, p.hasDeletes = &p.sink.to, how == isolateRows, false
 	}
-	written, err := writeParts(ctx, parts)
+	written, err := writeParts(ctx, parts, how)
 	if err != nil || !written {
 		if s.to.Run(ctx, rollback) != nil {
 			s.to.Close()
@@ -67,21 +78,28 @@ func (s *Sink) transact(ctx context.Context, parts []*part, isolating bool) erro
 }
 
 // writeParts writes the transactions that have not been published, and reports whether there were any.
-func writeParts(ctx context.Context, all []*part) (written bool, err error) {
+func writeParts(ctx context.Context, all []*part, how strategy) (written bool, err error) {
 	parts := order(all)
 	for _, p := range parts {
-		for _, t := range p.transactions {
-			newer, err := p.to.Mark(ctx, t.Writer.String(), t.Checkpoint)
-			if err == nil && newer {
-				written, err = true, p.writeTransaction(ctx, t)
-			}
-			if err != nil {
-				return false, fmt.Errorf("%s: cannot publish transaction %d of %s: %w", p.sink.cfg.Table, t.Checkpoint, t.Writer, err)
-			}
+		if err := p.mark(ctx); err != nil {
+			return false, err
 		}
+		written = written || len(p.unpublished) > 0
 	}
 	if !written {
 		return false, nil
+	}
+	if how == twoPasses {
+		if err := writeDetached(ctx, throughLastCycle(parts)); err != nil {
+			return false, err
+		}
+	}
+	for _, p := range parts {
+		for _, t := range p.unpublished {
+			if err := p.writeTransaction(ctx, t); err != nil {
+				return false, p.wrap(t, err)
+			}
+		}
 	}
 	if err := checkForeignKeys(ctx, all); err != nil {
 		return false, err
@@ -90,6 +108,25 @@ func writeParts(ctx context.Context, all []*part) (written bool, err error) {
 		return false, err
 	}
 	return true, failpoint.Hit(failpoint.SinkChunkPublished)
+}
+
+// mark records the checkpoints of the part's transactions, and finds those that have not been published.
+func (p *part) mark(ctx context.Context) error {
+	p.unpublished = nil
+	for _, t := range p.transactions {
+		newer, err := p.to.Mark(ctx, t.Writer.String(), t.Checkpoint)
+		if err != nil {
+			return p.wrap(t, err)
+		}
+		if newer {
+			p.unpublished = append(p.unpublished, t)
+		}
+	}
+	return nil
+}
+
+func (p *part) wrap(t connector.Transaction, err error) error {
+	return fmt.Errorf("%s: cannot publish transaction %d of %s: %w", p.sink.cfg.Table, t.Checkpoint, t.Writer, err)
 }
 
 func (p *part) writeTransaction(ctx context.Context, t connector.Transaction) error {

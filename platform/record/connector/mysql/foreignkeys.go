@@ -30,13 +30,16 @@ func (t *table) readForeignKeys(ctx context.Context, c *conn) (keys []database.F
 	byName := map[string]int{}
 	for _, v := range columns {
 		column, parentColumn := quote(string(v[1])), quote(string(v[4]))
+		described := t.column(string(v[1])) // nil if it was added later
+		nullable := described == nil || described.null
 		if i, ok := byName[string(v[0])]; ok {
+			keys[i].Nullable = keys[i].Nullable || nullable
 			keys[i].Columns += ", " + column
 			keys[i].ParentColumns += ", " + parentColumn
 			continue
 		}
 		byName[string(v[0])] = len(keys)
-		keys = append(keys, database.ForeignKey{Child: t.name, Columns: column, Parent: quote(string(v[2])) + "." + quote(string(v[3])), ParentColumns: parentColumn})
+		keys = append(keys, database.ForeignKey{Child: t.name, Columns: column, Parent: quote(string(v[2])) + "." + quote(string(v[3])), ParentColumns: parentColumn, Nullable: nullable})
 	}
 	cascading, err := c.all(ctx, "SELECT CONSTRAINT_NAME FROM information_schema.REFERENTIAL_CONSTRAINTS "+
 		"WHERE CONSTRAINT_SCHEMA = "+schema+" AND TABLE_NAME = "+table+" AND DELETE_RULE NOT IN ('RESTRICT', 'NO ACTION')")

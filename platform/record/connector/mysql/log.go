@@ -41,9 +41,9 @@ type logReader struct {
 	trouble    database.ReadRetry
 	saved      []tablePosition // the positions to return to if a read fails
 
-	resnapshot bool // a new snapshot is correcting rows that have been delivered
-	delay      database.CheckpointDelay
-	delayed    bool // the last fetch reported that checkpoints have to wait
+	atomicSnapshot bool // checkpoints wait for the running snapshot
+	delay          database.CheckpointDelay
+	delayed        bool // the last fetch reported that checkpoints have to wait
 }
 
 // tableReader is the part of a logReader that belongs to one table.
@@ -132,7 +132,7 @@ func (l *logReader) Progress() connector.LogProgress {
 
 // delaysCheckpoints reports whether checkpoints wait for a new snapshot.
 func (l *logReader) delaysCheckpoints() bool {
-	return l.delay.Active(l.shared && l.resnapshot && l.holdState() == connector.BeforeHold)
+	return l.delay.Active(l.shared && l.atomicSnapshot && l.holdState() == connector.BeforeHold)
 }
 
 // Next implements connector.LogReader.
@@ -201,7 +201,7 @@ func (l *logReader) flush(drained bool) (f connector.LogFetch) {
 		l.tables[0].pending.Advanced = true
 		l.advanced, l.advancedAt = l.current.at, time.Now()
 	}
-	l.resnapshot = l.resnapshot && l.snapshotProgress() != ""
+	l.atomicSnapshot = l.atomicSnapshot && l.snapshotProgress() != ""
 	for i, r := range l.tables {
 		if r.pending.Batch != nil || r.rows.Len() > 0 {
 			l.delay.NoteRows()

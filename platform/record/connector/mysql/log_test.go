@@ -60,3 +60,7 @@ func TestTruncatingATemporaryTableKeepsTheRows(t *testing.T) {
 		r.Read()
 	}
 }
+
+func TestCheckpointsWaitForASnapshotWithForeignKeys(t *testing.T) {
+	databasetest.SnapshotWithForeignKeys(t, mysqltest.Shared(t), func(table string) connector.Source { return balancesOf(t, table) })
+}

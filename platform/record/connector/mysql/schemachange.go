@@ -127,7 +127,7 @@ func (r *tableReader) correct(cause string, stale bool) {
 		return
 	}
 	r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", text)
-	if r.at.Resnapshot, r.log.resnapshot = true, true; stale {
+	if r.at.Resnapshot, r.log.atomicSnapshot = true, true; stale {
 		r.at.Sweep.Schedule(text, r.log.shared, &r.pending)
 	}
 }

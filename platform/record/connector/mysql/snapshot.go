@@ -136,3 +136,9 @@ func (l *logReader) snapshotProgress() string {
 	}
 	return ""
 }
+
+// beginsAtomically reports whether checkpoints wait for the initial snapshot.
+func (l *logReader) beginsAtomically() bool {
+	return l.bound == nil && l.snapshotProgress() != "" &&
+		database.AtomicSnapshot(l.tables, func(r *tableReader) (database.Relation, int64) { return r.foreignKeys(), r.table.rows })
+}

@@ -40,7 +40,9 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	}
 	l.advancedAt, l.parentsFirst = time.Now(), database.ParentsFirst(l.tables, (*tableReader).foreignKeys)
 	if !restored {
-		return l.begin(ctx, c)
+		err = l.begin(ctx, c)
+		l.atomicSnapshot = err == nil && l.beginsAtomically()
+		return err
 	}
 	if l.at.Server != l.master.id && !l.master.maria && l.at.Made == "" {
 		return l.lose(ctx, &connector.DataLost{Split: changesSplit, Reason: fmt.Sprintf("the binlog position belongs to a different server: server_uuid is %s, expected %s", l.master.id, l.at.Server)})
@@ -170,7 +172,7 @@ func (l *logReader) lose(ctx context.Context, lost *connector.DataLost) error {
 		return l.lostChanges(lost)
 	}
 	l.server.Log.Warn("changes were lost; taking a new snapshot", "of", l.name(), "error", lost)
-	l.resnapshot = true
+	l.atomicSnapshot = true
 	for _, r := range l.tables {
 		r.pending.Skipped = lost
 	}

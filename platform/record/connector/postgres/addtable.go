@@ -36,7 +36,7 @@ func (r *tableReader) add(ctx context.Context) error {
 func (r *tableReader) replace(ctx context.Context, lost *connector.DataLost) error {
 	if r.sweeps() {
 		r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", lost.Reason)
-		r.log.resnapshot = true
+		r.log.atomicSnapshot = true
 	} else if err := r.acceptLoss(lost); err != nil {
 		return err
 	}

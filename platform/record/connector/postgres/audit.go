@@ -204,7 +204,7 @@ func (r *tableReader) correct(after lsn, f *findings) {
 		return
 	}
 	r.cfg.Server.Log.Info("taking a new snapshot", "table", r.cfg.Table, "reason", cause)
-	if r.at.SnapshotAfter, r.log.resnapshot = uint64(after), true; f.stale {
+	if r.at.SnapshotAfter, r.log.atomicSnapshot = uint64(after), true; f.stale {
 		r.at.Sweep.Schedule(cause, r.log.shared, &r.pending)
 	}
 }

@@ -12,6 +12,7 @@ import (
 // foreignKeysOf is the JSON list of the database.ForeignKey values of table c in schema n.
 const foreignKeysOf = `(SELECT COALESCE(json_agg(json_build_object(
 	'Child', format('%I.%I', n.nspname, c.relname), 'Parent', format('%I.%I', pn.nspname, p.relname), 'Cascades', k.confdeltype IN ('c', 'n', 'd'),
+	'Nullable', EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (k.conkey) AND NOT attnotnull),
 	'Columns', (SELECT string_agg(quote_ident(attname), ', ' ORDER BY array_position(k.conkey, attnum)) FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (k.conkey)),
 	'ParentColumns', (SELECT string_agg(quote_ident(attname), ', ' ORDER BY array_position(k.confkey, attnum)) FROM pg_attribute WHERE attrelid = p.oid AND attnum = ANY (k.confkey))
 ) ORDER BY k.oid), '[]') FROM pg_constraint AS k JOIN pg_class AS p ON p.oid = k.confrelid JOIN pg_namespace AS pn ON pn.oid = p.relnamespace WHERE k.conrelid = c.oid AND k.contype = 'f')`
@@ -40,7 +41,7 @@ func (s *statements) Referenced(ctx context.Context, b *batch.Batch, rows []int3
 // Detach implements database.Detacher.
 func (s *statements) Detach(ctx context.Context, b *batch.Batch, rows []int32) error {
 	upserts, deletes := database.SplitDeletes(b, rows, nil, nil)
-	columns, err := s.clearable(ctx, inForeignKey)
+	columns, err := s.clearable(ctx)
 	if err == nil {
 		err = s.setNull(ctx, b, deletes, columns)
 	}

@@ -47,9 +47,9 @@ type logReader struct {
 	trouble    database.ReadRetry
 	saved      []tablePlace // the positions to return to if a read fails
 
-	resnapshot bool // a new snapshot is correcting rows that have been delivered
-	delay      database.CheckpointDelay
-	delayed    bool // the last fetch reported that checkpoints have to wait
+	atomicSnapshot bool // checkpoints wait for the running snapshot
+	delay          database.CheckpointDelay
+	delayed        bool // the last fetch reported that checkpoints have to wait
 }
 
 // tableReader is the part of a logReader that belongs to one table.
@@ -132,7 +132,7 @@ func (l *logReader) Progress() connector.LogProgress {
 
 // delaysCheckpoints reports whether checkpoints wait for a new snapshot, or for the catalog check that may schedule one.
 func (l *logReader) delaysCheckpoints() bool {
-	inconsistent := l.resnapshot || l.find((*tableReader).awaitsRecheck) != nil
+	inconsistent := l.atomicSnapshot || l.find((*tableReader).awaitsRecheck) != nil
 	return l.delay.Active(l.shared && inconsistent && l.holdState() == connector.BeforeHold)
 }
 
@@ -215,8 +215,8 @@ func (l *logReader) flush(drained bool) (f connector.LogFetch) {
 		l.tables[0].pending.Advanced = true
 		l.advanced, l.advancedAt = l.lsn, time.Now()
 	}
-	if l.resnapshot && l.snapshotProgress() == "" { // the same migration may have rewritten other tables
-		l.resnapshot = false
+	if l.atomicSnapshot && l.snapshotProgress() == "" { // the same migration may have rewritten other tables
+		l.atomicSnapshot = false
 		for _, r := range l.tables {
 			r.recheck = time.Now()
 		}

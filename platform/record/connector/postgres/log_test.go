@@ -217,3 +217,7 @@ func TestAServerWithoutFreeSlotsIsReported(t *testing.T) {
 	_, err := source.(connector.LogSource).OpenLog(t.Context(), []connector.LogTable{{Source: source}})
 	databasetest.Permanent(t, err, "has no free replication slot")
 }
+
+func TestCheckpointsWaitForASnapshotWithForeignKeys(t *testing.T) {
+	databasetest.SnapshotWithForeignKeys(t, postgrestest.Shared(t), sharedSlot(t, databasetest.Balances, nil))
+}

@@ -146,3 +146,9 @@ func (r *tableReader) queryPage() *pgconn.ResultReader {
 	// Its context is that of each call which reads it.
 	return r.log.side.ExecParams(context.Background(), sql, values, nil, nil, nil)
 }
+
+// beginsAtomically reports whether checkpoints wait for the initial snapshot.
+func (l *logReader) beginsAtomically() bool {
+	return l.bound == nil && l.snapshotProgress() != "" &&
+		database.AtomicSnapshot(l.tables, func(r *tableReader) (database.Relation, int64) { return r.foreignKeys(), r.table.rows })
+}

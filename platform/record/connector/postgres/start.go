@@ -40,6 +40,7 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 		err = l.verify(ctx)
 	default:
 		err = l.begin(ctx)
+		l.atomicSnapshot = err == nil && l.beginsAtomically()
 	}
 	l.source.kept.Store(uint64(l.lsn))
 	l.advanced, l.advancedAt = l.lsn, time.Now()
@@ -180,6 +181,6 @@ func (r *tableReader) acceptLoss(lost *connector.DataLost) error {
 		return database.Unrecoverable(lost)
 	}
 	r.cfg.Server.Log.Warn("changes were lost; taking a new snapshot", "table", r.cfg.Table, "error", lost)
-	r.pending.Skipped, r.log.resnapshot = lost, true
+	r.pending.Skipped, r.log.atomicSnapshot = lost, true
 	return nil
 }

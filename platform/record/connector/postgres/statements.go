@@ -99,7 +99,7 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 			same = append(same, fmt.Sprintf(`t.%s::text COLLATE "C" = r.c%d`, quote(name), i+1))
 		}
 	}
-	s.byKey = fmt.Sprintf("unnest(%s) AS r(%s) WHERE %s", strings.Join(arrays, ", "), numbered(len(key)), strings.Join(same, " AND "))
+	s.byKey = fmt.Sprintf("unnest(%s) WITH ORDINALITY AS r(%s) WHERE %s", strings.Join(arrays, ", "), numbered(len(key)), strings.Join(same, " AND "))
 	s.remove = "DELETE FROM " + t.name + " AS t USING " + s.byKey
 	return s, nil
 }
