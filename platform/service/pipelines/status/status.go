@@ -294,13 +294,10 @@ func (s *Service) numbers(ctx context.Context, p *catalog.Pipeline, out *weirv1.
 	}
 	s.addLabels(ctx, p, out)
 	out.Warnings = append(out.Warnings, eventTimeWarnings(out.Operators, tasks)...)
-	if refused > 0 && refused >= out.RecordsIn/manyRefused {
+	if refused > 0 {
 		out.Warnings = append(out.Warnings, fmt.Sprintf("%d of %d records were rejected as dead letters; weir deadletter list %s shows the reasons", refused, max(out.RecordsIn, refused), p.Name))
 	}
 }
-
-// manyRefused is the part of all records from which on it is worth a word in a status that they are refused.
-const manyRefused = 10
 
 // tell adds what an operator of one more task has counted, and holds.
 func tell(o *weirv1.OperatorStatus, m *cluster.OperatorNumbers) {
