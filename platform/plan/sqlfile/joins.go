@@ -54,20 +54,11 @@ func (l *lowering) join(r *query.Relation, op *query.Join) *place {
 		c.Closes = [2]string{left.names[op.Close[0]], right.names[op.Close[1]]}
 	} else {
 		c.DistinctPartners = l.version >= planversion.V2 && (op.Kind == equijoin.Semi || op.Kind == equijoin.Anti)
-		c.TTLMs = [2]int64{l.joinTTL(op.TTL[0], op.Left, op.Right), l.joinTTL(op.TTL[1], op.Right, op.Left)}
+		c.TTLMs = [2]int64{l.stateTTL(joinTTLHint(op, 0, l.version), op.Left), l.stateTTL(joinTTLHint(op, 1, l.version), op.Right)}
 		c.StampsRows = l.version >= planversion.V2 && op.Kind != equijoin.Inner && c.TTLMs != [2]int64{}
 	}
 	out.from = l.add(equijoin.Kind, c, []string{left.from, right.from}, left.all(keys[0]), width)
 	return out
-}
-
-// joinTTL returns the TTL of one input of a join. The script's TTL does not apply to a bounded input that is joined
-// with a stream, because nothing would ever replace its rows.
-func (l *lowering) joinTTL(hint int64, in, other *query.Relation) int64 {
-	if hint == 0 && in.Bounded && !other.Bounded && l.version >= planversion.V2 {
-		return 0
-	}
-	return l.stateTTL(hint, in)
 }
 
 func (l *lowering) apart(r *query.Relation, left, right *place) *place {

@@ -34,6 +34,7 @@ func (r *reader) warnAboutJoins(plan *query.Relation, at syntax.Node) {
 			"upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
 	}
 	r.warnAboutExpiringGroups(plan, at)
+	r.warnAboutExpiryNearTemporalFilters(plan, at)
 	r.warnAboutChangelogMetadata(plan, at)
 	for _, in := range plan.Op.Inputs() {
 		r.warnAboutJoins(in, at)

@@ -47,6 +47,8 @@ type lowering struct {
 	// equalValues contains the sources of VALUES by content. It is nil unless subplans are shared.
 	equalValues map[string]string
 
+	orderedFilters []*query.TemporalFilter // see query.OrderedTemporalFilters
+
 	functions map[string]*query.Function
 	unbounded bool // some source never ends
 	// inRecursion is set for the steps of a recursive term, which have no shuffle between them.

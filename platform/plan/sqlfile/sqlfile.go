@@ -439,6 +439,7 @@ func (r *reader) finish() {
 		o.rows = r.script.Plans[i]
 		r.warnAboutJoins(o.rows, o.at)
 		l.tables(o.rows)
+		l.orderedFilters = append(l.orderedFilters, query.OrderedTemporalFilters(o.rows, o.view == "")...)
 	}
 	if err := r.sources(l); err != nil {
 		r.problem(err)

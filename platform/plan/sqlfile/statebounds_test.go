@@ -225,7 +225,7 @@ func TestTimeConditionsThatDoNotBoundAJoinCauseAWarning(t *testing.T) {
 	}
 }
 
-func TestATTLOnTheAggregationOfAnUpdatingTableCausesAWarning(t *testing.T) {
+func TestATTLThatCanLeaveWrongResultsCausesAWarning(t *testing.T) {
 	const ddl = `SET 'table.exec.state.ttl' = '1 h';
 CREATE TABLE events (id INT, k INT) WITH ('connector' = 'topic', 'topic' = 'e');
 CREATE TABLE users (id INT, k INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'u');`
@@ -237,6 +237,9 @@ CREATE TABLE users (id INT, k INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connect
 		"SELECT /*+ STATE_TTL('users' = '0') */ k, COUNT(*) AS n FROM users GROUP BY k":                   false,
 		"SELECT k, COUNT(*) AS n FROM events WHERE id > UNIX_TIMESTAMP() GROUP BY k":                      false,
 		"SELECT /*+ STATE_TTL('events' = '1 h') */ COUNT(*) AS n FROM events WHERE id > UNIX_TIMESTAMP()": true,
+		"SELECT k FROM events GROUP BY k HAVING MAX(id) < UNIX_TIMESTAMP()":                               true,
+		"SELECT a.id FROM events a JOIN events b ON a.k = b.id WHERE a.id > UNIX_TIMESTAMP()":             true,
+		"SELECT COUNT(*) AS n FROM events a JOIN users b ON a.k = b.id WHERE a.id > UNIX_TIMESTAMP()":     false,
 		"SELECT k, COUNT(*) AS n FROM events GROUP BY k":                                                  false,
 	} {
 		script, problems := sqlfile.Parse("test", ddl+"CREATE MATERIALIZED VIEW v AS "+sql, nil)

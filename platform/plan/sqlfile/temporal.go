@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
@@ -79,5 +80,10 @@ func (l *lowering) temporalFilter(r *query.Relation, op *query.TemporalFilter) *
 		c.Marks = append(c.Marks, temporalfilter.Mark{Condition: in.rename(condition), As: out.names[marks[i].ID]})
 	}
 	out.from = l.add(temporalfilter.Kind, c, []string{in.from}, in.all(op.Keys), 0)
+	// The filter is partitioned by time, so several tasks would reorder the rows of any other key.
+	if slices.Contains(l.orderedFilters, op) {
+		at := slices.IndexFunc(l.file.Operators, func(o pipelinespec.Operator) bool { return o.Name.Value == out.from })
+		l.file.Operators[at].Parallelism = 1
+	}
 	return out
 }

@@ -25,7 +25,7 @@ func effectiveTTL(hint, script int64, in *query.Relation) int64 {
 	return cmp.Or(hint, script)
 }
 
-// temporallyFiltered reports whether a relation reads a temporal filter, and no unbounded input bypasses such filters.
+// temporallyFiltered reports whether a relation reads a temporal filter, and no stream bypasses such filters.
 func temporallyFiltered(r *query.Relation) bool {
 	if filter, ok := r.Op.(*query.TemporalFilter); ok && len(filter.Marks) == 0 {
 		return true
@@ -34,9 +34,31 @@ func temporallyFiltered(r *query.Relation) bool {
 	for _, in := range r.Op.Inputs() {
 		if temporallyFiltered(in) {
 			filtered = true
-		} else if !in.Bounded {
+		} else if !in.Bounded && !isUpdatingTable(in) {
 			return false
 		}
 	}
 	return filtered
+}
+
+// isUpdatingTable reports whether a relation contains rows of an upsert or CDC table. These are stored without a TTL anyway.
+func isUpdatingTable(r *query.Relation) bool {
+	switch r.Op.(type) {
+	case *query.Scan:
+		return r.Changes
+	case *query.Calc, *query.Shared:
+		return isUpdatingTable(r.Op.Inputs()[0])
+	}
+	return false
+}
+
+// joinTTLHint returns the hint for one input of a join. The script's TTL does not apply to a bounded input that is joined
+// with a stream, because nothing would ever replace its rows. Nor does it apply to an updating table that is joined with a
+// temporal filter, whose retractions must find the same matches as its inserts.
+func joinTTLHint(j *query.Join, side int, version planversion.Version) int64 {
+	in, other := j.Inputs()[side], j.Inputs()[1-side]
+	if j.TTL[side] == 0 && version >= planversion.V2 && (in.Bounded && !other.Bounded || isUpdatingTable(in) && temporallyFiltered(other)) {
+		return query.NoTTL
+	}
+	return j.TTL[side]
 }

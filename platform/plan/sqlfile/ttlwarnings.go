@@ -17,21 +17,55 @@ func (r *reader) warnAboutExpiringGroups(plan *query.Relation, at syntax.Node) {
 	}
 }
 
-// expiresUpdates reports whether an aggregation or a join in a plan stores the rows of an updating table with a TTL.
-func (r *reader) expiresUpdates(plan *query.Relation) bool {
-	var hints []int64 // by input
+// warnAboutExpiryNearTemporalFilters warns if expired state can keep a row in the result that should be retracted.
+func (r *reader) warnAboutExpiryNearTemporalFilters(plan *query.Relation, at syntax.Node) {
+	const hint = "remove the TTL, disable it with STATE_TTL hints of '0', or apply a temporal filter to each input table"
+	switch op := plan.Op.(type) {
+	case *query.TemporalFilter:
+		if r.forgetsResults(op.In) {
+			r.warnOnce(at, "the input of a temporal filter has a state TTL; after the state of a row has expired, an update no longer replaces that row, so the result can contain outdated and duplicate rows", hint)
+		}
+	case *query.Join:
+		for side, ttl := range r.inputTTLs(plan) {
+			if ttl > 0 && query.HasTemporalFilter(op.Inputs()[1-side]) {
+				r.warnOnce(at, joinTitle(op)+" has a state TTL; if a row expires before the temporal filter retracts its match, the joined row stays in the result", hint)
+			}
+		}
+	}
+}
+
+// inputTTLs returns the TTL with which an operation stores each of its inputs, or nil if its state cannot have one.
+func (r *reader) inputTTLs(plan *query.Relation) (ttls []int64) {
 	switch op := plan.Op.(type) {
 	case *query.Group:
 		if op.Close == "" {
-			hints = []int64{op.TTL}
+			ttls = []int64{op.TTL}
 		}
 	case *query.Join:
 		if op.Regular() {
-			hints = op.TTL[:]
+			ttls = []int64{joinTTLHint(op, 0, r.options.version), joinTTLHint(op, 1, r.options.version)}
+		}
+	case *query.Rank, *query.Over:
+		if plan.Changes {
+			ttls = []int64{0}
 		}
 	}
+	for i, hint := range ttls {
+		ttls[i] = effectiveTTL(hint, r.options.ttl, plan.Op.Inputs()[i])
+	}
+	return ttls
+}
+
+// forgetsResults reports whether a TTL can keep a plan from retracting a row that it has emitted.
+func (r *reader) forgetsResults(plan *query.Relation) bool {
+	return plan.Changes && (slices.ContainsFunc(r.inputTTLs(plan), func(ttl int64) bool { return ttl > 0 }) || slices.ContainsFunc(plan.Op.Inputs(), r.forgetsResults))
+}
+
+// expiresUpdates reports whether an operation in a plan stores the rows of an updating table with a TTL.
+func (r *reader) expiresUpdates(plan *query.Relation) bool {
+	ttls := r.inputTTLs(plan)
 	for i, in := range plan.Op.Inputs() {
-		if i < len(hints) && effectiveTTL(hints[i], r.options.ttl, in) > 0 && in.Changes && readsUpdatingTable(in) || r.expiresUpdates(in) {
+		if i < len(ttls) && ttls[i] > 0 && in.Changes && readsUpdatingTable(in) || r.expiresUpdates(in) {
 			return true
 		}
 	}

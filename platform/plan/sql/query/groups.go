@@ -334,6 +334,7 @@ func (b *Binder) grouped(in *Relation, keys []string, g *groups) *Relation {
 	if slices.ContainsFunc(keys, func(id string) bool { return in.Find(id).Type.Kind.Nested() }) {
 		return b.groupedByParts(in, keys, g)
 	}
+	b.rejectFilteredWindow(in, keys)
 	op := &Group{In: in, Keys: keys}
 	out := &Relation{Changes: !b.Options.Once, Bounded: in.Bounded, Op: op}
 	if w := in.Window; w.within(keys) && slices.Contains(keys, w.Time) {

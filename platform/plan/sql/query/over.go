@@ -312,6 +312,7 @@ func (x *selection) ranked(in *Relation, o *over) *Relation {
 	in, op.Keys = x.partitioned(in, o)
 	in, op.Order = x.orderedBy(in, o)
 	op.In = in
+	x.rejectFilteredWindow(in, op.Keys)
 	out := &Relation{Columns: append(slices.Clone(in.Columns), Column{ID: o.id, Type: o.typ}), Changes: !op.AtEnd, Bounded: in.Bounded, Op: op}
 	if w := in.Window; w.within(op.Keys) && !x.updatesWindows(in) {
 		op.Close, op.AtEnd, out.Changes, out.Window = w.Time, false, false, w
@@ -321,7 +322,7 @@ func (x *selection) ranked(in *Relation, o *over) *Relation {
 		}
 	}
 	// The last row of a key by time: one that comes later with the same time takes its place.
-	op.LastWins = len(op.Order) == 1 && op.Order[0].Descending && in.Find(op.Order[0].Column).Time
+	op.LastWins = len(op.Order) == 1 && op.Order[0].Descending && in.Find(op.Order[0].Column).Time || x.latestFirst(in, op.Order)
 	x.rankByTime(out, op)
 	return out
 }

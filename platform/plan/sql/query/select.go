@@ -174,7 +174,8 @@ func (b *Binder) setOperation(o *syntax.SetOperation, outer *scope) *Relation {
 		if !ok || (left.Kind == sqltype.Date) != (right.Kind == sqltype.Date) && common.Kind.Temporal() {
 			fail(o.Right, "CAST one of the columns", "column %d has incompatible types %s and %s", i+1, ls[i].Type.Plain(), rs[i].Type.Plain())
 		}
-		out.Columns = append(out.Columns, Column{ID: b.id(ls[i].Name), Name: ls[i].Name, Type: common, Time: ls[i].Time && rs[i].Time})
+		now := b.optimizes() && o.Kind == "UNION" && o.All && ls[i].Now && rs[i].Now
+		out.Columns = append(out.Columns, Column{ID: b.id(ls[i].Name), Name: ls[i].Name, Type: common, Time: ls[i].Time && rs[i].Time, Now: now})
 	}
 	if left, right := b.unionWindowTimes(l, r); left != nil {
 		ls, rs = append(ls, *left), append(rs, *right)
@@ -293,7 +294,7 @@ func (b *Binder) ordered(q *syntax.Query, r *Relation, order []Sort) *Relation {
 	// Clients write the largest integer for "no limit", so the sums below must not overflow.
 	skip = min(skip, math.MaxInt64-1)
 	limit = min(limit, math.MaxInt64-skip)
-	rank := &Rank{In: r, Order: order, First: skip + 1, AtEnd: b.Options.Once}
+	rank := &Rank{In: r, Order: order, First: skip + 1, AtEnd: b.Options.Once, LastWins: b.latestFirst(r, order)}
 	if limit > 0 {
 		rank.Last = skip + limit
 	} else if !b.Options.Once {

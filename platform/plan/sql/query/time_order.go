@@ -14,21 +14,50 @@ func (r *Relation) OrderedByWatermark(id string, version planversion.Version) bo
 	return r.Find(id).Time && (version < planversion.V2 || !r.Padded(id))
 }
 
-// arrivalOrder reports whether a sort order is the processing time at which the rows of a table are read.
+// arrivalOrder reports whether a sort order is the processing time at which the rows of tables are read.
 func arrivalOrder(r *Relation, order []Sort) bool {
-	if len(order) != 1 || r.Changes || !r.Find(order[0].Column).Now {
+	return len(order) == 1 && !r.Changes && r.Find(order[0].Column).Now && streamedFromTables(r) != nil
+}
+
+// streamedFromTables returns all relations of a plan, or nil unless each of them forwards rows as they arrive and
+// independently of the watermark.
+func streamedFromTables(r *Relation) []*Relation {
+	streams := false
+	switch op := r.Op.(type) {
+	case *Scan, *Calc, *Union, *Unnest, *Predict:
+		streams = true
+	case *Versions:
+		streams = op.Asks
+	case *Rank:
+		streams = !r.Changes && len(op.Order) == 0 && op.Close == "" && !op.AtEnd
+	}
+	if !streams {
+		return nil
+	}
+	all := []*Relation{r}
+	for _, in := range r.Op.Inputs() {
+		below := streamedFromTables(in)
+		if below == nil {
+			return nil
+		}
+		all = append(all, below...)
+	}
+	return all
+}
+
+// latestFirst reports whether, of rows that sort equally, the one that arrived last comes first. That applies to a descending
+// processing time, which all rows of a batch share, and to a descending event time that a temporal filter has read.
+func (b *Binder) latestFirst(in *Relation, order []Sort) bool {
+	if !b.optimizes() || len(order) == 0 || !order[len(order)-1].Descending {
 		return false
 	}
-	for {
-		switch op := r.Op.(type) {
-		case *Calc:
-			r = op.In
-		case *Scan:
+	for r, c := range origins(in, order[len(order)-1].Column) {
+		filter, ok := r.Op.(*TemporalFilter)
+		if c.Now || ok && len(order) == 1 && c.Type.Kind.Instant() && filter.In.Find(c.ID).Time {
 			return true
-		default:
-			return false
 		}
 	}
+	return false
 }
 
 // rankByTime makes a streaming ROW_NUMBER over a time attribute append-only where Flink's is.
@@ -55,12 +84,10 @@ func (b *Binder) inProcessingTime(in *Relation, order []Sort) *Relation {
 		return in
 	}
 	b.byClock(syntax.Span{}, in)
-	for r := in; ; r = r.Op.Inputs()[0] {
+	for _, r := range streamedFromTables(in) {
 		for i := range r.Columns {
 			r.Columns[i].Time = r.Columns[i].Now
 		}
-		if len(r.Op.Inputs()) == 0 {
-			return in
-		}
 	}
+	return in
 }

@@ -78,18 +78,16 @@ func (b *Binder) timeOf(at syntax.Node, r *Relation, time *expr.Node, what strin
 	}
 }
 
-// byClock has the rows of a table go by the clock, as its column PROCTIME() does.
-func (b *Binder) byClock(at syntax.Node, r *Relation) {
-	for {
-		switch op := r.Op.(type) {
-		case *Calc:
-			r = op.In
-			continue
-		case *Scan:
-			op.Table = b.Catalog.ByClock(op.Table)
-			return
+// byClock makes the watermark of the tables that a relation reads follow processing time.
+func (b *Binder) byClock(at syntax.Node, in *Relation) {
+	plan := streamedFromTables(in)
+	if plan == nil {
+		fail(at, "apply the window first, then join or aggregate", "a processing-time window cannot follow an aggregation, a top-N query or a join other than a lookup join")
+	}
+	for _, r := range plan {
+		if scan, ok := r.Op.(*Scan); ok {
+			scan.Table = b.Catalog.ByClock(scan.Table)
 		}
-		fail(at, "apply the window to the table first, then join or aggregate", "processing-time windows can only be applied directly to a table")
 	}
 }
 

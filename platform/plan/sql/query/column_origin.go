@@ -1,0 +1,30 @@
+package query
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// origins follows a column toward the relation that computes it, and yields each relation on the way together with the
+// column's copy there. In a union, it follows the first input.
+func origins(r *Relation, id string) iter.Seq2[*Relation, *Column] {
+	return func(yield func(*Relation, *Column) bool) {
+		for yield(r, r.Find(id)) {
+			if op, ok := r.Op.(*Calc); ok {
+				value := op.Values[slices.Index(IDs(r.Columns), id)]
+				if value.Op != expr.OpColumn {
+					return
+				}
+				id = value.Name
+			}
+			inputs := r.Op.Inputs()
+			at := slices.IndexFunc(inputs, func(in *Relation) bool { return in.Find(id) != nil })
+			if at < 0 {
+				return
+			}
+			r = inputs[at]
+		}
+	}
+}

@@ -1,0 +1,52 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+)
+
+// rejectFilteredWindow fails if keys are the bounds of a window whose rows have passed a temporal filter. The aggregation or
+// top-N would become a regular one, whose results shrink after the window has closed. The caller binds the query again
+// without temporal filters, as it does if the filter precedes the window.
+func (b *Binder) rejectFilteredWindow(in *Relation, keys []string) {
+	if b.ClockFilters.Maintained == 0 {
+		return
+	}
+	if bounds := slices.DeleteFunc(slices.Clone(keys), func(id string) bool { return !isFilteredWindowBound(in, id) }); len(bounds) > 1 {
+		fail(syntax.Span{}, "", "the results of closed windows would change")
+	}
+}
+
+func isFilteredWindowBound(in *Relation, id string) bool {
+	filtered := false
+	for r, c := range origins(in, id) {
+		switch op := r.Op.(type) {
+		case *Group, *Rank, *Join:
+			return false
+		case *TemporalFilter:
+			w := op.In.Window
+			filtered = filtered || w != nil && (c.ID == w.Start || c.ID == w.End)
+		}
+	}
+	return filtered
+}
+
+// OrderedTemporalFilters returns the temporal filters of a plan whose output order affects its result. ordered says whether
+// the order of the plan's own output matters.
+func OrderedTemporalFilters(r *Relation, ordered bool) (filters []*TemporalFilter) {
+	switch op := r.Op.(type) {
+	case *Group:
+		ordered = slices.ContainsFunc(op.Calls, mayDependOnOrder)
+	case *Rank, *Over: // the order of arrival breaks ties
+		ordered = true
+	case *TemporalFilter:
+		if ordered {
+			filters = append(filters, op)
+		}
+	}
+	for _, in := range r.Op.Inputs() {
+		filters = append(filters, OrderedTemporalFilters(in, ordered)...)
+	}
+	return filters
+}
