@@ -6,7 +6,6 @@ package rowqueue
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -123,7 +122,11 @@ func (o *Operator) Process(_ int, b *batch.Batch) error {
 			}
 			continue
 		}
-		o.identify(e)
+		id, err := NextRowID(o.ctx, o.slot(), queueState, b.Origin, e.time, e.row)
+		if err != nil {
+			return err
+		}
+		e.id = [idBytes]byte(id)
 		o.add(e)
 	}
 	return o.advance()
@@ -206,11 +209,6 @@ func (o *Operator) advance() error {
 func (o *Operator) start(e *entry) error {
 	e.step = o.worker.Begin(e.id[:])
 	return o.step(e)
-}
-
-func (o *Operator) identify(e *entry) {
-	id := sha256.Sum256(append(fmt.Appendf(nil, "%q %d %q %d %d ", o.ctx.PipelineUID, o.ctx.Born, o.ctx.Operator, e.sequence, e.time), e.row...))
-	copy(e.id[:], id[:])
 }
 
 const windowRounds = 4

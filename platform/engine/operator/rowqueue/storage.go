@@ -18,6 +18,7 @@ import (
 //	queue: | sequence number 8 | -> | event time 8 | origin length 3 | row kind 1 | row length 4 | ID 16 | origin | packed row | result |
 //	origin: | sequence 8 | partition 4 | row 4 | topic |
 //	queue: empty -> | next sequence number 8 |
+//	queue: the counters of NextRowID
 //
 // The origin is empty if it is unknown, and the result is empty until it arrives.
 const queueState state.ID = 0
@@ -36,7 +37,7 @@ const (
 // MaxRowBytes is the size limit of an input row, which must fit into a state value.
 const MaxRowBytes = state.MaxValueBytes - headerBytes
 
-// counterEntry keeps sequence numbers, and thus idempotency keys, unique across restarts.
+// counterEntry keeps sequence numbers unique across restarts.
 var counterEntry = []byte{}
 
 // marker is a timer that the key has while its queue is stored, so that a restore finds the key.
@@ -130,7 +131,7 @@ func (o *Operator) restore() error {
 	key, hash := o.ctx.State.Key(due[0].Slot)
 	o.stored.key, o.stored.hash = bytes.Clone(key), hash
 	for sequence, value := range o.ctx.State.Scan(due[0].Slot, queueState, nil) {
-		if len(sequence) == 0 {
+		if len(sequence) == 0 || len(sequence) == rowCounterKeyBytes {
 			continue
 		}
 		e, ok := restoreEntry(sequence, bytes.Clone(value))

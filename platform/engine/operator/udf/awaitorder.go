@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/abi/key"
 	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/engine/operator/rowqueue"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -19,6 +20,7 @@ import (
 //
 //	queue:   | 2 | sequence number 8 | part 2 | -> a part of a storedQueue
 //	counter: | 2 |                              -> the next sequence number (big-endian)
+//	counter: | 2 | counter 2 |                  -> see rowqueue.NextRowID
 
 // rowOrder restores the input order of the output. It replaces the operator's output.
 type rowOrder struct {
@@ -44,6 +46,14 @@ var (
 func (r *rowOrder) add() *keyQueue {
 	r.next++
 	return r.queueAt(binary.BigEndian.AppendUint64(slices.Clone(keyTag), r.next-1))
+}
+
+// identify sets the ID of a new row.
+func (r *rowOrder) identify(c *cause, origin *batch.Origin) (err error) {
+	ctx := r.a.o.ctx
+	state.MakeRoom(ctx.State)
+	c.ID, err = rowqueue.NextRowID(ctx, ownKey(ctx.State, nil)[0], r.a.stateID(stateCounter), origin, c.Time, c.Block)
+	return err
 }
 
 func (r *rowOrder) queueAt(sequence []byte) *keyQueue {
@@ -103,7 +113,7 @@ func (r *rowOrder) store(q *keyQueue, slot state.Slot, encoded []byte) error {
 	return nil
 }
 
-// storeCounter keeps sequence numbers, and thus idempotency keys, unique across restarts.
+// storeCounter keeps sequence numbers unique across restarts.
 func (r *rowOrder) storeCounter() error {
 	if r.saved == r.next {
 		return nil

@@ -38,6 +38,7 @@ type cause struct {
 	Block  []byte     `json:"block,omitempty"`  // a column block with the row; nil for a timer
 	Kind   batch.Kind `json:"kind,omitempty"`
 	Origin *position  `json:"origin,omitempty"`
+	ID     []byte     `json:"id,omitempty"` // of a row without a key, unless an earlier release stored it
 	// Time is the event time of a row or the time of a timer.
 	Time       int64  `json:"time"`
 	Timer      uint16 `json:"timer,omitempty"` // the stored number
@@ -162,6 +163,9 @@ func (a *awaiter) addRows(in int, b *batch.Batch) error {
 		}
 		var q *keyQueue
 		if a.order != nil {
+			if err := a.order.identify(c, b.Origin); err != nil {
+				return err
+			}
 			q = a.order.add()
 		} else {
 			q = a.queueOf(keyer.Keys.Bytes[keyer.Keys.Offsets[i]:keyer.Keys.Offsets[i+1]], keyer.Hashes[i])

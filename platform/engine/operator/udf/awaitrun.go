@@ -154,4 +154,3 @@ func (a *awaiter) suspend(q *keyQueue, slot state.Slot, pending []issuedStep) er
 	a.suspended++
 	return nil
 }
-

@@ -14,6 +14,9 @@ import (
 // current period of their TTL, separates equal rows that are far apart.
 func (a *awaiter) identify(q *keyQueue, slot state.Slot) ([]byte, error) {
 	ctx, c := a.o.ctx, q.Running
+	if c.ID != nil {
+		return c.ID, nil
+	}
 	sequence, at := uint64(0), c.Time
 	if a.order == nil { // otherwise the key is a unique sequence number
 		var counters causeCounters

@@ -1,6 +1,82 @@
 package udf
 
-import "testing"
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+
+	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/engine/operator/operatortest"
+	"github.com/weirstream/weir/platform/record/batch"
+	"github.com/weirstream/weir/platform/record/connector/endpoint"
+	"github.com/weirstream/weir/platform/store/state"
+)
+
+// partitionRow is a number from a partition. A negative partition means that the row has no origin.
+type partitionRow struct {
+	partition int32
+	n         int64
+}
+
+func (p partitionRow) batch(s *schema.Schema) *batch.Batch {
+	b := operatortest.Batch(nil, s, []operatortest.Row{operatortest.Of(batch.NoTime, []any{p.n, true}[:len(s.Fields)]...)})
+	if p.partition >= 0 {
+		b.MakeOrigin("numbers", p.partition)
+	}
+	return b
+}
+
+// checkInterleavings compares the keys of two orders of the same rows. run restores an operator, processes one row, and
+// returns the row's key and a checkpoint.
+func checkInterleavings(t *testing.T, run func(partitionRow, [][]state.Entry) (string, []state.Entry)) {
+	keys := func(rows []partitionRow) (out []string) {
+		var segments [][]state.Entry
+		for _, row := range rows {
+			key, segment := run(row, segments)
+			out, segments = append(out, key), append(segments, segment)
+		}
+		slices.Sort(out)
+		return slices.Compact(out)
+	}
+	first := keys([]partitionRow{{0, 1}, {0, 1}, {1, 1}, {1, 2}, {-1, 1}, {-1, 1}, {-1, 2}})
+	second := keys([]partitionRow{{-1, 2}, {1, 1}, {0, 1}, {-1, 1}, {1, 2}, {-1, 1}, {0, 1}})
+	if len(first) != 7 || !slices.Equal(first, second) {
+		t.Errorf("got the keys %q and %q, want the same 7", first, second)
+	}
+}
+
+func TestUnkeyedIdempotencyKeysDoNotDependOnHowPartitionsInterleave(t *testing.T) {
+	checkInterleavings(t, func(row partitionRow, segments [][]state.Entry) (string, []state.Entry) {
+		r := openAwaiting(t, plan{function: "doubled", segments: segments})
+		defer r.close()
+		if err := r.Process(0, row.batch(r.inputs[0])); err != nil {
+			t.Fatal(err)
+		}
+		r.respondToAll()
+		return r.received[0].idempotencyKey, r.barrier()
+	})
+}
+
+func TestSQLIdempotencyKeysDoNotDependOnHowPartitionsInterleave(t *testing.T) {
+	keys := make(chan string, 2)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		keys <- r.Header.Get("Idempotency-Key")
+		_, _ = fmt.Fprint(w, 2)
+	}))
+	defer server.Close()
+	checkInterleavings(t, func(row partitionRow, segments [][]state.Entry) (string, []state.Entry) {
+		r := openAwaitCalcAt(t, false, server.URL, endpoint.Env{Dial: new(net.Dialer).DialContext}, segments...)
+		defer r.Close()
+		if err := r.Operator.Process(0, row.batch(schema.MustParse("n:int64,all:bool"))); err != nil {
+			t.Fatal(err)
+		}
+		waitForRows(t, r, 1)
+		return <-keys + <-keys, r.Barrier()
+	})
+}
 
 func TestIdempotencyKeysDoNotDependOnWhenWatermarksArrive(t *testing.T) {
 	keys := func(events ...sessionEvent) map[string]string {
