@@ -225,6 +225,34 @@ func TestSentMessagesAreStoredOnceHoweverOftenTheRequestComes(t *testing.T) {
 	}
 }
 
+func TestAnIdempotencyKeyCannotBeReusedForAnotherAddress(t *testing.T) {
+	w := newWorld(t)
+	w.apply("shop", catalog.DesiredRunning, "com.example/counter", "com.example/cart")
+	w.play("shop", func(m message) {
+		if m.caller != "-/-" {
+			w.commit("shop", m.caller, m.to)
+		}
+	})
+	for _, c := range []struct {
+		message *weirv1.FunctionMessage
+		want    error
+	}{
+		{to("ann", "1"), nil},
+		{to("bob", "1"), catalog.ErrExists},
+		{&weirv1.FunctionMessage{Type: "com.example/cart", Id: "ann"}, catalog.ErrExists},
+		{to("ann", "1"), nil},
+	} {
+		_, sendErr := w.gateway.Send(t.Context(), &weirv1.SendRequest{Messages: []*weirv1.FunctionMessage{c.message}, IdempotencyKey: "k"})
+		_, callErr := w.gateway.Call(t.Context(), &weirv1.CallRequest{Message: c.message, IdempotencyKey: "k", Committed: true, TimeoutMs: 20_000})
+		if !errors.Is(sendErr, c.want) || !errors.Is(callErr, c.want) {
+			t.Errorf("%v: send returned %v and call %v, want %v", c.message, sendErr, callErr, c.want)
+		}
+	}
+	if got := w.all("shop"); len(got) != 2 {
+		t.Errorf("stored %v, want one message and one call", got)
+	}
+}
+
 func TestWhatCannotBeSentIsRefusedWithTheWayOut(t *testing.T) {
 	w := newWorld(t)
 	w.apply("shop", catalog.DesiredRunning, "com.example/counter")

@@ -96,7 +96,40 @@ func (g *Gateway) store(ctx context.Context, p *catalog.Pipeline, requests []*re
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeLimit)
 	defer cancel()
-	return jetstream.StoreFrame(ctx, g.options.Topics.Conn(), topics.Convert(t), 0, stored, id)
+	original, err := jetstream.StoreFrame(ctx, g.options.Topics.Conn(), topics.Convert(t), 0, stored, id)
+	if err != nil || original == 0 {
+		return false, err
+	}
+	return true, g.checkRetry(ctx, topics.Convert(t), original, requests)
+}
+
+// checkRetry rejects a duplicate that has a message for an address to which the original request sent none. The address
+// is not part of the message ID, because a retry must have the ID that an earlier release gave to its original.
+func (g *Gateway) checkRetry(ctx context.Context, t jetstream.Topic, sequence uint64, requests []*request) error {
+	data, err := jetstream.LoadFrame(ctx, g.options.Topics.Conn(), t, 0, sequence)
+	if err != nil || data == nil {
+		return err
+	}
+	original, _, err := frame.DecodeStored(data, nil)
+	if err != nil {
+		return fmt.Errorf("cannot decode the messages at sequence %d: %w", sequence, err)
+	}
+	if !original.Schema.Equal(functions.Message) {
+		return fmt.Errorf("the record at sequence %d does not contain function messages", sequence)
+	}
+	addresses, c := map[functions.Address]bool{}, original.Columns
+	for row := range original.Rows {
+		addresses[functions.Address{Type: c[functions.MessageType].StringAt(row), ID: c[functions.MessageID].StringAt(row)}] = true
+	}
+	for _, r := range requests {
+		for _, m := range r.messages {
+			if !addresses[functions.Address{Type: m.GetType(), ID: m.GetId()}] {
+				return problem.Hint(problem.Refuse(catalog.ErrExists, "the idempotency key was already used for an address other than %s", addressText(m)),
+					"use a different key for each request, for example by appending the address")
+			}
+		}
+	}
+	return nil
 }
 
 // appendMessage writes a message; its caller is the call, or the outside.

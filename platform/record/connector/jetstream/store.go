@@ -18,12 +18,12 @@ func LargestFrame(nc *nats.Conn) int64 { return nc.MaxPayload() - storeSlack }
 
 // StoreFrame stores a frame in a partition and waits until it is. With an id a
 // frame that was stored under the same one within DuplicateWindow is not stored
-// again, and duplicate says so.
-func StoreFrame(ctx context.Context, nc *nats.Conn, t Topic, partition int, stored []byte, id string) (duplicate bool, err error) {
+// again, and original is its sequence. Otherwise original is 0.
+func StoreFrame(ctx context.Context, nc *nats.Conn, t Topic, partition int, stored []byte, id string) (original uint64, err error) {
 	t = t.Normalize()
 	js, err := nats_js.New(nc)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 	h := nats.Header{headerFrame: {frameVersion1}}
 	if t := trace.From(ctx); t.On() {
@@ -35,7 +35,19 @@ func StoreFrame(ctx context.Context, nc *nats.Conn, t Topic, partition int, stor
 	pad(h)
 	ack, err := t.publishWithRetry(ctx, js, &nats.Msg{Subject: t.recordSubject(partition), Header: h, Data: stored}, id != "")
 	if err != nil {
-		return false, fmt.Errorf("cannot store a record in topic %s: %w", t.Name, err)
+		return 0, fmt.Errorf("cannot store a record in topic %s: %w", t.Name, err)
 	}
-	return ack.Duplicate, nil
+	if !ack.Duplicate {
+		return 0, nil
+	}
+	return ack.Sequence, nil
+}
+
+// LoadFrame returns the frame that StoreFrame stored at a sequence, or nil if it has been deleted.
+func LoadFrame(ctx context.Context, nc *nats.Conn, t Topic, partition int, sequence uint64) ([]byte, error) {
+	m, ok, err := t.Normalize().shardOf(partition).message(ctx, nc, messageQuery{Sequence: sequence})
+	if err != nil || !ok {
+		return nil, err
+	}
+	return m.Data, nil
 }
