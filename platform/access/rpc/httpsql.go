@@ -3,6 +3,7 @@ package rpc
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -63,8 +64,8 @@ func parseSQLRequest(body []byte) (*weirv1.RunQueryRequest, error) {
 		for _, element := range elements {
 			literal := literalOf(element)
 			if literal == "" {
-				return nil, fmt.Errorf("parameter %d must be a string, a number, a boolean, null, an RFC 3339 timestamp as in %s, or an array of these",
-					i+1, `{"timestamp":"2026-01-05T07:00:00Z"}`)
+				return nil, fmt.Errorf("parameter %d must be a string, a number, a boolean, null, an RFC 3339 timestamp as in %s, bytes as in %s, or an array of these",
+					i+1, `{"timestamp":"2026-01-05T07:00:00Z"}`, `{"base64":"AP8="}`)
 			}
 			parameters[i].Literals = append(parameters[i].Literals, literal)
 		}
@@ -90,6 +91,11 @@ func literalOf(value any) string {
 		}
 		return v.String()
 	case map[string]any:
+		if text, ok := v["base64"].(string); ok && len(v) == 1 {
+			if data, err := base64.StdEncoding.DecodeString(text); err == nil {
+				return fmt.Sprintf("X'%x'", data)
+			}
+		}
 		text, _ := v["timestamp"].(string)
 		if t, err := time.Parse(time.RFC3339Nano, text); err == nil && len(v) == 1 {
 			return fmt.Sprintf("TO_TIMESTAMP_LTZ(%d, 6)", t.UnixMicro())

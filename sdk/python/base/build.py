@@ -86,7 +86,7 @@ textwrap warnings calendar locale _strptime _compat_pickle pickle csv uuid itert
 urllib.parse ipaddress difflib pprint graphlib _py_abc array queue threading _threading_local sched colorsys unicodedata shlex fnmatch
 glob tempfile pathlib ntpath platform __future__ cmath quopri stringprep gettext optparse signal concurrent concurrent.futures
 gzip _compression zipfile tarfile shutil pkgutil configparser argparse getopt plistlib mimetypes _markupbase http http.cookies
-urllib.error urllib.response sre_compile sre_constants sre_parse uu"""
+urllib.error urllib.response sre_compile sre_constants sre_parse uu concurrent.futures._base"""
 # What would need files or large modules is written anew.
 CHANGES = {
     "dataclasses": [("import inspect\n", ""), ("str(inspect.signature(cls)).replace(' -> None', '')", "'(...)'")],  # a text of help

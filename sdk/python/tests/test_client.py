@@ -11,6 +11,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
+from uuid import UUID
 
 import pytest
 
@@ -110,6 +111,8 @@ def test_a_subscription_survives_a_crash(server: Server) -> None:
     assert client.lookup("revenue", "[it's]") == {"city": "[it's]", "total": large}
     assert client.lookup("revenue", "Rome") is None
     assert [c.row["city"] for c in next(client.subscribe("revenue", keys=["Oslo"])).changes] == ["Oslo"]
+    assert client.sql("SELECT $1 AS u", UUID(int=1)).rows == [{"u": "00000000-0000-0000-0000-000000000001"}]
+    assert client.sql("SELECT $1 AS b, $2 AS e", b"\0\xff", b"").rows == [{"b": "AP8=", "e": ""}]
     at = datetime.fromisoformat("2026-01-05T08:00:00.123456+01:00")
     assert client.sql("SELECT $1 AS t", at).rows == [{"t": "2026-01-05T07:00:00.123456Z"}]
     assert client.sql("SELECT city FROM revenue WHERE total = $1 AND city <> $2", large, "'").rows == [{"city": "[it's]"}]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import itertools
 import json
 from collections.abc import Awaitable, Callable
@@ -173,3 +174,46 @@ def test_params_and_headers_without_a_value_are_omitted() -> None:
     h = Harness(send, endpoints={"api": lambda _: {}})
     h.send(Payment("ann", "shop", 5))
     assert [(r.path, r.headers) for r in h.requests] == [("/?a=1&a=2", {"x-some": "1"}), ("/", {})]
+
+
+def test_a_request_without_await_fails_its_row_only_if_it_fails() -> None:
+    def respond(request: Request) -> Any:
+        if request.path == "/bob":
+            raise weir.EndpointError("status 503")
+        return {}
+
+    @weir.map
+    async def notify(p: Payment, api: weir.Endpoint) -> Payment:
+        api.post("/" + p.user)
+        return p
+
+    h = Harness(notify, endpoints={"api": respond})
+    with pytest.raises(weir.EndpointError, match="POST request to api failed and was never awaited: status 503"):
+        h.send(Payment("bob", "shop", 5))
+    h.send(Payment("ann", "shop", 5))
+    assert h.rows() == [Payment("ann", "shop", 5)]
+
+
+async def audit(api: weir.Endpoint) -> None:
+    await api.post("/audit")
+
+
+@pytest.mark.parametrize("returned", [False, True])
+def test_a_coroutine_without_await_fails_its_row(returned: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def handler(api: weir.Endpoint) -> Any:
+        forgotten = audit(api)
+        return forgotten if returned else None
+
+    with pytest.raises(TypeError, match=r"audit\(\) was never awaited"):
+        rounds(handler, monkeypatch)
+
+
+def test_the_coroutines_of_a_suspended_run_do_not_fail_a_later_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def handler(api: weir.Endpoint) -> None:
+        gc.collect()
+        cycle: list[Any] = [weir.gather()]
+        cycle.append(cycle)
+        await api.get("/first")
+        await cycle[0]
+
+    assert rounds(handler, monkeypatch) == [["/first"]]

@@ -17,12 +17,14 @@ from json.encoder import encode_basestring_ascii as _quote
 from typing import Any, TypedDict, Unpack
 
 from . import _host
+from ._coroutines import NeverAwaited
 
 _SUSPEND = object()
 _abandoning = False
 _round = 0
 _missing = False  # a request of the current round has no response
 unawaited: list[Any] = []  # the workflow steps that the handler has created and not started
+_unread: dict[Pending, str] = {}  # the heads of the requests that the handler has issued and not awaited
 _decoder = _json.JSONDecoder()  # json.loads and json.dumps add a considerable cost per call
 _scan = _decoder.scan_once  # type: ignore[attr-defined]
 
@@ -133,6 +135,7 @@ class Pending:
         self._round = _round
 
     def __await__(self) -> Generator[Any, None, EndpointResponse]:
+        _unread.pop(self, None)
         if self._round == _round:
             yield _SUSPEND
         head, body = _split(self._encoded)
@@ -176,7 +179,9 @@ class Endpoint:
             if query := urlencode(_pairs(params), doseq=True):
                 path += ("&" if "?" in path else "?") + query
         head = f'{{"endpoint":{_quote(self.name)},"method":{_quote(method)},"path":{_quote(path)},"headers":{{{fields}}}}}'
-        return Pending(issue(head, body.encode() if isinstance(body, str) else body))
+        pending = Pending(issue(head, body.encode() if isinstance(body, str) else body))
+        _unread[pending] = head
+        return pending
 
     def get(self, path: str = "", **options: Unpack[Options]) -> Pending:
         """Issues a GET request."""
@@ -282,19 +287,36 @@ def discard_unawaited() -> None:
         unawaited.pop().close()
 
 
+def _check_awaited(coroutines: list[str]) -> None:
+    """Fails a completed handler that has lost work or an error because an await is missing."""
+    if coroutines:
+        raise TypeError(f"{coroutines[0]}() was never awaited; await it or pass it to weir.gather()")
+    for pending, head in _unread.items():
+        if error := _split(pending._encoded)[0]["error"]:
+            request = _decoder.decode(head)
+            raise EndpointError(f"a {request['method']} request to {request['endpoint']} failed and was never awaited: {error}")
+
+
 def synchronous(call: Callable[..., Awaitable[Any]]) -> Callable[..., Any]:
     """Wraps an async handler. The wrapper returns None if the handler is suspended."""
 
     def run(*arguments: Any) -> Any:
         global _missing, _round
         steps, _missing = call(*arguments).__await__(), False
-        try:
-            while not _missing:
-                _round += 1
-                _advance(steps)
-        except StopIteration as done:
-            return done.value
-        _abandon(steps)
+        _unread.clear()
+        with NeverAwaited() as coroutines:
+            try:
+                while not _missing:
+                    _round += 1
+                    _advance(steps)
+            except StopIteration as done:
+                if isinstance(done.value, types.CoroutineType):
+                    coroutines.append(done.value.__qualname__)
+                    done.value.close()
+                if not _missing:  # otherwise the host runs the handler again
+                    _check_awaited(coroutines)
+                    return done.value
+            _abandon(steps)
         discard_unawaited()
         return None
 

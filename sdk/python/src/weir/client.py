@@ -22,6 +22,7 @@ from datetime import UTC, date, datetime
 from decimal import Decimal
 from typing import Any, Literal
 from urllib.parse import quote, urlencode, urlsplit
+from uuid import UUID
 
 Row = dict[str, Any]
 Op = Literal["insert", "update_before", "update_after", "delete"]
@@ -270,6 +271,8 @@ def _dumps(value: Any) -> str:
         return "{" + ",".join(f"{json.dumps(str(k))}:{_dumps(v)}" for k, v in value.items()) + "}"
     if isinstance(value, list | tuple):
         return "[" + ",".join(map(_dumps, value)) + "]"
+    if isinstance(value, UUID):
+        return f'"{value}"'
     return json.dumps(value.isoformat() if isinstance(value, date) else value, allow_nan=False)
 
 
@@ -278,6 +281,8 @@ def _encode_parameter(value: Any) -> Any:
         return [_encode_parameter(v) for v in value]
     if isinstance(value, datetime) and value.utcoffset() is not None:
         return {"timestamp": value.astimezone(UTC)}
+    if isinstance(value, bytes):
+        return {"base64": base64.b64encode(value).decode()}
     # Without a decimal place, SQL would treat a whole Decimal as an integer.
     return Decimal(f"{value:f}.0") if isinstance(value, Decimal) and value.is_finite() and "." not in f"{value:f}" else value
 

@@ -59,6 +59,7 @@ def files() -> object:
 
 
 USES: dict[str, Callable[[], object]] = {
+    "futures": lambda: __import__("concurrent.futures").futures.Future().done(),
     "zlib": lambda: (
         zlib.decompress(bytes.fromhex("789c4b4c4a0600024d0127")),
         zlib.crc32(b"abc"),
