@@ -43,12 +43,12 @@ const maxAtomicSnapshotRows = 5_000_000
 
 // AtomicSnapshot reports whether checkpoints wait for the initial snapshot of some tables. They do if foreign keys link the
 // tables, because a sink with the same foreign keys would reject a child row whose parent is in a later checkpoint.
-func AtomicSnapshot[T any](tables []T, describe func(T) (r Relation, estimatedRows int64)) bool {
-	var keys []ForeignKey
-	names, total := map[string]bool{}, int64(0)
+func AtomicSnapshot(tables []Relation, estimatedRows int64) bool {
+	parents := map[string]bool{}
 	for _, t := range tables {
-		r, rows := describe(t)
-		keys, names[r.Name], total = append(keys, r.ForeignKeys...), true, total+max(rows, 0)
+		for _, key := range t.ForeignKeys {
+			parents[key.Parent] = true
+		}
 	}
-	return total <= maxAtomicSnapshotRows && slices.ContainsFunc(keys, func(key ForeignKey) bool { return names[key.Parent] })
+	return estimatedRows <= maxAtomicSnapshotRows && slices.ContainsFunc(tables, func(t Relation) bool { return parents[t.Name] })
 }

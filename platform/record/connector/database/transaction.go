@@ -89,6 +89,9 @@ func writeParts(ctx context.Context, all []*part, how strategy) (written bool, e
 	if !written {
 		return false, nil
 	}
+	if err := deleteEarly(ctx, withUnstableKeys(parts)); err != nil {
+		return false, err
+	}
 	if how == twoPasses {
 		if err := writeDetached(ctx, throughLastCycle(parts)); err != nil {
 			return false, err
@@ -120,6 +123,20 @@ func (p *part) mark(ctx context.Context) error {
 		}
 		if newer {
 			p.unpublished = append(p.unpublished, t)
+		}
+	}
+	return nil
+}
+
+// eachUnpublished decodes the part's unpublished transactions.
+func (p *part) eachUnpublished(ctx context.Context, visit func(*batch.Batch, Statements) error) error {
+	for _, t := range p.unpublished {
+		loaded, err := t.Loaded(ctx)
+		if err == nil {
+			err = p.sink.eachChunk(ctx, loaded, visit)
+		}
+		if err != nil {
+			return p.wrap(t, err)
 		}
 	}
 	return nil

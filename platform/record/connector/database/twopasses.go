@@ -48,14 +48,8 @@ func writeDetached(ctx context.Context, parts []*part) error {
 		if _, ok := p.to.own.(Detacher); !ok || len(p.sink.cfg.Key) == 0 {
 			continue
 		}
-		for _, t := range p.unpublished {
-			loaded, err := t.Loaded(ctx)
-			if err == nil {
-				err = p.sink.eachChunk(ctx, loaded, func(b *batch.Batch, s Statements) error { return s.(Detacher).Detach(ctx, b, Every(b)) })
-			}
-			if err != nil {
-				return p.wrap(t, err)
-			}
+		if err := p.eachUnpublished(ctx, func(b *batch.Batch, s Statements) error { return s.(Detacher).Detach(ctx, b, Every(b)) }); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -40,6 +40,7 @@ func TestSinksWithAForeignKeyCommitTogether(t *testing.T) {
 	databasetest.Cascades(t, mysqltest.Shared(t), sink)
 	databasetest.ReferenceCycles(t, mysqltest.Shared(t), sink, "NULL", "")
 	databasetest.ReferenceChain(t, mysqltest.Shared(t), sink)
+	databasetest.CascadingKeys(t, mysqltest.Shared(t), sink)
 	databasetest.ReorderedParents(t, mysqltest.Shared(t), sink)
 	databasetest.LargeReferenceCycles(t, mysqltest.Shared(t), sink)
 }

@@ -28,6 +28,7 @@ func (l *logReader) startScheduledSnapshots(ctx context.Context) error {
 			r.at.Copying, r.at.Resnapshot, r.at.Added = scanStart, false, false
 		}
 	}
+	l.beginSnapshot()
 	if !added || l.master.maria {
 		return nil
 	}
@@ -137,8 +138,17 @@ func (l *logReader) snapshotProgress() string {
 	return ""
 }
 
-// beginsAtomically reports whether checkpoints wait for the initial snapshot.
-func (l *logReader) beginsAtomically() bool {
-	return l.bound == nil && l.snapshotProgress() != "" &&
-		database.AtomicSnapshot(l.tables, func(r *tableReader) (database.Relation, int64) { return r.foreignKeys(), r.table.rows })
+// beginSnapshot decides whether checkpoints wait for the snapshots that have just started.
+func (l *logReader) beginSnapshot() {
+	if l.atomicSnapshot || l.bound != nil || l.find((*tableReader).copying) == nil {
+		return
+	}
+	var relations []database.Relation
+	var rows int64
+	for _, r := range l.tables {
+		if relations = append(relations, r.foreignKeys()); r.copying() {
+			rows += max(r.table.rows, 0)
+		}
+	}
+	l.atomicSnapshot = database.AtomicSnapshot(relations, rows)
 }

@@ -41,7 +41,7 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 	l.advancedAt, l.parentsFirst = time.Now(), database.ParentsFirst(l.tables, (*tableReader).foreignKeys)
 	if !restored {
 		err = l.begin(ctx, c)
-		l.atomicSnapshot = err == nil && l.beginsAtomically()
+		l.beginSnapshot()
 		return err
 	}
 	if l.at.Server != l.master.id && !l.master.maria && l.at.Made == "" {

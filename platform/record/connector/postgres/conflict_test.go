@@ -38,6 +38,7 @@ func TestSinksWithAForeignKeyCommitTogether(t *testing.T) {
 	databasetest.ReferenceCycles(t, postgrestest.Shared(t), sink, "NULL", "")
 	databasetest.ReferenceCycles(t, postgrestest.Shared(t), sink, "NOT NULL", "DEFERRABLE")
 	databasetest.ReferenceChain(t, postgrestest.Shared(t), sink)
+	databasetest.CascadingKeys(t, postgrestest.Shared(t), sink)
 	databasetest.ReorderedParents(t, postgrestest.Shared(t), sink)
 	databasetest.LargeReferenceCycles(t, postgrestest.Shared(t), sink)
 }

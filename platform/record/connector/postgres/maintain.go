@@ -71,6 +71,7 @@ func (l *logReader) maintain(ctx context.Context) error {
 			l.closeStream()
 			streamed := l.publications()
 			r.at.Copying, r.at.Added, r.at.SnapshotAfter = true, false, 0
+			l.beginSnapshot()
 			if l.publications() != streamed { // checkHistory would find commits that the stream omitted
 				l.at.LastCommit = lastCommit{}
 			}

@@ -40,7 +40,7 @@ func (l *logReader) open(ctx context.Context, tables []connector.LogTable) error
 		err = l.verify(ctx)
 	default:
 		err = l.begin(ctx)
-		l.atomicSnapshot = err == nil && l.beginsAtomically()
+		l.beginSnapshot()
 	}
 	l.source.kept.Store(uint64(l.lsn))
 	l.advanced, l.advancedAt = l.lsn, time.Now()

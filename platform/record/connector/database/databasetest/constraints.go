@@ -60,10 +60,28 @@ func SnapshotWithForeignKeys(t *testing.T, s Server, source func(table string) c
 	}
 	s.Exec(t, fmt.Sprintf("INSERT INTO %[1]s VALUES %[2]s; ALTER TABLE %[1]s ADD FOREIGN KEY (v) REFERENCES %[1]s (n)", table, strings.Join(rows, ",")))
 	r := NewLogReplica(t, source(table))
-	for r.InTransaction {
-		r.Read()
+	awaitSnapshot := func(i int) {
+		for r.InTransaction || len(r.Tables[i]) == 0 {
+			r.Read()
+		}
+		if len(r.Tables[i]) != count {
+			t.Errorf("a checkpoint contains %d of the %d rows of table %d", len(r.Tables[i]), count, i)
+		}
 	}
-	if len(r.Tables[0]) != count {
-		t.Errorf("the first checkpoint contains %d of %d rows", len(r.Tables[0]), count)
-	}
+	awaitSnapshot(0)
+	r.Checkpoint()
+	added := s.Table(t, "n bigint PRIMARY KEY, v bigint, FOREIGN KEY (v) REFERENCES "+table+" (n)")
+	s.Exec(t, "INSERT INTO "+added+" SELECT n, v FROM "+table)
+	r.Restart(source(added))
+	awaitSnapshot(1)
+}
+
+// CascadingKeys checks that a child row is deleted although an update of its parent changes its key.
+func CascadingKeys(t *testing.T, s Server, sink func(table string) connector.Sink) {
+	t.Helper()
+	parent := s.Table(t, "n bigint PRIMARY KEY, s bigint NOT NULL UNIQUE")
+	child := s.Table(t, "n bigint PRIMARY KEY, s varchar(9), FOREIGN KEY (n) REFERENCES "+parent+" (s) ON UPDATE CASCADE")
+	g := newGroup(t, s, sink, child, parent)
+	g.run(t, groupStep{"insert", "5:a 6:b", "1:5 2:6", "5 a,6 b;1 5,2 6", 0}, false)
+	g.run(t, groupStep{"one child is deleted and one moves", "-5 -6 8:b", "1:7 2:8", "8 b;1 7,2 8", 0}, false)
 }
