@@ -26,6 +26,14 @@ func TestWhatDoesNotFitCanBeNullOrText(t *testing.T) {
 		{"json", "n:int32?,s:utf8?", `{"n":tru}`, `invalid JSON`, loose},
 		{"csv", "n:int32?,s:utf8?,d:date32?", `x,y,31.12.`, `{"n":null,"s":"y","d":null}`, format.Options{Lenient: true}},
 		{"csv", "n:int32,s:utf8?", `x,y`, `column "n"`, format.Options{Lenient: true}},
+		{"json", "l:list<decimal(4,2)?>", `{"l":[3.3000000000000003,"-1.005",99.94999999999999,99.995]}`, `{"l":[3.30,-1.01,99.95,null]}`, loose},
+		{"json", "d:decimal(4,2)", `{"d":1.235}`, `{"d":1.24}`, format.Options{}},
+		{"csv", "d:decimal(4,2)", `1.235`, `{"d":1.24}`, format.Options{}},
+		{"json", "l:list<int32?>", `{"l":[1.9,-1.9," 5 ","+5","007","1.5","",3000000000.5]}`, `{"l":[1,-1,5,5,7,null,null,null]}`, loose},
+		{"json", "l:list<float64?>", `{"l":[".5"," +1.5","inf"]}`, `{"l":[0.5,1.5,null]}`, loose},
+		{"json", "a:bool,b:bool?,c:bool?", `{"a":"TRUE","b":" false","c":"yes"}`, `{"a":true,"b":false,"c":null}`, loose},
+		{"csv", "b:bool?,d:date32?", `tRue,2024-6-1`, `{"b":true,"d":"2024-06-01"}`, format.Options{Lenient: true}},
+		{"csv", "a:utf8,b:utf8", `5" nail,2"x4"`, `{"a":"5\" nail","b":"2\"x4\""}`, format.Options{}},
 		{"raw", "line:utf8", `any line`, `{"line":"any line"}`, format.Options{}},
 	} {
 		s := schema.MustParse(c.columns)

@@ -28,12 +28,21 @@ func (f *fields) field(src []byte, pos int) (field []byte, quoted bool, next int
 		case delimiter:
 			return src[pos:i], false, i + 1, nil
 		case '"':
+			if isInchMark(src[pos:i]) {
+				continue
+			}
 			return nil, false, 0, &format.Error{Offset: i, Reason: `unexpected quote in an unquoted field: enclose the field in quotes and double the quote`}
 		case '\n':
 			return nil, false, 0, &format.Error{Offset: i, Reason: "unexpected line break outside quotes: a record must contain exactly one row"}
 		}
 	}
 	return src[pos:], false, len(src) + 1, nil
+}
+
+// isInchMark reports whether a quote that follows this text in an unquoted field is data, as in 5" nail. Other quotes
+// usually indicate a wrong delimiter or a damaged quoted field, which would shift values into the wrong columns.
+func isInchMark(before []byte) bool {
+	return len(before) > 0 && allDigits(before[len(before)-1:])
 }
 
 func (f *fields) quoted(src []byte, start int) (field []byte, next int, err *format.Error) {

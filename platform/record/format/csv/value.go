@@ -59,10 +59,17 @@ func (d *Decoder) value(b *batch.Builder, i int, t []byte, quoted bool) (reason 
 		case "false", "FALSE", "False", "f", "0":
 			col.AppendBool(false)
 		default:
-			return fmt.Sprintf("expected true or false, got %q", t)
+			v, ok := scalar.ParseBool(t)
+			if !ok {
+				return fmt.Sprintf("expected true or false, got %q", t)
+			}
+			col.AppendBool(v)
 		}
 	case schema.Date32:
 		v, p := scalar.ParseDate(d.dateOf(t))
+		if p != "" && d.options.Lenient { // Flink accepts 2006-1-2
+			v, p = scalar.ParseUnpaddedDate(t, '-')
+		}
 		if p != "" {
 			return fmt.Sprintf("%q %s%s", t, p, d.otherOrder(t))
 		}
@@ -125,7 +132,7 @@ func (d *Decoder) numeric(col *frame.ColumnBuilder, typ *schema.Type, t []byte) 
 			col.AppendFloat64(v)
 		}
 	case schema.Decimal:
-		v, p := scalar.ParseDecimal(n, typ.Precision, typ.Scale)
+		v, p := scalar.RoundDecimal(n, typ.Precision, typ.Scale)
 		if p != "" {
 			return fmt.Sprintf("%q %s (the column type is %s)%s", t, p, format.TypeName(typ), d.otherPoint(t))
 		}

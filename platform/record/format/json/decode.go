@@ -206,7 +206,13 @@ func (d *Decoder) carefulObject(o *object, depth int) error {
 // Nothing of it may be in the column yet, which has so many values.
 func (d *Decoder) forgive(n *node, values, at, depth int, err error) error {
 	wrong := (*format.Error)(nil)
-	if !d.lenient || !n.typ.Nullable || n.col.Len() != values || !errors.As(err, &wrong) || wrong.Column == "" {
+	if !d.lenient || n.col.Len() != values || !errors.As(err, &wrong) || wrong.Column == "" {
+		return err
+	}
+	if d.pos = at; d.coerce(n) {
+		return nil
+	}
+	if !n.typ.Nullable {
 		return err
 	}
 	d.pos = at

@@ -102,7 +102,6 @@ func TestRefusalsNameColumnAndWhatWasFound(t *testing.T) {
 		{"too large for 64 bits", "a:int64", `{"a":9223372036854775808}`, `column "a": 9223372036854775808 is out of range (byte 5)`},
 		{"a fraction in an integer", "a:int64", `{"a":1.5}`, `column "a": 1.5 is not an integer (byte 5)`},
 		{"a float beyond its range", "a:float64", `{"a":1e400}`, `column "a": 1e400 is out of range for float64 (byte 5)`},
-		{"a decimal with too many digits behind the point", "a:decimal(5,2)", `{"a":1.234}`, `column "a": 1.234 has more fractional digits than the column (the column type is decimal(5,2)) (byte 5)`},
 		{"a decimal that is no number", "a:decimal(5,2)", `{"a":"x"}`, `column "a": x is not a number (the column type is decimal(5,2)) (byte 5)`},
 		{"an integer time without a unit", "a:timestamp", `{"a":15}`, `column "a": is the number 15, which cannot be read as a timestamp without a time unit: set time_unit to s, ms, us or ns (byte 5)`},
 		{"a time without a zone", "a:timestamp", `{"a":"2001-01-01T00:00:00"}`, `column "a": "2001-01-01T00:00:00" has no time zone: add Z or an offset such as +02:00 (byte 5)`},

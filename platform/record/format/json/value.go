@@ -270,7 +270,7 @@ func (d *Decoder) numberText(n *node, at int, t []byte) error {
 }
 
 func (d *Decoder) decimal(n *node, at int, t []byte) error {
-	v, p := scalar.ParseDecimal(t, n.typ.Precision, n.typ.Scale)
+	v, p := scalar.RoundDecimal(t, n.typ.Precision, n.typ.Scale)
 	if p != "" {
 		return d.refuse(n, at, fmt.Sprintf("%s %s (the column type is %s)", clip(t), p, format.TypeName(n.typ)))
 	}

@@ -37,12 +37,18 @@ func FloorDecimal(text []byte, precision, scale int) (int128.Int, Problem) {
 	return parseDecimal(text, precision, scale, floor)
 }
 
+// RoundDecimal is ParseDecimal that rounds to the scale, with ties away from zero, like Java's HALF_UP.
+func RoundDecimal(text []byte, precision, scale int) (int128.Int, Problem) {
+	return parseDecimal(text, precision, scale, halfUp)
+}
+
 // finer says what becomes of digits behind the scale.
 type finer uint8
 
 const (
 	exact finer = iota // they are Inexact
 	floor
+	halfUp
 )
 
 func parseDecimal(text []byte, precision, scale int, finer finer) (int128.Int, Problem) {
@@ -52,6 +58,7 @@ func parseDecimal(text []byte, precision, scale int, finer finer) (int128.Int, P
 		i++
 	}
 	var hi, lo uint64
+	var dropped byte                   // the first digit that did not fit
 	digits, zeros, exponent := 0, 0, 0 // significant digits so far; zeros after them
 	seen, fraction, rest := false, false, false
 	for ; i < len(text); i++ {
@@ -80,7 +87,7 @@ func parseDecimal(text []byte, precision, scale int, finer finer) (int128.Int, P
 			if finer == exact || !fraction {
 				return int128.Int{}, tooMany(text[i:], exponent, scale)
 			}
-			rest = true
+			rest, dropped = true, c
 			exponent++
 			continue
 		}
@@ -112,19 +119,25 @@ func parseDecimal(text []byte, precision, scale int, finer finer) (int128.Int, P
 	if digits+shift > precision {
 		return int128.Int{}, TooLarge
 	}
+	roundUp := dropped >= '5' && exponent+scale == 0
 	if shift < 0 {
 		if finer == exact {
 			return int128.Int{}, Inexact
 		}
-		hi, lo, rest = cut(hi, lo, -shift, rest)
+		hi, lo, rest = cut(hi, lo, -shift-1, rest)
+		roundUp = bits.Rem64(hi, lo, 10) >= 5
+		hi, lo, rest = cut(hi, lo, 1, rest)
 	}
 	for ; shift > 0; shift-- {
 		hi, lo = times10(hi, lo)
 	}
-	if rest && negative {
+	if finer == floor && rest && negative || finer == halfUp && roundUp {
 		var carry uint64
 		lo, carry = bits.Add64(lo, 1, 0)
 		hi += carry
+		if h, l, _ := cut(hi, lo, precision, false); h|l != 0 {
+			return int128.Int{}, TooLarge
+		}
 	}
 	v := int128.Int{Hi: int64(hi), Lo: lo}
 	if negative {

@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"bytes"
 	"strconv"
 
 	"github.com/weirstream/weir/abi/frame"
@@ -37,6 +38,12 @@ func AppendText(dst []byte, c *frame.Column, row int) []byte {
 	default:
 		return append(dst, c.BytesAt(row)...)
 	}
+}
+
+// ParseBool parses true or false, ignoring case.
+func ParseBool(text []byte) (value, ok bool) {
+	value = bytes.EqualFold(text, []byte("true"))
+	return value, value || bytes.EqualFold(text, []byte("false"))
 }
 
 // ScaleTime turns a count of units into microseconds, given as a number's text;

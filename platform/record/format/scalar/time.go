@@ -90,7 +90,7 @@ func zone(s []byte) (int64, Problem) {
 // ParseDate reads YYYY-MM-DD as days since 1970, and YYYY/M/D as spreadsheets write it.
 func ParseDate(s []byte) (int32, Problem) {
 	if len(s) >= len("2006/1/2") && s[4] == '/' {
-		return slashedDate(s)
+		return ParseUnpaddedDate(s, '/')
 	}
 	if len(s) != 10 || s[4] != '-' || s[7] != '-' {
 		return 0, NotADate
@@ -106,13 +106,16 @@ func ParseDate(s []byte) (int32, Problem) {
 	return int32(daysOf(year, month, day)), ""
 }
 
-// slashedDate reads YYYY/M/D and YYYY/MM/DD, as YYYY-MM-DD.
-func slashedDate(s []byte) (int32, Problem) {
+// ParseUnpaddedDate parses a date such as 2006/1/2, whose month and day have one or two digits.
+func ParseUnpaddedDate(s []byte, separator byte) (int32, Problem) {
+	if len(s) < len("2006/1/2") || s[4] != separator {
+		return 0, NotADate
+	}
 	var whole [10]byte
 	dst := append(whole[:0], s[:4]...)
 	for rest, more := s[5:], true; more; {
 		var part []byte
-		part, rest, more = bytes.Cut(rest, []byte{'/'})
+		part, rest, more = bytes.Cut(rest, []byte{separator})
 		if len(part) == 0 || len(part) > 2 || len(dst) > 7 {
 			return 0, NotADate
 		}
