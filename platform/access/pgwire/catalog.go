@@ -24,10 +24,11 @@ type about struct {
 	types     map[string]string // of the columns of the statement's tables; nil: nobody asked
 	names     []string
 	listed    bool
+	stored    map[string]bool // see isStored; nil until it is first called
 }
 
 func (a *about) world() *dialect.SessionValues {
-	return &dialect.SessionValues{User: a.user, Database: a.namespace, Process: a.id, Setting: a.settings.get, Type: a.typeOf, Table: func(name string) uint32 {
+	return &dialect.SessionValues{User: a.user, Database: a.namespace, Process: a.id, Setting: a.settings.get, Type: a.typeOf, Stored: a.isStored, Table: func(name string) uint32 {
 		for _, known := range a.tables() {
 			if known == name {
 				return numberOf(name)
@@ -69,6 +70,23 @@ func (a *about) typeOf(column string) string {
 		}
 	}
 	return a.types[column]
+}
+
+// isStored implements dialect.SessionValues.Stored.
+func (a *about) isStored(name string) bool {
+	if a.stored == nil {
+		a.stored = map[string]bool{}
+		for _, table := range a.tables() {
+			if !a.statement.Uses(table) {
+				continue
+			}
+			a.stored[table] = true
+			for _, column := range a.columnsOf(table) {
+				a.stored[column.GetName()] = true
+			}
+		}
+	}
+	return a.stored[name] || a.typeOf(name) != ""
 }
 
 func (a *about) note(column, kind string) {

@@ -23,6 +23,7 @@ func (c *session) prepareLookup(p *prepared) query.Lookup {
 		User: c.user, Database: c.namespace, Process: c.id,
 		Setting: func(string) string { stable = false; return "" },
 		Type:    func(string) string { stable = false; return "" },
+		Stored:  func(string) bool { stable = false; return false },
 		Table:   func(string) uint32 { stable = false; return 0 },
 	}, placeholders).SQL
 	if !stable {

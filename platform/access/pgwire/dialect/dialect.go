@@ -47,6 +47,8 @@ type SessionValues struct {
 	Type func(column string) string
 	// Table returns a table's OID in pg_class, or 0 if the table is not found.
 	Table func(name string) uint32
+	// Stored reports whether a table that the statement mentions, or one of its columns, has exactly this name.
+	Stored func(name string) bool
 }
 
 // Parse splits a query string into statements.
@@ -197,7 +199,7 @@ func (t *Text) Place(at int) int {
 
 // In translates the statement to Weir's dialect, with the parameters as literals.
 func (s *Statement) In(w *SessionValues, parameters []string) *Text {
-	o := &writer{Statement: s, world: w, parameters: parameters}
+	o := &writer{Statement: s.foldAliases(w), world: w, parameters: parameters}
 	o.tokensTo(0, s.end())
 	return &Text{SQL: o.out.String(), places: o.places}
 }

@@ -14,11 +14,14 @@ var world = &SessionValues{
 	Type: func(column string) string {
 		return map[string]string{"at": "TIMESTAMP_LTZ(3)", "n": "BIGINT", "city": "STRING"}[column]
 	},
-	Table: func(name string) uint32 { return map[string]uint32{"revenue": 20000}[name] },
+	Stored: func(name string) bool { return name == "city" || name == "userId" },
+	Table:  func(name string) uint32 { return map[string]uint32{"revenue": 20000}[name] },
 }
 
 func TestTextsOfPostgresAreWeirs(t *testing.T) {
 	for in, want := range map[string]string{
+		`SELECT userId AS USERID, r.zipCode AS zipcode FROM t`:            "SELECT userId AS `userid` , r . zipCode AS `zipcode` FROM t",
+		`SELECT n AS Total FROM t ORDER BY "Total"`:                       "SELECT n AS `Total` FROM t ORDER BY `Total`",
 		`SELECT "city", total::text FROM "public"."revenue"`:              "SELECT `city` , total :: STRING FROM `public` . `revenue`",
 		`SELECT "a""b", 'it''s', E'a\'\n', $$x'y$$ -- end`:                "SELECT `a\"b` , 'it''s' , 'a''\n' , 'x''y'",
 		`SELECT a::numeric(10, 2), b::varchar, c::double precision`:       "SELECT a :: DECIMAL(10,2) , b :: STRING , c :: DOUBLE",
@@ -28,7 +31,7 @@ func TestTextsOfPostgresAreWeirs(t *testing.T) {
 		`interval '5' day`: "interval '5' day",
 		`SELECT version(), current_user, 'revenue'::regclass::oid`:                                     "SELECT 'PostgreSQL server_version of 15' , 'ann' , 20000 :: BIGINT",
 		`SELECT user FROM clicks`:                                                                      "SELECT user FROM clicks",
-		`relname OPERATOR(pg_catalog.~) '^(revenue)$' COLLATE pg_catalog.default AND x !~ '^pg_toast'`: "relname LIKE `pg operator ~` || '^(revenue)$' AND x NOT LIKE `pg operator ~` || '^pg_toast'",
+		`relname OPERATOR(pg_catalog.~) '^(revenue)$' COLLATE pg_catalog.default AND x !~ '^pg_toast'`: "relname LIKE `pg operator ~` ||| '^(revenue)$' AND x NOT LIKE `pg operator ~` ||| '^pg_toast'",
 		`SELECT (SELECT d.adbin FROM pg_catalog.pg_attrdef d WHERE d.x = a.x), EXISTS(SELECT 1 FROM pg_index) FROM pg_catalog.pg_attribute a`: "SELECT NULL , FALSE FROM pg_attribute a",
 		`SELECT quote_ident(table_name) FROM information_schema.tables WHERE (parse_ident('a.b'))[1] = 'x'`:                                   "SELECT quote_ident ( table_name ) FROM `information_schema.tables` WHERE ( ARRAY['a', 'b'] ) [ 1 ] = 'x'",
 		`WHERE city = ANY(SELECT a FROM b) AND n <> ALL($2::int[])`:                                                                           "WHERE city = ANY ( SELECT a FROM b ) AND n <> PG_ALL ( 'two' :: INT ARRAY )",

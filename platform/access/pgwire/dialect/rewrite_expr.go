@@ -16,7 +16,9 @@ const (
 	quantifierPrefix = "PG_"
 )
 
-func patternOperator(name string) string { return "LIKE " + quoteName(operatorPrefix+name) + " ||" }
+func patternOperator(name string) string {
+	return "LIKE " + quoteName(operatorPrefix+name) + " " + syntax.PostgresConcat
+}
 
 // cutOperator removes the marker of patternOperator from a pattern.
 func cutOperator(pattern syntax.Expr) (name string, rest syntax.Expr) {

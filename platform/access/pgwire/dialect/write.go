@@ -3,6 +3,8 @@ package dialect
 import (
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
 // writer writes a statement in Weir's dialect.
@@ -126,6 +128,9 @@ func (w *writer) inSchema(i int, schema string) int {
 func (w *writer) symbol(i int) int {
 	t := &w.tokens[i]
 	switch {
+	case t.text == "||":
+		w.put(i, syntax.PostgresConcat)
+		return i + 1
 	case t.text == "::":
 		name, next := w.typeAt(i + 1)
 		w.put(i, ":: "+name)

@@ -278,3 +278,19 @@ SELECT k FROM v WHERE k IN (SELECT k FROM other.v)
 SELECT a.k, b.k FROM v a FULL JOIN v b ON a.f = b.f ORDER BY 1, 2
 SELECT k FROM v a WHERE EXISTS (SELECT 1 FROM v b WHERE b.f = a.f AND b.n > 1) ORDER BY k
 SELECT (SELECT max(n) FROM v b WHERE b.f = a.f) FROM v a ORDER BY k
+
+-- Unquoted aliases and CTE names are case-insensitive.
+WITH V AS (SELECT 1 n) SELECT n FROM v
+WITH "V" AS (SELECT 1 n) SELECT count(*) FROM v
+WITH T (A) AS (SELECT 1) SELECT t.a, T.A + 1 FROM t
+SELECT k, 0 AS N FROM v ORDER BY n, k
+SELECT k, 0 N FROM v ORDER BY n, k
+SELECT k, 0 AS "N" FROM v ORDER BY N, k
+SELECT count(*) FROM v WHERE EXISTS (SELECT 1 FROM (SELECT 12345 AS n) V WHERE v.n = 12345)
+SELECT count(*) FROM v WHERE n IN (SELECT n FROM (SELECT 1 AS N) x)
+SELECT count(*) FROM v NATURAL JOIN (SELECT 1 AS N) x
+SELECT count(*) FROM v A JOIN v AS X ON a.k = x.k, v C WHERE c.k = a.k
+SELECT upper(g) AS Grp, count(*) FROM v GROUP BY grp ORDER BY GRP
+
+-- || has a lower precedence than arithmetic.
+SELECT 'Q' || 3 * 2, 1 + 2 || '3', 'a' || 5 - 1 || 'b', 'a' || 1 + 1 = 'a2', '3x' LIKE 1 + 2 || '%'

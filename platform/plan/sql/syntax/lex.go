@@ -39,7 +39,7 @@ type token struct {
 }
 
 // Operators of more than one character, the longest first.
-var symbols = []string{"<=", ">=", "<>", "!=", "||", "::", "=>", "->"}
+var symbols = []string{"<=", ">=", "<>", "!=", PostgresConcat, "||", "::", "=>", "->"}
 
 // lex cuts a text into tokens; the last one is the end.
 func lex(s string) []token {

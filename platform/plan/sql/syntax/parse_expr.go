@@ -5,15 +5,19 @@ import (
 	"strings"
 )
 
+// PostgresConcat is the token to which the PostgreSQL port translates ||. It has a lower precedence than arithmetic,
+// whereas Flink's || has the precedence of multiplication.
+const PostgresConcat = "|||"
+
 // binary operators and how strongly they bind.
 var binding = map[string]int{
 	"OR": 1, "AND": 2,
 	"=": 4, "<>": 4, "!=": 4, "<": 4, "<=": 4, ">": 4, ">=": 4,
 	"IS": 4, "IN": 4, "BETWEEN": 4, "LIKE": 4, "SIMILAR": 4, "NOT": 4, "OVERLAPS": 4,
-	"+": 5, "-": 5, "||": 6, "*": 6, "/": 6, "%": 6,
+	PostgresConcat: 5, "+": 6, "-": 6, "||": 7, "*": 7, "/": 7, "%": 7,
 }
 
-const strongest = 7 // of a sign in front
+const strongest = 8 // of a sign in front
 
 func (p *parser) expr() Expr { return p.climb(1) }
 
@@ -50,6 +54,8 @@ func (p *parser) climb(least int) Expr {
 			continue
 		case "!=":
 			key = "<>"
+		case PostgresConcat:
+			key = "||"
 		}
 		p.at++
 		if any := p.quantified(t, key, left); any != nil {
