@@ -113,6 +113,8 @@ func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
 		{"", kafka + "'key.fields' = 'k', 'key.format' = 'avro', 'value.fields-include' = 'EXCEPT_KEY'", `"fields":"n;m",`},
 		{"", kafka + "'key.fields' = 'k', 'key.format' = 'raw', 'value.fields-include' = 'EXCEPT_KEY'", `"key_columns":"k"`},
 		{"", kafka + "'value.fields-include' = 'EXCEPT_KEY'", "requires key columns"},
+		{"", kafka + "'properties.group.id' = 'g'", "warning table t has no 'scan.startup.mode'"},
+		{"", kafka + "'properties.auto.offset.reset' = 'latest'", "warning table t has no 'scan.startup.mode'"},
 		{"", kafka + "'key' = 'k'", "warning the key option does not apply when table t is read"},
 		{"", "'connector' = 'filesystem', 'path' = 'file:///out', 'format' = 'csv', 'sink.rolling-policy.file-size' = '1MB'", `sink {"header":"no","roll_bytes":"1MB"}`},
 	} {

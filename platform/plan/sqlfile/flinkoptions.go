@@ -223,6 +223,21 @@ func (t *table) warnOfIgnoredKey() {
 	}
 }
 
+// warnOfDefaultStart warns if a Kafka table seems to rely on Flink's default startup mode, group-offsets. Flink's
+// upsert-kafka connector always starts at the earliest offset.
+func (t *table) warnOfDefaultStart() {
+	if t.definition == nil || t.options["connector"] != "kafka" || t.with["start"] != "" || t.options["scan.startup.mode"] != "" {
+		return
+	}
+	for _, o := range t.definition.Options {
+		if o.Key == "properties.group.id" || o.Key == "properties.auto.offset.reset" {
+			t.warn(o, "table "+t.Name+" has no 'scan.startup.mode', so it starts at the earliest offset, whereas Flink starts at the consumer group's offsets",
+				"set 'scan.startup.mode' to 'group-offsets', 'earliest-offset' or 'latest-offset'")
+			return
+		}
+	}
+}
+
 // describeKey passes the key columns of a Kafka record to the connector, with their Avro schema if they need one.
 func (t *table) describeKey() error {
 	if len(t.keyOnly()) > 0 && len(t.Key) == 0 {

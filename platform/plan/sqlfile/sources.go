@@ -41,6 +41,7 @@ func (t *table) source(fields []query.Field, once bool) (pipelinespec.Source, er
 			s.Key = text("") // every record is a row
 			t.warnOfIgnoredKey()
 		}
+		t.warnOfDefaultStart()
 		s.Alone = path.Ext(s.File.Value) != "" && !strings.ContainsAny(s.File.Value, "*?[") // a folder has none
 	}
 	switch {
