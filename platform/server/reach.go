@@ -130,6 +130,7 @@ func (s *process) ask(ctx context.Context) error {
 			if s.options.NATSURL == "" {
 				s.options.NATSURL = about.NATSURL
 			}
+			s.warnIfSecretsAreDenied(ctx)
 			return nil
 		}
 		if errors.Is(err, cluster.ErrRefused) {

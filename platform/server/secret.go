@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"connectrpc.com/connect"
+
 	"github.com/weirstream/weir/platform/access/rpc"
 	"github.com/weirstream/weir/platform/base/auth/secrets"
 	"github.com/weirstream/weir/platform/engine/worker"
@@ -29,11 +31,25 @@ func (s *process) findSecret(ctx context.Context, namespace, name string) (strin
 		return "", fmt.Errorf("secret %s not found in namespace %s (create it with weir secret set %s): %w", name, namespace, name, connector.ErrPermanent)
 	case errors.Is(err, secrets.ErrKey), errors.Is(err, secrets.ErrDamaged):
 		return "", fmt.Errorf("%w: %w", err, connector.ErrPermanent)
+	case connect.CodeOf(err) == connect.CodePermissionDenied:
+		return "", fmt.Errorf("cannot read secret %s: %w; %s", name, err, workerTokenHint)
 	case err != nil:
 		return "", fmt.Errorf("cannot read secret %s: %w", name, err)
 	}
 	s.hidden.Hide(string(value))
 	return string(value), nil
+}
+
+const workerTokenHint = "create a token with weir token create --role worker, and restart the worker with it"
+
+// warnIfSecretsAreDenied warns a worker that joins with an admin token, which deliberately cannot read secrets. The
+// controller authorizes a request before it looks up the name, so the check does not read a secret.
+func (s *process) warnIfSecretsAreDenied(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, topicLimit)
+	defer cancel()
+	if _, err := s.client.OpenSecret(ctx, "", ""); connect.CodeOf(err) == connect.CodePermissionDenied {
+		s.log().Warn("this worker's token cannot read secrets, so pipelines that use secrets will fail on this worker; " + workerTokenHint)
+	}
 }
 
 // discreet is a reporter that takes secrets out of what it reports.
