@@ -2,6 +2,7 @@ package pipelines
 
 import (
 	"encoding/json"
+	"strings"
 
 	"github.com/weirstream/weir/platform/engine/operator/sink"
 	"github.com/weirstream/weir/platform/engine/operator/source"
@@ -17,6 +18,23 @@ func Endpoint(o *jobgraph.Operator) string {
 		return "topic " + options.Topic
 	case connectors.File:
 		return "file " + options.Path
+	}
+	return SystemName(o)
+}
+
+// SystemName returns the connector name that messages show for a source or sink. A jdbc table is stored under the name
+// postgres even if its URL selects MySQL.
+func SystemName(o *jobgraph.Operator) string {
+	kind, _ := Connection(o)
+	var c struct {
+		Options struct {
+			URL string `json:"url"`
+		} `json:"options"`
+	}
+	if kind == "postgres" && json.Unmarshal(o.Config, &c) == nil {
+		if scheme, _, _ := strings.Cut(strings.TrimPrefix(c.Options.URL, "jdbc:"), ":"); scheme == "mysql" || scheme == "mariadb" {
+			return "mysql"
+		}
 	}
 	return kind
 }

@@ -240,14 +240,14 @@ func StageName(stage *jobgraph.Stage) string {
 
 // connected names what a source or sink reads or writes, as people of its namespace do.
 func connected(p *catalog.Pipeline, o *jobgraph.Operator) string {
-	kind, at := pipelines.Connection(o)
+	_, at := pipelines.Connection(o)
 	switch {
 	case at.Topic != "":
 		return strings.TrimPrefix(at.Topic, catalog.Key(p.Namespace, ""))
 	case at.Path != "":
 		return at.Path
 	}
-	return kind
+	return pipelines.SystemName(o)
 }
 
 // HotKeys merges the hot keys that the tasks upstream of a stage report.
