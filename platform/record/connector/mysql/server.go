@@ -17,7 +17,10 @@ import (
 const connectFor = 10 * time.Second
 
 // Server holds the address and credentials of a MySQL or MariaDB database.
-type Server struct{ database.Server }
+type Server struct {
+	database.Server
+	zone serverZone
+}
 
 // connect logs in.
 func (s *Server) connect(ctx context.Context) (*conn, error) {

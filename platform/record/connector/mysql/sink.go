@@ -170,6 +170,8 @@ var refusals = map[uint16]bool{
 	1526: true,             // no partition for the value
 	1643: true, 1644: true, // SIGNAL in a trigger, with any SQLSTATE
 	1367: true, unconvertibleString: true, impossibleConversion: true, illegalCollationMix: true, // a value that cannot be converted
+	3751: true, 3752: true, 3903: true, 3904: true, 3907: true, // a value that does not fit a functional index
+	3905: true, 3906: true, 3908: true, // a value that does not fit a multi-valued index
 	1390: true, 1411: true, 1525: true, 1292: true, 1264: true, 1406: true, 1416: true,
 }
 

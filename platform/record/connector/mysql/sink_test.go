@@ -297,3 +297,16 @@ func TestAKeyThatChangesItsCaseSurvivesALateDelete(t *testing.T) {
 	databasetest.Put(t, sink, 3, databasetest.Made(t, columns, `-{"a":"Ann","b":"x"}`, `-{"a":"bob","b":"X"}`, `-{"a":"Cy","b":"x"}`))
 	databasetest.Same(t, s.Rows(t, "SELECT * FROM "+name+" ORDER BY a"), []string{"ann x", "bob x"})
 }
+
+func TestValuesThatAnIndexRejectsAreDeadLetters(t *testing.T) {
+	s := mysqltest.Shared(t)
+	if s.Maria() {
+		t.Skip("MariaDB has no multi-valued indexes")
+	}
+	name := s.Table(t, "n bigint PRIMARY KEY, s json, INDEX ((CAST(s->'$' AS UNSIGNED ARRAY)))")
+	rows := databasetest.Made(t, databasetest.Schema, `{"n":1,"s":"[1]"}`, `{"n":2,"s":"[[1]]"}`, `{"n":3,"s":"[-1]"}`, `{"n":4,"s":"[null]"}`)
+	if rejected := databasetest.Put(t, sinkOf(t, SinkConfig{Table: Name(name)}), 1, rows); len(rejected) != 3 {
+		t.Errorf("got the dead letters %q, want 3", rejected)
+	}
+	databasetest.Same(t, s.Rows(t, "SELECT n FROM "+name), []string{"1"})
+}
