@@ -25,7 +25,7 @@ func (r *reader) alter(s *syntax.Alter) *syntax.Error {
 		}
 		delete(r.views, name.Text)
 		r.views[last(next.Name)] = next
-		_, err = r.ask(next.Query, true)
+		_, err = r.declaredQuery(next.Query, true)
 		return err
 	}
 	t := r.tables[name.Text]

@@ -98,3 +98,13 @@ func TestAConditionOnTheCurrentTimeDoesNotReopenWindows(t *testing.T) {
 		}
 	}
 }
+
+func TestAViewOrANewTableCanJoinOnTheCurrentTime(t *testing.T) {
+	const join = " AS SELECT l.k FROM latest l JOIN events e ON l.k = e.k AND e.ts > NOW() - INTERVAL '1' HOUR;"
+	for _, sql := range []string{"CREATE VIEW j" + join + "CREATE MATERIALIZED VIEW m AS SELECT * FROM j", "CREATE TABLE o WITH ('connector' = 'print')" + join} {
+		graph, err := jobGraph(recentEvents+sql, nil)
+		if err != nil || !strings.Contains(fmt.Sprint(statefulOperators(graph)), temporalfilter.Kind) {
+			t.Errorf("%s has no temporal filter: %v", sql, err)
+		}
+	}
+}

@@ -38,7 +38,7 @@ func (r *reader) create(s *syntax.CreateTable) *syntax.Error {
 
 // createAs makes a table with the columns of a query, and writes its rows there.
 func (r *reader) createAs(s *syntax.CreateTable) *syntax.Error {
-	rows, err := r.query(s.Query)
+	rows, err := r.declaredQuery(s.Query, false)
 	if err != nil {
 		return err
 	}

@@ -103,7 +103,7 @@ func (r *reader) describe(s *syntax.Look) *syntax.Error {
 		return nil
 	}
 	if v := r.views[name.Text]; v != nil {
-		rows, err := r.query(v.Query)
+		rows, err := r.declaredQuery(v.Query, false)
 		if err != nil {
 			return err
 		}

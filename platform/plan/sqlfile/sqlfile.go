@@ -182,7 +182,7 @@ func (r *reader) statement(s syntax.Statement) {
 			break
 		}
 		r.views[last(s.Name)] = s
-		_, err = r.ask(s.Query, true) // what is wrong with it is said where it stands
+		_, err = r.declaredQuery(s.Query, true)
 	case *syntax.Database:
 		err = r.database(s)
 	case *syntax.Catalog:
@@ -219,13 +219,23 @@ func (r *reader) statement(s syntax.Statement) {
 
 func last(name []syntax.Name) string { return name[len(name)-1].Text }
 
-func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { return r.ask(q, false) }
+func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { return r.binder().Query(q) }
 
-// ask binds a query; inner: it stands in others.
-func (r *reader) ask(q *syntax.Query, inner bool) (*query.Relation, *syntax.Error) {
-	b := r.binder()
-	b.Options.Inner = inner
-	return b.Query(q)
+// declaredQuery validates a query whose destination is not known yet, and which may be valid only with temporal filters. inner
+// is set if other queries will contain it.
+func (r *reader) declaredQuery(q *syntax.Query, inner bool) (*query.Relation, *syntax.Error) {
+	bind := func(maintained bool) (*query.Relation, *syntax.Error) {
+		b := r.binder()
+		b.Options.Inner, b.Options.Maintained = inner, maintained
+		return b.Query(q)
+	}
+	rows, err := bind(false)
+	if err != nil && r.maintainsResults() {
+		if filtered, stillInvalid := bind(true); stillInvalid == nil {
+			return filtered, nil
+		}
+	}
+	return rows, err
 }
 
 func (r *reader) binder() *query.Binder {

@@ -277,6 +277,11 @@ CREATE MATERIALIZED VIEW v AS `
 		{"SELECT COUNT(*) AS n FROM recent JOIN (VALUES (1), (2)) AS t (x) ON k = x", ""},
 		{"SELECT id FROM recent UNION ALL SELECT id FROM events", "view"},
 		{"SELECT a.id FROM recent a JOIN events b ON a.k = b.id", "equijoin view"},
+		{"SELECT id FROM events WHERE ts <= NOW()", "view"},
+		{"SELECT id FROM events WHERE ts > NOW() OR k = 1", "view"},
+		{"SELECT id FROM events WHERE NOT NOW() >= ts", ""},
+		{"SELECT id FROM events WHERE CAST(ts AS DATE) = CURRENT_DATE", ""},
+		{"SELECT id FROM events WHERE ts BETWEEN NOW() - INTERVAL '1' DAY AND NOW()", ""},
 		{"SELECT id, ts > NOW() AS future FROM events", "view"},
 	} {
 		graph, err := jobGraph(ddl+c.sql, nil)

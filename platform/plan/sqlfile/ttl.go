@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/platform/plan/planversion"
 	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/record/expr"
 )
 
 // stateTTL returns the TTL in milliseconds of the state that stores an input, and records whether any state expires.
@@ -25,9 +26,10 @@ func effectiveTTL(hint, script int64, in *query.Relation) int64 {
 	return cmp.Or(hint, script)
 }
 
-// temporallyFiltered reports whether a relation reads a temporal filter, and no stream bypasses such filters.
+// temporallyFiltered reports whether a relation reads a temporal filter that eventually retracts each row, and no
+// stream bypasses such filters.
 func temporallyFiltered(r *query.Relation) bool {
-	if filter, ok := r.Op.(*query.TemporalFilter); ok && len(filter.Marks) == 0 {
+	if filter, ok := r.Op.(*query.TemporalFilter); ok && expr.CeasesToHold(filter.Condition) {
 		return true
 	}
 	filtered := false

@@ -19,7 +19,7 @@ func (r *reader) warnAboutExpiringGroups(plan *query.Relation, at syntax.Node) {
 
 // warnAboutExpiryNearTemporalFilters warns if expired state can keep a row in the result that should be retracted.
 func (r *reader) warnAboutExpiryNearTemporalFilters(plan *query.Relation, at syntax.Node) {
-	const hint = "remove the TTL, disable it with STATE_TTL hints of '0', or apply a temporal filter to each input table"
+	const hint = "remove the TTL, disable it with STATE_TTL hints of '0', or filter each input table with a condition such as ts > NOW() - INTERVAL '1' DAY"
 	switch op := plan.Op.(type) {
 	case *query.TemporalFilter:
 		if r.forgetsResults(op.In) {

@@ -69,6 +69,31 @@ func comparisonThresholds(n *Node, direction int) []*Node {
 	return []*Node{compare(">="), compare(">")}
 }
 
+// CeasesToHold reports whether a condition is no longer TRUE for any row once enough time has passed.
+func CeasesToHold(n *Node) bool { return n != nil && ceasesToBe(true, n) }
+
+func ceasesToBe(value bool, n *Node) bool {
+	if n.Op != OpCall {
+		return false
+	}
+	switch n.Name {
+	case "NOT":
+		return ceasesToBe(!value, n.Args[0])
+	case "IS TRUE":
+		return value && ceasesToBe(true, n.Args[0])
+	case "AND", "OR":
+		if value == (n.Name == "AND") {
+			return slices.ContainsFunc(n.Args, func(a *Node) bool { return ceasesToBe(value, a) })
+		}
+		return !slices.ContainsFunc(n.Args, func(a *Node) bool { return !ceasesToBe(value, a) })
+	case "<", "<=", ">", ">=", "=", "<>":
+		direction, ok := trendOfSum(n.Args[0], n.Args[1], -1)
+		final := n.Name == "<>" || n.Name[0] == '<' && direction < 0 || n.Name[0] == '>' && direction > 0
+		return ok && direction != 0 && final != value
+	}
+	return false
+}
+
 // trend returns 1 if the value never decreases as time passes, -1 if it never increases, and 0 if it is constant. It
 // disregards that local time repeats an hour in the fall, and that month arithmetic repeats the last day of a short month.
 func trend(n *Node) (direction int, ok bool) {

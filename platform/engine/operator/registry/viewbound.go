@@ -1,11 +1,15 @@
 package registry
 
 import (
+	"encoding/json"
+
 	"github.com/weirstream/weir/platform/engine/operator/calc"
 	"github.com/weirstream/weir/platform/engine/operator/groupagg"
 	"github.com/weirstream/weir/platform/engine/operator/hashagg"
 	"github.com/weirstream/weir/platform/engine/operator/rank"
+	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/engine/operator/view"
+	"github.com/weirstream/weir/platform/record/expr"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -19,6 +23,9 @@ func StateBoundIn(g *jobgraph.Graph, stage *jobgraph.Stage, o *jobgraph.Operator
 	stage, o = soleInput(g, stage, o)
 	for o != nil && o.Kind == calc.Kind {
 		stage, o = soleInput(g, stage, o)
+	}
+	if o != nil && retractsAllRows(o) {
+		return StateBoundOf(o)
 	}
 	if o == nil || !replacesRows(o) {
 		return Unbounded
@@ -61,4 +68,10 @@ func replacesRows(o *jobgraph.Operator) bool {
 		return bound == ByKeys
 	}
 	return false
+}
+
+// retractsAllRows reports whether an operator is a temporal filter from whose result every row ages out.
+func retractsAllRows(o *jobgraph.Operator) bool {
+	var c temporalfilter.Config
+	return o.Kind == temporalfilter.Kind && json.Unmarshal(o.Config, &c) == nil && expr.CeasesToHold(c.Condition)
 }
