@@ -59,3 +59,25 @@ func TestChildrenMoveBeforeTheirParentInTheSameTableIsDeleted(t *testing.T) {
 	}
 	databasetest.Same(t, s.Rows(t, "SELECT n, s FROM "+name+" ORDER BY n"), []string{"6 7", "7 9", "9 9"})
 }
+
+func TestARowIsReplacedInAPartialUniqueIndex(t *testing.T) {
+	s := postgrestest.Shared(t)
+	name := s.Table(t, "n bigint PRIMARY KEY, s boolean NOT NULL, owner int DEFAULT 1")
+	child := s.Table(t, "n bigint PRIMARY KEY, s bigint NOT NULL REFERENCES "+name)
+	s.Exec(t, "CREATE UNIQUE INDEX ON "+name+" (owner) WHERE s; INSERT INTO "+name+" VALUES (1, true); INSERT INTO "+child+" VALUES (7, 1)")
+	var members []connector.GroupMember
+	for _, c := range [][2]string{{name, "-1 2:true"}, {child, "7:2"}} {
+		sink := sinkOf(t, SinkConfig{Table: Name(c[0]), Key: []string{"n"}, Grouped: true})
+		w, err := sink.Open(t.Context(), connector.WriterID{Pipeline: c[0]})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = w.Close() })
+		members = append(members, connector.GroupMember{Sink: sink, Transactions: []connector.Transaction{databasetest.PrepareChanges(t, w, 1, c[1])},
+			Reject: func(r *connector.Refused) error { return r }})
+	}
+	if err := members[0].Sink.(connector.GroupPublisher).PublishGroup(t.Context(), members); err != nil {
+		t.Fatal(err)
+	}
+	databasetest.Same(t, s.Rows(t, "SELECT p.n, c.n FROM "+name+" AS p LEFT JOIN "+child+" AS c ON c.s = p.n AND p.s"), []string{"2 7"})
+}

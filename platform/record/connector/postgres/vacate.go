@@ -25,13 +25,14 @@ const uniqueColumns = `SELECT indexrelid, attname, NOT attnotnull AND (to_jsonb(
 FROM pg_index AS i JOIN pg_attribute ON attrelid = indrelid AND (attnum = ANY (indkey[0:indnkeyatts - 1]) OR attnum <> ALL (indkey) AND
 	EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = indexrelid AND refobjid = attrelid AND refobjsubid = attnum))
 WHERE indrelid = $1::int8::oid AND (indisunique OR indisexclusion) AND ` + unreferenced + `
-ORDER BY attnum <> ALL (indkey), strpos(COALESCE(pg_get_expr(indexprs, indrelid), ''), attname) = 0, 3 DESC, attnum DESC`
+ORDER BY atttypid = 'bool'::regtype, attnum <> ALL (indkey), strpos(COALESCE(pg_get_expr(indexprs, indrelid), ''), attname) = 0, 3 DESC, attnum DESC`
 
 // placeholders are the formats of expressions that turn a positive number into an unlikely value of a type.
 var placeholders = map[string]string{
 	"int2": "32767 - %s", "int4": "2147483647 - %s", "int8": "9223372036854775807 - %s",
 	"numeric": "-%s", "float4": "-%s", "float8": "-%s",
 	"text": "'~' || %s", "varchar": "'~' || %s", "bpchar": "'~' || %s", "citext": "'~' || %s",
+	"bool": "%s < 0", // FALSE takes the row out of an index such as UNIQUE (owner) WHERE is_default
 	"uuid": "md5('weir' || %s)::uuid", "bytea": "int8send(-%s)",
 	"date": "DATE '9999-01-01' - %s::int4", "timestamp": "DATE '9999-01-01' - %s::int4", "timestamptz": "DATE '9999-01-01' - %s::int4",
 }
