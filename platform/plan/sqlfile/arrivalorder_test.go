@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/platform/engine/operator/rank"
 	"github.com/weirstream/weir/platform/engine/operator/temporalfilter"
 	"github.com/weirstream/weir/platform/plan/sqlfile"
 )
@@ -105,6 +106,33 @@ func TestAViewOrANewTableCanJoinOnTheCurrentTime(t *testing.T) {
 		graph, err := jobGraph(recentEvents+sql, nil)
 		if err != nil || !strings.Contains(fmt.Sprint(statefulOperators(graph)), temporalfilter.Kind) {
 			t.Errorf("%s has no temporal filter: %v", sql, err)
+		}
+	}
+}
+
+func TestAReplacedRowIsRemovedBeforeItsTimeConditionCanChange(t *testing.T) {
+	const active = ", IF(ts > NOW(), v, 0) FROM "
+	for sql, want := range map[string]string{
+		"k" + active + "events WHERE v > 0":                     "rank temporal_filter rank",
+		"k" + active + "(SELECT k + 1 AS k, v, ts FROM events)": "rank temporal_filter rank",
+		"k + 1" + active + "events":                             "temporal_filter rank warning",
+	} {
+		sql = recentEvents + "INSERT INTO latest SELECT " + sql
+		graph, err := jobGraph(sql, nil)
+		if err != nil {
+			t.Fatal(sql, err)
+		}
+		var got []string
+		for _, o := range graph.Operators() {
+			if o.Kind == rank.Kind || o.Kind == temporalfilter.Kind {
+				got = append(got, o.Kind)
+			}
+		}
+		if script, _ := sqlfile.Parse("test", sql, nil); strings.Contains(fmt.Sprint(script.File.Warnings), "overwrites any newer row") {
+			got = append(got, "warning")
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s: got %q, want %s", sql, got, want)
 		}
 	}
 }

@@ -286,6 +286,7 @@ func (r *reader) insert(s *syntax.Insert) *syntax.Error {
 	if rows, err = r.fit(s, t, rows); err != nil {
 		return err
 	}
+	rows = r.withoutReplacedRows(s, t, rows)
 	for i := range r.outputs {
 		if o := &r.outputs[i]; o.into == t { // one sink writes the rows of both
 			both := &query.Relation{Columns: slices.Clone(rows.Columns), Changes: rows.Changes || o.rows.Changes, Bounded: rows.Bounded && o.rows.Bounded, Op: &query.Union{In: []*query.Relation{o.rows, rows}}}

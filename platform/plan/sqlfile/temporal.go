@@ -62,6 +62,20 @@ func (r *reader) bindMaintained(q *syntax.Query) (*query.Relation, *clockObstacl
 	return rows, obstacle, err
 }
 
+// withoutReplacedRows applies query.LatestBeforeMarks to the rows of a keyed sink.
+func (r *reader) withoutReplacedRows(at syntax.Node, t *table, rows *query.Relation) *query.Relation {
+	key := slices.DeleteFunc(rows.Visible(), func(c query.Column) bool { return !slices.Contains(t.Key, c.Name) })
+	if len(key) == 0 || len(key) < len(t.Key) {
+		return rows
+	}
+	rows, ok := query.LatestBeforeMarks(rows, query.IDs(key))
+	if !ok {
+		r.warnOnce(at, "a row is written again when its condition on the current time changes, and then overwrites any newer row with the same key in table "+t.Name,
+			"if keys can repeat, compute the key and apply all filters in a subquery, and add the column with the condition in the outer query")
+	}
+	return rows
+}
+
 // acceptsUpdates reports whether the table is a keyed sink or a changelog sink.
 func (t *table) acceptsUpdates() bool {
 	if t.connector == nil || t.connector.Sink == nil {

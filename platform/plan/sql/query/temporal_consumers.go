@@ -3,6 +3,7 @@ package query
 import (
 	"slices"
 
+	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -49,4 +50,34 @@ func OrderedTemporalFilters(r *Relation, ordered bool) (filters []*TemporalFilte
 		filters = append(filters, OrderedTemporalFilters(in, ordered)...)
 	}
 	return filters
+}
+
+// LatestBeforeMarks prepares a query for a keyed sink, in which an appended row replaces the earlier row of its key. A
+// replaced row would be written again when one of its marks changes, so it is removed before the marks are computed. ok is
+// false if that is required, but impossible because the key is computed or rows are filtered after the marks.
+func LatestBeforeMarks(r *Relation, key []string) (result *Relation, ok bool) {
+	switch op := r.Op.(type) {
+	case *Calc:
+		var below []string
+		for _, id := range key {
+			if column := lineage.PreservedColumn(op.Values[slices.Index(IDs(r.Columns), id)]); column != "" && op.Where == nil {
+				below = append(below, column)
+			}
+		}
+		if len(below) < len(key) {
+			below = nil
+		}
+		in, ok := LatestBeforeMarks(op.In, below)
+		return r.WithInputs(in), ok
+	case *TemporalFilter:
+		if len(op.Marks) == 0 || op.In.UniqueOn(key...) || op.In.Changes && !HasTemporalFilter(op.In) {
+			break
+		}
+		if key == nil || slices.ContainsFunc(key, func(id string) bool { return op.In.Find(id) == nil }) {
+			return r, false
+		}
+		latest := &Rank{In: op.In, Keys: key, First: 1, Last: 1, LastWins: true}
+		return r.WithInputs(&Relation{Columns: slices.Clone(r.Columns[:len(op.In.Columns)]), Changes: true, Bounded: r.Bounded, Op: latest}), true
+	}
+	return r, true
 }
