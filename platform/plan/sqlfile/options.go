@@ -26,6 +26,7 @@ type options struct {
 	parallelism pipelinespec.Range
 	checkpoint  pipelinespec.Checkpoint
 	backend     string
+	errors      pipelinespec.Policy
 	sleep       time.Duration // as in pipelinespec.Pipeline
 	lateness    time.Duration // the allowed lateness of windows
 	lateFire    *bool         // nil: late results are enabled by setting lateness
@@ -43,6 +44,7 @@ func (o *options) apply(f *pipelinespec.Pipeline) {
 	f.Checkpoint = o.checkpoint
 	f.State.Backend = text(o.backend)
 	f.SleepAfter = o.sleep
+	f.Errors = cmp.Or(o.errors, f.Errors)
 }
 
 // settings are the options of SET, under the names that Flink gives them where it has them.
@@ -141,6 +143,12 @@ var settings = map[string]func(o *options, value string) (hint string){
 		d, ok := span(v)
 		o.checkpoint.SavepointRetention = d
 		return wrongSpan(ok)
+	},
+	"pipeline.errors": func(o *options, v string) string { // Weir's own
+		if o.errors = pipelinespec.Policy(strings.ToLower(v)); o.errors != pipelinespec.Fail && o.errors != pipelinespec.DeadLetter {
+			return "use dead_letter or fail"
+		}
+		return ""
 	},
 	"pipeline.sleep": func(o *options, v string) string { // Weir's own
 		if strings.EqualFold(v, "never") {
