@@ -99,6 +99,9 @@ func TestOrderByOnAnUnboundedInput(t *testing.T) {
 func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
 	const kafka = "'connector' = 'kafka', 'topic' = 't', 'properties.bootstrap.servers' = 'broker:9092', 'value.format' = 'csv', "
 	for _, c := range []struct{ setting, options, want string }{
+		{"SET 'pipeline.errors' = 'fail'", "", "errors fail"},
+		{"SET 'pipeline.errors' = 'skip'", "", "pipeline.errors"},
+		{"", "'connector' = 'jdbc', 'url' = 'jdbc:mysql://db/shop?serverTimezone=GMT%2B8', 'username' = 'u', 'table-name' = 't'", "warning the server time zone GMT+8 is ignored"},
 		{"SET state.backend = rocksdb", "", "backend disk"},
 		{"SET 'pipeline.name' = 'Daily report'", "", "name Daily-report"},
 		{"SET 'pipeline.auto-watermark-interval' = '200 ms'", "", "warning 'pipeline.auto-watermark-interval' has no effect"},
@@ -129,7 +132,7 @@ func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
 		got := fmt.Sprint(problems)
 		if len(problems) == 0 {
 			f := s.File
-			got = fmt.Sprintf("name %s backend %s source %s sink %s", f.Name.Value, f.State.Backend.Value, f.Sources[0].Options, f.Sinks[0].Options)
+			got = fmt.Sprintf("errors %s name %s backend %s source %s sink %s", f.Errors, f.Name.Value, f.State.Backend.Value, f.Sources[0].Options, f.Sinks[0].Options)
 			for _, w := range s.File.Warnings {
 				got += " warning " + w.Message
 			}

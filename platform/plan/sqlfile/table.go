@@ -260,6 +260,7 @@ func (r *reader) bind(t *table) error {
 		t.options[o.Key] = o.Value
 	}
 	t.bound, t.version, t.warn = true, r.options.version, r.warnOnce
+	t.warnOfServerZone()
 	return t.connect(d)
 }
 

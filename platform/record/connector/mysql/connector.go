@@ -56,14 +56,14 @@ var tables = database.Tables[ScanConfig, SinkConfig]{
 }
 
 var address = database.URL{Example: "mysql://db.example.com:3306/shop", Also: []string{"mariadb"}, Doc: "Flink's jdbc:mysql://… form is also accepted.",
-	Ignored: []string{"useSSL", "useUnicode", "characterEncoding", "serverTimezone", "connectionTimeZone", "rewriteBatchedStatements", "allowPublicKeyRetrieval", "autoReconnect", "zeroDateTimeBehavior"}}
+	Ignored: []string{"useSSL", "useUnicode", "characterEncoding", "serverTimezone", "rewriteBatchedStatements", "allowPublicKeyRetrieval", "autoReconnect", "zeroDateTimeBehavior"}}
 
 var tableField = connector.Field{Name: "table", Also: []string{"table-name"}, Type: connector.Text, Public: true, Required: true,
 	Doc: "The table name, optionally qualified with its database: orders or sales.orders. If a name contains a dot, enclose the name in double quotes."}
 
 func serverOf(spec connector.Spec, v connector.Values) (Server, error) {
 	s, err := address.Read(spec, v)
-	return Server{Server: s, zone: zoneOf(v)}, err
+	return Server{s}, err
 }
 
 var scanSpec = connector.Spec{
@@ -118,7 +118,6 @@ func sinkConfig(v connector.Values, rows *schema.Schema) (cfg SinkConfig, err er
 	}
 	cfg.Schema, cfg.Table, cfg.Marks, cfg.Key = rows, Name(v.Text("table")), Name(v.Text("marks")), connector.KeyColumns(v.Text("key"), rows)
 	cfg.CreateTable = v.Flag(database.CreateTableField.Name)
-	cfg.Server.zone.utcDatetimes = cfg.CreateTable
 	if err := cfg.Table.Check(); err != nil {
 		return cfg, sinkSpec.Fault("table", "%v", err)
 	}
@@ -168,8 +167,7 @@ var captureSpec = connector.Spec{
 			Choices: []connector.Choice{{Name: string(connector.FailOnLoss), Doc: "fail the job"}, {Name: string(connector.SkipLoss), Doc: "take a new snapshot or skip the statement, and show a warning in the pipeline status; rows whose deletion was missed remain in the results"}}},
 		database.ExactFloatsField,
 		{Name: "server_id", Also: []string{"server-id"}, Type: connector.Value, Doc: notNeeded},
-		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Doc: "The server's time zone. Values are not converted to it: if it is not UTC, " +
-			"you must declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ, and DATETIME columns as TIMESTAMP."},
+		{Name: "server_time_zone", Also: []string{"server-time-zone"}, Type: connector.Text, Doc: "Accepted for compatibility with Flink. Values are not converted to this time zone, so declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ."},
 	}),
 }
 

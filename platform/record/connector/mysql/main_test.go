@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 
 func server(t testing.TB) Server {
 	t.Helper()
-	return Server{Server: database.Server{Host: "127.0.0.1", Port: mysqltest.Shared(t).Port, Database: mysqltest.Database, User: mysqltest.Admin, Password: mysqltest.Password,
+	return Server{database.Server{Host: "127.0.0.1", Port: mysqltest.Shared(t).Port, Database: mysqltest.Database, User: mysqltest.Admin, Password: mysqltest.Password,
 		Dial: new(net.Dialer).DialContext, Log: slog.New(slog.DiscardHandler)}}
 }
 

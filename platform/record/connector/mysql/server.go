@@ -17,10 +17,7 @@ import (
 const connectFor = 10 * time.Second
 
 // Server holds the address and credentials of a MySQL or MariaDB database.
-type Server struct {
-	database.Server
-	zone serverZone
-}
+type Server struct{ database.Server }
 
 // connect logs in.
 func (s *Server) connect(ctx context.Context) (*conn, error) {

@@ -123,7 +123,6 @@ type table struct {
 	columns      []column
 	unique       []index
 	references   []database.ForeignKey
-	zone         serverZone
 }
 
 // describe looks a table up.
@@ -149,7 +148,6 @@ func (s *Server) describe(ctx context.Context, c *conn, name Name) (*table, erro
 	r := rows[0]
 	t := &table{schema: string(r[0]), bare: string(r[1]), view: strings.Contains(string(r[2]), "VIEW"), engine: string(r[3]), atomic: string(r[5]) == "YES"}
 	t.versioned, t.foldsCase = string(r[2]) == "SYSTEM VERSIONED", string(r[6]) != "0"
-	t.zone = s.zone
 	t.charset, _, _ = strings.Cut(string(r[7]), "_")
 	t.name = quote(t.schema) + "." + quote(t.bare)
 	t.rows, _ = strconv.ParseInt(string(r[4]), 10, 64)
@@ -218,7 +216,7 @@ func (t *table) find(f *schema.Field) (*column, error) {
 	if !c.fits(&f.Type) {
 		return nil, database.Permanent(nil, "column %s has type %s in table %s, which is incompatible with the declared type %s", f.Name, c.full, t.name, sqltype.NameOf(f.Type))
 	}
-	return c, t.checkZone(c, f)
+	return c, nil
 }
 
 // keeps tells whether an index keeps rows apart by these columns alone.
