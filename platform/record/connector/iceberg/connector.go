@@ -67,7 +67,7 @@ var sinkSpec = connector.Spec{
 		{Name: "commit_interval", Type: connector.Duration, Default: "1m", Doc: "The maximum time that rows are buffered before a commit. Each commit creates a snapshot and one file per partition. Set " +
 			"it to 0s to commit at every checkpoint."},
 		{Name: "commit_bytes", Type: connector.Size, Default: "64MiB", Doc: "Commit early once the buffered rows take up this much memory."},
-		{Name: "add_columns", Type: connector.Flag, Doc: "If the table lacks any of the sink's columns or struct fields, add them as optional columns."},
+		{Name: "add_columns", Type: connector.Flag, Doc: "If the table lacks any of the sink's columns or struct fields, add them as optional columns. Also promote top-level int, float and decimal columns that are too narrow."},
 		{Name: "compaction", Type: connector.Flag, Doc: "Compact small data files, and rewrite files that contain many deleted rows. Defaults to true if the sink has a key."},
 		{Name: "snapshot_retention", Type: connector.Duration, Doc: "Expire snapshots that are older than this, and delete the files that no other snapshot " +
 			"references. By default, snapshots never expire."},

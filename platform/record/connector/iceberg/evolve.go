@@ -45,17 +45,29 @@ func addMissing(columns []column, fields []schema.Field, parent []string, add fu
 	}
 }
 
-// evolved returns the change that adds the sink's missing columns as optional columns, and the table with the columns
-// that it would then have. The change has no updates if no column is missing.
+// promotes reports whether Iceberg allows widening a column's type to t, and t does not fit otherwise.
+func promotes(from typ, t *schema.Type) bool {
+	return from.Name == "int" && t.Kind == schema.Int64 || from.Name == "float" && t.Kind == schema.Float64 ||
+		from.Name == decimalType && t.Kind == schema.Decimal && t.Scale == from.Scale && t.Precision > from.Precision
+}
+
+// evolved returns the change that adds the sink's missing columns as optional columns and promotes narrower columns, and the
+// table with the columns that it would then have. The change has no updates if the table already fits.
 func (s *Sink) evolved(m *metadata) (c table.TableCommit, after *metadata, err error) {
 	if !s.cfg.AddColumns {
 		return c, m, nil
 	}
-	update, missing := m.transaction().UpdateSchema(true, false), false
+	update, changed := m.transaction().UpdateSchema(true, false), false
 	addMissing(m.columns, s.cfg.Schema.Fields, nil, func(path []string, t apache.Type) {
-		update, missing = update.AddColumn(path, t, "", false, nil), true
+		update, changed = update.AddColumn(path, t, "", false, nil), true
 	})
-	if !missing {
+	for _, f := range s.cfg.Schema.Fields {
+		if c := columnNamed(m.columns, f.Name); c != nil && promotes(c.Type, &f.Type) {
+			wider := apache.Optional[apache.Type]{Valid: true, Val: newType(&f.Type, new(int))}
+			update, changed = update.UpdateColumn([]string{f.Name}, table.ColumnUpdate{FieldType: wider}), true
+		}
+	}
+	if !changed {
 		return c, m, nil
 	}
 	next, err := update.Apply()

@@ -213,18 +213,13 @@ func fitType(t *schema.Type, to *column, path string) (in schema.Type, id parque
 
 // typeHint suggests how to make a column's type fit the type in the table. The result can be empty.
 func typeHint(t *schema.Type, in typ) string {
-	const promote = ": promote the table's column to %s with another Iceberg client, or cast the column in the query"
 	switch {
 	case in.Name == "timestamptz":
 		return ": use TIMESTAMP_LTZ in SQL, or timestamp in a pipeline file"
 	case in.Name == "timestamp":
 		return ": use TIMESTAMP in SQL, or datetime in a pipeline file"
-	case in.Name == "int" && t.Kind == schema.Int64:
-		return fmt.Sprintf(promote, "long")
-	case in.Name == "float" && t.Kind == schema.Float64:
-		return fmt.Sprintf(promote, "double")
-	case in.Name == decimalType && t.Kind == schema.Decimal && t.Scale == in.Scale:
-		return fmt.Sprintf(promote, fmt.Sprintf("decimal(%d, %d)", t.Precision, t.Scale))
+	case promotes(in, t):
+		return fmt.Sprintf(": promote the table's column to %s (the add_columns option does so for top-level columns), or cast the column in the query", typOf(newType(t, new(int))))
 	}
 	return ""
 }

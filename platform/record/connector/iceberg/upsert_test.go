@@ -66,6 +66,18 @@ func TestUpserts(t *testing.T) {
 		}
 	})
 
+	t.Run("the key and other columns are promoted", func(t *testing.T) {
+		const narrow, wide = "id:int32,f:float32?,n:int32?", "id:int64,f:float64?,n:int64?"
+		row := func(id, n int) string { return fmt.Sprintf(`{"id":%d,"f":0.5,"n":%d}`, id, n) }
+		for _, partition := range []string{"", "n"} {
+			l := e.inDirectory(t)
+			l.cfg.Key, l.cfg.AddColumns = []string{"id"}, true
+			commitRows(t, sinkOf(t, l.cfg, narrow, partition), 1, row(-1, 1), row(2, 1), row(3, 1), row(4, 2))
+			commitRows(t, sinkOf(t, l.cfg, wide, partition), 2, deleted(-1), deleted(4), row(2, 1<<40), row(1<<40, 1))
+			l.check("partitioned by "+partition, wide, row(1<<40, 1), row(2, 1<<40), row(3, 1))
+		}
+	})
+
 	t.Run("a partition column whose name is invalid in Avro", func(t *testing.T) {
 		const columns = "id:int64,`größe`:utf8?"
 		l := e.inDirectory(t)
