@@ -217,3 +217,15 @@ def test_the_coroutines_of_a_suspended_run_do_not_fail_a_later_run(monkeypatch: 
         await cycle[0]
 
     assert rounds(handler, monkeypatch) == [["/first"]]
+
+
+def test_response_headers_ignore_case():
+    found = []
+
+    @weir.keyed(key="user")
+    async def send(p: Payment, api: weir.Endpoint) -> None:
+        headers = (await api.get("/")).headers
+        found.extend([headers["LINK"], headers.get("Link"), "Link" in headers, headers.get("ETag")])
+
+    Harness(send, endpoints={"api": lambda _: weir.EndpointResponse(headers={"link": "next"})}).send(Payment("ann", "shop", 5))
+    assert found == ["next", "next", True, None]

@@ -165,7 +165,7 @@ static JSValue call_handler(JSValueConst handler, int count, JSValueConst *argum
         promised = false;
         if (how == JS_PROMISE_REJECTED) return JS_Throw(js, answer);
         if (how == JS_PROMISE_PENDING)
-            return suspended ? JS_UNDEFINED : JS_ThrowTypeError(js, "the handler awaits a promise that never settles; only endpoints and workflow steps can be awaited");
+            return suspended ? JS_UNDEFINED : JS_ThrowTypeError(js, "the handler awaits a promise that never settles; only endpoints and workflow steps can be awaited, and a promise, lock or limiter in a global variable does not survive an await (use the endpoint's concurrency option)");
     }
     if (!failed && !promised && !unhandled) return answer;
     JS_FreeValue(js, answer);

@@ -30,7 +30,7 @@ export class Client {
 
   /** @param {string} topic @param {NewRecord | readonly NewRecord[]} records @param {PublishOptions} [options] */
   async publish(topic, records, { idempotencyKey, signal } = {}) {
-    const body = [records].flat().map(encodeRecord)
+    const body = [records].flat().map(checkFields).map(encodeRecord)
     await this.#call(`topics/${encodeURIComponent(topic)}/batch`, [], { body, idempotencyKey, signal })
   }
 
@@ -174,5 +174,15 @@ function decodeRecord({ key_base64, value_base64, value_text, tombstone, time, .
   if (value_text !== undefined) record.value = new TextEncoder().encode(value_text)
   if (tombstone) record.value = null
   if (time) record.time = new Date(time)
+  return record
+}
+
+// The fields of a StoredRecord, so that a record that was read can be published again.
+const recordFields = new Set(["value", "key", "headers", "time", "partition", "sequence", "cursor", "damage"])
+
+/** @param {NewRecord} record */
+function checkFields(record) {
+  const unknown = Object.keys(record).find((name) => !recordFields.has(name))
+  if (unknown !== undefined) throw new TypeError(`unknown record field ${JSON.stringify(unknown)}; publish an event as { value: event }`)
   return record
 }

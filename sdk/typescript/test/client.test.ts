@@ -65,6 +65,8 @@ suite("client", { skip, timeout: 600_000 }, () => {
       records,
     )
     assert.deepEqual(await Array.fromAsync(client.read("raw", { from: stored[1]?.cursor })), stored.slice(2))
+    const bare = { sensor: "a", value: 1 }
+    await assert.rejects(client.publish("raw", bare), /unknown record field "sensor"/)
     await assert.rejects(client.publish("missing", { value: 1 }), { name: "WeirError", code: "not_found" })
     await assert.rejects(client.publish("raw", { value: Number.NaN }), RangeError)
     await assert.rejects(client.publish("raw", { value: new Map([["a", 1]]) }), /a Map cannot/)

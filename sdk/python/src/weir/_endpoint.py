@@ -29,6 +29,19 @@ _decoder = _json.JSONDecoder()  # json.loads and json.dumps add a considerable c
 _scan = _decoder.scan_once  # type: ignore[attr-defined]
 
 
+class _Headers(dict[str, str]):
+    """Headers with lowercase names, which can be looked up in any case."""
+
+    def __getitem__(self, name: str) -> str:
+        return super().__getitem__(name.lower())
+
+    def __contains__(self, name: object) -> bool:
+        return isinstance(name, str) and super().__contains__(name.lower())
+
+    def get(self, name: str, default: Any = None) -> Any:
+        return super().get(name.lower(), default)
+
+
 @dataclasses.dataclass(slots=True)
 class EndpointResponse:
     """A server's response. A status such as 404 does not raise an exception."""
@@ -139,7 +152,7 @@ class Pending:
         if self._round == _round:
             yield _SUSPEND
         head, body = _split(self._encoded)
-        response = EndpointResponse(head["status"], body, head["headers"])
+        response = EndpointResponse(head["status"], body, _Headers(head["headers"] or ()))
         if head["error"]:
             raise EndpointError(head["error"], response)
         return response
