@@ -11,10 +11,9 @@ import (
 // longer be retracted, or else a delete would restore an outdated row. They must not expire earlier: the two halves of
 // an update can arrive in either order, and the retraction would remove the new row if the two are equal.
 func (l *logical) lastRowConfig(from port) rank.Config {
-	c := rank.Config{First: 1, Last: 1, LastWins: true}
+	c := rank.Config{First: 1, Last: 1, LastWins: true, ForwardsDeletes: l.file.PlanVersion != 0}
 	if l.file.State.Expires {
 		c.TTLMs = retractionPeriod(from.node)
-		c.ForwardsDeletes = c.TTLMs > 0
 	}
 	return c
 }

@@ -62,7 +62,7 @@ func TestTheRowsOfASinkKeyExpireWithTheStateBeforeThem(t *testing.T) {
 		"SELECT id / 2, v FROM u":                                                    0,
 	} {
 		c := operatorConfig[rank.Config](t, ttlTables+"INSERT INTO o "+query, rank.Kind)
-		if c.TTLMs != want || c.ForwardsDeletes != (want > 0) {
+		if c.TTLMs != want || !c.ForwardsDeletes {
 			t.Errorf("%s: got %+v, want a TTL of %d ms", query, c, want)
 		}
 	}

@@ -42,7 +42,7 @@ type Config struct {
 	// AtEnd: the result waits for the end of the input.
 	AtEnd bool  `json:"at_end,omitempty"`
 	TTLMs int64 `json:"ttl_ms,omitempty"`
-	// ForwardsDeletes emits a retraction even if the group has no rows, because a keyed sink outlives the TTL.
+	// ForwardsDeletes emits a retraction even if the group has no rows, because a keyed sink outlives expired or dropped state.
 	ForwardsDeletes bool `json:"forwards_deletes,omitempty"`
 }
 
