@@ -69,6 +69,7 @@ type sample struct {
 	bad     int
 	names   []string // in the order in which they came
 	kinds   map[string]sqltype.Kind
+	micros  map[string]bool // the columns with a timestamp that is more precise than a millisecond
 }
 
 func (s *sample) add(value []byte) {
@@ -80,7 +81,7 @@ func (s *sample) add(value []byte) {
 		return
 	}
 	if s.kinds == nil {
-		s.kinds = map[string]sqltype.Kind{}
+		s.kinds, s.micros = map[string]sqltype.Kind{}, map[string]bool{}
 	}
 	for d.More() {
 		name, err := d.Token()
@@ -102,6 +103,9 @@ func (s *sample) see(name string, raw json.RawMessage) {
 		s.names = append(s.names, name)
 	}
 	kind := kindOf(raw)
+	if at := (time.Time{}); kind == sqltype.TimestampLTZ && at.UnmarshalJSON(raw) == nil && !at.Equal(at.Truncate(time.Millisecond)) {
+		s.micros[name] = true
+	}
 	switch {
 	case !seen || known == sqltype.Null:
 		known = kind
@@ -161,7 +165,9 @@ func (s *sample) fields() ([]query.Field, error) {
 		case sqltype.Null, sqltype.Varchar:
 			t = sqltype.String().Null()
 		case sqltype.TimestampLTZ:
-			t.Precision = 3
+			if t.Precision = 3; s.micros[name] {
+				t.Precision = 6
+			}
 		}
 		out = append(out, query.Field{Name: name, Type: t})
 	}
