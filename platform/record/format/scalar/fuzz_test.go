@@ -3,6 +3,7 @@ package scalar
 import (
 	"math/big"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -82,6 +83,21 @@ func FuzzCountsOfTimeAgreeWithMathBig(f *testing.F) {
 		want := new(big.Int).Div(r.Num(), r.Denom()) // Euclidean, so it rounds down
 		if fits := want.IsInt64(); fits != (p == "") || fits && got != want.Int64() {
 			t.Fatalf("%q by 10^%d: %d (%s), want %s", text, scale%7, got, p, want)
+		}
+	})
+}
+
+func FuzzLenientSpellingsAgreeWithTheStandardLibrary(f *testing.F) {
+	for _, s := range []string{"2024-6-1", "2023-2-29", "2024-06-1-", "tRue", "FALSE", "yes", ""} {
+		f.Add(s)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		days, p := ParseUnpaddedDate([]byte(text), '-')
+		if want, err := time.Parse("2006-1-2", text); p == "" && (err != nil || want.Unix() != int64(days)*86400) {
+			t.Fatalf("%q: day %d, want %v (%v)", text, days, want, err)
+		}
+		if v, ok := ParseBool([]byte(text)); ok && !strings.EqualFold(text, strconv.FormatBool(v)) {
+			t.Fatalf("%q was read as %t", text, v)
 		}
 	})
 }
