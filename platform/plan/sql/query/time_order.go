@@ -45,7 +45,7 @@ func streamedFromTables(r *Relation) []*Relation {
 	return all
 }
 
-// latestFirst reports whether, of rows that sort equally, the one that arrived last comes first. That applies to a descending
+// latestFirst reports whether the latest row comes first among rows that sort equally. That applies to a descending
 // processing time, which all rows of a batch share, and to a descending event time that a temporal filter has read.
 func (b *Binder) latestFirst(in *Relation, order []Sort) bool {
 	if !b.optimizes() || len(order) == 0 || !order[len(order)-1].Descending {

@@ -113,7 +113,7 @@ func writeParts(ctx context.Context, all []*part, how strategy) (written bool, e
 	return true, failpoint.Hit(failpoint.SinkChunkPublished)
 }
 
-// mark records the checkpoints of the part's transactions, and finds those that have not been published.
+// mark records the checkpoints of the part's transactions, and collects the unpublished transactions.
 func (p *part) mark(ctx context.Context) error {
 	p.unpublished = nil
 	for _, t := range p.transactions {

@@ -27,7 +27,7 @@ func (p *part) large() bool {
 	return size >= minTwoPassBytes
 }
 
-// throughLastCycle returns the ordered parts up to the last one that is referenced by itself or by an earlier part.
+// throughLastCycle returns the ordered parts up to the last part that is referenced by itself or by an earlier part.
 func throughLastCycle(parts []*part) []*part {
 	var parents []string
 	end := 0
