@@ -219,8 +219,8 @@ def test_the_coroutines_of_a_suspended_run_do_not_fail_a_later_run(monkeypatch: 
     assert rounds(handler, monkeypatch) == [["/first"]]
 
 
-def test_response_headers_ignore_case():
-    found = []
+def test_response_headers_ignore_case() -> None:
+    found: list[object] = []
 
     @weir.keyed(key="user")
     async def send(p: Payment, api: weir.Endpoint) -> None:
