@@ -254,7 +254,7 @@ CREATE TABLE users (id INT, k INT, PRIMARY KEY (id) NOT ENFORCED) WITH ('connect
 
 func TestAnOffsetOfARowNumberStillLimitsATopN(t *testing.T) {
 	ddl, _ := timedTables(t)
-	for _, condition := range []string{"n - 1 = 0", "n + 2 < 5", "10 + n - 1 BETWEEN 11 AND 12"} {
+	for _, condition := range []string{"n - 1 = 0", "CAST(n AS INT) = 1", "3 > CAST(n AS INT)", "n + 2 < 5", "10 + n - 1 BETWEEN 11 AND 12"} {
 		sql := ddl + "SELECT id FROM (SELECT id, ROW_NUMBER() OVER (PARTITION BY k ORDER BY id DESC) AS n FROM a) WHERE " + condition
 		if graph, err := jobGraph(sql, nil); err != nil || !slices.Equal(statefulOperators(graph), []string{"rank : number of keys"}) {
 			t.Errorf("%s does not limit the top-N: %v", condition, err)

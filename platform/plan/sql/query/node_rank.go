@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // Rank numbers the rows of each key in an order, and keeps those from First to Last.
@@ -80,6 +81,9 @@ func (o *Rank) Restrict(c *expr.Node) bool {
 
 // numberOffset reports whether an expression is the row number plus a constant, and returns that constant.
 func (o *Rank) numberOffset(n *expr.Node) (offset int64, ok bool) {
+	if n.Op == expr.OpCall && n.Name == "CAST" && n.Type.Kind == sqltype.Int { // no partition has 2^31 rows
+		return o.numberOffset(n.Args[0])
+	}
 	if n.Op != expr.OpCall || n.Name != "+" && n.Name != "-" {
 		return 0, n.Op == expr.OpColumn && n.Name == o.Number
 	}
