@@ -93,6 +93,10 @@ func TestAStreamIsReadOnceThroughRestarts(t *testing.T) {
 		t.Fatal(err)
 	}
 	if js, err = jetstream.New(again); err == nil {
+		// After the last stream is deleted, the server removes the account's directory concurrently with the next request.
+		_, err = js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "OTHER"})
+	}
+	if err == nil {
 		err = js.DeleteStream(t.Context(), "ROWS")
 	}
 	if err == nil {
