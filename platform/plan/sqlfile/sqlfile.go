@@ -221,23 +221,6 @@ func last(name []syntax.Name) string { return name[len(name)-1].Text }
 
 func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { return r.binder().Query(q) }
 
-// declaredQuery validates a query whose destination is not known yet, and which may be valid only with temporal filters. inner
-// is set if other queries will contain it.
-func (r *reader) declaredQuery(q *syntax.Query, inner bool) (*query.Relation, *syntax.Error) {
-	bind := func(maintained bool) (*query.Relation, *syntax.Error) {
-		b := r.binder()
-		b.Options.Inner, b.Options.Maintained = inner, maintained
-		return b.Query(q)
-	}
-	rows, err := bind(false)
-	if err != nil && r.maintainsResults() {
-		if filtered, stillInvalid := bind(true); stillInvalid == nil {
-			return filtered, nil
-		}
-	}
-	return rows, err
-}
-
 func (r *reader) binder() *query.Binder {
 	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, Options: query.Options{
 		Zone: r.options.zone, Once: r.options.once, Span: span, PlanVersion: r.options.version,

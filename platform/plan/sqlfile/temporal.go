@@ -37,6 +37,23 @@ func (r *reader) viewQuery(q *syntax.Query) (*query.Relation, *syntax.Error) {
 		"the materialized view cannot keep the current time (%s) up to date: %s", function, obstacle.reason)
 }
 
+// declaredQuery validates a query whose destination is not known yet, and which may be valid only with temporal filters. inner
+// is set if other queries will contain it.
+func (r *reader) declaredQuery(q *syntax.Query, inner bool) (*query.Relation, *syntax.Error) {
+	bind := func(maintained bool) (*query.Relation, *syntax.Error) {
+		b := r.binder()
+		b.Options.Inner, b.Options.Maintained = inner, maintained
+		return b.Query(q)
+	}
+	rows, err := bind(false)
+	if err != nil && r.maintainsResults() {
+		if filtered, stillInvalid := bind(true); stillInvalid == nil {
+			return filtered, nil
+		}
+	}
+	return rows, err
+}
+
 // clockObstacle is a reason why a condition on the current time is not a temporal filter.
 type clockObstacle struct{ reason, hint string }
 
