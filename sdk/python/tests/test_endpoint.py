@@ -225,7 +225,7 @@ def test_response_headers_ignore_case() -> None:
     @weir.keyed(key="user")
     async def send(p: Payment, api: weir.Endpoint) -> None:
         headers = (await api.get("/")).headers
-        found.extend([headers["LINK"], headers.get("Link"), "Link" in headers, headers.get("ETag")])
+        found[:] = [headers["LINK"], headers.get("Link"), "Link" in headers, headers.get("ETag")]
 
     Harness(send, endpoints={"api": lambda _: weir.EndpointResponse(headers={"link": "next"})}).send(Payment("ann", "shop", 5))
     assert found == ["next", "next", True, None]
