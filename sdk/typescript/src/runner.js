@@ -175,7 +175,10 @@ export class Runner {
       await new Promise((resolve) => setImmediate(resolve))
       suspended = this.round.includes(undefined)
     } while (deliver(this))
-    if (!settled && !suspended) throw new TypeError("the handler awaits a promise that never settles; only endpoints and workflow steps can be awaited, and a promise, lock or limiter in a global variable does not survive an await (use the endpoint's concurrency option)")
+    if (!settled && !suspended)
+      throw new TypeError(
+        "the handler awaits a promise that never settles; only endpoints and workflow steps can be awaited, and a promise, lock or limiter in a global variable does not survive an await (use the endpoint's concurrency option)",
+      )
     return settled ? result : undefined
   }
 
