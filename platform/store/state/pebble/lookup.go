@@ -16,12 +16,15 @@ var errManyRows = errors.New("the key has too many rows to load into memory")
 func (r *reader) rowsOf(t *tables, miss int, hash uint64, wanted []byte) error {
 	first, from, maxBytes := len(r.found), 0, len(r.bytes)+r.pagedBytes
 	r.prefix = appendPrefix(r.prefix[:0], hash)
-	levels := t.levels
+	skipped := 0
 	if !t.upper.mayHave(hash) {
-		levels = levels[t.recent:]
+		skipped = t.recent - t.unfiltered
 	}
-	for i := range levels {
-		l := &levels[i]
+	for i := range len(t.levels) - skipped {
+		l := &t.levels[i]
+		if i >= t.unfiltered {
+			l = &t.levels[i+skipped]
+		}
 		before := len(r.found)
 		for j := l.from(hash); j < len(l.files) && l.files[j].first <= hash; j++ {
 			if !l.files[j].mayHold(r.prefix) {

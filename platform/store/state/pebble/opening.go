@@ -67,6 +67,8 @@ const (
 	filterGrowth = 8
 	// staleFactor is the most by which the hashes in that filter exceed those rows.
 	staleFactor = 3
+	// filterReadBytes is how much one renewal of the tables reads to fill that filter, rounded up to a whole file.
+	filterReadBytes = 128 << 20
 )
 
 // renewTables opens what is new of the files that the LSM has. Where that cannot be,
@@ -147,27 +149,39 @@ func (o *opening) open(t *tables, levels [][]pebble.SSTableInfo) (err error) {
 // them, and each has a filter of its own elsewhere in memory.
 //
 // Building it requires reading those files, so new hashes are added to the previous filter until that is full or most of
-// its hashes belong to files that have been compacted.
+// its hashes belong to files that have been compacted. The files can hold gigabytes, and the task may be waiting for this
+// goroutine, so each call adds only some of them, oldest first.
 func (o *opening) filterRecent(t *tables) error {
 	recent := t.levels[:t.recent]
-	last := &o.b.inFiles.filtered
+	last := o.b.inFiles.filtered
 	t.upper = last.filter
 	added := slices.DeleteFunc(slices.Clone(recent), func(l level) bool { return last.tables[l.files[0].name] })
 	rows := rowsOfLevels(recent)
 	if t.upper == nil || t.upper.n+rowsOfLevels(added) > min(t.upper.room(), staleFactor*rows) {
 		room := min(filterGrowth*rows, int(o.filterBytes/2*8/filterBits))
-		t.upper, added = newFilter(max(room, rows+rows/2)), recent
+		t.upper, last.tables = newFilter(max(room, rows+rows/2)), nil
 	} else if len(added) > 0 {
 		t.upper = t.upper.clone()
 	}
-	for _, l := range added {
-		if err := l.files[0].addHashes(t.upper); err != nil {
-			return err
+	filtered, budget := make(map[string]bool, len(recent)), o.b.store.filterRead
+	for i, l := range slices.Backward(recent) {
+		f := l.files[0]
+		switch {
+		case last.tables[f.name]:
+		case budget <= 0:
+			t.unfiltered = max(t.unfiltered, i+1)
+			continue
+		default:
+			if err := f.addHashes(t.upper); err != nil {
+				return err
+			}
+			budget -= int64(f.begins[len(f.begins)-1])
 		}
+		filtered[f.name] = true
 	}
-	*last = filteredTables{t.upper, make(map[string]bool, len(recent))}
-	for _, l := range recent {
-		last.tables[l.files[0].name] = true
+	o.b.inFiles.filtered = filteredTables{t.upper, filtered}
+	if t.unfiltered > 0 {
+		tell(o.b.changed)
 	}
 	return nil
 }

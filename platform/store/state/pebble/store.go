@@ -86,6 +86,8 @@ type Store struct {
 	account  *memory.Account
 	caches   int64 // bytes
 
+	filterRead int64 // filterReadBytes
+
 	removing sync.WaitGroup // folders of closed backends
 
 	mu sync.Mutex
@@ -113,7 +115,7 @@ func OpenStore(o StoreOptions) (*Store, error) {
 	s := &Store{
 		dir: o.Dir, log: o.Log, most: o.MemoryBytes / MinBackendBytes, tiers: o.MemoryBytes - heapPerByte*(cacheBytes+tableBytes), filters: tableBytes / 2, least: minTierBytes, ingest: ingestChanges, gather: l0Threshold,
 		cache: pebble.NewCache(cacheBytes), files: pebble.NewFileCache(fileCacheShards, maxOpenFiles), on: vfs.Default,
-		minPaged: minPagedBytes, account: o.Account, caches: heapPerByte * (cacheBytes + tableBytes),
+		minPaged: minPagedBytes, filterRead: filterReadBytes, account: o.Account, caches: heapPerByte * (cacheBytes + tableBytes),
 	}
 	for _, entry := range leftovers {
 		s.remove(filepath.Join(o.Dir, entry.Name()))

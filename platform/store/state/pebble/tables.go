@@ -21,6 +21,8 @@ type tables struct {
 	young  []uint64 // sorted: rows of these may be in no file yet
 	loads  uint64   // runs of Load whose rows are in files
 	holds  int
+
+	unfiltered int // the number of newest levels whose hashes can be missing from upper
 }
 
 // level is files that have no row in common, in order. Each of Pebble's level 0 is

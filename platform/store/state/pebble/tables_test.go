@@ -27,7 +27,7 @@ func TestTablesSayWhatIteratorsSay(t *testing.T) {
 			seed := testseed.Next(t)
 			rng := rand.New(rand.NewPCG(seed, 0))
 			s := testStore(t, 1)
-			s.ingest, s.gather = 40, 3
+			s.ingest, s.gather, s.filterRead = 40, 3, 1
 			b := open(t, s, state.Options{Descriptors: descriptors})
 			defer b.Close()
 			compared := 0
