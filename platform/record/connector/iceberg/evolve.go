@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +46,18 @@ func addMissing(columns []column, fields []schema.Field, parent []string, add fu
 	}
 }
 
+// checkNotRenamed returns an error if a current column formerly had the name. Adding a column with that name would split
+// the values between two columns, and each upsert would clear the renamed one.
+func checkNotRenamed(m *metadata, name string) error {
+	for _, earlier := range m.Schemas() {
+		f, existed := earlier.FindFieldByName(name)
+		if current, exists := m.CurrentSchema().FindColumnName(f.ID); existed && exists {
+			return connector.InvalidConfig(fmt.Errorf("column %q was renamed to %q in the table; rename it in the sink too, or add a new column %[1]q to the table", name, current))
+		}
+	}
+	return nil
+}
+
 // promotes reports whether Iceberg allows widening a column's type to t, and t does not fit otherwise.
 func promotes(from typ, t *schema.Type) bool {
 	return from.Name == "int" && t.Kind == schema.Int64 || from.Name == "float" && t.Kind == schema.Float64 ||
@@ -60,7 +73,11 @@ func (s *Sink) evolved(m *metadata) (c table.TableCommit, after *metadata, err e
 	update, changed := m.transaction().UpdateSchema(true, false), false
 	addMissing(m.columns, s.cfg.Schema.Fields, nil, func(path []string, t apache.Type) {
 		update, changed = update.AddColumn(path, t, "", false, nil), true
+		err = cmp.Or(err, checkNotRenamed(m, strings.Join(path, ".")))
 	})
+	if err != nil {
+		return c, nil, err
+	}
 	for _, f := range s.cfg.Schema.Fields {
 		if c := columnNamed(m.columns, f.Name); c != nil && promotes(c.Type, &f.Type) {
 			wider := apache.Optional[apache.Type]{Valid: true, Val: newType(&f.Type, new(int))}

@@ -93,3 +93,19 @@ func TestASourceStopsIfAnotherColumnTakesAName(t *testing.T) {
 		}
 	}
 }
+
+func TestARestartedSinkDoesNotAddARenamedColumnAgain(t *testing.T) {
+	for want, fields := range map[string][]any{
+		`"v" was renamed to "w"`:     {idField, field(2, "w", false, "long"), rField(xField)},
+		`"r.x" was renamed to "r.y"`: {idField, vField, rField(field(4, "y", false, "long"))},
+	} {
+		server := newServer(t, "file://"+t.TempDir())
+		cfg := Config{Catalog: server.catalog("a.b"), AddColumns: true}
+		put(t, sinkOf(t, cfg, changingColumns, ""), 1, `{"id":1}`)
+		server.setSchema(fields...)
+		_, err := sinkOf(t, cfg, changingColumns, "").Open(t.Context(), writerID)
+		if !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+}
