@@ -159,7 +159,11 @@ func (in *inference) elements(t *syntax.CreateTable) (list, with string, _ *synt
 		if err != nil {
 			return "", "", refuse(t, "declare the columns", "cannot infer column %s of table %s: %v", f.Name, name, err)
 		}
-		elements = append(elements, quoteIdentifier(f.Name)+" "+typ.String())
+		column := quoteIdentifier(f.Name) + " " + typ.String()
+		if native := d.NativeTypes[f.Name]; native != "" {
+			column += " COMMENT '" + nativeTypeComment + native + "'"
+		}
+		elements = append(elements, column)
 	}
 	for _, column := range d.Key {
 		key = append(key, quoteIdentifier(column))

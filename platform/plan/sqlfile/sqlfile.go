@@ -69,6 +69,8 @@ type Script struct {
 	Once bool
 	// Views are the materialised views that the text makes.
 	Views []pipelinespec.Text
+	// Notes repeat the warnings that also concern the result of an ad hoc query.
+	Notes []string
 }
 
 // Parse compiles statements. It returns either a script or problems.

@@ -100,6 +100,8 @@ type Description struct {
 	Columns *schema.Schema // nil: the system defines none
 	Key     []string
 	Options map[string]string // that the table requires in addition to its own; the values have no line breaks
+	// NativeTypes names, by column, the types that are read as strings although the system compares them differently.
+	NativeTypes map[string]string
 }
 
 // SinkKind describes a connector's sink.

@@ -127,7 +127,7 @@ func (s *Service) answer(ctx context.Context, r *weirv1.RunQueryRequest, out *be
 	if script.Answer != nil || script.Explain {
 		return out.put(ready(script, plan, tables.notes))
 	}
-	first := &weirv1.RunQueryResponse{Notes: tables.notes, Columns: columnsOf(script), Follows: !script.Once, Changes: !script.Once && script.Changes}
+	first := &weirv1.RunQueryResponse{Notes: append(tables.notes, script.Notes...), Columns: columnsOf(script), Follows: !script.Once, Changes: !script.Once && script.Changes}
 	if out.first = first; !script.Once || len(tables.views.held) == 0 { // it is not asked again
 		if err := out.end(); err != nil {
 			return err

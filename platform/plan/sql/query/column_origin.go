@@ -28,3 +28,18 @@ func origins(r *Relation, id string) iter.Seq2[*Relation, *Column] {
 		}
 	}
 }
+
+// ScannedColumn returns the table and the name of the column that an operand of r passes on unchanged, or a nil table.
+func (r *Relation) ScannedColumn(operand *expr.Node) (*Table, string) {
+	for _, in := range r.Op.Inputs() {
+		if operand.Op != expr.OpColumn || in.Find(operand.Name) == nil {
+			continue
+		}
+		for from, c := range origins(in, operand.Name) {
+			if scan, ok := from.Op.(*Scan); ok {
+				return scan.Table, c.Name
+			}
+		}
+	}
+	return nil, ""
+}

@@ -50,12 +50,15 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 	if err != nil {
 		return d, err
 	}
-	d.Key = t.identifyingColumns()
+	d.Key, d.NativeTypes = t.identifyingColumns(), map[string]string{}
 	fields := make([]schema.Field, len(t.columns))
 	for i := range t.columns {
 		column := &t.columns[i]
 		fields[i] = schema.Field{Name: column.name, Type: column.inferType()}
 		fields[i].Type.Nullable = !slices.Contains(d.Key, column.name)
+		if fields[i].Type.Kind == schema.Utf8 && (column.kind == "enum" || column.kind == "decimal") {
+			d.NativeTypes[column.name] = column.kind
+		}
 	}
 	d.Columns, err = schema.New(fields...)
 	return d, err

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/weirstream/weir/abi/schema"
@@ -55,9 +56,13 @@ func (s *Server) infer(ctx context.Context, name Name) (d connector.Description,
 		}
 	}
 	fields := make([]schema.Field, len(t.columns))
+	d.NativeTypes = map[string]string{}
 	for i := range t.columns {
 		column := &t.columns[i]
 		fields[i] = schema.Field{Name: column.name, Type: inferType(column.kind, column)}
+		if name := nativeType(column); name != "" && fields[i].Type.Kind == schema.Utf8 {
+			d.NativeTypes[column.name] = name
+		}
 		if slices.Contains(key, column.number) {
 			d.Key, fields[i].Type.Nullable = append(d.Key, column.name), false
 		}
@@ -85,4 +90,17 @@ func inferType(k *kind, c *column) schema.Type {
 	// The modifier holds the precision and an 11-bit signed scale, after a header of 4.
 	precision, scale := (c.modifier-4)>>16, ((c.modifier-4)&0x7ff^0x400)-0x400
 	return database.DecimalType(max(precision, precision-scale, scale), max(scale, 0))
+}
+
+// nativeType returns the name of a column's type if its values do not compare like their text.
+func nativeType(c *column) string {
+	switch k := c.kind; {
+	case k.category == 'E':
+		return "enum"
+	case k.name == "bpchar" && c.modifier >= 0:
+		return fmt.Sprintf("char(%d)", c.modifier-4)
+	case slices.Contains([]string{"bpchar", "citext", "interval", "money", "numeric", "oid", "inet", "cidr", "timetz", "pg_lsn"}, k.name):
+		return k.name
+	}
+	return ""
 }

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -26,5 +27,15 @@ func TestInferredColumnsReadTheTable(t *testing.T) {
 	f := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name), Schema: d.Columns, Key: d.Key}), nil)
 	if rows := f.Changes(); len(rows) != 1 {
 		t.Errorf("got rows %q and dead letters %+v", rows, f.Last.Rejected)
+	}
+}
+
+func TestInferenceNamesTheTypesThatDoNotCompareLikeText(t *testing.T) {
+	s := postgrestest.Shared(t)
+	name := s.Table(t, "code char(5), codes char(5)[], price money, wide numeric(50,0), narrow numeric(5,0), body text")
+	at := server(t)
+	d, err := at.infer(t.Context(), Name(name))
+	if want := map[string]string{"code": "char(5)", "price": "money", "wide": "numeric"}; err != nil || !maps.Equal(d.NativeTypes, want) {
+		t.Errorf("got %v and %v, want %v", d.NativeTypes, err, want)
 	}
 }

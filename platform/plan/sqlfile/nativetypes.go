@@ -1,0 +1,73 @@
+package sqlfile
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/weirstream/weir/platform/plan/sql/query"
+	"github.com/weirstream/weir/platform/plan/sql/syntax"
+	"github.com/weirstream/weir/platform/record/expr"
+)
+
+// nativeTypeComment starts the comment in which an inferred column records its entry in connector.Description.NativeTypes.
+// Unlike an option, a comment does not change the job graph.
+const nativeTypeComment = "database type: "
+
+// warnAboutNativeTypes warns if a query compares a string column that its database would compare differently.
+func (r *reader) warnAboutNativeTypes(plan *query.Relation, at syntax.Node) {
+	for _, c := range plan.Comparisons() {
+		for _, operand := range c.Operands {
+			column, native := nativeType(plan, operand)
+			effect, hint := comparisonDifference(plan, c, native)
+			if effect == "" {
+				continue
+			}
+			message := fmt.Sprintf("column %s has the type %s in its database, but is compared as a STRING, so %s", column, native, effect)
+			r.warnOnce(at, message, hint)
+			if note := message + "; " + hint; !slices.Contains(r.script.Notes, note) {
+				r.script.Notes = append(r.script.Notes, note)
+			}
+		}
+	}
+}
+
+// comparisonDifference describes how a comparison differs from that of a native type. It returns empty strings if it does not.
+func comparisonDifference(plan *query.Relation, c query.Comparison, native string) (effect, hint string) {
+	paddedDifferently := func(operand *expr.Node) bool {
+		if operand.Op == expr.OpConstant {
+			return native != fmt.Sprintf("char(%d)", utf8.RuneCountInString(operand.Value.Text))
+		}
+		_, other := nativeType(plan, operand)
+		return other != native
+	}
+	switch fixed := strings.HasPrefix(native, "char("); {
+	case native == "bpchar", fixed && slices.ContainsFunc(c.Operands, paddedDifferently):
+		return "its trailing spaces are significant", "apply RTRIM to the column"
+	case native == "", fixed:
+	case native == "citext":
+		return "the comparison is case-sensitive", "apply LOWER to the compared values"
+	case native == "enum" && c.Ordered:
+		return "its labels sort alphabetically", "map the labels to numbers with CASE"
+	case native != "enum" && (c.Ordered || len(c.Operands) > 1 || native == "interval"):
+		return "the result can differ from the database's", "convert the column to a number before you compare it"
+	}
+	return "", ""
+}
+
+// nativeType returns the name and the native type of the table column that an operand reads, if it has such a type.
+func nativeType(plan *query.Relation, operand *expr.Node) (column, native string) {
+	scanned, column := plan.ScannedColumn(operand)
+	if scanned == nil {
+		return "", ""
+	}
+	if t, ok := scanned.Source.(*table); ok && t.definition != nil {
+		for _, c := range t.definition.Columns {
+			if name, ok := strings.CutPrefix(c.Comment, nativeTypeComment); ok && c.Name.Text == column {
+				return column, name
+			}
+		}
+	}
+	return "", ""
+}
