@@ -159,6 +159,7 @@ func (t *Task) openNode(ctx context.Context, n *node) error {
 			return fmt.Errorf("restore state: %w", err)
 		}
 		n.budgeted, _ = n.state.(state.Budgeted)
+		state.CountIO(n.state, &n.meter.StateIO)
 		n.startSlowly()
 	}
 	items, checkpoint, err := t.services.Items(n.spec, t.id.Index, parallelism)

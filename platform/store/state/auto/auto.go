@@ -10,6 +10,7 @@ package auto
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/state"
@@ -60,6 +61,7 @@ type core struct {
 	options state.Options
 	where   Options
 	account *memory.Account
+	ioSteps *atomic.Uint64 // can be nil
 	charged int64
 	clock   int64
 	grown   bool // since the last check of the budget
@@ -113,6 +115,7 @@ func (c *core) openDisk(o state.Options) *pebble.Backend {
 	must(err)
 	disk, err := store.Open(o)
 	must(err)
+	disk.CountIO(c.ioSteps)
 	return disk
 }
 

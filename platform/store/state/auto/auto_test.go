@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/abi/key"
@@ -176,6 +177,18 @@ func TestLargeStateIsRestoredOnDisk(t *testing.T) {
 	b := mustOpen(t, state.Options{Descriptors: values, Memory: job(100 * mib), RestoredBytes: 90 * mib}, Options{Store: testStore(t)})
 	if b.(*keyed).disk == nil {
 		t.Error("the state starts in memory")
+	}
+}
+
+func TestDiskWritesCountAsProgress(t *testing.T) {
+	for name, restored := range map[string]int64{"moved to disk": 0, "restored on disk": 90 * mib} {
+		b := mustOpen(t, state.Options{Descriptors: values, Memory: job(12 * mib), RestoredBytes: restored}, Options{Store: testStore(t)})
+		var steps atomic.Uint64
+		state.CountIO(b, &steps)
+		write(b, 20_000, 2500, func() { b.Advance(1) })
+		if steps.Load() == 0 {
+			t.Errorf("state that was %s reports no progress", name)
+		}
 	}
 }
 

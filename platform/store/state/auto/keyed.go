@@ -4,6 +4,7 @@ import (
 	"errors"
 	"iter"
 	"slices"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/pebble"
@@ -33,6 +34,12 @@ func newKeyed(c core) *keyed {
 	b := &keyed{core: c, active: c.Backend, movable: !slices.ContainsFunc(c.options.Descriptors, inPanes)}
 	b.OnGrow(b.onGrow)
 	return b
+}
+
+// CountIO implements state.IOCounter.
+func (b *keyed) CountIO(steps *atomic.Uint64) {
+	b.ioSteps = steps
+	state.CountIO(b.active, steps)
 }
 
 // move replaces the arena with the disk backend.

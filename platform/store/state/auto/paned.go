@@ -8,6 +8,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/platform/store/state"
 	"github.com/weirstream/weir/platform/store/state/pebble"
@@ -110,6 +111,17 @@ func (b *paned) MakeRoom() {
 func (b *paned) Load(e state.Entry) error { return b.load(e, b.Backend.Load, b.balance) }
 
 func (b *paned) LoadLate(e state.Entry) error { return b.load(e, b.Backend.LoadLate, b.balance) }
+
+// CountIO implements state.IOCounter.
+func (b *paned) CountIO(steps *atomic.Uint64) {
+	b.ioSteps = steps
+	if b.changes != nil {
+		b.changes.CountIO(steps)
+	}
+	for _, lsm := range b.lsms {
+		lsm.CountIO(steps)
+	}
+}
 
 // openLSM opens a disk backend that stores each pane state as entries, under its name in segments.
 func (b *paned) openLSM() *pebble.Backend {

@@ -317,6 +317,9 @@ func (b *Backend) Advance(clockMicros int64) {
 // MakeRoom implements state.Budgeted.
 func (b *Backend) MakeRoom() { state.MakeRoom(b.LateLoader) }
 
+// CountIO implements state.IOCounter.
+func (b *Backend) CountIO(steps *atomic.Uint64) { state.CountIO(b.LateLoader, steps) }
+
 // Behind says that there is more to clean.
 func (b *Backend) Behind() bool { return state.Behind(b.LateLoader) }
 

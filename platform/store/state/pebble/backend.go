@@ -71,7 +71,8 @@ type Backend struct {
 	inFiles inFiles
 	loads   atomic.Uint64 // runs of Load, ever
 
-	disk atomic.Int64
+	disk      atomic.Int64
+	reclaimer reclaimer
 }
 
 var (
@@ -106,6 +107,7 @@ func (s *Store) Open(o state.Options) (*Backend, error) {
 		hot: tier, schema: newSchema(o.Descriptors), store: s, dir: dir, db: db, options: options, written: written, loading: o.Loading,
 		merges: make(chan merge, maxUnmerged), merged: make(chan uint32, maxUnmerged+1), changed: changed, maxBytes: math.MaxInt64,
 	}
+	b.reclaimer.running, b.newest.reclaimer = &s.removing, &b.reclaimer
 	b.timers.init(b.check)
 	b.holds.Store(1)
 	b.merging.Go(b.mergeAll)
@@ -117,6 +119,9 @@ func (b *Backend) Arena() *arena.Backend { return b.hot.Backend }
 
 // Dir returns the directory that is deleted when the backend is closed.
 func (b *Backend) Dir() string { return b.dir }
+
+// CountIO implements state.IOCounter.
+func (b *Backend) CountIO(steps *atomic.Uint64) { b.written.steps.Store(steps) }
 
 // lsmFolder is where Pebble is, within a backend's folder.
 const lsmFolder = "lsm"
@@ -196,13 +201,14 @@ func (b *Backend) Close() error {
 	close(b.merges)
 	b.merging.Wait()
 	b.merges = nil
-	errs := []error{b.newest.set(nil)}
+	b.newest.set(nil)
+	var errs []error
 	for i := range b.readers {
 		errs = append(errs, b.readers[i].close())
 	}
 	errs = append(errs, b.expiry.close(), b.paged.reader.close())
 	for _, r := range b.runs {
-		r.release()
+		r.release(&b.reclaimer)
 	}
 	if b.whole != nil {
 		errs = append(errs, b.whole.Close())

@@ -13,6 +13,8 @@ import (
 const (
 	writeBufferBytes = 128 << 10
 	readAheadBytes   = 64 << 10
+	// scanBytes is the read-ahead for a file that is open for random reads, in which the kernel does not read ahead.
+	scanBytes = 2 << 20
 )
 
 var writeBuffers = sync.Pool{New: func() any { return new([writeBufferBytes]byte) }}
@@ -72,7 +74,7 @@ func (f *readAheadFile) ReadAt(b []byte, offset int64) (int, error) {
 		if f.buffer == nil {
 			f.buffer = make([]byte, readAheadBytes)
 		}
-		n, err := f.File.ReadAt(f.buffer[:readAheadBytes], offset)
+		n, err := f.File.ReadAt(f.buffer[:cap(f.buffer)], offset)
 		f.buffer, f.start = f.buffer[:n], offset
 		if err != nil && (n < len(b) || !errors.Is(err, io.EOF)) {
 			return copy(b, f.buffer), err

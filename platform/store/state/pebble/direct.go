@@ -20,6 +20,8 @@ func (b *Backend) Adopt(changes state.Frozen) {
 	if changes.Len() == 0 {
 		return
 	}
+	b.throttle.update(int(b.reclaimer.pending.Load())) // nothing is being merged, because the LSM is empty
+	time.Sleep(b.throttle.nextPause(spillPause))
 	r := newRun()
 	defer close(r.written)
 	b.runs = append(b.runs, r)

@@ -24,6 +24,13 @@ import (
 type fileSystem struct {
 	vfs.FS
 	failure atomic.Pointer[error]
+	steps   atomic.Pointer[atomic.Uint64] // see state.IOCounter
+}
+
+func (s *fileSystem) countStep() {
+	if steps := s.steps.Load(); steps != nil {
+		steps.Add(1)
+	}
 }
 
 // fail keeps the first reason.
@@ -88,6 +95,7 @@ func (s *fileSystem) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 }
 
 func (s *fileSystem) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+	s.countStep()
 	f, err := s.FS.Open(name, opts...)
 	if err == nil && slices.Contains(opts, vfs.SequentialReadsOption) { // Pebble opens such a file for each reader
 		return &readAheadFile{File: f}, nil
@@ -120,6 +128,7 @@ type file struct {
 }
 
 func (f *file) Write(b []byte) (int, error) {
+	f.of.countStep()
 	if f.of.failed() == nil {
 		if _, err := f.File.Write(b); err != nil {
 			f.of.fail(err)

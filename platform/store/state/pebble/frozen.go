@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"io"
 	"iter"
 	"strings"
 	"sync"
@@ -38,11 +39,13 @@ func (r *run) open(b *Backend, paths []string) error {
 }
 
 // release comes when nothing reads it any more.
-func (r *run) release() {
+func (r *run) release(to *reclaimer) {
 	<-r.written
+	var files []io.Closer
 	for _, reader := range r.readers {
-		_ = reader.Close() // it was only read
+		files = append(files, reader)
 	}
+	to.close(files)
 	r.readers = nil
 }
 
@@ -126,7 +129,7 @@ func (f *frozen) Release() {
 	}
 	f.last.letGo()
 	for _, r := range f.runs {
-		r.release()
+		r.release(&f.b.reclaimer)
 	}
 	if f.whole != nil {
 		if err := errors.Join(f.whole.Close(), f.b.letGo()); err != nil {

@@ -154,7 +154,7 @@ func (b *Backend) mergeOne(m merge) error {
 	defer func() {
 		metrics := b.db.Metrics()
 		b.disk.Store(int64(metrics.DiskSpaceUsage()))
-		b.throttle.update(int(metrics.Levels[0].Sublevels))
+		b.throttle.update(int(metrics.Levels[0].Sublevels) + int(b.reclaimer.pending.Load()))
 	}()
 	if m.run == nil && m.frozen.Len() < b.store.ingest {
 		return b.mergeByBatch(m.frozen)

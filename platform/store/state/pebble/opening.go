@@ -35,7 +35,8 @@ func (b *Backend) seeTables() error {
 	if loads != f.loads && loads != f.expected {
 		f.expected = loads
 		tell(b.changed) // look again soon: more are probably on their way
-		return b.newest.set(nil)
+		b.newest.set(nil)
+		return nil
 	}
 	if loads != f.loads || len(f.young) > youngHashes {
 		if err := b.db.Flush(); err != nil {
@@ -51,7 +52,7 @@ func (b *Backend) seeTables() error {
 func (b *Backend) tablesNow() *tables {
 	t := b.newest.hold()
 	if t != nil && t.loads != b.loads.Load() {
-		b.check(b.newest.letGo(t))
+		b.newest.letGo(t)
 		return nil
 	}
 	return t
@@ -68,7 +69,7 @@ const (
 	// staleFactor is the most by which the hashes in that filter exceed those rows.
 	staleFactor = 3
 	// filterReadBytes is how much one renewal of the tables reads to fill that filter, rounded up to a whole file.
-	filterReadBytes = 128 << 20
+	filterReadBytes = 64 << 20
 )
 
 // renewTables opens what is new of the files that the LSM has. Where that cannot be,
@@ -90,7 +91,8 @@ func (b *Backend) renewTables() error {
 		}
 		t := &tables{young: b.inFiles.young, loads: b.inFiles.loads}
 		if err = o.open(t, levels); err == nil {
-			return b.newest.set(t)
+			b.newest.set(t)
+			return nil
 		}
 		err = errors.Join(err, o.close())
 		if errors.Is(err, syscall.EMFILE) {
@@ -100,7 +102,8 @@ func (b *Backend) renewTables() error {
 			return err
 		}
 	}
-	return b.newest.set(nil)
+	b.newest.set(nil)
+	return nil
 }
 
 // areReadable says that there are not too many files, and none is a part of another.
@@ -175,6 +178,7 @@ func (o *opening) filterRecent(t *tables) error {
 			if err := f.addHashes(t.upper); err != nil {
 				return err
 			}
+			o.b.written.countStep()
 			budget -= int64(f.begins[len(f.begins)-1])
 		}
 		filtered[f.name] = true

@@ -204,7 +204,8 @@ func (b *Backend) readMisses() {
 	}
 	b.readers[0].read(b)
 	beside.Wait()
-	errs := []error{b.newest.letGo(t)}
+	b.newest.letGo(t)
+	var errs []error
 	for i := range b.readers {
 		r := &b.readers[i]
 		errs = append(errs, r.err, r.rest(b)) // an old iterator would keep files that were merged into others

@@ -88,7 +88,7 @@ type Store struct {
 
 	filterRead int64 // filterReadBytes
 
-	removing sync.WaitGroup // folders of closed backends
+	removing sync.WaitGroup // directories of closed backends, and retired files
 
 	mu sync.Mutex
 }

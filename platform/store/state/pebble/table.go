@@ -131,7 +131,8 @@ func (t *table) addHashes(to *filter) error {
 	var buf []byte
 	var rows blockRows
 	last, some := uint64(0), false
-	sequential := table{name: t.name, file: &readAheadFile{File: t.file}}
+	size := min(max(t.begins[len(t.ends)], readAheadBytes), scanBytes)
+	sequential := table{name: t.name, file: &readAheadFile{File: t.file, buffer: make([]byte, 0, size)}}
 	for i := range t.ends {
 		data, err := sequential.read(&buf, t.handle(i), false)
 		if err != nil {

@@ -1,7 +1,7 @@
 package pebble
 
 import (
-	"errors"
+	"io"
 	"slices"
 	"sort"
 	"sync"
@@ -58,8 +58,9 @@ func (t *tables) all(yield func(*table) bool) {
 // newest hands out the newest tables, and closes what nobody has any more. One
 // goroutine sets them.
 type newest struct {
-	mu  sync.Mutex
-	now *tables
+	mu        sync.Mutex
+	now       *tables
+	reclaimer *reclaimer
 }
 
 // hold gives the newest tables, to be given to letGo; nil: there are none.
@@ -72,16 +73,16 @@ func (n *newest) hold() *tables {
 	return n.now
 }
 
-func (n *newest) letGo(t *tables) error {
+func (n *newest) letGo(t *tables) {
 	if t == nil {
-		return nil
+		return
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return t.letGo()
+	n.reclaimer.close(t.release())
 }
 
-func (n *newest) set(t *tables) error {
+func (n *newest) set(t *tables) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	last := n.now
@@ -92,21 +93,21 @@ func (n *newest) set(t *tables) error {
 			f.holds++
 		}
 	}
-	return last.letGo()
+	n.reclaimer.close(last.release())
 }
 
-func (t *tables) letGo() error {
+// release returns the files that are no longer in use.
+func (t *tables) release() (unused []io.Closer) {
 	if t == nil {
 		return nil
 	}
 	if t.holds--; t.holds > 0 {
 		return nil
 	}
-	var errs []error
 	for f := range t.all {
 		if f.holds--; f.holds == 0 {
-			errs = append(errs, f.file.Close())
+			unused = append(unused, f.file)
 		}
 	}
-	return errors.Join(errs...)
+	return unused
 }

@@ -91,7 +91,7 @@ func compareReaders(t *testing.T, b *Backend, rng *rand.Rand) (compared int) {
 	if tables == nil {
 		return 0
 	}
-	defer func() { check(b.newest.letGo(tables)) }()
+	defer b.newest.letGo(tables)
 	const neverPaged = 1 << 30
 	byTables, byIterator := reader{pagedBytes: neverPaged}, reader{pagedBytes: neverPaged}
 	defer byIterator.close()
@@ -134,7 +134,7 @@ func compareUncachedReads(t *testing.T, b *Backend) {
 	if current == nil {
 		return
 	}
-	defer func() { check(b.newest.letGo(current)) }()
+	defer b.newest.letGo(current)
 	uncached := *current
 	uncached.levels = nil
 	for _, l := range current.levels {
@@ -263,6 +263,6 @@ func TestIteratorsThatAreNotNeededAnyMoreAreClosed(t *testing.T) {
 
 func (b *Backend) tablesNowAndLetGo() *tables {
 	t := b.tablesNow()
-	check(b.newest.letGo(t))
+	b.newest.letGo(t)
 	return t
 }

@@ -21,7 +21,8 @@ const (
 //
 // Pebble does not limit ingested files, and blocks all other writes until level 0 has shrunk, which can take minutes if
 // the state is large. A checkpoint times out if its task makes no progress for that long. The throttle replaces Pebble's
-// limit with short pauses between batches.
+// limit with short pauses between batches. A file that waits for the reclaimer counts as a sublevel, so that such files
+// cannot fill the disk.
 type throttle struct {
 	sublevels int          // owned by the goroutine that merges
 	owed      atomic.Int64 // the remaining delay, as a time.Duration
