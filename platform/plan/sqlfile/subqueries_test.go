@@ -36,6 +36,9 @@ func TestSubqueriesAndGuards(t *testing.T) {
 
 		"SELECT (SELECT COUNT(*) FROM b WHERE b.id > a.id) AS n, SUM(v) AS s FROM a GROUP BY (SELECT COUNT(*) FROM b WHERE b.id > a.id)": "2, 0|1, 10",
 
+		// The outer alias is also the name of an inner column.
+		"SELECT id FROM a AS k WHERE EXISTS (SELECT 1 FROM b WHERE b.k = k.id)": "1",
+
 		// References to a query two levels up.
 		"SELECT id FROM a WHERE EXISTS (SELECT 1 FROM b WHERE b.k = 1 AND NOT EXISTS (SELECT 1 FROM b AS c WHERE c.id = a.id AND c.k = b.k))": "3",
 		"SELECT id, (SELECT SUM((SELECT COUNT(*) FROM b AS c WHERE c.id > a.id AND c.id >= b.id)) FROM b WHERE b.id >= a.id) AS n FROM a":     "1, 5|2, 2|3, 1",

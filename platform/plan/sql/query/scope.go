@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/scalar"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // scope is the tables whose columns an expression may name.
@@ -46,7 +47,9 @@ func (s *scope) Column(parts []syntax.Name) (*expr.Node, *syntax.Error) {
 }
 
 func (s *scope) find(parts []syntax.Name) (*expr.Node, []syntax.Name, *syntax.Error) {
-	if c, rest, err := s.own(parts); c != nil || err != nil {
+	c, rest, err := s.own(parts)
+	// In a.x, a column named a that has no fields does not hide an outer table named a.
+	if err != nil || c != nil && (len(rest) != len(parts)-1 || len(rest) == 0 || c.Type.Kind == sqltype.Row) {
 		return c, rest, err
 	}
 	if s.outer != nil {
@@ -54,6 +57,9 @@ func (s *scope) find(parts []syntax.Name) (*expr.Node, []syntax.Name, *syntax.Er
 			c.Name = outerPrefix + c.Name
 			return c, rest, nil
 		}
+	}
+	if c != nil {
+		return c, rest, nil
 	}
 	for i := range s.tables {
 		if t := &s.tables[i]; t.scalar && t.name == parts[0].Text {
