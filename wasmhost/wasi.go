@@ -190,5 +190,5 @@ func pollOneoff(c *guestCall) {
 			return
 		}
 	}
-	panic(&stop{kind: ErrWait, detail: "functions cannot sleep or block; use a timer"})
+	panic(&stop{kind: ErrWait, detail: "functions cannot sleep or block; use a timer, or the sleep method of a workflow"})
 }

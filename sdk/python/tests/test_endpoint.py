@@ -168,7 +168,7 @@ def test_branches_receive_their_own_responses_to_identical_requests() -> None:
 def test_params_and_headers_without_a_value_are_omitted() -> None:
     @weir.keyed(key="user")
     async def send(p: Payment, api: weir.Endpoint) -> None:
-        await api.get("/", params=[("a", 1), ("b", None), ("a", 2)], headers={"X-None": None, "X-Some": "1"})
+        await api.get("/", params=[("a", 1), ("b", None), ("a", [2, None])], headers={"X-None": None, "X-Some": "1"})
         await api.get("/", params=None, headers=None)
 
     h = Harness(send, endpoints={"api": lambda _: {}})

@@ -54,3 +54,9 @@ def test_errors_name_the_line_of_the_body(indent: str) -> None:
 )
 def test_an_inline_definition_is_a_module_unless_it_depends_on_the_call(body: str) -> None:
     assert inline("f", {"x": int, "return": int}, body + "\nreturn f(x)")(2) == 20
+
+
+@pytest.mark.parametrize("body", ["def g(s): return s\ng(x)", "class F:\n  def eval(self, x): return x"])
+def test_an_inline_body_must_return_outside_of_nested_functions(body: str) -> None:
+    with pytest.raises(TypeError, match="no return statement"):
+        inline("f", {"x": int, "return": int}, body)

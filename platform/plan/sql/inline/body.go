@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/evanw/esbuild/pkg/api"
+
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -41,7 +43,15 @@ func completeBody(f *syntax.CreateFunction) (string, *syntax.Error) {
 	if unused != "" {
 		return "", refuse(f.Name, fmt.Sprintf("rename it to %s, or return its result", name), "the body of function %s defines %s, but never calls it", name, unused)
 	}
+	if !isPython(f) && mentions(body, "return") > 0 && isJavaScriptModule(body) {
+		return "", refuse(f.Name, "return the result, as in $$ return x + 1 $$", "the body of function %s has no return statement outside of nested functions", name)
+	}
 	return body, nil
+}
+
+// isJavaScriptModule reports whether code is valid as a module, which cannot have a return statement of its own.
+func isJavaScriptModule(code string) bool {
+	return len(api.Transform(code+"\n;export {}", api.TransformOptions{}).Errors) == 0
 }
 
 func callStatement(f *syntax.CreateFunction, async bool) string {

@@ -45,6 +45,7 @@ func TestInvalidFunctionsAreRejected(t *testing.T) {
 		"FUNCTION f(s STRING) RETURNS STRING LANGUAGE PYTHON":                             "has no body",
 		"FUNCTION f(n INT) RETURNS INT LANGUAGE JAVASCRIPT AS $$ n + 1 $$":                "has no return statement",
 		"FUNCTION f(n INT) RETURNS INT LANGUAGE PYTHON AS $$\ndef g(n):\n  return n\n$$":  "defines g, but never calls it",
+		"FUNCTION f(n INT) RETURNS INT LANGUAGE JAVASCRIPT AS $$ (n) => { return n } $$":  "outside of nested functions",
 		"FUNCTION f() RETURNS STRING LANGUAGE PYTHON AS $$return ''$$":                    "at least one argument",
 		"FUNCTION f LANGUAGE PYTHON AS 'module.function'":                                 "at least one argument",
 		"AGGREGATE FUNCTION f(s STRING) RETURNS STRING LANGUAGE PYTHON AS $$return s$$":   "only a scalar function",

@@ -189,7 +189,8 @@ class Endpoint:
         if params := options.get("params"):
             from urllib.parse import urlencode
 
-            if query := urlencode(_pairs(params), doseq=True):
+            pairs = [(name, v) for name, value in _pairs(params) for v in (value if isinstance(value, list | tuple) else [value])]
+            if query := urlencode(_pairs(pairs), doseq=True):
                 path += ("&" if "?" in path else "?") + query
         head = f'{{"endpoint":{_quote(self.name)},"method":{_quote(method)},"path":{_quote(path)},"headers":{{{fields}}}}}'
         pending = Pending(issue(head, body.encode() if isinstance(body, str) else body))

@@ -77,6 +77,8 @@ def inline(name: str, hints: dict[str, Any], body: str) -> Function[..., Any]:
         statements[:1] = statements[0].body
     else:
         statements = ast.parse(body, file).body
+    if not any(map(_exits, statements)):
+        raise TypeError(f"the body of function {name} has no return statement outside of nested functions")
     keyword = "async def" if Endpoint in hints.values() else "def"
     module: Any = ast.parse(f"{keyword} __body({', '.join(list(hints)[:-1])}): pass", file)
     if "Decimal" in repr(hints):
@@ -95,6 +97,15 @@ def inline(name: str, hints: dict[str, Any], body: str) -> Function[..., Any]:
     call = names["__body"]
     call.__name__, call.__annotations__ = name, hints
     return scalar(call)
+
+
+def _exits(statement: Any) -> bool:
+    """Reports whether a statement contains a return or raise statement outside of nested functions."""
+    import ast
+
+    if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef | ast.expr):
+        return False
+    return isinstance(statement, ast.Return | ast.Raise) or any(map(_exits, ast.iter_child_nodes(statement)))
 
 
 def _module_code(name: str, hints: dict[str, Any], statements: list[Any], file: str) -> CodeType | None:

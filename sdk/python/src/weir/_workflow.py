@@ -35,6 +35,8 @@ class Canceled(StepError):
 async def _step(head: dict[str, Any], duration: timedelta | None, body: bytes = b"") -> tuple[str, bytes]:
     """Awaits a step, and returns the type name and the value of its result."""
     if duration is not None:
+        if not isinstance(duration, timedelta):
+            raise TypeError(f"a duration must be a timedelta, got {type(duration).__name__}")
         head["ms"] = duration // timedelta(milliseconds=1)
     outcome, value = await _endpoint.step(json.dumps(head), body)
     if outcome["time"]:
