@@ -17,10 +17,14 @@ func modulePaths(file string, text []byte) []string {
 	if file == "-" {
 		return nil
 	}
+	return modulePathsIn(filepath.Dir(file), text)
+}
+
+func modulePathsIn(dir string, text []byte) []string {
 	paths := frontend.ModulePaths(text)
 	for i, path := range paths {
 		if !filepath.IsAbs(path) {
-			paths[i] = filepath.Join(filepath.Dir(file), filepath.FromSlash(path))
+			paths[i] = filepath.Join(dir, filepath.FromSlash(path))
 		}
 	}
 	return paths

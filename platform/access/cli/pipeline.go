@@ -262,7 +262,7 @@ prints a warning; --build rebuilds it.`,
 					return err
 				}
 			}
-			unbuilt, err := a.pushNamed(cmd.Context(), c, args[0], text)
+			versions, unbuilt, err := a.pushNamed(cmd.Context(), c, args[0], text)
 			if err != nil {
 				return err
 			}
@@ -275,7 +275,7 @@ prints a warning; --build rebuilds it.`,
 			}
 			p := a.startProgress(waiting("applying " + args[0]))
 			r, err := c.pipelines.ApplyPipeline(cmd.Context(), connect.NewRequest(&weirv1.ApplyPipelineRequest{
-				Namespace: a.namespace, File: string(text), AllowDroppedState: allow, Stopped: stopped,
+				Namespace: a.namespace, File: string(text), AllowDroppedState: allow, Stopped: stopped, ModuleVersions: versions,
 				FromSavepoint: from.id, Positions: from.positions, AllowDuplicates: duplicates, Backfill: backfill, Replan: replan, Canary: uint32(canary),
 			}))
 			p.end()

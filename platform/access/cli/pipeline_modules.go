@@ -45,10 +45,13 @@ func (a *app) readPipelineAs(ctx context.Context, path, name string) ([]byte, er
 	return frontend.OfFile(text, path), nil
 }
 
-// pushNamed pushes the modules that a pipeline file names by paths which are
-// there, and warns of those that are older than their source. It gives those that have a
-// source and have not been built.
-func (a *app) pushNamed(ctx context.Context, c *clients, file string, text []byte) (unbuilt []string, err error) {
+// pushNamed pushes the module files that a pipeline file names, and returns their digests by module name. It also returns
+// the paths of the modules that have a source but have not been built.
+func (a *app) pushNamed(ctx context.Context, c *clients, file string, text []byte) (versions map[string]string, unbuilt []string, err error) {
+	if err := a.checkModuleFiles(ctx, c, file, text); err != nil {
+		return nil, nil, err
+	}
+	versions = map[string]string{}
 	for _, at := range modulePaths(file, text) {
 		m := modulebuild.Find(at)
 		if _, err := os.Stat(at); errors.Is(err, fs.ErrNotExist) {
@@ -60,16 +63,63 @@ func (a *app) pushNamed(ctx context.Context, c *clients, file string, text []byt
 		if m.Buildable() && m.State() == modulebuild.Changed {
 			a.caution(at+" is older than its source", "build it first: weir pipeline apply "+file+" --build")
 		}
-		if err := a.pushFile(ctx, c, at); err != nil {
-			return nil, err
+		if versions[planner.ModuleName(at)], err = a.pushFile(ctx, c, at); err != nil {
+			return nil, nil, err
 		}
 	}
-	return unbuilt, nil
+	return versions, unbuilt, nil
+}
+
+// checkModuleFiles rejects module files whose names collide, and warns about those that will not be pushed. It
+// also selects the namespace that the pipeline file names, because the server looks for the modules there.
+func (a *app) checkModuleFiles(ctx context.Context, c *clients, file string, text []byte) error {
+	if err := modulefile.CheckNames(filepath.Dir(file), frontend.ModulePaths(text)); err != nil {
+		return fail(ExitRefused, err, "a module is named after its file, without the directory and the extension")
+	}
+	if (a.namespace == "" || a.namespace == DefaultNamespace) && !frontend.IsSQL(text) {
+		if f, problems := frontend.Parse(text, nil); len(problems) == 0 && f.Namespace.Value != "" {
+			a.namespace = f.Namespace.Value
+		}
+	}
+	if file == "-" {
+		a.warnOfUnpushedFiles(ctx, c, file, text)
+	}
+	for _, path := range modulePaths(file, text) {
+		name := planner.ModuleName(path)
+		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) && a.latestDigest(ctx, c, name) != "" {
+			a.caution(path+" was not found, so the server's latest version of module "+name+" is used",
+				"correct the path, or refer to the module as "+name+" to use the server's version")
+		}
+	}
+	return nil
+}
+
+// warnOfUnpushedFiles warns if a script whose modules are not pushed names a file that differs from the server's module.
+func (a *app) warnOfUnpushedFiles(ctx context.Context, c *clients, file string, text []byte) {
+	for _, path := range modulePathsIn(filepath.Dir(file), text) {
+		name := planner.ModuleName(path)
+		local, err := modulefile.Digest(path)
+		if latest := a.latestDigest(ctx, c, name); latest != "" && (err != nil || local != latest) {
+			a.caution("the server's latest version of module "+name+" is used instead of "+path, "to use the file, run: weir module push "+path)
+		}
+	}
+}
+
+// latestDigest returns the digest of a module on the server, or an empty string if it cannot be found.
+func (a *app) latestDigest(ctx context.Context, c *clients, name string) string {
+	r, err := c.modules.GetModule(ctx, connect.NewRequest(&weirv1.GetModuleRequest{Namespace: a.namespace, Name: name}))
+	if err != nil {
+		return ""
+	}
+	return r.Msg.GetModule().GetDigest()
 }
 
 // localModules describes the modules that applying a file would push, so that the server can
 // plan the file with them without storing anything.
 func (a *app) localModules(ctx context.Context, c *clients, file string, text []byte) ([]*weirv1.LocalModule, error) {
+	if err := a.checkModuleFiles(ctx, c, file, text); err != nil {
+		return nil, err
+	}
 	var modules []*weirv1.LocalModule
 	for _, path := range modulePaths(file, text) {
 		if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
@@ -86,8 +136,7 @@ func (a *app) localModules(ctx context.Context, c *clients, file string, text []
 			return nil, fmt.Errorf("read module: %w", err)
 		}
 		name := planner.ModuleName(path)
-		latest, err := c.modules.GetModule(ctx, connect.NewRequest(&weirv1.GetModuleRequest{Namespace: a.namespace, Name: name}))
-		if err == nil && latest.Msg.GetModule().GetDigest() == digest {
+		if a.latestDigest(ctx, c, name) == digest {
 			continue
 		}
 		if a.env.Local.Manifest == nil {
@@ -102,20 +151,20 @@ func (a *app) localModules(ctx context.Context, c *clients, file string, text []
 	return modules, nil
 }
 
-func (a *app) pushFile(ctx context.Context, c *clients, path string) error {
+func (a *app) pushFile(ctx context.Context, c *clients, path string) (digest string, _ error) {
 	wasm, assets, err := modulefile.Read(path)
 	if err != nil && !errors.Is(err, modulefile.ErrNoInterpreter) { // which the server may have
-		return fmt.Errorf("read module: %w", err)
+		return "", fmt.Errorf("read module: %w", err)
 	}
 	name := planner.ModuleName(path)
 	r, err := a.pushModule(ctx, c, path, &weirv1.PushModuleRequest{Namespace: a.namespace, Name: name, Wasm: wasm, Assets: assetMessages(assets)})
 	if err != nil {
-		return fmt.Errorf("cannot push module %q: %w", name, err)
+		return "", fmt.Errorf("cannot push module %q: %w", name, err)
 	}
 	if !r.Msg.GetUnchanged() {
 		a.confirm("pushed module %s from %s", name, path)
 	}
-	return nil
+	return r.Msg.GetModule().GetDigest(), nil
 }
 
 // pushModule uploads the module at path. If it is a script whose runtime is missing both here and on

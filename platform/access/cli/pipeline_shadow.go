@@ -95,7 +95,7 @@ func (a *app) startShadow(ctx context.Context, c *clients, request *weirv1.Start
 	if err != nil {
 		return "", fmt.Errorf("read pipeline: %w", err)
 	}
-	if _, err := a.pushNamed(ctx, c, path, text); err != nil {
+	if _, _, err := a.pushNamed(ctx, c, path, text); err != nil {
 		return "", err
 	}
 	request.File = string(text)

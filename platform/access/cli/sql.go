@@ -129,6 +129,7 @@ func (a *app) runSQL(cmd *cobra.Command, c *clients, r *weirv1.RunQueryRequest, 
 	if frontend.InsertsValues(text) {
 		return a.insertValues(cmd.Context(), c, text)
 	}
+	a.warnOfUnpushedFiles(cmd.Context(), c, a.sqlFile, []byte(text))
 	var read, left atomic.Uint64
 	r.Progress = a.env.ErrTerminal && !r.GetFollow()
 	working := a.startProgress(func(elapsed time.Duration) string {

@@ -110,6 +110,9 @@ func cacheDir() string {
 }
 
 func (p *project) load(ctx context.Context, files []string, paths map[string]string) error {
+	if err := modulefile.CheckNames(p.dir, files); err != nil {
+		return err
+	}
 	names := map[string]string{} // name -> path
 	for _, module := range files {
 		file := module

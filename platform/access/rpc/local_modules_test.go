@@ -2,6 +2,7 @@ package rpc_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -32,4 +33,20 @@ func TestDiffAndValidateUseLocalModulesWithoutStoringThem(t *testing.T) {
 	}
 	refused(t, connect.CodeNotFound, w.module.GetModule, &weirv1.GetModuleRequest{Name: "unpushed"})
 	refused(t, connect.CodeInvalidArgument, w.pipeline.DiffPipeline, &weirv1.DiffPipelineRequest{File: sums, LocalModules: local("count_sum", "{")})
+}
+
+func TestApplyUsesTheModuleVersionThatItsClientPushed(t *testing.T) {
+	w := registered(t)
+	wasm, err := os.ReadFile("../../../sdk/c/bench/count_sum.wasm")
+	must(t, err)
+	push := func(client string) string {
+		request := &weirv1.PushModuleRequest{Name: "count_sum", Wasm: wasm, Assets: []*weirv1.Asset{{Name: client, Data: []byte("x")}}}
+		return call(t, w.module.PushModule, request).GetModule().GetDigest()
+	}
+	own := push("first")
+	push("second")
+	applied := call(t, w.pipeline.ApplyPipeline, &weirv1.ApplyPipelineRequest{File: sums, ModuleVersions: map[string]string{"count_sum": own}})
+	if got := applied.GetPipeline().GetModules(); len(got) != 1 || got[0] != "count_sum@"+own {
+		t.Errorf("the pipeline uses %v, want %s", got, own)
+	}
 }

@@ -77,10 +77,14 @@ func (h *moduleHandler) push(ctx context.Context, r *weirv1.PushModuleRequest) (
 		return nil, err
 	}
 	m, ok := h.node.View().Module(namespace, r.GetName())
+	var version catalog.ModuleVersion
+	if ok { // another client may have pushed a later version
+		version, ok = m.Version(catalog.Digest(pushed.Digest))
+	}
 	if !ok {
 		return nil, fmt.Errorf("%s: the module was deleted concurrently: %w", what, catalog.ErrConflict)
 	}
-	out := &weirv1.PushModuleResponse{Module: moduleMessage(m, m.Latest()), Unchanged: result.Unchanged, Warnings: pushed.Warnings}
+	out := &weirv1.PushModuleResponse{Module: moduleMessage(m, version), Unchanged: result.Unchanged, Warnings: pushed.Warnings}
 	for i := range pushed.Manifest.Functions {
 		out.Functions = append(out.Functions, pushed.Manifest.Functions[i].Name)
 	}

@@ -60,7 +60,11 @@ func (l *loop) try(ctx context.Context) (project, error) {
 	if namespace == "" {
 		namespace = cli.DefaultNamespace
 	}
-	for _, path := range frontend.ModulePaths(whole) {
+	paths := frontend.ModulePaths(whole)
+	if err := modulefile.CheckNames(filepath.Dir(l.options.Pipeline), paths); err != nil {
+		return project{}, err
+	}
+	for _, path := range paths {
 		if slices.Contains(pushed, path) {
 			continue
 		}

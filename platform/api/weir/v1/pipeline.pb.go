@@ -668,10 +668,13 @@ type ApplyPipelineRequest struct {
 	// its views once it has caught up.
 	Backfill bool `protobuf:"varint,8,opt,name=backfill,proto3" json:"backfill,omitempty"`
 	// The share of keys that run the new code, in units of 0.01%. Other keys keep the current code. 0 means all keys.
-	Canary        uint32 `protobuf:"varint,9,opt,name=canary,proto3" json:"canary,omitempty"`
-	Replan        bool   `protobuf:"varint,10,opt,name=replan,proto3" json:"replan,omitempty"` // Move a SQL pipeline to the latest plan version.
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Canary uint32 `protobuf:"varint,9,opt,name=canary,proto3" json:"canary,omitempty"`
+	Replan bool   `protobuf:"varint,10,opt,name=replan,proto3" json:"replan,omitempty"` // Move a SQL pipeline to the latest plan version.
+	// The versions to use instead of the latest ones, as sha256:HEX by module name. A client that pushes modules sets
+	// this field, because another client can push a module with the same name before the pipeline is applied.
+	ModuleVersions map[string]string `protobuf:"bytes,11,rep,name=module_versions,json=moduleVersions,proto3" json:"module_versions,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ApplyPipelineRequest) Reset() {
@@ -772,6 +775,13 @@ func (x *ApplyPipelineRequest) GetReplan() bool {
 		return x.Replan
 	}
 	return false
+}
+
+func (x *ApplyPipelineRequest) GetModuleVersions() map[string]string {
+	if x != nil {
+		return x.ModuleVersions
+	}
+	return nil
 }
 
 type ApplyPipelineResponse struct {
@@ -4363,7 +4373,7 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\fbegins_empty\x18\x05 \x03(\tR\vbeginsEmpty\x12\x1a\n" +
 	"\btakeover\x18\x06 \x01(\tR\btakeover\x12\x1c\n" +
 	"\tbackfills\x18\a \x03(\tR\tbackfills\x12!\n" +
-	"\fstarts_empty\x18\b \x03(\tR\vstartsEmpty\"\xce\x02\n" +
+	"\fstarts_empty\x18\b \x03(\tR\vstartsEmpty\"\xed\x03\n" +
 	"\x14ApplyPipelineRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\tR\x04file\x12.\n" +
@@ -4375,7 +4385,11 @@ const file_weir_v1_pipeline_proto_rawDesc = "" +
 	"\bbackfill\x18\b \x01(\bR\bbackfill\x12\x16\n" +
 	"\x06canary\x18\t \x01(\rR\x06canary\x12\x16\n" +
 	"\x06replan\x18\n" +
-	" \x01(\bR\x06replan\"\xf3\x01\n" +
+	" \x01(\bR\x06replan\x12Z\n" +
+	"\x0fmodule_versions\x18\v \x03(\v21.weir.v1.ApplyPipelineRequest.ModuleVersionsEntryR\x0emoduleVersions\x1aA\n" +
+	"\x13ModuleVersionsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf3\x01\n" +
 	"\x15ApplyPipelineResponse\x12-\n" +
 	"\bpipeline\x18\x01 \x01(\v2\x11.weir.v1.PipelineR\bpipeline\x12\x1c\n" +
 	"\tunchanged\x18\x02 \x01(\bR\tunchanged\x121\n" +
@@ -4721,7 +4735,7 @@ func file_weir_v1_pipeline_proto_rawDescGZIP() []byte {
 }
 
 var file_weir_v1_pipeline_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_weir_v1_pipeline_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_weir_v1_pipeline_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_weir_v1_pipeline_proto_goTypes = []any{
 	(StateChange_Kind)(0),             // 0: weir.v1.StateChange.Kind
 	(ResumePipelineRequest_Doubt)(0),  // 1: weir.v1.ResumePipelineRequest.Doubt
@@ -4779,7 +4793,8 @@ var file_weir_v1_pipeline_proto_goTypes = []any{
 	(*ReplayDeadLettersResponse)(nil), // 53: weir.v1.ReplayDeadLettersResponse
 	(*DeleteDeadLettersRequest)(nil),  // 54: weir.v1.DeleteDeadLettersRequest
 	(*DeleteDeadLettersResponse)(nil), // 55: weir.v1.DeleteDeadLettersResponse
-	(*timestamppb.Timestamp)(nil),     // 56: google.protobuf.Timestamp
+	nil,                               // 56: weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
+	(*timestamppb.Timestamp)(nil),     // 57: google.protobuf.Timestamp
 }
 var file_weir_v1_pipeline_proto_depIdxs = []int32{
 	3,  // 0: weir.v1.ValidatePipelineRequest.local_modules:type_name -> weir.v1.LocalModule
@@ -4789,94 +4804,95 @@ var file_weir_v1_pipeline_proto_depIdxs = []int32{
 	0,  // 4: weir.v1.StateChange.kind:type_name -> weir.v1.StateChange.Kind
 	3,  // 5: weir.v1.DiffPipelineRequest.local_modules:type_name -> weir.v1.LocalModule
 	6,  // 6: weir.v1.DiffPipelineResponse.state:type_name -> weir.v1.StateChange
-	11, // 7: weir.v1.ApplyPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	8,  // 8: weir.v1.ApplyPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
-	2,  // 9: weir.v1.ApplyPipelineResponse.warnings:type_name -> weir.v1.Problem
-	23, // 10: weir.v1.ApplyPipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	56, // 11: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
-	56, // 12: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
-	56, // 13: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
-	56, // 14: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
-	14, // 15: weir.v1.Pipeline.follows:type_name -> weir.v1.FollowedLoad
-	12, // 16: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
-	14, // 17: weir.v1.Pipeline.autoscaling:type_name -> weir.v1.FollowedLoad
-	56, // 18: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
-	56, // 19: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
-	56, // 20: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
-	13, // 21: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
-	13, // 22: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
-	56, // 23: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
-	56, // 24: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
-	11, // 25: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
-	15, // 26: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
-	17, // 27: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
-	16, // 28: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
-	11, // 29: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
-	18, // 30: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	23, // 31: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
-	24, // 32: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
-	27, // 33: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
-	56, // 34: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
-	18, // 35: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
-	11, // 36: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	1,  // 37: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
-	11, // 38: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	11, // 39: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	2,  // 40: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
-	38, // 41: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
-	56, // 42: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
-	56, // 43: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
-	11, // 44: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
-	8,  // 45: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
-	2,  // 46: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
-	56, // 47: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
-	44, // 48: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
-	17, // 49: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
-	56, // 50: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
-	48, // 51: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
-	51, // 52: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
-	56, // 53: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
-	4,  // 54: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
-	7,  // 55: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
-	9,  // 56: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
-	19, // 57: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
-	21, // 58: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
-	25, // 59: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
-	28, // 60: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
-	30, // 61: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
-	32, // 62: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
-	34, // 63: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
-	36, // 64: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
-	39, // 65: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
-	41, // 66: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
-	43, // 67: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
-	46, // 68: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
-	49, // 69: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
-	52, // 70: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
-	54, // 71: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
-	5,  // 72: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
-	8,  // 73: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
-	10, // 74: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
-	20, // 75: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
-	22, // 76: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
-	26, // 77: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
-	29, // 78: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
-	31, // 79: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
-	33, // 80: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
-	35, // 81: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
-	37, // 82: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
-	40, // 83: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
-	42, // 84: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
-	45, // 85: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
-	47, // 86: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
-	50, // 87: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
-	53, // 88: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
-	55, // 89: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
-	72, // [72:90] is the sub-list for method output_type
-	54, // [54:72] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	56, // 7: weir.v1.ApplyPipelineRequest.module_versions:type_name -> weir.v1.ApplyPipelineRequest.ModuleVersionsEntry
+	11, // 8: weir.v1.ApplyPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	8,  // 9: weir.v1.ApplyPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
+	2,  // 10: weir.v1.ApplyPipelineResponse.warnings:type_name -> weir.v1.Problem
+	23, // 11: weir.v1.ApplyPipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	57, // 12: weir.v1.Pipeline.created:type_name -> google.protobuf.Timestamp
+	57, // 13: weir.v1.Pipeline.updated:type_name -> google.protobuf.Timestamp
+	57, // 14: weir.v1.Pipeline.asleep_since:type_name -> google.protobuf.Timestamp
+	57, // 15: weir.v1.Pipeline.wakes_at:type_name -> google.protobuf.Timestamp
+	14, // 16: weir.v1.Pipeline.follows:type_name -> weir.v1.FollowedLoad
+	12, // 17: weir.v1.Pipeline.canary:type_name -> weir.v1.Canary
+	14, // 18: weir.v1.Pipeline.autoscaling:type_name -> weir.v1.FollowedLoad
+	57, // 19: weir.v1.Canary.since:type_name -> google.protobuf.Timestamp
+	57, // 20: weir.v1.FollowedLoad.since:type_name -> google.protobuf.Timestamp
+	57, // 21: weir.v1.OperatorStatus.watermark:type_name -> google.protobuf.Timestamp
+	13, // 22: weir.v1.OperatorStatus.canary:type_name -> weir.v1.CodeNumbers
+	13, // 23: weir.v1.OperatorStatus.others:type_name -> weir.v1.CodeNumbers
+	57, // 24: weir.v1.FunctionsStatus.problem_time:type_name -> google.protobuf.Timestamp
+	57, // 25: weir.v1.Checkpoint.committed:type_name -> google.protobuf.Timestamp
+	11, // 26: weir.v1.PipelineStatus.pipeline:type_name -> weir.v1.Pipeline
+	15, // 27: weir.v1.PipelineStatus.operators:type_name -> weir.v1.OperatorStatus
+	17, // 28: weir.v1.PipelineStatus.last_checkpoint:type_name -> weir.v1.Checkpoint
+	16, // 29: weir.v1.PipelineStatus.functions:type_name -> weir.v1.FunctionsStatus
+	11, // 30: weir.v1.ListPipelinesResponse.pipelines:type_name -> weir.v1.Pipeline
+	18, // 31: weir.v1.GetPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	23, // 32: weir.v1.GetPipelineResponse.graph:type_name -> weir.v1.GraphOperator
+	24, // 33: weir.v1.GraphOperator.inputs:type_name -> weir.v1.GraphInput
+	27, // 34: weir.v1.ExplainPipelineResponse.causes:type_name -> weir.v1.Cause
+	57, // 35: weir.v1.Cause.since:type_name -> google.protobuf.Timestamp
+	18, // 36: weir.v1.WatchPipelineResponse.status:type_name -> weir.v1.PipelineStatus
+	11, // 37: weir.v1.StopPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	1,  // 38: weir.v1.ResumePipelineRequest.doubt:type_name -> weir.v1.ResumePipelineRequest.Doubt
+	11, // 39: weir.v1.ResumePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	11, // 40: weir.v1.RescalePipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	2,  // 41: weir.v1.RescalePipelineResponse.warnings:type_name -> weir.v1.Problem
+	38, // 42: weir.v1.ListRevisionsResponse.revisions:type_name -> weir.v1.PipelineRevision
+	57, // 43: weir.v1.PipelineRevision.applied:type_name -> google.protobuf.Timestamp
+	57, // 44: weir.v1.PipelineRevision.failed_at:type_name -> google.protobuf.Timestamp
+	11, // 45: weir.v1.RollbackPipelineResponse.pipeline:type_name -> weir.v1.Pipeline
+	8,  // 46: weir.v1.RollbackPipelineResponse.diff:type_name -> weir.v1.DiffPipelineResponse
+	2,  // 47: weir.v1.RollbackPipelineResponse.warnings:type_name -> weir.v1.Problem
+	57, // 48: weir.v1.LogLine.time:type_name -> google.protobuf.Timestamp
+	44, // 49: weir.v1.LogsResponse.lines:type_name -> weir.v1.LogLine
+	17, // 50: weir.v1.ListCheckpointsResponse.checkpoints:type_name -> weir.v1.Checkpoint
+	57, // 51: weir.v1.DeadLetter.time:type_name -> google.protobuf.Timestamp
+	48, // 52: weir.v1.ListDeadLettersResponse.letters:type_name -> weir.v1.DeadLetter
+	51, // 53: weir.v1.ListDeadLettersResponse.reasons:type_name -> weir.v1.DeadLetterReason
+	57, // 54: weir.v1.DeadLetterReason.newest:type_name -> google.protobuf.Timestamp
+	4,  // 55: weir.v1.PipelineService.ValidatePipeline:input_type -> weir.v1.ValidatePipelineRequest
+	7,  // 56: weir.v1.PipelineService.DiffPipeline:input_type -> weir.v1.DiffPipelineRequest
+	9,  // 57: weir.v1.PipelineService.ApplyPipeline:input_type -> weir.v1.ApplyPipelineRequest
+	19, // 58: weir.v1.PipelineService.ListPipelines:input_type -> weir.v1.ListPipelinesRequest
+	21, // 59: weir.v1.PipelineService.GetPipeline:input_type -> weir.v1.GetPipelineRequest
+	25, // 60: weir.v1.PipelineService.ExplainPipeline:input_type -> weir.v1.ExplainPipelineRequest
+	28, // 61: weir.v1.PipelineService.WatchPipeline:input_type -> weir.v1.WatchPipelineRequest
+	30, // 62: weir.v1.PipelineService.StopPipeline:input_type -> weir.v1.StopPipelineRequest
+	32, // 63: weir.v1.PipelineService.ResumePipeline:input_type -> weir.v1.ResumePipelineRequest
+	34, // 64: weir.v1.PipelineService.RescalePipeline:input_type -> weir.v1.RescalePipelineRequest
+	36, // 65: weir.v1.PipelineService.ListRevisions:input_type -> weir.v1.ListRevisionsRequest
+	39, // 66: weir.v1.PipelineService.RollbackPipeline:input_type -> weir.v1.RollbackPipelineRequest
+	41, // 67: weir.v1.PipelineService.DeletePipeline:input_type -> weir.v1.DeletePipelineRequest
+	43, // 68: weir.v1.PipelineService.Logs:input_type -> weir.v1.LogsRequest
+	46, // 69: weir.v1.PipelineService.ListCheckpoints:input_type -> weir.v1.ListCheckpointsRequest
+	49, // 70: weir.v1.PipelineService.ListDeadLetters:input_type -> weir.v1.ListDeadLettersRequest
+	52, // 71: weir.v1.PipelineService.ReplayDeadLetters:input_type -> weir.v1.ReplayDeadLettersRequest
+	54, // 72: weir.v1.PipelineService.DeleteDeadLetters:input_type -> weir.v1.DeleteDeadLettersRequest
+	5,  // 73: weir.v1.PipelineService.ValidatePipeline:output_type -> weir.v1.ValidatePipelineResponse
+	8,  // 74: weir.v1.PipelineService.DiffPipeline:output_type -> weir.v1.DiffPipelineResponse
+	10, // 75: weir.v1.PipelineService.ApplyPipeline:output_type -> weir.v1.ApplyPipelineResponse
+	20, // 76: weir.v1.PipelineService.ListPipelines:output_type -> weir.v1.ListPipelinesResponse
+	22, // 77: weir.v1.PipelineService.GetPipeline:output_type -> weir.v1.GetPipelineResponse
+	26, // 78: weir.v1.PipelineService.ExplainPipeline:output_type -> weir.v1.ExplainPipelineResponse
+	29, // 79: weir.v1.PipelineService.WatchPipeline:output_type -> weir.v1.WatchPipelineResponse
+	31, // 80: weir.v1.PipelineService.StopPipeline:output_type -> weir.v1.StopPipelineResponse
+	33, // 81: weir.v1.PipelineService.ResumePipeline:output_type -> weir.v1.ResumePipelineResponse
+	35, // 82: weir.v1.PipelineService.RescalePipeline:output_type -> weir.v1.RescalePipelineResponse
+	37, // 83: weir.v1.PipelineService.ListRevisions:output_type -> weir.v1.ListRevisionsResponse
+	40, // 84: weir.v1.PipelineService.RollbackPipeline:output_type -> weir.v1.RollbackPipelineResponse
+	42, // 85: weir.v1.PipelineService.DeletePipeline:output_type -> weir.v1.DeletePipelineResponse
+	45, // 86: weir.v1.PipelineService.Logs:output_type -> weir.v1.LogsResponse
+	47, // 87: weir.v1.PipelineService.ListCheckpoints:output_type -> weir.v1.ListCheckpointsResponse
+	50, // 88: weir.v1.PipelineService.ListDeadLetters:output_type -> weir.v1.ListDeadLettersResponse
+	53, // 89: weir.v1.PipelineService.ReplayDeadLetters:output_type -> weir.v1.ReplayDeadLettersResponse
+	55, // 90: weir.v1.PipelineService.DeleteDeadLetters:output_type -> weir.v1.DeleteDeadLettersResponse
+	73, // [73:91] is the sub-list for method output_type
+	55, // [55:73] is the sub-list for method input_type
+	55, // [55:55] is the sub-list for extension type_name
+	55, // [55:55] is the sub-list for extension extendee
+	0,  // [0:55] is the sub-list for field type_name
 }
 
 func init() { file_weir_v1_pipeline_proto_init() }
@@ -4892,7 +4908,7 @@ func file_weir_v1_pipeline_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_weir_v1_pipeline_proto_rawDesc), len(file_weir_v1_pipeline_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   54,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

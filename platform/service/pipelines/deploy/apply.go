@@ -68,6 +68,7 @@ func (s *Service) Apply(ctx context.Context, r *weirv1.ApplyPipelineRequest) (*w
 	if err := s.PushInlineFunctions(ctx, topics.Namespace(r.GetNamespace()), []byte(r.GetFile())); err != nil {
 		return nil, fmt.Errorf("apply pipeline: %w", err)
 	}
+	ctx = context.WithValue(ctx, moduleVersionsKey{}, r.GetModuleVersions())
 	for {
 		out, err := s.apply(ctx, r)
 		if !errors.Is(err, errMoved) {

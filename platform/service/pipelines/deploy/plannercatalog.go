@@ -60,12 +60,18 @@ func (w *world) Discards(operatorID string) bool { return slices.Contains(w.disc
 // ResetsOffsets implements planner.Continuation.
 func (w *world) ResetsOffsets() bool { return w.elsewhere }
 
-// Module returns the latest version of a module, or the version that name@sha256:<hex> identifies.
+// moduleVersionsKey is the context key for the module versions of an ApplyPipelineRequest.
+type moduleVersionsKey struct{}
+
+// Module returns the version of a module that name@sha256:<hex> or the request identifies, or else the latest version.
 func (w *world) Module(name string) (planner.Module, bool) {
 	if m, ok := pipelines.LocalModule(w.ctx(), func(m planner.Module) bool { return m.Name == name }); ok {
 		return m, true
 	}
 	name, version, pinned := strings.Cut(name, "@")
+	if versions, ok := w.ctx().Value(moduleVersionsKey{}).(map[string]string); ok && !pinned {
+		version, pinned = versions[name]
+	}
 	m, ok := w.state.Module(w.namespace, name)
 	if !ok {
 		return planner.Module{}, false
