@@ -3,7 +3,6 @@ package pgwire
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -78,28 +77,15 @@ func (c *session) understand(s *dialect.Statement, parameters []string) (*meanin
 		if tag == "COMMIT" && c.transaction == failed {
 			tag = "ROLLBACK"
 		}
-		return &meaning{tag: tag, command: func() error {
-			switch {
-			case first == "BEGIN" || first == "START":
-				if c.transaction == idle {
-					c.onCommit, c.onRollback = maps.Clone(c.settings), maps.Clone(c.settings)
-					c.transaction = within
-					c.setIsolation(c.settings[defaultIsolation])
-				}
-				c.setIsolation(requestedIsolation(s.Values()))
-			case first == "COMMIT" || first == "END" || tag == "ROLLBACK" && second != "TO":
-				c.endTransaction(tag == "COMMIT" && c.transaction != failed)
-			case tag == "ROLLBACK":
-				c.transaction = within
-			}
-			return nil
-		}}, nil
+		return &meaning{tag: tag, command: func() error { return c.controlTransaction(tag, s.Values()) }}, nil
 	}
 	switch {
 	case first == "SET":
 		return &meaning{tag: "SET", command: func() error { return c.set(s.Values()) }}, nil
 	case first == "RESET":
 		return &meaning{tag: "RESET", command: func() error { return c.reset(s.Values()) }}, nil
+	case first == "DISCARD" && second != "ALL": // a session has no plans, sequences or temporary tables
+		return &meaning{tag: "DISCARD " + second, command: func() error { return nil }}, nil
 	case first == "DISCARD":
 		return &meaning{tag: "DISCARD ALL", command: func() error {
 			clear(c.prepared)
@@ -190,9 +176,7 @@ func (c *session) show(names []string) (*meaning, error) {
 // set takes the words and values behind SET.
 func (c *session) set(values []string) error {
 	local := len(values) > 0 && strings.EqualFold(values[0], "LOCAL")
-	if local && c.transaction == idle {
-		return nil
-	}
+	c.saveSettings()
 	if local || len(values) > 0 && strings.EqualFold(values[0], "SESSION") {
 		values = values[1:]
 	}
@@ -216,7 +200,7 @@ func (c *session) set(values []string) error {
 	if err := c.settings.set(name, strings.Join(values, ", ")); err != nil {
 		return err
 	}
-	if !local && c.onCommit != nil {
+	if !local {
 		c.onCommit[strings.ToLower(name)] = c.settings.get(name)
 	}
 	if c.transaction == idle {
@@ -229,13 +213,12 @@ func (c *session) set(values []string) error {
 }
 
 func (c *session) reset(values []string) error {
+	c.saveSettings()
 	wanted := strings.ToLower(strings.Join(values, ""))
 	for name, value := range c.initial {
 		if wanted == "all" || wanted == name {
 			c.restore(name, value)
-			if c.onCommit != nil {
-				c.onCommit[name] = value
-			}
+			c.onCommit[name] = value
 		}
 	}
 	return nil
@@ -246,17 +229,4 @@ func (c *session) restore(name, value string) {
 		c.settings[name] = value
 		c.report(name)
 	}
-}
-
-// endTransaction undoes SET LOCAL, and after a rollback every SET of the transaction.
-func (c *session) endTransaction(committed bool) {
-	if !committed {
-		c.onCommit = c.onRollback
-	}
-	for name, value := range c.onCommit {
-		c.restore(name, value)
-	}
-	c.transaction, c.onCommit, c.onRollback = idle, nil, nil
-	c.setIsolation(c.settings[defaultIsolation])
-	c.dropPortals()
 }

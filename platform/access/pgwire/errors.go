@@ -32,6 +32,7 @@ const (
 	badLogin           = "28000"
 	badPassword        = "28P01"
 	noPortal           = "34000"
+	noSavepoint        = "3B001"
 	noDatabase         = "3D000"
 	superseded         = "40001" // such a query may be sent again
 	syntaxError        = "42601"

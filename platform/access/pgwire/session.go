@@ -38,6 +38,7 @@ type session struct {
 	initial         settings // after the startup message, which RESET restores
 	// What COMMIT and ROLLBACK restore; nil outside a transaction.
 	onCommit, onRollback settings
+	savepoints           []savepoint     // newest first
 	transaction          byte            // as ReadyForQuery says it
 	snapshot             *query.Snapshot // nil unless the transaction's isolation level requires one
 	types                *pgtype.Map
@@ -187,6 +188,9 @@ const (
 )
 
 func (c *session) ready() error {
+	if c.transaction == idle {
+		c.endTransaction(true)
+	}
 	c.backend.Send(&pgproto3.ReadyForQuery{TxStatus: c.transaction})
 	return c.flush()
 }
@@ -258,8 +262,8 @@ func (c *session) serve() error {
 			if skips {
 				continue
 			}
-			if skips, err = c.extended(m); skips && c.transaction == within {
-				c.transaction = failed
+			if skips, err = c.extended(m); skips {
+				c.abortTransaction()
 			}
 		case *pgproto3.FunctionCall:
 			c.backend.Send(c.errorOf(&refusal{code: notSupported, text: "the function call protocol is not supported; call the function in a query"}, nil, ""))

@@ -30,9 +30,7 @@ func (c *session) simple(text string) error {
 		}
 		if err != nil {
 			c.backend.Send(c.errorOf(err, m, text))
-			if c.transaction == within {
-				c.transaction = failed
-			}
+			c.abortTransaction()
 			break
 		}
 	}

@@ -151,6 +151,8 @@ SELECT k, (SELECT sum(w.n) FROM v w WHERE w.g = v.g), (SELECT count(*) FROM v w 
 SELECT (SELECT n FROM v)
 SELECT a.k, b.k FROM v a LEFT JOIN v b ON a.n = b.n AND a.k < b.k ORDER BY 1, 2
 SELECT * FROM (SELECT k, g FROM v) a JOIN (SELECT n, g FROM v WHERE n = 1) b USING (g) ORDER BY k
+SELECT (i / 2)::float8 FROM (SELECT 1 AS i) a JOIN (SELECT 1.0 AS i) b USING (i)
+SELECT i * 2000000000 FROM (SELECT 2 AS i) a NATURAL LEFT JOIN (SELECT 2::bigint AS i) b
 SELECT left(c, 0) AS c, count(*) FROM (SELECT g c FROM v) t GROUP BY c ORDER BY 2, 1
 SELECT 1 AS c, count(*) FROM (SELECT g FROM v) t (c) GROUP BY c ORDER BY 2
 WITH a (c) AS (SELECT g FROM v), b AS (SELECT * FROM a) SELECT 1 AS c, count(*) FROM b GROUP BY c ORDER BY 2

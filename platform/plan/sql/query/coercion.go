@@ -31,6 +31,11 @@ func (b *Binder) commonType(at syntax.Node, x, y sqltype.Type) (sqltype.Type, bo
 	return sqltype.Common(coerced(x, y), coerced(y, x))
 }
 
+// unify converts a value to the result of commonType.
+func (b *Binder) unify(at syntax.Node, n *expr.Node, common sqltype.Type) *expr.Node {
+	return b.cast(at, b.coerce(at, n, common, expr.PostgresUnify), common)
+}
+
 // compare binds a comparison that the query implies.
 func (b *Binder) compare(at syntax.Node, operator string, x, y *expr.Node) *expr.Node {
 	return b.call(at, operator, b.coerce(at, x, y.Type, expr.PostgresComparable), b.coerce(at, y, x.Type, expr.PostgresComparable))

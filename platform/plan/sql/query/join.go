@@ -115,6 +115,9 @@ func (b *Binder) merged(t *syntax.Join, out *Relation, ls, rs, both *scope, shar
 	for _, name := range shared {
 		l, r := must(ls.Column([]syntax.Name{name})), must(rs.Column([]syntax.Name{name}))
 		l, r = out.Find(l.Name).node(), out.Find(r.Name).node()
+		if common, ok := b.commonType(name, l.Type, r.Type); ok && b.postgres && len(b.within) == 0 {
+			l, r = b.unify(name, l, common), b.unify(name, r, common)
+		}
 		v := l
 		switch t.Kind {
 		case "RIGHT":
@@ -143,7 +146,7 @@ func (b *Binder) merged(t *syntax.Join, out *Relation, ls, rs, both *scope, shar
 		maps.Copy(all, t.merged)
 		t.merged = all
 	}
-	both.tables = append([]visible{{columns: columns[:first], natural: t.Natural}}, both.tables...)
+	both.tables = append([]visible{{columns: columns[:first]}}, both.tables...)
 	return r, both
 }
 

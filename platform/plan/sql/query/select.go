@@ -114,7 +114,7 @@ func (b *Binder) values(v *syntax.Values, outer *scope) *Relation {
 	}
 	for i := range r.Columns {
 		for j, row := range rows {
-			row[i] = b.cast(v.Rows[j][i], b.coerce(v.Rows[j][i], row[i], r.Columns[i].Type, expr.PostgresUnify), r.Columns[i].Type)
+			row[i] = b.unify(v.Rows[j][i], row[i], r.Columns[i].Type)
 		}
 	}
 	if slices.ContainsFunc(rows, func(row []*expr.Node) bool { return slices.ContainsFunc(row, Correlated) }) {
@@ -194,7 +194,7 @@ func (b *Binder) setOperation(o *syntax.SetOperation, outer *scope) *Relation {
 			if b.isUntypedNull(side, c) {
 				value = expr.NullOf(out.Columns[i].Type)
 			}
-			values = append(values, b.cast(at, b.coerce(at, value, out.Columns[i].Type, expr.PostgresUnify), out.Columns[i].Type))
+			values = append(values, b.unify(at, value, out.Columns[i].Type))
 		}
 		for i := n; i < len(out.Columns); i++ {
 			v := int64(0)
