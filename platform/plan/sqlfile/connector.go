@@ -180,8 +180,27 @@ func (t *table) given(spec connector.Spec, fields []query.Field) map[string]any 
 	needsNames := !t.isFile() || t.version >= planversion.V2 || with["header"] == "no" || with["header"] == "" && isURI
 	if names := t.recorded(); spec.Has("fields") && with["format"] == "csv" && needsNames && len(fields) < len(names)+len(t.metadata)+len(t.keyOnly()) {
 		with["fields"] = strings.Join(names, ";") // the query reads only some of them
+		if t.version >= planversion.V2 && with["header"] == "" && spec.Has("field_types") {
+			with["field_types"] = t.csvFieldTypes()
+		}
 	}
 	return spec.Options(with)
+}
+
+// csvFieldTypes returns the field_types option. A column that CSV cannot decode counts as a string, because a query that
+// does not read it is valid.
+func (t *table) csvFieldTypes() string {
+	var fields []query.Field
+	for _, f := range t.read() {
+		if k := f.Type.Kind; !k.Numeric() && !k.Instant() && k != sqltype.Boolean && k != sqltype.Date && k != sqltype.Time {
+			f.Type = sqltype.String().Null()
+		}
+		if t.inValue(f.Name) {
+			fields = append(fields, f)
+		}
+	}
+	columns, _ := columnsOf(fields) // without types, only the columns that are read identify a header
+	return columns
 }
 
 func (t *table) isFile() bool { return t.connector.Name == connectors.File }

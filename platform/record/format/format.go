@@ -159,6 +159,8 @@ type Options struct {
 	Header string
 	// Fields are the names of all columns of a CSV table, separated by semicolons, if only some of them are read.
 	Fields string
+	// FieldTypes are the same columns with their types, in the form that schema.Parse reads. It can be empty.
+	FieldTypes string
 	// Key are the columns by which a later record replaces an earlier one, and KeyForm is
 	// how the keys of records are written, as rowkey names it. Without columns each record
 	// stands for itself. Whoever decodes such records has a decoder that is a Changes.

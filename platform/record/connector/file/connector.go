@@ -159,6 +159,8 @@ var sourceSpec = connector.Spec{
 			"(s3://BUCKET/logs/) or in HDFS (hdfs://NAMENODE/logs/). Use - for standard input.", Required: true},
 		{Name: "format", Type: connector.Text, Doc: "The file format. By default, it is inferred from the file extension. If that is not possible, json is used.", Choices: slices.Concat(formatoptions.ReadFormats, formatoptions.TableFormats)},
 		formatoptions.SchemaField,
+		{Name: "field_types", Type: connector.Text, Doc: "The names and types of all CSV fields, which are used to detect a header. " +
+			"In SQL, this option is set automatically if a query reads only some of the columns."},
 		{Name: "header", Type: connector.Text, Doc: "Whether the first line of a CSV file is a header. If this option is omitted, a first line that is a valid row is read " +
 			"as data. However, the line is treated as a header if it contains most of the column names. If the line contains only a few of the column names and all of its values are strings, you must set this option.", Default: "yes", Choices: yesNo},
 		{Name: "key", Type: connector.Text, Public: true, Doc: "The key columns of a changelog format, separated by semicolons. If set, the files are read in name order, " +

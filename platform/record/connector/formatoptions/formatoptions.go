@@ -70,7 +70,7 @@ func Of(v connector.Values) format.Options {
 		Header: headerOf(v), Fields: v.Text("fields"), Schema: v.Text("schema"), Message: v.Text("message"), AnyText: v.Flag("any_text"), Lenient: v.Flag("ignore_bad_values"),
 		TimeUnit: format.Unit(v.Text("time_unit")), Encoding: v.Text("encoding"), Null: v.Text("null"), NullGiven: v.Has("null"),
 		Delimiter: v.Text("delimiter"), Decimal: v.Text("decimal"), Dates: v.Text("dates"), Spreadsheet: v.Flag("spreadsheet"),
-		EmptyText: v.Flag("empty_text"), SkipTruncate: v.Text("on_truncate") == "skip",
+		EmptyText: v.Flag("empty_text"), FieldTypes: v.Text("field_types"), SkipTruncate: v.Text("on_truncate") == "skip",
 	}
 }
 

@@ -3,6 +3,7 @@ package textfile
 import (
 	"slices"
 
+	"github.com/weirstream/weir/abi/schema"
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
 	"github.com/weirstream/weir/platform/record/format/csv"
@@ -26,6 +27,9 @@ var ambiguityHints = map[Header]string{
 // half of the columns. If it names any, only a value in a column that is not a string shows that it is data.
 func (r *Reader) roleOf(line []byte) rowRole {
 	s, o := r.o.Schema, r.o.Said
+	if all, err := schema.Parse(o.FieldTypes); o.FieldTypes != "" && err == nil {
+		s = all // the role must not depend on the columns that a query reads
+	}
 	delimiter, err := csv.CheckDelimiter(o.Delimiter)
 	if s == nil || err != nil {
 		return headerRow
