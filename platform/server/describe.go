@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/raftmeta/catalog"
+	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
 // describeSource infers the columns of a source. The options choose the server that receives the namespace's secrets,
@@ -23,4 +24,8 @@ func (s *process) describeSource(ctx context.Context, namespace, kind string, op
 		return d, errors.New(s.hidden.Text(connector.Plain(err)))
 	}
 	return d, nil
+}
+
+func (s *process) checkDestination(ctx context.Context, namespace string, sink *jobgraph.Operator) error {
+	return s.trials().CheckDestination(ctx, namespace, sink)
 }

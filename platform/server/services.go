@@ -32,7 +32,8 @@ func (s *process) services() error {
 			r, ok := s.controller.Report(uid)
 			return pipelines.Report{ID: r.ID, Took: r.Took, SizeBytes: r.SizeBytes, TotalBytes: r.TotalBytes}, ok
 		},
-		OpenSource: s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker), CheckpointLog: s.tier != nil,
+		CheckDestination: s.checkDestination,
+		OpenSource:       s.openSource, Describe: s.describeSource, Connects: s.options.has(RoleWorker), CheckpointLog: s.tier != nil,
 		Stuck: s.stuckText, LogTrouble: s.natsTrouble, Release: s.release, Deleted: s.forget, Warnings: s.warnings, Interval: s.checkpointInterval(), Letters: s.options.letters(), Patience: s.options.patience, Clock: s.options.Clock, Log: s.log(),
 	})
 	s.savepoints = savepoints.New(savepoints.Options{

@@ -99,6 +99,8 @@ type Options struct {
 	Connects   bool
 	// CheckpointLog reports whether state is in a bucket, where on-demand checkpoints require the checkpoint log.
 	CheckpointLog bool
+	// CheckDestination returns an error if a sink cannot write to its destination. It is called only if Connects is set.
+	CheckDestination func(ctx context.Context, namespace string, sink *jobgraph.Operator) error
 	// Describe infers the columns of a source from its external system.
 	Describe func(ctx context.Context, namespace, kind string, options json.RawMessage) (connector.Description, error)
 	// Deleted removes the objects of a pipeline that is gone.

@@ -36,6 +36,9 @@ func (s *Service) startBackfill(ctx context.Context, p *planned, r *weirv1.Apply
 	if b == nil || err != nil {
 		return nil, err
 	}
+	if err := s.checkDestinations(ctx, p, b); err != nil {
+		return nil, err
+	}
 	if !b.explicit {
 		setStartsEmpty(diff, diff.GetBackfills())
 	}
@@ -267,7 +270,10 @@ func (p *planned) keepDifferences() error {
 		}
 		if pending && !p.accepted {
 			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s has not yet received the result of the last backfill", d.Sink),
-				"do not change its name or columns until the pipeline has completed a checkpoint, or add --allow-dropped-state")
+				"correct the destination if necessary, and let the pipeline complete a checkpoint before you change the sink's name or columns; to discard the result, add --allow-dropped-state")
+		}
+		if pending {
+			p.dropDifference(d.Sink)
 		}
 	}
 	return nil

@@ -35,6 +35,9 @@ func (s *Service) prepareSink(ctx context.Context, p *planned, b *rebuild, o out
 	var past sinkHistory
 	if maintained && previous != nil {
 		past = b.historyOf(previous)
+		if p.awaitsDifference(previous.ID) {
+			past = sinkHistory{doubt: "it has not yet received the result of the last backfill"}
+		}
 		b.requireLossless(previous)
 	}
 	var d *backfill.Difference

@@ -1,0 +1,56 @@
+package deploy
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weirstream/weir/platform/base/problem"
+	"github.com/weirstream/weir/platform/engine/operator/sink"
+	"github.com/weirstream/weir/platform/plan/pipelinespec"
+	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
+)
+
+// checkDestinations rejects a backfill whose new or changed sinks cannot write. A backfill opens its sinks only after the
+// cutover, so it would replace a working pipeline with a failed one.
+func (s *Service) checkDestinations(ctx context.Context, p *planned, b *rebuild) error {
+	if !s.Options.Connects || s.Options.CheckDestination == nil {
+		return nil
+	}
+	for _, o := range b.outcomes {
+		if o.Kind != sink.Kind || o.previous != nil && slices.Equal(o.Config, o.previous.Config) && slices.Equal(o.Inputs, o.previous.Inputs) {
+			continue
+		}
+		switch err := s.Options.CheckDestination(ctx, p.namespace, o.Operator); {
+		case err == nil:
+		case p.accepted:
+			b.warn("correct the destination before the cutover", "%s cannot write to its destination: %v", o.name, err)
+		default:
+			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "cannot backfill pipeline %s, because %s cannot write to its destination: %v", p.old.Name, o.name, err),
+				"correct the destination or the sink, and apply the file again")
+		}
+	}
+	return nil
+}
+
+// awaitsDifference reports whether a sink of the running pipeline has yet to receive the result of its last backfill.
+func (p *planned) awaitsDifference(sinkID string) bool {
+	return p.pending && slices.ContainsFunc(backfill.DifferencesOf(p.oldGraph), func(d backfill.Difference) bool { return d.Sink == sinkID })
+}
+
+// dropDifference records that the destination of a sink will not receive the result of the last backfill.
+func (p *planned) dropDifference(sinkID string) {
+	for _, o := range p.outcomes() {
+		if o.previous == nil || o.previous.ID != sinkID {
+			continue
+		}
+		o.Incomplete = p.Graph.PlanVersion != 0
+		warning := pipelinespec.Problem{
+			Message: o.name + " has not received the result of the last backfill, so its destination can have stale or missing rows",
+			Hint:    "run the query as a new pipeline that writes to an empty destination",
+		}
+		if !slices.Contains(p.Warnings, warning) {
+			p.Warnings = append(p.Warnings, warning)
+		}
+	}
+}
