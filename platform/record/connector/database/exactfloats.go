@@ -2,6 +2,7 @@ package database
 
 import (
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,21 +11,21 @@ import (
 	"github.com/weirstream/weir/platform/record/connector"
 )
 
-// ExactFloatsField is the option that keeps a source from rounding values to FLOAT.
+// ExactFloatsField is the option that keeps a source from rounding values to FLOAT or DOUBLE.
 var ExactFloatsField = connector.Field{
 	Name: "exact_floats", Type: connector.Flag,
-	Doc: "If set, a value that a FLOAT column cannot represent becomes a dead letter instead of being rounded. Weir sets this option " +
-		"when it infers a FLOAT column of a CDC table, because that column can be widened later.",
+	Doc: "If set, a value that a FLOAT or DOUBLE column cannot represent becomes a dead letter instead of being rounded. Weir sets this option " +
+		"when it infers such a column of a CDC table, because that column can be widened later.",
 }
 
-// ProtectFloats sets ExactFloatsField in the description of a table that has a FLOAT column, unless the option is given.
+// ProtectFloats sets ExactFloatsField in the description of a table that has a floating-point column, unless the option is given.
 func ProtectFloats(d *connector.Description, given connector.Values) {
 	isFloat := func(f schema.Field) bool {
 		t := &f.Type
 		for t.Kind == schema.List {
 			t = t.Elem
 		}
-		return t.Kind == schema.Float32
+		return t.Kind == schema.Float32 || t.Kind == schema.Float64
 	}
 	if d.Columns != nil && slices.ContainsFunc(d.Columns.Fields, isFloat) && !slices.Contains(given.Given(), ExactFloatsField.Name) {
 		d.Options = map[string]string{ExactFloatsField.Name: "true"}
@@ -56,4 +57,21 @@ func CheckFloat(text []byte) error {
 		}
 	}
 	return InvalidValue(text, "does not fit a FLOAT without rounding")
+}
+
+// CheckExact returns an error if a column of a floating-point kind would round a number. A DOUBLE accepts its exact
+// values and their shortest forms.
+func CheckExact(kind schema.Kind, text []byte) error {
+	if kind == schema.Float32 {
+		return CheckFloat(text)
+	}
+	value, finite := new(big.Rat).SetString(string(text))
+	if !finite {
+		return nil
+	}
+	nearest, exact := value.Float64()
+	if shortest, finite := new(big.Rat).SetString(strconv.FormatFloat(nearest, 'g', -1, 64)); exact || finite && shortest.Cmp(value) == 0 {
+		return nil
+	}
+	return InvalidValue(text, "does not fit a DOUBLE without rounding")
 }

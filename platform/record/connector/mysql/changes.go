@@ -230,7 +230,7 @@ func (l *logReader) end() {
 // query handles transaction control, and passes other statements on.
 func (l *logReader) query(ctx context.Context, e event, q *replication.QueryEvent) error {
 	c := &l.current
-	sql := string(q.Query)
+	sql := executedText(string(q.Query), l.master.maria)
 	first, rest, _ := strings.Cut(sql, " ")
 	second, operand, _ := strings.Cut(rest, " ")
 	switch {

@@ -209,7 +209,7 @@ func (r *tableReader) readAhead(ctx context.Context, visit func(sql string, e ef
 		if err != nil {
 			return err
 		}
-		if q, ok := e.Event.(*replication.QueryEvent); ok && !visit(string(q.Query), r.subject(q.Schema).analyze(string(q.Query))) {
+		if q, ok := e.Event.(*replication.QueryEvent); ok && !visit(string(q.Query), r.subject(q.Schema).analyze(executedText(string(q.Query), r.log.master.maria))) {
 			break
 		}
 	}

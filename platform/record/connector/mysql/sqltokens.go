@@ -30,7 +30,7 @@ func tokenize(sql string) (out tokens) {
 			sql = sql[2:]
 		case strings.HasPrefix(sql, "/*"):
 			_, sql, _ = strings.Cut(sql[2:], "*/")
-		case c == '#', strings.HasPrefix(sql, "--") && (len(sql) == 2 || sql[2] <= ' '):
+		case startsLineComment(sql):
 			_, sql, _ = strings.Cut(sql, "\n")
 		case c == '\'':
 			value, rest := cutQuoted(sql)
@@ -48,6 +48,35 @@ func tokenize(sql string) (out tokens) {
 		}
 	}
 	return out
+}
+
+// executedText returns a logged statement in which the comments that only MariaDB executes are ordinary comments, unless the
+// server is MariaDB. Both servers do the same to comments for later versions before they log a statement.
+func executedText(sql string, maria bool) string {
+	if maria || !strings.Contains(sql, "/*M!") {
+		return sql
+	}
+	out := []byte(sql)
+	for rest := sql; rest != ""; {
+		switch {
+		case strings.IndexByte("'\"`", rest[0]) >= 0:
+			_, rest = cutQuoted(rest)
+		case strings.HasPrefix(rest, "/*") && !strings.HasPrefix(rest, "/*!"):
+			if strings.HasPrefix(rest, "/*M!") {
+				out[len(sql)-len(rest)+len("/*M")] = ' '
+			}
+			_, rest, _ = strings.Cut(rest[2:], "*/")
+		case startsLineComment(rest):
+			_, rest, _ = strings.Cut(rest, "\n")
+		default:
+			rest = rest[1:]
+		}
+	}
+	return string(out)
+}
+
+func startsLineComment(sql string) bool {
+	return sql[0] == '#' || strings.HasPrefix(sql, "--") && (len(sql) == 2 || sql[2] <= ' ')
 }
 
 // isWordCharacter reports whether r can occur in a keyword or an unquoted identifier.

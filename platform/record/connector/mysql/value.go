@@ -124,7 +124,7 @@ type decoder struct {
 	typ   *schema.Type
 	class class
 	json  *json.ValueDecoder // nil: the value has no parts
-	exact bool               // a FLOAT is not rounded
+	exact bool               // a FLOAT or DOUBLE is not rounded
 }
 
 func newDecoder(t *schema.Type, c *column) *decoder {
@@ -150,7 +150,7 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 		to.AppendBool(string(text) != "0")
 		return nil
 	case d.exact:
-		if err := database.CheckFloat(text); err != nil {
+		if err := database.CheckExact(kind, text); err != nil {
 			return err
 		}
 	case d.json != nil:
@@ -176,7 +176,7 @@ func newRowReader(t *table, rows *schema.Schema, key []string, exactFloats bool)
 			return nil, nil, err
 		}
 		d := newDecoder(&f.Type, c)
-		d.exact = exactFloats && f.Type.Kind == schema.Float32
+		d.exact = exactFloats && (f.Type.Kind == schema.Float32 || f.Type.Kind == schema.Float64 && (c.kind == "decimal" || c.kind == "bigint"))
 		r.Columns, columns[i] = append(r.Columns, d), c
 	}
 	return r, columns, nil

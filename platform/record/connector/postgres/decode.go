@@ -15,14 +15,13 @@ import (
 // decoder reads the texts of values, as PostgreSQL writes them, into a column. It keeps its
 // memory; one goroutine uses it.
 type decoder struct {
-	typ         *schema.Type
-	bytes       bool               // the values are of bytea
-	json        *json.ValueDecoder // nil: they are no JSON that is taken apart
-	items       *decoder           // of an array
-	round       bool               // decimal places beyond the scale are rounded
-	exact       bool               // a FLOAT is not rounded
-	exactDouble bool               // a DOUBLE is not rounded
-	room        []byte
+	typ   *schema.Type
+	bytes bool               // the values are of bytea
+	json  *json.ValueDecoder // nil: they are no JSON that is taken apart
+	items *decoder           // of an array
+	round bool               // decimal places beyond the scale are rounded
+	exact bool               // a FLOAT or DOUBLE is not rounded
+	room  []byte
 
 	delimiter byte // between the items
 }
@@ -62,12 +61,10 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 	case kind == schema.Binary:
 		return d.binary(to, text)
 	case d.exact:
-		if err := database.CheckFloat(text); err != nil {
+		if err := database.CheckExact(kind, text); err != nil {
 			return err
 		}
 		return database.AppendScalar(to, d.typ, text)
-	case d.exactDouble && !fitsDouble(string(text)):
-		return database.InvalidValue(text, "does not fit a DOUBLE without rounding")
 	case d.round:
 		d.room = roundNumeric(d.room[:0], text, d.typ.Scale)
 		return database.AppendScalar(to, d.typ, d.room)

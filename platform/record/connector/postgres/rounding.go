@@ -2,8 +2,6 @@ package postgres
 
 import (
 	"bytes"
-	"math/big"
-	"strconv"
 
 	"github.com/weirstream/weir/abi/schema"
 )
@@ -72,20 +70,9 @@ func (r *tableReader) planRows(t *table) (*rowReader, error) {
 		f := &r.cfg.Schema.Fields[i]
 		if c, err := t.find(f); err == nil && c.rounds(&f.Type) && r.wasExact(f.Name) {
 			for d, _ := rows.Columns[i].(*decoder); d != nil; d = d.items {
-				d.round, d.exactDouble = false, d.typ.Kind == schema.Float64
+				d.round, d.exact = false, d.exact || d.typ.Kind == schema.Float64
 			}
 		}
 	}
 	return rows, nil
-}
-
-// fitsDouble reports whether a number is the exact value or the shortest form of a DOUBLE.
-func fitsDouble(text string) bool {
-	value, finite := new(big.Rat).SetString(text)
-	if !finite {
-		return true
-	}
-	nearest, exact := value.Float64()
-	shortest, finite := new(big.Rat).SetString(strconv.FormatFloat(nearest, 'g', -1, 64))
-	return exact || finite && shortest.Cmp(value) == 0
 }
