@@ -70,7 +70,7 @@ func (a *app) pushNamed(ctx context.Context, c *clients, file string, text []byt
 	return versions, unbuilt, nil
 }
 
-// checkModuleFiles rejects module files whose names collide, and warns about those that will not be pushed. It
+// checkModuleFiles rejects module files whose names collide, and warns about files that will not be pushed. It
 // also selects the namespace that the pipeline file names, because the server looks for the modules there.
 func (a *app) checkModuleFiles(ctx context.Context, c *clients, file string, text []byte) error {
 	if err := modulefile.CheckNames(filepath.Dir(file), frontend.ModulePaths(text)); err != nil {
