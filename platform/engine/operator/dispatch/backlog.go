@@ -18,6 +18,9 @@ const (
 	// MaxTimerDelay limits how long a backlog holds timers back. Messages whose timestamps are always old look like a
 	// backlog that never ends.
 	MaxTimerDelay = 10 * time.Minute
+	// FeedbackGrace is how long after a backlog the messages that functions have sent are assumed to be still in flight. The
+	// feedback edge has no watermark.
+	FeedbackGrace = 5 * time.Second
 )
 
 // backlog tracks whether the external input is behind the clock. A task starts with a backlog, which ends when the
@@ -26,6 +29,7 @@ type backlog struct {
 	active    bool
 	since     int64 // when it started
 	noticed   int64 // when the last stale message arrived
+	ended     int64
 	watermark int64
 }
 
@@ -43,7 +47,10 @@ func (l *backlog) observe(eventTime, now int64) {
 	l.noticed = now
 }
 
-func (l *backlog) advance(w element.Watermark) {
+func (l *backlog) advance(w element.Watermark, now int64) {
+	if l.holds(now) {
+		l.ended = now
+	}
 	l.watermark = w.Time
 	l.active = l.active && w.Status == element.Active && w.Time < l.noticed
 }
@@ -63,4 +70,14 @@ func (o *Operator) Horizon(now int64) int64 {
 		return min(now, max(l.watermark, limit))
 	}
 	return min(now, l.watermark)
+}
+
+// AwaitsFeedback reports whether a timeout has been delayed by downtime or a backlog, and could overtake an earlier message
+// from a function.
+func (o *Operator) AwaitsFeedback(due, now int64) bool {
+	l := &o.backlog
+	if due > now-staleAfter.Microseconds() || now-max(due, l.since) >= MaxTimerDelay.Microseconds() {
+		return false
+	}
+	return l.holds(now) || now-l.ended < FeedbackGrace.Microseconds()
 }

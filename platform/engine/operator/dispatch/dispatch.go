@@ -207,7 +207,7 @@ func (o *Operator) deal(b *batch.Batch) error {
 // their output with another input is not held back by it.
 func (o *Operator) Watermark(input int, w element.Watermark) error {
 	if input == externalInput {
-		o.backlog.advance(w)
+		o.backlog.advance(w, o.ctx.Clock())
 	}
 	if o.idle {
 		return nil

@@ -237,7 +237,7 @@ func (o *Operator) fire(f state.Firing, clockMicros int64) error {
 			if err := d.read(e.Value, from); err != nil {
 				return err
 			}
-			o.out(&d, clockMicros)
+			o.out(&d, o.timestamp(&d, due, clockMicros))
 			o.tokens = append(o.tokens, d.Token...)
 			o.gone = append(o.gone, sentOne{[subBytes]byte(e.Key), len(o.tokens)})
 		}
@@ -257,7 +257,20 @@ func (o *Operator) fire(f state.Firing, clockMicros int64) error {
 	}
 }
 
-func (o *Operator) out(d *delayed, clockMicros int64) {
+// timestamp returns the time of a delayed message. A workflow compares that time with its timeouts, so downtime must not
+// change it.
+func (o *Operator) timestamp(d *delayed, due, now int64) int64 {
+	for _, up := range o.ctx.Upstream {
+		if f, ok := up.(interface {
+			IsWorkflow(functionType []byte) bool
+		}); ok && f.IsWorkflow(d.Type) {
+			return due
+		}
+	}
+	return now
+}
+
+func (o *Operator) out(d *delayed, at int64) {
 	to := o.outgoing
 	if string(d.Type) == functions.CallType && !readdress(d) {
 		to = o.outgoingReplies
@@ -272,7 +285,7 @@ func (o *Operator) out(d *delayed, clockMicros int64) {
 	} else {
 		to.Column(functions.MessageValue).AppendBytes(d.Value)
 	}
-	to.EndRow(clockMicros)
+	to.EndRow(at)
 }
 
 func putSub(sub *[subBytes]byte, due int64, number int) {

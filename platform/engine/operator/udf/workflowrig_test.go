@@ -166,7 +166,7 @@ func (s *stage) open(i int, o operator.Operator, states []jobgraph.State, config
 	s.must(err)
 	s.operators[i], s.backends[i] = o, backend
 	s.must(o.Open(&operator.Context{
-		Identity: operator.Identity{Pipeline: "test", Parallelism: 1, LastGroup: 255}, Config: encoded, Inputs: inputs, Outputs: outputs,
+		Identity: operator.Identity{Pipeline: "test", Parallelism: 1, LastGroup: 255}, Config: encoded, Inputs: inputs, Outputs: outputs, Upstream: s.operators[:i],
 		State: backend, Shapes: states, RestoredFrom: s.id, Output: emit, Log: slog.New(slog.DiscardHandler), Meter: &operator.Meter{},
 		Clock: func() int64 { return s.now }, Wake: func() {}, Crowded: func() bool { return false },
 		Checkpoints: &operator.CheckpointControl{Requested: func(operator.CheckpointRequest) {}, PauseChanged: func() {}},

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/platform/engine/operator/dispatch"
 	"github.com/weirstream/weir/platform/record/functions"
 	"github.com/weirstream/weir/platform/store/state"
 )
@@ -189,6 +190,9 @@ func (w *workflows) fire(now int64) error {
 		h, err := a.loadHandler()
 		switch {
 		case err != nil:
+		case h != nil && w.awaitsFeedback(h):
+			a.moveTimer(timerSteps, &h.status.Until, w.o.ctx.Clock()+dispatch.FeedbackGrace.Microseconds())
+			err = a.storeStatus(h)
 		case h != nil:
 			err = a.expireSteps(h, now)
 		case d.Timer.Name == timerSignals:
@@ -199,6 +203,18 @@ func (w *workflows) fire(now int64) error {
 		}
 	}
 	return w.requests.advance()
+}
+
+// awaitsFeedback reports whether a signal or a reply that was sent before the handler's timeout may still be in flight.
+func (w *workflows) awaitsFeedback(h *handler) bool {
+	return w.head != nil && slices.ContainsFunc(h.Journal.Steps, func(s *journalStep) bool {
+		return s.Pending && s.Due != 0 && s.Kind != stepSleep && w.head.AwaitsFeedback(s.Due, w.o.ctx.Clock())
+	})
+}
+
+// IsWorkflow reports whether the operator runs a workflow with the given function type.
+func (o *Operator) IsWorkflow(functionType []byte) bool {
+	return o.workflows != nil && o.config.Address == string(functionType)
 }
 
 // expireSteps completes the sleeps that have ended and the steps that have timed out.
