@@ -73,7 +73,12 @@ func (b *Binder) versions(t *syntax.Join, right *syntax.TableName, l *Relation, 
 	}
 	at = must(at, err)
 	now := at.Op == expr.OpCall && at.Name == "PROCTIME" || at.Op == expr.OpColumn && l.Find(at.Name).Now
-	if !now && (at.Op != expr.OpColumn || !l.Find(at.Name).Time) || l.Changes || t.Kind != "INNER" && t.Kind != "LEFT" {
+	switch {
+	case l.Changes:
+		fail(right.AsOf, "the left input is a changelog; use a regular join instead", "FOR SYSTEM_TIME AS OF requires a time attribute of an append-only input")
+	case t.Kind != "INNER" && t.Kind != "LEFT":
+		fail(right.AsOf, "use JOIN or LEFT JOIN", "FOR SYSTEM_TIME AS OF is not supported in a %s JOIN", t.Kind)
+	case !now && (at.Op != expr.OpColumn || !l.Find(at.Name).Time):
 		fail(right.AsOf, "use the column that has the WATERMARK, or a PROCTIME() column", "FOR SYSTEM_TIME AS OF requires a time attribute of an append-only input")
 	}
 	plain := *right
