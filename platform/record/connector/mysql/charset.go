@@ -71,18 +71,18 @@ func decodingQuery(charset string) string {
 		bytes, character, strings.Join(leads, " UNION ALL "), strings.Join(literals("", ' ', 0xff), " UNION ALL "))
 }
 
-// decode converts a value to UTF-8. It reports false if the value has a character that the repertoire lacks.
-func (r repertoire) decode(value []byte) (text []byte, ok bool) {
+// decode appends a value to text as UTF-8. It stops at a character that the repertoire lacks, and returns the rest of the value.
+func (r repertoire) decode(text, value []byte) (decoded, rest []byte) {
 	for len(value) > 0 {
 		size := 1
 		for ; size <= min(len(value), maxCharacterBytes) && r[string(value[:size])] == ""; size++ {
 		}
 		if size > min(len(value), maxCharacterBytes) {
-			return nil, false
+			break
 		}
 		text, value = append(text, r[string(value[:size])]...), value[size:]
 	}
-	return text, true
+	return text, value
 }
 
 // appendLatin1 converts MySQL's latin1 to UTF-8. It is Windows-1252 with control characters for the five unassigned bytes.

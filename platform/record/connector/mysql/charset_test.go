@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
+	"github.com/weirstream/weir/platform/record/connector/mysql/mysqltest"
 )
 
 func TestBinlogStringsEqualThoseOfTheServer(t *testing.T) {
@@ -19,13 +20,17 @@ func TestBinlogStringsEqualThoseOfTheServer(t *testing.T) {
 // The expected values are what MariaDB and MySQL return for these bytes.
 func TestBinlogStringsWithCharactersThatDoNotRoundTrip(t *testing.T) {
 	for charset, c := range map[string]struct{ hex, want string }{
-		"sjis":   {"5c31816032817c", `\\1〜2−`},
-		"ascii":  {"61ff", "a?"},
-		"hebrew": {"61c0e0", "a?א"},
-		"big5":   {"a145a1c3f9d6", "•\ufffd碁"},
-		"cp932":  {"879081608754", "≒～Ⅰ"},
+		"sjis":    {"5c31816032817c", `\\1〜2−`},
+		"ascii":   {"61ff", "a?"},
+		"hebrew":  {"61c0e0", "a?א"},
+		"big5":    {"a145a1c3f9d6", "•\ufffd碁"},
+		"gb18030": {"9439fc36a8bc", "😀ḿ"},
+		"cp932":   {"879081608754", "≒～Ⅰ"},
 	} {
 		t.Run(charset, func(t *testing.T) {
+			if len(mysqltest.Shared(t).Rows(t, "SHOW CHARACTER SET LIKE '"+charset+"'")) == 0 {
+				t.Skip("the server does not have this character set")
+			}
 			s := newScenario(t, "s varchar(20) CHARACTER SET "+charset)
 			s.exec("INSERT IGNORE INTO @@@ VALUES (2, X'" + c.hex + "')")
 			if s.server.Rows(t, "SELECT LOWER(HEX(s)) FROM "+string(s.cfg.Table)+" WHERE n = 2")[0] == "61" {

@@ -176,7 +176,15 @@ func (r *reader) convert(dst []byte, from int) ([]byte, error) {
 	if r.latin1 {
 		return appendLatin1(dst[:from], string(dst[from:])), nil
 	}
-	if text, ok := r.repertoire.decode(dst[from:]); ok {
+	text, rest := r.repertoire.decode(nil, dst[from:])
+	for len(rest) >= maxCharacterBytes && r.repertoire != nil && r.chars != nil { // a repertoire has no supplementary characters
+		character, err := r.chars.UTF8(rest[:maxCharacterBytes])
+		if c, size := utf8.DecodeRune(character); err != nil || c <= 0xffff || size != len(character) {
+			break
+		}
+		text, rest = r.repertoire.decode(append(text, character...), rest[maxCharacterBytes:])
+	}
+	if len(rest) == 0 {
 		return append(dst[:from], text...), nil
 	}
 	if r.chars == nil {

@@ -133,7 +133,8 @@ func (s *statements) same() string {
 	for _, name := range s.names {
 		equal = append(equal, fmt.Sprintf("%s <=> VALUES(%s)", name, name))
 	}
-	return fmt.Sprintf("%s = IF(%s, %s, LENGTH(%s) + %s + 1)", first, strings.Join(equal, " AND "), value, first, foreignMark)
+	// Both results of the outer IF have the column's type, because MariaDB cannot combine a UUID with a number.
+	return fmt.Sprintf("%[1]s = IF(IF(%s, 1, LENGTH(%[1]s) + %[3]s + 1), %s, %[1]s)", first, strings.Join(equal, " AND "), foreignMark, value)
 }
 
 // Write writes rows with distinct keys.
@@ -210,7 +211,7 @@ func (s *statements) removal(b *batch.Batch, rows []int32) (rest []int32) {
 				s.sql = append(s.sql, " AND "...)
 			}
 			s.sql = append(append(s.sql, s.names[j]...), " = "...)
-			key := s.columns[at].key(nil, &b.Columns[at], int(row))
+			key := s.columns[at].writtenKey(&b.Columns[at], int(row))
 			s.sql = s.columns[at].column.appendStored(s.sql, key)
 			if exact := s.exact[j]; exact != "" {
 				s.sql = fmt.Appendf(s.sql, " AND "+exact+" = "+exact, s.names[j], key)

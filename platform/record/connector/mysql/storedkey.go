@@ -3,9 +3,50 @@ package mysql
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/abi/frame"
+	"github.com/weirstream/weir/abi/schema"
 )
+
+// writtenKey returns the literal for a key that the sink has written. Unlike a lookup key, a string is converted as it was
+// on insert, even if only the server can parse it as a time.
+func (e *encoder) writtenKey(c *frame.Column, row int) []byte {
+	if c.Null(row) || c.Type.Kind != schema.Utf8 || !slices.Contains([]class{texts, dates, moments, clocks}, e.column.class) {
+		return e.key(nil, c, row)
+	}
+	return []byte(text(e.column.storedString(c.StringAt(row))))
+}
+
+// storedString returns the form in which the column stores a string.
+func (c *column) storedString(value string) string {
+	switch c.kind {
+	case "char", "varchar": // white space beyond the length is dropped
+		var size int
+		_, _ = fmt.Sscanf(c.full, c.kind+"(%d)", &size) // these types always have a length
+		if all := []rune(value); len(all) > size && strings.Trim(string(all[size:]), " \t\n\v\f\r") == "" {
+			return string(all[:size])
+		}
+	case "enum": // a number that is not a label selects one by its position
+		all := labels(c.full)
+		if n, err := strconv.Atoi(value); err == nil && n >= 1 && n <= len(all) && !slices.Contains(all, value) {
+			return all[n-1]
+		}
+	case "set": // members are stored once each, in their declared order
+		all, members := labels(c.full), strings.Split(value, ",")
+		position := func(member string) int {
+			if i := slices.Index(all, member); i >= 0 {
+				return i
+			}
+			return slices.IndexFunc(all, func(label string) bool { return strings.EqualFold(label, mask(member)) })
+		}
+		slices.SortStableFunc(members, func(a, b string) int { return position(a) - position(b) })
+		return strings.Join(slices.Compact(members), ",")
+	}
+	return value
+}
 
 // appendStored appends an expression for the value that the column stores when it is given a literal. The server rounds
 // and pads values on insert, but not in comparisons, so a delete would otherwise miss its row.
@@ -19,6 +60,8 @@ func (c *column) appendStored(dst, literal []byte) []byte {
 		return appendFloat(dst, literal)
 	case c.class == numbers && c.kind != "double" && bytes.ContainsAny(literal, ".eE"):
 		return fmt.Appendf(dst, "ROUND(%s, %d)", literal, scale)
+	case c.class == dates:
+		return fmt.Appendf(dst, "CAST(%s AS DATE)", literal)
 	case c.class == moments:
 		return fmt.Appendf(dst, "CAST(%s AS DATETIME(%d))", literal, size)
 	case c.class == clocks:

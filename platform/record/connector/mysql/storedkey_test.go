@@ -19,6 +19,12 @@ func TestADeleteFindsAKeyThatTheColumnRoundedOrPadded(t *testing.T) {
 		{"timestamp(2)", "timestamp", `"2024-01-01T00:00:01.129Z"`, `"2024-01-01T00:00:01.11Z"`},
 		{"time", "time", `"10:00:01.623"`, `"10:00:00"`},
 		{"binary(4)", "binary", `"YQ=="`, `"Yg=="`},
+		{"date", "utf8", `"2024-01-01 10:00:00"`, `"2024-01-02"`},
+		{"datetime", "utf8", `"20240101100000"`, `"2024-01-02"`},
+		{"varchar(3)", "utf8", `"abé \n"`, `"ab"`},
+		{"set('a','b')", "utf8", `"b,a,b"`, `"a"`},
+		{"enum('a','b')", "utf8", `"2"`, `"a"`},
+		{"/*M! uuid */ /*!80000 char(36) */", "utf8", `"123E4567-E89B-12D3-A456-426614174000"`, `"123e4567-e89b-12d3-a456-426614174001"`},
 	} {
 		t.Run(c.column+" "+c.declared, func(t *testing.T) {
 			name := s.Table(t, "k "+c.column+" PRIMARY KEY, v int")

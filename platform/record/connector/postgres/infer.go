@@ -97,9 +97,9 @@ func nativeType(c *column) string {
 	switch k := c.kind; {
 	case k.category == 'E':
 		return "enum"
-	case k.name == "bpchar" && c.modifier >= 0:
+	case k.oid == bpcharOID && c.modifier >= 0:
 		return fmt.Sprintf("char(%d)", c.modifier-4)
-	case slices.Contains([]string{"bpchar", "citext", "interval", "money", "numeric", "oid", "inet", "cidr", "timetz", "pg_lsn"}, k.name):
+	case slices.Contains([]string{"bpchar", "citext", "interval", "money", "numeric", "oid", "inet", "cidr", "time with time zone", "pg_lsn"}, k.name):
 		return k.name
 	}
 	return ""

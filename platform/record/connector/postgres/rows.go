@@ -26,7 +26,7 @@ func newRowReader(t *table, rows *schema.Schema, key []string, exactFloats bool)
 		for inner := d; inner != nil; inner = inner.items {
 			// Rounding a key would merge different rows.
 			inner.round = c.anyScale && inner.typ.Kind == schema.Decimal && !slices.Contains(key, f.Name)
-			inner.exact = exactFloats && (inner.typ.Kind == schema.Float32 || inner.typ.Kind == schema.Float64 && (c.kind.name == "numeric" || c.kind.name == "int8"))
+			inner.exact = exactFloats && (inner.typ.Kind == schema.Float32 || inner.typ.Kind == schema.Float64 && (c.kind.oid == numericOID || c.kind.oid == int8OID))
 		}
 		r.Columns, r.kinds = append(r.Columns, d), append(r.kinds, c.kind.name)
 	}

@@ -92,16 +92,25 @@ func newStatements(l *link, rows *schema.Schema, key []string) (*statements, err
 		}
 		s.key = append(s.key, at)
 		arrays = append(arrays, fmt.Sprintf("$%d::text[]", i+1))
-		same = append(same, fmt.Sprintf("t.%s = r.c%d::%s", quote(name), i+1, columns[name].keyType()))
+		given := columns[name].withoutExcessSpaces(fmt.Sprintf("r.c%d", i+1))
+		same = append(same, fmt.Sprintf("t.%s = %s::%s", quote(name), given, columns[name].keyType()))
 		// If a key changes only its case, the delete of the old spelling can arrive from another task after the upsert
 		// of the new one. The upsert therefore stores the spelling, and a delete matches it exactly.
 		if columns[name].looseEquality {
-			same = append(same, fmt.Sprintf(`t.%s::text COLLATE "C" = r.c%d`, quote(name), i+1))
+			same = append(same, fmt.Sprintf(`t.%s::text COLLATE "C" = %s`, quote(name), given))
 		}
 	}
 	s.byKey = fmt.Sprintf("unnest(%s) WITH ORDINALITY AS r(%s) WHERE %s", strings.Join(arrays, ", "), numbered(len(key)), strings.Join(same, " AND "))
 	s.remove = "DELETE FROM " + t.name + " AS t USING " + s.byKey
 	return s, nil
+}
+
+// withoutExcessSpaces returns an expression that drops the trailing spaces beyond the length of a varchar, as an insert does.
+func (c *column) withoutExcessSpaces(value string) string {
+	if c.kind.oid != varcharOID || c.modifier < 0 {
+		return value
+	}
+	return fmt.Sprintf("left(%[1]s, greatest(%d, length(rtrim(%[1]s))))", value, c.modifier-4)
 }
 
 // keyType returns the type that converts a key to the value that the column stores. Numbers and times are rounded to the

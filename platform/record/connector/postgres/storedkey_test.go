@@ -15,6 +15,7 @@ func TestADeleteFindsAKeyThatTheColumnRounded(t *testing.T) {
 		{"numeric(6,1)", "decimal(6,2)", "1.05", "1.04"},
 		{"timestamp(0)", "datetime", `"2024-01-01 00:00:01.623"`, `"2024-01-01 00:00:01"`},
 		{"timestamptz(2)", "timestamp", `"2024-01-01T00:00:01.129Z"`, `"2024-01-01T00:00:01.12Z"`},
+		{"varchar(3)", "utf8", `"ab   "`, `"ab"`},
 		{"time(0)", "time", `"10:00:01.623"`, `"10:00:01"`},
 	} {
 		t.Run(c.column, func(t *testing.T) {

@@ -35,6 +35,9 @@ type kind struct {
 // The OIDs of the types that require special handling.
 const (
 	byteaOID     = 17
+	int8OID      = 20
+	bpcharOID    = 1042
+	varcharOID   = 1043
 	jsonOID      = 114
 	moneyOID     = 790
 	jsonbOID     = 3802
