@@ -291,6 +291,12 @@ type Writer interface {
 	Close() error
 }
 
+// TableIdentifier is a Writer that maintains a table, which can be replaced by another one with the same name.
+type TableIdentifier interface {
+	// TableID returns an ID that survives a rename but not a replacement, or an empty string if a replacement is harmless.
+	TableID() string
+}
+
 // Finisher is a Writer that keeps output back until it is worth a file. Finish
 // says that no more rows will come, so the next Prepare gives everything.
 type Finisher interface {

@@ -239,7 +239,7 @@ func (f *Facts) outside(p place, o *Operator) (Cause, bool) {
 	c := Cause{Operator: o.ID, Task: p.task, Since: o.From}
 	recent := o.Problem != "" && f.Now.Sub(o.At) < fresh
 	switch {
-	case o.Kind == Sink && recent:
+	case o.Kind == Sink && recent && !o.From.IsZero():
 		c.Kind = SinkAway
 		c.Text = sentence("%s cannot write%s: %s", o.ID, named(" to ", o), o.Problem) + " The sink retries automatically, and no data is lost."
 		c.Do = "check that the target system is reachable and accepts the writes"

@@ -65,10 +65,11 @@ func onDisk() func(context.Context) (bool, error) {
 
 // Operator writes the rows of one task.
 type Operator struct {
-	deps   Deps
-	ctx    *operator.Context
-	config Config
-	linger time.Duration
+	deps    Deps
+	ctx     *operator.Context
+	config  Config
+	linger  time.Duration
+	tableID string // see checkTableID
 
 	background context.Context // ends with the task
 	stop       func()
@@ -152,6 +153,7 @@ func (o *Operator) Open(ctx *operator.Context) (err error) {
 	}
 	o.letters = letters{deps: o.deps, ctx: ctx, guarantee: o.config.Guarantee}
 	o.declareInterval()
+	o.restoreTableID()
 	if o.lastBarrier = ctx.RestoredFrom; ctx.OutputStore != nil {
 		o.lastID = ctx.OutputStore.LastUsedID()
 	}
@@ -273,7 +275,7 @@ func (o *Operator) Barrier(b element.Barrier) (operator.Snapshot, error) {
 	}
 	o.beginEpoch(b.ID)
 	items, err := makeItems(prepared[0].Writer, carried, o.writer.State(), o.canSpill())
-	return operator.Snapshot{Items: items, Ready: ready}, err
+	return operator.Snapshot{Items: append(items, o.checkTableID()...), Ready: ready}, err
 }
 
 // Committed says that a checkpoint is in the catalog: its output is published.

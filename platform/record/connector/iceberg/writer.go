@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -127,6 +128,14 @@ func (w *writer) encode(p *plan, layout changelog, buffered []byte) error {
 
 // Flush does nothing, because rows become visible only after their checkpoint.
 func (w *writer) Flush(context.Context) error { return nil }
+
+// TableID implements connector.TableIdentifier.
+func (w *writer) TableID() string {
+	if len(w.sink.cfg.Key) == 0 {
+		return ""
+	}
+	return cmp.Or(w.sink.changed.Load(), w.table).TableUUID().String()
+}
 
 // State returns the length-prefixed description of the buffered rows, followed by the rows.
 func (w *writer) State() []byte {

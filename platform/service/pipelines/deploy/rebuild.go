@@ -139,12 +139,14 @@ func (s *Service) prepare(ctx context.Context, p *planned, b *rebuild) (err erro
 		}
 	}
 	p.unsealSources(b)
+	before := resultsOf(p.oldGraph)
 	for _, o := range b.outcomes {
 		if found := o.dependencies(); len(found) > 0 && o.previous != nil {
 			b.warn("", "%s is recomputed, and its rows may change even where its query has not, because it depends on %s", o.name, enumerate(found))
 		}
 		if o.Kind == sink.Kind {
 			b.staged = true
+			b.warnOfMovedSink(o, before)
 			if err := s.prepareSink(ctx, p, b, o); err != nil {
 				return err
 			}

@@ -74,7 +74,7 @@ func resultsOf(g *jobgraph.Graph) (results []*result) {
 
 func (r *result) describeSink() {
 	var c sink.Config
-	to := lineage.ConnectorOf(r.Operator)
+	to := destinationOf(r.Operator)
 	if json.Unmarshal(r.Config, &c) != nil || to.Options == nil {
 		return // a sink without options stores nothing
 	}

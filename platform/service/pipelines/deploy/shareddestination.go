@@ -22,7 +22,7 @@ var addressOptions = []string{"url", "brokers", "catalog"}
 
 // sharesDestination reports whether two sinks appear to write to the same table or topic of the same server.
 func (r *result) sharesDestination(other *result) bool {
-	a, b := lineage.ConnectorOf(r.Operator), lineage.ConnectorOf(other.Operator)
+	a, b := destinationOf(r.Operator), destinationOf(other.Operator)
 	if r.Kind != sink.Kind || other.Kind != sink.Kind || a.Options == nil || b.Options == nil {
 		return false
 	}

@@ -261,8 +261,8 @@ func (s *Service) numbers(ctx context.Context, p *catalog.Pipeline, out *weirv1.
 				if !slices.ContainsFunc(out.Warnings, func(w string) bool { return strings.HasPrefix(w, away+" since ") && strings.HasSuffix(w, m.Problem) }) {
 					out.Warnings = append(out.Warnings, fmt.Sprintf("%s since %s, and is retrying: %s", away, time.UnixMicro(m.ProblemSince).UTC().Format(time.RFC3339), m.Problem))
 				}
-			} else if away == "" && m.Kind == source.Kind && m.Problem != "" {
-				out.Warnings = append(out.Warnings, fmt.Sprintf("source %s, %s: %s", m.ID, time.UnixMicro(m.ProblemMicros).UTC().Format(time.RFC3339), m.Problem))
+			} else if away == "" && (m.Kind == source.Kind || m.Kind == sink.Kind) && m.Problem != "" {
+				out.Warnings = append(out.Warnings, fmt.Sprintf("%s %s, %s: %s", m.Kind, m.ID, time.UnixMicro(m.ProblemMicros).UTC().Format(time.RFC3339), m.Problem))
 			}
 		}
 	}

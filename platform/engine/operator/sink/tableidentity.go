@@ -1,0 +1,39 @@
+package sink
+
+import (
+	"cmp"
+	"strconv"
+
+	"github.com/weirstream/weir/platform/engine/operator"
+	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/store/snapshot"
+)
+
+// kindTableID is the kind of the item that identifies the table which has received the sink's earlier rows.
+const kindTableID = "table-id"
+
+const replacedTableWarning = "the sink's table has been replaced or created again, so it may lack earlier rows; " +
+	"to write all rows again, apply the unchanged file with --backfill"
+
+func (o *Operator) restoreTableID() {
+	for _, item := range o.ctx.Restored {
+		if item.Kind == kindTableID && len(item.Data) == 1 {
+			o.tableID = string(item.Data[0])
+		}
+	}
+	o.checkTableID()
+}
+
+// checkTableID warns if the sink no longer writes to its first table, and returns the item that identifies that table. This
+// is not an error, because a backfill from CDC sources requires a running pipeline.
+func (o *Operator) checkTableID() []snapshot.Item {
+	w, ok := cmp.Or(o.direct, o.writer).(connector.TableIdentifier)
+	if !ok || w.TableID() == "" {
+		return nil
+	}
+	o.tableID = cmp.Or(o.tableID, w.TableID())
+	if o.tableID != w.TableID() && o.ctx.Meter.Problem.CompareAndSwap(nil, &operator.Problem{Text: replacedTableWarning, Micros: o.ctx.Clock()}) {
+		o.ctx.Log.Warn(replacedTableWarning)
+	}
+	return []snapshot.Item{{Kind: kindTableID, Key: strconv.Itoa(o.ctx.Task), Data: [][]byte{[]byte(o.tableID)}}}
+}
