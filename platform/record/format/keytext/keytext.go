@@ -2,6 +2,7 @@
 package keytext
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/platform/record/batch"
 	"github.com/weirstream/weir/platform/record/format"
 	jsonformat "github.com/weirstream/weir/platform/record/format/json"
+	"github.com/weirstream/weir/platform/record/format/scalar"
 	"github.com/weirstream/weir/raftmeta/catalog"
 )
 
@@ -76,6 +78,15 @@ func keyBytes(s *schema.Schema, text string) ([]byte, error) {
 			}
 		}
 		return nil, err
+	}
+	for i, f := range s.Fields {
+		if f.Type.Kind != schema.Decimal || b.Rows.Columns()[i].Null(0) {
+			continue
+		}
+		// The decoder rounds decimals, which would select the row of another key.
+		if _, p := scalar.ParseDecimal(bytes.Trim(values[i], `" `), f.Type.Precision, f.Type.Scale); p != "" {
+			return nil, fmt.Errorf("column %s:%s: the value %s", schema.QuoteName(f.Name), f.Type, p)
+		}
 	}
 	encoded := key.AppendRow(nil, b.Rows.Columns(), 0)
 	if len(encoded) > key.MaxBytes {

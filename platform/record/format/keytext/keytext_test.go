@@ -41,6 +41,7 @@ func TestAKeyOfAnotherTypeIsRefusedWithTheTypeThatIsWanted(t *testing.T) {
 		{"id:int64", "ann", "int64"},
 		{"id:int64", `7,"id":8`, "int64"},
 		{"id:int64", "1.5", "int64"},
+		{"p:decimal(10,2)", "1.504", "decimal(10,2)"},
 		{"id:int8", "300", "int8"},
 		{"id:int64", "[null]", "not nullable"},
 		{"user:utf8,id:int32", "ann", "got 1 values, expected 2"},
