@@ -36,6 +36,10 @@ func TestSubqueriesAndGuards(t *testing.T) {
 
 		"SELECT (SELECT COUNT(*) FROM b WHERE b.id > a.id) AS n, SUM(v) AS s FROM a GROUP BY (SELECT COUNT(*) FROM b WHERE b.id > a.id)": "2, 0|1, 10",
 
+		// An OVER function is compared with a subquery.
+		"SELECT `rank`, RANK() OVER (ORDER BY `rank` DESC) IN (SELECT id FROM b) AS hit FROM (SELECT id AS `rank` FROM a)": "1, false|2, true|3, true",
+		"SELECT id FROM a QUALIFY ROW_NUMBER() OVER (ORDER BY id DESC) NOT IN (SELECT id FROM b)":                          "1",
+
 		// The outer alias is also the name of an inner column.
 		"SELECT id FROM a AS k WHERE EXISTS (SELECT 1 FROM b WHERE b.k = k.id)": "1",
 

@@ -23,6 +23,9 @@ type selection struct {
 	singles []single
 	// joins add the other subqueries in their written order, because a guard can read the result of an earlier one.
 	joins []func(*Relation) *Relation
+	// afterOvers are the subqueries that are compared with the result of an OVER function.
+	afterOvers []*mark
+	overCalls  int
 }
 
 // item is a column of the result.
@@ -97,7 +100,11 @@ func (b *Binder) selection(s *syntax.Select, outer *scope, order []syntax.Order)
 	if len(x.singles)+len(x.joins) > 0 {
 		in = b.Options.Optimize(in)
 	}
-	if in = x.number(in); qualify != nil {
+	in = x.number(in)
+	for _, m := range x.afterOvers {
+		in = x.marked(in, m)
+	}
+	if qualify != nil {
 		in = b.filter(in, qualify)
 	}
 	return x.project(s, in, items, order, sorted)
@@ -114,6 +121,7 @@ func (x *selection) bind(e syntax.Expr) *expr.Node { return must(x.binder().Bind
 // before binds what scalar expressions do not know.
 func (x *selection) before(sb *scalar.Binder, e syntax.Expr) (*expr.Node, *syntax.Error) {
 	if c, ok := e.(*syntax.Call); ok && c.Over != nil {
+		x.overCalls++
 		return x.over(c), nil
 	}
 	if isQuery(e) && x.groups != nil && x.optimizes() {
@@ -132,9 +140,14 @@ func (x *selection) before(sb *scalar.Binder, e syntax.Expr) (*expr.Node, *synta
 
 // subquery binds a subquery, which is joined after the aggregation.
 func (x *selection) subquery(e syntax.Expr, guards []*expr.Node) *expr.Node {
+	overCalls := x.overCalls
 	if m := x.mark(x.names, e, guards, x.bind); m != nil {
 		x.groups.requireKeys(e, m.rows, m.conditions)
-		x.joins = append(x.joins, func(in *Relation) *Relation { return x.marked(in, m) })
+		if x.overCalls > overCalls {
+			x.afterOvers = append(x.afterOvers, m)
+		} else {
+			x.joins = append(x.joins, func(in *Relation) *Relation { return x.marked(in, m) })
+		}
 		return m.node
 	}
 	one := x.single(x.names, e.(*syntax.Subquery), guards)
