@@ -120,6 +120,9 @@ func TestResultsAreThoseOfPostgreSQL(t *testing.T) {
 			{"n = ANY($1)", "{1,5000000000}", pgtype.Int8ArrayOID},
 			{"n = ANY($1::bigint[])", "{1,2,NULL}", pgtype.Int2ArrayOID},
 			{"k = ANY($1)", "{a}", pgtype.TextArrayOID},
+			{"$1::float8, 1 / $1", "2", 0},
+			{"n = $1, $1 <= '10'", "2", 0},
+			{"coalesce(n, $1), $1 <= '10'", "2", 0},
 		} {
 			ask := func(conn *pgconn.PgConn) result {
 				return result{conn.ExecParams(t.Context(), "SELECT "+c.condition+" FROM v ORDER BY k", [][]byte{[]byte(c.value)}, []uint32{c.oid}, nil, nil).Read()}
@@ -127,6 +130,14 @@ func TestResultsAreThoseOfPostgreSQL(t *testing.T) {
 			if got, want := ask(d.weir), ask(d.postgres); got.Err != nil || want.Err != nil || !sameResult(got, want) {
 				t.Errorf("%s with %s: %s, want %s", c.condition, c.value, got, want)
 			}
+		}
+	})
+	t.Run("multidimensional parameter", func(t *testing.T) {
+		grid, err := pgtype.NewMap().Encode(pgtype.Int4ArrayOID, pgtype.BinaryFormatCode, [][]int32{{1}, {2}}, nil)
+		check(t, err)
+		got := result{d.weir.ExecParams(t.Context(), "SELECT $1::int[]", [][]byte{grid}, nil, []int16{pgtype.BinaryFormatCode}, nil).Read()}
+		if got.Err == nil || !strings.Contains(got.Err.Error(), "multidimensional") {
+			t.Errorf("got %s, want a rejection", got)
 		}
 	})
 	t.Run("combinations", func(t *testing.T) {

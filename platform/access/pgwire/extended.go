@@ -91,7 +91,9 @@ func (c *session) parse(m *pgproto3.Parse) error {
 	p := &prepared{text: m.Query}
 	if len(statements) == 1 {
 		p.statement = statements[0]
-		p.kinds = p.statement.ParameterTypes((&about{session: c, statement: p.statement}).world())
+		values := (&about{session: c, statement: p.statement}).world()
+		p.kinds = p.statement.ParameterTypes(values)
+		ambiguous := p.statement.AmbiguousParameters(values)
 		for i, kind := range p.kinds {
 			element, list := strings.CutSuffix(kind, dialect.Array)
 			oid := dialect.TypeOf(element).OID
@@ -103,6 +105,8 @@ func (c *session) parse(m *pgproto3.Parse) error {
 			}
 			if p.kinds[i] = ""; i < len(m.ParameterOIDs) && m.ParameterOIDs[i] != 0 {
 				oid = m.ParameterOIDs[i]
+				p.kinds[i] = kindOf(oid)
+			} else if ambiguous[i] { // a parameter has one type in the whole statement
 				p.kinds[i] = kindOf(oid)
 			}
 			p.oids = append(p.oids, oid)

@@ -3,6 +3,7 @@ package pgwire
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -151,6 +152,9 @@ func recode(types *pgtype.Map, oid uint32, from, to int16, b []byte) ([]byte, er
 	t, ok := types.TypeForOID(oid)
 	if !ok {
 		return nil, &refusal{code: notSupported, text: fmt.Sprintf("the binary format of type OID %d is not supported", oid), hint: "send the value in text format"}
+	}
+	if _, array := t.Codec.(*pgtype.ArrayCodec); array && from == pgtype.BinaryFormatCode && len(b) >= 4 && binary.BigEndian.Uint32(b) > 1 {
+		return nil, &refusal{code: notSupported, text: "multidimensional arrays are not supported"} // the decoder would flatten them
 	}
 	v, err := t.Codec.DecodeValue(types, oid, from, b)
 	if err != nil {

@@ -159,7 +159,19 @@ func (s *Statement) ParameterTypes(w *SessionValues) []string {
 	return out
 }
 
-var comparisons = map[string]bool{"=": true, "<>": true, "!=": true, "<": true, "<=": true, ">": true, ">=": true, "LIKE": true, "ILIKE": true, "BETWEEN": true, "+": true, "-": true}
+// AmbiguousParameters reports for each parameter whether its occurrences would get different types from their contexts.
+func (s *Statement) AmbiguousParameters(w *SessionValues) []bool {
+	out, types := make([]bool, s.Parameters), s.ParameterTypes(w)
+	o := &writer{Statement: s, world: w}
+	for i := range s.end() {
+		if s.tokens[i].kind == parameter && o.near(i) != types[s.number(i)] {
+			out[s.number(i)] = true
+		}
+	}
+	return out
+}
+
+var comparisons = map[string]bool{"=": true, "<>": true, "!=": true, "<": true, "<=": true, ">": true, ">=": true, "LIKE": true, "ILIKE": true, "BETWEEN": true, "+": true, "-": true, "*": true, "/": true, "%": true}
 
 // The maximum number of tokens that type inference scans backward to find a BETWEEN or the start of an IN list.
 const (
@@ -197,6 +209,9 @@ func (w *writer) near(i int) string {
 		if before--; before < 1 {
 			return w.after(i)
 		}
+		if t := &w.tokens[before]; t.is("COALESCE") || t.is("NULLIF") || t.is("GREATEST") || t.is("LEAST") {
+			return w.otherArgumentType(before+1, i)
+		}
 		if t := &w.tokens[before]; !t.is("IN") && !t.is("ANY") && !t.is("SOME") && !t.is("ALL") {
 			return w.after(i)
 		}
@@ -214,6 +229,18 @@ func (w *writer) near(i int) string {
 		before--
 	}
 	return w.columnType(before)
+}
+
+// otherArgumentType returns the type of a column that is next to parameter i in the argument list at a parenthesis.
+func (w *writer) otherArgumentType(open, i int) string {
+	end := w.tokens[open].match
+	switch {
+	case end < i || !w.tokens[i+1].is(",") && i+1 != end: // it is not a whole argument of this call
+		return w.after(i)
+	case i == open+1:
+		return w.columnType(end - 1)
+	}
+	return w.columnType(i - 2)
 }
 
 // after looks at what stands behind a comparison that a value begins.
