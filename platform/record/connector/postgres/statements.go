@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -116,7 +117,7 @@ func (c *column) withoutExcessSpaces(value string) string {
 // keyType returns the type that converts a key to the value that the column stores. Numbers and times are rounded to the
 // column's precision. Strings are not truncated to its length, because the result could be another row's key.
 func (c *column) keyType() string {
-	if strings.IndexByte("NDT", c.kind.category) >= 0 {
+	if strings.IndexByte("NDT", cmp.Or(c.kind.elem, c.kind).category) >= 0 {
 		return c.declared
 	}
 	return c.kind.name

@@ -1,9 +1,12 @@
 package postgres
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/abi/schema"
+	"github.com/weirstream/weir/platform/record/connector"
 	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
@@ -16,6 +19,7 @@ func TestADeleteFindsAKeyThatTheColumnRounded(t *testing.T) {
 		{"timestamp(0)", "datetime", `"2024-01-01 00:00:01.623"`, `"2024-01-01 00:00:01"`},
 		{"timestamptz(2)", "timestamp", `"2024-01-01T00:00:01.129Z"`, `"2024-01-01T00:00:01.12Z"`},
 		{"varchar(3)", "utf8", `"ab   "`, `"ab"`},
+		{"numeric(3,1)[]", "utf8", `"{1.26}"`, `"{1.2}"`},
 		{"time(0)", "time", `"10:00:01.623"`, `"10:00:01"`},
 	} {
 		t.Run(c.column, func(t *testing.T) {
@@ -26,4 +30,22 @@ func TestADeleteFindsAKeyThatTheColumnRounded(t *testing.T) {
 			databasetest.Same(t, s.Rows(t, "SELECT v FROM "+name), []string{"2"})
 		})
 	}
+}
+
+func TestADomainDoesNotTruncateAKey(t *testing.T) {
+	s := postgrestest.Shared(t)
+	name := s.Table(t, "k text PRIMARY KEY, v int")
+	s.Exec(t, strings.ReplaceAll("CREATE DOMAIN $t_a AS varchar(3); CREATE DOMAIN $t_b AS $t_a; ALTER TABLE $t ALTER k TYPE $t_b", "$t", name))
+	columns := schema.MustParse("k:utf8,v:int32")
+	sink := sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, Key: []string{"k"}, Guarantee: connector.AtLeastOnce})
+	w, err := sink.Open(t.Context(), connector.WriterID{Pipeline: "p", Sink: "s"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer w.Close()
+	err = errors.Join(w.Write(databasetest.Made(t, columns, `{"k":"abc","v":1}`, `{"k":"abcd","v":2}`)), w.Flush(t.Context()))
+	if !errors.As(err, new(*connector.Refused)) {
+		t.Errorf("got %v, want a rejected row", err)
+	}
+	databasetest.Same(t, s.Rows(t, "SELECT v FROM "+name), []string{"1"})
 }

@@ -77,8 +77,13 @@ func (k *kind) fits(t *schema.Type) bool {
 }
 
 // kindFields are what kindOf reads, of pg_type as t, joined with what is below it.
-const kindFields = "CASE WHEN t.typtype = 'd' THEN t.typbasetype ELSE t.oid END::int8, format_type(t.oid, -1), t.typcategory::text, " +
+const kindFields = "CASE WHEN t.typtype = 'd' THEN t.typbasetype ELSE t.oid END::int8, " + baseTypeName + ", t.typcategory::text, " +
 	"COALESCE(e.oid, 0)::int8, COALESCE(format_type(e.oid, -1), ''), COALESCE(e.typcategory::text || e.typdelim::text, '')"
+
+// baseTypeName selects the type below all domains. Statements cast values to it, because a cast to a domain would truncate
+// strings to the domain's length.
+const baseTypeName = "(WITH RECURSIVE d (id, base) AS (SELECT t.oid, t.typbasetype UNION ALL SELECT p.oid, p.typbasetype FROM pg_type AS p JOIN d ON p.oid = d.base) " +
+	"SELECT format_type(id, -1) FROM d WHERE base = 0)"
 
 const kindJoins = "JOIN pg_type AS b ON b.oid = CASE WHEN t.typtype = 'd' THEN t.typbasetype ELSE t.oid END " +
 	"LEFT JOIN pg_type AS e ON e.oid = b.typelem AND b.typcategory = 'A'"
