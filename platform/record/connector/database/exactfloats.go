@@ -15,17 +15,18 @@ import (
 var ExactFloatsField = connector.Field{
 	Name: "exact_floats", Type: connector.Flag,
 	Doc: "If set, a value that a FLOAT or DOUBLE column cannot represent becomes a dead letter instead of being rounded. Weir sets this option " +
-		"when it infers such a column of a CDC table, because that column can be widened later.",
+		"when it infers such a column of a CDC table, because that column can be widened later. In MySQL, it also restricts a BOOLEAN column to 0 and 1.",
 }
 
-// ProtectFloats sets ExactFloatsField in the description of a table that has a floating-point column, unless the option is given.
-func ProtectFloats(d *connector.Description, given connector.Values) {
+// ProtectFloats sets ExactFloatsField in the description of a table that has a floating-point column or one of the other
+// kinds, unless the option is given.
+func ProtectFloats(d *connector.Description, given connector.Values, others ...schema.Kind) {
 	isFloat := func(f schema.Field) bool {
 		t := &f.Type
 		for t.Kind == schema.List {
 			t = t.Elem
 		}
-		return t.Kind == schema.Float32 || t.Kind == schema.Float64
+		return t.Kind == schema.Float32 || t.Kind == schema.Float64 || slices.Contains(others, t.Kind)
 	}
 	if d.Columns != nil && slices.ContainsFunc(d.Columns.Fields, isFloat) && !slices.Contains(given.Given(), ExactFloatsField.Name) {
 		d.Options = map[string]string{ExactFloatsField.Name: "true"}

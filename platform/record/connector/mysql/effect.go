@@ -253,6 +253,7 @@ func discardsRows(ts tokens) bool {
 func columnType(ts tokens) definition {
 	d := definition{Kind: strings.ToLower(ts.next().text)}
 	d.Type = d.Kind
+	ts.accept("PRECISION")
 	for inside := len(ts) > 0 && ts[0].is("("); inside && len(ts) > 0; {
 		t := ts.next()
 		if inside = !t.is(")"); t.is("'") {

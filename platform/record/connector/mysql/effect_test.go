@@ -71,3 +71,11 @@ func TestTheCaseOfNamesMattersUnlessTheServerIgnoresIt(t *testing.T) {
 		}
 	}
 }
+
+func TestAShorterStringTypeCanChangeValues(t *testing.T) {
+	for to, want := range map[string]bool{"tinytext": false, "text(10)": false, "varchar(300)": false, "text": true, "longtext": true} {
+		if got := keepsValues(&definition{Kind: "text", Type: "text"}, columnType(tokenize(to))); got != want {
+			t.Errorf("text to %s: got %t", to, got)
+		}
+	}
+}

@@ -45,17 +45,17 @@ func TestTheServersSelectLimitDoesNotTruncateReads(t *testing.T) {
 	}
 }
 
-func TestAnInferredDoubleIsNotRoundedAfterItBecomesADecimal(t *testing.T) {
+func TestInferredDoublesAndBooleansRejectWiderValues(t *testing.T) {
 	s := mysqltest.Shared(t)
-	name := s.Table(t, "id int PRIMARY KEY, v double")
+	name := s.Table(t, "id int PRIMARY KEY, v double, b bit(1)")
 	at := server(t)
 	d, err := at.infer(t.Context(), Name(name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Exec(t, "ALTER TABLE "+name+" MODIFY v decimal(30,2); INSERT INTO "+name+" VALUES (1, 0.1), (2, 9007199254740993)")
+	s.Exec(t, "ALTER TABLE "+name+" MODIFY v decimal(30,2), MODIFY b int; INSERT INTO "+name+" VALUES (1, 0.1, 1), (2, 9007199254740993, 0), (3, 0.1, 5)")
 	f := databasetest.Follow(t, captureOf(t, CaptureConfig{Table: Name(name), Schema: d.Columns, Key: d.Key, ExactFloats: true}), nil)
-	if rows := f.Changes(); len(rows) != 1 || len(f.Last.Rejected) != 1 {
+	if rows := f.Changes(); len(rows) != 1 || len(f.Last.Rejected) != 2 {
 		t.Errorf("got rows %q and dead letters %+v", rows, f.Last.Rejected)
 	}
 }

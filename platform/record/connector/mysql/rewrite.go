@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -63,10 +64,21 @@ func keepsValues(was *definition, now definition) bool {
 		return !slices.ContainsFunc(labels(was.Type), func(label string) bool { return !slices.Contains(labels(now.Type), label) })
 	case oldType == now.Type, now.Kind == "char" && was.Kind == "char":
 		return true
+	case now.capacity() < was.capacity(): // trailing spaces that do not fit are dropped
+		return false
 	case was.Kind == "char", was.Kind == "enum": // the other direction drops trailing spaces
 		oldKind = "varchar"
 	}
 	return slices.ContainsFunc(losslessFamilies, func(f []string) bool { return slices.Contains(f, oldKind) && slices.Contains(f, now.Kind) })
+}
+
+// capacity returns the length of a string type, or 0 for other types.
+func (d *definition) capacity() int64 {
+	size := map[string]int64{"tinytext": 1<<8 - 1, "text": 1<<16 - 1, "mediumtext": 1<<24 - 1, "longtext": 1<<32 - 1}[d.Kind]
+	if d.Kind == "varchar" || d.Kind == "text" {
+		_, _ = fmt.Sscanf(d.Type, d.Kind+"(%d)", &size) // it is optional for text
+	}
+	return size
 }
 
 // mayDropRows reports whether the statement reorganizes LIST partitions, which deletes any row whose value is not

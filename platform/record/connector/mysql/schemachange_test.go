@@ -209,6 +209,7 @@ func TestDDLThatAdjustsValuesIsCorrectedByASnapshot(t *testing.T) {
 		{"enum label case", "s enum('a')", "DO 0", `"a"`, "ALTER TABLE @@@ MODIFY s enum('A')", `"A"`},
 		{"trailing spaces", "s varchar(5)", "UPDATE @@@ SET s = 'b '", `"b "`, "ALTER TABLE @@@ MODIFY s char(5)", `"b"`},
 		{"non-strict conversion", "s varchar(5)", "UPDATE @@@ SET s = 'ж'", `"ж"`, "SET sql_mode = ''; ALTER TABLE @@@ CONVERT TO CHARACTER SET latin1; SET sql_mode = DEFAULT", `"?"`},
+		{"DOUBLE PRECISION", "s varchar(9)", "UPDATE @@@ SET s = '1.2345'; ALTER TABLE @@@ MODIFY s double", `"1.2345"`, "ALTER TABLE @@@ MODIFY s DOUBLE PRECISION(10,2), ALGORITHM=COPY", `"1.23"`},
 		{"zerofill", "s varchar(5)", "UPDATE @@@ SET s = '4.2'; ALTER TABLE @@@ MODIFY s decimal(4,2)", `"4.20"`, "ALTER TABLE @@@ MODIFY s decimal(4,2) ZEROFILL", `"04.20"`},
 		{"non-strict NOT NULL", "s varchar(5)", "UPDATE @@@ SET s = NULL", "null", "SET sql_mode = ''; ALTER TABLE @@@ MODIFY s varchar(5) NOT NULL; SET sql_mode = DEFAULT", `""`},
 	} {

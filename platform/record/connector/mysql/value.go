@@ -124,7 +124,7 @@ type decoder struct {
 	typ   *schema.Type
 	class class
 	json  *json.ValueDecoder // nil: the value has no parts
-	exact bool               // a FLOAT or DOUBLE is not rounded
+	exact bool               // see database.ExactFloatsField
 }
 
 func newDecoder(t *schema.Type, c *column) *decoder {
@@ -147,6 +147,9 @@ func (d *decoder) Append(to *frame.ColumnBuilder, text []byte) error {
 		to.AppendNull()
 		return nil
 	case kind == schema.Bool:
+		if d.exact && string(text) != "0" && string(text) != "1" {
+			return database.InvalidValue(text, "does not fit a BOOLEAN")
+		}
 		to.AppendBool(string(text) != "0")
 		return nil
 	case d.exact:
@@ -176,7 +179,7 @@ func newRowReader(t *table, rows *schema.Schema, key []string, exactFloats bool)
 			return nil, nil, err
 		}
 		d := newDecoder(&f.Type, c)
-		d.exact = exactFloats && (f.Type.Kind == schema.Float32 || f.Type.Kind == schema.Float64 && (c.kind == "decimal" || c.kind == "bigint"))
+		d.exact = exactFloats && (f.Type.Kind == schema.Bool || f.Type.Kind == schema.Float32 || f.Type.Kind == schema.Float64 && (c.kind == "decimal" || c.kind == "bigint"))
 		r.Columns, columns[i] = append(r.Columns, d), c
 	}
 	return r, columns, nil
