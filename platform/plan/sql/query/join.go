@@ -146,7 +146,7 @@ func (b *Binder) merged(t *syntax.Join, out *Relation, ls, rs, both *scope, shar
 		maps.Copy(all, t.merged)
 		t.merged = all
 	}
-	both.tables = append([]visible{{columns: columns[:first]}}, both.tables...)
+	both.tables = append([]visible{{columns: columns[:first], natural: t.Natural && !b.postgres}}, both.tables...)
 	return r, both
 }
 

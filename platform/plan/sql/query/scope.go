@@ -22,6 +22,8 @@ type visible struct {
 	columns []Column
 	// merged are columns that USING and NATURAL made one with another: a bare name means that one.
 	merged map[string]bool
+	// natural is set for the common columns of a NATURAL JOIN, whose unqualified names are ambiguous in Flink.
+	natural bool
 	// scalar is set for an UNNEST with one column and no column list, whose alias also names that column.
 	scalar bool
 	// onRead, if set, is called for each reference to one of the columns.
@@ -106,7 +108,7 @@ func (s *scope) bare(name syntax.Name) (found *expr.Node, _ *syntax.Error) {
 			if c.Name != name.Text || t.merged[c.Name] {
 				continue
 			}
-			if found != nil && found.Name != c.ID {
+			if t.natural || found != nil && found.Name != c.ID {
 				return nil, &syntax.Error{Span: name.Span, Message: fmt.Sprintf("column reference %s is ambiguous", name.Text), Hint: "qualify it with a table name, as in " + s.tables[len(s.tables)-1].name + "." + name.Text}
 			}
 			found = t.read(j)
