@@ -29,10 +29,10 @@ func (r *result) sharesDestination(other *result) bool {
 	if slices.ContainsFunc(addressOptions, func(name string) bool { return address(a.Options[name]) != address(b.Options[name]) }) {
 		return false
 	}
-	x, _ := a.Options["table"].(string)
-	y, _ := b.Options["table"].(string)
+	x, _ := lineage.ConnectorOf(r.Operator).Options["table"].(string) // as written, because public.t differs from other.t
+	y, _ := lineage.ConnectorOf(other.Operator).Options["table"].(string)
 	if strings.HasSuffix(x, "."+y) || strings.HasSuffix(y, "."+x) { // one of the names is qualified
-		a.Options["table"] = y
+		a.Options["table"] = b.Options["table"]
 	}
 	return a.Location() == b.Location()
 }
