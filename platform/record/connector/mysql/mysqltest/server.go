@@ -99,18 +99,22 @@ func someone() string {
 	return "--skip-name-resolve"
 }
 
+// tmpdir returns the flag for a private temporary directory. At startup, a server deletes all temporary tables in its
+// temporary directory, including those of other servers.
+func tmpdir(p *connectortest.Process) string { return "--tmpdir=" + p.Dir }
+
 func initialize(p *connectortest.Process) error {
 	users := fmt.Sprintf("CREATE DATABASE IF NOT EXISTS %s; CREATE USER IF NOT EXISTS %s@'%%' IDENTIFIED BY '%s'; GRANT ALL ON *.* TO %s@'%%' WITH GRANT OPTION;", Database, Admin, Password, Admin)
 	if err := os.WriteFile(filepath.Join(p.Dir, "users.sql"), []byte(strings.ReplaceAll(users, "; ", ";\n")+"\n"), 0o600); err != nil {
 		return err
 	}
 	if mysqld != "" {
-		if out, err := exec.Command(mysqld, "--no-defaults", "--initialize-insecure", "--datadir="+filepath.Join(p.Dir, "data"), someone()).CombinedOutput(); err != nil {
+		if out, err := exec.Command(mysqld, "--no-defaults", "--initialize-insecure", "--datadir="+filepath.Join(p.Dir, "data"), someone(), tmpdir(p)).CombinedOutput(); err != nil {
 			return fmt.Errorf("%s: %w\n%s", mysqld, err, out)
 		}
 		return nil
 	}
-	c := exec.Command("mariadb-install-db", "--no-defaults", "--datadir="+filepath.Join(p.Dir, "data"), "--auth-root-authentication-method=normal", "--skip-test-db", someone())
+	c := exec.Command("mariadb-install-db", "--no-defaults", "--datadir="+filepath.Join(p.Dir, "data"), "--auth-root-authentication-method=normal", "--skip-test-db", someone(), tmpdir(p))
 	if out, err := c.CombinedOutput(); err != nil {
 		return fmt.Errorf("mariadb-install-db: %w\n%s", err, out)
 	}
@@ -122,7 +126,7 @@ func command(p *connectortest.Process) *exec.Cmd {
 	if mysqld != "" {
 		program = mysqld
 	}
-	c := exec.Command(program, "--no-defaults", someone(), "--skip-name-resolve", "--datadir="+filepath.Join(p.Dir, "data"), "--port="+strconv.Itoa(int(p.Port)), "--bind-address=127.0.0.1",
+	c := exec.Command(program, "--no-defaults", someone(), tmpdir(p), "--skip-name-resolve", "--datadir="+filepath.Join(p.Dir, "data"), "--port="+strconv.Itoa(int(p.Port)), "--bind-address=127.0.0.1",
 		"--socket="+filepath.Join(p.Dir, "s"), "--pid-file="+filepath.Join(p.Dir, "pid"), "--init-file="+filepath.Join(p.Dir, "users.sql"),
 		"--log-bin=log", "--binlog-format=ROW", "--server-id=1", "--innodb-flush-log-at-trx-commit=2", "--sync-binlog=0", "--innodb-buffer-pool-size=64M", "--loose-innodb-log-file-size=64M", "--loose-mysqlx=OFF",
 		"--max-connections=100", "--performance-schema=OFF", "--character-set-server=utf8mb4")
