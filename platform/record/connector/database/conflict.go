@@ -58,10 +58,8 @@ func resolveConflicts(ctx context.Context, parts []*part) error {
 	if err := retry(ctx, parts); err != nil {
 		return err
 	}
-	for _, p := range parts {
-		if err := p.breakUniqueCycles(ctx, parts); err != nil {
-			return err
-		}
+	if err := breakUniqueCycles(ctx, parts); err != nil {
+		return err
 	}
 	if err := breakReferenceCycles(ctx, parts); err != nil || !many {
 		return err
@@ -143,42 +141,74 @@ func violatesUniqueness(row connector.RefusedRow) bool {
 	return errors.As(row.Why, &conflict) && conflict.Unique
 }
 
-// breakUniqueCycles vacates the part's waiting rows, and retries those of all parts. If a vacated row still fails, it rolls
+// breakUniqueCycles frees unique values one table at a time, and then in all tables together, because the rows of one cycle
+// can depend on those of another through a foreign key.
+func breakUniqueCycles(ctx context.Context, parts []*part) error {
+	for _, p := range parts {
+		if err := retryVacated(ctx, parts, []*part{p}); err != nil {
+			return err
+		}
+	}
+	// A foreign key violation can hide a unique violation, so the reasons do not select the tables.
+	blocked := slices.DeleteFunc(slices.Clone(parts), func(p *part) bool { return len(p.waiting) < 2 || len(p.sink.cfg.Key) == 0 })
+	if len(blocked) < 2 {
+		return nil
+	}
+	return retryVacated(ctx, parts, blocked)
+}
+
+// retryVacated vacates the waiting rows of some parts, and retries those of all parts. If a vacated row still fails, it rolls
 // back and continues without vacating that row, so that a rejected row keeps its stored values.
-func (p *part) breakUniqueCycles(ctx context.Context, parts []*part) error {
+func retryVacated(ctx context.Context, parts, some []*part) error {
+	to, before, candidates := some[0].to, waitingIn(parts), waitingIn(some)
+	if _, ok := some[0].statements.(Vacater); !ok {
+		return nil
+	}
+	for range maxConflictRounds {
+		vacated := candidates.count()
+		if vacated < 2 || !slices.ContainsFunc(slices.Concat(candidates...), violatesUniqueness) {
+			break
+		}
+		if err := to.Run(ctx, beginCycle); err != nil {
+			return err
+		}
+		var err error
+		for i := 0; i < len(some) && err == nil; i++ {
+			err = some[i].vacate(ctx, candidates[i])
+		}
+		if err == nil {
+			err = retryRounds(ctx, parts)
+		}
+		// A user who may not vacate rows still gets them as dead letters.
+		if err != nil && to.Refusal(err) == nil && connector.ClassOf(err) == connector.Transient {
+			return err
+		}
+		for i, p := range some {
+			candidates[i] = without(candidates[i], p.waiting)
+		}
+		if err == nil && candidates.count() == vacated {
+			return nil
+		}
+		before.assign(parts)
+		if undo := to.Run(ctx, undoCycle); undo != nil || err != nil {
+			return undo
+		}
+	}
+	return nil
+}
+
+// vacate frees the unique values of some waiting rows, and moves these rows to the front.
+func (p *part) vacate(ctx context.Context, rows []connector.RefusedRow) error {
 	v, ok := p.statements.(Vacater)
 	if !ok {
 		return nil
 	}
-	before, candidates := waitingIn(parts), p.waiting
-	for round := 0; round < maxConflictRounds && len(candidates) > 1 && slices.ContainsFunc(candidates, violatesUniqueness); round++ {
-		if err := p.to.Run(ctx, beginCycle); err != nil {
-			return err
-		}
-		vacated := 0
-		err := eachBatch(candidates, func(b *batch.Batch, numbers []int32, _ []connector.RefusedRow) error {
-			vacated += len(numbers)
-			return v.Vacate(ctx, b, numbers, vacated-len(numbers))
-		})
-		if err == nil {
-			p.waiting = slices.Concat(candidates, without(p.waiting, candidates))
-			err = retryRounds(ctx, parts)
-		}
-		// A user who may not vacate rows still gets them as dead letters.
-		if err != nil && p.to.Refusal(err) == nil && connector.ClassOf(err) == connector.Transient {
-			return err
-		}
-		written := without(candidates, p.waiting)
-		if err == nil && len(written) == len(candidates) {
-			return nil
-		}
-		before.assign(parts)
-		if undo := p.to.Run(ctx, undoCycle); undo != nil || err != nil {
-			return undo
-		}
-		candidates = written
-	}
-	return nil
+	p.waiting = slices.Concat(rows, without(p.waiting, rows))
+	vacated := 0
+	return eachBatch(rows, func(b *batch.Batch, numbers []int32, _ []connector.RefusedRow) error {
+		vacated += len(numbers)
+		return v.Vacate(ctx, b, numbers, vacated-len(numbers))
+	})
 }
 
 // without returns rows except for some of them.

@@ -42,6 +42,7 @@ func TestSinksWithAForeignKeyCommitTogether(t *testing.T) {
 	databasetest.ReferenceChain(t, mysqltest.Shared(t), sink)
 	databasetest.CascadingKeys(t, mysqltest.Shared(t), sink)
 	databasetest.ReorderedParents(t, mysqltest.Shared(t), sink)
+	databasetest.DependentUniqueCycles(t, mysqltest.Shared(t), sink)
 	databasetest.LargeReferenceCycles(t, mysqltest.Shared(t), sink)
 }
 

@@ -40,6 +40,7 @@ func TestSinksWithAForeignKeyCommitTogether(t *testing.T) {
 	databasetest.ReferenceChain(t, postgrestest.Shared(t), sink)
 	databasetest.CascadingKeys(t, postgrestest.Shared(t), sink)
 	databasetest.ReorderedParents(t, postgrestest.Shared(t), sink)
+	databasetest.DependentUniqueCycles(t, postgrestest.Shared(t), sink)
 	databasetest.LargeReferenceCycles(t, postgrestest.Shared(t), sink)
 }
 

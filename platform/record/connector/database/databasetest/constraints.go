@@ -36,6 +36,20 @@ func ReorderedParents(t *testing.T, s Server, sink func(table string) connector.
 	}
 }
 
+// DependentUniqueCycles checks a transaction that requires freeing unique values in two tables at the same time: a parent is
+// replaced while each child moves to the parent of the next child.
+func DependentUniqueCycles(t *testing.T, s Server, sink func(table string) connector.Sink) {
+	t.Helper()
+	const count = 40
+	parent := s.Table(t, "n bigint PRIMARY KEY, s bigint NOT NULL UNIQUE")
+	child := s.Table(t, "n bigint PRIMARY KEY, s bigint UNIQUE, FOREIGN KEY (s) REFERENCES "+parent+" (n)")
+	g := newGroup(t, s, sink, child, parent)
+	inserts, rows := shuffledRows(count, func(n int) int { return n })
+	g.run(t, groupStep{"insert", inserts, inserts, rows + ";" + rows, 0}, false)
+	moves, moved := shuffledRows(count, func(n int) int { return n + 1 })
+	g.run(t, groupStep{"shift", moves, "-1 41:1", moved + ";" + strings.TrimPrefix(rows, "1 1,") + ",41 1", 0}, false)
+}
+
 // LargeReferenceCycles checks spilled transactions in which most rows precede their parents.
 func LargeReferenceCycles(t *testing.T, s Server, sink func(table string) connector.Sink) {
 	t.Helper()
