@@ -132,6 +132,39 @@ func TestResultsAreThoseOfPostgreSQL(t *testing.T) {
 			}
 		}
 	})
+	t.Run("inferred parameter types", func(t *testing.T) {
+		for _, line := range []string{
+			"round(d, $1), substr(s, $2, $3) -- 1 -- 2 -- 3",
+			"CASE WHEN $1 THEN $2 ELSE v.n END -- false -- 4",
+			"CASE b WHEN $1 THEN 1.5 ELSE $2 END -- 0 -- 2.25",
+			"CASE WHEN n BETWEEN $1 AND $2 THEN f WHEN ok AND $3 THEN NULL ELSE $4 END -- 0 -- 1 -- true -- 0.5",
+			"($1 OR ok) AND NOT $2 AND ok -- false -- false",
+			"(n, b) = ($1, $2) -- 2 -- -7",
+			"(n, k) IN (($1, $2), ($3, $4)) -- 1 -- a -- 2 -- c",
+		} {
+			parts := strings.Split(line, " -- ")
+			sql := "SELECT " + parts[0] + " FROM v ORDER BY k"
+			want, err := d.postgres.Prepare(t.Context(), "", sql, nil)
+			check(t, err)
+			if got, err := d.weir.Prepare(t.Context(), "", sql, nil); err != nil || !slices.Equal(got.ParamOIDs, want.ParamOIDs) {
+				t.Errorf("%s: got %+v, %v, want the types %v", sql, got, err, want.ParamOIDs)
+			}
+			d.compare(t, sql, false, parts[1:]...)
+		}
+	})
+	t.Run("column names", func(t *testing.T) {
+		for _, e := range []string{
+			"1::double precision", "n::numeric(12, 1)", "(f + 1)::real::text", "1::numeric(3, 1)", "ARRAY[1]::int[]", "n::bigint + 1",
+			"1 + n::bigint", "CAST(n AS text)", "CAST(f + 1 AS text)", "ts::timestamp with time zone", "rank() OVER (ORDER BY k)",
+			"count(*) FILTER (WHERE ok)", "count(*) OVER () + 1",
+		} {
+			got, want := run(t.Context(), d.weir, "SELECT "+e+" FROM v"), run(t.Context(), d.postgres, "SELECT "+e+" FROM v")
+			check(t, errors.Join(got.Err, want.Err))
+			if got, want := got.FieldDescriptions[0].Name, want.FieldDescriptions[0].Name; got != want {
+				t.Errorf("%s is named %s, want %s", e, got, want)
+			}
+		}
+	})
 	t.Run("multidimensional parameter", func(t *testing.T) {
 		grid, err := pgtype.NewMap().Encode(pgtype.Int4ArrayOID, pgtype.BinaryFormatCode, [][]int32{{1}, {2}}, nil)
 		check(t, err)

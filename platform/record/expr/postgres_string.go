@@ -104,6 +104,7 @@ func pgStrings() map[string]pgFunction {
 			}
 			return "", fmt.Errorf("invalid input syntax for type uuid: %q", clipped(a[0].Text))
 		}, text),
+		"SUBSTR":    pgSubstr(),
 		"SUBSTRING": pgSubstring(),
 		"LEFT": stringFunction(2, func(a []Constant) (string, error) {
 			if a[1].Int < 0 {
@@ -162,8 +163,8 @@ func pgStrings() map[string]pgFunction {
 	}
 }
 
-func pgSubstring() pgFunction {
-	f := stringFunction(2, func(a []Constant) (string, error) {
+func pgSubstr() pgFunction {
+	return stringFunction(2, func(a []Constant) (string, error) {
 		start, end := a[1].Int-1, int64(sqltype.Unbounded)
 		if len(a) == 3 {
 			if end = start + a[2].Int; end < start {
@@ -172,6 +173,10 @@ func pgSubstring() pgFunction {
 		}
 		return cut(a[0].Text, max(0, start), end), nil
 	}, text, integer, integer)
+}
+
+func pgSubstring() pgFunction {
+	f := pgSubstr()
 	byPosition := f.bind
 	f.bind = func(p *pgBinder, a []*Node) *Node {
 		if !slices.ContainsFunc(a[1:], func(n *Node) bool { return !n.Type.Kind.Text() }) {

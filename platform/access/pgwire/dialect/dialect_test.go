@@ -70,7 +70,7 @@ func TestPlacesArefoundInTheTextOfTheClient(t *testing.T) {
 func TestColumnsHaveTheLabelsOfPostgres(t *testing.T) {
 	for in, want := range map[string]string{
 		`SELECT total::text, count(*), 1+1, 'x', t.a, sum(n) AS "All", max(x) latest, CASE WHEN a THEN b END FROM t`: "total count ?column? ?column? a All latest case",
-		`WITH x AS (SELECT 1) SELECT DISTINCT x.a::int, '1'::bigint, NOT a, extract(epoch FROM b) FROM x`:            "a bigint ?column? extract",
+		`WITH x AS (SELECT 1) SELECT DISTINCT x.a::int, '1'::bigint, NOT a, extract(epoch FROM b) FROM x`:            "a int8 ?column? extract",
 		`SELECT count(*)`: "count",
 	} {
 		statements, err := Parse(in)

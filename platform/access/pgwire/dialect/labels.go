@@ -49,6 +49,7 @@ func (s *Statement) item(from, to int) item {
 	case !ok || last.is("END"):
 	case before.is("AS"):
 		return item{from, to - 2, name}
+	case last.is("PRECISION") && before.is("DOUBLE"), last.is("VARYING"), last.is("ZONE") && before.is("TIME"), before.is("OVER"):
 	case before.kind != symbol && !operators[before.upper], before.is(")"), before.is("]"):
 		return item{from, to - 1, name}
 	}
@@ -111,10 +112,10 @@ func (s *Statement) label(it item) string {
 			i = s.tokens[i].match
 		}
 		if s.tokens[i].is("::") {
-			if name := s.label(item{from: from, to: i}); name != unnamed {
-				return name
-			}
-			return strings.ToLower(s.tokens[to-1].text)
+			return s.castLabel(from, i, to)
+		}
+		if i > from && s.tokens[i].isAny("OVER", "FILTER") && s.tokens[i-1].is(")") && s.onlyCallClauses(i, to) {
+			to = i
 		}
 	}
 	if from+2 < to && s.tokens[from].is("PG_CATALOG") && s.tokens[from+1].is(".") {
@@ -127,10 +128,12 @@ func (s *Statement) label(it item) string {
 	case first.is("CASE"):
 		return "case"
 	case first.kind == word && from+1 < to && s.tokens[from+1].is("(") && s.tokens[from+1].match == to-1:
-		if first.upper == "CAST" {
-			return unnamed
+		if as := s.enclosing(to-1, "AS"); first.is("CAST") && as > from+1 {
+			return s.castLabel(from+2, as, to-1)
 		}
 		return strings.ToLower(first.text)
+	case first.is("ARRAY") && s.tokens[from+1].match == to-1:
+		return "array"
 	case first.kind == word && from+1 == to && niladic[first.upper] != "":
 		return strings.ToLower(first.text)
 	}
@@ -144,6 +147,34 @@ func (s *Statement) label(it item) string {
 		}
 	}
 	return unnamed
+}
+
+// onlyCallClauses reports whether a range of tokens consists of FILTER and OVER clauses.
+func (s *Statement) onlyCallClauses(from, to int) bool {
+	for from < to && s.tokens[from].isAny("OVER", "FILTER") {
+		from = max(from+1, s.tokens[from+1].match) + 1
+	}
+	return from == to
+}
+
+// castLabel names a column whose first cast operator is at a token: after its operand, or else after its last type.
+func (s *Statement) castLabel(from, operator, to int) string {
+	kind, end := s.typeAt(operator + 1)
+	for end < to && s.tokens[end].is("::") {
+		kind, end = s.typeAt(end + 1)
+	}
+	if end != to {
+		return unnamed
+	}
+	if name := s.label(item{from: from, to: operator}); name != unnamed && name != "case" {
+		return name
+	}
+	for i := from; i < operator; i = max(i, s.tokens[i].match) + 1 {
+		if s.tokens[i].kind == symbol && !s.tokens[i].isAny("(", ".") && s.tokens[operator].is("::") {
+			return unnamed // the cast applies to one operand
+		}
+	}
+	return TypeOf(strings.TrimSuffix(kind, arraySuffix)).Internal
 }
 
 // mostGroupings is in how many queries of a statement that is done: each writes columns again.

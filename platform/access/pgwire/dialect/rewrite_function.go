@@ -11,7 +11,7 @@ import (
 
 // aliases are other names of functions.
 var aliases = map[string]string{
-	"SUBSTR": "SUBSTRING", "CEILING": "CEIL", "POW": "POWER", "MOD": "%", "RANDOM": "RAND", "STARTS_WITH": "STARTSWITH",
+	"CEILING": "CEIL", "POW": "POWER", "MOD": "%", "RANDOM": "RAND", "STARTS_WITH": "STARTSWITH",
 	"STDDEV": "STDDEV_SAMP", "VARIANCE": "VAR_SAMP", "BOOL_AND": "MIN", "EVERY": "MIN", "BOOL_OR": "MAX", "STRING_AGG": "LISTAGG",
 }
 

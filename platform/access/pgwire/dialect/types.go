@@ -193,6 +193,9 @@ func (w *writer) near(i int) string {
 	if before < 0 {
 		return ""
 	}
+	if kind := w.positionType(i); kind != "" {
+		return kind
+	}
 	switch t := &w.tokens[before]; {
 	case t.is("LIMIT"), t.is("OFFSET"):
 		return "BIGINT"
