@@ -60,7 +60,7 @@ func (t *Trap) Error() string {
 		s += ": " + t.Cause.Error()
 	}
 	if t.Progress != abi.NoCause && !slow {
-		s += fmt.Sprintf(" (at cause %d)", t.Progress)
+		s += fmt.Sprintf(" (at row or timer %d of the batch)", t.Progress)
 	}
 	if len(t.Stack) > 0 {
 		s += " in " + t.Stack[max(0, slices.IndexFunc(t.Stack, placed.MatchString))]

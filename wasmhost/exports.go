@@ -14,7 +14,7 @@ func (in *Instance) Minor(ctx context.Context) (uint32, error) {
 	if in.dead {
 		return 0, ErrInstanceDead
 	}
-	in.begin(ctx, CallOptions{}, DefaultTimeout)
+	in.begin(ctx, CallOptions{ClockMicros: in.clockMicros}, DefaultTimeout)
 	defer in.finish()
 	if err := in.invoke(exportABI, in.export(exportABI)); err != nil {
 		return 0, err

@@ -250,7 +250,7 @@ func TestATrapsReportShowsStackLogsAndCause(t *testing.T) {
 		t.Fatal(err)
 	}
 	report := trap.Report()
-	for _, want := range []string{"weir_call", "unreachable", "at cause 7", "log about to fail"} {
+	for _, want := range []string{"weir_call", "unreachable", "at row or timer 7", "log about to fail"} {
 		if !strings.Contains(report, want) {
 			t.Errorf("the report lacks %q:\n%s", want, report)
 		}

@@ -18,10 +18,9 @@ var errImageTooLarge = errors.New("the guest memory is too large to cache as an 
 // open. Modules that can change more than that (tables, segments) have no
 // images; the rewriter's report says so.
 //
-// Clones share what the guest drew from WASI's randomness until the image was
-// taken: Go's hash and generator seeds lie in its memory. That is no secret and no
-// loss, because every instance starts with the seed 0, clone or not; random_get
-// gives the seed of the call in a clone, too.
+// Clones share every value that the guest has stored. There is therefore no image of an
+// instance that read random bytes in weir_open, and the image of one that read the clock
+// expires (ADR 107). _initialize is exempt, because Go's runtime always reads both.
 type image struct {
 	module  *Module
 	key     imageKey
@@ -30,6 +29,7 @@ type image struct {
 	globals []uint64   // in the order of the report
 	opened  []function // in the order of opening
 	handle  uint32     // of the function that was opened last
+	expires time.Time  // zero: never
 	users   int        // guarded by images.mu: one for the cache, one for each clone in the making
 }
 
@@ -38,7 +38,13 @@ func (in *Instance) takeImage(m *Module, handle uint32, limitBytes uint64) (*ima
 	if in.dead || in.stats.Calls > 0 {
 		return nil, fmt.Errorf("cannot take a memory snapshot of module %s: the instance has already been called or closed", m.digest)
 	}
+	if in.observed.entropy {
+		return nil, fmt.Errorf("cannot take a memory snapshot of module %s: its clones would share random values", m.digest)
+	}
 	im := &image{module: m, pages: in.mem.Size() / pageBytes, opened: slices.Clone(in.opened), handle: handle}
+	if in.observed.wallClock {
+		im.expires = time.Now().Add(maxClockAge)
+	}
 	for _, g := range m.report.Globals {
 		im.globals = append(im.globals, in.mod.ExportedGlobal(g.Name).Get())
 	}

@@ -5,7 +5,9 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"math/rand/v2"
 	"sync"
+	"time"
 )
 
 // Limits of the images that a host keeps. The least recently used go first.
@@ -13,6 +15,10 @@ const (
 	MaxImages     = 256
 	MaxImageBytes = 256 << 20 // of all together
 )
+
+// maxClockAge is how long an image is used if it may contain a reading of the clock. Tasks that
+// start together share such an image.
+const maxClockAge = 5 * time.Second
 
 // imageKey is everything that an opened instance depends on. Images never cross
 // from one namespace to another, even if all else is the same.
@@ -51,10 +57,12 @@ func (s *images) acquire(key imageKey) (im *image, take bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e, ok := s.kept[key]; ok {
-		s.recent.MoveToFront(e)
-		im = e.Value.(*image)
-		im.users++
-		return im, false
+		if im = e.Value.(*image); im.expires.IsZero() || time.Now().Before(im.expires) {
+			s.recent.MoveToFront(e)
+			im.users++
+			return im, false
+		}
+		s.evict(e)
 	}
 	if _, busy := s.taking[key]; busy || s.closed {
 		return nil, false
@@ -221,7 +229,7 @@ func (o *Opening) instantiate(ctx context.Context) (*Instance, uint32, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	handle, err := in.Open(ctx, o.request, CallOptions{})
+	handle, err := in.Open(ctx, o.request, CallOptions{ClockMicros: time.Now().UnixMicro(), Seed: rand.Uint64()})
 	if err = in.orBudgetError(err); err != nil {
 		return nil, 0, errors.Join(err, in.Close(ctx))
 	}

@@ -42,6 +42,7 @@ type Instance struct {
 	clockMicros int64
 	clockReads  uint64
 	random      uint64
+	observed    observed // by the current or last call
 	files       [maxOpenFiles]zoneFile
 
 	run    guestContext
@@ -59,6 +60,9 @@ type Instance struct {
 	at     uint32     // address of its progress word, 0: none
 	dead   bool
 }
+
+// observed records which non-deterministic inputs a call has read.
+type observed struct{ wallClock, entropy bool }
 
 // guestContext is what wazero hands to imports, so that they find their instance.
 // It is made once and carries no deadline: the caller's context is looked at in
@@ -151,7 +155,7 @@ func (in *Instance) initialize(ctx context.Context, deadline time.Time) error {
 	if f.Function == nil || len(f.Definition().ParamTypes()) != 0 {
 		return nil
 	}
-	options := CallOptions{Deadline: deadline}
+	options := CallOptions{Deadline: deadline, ClockMicros: time.Now().UnixMicro()}
 	if deadline.IsZero() {
 		options.Deadline = time.Now().Add(DefaultOpenTimeout)
 	}
@@ -165,7 +169,7 @@ func (in *Instance) SetClock(micros int64) { in.clockMicros = micros }
 // begin sets up clock, seed, limits and logs of a call.
 func (in *Instance) begin(ctx context.Context, options CallOptions, fallback time.Duration) {
 	in.clockMicros, in.clockReads, in.random = options.ClockMicros, 0, options.Seed
-	in.files = [maxOpenFiles]zoneFile{}
+	in.files, in.observed = [maxOpenFiles]zoneFile{}, observed{}
 	in.log.begin()
 	in.memory.denied = false
 	fuel := in.meter.begin(ctx, options.Deadline, fallback)

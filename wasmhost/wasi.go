@@ -110,6 +110,8 @@ func clockTime(c *guestCall) {
 	if c.u32(0) != 0 {
 		c.in.clockReads++
 		nanos += c.in.clockReads
+	} else {
+		c.in.observed.wallClock = true
 	}
 	binary.LittleEndian.PutUint64(c.bytes(c.u32(2), 8), nanos)
 	c.result(wasiOK)
@@ -123,6 +125,7 @@ func randomGet(c *guestCall) {
 		return
 	}
 	b := c.bytes(ptr, n)
+	c.in.observed.entropy = true
 	for len(b) > 0 {
 		c.in.random += 0x9e3779b97f4a7c15
 		z := c.in.random

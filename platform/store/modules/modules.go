@@ -11,6 +11,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/frame"
@@ -137,7 +138,7 @@ func describeOnce(ctx context.Context, m *wasmhost.Module, assets []frame.Asset,
 			assets = nil
 		}
 	}
-	out, err := in.Describe(ctx, describeRequest(assets), wasmhost.CallOptions{Seed: seed, ClockMicros: int64(seed) * 1e9})
+	out, err := in.Describe(ctx, describeRequest(assets), wasmhost.CallOptions{Seed: seed, ClockMicros: time.Now().UnixMicro() + int64(seed)*1e9})
 	if err != nil {
 		return nil, err
 	}

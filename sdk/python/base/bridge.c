@@ -131,13 +131,17 @@ static void spoil(void) {
     PyErr_Restore(type, value, trace);
 }
 
-/* Replaces the C library's function, from which CPython gets all its entropy. An import draws from a fixed sequence
-   (splitmix64), because it runs on only some of the instances that may execute a call. */
+/* Reports whether a handler is running. See RANDOM_CHANGES in build.py. */
+int weir_in_handler(void) { return now != NULL; }
+
+static uint64_t import_seed;
+
+/* Replaces the C library's function, from which CPython gets all its entropy. An import in a handler draws from a separate
+   sequence (splitmix64), because it runs on only some of the instances that may execute a call. */
 int getentropy(void *buffer, size_t size) {
-    static uint64_t state;
-    if (!loading || !PyList_GET_SIZE(loading)) return (errno = __wasi_random_get(buffer, size)) ? -1 : 0;
+    if (!now || !PyList_GET_SIZE(loading)) return (errno = __wasi_random_get(buffer, size)) ? -1 : 0;
     for (size_t i = 0; i < size; i++) {
-        uint64_t z = state += 0x9e3779b97f4a7c15;
+        uint64_t z = import_seed += 0x9e3779b97f4a7c15;
         z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9;
         ((uint8_t *)buffer)[i] = (z ^ z >> 27) * 0x94d049bb133111eb >> 56;
     }
@@ -147,6 +151,7 @@ int getentropy(void *buffer, size_t size) {
 /* Prepares the random generators at the start of a call. It always consumes the same amount of entropy. */
 static bool seed_generators(void) {
     getentropy(PyByteArray_AS_STRING(call_seed), PyByteArray_GET_SIZE(call_seed));
+    memcpy(&import_seed, PyByteArray_AS_STRING(call_seed), sizeof import_seed);
     if (!PyList_GET_SIZE(unseeded)) return true;
     PyObject *none = PyObject_CallNoArgs(reseed);
     Py_XDECREF(none);

@@ -33,7 +33,7 @@ MODULES = {
     "_sre": "_sre/sre", "_thread": "_threadmodule", "time": "timemodule", "_weakref": "_weakref", "_abc": "_abc",
     "_functools": "_functoolsmodule", "_locale": "_localemodule", "_operator": "_operator", "_stat": "_stat", "_symtable": "symtablemodule",
     "array": "arraymodule", "_bisect": "_bisectmodule", "_contextvars": "_contextvarsmodule", "_csv": "_csv", "_heapq": "_heapqmodule",
-    "_json": "_json", "_opcode": "_opcode", "_pickle": "_pickle", "_queue": "_queuemodule", "_random": "_randommodule",
+    "_json": "_json", "_opcode": "_opcode", "_pickle": "_pickle", "_queue": "_queuemodule", "_random": "",
     "_struct": "_struct", "_typing": "_typingmodule", "_zoneinfo": "_zoneinfo", "math": "mathmodule", "cmath": "cmathmodule",
     "_statistics": "_statisticsmodule", "_datetime": "_datetimemodule", "binascii": "binascii", "unicodedata": "unicodedata",
     "_md5": "md5module", "_sha1": "sha1module", "_sha256": "sha256module", "_sha512": "sha512module", "_sha3": "_sha3/sha3module",
@@ -91,6 +91,7 @@ urllib.error urllib.response sre_compile sre_constants sre_parse uu concurrent.f
 CHANGES = {
     "dataclasses": [("import inspect\n", ""), ("str(inspect.signature(cls)).replace(' -> None', '')", "'(...)'")],  # a text of help
     "email.utils": [("import socket\n", ""), ("socket.getfqdn()", '__import__("socket").getfqdn()')],
+    "logging": [("_startTime = time.time()", "_startTime = 0.0")],  # a memory image expires if an import reads the clock
     "random": [
         ("        super().seed(a)\n", "        super().seed(a)\n        __import__('weir._entropy')._entropy.track(self, a)\n"),
         ("        version = state[0]\n", "        version = state[0]\n        __import__('weir._entropy')._entropy.track(self, state)\n"),
@@ -103,6 +104,15 @@ CHANGES = {
         ("except (ImportError, FileNotFoundError, UnicodeEncodeError)", "except KeyError"),
     ],
 }
+# Outside a handler, a generator reads its seed when it is first used. The host does not clone an instance that has read
+# random bytes, and "import random" alone must not have that effect. An index above N marks a generator that has no seed yet.
+SEED_IF_PENDING = "    if (self->index > N) random_seed_urandom(self);\n"
+RANDOM_CHANGES = [
+    ("/* Random methods */\n", "int weir_in_handler(void);\nstatic int random_seed_urandom(RandomObject *self);\n"),
+    ("if (random_seed_urandom(self) < 0)", "if (!weir_in_handler()) self->index = N + 1; else if (random_seed_urandom(self) < 0)"),
+    ("    if (self->index >= N) {", SEED_IF_PENDING + "    if (self->index >= N) {"),
+    ("    state = PyTuple_New(N+1);", SEED_IF_PENDING + "    state = PyTuple_New(N+1);"),
+]
 BOOTSTRAP = {
     "_frozen_importlib": "importlib/_bootstrap",
     "_frozen_importlib_external": "importlib/_bootstrap_external",
@@ -143,15 +153,21 @@ def zones() -> dict[str, bytes]:
     return {path.relative_to(folder).as_posix(): data for path, data in files if data.startswith(b"TZif")}
 
 
+def patched(path: Path, changes: list[tuple[str, str]]) -> str:
+    """Returns the text of a file with the changes applied."""
+    text = path.read_text()
+    for old, new in changes:
+        assert old in text, f"{path} does not contain {old!r}"
+        text = text.replace(old, new)
+    return text
+
+
 def freeze(source: Path, made: Path) -> None:
     """Writes the bytecode of all modules into one file, and a table of them in C."""
     found: list[tuple[str, bytes, bool]] = []
 
     def add(name: str, path: Path, shown: str = "") -> None:
-        text = path.read_text()
-        for old, new in CHANGES.get(name, []):
-            assert old in text
-            text = text.replace(old, new)
+        text = patched(path, CHANGES.get(name, []))
         code = compile(text, f"<{shown or name}>", "exec", dont_inherit=True, optimize=2)
         found.append((name, marshal.dumps(code), path.name == "__init__.py"))
 
@@ -242,6 +258,7 @@ def main() -> None:
     zlib = o.zlib.absolute() if o.zlib else debian_source(work, "zlib", work / "zlib")
     freeze(source, made)
     config(made)
+    (made / "random.c").write_text(patched(source / "Modules/_randommodule.c", RANDOM_CHANGES))
 
     cc = compiler()
     include = [f"-I{p}" for p in (made / "Objects", HERE, source / "Include", source / "Include/internal", source / "Python")]
@@ -282,11 +299,11 @@ def main() -> None:
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         objects = list(pool.map(build, files))
     o.out.parent.mkdir(parents=True, exist_ok=True)
-    own = [made / "config.c", made / "frozen.c", HERE / "bridge.c"]
+    own = [made / "config.c", made / "frozen.c", made / "random.c", HERE / "bridge.c"]
     link = ["-mexec-model=reactor", "-Wl,-z,stack-size=2097152", "-Wl,--strip-debug", "-Wl,--gc-sections"]
     emulated = [f"-lwasi-emulated-{name}" for name in ("signal", "getpid", "process-clocks")]
     subprocess.run(
-        [*cc, *FLAGS, "-std=gnu2x", *include, f"-I{SDK_C}", *link, "-o", o.out, *own, *objects, *emulated, "-lm"],
+        [*cc, *FLAGS, "-std=gnu2x", *include, f"-I{SDK_C}", f"-I{source}/Modules", *link, "-o", o.out, *own, *objects, *emulated, "-lm"],
         check=True,
     )
     print(f"{o.out}: {o.out.stat().st_size / 1e6:.1f} MB, Python {sysconfig.get_python_version()}")

@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 import threading
+import time
 from pathlib import Path
 
 import pytest
@@ -109,6 +110,15 @@ def test_unseeded_generators_differ_between_runs(project: Path, tmp_path: Path) 
     )
     numbers = [n for _ in range(2) for n in run(str(project), [{"text": ""}], "out", work=tmp_path)[0]["out"][0]["text"].split()]
     assert len(set(numbers)) == 4
+
+
+@pytest.mark.parametrize(("top", "body"), [("import ids", ""), ("", "import ids; ")])
+def test_an_import_sees_the_time_and_its_own_random_values(project: Path, tmp_path: Path, top: str, body: str) -> None:
+    (project / "ids.py").write_text("import random, time, uuid\nVALUES = f'{time.time()} {random.random()} {uuid.uuid4()}'")
+    (project / "libraries.py").write_text(SCRIPT.format(top=top, body=body + "return Text(ids.VALUES)"))
+    first, second = (run(str(project), [{"text": ""}], "out", work=tmp_path)[0]["out"][0]["text"].split() for _ in range(2))
+    assert len({*first[1:], *second[1:]}) == 4
+    assert abs(float(first[0]) - time.time()) < 3600
 
 
 @pytest.mark.parametrize(("top", "body"), [("import arrays", "return use"), ("", "import arrays\n    return use")])

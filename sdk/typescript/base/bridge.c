@@ -4,6 +4,7 @@
 #define WEIR_LATE
 #define WEIR_IMPLEMENTATION
 #include "value.h"
+#include <wasi/api.h>
 
 /* ---- The package, which scripts import as "weir" ---- */
 
@@ -480,7 +481,10 @@ HOST(do_fact) {
 
 HOST(do_random) {
     UNUSED;
-    return now ? JS_NewFloat64(js, (double)(weir_random(now) >> 11) * 0x1p-53) : JS_UNDEFINED;
+    uint64_t bits;
+    if (now) bits = weir_random(now);
+    else if (__wasi_random_get((uint8_t *)&bits, sizeof bits)) return JS_ThrowInternalError(js, "random numbers are not available");
+    return JS_NewFloat64(js, (double)(bits >> 11) * 0x1p-53);
 }
 
 HOST(do_timer) {
@@ -745,6 +749,11 @@ static bool start(void) {
     return true;
 }
 
+/* QuickJS reads the clock when it starts. If that happened in weir_open, the memory image of every script would expire. */
+__attribute__((constructor)) static void initialize(void) {
+    if (!start()) js = NULL;
+}
+
 static JSValue assets_of(const weir_open_info *o) {
     JSValue assets = JS_NewObject(js);
     for (uint32_t i = 0; i < weirp_sections(o->weirp_container); i++) {
@@ -889,7 +898,7 @@ static const char *describe(const weir_open_info *o) {
 const char *weir_load(const weir_open_info *o) {
     static bool loaded;
     if (loaded) return describe(o); /* an instance has one script */
-    if (!js && !start()) return "QuickJS failed to start";
+    if (!js) return "QuickJS failed to start";
     JSValue sandbox = module_run("weir/sandbox.js", text_sandbox, sizeof text_sandbox - 1);
     if (JS_IsException(sandbox)) return take_trouble(JS_UNDEFINED).p;
     static const struct { const char *name; JSValue *to; } wanted[] = {

@@ -278,8 +278,7 @@ class TextDecoder {
   }
 }
 
-const chance = Math.random
-Math.random = () => host.random() ?? chance() // the call's own while there is one
+Math.random = () => host.random()
 
 const crypto = {
   /** @template {ArrayBufferView} T @param {T} into */

@@ -200,6 +200,14 @@ test("files, configuration, several inputs, kinds of rows and facts are there", 
   assert.deepEqual(kinds, [...Array(5).fill("delete"), ...Array(5).fill("insert")])
 })
 
+test("top-level code sees the time and its own random values", { skip }, () => {
+  const started = Date.now()
+  const { out } = run("toplevel", [{ id: "" }], "ids")
+  const [time, first, , second] = (JSON.parse(out.ids?.[0] ?? "") as { id: string }).id.split(" ")
+  assert.ok(Number(time) >= started && Number(time) <= Date.now(), time)
+  assert.notEqual(first, second)
+})
+
 test("web APIs return what they return in Node.js, or fail the row", { skip }, async () => {
   const want = { ...Object.fromEntries(Object.entries(web.groups).map(([name, f]) => [name, f()])), digests: await web.digests() }
   const rows = [...Object.keys(want), ...Object.keys(web.unsupported)].map((name) => ({ name }))

@@ -24,6 +24,8 @@ var (
 	totals   = map[string]*total{}
 )
 
+var readAtOpen string
+
 type total struct{ count, sum int64 }
 
 func address(b []byte) uint32 { return uint32(uintptr(unsafe.Pointer(unsafe.SliceData(b)))) }
@@ -48,6 +50,12 @@ func describe(ptr, size int32) int64 {
 
 //go:wasmexport weir_open
 func open(ptr, size int32) int64 {
+	switch string(input) {
+	case "clock":
+		readAtOpen = fmt.Sprint(time.Now().UnixMicro())
+	case "entropy":
+		readAtOpen = crand.Text()
+	}
 	b := binary.LittleEndian
 	output = append(output[:0], "WRC1"...)
 	for _, v := range []uint32{40, 4 | 1<<16, 0, 1 | 1<<16, 0, 32, 8, 1, uint32(uintptr(unsafe.Pointer(&progress)))} {
@@ -119,6 +127,8 @@ func call(handle, ptr, size int32) int64 {
 		b := make([]byte, 16)
 		crand.Read(b)
 		output = fmt.Appendf(output, "%x", b)
+	case 15:
+		output = append(output, readAtOpen...)
 	case 13: // the time in a zone
 		zone, err := time.LoadLocation(string(input[8:]))
 		if err != nil {
