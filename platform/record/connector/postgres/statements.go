@@ -141,7 +141,7 @@ func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) er
 	}
 	s.kept, s.gone = database.SplitDeletes(b, rows, s.kept[:0], s.gone[:0])
 	if len(s.gone) > 0 {
-		if err := s.run(ctx, s.remove, b, s.key, s.gone); err != nil {
+		if err := s.deleteRows(ctx, b, s.gone); err != nil {
 			return err
 		}
 	}
@@ -183,6 +183,9 @@ func (s *statements) count(ctx context.Context, sql string, b *batch.Batch, colu
 
 // refusal says why the database refuses a row; nil: the error is of something else.
 func refusal(err error) error {
+	if errors.Is(err, errDeleteNotPermitted) {
+		return err
+	}
 	var pg *pgconn.PgError
 	if !errors.As(err, &pg) || !causedByRow(pg) {
 		return nil
