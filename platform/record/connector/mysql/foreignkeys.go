@@ -53,6 +53,9 @@ func (t *table) readForeignKeys(ctx context.Context, c *conn) (keys []database.F
 
 // Referenced implements database.ReferenceChecker.
 func (s *statements) Referenced(ctx context.Context, b *batch.Batch, rows []int32, by database.ForeignKey) (bool, error) {
+	if err := s.refresh(ctx); err != nil {
+		return false, err
+	}
 	for len(rows) > 0 {
 		rows = s.removal(b, rows)
 		found, err := s.link.conn.all(ctx, fmt.Sprintf("SELECT 1 FROM %s WHERE (%s) IN (SELECT %s FROM %s WHERE %s) LIMIT 1", by.Child, by.Columns, by.ParentColumns, by.Parent, s.sql[len(s.remove):]))
@@ -65,6 +68,9 @@ func (s *statements) Referenced(ctx context.Context, b *batch.Batch, rows []int3
 
 // Detach implements database.Detacher. It leaves alone the columns that other foreign keys reference.
 func (s *statements) Detach(ctx context.Context, b *batch.Batch, rows []int32) error {
+	if err := s.refresh(ctx); err != nil {
+		return err
+	}
 	l := s.link
 	referenced, _, err := l.dependents(ctx)
 	if err != nil {

@@ -29,7 +29,9 @@ type statements struct {
 	names   []string // of the key, quoted
 	exact   []string // per key column, a format that makes a value compare byte by byte; empty: not needed
 
-	checkedIn  uint64 // the transaction in which checkKey last ran
+	schema     *schema.Schema
+	plannedFor []column
+	checkedIn  uint64 // the transaction in which refresh last ran
 	kept, gone []int32
 	detached   []int // columns that are written as NULL
 	sql        []byte
@@ -42,7 +44,7 @@ const foreignMark = "9223372036854775807"
 // newStatements checks that the table takes the rows, and plans how.
 func newStatements(l *link, rows *schema.Schema, key []string) (*statements, error) {
 	t := l.table
-	s := &statements{link: l}
+	s := &statements{link: l, schema: rows, plannedFor: t.columns}
 	var set []string
 	exact := map[string]string{}
 	for i := range rows.Fields {
@@ -91,22 +93,33 @@ func (t *table) requireKey(key []string) error {
 	return database.Permanent(nil, "upserts into table %s require a primary key or unique index whose columns are exactly (%s); run CREATE UNIQUE INDEX weir ON %s (%s)", t.name, strings.Join(key, ", "), t.name, quoteAll(key))
 }
 
-// checkKey verifies, once per transaction, that the key's index still exists. Without it, upserts would append rows.
-func (s *statements) checkKey(ctx context.Context) error {
-	l := s.link
+// refresh adapts keyed statements to the table's current definition, once per transaction. Deletes depend on the types of the
+// key columns, Vacate depends on all columns, and upserts would append rows without the key's index.
+func (s *statements) refresh(ctx context.Context) error {
+	l, t := s.link, s.link.table
 	if s.key == nil || l.within && s.checkedIn == l.transactions {
 		return nil
 	}
-	if err := l.table.readUniqueIndexes(ctx, l.conn); err != nil {
+	// This reports a missing table, and takes a metadata lock that lasts until the end of the transaction.
+	if err := l.Run(ctx, "SELECT 1 FROM "+t.name+" LIMIT 0"); err != nil {
+		return err
+	}
+	columns, err := t.readColumns(ctx, l.conn)
+	if err == nil {
+		t.columns, err = columns, t.readUniqueIndexes(ctx, l.conn)
+	}
+	if err != nil {
 		return l.cfg.Server.explain(err)
 	}
-	s.checkedIn = l.transactions
-	if len(l.table.unique) == 0 { // report a missing table as such
-		if err := l.Run(ctx, "SELECT 1 FROM "+l.table.name+" LIMIT 0"); err != nil {
+	if !slices.Equal(columns, s.plannedFor) {
+		fresh, err := newStatements(l, s.schema, l.cfg.Key)
+		if err != nil {
 			return err
 		}
+		*s = *fresh
 	}
-	return l.table.requireKey(l.cfg.Key)
+	s.checkedIn = l.transactions
+	return t.requireKey(l.cfg.Key)
 }
 
 // exactFormat returns a format that makes values of a string column compare byte by byte, or an empty string for other
@@ -139,7 +152,7 @@ func (s *statements) same() string {
 
 // Write writes rows with distinct keys.
 func (s *statements) Write(ctx context.Context, b *batch.Batch, rows []int32) error {
-	if err := s.checkKey(ctx); err != nil {
+	if err := s.refresh(ctx); err != nil {
 		return err
 	}
 	s.kept, s.gone = database.SplitDeletes(b, rows, s.kept[:0], s.gone[:0])

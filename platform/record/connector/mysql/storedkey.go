@@ -3,6 +3,7 @@ package mysql
 import (
 	"bytes"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,6 +55,9 @@ func (c *column) appendStored(dst, literal []byte) []byte {
 	var size, scale int
 	_, modifiers, _ := strings.Cut(c.full, "(")
 	_, _ = fmt.Sscanf(modifiers, "%d,%d", &size, &scale) // both are optional
+	if (c.kind == "float" || c.kind == "double") && size > 0 {
+		literal = roundFloat(literal, scale)
+	}
 
 	switch {
 	case c.class == floats:
@@ -70,6 +74,16 @@ func (c *column) appendStored(dst, literal []byte) []byte {
 		return fmt.Appendf(dst, "RPAD(CAST(%[1]s AS BINARY), GREATEST(%[2]d, LENGTH(%[1]s)), x'00')", literal, size)
 	}
 	return append(dst, literal...)
+}
+
+// roundFloat rounds a number as a FLOAT(M,D) or DOUBLE(M,D) column does. The result can differ from that of ROUND.
+func roundFloat(literal []byte, scale int) []byte {
+	value, err := strconv.ParseFloat(string(literal), 64)
+	if err != nil {
+		return literal
+	}
+	whole, factor := math.Floor(value), math.Pow10(scale)
+	return number(nil, strconv.AppendFloat(nil, whole+math.RoundToEven((value-whole)*factor)/factor, 'e', -1, 64))
 }
 
 // appendFloat appends the double that equals the FLOAT nearest to a number, or NULL if there is none. The server compares

@@ -13,6 +13,9 @@ func TestADeleteFindsAKeyThatTheColumnRoundedOrPadded(t *testing.T) {
 	for _, c := range []struct{ column, declared, deleted, kept string }{
 		{"float", "float32", "1.1", "1.2"},
 		{"float", "float64", "1.1", "1.2"},
+		{"double(6,2)", "float64", "1.234", "1.24"},
+		{"double(6,2)", "float64", "-0.07", "-0.08"},
+		{"float(6,2)", "float64", "1.236", "1.23"},
 		{"decimal(6,1)", "decimal(6,2)", "1.05", "1.04"},
 		{"int", "decimal(6,2)", "2.50", "2.49"},
 		{"datetime", "datetime", `"2024-01-01 00:00:01.623"`, `"2024-01-01 00:00:00"`},
@@ -54,4 +57,18 @@ func TestKeysThatAColumnCannotStoreMatchNoRow(t *testing.T) {
 		databasetest.Put(t, sink, 1, databasetest.Made(t, columns, `-{"s":"😀","f":0.1}`, `-{"s":"a","f":0.1}`))
 		databasetest.Same(t, databasetest.Sorted(s.Rows(t, "SELECT s FROM "+name)), []string{"?", "é"})
 	}
+}
+
+func TestARunningSinkAdaptsToAnAlteredTable(t *testing.T) {
+	s := mysqltest.Shared(t)
+	name := s.Table(t, "k datetime PRIMARY KEY, v int NOT NULL UNIQUE")
+	columns := schema.MustParse("k:datetime,v:int32")
+	sink := sinkOf(t, SinkConfig{Table: Name(name), Schema: columns, Key: []string{"k"}})
+	const whole, fraction = `{"k":"2020-01-01 00:00:00",`, `{"k":"2020-01-01 00:00:00.3",`
+	databasetest.Put(t, sink, 1, databasetest.Made(t, columns, whole+`"v":1}`))
+	s.Exec(t, "ALTER TABLE "+name+" MODIFY k datetime(6), ADD extra int; UPDATE "+name+" SET extra = 5")
+	databasetest.Put(t, sink, 2, databasetest.Made(t, columns, fraction+`"v":2}`))
+	databasetest.Put(t, sink, 3, databasetest.Made(t, columns, whole+`"v":2}`, fraction+`"v":1}`))
+	databasetest.Put(t, sink, 4, databasetest.Made(t, columns, "-"+fraction+`"v":1}`))
+	databasetest.Same(t, s.Rows(t, "SELECT v, extra FROM "+name), []string{"2 5"})
 }

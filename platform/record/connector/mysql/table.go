@@ -151,15 +151,8 @@ func (s *Server) describe(ctx context.Context, c *conn, name Name) (*table, erro
 	t.charset, _, _ = strings.Cut(string(r[7]), "_")
 	t.name = quote(t.schema) + "." + quote(t.bare)
 	t.rows, _ = strconv.ParseInt(string(r[4]), 10, 64)
-	rows, err = c.all(ctx, "SELECT COLUMN_NAME, LOWER(DATA_TYPE), COLUMN_TYPE, IS_NULLABLE, COLUMN_DEFAULT IS NULL AND EXTRA NOT LIKE '%auto_increment%', COALESCE(GENERATION_EXPRESSION, ''), COALESCE(CHARACTER_SET_NAME, ''), EXTRA LIKE '%VIRTUAL%', EXTRA LIKE '%auto_increment%' "+
-		"FROM information_schema.COLUMNS"+t.where()+" ORDER BY ORDINAL_POSITION")
-	if err != nil {
+	if t.columns, err = t.readColumns(ctx, c); err != nil {
 		return nil, s.explain(err)
-	}
-	for _, v := range rows {
-		c := column{name: string(v[0]), kind: string(v[1]), full: string(v[2]), null: string(v[3]) == "YES", made: len(v[5]) > 0, formula: string(v[5]), chars: string(v[6]), virtual: string(v[7]) == "1", auto: string(v[8]) == "1"}
-		c.class, c.needed = classes[c.kind], !c.null && !c.made && string(v[4]) == "1"
-		t.columns = append(t.columns, c)
 	}
 	if t.references, err = t.readForeignKeys(ctx, c); err != nil {
 		return nil, s.explain(err)
@@ -172,6 +165,20 @@ func (s *Server) describe(ctx context.Context, c *conn, name Name) (*table, erro
 
 func (t *table) where() string {
 	return " WHERE TABLE_SCHEMA = " + text(t.schema) + " AND TABLE_NAME = " + text(t.bare)
+}
+
+func (t *table) readColumns(ctx context.Context, c *conn) (columns []column, _ error) {
+	rows, err := c.all(ctx, "SELECT COLUMN_NAME, LOWER(DATA_TYPE), COLUMN_TYPE, IS_NULLABLE, COLUMN_DEFAULT IS NULL AND EXTRA NOT LIKE '%auto_increment%', COALESCE(GENERATION_EXPRESSION, ''), COALESCE(CHARACTER_SET_NAME, ''), EXTRA LIKE '%VIRTUAL%', EXTRA LIKE '%auto_increment%' "+
+		"FROM information_schema.COLUMNS"+t.where()+" ORDER BY ORDINAL_POSITION")
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range rows {
+		c := column{name: string(v[0]), kind: string(v[1]), full: string(v[2]), null: string(v[3]) == "YES", made: len(v[5]) > 0, formula: string(v[5]), chars: string(v[6]), virtual: string(v[7]) == "1", auto: string(v[8]) == "1"}
+		c.class, c.needed = classes[c.kind], !c.null && !c.made && string(v[4]) == "1"
+		columns = append(columns, c)
+	}
+	return columns, nil
 }
 
 func (t *table) readUniqueIndexes(ctx context.Context, c *conn) error {

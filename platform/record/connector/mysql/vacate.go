@@ -27,6 +27,9 @@ const stringPlaceholder = "CONCAT('~', " + nextPlaceholder + ")"
 // placeholder. Foreign key checks are off meanwhile, so that nothing cascades. A value that a foreign key references is
 // therefore never vacated: its child rows would end up with another parent.
 func (s *statements) Vacate(ctx context.Context, b *batch.Batch, rows []int32, offset int) error {
+	if err := s.refresh(ctx); err != nil {
+		return err
+	}
 	t, key := s.link.table, s.link.cfg.Key
 	referenced, deleteTrigger, err := s.link.dependents(ctx)
 	if err != nil {
