@@ -199,7 +199,7 @@ func (b *Binder) calc(in *Relation, where *expr.Node, columns []Column, values [
 	}
 	b.trackClock(columns, values)
 	if w := in.Window; w != nil && passed[w.Start] != "" && passed[w.End] != "" && passed[w.Time] != "" {
-		out.Window = &Window{Start: passed[w.Start], End: passed[w.End], Time: passed[w.Time]}
+		out.Window = &Window{Start: passed[w.Start], End: passed[w.End], Time: passed[w.Time], Ambiguous: w.Ambiguous}
 	}
 	return b.sharedCall(out)
 }

@@ -31,7 +31,7 @@ func (b *Binder) withFullWindow(r *Relation) *Relation {
 	value := b.call(syntax.Span{}, "COALESCE", first.node(), second.node())
 	time := Column{ID: b.id("window_time"), Type: value.Type, Time: true}
 	out := *r
-	out.Columns, out.Window = append(slices.Clip(r.Columns), time), &Window{Start: start, End: end, Time: time.ID}
+	out.Columns, out.Window = append(slices.Clip(r.Columns), time), &Window{Start: start, End: end, Time: time.ID, Ambiguous: left.Ambiguous || right.Ambiguous}
 	out.Op = &Calc{In: c.In, Where: c.Where, Values: append(slices.Clip(c.Values), value)}
 	return &out
 }

@@ -80,7 +80,7 @@ func (o *Calc) derive(r *Relation) {
 	}
 	if w := o.In.Window; w != nil {
 		if passed := o.passed(r); passed[w.Start] != "" && passed[w.End] != "" && passed[w.Time] != "" {
-			r.Window = &Window{Start: passed[w.Start], End: passed[w.End], Time: passed[w.Time]}
+			r.Window = &Window{Start: passed[w.Start], End: passed[w.End], Time: passed[w.Time], Ambiguous: w.Ambiguous}
 		}
 	}
 }

@@ -21,7 +21,7 @@ func (o *Union) derive(r *Relation) {
 	if !o.KeepsTimes || r.Changes {
 		return
 	}
-	if w := o.In[0].Window; !slices.ContainsFunc(o.In, func(in *Relation) bool { return in.Window == nil || *in.Window != *w }) {
+	if w := o.In[0].Window; !slices.ContainsFunc(o.In, func(in *Relation) bool { return w == nil || !w.sameColumns(in.Window) }) {
 		r.Window = w
 	}
 	for i := range r.Columns {

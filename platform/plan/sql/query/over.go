@@ -332,6 +332,9 @@ func (x *selection) partitioned(in *Relation, o *over) (*Relation, []string) {
 	if keyed != in {
 		keyed = x.withFullWindow(keyed)
 	}
+	if w := keyed.Window; w.within(keys) && w.Ambiguous && !slices.Contains(keys, w.Time) {
+		keys = append(keys, w.Time)
+	}
 	return keyed, keys
 }
 

@@ -7,7 +7,17 @@ import (
 )
 
 // Window names the columns that hold a window.
-type Window struct{ Start, End, Time string }
+type Window struct {
+	Start, End, Time string
+	// Ambiguous is set if only Time distinguishes some windows: when clocks are set back, two sessions can have the same
+	// bounds in local time.
+	Ambiguous bool
+}
+
+// sameColumns reports whether another window, which can be nil, is stored in the same columns.
+func (w *Window) sameColumns(other *Window) bool {
+	return other != nil && w.Start == other.Start && w.End == other.End && w.Time == other.Time
+}
 
 // within reports whether the given columns identify the window, which can be nil.
 func (w *Window) within(columns []string) bool {

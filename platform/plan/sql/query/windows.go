@@ -147,6 +147,7 @@ func (b *Binder) sessions(at syntax.Node, in *Relation, time string, spans []int
 	}
 	out := &Relation{Columns: slices.Clone(in.Columns), Changes: in.Changes, Bounded: in.Bounded, Op: &Sessions{In: in, Time: time, Gap: gap, Keys: keys}}
 	out.Window = b.windowColumns(out, in.Find(time).Type)
+	out.Window.Ambiguous = b.optimizes() && in.Find(time).Type.Kind == sqltype.TimestampLTZ && b.zone() != "UTC"
 	return out
 }
 

@@ -23,6 +23,9 @@ func windowJoins(_ *Optimizer, root *query.Relation) *query.Relation {
 			}
 			conditions = distinct(append(conditions, implied))
 		}
+		if left.Ambiguous && right.Ambiguous {
+			conditions = distinct(append(conditions, predicate("=", reference(j.Left.Find(left.Time)), reference(j.Right.Find(right.Time)))))
+		}
 		j.Condition = query.And(conditions...)
 		j.Close, j.OnlyWindowTime = [2]string{left.Time, right.Time}, true
 		return r.With(&j)
