@@ -125,5 +125,8 @@ func missingColumn(columns []column, path, name string) error {
 	if near := connector.Nearest(name, have); near != "" {
 		return fmt.Errorf("the table has no column %q: did you mean %q?", path+name, near)
 	}
+	if path != "" {
+		return fmt.Errorf("the table has no column %q (the fields of %s are %s)", path+name, strings.TrimSuffix(path, "."), strings.Join(have, ", "))
+	}
 	return fmt.Errorf("the table has no column %q (its columns are %s)", path+name, strings.Join(have, ", "))
 }
