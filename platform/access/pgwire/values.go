@@ -98,9 +98,12 @@ func (w *rowWriter) text(c *column, raw json.RawMessage) ([]byte, error) {
 		b, err := base64.StdEncoding.DecodeString(string(inner))
 		w.made = hex.AppendEncode(append(w.made, `\x`...), b)
 		return w.made[from:], err
-	case pgtype.TimestampOID:
+	case pgtype.TimestampOID, pgtype.DateOID:
 		if at := bytes.IndexByte(inner, 'T'); at >= 0 {
 			inner[at] = ' '
+		}
+		if bytes.HasPrefix(inner, []byte("0000")) {
+			return []byte(expr.PostgresEra(string(inner))), nil
 		}
 		return inner, nil
 	case pgtype.TimestamptzOID:

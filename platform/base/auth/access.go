@@ -315,5 +315,5 @@ func (a Access) AdmitNamespace(p Principal, namespace string) error {
 		return nil
 	}
 	return &Refusal{ErrDenied, fmt.Sprintf("token %s is restricted to namespace %s, but the request is for %s", p.ID, p.Namespace, about),
-		fmt.Sprintf("pass --namespace %s or set WEIR_NAMESPACE, or use another token", p.Namespace)}
+		fmt.Sprintf("pass --namespace %s or set WEIR_NAMESPACE (in a PostgreSQL client, the database name), or use another token", p.Namespace)}
 }

@@ -39,7 +39,15 @@ func PostgresFloat(v float64, bits int) string {
 
 // PostgresInstant formats a timestamp with time zone as PostgreSQL does.
 func PostgresInstant(t time.Time) string {
-	return strings.TrimSuffix(strings.TrimSuffix(t.Format("2006-01-02 15:04:05.999999-07:00:00"), ":00"), ":00")
+	return PostgresEra(strings.TrimSuffix(strings.TrimSuffix(t.Format("2006-01-02 15:04:05.999999-07:00:00"), ":00"), ":00"))
+}
+
+// PostgresEra rewrites a date or timestamp in the year 0 as 1 BC. West of Greenwich, the year 1 in UTC starts in that year.
+func PostgresEra(s string) string {
+	if rest, ok := strings.CutPrefix(s, "0000-"); ok {
+		return "0001-" + rest + " BC"
+	}
+	return s
 }
 
 // PostgresElement quotes an array element if PostgreSQL does.
@@ -66,11 +74,11 @@ func pgText(t sqltype.Type, v *Constant, zone *time.Location) string {
 	case sqltype.Binary, sqltype.Varbinary:
 		return `\x` + hex.EncodeToString([]byte(v.Text))
 	case sqltype.Date:
-		return string(appendDate(nil, v.Int))
+		return PostgresEra(string(appendDate(nil, v.Int)))
 	case sqltype.Time:
 		return wallClock(v.Int).Format("15:04:05.999999")
 	case sqltype.Timestamp:
-		return wallClock(v.Int).Format("2006-01-02 15:04:05.999999")
+		return PostgresEra(wallClock(v.Int).Format("2006-01-02 15:04:05.999999"))
 	case sqltype.TimestampLTZ:
 		return PostgresInstant(wallClock(v.Int).In(zone))
 	case sqltype.Array:

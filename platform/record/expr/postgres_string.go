@@ -98,6 +98,12 @@ func pgStrings() map[string]pgFunction {
 			}
 			return `"` + strings.ReplaceAll(s, `"`, `""`) + `"`
 		}),
+		"BPCHAR INPUT": stringFunction(1, func(a []Constant) (string, error) {
+			if strings.HasSuffix(a[0].Text, " ") {
+				return "", errors.New("a bpchar value with trailing spaces is not supported; cast to text instead")
+			}
+			return a[0].Text, nil
+		}, text),
 		"UUID INPUT": stringFunction(1, func(a []Constant) (string, error) {
 			if s := strings.ToLower(a[0].Text); uuidSyntax.MatchString(s) {
 				return s, nil

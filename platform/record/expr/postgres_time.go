@@ -212,6 +212,9 @@ func pgExtract(c *pgCall, a []Constant) (Constant, error) {
 	default:
 		return Constant{}, fmt.Errorf("unit %q is not supported", strings.ToLower(field))
 	}
+	if n == 0 && slices.Contains([]string{"YEAR", "ISOYEAR", "CENTURY", "MILLENNIUM"}, a[0].Text) {
+		n = -1 // 1 BC
+	}
 	return exactDecimal(big.NewRat(int64(n), divisor), c.Type)
 }
 

@@ -107,6 +107,9 @@ func (r *rewriter) literal(e *syntax.Literal) syntax.Expr {
 		if _, fraction, _ := strings.Cut(e.Text, "."); len(fraction) > len("000") {
 			return r.reject(e, "an interval with fractions of a millisecond")
 		}
+		if e.HasPrecision() && strings.Contains(e.Text, ".") { // PostgreSQL would round it
+			return r.reject(e, "a fractional interval with a precision")
+		}
 		if text := strings.TrimSpace(e.Text); strings.HasPrefix(text, "-") && strings.Contains(text, " ") { // the sign would apply only to the days
 			return r.reject(e, "a negative interval with both days and a time")
 		}
@@ -288,6 +291,10 @@ func (r *rewriter) cast(e *syntax.Cast) syntax.Expr {
 		return postgres(e, "NUMERIC", value)
 	case t.Name == "ARRAY" && t.Of[0].Name == "DECIMAL" && t.Of[0].Precision == nil:
 		t.Of[0].Precision = []int{38, arrayScale}
+	case t.Name == "BPCHAR" && t.Precision == nil:
+		return postgres(e, "BPCHAR INPUT", castTo(value, syntax.Type{Name: "STRING"}))
+	case t.Name == "ARRAY" && t.Of[0].Name == "BPCHAR":
+		t.Of[0].Name = "STRING"
 	case t.Name == "UUID":
 		return postgres(e, "UUID INPUT", value)
 	case t.Name == "COLLATION":

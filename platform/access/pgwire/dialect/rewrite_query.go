@@ -98,11 +98,7 @@ func (r *rewriter) body(body syntax.Body) {
 		matchable(b.Left)
 		matchable(b.Right)
 	case *syntax.Values:
-		for _, row := range b.Rows {
-			for i := range row {
-				row[i] = postgres(row[i], "OUTPUT", r.expr(row[i]))
-			}
-		}
+		r.values(b.Rows)
 	case *syntax.Select:
 		nameItems(b)
 		for i := range b.Items {
@@ -118,6 +114,31 @@ func (r *rewriter) body(body syntax.Body) {
 		b.Group = r.list(b.Group)
 		for i := range b.Windows {
 			r.window(&b.Windows[i].Over)
+		}
+	}
+}
+
+// values gives NULL and string literals the type of the first other value in their column.
+func (r *rewriter) values(rows [][]syntax.Expr) {
+	untyped := func(e syntax.Expr) bool {
+		l, ok := e.(*syntax.Literal)
+		return ok && (l.Kind == "NULL" || l.Kind == "TEXT")
+	}
+	typed := map[int]syntax.Expr{}
+	for _, row := range rows {
+		for i, e := range row {
+			if typed[i] == nil && !untyped(e) {
+				typed[i] = r.expr(e)
+			}
+		}
+	}
+	for _, row := range rows {
+		for i, e := range row {
+			value := r.expr(e)
+			if untyped(e) && typed[i] != nil {
+				value = postgres(e, "UNIFY", value, typed[i])
+			}
+			row[i] = postgres(e, "OUTPUT", value)
 		}
 	}
 }

@@ -7,7 +7,7 @@ var types = map[string]string{
 	"text": "STRING", "name": "STRING", "json": "STRING",
 	"int": "INT", "int4": "INT", "integer": "INT", "int8": "BIGINT", "bigint": "BIGINT", "int2": "SMALLINT", "smallint": "SMALLINT", "oid": "BIGINT", "xid": "BIGINT",
 	"float8": "DOUBLE", "float": "DOUBLE", "double": "DOUBLE", "float4": "FLOAT", "real": "FLOAT", "bool": "BOOLEAN", "bytea": "BYTES",
-	"numeric": "DECIMAL", "decimal": "DECIMAL", "varchar": "VARCHAR", "character": "CHAR", "char": "CHAR", "bpchar": "STRING", "timestamptz": "TIMESTAMP_LTZ",
+	"numeric": "DECIMAL", "decimal": "DECIMAL", "varchar": "VARCHAR", "character": "CHAR", "char": "CHAR", "timestamptz": "TIMESTAMP_LTZ",
 }
 
 // unbounded are types that hold more in Postgres than in Weir, where their size is left out.

@@ -296,3 +296,17 @@ SELECT upper(g) AS Grp, count(*) FROM v GROUP BY grp ORDER BY GRP
 
 -- || has a lower precedence than arithmetic.
 SELECT 'Q' || 3 * 2, 1 + 2 || '3', 'a' || 5 - 1 || 'b', 'a' || 1 + 1 = 'a2', '3x' LIKE 1 + 2 || '%'
+
+-- Untyped literals in VALUES.
+SELECT * FROM (VALUES (NULL, 'a', date '2024-01-02'), (1, NULL, '2024-03-04'), ('2', 'c', NULL)) AS t (x, y, z) ORDER BY x
+
+-- Casts that change a value.
+k::bpchar = 'a'
+? SELECT length('a  '::bpchar)
+? ts + interval '1.6' second(0)
+? ts + interval '1:01.66' minute to second(1)
+
+-- Go's zero time is in 1 BC west of Greenwich.
+SET TIME ZONE 'America/New_York'
+SELECT z, z::text, z::date, z::timestamp, extract(year FROM z), extract(century FROM z) FROM (SELECT timestamptz '0001-01-01 00:00Z' AS z) AS t
+SET TIME ZONE 'UTC'

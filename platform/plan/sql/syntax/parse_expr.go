@@ -421,12 +421,12 @@ func (p *parser) interval(from Span) Expr {
 		panic(p.unexpected("the unit of the interval, such as DAY"))
 	}
 	unit := p.unit().(*Literal).Text
-	p.precision()
+	precision := p.precision()
 	if p.eat("TO") {
 		unit += " TO " + p.unit().(*Literal).Text
-		p.precision()
+		precision = p.precision()
 	}
-	return &Literal{expression: expression{from.to(p.last())}, Kind: "INTERVAL", Text: sign + t.text, Unit: unit}
+	return &Literal{expression: expression{from.to(p.last())}, Kind: "INTERVAL", Text: sign + t.text, Unit: unit, hasPrecision: precision != nil}
 }
 
 // precision reads numbers in brackets, if there are any.

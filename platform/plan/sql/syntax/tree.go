@@ -37,6 +37,8 @@ type (
 		Kind string
 		Text string
 		Unit string // of an interval, such as DAY or DAY TO SECOND
+
+		hasPrecision bool // unexported, so that Text ignores it
 	}
 	// Call is a function, an operator or another form with arguments, under the
 	// name by which expressions know it.
@@ -136,3 +138,6 @@ type Type struct {
 	Fields    []ColumnDefinition
 	NotNull   bool
 }
+
+// HasPrecision reports whether the last unit of an interval has a precision, as in SECOND(0).
+func (l *Literal) HasPrecision() bool { return l.hasPrecision }
