@@ -101,7 +101,9 @@ static bool state_keep(weir_ctx *c, function *f, uint32_t index) {
     state *s = &f->states[index];
     weir_buf *row = &f->scratch;
     row->n = 0;
+    changed_by_encoding = false;
     if (!nested_put(&s->of, s->slots[c->slot], row)) return false;
+    if (changed_by_encoding) Py_CLEAR(s->slots[c->slot]);
     state_row_store(c, index, weir_buf_bytes(row), weir_buf_bytes(&s->begin));
     return true;
 }
@@ -227,6 +229,7 @@ static bool columns_call(weir_ctx *c, function *f, uint32_t from, uint32_t to) {
     bool done = sheet && all && seed_generators();
     for (uint32_t m = 0; done && m < in->count; m++)
         done = instance_set(in, sheet, m, column_from(&c->in->nodes[c->in->top[m]], &in->kids[m], from, to));
+    done = done && (sheet = instance_finish(sheet, in->after_input));
     for (uint32_t i = 0; i < h->count; i++) h->stack[1 + i] = h->arguments[i].kind == ROW ? sheet : h->arguments[i].given;
     if (done) answer = PyObject_Vectorcall(h->call, h->stack + 1, h->count | PY_VECTORCALL_ARGUMENTS_OFFSET, NULL);
     done = answer && is_instance(out, answer);

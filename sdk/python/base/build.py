@@ -184,7 +184,7 @@ def freeze(source: Path, made: Path) -> None:
         if path.exists() or package_path.exists():
             add(name, path if path.exists() else package_path)
     for path in sorted((HERE.parent / "src" / "weir").glob("*.py")):
-        if path.stem not in ("client", "testing", "_harness", "_workflow_harness"):
+        if path.stem not in ("client", "testing", "_harness", "_roundtrip", "_workflow_harness"):
             add("weir" if path.stem == "__init__" else f"weir.{path.stem}", path)
     found.append(("_weir_zones", marshal.dumps(compile(f"ZONES = {zones()!r}", "<zones>", "exec")), False))
     (made / "frozen.bin").write_bytes(b"".join(code for _, code, _ in found))

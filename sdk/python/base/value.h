@@ -16,6 +16,7 @@ typedef struct shape {
     PyObject **names;
     Py_ssize_t *slots; /* where an instance of cls holds each member; 0: it has no slot for it */
     PyObject *fresh;   /* of state: called without arguments it gives what a new key begins with */
+    PyObject *after_input, *after_restore; /* of a struct, or NULL: see instance_finish */
     struct row_class *of_class; /* of a struct */
 } shape;
 
@@ -38,11 +39,13 @@ static row_class *row_class_of(const shape *s, bool plain_init);
 
 /* ---- Shapes ---- */
 
-/* Reads (kind, nullable, precision, scale, cls, names, kids, plain_init), see _schema.py. */
+/* Reads (kind, nullable, precision, scale, cls, names, kids, plain_init, after_input, after_restore), see _schema.py. */
 static bool shape_read(shape *s, PyObject *t) {
     int kind, nullable, precision, scale, plain_init;
-    PyObject *cls, *names, *kids;
-    if (!PyArg_ParseTuple(t, "iiiiOO!O!p", &kind, &nullable, &precision, &scale, &cls, &PyTuple_Type, &names, &PyTuple_Type, &kids, &plain_init)) return false;
+    PyObject *cls, *names, *kids, *after_input, *after_restore;
+    if (!PyArg_ParseTuple(t, "iiiiOO!O!pOO", &kind, &nullable, &precision, &scale, &cls, &PyTuple_Type, &names, &PyTuple_Type, &kids, &plain_init,
+                          &after_input, &after_restore))
+        return false;
     s->kind = (uint8_t)kind;
     s->nullable = nullable;
     s->precision = (uint8_t)precision;
@@ -55,6 +58,8 @@ static bool shape_read(shape *s, PyObject *t) {
     if (cls == Py_None) return true;
     Py_INCREF(cls);
     s->cls = (PyTypeObject *)cls;
+    if (after_input != Py_None) s->after_input = Py_NewRef(after_input);
+    if (after_restore != Py_None) s->after_restore = Py_NewRef(after_restore);
     s->names = PyMem_Calloc(s->count + 1, sizeof(PyObject *));
     s->slots = PyMem_Calloc(s->count + 1, sizeof(Py_ssize_t));
     if (!s->names || !s->slots) return PyErr_NoMemory(), false;
@@ -77,6 +82,15 @@ SCRIPT_INLINE PyObject *instance_new(const shape *s) {
     if (k->spare_count) return k->spare[--k->spare_count];
     PyObject *o = s->cls->tp_alloc(s->cls, 0);
     if (o && _PyObject_InitializeDict(o)) Py_CLEAR(o);
+    return o;
+}
+
+/* Passes a decoded instance to a hook of _instances.py. Either can be NULL. The result is NULL if the hook raises. */
+SCRIPT_INLINE PyObject *instance_finish(PyObject *o, PyObject *hook) {
+    if (!hook || !o) return o;
+    PyObject *none = PyObject_CallOneArg(hook, o);
+    if (!none) Py_CLEAR(o);
+    Py_XDECREF(none);
     return o;
 }
 
@@ -374,7 +388,7 @@ static PyObject *column_get(const weir_col *k, uint32_t i, const shape *s) {
         k++;
         for (uint32_t m = 0; v && m < s->count; m++, k += k->span)
             if (!instance_set(s, v, m, column_get(k, i, &s->kids[m]))) Py_CLEAR(v);
-        return v;
+        return instance_finish(v, s->after_input);
     case WEIR_MAP:
         if (!weir_range(k, i, &from, &to)) break;
         v = PyDict_New();
@@ -398,7 +412,7 @@ static PyObject *row_get(const weirp_table *t, uint32_t i, const shape *s) {
         PyObject *v = k->type == WEIR_INT64 && !s->kids[m].nullable ? integer_from(((const int64_t *)(const void *)k->values)[i]) : column_get(k, i, &s->kids[m]);
         if (!instance_set(s, row, m, v)) Py_CLEAR(row);
     }
-    return row;
+    return instance_finish(row, s->after_input);
 }
 
 /* Writes a value into a nested column. */
@@ -555,8 +569,31 @@ static inline bool given_put(const given *g, weir_row to, uint32_t m, const shap
 
 static bool state_put(const shape *s, PyObject *v, weir_buf *to);
 
+/* Set if an encoded value may differ from the result of decoding it. The next row of the key must then decode it, so that
+   results do not depend on the boundaries of batches. */
+static bool changed_by_encoding;
+
+/* Reports whether a value, apart from its members, is decoded unchanged. More references than `owners` may be aliases. */
+static bool round_trips(const shape *s, PyObject *v, Py_ssize_t owners) {
+    switch (s->kind) {
+    case WEIR_BOOL: return true;
+    case WEIR_FLOAT32:
+    case WEIR_DECIMAL: return false;
+    case WEIR_FLOAT64: return PyFloat_CheckExact(v);
+    case WEIR_UTF8: return PyUnicode_CheckExact(v);
+    case WEIR_BINARY: return PyBytes_CheckExact(v);
+    case WEIR_DATE32: return PyDate_CheckExact(v);
+    case WEIR_TIMESTAMP: return PyDateTime_CheckExact(v) && PyDateTime_DATE_GET_TZINFO(v) == PyDateTime_TimeZone_UTC;
+    case WEIR_LIST: return PyList_CheckExact(v) && Py_REFCNT(v) <= owners;
+    case WEIR_MAP: return PyDict_CheckExact(v) && Py_REFCNT(v) <= owners;
+    case WEIR_STRUCT: return Py_IS_TYPE(v, s->cls) && Py_REFCNT(v) <= owners && !s->after_input;
+    default: return PyLong_CheckExact(v);
+    }
+}
+
 static bool element_put(const shape *s, PyObject *v, weir_buf *to) {
     unsigned char present = v != Py_None;
+    if (present && !round_trips(s, v, 1)) changed_by_encoding = true;
     weir_put(to, &present, 1);
     return present ? state_put(s, v, to) : missing(s);
 }
@@ -573,6 +610,7 @@ static bool nested_put(const shape *s, PyObject *v, weir_buf *to) {
             if (item == Py_None) {
                 put = missing(&s->kids[m]);
             } else if (item) {
+                if (s->after_restore || !round_trips(&s->kids[m], item, 2)) changed_by_encoding = true;
                 weir_put_tag(to, m + 1, weirp_wire(s->kids[m].kind));
                 put = state_put(&s->kids[m], item, to);
             }
@@ -589,12 +627,13 @@ static bool nested_put(const shape *s, PyObject *v, weir_buf *to) {
         return true;
     }
     if (!PyDict_Check(v)) return PyErr_Format(PyExc_TypeError, "expected dict, got %s", Py_TYPE(v)->tp_name), false;
-    PyObject *keys = PyDict_Keys(v); /* in the order of their canonical bytes, which is Python's own for all keys there are */
-    bool put = keys && !PyList_Sort(keys);
+    PyObject *keys = PyMapping_Keys(v); /* in the order of iteration, also for an OrderedDict */
+    bool put = keys != NULL;
     if (put) weir_put_uvarint(to, (uint64_t)PyList_GET_SIZE(keys));
     for (Py_ssize_t i = 0; put && i < PyList_GET_SIZE(keys); i++) {
-        PyObject *key = PyList_GET_ITEM(keys, i);
-        put = element_put(&s->kids[0], key, to) && element_put(&s->kids[1], PyDict_GetItemWithError(v, key), to);
+        PyObject *key = PyList_GET_ITEM(keys, i), *item = PyDict_GetItemWithError(v, key);
+        if (!item && !PyErr_Occurred()) PyErr_SetObject(PyExc_KeyError, key);
+        put = item && element_put(&s->kids[0], key, to) && element_put(&s->kids[1], item, to);
     }
     Py_XDECREF(keys);
     return put;
@@ -637,7 +676,7 @@ static PyObject *unreadable(void) {
 /* The value of a wire at *at. Narrower integers and floats than the declared ones are read, too. */
 static PyObject *state_get(const shape *s, uint32_t wire, weir_bytes *at);
 
-/* Members that are not there keep what a new instance has: it is `fresh` that is filled, if there is one. */
+/* An absent member is None, unless it is not nullable: it was then added later, and gets its default from `fresh`. */
 static PyObject *struct_get(const shape *s, weir_bytes row) {
     PyObject *o = instance_new(s), *fresh = NULL;
     uint32_t m = 0, id, wire;
@@ -661,7 +700,7 @@ static PyObject *struct_get(const shape *s, weir_bytes row) {
         }
         row = before;
         PyObject *v;
-        if (s->fresh) {
+        if (s->fresh && !s->kids[m].nullable) {
             if (!fresh && !(fresh = PyObject_CallNoArgs(s->fresh))) break;
             v = instance_get(s, fresh, m);
         } else {
@@ -671,7 +710,7 @@ static PyObject *struct_get(const shape *s, weir_bytes row) {
     }
     Py_XDECREF(fresh);
     if (PyErr_Occurred()) Py_CLEAR(o);
-    return o;
+    return instance_finish(o, s->after_restore);
 }
 
 static PyObject *element_get(const shape *s, weir_bytes *at) {

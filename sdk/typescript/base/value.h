@@ -356,9 +356,8 @@ static JSValue row_get(const weirp_table *t, uint32_t i, const shape *s) {
     return row;
 }
 
-static bool entries_begin(JSValueConst v, bool sorted, JSValue *flat, uint32_t *n) {
-    JSValue arguments[] = {v, JS_NewBool(js, sorted)};
-    *flat = JS_Call(js, entries_of, JS_UNDEFINED, 2, arguments);
+static bool entries_begin(JSValueConst v, JSValue *flat, uint32_t *n) {
+    *flat = JS_Call(js, entries_of, JS_UNDEFINED, 1, &v);
     if (!JS_IsObject(*flat)) return false; /* v is no map */
     *n = (uint32_t)int_at(*flat, "length") / 2;
     return true;
@@ -382,7 +381,7 @@ static bool place_put(weir_place to, const shape *s, JSValueConst v) {
         return put;
     case WEIR_MAP: {
         JSValue flat;
-        if (!entries_begin(v, false, &flat, &n)) return false;
+        if (!entries_begin(v, &flat, &n)) return false;
         weir_present(to);
         for (uint32_t i = 0; put && i < n; i++) {
             JSValue key = JS_GetPropertyUint32(js, flat, 2 * i), item = JS_GetPropertyUint32(js, flat, 2 * i + 1);
@@ -500,7 +499,7 @@ static bool nested_put(const shape *s, JSValueConst v, weir_buf *to) {
         return put;
     }
     JSValue flat;
-    if (!entries_begin(v, true, &flat, &n)) return false;
+    if (!entries_begin(v, &flat, &n)) return false;
     weir_put_uvarint(to, n);
     for (uint32_t i = 0; put && i < 2 * n; i++) put = element_put(&s->kids[i & 1], JS_GetPropertyUint32(js, flat, i), to);
     JS_FreeValue(js, flat);

@@ -103,6 +103,7 @@ function withQuery(path, params) {
 export function endpointOf(run, endpoint) {
   /** @param {string} method @param {string} path @param {Options} options */
   const request = (method, path = "", options = {}) => {
+    if (typeof options !== "object") throw new TypeError("the request options must be an object, such as { body } or { json }")
     const unknown = Object.keys(options).find((name) => !OPTIONS.includes(name))
     if (unknown) throw new TypeError(`unknown request option ${unknown}; use json, body, params or headers`)
     const given = entriesOf("headers", options.headers ?? {}).filter(([, value]) => value != null)

@@ -149,12 +149,9 @@ export function explain(type, value) {
 
 // ---- Maps, which have no form in C ----
 
-/** Keys and values in turn; undefined of what is no map. @param {any} map @param {boolean} sorted by the keys' canonical bytes */
-export function entriesOf(map, sorted) {
-  if (!(map instanceof Map)) return undefined
-  const entries = [...map]
-  if (sorted) entries.sort(([a], [b]) => compare(a, b))
-  return entries.flat()
+/** Returns the alternating keys and values of a Map, and undefined for any other value. @param {any} map */
+export function entriesOf(map) {
+  return map instanceof Map ? [...map].flat() : undefined
 }
 
 /** @param {any[]} flat */
@@ -162,18 +159,6 @@ export function mapFrom(flat) {
   const map = new Map()
   for (let i = 0; i < flat.length; i += 2) map.set(flat[i], flat[i + 1])
   return map
-}
-
-/** @param {any} a @param {any} b */
-function compare(a, b) {
-  if (typeof a !== "string") return a < b ? -1 : Number(a > b)
-  const x = [...a],
-    y = [...b] // characters: the order of UTF-8 is theirs, not that of UTF-16
-  for (let i = 0; i < x.length && i < y.length; i++) {
-    const d = /** @type {number} */ (x[i]?.codePointAt(0)) - /** @type {number} */ (y[i]?.codePointAt(0))
-    if (d) return d
-  }
-  return x.length - y.length
 }
 
 // ---- Columns ----

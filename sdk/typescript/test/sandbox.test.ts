@@ -208,6 +208,12 @@ test("top-level code sees the time and its own random values", { skip }, () => {
   assert.notEqual(first, second)
 })
 
+test("a Map in state keeps its order across batches", { skip }, () => {
+  const visits = Array.from({ length: 5000 }, (_, i) => ({ user: "ann", page: `${9999 - i}` }))
+  const expected = visits.map((_, i) => JSON.stringify({ page: visits[i - 1]?.page ?? "" }))
+  assert.deepEqual(run("recent", visits, "out").out.out, expected)
+})
+
 test("web APIs return what they return in Node.js, or fail the row", { skip }, async () => {
   const want = { ...Object.fromEntries(Object.entries(web.groups).map(([name, f]) => [name, f()])), digests: await web.digests() }
   const rows = [...Object.keys(want), ...Object.keys(web.unsupported)].map((name) => ({ name }))

@@ -16,6 +16,7 @@ from . import _host, _schema
 from ._endpoint import EndpointError, EndpointResponse
 from ._function import COLUMNS, FIRED, KIND, MANY, ONE, ROW, STATE, WHETHER, Function, Handler
 from ._handles import Kind
+from ._roundtrip import restored
 
 BEGIN = datetime(2026, 1, 1, tzinfo=UTC)
 END = datetime.max.replace(tzinfo=UTC)
@@ -211,7 +212,7 @@ class Harness:
             if value == t.cls():  # as new is as none
                 self._state.pop((number, self._key), None)
             else:
-                self._state[number, self._key] = value
+                self._state[number, self._key] = restored(t, value)
 
     def _call_columns(self, handler: Handler, arguments: list[Any]) -> None:
         """Passes numeric columns as the sandbox does, and returns them as lists."""
@@ -261,11 +262,11 @@ class Harness:
             entries.pop(key, None)
         else:
             _schema.check(held.value, value)
-            entries[key] = copy.deepcopy(value)
+            entries[restored(held.key, key)] = restored(held.value, value)
 
     def append(self, state: int, value: Any, /) -> None:
         _schema.check(self.function.states[state].value, value)
-        self._state.setdefault(self._place(state), []).append(copy.deepcopy(value))
+        self._state.setdefault(self._place(state), []).append(restored(self.function.states[state].value, value))
 
     def clear(self, state: int, /) -> None:
         self._state.pop(self._place(state, writes=True), None)

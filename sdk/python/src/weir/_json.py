@@ -45,7 +45,19 @@ def read(cls: Any, given: Any) -> Any:
     if not isinstance(given, dict):
         raise TypeError(f"expected {cls.__name__}, got {type(given).__name__}")
     known = members(cls)
-    return cls(**{name: value(known[name], v, name) for name, v in given.items() if name in known})
+    values = {name: value(known[name], v, name) for name, v in given.items() if name in known}
+    assigned = {name: values.pop(name) for name in list(values) if not cls.__dataclass_fields__[name].init}
+    instance = cls(**values)
+    for name, v in assigned.items():
+        object.__setattr__(instance, name, v)
+    return instance
+
+
+def _key(t: _schema.Type, text: str) -> Any:
+    """Returns the key of a dict, which is always a string in JSON."""
+    if t.kind == _schema.BOOL:
+        return value(t, {"true": True, "false": False}.get(text, text))
+    return value(t, int(text) if t.kind <= _schema.INT64 else text)
 
 
 def value(t: _schema.Type, v: Any, where: str = "") -> Any:
@@ -57,10 +69,7 @@ def value(t: _schema.Type, v: Any, where: str = "") -> Any:
     elif t.kind == _schema.LIST and isinstance(v, list):
         return [value(t.kids[0], item, where) for item in v]
     elif t.kind == _schema.MAP and isinstance(v, dict):
-        return {
-            value(t.kids[0], int(k) if _schema.BOOL < t.kids[0].kind <= _schema.INT64 else k): value(t.kids[1], item, where)
-            for k, item in v.items()
-        }
+        return {_key(t.kids[0], k): value(t.kids[1], item, where) for k, item in v.items()}
     elif t.kind in _TEXTS and isinstance(v, str):
         v = _TEXTS[t.kind](v)
     elif t.kind == _schema.DECIMAL and v is not None:

@@ -9,6 +9,8 @@ from collections.abc import Sequence
 from datetime import date, datetime
 from typing import TYPE_CHECKING, Annotated, Any, Union
 
+from . import _instances
+
 if TYPE_CHECKING:
     from decimal import Decimal  # which takes time to import, and few need it
 
@@ -94,7 +96,15 @@ class Type:
             self.names,
             tuple(k.shape() for k in self.kids),
             self.cls is not None and _has_plain_init(self.cls, self.names),
+            self.cls and _instances.after_input(self.cls),
+            self.after_restore(),
         )
+
+    def after_restore(self) -> _instances.Hook | None:
+        """Returns the hook for a struct that has been read from state."""
+        if self.cls is None:
+            return None
+        return _instances.after_restore(self.cls, [n for n, kid in zip(self.names, self.kids, strict=True) if kid.kind in (LIST, MAP)])
 
 
 def _has_plain_init(cls: Any, names: tuple[str, ...]) -> bool:

@@ -1,0 +1,8 @@
+pipeline: restore
+module: restore.py
+sources:
+  visits: {topic: visits, format: json, columns: "user:utf8,page:utf8"}
+operators:
+  track: {function: track, input: visits}
+sinks:
+  out: {topic: out, input: track, format: json}

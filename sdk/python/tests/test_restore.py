@@ -1,0 +1,32 @@
+"""State and messages keep their values when they are encoded and decoded."""
+
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from projects.restore import restore
+from test_host import pytestmark, run
+
+from weir import _stateful
+from weir.testing import Harness
+
+__all__ = ["pytestmark"]
+
+
+def test_state_is_the_same_in_the_sandbox_and_the_harness(tmp_path: Path) -> None:
+    expected = ["z 5 0.5 1", "zy None 1.0 2", "yx None 1.0 3", "xw None 1.0 4"]
+    out, _ = run("restore", [{"user": "ann", "page": page} for page in "ZYXW"], "out", work=tmp_path)
+    assert [row["text"] for row in out["out"]] == expected
+    harness = Harness(restore.track)
+    harness.send(*(restore.Visit("ann", page) for page in "ZYXW"))
+    assert [row.text for row in harness.rows()] == expected
+
+
+@dataclass
+class Vote:
+    counts: dict[bool, int]
+    total: int = field(init=False, default=0)
+
+
+def test_a_message_can_have_boolean_keys_and_fields_outside_of_init() -> None:
+    vote = _stateful.decode(Vote, b'{"counts":{"true":2,"false":1},"total":3}')
+    assert (vote.counts, vote.total) == ({True: 2, False: 1}, 3)
