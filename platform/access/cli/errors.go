@@ -85,7 +85,7 @@ func explainWire(err error, wire *connect.Error) *failure {
 	case connect.CodeNotFound:
 		f.exit, f.hint = ExitNotFound, "check the name with weir topic list, weir module list, weir pipeline list or weir namespace list"
 	case connect.CodeInvalidArgument, connect.CodeOutOfRange:
-		f.exit, f.hint = ExitRefused, "correct the value and try again"
+		f.exit, f.hint = ExitRefused, "correct the input that the error names, and run the command again"
 	case connect.CodeFailedPrecondition:
 		f.exit, f.hint = ExitRefused, "check the current state with weir pipeline status or weir doctor"
 	case connect.CodeAlreadyExists:
