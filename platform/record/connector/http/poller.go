@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -21,6 +22,16 @@ import (
 	"github.com/weirstream/weir/platform/record/format/textfile"
 )
 
+const (
+	digestBytes = 8
+	maxSeenRows = 16384 // in a checkpoint
+)
+
+func digestOf(data []byte) [digestBytes]byte {
+	sum := sha256.Sum256(data)
+	return [digestBytes]byte(sum[:])
+}
+
 // poller asks again and again.
 type poller struct {
 	*asker
@@ -29,8 +40,9 @@ type poller struct {
 	asked  time.Time
 	answer []json.RawMessage
 	next   int
-	// previous holds the digests of the rows in the last response that had any, if the URL has a cursor.
-	previous map[[sha256.Size]byte]bool
+	// If the URL has a cursor, seen contains the digests of the received rows of the last response that had any.
+	// Otherwise it is the result of Seen before the connection was opened.
+	seen []byte
 	// lacking is what the last answer did not have of the way to its list. Some leave out empty ones.
 	lacking string
 	listed  bool // the last response was an array
@@ -56,7 +68,8 @@ func (p *poller) Receive(ctx context.Context) (messaging.Message, error) {
 		if value, ok := member(item, p.after); ok {
 			p.place = value
 		}
-		m.Place = p.place
+		digest := digestOf(item)
+		m.Place, p.seen = p.place, append(p.seen, digest[:]...)
 	} else if p.next == len(p.answer) { // all of it was given
 		m.Place = p.place
 	}
@@ -88,14 +101,20 @@ func (p *poller) poll(ctx context.Context) error {
 	}
 	p.tag = answer.Header.Get("ETag")
 	if !follows {
-		sum := sha256.Sum256(body)
-		digest := hex.EncodeToString(sum[:8])
+		sum := digestOf(body)
+		digest := hex.EncodeToString(sum[:])
 		if digest == p.place {
 			return nil
 		}
 		p.place = digest
 	}
 	p.answer, p.next = p.split(body), 0
+	if !follows {
+		if count, same := bytes.CutPrefix(p.seen, []byte(p.place)); same && len(count) == 4 {
+			p.next = min(int(binary.BigEndian.Uint32(count)), len(p.answer))
+		}
+		p.seen = nil
+	}
 	if !follows || len(p.answer) == 0 {
 		return nil
 	}
@@ -108,18 +127,31 @@ func (p *poller) keepNewRows() error {
 	if p.place == "" && p.listed && !slices.ContainsFunc(p.answer, hasCursor) {
 		return database.Permanent(nil, "no row in the response from %s has a value for the cursor field %s; set cursor_field to the field that supplies the value for %s", p.host, p.after, placeholder)
 	}
-	previous, current := p.previous, make(map[[sha256.Size]byte]bool, len(p.answer))
 	if !p.listed && !hasCursor(p.answer[0]) { // an error page, which must not replace the previous rows
 		return nil
 	}
+	previous := make(map[[digestBytes]byte]bool, len(p.seen)/digestBytes)
+	for rest := p.seen; len(rest) >= digestBytes; rest = rest[digestBytes:] {
+		previous[[digestBytes]byte(rest)] = true
+	}
+	p.seen = nil
 	p.answer = slices.DeleteFunc(p.answer, func(row json.RawMessage) bool {
-		digest := sha256.Sum256(row)
-		repeated := previous[digest]
-		current[digest] = true
-		return repeated
+		digest := digestOf(row)
+		if previous[digest] {
+			p.seen = append(p.seen, digest[:]...)
+		}
+		return previous[digest]
 	})
-	p.previous = current
 	return nil
+}
+
+// Seen implements messaging.Deduplicator. Without a cursor, it returns the digest of a partly read response and the number
+// of rows that have been read.
+func (p *poller) Seen() []byte {
+	if !strings.Contains(p.url, placeholder) && p.Waits() {
+		return binary.BigEndian.AppendUint32([]byte(p.place), uint32(p.next))
+	}
+	return slices.Clip(p.seen[max(0, len(p.seen)-maxSeenRows*digestBytes):])
 }
 
 // split gives the rows of an answer. What is no JSON is one, which the format refuses or takes.

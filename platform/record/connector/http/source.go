@@ -18,8 +18,9 @@ import (
 // sourceSpec is the source's spec without the format options.
 var sourceSpec = messaging.SourceSpec{
 	Doc: "Reads server-sent events, or polls a URL. If the server supports Last-Event-ID, each event is read exactly once. When the source polls, a response that is a JSON array produces one " +
-		"row per element, and any other response produces a single row. An unchanged response produces no rows. To fetch only new rows, put {after} " +
-		"in the URL. This placeholder is replaced by the value of a field in the last row that was read. Rows that were also in the previous response are skipped.",
+		"row per element, and any other response produces a single row. An unchanged response produces no rows, and a changed one produces all of its rows. To fetch only new rows, put {after} " +
+		"in the URL. This placeholder is replaced by the value of a field in the last row that was read. With {after}, rows that were also in the previous response are skipped. " +
+		"After a restart or a failed request, this applies to the last 16,384 rows of that response.",
 	Fields: []connector.Field{
 		{Name: "url", Type: connector.Text, Required: true, Doc: "The URL to read, such as https://example.com/orders?after={after}."},
 		{Name: "every", Renamed: "poll_interval", Type: connector.Duration, Doc: "The polling interval. If omitted, the source reads server-sent events (text/event-stream)."},
@@ -83,7 +84,7 @@ func openReading(spec connector.Spec, env connector.Env, v connector.Values) (st
 	}
 	return a.host, func(ctx context.Context, from messaging.StartPosition) (messaging.Inbox, error) {
 		if a.every > 0 {
-			p := &poller{asker: a, place: from.Place, asked: time.Now()}
+			p := &poller{asker: a, place: from.Place, seen: from.Seen, asked: time.Now()}
 			if err := p.poll(ctx); err != nil { // only an answer says that there is a connection
 				return nil, err
 			}

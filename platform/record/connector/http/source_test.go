@@ -197,3 +197,36 @@ func TestPollingSkipsTheRowsOfThePreviousResponse(t *testing.T) {
 	}
 	databasetest.Same(t, databasetest.Follow(t, s, nil).Take(5), []string{`+{"n":1,"s":"a"}`, `+{"n":2,"s":"b"}`, `+{"n":3,"s":"b"}`, `+{"n":4,"s":null}`, `+{"n":5,"s":"c"}`})
 }
+
+func TestPollingRepeatsNoRowAfterARestartOrAnError(t *testing.T) {
+	const count = 5000 // more than one batch
+	for _, query := range []string{"?since={after}", ""} {
+		var requests atomic.Int32
+		url := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			switch request := requests.Add(1); {
+			case request == 3:
+				w.WriteHeader(http.StatusServiceUnavailable)
+			case request > 4:
+				fmt.Fprintf(w, `[{"n":%d,"s":"a"}]`, count)
+			default:
+				rows := make([]string, count)
+				for n := range rows {
+					rows[n] = fmt.Sprintf(`{"n":%d,"s":"a"}`, n)
+				}
+				fmt.Fprint(w, "["+strings.Join(rows, ",")+"]")
+			}
+		}))
+		s, err := sourceOf(t, `"url":"`+url+query+`","every":"100ms","after":"s"`)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f := databasetest.Follow(t, s, nil)
+		rows := f.Take(1)
+		_ = f.Close()
+		for n, row := range append(rows, databasetest.Follow(t, s, f.Last.After).Take(count+1-len(rows))...) {
+			if row != fmt.Sprintf(`+{"n":%d,"s":"a"}`, n) {
+				t.Fatalf("query %q: row %d is %s", query, n, row)
+			}
+		}
+	}
+}

@@ -47,6 +47,12 @@ type PositionReporter interface {
 	Place() string
 }
 
+// Deduplicator is an Inbox whose server can repeat messages from before its position.
+type Deduplicator interface {
+	// Seen identifies the received messages that can be repeated. The result must not be modified later.
+	Seen() []byte
+}
+
 // GapReporter is an Inbox that can continue after messages were lost.
 type GapReporter interface {
 	// TakeGap returns a loss that has not been reported yet, or nil.
@@ -61,6 +67,7 @@ var ErrAdvanced = errors.New("the source position advanced, but no message was r
 type StartPosition struct {
 	Place  string // of the last consumed message; empty means the configured start
 	Stored int64  // of that message
+	Seen   []byte // see Deduplicator
 	// Owner uniquely identifies the source. It is empty if no owner was set.
 	Owner string
 	// Temporary is set for connection tests and ad hoc queries, which never resume and must not take messages away from
@@ -109,6 +116,7 @@ func (s *Source) Close() error { return nil }
 type position struct {
 	Place  string `json:"place,omitempty"`
 	Stored int64  `json:"stored,omitempty"`
+	Seen   []byte `json:"seen,omitempty"`
 	Run    uint64 `json:"run"`
 	N      uint64 `json:"n"`
 }
@@ -161,7 +169,7 @@ type reader struct {
 }
 
 func (r *reader) connect(ctx context.Context) error {
-	inbox, err := r.cfg.Connect(ctx, StartPosition{Place: r.at.Place, Stored: r.at.Stored, Owner: r.owner, Temporary: r.once || r.cfg.AdHoc})
+	inbox, err := r.cfg.Connect(ctx, StartPosition{Place: r.at.Place, Stored: r.at.Stored, Seen: r.at.Seen, Owner: r.owner, Temporary: r.once || r.cfg.AdHoc})
 	if err != nil {
 		return err
 	}
@@ -256,6 +264,9 @@ func (r *reader) next(ctx context.Context, fetch *connector.Fetch) error {
 func (r *reader) place() {
 	if p, ok := r.inbox.(PositionReporter); ok {
 		r.at.Place = p.Place()
+	}
+	if d, ok := r.inbox.(Deduplicator); ok {
+		r.at.Seen = d.Seen()
 	}
 }
 
