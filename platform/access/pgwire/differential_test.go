@@ -120,6 +120,8 @@ func TestResultsAreThoseOfPostgreSQL(t *testing.T) {
 			{"n = ANY($1)", "{1,5000000000}", pgtype.Int8ArrayOID},
 			{"n = ANY($1::bigint[])", "{1,2,NULL}", pgtype.Int2ArrayOID},
 			{"k = ANY($1)", "{a}", pgtype.TextArrayOID},
+			{"'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::uuid = ANY($1)", "{a0eebc999c0b4ef8bb6d6bb9bd380a11,NULL}", pgtype.UUIDArrayOID},
+			{"$1::text", "a0eebc999c0b4ef8bb6d6bb9bd380a11", pgtype.UUIDOID},
 			{"$1::float8, 1 / $1", "2", 0},
 			{"n = $1, $1 <= '10'", "2", 0},
 			{"coalesce(n, $1), $1 <= '10'", "2", 0},

@@ -162,11 +162,16 @@ func (c *session) bind(m *pgproto3.Bind) error {
 func (c *session) withParameters(p *prepared, m *pgproto3.Bind) (*meaning, error) {
 	values, lookup := make([]string, len(m.Parameters)), p.lookup
 	for i, b := range m.Parameters {
-		if formats := m.ParameterFormatCodes; b == nil {
+		format := int16(pgtype.TextFormatCode)
+		if formats := m.ParameterFormatCodes; len(formats) > 0 {
+			format = formats[min(i, len(formats)-1)]
+		}
+		// UUIDs are compared as strings, so they require their canonical form.
+		if uuid := p.oids[i] == pgtype.UUIDOID || p.oids[i] == pgtype.UUIDArrayOID; b == nil {
 			lookup = nil
-		} else if len(formats) > 0 && formats[min(i, len(formats)-1)] == pgtype.BinaryFormatCode {
+		} else if uuid || format == pgtype.BinaryFormatCode {
 			var err error
-			if b, err = recode(c.types, p.oids[i], pgtype.BinaryFormatCode, pgtype.TextFormatCode, b); err != nil {
+			if b, err = recode(c.types, p.oids[i], format, pgtype.TextFormatCode, b); err != nil {
 				return nil, fmt.Errorf("parameter $%d: %w", i+1, err)
 			}
 		}

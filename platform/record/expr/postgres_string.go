@@ -17,7 +17,7 @@ var (
 	errSubstringLength = errors.New("negative substring length not allowed")
 
 	plainIdentifier = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
-	uuidSyntax      = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+	uuidSyntax      = regexp.MustCompile(`^([0-9a-f]{8})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{4})-?([0-9a-f]{12})$`)
 )
 
 // pgKeywords are the keywords that quote_ident quotes.
@@ -105,8 +105,8 @@ func pgStrings() map[string]pgFunction {
 			return a[0].Text, nil
 		}, text),
 		"UUID INPUT": stringFunction(1, func(a []Constant) (string, error) {
-			if s := strings.ToLower(a[0].Text); uuidSyntax.MatchString(s) {
-				return s, nil
+			if groups := uuidSyntax.FindStringSubmatch(strings.ToLower(a[0].Text)); groups != nil {
+				return strings.Join(groups[1:], "-"), nil
 			}
 			return "", fmt.Errorf("invalid input syntax for type uuid: %q", clipped(a[0].Text))
 		}, text),

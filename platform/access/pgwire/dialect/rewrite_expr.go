@@ -126,6 +126,9 @@ func isRow(e syntax.Expr) bool {
 
 func (r *rewriter) operator(c *syntax.Call) syntax.Expr {
 	name, args := c.Name.Text, c.Args
+	if name != "||" && name != "LIKE" {
+		args = typeUUIDLiterals(args)
+	}
 	if len(args) == 2 && comparisons[name] && name != "LIKE" {
 		if q, ok := args[1].(*syntax.Call); ok && len(q.Args) == 1 && (q.Name.Text == quantifierPrefix+"ANY" || q.Name.Text == quantifierPrefix+"ALL") {
 			return postgres(c, strings.TrimPrefix(q.Name.Text, quantifierPrefix), literalAt(c, "TEXT", name), r.expr(args[0]), r.expr(q.Args[0]))
@@ -216,7 +219,8 @@ func equalOperands(at syntax.Expr, x, y syntax.Expr) syntax.Expr {
 }
 
 func (r *rewriter) in(e *syntax.In) syntax.Expr {
-	value := r.expr(e.Value)
+	operands := typeUUIDLiterals(append([]syntax.Expr{e.Value}, e.List...))
+	value := r.expr(operands[0])
 	if e.Query != nil {
 		if e.Value = value; !isRow(value) {
 			e.Value = postgres(value, "MATCHABLE", value)
@@ -227,7 +231,7 @@ func (r *rewriter) in(e *syntax.In) syntax.Expr {
 	}
 	// PostgreSQL converts two or more constants to one type, but compares other items one by one.
 	var constants, alternatives []syntax.Expr
-	for _, item := range e.List {
+	for _, item := range operands[1:] {
 		if isConstant(item) {
 			constants = append(constants, r.expr(item))
 		} else {

@@ -310,3 +310,6 @@ k::bpchar = 'a'
 SET TIME ZONE 'America/New_York'
 SELECT z, z::text, z::date, z::timestamp, extract(year FROM z), extract(century FROM z) FROM (SELECT timestamptz '0001-01-01 00:00Z' AS z) AS t
 SET TIME ZONE 'UTC'
+
+-- Spellings of a UUID.
+SELECT 'a0eebc999c0b4ef8bb6d6bb9bd380a11'::uuid = 'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::uuid IN ('a0eebc999c0b4ef8bb6d6bb9bd380a11', NULL)
