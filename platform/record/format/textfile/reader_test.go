@@ -361,3 +361,11 @@ func TestAFirstRowOfStringsThatNamesFewColumnsIsRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestDecimalCommasDoNotSplitARowWithSemicolons(t *testing.T) {
+	o := Options{Format: "csv", Schema: schema.MustParse("name:utf8,price:decimal(9,2)"), Header: HeaderUnlessData}
+	o.Said.Decimal = ","
+	if err := open(t, strings.NewReader("Apfel;2,50\n"), o).Begin(); err == nil || !strings.Contains(err.Error(), "set delimiter") {
+		t.Errorf("got %v, want a request for the delimiter", err)
+	}
+}
