@@ -142,3 +142,19 @@ func TestFlinkOptionsAreImplementedIgnoredOrRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestADatabaseTimestampInALocalTimeZoneCausesAWarning(t *testing.T) {
+	for _, c := range []struct {
+		zone, declared string
+		warnings       int
+	}{{"Asia/Tokyo", "TIMESTAMP", 1}, {"Asia/Tokyo", "TIMESTAMP_LTZ", 0}, {"UTC", "TIMESTAMP", 0}} {
+		s, problems := Parse("p", "SET 'table.local-time-zone' = '"+c.zone+"'; CREATE TABLE t (ts "+c.declared+
+			") WITH ('connector' = 'postgres', 'url' = 'postgres://u@db/shop', 'table' = 't'); INSERT INTO t SELECT * FROM t", nil)
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		if len(s.File.Warnings) != c.warnings {
+			t.Errorf("%+v: got the warnings %v", c, s.File.Warnings)
+		}
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // utcNames matches the spellings of UTC, and an empty name. An unescaped plus sign in a URL is decoded as a space.
@@ -26,6 +28,23 @@ func (t *table) warnOfServerZone() {
 		if !utcNames.MatchString(zone) {
 			t.warn(o, "the server time zone "+zone+" is ignored: a MySQL TIMESTAMP column that is declared as TIMESTAMP or STRING is read and written in UTC",
 				"declare MySQL TIMESTAMP columns as TIMESTAMP_LTZ and DATETIME columns as TIMESTAMP, set 'table.local-time-zone', and remove the server time zone")
+		}
+	}
+}
+
+// warnOfLocalTimestamps warns if a script with a local time zone declares a TIMESTAMP column of a database table. If that
+// column stores instants, the connector converts them in UTC. The columns of a catalog have the right types.
+func (r *reader) warnOfLocalTimestamps(t *table) {
+	zone := r.scalarBinder(nil).Zone
+	if c, _ := r.catalogs.find(last(t.definition.Name)); c != nil || t.connector == nil || utcNames.MatchString(zone) {
+		return
+	}
+	instants := map[string]string{"postgres": "timestamptz", "mysql": "TIMESTAMP"}[strings.TrimSuffix(t.connector.Name, "-cdc")]
+	for _, f := range t.Columns {
+		if instants != "" && f.Value == nil && f.Type.Kind == sqltype.Timestamp {
+			t.warn(t.definition, "if column "+f.Name+" has the type "+instants+" in the database, it is read and written in UTC, not in "+zone,
+				"declare such columns as TIMESTAMP_LTZ")
+			return
 		}
 	}
 }

@@ -261,7 +261,11 @@ func (r *reader) bind(t *table) error {
 	}
 	t.bound, t.version, t.warn = true, r.options.version, r.warnOnce
 	t.warnOfServerZone()
-	return t.connect(d)
+	if err := t.connect(d); err != nil {
+		return err
+	}
+	r.warnOfLocalTimestamps(t)
+	return nil
 }
 
 // bindForUse binds a table that is read or written. A table that is only described, or copied with LIKE,
