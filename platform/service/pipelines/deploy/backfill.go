@@ -147,7 +147,7 @@ func (s *Service) runningBackfill(p *planned, r *weirv1.ApplyPipelineRequest) (*
 // rebuilt names the results that --backfill would correct.
 func (p *planned) rebuilt(all []outcome) (names []string) {
 	for _, o := range all {
-		affected := o.fate != continued || o.startsEmpty || o.Incomplete || p.sameDefinition() || p.watermarkChanges(o.result)
+		affected := o.fate != continued || o.startsEmpty || o.Incomplete || p.recomputesAll() || p.watermarkChanges(o.result)
 		if affected && (o.maintained || o.topic() != "" || o.startsEmpty) {
 			names = append(names, o.name)
 		}

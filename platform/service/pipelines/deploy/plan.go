@@ -53,6 +53,8 @@ type planned struct {
 	failed     failures               // of the running pipeline, if they matter
 	discarded  []string               // operators of oldGraph whose state is not to be reused
 
+	// sameScript is set if the script differs from the running one only in the columns that were inferred.
+	sameScript bool
 	// backfillIgnored is set if --backfill was requested, but no result requires it.
 	backfillIgnored bool
 
@@ -78,8 +80,12 @@ func (s *Service) plan(ctx context.Context, namespace, text string, replan bool)
 	}
 	var p *planned
 	inferred, err := s.Infer(ctx, known.namespace, whole)
+	origin := originComment(whole, inferred)
 	if err == nil {
-		p, err = s.planText(ctx, namespace, string(inferred), version)
+		p, err = s.planText(ctx, namespace, string(inferred)+origin, version)
+	}
+	if err == nil {
+		err = s.compareOrigins(ctx, p, origin)
 	}
 	if err == nil {
 		p.replan = replan

@@ -42,12 +42,14 @@ func (s *Service) prepareSink(ctx context.Context, p *planned, b *rebuild, o out
 	}
 	var d *backfill.Difference
 	var incomparable error
-	doubtful := past.doubt != "" || b.explicit && (p.sameDefinition() || p.oldGraph.PlanVersion == 0 && o.fate != continued)
+	doubtful := past.doubt != "" || b.explicit && (p.recomputesAll() || p.oldGraph.PlanVersion == 0 && o.fate != continued)
 	if previous != nil && slices.Contains(b.failed.Operators, previous.ID) {
 		b.warn("check the destination, and then delete them", "the dead letters of %s stay open: a backfill writes the current rows of a keyed sink again, but does not repeat deletes or appended rows", o.name)
 	}
 	if key, _ := lineage.ConnectorOf(o.Operator).Options["key"].(string); previous != nil && key != "" { // the destination can lack rows that both queries produce
 		doubtful = doubtful || b.failed.Expired || slices.Contains(b.failed.Operators, previous.ID)
+		// The new sink cannot know that the table was replaced, so it would not repeat the warning about missing rows.
+		doubtful = doubtful || lineage.ConnectorOf(o.Operator).Kind == "iceberg"
 	}
 	// A temporal filter changes its result between the original's last checkpoint and the cutover. A query with the same
 	// meaning can accept rows that were dead letters, even if those have been deleted.
