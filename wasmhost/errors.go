@@ -21,7 +21,7 @@ var (
 	ErrBadAnswer      = errors.New("the guest's result violates the ABI")
 	ErrExit           = errors.New("guest exited")
 	ErrWait           = errors.New("the guest attempted a blocking operation")
-	ErrImport         = errors.New("import call rejected")
+	ErrImport         = errors.New("the host rejected an operation")
 )
 
 var (
@@ -62,8 +62,9 @@ func (t *Trap) Error() string {
 	if t.Progress != abi.NoCause && !slow {
 		s += fmt.Sprintf(" (at row or timer %d of the batch)", t.Progress)
 	}
-	if len(t.Stack) > 0 {
-		s += " in " + t.Stack[max(0, slices.IndexFunc(t.Stack, placed.MatchString))]
+	// A function without a name is shown as $NUMBER, which does not help here.
+	if at := max(0, slices.IndexFunc(t.Stack, placed.MatchString)); at < len(t.Stack) && !strings.HasPrefix(t.Stack[at], "$") {
+		s += " in " + t.Stack[at]
 	}
 	return s
 }

@@ -125,7 +125,9 @@ func (m *Module) instance(options InstanceOptions) (*Instance, error) {
 		return nil, fmt.Errorf("instantiate %s: %w", m.digest,
 			&Trap{Kind: ErrMemory, Export: exportMemory, Detail: in.memory.detail(), Progress: abi.NoCause})
 	}
-	in.memory.budget, _ = options.Imports.(MemoryBudget)
+	if in.memory.budget, _ = options.Imports.(MemoryBudget); in.memory.budget == nil {
+		in.memory.budget = options.Budget
+	}
 	in.memory.unreserved = sharedBytes
 	if err := in.memory.reserve(uint64(m.report.MemoryMin) * pageBytes); err != nil { // the engine cannot be denied this part
 		return nil, fmt.Errorf("instantiate %s: %w", m.digest, err)

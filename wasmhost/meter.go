@@ -131,7 +131,7 @@ func readThread() threadClock {
 
 func (m *meter) check(t time.Duration) {
 	if t >= m.deadline {
-		panic(&stop{kind: ErrDeadline, detail: fmt.Sprintf("stopped %v after the deadline; do less work per call, or raise the function's time limit",
+		panic(&stop{kind: ErrDeadline, detail: fmt.Sprintf("stopped %v after the deadline; do less work per call, or raise the function's time limit (call_timeout)",
 			(t - m.deadline).Round(time.Microsecond))})
 	}
 	select {

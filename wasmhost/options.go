@@ -68,6 +68,8 @@ type InstanceOptions struct {
 	// Imports serves what the guest asks of its host; nil: logs are dropped,
 	// metrics too, state is refused.
 	Imports Imports
+	// Budget limits the memory further, unless Imports implements MemoryBudget. It can be nil.
+	Budget MemoryBudget
 	// Deadline ends the start of the instance; zero: DefaultOpenTimeout from now.
 	Deadline time.Time
 }

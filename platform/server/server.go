@@ -186,6 +186,7 @@ func (s *process) start(parent context.Context) error {
 	running, stop := context.WithCancel(context.Background())
 	s.stop = stop
 	s.modules = modules.New(s.wasm, s.blobs)
+	s.modules.Memory = s.memory
 	if s.options.has(RoleWorker) || s.options.has(RoleController) { // a controller can run ad hoc queries
 		if err := s.openDisk(running); err != nil {
 			return err

@@ -169,7 +169,14 @@ type Call struct {
 	Function  Text   `json:"Function"`
 	Aggregate bool   `json:"Aggregate,omitempty"` // the text has it as one
 	// SeparateCalls is set for an awaiting function whose equal calls must not share a result.
-	SeparateCalls bool `json:"SeparateCalls,omitempty"`
+	SeparateCalls bool           `json:"SeparateCalls,omitempty"`
+	Limits        FunctionLimits `json:"Limits,omitzero"`
+}
+
+// FunctionLimits are the limits of a SQL function. Zero selects the default.
+type FunctionLimits struct {
+	CallTimeout time.Duration `json:"CallTimeout"`
+	MemoryMiB   int           `json:"MemoryMiB"`
 }
 
 // Input wires an input to an output: "name" or "name.output".

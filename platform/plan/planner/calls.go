@@ -55,7 +55,10 @@ func (l *logical) calls(n *node, in native.Input) {
 			continue
 		}
 		callees[call.Name] = known
-		out.Functions[call.Name] = udf.Config{Module: m.Digest, Function: f.Name, Endpoints: l.scalarEndpoints(n, call, f), SeparateCalls: call.SeparateCalls}
+		out.Functions[call.Name] = udf.Config{
+			Module: m.Digest, Function: f.Name, Endpoints: l.scalarEndpoints(n, call, f), SeparateCalls: call.SeparateCalls,
+			CallTimeoutMs: call.Limits.CallTimeout.Milliseconds(), MemoryPages: uint32(call.Limits.MemoryMiB) * pagesPerMiB,
+		}
 		n.modules = append(n.modules, m.Digest)
 		for _, e := range expressionsOf(&c) {
 			e.Calls(func(at *expr.Node) {

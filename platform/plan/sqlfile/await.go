@@ -71,11 +71,11 @@ func (r *reader) endpointsOf(s *syntax.CreateFunction) ([]pipelinespec.Endpoint,
 	all := make([]pipelinespec.Endpoint, len(names))
 	for i, o := range s.Options {
 		name, option := o.Endpoint()
-		if name == "" {
-			return nil, refuse(o, "use 'endpoint.NAME.url'", "function %s: option '%s' is not supported", s.Name.Text, o.Key)
-		}
 		if slices.ContainsFunc(s.Options[:i], func(earlier syntax.Option) bool { return earlier.Key == o.Key }) {
 			return nil, refuse(o, "remove the duplicate option", "function %s: duplicate option '%s'", s.Name.Text, o.Key)
+		}
+		if name == "" { // see limitsOf
+			continue
 		}
 		e := &all[slices.Index(names, name)]
 		if e.Name.Value == "" {

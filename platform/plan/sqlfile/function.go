@@ -29,6 +29,10 @@ func (r *reader) function(s *syntax.CreateFunction) *syntax.Error {
 			return refuse(s.Name, "functions cannot be overloaded; choose another name, or use CREATE OR REPLACE FUNCTION", "function %s already exists", s.Name.Text)
 		}
 	}
+	limits, err := limitsOf(s)
+	if err != nil {
+		return err
+	}
 	endpoints, err := r.endpointsOf(s)
 	if err != nil {
 		return err
@@ -39,7 +43,7 @@ func (r *reader) function(s *syntax.CreateFunction) *syntax.Error {
 			return err
 		}
 		// Operator IDs do not depend on the body, so an edit keeps the state of the operators that follow.
-		return r.value(s, &query.Function{Name: s.Name.Text, Module: script.Module, Function: script.Function, At: s.As, Endpoints: endpoints}, "inline")
+		return r.value(s, &query.Function{Name: s.Name.Text, Module: script.Module, Function: script.Function, At: s.As, Endpoints: endpoints, Limits: limits}, "inline")
 	}
 	module, name, ok := strings.Cut(s.As.Text, "#")
 	switch {
@@ -56,7 +60,7 @@ func (r *reader) function(s *syntax.CreateFunction) *syntax.Error {
 	case len(s.Columns) > 0 && len(s.Takes) > 0:
 		return refuse(s.Takes[0], "remove the argument list", "function %s cannot have an argument list: a function that returns a table takes only tables as input", s.Name.Text)
 	}
-	f := &query.Function{Name: s.Name.Text, Module: module, Function: name, At: s.As, Endpoints: endpoints}
+	f := &query.Function{Name: s.Name.Text, Module: module, Function: name, At: s.As, Endpoints: endpoints, Limits: limits}
 	if s.Gives != nil {
 		return r.value(s, f, module)
 	}
@@ -134,7 +138,7 @@ func (l *lowering) calls(c calc.Config) []pipelinespec.Call {
 			pos := l.pos(f.At.At())
 			out = append(out, pipelinespec.Call{
 				Name: n.Name, Module: pipelinespec.Text{Value: f.Module, Pos: pos}, Function: pipelinespec.Text{Value: f.Function, Pos: pos},
-				Aggregate: f.Value.Aggregate, SeparateCalls: f.NotDeterministic && len(f.Endpoints) > 0,
+				Aggregate: f.Value.Aggregate, SeparateCalls: f.NotDeterministic && len(f.Endpoints) > 0, Limits: f.Limits,
 			})
 		}
 	}
@@ -176,6 +180,7 @@ func (l *lowering) apply(r *query.Relation, op *query.Apply) *place {
 	o := pipelinespec.Operator{
 		Module: pipelinespec.Text{Value: f.Module, Pos: pos}, Function: pipelinespec.Text{Value: f.Function, Pos: pos},
 		Gives: pipelinespec.Text{Value: columns, Pos: pos}, Relational: true, Pos: pos,
+		CallTimeout: f.Limits.CallTimeout, MemoryMiB: f.Limits.MemoryMiB,
 	}
 	digest := sha256.New()
 	digest.Write([]byte(f.Module + "#" + f.Function))

@@ -11,11 +11,11 @@ import (
 	"io"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/weirstream/weir/abi"
 	"github.com/weirstream/weir/abi/frame"
 	"github.com/weirstream/weir/abi/manifest"
+	"github.com/weirstream/weir/platform/base/memory"
 	"github.com/weirstream/weir/platform/store/blob"
 	"github.com/weirstream/weir/platform/store/modules/bundle"
 	"github.com/weirstream/weir/wasmhost"
@@ -35,6 +35,9 @@ func (d Digest) String() string { return fmt.Sprintf("%x", d[:]) }
 
 // Store checks, keeps and gives modules.
 type Store struct {
+	// Memory limits the instances that Push starts. It can be nil, and must be set before the first push.
+	Memory *memory.Account
+
 	host  *wasmhost.Host
 	blobs blob.Store
 
@@ -78,7 +81,7 @@ func (s *Store) Push(ctx context.Context, wasm []byte, assets ...frame.Asset) (P
 	if err != nil {
 		return out, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	text, err := describe(ctx, module, assets)
+	text, memoryBytes, err := s.describe(ctx, module, assets)
 	if err != nil {
 		return out, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
@@ -87,6 +90,9 @@ func (s *Store) Push(ctx context.Context, wasm []byte, assets ...frame.Asset) (P
 			return out, fmt.Errorf("%w: %s", ErrRefused, own.Reason) // such as the line of a script
 		}
 		return out, fmt.Errorf("%w: invalid manifest: %w", ErrRefused, err)
+	}
+	if memoryBytes > defaultMemoryBytes {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("the module uses %d MiB of memory when it starts; set memory_mib to more than that for its functions", memoryBytes>>20))
 	}
 	if module.Report().CopiesByLoop {
 		out.Warnings = append(out.Warnings, "the module copies memory byte by byte; build it with bulk memory (clang: -mbulk-memory) to make it faster")
@@ -104,45 +110,6 @@ func (s *Store) Push(ctx context.Context, wasm []byte, assets ...frame.Asset) (P
 	s.keep(out.Digest.String(), e)
 	s.mu.Unlock()
 	return out, nil
-}
-
-// describe asks two fresh instances and wants equal answers: a manifest that
-// changes from call to call could not be relied on.
-func describe(ctx context.Context, m *wasmhost.Module, assets []frame.Asset) ([]byte, error) {
-	var answers [2][]byte
-	for i := range answers {
-		text, err := describeOnce(ctx, m, assets, uint64(i))
-		if err != nil {
-			return nil, err
-		}
-		answers[i] = text
-	}
-	if !bytes.Equal(answers[0], answers[1]) {
-		return nil, errors.New("two calls to weir_describe returned different results; its result must not depend on time, randomness or earlier calls")
-	}
-	return answers[0], nil
-}
-
-func describeOnce(ctx context.Context, m *wasmhost.Module, assets []frame.Asset, seed uint64) (text []byte, err error) {
-	in, err := m.Instantiate(ctx, wasmhost.InstanceOptions{})
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, in.Close(ctx)) }()
-	if len(assets) > 0 {
-		minor, err := in.Minor(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if minor < abi.AssetsMinor {
-			assets = nil
-		}
-	}
-	out, err := in.Describe(ctx, describeRequest(assets), wasmhost.CallOptions{Seed: seed, ClockMicros: time.Now().UnixMicro() + int64(seed)*1e9})
-	if err != nil {
-		return nil, err
-	}
-	return bytes.Clone(out), nil
 }
 
 // describeRequest writes the container that weir_describe takes.

@@ -41,6 +41,7 @@ type Function struct {
 	Columns                []Field
 	Time                   string // the column that watermarks follow; empty: none
 	Endpoints              []pipelinespec.Endpoint
+	Limits                 pipelinespec.FunctionLimits
 	NotDeterministic       bool // it is declared so
 }
 
