@@ -25,6 +25,7 @@ typedef struct state {
     shape of, key; /* key: of a map */
     bool hosted;
     weir_buf begin;   /* what a new key has, which is not stored */
+    PyObject *take_cleared; /* of _defaults.py, if the defaults can vary: begin then has no meaning */
     PyObject **slots; /* values of this call */
     uint32_t cap;
 } state;
@@ -96,6 +97,18 @@ static PyObject *state_of(weir_ctx *c, function *f, uint32_t index) {
     return *v;
 }
 
+/* Stores state whose defaults can vary, unless the handler has cleared it. */
+static bool varying_state_keep(weir_ctx *c, state *s, uint32_t index, weir_bytes row) {
+    PyObject *cleared = PyObject_CallOneArg(s->take_cleared, s->slots[c->slot]);
+    if (!cleared) return false;
+    const weir_bytes *stored = weir_get(weir_bytes, c, index);
+    if (cleared == Py_True) weir_clear(c, index);
+    else if (!stored || !same_row(row, *stored)) *weir_edit(weir_bytes, c, index) = weir_keep(c, row);
+    if (cleared == Py_True || changed_by_encoding) Py_CLEAR(s->slots[c->slot]);
+    Py_DECREF(cleared);
+    return true;
+}
+
 /* Writes what a handler has changed. */
 static bool state_keep(weir_ctx *c, function *f, uint32_t index) {
     state *s = &f->states[index];
@@ -103,6 +116,7 @@ static bool state_keep(weir_ctx *c, function *f, uint32_t index) {
     row->n = 0;
     changed_by_encoding = false;
     if (!nested_put(&s->of, s->slots[c->slot], row)) return false;
+    if (s->take_cleared) return varying_state_keep(c, s, index, weir_buf_bytes(row));
     if (changed_by_encoding) Py_CLEAR(s->slots[c->slot]);
     state_row_store(c, index, weir_buf_bytes(row), weir_buf_bytes(&s->begin));
     return true;
@@ -598,6 +612,7 @@ static bool function_read(weir_function *d, function *f, PyObject *t) {
         if (PyTuple_GET_ITEM(e, 5) != Py_None && !shape_read(&s->key, PyTuple_GET_ITEM(e, 5))) return false;
         if (s->hosted) continue;
         s->of.fresh = fresh;
+        if (PyTuple_GET_ITEM(e, 9) != Py_None) s->take_cleared = PyTuple_GET_ITEM(e, 9);
         PyObject *first = PyObject_CallNoArgs(fresh);
         bool put = first && nested_put(&s->of, first, &s->begin);
         Py_XDECREF(first);

@@ -104,6 +104,18 @@ SELECT f(i) AS path FROM (VALUES (1), (2), (3)) AS t (i);""")
     assert len({part for line in done.stdout.splitlines() for part in line.split("/")[1:6]}) == 15, done
 
 
+@pytest.mark.parametrize(("limit", "expected"), [(256, '{"size":104857600}'), (64, "raise memory_mib")])
+def test_the_memory_limit_of_a_sql_function_applies_to_its_import(tmp_path: Path, limit: int, expected: str) -> None:
+    (tmp_path / "query.sql").write_text(f"""CREATE FUNCTION f(i INT) RETURNS INT LANGUAGE PYTHON AS $$
+MODEL = bytearray(100 << 20)
+def f(i): return len(MODEL) * i
+$$ WITH ('memory_mib' = '{limit}', 'call_timeout' = '5 s');
+SELECT f(i) AS size FROM (VALUES (1)) AS t (i);""")
+    environment = {**os.environ, "WEIR_PYTHON": str(BIN / "python.wasm")}
+    done = subprocess.run([BIN / "weir", "run", tmp_path / "query.sql"], capture_output=True, text=True, env=environment)
+    assert expected in done.stdout + done.stderr
+
+
 def test_unseeded_generators_differ_between_runs(project: Path, tmp_path: Path) -> None:
     (project / "libraries.py").write_text(
         SCRIPT.format(top="import random\nOWN = random.Random()", body="return Text(f'{random.random()} {OWN.random()}')")

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from projects.restore import restore
-from test_host import pytestmark, run
+from test_host import PROJECTS, pytestmark, run
 
 from weir import _stateful
 from weir.testing import Harness
@@ -30,3 +30,24 @@ class Vote:
 def test_a_message_can_have_boolean_keys_and_fields_outside_of_init() -> None:
     vote = _stateful.decode(Vote, b'{"counts":{"true":2,"false":1},"total":3}')
     assert (vote.counts, vote.total) == ({True: 2, False: 1}, 3)
+
+
+def test_a_random_default_lasts_until_the_state_is_cleared(tmp_path: Path) -> None:
+    (tmp_path / "pipeline.yaml").write_text((PROJECTS / "restore" / "pipeline.yaml").read_text())
+    (tmp_path / "restore.py").write_text("""import dataclasses, random, weir
+Visit = dataclasses.make_dataclass("Visit", [("user", str), ("page", str)])
+@weir.state
+class Group:
+    name: str = dataclasses.field(default_factory=lambda: random.choice("AB"))
+@weir.keyed(key="user")
+def track(visit: Visit, group: Group) -> Visit:
+    result = Visit(visit.user, group.name)
+    if visit.page == "logout":
+        weir.clear(group)
+    return result
+""")
+    rows = [{"user": str(user), "page": page} for page in ("home", "logout", "home") for user in range(3000)]
+    groups: dict[str, str] = {}
+    for row in run(str(tmp_path), rows, "out", work=tmp_path)[0]["out"]:
+        groups[row["user"]] = groups.get(row["user"], "") + row["page"]
+    assert set(groups.values()) == {"AAA", "AAB", "BBA", "BBB"}

@@ -127,6 +127,6 @@ export function endpointOf(run, endpoint) {
 }
 
 /** Converts the collections that JSON.stringify would write as {}. @param {string} _ @param {unknown} value */
-function plainCollections(_, value) {
+export function plainCollections(_, value) {
   return value instanceof Map ? Object.fromEntries(value) : value instanceof Set ? [...value] : value
 }

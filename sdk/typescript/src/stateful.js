@@ -1,4 +1,5 @@
 // Functions with an address, which get messages and send them. Messages are rows, as abi/README.md has them in section 9.
+import { plainCollections } from "./endpoint.js"
 import { Declared, Named } from "./function.js"
 
 /** @typedef {import("./host.js").Host} Host */
@@ -39,7 +40,7 @@ const decode = (bytes) => new TextDecoder().decode(bytes)
 export const json = (name = "io.weir/json") =>
   new MessageType(
     name,
-    (v) => encode(JSON.stringify(v)),
+    (v) => encode(JSON.stringify(v, plainCollections)),
     (b) => JSON.parse(decode(b)),
   )
 export const text = (name = "io.weir/text") => new MessageType(name, encode, decode)

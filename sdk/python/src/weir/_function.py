@@ -9,7 +9,7 @@ from collections.abc import Callable
 from datetime import datetime, timedelta
 from typing import Annotated, Any, Generic, ParamSpec, TypeVar, dataclass_transform
 
-from . import _schema
+from . import _defaults, _schema
 from ._endpoint import Endpoint, synchronous
 from ._handles import Context, EventTimer, Kind, List, Map, Output, ProcessingTimer
 
@@ -69,6 +69,7 @@ def clear(value: Any) -> None:
     fresh = type(value)()
     for f in dataclasses.fields(value):
         setattr(value, f.name, getattr(fresh, f.name))
+    _defaults.note_cleared(value)
 
 
 @dataclasses.dataclass

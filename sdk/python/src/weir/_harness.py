@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from . import _host, _schema
+from . import _defaults, _host, _schema
 from ._endpoint import EndpointError, EndpointResponse
 from ._function import COLUMNS, FIRED, KIND, MANY, ONE, ROW, STATE, WHETHER, Function, Handler
 from ._handles import Kind
@@ -209,7 +209,7 @@ class Harness:
             t = self.function.states[number].value
             _schema.check(t, value)
             assert t.cls is not None
-            if value == t.cls():  # as new is as none
+            if _defaults.take_cleared(value) if _defaults.can_vary(t.cls) else value == t.cls():
                 self._state.pop((number, self._key), None)
             else:
                 self._state[number, self._key] = restored(t, value)

@@ -6,7 +6,7 @@ from typing import Any
 
 import _weir  # type: ignore[import-not-found]
 
-from . import _entropy, _host, _importer, _schema, _stdlib
+from . import _defaults, _entropy, _host, _importer, _schema, _stdlib
 from ._function import Function, Handler, Held, declared, graphs
 from ._importer import MAIN, SOURCES
 
@@ -58,6 +58,7 @@ def _function(f: Function[..., Any]) -> tuple[Any, ...]:
             s.value.cls if s.kind == "value" else None,
             s.options.max_bytes,
             s.shared,
+            _defaults.take_cleared if s.kind == "value" and _defaults.can_vary(s.value.cls) else None,
         )
         for s in f.states
     )
@@ -151,4 +152,6 @@ def reason(e: BaseException, handler: Any = None) -> str:
         return f"{e.filename}:{e.lineno}: {type(e).__name__}: {e.msg}"
     if not where and handler is not None and not handler.__code__.co_filename.startswith("<"):
         where = f"{handler.__code__.co_filename}:{handler.__code__.co_firstlineno}: {handler.__name__}(): "
+    if isinstance(e, MemoryError) and not e.args:
+        return f"{where}MemoryError: the function has reached its memory limit; raise memory_mib"
     return f"{where}{type(e).__name__}: {e}"
