@@ -116,8 +116,9 @@ type Set struct {
 	width    int
 	usesMaps bool
 
-	explicit bool // there is more than the number of rows
-	apart    bool // not all functions are additive
+	changelog bool // rows can be retracted
+	explicit  bool // there is more than the number of rows
+	apart     bool // not all functions are additive
 
 	groups, values trimmer
 	results        resultMemory
@@ -143,7 +144,7 @@ func New(calls []Call, in *schema.Schema, changes bool) (*Set, error) {
 	if len(calls) > MaxCalls {
 		return nil, fmt.Errorf("too many aggregates: %d (the limit is %d); use a view to split the query", len(calls), MaxCalls)
 	}
-	s := &Set{width: rowsBytes}
+	s := &Set{width: rowsBytes, changelog: changes}
 	for i, c := range calls {
 		at := -1
 		if c.Column != "" {

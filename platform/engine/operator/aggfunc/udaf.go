@@ -198,7 +198,8 @@ func (f *folded) try(r *Rows) (refused []Refused, err error) {
 	var failed []int
 	err = f.folder.Fold(col, f.folds, func(i int, next Folded) {
 		entry, why := f.pack(f.entries[i], f.counts[i], next)
-		if f.entries[i] = entry; why != "" {
+		// The result of a group without values is NULL. A function such as a mean often fails to compute one.
+		if f.entries[i] = entry; why != "" && f.counts[i] != 0 {
 			failed = append(failed, i)
 		}
 	})
@@ -211,8 +212,10 @@ func (f *folded) try(r *Rows) (refused []Refused, err error) {
 		if err := h.rows(fold.Add, false); err != nil {
 			return nil, err
 		}
-		if err := h.rows(fold.Remove, true); err != nil {
-			return nil, err
+		if len(h.refused) == 0 { // otherwise the retractions are tried again without the rejected rows
+			if err := h.rows(fold.Remove, true); err != nil {
+				return nil, err
+			}
 		}
 		refused = append(refused, h.refused...)
 	}
@@ -249,6 +252,9 @@ func (h *halving) rows(rows []int32, remove bool) error {
 	case err != nil || why == "":
 		return err
 	case len(rows) == 1:
+		if remove {
+			why += "; the retraction is not applied, so the aggregates of its group still include the row"
+		}
 		h.refused = append(h.refused, Refused{rows[0], why})
 		return nil
 	}
@@ -327,7 +333,10 @@ var errDistinct = errors.New("user-defined aggregates do not support DISTINCT")
 // Choose removes the rows for which a UDF fails, and reports whether there were any.
 func Choose(s *Set, r *Rows, b *batch.Batch, refuse func(why string, b *batch.Batch, row int) error) (refused bool, err error) {
 	for {
-		bad, err := s.Try(r)
+		bad, err := s.retractRejected(r)
+		if err == nil && len(bad) == 0 {
+			bad, err = s.Try(r)
+		}
 		if err != nil || len(bad) == 0 {
 			return refused, err
 		}
@@ -342,6 +351,9 @@ func Choose(s *Set, r *Rows, b *batch.Batch, refuse func(why string, b *batch.Ba
 		kept := 0
 		for i, row := range r.Rows {
 			if out[row] {
+				if err := s.recordRejected(r, i); err != nil {
+					return true, err
+				}
 				continue
 			}
 			r.Rows[kept], r.Groups[kept] = row, r.Groups[i]

@@ -300,7 +300,7 @@ func (o *Operator) forget() {
 		return
 	}
 	for g, acc := range o.rows.Accs {
-		if aggfunc.Count(acc) != 0 {
+		if aggfunc.Count(acc) != 0 || o.set.HasRejected(o.rows.GroupMaps, uint32(g)) {
 			continue
 		}
 		if o.kept != nil {

@@ -39,9 +39,10 @@ func TestAnAggregateOfAModuleFollowsChanges(t *testing.T) {
 	spec := operatortest.Spec{
 		Plan: groupagg.Plan, New: func() operator.Operator { return groupagg.With(NewFolders(Deps{Modules: &shared})) },
 		Config: jsonOf(t, groupagg.Config{Changes: true, Calls: []aggfunc.Call{
-			outside(goModule, "mean", "x", double), {Fn: "COUNT", Type: bigint, As: "n"},
+			outside(goModule, "strict_mean", "x", double), {Fn: "COUNT", Type: bigint, As: "n"},
 		}}),
-		Inputs: []native.Input{{Schema: schema.MustParse("k:int64,x:float64?"), Changelog: true}}, Key: []string{"k"},
+		DeadLetters: true,
+		Inputs:      []native.Input{{Schema: schema.MustParse("k:int64,x:float64?"), Changelog: true}}, Key: []string{"k"},
 	}
 	generate := func(r *rand.Rand) (out []operatortest.Event) {
 		var there []operatortest.Row
@@ -53,8 +54,11 @@ func TestAnAggregateOfAModuleFollowsChanges(t *testing.T) {
 				continue
 			}
 			row := operatortest.Of(batch.NoTime, r.Int64N(4), float64(20+r.IntN(50)))
-			if r.IntN(9) == 0 {
+			switch r.IntN(9) {
+			case 0:
 				row.Values[1] = nil
+			case 1:
+				row.Values[1] = -1. // which the function rejects
 			}
 			there = append(there, row)
 			out = append(out, operatortest.Event{Row: row})
@@ -69,7 +73,7 @@ func TestAnAggregateOfAModuleFollowsChanges(t *testing.T) {
 				if e.Row.Kind == batch.Delete {
 					sign = -1
 				}
-				if e.Row.Values[0] != k {
+				if e.Row.Values[0] != k || e.Row.Values[1] == -1. {
 					continue
 				}
 				rows += sign

@@ -41,6 +41,24 @@ var (
 		},
 		Result: func(m *mean) (float64, error) { return m.Sum / float64(m.N), nil },
 	})
+	// strict_mean rejects negative values only when they are added, and has no result without values.
+	_ = weir.AggregateFunction("strict_mean", weir.Accumulator[float64, mean, float64]{
+		Add: func(m *mean, values []float64) error {
+			for _, v := range values {
+				if v < 0 {
+					return errors.New("negative value")
+				}
+			}
+			return m.take(values, 1)
+		},
+		Remove: func(m *mean, values []float64) error { return m.take(values, -1) },
+		Result: func(m *mean) (float64, error) {
+			if m.N == 0 {
+				return 0, errors.New("no values")
+			}
+			return m.Sum / float64(m.N), nil
+		},
+	})
 	// longest is the name with the greatest number.
 	_ = weir.AggregateFunction("longest", weir.Accumulator[named, named, string]{
 		Add: func(best *named, values []named) error {
