@@ -126,6 +126,9 @@ func (in *Instance) newTrap(export string, err error) *Trap {
 	default:
 		t.Cause = errors.New(strings.TrimPrefix(strings.TrimSpace(text), "wasm error: "))
 	}
+	if errors.Is(t.Kind, ErrDeadline) && (export == exportOpen || export == exportDescribe) {
+		t.Detail = fmt.Sprintf("a module must start within %v; import less, or do less work in top-level code", DefaultOpenTimeout)
+	}
 	// A guest that got no memory traps or exits in its own way.
 	if in.memory.denied && (t.Kind == ErrTrap || t.Kind == ErrExit) {
 		t.Kind, t.Detail = ErrMemory, in.memory.detail()

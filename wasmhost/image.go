@@ -19,8 +19,8 @@ var errImageTooLarge = errors.New("the guest memory is too large to cache as an 
 // images; the rewriter's report says so.
 //
 // Clones share every value that the guest has stored. There is therefore no image of an
-// instance that read random bytes in weir_open, and the image of one that read the clock
-// expires (ADR 107). _initialize is exempt, because Go's runtime always reads both.
+// instance that read random bytes in weir_open, and an image expires if the instance read
+// the clock (ADR 107). _initialize is exempt, because Go's runtime always reads both.
 type image struct {
 	module  *Module
 	key     imageKey

@@ -1,12 +1,14 @@
 """State and messages keep their values when they are encoded and decoded."""
 
+from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import pytest
 from projects.restore import restore
 from test_host import PROJECTS, pytestmark, run
 
-from weir import _stateful
+from weir import _json, _stateful
 from weir.testing import Harness
 
 __all__ = ["pytestmark"]
@@ -51,3 +53,18 @@ def track(visit: Visit, group: Group) -> Visit:
     for row in run(str(tmp_path), rows, "out", work=tmp_path)[0]["out"]:
         groups[row["user"]] = groups.get(row["user"], "") + row["page"]
     assert set(groups.values()) == {"AAA", "AAB", "BBA", "BBB"}
+
+
+@dataclass
+class Histogram:
+    counts: dict[str, int] = field(default_factory=Counter)
+    total: int = 0
+
+    def __post_init__(self) -> None:
+        self.total += 100
+
+
+@pytest.mark.parametrize(("stored", "total"), [({"total": 101}, 101), ({}, 100)])
+def test_an_accumulator_is_restored_like_state(stored: dict[str, int], total: int) -> None:
+    restored = _json.restore(Histogram, {"counts": {"a": 2}, **stored})
+    assert (restored.counts.most_common(), restored.total) == ([("a", 2)], total)

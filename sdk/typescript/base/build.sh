@@ -39,14 +39,14 @@ compile() {
 }
 objects=$work/engine.o
 if [ ! "$objects" -nt "$source/quickjs.c" ] || [ -n "$(find "$here/build.sh" "$here"/engine.* "$here"/*.h -newer "$objects")" ]; then
-    # See engine.c. A pattern that another version of QuickJS lacks only costs speed, except for those of date.h and sort.h.
+    # See engine.c. A pattern that another version of QuickJS lacks only costs speed, except for those of date.h, json.h and sort.h.
     sed -e 's/rt->mf\.js_malloc(/allocate(/' -e 's/rt->mf\.js_free(/piece_free(/' \
         -e 's/JS_GetProperty(ctx, sp\[-1\], atom)/get_field(ctx, sp[-1], atom)/' \
         -e 's/JS_SetPropertyInternal(ctx, sp\[-2\], atom, sp\[-1\], sp\[-2\],/put_field(ctx, sp[-2], atom, sp[-1], sp[-2],/' \
         -e 's/JS_DefinePropertyValue(ctx, sp\[-2\], atom, sp\[-1\],/define_field(ctx, sp[-2], atom, sp[-1],/' \
         -e 's/js_add_slow(ctx, sp)/add_mixed(ctx, sp)/' -e 's/define JS_PROP_INITIAL_SIZE 2/define JS_PROP_INITIAL_SIZE 4/' \
         -e 's/= js_Date_parse(/= date_parse(/' -e 's/1, js_Date_parse /1, date_parse /' \
-        -e 's/js_array_cmp_generic, &asc/compare_elements, \&asc/' \
+        -e 's/js_array_cmp_generic, &asc/compare_elements, \&asc/' -e 's/obj = JS_ParseJSON(/obj = json_parse(/' \
         "$source/quickjs.c" >"$work/headers/patched.c"
     compile -c -o "$objects" "$here/engine.c"
 fi

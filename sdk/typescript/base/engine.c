@@ -10,6 +10,7 @@ SHORTCUT JSValue get_field(JSContext *ctx, JSValueConst object, JSAtom name);
 SHORTCUT int put_field(JSContext *ctx, JSValueConst object, JSAtom name, JSValue v, JSValueConst receiver, int flags);
 static int define_field(JSContext *ctx, JSValueConst object, JSAtom name, JSValue v, int flags);
 static int add_mixed(JSContext *ctx, JSValue *sp);
+static JSValue json_parse(JSContext *ctx, const char *text, size_t size, const char *name);
 static JSValue date_parse(JSContext *ctx, JSValueConst this_val, int argc, JSValueConst *argv);
 static int compare_elements(const void *a, const void *b, void *opaque);
 
@@ -19,6 +20,7 @@ static int compare_elements(const void *a, const void *b, void *opaque);
 #undef free
 
 #include "date.h"
+#include "json.h"
 #include "sort.h"
 
 /* ---- Memory ---- */

@@ -1,7 +1,7 @@
 // Functions that give queries the value of a group of rows, and keep a state for it. A row of their calls is a group, as
 // abi/README.md has it in section 9.
 import { Declared } from "./function.js"
-import { BINARY, INT64, LIST, MAP, STRUCT, typeOf, zero } from "./schema.js"
+import { BINARY, FLOAT32, FLOAT64, INT64, LIST, MAP, STRUCT, typeOf, zero } from "./schema.js"
 
 /** @typedef {import("./schema.js").Type} Type */
 /** @typedef {(state: any, row: any) => void} Step */
@@ -20,6 +20,10 @@ function plain(type, v) {
   if (type.kind === LIST) return v.map((/** @type {any} */ item) => plain(first, item))
   if (type.kind === MAP) return [...v].map(([key, item]) => [plain(first, key), plain(second, item)])
   if (type.kind === BINARY) return [...v]
+  if (typeof v === "number" && !Number.isFinite(v)) {
+    if (type.kind !== FLOAT32 && type.kind !== FLOAT64) throw new RangeError(`only a float field of the state can contain ${v}`)
+    return `${v}` // JSON.stringify would write null
+  }
   return type.kind === INT64 && type.exact ? `${v}` : v
 }
 
@@ -32,6 +36,7 @@ function whole(type, v) {
   if (type.kind === LIST) return v.map((/** @type {any} */ item) => whole(first, item))
   if (type.kind === MAP) return new Map(v.map((/** @type {[any, any]} */ [key, item]) => [whole(first, key), whole(second, item)]))
   if (type.kind === BINARY) return Uint8Array.from(v)
+  if (type.kind === FLOAT32 || type.kind === FLOAT64) return Number(v)
   return type.kind === INT64 && type.exact ? BigInt(v) : v
 }
 

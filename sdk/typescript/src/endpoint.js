@@ -82,6 +82,9 @@ function entriesOf(option, given) {
   return entries
 }
 
+/** Reports whether a body is a URLSearchParams, which exists only if the script uses it. @param {unknown} body @returns {boolean} */
+const isForm = (body) => typeof URLSearchParams === "function" && body instanceof URLSearchParams
+
 /** Converts the value of a parameter or header. @param {string} name @param {any} value */
 function textOf(name, value) {
   if (value instanceof Date) return value.toISOString()
@@ -109,6 +112,10 @@ export function endpointOf(run, endpoint) {
     const given = entriesOf("headers", options.headers ?? {}).filter(([, value]) => value != null)
     const headers = Object.fromEntries(given.map(([name, value]) => [name.toLowerCase(), textOf(name, value)]))
     let body = options.body ?? ""
+    if (isForm(body)) {
+      body = `${body}`
+      headers["content-type"] ??= "application/x-www-form-urlencoded"
+    }
     if (options.json !== undefined) {
       if (options.body !== undefined) throw new TypeError("a request cannot have both json and body")
       body = JSON.stringify(options.json, plainCollections)

@@ -85,3 +85,14 @@ test("a Map and a Set keep their contents in a JSON body", async () => {
   await h.send({ n: 1 })
   assert.deepEqual(h.rows(), [{ sent: '{"a":[1]}' }])
 })
+
+test("a URLSearchParams body is sent as a form", async () => {
+  const f = map({ in: { n: "int32" }, api: endpoint() }, async (_, { api }) => {
+    await api.post("/token", { body: new URLSearchParams({ scope: "a b" }) })
+  })
+  const h = harness(f, { endpoints: { api: () => ({}) } })
+  await h.send({ n: 1 })
+  const [request] = h.requests
+  assert.equal(request?.headers["content-type"], "application/x-www-form-urlencoded")
+  assert.equal(Buffer.from(request?.body ?? "").toString(), "scope=a+b")
+})

@@ -294,3 +294,20 @@ test("files stand beside the script, whether Node.js names it by URL or by path"
     rmSync(dir, { recursive: true })
   }
 })
+
+test("an accumulator keeps an infinite value", () => {
+  const h = harness(
+    aggregate({
+      takes: { n: "float64" },
+      gives: "float64",
+      state: { sum: "float64" },
+      add(state, { n }) {
+        state.sum += n
+      },
+      result: (state) => state.sum,
+    }),
+  )
+  const last = () => h.rows().at(-1) as { state: Uint8Array; value: number } | undefined
+  for (const n of [Infinity, 1]) h.send({ state: last()?.state ?? null, add: [n], remove: [], merge: [] } as never)
+  assert.equal(last()?.value, Infinity)
+})

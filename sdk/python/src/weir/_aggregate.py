@@ -63,7 +63,7 @@ class Aggregate(Function[..., Any]):
         return made(_json.write(kept), kept.result())
 
     def _open(self, stored: bytes | None) -> Any:
-        return self.cls() if stored is None else _json.read(self.cls, json.loads(stored))
+        return self.cls() if stored is None else _json.restore(self.cls, json.loads(stored))
 
 
 @dataclass_transform(field_specifiers=(dataclasses.field,))

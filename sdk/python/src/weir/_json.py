@@ -10,7 +10,7 @@ from datetime import UTC, date, datetime
 from functools import cache
 from typing import Any
 
-from . import _schema
+from . import _instances, _schema
 
 
 def _decimal(text: str) -> Any:
@@ -53,6 +53,22 @@ def read(cls: Any, given: Any) -> Any:
     return instance
 
 
+def restore(cls: Any, stored: Any) -> Any:
+    """Creates an instance from state. Unlike read, it calls __init__ only to find the defaults of added fields."""
+    known = members(cls)
+    instance = object.__new__(cls) if known.keys() <= stored.keys() else read(cls, stored)
+    for name in known.keys() & stored.keys():
+        object.__setattr__(instance, name, value(known[name], stored[name], name, restore))
+    if hook := _after_restore(cls):
+        hook(instance)
+    return instance
+
+
+@cache
+def _after_restore(cls: Any) -> _instances.Hook | None:
+    return _schema.row(cls).after_restore()
+
+
 def _key(t: _schema.Type, text: str) -> Any:
     """Returns the key of a dict, which is always a string in JSON."""
     if t.kind == _schema.BOOL:
@@ -60,16 +76,16 @@ def _key(t: _schema.Type, text: str) -> Any:
     return value(t, int(text) if t.kind <= _schema.INT64 else text)
 
 
-def value(t: _schema.Type, v: Any, where: str = "") -> Any:
+def value(t: _schema.Type, v: Any, where: str = "", create: Callable[[Any, Any], Any] = read) -> Any:
     """A value of a declared type."""
     if t.kind in (_schema.FLOAT32, _schema.FLOAT64) and type(v) is int:
         v = float(v)
     elif t.kind == _schema.STRUCT and v is not None:
-        return read(t.cls, v)
+        return create(t.cls, v)
     elif t.kind == _schema.LIST and isinstance(v, list):
-        return [value(t.kids[0], item, where) for item in v]
+        return [value(t.kids[0], item, where, create) for item in v]
     elif t.kind == _schema.MAP and isinstance(v, dict):
-        return {_key(t.kids[0], k): value(t.kids[1], item, where) for k, item in v.items()}
+        return {_key(t.kids[0], k): value(t.kids[1], item, where, create) for k, item in v.items()}
     elif t.kind in _TEXTS and isinstance(v, str):
         v = _TEXTS[t.kind](v)
     elif t.kind == _schema.DECIMAL and v is not None:

@@ -71,7 +71,7 @@ export function endpoint(): EndpointDeclaration
 
 export interface RequestOptions {
   json?: unknown
-  body?: string | Uint8Array
+  body?: string | Uint8Array | { getAll(name: string): string[] } // the last one is a URLSearchParams
   params?: Record<string, string | number | boolean | undefined | readonly (string | number)[]> | Iterable<readonly [string, string]>
   headers?: Record<string, string> | Iterable<readonly [string, string]>
 }

@@ -32,6 +32,10 @@ const FORMATS: [string, Intl.DateTimeFormatOptions][] = [
 
 export const groups: Record<string, () => unknown[]> = {
   parsedDates: () => DATE_STRINGS.map((text) => `${text}: ${Date.parse(text)} ${new Date(text).getTime()}`),
+  parsedJSON: () =>
+    String.raw`"\d" "\x41" "\u{41}" 1. 1.e2 -01 "\ 1e-01 -0.5 "\\d" ["\"1.","\u0041\/"]`
+      .split(" ")
+      .map((text) => attempt(() => JSON.parse(text))),
   sortedTies: () =>
     [3, 10, 30].flatMap((length) => {
       const indexes = Array.from({ length }, (_, i) => i)
