@@ -6,10 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/platform/record/connector"
+	"github.com/weirstream/weir/platform/record/connector/database/databasetest"
 )
 
 func TestOrderedAndKeyedSourcesWaitForAnIncompleteFile(t *testing.T) {
@@ -157,5 +159,18 @@ func TestAFileWaitsForANewerOneWithALowerNameButNotForever(t *testing.T) {
 		if o.restrict(&c, time.Unix(step.second, 0)); !slices.Equal(c.names, step.want) || c.withheld != (len(step.want) < len(step.complete)) {
 			t.Errorf("second %d: read %q, withheld %t; want %q", step.second, c.names, c.withheld, step.want)
 		}
+	}
+}
+
+func TestAFileThatGrowsAfterItWasReadCausesAWarning(t *testing.T) {
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "a.json"), jsonLines(0, 1))
+	f := databasetest.Follow(t, sourceOf(t, "json", SourceConfig{Path: dir, Watch: time.Millisecond, InOrder: true}), nil)
+	for f.Take(1); !f.Last.Drained; {
+		f.Changes()
+	}
+	write(t, filepath.Join(dir, "a.json"), jsonLines(0, 2))
+	if f.Changes(); !strings.Contains(f.Warning, "a.json has grown") {
+		t.Errorf("got the warning %q", f.Warning)
 	}
 }

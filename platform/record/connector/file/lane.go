@@ -104,6 +104,7 @@ type lane struct {
 	redistributed bool
 
 	overtaking overtaking
+	recent     []recentFile
 
 	retry *backoff.Backoff // nil while files are accessible
 
@@ -192,7 +193,9 @@ func (l *lane) Next(ctx context.Context) (connector.Fetch, error) {
 		if !l.rested {
 			advanced := l.finished // the last rows of a file may have been checkpointed before its end was seen
 			l.rested, l.finished = true, false
-			return connector.Fetch{After: l.Position(), Drained: true, Uncommitted: l.withheld, Advanced: advanced}, nil
+			f := connector.Fetch{After: l.Position(), Drained: true, Uncommitted: l.withheld, Advanced: advanced, Warning: l.warning}
+			l.warning = ""
+			return f, nil
 		}
 		wait := l.source.cfg.Watch
 		if l.young {
@@ -216,6 +219,7 @@ func (l *lane) look(ctx context.Context) error {
 	if n := len(l.found); n > 0 {
 		l.checkOrder(l.found[0], l.found[n-1], found.abandoned)
 	}
+	l.checkGrowth()
 	l.back(ctx)
 	switch {
 	case l.source.cfg.InOrder:
@@ -320,6 +324,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 // done remembers the file at hand, and lets go of it.
 func (l *lane) done() error {
 	name := l.open[0].Name
+	l.rememberSize(name)
 	l.finished, l.version = true, l.version.plus(l.open[0].Version)
 	if l.source.cfg.InOrder {
 		l.after = max(l.after, name)
