@@ -55,6 +55,7 @@ func TestRowsBecomeColumns(t *testing.T) {
 		{"times as spreadsheets write them", "a:datetime,b:datetime,c:timestamp,d:datetime,e:datetime", "2024/1/5 9:05,2024-12-31 9:05:07,2024/12/31 10:00Z,2024-12-31 10:05,2024-1-5 1:30:15", "2024-01-05T09:05:00,2024-12-31T09:05:07,2024-12-31T10:00:00Z,2024-12-31T10:05:00,2024-01-05T01:30:15", format.Options{}},
 		{"dates with the day first", "a:date32,b:datetime,c:timestamp", "5.1.2024,31/12/2024 9:05,2024-12-31T10:00:00Z", "2024-01-05,2024-12-31T09:05:00,2024-12-31T10:00:00Z", format.Options{Dates: "dmy"}},
 		{"dates with the month first", "a:date32,b:date32", "1/5/2024,12-31-2024", "2024-01-05,2024-12-31", format.Options{Dates: "mdy"}},
+		{"a 12-hour clock", "a:datetime,b:datetime,c:datetime", "3/4/2024 12:05 AM,3/4/2024 12:05:01 PM,3/4/2024 1:05pm", "2024-03-04T00:05:00,2024-03-04T12:05:01,2024-03-04T13:05:00", format.Options{Dates: "mdy"}},
 		{"padded thousands", "a:float64,b:int32", `000.123,5;001.234`, "123.5;1234", format.Options{Delimiter: ";", Decimal: ","}},
 		{"a decimal comma, and points between thousands", "a:float64,b:decimal(9,2),c:int32", `"1.234.567,5";"-0,25";1.234`, "1.2345675e+06;-0.25;1234", format.Options{Delimiter: ";", Decimal: ","}},
 		{"a point where tabs separate the fields", "a:float64,b:utf8", "1.234\tx", "1.234\tx", format.Options{Delimiter: "\t", DelimiterFound: true}},

@@ -79,8 +79,21 @@ func yearFirst(dst, t []byte, monthFirst bool) (date []byte, ok bool) {
 	if !ok || !shortNumber(hour) {
 		return nil, false
 	}
+	return appendClock(dst, hour, rest), true
+}
+
+// appendClock appends a space and a time of day, with an hour from 00 to 23. The text after the hour can end with AM or PM.
+func appendClock(dst, hour, rest []byte) []byte {
 	dst = appendTwo(append(dst, ' '), hour)
-	return append(append(dst, ':'), rest...), true
+	digits, suffix := dst[len(dst)-2:], rest[max(0, len(rest)-2):]
+	n, pm := 10*(digits[0]-'0')+digits[1]-'0', bytes.EqualFold(suffix, []byte("PM"))
+	if n >= 1 && n <= 12 && (pm || bytes.EqualFold(suffix, []byte("AM"))) {
+		if n %= 12; pm {
+			n += 12
+		}
+		digits[0], digits[1], rest = '0'+n/10, '0'+n%10, bytes.TrimSpace(rest[:len(rest)-2])
+	}
+	return append(append(dst, ':'), rest...)
 }
 
 func shortNumber(t []byte) bool { return (len(t) == 1 || len(t) == 2) && allDigits(t) }
