@@ -1,6 +1,9 @@
 package dialect
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 // types are Weir's names of Postgres's types, where they are others.
 var types = map[string]string{
@@ -65,9 +68,18 @@ const arraySuffix = " ARRAY"
 // units are those of intervals.
 var units = map[string]bool{"YEAR": true, "MONTH": true, "DAY": true, "HOUR": true, "MINUTE": true, "SECOND": true}
 
+// numberAndUnit matches the parts of an interval such as 1h30m.
+var numberAndUnit = regexp.MustCompile(`(\d)([a-zA-Z]+)`)
+
+// shortUnits are the abbreviations of units. MS is missing because it means milliseconds.
+var shortUnits = map[string]string{
+	"S": "SECOND", "SEC": "SECOND", "SECS": "SECOND", "M": "MINUTE", "MIN": "MINUTE", "MINS": "MINUTE", "H": "HOUR", "HR": "HOUR", "HRS": "HOUR",
+	"D": "DAY", "W": "WEEK", "MON": "MONTH", "MONS": "MONTH", "Y": "YEAR",
+}
+
 // interval translates an interval such as '5 minutes'. An interval with several units becomes a sum.
 func interval(s string) (string, bool) {
-	parts := strings.Fields(s)
+	parts := strings.Fields(numberAndUnit.ReplaceAllString(s, "$1 $2 "))
 	if len(parts) > 2 && len(parts) <= 2*len(units) {
 		first, ok := interval(parts[0] + " " + parts[1])
 		rest, restOK := interval(strings.Join(parts[2:], " "))
@@ -77,7 +89,7 @@ func interval(s string) (string, bool) {
 		return "", false
 	}
 	unit := strings.TrimSuffix(strings.ToUpper(parts[1]), "S")
-	if short := map[string]string{"MIN": "MINUTE", "SEC": "SECOND", "H": "HOUR", "D": "DAY"}[unit]; short != "" {
+	if short := shortUnits[strings.ToUpper(parts[1])]; short != "" {
 		unit = short
 	}
 	if unit == "WEEK" {

@@ -313,3 +313,7 @@ SET TIME ZONE 'UTC'
 
 -- Spellings of a UUID.
 SELECT 'a0eebc999c0b4ef8bb6d6bb9bd380a11'::uuid = 'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::uuid IN ('a0eebc999c0b4ef8bb6d6bb9bd380a11', NULL)
+
+-- Abbreviated intervals.
+ts + interval '5m', ts - interval '1h30m', ts + '10s'::interval, ts + interval '2w', ts + interval '1 mon'
+? ts + interval '5ms'
