@@ -100,6 +100,9 @@ func (p *poller) poll(ctx context.Context) error {
 		return database.Permanent(nil, "the response from %s exceeds %d MiB; request fewer rows at a time", p.host, maxPolled>>20)
 	}
 	p.tag = answer.Header.Get("ETag")
+	if len(bytes.TrimSpace(body)) == 0 { // like 204, it must not make the next response look changed
+		return nil
+	}
 	if !follows {
 		sum := digestOf(body)
 		digest := hex.EncodeToString(sum[:])

@@ -206,7 +206,8 @@ func TestPollingRepeatsNoRowAfterARestartOrAnError(t *testing.T) {
 			switch request := requests.Add(1); {
 			case request == 3:
 				w.WriteHeader(http.StatusServiceUnavailable)
-			case request > 4:
+			case request == 4: // an empty response
+			case request > 5:
 				fmt.Fprintf(w, `[{"n":%d,"s":"a"}]`, count)
 			default:
 				rows := make([]string, count)
