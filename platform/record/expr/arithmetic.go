@@ -156,25 +156,36 @@ func wides(e *Eval, op byte, u *unit, a, b *Vector, sel []int32) {
 	})
 }
 
+// wide applies an operator to two decimals. It reports whether the result fits in 128 bits, and whether the divisor is zero.
 func wide(op byte, a, b int128.Int, s1, s2, scale int) (v int128.Int, ok, zero bool) {
+	if (op == '/' || op == '%') && b.Sign() == 0 {
+		return v, false, true
+	}
+	if v, ok = within128Bits(op, a, b, s1, s2, scale); !ok {
+		v, ok = beyond128Bits(op, a, b, s1, s2, scale)
+	}
+	return v, ok, false
+}
+
+// within128Bits returns false if an intermediate value overflows.
+func within128Bits(op byte, a, b int128.Int, s1, s2, scale int) (v int128.Int, ok bool) {
 	switch op {
 	case '*':
 		if v, ok = a.Mul(b); ok {
 			v, ok = v.Rescale(s1+s2, scale)
 		}
-		return v, ok, false
+		return v, ok
 	case '/':
-		if b.Sign() == 0 {
-			return v, false, true
+		if scale < s1-s2 {
+			return v, false
 		}
-		v, ok = a.DivRound(b, scale-s1+s2)
-		return v, ok, false
+		return a.DivRound(b, scale-s1+s2)
 	}
 	common := max(s1, s2)
 	a, okA := a.Rescale(s1, common)
 	b, okB := b.Rescale(s2, common)
 	if !okA || !okB {
-		return v, false, false
+		return v, false
 	}
 	switch op {
 	case '+':
@@ -182,16 +193,13 @@ func wide(op byte, a, b int128.Int, s1, s2, scale int) (v int128.Int, ok, zero b
 	case '-':
 		v, ok = a.Sub(b)
 	default:
-		if b.Sign() == 0 {
-			return v, false, true
-		}
 		_, v = a.QuoRem(b)
 		ok = true
 	}
 	if ok {
 		v, ok = v.Rescale(common, scale)
 	}
-	return v, ok, false
+	return v, ok
 }
 
 // ownValid makes the result's bitmap one that may be written to.

@@ -2,6 +2,7 @@ package expr
 
 import (
 	"math"
+	"math/big"
 	"math/bits"
 
 	"github.com/weirstream/weir/platform/record/int128"
@@ -60,6 +61,30 @@ func smallProducts(u *unit, a, b *Vector, rows []int32) bool {
 		out[i] = product
 	}
 	return true
+}
+
+// beyond128Bits applies an operator without a limit on intermediate values, and rounds half away from zero. For example, the
+// product of two DECIMAL(38, 18) values exceeds 128 bits from 171 on, before it is rounded to six decimal places.
+func beyond128Bits(op byte, a, b int128.Int, s1, s2, scale int) (int128.Int, bool) {
+	shift := func(v *big.Int, digits int) *big.Int { return v.Mul(v, int128.Pow10(digits).Big()) }
+	x, y, divisor := a.Big(), b.Big(), shift(int128.Pow10(s1).Big(), s2)
+	switch op {
+	case '*':
+		x.Mul(x, y)
+	case '/':
+		x, divisor = shift(x, s2), shift(y, s1)
+	case '+':
+		x.Add(shift(x, s2), shift(y, s1))
+	case '-':
+		x.Sub(shift(x, s2), shift(y, s1))
+	default:
+		x.Rem(shift(x, s2), shift(y, s1))
+	}
+	sign := x.Sign() * divisor.Sign()
+	if _, rest := x.QuoRem(shift(x, scale), divisor, new(big.Int)); rest.Lsh(rest, 1).CmpAbs(divisor) >= 0 {
+		x.Add(x, big.NewInt(int64(sign)))
+	}
+	return int128.FromBig(x)
 }
 
 // less returns 1 if a is less than b, and otherwise 0, without branching.

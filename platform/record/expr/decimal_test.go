@@ -2,7 +2,9 @@ package expr
 
 import (
 	"math"
+	"math/big"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/platform/record/int128"
@@ -45,5 +47,32 @@ func TestSmallDecimalKernelsAgreeWithGeneralArithmetic(t *testing.T) {
 	}
 	if accepted < 10_000 {
 		t.Errorf("only %d operations took the fast path", accepted)
+	}
+}
+
+func TestDecimalArithmeticAgreesWithRationalNumbers(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	random := func() (int128.Int, int, *big.Rat) {
+		_, v := int128.Int{Hi: int64(r.Uint64()), Lo: r.Uint64()}.QuoRem(int128.Pow10(1 + r.IntN(38)))
+		scale := r.IntN(39)
+		return v, scale, new(big.Rat).SetFrac(v.Big(), int128.Pow10(scale).Big())
+	}
+	remainder := func(z, x, y *big.Rat) *big.Rat {
+		z.Quo(x, y).SetInt(new(big.Int).Quo(z.Num(), z.Denom()))
+		return z.Sub(x, z.Mul(z, y))
+	}
+	models := map[byte]func(z, x, y *big.Rat) *big.Rat{'+': (*big.Rat).Add, '-': (*big.Rat).Sub, '*': (*big.Rat).Mul, '/': (*big.Rat).Quo, '%': remainder}
+	for range 50_000 {
+		a, s1, x := random()
+		b, s2, y := random()
+		op, scale := "+-*/%"[r.IntN(5)], r.IntN(39)
+		if y.Sign() == 0 {
+			continue
+		}
+		want, _ := new(big.Int).SetString(strings.Replace(models[op](new(big.Rat), x, y).FloatString(scale), ".", "", 1), 10)
+		got, ok, _ := wide(op, a, b, s1, s2, scale)
+		if fits := want.CmpAbs(int128.Pow10(38).Big()) < 0; fits != (ok && got.Fits(38)) || fits && got.Big().Cmp(want) != 0 {
+			t.Fatalf("%s %c %s at scale %d: got %s (%t), want %s", x.FloatString(s1), op, y.FloatString(s2), scale, got.Big(), ok, want)
+		}
 	}
 }

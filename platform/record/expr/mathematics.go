@@ -263,7 +263,7 @@ func roundWide(v int128.Int, scale, digits, to int, nearest bool) int128.Int {
 		unit := int128.Pow10(drop)
 		q, r := v.QuoRem(unit)
 		if nearest {
-			if twice, _ := r.Abs().Add(r.Abs()); twice.Cmp(unit) >= 0 { // at most 39 digits
+			if rest, _ := unit.Sub(r.Abs()); r.Abs().Cmp(rest) >= 0 {
 				q, _ = q.Add(int128.Of(int64(v.Sign())))
 			}
 		}
