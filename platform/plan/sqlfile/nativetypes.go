@@ -9,13 +9,14 @@ import (
 	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 	"github.com/weirstream/weir/platform/record/expr"
+	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
 // nativeTypeComment starts the comment in which an inferred column records its entry in connector.Description.NativeTypes.
 // Unlike an option, a comment does not change the job graph.
 const nativeTypeComment = "database type: "
 
-// warnAboutNativeTypes warns if a query compares a string column that its database would compare differently.
+// warnAboutNativeTypes warns if a query compares or aggregates a column differently than its database would.
 func (r *reader) warnAboutNativeTypes(plan *query.Relation, at syntax.Node) {
 	for _, c := range plan.Comparisons() {
 		for _, operand := range c.Operands {
@@ -25,11 +26,40 @@ func (r *reader) warnAboutNativeTypes(plan *query.Relation, at syntax.Node) {
 				continue
 			}
 			message := fmt.Sprintf("column %s has the type %s in its database, but is compared as a STRING, so %s", column, native, effect)
-			r.warnOnce(at, message, hint)
-			if note := message + "; " + hint; !slices.Contains(r.script.Notes, note) {
-				r.script.Notes = append(r.script.Notes, note)
-			}
+			r.warnWithNote(at, message, hint)
 		}
+	}
+	if g, ok := plan.Op.(*query.Group); ok {
+		for i := range g.Calls {
+			r.warnAboutIntegerAggregate(plan, &g.Calls[i], at)
+		}
+	}
+}
+
+// warnWithNote reports a warning for both pipelines and ad hoc queries.
+func (r *reader) warnWithNote(at syntax.Node, message, hint string) {
+	r.warnOnce(at, message, hint)
+	if note := message + "; " + hint; !slices.Contains(r.script.Notes, note) {
+		r.script.Notes = append(r.script.Notes, note)
+	}
+}
+
+// warnAboutIntegerAggregate warns if an aggregate of a catalog table's column has a narrower type than in the database.
+func (r *reader) warnAboutIntegerAggregate(plan *query.Relation, call *query.Call, at syntax.Node) {
+	argument := plan.Op.Inputs()[0].Find(call.Column)
+	if argument == nil || !argument.Type.Kind.Integer() {
+		return
+	}
+	scanned, column := plan.ScannedColumn(expr.Column(argument.ID, argument.Type))
+	if scanned == nil {
+		return
+	}
+	switch c, _ := r.catalogs.find(scanned.Name); {
+	case c == nil:
+	case call.Fn == "AVG":
+		r.warnWithNote(at, "AVG("+column+") is truncated to an integer, as in Flink", "use AVG(CAST("+column+" AS DOUBLE))")
+	case call.Fn == "SUM" && (argument.Type.Kind == sqltype.TinyInt || argument.Type.Kind == sqltype.SmallInt):
+		r.warnWithNote(at, fmt.Sprintf("SUM(%s) has the type %s and wraps around on overflow, as in Flink", column, argument.Type.Plain()), "use SUM(CAST("+column+" AS BIGINT))")
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 func TestComparingANativeTypeAsAStringCausesAWarning(t *testing.T) {
 	describe := func(string, json.RawMessage) (connector.Description, error) {
-		columns, err := schema.Parse("code:utf8?,mail:utf8?,size:utf8?,price:utf8?,body:utf8?")
+		columns, err := schema.Parse("code:utf8?,mail:utf8?,size:utf8?,price:utf8?,body:utf8?,stars:int16?")
 		return connector.Description{Columns: columns, NativeTypes: map[string]string{"code": "char(3)", "mail": "citext", "size": "enum", "price": "money"}}, err
 	}
 	const catalog = "CREATE CATALOG shop WITH ('type' = 'postgres', 'url' = 'postgres://me@db/shop'); CREATE TEMPORARY VIEW t AS SELECT * FROM shop.public.items;"
@@ -30,6 +30,9 @@ func TestComparingANativeTypeAsAStringCausesAWarning(t *testing.T) {
 		"SELECT * FROM t WHERE size = 'small'":                 "",
 		"SELECT * FROM t WHERE size BETWEEN 'a' AND 'x'":       "alphabetically",
 		"SELECT * FROM t ORDER BY size":                        "alphabetically",
+		"SELECT SUM(stars) FROM t":                             "wraps around",
+		"SELECT AVG(stars) FROM t":                             "truncated",
+		"SELECT SUM(CAST(stars AS BIGINT)) FROM t":             "",
 		"SELECT MAX(price) FROM t":                             "type money",
 	} {
 		inferred, problems := sqlfile.Infer(catalog+sql, describe)
