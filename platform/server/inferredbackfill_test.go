@@ -2,9 +2,14 @@ package server
 
 import (
 	"fmt"
+	"net/http"
+	"strings"
 	"testing"
 
+	"connectrpc.com/connect"
+
 	weirv1 "github.com/weirstream/weir/platform/api/weir/v1"
+	"github.com/weirstream/weir/platform/api/weir/v1/weirv1connect"
 	"github.com/weirstream/weir/platform/record/connector/postgres/postgrestest"
 )
 
@@ -26,4 +31,27 @@ func TestABackfillOfAnUnchangedFileRewritesSinksAfterASchemaChange(t *testing.T)
 	db.Exec(t, "TRUNCATE "+destination)
 	e.mustApply(&weirv1.ApplyPipelineRequest{File: script, Backfill: true}, nil)
 	e.until(sink+"SELECT id FROM copied", []string{"[1]", "[2]"})
+}
+
+func TestRestartingACDCSourceFromASavepointWarnsOfMissedDeletes(t *testing.T) {
+	db := postgrestest.Shared(t)
+	db.DropSlotsAfter(t)
+	e, table := startEditing(t), db.Table(t, "id INT PRIMARY KEY")
+	db.Exec(t, "INSERT INTO "+table+" VALUES (1)")
+	script := editingSettings + "CREATE TABLE t WITH (" + e.databaseOptions("postgres-cdc", db.URL(), postgrestest.Admin, postgrestest.Password, table) +
+		"); CREATE MATERIALIZED VIEW ids AS SELECT id FROM t"
+	name := e.mustApply(&weirv1.ApplyPipelineRequest{File: script}, nil).GetPipeline().GetName()
+	e.until("SELECT id FROM ids", []string{"[1]"})
+	saved, err := weirv1connect.NewSavepointServiceClient(http.DefaultClient, e.url).CreateSavepoint(e.ctx, connect.NewRequest(&weirv1.CreateSavepointRequest{Pipeline: name}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	e.stop(name)
+	out, err := e.pipelines.ApplyPipeline(e.ctx, connect.NewRequest(&weirv1.ApplyPipelineRequest{File: script, FromSavepoint: saved.Msg.GetSavepoint().GetId(), Positions: "start", AllowDuplicates: true}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if warnings := fmt.Sprint(out.Msg.GetWarnings()); !strings.Contains(warnings, "keep the rows that were deleted") {
+		t.Errorf("got the warnings %s", warnings)
+	}
 }

@@ -16,7 +16,7 @@ func ErrorHint(p *catalog.Pipeline, e *catalog.JobError) string {
 			"if the cause was outside the pipeline and its input, weir pipeline resume %[1]s continues the backfill", p.Name)
 	case class == catalog.ErrorDataLost && p.Job.Last == nil && base != nil:
 		return fmt.Sprintf("start from a later savepoint (see weir savepoint list); or, to keep the state and read topics from their earliest records, run weir pipeline apply FILE --from-savepoint %s "+
-			"--positions start (weir pipeline status %s --file > FILE saves the file)",
+			"--positions start (weir pipeline status %s --file > FILE saves the file); a CDC source then misses the deletes that followed the savepoint",
 			base.Savepoint, p.Name)
 	case class == catalog.ErrorDataLost:
 		return fmt.Sprintf("to skip the lost records, add 'on_data_lost' = 'skip' to the table in SQL, or options: {on_data_lost: skip} to the source in a pipeline file "+

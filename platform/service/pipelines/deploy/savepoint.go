@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/planversion"
 	connectors "github.com/weirstream/weir/platform/record/connector/all"
 	"github.com/weirstream/weir/platform/service/pipelines"
+	"github.com/weirstream/weir/platform/service/pipelines/backfill"
 	"github.com/weirstream/weir/platform/store/snapshot"
 	"github.com/weirstream/weir/raftmeta/catalog"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
@@ -98,6 +99,9 @@ func (s *Service) checkPositions(ctx context.Context, p *planned, what string, p
 			continue // it begins where the file says
 		case policy == catalog.PositionsEnd && kind != connectors.Topic:
 			return problem.Hint(problem.Refuse(pipelines.ErrRefused, "%s: source %s reads %s, which does not support starting from the latest offset", what, o.ID, pipelines.Endpoint(o)), "use --positions %s or %s", positionsKeep, catalog.PositionsStart)
+		case policy == catalog.PositionsStart && backfill.IsCDC(o):
+			p.warn("to correct views, apply the unchanged file with --backfill when the pipeline is running; to correct a keyed sink, empty its table first", "source %s starts again without reading the changes since the savepoint, so results keep the rows that were deleted in between", p.sourceName(o.ID))
+			continue
 		case policy != catalog.PositionsKeep || kind != connectors.Topic:
 			continue
 		}
