@@ -30,6 +30,25 @@ func newSchema(rows *schema.Schema, key []string) *apache.Schema {
 	return apache.NewSchemaWithIdentifiers(0, identifiers, fields...)
 }
 
+// identifierNames returns the names of the table's identifier fields.
+func (m *metadata) identifierNames() (names []string) {
+	for _, id := range m.CurrentSchema().IdentifierFieldIDs {
+		name, _ := m.CurrentSchema().FindColumnName(id)
+		names = append(names, name)
+	}
+	return names
+}
+
+// checkKey returns an error if a sink and the table's other writers would disagree on which rows replace each other.
+func checkKey(m *metadata, key []string) error {
+	identifiers := m.identifierNames()
+	if len(key) == 0 || len(identifiers) == 0 || slices.Equal(slices.Sorted(slices.Values(key)), slices.Sorted(slices.Values(identifiers))) {
+		return nil
+	}
+	return connector.InvalidConfig(fmt.Errorf("the sink's key is (%s), but the table's identifier fields are (%s); use the same columns, or write to a new table",
+		strings.Join(key, ", "), strings.Join(identifiers, ", ")))
+}
+
 // addMissing calls add for each field that the columns lack, at any depth.
 func addMissing(columns []column, fields []schema.Field, parent []string, add func(path []string, t apache.Type)) {
 	for _, f := range fields {
@@ -67,8 +86,8 @@ func promotes(from typ, t *schema.Type) bool {
 // evolved returns the change that adds the sink's missing columns as optional columns and promotes narrower columns, and the
 // table with the columns that it would then have. The change has no updates if the table already fits.
 func (s *Sink) evolved(m *metadata) (c table.TableCommit, after *metadata, err error) {
-	if !s.cfg.AddColumns {
-		return c, m, nil
+	if err := checkKey(m, s.cfg.Key); err != nil || !s.cfg.AddColumns {
+		return c, m, err
 	}
 	update, changed := m.transaction().UpdateSchema(true, false), false
 	addMissing(m.columns, s.cfg.Schema.Fields, nil, func(path []string, t apache.Type) {

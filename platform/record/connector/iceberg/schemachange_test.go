@@ -109,3 +109,20 @@ func TestARestartedSinkDoesNotAddARenamedColumnAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestASinkRequiresTheIdentifierFieldsAsItsKey(t *testing.T) {
+	const columns = "id:int64,tenant:int64,v:int64"
+	cfg := Config{Catalog: newServer(t, "file://"+t.TempDir()).catalog("a.b"), Key: []string{"id", "tenant"}}
+	put(t, sinkOf(t, cfg, columns, ""), 1, `{"id":1,"tenant":1,"v":1}`)
+	for key, accepted := range map[string]bool{"tenant id": true, "": true, "id": false, "id tenant v": false} {
+		cfg.Key = strings.Fields(key)
+		s := sinkOf(t, cfg, columns, "")
+		_, tried := s.Try(t.Context())
+		_, opened := s.Open(t.Context(), writerID)
+		for _, err := range []error{tried, opened} {
+			if (err == nil) != accepted || err != nil && !strings.Contains(err.Error(), "identifier fields are (id, tenant)") {
+				t.Errorf("key (%s): got the error %v", key, err)
+			}
+		}
+	}
+}
