@@ -131,6 +131,8 @@ func (p *poller) keepNewRows() error {
 		return database.Permanent(nil, "no row in the response from %s has a value for the cursor field %s; set cursor_field to the field that supplies the value for %s", p.host, p.after, placeholder)
 	}
 	if !p.listed && !hasCursor(p.answer[0]) { // an error page, which must not replace the previous rows
+		digest := digestOf(p.answer[0])
+		p.seen = slices.Clip(bytes.TrimSuffix(p.Seen(), digest[:])) // a repeated page is recorded once
 		return nil
 	}
 	previous := make(map[[digestBytes]byte]bool, len(p.seen)/digestBytes)
