@@ -34,7 +34,7 @@ func (w *writer) positionType(i int) string {
 			return strings.TrimSuffix(strings.TrimSuffix(element, ">"), " NOT NULL")
 		}
 	case after.kind == atEnd || after.isAny("AND", "OR", ")", "THEN", "ORDER", "GROUP", "LIMIT"):
-		if before.isAny("WHERE", "HAVING", "ON", "WHEN", "OR", "NOT", "(") || before.is("AND") && !w.endsBetween(i-1) {
+		if before.isAny("WHERE", "HAVING", "ON", "WHEN", "OR", "NOT") || before.is("(") && after.isAny("AND", "OR") || before.is("AND") && !w.endsBetween(i-1) {
 			return "BOOLEAN"
 		}
 	}
