@@ -132,5 +132,5 @@ func (t *table) checkCapturable() *syntax.Error {
 	if t.sinkDefinition == nil || len(d.Key) > 0 || !slices.ContainsFunc(d.Options, captured) {
 		return nil
 	}
-	return refuse(d, "add a primary key on whole columns that is not DEFERRABLE, or read the table in batch mode", "table %s has no usable primary key, so its changes cannot be captured", last(d.Name))
+	return refuse(d, "add a primary key that is not DEFERRABLE and has no prefix length, or read the table in batch mode", "table %s has no usable primary key, so its changes cannot be captured", last(d.Name))
 }

@@ -221,7 +221,7 @@ func (t *table) find(f *schema.Field) (*column, error) {
 		return nil, database.NoColumn(t.name, f.Name, t.names())
 	}
 	if !c.fits(&f.Type) {
-		return nil, database.Permanent(nil, "column %s has type %s in table %s, which is incompatible with the declared type %s", f.Name, c.full, t.name, sqltype.NameOf(f.Type))
+		return nil, database.Permanent(nil, "column %s has type %s in table %s, which is incompatible with the pipeline's type %s", f.Name, c.full, t.name, sqltype.NameOf(f.Type))
 	}
 	return c, nil
 }

@@ -217,7 +217,7 @@ func (t *table) find(f *schema.Field) (*column, error) {
 	}
 	c := &t.columns[at]
 	if !c.kind.fits(&f.Type) {
-		return nil, database.Permanent(nil, "column %s has type %s in table %s, which is incompatible with the declared type %s", f.Name, c.kind.name, t.name, sqltype.NameOf(f.Type))
+		return nil, database.Permanent(nil, "column %s has type %s in table %s, which is incompatible with the pipeline's type %s", f.Name, c.kind.name, t.name, sqltype.NameOf(f.Type))
 	}
 	return c, nil
 }

@@ -51,7 +51,7 @@ func (p *planned) checkSnapshots(b *rebuild) error {
 	}
 	if p.old.Job.State == catalog.JobFailed {
 		return &obstacle{
-			"the pipeline has failed, and its sinks cannot be switched until it has read the log of its CDC sources up to the new snapshot",
+			"a backfill of sinks requires the current query to keep reading its CDC sources until the cutover, but the pipeline has failed",
 			"undo the change in the database and resume the pipeline first, or run the query as a new pipeline that writes to an empty destination",
 		}
 	}
