@@ -132,7 +132,7 @@ func bind(text string, how func(*scalar.Binder, syntax.Expr) (*expr.Node, *synta
 	e, problem := syntax.ParseExpr(text)
 	if problem == nil {
 		var n *expr.Node
-		if n, problem = how(&scalar.Binder{Scope: columns{in}, Zone: "UTC"}, e); problem == nil {
+		if n, problem = how(&scalar.Binder{Scope: columns{in}, Zone: "UTC", Lossless: true}, e); problem == nil {
 			return n, nil
 		}
 	}

@@ -23,9 +23,11 @@ func (l *lowering) aggregateCalls(list []query.Call, r *query.Relation, in, out 
 		return in.names[id]
 	}
 	for _, c := range list {
+		argument := r.Op.Inputs()[0].Find(c.Column)
+		precise := argument != nil && l.version >= planversion.V2 && aggfunc.RequiresPrecise(c.Fn, argument.Type)
 		all = append(all, aggfunc.Call{
 			Fn: c.Fn, Column: named(c.Column), Filter: named(c.Filter), Distinct: c.Distinct, Separator: c.Separator, Fractions: c.Fractions,
-			Type: r.Find(c.ID).Type, As: out.names[c.ID], Precise: aggfunc.IsVariance(c.Fn) && l.version >= planversion.V2,
+			Type: r.Find(c.ID).Type, As: out.names[c.ID], Precise: precise,
 		})
 	}
 	return all

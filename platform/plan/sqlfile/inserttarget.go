@@ -2,8 +2,11 @@ package sqlfile
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/weirstream/weir/platform/plan/sql/query"
 	"github.com/weirstream/weir/platform/plan/sql/syntax"
 )
 
@@ -44,4 +47,22 @@ func (r *reader) catalogTarget(t *table, s *syntax.Insert) (*table, *syntax.Erro
 	}
 	refused, _ := errors.AsType[*syntax.Error](r.bindForUse(t.catalogSink))
 	return t.catalogSink, refused
+}
+
+// warnAboutColumnOrder warns if an INSERT without a column list returns the table's columns in another order.
+func (r *reader) warnAboutColumnOrder(s *syntax.Insert, t *table, given []query.Column, targets []query.Field) {
+	var from, to []string
+	first := -1
+	for i := range given {
+		from, to = append(from, strings.ToLower(given[i].Name)), append(to, strings.ToLower(targets[i].Name))
+		if first < 0 && from[i] != to[i] {
+			first = i
+		}
+	}
+	slices.Sort(from)
+	slices.Sort(to)
+	if first >= 0 && len(s.Columns) == 0 && slices.Equal(from, to) {
+		r.warnOnce(s, fmt.Sprintf("column %s of the query is written to column %s of table %s, because INSERT matches columns by position", given[first].Name, targets[first].Name, t.Name),
+			"reorder the select list, or add a column list to INSERT INTO")
+	}
 }

@@ -226,13 +226,13 @@ func (r *reader) query(q *syntax.Query) (*query.Relation, *syntax.Error) { retur
 func (r *reader) binder() *query.Binder {
 	return &query.Binder{Catalog: r, Views: r.views, Functions: r.functions, Models: r.models, Options: query.Options{
 		Zone: r.options.zone, Once: r.options.once, Span: span, PlanVersion: r.options.version,
-		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, Emit: r.options.windowEmit(), Sharing: r.sharing,
+		Optimize: r.optimizer().OptimizeClause, Warn: r.warnOnce, WarnAboutCast: r.warnWithNote, Emit: r.options.windowEmit(), Sharing: r.sharing,
 	}}
 }
 
 // scalarBinder returns a binder for expressions outside queries.
 func (r *reader) scalarBinder(scope scalar.Scope) *scalar.Binder {
-	return &scalar.Binder{Scope: scope, Zone: r.zone(), PlanVersion: r.options.version}
+	return &scalar.Binder{Scope: scope, Zone: r.zone(), PlanVersion: r.options.version, Warn: r.warnWithNote}
 }
 
 func (r *reader) show(s *syntax.Show) *syntax.Error {
@@ -324,6 +324,7 @@ func (r *reader) fit(s *syntax.Insert, t *table, rows *query.Relation) (*query.R
 	if len(given) != len(targets) {
 		return nil, refuse(s.Query, "", "the query returns %d columns, but %d are required for table %s", len(given), len(targets), t.Name)
 	}
+	r.warnAboutColumnOrder(s, t, given, targets)
 	var present []*expr.Node
 	for i, f := range targets {
 		from := given[i].Type

@@ -80,9 +80,16 @@ func bindWithElement(b *binding) (sqltype.Type, error) {
 	if !ok || common.Kind != elem.Kind && !elem.Kind.Text() && !elem.Kind.Blob() {
 		return t, fmt.Errorf("%s: an array of %s cannot contain %s", b.name, elem.Plain(), value.Plain())
 	}
-	var err error
-	b.args[1], err = Cast(b.args[1], elem.Or(value.Nullable), b.zone)
-	return t, err
+	t.Elem = new(b.coercion.Widened(b.name, elem, b.args[1]))
+	return t, b.castCollection(t, *t.Elem)
+}
+
+// castCollection casts an array or map, and the element or key that follows it.
+func (b *binding) castCollection(collection, part sqltype.Type) (err error) {
+	if b.args[0], err = Cast(b.args[0], collection, b.zone); err == nil {
+		b.args[1], err = Cast(b.args[1], part.Or(b.args[1].Type.Nullable), b.zone)
+	}
+	return err
 }
 
 func bindGrown(b *binding) (sqltype.Type, error) {

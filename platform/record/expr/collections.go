@@ -273,9 +273,8 @@ func bindItem(b *binding) (sqltype.Type, error) {
 		if _, ok := sqltype.Common(*t.Key, b.args[1].Type); !ok {
 			return t, fmt.Errorf("the keys of %s cannot be compared with %s", t.Plain(), b.args[1].Type.Plain())
 		}
-		key, err := Cast(b.args[1], t.Key.Or(b.args[1].Type.Nullable), b.zone)
-		b.args[1] = key
-		return t.Elem.Null(), err
+		t.Key = new(b.coercion.Widened("a map subscript", *t.Key, b.args[1]))
+		return t.Elem.Null(), b.castCollection(t, *t.Key)
 	case sqltype.Variant:
 		if index := b.args[1].Type; !index.Kind.Integer() && !index.Kind.Text() {
 			return t, fmt.Errorf("the index of a VARIANT must be an integer or a string, got %s", index.Plain())

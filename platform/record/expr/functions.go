@@ -35,10 +35,17 @@ type binding struct {
 	args []*Node
 	zone string // of the session
 	used bool   // the result depends on the zone
+
+	coercion Coercion
 }
 
 // Call binds a function to its arguments. It inserts implicit casts and infers the result type.
 func Call(name string, zone string, args ...*Node) (*Node, error) {
+	return Coercion{Zone: zone, Lossless: true}.Call(name, args...)
+}
+
+// Call binds a function to its arguments.
+func (c Coercion) Call(name string, args ...*Node) (*Node, error) {
 	f := lookup(strings.ToUpper(name))
 	if f == nil {
 		return nil, &UnknownError{name}
@@ -47,16 +54,16 @@ func Call(name string, zone string, args ...*Node) (*Node, error) {
 		return nil, fmt.Errorf("%s requires %s, got %d", f.Name, f.arity(), len(args))
 	}
 	if f.expand != nil {
-		return f.expand(zone, slices.Clone(args))
+		return f.expand(c.Zone, slices.Clone(args))
 	}
-	b := binding{name: f.Name, args: slices.Clone(args), zone: zone}
+	b := binding{name: f.Name, args: slices.Clone(args), zone: c.Zone, coercion: c}
 	t, err := f.bind(&b)
 	if err != nil {
 		return nil, err
 	}
 	n := &Node{Op: OpCall, Name: b.name, Type: t, Args: b.args}
 	if b.used {
-		n.Zone = zone
+		n.Zone = c.Zone
 	}
 	return n, nil
 }
@@ -104,6 +111,9 @@ func (b *binding) want(i int, t sqltype.Type) error {
 	if !fits {
 		return fmt.Errorf("argument %d of %s has type %s, expected %s; add a CAST", i+1, b.name, a.Type.Plain(), t.Plain())
 	}
+	if t.Kind == sqltype.Int && b.coercion.Lossless && !strings.HasPrefix(b.name, "RAND") { // a seed can wrap around
+		a = clamped(a)
+	}
 	n, err := Cast(a, t.Or(a.Type.Nullable), b.zone)
 	if err == nil {
 		b.args[i] = n
@@ -124,6 +134,7 @@ func (b *binding) common(first, step int) (sqltype.Type, error) {
 		t = next
 	}
 	for i := first; i < len(b.args); i += step {
+		b.coercion.WarnIfRounded(b.name, b.args[i].Type, t)
 		n, err := Cast(b.args[i], t.Or(b.args[i].Type.Nullable), b.zone)
 		if err != nil {
 			return t, err

@@ -41,6 +41,7 @@ func operators() []Function {
 		{Name: "REQUIRED", least: 2, most: 2, run: everyRow(required), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Or(false), nil }},
 		{Name: SingleRow, least: 2, most: 2, run: everyRow(singleRow), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Null(), nil }},
 
+		{Name: Rescale, least: 1, most: 1, bind: notByName, run: byRow(rescale)},
 		{Name: castName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: tryCastName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 	}
@@ -136,6 +137,9 @@ func bindSigned(b *binding) (sqltype.Type, error) {
 
 func bindComparison(b *binding) (sqltype.Type, error) {
 	x, y := b.args[0].Type, b.args[1].Type
+	if b.coercion.Lossless {
+		alignScales(b.args)
+	}
 	// An exact number beside an approximate one is compared as DOUBLE.
 	if _, err := b.common(0, 1); err != nil {
 		return boolean, fmt.Errorf("cannot compare %s %s %s; CAST one of the operands", x.Plain(), b.name, y.Plain())
@@ -195,7 +199,7 @@ func bindCase(b *binding) (sqltype.Type, error) {
 			return boolean, err
 		}
 	}
-	values := binding{name: b.name, zone: b.zone}
+	values := binding{name: b.name, zone: b.zone, coercion: b.coercion}
 	for i := 1; i < n; i += 2 {
 		values.args = append(values.args, b.args[i])
 	}
@@ -212,12 +216,14 @@ func bindCase(b *binding) (sqltype.Type, error) {
 }
 
 func bindCoalesce(b *binding) (sqltype.Type, error) {
-	if first := b.args[0].Type; b.name == "IFNULL" && !first.Nullable {
+	if first := b.args[0]; b.name == "IFNULL" && !first.Type.Nullable {
+		b.coercion.Warn = nil // the common type is only checked
 		_, err := b.common(0, 1)
-		if b.args[0].Type = first; err == nil {
-			b.args = b.args[:1]
+		if first.Op != OpConstant { // released plans contain this cast to the value's own type
+			first = As(b.args[0], first.Type)
 		}
-		return first, err
+		b.args = []*Node{first}
+		return first.Type, err
 	}
 	nullable := true
 	for _, a := range b.args {
@@ -229,7 +235,7 @@ func bindCoalesce(b *binding) (sqltype.Type, error) {
 
 // bindNullIf makes CASE WHEN a = b THEN NULL ELSE a END of it.
 func bindNullIf(b *binding) (sqltype.Type, error) {
-	equal, err := Call("=", b.zone, b.args...)
+	equal, err := b.coercion.Call("=", b.args...)
 	if err != nil {
 		return boolean, err
 	}

@@ -169,7 +169,7 @@ func (a Int) DivRound(b Int, scale int) (Int, bool) {
 			return q.halfUp(r, b)
 		}
 	}
-	return a.divBig(b, scale)
+	return DivBig(a.Big(), b.Big(), scale)
 }
 
 func (a Int) halfUp(remainder, divisor Int) (Int, bool) {
@@ -183,14 +183,14 @@ func (a Int) halfUp(remainder, divisor Int) (Int, bool) {
 	return a.Add(Int{0, 1})
 }
 
-// divBig is for the rare quotient whose dividend outgrows 128 bits.
-func (a Int) divBig(b Int, scale int) (Int, bool) {
-	x, y := a.Big(), b.Big()
+// DivBig is like DivRound for a dividend that can exceed 128 bits. It overwrites x.
+func DivBig(x, y *big.Int, scale int) (Int, bool) {
+	negative := x.Sign() != y.Sign()
 	x.Mul(x, new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale)), nil))
 	r := new(big.Int)
 	x.QuoRem(x, y, r)
 	if r.Abs(r).Lsh(r, 1).CmpAbs(y) >= 0 {
-		if a.Hi < 0 != (b.Hi < 0) {
+		if negative {
 			x.Sub(x, big.NewInt(1))
 		} else {
 			x.Add(x, big.NewInt(1))
@@ -218,7 +218,7 @@ func (a Int) Rescale(from, to int) (Int, bool) {
 
 // Fits reports whether the value has at most the given number of decimal digits.
 func (a Int) Fits(digits int) bool {
-	return digits >= MaxDigits && a.Abs().Cmp(powers[MaxDigits]) < 0 || digits < MaxDigits && a.Abs().Cmp(powers[digits]) < 0
+	return a.Hi != math.MinInt64 && a.Abs().Cmp(powers[min(digits, MaxDigits)]) < 0
 }
 
 // Int64 converts to an int64, or returns false on overflow.

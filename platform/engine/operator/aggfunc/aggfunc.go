@@ -39,8 +39,8 @@ type Call struct {
 	// rows that are never taken back, of groups that are never merged, and distinct values
 	// in it are never forgotten.
 	Quick bool `json:"quick,omitempty"`
-	// Precise makes a variance avoid cancellation. Plan version 1 lacks it, because a retraction is recomputed and must
-	// equal the result that an earlier release has emitted.
+	// Precise makes a variance avoid cancellation, and a sum avoid intermediate overflow. Plan version 1 lacks it, because
+	// a retraction is recomputed and must equal the result that an earlier release has emitted.
 	Precise bool `json:"precise,omitempty"`
 	// Module and Function compute it, if Fn is the name of a function of a module: "fees.wasm#typical".
 	Module   string `json:"module,omitempty"`

@@ -8,12 +8,13 @@ import "slices"
 // counted is implemented by functions whose accumulator starts with the number of values it contains.
 type counted interface{ startsWithCount() }
 
-func (countRows) startsWithCount()   {}
-func (countValues) startsWithCount() {}
-func (sumInts) startsWithCount()     {}
-func (sumDecimals) startsWithCount() {}
-func (sumExactly) startsWithCount()  {}
-func (deviation) startsWithCount()   {}
+func (countRows) startsWithCount()     {}
+func (countValues) startsWithCount()   {}
+func (sumInts) startsWithCount()       {}
+func (sumDecimals) startsWithCount()   {}
+func (meanOfBigInts) startsWithCount() {}
+func (sumExactly) startsWithCount()    {}
+func (deviation) startsWithCount()     {}
 
 // trimmer drops the rows of a batch up to the last point at which their accumulator is empty.
 type trimmer struct {

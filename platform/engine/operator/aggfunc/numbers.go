@@ -45,10 +45,12 @@ func functionOf(c *Call, id byte, at int, in *schema.Schema, changes bool) (func
 	case "SUM", "AVG":
 		mean := c.Fn == "AVG"
 		switch {
+		case t.Kind == schema.Int64 && mean && c.Precise:
+			return meanOfBigInts{at}, nil
 		case t.Kind.Integer():
 			return sumInts{at, mean}, nil
 		case t.Kind == schema.Decimal:
-			return sumDecimals{at, t.Scale, c.Type, mean}, nil
+			return sumDecimals{at, t.Scale, c.Type, mean, c.Precise}, nil
 		case changes:
 			return sumExactly{at, mean}, nil
 		}
@@ -179,56 +181,6 @@ func appendCut(out *frame.ColumnBuilder, v int64) {
 	default:
 		out.AppendInt8(int8(v))
 	}
-}
-
-// sumDecimals is NULL once it has more digits than a decimal can.
-type sumDecimals struct {
-	column, scale int
-	to            sqltype.Type
-	mean          bool
-}
-
-func (sumDecimals) width() int { return valuesBytes + 16 }
-
-func (s sumDecimals) add(r *Rows) error {
-	col := &r.Columns[s.column]
-	for i, g := range r.Groups {
-		row := int(r.Rows[i])
-		if col.Null(row) {
-			continue
-		}
-		var v int128.Int
-		v.Hi, v.Lo = col.Decimal(row)
-		acc, sign := r.Accs[g], r.sign(i)
-		if sign < 0 {
-			v = v.Neg()
-		}
-		bump(acc, sign)
-		sum, _ := loadWide(acc[valuesBytes:]).Add(v)
-		storeWide(acc[valuesBytes:], sum)
-	}
-	return nil
-}
-
-func (s sumDecimals) merge(m *merging) error {
-	bump(m.into, load(m.from))
-	sum, _ := loadWide(m.into[valuesBytes:]).Add(loadWide(m.from[valuesBytes:]))
-	storeWide(m.into[valuesBytes:], sum)
-	return nil
-}
-
-func (s sumDecimals) write(acc []byte, _ GroupMaps, _ uint32, out *frame.ColumnBuilder) error {
-	n, sum := load(acc), loadWide(acc[valuesBytes:])
-	ok := n > 0
-	if ok && s.mean {
-		sum, ok = sum.DivRound(int128.Of(n), s.to.Scale-s.scale)
-	}
-	if !ok || !sum.Fits(sqltype.MaxPrecision) {
-		out.AppendNull()
-		return nil
-	}
-	out.AppendDecimal(sum.Hi, sum.Lo)
-	return nil
 }
 
 // sumFloats adds as the processor does.

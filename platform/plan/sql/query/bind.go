@@ -26,6 +26,8 @@ type Options struct {
 	Optimize func(*Relation) *Relation
 	// Warn reports a query that is accepted but can give an unexpected result.
 	Warn func(at syntax.Node, message, hint string)
+	// WarnAboutCast reports an implicit cast that can change a value. Unlike Warn, it also applies to ad hoc queries.
+	WarnAboutCast func(at syntax.Node, message, hint string)
 	// Span reads a length of time as options have it.
 	Span func(string) (time.Duration, bool)
 	// Emit configures early and late results of window aggregations.
@@ -157,7 +159,7 @@ func (b *Binder) zone() string {
 // binder is that of expressions over a scope.
 func (b *Binder) binder(s *scope) *scalar.Binder {
 	return &scalar.Binder{
-		Scope: s, Zone: b.zone(), Functions: b.value, PlanVersion: b.Options.PlanVersion,
+		Scope: s, Zone: b.zone(), Functions: b.value, PlanVersion: b.Options.PlanVersion, Warn: b.Options.WarnAboutCast,
 		Ignored: func(e *syntax.Error) { b.rejectUnlessVersion1(e.Span, e.Hint, e.Message) },
 	}
 }
@@ -171,7 +173,7 @@ func (b *Binder) value(name string) *scalar.Function {
 }
 
 func (b *Binder) call(at syntax.Node, name string, args ...*expr.Node) *expr.Node {
-	n, err := expr.Call(name, b.zone(), args...)
+	n, err := b.coercion(at).Call(name, args...)
 	if err != nil {
 		fail(at, "", "%v", err)
 	}

@@ -10,18 +10,22 @@ import (
 
 // The binder converts values implicitly in set operations, VALUES, USING and comparisons with a subquery. A dialect cannot
 // rewrite those conversions, so the binder applies PostgreSQL's rules where they differ: between FLOAT and other numbers,
-// and for local times that are ambiguous.
+// between decimals of different scales, and for local times that are ambiguous.
 
 // coerce converts a value that meets another type, with one of the coercion functions of package expr. Outside
 // PostgreSQL's dialect, and in the definition of a view, it returns the value.
 func (b *Binder) coerce(at syntax.Node, n *expr.Node, other sqltype.Type, function string) *expr.Node {
 	x, y := n.Type.Kind, other.Kind
 	differs := x.Numeric() && y.Numeric() && (x == sqltype.Float || y == sqltype.Float) || x.Instant() && y.Instant()
-	if !b.postgres || len(b.within) > 0 || x == y || !differs {
+	scales := function == expr.PostgresUnify && x.Numeric() && y.Numeric() && n.Type.Scale != other.Scale
+	if !b.postgres || len(b.within) > 0 || (x == y || !differs) && !scales {
 		return n
 	}
 	return b.call(at, function, n, expr.NullOf(other))
 }
+
+// coercion returns the rules for the implicit casts in an expression.
+func (b *Binder) coercion(at syntax.Node) expr.Coercion { return b.binder(nil).Coercion(at) }
 
 // commonType returns the type of a column that has values of two types.
 func (b *Binder) commonType(at syntax.Node, x, y sqltype.Type) (sqltype.Type, bool) {
@@ -33,6 +37,7 @@ func (b *Binder) commonType(at syntax.Node, x, y sqltype.Type) (sqltype.Type, bo
 
 // unify converts a value to the result of commonType.
 func (b *Binder) unify(at syntax.Node, n *expr.Node, common sqltype.Type) *expr.Node {
+	b.coercion(at).WarnIfRounded("the query", n.Type, common)
 	return b.cast(at, b.coerce(at, n, common, expr.PostgresUnify), common)
 }
 

@@ -11,7 +11,7 @@ import (
 
 // strictFunctions cannot fail, and return NULL if any argument is NULL.
 var strictFunctions = []string{
-	"=", "<>", "<", "<=", ">", ">=", "NOT", "NEGATE", "ABS", "SIGN", "GREATEST", "LEAST", "TRY_CAST",
+	"=", "<>", "<", "<=", ">", ">=", "NOT", "NEGATE", "ABS", "SIGN", "GREATEST", "LEAST", "TRY_CAST", expr.Rescale,
 	"ADD INTERVAL", "TIMESTAMPADD", expr.WideDifference, "EXTRACT", "DATE_FORMAT", "FLOOR", "CEIL", "ROUND",
 	"||", "UPPER", "LOWER", "CHAR_LENGTH", "SUBSTRING", "TRIM", "LTRIM", "RTRIM", "LEFT", "RIGHT", "REPLACE",
 	"POSITION", "STARTSWITH", "ENDSWITH", "SPLIT_INDEX", "FIELD", "ITEM", "CARDINALITY",

@@ -262,7 +262,7 @@ func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 		fail(c, "collect the values with ARRAY_AGG, and aggregate them in an outer query", "%s is not supported in MATCH_RECOGNIZE", c.Name.Text)
 	}
 	r := match.Reference{Kind: match.Aggregate, Variable: -1}
-	call := aggfunc.Call{Fn: fn, Separator: ",", Precise: aggfunc.IsVariance(fn) && m.b.optimizes()}
+	call := aggfunc.Call{Fn: fn, Separator: ","}
 	arg := sqltype.Type{}
 	switch a := first(c.Args).(type) {
 	case nil:
@@ -289,7 +289,7 @@ func (m *matcher) aggregate(c *syntax.Call, fn string) *expr.Node {
 	if err != nil {
 		fail(c, "add an explicit CAST", "%v", err)
 	}
-	call.Type, call.As = t, "v"
+	call.Type, call.As, call.Precise = t, "v", m.b.optimizes() && aggfunc.RequiresPrecise(fn, arg)
 	r.Call = &call
 	return m.reference(r, t)
 }

@@ -64,7 +64,7 @@ func (b *Binder) probeOf(value, stored *expr.Node) (probe, column *expr.Node) {
 
 // castColumn returns the column in CAST(column AS type), or nil for any other expression.
 func castColumn(n *expr.Node) *expr.Node {
-	if n.Op != expr.OpCall || n.Name != "CAST" || n.Args[0].Op != expr.OpColumn {
+	if n.Op != expr.OpCall || n.Name != "CAST" && n.Name != expr.Rescale || n.Args[0].Op != expr.OpColumn {
 		return nil
 	}
 	return n.Args[0]

@@ -37,6 +37,10 @@ type Binder struct {
 	PlanVersion planversion.Version
 	// Ignored, if set, receives the errors for syntax that plan version 1 ignores, and binding continues.
 	Ignored func(*syntax.Error)
+	// Lossless avoids implicit casts that change a value. Plan version 2 implies it.
+	Lossless bool
+	// Warn, if set, receives warnings about implicit casts.
+	Warn func(at syntax.Node, message, hint string)
 
 	guards []guard
 }
@@ -193,7 +197,7 @@ func (b *Binder) call(e *syntax.Call) (*expr.Node, *syntax.Error) {
 	if part := shorthands[name]; part != "" && len(args) == 1 {
 		name, args = "EXTRACT", []*expr.Node{expr.Text(part), args[0]}
 	}
-	n, err := expr.Call(name, b.Zone, args...)
+	n, err := b.Coercion(e).Call(name, args...)
 	if err != nil {
 		return nil, b.refusedCall(e, err)
 	}
@@ -346,7 +350,7 @@ func (b *Binder) caseOf(e *syntax.Case) (*expr.Node, *syntax.Error) {
 			return nil, err
 		}
 	}
-	n, err := expr.Call("CASE", b.Zone, append(args, last)...)
+	n, err := b.Coercion(e).Call("CASE", append(args, last)...)
 	if err != nil {
 		return nil, refuse(e, "", "%v", err)
 	}
@@ -386,7 +390,7 @@ func (b *Binder) in(e *syntax.In) (*expr.Node, *syntax.Error) {
 			any = append(any, equal)
 			continue
 		}
-		equal, problem := expr.Call("=", b.Zone, value, n)
+		equal, problem := b.Coercion(e).Call("=", value, n)
 		if problem != nil {
 			return nil, refuse(item, "", "%v", problem)
 		}
@@ -405,7 +409,7 @@ func (b *Binder) in(e *syntax.In) (*expr.Node, *syntax.Error) {
 }
 
 func (b *Binder) made(at syntax.Node, name string, args ...*expr.Node) (*expr.Node, *syntax.Error) {
-	n, err := expr.Call(name, b.Zone, args...)
+	n, err := b.Coercion(at).Call(name, args...)
 	if err != nil {
 		return nil, refuse(at, "", "%v", err)
 	}

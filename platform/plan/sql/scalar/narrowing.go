@@ -7,6 +7,15 @@ import (
 	"github.com/weirstream/weir/platform/record/sqltype"
 )
 
+// Coercion returns the rules for the implicit casts in an expression.
+func (b *Binder) Coercion(at syntax.Node) expr.Coercion {
+	c := expr.Coercion{Zone: b.Zone, Lossless: b.Lossless || b.PlanVersion >= planversion.V2}
+	if b.Warn != nil {
+		c.Warn = func(message, hint string) { b.Warn(at, message, hint) }
+	}
+	return c
+}
+
 // argument converts an argument of a UDF to a parameter type that cannot hold all of its values. A plain CAST would wrap
 // around, round or return NULL. A conversion that would round is rejected, and one that can overflow goes through a string,
 // which fails if the value is out of range. name identifies the argument in errors.

@@ -1,0 +1,114 @@
+package expr
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/weirstream/weir/platform/record/int128"
+	"github.com/weirstream/weir/platform/record/sqltype"
+)
+
+// Coercion controls the implicit casts of a function's arguments.
+type Coercion struct {
+	Zone string // the session time zone
+	// Lossless avoids implicit casts that change a value. It is not set in plan version 1, whose plans must not change.
+	Lossless bool
+	// Warn, if set, is called for each implicit cast that can change a value.
+	Warn func(message, hint string)
+}
+
+// Rescale is the function that increases the scale of a comparison's operand. A value that would exceed 38 digits becomes
+// ±10^38 unscaled, which compares correctly with every value of the other operand.
+const Rescale = "INCREASE SCALE"
+
+func rescale(_ *Eval, u *unit, i int32, a []*Vector) {
+	var v int128.Int
+	if u.args[0].storage == inInts {
+		v = int128.Of(a[0].Ints[i])
+	} else {
+		v = a[0].Wides[i]
+	}
+	scaled, ok := v.Rescale(u.args[0].node.Type.Scale, u.node.Type.Scale)
+	if !ok || !scaled.Fits(sqltype.MaxPrecision) {
+		scaled, _ = int128.Pow10(sqltype.MaxPrecision).Mul(int128.Of(int64(v.Sign())))
+	}
+	u.out.Wides[i] = scaled
+}
+
+// exceedsDecimal reports whether two types are exact numbers that no DECIMAL type can hold together. It also returns the widest
+// type with the greater of their scales.
+func exceedsDecimal(a, b sqltype.Type) (sqltype.Type, bool) {
+	a, b = a.AsDecimal(), b.AsDecimal()
+	scale := max(a.Scale, b.Scale)
+	digits := max(a.Precision-a.Scale, b.Precision-b.Scale) + scale
+	return sqltype.DecimalOf(sqltype.MaxPrecision, scale), a.Kind == sqltype.Decimal && b.Kind == sqltype.Decimal && digits > sqltype.MaxPrecision
+}
+
+// alignScales converts the two operands of a comparison in place if their common type cannot hold both.
+func alignScales(operands []*Node) {
+	to, exceeds := exceedsDecimal(operands[0].Type, operands[1].Type)
+	for i, n := range operands {
+		if exceeds && n.Type.Scale < to.Scale {
+			operands[i], _ = Fold(&Node{Op: OpCall, Name: Rescale, Type: to.Or(n.Type.Nullable), Args: []*Node{n}})
+		}
+	}
+}
+
+// WarnIfRounded warns if the conversion to a common type removes decimal places.
+func (c Coercion) WarnIfRounded(operation string, from, common sqltype.Type) {
+	if c.Warn != nil && rounds(from, common) {
+		c.Warn(fmt.Sprintf("%s rounds %s to %s, because its inputs together require more than %d digits", operation, from.Plain(), common.Plain(), sqltype.MaxPrecision),
+			"CAST the inputs to the same type")
+	}
+}
+
+func rounds(from, to sqltype.Type) bool {
+	if from.Kind != to.Kind {
+		return false
+	}
+	for i := range from.Fields {
+		if rounds(from.Fields[i].Type, to.Fields[i].Type) {
+			return true
+		}
+	}
+	return from.Scale > to.Scale || from.Key != nil && rounds(*from.Key, *to.Key) || from.Elem != nil && rounds(*from.Elem, *to.Elem)
+}
+
+// Widened returns the type for a value that is compared with values of type t, or is added to them. That is t, unless a
+// cast to t could change the value and t is not a floating-point type.
+func (c Coercion) Widened(operation string, t sqltype.Type, value *Node) sqltype.Type {
+	common, ok := sqltype.Common(t, value.Type)
+	if widest, exceeds := exceedsDecimal(t, value.Type); exceeds {
+		common = widest
+	}
+	if !ok || t.Kind.Approximate() || common.Plain() == t.Plain() || survivesCast(value, t, common) {
+		return t
+	}
+	if c.Lossless {
+		return common.Or(t.Nullable)
+	}
+	if c.Warn != nil {
+		c.Warn(fmt.Sprintf("in plan version 1, %s converts %s to %s, which can change the value", operation, value.Type.Plain(), t.Plain()),
+			"upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
+	}
+	return t
+}
+
+// survivesCast reports whether a value is a constant that a cast to t does not change. The common type holds both.
+func survivesCast(value *Node, t, common sqltype.Type) bool {
+	narrowed, err := Cast(value, t, "UTC")
+	if err != nil || narrowed.Op != OpConstant {
+		return false
+	}
+	after, errAfter := Cast(narrowed, common, "UTC")
+	before, errBefore := Cast(value, common, "UTC")
+	return errAfter == nil && errBefore == nil && after.String() == before.String()
+}
+
+// clamped limits a BIGINT constant to the range of INT, so that a very large length or position does not wrap around.
+func clamped(n *Node) *Node {
+	if n.Op != OpConstant || n.Type.Kind != sqltype.BigInt || n.Value.Null {
+		return n
+	}
+	return Literal(n.Type, Constant{Int: min(max(n.Value.Int, math.MinInt32), math.MaxInt32)})
+}
