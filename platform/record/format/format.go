@@ -93,10 +93,12 @@ type Schemas interface {
 
 // Schema is one that a registry has.
 type Schema struct {
-	ID     int32
-	Kind   string // AVRO, PROTOBUF or JSON
-	Text   string
-	Needed []Needed // by it and by each other: a schema stands behind those that it needs
+	ID int32
+	// Version is the version within the subject, or 0 if the schema was fetched by its ID.
+	Version int
+	Kind    string // AVRO, PROTOBUF or JSON
+	Text    string
+	Needed  []Needed // by it and by each other: a schema stands behind those that it needs
 }
 
 // Needed is a schema that another one names.

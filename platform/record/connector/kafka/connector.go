@@ -279,7 +279,10 @@ func openSink(ctx context.Context, env connector.Env, v connector.Values, rows *
 		return nil, connector.InvalidConfig(err)
 	}
 	if len(layout.columns) > 0 {
-		if cfg.NewKey, err = layout.keyEncoders(ctx, env, rows); err != nil {
+		if cfg.NewKey, err = layout.keyEncoders(ctx, env, rows); err == nil && plan.Mode != connector.Append {
+			err = layout.checkKeySchemaIsStable(ctx, env)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

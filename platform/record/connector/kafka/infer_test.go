@@ -202,3 +202,33 @@ func TestAPrimitiveAvroKeyIsReadIntoTheOnlyKeyColumn(t *testing.T) {
 		t.Errorf("the key is %d, want 21", got)
 	}
 }
+
+func TestAnUpsertSinkDoesNotSwitchToANewKeySchema(t *testing.T) {
+	first := avroRecord("Key", `{"name":"id","type":"long"}`)
+	s := registrytest.Start(t)
+	s.Add("rows-key", registrytest.Schema{Text: first})
+	with := map[string]string{"brokers": "unused:9092", "topic": "rows", "format": "json", "registry": s.URL, "key": "id", "key.format": framedAvroKey, "auto_register": "false"}
+	start := func(mode connector.Mode) error {
+		v, err := sinkSpec.Read(marshal(t, sinkSpec.Options(with)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		sink, err := openSink(t.Context(), testEnv, v, schema.MustParse("id:int64"), connector.SinkPlan{Mode: mode})
+		if err != nil {
+			return err
+		}
+		return sink.Close()
+	}
+	if err := start(connector.Upsert); err != nil {
+		t.Fatal(err)
+	}
+	s.Add("rows-key", registrytest.Schema{Text: avroRecord("Key", `{"name":"id","type":"long","doc":"the key"}`)})
+	if err := start(connector.Upsert); !errors.Is(err, connector.ErrPermanent) || !strings.Contains(err.Error(), "set key_schema") {
+		t.Errorf("with two versions: %v", err)
+	}
+	appending := start(connector.Append)
+	with["key_schema"] = first
+	if err := errors.Join(appending, start(connector.Upsert)); err != nil {
+		t.Error(err)
+	}
+}

@@ -3,6 +3,7 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -145,6 +146,26 @@ func (l *recordLayout) keyEncoder(rows *schema.Schema, o format.Options) (*rowke
 		return nil, err
 	}
 	return rowkey.NewEncoderWith(rows, l.columns, keys)
+}
+
+// checkKeySchemaIsStable returns an error if a sink that replaces records by key would use the latest of several key
+// schemas. The schema ID is part of a key, so a restart after a new version would change every key.
+func (l *recordLayout) checkKeySchemaIsStable(ctx context.Context, env connector.Env) error {
+	v := l.keyRegistry()
+	if v.Text("key_format") != framedAvroKey || v.Flag("auto_register") || v.Has("key_schema") {
+		return nil
+	}
+	c, err := registryOf(l.spec, env, v)
+	if err != nil {
+		return connector.InvalidConfig(err)
+	}
+	defer c.Close()
+	latest, err := c.Latest(ctx, subjectOf(v))
+	if err == nil && latest.Version > 1 {
+		err = connector.InvalidConfig(fmt.Errorf("subject %s is at version %d, and keys with different schema IDs do not replace each other; "+
+			"set key_schema to the schema of the topic's existing keys", subjectOf(v), latest.Version))
+	}
+	return err
 }
 
 // keyEncoders registers the key's schema if necessary, and returns a factory of key encoders.

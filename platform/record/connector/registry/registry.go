@@ -150,7 +150,7 @@ func (c *Client) Find(id int32) (format.Schema, error) {
 func (c *Client) Latest(ctx context.Context, subject string) (format.Schema, error) {
 	const latestVersion = -1
 	found, err := call(ctx, func() (sr.SubjectSchema, error) { return c.api.SchemaByVersion(ctx, subject, latestVersion) })
-	s := format.Schema{ID: int32(found.ID), Kind: found.Type.String(), Text: found.Schema.Schema}
+	s := format.Schema{ID: int32(found.ID), Version: found.Version, Kind: found.Type.String(), Text: found.Schema.Schema}
 	if err == nil {
 		s.Needed, err = c.resolve(ctx, found.References, nil, 0)
 	}

@@ -126,7 +126,7 @@ func (b *rebuild) reportConsumers(o outcome, readers []string, problem string) e
 func differenceFor(o outcome, previous *result, differs, doubtful bool) (*backfill.Difference, error) {
 	var replaced *jobgraph.Operator
 	if previous != nil && differs {
-		if previous.key != o.key {
+		if o.rekeys(previous) {
 			return nil, fmt.Errorf("%w, because its key or its format has changed", backfill.ErrIncomparable)
 		}
 		for _, u := range previous.upstream {

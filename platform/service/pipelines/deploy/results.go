@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/platform/plan/planner"
 	"github.com/weirstream/weir/platform/record/connector"
 	formats "github.com/weirstream/weir/platform/record/format/all"
-	"github.com/weirstream/weir/platform/record/format/rowkey"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -27,6 +26,7 @@ type result struct {
 	destination string   // identifies where the rows are stored
 	key         string   // identifies how rows replace each other
 	encoding    encoding // of a maintained sink
+	keyEncoding keyEncoding
 	maintained  bool
 	tracer      *lineage.Tracer // of its graph
 	input       *lineage.Stream
@@ -86,9 +86,8 @@ func (r *result) describeSink() {
 	format, _ := to.Options["format"].(string)
 	r.maintained = to.Options["path"] != "-" &&
 		(c.Mode != connector.Append || formats.TellsChanges(format) || key != "" && slices.Contains(upsertingConnectors, c.Connector))
-	if key != "" { // records with another key encoding do not replace the existing ones
-		form, _ := to.Options["key_format"].(string)
-		r.key = lineage.Fingerprint(key, form == string(rowkey.JSON) || form == "" && strings.Contains(key, ";"))
+	if key != "" {
+		r.key, r.keyEncoding = lineage.Fingerprint(key), keyEncodingOf(r.Operator)
 	}
 	if !r.maintained {
 		return
@@ -117,7 +116,7 @@ func (r *result) reencodes(old *result) bool {
 
 // fateAfter compares r with an earlier result. It does not consider state.
 func (r *result) fateAfter(old *result) fate {
-	if r.input.Rows() != old.input.Rows() || r.key != old.key || r.reencodes(old) {
+	if r.input.Rows() != old.input.Rows() || r.rekeys(old) || r.reencodes(old) {
 		return changed
 	}
 	worst, stored := continued, slices.Collect(maps.Values(old.input.Columns))

@@ -106,7 +106,7 @@ func outcomes(from, to *jobgraph.Graph, changes []*weirv1.StateChange, failed fa
 		case o.fate == added:
 		case slices.ContainsFunc(r.input.Sources, func(source string) bool { return readsDifferently(from, to, source) }):
 			o.fate, o.cause = changed, "has a source whose records are now selected or decoded differently, and the records already read are not corrected"
-		case o.previous.key != r.key && r.input.Rows() == o.previous.input.Rows():
+		case r.rekeys(o.previous) && r.input.Rows() == o.previous.input.Rows():
 			o.cause = "has a changed key or format, and the rows already written are not rewritten"
 		case r.reencodes(o.previous) && r.input.Rows() == o.previous.input.Rows():
 			o.cause = "has changed columns or format options, and its new records cannot be read together with those already written"
