@@ -217,7 +217,7 @@ func (p *planned) rebuildHint() string {
 	case err != nil && obstacleHint(err) == consentHint:
 		return fmt.Sprintf("%s (a backfill also requires --allow-dropped-state, because %v)", newPipeline, err)
 	case err != nil:
-		return fmt.Sprintf("%s (a backfill is not possible, because %v)", newPipeline, err)
+		return fmt.Sprintf("%s (a backfill is not possible: %v)", newPipeline, err)
 	case p.declined != nil:
 		return fmt.Sprintf("%s ("+declinedFormat+")", backfillHint, p.declined)
 	}
