@@ -60,18 +60,21 @@ func TestWideDecimalsCompareExactly(t *testing.T) {
 func TestImplicitCastsKeepValues(t *testing.T) {
 	ddl := csvTable(t, "t", "s STRING, n BIGINT, d DECIMAL(5, 2), k INT NOT NULL", "s,n,d,k", "USA,4294967297,1.04,7")
 	for expression, want := range map[string]string{
-		"ARRAY_POSITION(ARRAY['US', 'DE'], s)":            "0",
-		"ARRAY_POSITION(ARRAY['DEU', 'USA'], s)":          "2",
-		"ARRAY_POSITION(ARRAY[1.0], d)":                   "0",
-		"CARDINALITY(ARRAY_REMOVE(ARRAY['US'], 'USA'))":   "1",
-		"CHAR_LENGTH(ARRAY_APPEND(ARRAY['a'], s)[2])":     "3",
-		"ARRAY_PREPEND(ARRAY[1.0], d)[1]":                 `"1.04"`,
-		"COALESCE(MAP['US', 1][s], MAP[1, 2][n], -1)":     "-1",
-		"COALESCE(MAP[1, 1][d], MAP[1, 2][d - 0.04], -1)": "2",
-		"IFNULL(1.5, 2.25)":                               `"1.5"`,
-		"IFNULL(1, 2e0) + IFNULL(k, 0.5)":                 "8",
-		"CHAR_LENGTH(LEFT(s, 4294967297))":                "3",
-		"LAG(k, 1, d) OVER (ORDER BY k)":                  `"1.04"`,
+		"ARRAY_POSITION(ARRAY['US', 'DE'], s)":                             "0",
+		"ARRAY_POSITION(ARRAY['DEU', 'USA'], s)":                           "2",
+		"ARRAY_POSITION(ARRAY[1.0], d)":                                    "0",
+		"CARDINALITY(ARRAY_REMOVE(ARRAY['US'], 'USA'))":                    "1",
+		"CHAR_LENGTH(ARRAY_APPEND(ARRAY['a'], s)[2])":                      "3",
+		"ARRAY_PREPEND(ARRAY[1.0], d)[1]":                                  `"1.04"`,
+		"COALESCE(MAP['US', 1][s], MAP[1, 2][n], -1)":                      "-1",
+		"COALESCE(MAP[1, 1][d], MAP[1, 2][d - 0.04], -1)":                  "2",
+		"EXTRACT(MILLISECOND FROM TO_TIMESTAMP_LTZ(k + 0.75e0, 0)) % 1000": "750",
+		"IF(TO_TIMESTAMP_LTZ(n * 1000, 0) IS NULL, 1, 0)":                  "1",
+		"COUNT(LPAD('7', 3, LEFT('x', k - 7))) OVER (ORDER BY k)":          "0",
+		"IFNULL(1.5, 2.25)":                                                `"1.5"`,
+		"IFNULL(1, 2e0) + IFNULL(k, 0.5)":                                  "8",
+		"CHAR_LENGTH(LEFT(s, 4294967297))":                                 "3",
+		"LAG(k, 1, d) OVER (ORDER BY k)":                                   `"1.04"`,
 	} {
 		t.Run(expression, func(t *testing.T) { requireRows(t, ddl+"SELECT "+expression+" AS v FROM t", []string{want}) })
 	}
@@ -112,6 +115,36 @@ func TestIntermediateSumsDoNotWrapAround(t *testing.T) {
 			"(SELECT id, MAX(d) AS d, MAX(n) AS n FROM t GROUP BY id)",
 		} {
 			t.Run(mode+"/"+from, func(t *testing.T) { requireRows(t, ddl+results+from, []string{"1, 1, 1, 0, 1"}) })
+		}
+	}
+}
+
+func TestValuesThatDoNotFitAnImplicitTypeBecomeDeadLetters(t *testing.T) {
+	ddl := csvTable(t, "t", "d DECIMAL(38, 0), i INT", "d,i", "1,1", strings.Repeat("9", 36)+",")
+	for query, want := range map[string]string{
+		"COALESCE(d, 0.0001) AS v FROM t":                               "out of range for the common type",
+		"d FROM t UNION ALL SELECT 0.0001 FROM t WHERE i = 2":           "out of range for the common type",
+		"CAST(ARRAY[i] AS ARRAY<INT NOT NULL>) AS v FROM t":             "NOT NULL element",
+		"CAST(ARRAY[ROW(i)] AS ARRAY<ROW<a INT NOT NULL>>) AS v FROM t": "NOT NULL element",
+	} {
+		got, err := run(t, ddl+"SELECT "+query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(got.rows) != 1 || len(got.dead) != 1 || !strings.Contains(got.dead[0], want) {
+			t.Errorf("%s: rows %q, dead letters %q", query, got.rows, got.dead)
+		}
+	}
+}
+
+func TestATemporalJoinOfLocalTimesAndInstantsRequiresUTC(t *testing.T) {
+	const script = `SET 'table.local-time-zone' = '%s';
+		CREATE TABLE o (k INT, ts TIMESTAMP_LTZ(3), WATERMARK FOR ts AS ts) WITH ('connector' = 'topic', 'topic' = 'o');
+		CREATE TABLE r (k INT, ts TIMESTAMP(3), WATERMARK FOR ts AS ts, PRIMARY KEY (k) NOT ENFORCED) WITH ('connector' = 'topic', 'topic' = 'r');
+		SELECT r.ts FROM o JOIN r FOR SYSTEM_TIME AS OF o.ts ON o.k = r.k`
+	for zone, want := range map[string]int{"UTC": 0, "Asia/Tokyo": 1} {
+		if _, problems := sqlfile.Parse("test", fmt.Sprintf(script, zone), nil); len(problems) != want {
+			t.Errorf("%s: got the errors %v, want %d", zone, problems, want)
 		}
 	}
 }

@@ -146,6 +146,9 @@ func castRow(e *Eval, u *unit, i int32, args []*Vector) {
 	ok := e.castValue(u, from, to, a, &u.out, i)
 	switch {
 	case ok:
+	case u.node.Name == CheckedCast:
+		e.fail(i, "the value %s is out of range for the common type %s", appendValue(nil, from, a, i), to.Plain())
+		u.null(e, i)
 	case u.node.Name == castName && (from.Kind.Text() || to.Kind != sqltype.Decimal || !to.Nullable): // a number that does not fit a DECIMAL is NULL, if it may be
 		e.fail(i, "cannot cast %q to %s: invalid value", clipped(string(appendValue(nil, from, a, i))), to.Plain())
 		u.null(e, i)

@@ -54,12 +54,20 @@ func alignScales(operands []*Node) {
 	}
 }
 
-// WarnIfRounded warns if the conversion to a common type removes decimal places.
-func (c Coercion) WarnIfRounded(operation string, from, common sqltype.Type) {
+// CheckedCast is the function that casts to DECIMAL and fails the row on overflow, where CAST returns NULL.
+const CheckedCast = "CHECKED CAST"
+
+// Convert casts an input of an operation to the common type of all its inputs.
+func (c Coercion) Convert(operation string, n *Node, common sqltype.Type) (*Node, error) {
+	from, name := n.Type, castName
+	if exact := from.AsDecimal(); c.Lossless && common.Kind == sqltype.Decimal && exact.Kind == sqltype.Decimal && exact.Precision-exact.Scale > common.Precision-common.Scale {
+		name = CheckedCast
+	}
 	if c.Warn != nil && rounds(from, common) {
 		c.Warn(fmt.Sprintf("%s rounds %s to %s, because its inputs together require more than %d digits", operation, from.Plain(), common.Plain(), sqltype.MaxPrecision),
 			"CAST the inputs to the same type")
 	}
+	return cast(n, common.Or(from.Nullable), name, c.Zone)
 }
 
 func rounds(from, to sqltype.Type) bool {
@@ -87,11 +95,14 @@ func (c Coercion) Widened(operation string, t sqltype.Type, value *Node) sqltype
 	if c.Lossless {
 		return common.Or(t.Nullable)
 	}
-	if c.Warn != nil {
-		c.Warn(fmt.Sprintf("in plan version 1, %s converts %s to %s, which can change the value", operation, value.Type.Plain(), t.Plain()),
-			"upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
-	}
+	c.warnOfVersion1(fmt.Sprintf("%s converts %s to %s, which can change the value", operation, value.Type.Plain(), t.Plain()))
 	return t
+}
+
+func (c Coercion) warnOfVersion1(message string) {
+	if c.Warn != nil {
+		c.Warn("in plan version 1, "+message, "upgrade the pipeline to plan version 2 by running weir pipeline apply --replan")
+	}
 }
 
 // survivesCast reports whether a value is a constant that a cast to t does not change. The common type holds both.
@@ -111,4 +122,24 @@ func clamped(n *Node) *Node {
 		return n
 	}
 	return Literal(n.Type, Constant{Int: min(max(n.Value.Int, math.MinInt32), math.MaxInt32)})
+}
+
+// returnsUndeclaredNull reports whether a call can return NULL although Flink declares its result NOT NULL. Operators would
+// store that NULL as zero or as an empty string.
+func returnsUndeclaredNull(n *Node) bool {
+	probe := *n
+	switch n.Name {
+	case "ELEMENT": // for an empty array
+		if n.Args[0].Op == OpCall && n.Args[0].Name == "ARRAY" {
+			return false
+		}
+	case "LPAD", "RPAD": // for empty padding
+		return n.Args[2].Op != OpConstant
+	case "REGEXP_REPLACE": // for an invalid pattern
+		probe.Args = []*Node{Text(""), n.Args[1], Text("")}
+	default:
+		return false
+	}
+	value, constant := Fold(&probe)
+	return !constant || value.IsNull()
 }

@@ -65,6 +65,9 @@ func (c Coercion) Call(name string, args ...*Node) (*Node, error) {
 	if b.used {
 		n.Zone = c.Zone
 	}
+	if c.Lossless && !t.Nullable {
+		n.Type.Nullable = returnsUndeclaredNull(n)
+	}
 	return n, nil
 }
 
@@ -134,8 +137,7 @@ func (b *binding) common(first, step int) (sqltype.Type, error) {
 		t = next
 	}
 	for i := first; i < len(b.args); i += step {
-		b.coercion.WarnIfRounded(b.name, b.args[i].Type, t)
-		n, err := Cast(b.args[i], t.Or(b.args[i].Type.Nullable), b.zone)
+		n, err := b.coercion.Convert(b.name, b.args[i], t)
 		if err != nil {
 			return t, err
 		}

@@ -154,7 +154,7 @@ func (n *Node) String() string {
 		args[i] = a.String()
 	}
 	text := n.Name + "(" + strings.Join(args, ", ") + ")"
-	if n.Name == castName || n.Name == tryCastName || n.Name == Rescale {
+	if n.Name == castName || n.Name == tryCastName || n.Name == CheckedCast || n.Name == Rescale {
 		text = n.Name + "(" + args[0] + " AS " + n.Type.Plain() + ")"
 	}
 	if n.Zone != "" {

@@ -42,6 +42,7 @@ func operators() []Function {
 		{Name: SingleRow, least: 2, most: 2, run: everyRow(singleRow), bind: func(b *binding) (sqltype.Type, error) { return b.args[0].Type.Null(), nil }},
 
 		{Name: Rescale, least: 1, most: 1, bind: notByName, run: byRow(rescale)},
+		{Name: CheckedCast, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: castName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 		{Name: tryCastName, least: 1, most: 1, bind: notByName, prepare: prepareCast},
 	}
@@ -217,7 +218,7 @@ func bindCase(b *binding) (sqltype.Type, error) {
 
 func bindCoalesce(b *binding) (sqltype.Type, error) {
 	if first := b.args[0]; b.name == "IFNULL" && !first.Type.Nullable {
-		b.coercion.Warn = nil // the common type is only checked
+		b.coercion = Coercion{Zone: b.zone} // the common type is only checked
 		_, err := b.common(0, 1)
 		if first.Op != OpConstant { // released plans contain this cast to the value's own type
 			first = As(b.args[0], first.Type)

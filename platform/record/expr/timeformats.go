@@ -25,7 +25,7 @@ func timeTexts() []Function {
 			}, func(v int64) int64 { return cutTo(v, 3) })},
 		{Name: "TO_DATE", Args: "text[, pattern]", Doc: "Parses a string as a date. Returns NULL for invalid input.", Example: "TO_DATE('2024-02-29')", Answer: "2024-02-29",
 			least: 1, most: 2, bind: bindParsed(date.Null()), run: parsed(parseDate, func(v int64) int64 { return floorDiv(v, microsPerDay) })},
-		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, precision]|text[, pattern[, zone]]", Doc: "Converts epoch milliseconds (seconds with precision 0, or microseconds with precision 6) to TIMESTAMP_LTZ, or parses a string in UTC or the given time zone.",
+		{Name: "TO_TIMESTAMP_LTZ", Args: "number[, precision]|text[, pattern[, zone]]", Doc: "Converts epoch milliseconds (seconds with precision 0, or microseconds with precision 6) to TIMESTAMP_LTZ, or parses a string in UTC or the given time zone. Returns NULL outside the years 0 to 9999. As in Flink, fractional seconds require a DOUBLE rather than a DECIMAL.",
 			Example: "TO_TIMESTAMP_LTZ(1700000000, 0) = TO_TIMESTAMP_LTZ(1700000000000)", Answer: "TRUE", least: 1, most: 3, bind: bindInstant, run: byRow(instantOf)},
 		{Name: "UNIX_TIMESTAMP", Args: "[text[, pattern]]", Doc: "Returns the current Unix time in seconds, or converts a string in the session time zone to Unix time.", Example: "UNIX_TIMESTAMP('1970-01-01 00:01:00')", Answer: "60", most: 2, Impure: true,
 			bind: func(b *binding) (sqltype.Type, error) {
@@ -246,7 +246,10 @@ func bindInstant(b *binding) (sqltype.Type, error) {
 		}
 		return instant.Null(), err
 	}
-	err := b.want(0, long)
+	err := b.keepFractionalSeconds()
+	if err == nil {
+		err = b.want(0, long)
+	}
 	if len(b.args) > 2 {
 		err = fmt.Errorf("%s accepts a time zone only with a string argument", b.name)
 	}
@@ -285,5 +288,22 @@ func instantOf(e *Eval, u *unit, i int32, a []*Vector) {
 			unit = 1
 		}
 	}
-	u.out.Ints[i] = a[0].Ints[i] * unit
+	const first, last = -62167219200 * microsPerSecond, 253402300800*microsPerSecond - 1 // the years 0 to 9999
+	v := a[0].Ints[i]
+	if u.out.Ints[i] = v * unit; v < first/unit || v > last/unit {
+		u.null(e, i)
+	}
+}
+
+// keepFractionalSeconds converts floating-point epoch seconds to milliseconds.
+func (b *binding) keepFractionalSeconds() (err error) {
+	switch {
+	case len(b.args) != 2 || !b.args[0].Type.Kind.Approximate() || b.args[1].Op != OpConstant || b.args[1].Value.Int != 0:
+	case b.coercion.Lossless:
+		b.args[0], err = Call("*", b.zone, Literal(double, Constant{Real: 1000}), b.args[0])
+		b.args[1] = Integer(3)
+	default:
+		b.coercion.warnOfVersion1(b.name + " drops fractional seconds")
+	}
+	return err
 }

@@ -178,7 +178,7 @@ func (o *Operator) process(b *batch.Batch, limit int) error {
 			var vector *expr.Vector
 			if i >= 0 && v.Len() > 0 {
 				vector = p.Value(i)
-				p.RejectNullKeys(i, vector)
+				p.RejectNestedNulls(i, vector)
 				p.Output(vector)
 			}
 			vectors = append(vectors, vector)

@@ -37,8 +37,11 @@ func (b *Binder) commonType(at syntax.Node, x, y sqltype.Type) (sqltype.Type, bo
 
 // unify converts a value to the result of commonType.
 func (b *Binder) unify(at syntax.Node, n *expr.Node, common sqltype.Type) *expr.Node {
-	b.coercion(at).WarnIfRounded("the query", n.Type, common)
-	return b.cast(at, b.coerce(at, n, common, expr.PostgresUnify), common)
+	n, err := b.coercion(at).Convert("the query", b.coerce(at, n, common, expr.PostgresUnify), common)
+	if err != nil {
+		fail(at, "", "%v", err)
+	}
+	return n
 }
 
 // compare binds a comparison that the query implies.

@@ -58,7 +58,7 @@ func Format(n *expr.Node) string {
 			return text
 		}
 		return n.String()
-	case n.Name == "CAST", n.Name == expr.Rescale:
+	case n.Name == "CAST", n.Name == expr.CheckedCast, n.Name == expr.Rescale:
 		return Format(n.Args[0])
 	}
 	infix := func(n *expr.Node) bool {

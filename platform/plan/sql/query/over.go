@@ -277,7 +277,7 @@ func (x *selection) neighbour(o *over, args []syntax.Expr) {
 	}
 	if len(args) > 2 {
 		otherwise := x.bind(args[2])
-		o.arg = x.cast(args[0], o.arg, x.coercion(o.at).Widened(o.fn, o.arg.Type, otherwise))
+		o.arg = x.unify(args[0], o.arg, x.coercion(o.at).Widened(o.fn, o.arg.Type, otherwise))
 		o.otherwise = x.cast(args[2], otherwise, o.arg.Type)
 		o.typ = o.arg.Type.Or(otherwise.Type.Nullable)
 		switch { // the operator uses a default that is NOT NULL also in place of a NULL value
