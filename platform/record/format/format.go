@@ -98,7 +98,7 @@ type Schema struct {
 	Version int
 	Kind    string // AVRO, PROTOBUF or JSON
 	Text    string
-	Needed  []Needed // by it and by each other: a schema stands behind those that it needs
+	Needed  []Needed // the referenced schemas, each after its own references
 }
 
 // Needed is a schema that another one names.

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/platform/plan/lineage"
 	"github.com/weirstream/weir/platform/record/connector/formatoptions"
 	formats "github.com/weirstream/weir/platform/record/format/all"
+	"github.com/weirstream/weir/platform/record/format/avro"
 	"github.com/weirstream/weir/raftmeta/jobgraph"
 )
 
@@ -28,12 +29,20 @@ var (
 	}
 )
 
-// readsDifferently reports whether a source would produce other rows from the records that it has already read.
-func readsDifferently(from, to *jobgraph.Graph, source string) bool {
+// readingChanges describes the first change that makes a source produce other rows from the records that it has already
+// read. It returns an empty string if there is none.
+func readingChanges(from, to *jobgraph.Graph, sources ...string) (change string) {
+	for _, source := range sources {
+		change = cmp.Or(change, readingChange(from, to, source))
+	}
+	return change
+}
+
+func readingChange(from, to *jobgraph.Graph, source string) string {
 	_, before, existed := from.Operator(source)
 	_, after, exists := to.Operator(source)
 	if !existed || !exists {
-		return false
+		return ""
 	}
 	was, is := lineage.ConnectorOf(before), lineage.ConnectorOf(after)
 	names := slices.Clone(readingOptions)
@@ -44,11 +53,36 @@ func readsDifferently(from, to *jobgraph.Graph, source string) bool {
 		names = append(names, f.Name)
 	}
 	replanned := from.PlanVersion != to.PlanVersion
-	return movesCSVFields(before, after, to.PlanVersion != 0 && !replanned) || slices.ContainsFunc(names, func(name string) bool {
+	at := slices.IndexFunc(names, func(name string) bool {
 		// Plan versions set different options to read empty CSV fields.
 		implicit := name == "empty_text" || name == "null" && (was.Options[name] == nil || is.Options[name] == nil)
 		return !slices.Contains(exemptOptions, name) && (!replanned || !implicit) && optionValue(was, name) != optionValue(is, name)
 	})
+	switch {
+	case at >= 0:
+		return "option " + names[at]
+	case movesCSVFields(before, after, to.PlanVersion != 0 && !replanned):
+		return "the order of CSV fields"
+	case resolvesDifferently(was, is, "schema", lineage.OutputSchema(before, 0).Names()), resolvesDifferently(was, is, "key_schema", nil):
+		return "a default, alias or enum in the Avro schema"
+	}
+	return ""
+}
+
+// resolvesDifferently reports whether an Avro reader schema produces other values for the columns of a source.
+func resolvesDifferently(was, is lineage.Connector, option string, columns []string) bool {
+	var schemas [2]*avro.Type
+	for i, c := range []lineage.Connector{was, is} {
+		text, _ := c.Options[option].(string)
+		var err error
+		if schemas[i], err = avro.Parse(text); err != nil {
+			return false
+		}
+	}
+	if format, _ := is.Options["format"].(string); formats.TellsChanges(format) { // the columns are nested in an envelope
+		columns = nil
+	}
+	return avro.ResolvesDifferently(schemas[0], schemas[1], columns)
 }
 
 // optionValue identifies the effective value of an option.

@@ -100,7 +100,7 @@ func (p *planned) recoversRows(f failures, o outcome) bool {
 	otherCode := !slices.Equal(p.old.Current.Modules, p.modules)
 	return f.mayNowSucceed(p.oldGraph, p.Graph, o) || slices.ContainsFunc(o.previous.upstream[1:], func(u *jobgraph.Operator) bool {
 		if u.Kind == source.Kind {
-			return slices.Contains(f.Operators, u.ID) && readsDifferently(p.oldGraph, p.Graph, u.ID)
+			return slices.Contains(f.Operators, u.ID) && readingChange(p.oldGraph, p.Graph, u.ID) != ""
 		}
 		return slices.Contains(f.Operators, u.ID) && (o.fate == changed || otherCode)
 	})

@@ -54,7 +54,7 @@ func keyType(t schema.Type, format string) string {
 	return t.String()
 }
 
-// rekeys reports whether the records of a sink would fail to replace those that an earlier sink wrote for the same rows.
+// rekeys reports whether a sink writes other keys than an earlier sink did for the same rows.
 func (r *result) rekeys(old *result) bool {
 	now, was := r.keyEncoding, old.keyEncoding
 	return r.key != old.key || now.layout != was.layout || now.schema != was.schema && now.schema != "" && was.schema != ""

@@ -102,10 +102,10 @@ func outcomes(from, to *jobgraph.Graph, changes []*weirv1.StateChange, failed fa
 	for _, o := range matchResults(resultsOf(from), resultsOf(to), byName) {
 		r := o.result
 		o.startsEmpty = slices.ContainsFunc(r.upstream, func(u *jobgraph.Operator) bool { return empty[u.ID] })
-		switch {
+		switch reading := readingChanges(from, to, r.input.Sources...); {
 		case o.fate == added:
-		case slices.ContainsFunc(r.input.Sources, func(source string) bool { return readsDifferently(from, to, source) }):
-			o.fate, o.cause = changed, "has a source whose records are now selected or decoded differently, and the records already read are not corrected"
+		case reading != "":
+			o.fate, o.cause = changed, "has a source whose records are now selected or decoded differently ("+reading+" has changed), and the records already read are not corrected"
 		case r.rekeys(o.previous) && r.input.Rows() == o.previous.input.Rows():
 			o.cause = "has a changed key or format, and the rows already written are not rewritten"
 		case r.reencodes(o.previous) && r.input.Rows() == o.previous.input.Rows():
